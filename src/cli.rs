@@ -140,9 +140,15 @@ impl Command {
                 args.resolve_goal()?;
                 Self::Wait(args)
             }
-            Self::Explain(ExplainArgs { topic: Some(kind), name: Some(name) }) => {
+            Self::Explain(ExplainArgs {
+                topic: Some(kind),
+                name: Some(name),
+            }) => {
                 let id = question_id(&kind, Some(&name)).unwrap_or_else(|| Ok(format!("{kind} {name}")));
-                Self::Explain(ExplainArgs { topic: Some(id?), name: None })
+                Self::Explain(ExplainArgs {
+                    topic: Some(id?),
+                    name: None,
+                })
             }
             command => command,
         })
@@ -153,9 +159,11 @@ impl Command {
         match self {
             Self::Stage(_) => flags_of_wait(),
             Self::Health(_) => flags_of_wait().into_iter().chain(["health".to_owned()]).collect(),
-            Self::Gate(_) => {
-                flags_of_wait().into_iter().filter(|it| it != "restarted-since").chain(["health".to_owned()]).collect()
-            }
+            Self::Gate(_) => flags_of_wait()
+                .into_iter()
+                .filter(|it| it != "restarted-since")
+                .chain(["health".to_owned()])
+                .collect(),
             _ => BTreeSet::new(),
         }
     }
@@ -202,13 +210,17 @@ pub fn parse(
     let matches = grammar.try_get_matches_from_mut(&args).map_err(to_early_exit)?;
     let mut flags = flags::subcommand_flags(grammar, &matches, elsewhere);
     // Not every command has this flag.
-    let snapshot =
-        matches.subcommand().and_then(|(_, matches)| matches.try_get_one::<PathBuf>("snapshot").ok()?.cloned());
+    let snapshot = matches
+        .subcommand()
+        .and_then(|(_, matches)| matches.try_get_one::<PathBuf>("snapshot").ok()?.cloned());
     let mut cli = Cli::from_arg_matches(&matches).map_err(to_early_exit)?;
     if matches!(cli.command, Command::Version) {
         return Err(EarlyExit::Asked(grammar.render_version()));
     }
-    cli.command = cli.command.resolved().map_err(|message| EarlyExit::Error(usage_error(message)))?;
+    cli.command = cli
+        .command
+        .resolved()
+        .map_err(|message| EarlyExit::Error(usage_error(message)))?;
     remove_idle_flags(&mut flags, &cli.command).map_err(|usage| EarlyExit::Error(usage.into()))?;
     cli.output.output = output_flag::output_args(&args, snapshot.as_deref())
         .map_err(|message| EarlyExit::Error(error_at(errors::origin(elsewhere, "output"), message)))?;
@@ -220,7 +232,9 @@ pub fn parse(
 fn pass_on_outputs(cli: &mut Cli, snapshot: Option<&Path>) -> Result<(), Usage> {
     if matches!(&cli.command, Command::Rehearse(args) if !args.command.is_empty()) {
         // The command on the simulated cluster writes these itself.
-        cli.output.output.retain(|output| !matches!(output.format, Format::Next | Format::Properties));
+        cli.output
+            .output
+            .retain(|output| !matches!(output.format, Format::Next | Format::Properties));
     }
     let outputs = &cli.output.output;
     let next = outputs.iter().find(|output| output.format == Format::Properties);
@@ -233,17 +247,33 @@ fn pass_on_outputs(cli: &mut Cli, snapshot: Option<&Path>) -> Result<(), Usage> 
     if needs_next && step.is_none() {
         return Err(Usage::invalid("output", NEEDS_RESTARTS));
     }
-    let Some(step) = step else { return next.map_or(Ok(()), |_| Err(Usage::invalid("output", NEEDS_FILE))) };
-    let mut files = outputs.iter().filter_map(|output| output.file.as_deref()).chain(snapshot);
-    if step.server_properties.as_ref().is_some_and(|original| files.any(|file| streams::is_same_file(file, original))) {
+    let Some(step) = step else {
+        return next.map_or(Ok(()), |_| Err(Usage::invalid("output", NEEDS_FILE)));
+    };
+    let mut files = outputs
+        .iter()
+        .filter_map(|output| output.file.as_deref())
+        .chain(snapshot);
+    if step
+        .server_properties
+        .as_ref()
+        .is_some_and(|original| files.any(|file| streams::is_same_file(file, original)))
+    {
         return Err(Usage::invalid(
             "server-properties",
             "kraft-check never changes this file, so write to another one",
         ));
     }
-    let needs_file = || Usage::invalid("output", "properties can contain secrets, so name a file: -o properties=NEW");
+    let needs_file = || {
+        Usage::invalid(
+            "output",
+            "properties can contain secrets, so name a file: -o properties=NEW",
+        )
+    };
     step.needs_next = needs_next;
-    step.next_file = next.map(|output| output.file.clone().ok_or_else(needs_file)).transpose()?;
+    step.next_file = next
+        .map(|output| output.file.clone().ok_or_else(needs_file))
+        .transpose()?;
     Ok(())
 }
 
@@ -252,7 +282,9 @@ fn remove_idle_flags(flags: &mut Vec<Flag>, command: &Command) -> Result<(), Usa
     let idle = command.idle_flags();
     let mut removed = flags.extract_if(.., |flag| idle.contains(&flag.setting.key));
     match removed.find(|flag| flag.setting.origin == Origin::Flag) {
-        Some(typed) => Err(Usage::NeedsWait { flag: typed.setting.key }),
+        Some(typed) => Err(Usage::NeedsWait {
+            flag: typed.setting.key,
+        }),
         None => Ok(()),
     }
 }
@@ -270,7 +302,12 @@ pub fn grammar() -> clap::Command {
 /// The completions that `kraft-check completions` prints and the packages contain.
 pub fn completions(shell: Shell) -> String {
     let mut text = Vec::new();
-    clap_complete::generate(shell, &mut grammar().disable_help_subcommand(true), "kraft-check", &mut text);
+    clap_complete::generate(
+        shell,
+        &mut grammar().disable_help_subcommand(true),
+        "kraft-check",
+        &mut text,
+    );
     // clap_complete 4.6 takes the hyphen for a subcommand, so that bash completes no flags.
     String::from_utf8_lossy(&text).replace("kraft__subcmd__check", "kraft__check")
 }
@@ -298,7 +335,11 @@ fn with_args(command: clap::Command) -> clap::Command {
 }
 
 fn longer_with_wait(arg: Arg) -> Arg {
-    if arg.get_id() == "timeout" { arg.default_value_if("wait", "true", WAIT_TIMEOUT.0) } else { arg }
+    if arg.get_id() == "timeout" {
+        arg.default_value_if("wait", "true", WAIT_TIMEOUT.0)
+    } else {
+        arg
+    }
 }
 
 fn for_wait(arg: Arg) -> Arg {

@@ -44,7 +44,10 @@ pub type RunResult = Result<CommandOutput, CliError>;
 
 impl<D: Document + 'static> From<D> for CommandOutput {
     fn from(document: D) -> Self {
-        Self { document: Box::new(document), files: Vec::new() }
+        Self {
+            document: Box::new(document),
+            files: Vec::new(),
+        }
     }
 }
 
@@ -57,8 +60,13 @@ pub fn run(command: &Command, settings: Settings, listener: &mut dyn Listener) -
             run_evaluation(&goal.named(&settings), &args.probe, false, &settings, listener)
         }
         Command::Gate(args) => {
-            let goal =
-                Goal::gate(&args.gate, &args.step, &args.probe, args.flags.restarted_since.as_deref(), &settings)?;
+            let goal = Goal::gate(
+                &args.gate,
+                &args.step,
+                &args.probe,
+                args.flags.restarted_since.as_deref(),
+                &settings,
+            )?;
             run_evaluation(&goal.named(&settings), &args.probe, false, &settings, listener)
         }
         Command::Health(args) => {
@@ -78,7 +86,10 @@ pub fn run(command: &Command, settings: Settings, listener: &mut dyn Listener) -
         Command::Rehearse(args) => rehearse::run(args),
         Command::Mcp => match mcp::serve(&settings) {
             Ok(()) => Ok(Literal(String::new()).into()),
-            Err(error) => Err(CliError::new(&exit::OUTPUT, format!("can't talk to the client: {error}"))),
+            Err(error) => Err(CliError::new(
+                &exit::OUTPUT,
+                format!("can't talk to the client: {error}"),
+            )),
         },
         // The parser has printed it.
         Command::Version => Ok(Literal(String::new()).into()),

@@ -66,15 +66,27 @@ pub struct Measurement<T> {
 
 impl<T> Measurement<T> {
     pub(crate) fn new(value: T, evidence: impl Into<Option<Evidence>>) -> Self {
-        Self { value, upper: None, evidence: evidence.into(), examples: Vec::new(), topics: BTreeSet::new() }
+        Self {
+            value,
+            upper: None,
+            evidence: evidence.into(),
+            examples: Vec::new(),
+            topics: BTreeSet::new(),
+        }
     }
 
     pub(crate) fn with_topics(self, topics: impl IntoIterator<Item = impl Into<Arc<str>>>) -> Self {
-        Self { topics: topics.into_iter().map(Into::into).collect(), ..self }
+        Self {
+            topics: topics.into_iter().map(Into::into).collect(),
+            ..self
+        }
     }
 
     pub(crate) fn with_examples(self, names: impl IntoIterator<Item = String>) -> Self {
-        Self { examples: names.into_iter().take(EXAMPLES_MAX).collect(), ..self }
+        Self {
+            examples: names.into_iter().take(EXAMPLES_MAX).collect(),
+            ..self
+        }
     }
 }
 
@@ -197,11 +209,19 @@ impl<T: fmt::Display> fmt::Display for Test<T> {
 }
 
 pub(crate) fn broker_id(subject: Subject) -> Known<NodeId> {
-    if let Subject::Broker(id) = subject { Ok(id) } else { not_applicable(subject) }
+    if let Subject::Broker(id) = subject {
+        Ok(id)
+    } else {
+        not_applicable(subject)
+    }
 }
 
 pub(crate) fn controller_id(subject: Subject) -> Known<NodeId> {
-    if let Subject::Controller(id) = subject { Ok(id) } else { not_applicable(subject) }
+    if let Subject::Controller(id) = subject {
+        Ok(id)
+    } else {
+        not_applicable(subject)
+    }
 }
 
 pub(crate) fn api_versions_evidence(node: &Node, field: &'static str) -> Evidence {
@@ -210,7 +230,9 @@ pub(crate) fn api_versions_evidence(node: &Node, field: &'static str) -> Evidenc
 
 /// For what applies to both roles of a node.
 pub(crate) fn node_id(subject: Subject) -> Known<NodeId> {
-    subject.id().map_or_else(|| unknown(ErrorKind::NotAsked, "only a node has an id", None), Ok)
+    subject
+        .id()
+        .map_or_else(|| unknown(ErrorKind::NotAsked, "only a node has an id", None), Ok)
 }
 
 pub(crate) fn response_evidence<T>(
@@ -220,7 +242,11 @@ pub(crate) fn response_evidence<T>(
     field: &'static str,
 ) -> Evidence {
     Evidence {
-        source: Source::Api { api, version: response.version, field },
+        source: Source::Api {
+            api,
+            version: response.version,
+            field,
+        },
         endpoint: Some(node.endpoint.clone()),
         at: response.at,
         latency_us: response.latency_us,
@@ -229,7 +255,10 @@ pub(crate) fn response_evidence<T>(
 
 /// Evidence for an inferred value. `from` describes the facts that imply it.
 fn derived_evidence(node: &Node, from: &'static str) -> Evidence {
-    Evidence { source: Source::Derived(from), ..api_versions_evidence(node, "ApiKeys") }
+    Evidence {
+        source: Source::Derived(from),
+        ..api_versions_evidence(node, "ApiKeys")
+    }
 }
 
 pub(crate) fn generation(node: &Node) -> Option<Generation> {
@@ -269,5 +298,8 @@ pub(crate) fn read_response<'a, T>(
 }
 
 pub(crate) fn unavailable<T>(error: Error, evidence: impl Into<Option<Evidence>>) -> Known<T> {
-    Err(Box::new(Unavailable { error, evidence: evidence.into() }))
+    Err(Box::new(Unavailable {
+        error,
+        evidence: evidence.into(),
+    }))
 }

@@ -2,7 +2,10 @@
 //!
 //! The library API is unstable before 1.0. Exit codes, verdicts and stage ids are stable.
 
-#![cfg_attr(not(test), deny(clippy::unwrap_used, clippy::expect_used, clippy::panic, clippy::indexing_slicing))]
+#![cfg_attr(
+    not(test),
+    deny(clippy::unwrap_used, clippy::expect_used, clippy::panic, clippy::indexing_slicing)
+)]
 
 pub mod cli;
 pub mod commands;

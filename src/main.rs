@@ -26,14 +26,21 @@ fn main() -> ExitCode {
     let mut streams = streams::Streams::default();
     let outcome = watch::repeat(|| invoke(&args, streams::Terminal::of_stdout(), &mut streams));
     streams::write_stderr(&outcome.stderr);
-    let written_files =
-        outcome.files.iter().map(|(file, text)| streams::write_file(file, text)).fold(Ok(()), Result::and);
+    let written_files = outcome
+        .files
+        .iter()
+        .map(|(file, text)| streams::write_file(file, text))
+        .fold(Ok(()), Result::and);
     let exit = match streams.finish().and(streams::write(&outcome.stdout)).and(written_files) {
         Ok(()) => outcome.exit,
         Err(error) => {
             streams::write_stderr(&format!("kraft-check: can't write the output: {error}\n"));
             // A closed terminal sends SIGHUP, and then can't show the report.
-            if outcome.exit.signal().is_some() { outcome.exit } else { &exit::OUTPUT }
+            if outcome.exit.signal().is_some() {
+                outcome.exit
+            } else {
+                &exit::OUTPUT
+            }
         }
     };
     if let Some(signal) = exit.signal() {

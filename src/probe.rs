@@ -123,17 +123,30 @@ impl Plan {
             let is_possible = |address: &&Address| {
                 kind.is_none_or(|kind| kind == other) && address.id.is_none_or(|configured| configured == id)
             };
-            addresses.iter().filter(is_possible).map(|address| (other, address.clone())).collect()
+            addresses
+                .iter()
+                .filter(is_possible)
+                .map(|address| (other, address.clone()))
+                .collect()
         };
         let mut possible = of_kind(NodeKind::Broker, &self.brokers);
         possible.extend(of_kind(NodeKind::Controller, &self.controllers));
         if possible.iter().any(|(_, address)| address.id.is_some()) {
             possible.retain(|(_, address)| address.id.is_some());
         }
-        let [(kind, address)] = possible.as_slice() else { return None };
-        let address = vec![Address { id: Some(id), endpoint: address.endpoint.clone() }];
+        let [(kind, address)] = possible.as_slice() else {
+            return None;
+        };
+        let address = vec![Address {
+            id: Some(id),
+            endpoint: address.endpoint.clone(),
+        }];
         let is_broker = *kind == NodeKind::Broker;
-        let (brokers, controllers) = if is_broker { (address, Vec::new()) } else { (Vec::new(), address) };
+        let (brokers, controllers) = if is_broker {
+            (address, Vec::new())
+        } else {
+            (Vec::new(), address)
+        };
         let (scrapes, broker_metrics_url, controller_metrics_url) = (BTreeMap::new(), None, None);
         Some(Self {
             alone: true,
@@ -160,8 +173,15 @@ pub struct UrlTemplate(pub String);
 impl UrlTemplate {
     /// Without an id, `{id}` is left in place.
     pub fn of(&self, id: Option<NodeId>, endpoint: &Endpoint) -> String {
-        let host = if endpoint.host.contains(':') { format!("[{}]", endpoint.host) } else { endpoint.host.clone() };
-        let scrape = self.0.replace("{host}", &host).replace("{port}", &endpoint.port.to_string());
+        let host = if endpoint.host.contains(':') {
+            format!("[{}]", endpoint.host)
+        } else {
+            endpoint.host.clone()
+        };
+        let scrape = self
+            .0
+            .replace("{host}", &host)
+            .replace("{port}", &endpoint.port.to_string());
         id.map_or(scrape.clone(), |id| scrape.replace("{id}", &id.to_string()))
     }
 }
@@ -171,8 +191,16 @@ pub(crate) type Nodes = BTreeMap<NodeKey, Node>;
 
 pub async fn probe<N: Network>(pool: &Arc<ConnectionPool<N>>, plan: &Plan, deadline: Instant) -> Probe {
     pool.evict_stale();
-    let limits = Limits { deadline, request_timeout: plan.request_timeout };
-    sequence::run(&Arc::new(ProbeContext { pool: Arc::clone(pool), plan: plan.clone(), limits })).await
+    let limits = Limits {
+        deadline,
+        request_timeout: plan.request_timeout,
+    };
+    sequence::run(&Arc::new(ProbeContext {
+        pool: Arc::clone(pool),
+        plan: plan.clone(),
+        limits,
+    }))
+    .await
 }
 
 /// Whether the leader has responded, itself or through a broker.

@@ -81,26 +81,61 @@ pub fn every_stage() -> impl Iterator<Item = &'static Stage> {
 
 /// Every check of a stage, of health and of a gate, once. A guard stands for a check with its id.
 pub fn every_check() -> Vec<&'static Check> {
-    let of_stages = STAGES.iter().flat_map(|stage| stage.checks).chain(health_checks()).chain(QUORUM_DYNAMIC.checks);
-    let of_steps = every_step()
-        .flat_map(|step| step.done.iter().chain(step.checks).chain(step.turn.iter().flat_map(|turn| turn.checks())));
-    let others = [&RECORDED_TOPICS_KEPT, &NO_TOPIC_INTERRUPTED, &INTERRUPTIONS_CHECKED, &STEP_RESTARTS, &PATCH_KNOWN];
-    let others = others.into_iter().chain([&KNOWS_OTHER_CONTROLLER, &KNOWS_RUNNING_CONTROLLER, &NO_REPLACED_PARTITION]);
+    let of_stages = STAGES
+        .iter()
+        .flat_map(|stage| stage.checks)
+        .chain(health_checks())
+        .chain(QUORUM_DYNAMIC.checks);
+    let of_steps = every_step().flat_map(|step| {
+        step.done
+            .iter()
+            .chain(step.checks)
+            .chain(step.turn.iter().flat_map(|turn| turn.checks()))
+    });
+    let others = [
+        &RECORDED_TOPICS_KEPT,
+        &NO_TOPIC_INTERRUPTED,
+        &INTERRUPTIONS_CHECKED,
+        &STEP_RESTARTS,
+        &PATCH_KNOWN,
+    ];
+    let others = others.into_iter().chain([
+        &KNOWS_OTHER_CONTROLLER,
+        &KNOWS_RUNNING_CONTROLLER,
+        &NO_REPLACED_PARTITION,
+    ]);
     let others = others.chain(server_file::GROUPS.into_iter().flatten());
-    let all =
-        of_stages.chain(NODE_CHECKS).chain(RESTARTED_CHECKS).chain(of_steps).chain(others).chain(lasting_checks());
+    let all = of_stages
+        .chain(NODE_CHECKS)
+        .chain(RESTARTED_CHECKS)
+        .chain(of_steps)
+        .chain(others)
+        .chain(lasting_checks());
     unique(all.filter(|check| GUARDS.iter().all(|guard| guard.id != check.id)))
 }
 
 /// Every notice, once.
 pub fn every_notice() -> Vec<&'static Notice> {
-    let of_questions = health_coverage().notices.into_iter().chain(every_step().flat_map(|step| step.notices));
+    let of_questions = health_coverage()
+        .notices
+        .into_iter()
+        .chain(every_step().flat_map(|step| step.notices));
     let of_snapshots = since::NOTICES.iter().chain([&migration::soak::ATTEMPT_NOT_CHECKED]);
     notice::unique(
-        NOTICES.iter().chain(of_questions).chain(STOP_NOTICES).chain(server_file::NOTICES).chain(of_snapshots),
+        NOTICES
+            .iter()
+            .chain(of_questions)
+            .chain(STOP_NOTICES)
+            .chain(server_file::NOTICES)
+            .chain(of_snapshots),
     )
 }
 
 fn every_step() -> impl Iterator<Item = &'static Step> {
-    GATES.iter().copied().chain([&rolling_restart::GATE]).flat_map(|gate| gate.steps.all()).copied()
+    GATES
+        .iter()
+        .copied()
+        .chain([&rolling_restart::GATE])
+        .flat_map(|gate| gate.steps.all())
+        .copied()
 }

@@ -58,12 +58,20 @@ impl Format {
 
     /// A monitoring plugin reports the state of the worst problem.
     pub fn exit(self, document: &dyn Document) -> &'static Exit {
-        if self == Self::Nagios { document.plugin_exit() } else { document.exit() }
+        if self == Self::Nagios {
+            document.plugin_exit()
+        } else {
+            document.exit()
+        }
     }
 
     /// Monitoring plugins only support exit codes from 0 to 3.
     pub fn exit_code(self, exit: &Exit) -> u8 {
-        if self == Self::Nagios { exit.nagios_code() } else { exit.code }
+        if self == Self::Nagios {
+            exit.nagios_code()
+        } else {
+            exit.code
+        }
     }
 }
 
@@ -106,7 +114,11 @@ pub(crate) fn about_settings(warnings: &[Warning]) -> Vec<Warning> {
         SettingsWarning::VariableIgnored.id(),
         SettingsWarning::PauseWithoutUnit.id(),
     ];
-    warnings.iter().filter(|warning| ids.contains(&warning.id)).cloned().collect()
+    warnings
+        .iter()
+        .filter(|warning| ids.contains(&warning.id))
+        .cloned()
+        .collect()
 }
 
 /// The output of a command. Texts end in a line feed.
@@ -122,7 +134,11 @@ pub trait Document: Send {
 
     /// What follows the command, the time and the exit code.
     fn markdown(&self, page: &mut markdown::Page) {
-        page.code(&self.human(Style { findings: true, times: true, ..Style::default() }));
+        page.code(&self.human(Style {
+            findings: true,
+            times: true,
+            ..Style::default()
+        }));
     }
 
     /// Whether this is the result of a check of the cluster, which monitoring needs.
@@ -176,7 +192,12 @@ impl Document for Report {
     }
 
     fn json(&self, command: &[String], findings: bool) -> String {
-        json::line(command, Some(self.exit()), "report", json::report(self, self.exit(), findings))
+        json::line(
+            command,
+            Some(self.exit()),
+            "report",
+            json::report(self, self.exit(), findings),
+        )
     }
 
     fn markdown(&self, page: &mut markdown::Page) {

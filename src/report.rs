@@ -123,7 +123,11 @@ impl Finding {
     }
 
     pub(crate) fn clause(&self) -> Clause {
-        Clause { text: self.text.clone(), about: Some(self.id), names_doubt: self.names_doubt }
+        Clause {
+            text: self.text.clone(),
+            about: Some(self.id),
+            names_doubt: self.names_doubt,
+        }
     }
     /// The first condition of Kafka's migration driver that is known to be unmet, with the nodes that don't meet it.
     pub(crate) fn unmet_driver_condition(&self) -> Option<(&'static DriverCondition, &[Subject])> {
@@ -449,8 +453,13 @@ impl InterruptedTopics {
 impl Report {
     /// Names the cluster in the first line, also in events and for hooks.
     pub fn begin_with(&mut self, cluster: Option<&str>) {
-        let is_simulated = self.cluster_id.as_ref().is_some_and(|id| id.starts_with(SIMULATED_ID_PREFIX));
-        self.summary.cluster = cluster.or(is_simulated.then_some(SIMULATED_NAME)).map(ToOwned::to_owned);
+        let is_simulated = self
+            .cluster_id
+            .as_ref()
+            .is_some_and(|id| id.starts_with(SIMULATED_ID_PREFIX));
+        self.summary.cluster = cluster
+            .or(is_simulated.then_some(SIMULATED_NAME))
+            .map(ToOwned::to_owned);
     }
 
     /// The words are a stable API.
@@ -473,7 +482,9 @@ impl Report {
 
     /// For texts. A routine assumption only explains the table of nodes.
     pub(crate) fn stated_assumptions(&self, has_table: bool) -> impl Iterator<Item = &Assumption> {
-        self.assumptions.iter().filter(move |it| self.any_response && (has_table || !it.is_routine))
+        self.assumptions
+            .iter()
+            .filter(move |it| self.any_response && (has_table || !it.is_routine))
     }
 
     /// The problems that a person must fix.
@@ -483,7 +494,9 @@ impl Report {
 
     /// The gate that prints the steps, if this only answers whether a stage is complete.
     pub(crate) fn gate_with_steps(&self) -> Option<&Question> {
-        let QuestionKind::Stage(stage) = self.question.kind else { return None };
+        let QuestionKind::Stage(stage) = self.question.kind else {
+            return None;
+        };
         let gate = self.actions.first()?.only_if.as_ref()?;
         (gate.kind == QuestionKind::Gate(stage) && self.faults().next().is_none()).then_some(gate)
     }

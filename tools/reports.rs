@@ -27,8 +27,12 @@ use support::simulated::BEGIN_MS;
 use support::simulated::limited::Hidden;
 use support::simulated::situations::{Addresses, CONTROLLERS, clusters, happen, hidden_things, snapshot};
 
-const NODES: [Subject; 4] =
-    [Subject::Broker(1), Subject::Broker(2), Subject::Controller(3001), Subject::Controller(3003)];
+const NODES: [Subject; 4] = [
+    Subject::Broker(1),
+    Subject::Broker(2),
+    Subject::Controller(3001),
+    Subject::Controller(3003),
+];
 
 /// The faults that the rules for failed nodes must tell apart.
 const OUTAGES: [Fault; 4] = [Fault::Down, Fault::Refuse, Fault::Silent, Fault::Cut];
@@ -43,7 +47,11 @@ enum Situation {
 
 fn main() {
     let filter = std::env::args().nth(1).unwrap_or_default();
-    let situations: Vec<_> = recorded().into_iter().chain(simulated()).filter(|it| it.0.contains(&filter)).collect();
+    let situations: Vec<_> = recorded()
+        .into_iter()
+        .chain(simulated())
+        .filter(|it| it.0.contains(&filter))
+        .collect();
     let threads = thread::available_parallelism().map_or(1, NonZero::get);
     for round in situations.chunks(BATCH * threads) {
         thread::scope(|scope| {
@@ -94,7 +102,11 @@ fn simulated() -> Vec<(String, Situation)> {
 fn victims(fault: Fault, target: FaultTarget) -> Vec<(&'static [NodeId], Addresses)> {
     if OUTAGES.contains(&fault) {
         let sets: [&[NodeId]; 4] = [&[2], &[3001], &[3002, 3003], &CONTROLLERS];
-        return sets.map(|ids| (ids, Addresses::All)).into_iter().chain([(sets[0], Addresses::Bootstrap)]).collect();
+        return sets
+            .map(|ids| (ids, Addresses::All))
+            .into_iter()
+            .chain([(sets[0], Addresses::Bootstrap)])
+            .collect();
     }
     let ids: &[&[NodeId]] = match target {
         FaultTarget::Any if !fault.is_protocol_test() => &[&[2], &[3001]],
@@ -111,8 +123,13 @@ impl Situation {
             Self::Recorded(line) => return Some(recording::read(line).expect("a recording")),
             Self::Simulated(cluster, addresses, hidden) => (cluster, *addresses, *hidden),
         };
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
-        let mut snapshot = runtime.expect("a runtime").block_on(snapshot(cluster, addresses, hidden))?;
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .enable_time()
+            .start_paused(true)
+            .build();
+        let mut snapshot = runtime
+            .expect("a runtime")
+            .block_on(snapshot(cluster, addresses, hidden))?;
         let first = snapshot.probes[0].began.0;
         for probe in &mut snapshot.probes {
             probe.began = Timestamp(BEGIN_MS + (probe.began.0 - first));
@@ -138,23 +155,43 @@ fn printed(mut report: Report) -> String {
     // The times of simulated responses differ in each run.
     report.ended = report.began;
     for finding in &mut report.findings {
-        let source = finding.evidence.take().map(|it| format!("{:?} {:?}", it.source, it.endpoint));
-        (finding.id, finding.status, finding.subject, finding.observed, finding.message(), source).hash(&mut hash);
+        let source = finding
+            .evidence
+            .take()
+            .map(|it| format!("{:?} {:?}", it.source, it.endpoint));
+        (
+            finding.id,
+            finding.status,
+            finding.subject,
+            finding.observed,
+            finding.message(),
+            source,
+        )
+            .hash(&mut hash);
     }
     let [json, nagios, human] =
         [Format::Json, Format::Nagios, Format::Human].map(|format| render(&report, format, Style::default(), &[]));
     (json, nagios).hash(&mut hash);
-    format!("{}\t{:016x}\t{}", exit::for_report(&report).code, hash.finish(), human.replace('\n', "\\n"))
+    format!(
+        "{}\t{:016x}\t{}",
+        exit::for_report(&report).code,
+        hash.finish(),
+        human.replace('\n', "\\n")
+    )
 }
 
 fn reports(mut snapshot: Snapshot) -> Vec<(String, Report)> {
     let mut reports = about_state(&snapshot);
     reports.extend(about_gates(&snapshot, "", |_| true));
     snapshot.expected.controllers_stopped = true;
-    reports.extend(about_gates(&snapshot, " --controllers-stopped", |name| name == "rollback"));
+    reports.extend(about_gates(&snapshot, " --controllers-stopped", |name| {
+        name == "rollback"
+    }));
     snapshot.expected.controllers_stopped = false;
     snapshot.expected.accepted = Waiver::iter().collect();
-    reports.extend(about_gates(&snapshot, " --accept", |name| !name.ends_with("-controller")));
+    reports.extend(about_gates(&snapshot, " --accept", |name| {
+        !name.ends_with("-controller")
+    }));
     reports
 }
 
@@ -165,11 +202,20 @@ fn about_state(snapshot: &Snapshot) -> Vec<(String, Report)> {
         ("health".to_owned(), health(snapshot)),
     ];
     reports.extend(NODES.map(|node| (format!("health {node}"), node_health(node, snapshot))));
-    let with_health = Options { only: None, with_health: true };
-    let only = Options { only: Some(NODES[0]), with_health: false };
+    let with_health = Options {
+        only: None,
+        with_health: true,
+    };
+    let only = Options {
+        only: Some(NODES[0]),
+        with_health: false,
+    };
     for stage in every_stage() {
         reports.push((stage.id.to_owned(), evaluate(stage, snapshot)));
-        reports.push((format!("{} --health", stage.id), evaluate_with(stage, with_health, snapshot)));
+        reports.push((
+            format!("{} --health", stage.id),
+            evaluate_with(stage, with_health, snapshot),
+        ));
         reports.push((format!("{} --only", stage.id), evaluate_with(stage, only, snapshot)));
     }
     reports
@@ -191,7 +237,10 @@ fn recordings(folder: &Path) -> Vec<PathBuf> {
         let path = entry.expect("an entry").path();
         if path.is_dir() {
             files.extend(recordings(&path));
-        } else if path.extension().is_some_and(|extension| extension == "json" || extension == "looks") {
+        } else if path
+            .extension()
+            .is_some_and(|extension| extension == "json" || extension == "looks")
+        {
             files.push(path);
         }
     }
@@ -202,9 +251,19 @@ fn recordings(folder: &Path) -> Vec<PathBuf> {
 /// Several arguments for a gate, each with its name.
 fn arguments(parameter: Parameter) -> Vec<(String, Arguments)> {
     let to = (parameter == Parameter::Release).then(|| "4.4".parse().expect("a release"));
-    let of_nodes = |nodes: &[Subject]| Arguments { nodes: nodes.to_vec(), member: None, to };
-    let of_member = |id, endpoint| Arguments { member: Some(Member { id, endpoint }), ..Arguments::default() };
-    let address = Endpoint { host: "c9".to_owned(), port: 9093 };
+    let of_nodes = |nodes: &[Subject]| Arguments {
+        nodes: nodes.to_vec(),
+        member: None,
+        to,
+    };
+    let of_member = |id, endpoint| Arguments {
+        member: Some(Member { id, endpoint }),
+        ..Arguments::default()
+    };
+    let address = Endpoint {
+        host: "c9".to_owned(),
+        port: 9093,
+    };
     match parameter {
         Parameter::Nodes => [&NODES[..]]
             .into_iter()
@@ -213,11 +272,26 @@ fn arguments(parameter: Parameter) -> Vec<(String, Arguments)> {
             .collect(),
         Parameter::Broker => [1, 4].map(|id| (id.to_string(), of_member(id, None))).into(),
         Parameter::Controller => [(3002, None), (3002, Some(address.clone())), (3004, Some(address))]
-            .map(|(id, endpoint)| (format!("{:?}", Member { id, endpoint: endpoint.clone() }), of_member(id, endpoint)))
+            .map(|(id, endpoint)| {
+                (
+                    format!(
+                        "{:?}",
+                        Member {
+                            id,
+                            endpoint: endpoint.clone()
+                        }
+                    ),
+                    of_member(id, endpoint),
+                )
+            })
             .into(),
         Parameter::None | Parameter::Turn(_) | Parameter::Release => {
             let only = NODES.into_iter().filter(|node| parameter.accepts_only(*node)).map(Some);
-            [None].into_iter().chain(only).map(|only| (format!("{only:?}"), of_nodes(only.as_slice()))).collect()
+            [None]
+                .into_iter()
+                .chain(only)
+                .map(|only| (format!("{only:?}"), of_nodes(only.as_slice())))
+                .collect()
         }
     }
 }

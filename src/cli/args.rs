@@ -102,7 +102,11 @@ impl NodeArgs {
 
 impl From<NodeArgs> for StepArgs {
     fn from(NodeArgs { node, only }: NodeArgs) -> Self {
-        Self { arguments: node.into_iter().map(GateArgument::Node).collect(), only, ..Self::default() }
+        Self {
+            arguments: node.into_iter().map(GateArgument::Node).collect(),
+            only,
+            ..Self::default()
+        }
     }
 }
 

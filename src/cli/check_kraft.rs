@@ -23,7 +23,11 @@ UNKNOWN: the state could not be determined.
 /// Translates the arguments of the plugin. Others are returned unchanged.
 /// The error is the text that `-h` or `-V` prints.
 pub fn translate(args: Vec<OsString>) -> Result<Vec<OsString>, String> {
-    if args.first().and_then(|program| Path::new(program).file_name()).is_none_or(|name| name != NAME) {
+    if args
+        .first()
+        .and_then(|program| Path::new(program).file_name())
+        .is_none_or(|name| name != NAME)
+    {
         return Ok(args);
     }
     let (mut host, mut port) = (None, "9092".to_owned());
@@ -51,12 +55,22 @@ pub fn translate(args: Vec<OsString>) -> Result<Vec<OsString>, String> {
             flags.push(arg);
         }
     }
-    let has_command = flags.first().is_some_and(|first| !first.to_string_lossy().starts_with('-'));
+    let has_command = flags
+        .first()
+        .is_some_and(|first| !first.to_string_lossy().starts_with('-'));
     let command = (!has_command).then(|| "status".into());
     let address = host.map(|host| {
         let host = if host.contains(':') { format!("[{host}]") } else { host };
         format!("--bootstrap-server={host}:{port}")
     });
-    let own = address.into_iter().chain(["--output=nagios".to_owned()]).map(OsString::from);
-    Ok([OsString::from(NAME)].into_iter().chain(command).chain(flags).chain(own).collect())
+    let own = address
+        .into_iter()
+        .chain(["--output=nagios".to_owned()])
+        .map(OsString::from);
+    Ok([OsString::from(NAME)]
+        .into_iter()
+        .chain(command)
+        .chain(flags)
+        .chain(own)
+        .collect())
 }

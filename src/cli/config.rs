@@ -48,13 +48,21 @@ pub struct CliError {
 
 impl CliError {
     pub fn new(exit: &'static Exit, message: String) -> Self {
-        Self { exit, message, usage: None }
+        Self {
+            exit,
+            message,
+            usage: None,
+        }
     }
 }
 
 impl From<Usage> for CliError {
     fn from(usage: Usage) -> Self {
-        Self { exit: &exit::USAGE, message: usage.for_command_line(), usage: Some(usage) }
+        Self {
+            exit: &exit::USAGE,
+            message: usage.for_command_line(),
+            usage: Some(usage),
+        }
     }
 }
 
@@ -68,7 +76,12 @@ impl Document for CliError {
     }
 
     fn json(&self, command: &[String], _: bool) -> String {
-        json::line(command, Some(self.exit), "error", json::error(self.exit, &self.message, &self.usage))
+        json::line(
+            command,
+            Some(self.exit),
+            "error",
+            json::error(self.exit, &self.message, &self.usage),
+        )
     }
 
     fn nagios(&self, _: bool) -> String {
@@ -76,7 +89,10 @@ impl Document for CliError {
     }
 
     fn row(&self) -> Row {
-        Row { message: sanitize(&self.message), ..Row::default() }
+        Row {
+            message: sanitize(&self.message),
+            ..Row::default()
+        }
     }
 }
 
@@ -108,7 +124,10 @@ fn at_once(args: &ProbeArgs) -> Option<usize> {
 }
 
 fn accepted(args: &ProbeArgs) -> BTreeSet<Waiver> {
-    Waiver::known_defects().filter(|_| args.accept_known_defects).chain(args.accept.iter().copied()).collect()
+    Waiver::known_defects()
+        .filter(|_| args.accept_known_defects)
+        .chain(args.accept.iter().copied())
+        .collect()
 }
 
 /// Exit code 64 for invalid values.
@@ -122,7 +141,9 @@ pub fn resolve(args: &ProbeArgs, depth: Depth, settings: &Settings) -> Result<In
             snapshot.expected.ignored_topics = args.ignore_topic.iter().cloned().collect();
             Ok(Input::Recorded(snapshot))
         }
-        None => live(args, depth, ("timeout", args.timeout), settings)?.require_address().map(Input::Live),
+        None => live(args, depth, ("timeout", args.timeout), settings)?
+            .require_address()
+            .map(Input::Live),
     }
 }
 
@@ -173,10 +194,18 @@ fn live(args: &ProbeArgs, depth: Depth, timeout: (&str, Duration), settings: &Se
         first_response_timeout,
         concurrency: usize::from(args.concurrency),
     };
-    trust::refuse_readers_of_metrics(&plan, &access.scrapes, (has_untrusted_hosts, has_metrics_truststore), settings)?;
+    trust::refuse_readers_of_metrics(
+        &plan,
+        &access.scrapes,
+        (has_untrusted_hosts, has_metrics_truststore),
+        settings,
+    )?;
     access.scrapes.hosts.0.extend(metrics_endpoints::hosts(&plan));
     for message in unencrypted(&access, &plan) {
-        notices.warn(SettingsWarning::Properties(PropertyWarning::CredentialsUnencrypted), sentence(message));
+        notices.warn(
+            SettingsWarning::Properties(PropertyWarning::CredentialsUnencrypted),
+            sentence(message),
+        );
     }
     let expected = Expected {
         brokers: args.expect_brokers.clone(),
@@ -188,20 +217,31 @@ fn live(args: &ProbeArgs, depth: Depth, timeout: (&str, Duration), settings: &Se
         ignored_topics: args.ignore_topic.iter().cloned().collect(),
         ..Expected::default()
     };
-    Ok(Live { plan, expected, timeout: probe_timeout, access, notices })
+    Ok(Live {
+        plan,
+        expected,
+        timeout: probe_timeout,
+        access,
+        notices,
+    })
 }
 
 /// Lists credentials that would be sent to remote hosts without TLS. SCRAM and Kerberos never send the password.
 fn unencrypted(access: &ClientSecurity, plan: &Plan) -> Vec<String> {
     let is_remote = |address: &Address| !is_local(&address.endpoint.host);
-    let roles = [("brokers", &access.brokers, &plan.brokers), ("controllers", &access.controllers, &plan.controllers)];
+    let roles = [
+        ("brokers", &access.brokers, &plan.brokers),
+        ("controllers", &access.controllers, &plan.controllers),
+    ];
     let mut warnings: Vec<String> = Vec::new();
     for (role, security, addresses) in roles {
         let mechanism = security.login.as_ref().map(|login| login.mechanism());
         let mechanism =
             mechanism.filter(|mechanism| security.tls.is_none() && ["PLAIN", "OAUTHBEARER"].contains(mechanism));
         if let Some(mechanism) = mechanism.filter(|_| addresses.iter().any(is_remote)) {
-            warnings.push(format!("{mechanism} sends credentials to the {role} without encryption. Use SASL_SSL"));
+            warnings.push(format!(
+                "{mechanism} sends credentials to the {role} without encryption. Use SASL_SSL"
+            ));
         }
     }
     if access.scrapes.authorization.is_some() && metrics_endpoints::are_unencrypted(plan) {
@@ -213,7 +253,11 @@ fn unencrypted(access: &ClientSecurity, plan: &Plan) -> Vec<String> {
 impl Live {
     fn require_address(self) -> Result<Self, CliError> {
         let has_no_address = self.plan.brokers.is_empty() && self.plan.controllers.is_empty();
-        if has_no_address { Err(Usage::NoAddress.into()) } else { Ok(self) }
+        if has_no_address {
+            Err(Usage::NoAddress.into())
+        } else {
+            Ok(self)
+        }
     }
 }
 
@@ -221,11 +265,16 @@ pub(crate) fn recording(flag: &str, file: &Path, depth: Depth) -> Result<Snapsho
     let cli_error = |reason: &str| config_error(format!("{flag} {}: {reason}", file.display()));
     let reader = File::open(file).map_err(|error| cli_error(&error.to_string()))?;
     let mut bytes = Vec::new();
-    reader.take(RECORDING_LIMIT + 1).read_to_end(&mut bytes).map_err(|error| cli_error(&error.to_string()))?;
+    reader
+        .take(RECORDING_LIMIT + 1)
+        .read_to_end(&mut bytes)
+        .map_err(|error| cli_error(&error.to_string()))?;
     if bytes.len() as u64 > RECORDING_LIMIT {
         return Err(cli_error(&format!("the file is larger than {RECORDING_LIMIT} bytes")));
     }
-    let snapshot = encoding::decode(&bytes).and_then(recording::read).map_err(|reason| cli_error(&reason))?;
+    let snapshot = encoding::decode(&bytes)
+        .and_then(recording::read)
+        .map_err(|reason| cli_error(&reason))?;
     if snapshot.depth < depth {
         return Err(cli_error(match depth {
             Depth::Upgrade => {
@@ -247,7 +296,11 @@ pub(crate) fn config_error(message: String) -> CliError {
 
 /// Errors in the config file exit with 78 instead of 64.
 pub(crate) fn error_at(origin: &Origin, message: String) -> CliError {
-    if matches!(origin, Origin::File(_)) { config_error(message) } else { usage_error(message) }
+    if matches!(origin, Origin::File(_)) {
+        config_error(message)
+    } else {
+        usage_error(message)
+    }
 }
 
 #[derive(Debug)]
@@ -283,9 +336,14 @@ pub fn waiting(probe: &ProbeArgs, depth: Depth, args: &WaitingArgs, settings: &S
         slow_after: args.slow_after,
         slow_repeat: args.slow_repeat,
     };
-    let minimum = rules.stable_for.max(rules.interval * u32::from(rules.samples.saturating_sub(1)));
+    let minimum = rules
+        .stable_for
+        .max(rules.interval * u32::from(rules.samples.saturating_sub(1)));
     if minimum >= rules.timeout {
-        let (timeout, minimum) = (humantime::format_duration(rules.timeout), humantime::format_duration(minimum));
+        let (timeout, minimum) = (
+            humantime::format_duration(rules.timeout),
+            humantime::format_duration(minimum),
+        );
         return Err(config_error(format!(
             "--timeout: {timeout} is too short. --stable-for, --samples and --interval require more than {minimum}"
         )));
@@ -296,6 +354,9 @@ pub fn waiting(probe: &ProbeArgs, depth: Depth, args: &WaitingArgs, settings: &S
         (Trigger::Blocked, &args.on_blocked),
         (Trigger::Complete, &args.on_complete),
     ];
-    let hooks = hooks.into_iter().filter_map(|(trigger, argv)| Some((trigger, argv.clone()?))).collect();
+    let hooks = hooks
+        .into_iter()
+        .filter_map(|(trigger, argv)| Some((trigger, argv.clone()?)))
+        .collect();
     Ok(Waiting { live, rules, hooks })
 }

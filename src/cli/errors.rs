@@ -16,7 +16,11 @@ pub(crate) fn to_cli_error(error: &clap::Error, elsewhere: &[Flag]) -> CliError 
     let arg = name(text(error, ContextKind::InvalidArg));
     let flag = arg.trim_start_matches("--");
     let origin = origin(elsewhere, flag);
-    let name_at_origin = if arg.starts_with('-') { origin.name(flag) } else { noun(arg).to_owned() };
+    let name_at_origin = if arg.starts_with('-') {
+        origin.name(flag)
+    } else {
+        noun(arg).to_owned()
+    };
     let value = text(error, ContextKind::InvalidValue);
     let message = match error.kind() {
         ErrorKind::InvalidSubcommand => {
@@ -33,7 +37,11 @@ pub(crate) fn to_cli_error(error: &clap::Error, elsewhere: &[Flag]) -> CliError 
         ErrorKind::UnknownArgument if arg.starts_with('-') => {
             let hint = suggestion(error, ContextKind::SuggestedArg).unwrap_or("--help lists all flags".to_owned());
             if arg != flag {
-                return Usage::UnknownFlag { flag: flag.to_owned(), hint }.into();
+                return Usage::UnknownFlag {
+                    flag: flag.to_owned(),
+                    hint,
+                }
+                .into();
             }
             format!("unknown flag '{arg}'. {hint}")
         }
@@ -50,25 +58,39 @@ pub(crate) fn to_cli_error(error: &clap::Error, elsewhere: &[Flag]) -> CliError 
             Some(reason) => format!("{name_at_origin}: invalid value '{value}' ({reason})"),
             None => format!("{name_at_origin}: invalid value '{value}'"),
         },
-        ErrorKind::MissingRequiredArgument => {
-            missing(texts(error, ContextKind::InvalidArg).first().map_or("", |arg| name(arg)))
-        }
+        ErrorKind::MissingRequiredArgument => missing(
+            texts(error, ContextKind::InvalidArg)
+                .first()
+                .map_or("", |arg| name(arg)),
+        ),
         ErrorKind::ArgumentConflict => {
-            let others: Vec<&str> = texts(error, ContextKind::PriorArg).iter().map(|other| noun(name(other))).collect();
+            let others: Vec<&str> = texts(error, ContextKind::PriorArg)
+                .iter()
+                .map(|other| noun(name(other)))
+                .collect();
             if others.is_empty() || others == [arg] {
                 format!("{name_at_origin} can't be repeated")
             } else {
                 format!("{name_at_origin} can't be combined with {}", others.join(", "))
             }
         }
-        _ => error.to_string().lines().next().unwrap_or_default().trim_start_matches("error: ").to_owned(),
+        _ => error
+            .to_string()
+            .lines()
+            .next()
+            .unwrap_or_default()
+            .trim_start_matches("error: ")
+            .to_owned(),
     };
     error_at(origin, message)
 }
 
 pub(crate) fn unknown_value(value: &str, valid: &[String]) -> String {
     let hint = did_you_mean(value, valid.iter().map(String::as_str));
-    format!("unknown value '{value}'. {}", hint.unwrap_or_else(|| format!("Use {}", one_of(valid))))
+    format!(
+        "unknown value '{value}'. {}",
+        hint.unwrap_or_else(|| format!("Use {}", one_of(valid)))
+    )
 }
 
 /// `placeholder` is that of a positional argument.

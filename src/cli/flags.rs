@@ -35,7 +35,10 @@ pub(crate) fn subcommand_flags(command: &Command, matches: &ArgMatches, elsewher
     let set_args = settable_args(command).map(|(_, arg)| arg).filter(|arg| is_set(arg));
     let excluded: Vec<&Arg> = set_args.flat_map(|arg| command.get_arg_conflicts_with(arg)).collect();
     let to_flag = |(key, arg): (&str, &Arg)| {
-        let known = elsewhere.iter().map(|flag| &flag.setting).find(|setting| setting.key == key);
+        let known = elsewhere
+            .iter()
+            .map(|flag| &flag.setting)
+            .find(|setting| setting.key == key);
         let raw = matches.get_raw(arg.get_id().as_str());
         // A list of addresses can end with a comma.
         let texts = raw.map(|texts| texts.filter(|text| !text.is_empty()));
@@ -52,7 +55,11 @@ pub(crate) fn subcommand_flags(command: &Command, matches: &ArgMatches, elsewher
             value: value.or_else(|| known?.value.clone()),
             origin: known.map_or(origin, |setting| setting.origin.clone()),
         };
-        Flag { setting, action: arg.get_action().clone(), is_excluded: excluded.contains(&arg) }
+        Flag {
+            setting,
+            action: arg.get_action().clone(),
+            is_excluded: excluded.contains(&arg),
+        }
     };
     settable_args(command).map(to_flag).collect()
 }
@@ -60,7 +67,10 @@ pub(crate) fn subcommand_flags(command: &Command, matches: &ArgMatches, elsewher
 /// Adds the settings of the environment and the config file to the arguments.
 pub(crate) fn with(args: &[OsString], flags: &[Flag]) -> Vec<OsString> {
     // Arguments after `--` aren't flags.
-    let end = args.iter().position(|arg| arg == OsStr::new("--")).unwrap_or(args.len());
+    let end = args
+        .iter()
+        .position(|arg| arg == OsStr::new("--"))
+        .unwrap_or(args.len());
     let (before, after) = args.split_at(end);
     let external = flags
         .iter()
@@ -72,7 +82,12 @@ pub(crate) fn with(args: &[OsString], flags: &[Flag]) -> Vec<OsString> {
         Some(Value::List(texts)) => texts.iter().map(|text| format!("--{key}={text}")).collect(),
         Some(Value::Truth(false)) | None => Vec::new(),
     });
-    before.iter().cloned().chain(external.map(OsString::from)).chain(after.iter().cloned()).collect()
+    before
+        .iter()
+        .cloned()
+        .chain(external.map(OsString::from))
+        .chain(after.iter().cloned())
+        .collect()
 }
 
 /// Returns arguments with their long names. `--help` and `--version` can't be set elsewhere.

@@ -24,8 +24,14 @@ const GROUPS: [(&str, &[&str]); 3] = [
 ];
 
 /// Rare flags, and those with a twin. The help of `config` has them all, because they are keys of the config file.
-const RARE: [&str; 6] =
-    ["findings", "accept-known-defects", "soak-proof", "samples", "blocked-samples", "probe-timeout"];
+const RARE: [&str; 6] = [
+    "findings",
+    "accept-known-defects",
+    "soak-proof",
+    "samples",
+    "blocked-samples",
+    "probe-timeout",
+];
 
 /// A gate has the most flags, so its long help leaves these to other commands, with all flags for metrics and hooks.
 const RARE_FOR_GATE: [&str; 14] = [
@@ -55,7 +61,15 @@ fn useless_flags(command: &str) -> &'static [&'static str] {
 
         "health" => &["health", "soak", "at-once", "accept"],
         "wait" => &["all", "from", "wait"],
-        "clients" => &["soak", "at-once", "accept", "ignore-topic", "zookeeper", "metric", "color"],
+        "clients" => &[
+            "soak",
+            "at-once",
+            "accept",
+            "ignore-topic",
+            "zookeeper",
+            "metric",
+            "color",
+        ],
         "doctor" => &["soak", "at-once", "accept", "ignore-topic", "all", "from", "color"],
         "config" => &["accept", "ignore-topic", "all", "from", "snapshot", "color"],
         "explain" => &["cluster", "all", "config", "quiet", "color"],
@@ -73,17 +87,28 @@ pub(crate) fn for_program(program: Command) -> Command {
         // Writing to a string can't fail.
         let _ = writeln!(commands, " {heading}");
         for command in names.iter().filter_map(|name| program.find_subcommand(name)) {
-            let _ =
-                writeln!(commands, "  {:<9} {}", command.get_name(), command.get_about().cloned().unwrap_or_default());
+            let _ = writeln!(
+                commands,
+                "  {:<9} {}",
+                command.get_name(),
+                command.get_about().cloned().unwrap_or_default()
+            );
         }
     }
     // Replaces clap's flag, whose text mentions the other spelling.
-    let flag = Arg::new("help").short('h').long("help").global(true).action(ArgAction::Help).help("Print help");
+    let flag = Arg::new("help")
+        .short('h')
+        .long("help")
+        .global(true)
+        .action(ArgAction::Help)
+        .help("Print help");
     let usage = "Usage: kraft-check COMMAND -b HOST:PORT [OPTIONS]";
     program
         .disable_help_flag(true)
         .arg(flag)
-        .help_template(format!("{{about}}\n\n{usage}\n\nCommands:\n{commands}\nOptions:\n{{options}}{{after-help}}"))
+        .help_template(format!(
+            "{{about}}\n\n{usage}\n\nCommands:\n{commands}\nOptions:\n{{options}}{{after-help}}"
+        ))
         .after_help(format!(
             "{}\n-b is the address of any broker. kraft-check COMMAND -h describes a command.\n\nExit codes\n{RULE}\n\
              kraft-check explain exit-codes lists all.\n",
@@ -102,12 +127,28 @@ pub(crate) fn for_command(command: Command) -> Command {
         Some(_) if name == "gate" => for_gate(arg),
         _ => arg,
     });
-    let gates = if name == "gate" { format!("{}\n", gates()) } else { String::new() };
+    let gates = if name == "gate" {
+        format!("{}\n", gates())
+    } else {
+        String::new()
+    };
     let text = gates + examples(&name);
-    let has_more = command.get_arguments().any(|arg| arg.is_hide_short_help_set() && !arg.is_hide_set());
-    let (extent, footer) = if name == "gate" { ("more", MORE_FOR_GATE) } else { ("all", "") };
-    let more = if has_more { format!("\nkraft-check {name} --help lists {extent} flags.") } else { String::new() };
-    command.after_help(format!("{text}{more}").trim_start().to_owned()).after_long_help(text + footer)
+    let has_more = command
+        .get_arguments()
+        .any(|arg| arg.is_hide_short_help_set() && !arg.is_hide_set());
+    let (extent, footer) = if name == "gate" {
+        ("more", MORE_FOR_GATE)
+    } else {
+        ("all", "")
+    };
+    let more = if has_more {
+        format!("\nkraft-check {name} --help lists {extent} flags.")
+    } else {
+        String::new()
+    };
+    command
+        .after_help(format!("{text}{more}").trim_start().to_owned())
+        .after_long_help(text + footer)
 }
 
 /// A flag that other commands have too only gets its first sentence.

@@ -23,17 +23,24 @@ impl FromStr for Output {
     type Err = InvalidValue;
 
     fn from_str(text: &str) -> Result<Self, InvalidValue> {
-        let (format_name, file) =
-            text.split_once('=').map_or((text, None), |(format_name, file)| (format_name, Some(file)));
+        let (format_name, file) = text
+            .split_once('=')
+            .map_or((text, None), |(format_name, file)| (format_name, Some(file)));
         let format = Format::from_str(format_name, false).map_err(|_| {
             let names = Format::value_variants().iter().filter_map(ValueEnum::to_possible_value);
-            let names = names.map(|name| name.get_name().to_owned()).collect::<Vec<_>>().join(", ");
+            let names = names
+                .map(|name| name.get_name().to_owned())
+                .collect::<Vec<_>>()
+                .join(", ");
             InvalidValue(format!("unknown format '{format_name}'. Use one of {names}"))
         })?;
         if file == Some("") {
             return Err(InvalidValue(format!("'{text}' has no file name")));
         }
-        Ok(Self { format, file: file.map(PathBuf::from) })
+        Ok(Self {
+            format,
+            file: file.map(PathBuf::from),
+        })
     }
 }
 
@@ -64,7 +71,13 @@ pub fn parse_output_args_leniently(args: &[OsString]) -> OutputArgs {
     }
     let quiet =
         words(args).any(|arg| arg == "--quiet" || switches(arg).is_some_and(|(before, _)| before.contains('q')));
-    OutputArgs { output, findings: false, quiet, verbose: 0, color: ColorChoice::Auto }
+    OutputArgs {
+        output,
+        findings: false,
+        quiet,
+        verbose: 0,
+        color: ColorChoice::Auto,
+    }
 }
 
 /// Finds the values of `-o` in all forms that clap accepts, such as `-o json`, `-ojson` and `-qvo=json`.
@@ -76,7 +89,9 @@ fn output_values(args: &[OsString]) -> impl Iterator<Item = &str> {
             let joined = match (arg, arg.strip_prefix("--output="), switches(arg)) {
                 ("--output", ..) => Some(""),
                 (_, Some(value), _) => Some(value),
-                (_, _, Some((_, rest))) => rest.strip_prefix('o').map(|rest| rest.strip_prefix('=').unwrap_or(rest)),
+                (_, _, Some((_, rest))) => rest
+                    .strip_prefix('o')
+                    .map(|rest| rest.strip_prefix('=').unwrap_or(rest)),
                 _ => None,
             };
             match joined {
@@ -93,7 +108,10 @@ fn output_values(args: &[OsString]) -> impl Iterator<Item = &str> {
 }
 
 fn words(args: &[OsString]) -> impl Iterator<Item = &str> {
-    args.iter().skip(1).map(|arg| arg.to_str().unwrap_or_default()).take_while(|arg| *arg != "--")
+    args.iter()
+        .skip(1)
+        .map(|arg| arg.to_str().unwrap_or_default())
+        .take_while(|arg| *arg != "--")
 }
 
 /// Splits combined short flags. For example, `-qvo=json` becomes `qv` and `o=json`.
@@ -128,12 +146,18 @@ pub struct OutputArgs {
 impl OutputArgs {
     /// For files and pipes.
     pub fn style(&self) -> Style {
-        Style { findings: self.findings || self.verbose > 0, times: self.verbose > 0, ..Style::default() }
+        Style {
+            findings: self.findings || self.verbose > 0,
+            times: self.verbose > 0,
+            ..Style::default()
+        }
     }
 }
 
 fn output_help() -> String {
     let formats = Format::value_variants().iter().filter(|format| !format.has_events());
-    let names = formats.filter_map(ValueEnum::to_possible_value).map(|name| name.get_name().to_owned());
+    let names = formats
+        .filter_map(ValueEnum::to_possible_value)
+        .map(|name| name.get_name().to_owned());
     format!("Output format: {}", one_of(&names.collect::<Vec<_>>()))
 }

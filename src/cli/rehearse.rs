@@ -101,7 +101,10 @@ fn fault(text: &str) -> Result<NodeFault, BoxedError> {
         (fault.name(), format!("{target}{description}"))
     });
     let rows: Vec<_> = rows.collect();
-    Err(RequestedList(table(rows.iter().map(|(name, description)| (*name, description.as_str())))).into())
+    Err(RequestedList(table(
+        rows.iter().map(|(name, description)| (*name, description.as_str())),
+    ))
+    .into())
 }
 
 fn table<'a>(rows: impl Iterator<Item = (&'a str, &'a str)> + Clone) -> String {
@@ -123,13 +126,17 @@ impl FromStr for NodeFault {
             .split_once('=')
             .ok_or_else(|| InvalidValue(format!("'{text}' is invalid. Use NODE=FAULT, such as 2=silent")))?;
         let node = node_id(node).ok_or_else(|| InvalidValue(format!("'{node}' is not a node id. Use NODE=FAULT")))?;
-        let (name, duration) = fault.split_once(':').map_or((fault, None), |(name, value)| (name, Some(value)));
+        let (name, duration) = fault
+            .split_once(':')
+            .map_or((fault, None), |(name, value)| (name, Some(value)));
         let Some((fault, ..)) = Fault::ALL.into_iter().find(|(fault, ..)| fault.name() == name) else {
             let hint = did_you_mean(name, Fault::ALL.iter().map(|(fault, ..)| fault.name()));
             let hint = hint.unwrap_or_else(|| "--fault help lists the faults".to_owned());
             return Err(InvalidValue(format!("unknown fault '{name}'. {hint}")));
         };
-        let Some(duration) = duration else { return Ok(Self { node, fault }) };
+        let Some(duration) = duration else {
+            return Ok(Self { node, fault });
+        };
         let duration = humantime::parse_duration(duration)
             .map_err(|_| InvalidValue(format!("'{duration}' is not a duration. Use a value such as 3s")))?;
         let fault = match fault {

@@ -85,7 +85,10 @@ pub struct CapturedOutput {
 
 impl CapturedOutput {
     pub fn on_terminal(width: usize) -> Self {
-        Self { room: Some(width), ..Self::default() }
+        Self {
+            room: Some(width),
+            ..Self::default()
+        }
     }
 }
 
@@ -125,7 +128,10 @@ impl Terminal {
     pub fn of_stdout() -> Self {
         let unset = |name| std::env::var_os(name).is_none_or(|value| value.is_empty());
         let width = status_line::width(&io::stdout());
-        Self { coloured: width.is_some() && unset("NO_COLOR") && !is_dumb(), width }
+        Self {
+            coloured: width.is_some() && unset("NO_COLOR") && !is_dumb(),
+            width,
+        }
     }
 }
 
@@ -154,7 +160,11 @@ pub fn write_file(file: &Path, text: &str) -> io::Result<()> {
         (_, Ok(metadata)) => {
             let is_pipe = metadata.file_type().is_fifo();
             // Another descriptor of a regular file starts at its beginning.
-            let target = if is_pipe { open_pipe(file) } else { OpenOptions::new().append(true).open(file) };
+            let target = if is_pipe {
+                open_pipe(file)
+            } else {
+                OpenOptions::new().append(true).open(file)
+            };
             target.and_then(|mut target| target.write_all(text.as_bytes()))
         }
         (_, Err(_)) => replace(file, text, 0o666, |_| Ok(())),
@@ -164,7 +174,9 @@ pub fn write_file(file: &Path, text: &str) -> io::Result<()> {
 
 /// Writes a file with the owner and the mode of another one. Its content is never readable for others in between.
 pub(crate) fn write_like(original: Option<&Path>, file: &Path, bytes: &[u8]) -> io::Result<()> {
-    let metadata = original.map(|it| fs::metadata(it).map_err(|error| with_path(it, &error))).transpose()?;
+    let metadata = original
+        .map(|it| fs::metadata(it).map_err(|error| with_path(it, &error)))
+        .transpose()?;
     let result = match fs::metadata(file) {
         Ok(existing) if !existing.is_file() => Err(io::Error::other("not a regular file")),
         _ => {
@@ -186,7 +198,9 @@ fn keep_readers(original: &Metadata, part: &File) -> io::Result<()> {
     if (new.uid(), new.gid()) == (original.uid(), original.gid()) || original.mode() & 0o004 != 0 {
         return Ok(());
     }
-    Err(io::Error::other("this user can't keep the owner and group of the old file, so run kraft-check as root"))
+    Err(io::Error::other(
+        "this user can't keep the owner and group of the old file, so run kraft-check as root",
+    ))
 }
 
 /// Also through links.
@@ -248,8 +262,14 @@ fn replace(
     // Other users can't guess this name and create the file first.
     name.push(format!(".{:016x}.part", fastrand::u64(..)));
     let part_path = Path::new(&name);
-    let mut part = OpenOptions::new().write(true).create_new(true).mode(mode).open(part_path)?;
-    let result = prepare(&part).and_then(|()| part.write_all(text.as_ref())).and_then(|()| part.sync_all());
+    let mut part = OpenOptions::new()
+        .write(true)
+        .create_new(true)
+        .mode(mode)
+        .open(part_path)?;
+    let result = prepare(&part)
+        .and_then(|()| part.write_all(text.as_ref()))
+        .and_then(|()| part.sync_all());
     result.and_then(|()| fs::rename(part_path, file)).inspect_err(|_| {
         // The first error is more useful than a failed cleanup.
         let _ = fs::remove_file(part_path);
@@ -267,7 +287,11 @@ pub struct TemporaryFile {
 impl TemporaryFile {
     /// Fails with `AlreadyExists` if there is a file without this heading, which another program or user wrote.
     pub fn claim(path: &'static Path, heading: &'static str) -> io::Result<Self> {
-        let file = Self { path, heading, text: String::new() };
+        let file = Self {
+            path,
+            heading,
+            text: String::new(),
+        };
         match fs::symlink_metadata(path) {
             Ok(_) if !file.is_ours() => {
                 let message = format!("{} exists and belongs to another program", path.display());
@@ -280,8 +304,9 @@ impl TemporaryFile {
     pub fn write(&mut self, text: &str) -> io::Result<()> {
         self.text = format!("{}{text}", self.heading);
         // kraft-check rejects a config file that other users can change, which depends on the umask.
-        let result =
-            replace(self.path, &self.text, PRIVATE, |part| part.set_permissions(Permissions::from_mode(0o644)));
+        let result = replace(self.path, &self.text, PRIVATE, |part| {
+            part.set_permissions(Permissions::from_mode(0o644))
+        });
         result.map_err(|error| with_path(self.path, &error))
     }
 

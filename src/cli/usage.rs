@@ -38,11 +38,17 @@ pub enum Usage {
 
 impl Usage {
     pub(crate) fn misplaced(flag: &str, rule: &str) -> Self {
-        Self::MisplacedFlag { flag: flag.to_owned(), rule: rule.to_owned() }
+        Self::MisplacedFlag {
+            flag: flag.to_owned(),
+            rule: rule.to_owned(),
+        }
     }
 
     pub(crate) fn invalid(flag: &str, reason: impl Into<String>) -> Self {
-        Self::InvalidValue { flag: flag.to_owned(), reason: reason.into() }
+        Self::InvalidValue {
+            flag: flag.to_owned(),
+            reason: reason.into(),
+        }
     }
 
     pub(crate) fn for_command_line(&self) -> String {
@@ -69,7 +75,10 @@ impl Usage {
             }
             Self::UnknownFlag { flag, .. } => format!("{} doesn't apply to this check", parameter_name(flag)),
             Self::NeedsWait { flag } => {
-                format!("{} needs wait_seconds, with stage, gate or health", parameter_name(flag))
+                format!(
+                    "{} needs wait_seconds, with stage, gate or health",
+                    parameter_name(flag)
+                )
             }
             Self::MisplacedFlag { flag, rule } => format!("{} {rule}", parameter_name(flag)),
             Self::InvalidValue { flag, reason } => format!("{}: {reason}", parameter_name(flag)),
@@ -82,5 +91,9 @@ impl Usage {
 
 /// The parameter of the MCP tools that stands for this flag.
 pub(crate) fn parameter_name(flag: &str) -> String {
-    if flag == "wait" { "wait_seconds".to_owned() } else { flag.replace('-', "_") }
+    if flag == "wait" {
+        "wait_seconds".to_owned()
+    } else {
+        flag.replace('-', "_")
+    }
 }

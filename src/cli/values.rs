@@ -30,18 +30,28 @@ pub struct InvalidValue(pub String);
 
 /// Parses `500ms`, `90s` or `15m`. A number without a unit is in seconds. The maximum is one day.
 pub(crate) fn duration(text: &str) -> Result<Duration, InvalidValue> {
-    duration_up_to(Duration::from_hours(24), text)
-        .ok_or_else(|| InvalidValue(format!("'{text}' is not a duration from 1ms to 24h, such as 90s or 15m")))
+    duration_up_to(Duration::from_hours(24), text).ok_or_else(|| {
+        InvalidValue(format!(
+            "'{text}' is not a duration from 1ms to 24h, such as 90s or 15m"
+        ))
+    })
 }
 
 /// Up to 90 days, because no migration should stay unfinished for longer.
 pub(crate) fn pause(text: &str) -> Result<Duration, InvalidValue> {
-    duration_up_to(Duration::from_hours(90 * 24), text)
-        .ok_or_else(|| InvalidValue(format!("'{text}' is not a duration up to 90days, such as 72h or 14days")))
+    duration_up_to(Duration::from_hours(90 * 24), text).ok_or_else(|| {
+        InvalidValue(format!(
+            "'{text}' is not a duration up to 90days, such as 72h or 14days"
+        ))
+    })
 }
 
 pub(crate) fn pause_or_zero(text: &str) -> Result<Duration, InvalidValue> {
-    if ["0", "0s"].contains(&text) { Ok(Duration::ZERO) } else { pause(text) }
+    if ["0", "0s"].contains(&text) {
+        Ok(Duration::ZERO)
+    } else {
+        pause(text)
+    }
 }
 
 /// Means seconds.
@@ -50,19 +60,29 @@ pub(crate) fn is_bare_number(text: &str) -> bool {
 }
 
 fn duration_up_to(max: Duration, text: &str) -> Option<Duration> {
-    let bare = text.parse::<u32>().ok().map(|seconds| Duration::from_secs(u64::from(seconds)));
+    let bare = text
+        .parse::<u32>()
+        .ok()
+        .map(|seconds| Duration::from_secs(u64::from(seconds)));
     let duration = bare.or_else(|| humantime::parse_duration(text).ok());
     duration.filter(|duration| !duration.is_zero() && *duration <= max)
 }
 
 pub(crate) fn duration_or_zero(text: &str) -> Result<Duration, InvalidValue> {
-    if ["0", "0s"].contains(&text) { Ok(Duration::ZERO) } else { duration(text) }
+    if ["0", "0s"].contains(&text) {
+        Ok(Duration::ZERO)
+    } else {
+        duration(text)
+    }
 }
 
 /// Accepts only digits, at most 2³¹−1, like Kafka.
 pub(crate) fn node_id(text: &str) -> Option<NodeId> {
     let text = text.trim();
-    text.bytes().all(|byte| byte.is_ascii_digit()).then(|| text.parse().ok()).flatten()
+    text.bytes()
+        .all(|byte| byte.is_ascii_digit())
+        .then(|| text.parse().ok())
+        .flatten()
 }
 
 pub(crate) fn node_ids(text: &str) -> Result<BTreeSet<NodeId>, InvalidValue> {
@@ -71,7 +91,9 @@ pub(crate) fn node_ids(text: &str) -> Result<BTreeSet<NodeId>, InvalidValue> {
         let (first, last) = part.split_once('-').unwrap_or((part, part));
         let range = node_id(first).zip(node_id(last)).filter(|(first, last)| first <= last);
         let Some((first, last)) = range else {
-            return Err(InvalidValue(format!("'{part}' is not an id or a range, such as 1-50,60")));
+            return Err(InvalidValue(format!(
+                "'{part}' is not an id or a range, such as 1-50,60"
+            )));
         };
         if ids.len() + usize::try_from(last - first).unwrap_or(usize::MAX) >= IDS_MAX {
             return Err(InvalidValue(format!("'{part}' exceeds the limit of {IDS_MAX} ids")));
@@ -98,7 +120,9 @@ pub(crate) fn node(text: &str) -> Result<Selector, InvalidValue> {
         (Some("broker"), Some(id)) => Ok(Selector::Node(Subject::Broker(id))),
         (Some("controller"), Some(id)) => Ok(Selector::Node(Subject::Controller(id))),
         (Some("rack"), _) if !id.is_empty() => Ok(Selector::Rack(id.to_owned())),
-        _ => Err(InvalidValue(format!("'{text}' is not a node, such as 7, broker/7 or controller/3001"))),
+        _ => Err(InvalidValue(format!(
+            "'{text}' is not a node, such as 7, broker/7 or controller/3001"
+        ))),
     }
 }
 
@@ -136,7 +160,10 @@ pub(crate) fn gate_argument(text: &str) -> Result<GateArgument, InvalidValue> {
     if text.contains([':', '@']) && !text.starts_with("rack/") {
         let Address { id, endpoint } = text.parse()?;
         let id = id.ok_or_else(|| InvalidValue(format!("'{text}' has no node id. Use ID@{text}")))?;
-        return Ok(GateArgument::NewNode(Member { id, endpoint: Some(endpoint) }));
+        return Ok(GateArgument::NewNode(Member {
+            id,
+            endpoint: Some(endpoint),
+        }));
     }
     if text.contains('.') && text.starts_with(|first: char| first.is_ascii_digit()) {
         return text
@@ -161,12 +188,18 @@ pub(crate) fn cluster_id(text: &str) -> Result<String, InvalidValue> {
     if !text.is_empty() && !is_flag && text.chars().all(|c| c.is_ascii_graphic()) {
         return Ok(text.to_owned());
     }
-    Err(InvalidValue(format!("'{text}' is not a cluster id. Copy the id from meta.properties")))
+    Err(InvalidValue(format!(
+        "'{text}' is not a cluster id. Copy the id from meta.properties"
+    )))
 }
 
 pub(crate) fn zookeeper(text: &str) -> Result<ConnectString, InvalidValue> {
     let shown = if text.contains('@') { MASK } else { text };
-    let error = || InvalidValue(format!("'{shown}' is not an address of ZooKeeper, such as zk1:2181,zk2:2181/kafka"));
+    let error = || {
+        InvalidValue(format!(
+            "'{shown}' is not an address of ZooKeeper, such as zk1:2181,zk2:2181/kafka"
+        ))
+    };
     ConnectString::parse(text).ok_or_else(error)
 }
 
@@ -214,7 +247,11 @@ fn is_directory_id(text: &str) -> bool {
 pub type ListedAddress = Option<Address>;
 
 pub(crate) fn listed_address(text: &str) -> Result<ListedAddress, InvalidValue> {
-    if text.trim().is_empty() { Ok(None) } else { text.parse().map(Some) }
+    if text.trim().is_empty() {
+        Ok(None)
+    } else {
+        text.parse().map(Some)
+    }
 }
 
 /// Parses `[ID@]HOST:PORT`.
@@ -229,17 +266,23 @@ impl FromStr for Address {
             Some((name, address)) if is_listener(name) => address,
             // The message omits the URL, because it can contain a password.
             Some(_) => {
-                return Err(InvalidValue("a URL is not the address of a node. Use [ID@]HOST:PORT".to_owned()));
+                return Err(InvalidValue(
+                    "a URL is not the address of a node. Use [ID@]HOST:PORT".to_owned(),
+                ));
             }
         };
         if text.contains(|c: char| c == ';' || c.is_whitespace()) {
-            return Err(InvalidValue("addresses must be separated by a comma, not by a blank or ;".to_owned()));
+            return Err(InvalidValue(
+                "addresses must be separated by a comma, not by a blank or ;".to_owned(),
+            ));
         }
         let (id, host_port) = match text.split_once('@') {
             None => (None, text),
             // The message omits the text, because it can contain a password.
             Some((id, rest)) if id.contains(':') || rest.contains('@') => {
-                return Err(InvalidValue("an address can't contain a user or password. Use [ID@]HOST:PORT".to_owned()));
+                return Err(InvalidValue(
+                    "an address can't contain a user or password. Use [ID@]HOST:PORT".to_owned(),
+                ));
             }
             Some((id, host_port)) => {
                 let invalid_id = || InvalidValue(format!("'{id}' in '{text}' is not a node id. Use ID@HOST:PORT"));
@@ -248,14 +291,18 @@ impl FromStr for Address {
         };
         if let Some((address, directory)) = host_port.rsplit_once(':').filter(|(_, last)| is_directory_id(last)) {
             let id = id.map_or_else(String::new, |id: NodeId| format!("{id}@"));
-            return Err(InvalidValue(format!("'{text}' ends with the directory id {directory}. Use {id}{address}")));
+            return Err(InvalidValue(format!(
+                "'{text}' ends with the directory id {directory}. Use {id}{address}"
+            )));
         }
         let missing_port = || error("no port");
         let (host, port) = host_port.rsplit_once(':').ok_or_else(missing_port)?;
         let host = match host.strip_prefix('[') {
             Some(inner) => inner.strip_suffix(']').ok_or_else(missing_port)?,
             None if host.contains(':') => {
-                return Err(InvalidValue(format!("'{text}' needs brackets around the IPv6 address, as in [::1]:9092")));
+                return Err(InvalidValue(format!(
+                    "'{text}' needs brackets around the IPv6 address, as in [::1]:9092"
+                )));
             }
             None => host,
         };
@@ -264,7 +311,13 @@ impl FromStr for Address {
         if host.is_empty() || host.contains(|c: char| c.is_whitespace() || c.is_control() || "/@[]".contains(c)) {
             return Err(error("no valid host name"));
         }
-        Ok(Address { id, endpoint: Endpoint { host: host.to_ascii_lowercase(), port } })
+        Ok(Address {
+            id,
+            endpoint: Endpoint {
+                host: host.to_ascii_lowercase(),
+                port,
+            },
+        })
     }
 }
 
@@ -296,11 +349,16 @@ pub(crate) fn merge_duplicates(addresses: &[Address]) -> Result<Vec<Address>, St
 /// Parses `METRIC=NAME{LABEL=VALUE,…}`. Quotes around label values are optional.
 pub(crate) fn metric_name(text: &str) -> Result<MetricName, InvalidValue> {
     let error = |reason: &str| {
-        InvalidValue(format!("'{text}' {reason}. Use zk-migration-state=migration_phase{{what=\"state\"}}"))
+        InvalidValue(format!(
+            "'{text}' {reason}. Use zk-migration-state=migration_phase{{what=\"state\"}}"
+        ))
     };
     let (gauge, series) = text.split_once('=').ok_or_else(|| error("has no '='"))?;
     let Some(gauge) = Gauge::ALL.into_iter().find(|known| id(*known) == gauge) else {
-        return Err(InvalidValue(format!("unknown metric '{gauge}'. Use one of {}", Gauge::ALL.map(id).join(", "))));
+        return Err(InvalidValue(format!(
+            "unknown metric '{gauge}'. Use one of {}",
+            Gauge::ALL.map(id).join(", ")
+        )));
     };
     let (name, labels) = match series.split_once('{') {
         None => (series, ""),
@@ -315,13 +373,19 @@ pub(crate) fn metric_name(text: &str) -> Result<MetricName, InvalidValue> {
     }
     let parse_label = |text: &str| {
         let (label, value) = text.split_once('=')?;
-        let value = value.strip_prefix('"').map_or(Some(value), |inner| inner.strip_suffix('"'))?;
+        let value = value
+            .strip_prefix('"')
+            .map_or(Some(value), |inner| inner.strip_suffix('"'))?;
         is_name(label.trim()).then(|| (label.trim().to_owned(), value.to_owned()))
     };
     let labels = labels.split(',').map(str::trim).filter(|text| !text.is_empty());
     let labels: Option<Vec<(String, String)>> = labels.map(parse_label).collect();
     let labels = labels.ok_or_else(|| error("has a label that is not LABEL=VALUE"))?;
-    Ok(MetricName { gauge, name: name.to_owned(), labels })
+    Ok(MetricName {
+        gauge,
+        name: name.to_owned(),
+        labels,
+    })
 }
 
 /// Returns `zk-migration-state` for `ZkMigrationState`.
@@ -336,10 +400,15 @@ pub(crate) fn did_you_mean<'a>(word: &str, known: impl Iterator<Item = &'a str>)
     // A word that is ten times as long is never similar enough, and the comparison could take seconds.
     let known = known.filter(|known| word.len() <= 10 * known.len());
     let similarities = known.map(|known| (strsim::jaro(word, known), known));
-    let mut similar: Vec<(f64, &str)> = similarities.filter(|(similarity, _)| *similarity > SIMILARITY_MIN).collect();
+    let mut similar: Vec<(f64, &str)> = similarities
+        .filter(|(similarity, _)| *similarity > SIMILARITY_MIN)
+        .collect();
     similar.sort_by(|(one, _), (other, _)| other.total_cmp(one));
-    let similar: Vec<String> =
-        similar.into_iter().take(SUGGESTIONS_MAX).map(|(_, known)| format!("'{known}'")).collect();
+    let similar: Vec<String> = similar
+        .into_iter()
+        .take(SUGGESTIONS_MAX)
+        .map(|(_, known)| format!("'{known}'"))
+        .collect();
     (!similar.is_empty()).then(|| format!("Did you mean {}?", similar.join(" or ")))
 }
 

@@ -31,8 +31,13 @@ pub struct WaitArgs {
 
 /// A gate is `gate NAME`, `gate:NAME`, or only its name unless a stage has the same.
 fn goals() -> impl Iterator<Item = PossibleValue> {
-    let gates = GATES.iter().flat_map(|gate| [gate.id, gate.name()]).filter(|name| !is_stage(name));
-    let hidden = gates.chain([GATE, STAGE]).map(|name| PossibleValue::new(name).hide(true));
+    let gates = GATES
+        .iter()
+        .flat_map(|gate| [gate.id, gate.name()])
+        .filter(|name| !is_stage(name));
+    let hidden = gates
+        .chain([GATE, STAGE])
+        .map(|name| PossibleValue::new(name).hide(true));
     stage_names().chain([HEALTH]).map(PossibleValue::new).chain(hidden)
 }
 
@@ -75,20 +80,62 @@ impl WaitArgs {
 }
 
 impl From<GateArgs> for WaitArgs {
-    fn from(GateArgs { gate, step, health, probe, flags }: GateArgs) -> Self {
-        Self { goal: format!("gate:{gate}"), step, health, probe, flags }
+    fn from(
+        GateArgs {
+            gate,
+            step,
+            health,
+            probe,
+            flags,
+        }: GateArgs,
+    ) -> Self {
+        Self {
+            goal: format!("gate:{gate}"),
+            step,
+            health,
+            probe,
+            flags,
+        }
     }
 }
 
 impl From<StageArgs> for WaitArgs {
-    fn from(StageArgs { stage, node, health, probe, flags }: StageArgs) -> Self {
-        Self { goal: stage, step: node.into(), health, probe, flags }
+    fn from(
+        StageArgs {
+            stage,
+            node,
+            health,
+            probe,
+            flags,
+        }: StageArgs,
+    ) -> Self {
+        Self {
+            goal: stage,
+            step: node.into(),
+            health,
+            probe,
+            flags,
+        }
     }
 }
 
 impl From<HealthArgs> for WaitArgs {
-    fn from(HealthArgs { node, health, probe, flags, .. }: HealthArgs) -> Self {
-        Self { goal: HEALTH.to_owned(), step: node.into(), health, probe, flags }
+    fn from(
+        HealthArgs {
+            node,
+            health,
+            probe,
+            flags,
+            ..
+        }: HealthArgs,
+    ) -> Self {
+        Self {
+            goal: HEALTH.to_owned(),
+            step: node.into(),
+            health,
+            probe,
+            flags,
+        }
     }
 }
 

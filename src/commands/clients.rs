@@ -32,16 +32,30 @@ pub(crate) fn run(args: &ClientsArgs, settings: Settings, listener: &mut dyn Lis
             (observe(live)?, warnings, false)
         }
     };
-    for (flag, snapshot) in [("--since", earlier.as_ref()), ("--from", is_recorded.then_some(&snapshot))] {
-        let mut scrapes = snapshot.iter().flat_map(|snapshot| &snapshot.probes).flat_map(|probe| &probe.scrapes);
-        let has_requests =
-            scrapes.any(|scrape| scrape.metrics.result.as_ref().is_ok_and(|scrape| scrape.requests.is_some()));
+    for (flag, snapshot) in [
+        ("--since", earlier.as_ref()),
+        ("--from", is_recorded.then_some(&snapshot)),
+    ] {
+        let mut scrapes = snapshot
+            .iter()
+            .flat_map(|snapshot| &snapshot.probes)
+            .flat_map(|probe| &probe.scrapes);
+        let has_requests = scrapes.any(|scrape| {
+            scrape
+                .metrics
+                .result
+                .as_ref()
+                .is_ok_and(|scrape| scrape.requests.is_some())
+        });
         if snapshot.is_some() && !has_requests {
             let message = "this snapshot has no request metrics. Save one with kraft-check clients --snapshot FILE";
             return Err(CliError::new(&exit::CONFIG, format!("{flag}: {message}")));
         }
     }
-    let (last, to) = (snapshot.probes.last(), args.release.or(args.to).unwrap_or_else(TargetRelease::newest));
+    let (last, to) = (
+        snapshot.probes.last(),
+        args.release.or(args.to).unwrap_or_else(TargetRelease::newest),
+    );
     let clients = find_old_clients(&snapshot, earlier.as_ref(), to, args.observed);
     let report = ClientsReport {
         action: client_advice::action(&clients),
@@ -54,11 +68,26 @@ pub(crate) fn run(args: &ClientsArgs, settings: Settings, listener: &mut dyn Lis
         ended: last.map(|probe| probe.ended).unwrap_or_default(),
         is_recorded,
     };
-    let recording = args.probe.snapshot.clone().map(|file| (file, recording::write(&snapshot)));
-    Ok(CommandOutput { document: Box::new(report), files: recording.into_iter().collect() })
+    let recording = args
+        .probe
+        .snapshot
+        .clone()
+        .map(|file| (file, recording::write(&snapshot)));
+    Ok(CommandOutput {
+        document: Box::new(report),
+        files: recording.into_iter().collect(),
+    })
 }
 
-fn observe(Live { plan, expected, timeout, access, .. }: Live) -> Result<Snapshot, CliError> {
+fn observe(
+    Live {
+        plan,
+        expected,
+        timeout,
+        access,
+        ..
+    }: Live,
+) -> Result<Snapshot, CliError> {
     if plan.broker_metrics_url.is_none() && plan.scrapes.is_empty() {
         let message = "clients needs the metrics endpoints of the brokers. Set --broker-metrics URL";
         return Err(config::usage_error(message.to_owned()));
@@ -66,5 +95,10 @@ fn observe(Live { plan, expected, timeout, access, .. }: Live) -> Result<Snapsho
     let plan = Plan { clients: true, ..plan };
     let network = Arc::new(ConnectionPool::new(TcpNetwork::new(access)));
     let probe = with_runtime(probe(&network, &plan, Instant::now() + timeout))?;
-    Ok(Snapshot { depth: plan.depth, expected, metric_names: plan.metric_names, probes: vec![probe] })
+    Ok(Snapshot {
+        depth: plan.depth,
+        expected,
+        metric_names: plan.metric_names,
+        probes: vec![probe],
+    })
 }

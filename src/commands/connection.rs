@@ -27,7 +27,9 @@ fn login(settings: &Settings) -> Login {
 }
 
 fn file(settings: &Settings, key: &str) -> Option<String> {
-    let Value::Text(file) = value(settings, key)? else { return None };
+    let Value::Text(file) = value(settings, key)? else {
+        return None;
+    };
     Some(resolve_path(Path::new(file)).display().to_string())
 }
 
@@ -40,5 +42,7 @@ fn overrides_login(settings: &Settings) -> bool {
 }
 
 fn is_about_login(property: &str) -> bool {
-    ["security.", "sasl.", "ssl."].iter().any(|prefix| property.starts_with(prefix))
+    ["security.", "sasl.", "ssl."]
+        .iter()
+        .any(|prefix| property.starts_with(prefix))
 }

@@ -37,15 +37,30 @@ pub(crate) fn check(
     settings: &Settings,
     file: &ConfigCache,
 ) -> Result<CommandOutput, CliError> {
-    let words = |yes, no| Answers { yes, no, blocked: "blocked", is_for_monitoring: true };
+    let words = |yes, no| Answers {
+        yes,
+        no,
+        blocked: "blocked",
+        is_for_monitoring: true,
+    };
     let answer = match command {
-        Command::Plan(_) => Answers { is_for_monitoring: false, ..words("ready", "not yet") },
-        Command::Status(_) => Answers { blocked: "critical", ..words("ok", "not ok") },
+        Command::Plan(_) => Answers {
+            is_for_monitoring: false,
+            ..words("ready", "not yet")
+        },
+        Command::Status(_) => Answers {
+            blocked: "critical",
+            ..words("ok", "not ok")
+        },
         Command::Stage(_) => words("complete", "not yet"),
         Command::Gate(_) => words("open", "not yet"),
         Command::Health(_) => words("healthy", "not healthy"),
         Command::Clients(_) => words("without old clients", "with old clients"),
-        Command::Wait(_) => return Err(usage_error("a wait is for one cluster. Select it with --cluster".to_owned())),
+        Command::Wait(_) => {
+            return Err(usage_error(
+                "a wait is for one cluster. Select it with --cluster".to_owned(),
+            ));
+        }
         _ => {
             let message =
                 "only plan, status, stage, gate, health and clients check several clusters. Select one with --cluster";
@@ -65,12 +80,19 @@ pub(crate) fn check(
             Err(error) if is_command_wrong => return Err(error),
             Err(error) => Box::new(error),
         };
-        members.push(Member { name: name.clone(), document });
+        members.push(Member {
+            name: name.clone(),
+            document,
+        });
         for output in output.into_iter().filter(|_| !is_replaced) {
             let style = output.style();
             for Output { format, file } in output.output {
                 let Some(file) = file else { continue };
-                reports.entry(file).or_insert_with(|| (format, style, BTreeSet::new())).2.insert(name.clone());
+                reports
+                    .entry(file)
+                    .or_insert_with(|| (format, style, BTreeSet::new()))
+                    .2
+                    .insert(name.clone());
             }
         }
     }
@@ -89,7 +111,10 @@ pub(crate) fn check(
         files.extend((!text.is_empty()).then_some((file, text)));
     }
     members.sort_by(|one, other| one.name.cmp(&other.name));
-    Ok(CommandOutput { document: Box::new(Fleet::new(answer, members, (began, ended))), files })
+    Ok(CommandOutput {
+        document: Box::new(Fleet::new(answer, members, (began, ended))),
+        files,
+    })
 }
 
 /// Returns the answers in the order of the names.
@@ -100,13 +125,21 @@ fn check_all(names: &[String], check: impl Fn(&str) -> Checked + Sync) -> Vec<Ch
         loop {
             let index = next.fetch_add(1, Ordering::Relaxed);
             let Some(name) = names.get(index) else { return answers };
-            let failed = |error| Checked { answer: Err(error), output: None };
+            let failed = |error| Checked {
+                answer: Err(error),
+                output: None,
+            };
             let checked = match ended_by.get() {
                 Some(exit) => failed(interrupted_error(exit)),
                 None => catch_unwind(AssertUnwindSafe(|| check(name)))
                     .unwrap_or_else(|_| failed(internal("a bug in kraft-check. Please report it".to_owned()))),
             };
-            if let Some(error) = checked.answer.as_ref().err().filter(|error| error.exit.signal().is_some()) {
+            if let Some(error) = checked
+                .answer
+                .as_ref()
+                .err()
+                .filter(|error| error.exit.signal().is_some())
+            {
                 // Only the first signal counts.
                 let _ = ended_by.set(error.exit);
             }
@@ -119,7 +152,9 @@ fn check_all(names: &[String], check: impl Fn(&str) -> Checked + Sync) -> Vec<Ch
         let others = others.map_while(|_| thread::Builder::new().spawn_scoped(scope, work).ok());
         let others: Vec<_> = others.collect();
         let own = work();
-        let others = others.into_iter().flat_map(|thread| thread.join().unwrap_or_else(|panic| resume_unwind(panic)));
+        let others = others
+            .into_iter()
+            .flat_map(|thread| thread.join().unwrap_or_else(|panic| resume_unwind(panic)));
         others.chain(own).collect::<Vec<_>>()
     });
     answers.sort_by_key(|(index, _)| *index);
@@ -128,16 +163,34 @@ fn check_all(names: &[String], check: impl Fn(&str) -> Checked + Sync) -> Vec<Ch
 
 fn check_one(args: &[OsString], name: &str, file: &ConfigCache) -> Checked {
     match load(args, Some(name), file) {
-        Err(exit) => Checked { answer: Err(exit.into()), output: None },
+        Err(exit) => Checked {
+            answer: Err(exit.into()),
+            output: None,
+        },
         Ok((Cli { command, output, .. }, settings)) => {
-            let has_own_output = file.get().and_then(Option::as_ref).is_some_and(|file| file.has_own_output(name));
+            let has_own_output = file
+                .get()
+                .and_then(Option::as_ref)
+                .is_some_and(|file| file.has_own_output(name));
             let answer = settings.and_then(|settings| {
                 if settings.cluster.is_none() {
-                    return Err(config_error(format!("[clusters.{name}] has no address. Add bootstrap-server")));
+                    return Err(config_error(format!(
+                        "[clusters.{name}] has no address. Add bootstrap-server"
+                    )));
                 }
-                run(&command, Settings { is_one_of_several: true, ..settings }, &mut Silent)
+                run(
+                    &command,
+                    Settings {
+                        is_one_of_several: true,
+                        ..settings
+                    },
+                    &mut Silent,
+                )
             });
-            Checked { answer: answer.map(|output| output.document), output: has_own_output.then_some(output) }
+            Checked {
+                answer: answer.map(|output| output.document),
+                output: has_own_output.then_some(output),
+            }
         }
     }
 }

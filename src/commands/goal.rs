@@ -109,7 +109,11 @@ impl Goal {
         let gate = GATES.iter().find(|gate| gate.name() == name);
         let gate = gate.ok_or_else(|| usage_error(format!("unknown gate '{name}'")))?;
         let rolling = RollingRestart::read(gate, restarted_since, step, probe)?;
-        let gate = if rolling.is_some() { &rolling_restart::GATE } else { gate };
+        let gate = if rolling.is_some() {
+            &rolling_restart::GATE
+        } else {
+            gate
+        };
         let (arguments, mut nodes) = arguments::of_gate(gate, step)?;
         let file = ServerFile::read(gate, step, arguments::only_id(&arguments, &nodes))?;
         if file.is_some() && probe.from.is_some() {
@@ -122,8 +126,17 @@ impl Goal {
             return Err(arguments::without_node());
         }
         let since = recorded(step.since.as_deref())?;
-        let StepArgs { needs_next, controllers_stopped, without_interruption, .. } = *step;
-        let goal = goal.after(soak::required(probe, step.since.as_deref().zip(since.as_ref()), settings)?);
+        let StepArgs {
+            needs_next,
+            controllers_stopped,
+            without_interruption,
+            ..
+        } = *step;
+        let goal = goal.after(soak::required(
+            probe,
+            step.since.as_deref().zip(since.as_ref()),
+            settings,
+        )?);
         Ok(Self {
             since: since.map(Arc::new),
             file,
@@ -148,14 +161,24 @@ impl Goal {
         args: &WaitArgs,
         settings: &Settings,
     ) -> Result<(Self, BTreeMap<NodeId, Incarnation>), CliError> {
-        let WaitArgs { goal, step, probe, health: with_health, flags } = args;
+        let WaitArgs {
+            goal,
+            step,
+            probe,
+            health: with_health,
+            flags,
+        } = args;
         let goal = match (goal.strip_prefix("gate:"), &flags.restarted_since) {
-            (Some(name), start) => {
-                Self { with_health: *with_health, ..Self::gate(name, step, probe, start.as_deref(), settings)? }
-            }
+            (Some(name), start) => Self {
+                with_health: *with_health,
+                ..Self::gate(name, step, probe, start.as_deref(), settings)?
+            },
             (None, None) => {
                 let question = if goal == HEALTH {
-                    Self { with_health: *with_health, ..Self::healthy() }
+                    Self {
+                        with_health: *with_health,
+                        ..Self::healthy()
+                    }
                 } else {
                     Self::stage(config::stage(goal)?, *with_health)
                 };
@@ -183,17 +206,31 @@ impl Goal {
         pool: &Arc<ConnectionPool<N>>,
         plan: &Plan,
     ) -> Result<Option<ServerProperties>, CliError> {
-        let (Some(file), Question::Gate(gate, arguments)) = (&self.file, &self.question) else { return Ok(None) };
+        let (Some(file), Question::Gate(gate, arguments)) = (&self.file, &self.question) else {
+            return Ok(None);
+        };
         self.declare(&mut snapshot.expected);
-        let arguments = Arguments { nodes: self.nodes(snapshot)?, ..arguments.clone() };
-        Box::pin(file.add_to(snapshot, arguments.nodes.first().copied(), Some((gate, &arguments)), pool, plan))
-            .await
-            .map(Some)
+        let arguments = Arguments {
+            nodes: self.nodes(snapshot)?,
+            ..arguments.clone()
+        };
+        Box::pin(file.add_to(
+            snapshot,
+            arguments.nodes.first().copied(),
+            Some((gate, &arguments)),
+            pool,
+            plan,
+        ))
+        .await
+        .map(Some)
     }
 
     /// For `-o properties`.
     pub(super) fn write_file(&self, tried: Option<&ServerProperties>, report: &Report) -> Result<(), CliError> {
-        self.file.as_ref().zip(tried).map_or(Ok(()), |(file, tried)| file.write_if_open(tried, report))
+        self.file
+            .as_ref()
+            .zip(tried)
+            .map_or(Ok(()), |(file, tried)| file.write_if_open(tried, report))
     }
 
     /// Adds the decisions of the operator, which no snapshot contains.
@@ -206,25 +243,46 @@ impl Goal {
     /// With `--at-once` and without a node, `gate restart` plans the restart of all nodes.
     fn only_or_rounds(self, only: &[Selector], at_once: u16) -> Result<Self, CliError> {
         if only.is_empty() && at_once > 1 && self.is_restart() {
-            return Ok(Self { question: Question::Rounds(at_once.into()), ..self });
+            return Ok(Self {
+                question: Question::Rounds(at_once.into()),
+                ..self
+            });
         }
         self.only(only)
     }
 
     fn is_restart(&self) -> bool {
-        matches!(self.question, Question::Gate(Gate { parameter: Parameter::Nodes, .. }, _))
+        matches!(
+            self.question,
+            Question::Gate(
+                Gate {
+                    parameter: Parameter::Nodes,
+                    ..
+                },
+                _
+            )
+        )
     }
 
     /// Limits the question to one node, or that of a restart to some.
     pub(crate) fn only(self, only: &[Selector]) -> Result<Self, CliError> {
         let is_restart = self.is_restart();
         match only {
-            [] if is_restart => Err(Usage::NeedsNode { gate: "restart".to_owned() }.into()),
+            [] if is_restart => Err(Usage::NeedsNode {
+                gate: "restart".to_owned(),
+            }
+            .into()),
             [_, _, ..] | [Selector::Rack(_)] if !is_restart => {
                 Err(usage_error("name one node. Only gate restart takes several".to_owned()))
             }
-            [Selector::Node(node)] => self.require_checks(*node).map(|()| Self { only: only.to_vec(), ..self }),
-            _ => Ok(Self { only: only.to_vec(), ..self }),
+            [Selector::Node(node)] => self.require_checks(*node).map(|()| Self {
+                only: only.to_vec(),
+                ..self
+            }),
+            _ => Ok(Self {
+                only: only.to_vec(),
+                ..self
+            }),
         }
     }
 
@@ -233,7 +291,11 @@ impl Goal {
         only: Vec<Selector>,
         before: &Snapshot,
     ) -> Result<(Self, BTreeMap<NodeId, Incarnation>), CliError> {
-        let nodes = Self { only, ..Self::healthy() }.nodes(before)?;
+        let nodes = Self {
+            only,
+            ..Self::healthy()
+        }
+        .nodes(before)?;
         let former = former_processes(&nodes, before).map_err(|reason| {
             CliError::from(Usage::invalid(
                 "restarted-since",
@@ -260,13 +322,23 @@ impl Goal {
 
     /// Keeps the gate of the last stage closed until the soak period has ended.
     fn after(self, soak: Option<RequiredSoak>) -> Self {
-        let is_last = self.is_gate() && self.heading().zip(STAGES.last()).is_some_and(|(it, last)| it.id == last.id);
-        Self { soak: soak.filter(|_| is_last), ..self }
+        let is_last = self.is_gate()
+            && self
+                .heading()
+                .zip(STAGES.last())
+                .is_some_and(|(it, last)| it.id == last.id);
+        Self {
+            soak: soak.filter(|_| is_last),
+            ..self
+        }
     }
 
     /// Every answer begins with the name of the cluster, if the config file has several.
     pub(crate) fn named(self, settings: &Settings) -> Self {
-        Self { cluster: settings.label().map(ToOwned::to_owned), ..self }
+        Self {
+            cluster: settings.label().map(ToOwned::to_owned),
+            ..self
+        }
     }
 
     /// `None` for health, and for gates that lead to no stage.
@@ -297,7 +369,11 @@ impl Goal {
     }
 
     pub(crate) fn content(&self) -> ContentPlan {
-        let of_since = if self.since.is_some() { ContentPlan::Always } else { ContentPlan::Never };
+        let of_since = if self.since.is_some() {
+            ContentPlan::Always
+        } else {
+            ContentPlan::Never
+        };
         match &self.question {
             Question::Gate(gate, _) => gate.content.max(of_since),
             _ => of_since,
@@ -306,9 +382,15 @@ impl Goal {
 
     /// A controller can be a broker, too.
     pub(crate) fn leaving_broker(&self) -> Option<NodeId> {
-        let Question::Gate(gate, arguments) = &self.question else { return None };
+        let Question::Gate(gate, arguments) = &self.question else {
+            return None;
+        };
         let removes_broker = gate.for_combined_node.unwrap_or(gate).parameter == Parameter::Broker;
-        arguments.member.as_ref().filter(|_| removes_broker).map(|member| member.id)
+        arguments
+            .member
+            .as_ref()
+            .filter(|_| removes_broker)
+            .map(|member| member.id)
     }
 
     pub(crate) fn is_membership(&self) -> bool {
@@ -317,7 +399,10 @@ impl Goal {
 
     pub(crate) fn depth(&self) -> Depth {
         match &self.question {
-            Question::Stage { stage, with_health: false } if stage.milestone.is_some() => Depth::Stage,
+            Question::Stage {
+                stage,
+                with_health: false,
+            } if stage.milestone.is_some() => Depth::Stage,
             Question::Stage { .. } | Question::Health | Question::HealthAfterRestart | Question::Rounds(_) => {
                 Depth::Health
             }
@@ -334,7 +419,10 @@ impl Goal {
     /// Whether the answer of [`Goal::judge`] also depends on the cluster's health.
     pub(crate) fn needs_health(&self, snapshot: &Snapshot) -> Result<bool, CliError> {
         let nodes = self.nodes(snapshot)?;
-        Ok(self.heading().zip(nodes.first()).is_none_or(|(stage, node)| needs_health(stage, *node, snapshot)))
+        Ok(self
+            .heading()
+            .zip(nodes.first())
+            .is_none_or(|(stage, node)| needs_health(stage, *node, snapshot)))
     }
 
     /// Exit code 64 if the question isn't about such a node.
@@ -351,12 +439,20 @@ impl Goal {
             Question::HealthAfterRestart => health_with(RESTARTED_CHECKS, Addendum::default(), snapshot),
             Question::Rounds(at_once) => restart_in_rounds(*at_once, addendum.clone(), snapshot)
                 .map_err(|failure| unreadable("--at-once: can't plan the rounds", &failure.error))?,
-            Question::Gate(gate, arguments) => {
-                ask_with(gate, &Arguments { nodes, ..arguments.clone() }, addendum.clone(), snapshot)
-            }
+            Question::Gate(gate, arguments) => ask_with(
+                gate,
+                &Arguments {
+                    nodes,
+                    ..arguments.clone()
+                },
+                addendum.clone(),
+                snapshot,
+            ),
         };
         let health = (self.with_health && report.verdict.is_yes()).then(|| health_with(&[], addendum, snapshot));
-        let mut report = health.filter(|health| health.verdict != Verdict::Complete).unwrap_or(report);
+        let mut report = health
+            .filter(|health| health.verdict != Verdict::Complete)
+            .unwrap_or(report);
         report.begin_with(self.cluster.as_deref());
         Ok(report)
     }
@@ -402,14 +498,21 @@ impl Goal {
         if self.has_checks(node) {
             return Ok(());
         }
-        let nodes = if matches!(node, Subject::Broker(_)) { "brokers" } else { "controllers" };
+        let nodes = if matches!(node, Subject::Broker(_)) {
+            "brokers"
+        } else {
+            "controllers"
+        };
         Err(usage_error(match self.question {
             Question::Gate(gate, _) if gate.parameter == Parameter::None => {
                 format!("gate {} is about the whole cluster, so leave out the node", gate.name())
             }
             Question::Gate(gate, _) => format!("gate {} restarts no {nodes}, such as {node}", gate.name()),
             _ => {
-                format!("{} has no checks for {nodes}, such as {node}", self.heading().map_or(HEALTH, |stage| stage.id))
+                format!(
+                    "{} has no checks for {nodes}, such as {node}",
+                    self.heading().map_or(HEALTH, |stage| stage.id)
+                )
             }
         }))
     }
@@ -424,9 +527,10 @@ pub(super) fn addendum(
     let of_soak = soak.map(|soak| soak.addendum(current)).transpose()?.unwrap_or_default();
     let Some(recorded) = since else { return Ok(of_soak) };
     match other_cluster(recorded, current) {
-        Some(id) => {
-            Err(CliError::from(Usage::invalid("since", format!("this is a snapshot of another cluster, {id}"))))
-        }
+        Some(id) => Err(CliError::from(Usage::invalid(
+            "since",
+            format!("this is a snapshot of another cluster, {id}"),
+        ))),
         None => Ok(of_soak.and(changes(recorded, current))),
     }
 }
@@ -449,15 +553,26 @@ fn rack_members(rack: &str, snapshot: &Snapshot) -> Result<Vec<Subject>, CliErro
     }
     match silent.as_slice() {
         [] => Err(usage_error(message)),
-        down => Err(CliError::new(&exit::UNKNOWN, format!("{message}. Start {} first", list(down)))),
+        down => Err(CliError::new(
+            &exit::UNKNOWN,
+            format!("{message}. Start {} first", list(down)),
+        )),
     }
 }
 
 fn unreadable(what: &str, error: &Error) -> CliError {
-    let exit = if error.kind.is_access_denied() { &exit::DENIED } else { &exit::UNKNOWN };
+    let exit = if error.kind.is_access_denied() {
+        &exit::DENIED
+    } else {
+        &exit::UNKNOWN
+    };
     CliError::new(exit, format!("{what}: {}", error.message))
 }
 
 fn without_restart() -> CliError {
-    Usage::misplaced("restarted-since", "needs health with a node, such as health 2, or gate restart").into()
+    Usage::misplaced(
+        "restarted-since",
+        "needs health with a node, such as health 2, or gate restart",
+    )
+    .into()
 }

@@ -30,10 +30,19 @@ impl Hooks {
         let (sender, receiver) = mpsc::channel(1);
         let calls = commands.iter().map(|(trigger, argv)| {
             let (event_sender, event_receiver) = watch::channel(String::new());
-            tokio::spawn(serve(*trigger, argv.clone(), secret_variables.clone(), event_receiver, sender.clone()));
+            tokio::spawn(serve(
+                *trigger,
+                argv.clone(),
+                secret_variables.clone(),
+                event_receiver,
+                sender.clone(),
+            ));
             (*trigger, event_sender)
         });
-        Self { calls: calls.collect(), results: receiver }
+        Self {
+            calls: calls.collect(),
+            results: receiver,
+        }
     }
 
     /// Runs the hooks with a matching trigger.
@@ -64,7 +73,11 @@ async fn serve(
 ) {
     while events.changed().await.is_ok() {
         let event = events.borrow_and_update().clone();
-        if results.send((trigger, run(&argv, &secret_variables, &event).await)).await.is_err() {
+        if results
+            .send((trigger, run(&argv, &secret_variables, &event).await))
+            .await
+            .is_err()
+        {
             return;
         }
     }
@@ -87,7 +100,12 @@ async fn run(argv: &[String], secret_variables: &BTreeSet<String>, event: &str) 
 fn start(argv: &[String], secret_variables: &BTreeSet<String>) -> io::Result<Group> {
     let (program, arguments) = argv.split_first().ok_or(io::ErrorKind::InvalidInput)?;
     let mut command = Command::new(program);
-    command.args(arguments).stdin(Stdio::piped()).stdout(io::stderr()).process_group(0).kill_on_drop(true);
+    command
+        .args(arguments)
+        .stdin(Stdio::piped())
+        .stdout(io::stderr())
+        .process_group(0)
+        .kill_on_drop(true);
     for variable in secret_variables {
         command.env_remove(variable);
     }
@@ -112,7 +130,11 @@ impl Group {
 impl Drop for Group {
     fn drop(&mut self) {
         // `id` returns None after the process has been reaped, so the group id can't belong to another process.
-        let pid = self.head.id().and_then(|id| i32::try_from(id).ok()).and_then(Pid::from_raw);
+        let pid = self
+            .head
+            .id()
+            .and_then(|id| i32::try_from(id).ok())
+            .and_then(Pid::from_raw);
         if let Some(pid) = pid {
             // The group might have exited already.
             let _ = kill_process_group(pid, Signal::KILL);

@@ -17,8 +17,13 @@ static OURS: LazyLock<Vec<i32>> = LazyLock::new(|| {
     // One bit per signal, starting with signal 1 (proc(5)). Without this file, no signal counts as ignored.
     let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
     let ignored = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
-    let ignored = ignored.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok()).unwrap_or_default();
-    [SIGHUP, SIGINT, SIGTERM].into_iter().filter(|signal| ignored >> (signal - 1) & 1 == 0).collect()
+    let ignored = ignored
+        .and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok())
+        .unwrap_or_default();
+    [SIGHUP, SIGINT, SIGTERM]
+        .into_iter()
+        .filter(|signal| ignored >> (signal - 1) & 1 == 0)
+        .collect()
 });
 
 /// True while no probe handles signals. Signals must then end the process, even if it blocks on a slow reader.
@@ -44,9 +49,11 @@ pub fn is_pid_1() -> bool {
 
 /// The error is the exit code of the signal that arrived before `work` finished.
 pub async fn until_signal<T>(work: impl Future<Output = T>) -> Result<T, &'static Exit> {
-    let (Ok(mut hang_up), Ok(mut interrupt), Ok(mut terminate)) =
-        (register_signal(SIGHUP), register_signal(SIGINT), register_signal(SIGTERM))
-    else {
+    let (Ok(mut hang_up), Ok(mut interrupt), Ok(mut terminate)) = (
+        register_signal(SIGHUP),
+        register_signal(SIGINT),
+        register_signal(SIGTERM),
+    ) else {
         return Ok(work.await);
     };
     DEFAULT_ACTION.store(false, Ordering::SeqCst);
@@ -62,7 +69,9 @@ pub async fn until_signal<T>(work: impl Future<Output = T>) -> Result<T, &'stati
 
 /// Returns None if the signal is ignored.
 fn register_signal(number: i32) -> io::Result<Option<Signal>> {
-    OURS.contains(&number).then(|| signal(SignalKind::from_raw(number))).transpose()
+    OURS.contains(&number)
+        .then(|| signal(SignalKind::from_raw(number)))
+        .transpose()
 }
 
 /// Never returns if the signal is ignored.

@@ -39,7 +39,14 @@ pub struct CommandResult {
 
 impl CommandResult {
     fn help(exit: &'static Exit, stdout: String, stderr: String) -> Self {
-        Self { exit, format: Format::Human, stdout, stderr, files: Vec::new(), repeats: false }
+        Self {
+            exit,
+            format: Format::Human,
+            stdout,
+            stderr,
+            files: Vec::new(),
+            repeats: false,
+        }
     }
 
     pub fn code(&self, exit: &Exit) -> u8 {
@@ -120,10 +127,20 @@ fn outcome(
     let CommandOutput { document, mut files } = result.unwrap_or_else(CommandOutput::from);
     let document = &*document;
     let with_flags = [command.0, command.1].concat();
-    let command = |format| if format == Format::Markdown { &with_flags[..] } else { command.0 };
+    let command = |format| {
+        if format == Format::Markdown {
+            &with_flags[..]
+        } else {
+            command.0
+        }
+    };
     let plain = output.style();
     let mut format = Format::Human;
-    for Output { format: requested, file } in &output.output {
+    for Output {
+        format: requested,
+        file,
+    } in &output.output
+    {
         let Some(file) = file else {
             format = *requested;
             continue;
@@ -145,11 +162,27 @@ fn outcome(
         let coloured = output.color == ColorChoice::Always || output.color == ColorChoice::Auto && terminal.coloured;
         let is_human = format == Format::Human;
         let one_line = repeats && is_human && !plain.findings;
-        let style = Style { coloured: coloured && is_human, one_line, width: terminal.width, ..plain };
+        let style = Style {
+            coloured: coloured && is_human,
+            one_line,
+            width: terminal.width,
+            ..plain
+        };
         let text = render(document, format, style, command(format));
         // A loop reads the nodes, and a person reads why there are none.
-        let reason = if format == Format::Next && text.is_empty() { document.human(plain) } else { String::new() };
+        let reason = if format == Format::Next && text.is_empty() {
+            document.human(plain)
+        } else {
+            String::new()
+        };
         (text, reason)
     };
-    CommandResult { exit: format.exit(document), format, stdout, stderr, files, repeats }
+    CommandResult {
+        exit: format.exit(document),
+        format,
+        stdout,
+        stderr,
+        files,
+        repeats,
+    }
 }

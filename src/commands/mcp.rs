@@ -94,7 +94,11 @@ pub fn serve(settings: &Settings) -> io::Result<()> {
             }
             if line.len() as u64 == LINE_MAX && !line.ends_with(b"\n") {
                 stdin.skip_until(b'\n')?;
-                send_error(&Value::Null, INVALID_REQUEST, &format!("a line can have at most {LINE_MAX} bytes"))?;
+                send_error(
+                    &Value::Null,
+                    INVALID_REQUEST,
+                    &format!("a line can have at most {LINE_MAX} bytes"),
+                )?;
             } else if !line.trim_ascii().is_empty() {
                 server.receive(scope, &line)?;
             }
@@ -173,9 +177,10 @@ impl Server {
                 )
             }
             "ping" => send_result(&id, json!({})),
-            "tools/list" => {
-                send_result(&id, json!({ "tools": self.tools.list(), "ttlMs": 0, "cacheScope": "private" }))
-            }
+            "tools/list" => send_result(
+                &id,
+                json!({ "tools": self.tools.list(), "ttlMs": 0, "cacheScope": "private" }),
+            ),
             "tools/call" => {
                 let call = match self.tools.call(&params.name, params.arguments, &self.snapshots) {
                     Some(Ok(call)) => call,
@@ -196,7 +201,12 @@ impl Server {
     /// Starts the process before the next message is read, so that it can be cancelled.
     fn start(&self, id: &Value, args: &[String]) -> io::Result<Option<ChildStdout>> {
         let mut command = Command::new(env::current_exe()?);
-        let mut child = command.args(args).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn()?;
+        let mut child = command
+            .args(args)
+            .stdin(Stdio::null())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::null())
+            .spawn()?;
         let stdout = child.stdout.take();
         self.running().insert(id.to_string(), child);
         Ok(stdout)
@@ -205,7 +215,9 @@ impl Server {
     /// Sends the result, unless the request is cancelled.
     fn finish(&self, id: &Value, stdout: Option<ChildStdout>, call: &Call, token: Option<&Value>) -> io::Result<()> {
         let document = stdout.map(|stdout| last_document(stdout, call.wait_seconds, token));
-        let Some(mut child) = self.running().remove(&id.to_string()) else { return Ok(()) };
+        let Some(mut child) = self.running().remove(&id.to_string()) else {
+            return Ok(());
+        };
         child.wait()?;
         match document {
             Some(Ok(document)) if !document.is_empty() => send_result(id, tool_result(document, call, &self.tools)),

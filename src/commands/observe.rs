@@ -69,7 +69,15 @@ impl Needs<'_> {
 
 pub(super) fn observe_or_load(
     args: &ProbeArgs,
-    Needs { depth, content, registration_time, topic_ids, watches, plans_restarts, file }: Needs<'_>,
+    Needs {
+        depth,
+        content,
+        registration_time,
+        topic_ids,
+        watches,
+        plans_restarts,
+        file,
+    }: Needs<'_>,
     goal: Option<&Goal>,
     settings: &Settings,
     listener: &mut dyn Listener,
@@ -77,7 +85,13 @@ pub(super) fn observe_or_load(
     let mut tried = None;
     let (mut snapshot, warnings, access) = match config::resolve(args, depth, settings)? {
         Input::Recorded(snapshot) => (snapshot, Vec::new(), None),
-        Input::Live(Live { plan, expected, timeout, access, notices }) => {
+        Input::Live(Live {
+            plan,
+            expected,
+            timeout,
+            access,
+            notices,
+        }) => {
             remark(&notices, listener);
             let plan = Plan {
                 registration_time,
@@ -93,7 +107,10 @@ pub(super) fn observe_or_load(
             let snapshot = with_runtime(async {
                 let mut snapshot = snapshot_for(goal, &pool, &plan, expected.clone(), deadline).await?;
                 if watches && let Some(brokers) = watch::other_brokers(&plan.brokers, &snapshot) {
-                    let plan = Plan { brokers, ..plan.clone() };
+                    let plan = Plan {
+                        brokers,
+                        ..plan.clone()
+                    };
                     snapshot = snapshot_for(goal, &pool, &plan, expected, Instant::now() + timeout).await?;
                 }
                 if let Some(goal) = goal {
@@ -110,11 +127,19 @@ pub(super) fn observe_or_load(
     soak::refuse_replacement(args, Some(&snapshot))?;
     goal.inspect(|goal| goal.declare(&mut snapshot.expected));
     let recording = args.snapshot.clone().map(|file| (file, recording::write(&snapshot)));
-    Ok(Observation { snapshot, recording, warnings, access, tried })
+    Ok(Observation {
+        snapshot,
+        recording,
+        warnings,
+        access,
+        tried,
+    })
 }
 
 pub(super) fn recorded(since: Option<&Path>) -> Result<Option<Snapshot>, CliError> {
-    since.map(|file| config::recording("--since", file, Depth::Stage)).transpose()
+    since
+        .map(|file| config::recording("--since", file, Depth::Stage))
+        .transpose()
 }
 
 pub(super) fn remark(notices: &ConfigMessages, listener: &mut dyn Listener) {
@@ -134,11 +159,17 @@ pub(super) async fn snapshot_for<N: Network>(
     // Each round of a wait or a watch gives every node its whole timeout again.
     *network.history.silences() = Silences::default();
     // Without a goal, the health of the cluster decides whether a second probe is needed.
-    let Some(goal) = goal else { return Ok(take_snapshot(network, plan, expected, deadline, false).await) };
+    let Some(goal) = goal else {
+        return Ok(take_snapshot(network, plan, expected, deadline, false).await);
+    };
     if let Some(own) = goal.plan_of_node(plan) {
         let probes = vec![probe(network, &own, deadline).await];
-        let mut snapshot =
-            Snapshot { depth: own.depth, expected: expected.clone(), metric_names: own.metric_names, probes };
+        let mut snapshot = Snapshot {
+            depth: own.depth,
+            expected: expected.clone(),
+            metric_names: own.metric_names,
+            probes,
+        };
         let mut addresses = own.brokers.iter().chain(&own.controllers);
         if addresses.all(|address| plan.brokers.contains(address) || plan.controllers.contains(address)) {
             return Ok(snapshot);
@@ -146,7 +177,11 @@ pub(super) async fn snapshot_for<N: Network>(
         // The address came without an id, so only its response shows whose it is.
         let report = goal.judge(&snapshot)?;
         if !report.any_response {
-            snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes).for_each(|node| node.configured_id = None);
+            snapshot
+                .probes
+                .iter_mut()
+                .flat_map(|probe| &mut probe.nodes)
+                .for_each(|node| node.configured_id = None);
             return Ok(snapshot);
         }
         if !is_other_node(&report) {
@@ -154,7 +189,11 @@ pub(super) async fn snapshot_for<N: Network>(
         }
     }
     if goal.begins_with_turn() {
-        let plan = Plan { depth: Depth::Stage, content: ContentPlan::Never, ..plan.clone() };
+        let plan = Plan {
+            depth: Depth::Stage,
+            content: ContentPlan::Never,
+            ..plan.clone()
+        };
         let snapshot = take_snapshot(network, &plan, expected.clone(), deadline, false).await;
         if !goal.needs_health(&snapshot)? {
             return Ok(snapshot);
@@ -181,20 +220,40 @@ pub(super) async fn take_snapshot<N: Network>(
     always_twice: bool,
 ) -> Snapshot {
     let first = probe(network, plan, deadline).await;
-    let mut snapshot =
-        Snapshot { depth: plan.depth, expected, metric_names: plan.metric_names.clone(), probes: vec![first] };
+    let mut snapshot = Snapshot {
+        depth: plan.depth,
+        expected,
+        metric_names: plan.metric_names.clone(),
+        probes: vec![first],
+    };
     let delay = second_probe_delay(&snapshot, always_twice);
-    let Some(delay) = delay.filter(|delay| Instant::now() + *delay < deadline) else { return snapshot };
+    let Some(delay) = delay.filter(|delay| Instant::now() + *delay < deadline) else {
+        return snapshot;
+    };
     if let Some(content) = take_equal_content(&mut snapshot, plan) {
         // The content was read after the nodes, so that time already separates the probes.
         sleep(delay.saturating_sub(content.latency())).await;
-        let second = probe(network, &Plan { content: ContentPlan::Kept, ..plan.clone() }, deadline).await;
-        snapshot.probes.push(Probe { content: Some(content), ..second });
+        let second = probe(
+            network,
+            &Plan {
+                content: ContentPlan::Kept,
+                ..plan.clone()
+            },
+            deadline,
+        )
+        .await;
+        snapshot.probes.push(Probe {
+            content: Some(content),
+            ..second
+        });
         return snapshot;
     }
     let due = Instant::now() + delay;
     let early = early_probe_delay(&snapshot);
-    while let Some(attempt) = early.map(|delay| Instant::now() + delay).filter(|attempt| *attempt < due) {
+    while let Some(attempt) = early
+        .map(|delay| Instant::now() + delay)
+        .filter(|attempt| *attempt < due)
+    {
         sleep_until(attempt).await;
         snapshot.probes.push(probe(network, plan, due).await);
         if Instant::now() < due && is_dual_write_settled(&snapshot) {
@@ -205,10 +264,32 @@ pub(super) async fn take_snapshot<N: Network>(
     sleep_until(due).await;
     // The writes to ZooKeeper seem to have stopped, and its content can show why.
     let needs_cause = early.is_some() && plan.depth >= Depth::Health;
-    let content = if needs_cause { plan.content.max(ContentPlan::DuringDualWrite) } else { plan.content };
-    snapshot.probes.push(probe(network, &Plan { content, ..plan.clone() }, deadline).await);
+    let content = if needs_cause {
+        plan.content.max(ContentPlan::DuringDualWrite)
+    } else {
+        plan.content
+    };
+    snapshot.probes.push(
+        probe(
+            network,
+            &Plan {
+                content,
+                ..plan.clone()
+            },
+            deadline,
+        )
+        .await,
+    );
     if lacks_cause_of_elections(&snapshot) {
-        let third = probe(network, &Plan { content: ContentPlan::DuringDualWrite, ..plan.clone() }, deadline).await;
+        let third = probe(
+            network,
+            &Plan {
+                content: ContentPlan::DuringDualWrite,
+                ..plan.clone()
+            },
+            deadline,
+        )
+        .await;
         if let Some(second) = snapshot.probes.last_mut() {
             second.content = third.content.filter(|content| content.zookeeper.result.is_ok());
         }

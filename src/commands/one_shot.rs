@@ -25,7 +25,10 @@ pub(super) fn run_plan(args: &PlanArgs, settings: &Settings, listener: &mut dyn 
         ..Needs::of(Depth::Health)
     };
     let observation = observe_or_load(&args.probe, needs, None, settings, listener)?;
-    let times = Times { soak: args.probe.soak.filter(|soak| !soak.is_zero()), restart: args.restart_time };
+    let times = Times {
+        soak: args.probe.soak.filter(|soak| !soak.is_zero()),
+        restart: args.restart_time,
+    };
     let mut report = plan(&observation.snapshot.without_ignored_topics(), times);
     report.begin_with(settings.label());
     Ok(finish(report, observation, settings))
@@ -33,11 +36,23 @@ pub(super) fn run_plan(args: &PlanArgs, settings: &Settings, listener: &mut dyn 
 
 pub(super) fn run_status(args: &StatusArgs, settings: &Settings, listener: &mut dyn Listener) -> RunResult {
     // A recording without data for health checks still shows the stage.
-    let depth = if args.probe.from.is_some() { Depth::Stage } else { Depth::Health };
+    let depth = if args.probe.from.is_some() {
+        Depth::Stage
+    } else {
+        Depth::Health
+    };
     let since = recorded(args.since.as_deref())?;
     let is_compared = since.is_some() || args.probe.snapshot.is_some();
-    let content = if is_compared { ContentPlan::Always } else { ContentPlan::Never };
-    let file = args.server_properties.as_ref().map(|path| ServerFile::with_node(path, &args.overrides)).transpose()?;
+    let content = if is_compared {
+        ContentPlan::Always
+    } else {
+        ContentPlan::Never
+    };
+    let file = args
+        .server_properties
+        .as_ref()
+        .map(|path| ServerFile::with_node(path, &args.overrides))
+        .transpose()?;
     let needs = Needs {
         depth,
         file: file.as_ref(),
@@ -67,7 +82,11 @@ pub(super) fn run_evaluation(
     settings: &Settings,
     listener: &mut dyn Listener,
 ) -> RunResult {
-    let needs = Needs { content: goal.content(), watches, ..Needs::of(goal.depth()) };
+    let needs = Needs {
+        content: goal.content(),
+        watches,
+        ..Needs::of(goal.depth())
+    };
     let observation = observe_or_load(probe, needs, Some(goal), settings, listener)?;
     let report = goal.judge(&observation.snapshot)?;
     goal.write_file(observation.tried.as_ref(), &report)?;
@@ -76,26 +95,51 @@ pub(super) fn run_evaluation(
 
 /// Adds the connection flags, the warnings about settings and the file of `--snapshot` to the report.
 fn finish(report: Report, observation: Observation, settings: &Settings) -> CommandOutput {
-    let Observation { snapshot, recording, warnings, access, .. } = observation;
+    let Observation {
+        snapshot,
+        recording,
+        warnings,
+        access,
+        ..
+    } = observation;
     let mut report = with_connection(report, &snapshot.expected, settings);
     report.recorded = access.is_none().then_some(report.ended);
     report.warnings.extend(warnings);
-    CommandOutput { document: Box::new(report), files: recording.into_iter().collect() }
+    CommandOutput {
+        document: Box::new(report),
+        files: recording.into_iter().collect(),
+    }
 }
 
 /// The commands in the advice query the same cluster as this one, and ignore the same topics.
 pub(crate) fn with_connection(report: Report, expected: &Expected, settings: &Settings) -> Report {
-    Report { connection: connection(expected, settings), cluster_name: settings.cluster.clone(), ..report }
+    Report {
+        connection: connection(expected, settings),
+        cluster_name: settings.cluster.clone(),
+        ..report
+    }
 }
 
 pub(super) fn run_doctor(probe: &ProbeArgs, settings: Settings, listener: &mut dyn Listener) -> RunResult {
-    let Observation { snapshot, recording, warnings, access, .. } =
-        observe_or_load(probe, Needs::of(Depth::Health), None, &settings, listener)?;
+    let Observation {
+        snapshot,
+        recording,
+        warnings,
+        access,
+        ..
+    } = observe_or_load(probe, Needs::of(Depth::Health), None, &settings, listener)?;
     let Some(access) = access else {
         return Err(Usage::invalid("from", "doctor needs a live cluster").into());
     };
     let label = settings.label().map(ToOwned::to_owned);
-    let mut diagnosis = Diagnosis { cluster_name: settings.cluster, label, ..examine(&snapshot, &access) };
+    let mut diagnosis = Diagnosis {
+        cluster_name: settings.cluster,
+        label,
+        ..examine(&snapshot, &access)
+    };
     diagnosis.warnings.extend(warnings);
-    Ok(CommandOutput { document: Box::new(diagnosis), files: recording.into_iter().collect() })
+    Ok(CommandOutput {
+        document: Box::new(diagnosis),
+        files: recording.into_iter().collect(),
+    })
 }

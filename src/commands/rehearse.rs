@@ -70,7 +70,10 @@ pub(crate) fn run(args: &RehearseArgs) -> RunResult {
 }
 
 fn place(phases: &[Phase], name: &str) -> Result<usize, CliError> {
-    let index = phases.iter().position(|phase| phase.id == name).or((name == FIRST).then_some(0));
+    let index = phases
+        .iter()
+        .position(|phase| phase.id == name)
+        .or((name == FIRST).then_some(0));
     index.ok_or_else(|| {
         let suggestion = did_you_mean(name, phases.iter().map(|phase| phase.id.as_str()));
         let hint = suggestion.unwrap_or_else(|| "--hold help lists all phases".to_owned());
@@ -93,10 +96,15 @@ fn refuse_misplaced(
     };
     if fits && matches!(fault, Fault::UnderReplicated | Fault::Offline) {
         let partitions = initial_topics(brokers).into_iter().flat_map(|topic| topic.partitions);
-        let last = partitions.flat_map(|partition| partition.replicas).max().unwrap_or_default();
+        let last = partitions
+            .flat_map(|partition| partition.replicas)
+            .max()
+            .unwrap_or_default();
         if node > last {
-            let message =
-                format!("--fault: {} requires a broker with replicas, which are brokers 1-{last}", fault.name());
+            let message = format!(
+                "--fault: {} requires a broker with replicas, which are brokers 1-{last}",
+                fault.name()
+            );
             return Err(config::usage_error(message));
         }
     }
@@ -116,9 +124,14 @@ fn refuse_misplaced(
 
 async fn walk(args: &RehearseArgs, phases: &[Phase], hold_from: Option<usize>) -> RunResult {
     let port_error = |error: std::io::Error| {
-        let hint =
-            if error.kind() == std::io::ErrorKind::AddrInUse { "another --first-port" } else { "a higher ulimit -n" };
-        internal(format!("can't open a port for every simulated node: {error}. Try {hint}"))
+        let hint = if error.kind() == std::io::ErrorKind::AddrInUse {
+            "another --first-port"
+        } else {
+            "a higher ulimit -n"
+        };
+        internal(format!(
+            "can't open a port for every simulated node: {error}. Try {hint}"
+        ))
     };
     let (down, faults): (Vec<NodeFault>, Vec<NodeFault>) = args.faults.iter().partition(|it| it.fault == Fault::Down);
     let mut rehearsal = Rehearsal::start_at(args.first_port, args.kafka, args.brokers, args.controllers, &faults)
@@ -135,11 +148,17 @@ async fn walk(args: &RehearseArgs, phases: &[Phase], hold_from: Option<usize>) -
         )),
         _ => None,
     };
-    let what = format!("Kafka {}, {} brokers, {} controllers, simulated", args.kafka, args.brokers, args.controllers);
+    let what = format!(
+        "Kafka {}, {} brokers, {} controllers, simulated",
+        args.kafka, args.brokers, args.controllers
+    );
     let network = Arc::new(ConnectionPool::new(TcpNetwork::new(ClientSecurity::default())));
     let mut reports = Vec::new();
     for (index, phase) in phases.iter().enumerate() {
-        rehearsal.act(|cluster| phase.enter(cluster)).await.map_err(port_error)?;
+        rehearsal
+            .act(|cluster| phase.enter(cluster))
+            .await
+            .map_err(port_error)?;
         if hold_from.is_some_and(|from| index < from) {
             continue;
         }
@@ -149,13 +168,18 @@ async fn walk(args: &RehearseArgs, phases: &[Phase], hold_from: Option<usize>) -
                     cluster.stop(fault.node);
                 }
                 cluster.advance(SESSION_MS);
-                if faults.iter().any(|it| matches!(it.fault, Fault::Lagging | Fault::NotFetching)) {
+                if faults
+                    .iter()
+                    .any(|it| matches!(it.fault, Fault::Lagging | Fault::NotFetching))
+                {
                     cluster.advance(FETCH_MAX.0);
                 }
             };
             rehearsal.act(stop).await.map_err(port_error)?;
             if let Some(folder) = &args.files {
-                rehearsal.with(|cluster| restarts::write_files(folder, cluster)).map_err(write_error)?;
+                rehearsal
+                    .with(|cluster| restarts::write_files(folder, cluster))
+                    .map_err(write_error)?;
             }
             if !args.command.is_empty() {
                 return ask(&args.command, &settings).await;
@@ -166,7 +190,8 @@ async fn walk(args: &RehearseArgs, phases: &[Phase], hold_from: Option<usize>) -
         reports.push(PhaseReport { id, title, stages });
         if let Some((file, input_lines, restarts)) = &mut hold {
             let socket = restarts.as_ref().map(Restarts::config_line).unwrap_or_default();
-            file.write(&(config_file(&settings, &what) + &socket)).map_err(write_error)?;
+            file.write(&(config_file(&settings, &what) + &socket))
+                .map_err(write_error)?;
             streams::write_stderr(&format!(
                 "holding {}: run kraft-check in this directory. Press Enter for the next phase\n",
                 phase.id
@@ -202,7 +227,9 @@ async fn ask(args: &[OsString], settings: &[(&'static str, Vec<String>)]) -> Run
         command.envs(variable(key).map(|name| (name, values.join(","))));
     }
     let status = command.status().await.map_err(start_error)?;
-    let exit = EXITS.into_iter().find(|exit| status.code() == Some(i32::from(exit.code)));
+    let exit = EXITS
+        .into_iter()
+        .find(|exit| status.code() == Some(i32::from(exit.code)));
     Ok(Answered(exit.unwrap_or(&exit::INTERNAL)).into())
 }
 
@@ -242,8 +269,17 @@ fn settings(rehearsal: &Rehearsal) -> Vec<(&'static str, Vec<String>)> {
     let metrics_url = |(id, _, scrape): &(NodeId, SocketAddr, SocketAddr)| format!("{id}=http://{scrape}/metrics");
     vec![
         // The second broker is needed if the first one has a fault.
-        ("bootstrap-server", brokers.iter().take(2).map(|(_, address)| address.to_string()).collect()),
-        ("bootstrap-controller", controllers.iter().map(|(id, address, _)| format!("{id}@{address}")).collect()),
+        (
+            "bootstrap-server",
+            brokers.iter().take(2).map(|(_, address)| address.to_string()).collect(),
+        ),
+        (
+            "bootstrap-controller",
+            controllers
+                .iter()
+                .map(|(id, address, _)| format!("{id}@{address}"))
+                .collect(),
+        ),
         ("metrics", controllers.iter().map(metrics_url).collect()),
         ("broker-metrics", vec![rehearsal.broker_metrics_url()]),
         ("expect-brokers", vec![ids]),
@@ -254,14 +290,26 @@ fn settings(rehearsal: &Rehearsal) -> Vec<(&'static str, Vec<String>)> {
 }
 
 fn plan(settings: &[(&'static str, Vec<String>)]) -> Result<(Plan, Expected, Duration), CliError> {
-    let flags = settings.iter().flat_map(|(key, values)| values.iter().map(move |value| format!("--{key}={value}")));
-    let args: Vec<OsString> =
-        ["kraft-check", "status"].map(OsString::from).into_iter().chain(flags.map(Into::into)).collect();
+    let flags = settings
+        .iter()
+        .flat_map(|(key, values)| values.iter().map(move |value| format!("--{key}={value}")));
+    let args: Vec<OsString> = ["kraft-check", "status"]
+        .map(OsString::from)
+        .into_iter()
+        .chain(flags.map(Into::into))
+        .collect();
     let defect = || internal("invalid settings for the simulated cluster".to_owned());
     let (cli, _) = cli::parse(&mut cli::grammar(), &args, &[]).map_err(|_| defect())?;
-    let cli::Command::Status(args) = cli.command else { return Err(defect()) };
+    let cli::Command::Status(args) = cli.command else {
+        return Err(defect());
+    };
     match config::resolve(&args.probe, Depth::Stage, &Settings::default())? {
-        Input::Live(Live { plan, expected, timeout, .. }) => Ok((plan, expected, timeout)),
+        Input::Live(Live {
+            plan,
+            expected,
+            timeout,
+            ..
+        }) => Ok((plan, expected, timeout)),
         Input::Recorded(_) => Err(defect()),
     }
 }

@@ -14,8 +14,10 @@ pub(super) fn with_runtime<T>(work: impl Future<Output = T>) -> Result<T, CliErr
 
 /// Like [`with_runtime`], but returns a signal as the inner error. `wait` still reports its last result then.
 pub(super) fn block_on<T>(work: impl Future<Output = T>) -> Result<Result<T, &'static Exit>, CliError> {
-    let runtime =
-        tokio::runtime::Builder::new_current_thread().enable_all().max_blocking_threads(BLOCKING_THREADS_MAX).build();
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .max_blocking_threads(BLOCKING_THREADS_MAX)
+        .build();
     let runtime = runtime.map_err(|error| internal(format!("can't start the event loop: {error}")))?;
     let result = runtime.block_on(until_signal(work));
     // A pending DNS lookup must not delay the result, because `--timeout` applies to the whole command.

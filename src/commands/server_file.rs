@@ -58,22 +58,52 @@ impl ServerFile {
         }
         let id = id.ok_or_else(|| Usage::misplaced("server-properties", "needs one node, such as gate restart 2"))?;
         let read = |path: &PathBuf| ServerProperties::read(path).map_err(|reason| unusable(path, &reason));
-        let is_of_container = next.as_ref().and_then(|it| it.extension()).is_some_and(|it| it == "env");
-        let empty = if is_of_container { ServerProperties::of_container } else { ServerProperties::default };
+        let is_of_container = next
+            .as_ref()
+            .and_then(|it| it.extension())
+            .is_some_and(|it| it == "env");
+        let empty = if is_of_container {
+            ServerProperties::of_container
+        } else {
+            ServerProperties::default
+        };
         let content = path.as_ref().map(read).transpose()?.unwrap_or_else(empty);
-        Ok(Some(Self { id, path, content, next, overrides: overrides(&step.overrides) }))
+        Ok(Some(Self {
+            id,
+            path,
+            content,
+            next,
+            overrides: overrides(&step.overrides),
+        }))
     }
 
     /// For `status`, whose question names no node.
     pub(super) fn with_node(path: &Path, flags: &[Override]) -> Result<(Self, Subject), CliError> {
-        let (content, overrides) =
-            (ServerProperties::read(path).map_err(|reason| unusable(path, &reason))?, overrides(flags));
-        let settings =
-            content.clone().started_with(overrides.as_deref().unwrap_or_default(), BTreeMap::new()).settings(|_| false);
+        let (content, overrides) = (
+            ServerProperties::read(path).map_err(|reason| unusable(path, &reason))?,
+            overrides(flags),
+        );
+        let settings = content
+            .clone()
+            .started_with(overrides.as_deref().unwrap_or_default(), BTreeMap::new())
+            .settings(|_| false);
         let id = node_id(&settings)
             .ok_or_else(|| unusable(path, "neither the file nor its log directories have the id of a node"))?;
-        let node = if settings.mode().is_broker() { Subject::Broker(id) } else { Subject::Controller(id) };
-        Ok((Self { id, path: Some(path.to_owned()), content, next: None, overrides }, node))
+        let node = if settings.mode().is_broker() {
+            Subject::Broker(id)
+        } else {
+            Subject::Controller(id)
+        };
+        Ok((
+            Self {
+                id,
+                path: Some(path.to_owned()),
+                content,
+                next: None,
+                overrides,
+            },
+            node,
+        ))
     }
 
     /// Returns the file that was tried.
@@ -97,7 +127,12 @@ impl ServerFile {
         let around = self.surroundings(snapshot, node);
         let (mut trial, whole) = present.try_lines(&file, self.overrides.as_deref(), &around);
         trial.changes = self.next.is_some().then(|| self.content.differences(&file));
-        trial.path.extend(self.next.as_ref().or(self.path.as_ref()).map(|path| path.display().to_string()));
+        trial.path.extend(
+            self.next
+                .as_ref()
+                .or(self.path.as_ref())
+                .map(|path| path.display().to_string()),
+        );
         present.try_host(plan, &whole, &mut trial, &around).await;
         store(snapshot, trial);
         Ok(file)
@@ -105,11 +140,22 @@ impl ServerFile {
 
     fn surroundings<'a>(&self, snapshot: &'a Snapshot, node: Subject) -> Surroundings<'a> {
         let view = ClusterView::latest(snapshot);
-        let brokers = view.known_brokers.iter().filter_map(|id| Some((*id, view.broker(*id).ok()?.0)));
-        let probed =
-            view.nodes().filter(|(other, _)| other.and_then(Subject::id) == Some(self.id)).map(|it| &it.1.endpoint);
-        let registered = view.log().ok().and_then(|log| log.records.brokers.iter().find(|it| it.id == self.id));
-        let registered = registered.into_iter().flat_map(|it| &it.listeners).map(|it| &it.endpoint);
+        let brokers = view
+            .known_brokers
+            .iter()
+            .filter_map(|id| Some((*id, view.broker(*id).ok()?.0)));
+        let probed = view
+            .nodes()
+            .filter(|(other, _)| other.and_then(Subject::id) == Some(self.id))
+            .map(|it| &it.1.endpoint);
+        let registered = view
+            .log()
+            .ok()
+            .and_then(|log| log.records.brokers.iter().find(|it| it.id == self.id));
+        let registered = registered
+            .into_iter()
+            .flat_map(|it| &it.listeners)
+            .map(|it| &it.endpoint);
         Surroundings {
             addresses: probed.chain(registered).collect(),
             is_absent: !matches!(view.life(node), Life::Runs(_) | Life::SeemsToRun),
@@ -123,7 +169,9 @@ impl ServerFile {
 
     /// A script that ignores the exit code must not find a file for a step that is forbidden.
     pub(super) fn write_if_open(&self, tried: &ServerProperties, report: &Report) -> Result<(), CliError> {
-        let Some(next) = self.next.as_ref().filter(|_| report.is_open_gate()) else { return Ok(()) };
+        let Some(next) = self.next.as_ref().filter(|_| report.is_open_gate()) else {
+            return Ok(());
+        };
         write_like(self.path.as_deref(), next, tried.bytes())
             .map_err(|error| CliError::new(&exit::OUTPUT, format!("can't write the output: {error}")))
     }

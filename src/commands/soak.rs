@@ -38,17 +38,27 @@ pub(crate) fn required(
     }
     if let Some((file, recorded)) = since {
         let period = SoakPeriod::since(recorded, required).map_err(|reason| Usage::invalid("since", reason))?;
-        return Ok(Some(RequiredSoak::Proved { period, name: "--since", renewal: save_command(file, settings) }));
+        return Ok(Some(RequiredSoak::Proved {
+            period,
+            name: "--since",
+            renewal: save_command(file, settings),
+        }));
     }
     let origin = settings.origin("soak");
     let Some(file) = &args.soak_proof else {
-        let message =
-            format!("{} needs soak-proof, the snapshot that records when the soak period started", origin.name("soak"));
+        let message = format!(
+            "{} needs soak-proof, the snapshot that records when the soak period started",
+            origin.name("soak")
+        );
         return Err(error_at(origin, message));
     };
     let proof = read(file).and_then(|recorded| SoakPeriod::since(&recorded, required));
     Ok(Some(match proof {
-        Ok(period) => RequiredSoak::Proved { period, name: "soak-proof", renewal: save_command(file, settings) },
+        Ok(period) => RequiredSoak::Proved {
+            period,
+            name: "soak-proof",
+            renewal: save_command(file, settings),
+        },
         Err(reason) => RequiredSoak::Unproved(reason, save_command(file, settings)),
     }))
 }
@@ -69,7 +79,10 @@ impl RequiredSoak {
                 let error = |reason| usage_error(format!("{name}: {reason}. Each cluster needs its own snapshot"));
                 period.addendum(snapshot, renewal).map_err(error)
             }
-            Self::Waived => Ok(Addendum { soak: Some(SoakState::Over), ..Addendum::default() }),
+            Self::Waived => Ok(Addendum {
+                soak: Some(SoakState::Over),
+                ..Addendum::default()
+            }),
             Self::Unproved(reason, command) => Ok(without_proof(reason, command.clone())),
         }
     }
@@ -77,10 +90,18 @@ impl RequiredSoak {
 
 /// The proof would be lost, and the soak period would begin again. Only a proof that `current` shows to be stale may go.
 pub(crate) fn refuse_replacement(args: &ProbeArgs, current: Option<&Snapshot>) -> Result<(), CliError> {
-    let (Some(file), Some(required)) = (&args.snapshot, args.soak) else { return Ok(()) };
+    let (Some(file), Some(required)) = (&args.snapshot, args.soak) else {
+        return Ok(());
+    };
     let is_proof = args.soak_proof.as_ref() == Some(file);
-    let period = || read(file).and_then(|recorded| SoakPeriod::since(&recorded, required)).ok();
-    let Some(period) = is_proof.then(period).flatten() else { return Ok(()) };
+    let period = || {
+        read(file)
+            .and_then(|recorded| SoakPeriod::since(&recorded, required))
+            .ok()
+    };
+    let Some(period) = is_proof.then(period).flatten() else {
+        return Ok(());
+    };
     if current.is_some_and(|current| period.is_stale(current)) {
         return Ok(());
     }

@@ -57,8 +57,10 @@ pub(crate) fn run(args: &WaitArgs, settings: &Settings, listener: &mut dyn Liste
         Ok(ended_by) => ended_by?,
         Err(exit) => Some(waiter.interrupted(exit, listener)),
     };
-    if let Some((report, _)) =
-        waiter.last.as_ref().filter(|_| ended_by.is_some_and(|end| exit::for_wait(end) == &exit::COMPLETE))
+    if let Some((report, _)) = waiter
+        .last
+        .as_ref()
+        .filter(|_| ended_by.is_some_and(|end| exit::for_wait(end) == &exit::COMPLETE))
     {
         waiter.goal.write_file(waiter.tried.as_ref(), report)?;
     }
@@ -66,9 +68,16 @@ pub(crate) fn run(args: &WaitArgs, settings: &Settings, listener: &mut dyn Liste
         // Only a signal ends a wait before the first probe has finished.
         return Err(interrupted_error(ended_by.map_or(&exit::INTERRUPTED, exit::for_wait)));
     };
-    let recording = args.probe.snapshot.clone().map(|file| (file, recording::write(&snapshot)));
+    let recording = args
+        .probe
+        .snapshot
+        .clone()
+        .map(|file| (file, recording::write(&snapshot)));
     let report = with_connection(report, &snapshot.expected, settings);
-    Ok(CommandOutput { document: Box::new(report), files: recording.into_iter().collect() })
+    Ok(CommandOutput {
+        document: Box::new(report),
+        files: recording.into_iter().collect(),
+    })
 }
 
 /// After a signal, it still contains the last report.
@@ -134,7 +143,10 @@ impl Waiter {
 
     pub fn interrupted(&self, exit: &'static Exit, listener: &mut dyn Listener) -> WaitEnd {
         let signal_ends = [WaitEnd::HungUp, WaitEnd::Interrupted, WaitEnd::Terminated];
-        let end = signal_ends.into_iter().find(|end| exit::for_wait(*end) == exit).unwrap_or(WaitEnd::Terminated);
+        let end = signal_ends
+            .into_iter()
+            .find(|end| exit::for_wait(*end) == exit)
+            .unwrap_or(WaitEnd::Terminated);
         listener.on_event(&self.event(EventKind::Interrupted(end)));
         end
     }
@@ -142,7 +154,8 @@ impl Waiter {
     /// Returns None if no probe has finished.
     pub fn into_report(self, ended_by: Option<WaitEnd>) -> Option<(Report, Snapshot)> {
         let wait = ended_by.map(|ended_by| self.wait.ended(ended_by, self.began.elapsed()));
-        self.last.map(|(report, snapshot)| (Report { wait, ..report }, snapshot))
+        self.last
+            .map(|(report, snapshot)| (Report { wait, ..report }, snapshot))
     }
 
     async fn probe<N: Network>(
@@ -153,10 +166,15 @@ impl Waiter {
     ) -> Result<(Next, Vec<Event>), CliError> {
         let began = self.began.elapsed();
 
-        let (judged, suspended) = self.drive(Box::pin(self.judge_with_file(network)), hooks, listener).await;
+        let (judged, suspended) = self
+            .drive(Box::pin(self.judge_with_file(network)), hooks, listener)
+            .await;
         let (mut report, snapshot, tried) = judged?;
         // ZooKeeper can be reached from here, so a lost response matters from now on.
-        let has_znodes = snapshot.probes.last().is_some_and(|probe| probe.zookeeper.result.is_ok());
+        let has_znodes = snapshot
+            .probes
+            .last()
+            .is_some_and(|probe| probe.zookeeper.result.is_ok());
         self.waiting.live.expected.zookeeper |= has_znodes;
         self.brokers.remember(&snapshot);
         // Nothing lists a controller that somebody wants to add.
@@ -167,7 +185,14 @@ impl Waiter {
         report.warnings.extend(self.waiting.live.notices.all_warnings());
         let nodes = snapshot.probes.last().map_or(0, |probe| probe.nodes.len());
         let (ended, chance) = (self.began.elapsed(), fastrand::f64());
-        let sample = ProbeTaken { began, ended, suspended, report: &report, nodes, chance };
+        let sample = ProbeTaken {
+            began,
+            ended,
+            suspended,
+            report: &report,
+            nodes,
+            chance,
+        };
         let decision = self.wait.after(&sample);
         // The timeout of the wait can cut off the last probe. Its nodes then only seem to be down, or nothing confirms it.
         let is_cut_off = self.began.elapsed() >= self.waiting.rules.timeout
@@ -190,28 +215,51 @@ impl Waiter {
         if !self.goal.has_file() || !is_due {
             return Ok((report, snapshot, None));
         }
-        let tried = self.goal.try_file(&mut snapshot, network, &self.waiting.live.plan).await?;
+        let tried = self
+            .goal
+            .try_file(&mut snapshot, network, &self.waiting.live.plan)
+            .await?;
         Ok((self.goal.judge(&snapshot)?, snapshot, tried))
     }
 
     /// Reading all topics, settings and ACLs is expensive, so it only happens once the gate is open without them.
     async fn judge<N: Network>(&self, network: &Arc<ConnectionPool<N>>) -> Result<(Report, Snapshot), CliError> {
-        let Waiting { live: Live { plan, expected, timeout, .. }, rules, .. } = &self.waiting;
+        let Waiting {
+            live:
+                Live {
+                    plan,
+                    expected,
+                    timeout,
+                    ..
+                },
+            rules,
+            ..
+        } = &self.waiting;
         let judge_with = async |plan: &Plan| {
             let deadline = self.began + rules.timeout.min(self.began.elapsed() + *timeout);
             let snapshot = snapshot_for(Some(&self.goal), network, plan, expected.clone(), deadline).await?;
             Ok::<_, CliError>((self.goal.judge(&snapshot)?, snapshot))
         };
-        let mut plan = Plan { content: ContentPlan::Never, ..plan.clone() };
+        let mut plan = Plan {
+            content: ContentPlan::Never,
+            ..plan.clone()
+        };
         let (mut report, mut snapshot) = judge_with(&plan).await?;
         if let Some(brokers) = self.brokers.complete(&plan.brokers, &report, &snapshot) {
             plan.brokers = brokers;
             (report, snapshot) = judge_with(&plan).await?;
         }
         let needs_content = !report.comparisons.is_empty()
-            || matches!(self.goal.content(), ContentPlan::BeforeMigration | ContentPlan::Rollback);
+            || matches!(
+                self.goal.content(),
+                ContentPlan::BeforeMigration | ContentPlan::Rollback
+            );
         if report.verdict == Verdict::Complete && needs_content {
-            return judge_with(&Plan { content: self.goal.content(), ..plan }).await;
+            return judge_with(&Plan {
+                content: self.goal.content(),
+                ..plan
+            })
+            .await;
         }
         Ok((report, snapshot))
     }

@@ -28,7 +28,9 @@ pub(crate) fn other_brokers(configured: &[Address], snapshot: &Snapshot) -> Opti
     // One command can watch several clusters.
     static BROKERS: Mutex<BTreeMap<Vec<Endpoint>, FormerBrokers>> = Mutex::new(BTreeMap::new());
     let mut clusters = BROKERS.lock().unwrap_or_else(PoisonError::into_inner);
-    let brokers = clusters.entry(configured.iter().map(|address| address.endpoint.clone()).collect()).or_default();
+    let brokers = clusters
+        .entry(configured.iter().map(|address| address.endpoint.clone()).collect())
+        .or_default();
     if is_cut_off(snapshot) {
         return brokers.add_missing(configured, snapshot);
     }
@@ -45,9 +47,19 @@ pub fn repeat(mut invoke: impl FnMut() -> CommandResult) -> CommandResult {
         let result = invoke();
         if last.is_some() && result.exit.signal().is_some() {
             // The usual end needs no message, and the files keep the last report.
-            return CommandResult { stdout: String::new(), stderr: String::new(), files: Vec::new(), ..result };
+            return CommandResult {
+                stdout: String::new(),
+                stderr: String::new(),
+                files: Vec::new(),
+                ..result
+            };
         }
-        if !result.repeats || result.files.iter().any(|(file, text)| streams::write_file(file, text).is_err()) {
+        if !result.repeats
+            || result
+                .files
+                .iter()
+                .any(|(file, text)| streams::write_file(file, text).is_err())
+        {
             return result;
         }
         if last.as_ref() != Some(&result.stdout) && streams::write_to_reader(&entry(&result)).is_err() {

@@ -51,7 +51,15 @@ impl Objection {
     pub(crate) fn new(finding: Finding, severity: Severity, action: Action, weight: Weight) -> Self {
         let mut problem = Problem::new(&finding, severity, action.clone());
         problem.nodes.clone_from(&action.nodes);
-        Self { action: Action { solves: vec![finding.id], ..action }, finding, problem, weight }
+        Self {
+            action: Action {
+                solves: vec![finding.id],
+                ..action
+            },
+            finding,
+            problem,
+            weight,
+        }
     }
 
     /// `verdict` is that of the checks.

@@ -40,7 +40,11 @@ pub(crate) fn assumptions(
         _ => (!allows_step || is_reported(*node)) && is_host_silent(*node, outages),
     });
     let about = |premise, predicates, applies: &dyn Fn(Subject) -> bool| {
-        about_nodes(premise, predicates, others.iter().copied().filter(|node| applies(*node)).collect())
+        about_nodes(
+            premise,
+            predicates,
+            others.iter().copied().filter(|node| applies(*node)).collect(),
+        )
     };
     let mut found = vec![about_nodes(&STOPPED, NOT_REACHED, stopped), unnamed_controllers(view)];
     found.push(about_nodes(&STOPPED, NOT_SET_UP, planned).map(|it| Assumption { is_routine: true, ..it }));
@@ -56,21 +60,36 @@ pub(crate) fn assumptions(
 /// For one node, and for several.
 type Predicates = [&'static str; 2];
 
-const NOT_REACHED: Predicates =
-    ["isn't reached, and is assumed to be stopped", "aren't reached, and are assumed to be stopped"];
-const NOT_SET_UP: Predicates =
-    ["isn't reached, and is assumed not to run yet", "aren't reached, and are assumed not to run yet"];
-const NOT_RESPONDING: Predicates =
-    ["doesn't respond, and is assumed to hang", "don't respond, and are assumed to hang"];
-const NOT_READ: Predicates =
-    ["can't be fully queried, and is assumed to work", "can't be fully queried, and are assumed to work"];
+const NOT_REACHED: Predicates = [
+    "isn't reached, and is assumed to be stopped",
+    "aren't reached, and are assumed to be stopped",
+];
+const NOT_SET_UP: Predicates = [
+    "isn't reached, and is assumed not to run yet",
+    "aren't reached, and are assumed not to run yet",
+];
+const NOT_RESPONDING: Predicates = [
+    "doesn't respond, and is assumed to hang",
+    "don't respond, and are assumed to hang",
+];
+const NOT_READ: Predicates = [
+    "can't be fully queried, and is assumed to work",
+    "can't be fully queried, and are assumed to work",
+];
 
 fn relevant_nodes(question: &Question, view: &ClusterView<'_>) -> Vec<Subject> {
     let controllers = view.known_controllers.iter().copied().map(Subject::Controller);
-    let nodes = view.known_brokers.iter().copied().map(Subject::Broker).chain(controllers);
+    let nodes = view
+        .known_brokers
+        .iter()
+        .copied()
+        .map(Subject::Broker)
+        .chain(controllers);
     // `health NODE` doesn't query the other nodes.
     let is_about_one = question.kind == QuestionKind::Health && !question.nodes.is_empty();
-    nodes.filter(|node| !is_about_one || question.nodes.contains(&Operand::Node(*node))).collect()
+    nodes
+        .filter(|node| !is_about_one || question.nodes.contains(&Operand::Node(*node)))
+        .collect()
 }
 
 fn about_nodes(premise: &Premise, [one, several]: Predicates, nodes: Vec<Subject>) -> Option<Assumption> {
@@ -88,7 +107,12 @@ fn about_nodes(premise: &Premise, [one, several]: Predicates, nodes: Vec<Subject
 }
 
 fn about_cluster(premise: &Premise, clause: String) -> Assumption {
-    Assumption { id: premise.id, is_routine: false, nodes: Vec::new(), message: sentence(clause) }
+    Assumption {
+        id: premise.id,
+        is_routine: false,
+        nodes: Vec::new(),
+        message: sentence(clause),
+    }
 }
 
 /// The brokers of a dynamic quorum only know the addresses of the controllers.
@@ -96,30 +120,49 @@ fn unnamed_controllers(view: &ClusterView<'_>) -> Option<Assumption> {
     if !view.known_controllers.is_empty() || !view.has_controllers() {
         return None;
     }
-    let failed = outages(view).into_iter().filter(|it| it.is_unnamed_controller && it.life.may_have_failed());
+    let failed = outages(view)
+        .into_iter()
+        .filter(|it| it.is_unnamed_controller && it.life.may_have_failed());
     let addresses: Vec<String> = failed.filter_map(|it| Some(it.endpoint?.to_string())).collect();
-    let clause = format!("no controller is reached at {}, so all are assumed to be stopped", join(&addresses));
+    let clause = format!(
+        "no controller is reached at {}, so all are assumed to be stopped",
+        join(&addresses)
+    );
     (!addresses.is_empty()).then(|| about_cluster(&STOPPED, clause))
 }
 
 /// The advice for such a host is to start its node.
 fn is_host_silent(node: Subject, outages: &[Outage]) -> bool {
-    outages.iter().any(|it| it.node == Some(node) && matches!(it.life, Life::Unknown(_)) && it.life.may_have_failed())
+    outages
+        .iter()
+        .any(|it| it.node == Some(node) && matches!(it.life, Life::Unknown(_)) && it.life.may_have_failed())
 }
 
 fn is_unread(subject: Subject, view: &ClusterView<'_>) -> bool {
-    let Ok(node) = view.node(subject) else { return view.life(subject).is_out_of_reach() };
-    let errors =
-        [node.metadata.result.as_ref().err(), node.quorum.result.as_ref().err(), node.configs.result.as_ref().err()];
+    let Ok(node) = view.node(subject) else {
+        return view.life(subject).is_out_of_reach();
+    };
+    let errors = [
+        node.metadata.result.as_ref().err(),
+        node.quorum.result.as_ref().err(),
+        node.configs.result.as_ref().err(),
+    ];
     errors.into_iter().flatten().any(|error| error.kind.is_lost())
 }
 
 /// Controllers without a leader have no log that could be hidden.
 fn unread_log(view: &ClusterView<'_>) -> Option<Assumption> {
     let error = view.log().err()?.error;
-    let error = if error.kind == ErrorKind::NoAddress { without_address(view, &error) } else { error };
+    let error = if error.kind == ErrorKind::NoAddress {
+        without_address(view, &error)
+    } else {
+        error
+    };
     let exists = !matches!(view.phase(), Phase::OnZookeeper | Phase::GoingBack) && !view.leadership().seems_lost();
-    let clause = format!("the metadata log can't be read ({}), and is assumed to show no danger", error.message);
+    let clause = format!(
+        "the metadata log can't be read ({}), and is assumed to show no danger",
+        error.message
+    );
     (exists && is_hidden(error.kind)).then(|| about_cluster(&LOG_HARMLESS, clause))
 }
 

@@ -75,7 +75,10 @@ pub(crate) fn evaluate_scope(check: &'static Check, view: &ClusterView<'_>) -> V
         let applies = !check.when.is_some_and(is_excused);
         return vec![no_subjects(check, applies)];
     }
-    subjects.into_iter().map(|subject| evaluate_subject(check, view, subject)).collect()
+    subjects
+        .into_iter()
+        .map(|subject| evaluate_subject(check, view, subject))
+        .collect()
 }
 
 /// The checks that apply to this node. If no response lists the node, a single result says so.
@@ -84,7 +87,12 @@ pub(crate) fn evaluate_node(checks: &[&'static Check], view: &ClusterView<'_>, n
     let matching = node_checks().filter(|check| check.scope.resolve(view).contains(&node));
     let mut results: Vec<CheckResult> = matching.map(|check| evaluate_subject(check, view, node)).collect();
     // Unless the step of the node is known to be due, the checks of the cluster say what comes first.
-    let steps = || results.iter().map(|it| it.check).filter(|check| check.failure == Failure::StepDue);
+    let steps = || {
+        results
+            .iter()
+            .map(|it| it.check)
+            .filter(|check| check.failure == Failure::StepDue)
+    };
     if steps().next().is_some() && !steps().any(|check| matches!(Applies::read(check, view, node), Applies::Yes)) {
         let of_cluster = checks.iter().filter(|check| check.scope.is_singleton());
         results.extend(of_cluster.flat_map(|check| evaluate_scope(check, view)));
@@ -92,7 +100,12 @@ pub(crate) fn evaluate_node(checks: &[&'static Check], view: &ClusterView<'_>, n
     if !results.is_empty() {
         return results;
     }
-    node_checks().next().or(checks.first().copied()).map(|check| unknown_node(check, node)).into_iter().collect()
+    node_checks()
+        .next()
+        .or(checks.first().copied())
+        .map(|check| unknown_node(check, node))
+        .into_iter()
+        .collect()
 }
 
 pub(crate) fn evaluate_subject(check: &'static Check, view: &ClusterView<'_>, subject: Subject) -> CheckResult {
@@ -106,7 +119,11 @@ pub(crate) fn evaluate_subject(check: &'static Check, view: &ClusterView<'_>, su
         Text::Unknown(reason) => format!("{}: {reason}", fill_finding(check.unknown, subject, &outcome)),
         Text::NotApplicable(condition) => format!("not checked for {subject}: applies only {}", condition.text),
     };
-    let causes = if status == FindingStatus::NotYet { causes(check.causes, view, subject) } else { Vec::new() };
+    let causes = if status == FindingStatus::NotYet {
+        causes(check.causes, view, subject)
+    } else {
+        Vec::new()
+    };
     let error = match applies {
         Applies::Yes => outcome.error,
         Applies::No(_) => None,
@@ -124,7 +141,9 @@ pub(crate) fn evaluate_subject(check: &'static Check, view: &ClusterView<'_>, su
             ..finding(check.id, status, subject, message)
         }),
         check,
-        is_unconfirmed: error.as_ref().is_some_and(|error| error.kind == ErrorKind::NotConfirmed),
+        is_unconfirmed: error
+            .as_ref()
+            .is_some_and(|error| error.kind == ErrorKind::NotConfirmed),
         error: error.filter(|_| status == FindingStatus::Unknown).map(Rc::new),
         is_doubt: false,
     }
@@ -167,27 +186,41 @@ fn decide(check: &Check, applies: &Applies, outcome: &Outcome, view: &ClusterVie
     match applies {
         Applies::No(condition) => (FindingStatus::Skipped, Text::NotApplicable(condition)),
         _ if outcome.holds == Some(true) => (FindingStatus::Pass, Text::Passed),
-        Applies::Yes if outcome.holds == Some(false) => {
-            (if check.blocks() { FindingStatus::Blocked } else { FindingStatus::NotYet }, Text::Failed)
-        }
+        Applies::Yes if outcome.holds == Some(false) => (
+            if check.blocks() {
+                FindingStatus::Blocked
+            } else {
+                FindingStatus::NotYet
+            },
+            Text::Failed,
+        ),
         Applies::Unknown(condition, error) if condition.is_reported_elsewhere => {
             (FindingStatus::Skipped, Text::Unknown(error.message.to_string()))
         }
         Applies::Unknown(condition, error) if outcome.holds == Some(false) => {
-            let reason = format!("it matters only {}, and that is unknown ({})", condition.text, error.message);
+            let reason = format!(
+                "it matters only {}, and that is unknown ({})",
+                condition.text, error.message
+            );
             (FindingStatus::Unknown, Text::Unknown(reason))
         }
         // The value is unknown.
         Applies::Yes | Applies::Unknown(..) => {
             let is_lost = matches!(applies, Applies::Yes) && outcome.error_kind().is_some_and(|it| is_needed(view, it));
-            let status = if check.is_optional && !is_lost { FindingStatus::Skipped } else { FindingStatus::Unknown };
+            let status = if check.is_optional && !is_lost {
+                FindingStatus::Skipped
+            } else {
+                FindingStatus::Unknown
+            };
             (status, Text::Unknown(outcome.reason().to_owned()))
         }
     }
 }
 
 fn with_confirmed_cause(message: String, causes: &[FindingCause], subject: Subject) -> String {
-    let Some(CauseStatus::Confirmed(proof, _)) = causes.first().map(|cause| &cause.status) else { return message };
+    let Some(CauseStatus::Confirmed(proof, _)) = causes.first().map(|cause| &cause.status) else {
+        return message;
+    };
     match proof {
         Proof::About(other, predicate) if *other == subject => format!("{message}, because it {predicate}"),
         _ => format!("{message}, because {proof}"),
@@ -207,7 +240,10 @@ fn is_needed(view: &ClusterView<'_>, kind: ErrorKind) -> bool {
 
 /// Only the confirmed causes if there are any, and otherwise all.
 pub(crate) fn causes(table: &'static [Cause], view: &ClusterView<'_>, subject: Subject) -> Vec<FindingCause> {
-    let assessments = table.iter().map(|cause| FindingCause { cause, status: (cause.assess)(view, subject) });
+    let assessments = table.iter().map(|cause| FindingCause {
+        cause,
+        status: (cause.assess)(view, subject),
+    });
     let mut causes: Vec<FindingCause> = assessments.collect();
     let is_confirmed = |cause: &FindingCause| matches!(cause.status, CauseStatus::Confirmed(..));
     if causes.iter().any(is_confirmed) {
@@ -217,7 +253,11 @@ pub(crate) fn causes(table: &'static [Cause], view: &ClusterView<'_>, subject: S
 }
 
 fn no_subjects(check: &'static Check, applies: bool) -> CheckResult {
-    let status = if !check.is_optional && applies { FindingStatus::Unknown } else { FindingStatus::Skipped };
+    let status = if !check.is_optional && applies {
+        FindingStatus::Unknown
+    } else {
+        FindingStatus::Skipped
+    };
     without_value(check, status, Subject::Quorum, check.scope.no_subjects_message())
 }
 

@@ -57,13 +57,21 @@ pub(crate) fn compare(assertion: &Assertion, view: &ClusterView<'_>, subject: Su
 
 /// One false condition rules the danger out, even if others are unknown.
 fn compare_all(conditions: &[Assertion], view: &ClusterView<'_>, subject: Subject) -> Outcome {
-    let mut all = Outcome { holds: Some(false), ..Outcome::default() };
+    let mut all = Outcome {
+        holds: Some(false),
+        ..Outcome::default()
+    };
     for condition in conditions {
         let one = compare(condition, view, subject);
         // Brokers list only live brokers, so a broker without an address is down.
         let is_down = one.error_kind() == Some(ErrorKind::NoAddress) && matches!(condition, Assertion::Broker(..));
         match one.holds {
-            Some(false) => return Outcome { holds: Some(true), ..all },
+            Some(false) => {
+                return Outcome {
+                    holds: Some(true),
+                    ..all
+                };
+            }
             Some(true) => {
                 all.evidence = all.evidence.or(one.evidence);
                 all.examples.push_str(&one.examples);
@@ -96,14 +104,20 @@ fn compare_signal<T: ReportValue>(
     match signal.read(view, subject) {
         Ok(measurement) => {
             let holds = measurement.passes(*test);
-            let error = measurement.upper.as_ref().map(|(_, error)| error).filter(|_| holds.is_none());
+            let error = measurement
+                .upper
+                .as_ref()
+                .map(|(_, error)| error)
+                .filter(|_| holds.is_none());
             Outcome {
                 holds,
                 expected,
                 observed: (measurement.upper.is_none() || holds.is_some()).then(|| measurement.value.value()),
                 value: value_text(&measurement),
                 examples: format_examples(&measurement),
-                error: holds.is_none().then(|| error.cloned().unwrap_or(Error::new(ErrorKind::NotAsked, ""))),
+                error: holds
+                    .is_none()
+                    .then(|| error.cloned().unwrap_or(Error::new(ErrorKind::NotAsked, ""))),
                 is_hidden: error.is_some_and(|error| is_hidden(error.kind)),
                 evidence: measurement.evidence,
                 topics: measurement.topics,
@@ -128,7 +142,11 @@ fn format_examples<T: ReportValue>(measurement: &Measurement<T>) -> String {
         Value::Number(total) => total.saturating_sub(u64::try_from(measurement.examples.len()).unwrap_or(u64::MAX)),
         Value::Bool(_) | Value::Name(_) | Value::Millis(_) => 0,
     };
-    let suffix = if remaining > 0 { format!(" and {remaining} more") } else { String::new() };
+    let suffix = if remaining > 0 {
+        format!(" and {remaining} more")
+    } else {
+        String::new()
+    };
     format!(" ({}{suffix})", measurement.examples.join(", "))
 }
 
@@ -165,4 +183,10 @@ macro_rules! report_by_name {
     };
 }
 
-report_by_name!(BrokerMode, ZkMigrationState, ReportedController, ClusterMatch, QuorumRole);
+report_by_name!(
+    BrokerMode,
+    ZkMigrationState,
+    ReportedController,
+    ClusterMatch,
+    QuorumRole
+);

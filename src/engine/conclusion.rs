@@ -115,7 +115,10 @@ impl<'a> Case<'a> {
 
     /// Finds the problems in these results.
     pub(crate) fn judge(&self, verdict: Verdict, results: &[CheckResult]) -> Judgement {
-        Judgement { verdict, problems: find_problems(verdict, results, &self.outages, self.view()) }
+        Judgement {
+            verdict,
+            problems: find_problems(verdict, results, &self.outages, self.view()),
+        }
     }
 }
 
@@ -133,11 +136,18 @@ pub(crate) fn conclude(mut case: Case<'_>, inquiry: &impl Inquiry, mut addendum:
     }
     add_causes(&mut case.results, case.evaluator);
     let judgement = inquiry.judge(&case);
-    addendum.objections.retain(|objection| objection.counts(case.question.kind, judgement.verdict));
+    addendum
+        .objections
+        .retain(|objection| objection.counts(case.question.kind, judgement.verdict));
     let mut conclusion = weigh(&case, inquiry, judgement, &addendum);
     fill_gaps(&mut conclusion, &case);
     if let Some(advise) = inquiry.cold_start() {
-        advise(&mut conclusion.problems, &mut conclusion.actions, &case.outages, case.view());
+        advise(
+            &mut conclusion.problems,
+            &mut conclusion.actions,
+            &case.outages,
+            case.view(),
+        );
     }
     for action in &mut conclusion.actions {
         pass_on_waivers(action, &case.question, case.view());
@@ -148,7 +158,9 @@ pub(crate) fn conclude(mut case: Case<'_>, inquiry: &impl Inquiry, mut addendum:
 /// Combines the judgement of the checks with the objections.
 fn weigh(case: &Case<'_>, inquiry: &impl Inquiry, judgement: Judgement, addendum: &Addendum) -> Conclusion {
     let objections = &addendum.objections;
-    let overriding = objections.iter().find(|objection| objection.weight == Weight::Overriding);
+    let overriding = objections
+        .iter()
+        .find(|objection| objection.weight == Weight::Overriding);
     let leading = overriding.or_else(|| objections.iter().find(|objection| objection.leads(judgement.verdict)));
     let summary = match leading {
         Some(objection) => summarize(objection.verdict(), objection.problem.clause.clone()),
@@ -163,13 +175,22 @@ fn weigh(case: &Case<'_>, inquiry: &impl Inquiry, judgement: Judgement, addendum
         let position = if objection.leads(verdict) { 0 } else { problems.len() };
         problems.insert(position, objection.problem.clone());
     }
-    Conclusion { verdict: leading.map_or(verdict, Objection::verdict), summary, problems, actions }
+    Conclusion {
+        verdict: leading.map_or(verdict, Objection::verdict),
+        summary,
+        problems,
+        actions,
+    }
 }
 
 /// The actions for the checks come first, such as the start of a node that is down.
 fn plan(case: &Case<'_>, inquiry: &impl Inquiry, judgement: &Judgement, addendum: &Addendum) -> Vec<Action> {
     let is_step_forbidden = judgement.verdict.is_yes() && !addendum.objections.is_empty();
-    let mut actions = if is_step_forbidden { Vec::new() } else { inquiry.advise(case, judgement) };
+    let mut actions = if is_step_forbidden {
+        Vec::new()
+    } else {
+        inquiry.advise(case, judgement)
+    };
     if let Some(soak) = &addendum.soak {
         actions = soak.apply(actions);
     }
@@ -179,7 +200,12 @@ fn plan(case: &Case<'_>, inquiry: &impl Inquiry, judgement: &Judgement, addendum
 
 /// A refusal needs a problem, and a problem needs a next step.
 fn fill_gaps(conclusion: &mut Conclusion, case: &Case<'_>) {
-    let Conclusion { verdict, problems, actions, .. } = conclusion;
+    let Conclusion {
+        verdict,
+        problems,
+        actions,
+        ..
+    } = conclusion;
     if problems.is_empty() && !verdict.is_yes() {
         problems.extend(pending_problem(actions, case));
     }
@@ -191,16 +217,26 @@ fn fill_gaps(conclusion: &mut Conclusion, case: &Case<'_>) {
 /// For a step that is due in a cluster without faults. The first action becomes the fix.
 fn pending_problem(actions: &mut Vec<Action>, case: &Case<'_>) -> Option<Problem> {
     let mut failing = case.results.iter().filter(|it| it.closes_gate());
-    let is_solved = |it: &&CheckResult| actions.first().is_some_and(|action| action.solves.contains(&it.finding.id));
+    let is_solved = |it: &&CheckResult| {
+        actions
+            .first()
+            .is_some_and(|action| action.solves.contains(&it.finding.id))
+    };
     let pending = failing.clone().find(is_solved).or_else(|| failing.next())?;
     if actions.is_empty() {
         actions.push(await_step(pending, case.view()));
     }
     let action = actions.first_mut()?;
     add_new(&mut action.solves, [pending.finding.id]);
-    let alike = case.results.iter().filter(|it| it.closes_gate() && it.finding.id == pending.finding.id);
+    let alike = case
+        .results
+        .iter()
+        .filter(|it| it.closes_gate() && it.finding.id == pending.finding.id);
     let nodes = alike.flat_map(|it| it.finding.subject.as_nodes()).collect();
-    Some(Problem { nodes, ..finding_problem(pending, Severity::Pending, action.clone()) })
+    Some(Problem {
+        nodes,
+        ..finding_problem(pending, Severity::Pending, action.clone())
+    })
 }
 
 /// A node that has stopped leaves other questions open, but it decides the one about health.
@@ -208,7 +244,11 @@ fn fail_stopped_nodes(results: &mut [CheckResult], outages: &[Outage]) {
     for outage in outages.iter().filter(|outage| outage.is_stopped_node()) {
         let subject = outage.node.unwrap_or(Subject::Quorum);
         let is_about_it = |it: &&mut CheckResult| it.check.id == outage.check() && it.finding.subject == subject;
-        for result in results.iter_mut().filter(is_about_it).filter(|it| it.finding.status == FindingStatus::Unknown) {
+        for result in results
+            .iter_mut()
+            .filter(is_about_it)
+            .filter(|it| it.finding.status == FindingStatus::Unknown)
+        {
             result.set_status(FindingStatus::NotYet);
         }
     }
@@ -216,17 +256,33 @@ fn fail_stopped_nodes(results: &mut [CheckResult], outages: &[Outage]) {
 }
 
 fn report(case: Case<'_>, inquiry: &impl Inquiry, conclusion: Conclusion, addendum: Addendum) -> Report {
-    let Conclusion { verdict, summary, problems, actions } = conclusion;
+    let Conclusion {
+        verdict,
+        summary,
+        problems,
+        actions,
+    } = conclusion;
     let view = &case.evaluator.view;
     let leader = view.live_leader().ok();
-    let permit = if verdict == Verdict::Complete { inquiry.permit() } else { Permit::default() };
-    let is_denied = case.results.iter().any(|it| it.error_kind().is_some_and(ErrorKind::is_access_denied));
+    let permit = if verdict == Verdict::Complete {
+        inquiry.permit()
+    } else {
+        Permit::default()
+    };
+    let is_denied = case
+        .results
+        .iter()
+        .any(|it| it.error_kind().is_some_and(ErrorKind::is_access_denied));
     let faults: Vec<Problem> = problems.iter().filter(|problem| problem.is_fault()).cloned().collect();
     let covers_cluster = match case.question.kind {
         QuestionKind::Gate(_) => verdict == Verdict::Complete,
         _ => case.coverage.has_health,
     };
-    let of_spans = if covers_cluster { lasting::warnings(&case.results, view) } else { Vec::new() };
+    let of_spans = if covers_cluster {
+        lasting::warnings(&case.results, view)
+    } else {
+        Vec::new()
+    };
     Report {
         stage: case.coverage.stage,
         stages: case.coverage.stage_verdicts(),
@@ -260,7 +316,12 @@ fn report(case: Case<'_>, inquiry: &impl Inquiry, conclusion: Conclusion, addend
             &|node| reports_outage(node, &problems, &actions),
             view,
         ),
-        warnings: [of_spans, case.coverage.warnings(&case.nodes, &faults, view), addendum.warnings].concat(),
+        warnings: [
+            of_spans,
+            case.coverage.warnings(&case.nodes, &faults, view),
+            addendum.warnings,
+        ]
+        .concat(),
         problems,
         actions,
         findings: findings(case.results, addendum.objections),
@@ -288,5 +349,7 @@ fn findings(results: Vec<CheckResult>, objections: Vec<Objection>) -> Vec<Findin
 
 fn reports_outage(node: Subject, problems: &[Problem], actions: &[Action]) -> bool {
     problems.iter().any(|it| it.nodes.contains(&node))
-        || actions.iter().any(|it| it.kind == RemedyKind::Start && it.nodes.contains(&node))
+        || actions
+            .iter()
+            .any(|it| it.kind == RemedyKind::Start && it.nodes.contains(&node))
 }

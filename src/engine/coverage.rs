@@ -25,7 +25,10 @@ pub(crate) struct Coverage {
 impl Coverage {
     /// Adds checks before the others. So they determine the progress, and win over a later check with the same id.
     pub(crate) fn after(self, checks: impl IntoIterator<Item = &'static Check>) -> Self {
-        Self { checks: unique(checks.into_iter().chain(self.checks)), ..self }
+        Self {
+            checks: unique(checks.into_iter().chain(self.checks)),
+            ..self
+        }
     }
 
     pub(super) fn stage_verdicts(&self) -> Vec<(&'static str, Verdict)> {
@@ -35,13 +38,22 @@ impl Coverage {
 
     pub(super) fn warnings(&self, nodes: &[Subject], problems: &[Problem], view: &ClusterView<'_>) -> Vec<Warning> {
         let ids: Vec<&str> = problems.iter().map(|problem| problem.id).collect();
-        let occasion = Occasion { nodes, checks: &self.checks, problems: &ids, has_soak_period: self.has_soak_period };
+        let occasion = Occasion {
+            nodes,
+            checks: &self.checks,
+            problems: &ids,
+            has_soak_period: self.has_soak_period,
+        };
         let mut warnings = request_warnings(problems, view);
         warnings.extend(find_warnings(NOTICES, occasion, view));
         if self.has_health {
             warnings.extend(missing_metrics(view));
         }
-        warnings.extend(find_warnings(notice::unique(self.notices.iter().copied()), occasion, view));
+        warnings.extend(find_warnings(
+            notice::unique(self.notices.iter().copied()),
+            occasion,
+            view,
+        ));
         warnings
     }
 }
@@ -54,7 +66,11 @@ pub(crate) fn find_warnings(
     let mut warnings = Vec::new();
     for notice in notices {
         for WarningText { node, clause } in (notice.find)(view, occasion) {
-            warnings.push(Warning { id: notice.id, subject: node, message: sentence(clause) });
+            warnings.push(Warning {
+                id: notice.id,
+                subject: node,
+                message: sentence(clause),
+            });
         }
     }
     warnings

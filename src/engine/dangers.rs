@@ -13,15 +13,19 @@ use crate::framework::check::Check;
 use crate::probe::snapshot::{Error, ErrorKind};
 use crate::report::{Finding, FindingStatus};
 
-const ONE_PROBE: Error =
-    Error { kind: ErrorKind::NotConfirmed, message: Cow::Borrowed("only one probe reported this") };
+const ONE_PROBE: Error = Error {
+    kind: ErrorKind::NotConfirmed,
+    message: Cow::Borrowed("only one probe reported this"),
+};
 
 /// A single finding if the guard rules out every subject. Includes subjects that only the earlier probe found.
 pub(crate) fn find_danger(guard: &'static Check, last: &ClusterView<'_>) -> Vec<CheckResult> {
     let mut subjects: BTreeSet<Subject> = guard.scope.resolve(last).into_iter().collect();
     subjects.extend(last.earlier.iter().flat_map(|view| guard.scope.resolve(view)));
-    let findings: Vec<CheckResult> =
-        subjects.iter().filter_map(|subject| evaluate_guard(guard, last, *subject)).collect();
+    let findings: Vec<CheckResult> = subjects
+        .iter()
+        .filter_map(|subject| evaluate_guard(guard, last, *subject))
+        .collect();
     if findings.is_empty() && !subjects.is_empty() {
         let passed = without_value(guard, FindingStatus::Pass, Subject::Cluster, guard.passed);
         return vec![CheckResult { error: None, ..passed }];
@@ -30,7 +34,11 @@ pub(crate) fn find_danger(guard: &'static Check, last: &ClusterView<'_>) -> Vec<
 }
 
 pub(crate) fn triggers_for_any(guard: &Check, view: &ClusterView<'_>) -> bool {
-    guard.scope.resolve(view).into_iter().any(|subject| has_triggered(&compare(&guard.assertion, view, subject)))
+    guard
+        .scope
+        .resolve(view)
+        .into_iter()
+        .any(|subject| has_triggered(&compare(&guard.assertion, view, subject)))
 }
 
 fn has_triggered(outcome: &Outcome) -> bool {
@@ -40,7 +48,11 @@ fn has_triggered(outcome: &Outcome) -> bool {
 /// `None` if the guard rules this subject out.
 fn evaluate_guard(guard: &'static Check, last: &ClusterView<'_>, subject: Subject) -> Option<CheckResult> {
     let now = compare(&guard.assertion, last, subject);
-    let before = last.earlier.as_ref().map(|view| compare(&guard.assertion, view, subject)).filter(has_triggered);
+    let before = last
+        .earlier
+        .as_ref()
+        .map(|view| compare(&guard.assertion, view, subject))
+        .filter(has_triggered);
     let danger = |outcome: &Outcome| fill_finding(guard.failed, subject, outcome);
     let unconfirmed = |outcome: &Outcome| format!("{} ({})", danger(outcome), ONE_PROBE.message);
     let is_doubt = now.holds.is_none() && before.is_none() && now.is_hidden && !is_declared_gone(subject, last);
@@ -49,10 +61,16 @@ fn evaluate_guard(guard: &'static Check, last: &ClusterView<'_>, subject: Subjec
         (None, Some(false)) => (FindingStatus::Unknown, unconfirmed(&now), now.evidence),
         (Some(before), None) => (FindingStatus::Unknown, unconfirmed(&before), before.evidence),
         (_, Some(true)) => return None,
-        (None, None) if is_doubt => {
-            (FindingStatus::Unknown, format!("{}: {}", fill_finding(guard.unknown, subject, &now), now.reason()), None)
-        }
-        _ => (FindingStatus::Skipped, format!("not checked for {subject}: a required value is unknown"), None),
+        (None, None) if is_doubt => (
+            FindingStatus::Unknown,
+            format!("{}: {}", fill_finding(guard.unknown, subject, &now), now.reason()),
+            None,
+        ),
+        _ => (
+            FindingStatus::Skipped,
+            format!("not checked for {subject}: a required value is unknown"),
+            None,
+        ),
     };
     let is_unknown = status == FindingStatus::Unknown;
     let has_causes = !is_doubt && status != FindingStatus::Skipped;
@@ -61,7 +79,11 @@ fn evaluate_guard(guard: &'static Check, last: &ClusterView<'_>, subject: Subjec
             evidence: evidence.map(Box::new),
             names_doubt: is_doubt,
             topics: now.topics.into_iter().collect(),
-            causes: if has_causes { causes(guard.causes, last, subject) } else { Vec::new() },
+            causes: if has_causes {
+                causes(guard.causes, last, subject)
+            } else {
+                Vec::new()
+            },
             ..finding(guard.id, status, subject, message)
         }),
         check: guard,

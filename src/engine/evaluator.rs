@@ -27,7 +27,12 @@ impl<'a> Evaluator<'a> {
     pub(crate) fn new(snapshot: &'a Snapshot) -> Self {
         let view = ClusterView::latest(snapshot);
         let began = snapshot.probes.first().unwrap_or(view.probe).began;
-        Self { view, began, checks: RefCell::default(), guards: OnceCell::new() }
+        Self {
+            view,
+            began,
+            checks: RefCell::default(),
+            guards: OnceCell::new(),
+        }
     }
 
     /// One result for each subject of each check, in the order of the checks and without the guards.
@@ -59,7 +64,8 @@ impl<'a> Evaluator<'a> {
     pub(crate) fn add_guards(&self, mut results: Vec<CheckResult>, only: Option<Subject>) -> Vec<CheckResult> {
         let view = &self.view;
         results.extend_from_slice(
-            self.guards.get_or_init(|| GUARDS.iter().flat_map(|it| find_danger(it, view)).collect()),
+            self.guards
+                .get_or_init(|| GUARDS.iter().flat_map(|it| find_danger(it, view)).collect()),
         );
         // Without controllers, no guard can trigger. And what another node may hide doesn't change what this one has done.
         let has_no_controllers = needs_no_controllers(view);
@@ -82,7 +88,14 @@ impl<'a> Evaluator<'a> {
 
 /// Several lists contain a copy of the same check, and some of them with another condition or failure.
 pub(crate) fn is_same(one: &Check, other: &Check) -> bool {
-    let variant = |check: &Check| (check.id, check.when.map(std::ptr::from_ref), check.is_optional, check.failure);
+    let variant = |check: &Check| {
+        (
+            check.id,
+            check.when.map(std::ptr::from_ref),
+            check.is_optional,
+            check.failure,
+        )
+    };
     variant(one) == variant(other)
 }
 
@@ -94,6 +107,9 @@ fn wrong_ids(view: &ClusterView<'_>) -> impl Iterator<Item = CheckResult> {
         let message = format!("{}: {}: {}", check.unknown, node.endpoint, error.message);
         let mut result = without_value(check, FindingStatus::Unknown, Subject::Cluster, &message);
         Rc::make_mut(&mut result.finding).names_doubt = true;
-        Some(CheckResult { is_doubt: true, ..result })
+        Some(CheckResult {
+            is_doubt: true,
+            ..result
+        })
     })
 }

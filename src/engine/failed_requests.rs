@@ -29,7 +29,11 @@ pub(crate) fn request_warnings(problems: &[Problem], view: &ClusterView<'_>) -> 
         let optional_errors = [
             node.cluster.result.as_ref().err(),
             node.configs.result.as_ref().err(),
-            node.log.result.as_ref().err().filter(|error| error.kind != ErrorKind::Denied || needs_log),
+            node.log
+                .result
+                .as_ref()
+                .err()
+                .filter(|error| error.kind != ErrorKind::Denied || needs_log),
             node.topics.result.as_ref().err(),
             node.min_isr.result.as_ref().err(),
             node.eligible_leaders.result.as_ref().err(),
@@ -37,13 +41,20 @@ pub(crate) fn request_warnings(problems: &[Problem], view: &ClusterView<'_>) -> 
             node.reassignments.result.as_ref().err(),
             node.log_dirs.result.as_ref().err(),
         ];
-        let optional_errors = optional_errors.into_iter().flatten().filter(|error| error.kind != ErrorKind::NotListed);
+        let optional_errors = optional_errors
+            .into_iter()
+            .flatten()
+            .filter(|error| error.kind != ErrorKind::NotListed);
         let errors = common_errors.into_iter().flatten().chain(optional_errors);
         let mut errors: Vec<&Error> = errors.filter(|error| error.kind != ErrorKind::NotAsked).collect();
         // Requests have different time limits, so only the first timeout of a node is reported.
         let mut timeouts = 0..;
         errors.retain(|error| !error.kind.is_timeout() || timeouts.next() == Some(0));
-        notes.extend(errors.into_iter().map(|error| (subject, node.endpoint.to_string(), error)));
+        notes.extend(
+            errors
+                .into_iter()
+                .map(|error| (subject, node.endpoint.to_string(), error)),
+        );
     }
     let outages = outages(view);
     let is_down = |node: Option<Subject>| outages.iter().any(|outage| node.is_some() && outage.node == node);
@@ -54,11 +65,19 @@ pub(crate) fn request_warnings(problems: &[Problem], view: &ClusterView<'_>) -> 
         let owner = view.scrape_owner(scrape);
         let is_expected = matches!(owner, Some(Subject::Controller(_)) | None) && view.phase() == Phase::OnZookeeper;
         // A problem doesn't name the URL, so it doesn't replace this warning.
-        if let Some(error) = scrape.metrics.result.as_ref().err().filter(|_| !is_expected && !is_down(owner)) {
+        if let Some(error) = scrape
+            .metrics
+            .result
+            .as_ref()
+            .err()
+            .filter(|_| !is_expected && !is_down(owner))
+        {
             scrapes.push((owner, scrape.url.clone(), error));
         }
     }
-    grouped(notes, "").chain(grouped(scrapes, "metrics endpoints of ")).collect()
+    grouped(notes, "")
+        .chain(grouped(scrapes, "metrics endpoints of "))
+        .collect()
 }
 
 /// Controllers whose exporter drops the metrics of `KafkaController`, so nothing proves that they apply all metadata.
@@ -66,7 +85,9 @@ pub(crate) fn missing_metrics(view: &ClusterView<'_>) -> Vec<Warning> {
     let mut failures = Vec::new();
     for scrape in &view.probe.scrapes {
         let Ok(metrics) = &scrape.metrics.result else { continue };
-        let Some(owner @ Subject::Controller(_)) = view.scrape_owner(scrape) else { continue };
+        let Some(owner @ Subject::Controller(_)) = view.scrape_owner(scrape) else {
+            continue;
+        };
         // Strimzi's agent has only this metric.
         let is_strimzi =
             matches!(&metrics.samples[..], [sample] if sample.name == Gauge::ZkMigrationState.object_name());
@@ -96,14 +117,22 @@ fn grouped<'a>(
         }
     }
     let to_note = move |(error, group): (&Error, Vec<Place>)| {
-        let subject = if let [(node, _)] = group.as_slice() { *node } else { None };
+        let subject = if let [(node, _)] = group.as_slice() {
+            *node
+        } else {
+            None
+        };
         let nodes: Vec<Subject> = group.iter().filter_map(|(node, _)| *node).collect();
         let names = match group.as_slice() {
             [(Some(node), address)] => format!("{node} ({address})"),
             _ if nodes.len() == group.len() => format!("{prefix}{}", list(&nodes)),
             _ => join(&group.into_iter().map(|(_, address)| address).collect::<Vec<_>>()),
         };
-        Warning { id: error.kind.id(), subject, message: sentence(format!("{names}: {}", error.message)) }
+        Warning {
+            id: error.kind.id(),
+            subject,
+            message: sentence(format!("{names}: {}", error.message)),
+        }
     };
     groups.into_iter().map(to_note)
 }
@@ -111,8 +140,12 @@ fn grouped<'a>(
 /// Total latency of each node and metrics endpoint, slowest first.
 pub(crate) fn latencies(view: &ClusterView<'_>) -> Vec<NodeLatency> {
     let node_latency = |(subject, node): (Option<Subject>, &Node)| {
-        let basic_latencies =
-            [node.api_versions.latency_us, node.metadata.latency_us, node.quorum.latency_us, node.cluster.latency_us];
+        let basic_latencies = [
+            node.api_versions.latency_us,
+            node.metadata.latency_us,
+            node.quorum.latency_us,
+            node.cluster.latency_us,
+        ];
         let content_latencies = [
             node.log.latency_us,
             node.topics.latency_us,
@@ -120,14 +153,25 @@ pub(crate) fn latencies(view: &ClusterView<'_>) -> Vec<NodeLatency> {
             node.reassignments.latency_us,
             node.log_dirs.latency_us,
         ];
-        let us =
-            basic_latencies.into_iter().chain(content_latencies).fold(node.configs.latency_us, u64::saturating_add);
+        let us = basic_latencies
+            .into_iter()
+            .chain(content_latencies)
+            .fold(node.configs.latency_us, u64::saturating_add);
         let prefix = subject.map_or_else(String::new, |subject| format!("{subject} at "));
-        NodeLatency { node: format!("{prefix}{}", node.endpoint), us }
+        NodeLatency {
+            node: format!("{prefix}{}", node.endpoint),
+            us,
+        }
     };
-    let scrape_latency = |scrape: &Scrape| NodeLatency { node: scrape.url.clone(), us: scrape.metrics.latency_us };
-    let mut latencies: Vec<NodeLatency> =
-        view.nodes().map(node_latency).chain(view.probe.scrapes.iter().map(scrape_latency)).collect();
+    let scrape_latency = |scrape: &Scrape| NodeLatency {
+        node: scrape.url.clone(),
+        us: scrape.metrics.latency_us,
+    };
+    let mut latencies: Vec<NodeLatency> = view
+        .nodes()
+        .map(node_latency)
+        .chain(view.probe.scrapes.iter().map(scrape_latency))
+        .collect();
     latencies.sort_by(|one, other| other.us.cmp(&one.us).then_with(|| one.node.cmp(&other.node)));
     latencies
 }

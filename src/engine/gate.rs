@@ -142,7 +142,11 @@ impl Gate {
 
     /// Whether the step starts a node, whose file `--server-properties` can name.
     pub(crate) fn takes_file(&self) -> bool {
-        self.starts_controllers || matches!(self.parameter, Parameter::Turn(_) | Parameter::Release | Parameter::Nodes)
+        self.starts_controllers
+            || matches!(
+                self.parameter,
+                Parameter::Turn(_) | Parameter::Release | Parameter::Nodes
+            )
     }
 
     /// `None` if the question isn't about the node with this id.
@@ -181,8 +185,14 @@ impl Gate {
             Steps::Sequence { text, .. } => text,
             _ => self.steps.all().first().map_or("", |step| step.text),
         };
-        let node = if self.parameter == Parameter::Broker { "a broker" } else { "a controller" };
-        fill(text, Details::Omit, |name, text| text.push_str(if name == "node" { node } else { "a newer release" }))
+        let node = if self.parameter == Parameter::Broker {
+            "a broker"
+        } else {
+            "a controller"
+        };
+        fill(text, Details::Omit, |name, text| {
+            text.push_str(if name == "node" { node } else { "a newer release" })
+        })
     }
 }
 
@@ -229,8 +239,17 @@ impl<'a> GateQuery<'a> {
             None if nodes.is_empty() => Stop::Nobody,
             None => Stop::Together(nodes.iter().filter_map(|node| node.id()).collect()),
         };
-        let file_of = view.probe.trial.as_ref().and_then(|trial| gate.node_of_file(&nodes, trial.id));
-        view.proposal = Proposal { stop: stopping, upgrade_to: arguments.to, file_of, ..Proposal::default() };
+        let file_of = view
+            .probe
+            .trial
+            .as_ref()
+            .and_then(|trial| gate.node_of_file(&nodes, trial.id));
+        view.proposal = Proposal {
+            stop: stopping,
+            upgrade_to: arguments.to,
+            file_of,
+            ..Proposal::default()
+        };
         let step = match gate.steps {
             Steps::One(step) => step,
             Steps::Variants { choose, .. } | Steps::Sequence { choose, .. } => choose(view, nodes.first().copied()),
@@ -243,9 +262,19 @@ impl<'a> GateQuery<'a> {
                 let first = step.turn.and_then(|turn| head(view, &(turn.queue)(view).ok()?)?.id());
                 due.retain(|id| first.is_none_or(|first| first == *id));
             }
-            view.proposal.stop = if due.is_empty() { Stop::Nobody } else { Stop::InTurn(due) };
+            view.proposal.stop = if due.is_empty() {
+                Stop::Nobody
+            } else {
+                Stop::InTurn(due)
+            };
         }
-        let mut query = Self { gate, step, nodes, snapshot, evaluator };
+        let mut query = Self {
+            gate,
+            step,
+            nodes,
+            snapshot,
+            evaluator,
+        };
         if let Some(node) = file_of {
             // The changes leave out what the file already has, so they are determined without the file.
             query.evaluator.view.proposal.file_of = None;

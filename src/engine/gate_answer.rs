@@ -77,8 +77,15 @@ pub(crate) fn answer<'a>(
         let rest_evaluation = GateEvaluation::new(&of_rest);
         if rest_evaluation.verdict() == Verdict::Complete {
             let progress = progress(&coverage.checks, &evaluation.results);
-            let whole = WholeCluster { restarting, nodes: nodes(query.view()), progress };
-            let inquiry = GateInquiry { whole: Some(whole), ..GateInquiry::new(&of_rest, &rest_evaluation) };
+            let whole = WholeCluster {
+                restarting,
+                nodes: nodes(query.view()),
+                progress,
+            };
+            let inquiry = GateInquiry {
+                whole: Some(whole),
+                ..GateInquiry::new(&of_rest, &rest_evaluation)
+            };
             return inquiry.conclude(query.question(), rest_evaluation, coverage, addendum);
         }
     }
@@ -89,8 +96,14 @@ pub(crate) fn answer<'a>(
 pub(crate) fn answer_in_rounds<'a>(query: &'a GateQuery<'a>, rounds: Option<Rounds>, addendum: Addendum) -> Report {
     let evaluation = GateEvaluation::new(query);
     let schedule = rounds.map_or(Schedule::InTurn, Schedule::Restart);
-    let inquiry = GateInquiry { schedule, ..GateInquiry::new(query, &evaluation) };
-    let question = Question { nodes: Vec::new(), ..query.question() };
+    let inquiry = GateInquiry {
+        schedule,
+        ..GateInquiry::new(query, &evaluation)
+    };
+    let question = Question {
+        nodes: Vec::new(),
+        ..query.question()
+    };
     inquiry.conclude(question, evaluation, Coverage::default(), addendum)
 }
 
@@ -98,7 +111,9 @@ pub(crate) fn answer_in_rounds<'a>(query: &'a GateQuery<'a>, rounds: Option<Roun
 /// gate. Returns them, and the snapshot without them. What blocks the gate for the whole cluster still blocks it.
 fn beside_restarts(query: &GateQuery<'_>, evaluation: &GateEvaluation) -> Option<(Vec<Subject>, Snapshot)> {
     let view = query.view();
-    let node = query.node().filter(|_| matches!(evaluation.verdict(), Verdict::NotYet | Verdict::Unknown))?;
+    let node = query
+        .node()
+        .filter(|_| matches!(evaluation.verdict(), Verdict::NotYet | Verdict::Unknown))?;
     let ids = restarting(query);
     let order = query.step.turn?.order;
     if ids.is_empty() || !evaluate_subject(order, view, node).has_passed() {
@@ -115,7 +130,11 @@ impl<'a> GateInquiry<'a> {
         let verdict = evaluation.verdict();
         let is_open = verdict == Verdict::Complete;
         let stopping = evaluation.stopping.filter(|_| is_open);
-        let rounds = if is_open && query.nodes.is_empty() { Rounds::of_step(query) } else { Ok(None) };
+        let rounds = if is_open && query.nodes.is_empty() {
+            Rounds::of_step(query)
+        } else {
+            Ok(None)
+        };
         Self {
             query,
             verdict,
@@ -139,12 +158,16 @@ impl<'a> GateInquiry<'a> {
     ) -> Report {
         let query = self.query;
         coverage.has_soak_period = addendum.soak.is_some();
-        coverage.notices.extend(STOP_NOTICES.into_iter().filter(|_| self.interruptions.is_some()));
+        coverage
+            .notices
+            .extend(STOP_NOTICES.into_iter().filter(|_| self.interruptions.is_some()));
         let is_preparing = query.gate.warns_while.is_some_and(|check| evaluation.has_failed(check));
         if self.verdict == Verdict::Complete || self.verdict == Verdict::NotYet && is_preparing {
             coverage.notices.extend(query.step.notices);
         }
-        coverage.notices.extend(FILE_NOTICES.into_iter().filter(|_| !self.is_file_unneeded()));
+        coverage
+            .notices
+            .extend(FILE_NOTICES.into_iter().filter(|_| !self.is_file_unneeded()));
         let case = Case {
             question,
             nodes: query.nodes.clone(),
@@ -155,7 +178,10 @@ impl<'a> GateInquiry<'a> {
             evaluator: &query.evaluator,
         };
         let of_gate = (query.gate.addendum)(query, self.verdict);
-        let accepted = Addendum { warnings: evaluation.accepted, ..Addendum::default() };
+        let accepted = Addendum {
+            warnings: evaluation.accepted,
+            ..Addendum::default()
+        };
         conclude(case, &self, accepted.and(of_gate).and(addendum))
     }
 
@@ -183,7 +209,10 @@ impl Inquiry for GateInquiry<'_> {
     fn judge(&self, case: &Case<'_>) -> Judgement {
         if self.verdict.is_yes() {
             // Faults that the gate doesn't check don't affect its step.
-            return Judgement { verdict: self.verdict, problems: Vec::new() };
+            return Judgement {
+                verdict: self.verdict,
+                problems: Vec::new(),
+            };
         }
         case.judge(self.verdict, &case.results)
     }
@@ -200,8 +229,12 @@ impl Inquiry for GateInquiry<'_> {
         if self.verdict == Verdict::Complete {
             return self.steps();
         }
-        let refusal =
-            Refusal { verdict: self.verdict, results: &case.results, outages: &case.outages, is_next: self.is_next };
+        let refusal = Refusal {
+            verdict: self.verdict,
+            results: &case.results,
+            outages: &case.outages,
+            is_next: self.is_next,
+        };
         let mut actions = match self.query.gate.other_actions {
             Some(plan) => plan(self.query, refusal),
             None => actions_while_closed(self.query, refusal, |_| true),
@@ -229,7 +262,11 @@ impl Inquiry for GateInquiry<'_> {
             Schedule::Step(rounds) | Schedule::Restart(rounds) => Some(rounds),
             Schedule::InTurn | Schedule::Unplanned(_) => None,
         };
-        Permit { interrupted, next: next::next_nodes(self.query, rounds), rounds: rounds.map(|it| it.nodes.clone()) }
+        Permit {
+            interrupted,
+            next: next::next_nodes(self.query, rounds),
+            rounds: rounds.map(|it| it.nodes.clone()),
+        }
     }
 
     fn reach(&self, case: &Case<'_>, verdict: Verdict) -> Reach {
@@ -238,18 +275,24 @@ impl Inquiry for GateInquiry<'_> {
             self.interruptions.is_some() && self.query.gate.takes_file() || self.query.gate.starts_controllers;
         match file {
             Some(file) => reach_with_file(case.view(), file),
-            None if verdict == Verdict::Complete && starts_node => {
-                Reach { not_tried: not_tried_without_file(case.view()), ..Reach::default() }
-            }
+            None if verdict == Verdict::Complete && starts_node => Reach {
+                not_tried: not_tried_without_file(case.view()),
+                ..Reach::default()
+            },
             None => Reach::default(),
         }
     }
 
     fn nodes(&self, case: &Case<'_>) -> Vec<NodeStatus> {
-        self.whole.as_ref().map_or_else(|| nodes(case.view()), |whole| whole.nodes.clone())
+        self.whole
+            .as_ref()
+            .map_or_else(|| nodes(case.view()), |whole| whole.nodes.clone())
     }
 
     fn progress(&self, case: &Case<'_>) -> Option<Progress> {
-        self.whole.as_ref().map_or_else(|| progress(&case.coverage.checks, &case.results), |whole| whole.progress)
+        self.whole.as_ref().map_or_else(
+            || progress(&case.coverage.checks, &case.results),
+            |whole| whole.progress,
+        )
     }
 }

@@ -14,7 +14,11 @@ use crate::rules::lasting::{is_in_force, warning_checks};
 
 /// One warning for each check. `results` are those of the question.
 pub(super) fn warnings(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Warning> {
-    let reported: BTreeSet<&str> = results.iter().filter(|it| it.closes_gate()).map(|it| it.check.id).collect();
+    let reported: BTreeSet<&str> = results
+        .iter()
+        .filter(|it| it.closes_gate())
+        .map(|it| it.check.id)
+        .collect();
     // The finalization ends these spans on purpose.
     let is_ending = |check: &Check| {
         view.proposal.mode == Some(Mode::Controller)
@@ -26,7 +30,11 @@ pub(super) fn warnings(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<W
 }
 
 fn warning(check: &'static Check, view: &ClusterView<'_>) -> Option<Warning> {
-    let subject = check.scope.resolve(view).into_iter().find(|subject| fails(check, view, *subject))?;
+    let subject = check
+        .scope
+        .resolve(view)
+        .into_iter()
+        .find(|subject| fails(check, view, *subject))?;
     let text = &evaluate_subject(check, view, subject).finding.text;
     Some(Warning {
         id: check.id,

@@ -12,7 +12,9 @@ use crate::rules::zookeeper::dual_write::WRITES_ADVANCE;
 
 /// `None` if unknown, and outside a migration.
 pub(crate) fn metadata_state(view: &ClusterView<'_>) -> Option<MetadataState> {
-    let state = migration_state(view).ok().filter(|state| state.value == state.upper_bound())?;
+    let state = migration_state(view)
+        .ok()
+        .filter(|state| state.value == state.upper_bound())?;
     match (view.phase(), state.value) {
         (Phase::Migrating, ZkMigrationState::PreMigration) => Some(MetadataState::NotMigrated),
         (Phase::Migrating, ZkMigrationState::Migration) => Some(dual_write(view)),
@@ -31,9 +33,13 @@ pub(crate) fn with_state(clause: Clause, state: Option<MetadataState>) -> Clause
 
 fn dual_write(view: &ClusterView<'_>) -> MetadataState {
     let advances = WRITES_ADVANCE.truth(view, Subject::Quorum);
-    let drops_changes = purposes::OF_DROPPED_WRITES
-        .iter()
-        .any(|check| check.scope.resolve(view).into_iter().any(|subject| fails(check, view, subject)));
+    let drops_changes = purposes::OF_DROPPED_WRITES.iter().any(|check| {
+        check
+            .scope
+            .resolve(view)
+            .into_iter()
+            .any(|subject| fails(check, view, subject))
+    });
     if drops_changes || advances.is_ruled_out() {
         MetadataState::DualWriteFails
     } else if advances.is_proven() {

@@ -31,8 +31,16 @@ pub(crate) fn nodes(view: &ClusterView<'_>) -> Vec<NodeStatus> {
             reachable: node.is_some_and(Node::responds),
             presence: presence(view, subject),
             is_planned: false,
-            mode: BROKER_MODE.read(view, subject).ok().filter(|mode| mode.upper.is_none()).map(|mode| mode.value),
-            role: if roles(view, *id).is_combined() { role(view, *id) } else { None },
+            mode: BROKER_MODE
+                .read(view, subject)
+                .ok()
+                .filter(|mode| mode.upper.is_none())
+                .map(|mode| mode.value),
+            role: if roles(view, *id).is_combined() {
+                role(view, *id)
+            } else {
+                None
+            },
             kafka_version: version(subject),
             rack: rack(view, *id).ok().flatten().map(ToOwned::to_owned),
         }
@@ -62,14 +70,28 @@ pub(crate) fn nodes(view: &ClusterView<'_>) -> Vec<NodeStatus> {
         kafka_version: None,
         rack: None,
     };
-    let controllers: BTreeSet<NodeId> = view.known_controllers.union(&view.expected_controllers).copied().collect();
+    let controllers: BTreeSet<NodeId> = view
+        .known_controllers
+        .union(&view.expected_controllers)
+        .copied()
+        .collect();
     let only_controllers = controllers.into_iter().filter(|id| !view.known_brokers.contains(id));
     // An address that responds belongs to a listed broker, such as one behind a load balancer.
     let is_listed = |(node, _): &&(&Node, BTreeSet<NodeId>)| {
         node.node_kind == NodeKind::Broker && node.responds() && !view.known_brokers.is_empty()
     };
-    let unidentified = view.index.unidentified.iter().filter(|node| !is_listed(node)).map(unidentified);
-    view.known_brokers.iter().map(broker).chain(only_controllers.map(controller)).chain(unidentified).collect()
+    let unidentified = view
+        .index
+        .unidentified
+        .iter()
+        .filter(|node| !is_listed(node))
+        .map(unidentified);
+    view.known_brokers
+        .iter()
+        .map(broker)
+        .chain(only_controllers.map(controller))
+        .chain(unidentified)
+        .collect()
 }
 
 fn role(view: &ClusterView<'_>, id: NodeId) -> Option<ControllerRole> {

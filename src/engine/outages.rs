@@ -18,7 +18,11 @@ impl Outage {
 
     /// The topic of `explain`. If the cluster has lost the node, its address isn't missing by mistake.
     pub(crate) fn id(&self) -> &'static str {
-        if self.contact() == Contact::NoAddress { self.check() } else { self.error.kind.id() }
+        if self.contact() == Contact::NoAddress {
+            self.check()
+        } else {
+            self.error.kind.id()
+        }
     }
 
     /// A broker that is down doesn't explain why the controllers have a problem, and a controller doesn't explain why

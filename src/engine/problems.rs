@@ -42,7 +42,10 @@ pub(crate) fn find_problems(
         let severity = danger.check.severity().unwrap_or(Severity::Critical);
         add(&mut problems, finding_problem(danger, severity, fix(danger, view)));
     }
-    for result in results.iter().filter(|it| !outages.iter().any(|outage| stands_for(outage, it))) {
+    for result in results
+        .iter()
+        .filter(|it| !outages.iter().any(|outage| stands_for(outage, it)))
+    {
         let problem = match result.finding.status {
             FindingStatus::NotYet => failure_problem(result, outages, view),
             FindingStatus::Unknown if verdict == Verdict::Unknown => unknown_problem(result, outages, view),
@@ -54,7 +57,11 @@ pub(crate) fn find_problems(
     }
     // Without ZooKeeper, the other problems can't be repaired.
     if !problems.is_empty() {
-        for problem in results.iter().filter(|it| lacks_zookeeper(it)).filter_map(|it| unknown_problem(it, &[], view)) {
+        for problem in results
+            .iter()
+            .filter(|it| lacks_zookeeper(it))
+            .filter_map(|it| unknown_problem(it, &[], view))
+        {
             add(&mut problems, problem);
         }
     }
@@ -79,7 +86,9 @@ fn lacks_zookeeper(result: &CheckResult) -> bool {
 /// A cause is as severe as its worst symptom, so that it stays ahead of it.
 fn raise_causes(problems: &mut [Problem], results: &[CheckResult]) {
     for symptom in results.iter().filter(|it| it.has_failed()) {
-        let Some(severity) = symptom.check.severity() else { continue };
+        let Some(severity) = symptom.check.severity() else {
+            continue;
+        };
         let is_cause = |id: &str| symptom.check.symptom_of.iter().any(|cause| cause.id == id);
         for cause in problems.iter_mut().filter(|problem| is_cause(problem.id)) {
             cause.severity = cause.severity.max(severity);
@@ -93,11 +102,18 @@ fn stands_for(outage: &Outage, result: &CheckResult) -> bool {
 }
 
 fn keep_root_causes(problems: &mut Vec<Problem>) {
-    if problems.iter().any(|problem| purposes::explains_expired_certificate(problem.id)) {
+    if problems
+        .iter()
+        .any(|problem| purposes::explains_expired_certificate(problem.id))
+    {
         let is_controller = |node: &Subject| matches!(node, Subject::Controller(_));
         problems.retain(|problem| problem.id != ErrorKind::TlsExpired.id() || !problem.nodes.iter().any(is_controller));
     }
-    if let Some(cause) = problems.iter().map(|problem| problem.id).find(|id| MixUp::of(id) != MixUp::None) {
+    if let Some(cause) = problems
+        .iter()
+        .map(|problem| problem.id)
+        .find(|id| MixUp::of(id) != MixUp::None)
+    {
         problems.retain(|problem| problem.id == cause);
     } else if problems.len() > 1 {
         // If no node responds, no node is expected either. That is a consequence of the other problem.
@@ -126,20 +142,30 @@ pub(crate) fn dangers(results: &[CheckResult]) -> impl Iterator<Item = &CheckRes
 fn outage_problems(results: &[CheckResult], outages: &[Outage], view: &ClusterView<'_>) -> Vec<Problem> {
     let mut groups: Vec<Vec<&Outage>> = Vec::new();
     for outage in outages {
-        match groups.iter_mut().find(|group| group.first().is_some_and(|other| is_alike(outage, other))) {
+        match groups
+            .iter_mut()
+            .find(|group| group.first().is_some_and(|other| is_alike(outage, other)))
+        {
             Some(group) => group.push(outage),
             None => groups.push(vec![outage]),
         }
     }
-    let mut problems: Vec<Problem> =
-        groups.iter().filter_map(|group| Some(group_problem(group.first()?, group, view))).collect();
+    let mut problems: Vec<Problem> = groups
+        .iter()
+        .filter_map(|group| Some(group_problem(group.first()?, group, view)))
+        .collect();
     let consequences = critical_consequences(results, outages, view);
-    if let Some(first) =
-        problems.first_mut().filter(|_| !consequences.is_empty() || has_lost_all_brokers(outages, view))
+    if let Some(first) = problems
+        .first_mut()
+        .filter(|_| !consequences.is_empty() || has_lost_all_brokers(outages, view))
     {
         first.severity = Severity::Critical;
-        first.topics.extend(critical_symptoms(results, outages, view).flat_map(|it| it.finding.topics.iter().cloned()));
-        first.message.extend(consequences.iter().flat_map(|consequence| [" ", consequence]));
+        first
+            .topics
+            .extend(critical_symptoms(results, outages, view).flat_map(|it| it.finding.topics.iter().cloned()));
+        first
+            .message
+            .extend(consequences.iter().flat_map(|consequence| [" ", consequence]));
     }
     problems
 }
@@ -157,7 +183,9 @@ fn critical_consequences(results: &[CheckResult], outages: &[Outage], view: &Clu
     if !outages.iter().any(|outage| outage.life.may_have_failed()) {
         return Vec::new();
     }
-    let messages: Vec<String> = critical_symptoms(results, outages, view).map(|it| it.finding.message()).collect();
+    let messages: Vec<String> = critical_symptoms(results, outages, view)
+        .map(|it| it.finding.message())
+        .collect();
     if messages.is_empty() && has_lost_quorum(outages, view) {
         vec!["The controller quorum has no majority.".to_owned()]
     } else {
@@ -185,15 +213,25 @@ fn may_hang_in_start(node: Subject, view: &ClusterView<'_>) -> bool {
 fn group_problem(first: &Outage, group: &[&Outage], view: &ClusterView<'_>) -> Problem {
     let kind = first.error.kind;
     let nodes: Vec<Subject> = group.iter().filter_map(|outage| outage.node).collect();
-    let addresses = group.iter().filter_map(|outage| Some(outage.endpoint.as_ref()?.to_string()));
-    let names = if nodes.is_empty() { join(&addresses.collect::<Vec<_>>()) } else { list(&nodes) };
+    let addresses = group
+        .iter()
+        .filter_map(|outage| Some(outage.endpoint.as_ref()?.to_string()));
+    let names = if nodes.is_empty() {
+        join(&addresses.collect::<Vec<_>>())
+    } else {
+        list(&nodes)
+    };
     let names = match (first.is_unnamed_controller, group.len()) {
         (false, _) => names,
         (true, 1) => format!("the controller at {names}"),
         (true, _) => format!("the controllers at {names}"),
     };
     let (one, several) = state(first);
-    let state = if group.len() == 1 || count_nodes(&nodes) == 1 { one } else { several };
+    let state = if group.len() == 1 || count_nodes(&nodes) == 1 {
+        one
+    } else {
+        several
+    };
     let is_running = group.iter().all(|outage| outage.responds_as_broker());
     let clause = if is_running {
         format!("this host reaches only the broker port of {}", list_processes(&nodes))
@@ -202,22 +240,36 @@ fn group_problem(first: &Outage, group: &[&Outage], view: &ClusterView<'_>) -> P
     };
     let reason = &first.error.message;
     let message = match group {
-        [Outage { node: Some(node), endpoint: Some(endpoint), .. }] if !is_running => {
+        [
+            Outage {
+                node: Some(node),
+                endpoint: Some(endpoint),
+                ..
+            },
+        ] if !is_running => {
             format!("{node} ({endpoint}) {state}: {reason}")
         }
         _ if nodes.is_empty() && !first.is_unnamed_controller => format!("{names}: {reason}"),
-        [Outage { endpoint: Some(endpoint), node: Some(_), life, .. }, ..]
-            if life.is_out_of_reach() && first.contact().is_network_failure() && !is_running =>
-        {
+        [
+            Outage {
+                endpoint: Some(endpoint),
+                node: Some(_),
+                life,
+                ..
+            },
+            ..,
+        ] if life.is_out_of_reach() && first.contact().is_network_failure() && !is_running => {
             format!("{clause}: {reason} (for example {endpoint})")
         }
         _ => format!("{clause}: {reason}"),
     };
-    let alias = group.iter().find_map(|outage| Some((outage.node?.id()?, outage.alias.as_ref()?)));
+    let alias = group
+        .iter()
+        .find_map(|outage| Some((outage.node?.id()?, outage.alias.as_ref()?)));
     let fix = match kind {
-        _ if let Some((id, address)) = alias => {
-            Action::plain(&NAME_BROKER_ADDRESSES).with("example", shell::quote(&format!("{id}@{address}"))).into()
-        }
+        _ if let Some((id, address)) = alias => Action::plain(&NAME_BROKER_ADDRESSES)
+            .with("example", shell::quote(&format!("{id}@{address}")))
+            .into(),
         _ if is_running => Action::plain(&REACH_CONTROLLER_PORT).into(),
         ErrorKind::Unreachable if first.node.is_some_and(|node| may_hang_in_start(node, view)) => {
             Action::plain(&CHECK_START_OR_FIREWALL)
@@ -236,7 +288,10 @@ fn group_problem(first: &Outage, group: &[&Outage], view: &ClusterView<'_>) -> P
         severity: Severity::Error,
         nodes,
         topics: BTreeSet::new(),
-        clause: Clause { about: Some(first.id()), ..Clause::new(clause) },
+        clause: Clause {
+            about: Some(first.id()),
+            ..Clause::new(clause)
+        },
         message: sentence(message),
         fix,
     }
@@ -264,21 +319,30 @@ fn has_lost_quorum(outages: &[Outage], view: &ClusterView<'_>) -> bool {
 }
 
 fn has_lost_all_brokers(outages: &[Outage], view: &ClusterView<'_>) -> bool {
-    let is_down =
-        |id: &NodeId| outages.iter().any(|it| it.node == Some(Subject::Broker(*id)) && it.life.may_have_failed());
+    let is_down = |id: &NodeId| {
+        outages
+            .iter()
+            .any(|it| it.node == Some(Subject::Broker(*id)) && it.life.may_have_failed())
+    };
     !view.known_brokers.is_empty() && view.known_brokers.iter().all(is_down)
 }
 
 /// `None` if the failure only means that the next step is due, or if a node that is down explains it.
 fn failure_problem(result: &CheckResult, outages: &[Outage], view: &ClusterView<'_>) -> Option<Problem> {
     let is_explained = is_node_missing(outages);
-    let severity = result.check.severity().filter(|_| !(is_explained && outages_explain(outages, result.check, view)));
+    let severity = result
+        .check
+        .severity()
+        .filter(|_| !(is_explained && outages_explain(outages, result.check, view)));
     if let Some(severity) = severity {
         return Some(finding_problem(result, severity, fix(result, view)));
     }
     let (condition, nodes) = result.finding.unmet_driver_condition().filter(|_| !is_explained)?;
     let problem = finding_problem(result, condition.severity?, Action::new(&condition.remedy, nodes, view));
-    Some(Problem { nodes: nodes.to_vec(), ..problem.renamed(condition.remedy.id) })
+    Some(Problem {
+        nodes: nodes.to_vec(),
+        ..problem.renamed(condition.remedy.id)
+    })
 }
 
 pub(crate) fn finding_problem(result: &CheckResult, severity: Severity, fix: Action) -> Problem {
@@ -299,7 +363,9 @@ pub(crate) fn unknown_problem(result: &CheckResult, outages: &[Outage], view: &C
         return None;
     }
     let problem = finding_problem(result, Severity::Error, fix(result, view));
-    let Some(kind) = result.error_kind() else { return Some(problem) };
+    let Some(kind) = result.error_kind() else {
+        return Some(problem);
+    };
     let fix = match result.finding.evidence.as_ref().map(|evidence| &evidence.source) {
         // The text of the error is about Kafka's listeners.
         Some(Source::Metrics { url, .. }) if Contact::after(kind).is_connection_failure() => {
@@ -307,12 +373,17 @@ pub(crate) fn unknown_problem(result: &CheckResult, outages: &[Outage], view: &C
         }
         _ => Fix::Error(kind),
     };
-    Some(Problem { fix, ..problem.renamed(kind.id()) })
+    Some(Problem {
+        fix,
+        ..problem.renamed(kind.id())
+    })
 }
 
 /// With a wrong id in an address, the node that has this id is missing too.
 fn is_node_missing(outages: &[Outage]) -> bool {
-    outages.iter().any(|outage| outage.life.may_have_failed() || outage.error.kind == ErrorKind::Ambiguous)
+    outages
+        .iter()
+        .any(|outage| outage.life.may_have_failed() || outage.error.kind == ErrorKind::Ambiguous)
 }
 
 /// Merges problems with the same id. The first message stands for all of them.

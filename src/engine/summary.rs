@@ -59,7 +59,11 @@ pub(crate) fn no_response(view: &ClusterView<'_>) -> Option<Summary> {
     let has_brokers = view.probe.nodes_of(NodeKind::Broker).next().is_some();
     let noun = if has_brokers { "broker" } else { "controller" };
     let is_lost = ZOOKEEPER_LOST_CLUSTER.truth(view, Subject::Cluster).is_proven();
-    let cause = if is_lost { ", and ZooKeeper has lost this cluster" } else { "" };
+    let cause = if is_lost {
+        ", and ZooKeeper has lost this cluster"
+    } else {
+        ""
+    };
     (!view.any_response()).then(|| Summary::new(None, Clause::new(format!("can't reach any {noun}{cause}"))))
 }
 
@@ -75,8 +79,12 @@ fn decisive(verdict: Verdict) -> FindingStatus {
 /// Describes how far the stage is: the first step that is due, or else the number of nodes that have taken it.
 pub(crate) fn stage_clause(checks: &[Check], verdict: Verdict, results: &[CheckResult]) -> Option<Clause> {
     let due = failing_clause(checks, results).filter(|_| verdict == Verdict::NotYet);
-    let headline =
-        || checks.iter().find(|check| !check.scope.is_singleton()).and_then(|check| describe(check, results));
+    let headline = || {
+        checks
+            .iter()
+            .find(|check| !check.scope.is_singleton())
+            .and_then(|check| describe(check, results))
+    };
     due.or_else(headline)
 }
 
@@ -89,13 +97,18 @@ pub(crate) fn failing_clause(checks: &[Check], results: &[CheckResult]) -> Optio
     };
     let is_partly_done = |check: &&Check| !check.scope.is_singleton() && count_passed(check, results).passed > 0;
     let failed = || checks.iter().filter(has_failed);
-    failed().find(is_partly_done).or(failed().next()).and_then(|check| describe(check, results))
+    failed()
+        .find(is_partly_done)
+        .or(failed().next())
+        .and_then(|check| describe(check, results))
 }
 
 /// Counts the nodes that have taken the step, or else those that pass the first check with several subjects.
 pub(crate) fn progress(checks: &[&Check], results: &[CheckResult]) -> Option<Progress> {
     let of_nodes = || checks.iter().filter(|check| !check.scope.is_singleton());
-    let check = of_nodes().find(|check| check.failure == Failure::StepDue).or_else(|| of_nodes().next())?;
+    let check = of_nodes()
+        .find(|check| check.failure == Failure::StepDue)
+        .or_else(|| of_nodes().next())?;
     let has_no_subjects = |it: &CheckResult| it.finding.id == check.id && it.finding.subject == Subject::Quorum;
     let progress = count_passed(check, results);
     (progress.of > 0 && !results.iter().any(has_no_subjects)).then_some(progress)
@@ -109,18 +122,29 @@ fn count_passed(check: &Check, results: &[CheckResult]) -> Progress {
             *passes.entry(finding.subject.id()).or_insert(true) &= finding.status == FindingStatus::Pass;
         }
     }
-    Progress { passed: passes.values().filter(|passes| **passes).count(), of: passes.len() }
+    Progress {
+        passed: passes.values().filter(|passes| **passes).count(),
+        of: passes.len(),
+    }
 }
 
 fn describe(check: &Check, results: &[CheckResult]) -> Option<Clause> {
     // Findings are sorted worst first.
-    let worst = results.iter().map(|it| &it.finding).find(|finding| finding.id == check.id)?;
+    let worst = results
+        .iter()
+        .map(|it| &it.finding)
+        .find(|finding| finding.id == check.id)?;
     let Progress { passed, of: total } = count_passed(check, results);
     let is_unknown = passed == 0 && worst.status == FindingStatus::Unknown;
     if is_unknown || check.scope.is_singleton() || worst.subject == Subject::Quorum || total == 1 {
         return Some(worst.clause());
     }
-    Some(Clause::new(format!("{} {} {}", count(passed, total), check.scope.noun(), check.predicate)))
+    Some(Clause::new(format!(
+        "{} {} {}",
+        count(passed, total),
+        check.scope.noun(),
+        check.predicate
+    )))
 }
 
 /// Such as `2 of 3` or `all 3`.

@@ -19,7 +19,9 @@ pub(crate) fn add_causes(results: &mut Vec<CheckResult>, evaluator: &Evaluator<'
     causes.splice(0..0, deeper);
     // A gate can have the same check as a blocker.
     causes.retain(|cause| {
-        !results.iter().any(|it| it.finding.status == FindingStatus::Blocked && it.check.id == cause.check.id)
+        !results
+            .iter()
+            .any(|it| it.finding.status == FindingStatus::Blocked && it.check.id == cause.check.id)
     });
     if causes.is_empty() {
         return;
@@ -31,7 +33,10 @@ pub(crate) fn add_causes(results: &mut Vec<CheckResult>, evaluator: &Evaluator<'
 
 /// Whether one of the results is a failure that explains the failure of this check.
 pub(crate) fn is_symptom(check: &Check, results: &[CheckResult]) -> bool {
-    check.symptom_of.iter().any(|cause| results.iter().any(|it| it.check.id == cause.id && is_fault(it)))
+    check
+        .symptom_of
+        .iter()
+        .any(|cause| results.iter().any(|it| it.check.id == cause.id && is_fault(it)))
 }
 
 /// A step that is merely due explains nothing.
@@ -43,5 +48,7 @@ fn is_fault(result: &CheckResult) -> bool {
 /// Whether one of the results is a failure that this check explains.
 pub(crate) fn is_cause(check: &Check, results: &[CheckResult]) -> bool {
     let symptoms = results.iter().filter(|it| it.has_failed());
-    symptoms.flat_map(|it| it.check.symptom_of).any(|cause| cause.id == check.id)
+    symptoms
+        .flat_map(|it| it.check.symptom_of)
+        .any(|cause| cause.id == check.id)
 }

@@ -74,6 +74,10 @@ impl Assertion {
 
     /// The parts of the assertion, or the assertion itself.
     pub fn conditions(&self) -> &[Self] {
-        if let Self::NotAll(conditions) = self { conditions } else { std::slice::from_ref(self) }
+        if let Self::NotAll(conditions) = self {
+            conditions
+        } else {
+            std::slice::from_ref(self)
+        }
     }
 }

@@ -38,18 +38,31 @@ pub(crate) fn behind(high_watermark: i64, applied: i64) -> u64 {
 
 /// KRaft brokers with their lag behind the metadata log, in records. A lag of one or two is normal.
 pub(crate) fn metadata_lags(view: &ClusterView<'_>) -> Vec<(NodeId, u64)> {
-    let Ok(leader) = view.live_leader() else { return Vec::new() };
-    let lag = |id: NodeId| Some((id, behind(leader.quorum_info.high_watermark, applied(view, id).ok()?.value)));
+    let Ok(leader) = view.live_leader() else {
+        return Vec::new();
+    };
+    let lag = |id: NodeId| {
+        Some((
+            id,
+            behind(leader.quorum_info.high_watermark, applied(view, id).ok()?.value),
+        ))
+    };
     view.known_brokers.iter().copied().filter_map(lag).collect()
 }
 
 pub(crate) fn any_on_zookeeper(view: &ClusterView<'_>) -> SignalResult<bool> {
-    view.once.broker_on_zookeeper.get_or_init(|| find_broker_on_zookeeper(view)).clone()
+    view.once
+        .broker_on_zookeeper
+        .get_or_init(|| find_broker_on_zookeeper(view))
+        .clone()
 }
 
 /// An address without a known id still counts as a broker.
 fn find_broker_on_zookeeper(view: &ClusterView<'_>) -> SignalResult<bool> {
-    let uses_zookeeper = |node: &&Node| node.versions().is_some_and(|it| it.role() == Some(Role::ZookeeperBroker));
+    let uses_zookeeper = |node: &&Node| {
+        node.versions()
+            .is_some_and(|it| it.role() == Some(Role::ZookeeperBroker))
+    };
     if let Some(node) = view.unidentified_brokers().find(uses_zookeeper) {
         return measured(true, api_versions_evidence(node, "ApiKeys"));
     }
@@ -90,10 +103,16 @@ pub const BOOTSTRAP_BROKERS_IDENTIFIED: Signal<bool> = signal("node id of every 
         let example = node.endpoint.to_string();
         return Ok(Measurement::new(false, api_versions_evidence(node, "ApiKeys")).with_examples([example]));
     }
-    let Some((node, error)) = view.unidentified_silent_brokers().next() else { return measured(true, None) };
-    let (kind, reason) =
-        error.map_or((ErrorKind::NotLoaded, "its broker list is empty"), |error| (error.kind, &error.message));
-    let message = format!("no broker lists {}, and its node id is unknown ({reason})", node.endpoint);
+    let Some((node, error)) = view.unidentified_silent_brokers().next() else {
+        return measured(true, None);
+    };
+    let (kind, reason) = error.map_or((ErrorKind::NotLoaded, "its broker list is empty"), |error| {
+        (error.kind, &error.message)
+    });
+    let message = format!(
+        "no broker lists {}, and its node id is unknown ({reason})",
+        node.endpoint
+    );
     unknown(kind, message, api_versions_evidence(node, "ApiKeys"))
 });
 
@@ -104,14 +123,24 @@ pub(crate) fn lists_brokers(node: &Node) -> SignalResult<bool> {
 pub(crate) fn listed(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
     let has_id = |list: &BrokerList| list.iter().any(|(listed, _)| *listed == id);
     let lists = &view.broker_lists;
-    let is_listed = view.once.listed_by_all.get_or_init(|| listed_by_all(view)).contains(&id);
+    let is_listed = view
+        .once
+        .listed_by_all
+        .get_or_init(|| listed_by_all(view))
+        .contains(&id);
     let Some(list) = lists.iter().find(|list| is_listed || !has_id(list)) else {
         return unknown(ErrorKind::NoAddress, "no broker returned a broker list", None);
     };
-    let has_list =
-        |node: &&Node| node.metadata.result.as_ref().is_ok_and(|metadata| Arc::ptr_eq(&metadata.brokers, list));
+    let has_list = |node: &&Node| {
+        node.metadata
+            .result
+            .as_ref()
+            .is_ok_and(|metadata| Arc::ptr_eq(&metadata.brokers, list))
+    };
     let mut nodes = view.probe.nodes.iter().filter(has_list).peekable();
-    let evidence = nodes.peek().map(|node| response_evidence(node, &node.metadata, "Metadata", "Brokers"));
+    let evidence = nodes
+        .peek()
+        .map(|node| response_evidence(node, &node.metadata, "Metadata", "Brokers"));
     if is_listed {
         return measured(true, evidence);
     }
@@ -121,9 +150,12 @@ pub(crate) fn listed(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
 /// An expected broker with an empty list of brokers has no metadata. The other brokers are not at fault.
 fn listed_by_all(view: &ClusterView<'_>) -> BTreeSet<NodeId> {
     let without_metadata = view.brokers().filter(|node| node.lists_no_broker());
-    let culprits: Option<BTreeSet<NodeId>> =
-        without_metadata.map(|node| node.own_id().filter(|id| view.expected_brokers.contains(id))).collect();
-    let Some(culprits) = culprits else { return BTreeSet::new() };
+    let culprits: Option<BTreeSet<NodeId>> = without_metadata
+        .map(|node| node.own_id().filter(|id| view.expected_brokers.contains(id)))
+        .collect();
+    let Some(culprits) = culprits else {
+        return BTreeSet::new();
+    };
     let lists = view.broker_lists.iter().filter(|list| !list.is_empty());
     let ids = lists.map(|list| list.iter().map(|(id, _)| *id).collect::<BTreeSet<NodeId>>());
     &ids.reduce(|all, ids| &all & &ids).unwrap_or_default() - &culprits
@@ -146,9 +178,17 @@ pub const ADVERTISES_LOOPBACK: Signal<bool> = signal("loopback address for other
     else {
         return measured(false, None);
     };
-    let mut hosts = view.index.brokers.values().flatten().filter_map(|other| other.peer_ip());
+    let mut hosts = view
+        .index
+        .brokers
+        .values()
+        .flatten()
+        .filter_map(|other| other.peer_ip());
     let has_other_hosts = hosts.any(|host| Some(host) != node.peer_ip());
-    let mut degraded = view.brokers().flat_map(|node| &node.topics.result).flat_map(|topics| &topics.degraded);
+    let mut degraded = view
+        .brokers()
+        .flat_map(|node| &node.topics.result)
+        .flat_map(|topics| &topics.degraded);
     let lacks_follower =
         degraded.any(|it| it.leader == id && it.isr == [id] && it.offline.len() + 1 < it.replicas.len());
     let is_wrong = has_other_hosts && (node.lists_no_broker() || lacks_follower);
@@ -179,19 +219,21 @@ pub const ANSWERS_AS_BROKER: Signal<bool> = signal("response as a broker", |view
     measured(true, api_versions_evidence(view.node(subject)?, "ApiKeys"))
 });
 
-pub const BROKER_LIST_READ: Signal<bool> =
-    signal("broker list", |view, subject| brokers::lists_brokers(view.node(subject)?));
+pub const BROKER_LIST_READ: Signal<bool> = signal("broker list", |view, subject| {
+    brokers::lists_brokers(view.node(subject)?)
+});
 
-pub const REPORTED_CONTROLLER: Signal<ReportedController> =
-    signal("reported controller", |view, subject| brokers::named_controller(view.node(subject)?));
+pub const REPORTED_CONTROLLER: Signal<ReportedController> = signal("reported controller", |view, subject| {
+    brokers::named_controller(view.node(subject)?)
+});
 
 pub const BROKER_ON_ZOOKEEPER: Signal<bool> = signal("broker on ZooKeeper", |view, _| brokers::any_on_zookeeper(view));
 
 /// KRaft brokers list only unfenced brokers.
-pub const LISTED_BY_ALL_BROKERS: Signal<bool> =
-    signal("entry in the broker list of every responding broker", |view, subject| {
-        brokers::listed(view, broker_id(subject)?)
-    });
+pub const LISTED_BY_ALL_BROKERS: Signal<bool> = signal(
+    "entry in the broker list of every responding broker",
+    |view, subject| brokers::listed(view, broker_id(subject)?),
+);
 
 /// The broker that is the active controller. `None` once the KRaft controllers have taken over, because the brokers then
 /// report a random one. A broker without the migration flag never does that, so it is asked only once.

@@ -33,16 +33,26 @@ pub fn cluster_ids<'v, 'a>(view: &'v ClusterView<'a>) -> &'v ClusterIds<'a> {
 
 pub fn cluster_ids_differ(view: &ClusterView<'_>) -> bool {
     let ids = cluster_ids(view);
-    ids.len() > 1 || view.declared.cluster_id.as_ref().is_some_and(|declared| ids.keys().any(|id| id != declared))
+    ids.len() > 1
+        || view
+            .declared
+            .cluster_id
+            .as_ref()
+            .is_some_and(|declared| ids.keys().any(|id| id != declared))
 }
 
 /// Kafka releases with their nodes, derived from the API lists. If a list fits two releases, the node counts for the
 /// one that another node certainly runs.
 pub fn kafka_versions(view: &ClusterView<'_>) -> BTreeMap<String, Vec<Subject>> {
     let releases = |node: &Node| node.versions()?.releases();
-    let nodes_with_releases = || view.nodes().filter_map(|(subject, node)| Some((subject, releases(node)?)));
-    let exact: BTreeSet<_> =
-        nodes_with_releases().filter(|(_, (oldest, newest))| oldest == newest).map(|(_, range)| range.0).collect();
+    let nodes_with_releases = || {
+        view.nodes()
+            .filter_map(|(subject, node)| Some((subject, releases(node)?)))
+    };
+    let exact: BTreeSet<_> = nodes_with_releases()
+        .filter(|(_, (oldest, newest))| oldest == newest)
+        .map(|(_, range)| range.0)
+        .collect();
     let mut versions: BTreeMap<String, Vec<Subject>> = BTreeMap::new();
     for (subject, (oldest, newest)) in nodes_with_releases() {
         let name = match exact.range(oldest..=newest).next() {
@@ -55,7 +65,11 @@ pub fn kafka_versions(view: &ClusterView<'_>) -> BTreeMap<String, Vec<Subject>> 
 }
 
 fn cluster_id(node: &Node) -> Option<&str> {
-    let metadata_id = node.metadata.result.iter().find_map(|metadata| metadata.cluster_id.as_deref());
+    let metadata_id = node
+        .metadata
+        .result
+        .iter()
+        .find_map(|metadata| metadata.cluster_id.as_deref());
     let mut controller_ids = node.cluster.result.iter().map(|cluster| cluster.cluster_id.as_str());
     metadata_id.or_else(|| controller_ids.next())
 }
@@ -68,7 +82,11 @@ pub(crate) fn is_declared(view: &ClusterView<'_>, node: &Node) -> SignalResult<b
     match (cluster_id(node), &node.metadata.result) {
         (Some(id), _) => measured(id == declared, evidence),
         (None, Err(error)) => unavailable(error.clone(), evidence),
-        (None, Ok(_)) => unknown(ErrorKind::NotLoaded, "the broker doesn't know its cluster id yet", evidence),
+        (None, Ok(_)) => unknown(
+            ErrorKind::NotLoaded,
+            "the broker doesn't know its cluster id yet",
+            evidence,
+        ),
     }
 }
 
@@ -109,7 +127,10 @@ fn compare_clusters(view: &ClusterView<'_>) -> SignalResult<ClusterMatch> {
     }
     let check = &leader.node.cluster_check;
     if check.result.as_ref().is_ok_and(|check| check.matches == Some(true)) {
-        return measured(ClusterMatch::Same, response_evidence(leader.node, check, "Fetch", "ErrorCode"));
+        return measured(
+            ClusterMatch::Same,
+            response_evidence(leader.node, check, "Fetch", "ErrorCode"),
+        );
     }
     let has_broker_cluster_id = view.brokers().any(|node| cluster_id(node).is_some());
     if broker_quorum.is_some() || has_broker_cluster_id && leader.node.cluster.result.is_ok() {
@@ -120,7 +141,10 @@ fn compare_clusters(view: &ClusterView<'_>) -> SignalResult<ClusterMatch> {
     {
         return measured(ClusterMatch::Same, log.evidence("RegisterBrokerRecord"));
     }
-    let mut configured = view.brokers().flat_map(|node| &node.configs.result).flat_map(Configs::controllers);
+    let mut configured = view
+        .brokers()
+        .flat_map(|node| &node.configs.result)
+        .flat_map(Configs::controllers);
     if configured.any(|(id, endpoint)| id.is_none_or(|id| id == leader.id()) && endpoint == leader.node.endpoint) {
         return measured(ClusterMatch::Same, leader.evidence("LeaderId"));
     }
@@ -133,18 +157,32 @@ fn unchecked(view: &ClusterView<'_>) -> Option<Error> {
     let errors = responding.flat_map(|(_, node)| {
         let check = node.cluster_check.result.as_ref().err();
         // The node has accepted the cluster id of the request for its log, even if a record is unreadable.
-        let log = node.log.result.as_ref().err().filter(|error| error.kind != ErrorKind::Malformed);
+        let log = node
+            .log
+            .result
+            .as_ref()
+            .err()
+            .filter(|error| error.kind != ErrorKind::Malformed);
         let checks = [node.identity_error(), check, check.and(log)];
-        checks.into_iter().flatten().filter(|error| error.kind.is_lost()).map(move |error| (&node.endpoint, error))
+        checks
+            .into_iter()
+            .flatten()
+            .filter(|error| error.kind.is_lost())
+            .map(move |error| (&node.endpoint, error))
     });
     let (endpoint, error) = { errors }.next()?;
-    Some(Error::new(error.kind, format!("{endpoint} doesn't report its cluster ({})", error.message)))
+    Some(Error::new(
+        error.kind,
+        format!("{endpoint} doesn't report its cluster ({})", error.message),
+    ))
 }
 
 /// Returns the missing permission if there is one.
 fn unproved(view: &ClusterView<'_>, leader: &Leader<'_>) -> Error {
     let is_denied = |error: &&Error| error.kind == ErrorKind::Denied;
-    let configs_error = view.brokers().find_map(|node| node.configs.result.as_ref().err().filter(is_denied));
+    let configs_error = view
+        .brokers()
+        .find_map(|node| node.configs.result.as_ref().err().filter(is_denied));
     let log_error = leader.node.log.result.as_ref().err();
     match (configs_error, log_error) {
         (Some(error), _) => error.clone(),
@@ -172,11 +210,19 @@ fn contradiction(view: &ClusterView<'_>, leader: &Leader<'_>) -> Option<String> 
             .iter()
             .any(|(own_id, own)| own_id == id && own.port == endpoint.port && is_one_host(&own.host, &endpoint.host))
     };
-    let brokers = || view.known_brokers.iter().filter_map(|id| Some((*id, view.broker(*id).ok()?.0)));
+    let brokers = || {
+        view.known_brokers
+            .iter()
+            .filter_map(|id| Some((*id, view.broker(*id).ok()?.0)))
+    };
     let quorum_nodes: Vec<(NodeId, Endpoint)> = brokers()
         .flat_map(|(_, node)| {
             let configured_voters = node.configs.result.iter().flat_map(Configs::voters);
-            configured_voters.chain(node.quorum_info().into_iter().flat_map(|quorum_info| quorum_info.nodes.clone()))
+            configured_voters.chain(
+                node.quorum_info()
+                    .into_iter()
+                    .flat_map(|quorum_info| quorum_info.nodes.clone()),
+            )
         })
         .collect();
     // If any address matches, the others are a misconfigured broker and not another cluster.
@@ -184,7 +230,9 @@ fn contradiction(view: &ClusterView<'_>, leader: &Leader<'_>) -> Option<String> 
         && !own_controllers.is_empty()
         && !quorum_nodes.iter().any(is_own)
     {
-        return Some(format!("the brokers use controller {id} at {endpoint}, which isn't in the probed quorum"));
+        return Some(format!(
+            "the brokers use controller {id} at {endpoint}, which isn't in the probed quorum"
+        ));
     }
     let controller_zookeeper = leader.node.configs.result.as_ref().ok()?.value(ZOOKEEPER)?;
     let describe_difference = |(id, node): (NodeId, &Node)| {
@@ -205,13 +253,27 @@ const ZOOKEEPER: &str = "zookeeper.connect";
 fn self_reported_controllers(view: &ClusterView<'_>, leader: &Leader<'_>) -> Vec<(NodeId, Endpoint)> {
     let nodes = || view.index.controllers.values();
     let mut controllers = leader.quorum_info.nodes.clone();
-    controllers.extend(nodes().flat_map(|node| &node.cluster.result).flat_map(|cluster| cluster.controllers.clone()));
+    controllers.extend(
+        nodes()
+            .flat_map(|node| &node.cluster.result)
+            .flat_map(|cluster| cluster.controllers.clone()),
+    );
     controllers.extend(nodes().flat_map(|node| &node.configs.result).flat_map(Configs::voters));
     for registration in leader.node.log.result.iter().flat_map(|log| &log.controllers) {
-        controllers.extend(registration.listeners.iter().map(|listener| (registration.id, listener.endpoint.clone())));
+        controllers.extend(
+            registration
+                .listeners
+                .iter()
+                .map(|listener| (registration.id, listener.endpoint.clone())),
+        );
     }
     if !controllers.is_empty() {
-        controllers.extend(view.index.controllers.iter().map(|(id, node)| (*id, node.endpoint.clone())));
+        controllers.extend(
+            view.index
+                .controllers
+                .iter()
+                .map(|(id, node)| (*id, node.endpoint.clone())),
+        );
     }
     controllers
 }
@@ -225,7 +287,10 @@ pub(super) fn is_other_zookeeper(one: &str, other: &str) -> bool {
             let (host, port) = text.rsplit_once(':').unwrap_or((&text, "2181"));
             (host.trim_matches(['[', ']']).to_owned(), port.to_owned())
         };
-        (hosts.split(',').map(host).collect::<Vec<_>>(), chroot.trim_matches([' ', '/']).to_owned())
+        (
+            hosts.split(',').map(host).collect::<Vec<_>>(),
+            chroot.trim_matches([' ', '/']).to_owned(),
+        )
     };
     let ((hosts, chroot), (other_hosts, other_chroot)) = (parse(one), parse(other));
     // `localhost` is a different host on each node, so it matches any host.
@@ -233,12 +298,20 @@ pub(super) fn is_other_zookeeper(one: &str, other: &str) -> bool {
         let is_local = |host: &str| host == "localhost" || host.starts_with("127.");
         port == other_port && (is_one_host(host, other_host) || is_local(host) || is_local(other_host))
     };
-    chroot != other_chroot || !hosts.iter().any(|host| other_hosts.iter().any(|other| is_same(host, other)))
+    chroot != other_chroot
+        || !hosts
+            .iter()
+            .any(|host| other_hosts.iter().any(|other| is_same(host, other)))
 }
 
 /// Controllers that rejected the brokers' cluster id.
 pub fn nodes_in_other_cluster<'a>(view: &ClusterView<'a>) -> impl Iterator<Item = (Option<Subject>, &'a Node)> {
-    view.nodes().filter(|(_, node)| node.cluster_check.result.as_ref().is_ok_and(|check| check.matches == Some(false)))
+    view.nodes().filter(|(_, node)| {
+        node.cluster_check
+            .result
+            .as_ref()
+            .is_ok_and(|check| check.matches == Some(false))
+    })
 }
 
 /// Whether a KRaft broker without the controller role is registered with the live leader. The broker forwards
@@ -253,9 +326,14 @@ pub(crate) fn has_registered_broker(view: &ClusterView<'_>) -> Truth {
 /// Whether the log registers a responding broker at the probed address. An unfenced broker sends heartbeats to this
 /// quorum.
 fn registers_responding_broker(log: &LeaderLog<'_>, view: &ClusterView<'_>) -> bool {
-    log.records.brokers.iter().filter(|broker| !broker.fenced).any(|broker| {
-        view.broker(broker.id).is_ok_and(|(node, _)| broker.listeners.iter().any(|it| it.endpoint == node.endpoint))
-    })
+    log.records
+        .brokers
+        .iter()
+        .filter(|broker| !broker.fenced)
+        .any(|broker| {
+            view.broker(broker.id)
+                .is_ok_and(|(node, _)| broker.listeners.iter().any(|it| it.endpoint == node.endpoint))
+        })
 }
 
 /// Leader and epoch aren't enough, because small clusters usually start with the same leader and epoch.
@@ -267,7 +345,9 @@ fn is_one(one: &QuorumInfo, other: &QuorumInfo) -> bool {
 
 /// The quorum information that a broker reports.
 fn broker_quorum<'a>(view: &ClusterView<'a>) -> Option<(NodeId, &'a QuorumInfo)> {
-    view.known_brokers.iter().find_map(|id| Some((*id, view.broker(*id).ok()?.0.quorum_info()?)))
+    view.known_brokers
+        .iter()
+        .find_map(|id| Some((*id, view.broker(*id).ok()?.0.quorum_info()?)))
 }
 
 /// Whether `--expect-brokers` or `--expect-controllers` lists the node. False means that the list is incomplete.
@@ -284,11 +364,13 @@ pub const DECLARED: Signal<bool> = signal("entry in --expect-brokers or --expect
     }
 });
 
-pub const CLUSTER_ID_MATCHES: Signal<bool> =
-    signal("cluster id from --expect-cluster-id", |view, subject| cluster::is_declared(view, view.node(subject)?));
+pub const CLUSTER_ID_MATCHES: Signal<bool> = signal("cluster id from --expect-cluster-id", |view, subject| {
+    cluster::is_declared(view, view.node(subject)?)
+});
 
-pub const CLUSTER_MATCH: Signal<ClusterMatch> =
-    signal("cluster of brokers and controllers", |view, _| cluster::cluster_match(view));
+pub const CLUSTER_MATCH: Signal<ClusterMatch> = signal("cluster of brokers and controllers", |view, _| {
+    cluster::cluster_match(view)
+});
 
 pub const BOOTSTRAP_CONTROLLERS_IDENTIFIED: Signal<bool> = signal("node id of every -C address", |view, _| {
     // Nodes keep the address of a replaced controller until they restart. The leader of a dynamic quorum lists all voters.
@@ -297,7 +379,11 @@ pub const BOOTSTRAP_CONTROLLERS_IDENTIFIED: Signal<bool> = signal("node id of ev
             && !node.responds()
             && view.live_leader().is_ok_and(|leader| leader.quorum_info.is_dynamic())
     };
-    let mut unidentified = view.index.unidentified.iter().filter(|(node, ids)| !(ids.is_empty() && is_outdated(node)));
+    let mut unidentified = view
+        .index
+        .unidentified
+        .iter()
+        .filter(|(node, ids)| !(ids.is_empty() && is_outdated(node)));
     let Some((node, ids)) = unidentified.find(|(node, _)| node.node_kind == NodeKind::Controller) else {
         return measured(true, None);
     };
@@ -305,7 +391,10 @@ pub const BOOTSTRAP_CONTROLLERS_IDENTIFIED: Signal<bool> = signal("node id of ev
     let message = match (ids.is_empty(), &node.api_versions.result) {
         (true, Ok(_)) => format!("the node id of controller {endpoint} is unknown, so use -C ID@{endpoint}"),
         (true, Err(error)) => {
-            format!("the node id of controller {endpoint} is unknown ({}), so use -C ID@{endpoint}", error.message)
+            format!(
+                "the node id of controller {endpoint} is unknown ({}), so use -C ID@{endpoint}",
+                error.message
+            )
         }
         (false, _) => {
             let ids = ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(" and ");

@@ -46,15 +46,27 @@ pub const BROKER_IS_CONTROLLER: Signal<bool> = signal("broker as the active cont
 /// Whether any broker runs KRaft, or follows the KRaft controllers in ZooKeeper mode.
 /// Then the controllers aren't left over from an earlier attempt.
 pub(crate) fn any_broker_uses_quorum(view: &ClusterView<'_>) -> Truth {
-    let follows = |id| REPORTED_CONTROLLER.is(ReportedController::AnyBroker).truth(view, Subject::Broker(id));
+    let follows = |id| {
+        REPORTED_CONTROLLER
+            .is(ReportedController::AnyBroker)
+            .truth(view, Subject::Broker(id))
+    };
     any_in_mode(view, BrokerMode::Kraft).or(|| any_broker(view, follows))
 }
 
 /// Whether the running brokers have accepted no command from a broker since those of the KRaft controllers. A broker can
 /// hold `/controller` all the same, if ZooKeeper was restored and has an old epoch.
 pub(crate) fn all_follow_quorum(view: &ClusterView<'_>) -> Truth {
-    let follows_broker = |id| REPORTED_CONTROLLER.is(ReportedController::OneBroker).truth(view, Subject::Broker(id));
-    let on_zookeeper = view.known_brokers.iter().copied().filter(|id| is_on_zookeeper(view, *id).is_proven());
+    let follows_broker = |id| {
+        REPORTED_CONTROLLER
+            .is(ReportedController::OneBroker)
+            .truth(view, Subject::Broker(id))
+    };
+    let on_zookeeper = view
+        .known_brokers
+        .iter()
+        .copied()
+        .filter(|id| is_on_zookeeper(view, *id).is_proven());
     any_broker_uses_quorum(view).and(|| !Truth::any(on_zookeeper.map(follows_broker)))
 }
 
@@ -62,8 +74,12 @@ pub(crate) fn all_follow_quorum(view: &ClusterView<'_>) -> Truth {
 /// every change, and would overwrite it. The example is that broker.
 pub const BROKER_TOOK_OVER: Signal<bool> =
     signal("broker as the controller after the metadata migration", |view, _| {
-        let Ok((znodes, evidence)) = znodes(view, "/controller") else { return measured(false, None) };
-        let Some(broker) = znodes.controlling_broker() else { return measured(false, evidence) };
+        let Ok((znodes, evidence)) = znodes(view, "/controller") else {
+            return measured(false, None);
+        };
+        let Some(broker) = znodes.controlling_broker() else {
+            return measured(false, evidence);
+        };
         let has_offset = znodes.written_offset().is_some();
         let is_migrated = match migration_state(view) {
             Ok(state) => state.value == ZkMigrationState::Migration,
@@ -82,9 +98,14 @@ pub(crate) fn has_broker_taken_over(view: &ClusterView<'_>) -> Truth {
 pub const MIGRATION_FORGOTTEN: Signal<bool> =
     signal("metadata migration that ZooKeeper doesn't know", |view, subject| {
         let is_dual_write = migration_state(view).is_ok_and(|state| state.value == ZkMigrationState::Migration);
-        let Ok((znodes, evidence)) = znodes(view, "/migration") else { return measured(false, None) };
+        let Ok((znodes, evidence)) = znodes(view, "/migration") else {
+            return measured(false, None);
+        };
         let lacks_offset = is_dual_write && znodes.written_offset().is_none();
-        measured(lacks_offset && DUAL_WRITE_ACTIVE.truth(view, subject).is_ruled_out(), evidence)
+        measured(
+            lacks_offset && DUAL_WRITE_ACTIVE.truth(view, subject).is_ruled_out(),
+            evidence,
+        )
     });
 
 pub(crate) fn is_migration_forgotten(view: &ClusterView<'_>) -> Truth {
@@ -113,7 +134,11 @@ pub const BROKER_NEEDS_QUORUM: Signal<bool> = signal("broker in migration mode o
 
 /// Whether brokers respond, and none of them would accept the KRaft controllers.
 pub(crate) fn all_running_without_flag(view: &ClusterView<'_>) -> Truth {
-    let mut running = view.known_brokers.iter().filter(|id| view.broker(**id).is_ok()).peekable();
+    let mut running = view
+        .known_brokers
+        .iter()
+        .filter(|id| view.broker(**id).is_ok())
+        .peekable();
     if running.peek().is_none() {
         return Truth::Unknown;
     }

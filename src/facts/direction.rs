@@ -34,12 +34,21 @@ fn decide(view: &ClusterView<'_>) -> Direction {
             has_znode.is_ruled_out() && matches!(rollback_step(view), Ok(RollbackStep::LeaveMigration)),
         ),
     ];
-    Direction { signs: signs.into_iter().filter_map(|(sign, is_found)| is_found.then_some(sign)).collect() }
+    Direction {
+        signs: signs
+            .into_iter()
+            .filter_map(|(sign, is_found)| is_found.then_some(sign))
+            .collect(),
+    }
 }
 
 fn is_history_hidden(view: &ClusterView<'_>) -> bool {
-    let is_hidden =
-        |log: LeaderLog<'_>| log.records.states.last().is_some_and(|it| it.state == MIGRATION && it.offset.is_none());
+    let is_hidden = |log: LeaderLog<'_>| {
+        log.records
+            .states
+            .last()
+            .is_some_and(|it| it.state == MIGRATION && it.offset.is_none())
+    };
     view.log_shows(is_hidden).is_proven() && all_in_mode(view, BrokerMode::Migration).is_proven()
 }
 
@@ -47,8 +56,11 @@ fn is_history_hidden(view: &ClusterView<'_>) -> bool {
 /// higher id had moved to KRaft, or if all brokers entered it after the metadata migration.
 fn have_brokers_returned(view: &ClusterView<'_>) -> bool {
     let log = view.log().ok().map(|log| log.records);
-    let registered: BTreeMap<NodeId, i64> =
-        log.iter().flat_map(|log| &log.brokers).map(|it| (it.id, it.epoch)).collect();
+    let registered: BTreeMap<NodeId, i64> = log
+        .iter()
+        .flat_map(|log| &log.brokers)
+        .map(|it| (it.id, it.epoch))
+        .collect();
     let mut first_on_kraft = None;
     for id in view.known_brokers.iter().rev() {
         let epoch = registered.get(id);
@@ -60,9 +72,13 @@ fn have_brokers_returned(view: &ClusterView<'_>) -> bool {
             _ => {}
         }
     }
-    let record = log.and_then(|log| log.states.last()).filter(|record| record.state == MIGRATION);
+    let record = log
+        .and_then(|log| log.states.last())
+        .filter(|record| record.state == MIGRATION);
     // The offset of a record in a snapshot is unknown, but lower than the end of the snapshot.
-    let Some(migrated) = record.and_then(|record| record.offset.or(log?.snapshot_end)) else { return false };
+    let Some(migrated) = record.and_then(|record| record.offset.or(log?.snapshot_end)) else {
+        return false;
+    };
     first_on_kraft.is_none()
         && view.known_brokers.len() > 1
         && view.known_brokers.iter().all(|id| registered.get(id) > Some(&migrated))

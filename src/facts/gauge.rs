@@ -45,14 +45,27 @@ impl<'a> Gauges<'a> {
             readings.extend(Gauge::ALL.map(|gauge| {
                 let metric_name = names.iter().find(|metric_name| metric_name.gauge == gauge);
                 let samples = scrape.metrics.result.as_ref().map_err(Clone::clone);
-                Reading { scrape, gauge, result: samples.and_then(|scrape| find(scrape, gauge, metric_name)) }
+                Reading {
+                    scrape,
+                    gauge,
+                    result: samples.and_then(|scrape| find(scrape, gauge, metric_name)),
+                }
             }));
         }
         let controllers = probe.nodes_of(NodeKind::Controller);
         let quorums = controllers.filter_map(|node| Some((node.quorum_info()?, node.quorum.at)));
         let quorum = quorums.max_by_key(|(quorum_info, _)| quorum_info.epoch);
-        let hosts = index.controllers.iter().map(|(id, node)| (*id, node.endpoint.host.as_str())).collect();
-        Self { readings, first_of, quorum, hosts }
+        let hosts = index
+            .controllers
+            .iter()
+            .map(|(id, node)| (*id, node.endpoint.host.as_str()))
+            .collect();
+        Self {
+            readings,
+            first_of,
+            quorum,
+            hosts,
+        }
     }
 
     pub(crate) fn has_scrape(&self, id: NodeId) -> bool {
@@ -62,11 +75,18 @@ impl<'a> Gauges<'a> {
     /// Why the metrics of this endpoint don't contain the gauge.
     pub(crate) fn error(&self, scrape: &Scrape, gauge: Gauge) -> Option<&Error> {
         let mut readings = self.readings.iter();
-        readings.find(|reading| std::ptr::eq(reading.scrape, scrape) && reading.gauge == gauge)?.result.as_ref().err()
+        readings
+            .find(|reading| std::ptr::eq(reading.scrape, scrape) && reading.gauge == gauge)?
+            .result
+            .as_ref()
+            .err()
     }
 
     fn reading(&self, id: NodeId, gauge: Gauge) -> Option<&Reading<'a>> {
-        self.readings.get(*self.first_of.get(&id)?..)?.iter().find(|reading| reading.gauge == gauge)
+        self.readings
+            .get(*self.first_of.get(&id)?..)?
+            .iter()
+            .find(|reading| reading.gauge == gauge)
     }
 
     fn number(&self, id: NodeId, gauge: Gauge) -> SignalResult<f64> {
@@ -93,7 +113,10 @@ impl<'a> Gauges<'a> {
                 if matches!(gauge, Gauge::ZkMigrationState | Gauge::MigratingZkBrokerCount)
                     && !self.is_on_own_host(id, &scrape.url) =>
             {
-                let message = format!("{} isn't on the host of controller {id}, so it proves nothing", scrape.url);
+                let message = format!(
+                    "{} isn't on the host of controller {id}, so it proves nothing",
+                    scrape.url
+                );
                 unknown(ErrorKind::NoAddress, message, evidence)
             }
             (Ok((_, value)), None) => measured(*value, evidence),
@@ -107,18 +130,32 @@ impl<'a> Gauges<'a> {
         let (quorum_info, at) = self.quorum?;
         let fetched = quorum_info.voter(id)?.log_end_offset;
         let seconds = scrape.metrics.at.0.abs_diff(at.0).div_ceil(1000);
-        let max_difference = seconds.saturating_mul(APPLIED_A_SECOND_MAX).saturating_add(APPLIED_APART_MAX);
+        let max_difference = seconds
+            .saturating_mul(APPLIED_A_SECOND_MAX)
+            .saturating_add(APPLIED_APART_MAX);
         (fetched >= 0 && fetched.abs_diff(applied) > max_difference).then(|| {
-            format!("{} belongs to another controller (its log ends at {applied}, not at {fetched})", scrape.url)
+            format!(
+                "{} belongs to another controller (its log ends at {applied}, not at {fetched})",
+                scrape.url
+            )
         })
     }
 
     /// Clusters of the same age can have the same offsets. `localhost` can be a tunnel to any host.
     fn is_on_own_host(&self, id: NodeId, url: &str) -> bool {
-        let authority =
-            url.split_once("://").map_or(url, |(_, rest)| rest).split(['/', '?']).next().unwrap_or_default();
-        let host = authority.rsplit_once(':').map_or(authority, |(host, _)| host).trim_matches(['[', ']']);
-        self.hosts.get(&id).is_none_or(|own| is_local(own) || is_local(host) || is_one_host(own, host))
+        let authority = url
+            .split_once("://")
+            .map_or(url, |(_, rest)| rest)
+            .split(['/', '?'])
+            .next()
+            .unwrap_or_default();
+        let host = authority
+            .rsplit_once(':')
+            .map_or(authority, |(host, _)| host)
+            .trim_matches(['[', ']']);
+        self.hosts
+            .get(&id)
+            .is_none_or(|own| is_local(own) || is_local(host) || is_one_host(own, host))
     }
 
     pub(crate) fn count(&self, id: NodeId, gauge: Gauge) -> SignalResult<u64> {
@@ -142,8 +179,14 @@ impl<'a> Gauges<'a> {
                 ErrorKind::WrongTarget,
                 format!("the metrics endpoint of controller {id} belongs to a ZooKeeper broker"),
             ),
-            Some(-1) => (ErrorKind::NotLoaded, format!("controller {id} hasn't loaded the metadata log yet")),
-            _ => (ErrorKind::Malformed, format!("{} isn't a valid ZkMigrationState", number.value)),
+            Some(-1) => (
+                ErrorKind::NotLoaded,
+                format!("controller {id} hasn't loaded the metadata log yet"),
+            ),
+            _ => (
+                ErrorKind::Malformed,
+                format!("{} isn't a valid ZkMigrationState", number.value),
+            ),
         };
         unknown(kind, message, number.evidence)
     }
@@ -164,7 +207,10 @@ fn find<'a>(scrape: &'a Metrics, gauge: Gauge, metric_name: Option<&MetricName>)
     for sample in scrape.samples.iter().filter(is_match) {
         // `f64` also parses `NaN` and `+Inf` as Prometheus writes them.
         let Ok(value) = sample.value.parse::<f64>() else {
-            return Err(Error::new(ErrorKind::Malformed, format!("{bean} is {}, which isn't a number", sample.value)));
+            return Err(Error::new(
+                ErrorKind::Malformed,
+                format!("{bean} is {}, which isn't a number", sample.value),
+            ));
         };
         match result {
             Some((_, first)) if first.to_bits() != value.to_bits() => {
@@ -179,7 +225,10 @@ fn find<'a>(scrape: &'a Metrics, gauge: Gauge, metric_name: Option<&MetricName>)
             return Error::new(ErrorKind::Denied, format!("the Jolokia policy denies {bean}"));
         }
         let message = if let Some(metric_name) = metric_name {
-            format!("the metrics endpoint has no {} with the labels from --metric", metric_name.name)
+            format!(
+                "the metrics endpoint has no {} with the labels from --metric",
+                metric_name.name
+            )
         } else if scrape.samples.iter().any(Sample::is_of_controller) {
             format!("the metrics endpoint has KafkaController metrics but no {bean}")
         } else {

@@ -38,7 +38,11 @@ pub(crate) struct LeaderSearch<'s, 'a> {
 impl<'a> LeaderSearch<'_, 'a> {
     pub(crate) fn find(&self) -> LeaderResult<'a> {
         let (id, node, quorum_info) = match *newest_claims(self.index) {
-            [] => return self.reported_by_brokers().map_or_else(|| self.explain_absence(), |leader| Ok(Some(leader))),
+            [] => {
+                return self
+                    .reported_by_brokers()
+                    .map_or_else(|| self.explain_absence(), |leader| Ok(Some(leader)));
+            }
             [claim] => claim,
             [(id, _, quorum_info), (second, ..), ..] => {
                 let message = format!("controllers {id} and {second} both lead in epoch {}", quorum_info.epoch);
@@ -47,12 +51,17 @@ impl<'a> LeaderSearch<'_, 'a> {
         };
         if quorum_info.leader != id {
             // A leader reports its own id, so this address belongs to a different controller.
-            let message =
-                format!("{} belongs to controller {}, not to controller {id}", node.endpoint, quorum_info.leader);
+            let message = format!(
+                "{} belongs to controller {}, not to controller {id}",
+                node.endpoint, quorum_info.leader
+            );
             return Err(Error::new(ErrorKind::WrongTarget, message));
         }
         if quorum_info.high_watermark < 0 {
-            return Err(Error::new(ErrorKind::NotLoaded, "the leader doesn't know its high watermark yet"));
+            return Err(Error::new(
+                ErrorKind::NotLoaded,
+                "the leader doesn't know its high watermark yet",
+            ));
         }
         let Some(leader) = Leader::new(node, quorum_info) else {
             let message = "the leader doesn't report when the voters last fetched";
@@ -61,7 +70,11 @@ impl<'a> LeaderSearch<'_, 'a> {
         if leader.has_majority() {
             return Ok(Some(leader));
         }
-        if quorum_info.voters.iter().any(|voter| voter.last_fetch > Some(leader.now)) {
+        if quorum_info
+            .voters
+            .iter()
+            .any(|voter| voter.last_fetch > Some(leader.now))
+        {
             return Err(clock_set_back());
         }
         self.explain_absence()
@@ -69,8 +82,15 @@ impl<'a> LeaderSearch<'_, 'a> {
 
     /// This host might not reach the leader. Brokers in KRaft mode forward `DescribeQuorum` to it.
     fn reported_by_brokers(&self) -> Option<Leader<'a>> {
-        let leaders = self.index.brokers.values().flatten().filter_map(|node| Leader::new(node, node.quorum_info()?));
-        leaders.filter(Leader::has_majority).max_by_key(|leader| leader.quorum_info.epoch)
+        let leaders = self
+            .index
+            .brokers
+            .values()
+            .flatten()
+            .filter_map(|node| Leader::new(node, node.quorum_info()?));
+        leaders
+            .filter(Leader::has_majority)
+            .max_by_key(|leader| leader.quorum_info.epoch)
     }
 
     fn explain_absence(&self) -> LeaderResult<'a> {
@@ -127,10 +147,14 @@ impl<'a> LeaderSearch<'_, 'a> {
         let is_controller = |id| {
             self.index.controllers.contains_key(id) || self.declared.iter().flatten().any(|declared| declared == id)
         };
-        self.index.brokers.iter().filter(|(id, _)| !is_controller(id)).any(|(_, nodes)| {
-            let responses = nodes.iter().flat_map(|node| &node.api_versions.result);
-            responses.map(ApiVersions::role).eq([Some(Role::KraftBroker)])
-        })
+        self.index
+            .brokers
+            .iter()
+            .filter(|(id, _)| !is_controller(id))
+            .any(|(_, nodes)| {
+                let responses = nodes.iter().flat_map(|node| &node.api_versions.result);
+                responses.map(ApiVersions::role).eq([Some(Role::KraftBroker)])
+            })
     }
 }
 
@@ -138,24 +162,42 @@ impl<'a> LeaderSearch<'_, 'a> {
 /// the same ones with new addresses, and not further voters.
 pub(crate) fn former_addresses(probe: &Probe) -> usize {
     let brokers = probe.nodes_of(NodeKind::Broker).flat_map(|node| &node.configs.result);
-    let listed: BTreeSet<Endpoint> = brokers.flat_map(Configs::controllers).map(|(_, endpoint)| endpoint).collect();
-    let probed = || probe.nodes_of(NodeKind::Controller).filter(|node| listed.contains(&node.endpoint));
+    let listed: BTreeSet<Endpoint> = brokers
+        .flat_map(Configs::controllers)
+        .map(|(_, endpoint)| endpoint)
+        .collect();
+    let probed = || {
+        probe
+            .nodes_of(NodeKind::Controller)
+            .filter(|node| listed.contains(&node.endpoint))
+    };
     let is_former = |node: &Node| node.found == Some(DiscoveredVia::Configuration) && !node.responds();
     if probed().all(is_former) { probed().count() } else { 0 }
 }
 
 /// Controllers that claim to lead in the newest reported epoch.
 pub(crate) fn newest_claims<'a>(index: &NodeIndex<'a>) -> Vec<(NodeId, &'a Node, &'a QuorumInfo)> {
-    let claims = || index.controllers.iter().filter_map(|(id, node)| Some((*id, *node, node.quorum_info()?)));
+    let claims = || {
+        index
+            .controllers
+            .iter()
+            .filter_map(|(id, node)| Some((*id, *node, node.quorum_info()?)))
+    };
     let epoch = claims().map(|(.., quorum_info)| quorum_info.epoch).max();
-    claims().filter(|(.., quorum_info)| Some(quorum_info.epoch) == epoch).collect()
+    claims()
+        .filter(|(.., quorum_info)| Some(quorum_info.epoch) == epoch)
+        .collect()
 }
 
 impl<'a> Leader<'a> {
     /// `None` if the leader doesn't report times. Brokers forward the request, so `node` can be a broker.
     pub(crate) fn new(node: &'a Node, quorum_info: &'a QuorumInfo) -> Option<Self> {
         let own_replica = quorum_info.voter(quorum_info.leader)?;
-        Some(Self { node, quorum_info, now: own_replica.last_caught_up.max(own_replica.last_fetch)? })
+        Some(Self {
+            node,
+            quorum_info,
+            now: own_replica.last_caught_up.max(own_replica.last_fetch)?,
+        })
     }
 
     pub(crate) fn has_majority(&self) -> bool {
@@ -181,7 +223,10 @@ impl<'a> Leader<'a> {
                 None => unavailable(clock_set_back(), evidence),
             },
             None => unavailable(
-                Error::new(ErrorKind::NotLoaded, "the controller hasn't caught up with this leader yet"),
+                Error::new(
+                    ErrorKind::NotLoaded,
+                    "the controller hasn't caught up with this leader yet",
+                ),
                 evidence,
             ),
         }
@@ -191,7 +236,11 @@ impl<'a> Leader<'a> {
     pub(crate) fn has_heard_since(&self, earlier: &Leader<'_>, id: NodeId) -> bool {
         /// The leader holds a fetch for this long, so it can outlive its sender.
         const FETCH_WAIT_MS: i64 = 500;
-        let last_fetch = self.quorum_info.voter(id).or_else(|| self.observer(id)).and_then(|it| it.last_fetch);
+        let last_fetch = self
+            .quorum_info
+            .voter(id)
+            .or_else(|| self.observer(id))
+            .and_then(|it| it.last_fetch);
         is_same(earlier, self) && last_fetch > Some(earlier.now.saturating_add(FETCH_WAIT_MS))
     }
 
@@ -203,7 +252,11 @@ impl<'a> Leader<'a> {
 
     pub(super) fn has_lost(&self, id: NodeId) -> bool {
         let is_old = |last_fetch| self.ago(last_fetch).is_some_and(|ago| ago > FETCH_MAX);
-        id != self.id() && self.quorum_info.voter(id).is_some_and(|voter| voter.last_fetch.is_none_or(is_old))
+        id != self.id()
+            && self
+                .quorum_info
+                .voter(id)
+                .is_some_and(|voter| voter.last_fetch.is_none_or(is_old))
     }
 
     /// Voters that aren't caught up, with their lag in records.
@@ -228,7 +281,10 @@ impl<'a> Leader<'a> {
 
     pub(crate) fn fetched_within(&self, id: NodeId, max: Millis) -> bool {
         let last_fetch = self.quorum_info.voter(id).and_then(|voter| voter.last_fetch);
-        id == self.id() || last_fetch.and_then(|last_fetch| self.ago(last_fetch)).is_some_and(|ago| ago <= max)
+        id == self.id()
+            || last_fetch
+                .and_then(|last_fetch| self.ago(last_fetch))
+                .is_some_and(|ago| ago <= max)
     }
 
     /// A removed controller stays an observer for five minutes. Its successor can have the same id.
@@ -269,7 +325,10 @@ impl<'a> Leader<'a> {
 
 /// Kafka keeps the later time of a voter until the leader's clock has caught up.
 fn clock_set_back() -> Error {
-    Error::new(ErrorKind::NotConfirmed, "the leader's clock was set back, so its times can't be compared yet")
+    Error::new(
+        ErrorKind::NotConfirmed,
+        "the leader's clock was set back, so its times can't be compared yet",
+    )
 }
 
 pub(crate) fn quorum_evidence(node: &Node, field: &'static str) -> Evidence {

@@ -23,7 +23,9 @@ fn decide(view: &ClusterView<'_>) -> Leadership {
         return Leadership::Leader(id, Witness::Zookeeper);
     }
     let controllers = || view.known_controllers.iter().copied();
-    let witness = controllers().any(|id| knows_no_leader(view, id).is_proven()).then_some(Witness::Controllers);
+    let witness = controllers()
+        .any(|id| knows_no_leader(view, id).is_proven())
+        .then_some(Witness::Controllers);
     match &view.leader {
         Ok(Some(leader)) if view.is_leader_hidden() => Leadership::Leader(leader.id(), Witness::Brokers),
         Ok(Some(leader)) => Leadership::Leader(leader.id(), Witness::Response),
@@ -31,8 +33,14 @@ fn decide(view: &ClusterView<'_>) -> Leadership {
         // The search reports this error if no majority has responded.
         Err(error) if error.kind == ErrorKind::Unreachable && witness.is_some() => Leadership::NoMajority(witness),
         Err(_) => {
-            let has_failed = if is_quorum_missed(view) { Life::may_have_failed } else { Life::seems_failed };
-            let failed = controllers().filter(|id| has_failed(view.life(Subject::Controller(*id)))).count();
+            let has_failed = if is_quorum_missed(view) {
+                Life::may_have_failed
+            } else {
+                Life::seems_failed
+            };
+            let failed = controllers()
+                .filter(|id| has_failed(view.life(Subject::Controller(*id))))
+                .count();
             if failed * 2 >= controllers().count().max(1) {
                 Leadership::NoMajority(witness)
             } else {
@@ -53,13 +61,21 @@ fn is_quorum_missed(view: &ClusterView<'_>) -> bool {
 
 /// Whether the controller names no leader in its response to `Fetch`.
 pub(crate) fn knows_no_leader(view: &ClusterView<'_>, id: NodeId) -> Truth {
-    let check = view.controller(id).ok().and_then(|node| node.cluster_check.result.as_ref().ok());
+    let check = view
+        .controller(id)
+        .ok()
+        .and_then(|node| node.cluster_check.result.as_ref().ok());
     check.map(|check| check.leader.is_none()).into()
 }
 
 /// The controllers whose response to `DescribeQuorum` is missing, although nothing shows that they have stopped.
 pub(crate) fn possible_leaders(view: &ClusterView<'_>) -> impl Iterator<Item = NodeId> {
-    let is_unread = |id: &NodeId| view.index.controllers.get(id).is_some_and(|node| node.quorum.result.is_err());
+    let is_unread = |id: &NodeId| {
+        view.index
+            .controllers
+            .get(id)
+            .is_some_and(|node| node.quorum.result.is_err())
+    };
     view.known_controllers
         .iter()
         .copied()
@@ -72,9 +88,11 @@ pub(crate) fn possible_leaders(view: &ClusterView<'_>) -> impl Iterator<Item = N
 pub const LIVE_LEADER: Signal<bool> = signal("live leader", |view, _| match view.leadership() {
     Leadership::Vacant(_) => measured(false, None),
     // What the leader knows decides whether a stage is complete.
-    Leadership::Leader(_, Witness::Brokers) => {
-        unknown(ErrorKind::Unreachable, "this host can't reach the active controller", None)
-    }
+    Leadership::Leader(_, Witness::Brokers) => unknown(
+        ErrorKind::Unreachable,
+        "this host can't reach the active controller",
+        None,
+    ),
     _ => measured(true, view.live_leader()?.evidence("LeaderId")),
 });
 
@@ -83,7 +101,10 @@ pub(crate) const KNOWS_LEADER: Signal<bool> = signal("leader that the controller
     let id = controller_id(subject)?;
     let node = view.controller(id)?;
     if let Ok(leader) = view.live_leader() {
-        return measured(leader.fetched_within(id, FETCH_MAX) || leader.is_live_observer(id), None);
+        return measured(
+            leader.fetched_within(id, FETCH_MAX) || leader.is_live_observer(id),
+            None,
+        );
     }
     let names_leader = |check: &ClusterCheck| check.leader.is_some_and(|leader| leader != id);
     match &node.cluster_check.result {
@@ -92,7 +113,11 @@ pub(crate) const KNOWS_LEADER: Signal<bool> = signal("leader that the controller
         Ok(_) => {}
         Err(error) => return unknown(error.kind, error.message.clone(), None),
     }
-    let others: Vec<&Node> = view.probe.nodes_of(NodeKind::Controller).filter(|it| it.found.is_some()).collect();
+    let others: Vec<&Node> = view
+        .probe
+        .nodes_of(NodeKind::Controller)
+        .filter(|it| it.found.is_some())
+        .collect();
     if others.is_empty() {
         // Kafka 3 forgets a leader that doesn't respond.
         let is_outdated = generation(node) == Some(Generation::KraftOnly);
@@ -103,7 +128,14 @@ pub(crate) const KNOWS_LEADER: Signal<bool> = signal("leader that the controller
         };
     }
     let mut errors = others.iter().filter_map(|it| {
-        Some((&it.endpoint, it.api_versions.result.as_ref().err().or(it.quorum.result.as_ref().err())?))
+        Some((
+            &it.endpoint,
+            it.api_versions
+                .result
+                .as_ref()
+                .err()
+                .or(it.quorum.result.as_ref().err())?,
+        ))
     });
     match errors.find(|(_, error)| error.kind != ErrorKind::Refused) {
         Some((address, error)) => unknown(error.kind, format!("{address}: {}", error.message), None),

@@ -65,7 +65,9 @@ pub(super) fn witness_of_life(view: &ClusterView<'_>, node: Subject) -> Option<W
 
 /// Whether ZooKeeper has a session of a broker that the KRaft controllers have never known, so no list says anything.
 fn has_only_session(view: &ClusterView<'_>, node: Subject) -> bool {
-    let (Subject::Broker(id), Ok((znodes, _))) = (node, znodes(view, "/brokers/ids")) else { return false };
+    let (Subject::Broker(id), Ok((znodes, _))) = (node, znodes(view, "/brokers/ids")) else {
+        return false;
+    };
     znodes.other_brokers.contains_key(&id)
         && znodes.controlling_broker().is_none()
         && view.log_shows(|log| log.broker(id).is_none()).is_proven()
@@ -78,7 +80,11 @@ fn witness_of_stop(view: &ClusterView<'_>, node: Subject) -> Option<Witness> {
         return None;
     }
     let is_only_unlisted = matches!(node, Subject::Broker(_)) && !standing.is_fenced.is_proven();
-    Some(if is_only_unlisted { Witness::Brokers } else { Witness::Controllers })
+    Some(if is_only_unlisted {
+        Witness::Brokers
+    } else {
+        Witness::Controllers
+    })
 }
 
 /// A controller that writes to ZooKeeper works. If this host misses another one in the same way, the cause is the route.
@@ -112,16 +118,24 @@ pub(crate) fn seems_out_of_service(view: &ClusterView<'_>, id: NodeId) -> bool {
 
 /// Unknown, with the address and the error, if only this host misses the node.
 pub(crate) fn require_reached(view: &ClusterView<'_>, node: Subject) -> Known<()> {
-    let Some(failure) = view.node(node).err().filter(|_| view.life(node).is_out_of_reach()) else { return Ok(()) };
+    let Some(failure) = view.node(node).err().filter(|_| view.life(node).is_out_of_reach()) else {
+        return Ok(());
+    };
     let Error { kind, message } = &failure.error;
     let address = failure.evidence.iter().flat_map(|evidence| &evidence.endpoint).next();
     let address = address.map(|address| format!("{address}: ")).unwrap_or_default();
-    unknown(*kind, format!("{node} can't be queried ({address}{message})"), failure.evidence)
+    unknown(
+        *kind,
+        format!("{node} can't be queried ({address}{message})"),
+        failure.evidence,
+    )
 }
 
 /// An address in `-b` at which this broker responds, although it advertises another one.
 pub(crate) fn alias<'a>(view: &ClusterView<'a>, id: NodeId) -> Option<&'a Endpoint> {
-    view.unidentified_brokers().find(|node| node.reported_id.result == Ok(id)).map(|node| &node.endpoint)
+    view.unidentified_brokers()
+        .find(|node| node.reported_id.result == Ok(id))
+        .map(|node| &node.endpoint)
 }
 
 /// Whether no other node can confirm that this node has stopped. The leader knows who fetches its log, and only KRaft
@@ -146,9 +160,15 @@ fn advertises_like_an_alias(view: &ClusterView<'_>, id: NodeId) -> bool {
 /// Whether the node has fetched the metadata log between two probes that both couldn't connect. A broker that shuts down
 /// does that too.
 fn fetches_unreached(view: &ClusterView<'_>, node: Subject) -> bool {
-    let (Some(id), Some(earlier)) = (node.id(), view.earlier.as_deref()) else { return false };
-    let (Ok(before), Ok(now)) = (earlier.live_leader(), view.live_leader()) else { return false };
-    let is_stopping = view.log_shows(|log| log.broker(id).is_some_and(|it| it.in_controlled_shutdown)).is_proven();
+    let (Some(id), Some(earlier)) = (node.id(), view.earlier.as_deref()) else {
+        return false;
+    };
+    let (Ok(before), Ok(now)) = (earlier.live_leader(), view.live_leader()) else {
+        return false;
+    };
+    let is_stopping = view
+        .log_shows(|log| log.broker(id).is_some_and(|it| it.in_controlled_shutdown))
+        .is_proven();
     earlier.node(node).is_err() && !is_stopping && now.has_heard_since(before, id)
 }
 

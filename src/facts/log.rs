@@ -24,7 +24,12 @@ impl<'a> LeaderLog<'a> {
             Ok(records) => Self { node, records },
             Err(error) => return unavailable(error.clone(), response_evidence(node, &node.log, "Fetch", "Records")),
         };
-        let MetadataLog { leader, epoch, high_watermark, .. } = *log.records;
+        let MetadataLog {
+            leader,
+            epoch,
+            high_watermark,
+            ..
+        } = *log.records;
         let message = if (leader, epoch) != (quorum_info.leader, quorum_info.epoch) {
             "the quorum leader changed while the metadata log was read".to_owned()
         } else if high_watermark < quorum_info.high_watermark {
@@ -54,13 +59,20 @@ impl<'a> LeaderLog<'a> {
             {
                 return measured(NONE, evidence);
             }
-            None => Error::new(ErrorKind::NotLoaded, "the metadata log is new and has no metadata.version yet"),
+            None => Error::new(
+                ErrorKind::NotLoaded,
+                "the metadata log is new and has no metadata.version yet",
+            ),
         };
         unavailable(error, evidence)
     }
 
     pub(crate) fn metadata_version(&self) -> Option<i16> {
-        self.records.features.iter().find(|(name, _)| name == METADATA_VERSION).map(|(_, level)| *level)
+        self.records
+            .features
+            .iter()
+            .find(|(name, _)| name == METADATA_VERSION)
+            .map(|(_, level)| *level)
     }
 
     /// Whether no broker has ever registered.
@@ -75,7 +87,10 @@ impl<'a> LeaderLog<'a> {
 
     /// Without those that have left the migration, and don't use their registration any more.
     pub(crate) fn fenced_brokers(&self, has_left: impl Fn(NodeId) -> bool) -> Measurement<u64> {
-        self.count_brokers(|broker| broker.fenced && !has_left(broker.id), "BrokerRegistrationChangeRecord")
+        self.count_brokers(
+            |broker| broker.fenced && !has_left(broker.id),
+            "BrokerRegistrationChangeRecord",
+        )
     }
 
     fn count_brokers(&self, is_counted: impl Fn(&Registration) -> bool, field: &'static str) -> Measurement<u64> {

@@ -21,7 +21,10 @@ const ONLY_IN_LOG_FILE: &str = "Kafka before 3.5 reports this only in the leader
     (Completed migration of metadata from Zookeeper to KRaft)";
 
 pub(crate) fn migration_state(view: &ClusterView<'_>) -> SignalResult<ZkMigrationState> {
-    view.once.migration_state.get_or_init(|| read_migration_state(view)).clone()
+    view.once
+        .migration_state
+        .get_or_init(|| read_migration_state(view))
+        .clone()
 }
 
 fn read_migration_state(view: &ClusterView<'_>) -> SignalResult<ZkMigrationState> {
@@ -68,7 +71,9 @@ pub(crate) fn may_be_migrating(view: &ClusterView<'_>) -> bool {
 
 /// Whether the controllers are known to have the metadata.
 pub(crate) fn is_migrated(view: &ClusterView<'_>) -> Truth {
-    MIGRATION_STATE.at_least(ZkMigrationState::Migration).truth(view, Subject::Quorum)
+    MIGRATION_STATE
+        .at_least(ZkMigrationState::Migration)
+        .truth(view, Subject::Quorum)
 }
 
 pub fn state_is_exact(view: &ClusterView<'_>) -> bool {
@@ -85,7 +90,11 @@ fn quorum_gauge(view: &ClusterView<'_>, leader: &Leader<'_>) -> SignalResult<i8>
         Err(failure) => failure,
         gauge => return gauge,
     };
-    let voters = leader.quorum_info.voters.iter().filter(|voter| leader.is_caught_up(voter.id));
+    let voters = leader
+        .quorum_info
+        .voters
+        .iter()
+        .filter(|voter| leader.is_caught_up(voter.id));
     let gauges: Vec<Measurement<i8>> = voters.filter_map(|voter| view.gauges.state(voter.id).ok()).collect();
     let none_count = gauges.iter().filter(|gauge| gauge.value == NONE).count();
     if none_count > 0 && none_count < gauges.len() {
@@ -97,7 +106,9 @@ fn quorum_gauge(view: &ClusterView<'_>, leader: &Leader<'_>) -> SignalResult<i8>
 
 /// Position in the order of the migration. NONE isn't part of it.
 fn place(state: i8) -> Option<usize> {
-    [PRE_MIGRATION, MIGRATION, POST_MIGRATION].iter().position(|other| *other == state)
+    [PRE_MIGRATION, MIGRATION, POST_MIGRATION]
+        .iter()
+        .position(|other| *other == state)
 }
 
 fn may_be_behind(gauge: i8, log: i8) -> bool {
@@ -112,8 +123,14 @@ fn before_3_5(view: &ClusterView<'_>, leader: &Leader<'_>) -> SignalResult<ZkMig
     if let Ok(log_state) = logged_state(view)
         && log_state.value == MIGRATION
     {
-        let upper = Some((ZkMigrationState::PostMigration, Error::new(ErrorKind::NotListed, ONLY_IN_LOG_FILE)));
-        return Ok(Measurement { upper, ..Measurement::new(ZkMigrationState::PreMigration, log_state.evidence) });
+        let upper = Some((
+            ZkMigrationState::PostMigration,
+            Error::new(ErrorKind::NotListed, ONLY_IN_LOG_FILE),
+        ));
+        return Ok(Measurement {
+            upper,
+            ..Measurement::new(ZkMigrationState::PreMigration, log_state.evidence)
+        });
     }
     let (kind, evidence) = match view.gauges.state(leader.id()) {
         Err(failure) => (failure.error.kind, failure.evidence),
@@ -129,14 +146,21 @@ fn both_sources_failed(gauge: Unavailable, log: &Error) -> Box<Unavailable> {
     let error = match log.kind {
         // The log wasn't requested or isn't supported, so only the gauge's error matters.
         ErrorKind::NotAsked | ErrorKind::NotListed => error,
-        kind if kind.is_lost() && !error.kind.is_lost() => {
-            Error::new(kind, format!("the metadata log can't be read ({}), and {}", log.message, error.message))
-        }
+        kind if kind.is_lost() && !error.kind.is_lost() => Error::new(
+            kind,
+            format!(
+                "the metadata log can't be read ({}), and {}",
+                log.message, error.message
+            ),
+        ),
         ErrorKind::Denied if error.kind == ErrorKind::NoAddress => {
             Error::new(log.kind, format!("{}, and {}", log.message, error.message))
         }
         _ => {
-            let message = format!("{}, and the metadata log can't be read ({})", error.message, log.message);
+            let message = format!(
+                "{}, and the metadata log can't be read ({})",
+                error.message, log.message
+            );
             Error::new(error.kind, message)
         }
     };
@@ -149,7 +173,11 @@ fn kafka_4(view: &ClusterView<'_>, leader: &Node) -> SignalResult<ZkMigrationSta
     if all_on_kraft(view) {
         return measured(ZkMigrationState::Kafka4, evidence);
     }
-    unknown(ErrorKind::NotAsked, "the leader runs Kafka 4, but not every broker is known to run KRaft", evidence)
+    unknown(
+        ErrorKind::NotAsked,
+        "the leader runs Kafka 4, but not every broker is known to run KRaft",
+        evidence,
+    )
 }
 
 /// Infers bounds of the state without a gauge. The lower bound is never later than MIGRATION.
@@ -161,15 +189,26 @@ fn infer_state(view: &ClusterView<'_>, leader: &Node, error: &Error) -> Option<M
     let flag = flag(leader).ok().map(|flag| flag.value);
     let is_registered = flag.is_some() && cluster::has_registered_broker(view).is_proven();
     let (upper, facts) = match (flag, is_registered) {
-        (Some(true), true) => {
-            (ZkMigrationState::PostMigration, "a registered KRaft broker and the leader's migration flag")
-        }
+        (Some(true), true) => (
+            ZkMigrationState::PostMigration,
+            "a registered KRaft broker and the leader's migration flag",
+        ),
         (Some(true), false) => (ZkMigrationState::PostMigration, "the leader's migration flag"),
         _ if !all_on_kraft(view) => return None,
-        (_, true) => (ZkMigrationState::BornInKraft, "a registered KRaft broker and no broker on ZooKeeper"),
-        (_, false) => (ZkMigrationState::BornInKraft, "brokers on KRaft and no broker on ZooKeeper"),
+        (_, true) => (
+            ZkMigrationState::BornInKraft,
+            "a registered KRaft broker and no broker on ZooKeeper",
+        ),
+        (_, false) => (
+            ZkMigrationState::BornInKraft,
+            "brokers on KRaft and no broker on ZooKeeper",
+        ),
     };
-    let lower = if is_registered { ZkMigrationState::Migration } else { ZkMigrationState::PreMigration };
+    let lower = if is_registered {
+        ZkMigrationState::Migration
+    } else {
+        ZkMigrationState::PreMigration
+    };
     Some(Measurement {
         upper: Some((upper, error.clone())),
         ..Measurement::new(lower, derived_evidence(leader, facts))
@@ -178,8 +217,12 @@ fn infer_state(view: &ClusterView<'_>, leader: &Node, error: &Error) -> Option<M
 
 /// False if any known broker or unidentified address could use ZooKeeper.
 fn all_on_kraft(view: &ClusterView<'_>) -> bool {
-    let is_on_kraft =
-        |id: &NodeId| matches!(view.mode(*id), KnownMode::Reported(BrokerMode::Kraft) | KnownMode::OnlyKraft);
+    let is_on_kraft = |id: &NodeId| {
+        matches!(
+            view.mode(*id),
+            KnownMode::Reported(BrokerMode::Kraft) | KnownMode::OnlyKraft
+        )
+    };
     !view.expected_brokers.is_empty()
         && view.known_brokers.iter().all(is_on_kraft)
         && view.unidentified_silent_brokers().next().is_none()
@@ -228,21 +271,30 @@ pub const UNFINISHED_MIGRATION_OBSERVED: Signal<bool> =
     signal("unfinished migration on a 3.x controller", |view, _| {
         let observed = observed_anywhere(view, &[PRE_MIGRATION, MIGRATION]);
         // The election of a controller with Kafka 4 ends every migration.
-        let is_over = view.live_leader().is_ok_and(|leader| generation(leader.node) == Some(Generation::KraftOnly));
-        if observed.is_err() && is_over { measured(false, None) } else { observed }
+        let is_over = view
+            .live_leader()
+            .is_ok_and(|leader| generation(leader.node) == Some(Generation::KraftOnly));
+        if observed.is_err() && is_over {
+            measured(false, None)
+        } else {
+            observed
+        }
     });
 
 /// Also known if the mode of a broker isn't.
-pub const IN_DUAL_WRITE: Signal<bool> =
-    signal("MIGRATION on a 3.x controller", |view, _| observed_anywhere(view, &[MIGRATION]));
+pub const IN_DUAL_WRITE: Signal<bool> = signal("MIGRATION on a 3.x controller", |view, _| {
+    observed_anywhere(view, &[MIGRATION])
+});
 
 /// Also true if only a controller that doesn't lead reports POST_MIGRATION.
-pub const POST_MIGRATION_OBSERVED: Signal<bool> =
-    signal("POST_MIGRATION on a controller", |view, _| observed_anywhere(view, &[POST_MIGRATION]));
+pub const POST_MIGRATION_OBSERVED: Signal<bool> = signal("POST_MIGRATION on a controller", |view, _| {
+    observed_anywhere(view, &[POST_MIGRATION])
+});
 
 fn observed_anywhere(view: &ClusterView<'_>, states: &[i8]) -> SignalResult<bool> {
-    let is_migrating_release =
-        view.live_leader().is_ok_and(|leader| generation(leader.node) == Some(Generation::Migrating));
+    let is_migrating_release = view
+        .live_leader()
+        .is_ok_and(|leader| generation(leader.node) == Some(Generation::Migrating));
     match (any_gauge(view, states), logged_state(view)) {
         (Ok(gauge), _) if gauge.value => Ok(gauge),
         (_, Ok(log_state)) if is_migrating_release => measured(states.contains(&log_state.value), log_state.evidence),
@@ -251,7 +303,11 @@ fn observed_anywhere(view: &ClusterView<'_>, states: &[i8]) -> SignalResult<bool
 }
 
 fn any_gauge(view: &ClusterView<'_>, states: &[i8]) -> SignalResult<bool> {
-    let mut result = unknown(ErrorKind::NoAddress, "no metrics endpoint of a controller is known (--metrics)", None);
+    let mut result = unknown(
+        ErrorKind::NoAddress,
+        "no metrics endpoint of a controller is known (--metrics)",
+        None,
+    );
     for id in view.known_controllers.iter().filter(|id| view.gauges.has_scrape(**id)) {
         match view.gauges.state(*id) {
             Ok(gauge) if states.contains(&gauge.value) => return measured(true, gauge.evidence),
@@ -265,8 +321,13 @@ fn any_gauge(view: &ClusterView<'_>, states: &[i8]) -> SignalResult<bool> {
 
 /// Controllers whose gauges contradict the metadata log or the leader, with a description.
 pub fn differing_gauges(view: &ClusterView<'_>) -> Vec<(NodeId, String)> {
-    let Ok(leader) = view.live_leader() else { return Vec::new() };
-    let log = view.log().ok().filter(|_| generation(leader.node) == Some(Generation::Migrating));
+    let Ok(leader) = view.live_leader() else {
+        return Vec::new();
+    };
+    let log = view
+        .log()
+        .ok()
+        .filter(|_| generation(leader.node) == Some(Generation::Migrating));
     let log_state = log.as_ref().and_then(|log| log.state().ok());
     let (expected, source) = match (log_state, view.gauges.state(leader.id())) {
         (Some(log_state), _) => (log_state.value, "in the metadata log"),
@@ -333,5 +394,6 @@ pub const MIGRATION_STATE: Signal<ZkMigrationState> =
     signal("ZkMigrationState", |view, _| migration_state::migration_state(view));
 
 /// Registered ZooKeeper brokers, including dead ones. The `MigratingZkBrokerCount` gauge exists since Kafka 3.6.
-pub const MIGRATING_BROKERS: Signal<u64> =
-    signal("MigratingZkBrokerCount", |view, _| migration_state::migrating_brokers(view));
+pub const MIGRATING_BROKERS: Signal<u64> = signal("MigratingZkBrokerCount", |view, _| {
+    migration_state::migrating_brokers(view)
+});

@@ -16,10 +16,12 @@ use crate::probe::snapshot::{Error, ErrorKind, Generation, Node, NodeId, Registr
 
 impl ClusterView<'_> {
     pub fn mode(&self, broker: NodeId) -> KnownMode {
-        self.once.modes.get_or_init(Subject::Broker(broker), || match self.broker(broker) {
-            Ok((node, _)) => reported_mode(node),
-            Err(_) => mode_in_log(self, broker),
-        })
+        self.once
+            .modes
+            .get_or_init(Subject::Broker(broker), || match self.broker(broker) {
+                Ok((node, _)) => reported_mode(node),
+                Err(_) => mode_in_log(self, broker),
+            })
     }
 }
 
@@ -42,7 +44,9 @@ pub(crate) fn reports_kraft(broker: &Node) -> Truth {
 
 fn mode_in_log(view: &ClusterView<'_>, id: NodeId) -> KnownMode {
     let Ok(log) = view.log() else { return KnownMode::Unknown };
-    let Some(registration) = log.broker(id) else { return KnownMode::Unknown };
+    let Some(registration) = log.broker(id) else {
+        return KnownMode::Unknown;
+    };
     let mode = mode_of(registration);
     if log.metadata_version() >= level("4.0-IV0") || mode == BrokerMode::Kraft && roles(view, id).is_combined() {
         KnownMode::OnlyKraft
@@ -54,7 +58,11 @@ fn mode_in_log(view: &ClusterView<'_>, id: NodeId) -> KnownMode {
 }
 
 pub(crate) fn mode_of(registration: &Registration) -> BrokerMode {
-    if registration.migrating { BrokerMode::Migration } else { BrokerMode::Kraft }
+    if registration.migrating {
+        BrokerMode::Migration
+    } else {
+        BrokerMode::Kraft
+    }
 }
 
 /// Whether the last registration of the broker has this mode. The running process can have another one.
@@ -83,21 +91,32 @@ pub const BROKER_MODE: Signal<BrokerMode> = signal("broker mode", |view, subject
         KnownMode::Reported(BrokerMode::Kraft) => Ok(of_apis(BrokerMode::Kraft)),
         KnownMode::Reported(mode) => measured(mode, api_versions_evidence(node, "ZkMigrationReady")),
         _ if generation(node) == Some(Generation::BeforeMigrationFlag) => {
-            let upper = Some((BrokerMode::Migration, Error::new(ErrorKind::NotListed, FLAG_NOT_REPORTED)));
-            Ok(Measurement { upper, ..of_apis(BrokerMode::Zookeeper) })
+            let upper = Some((
+                BrokerMode::Migration,
+                Error::new(ErrorKind::NotListed, FLAG_NOT_REPORTED),
+            ));
+            Ok(Measurement {
+                upper,
+                ..of_apis(BrokerMode::Zookeeper)
+            })
         }
-        _ => unknown(ErrorKind::NotListed, FLAG_NOT_IN_VERSION, api_versions_evidence(node, "ZkMigrationReady")),
+        _ => unknown(
+            ErrorKind::NotListed,
+            FLAG_NOT_IN_VERSION,
+            api_versions_evidence(node, "ZkMigrationReady"),
+        ),
     }
 });
 
 /// Also knows a KRaft broker that doesn't respond, unless it can have returned to ZooKeeper.
-pub const LAST_KNOWN_BROKER_MODE: Signal<BrokerMode> =
-    signal("last known broker mode", |view, subject| match view.mode(broker_id(subject)?) {
+pub const LAST_KNOWN_BROKER_MODE: Signal<BrokerMode> = signal("last known broker mode", |view, subject| {
+    match view.mode(broker_id(subject)?) {
         KnownMode::OnlyKraft | KnownMode::Registered(BrokerMode::Kraft) => {
             measured(BrokerMode::Kraft, view.log()?.evidence("RegisterBrokerRecord"))
         }
         _ => BROKER_MODE.read(view, subject),
-    });
+    }
+});
 
 const FLAG_NOT_IN_VERSION: &str = "ApiVersions doesn't contain the migration flag before version 3";
 const FLAG_NOT_REPORTED: &str = "Kafka before 3.5 doesn't report its migration flag, so check server.properties";
@@ -169,5 +188,8 @@ pub(crate) fn every_broker(view: &ClusterView<'_>, fact: impl Fn(NodeId) -> Trut
 /// The brokers that have registered in KRaft mode, unless they are back on ZooKeeper.
 pub(crate) fn moved_brokers(view: &ClusterView<'_>) -> Vec<NodeId> {
     let registered = view.log().into_iter().flat_map(|log| &log.records.brokers);
-    registered.filter(|it| !it.migrating && !is_on_zookeeper(view, it.id).is_proven()).map(|it| it.id).collect()
+    registered
+        .filter(|it| !it.migrating && !is_on_zookeeper(view, it.id).is_proven())
+        .map(|it| it.id)
+        .collect()
 }

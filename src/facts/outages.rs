@@ -31,7 +31,16 @@ impl Outage {
     fn new(node: Option<Subject>, kind: NodeKind, endpoint: Option<Endpoint>, error: Error) -> Self {
         let may_hang = error.kind.is_timeout() || error.kind == ErrorKind::NoAddress;
         let life = Life::without_witness(Contact::after(error.kind));
-        Self { node, kind, endpoint, error, life, alias: None, is_unnamed_controller: false, may_hang }
+        Self {
+            node,
+            kind,
+            endpoint,
+            error,
+            life,
+            alias: None,
+            is_unnamed_controller: false,
+            may_hang,
+        }
     }
 
     /// Adds what the rest of the cluster knows about the node.
@@ -42,7 +51,9 @@ impl Outage {
             // The node has failed after its first response, so that response proves nothing.
             (Contact::Responds, Subject::Broker(_)) => {}
             (Contact::Responds, _) => {
-                self.life = beside_writer.or(witness_of_life(view, node).map(Life::Runs)).unwrap_or(self.life);
+                self.life = beside_writer
+                    .or(witness_of_life(view, node).map(Life::Runs))
+                    .unwrap_or(self.life);
             }
             (_, Subject::Broker(id)) => (self.life, self.alias) = (view.life(node), alias(view, id).cloned()),
             _ => self.life = view.life(node),
@@ -56,7 +67,10 @@ impl Outage {
             _ => return self,
         };
         // The advice for the original error would be to start the node.
-        Self { error: Error::new(ErrorKind::Unreachable, format!("{}{contradiction}", self.error.message)), ..self }
+        Self {
+            error: Error::new(ErrorKind::Unreachable, format!("{}{contradiction}", self.error.message)),
+            ..self
+        }
     }
 
     pub(crate) fn contact(&self) -> Contact {
@@ -76,7 +90,11 @@ impl Outage {
 
 /// Expected nodes and configured addresses that can't be queried.
 pub(crate) fn outages(view: &ClusterView<'_>) -> Vec<Outage> {
-    let mut outages: Vec<Outage> = view.known_brokers.iter().filter_map(|id| broker_outage(view, *id)).collect();
+    let mut outages: Vec<Outage> = view
+        .known_brokers
+        .iter()
+        .filter_map(|id| broker_outage(view, *id))
+        .collect();
     let has_missing_broker = outages.iter().any(|outage| outage.endpoint.is_none());
     if view.phase() != Phase::OnZookeeper {
         let controllers = view.known_controllers.union(&view.expected_controllers);
@@ -92,11 +110,22 @@ pub(crate) fn outages(view: &ClusterView<'_>) -> Vec<Outage> {
             continue;
         }
         // The address probably belongs to a missing broker, or the controllers aren't set up yet.
-        let is_explained = if is_broker { has_missing_broker } else { view.phase() == Phase::OnZookeeper };
-        let error = if is_explained { wrong_id(node, ids) } else { unusable(node, ids) };
+        let is_explained = if is_broker {
+            has_missing_broker
+        } else {
+            view.phase() == Phase::OnZookeeper
+        };
+        let error = if is_explained {
+            wrong_id(node, ids)
+        } else {
+            unusable(node, ids)
+        };
         if let Some(error) = error {
             let outage = Outage::new(None, node.node_kind, Some(node.endpoint.clone()), error);
-            outages.push(Outage { is_unnamed_controller, ..outage });
+            outages.push(Outage {
+                is_unnamed_controller,
+                ..outage
+            });
         }
     }
     // The advice begins with them, because no broker starts without them.
@@ -107,27 +136,41 @@ pub(crate) fn outages(view: &ClusterView<'_>) -> Vec<Outage> {
 fn broker_outage(view: &ClusterView<'_>, id: NodeId) -> Option<Outage> {
     let nodes = view.index.brokers.get(&id).map(Vec::as_slice).unwrap_or_default();
     let (node, kind) = (Some(Subject::Broker(id)), NodeKind::Broker);
-    let is_ambiguous = view.index.unidentified.iter().any(|(_, ids)| ids.len() > 1 && ids.contains(&id));
+    let is_ambiguous = view
+        .index
+        .unidentified
+        .iter()
+        .any(|(_, ids)| ids.len() > 1 && ids.contains(&id));
     if is_ambiguous {
         return None;
     }
     let Some(first) = nodes.first() else {
         // Brokers list only live brokers, but an empty list comes from a broker without metadata.
         let is_listed_by_none = view.has_broker_list();
-        let silent: Vec<_> =
-            view.unidentified_brokers().filter_map(|node| Some((&node.endpoint, node_error(node)?))).collect();
+        let silent: Vec<_> = view
+            .unidentified_brokers()
+            .filter_map(|node| Some((&node.endpoint, node_error(node)?)))
+            .collect();
         let may_hang = silent.is_empty() || silent.iter().any(|(_, error)| error.kind.is_timeout());
         let message = match silent.first() {
             Some((endpoint, error)) => format!("not listed by any broker ({endpoint}: {})", error.message),
             None => "not listed by any broker".to_owned(),
         };
         let error = Error::new(ErrorKind::NoAddress, message);
-        return is_listed_by_none.then_some(Outage { may_hang, ..Outage::new(node, kind, None, error) });
+        return is_listed_by_none.then_some(Outage {
+            may_hang,
+            ..Outage::new(node, kind, None, error)
+        });
     };
     if nodes.iter().any(|node| node_error(node).is_none()) {
         return None;
     }
-    Some(Outage::new(node, kind, Some(first.endpoint.clone()), node_error(first)?))
+    Some(Outage::new(
+        node,
+        kind,
+        Some(first.endpoint.clone()),
+        node_error(first)?,
+    ))
 }
 
 fn controller_outage(view: &ClusterView<'_>, id: NodeId) -> Option<Outage> {
@@ -136,7 +179,12 @@ fn controller_outage(view: &ClusterView<'_>, id: NodeId) -> Option<Outage> {
         return None;
     }
     if let Some(controller) = view.index.controllers.get(&id) {
-        return Some(Outage::new(node, kind, Some(controller.endpoint.clone()), node_error(controller)?));
+        return Some(Outage::new(
+            node,
+            kind,
+            Some(controller.endpoint.clone()),
+            node_error(controller)?,
+        ));
     }
     let has_lost = view.live_leader().is_ok_and(|leader| leader.has_lost(id));
     let error = Error::new(ErrorKind::NoAddress, "it no longer fetches from the leader");
@@ -145,7 +193,10 @@ fn controller_outage(view: &ClusterView<'_>, id: NodeId) -> Option<Outage> {
 
 /// The config file can name the controllers before their first start.
 pub(crate) fn is_planned(node: &Node, view: &ClusterView<'_>) -> bool {
-    let is_absent =
-        node.api_versions.result.as_ref().is_err_and(|error| Contact::after(error.kind).is_network_failure());
+    let is_absent = node
+        .api_versions
+        .result
+        .as_ref()
+        .is_err_and(|error| Contact::after(error.kind).is_network_failure());
     node.node_kind == NodeKind::Controller && is_absent && view.phase() == Phase::OnZookeeper
 }

@@ -44,15 +44,19 @@ fn has_not_started(view: &ClusterView<'_>) -> bool {
         return false;
     }
     let has_controllers = view.probe.nodes_of(NodeKind::Controller).next().is_some();
-    let (responding, others): (Vec<&NodeId>, Vec<&NodeId>) =
-        view.known_brokers.iter().partition(|id| BROKER_MODE.read(view, Subject::Broker(**id)).is_ok());
+    let (responding, others): (Vec<&NodeId>, Vec<&NodeId>) = view
+        .known_brokers
+        .iter()
+        .partition(|id| BROKER_MODE.read(view, Subject::Broker(**id)).is_ok());
     // Controllers create this znode when they start, and brokers can't run KRaft without them.
     let migration_znode = znodes(view, "/migration").map(|(znodes, _)| znodes.migration);
     let is_excluded = !has_controllers || matches!(migration_znode, Ok(None));
     // An offset means that an earlier attempt has migrated the metadata.
     let have_started = has_controllers && matches!(migration_znode, Ok(Some(znode)) if znode.offset == Some(-1));
     !responding.is_empty()
-        && responding.into_iter().all(|id| uses_plain_zookeeper(view, *id).is_proven())
+        && responding
+            .into_iter()
+            .all(|id| uses_plain_zookeeper(view, *id).is_proven())
         && (others.is_empty() || is_excluded)
         && !have_started
 }

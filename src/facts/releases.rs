@@ -14,17 +14,29 @@ pub(crate) fn metadata_version(view: &ClusterView<'_>) -> Option<i16> {
     let finalized_level = |api_versions: &ApiVersions| api_versions.features.epoch.and(api_versions.features.finalized);
     let reported_level = || {
         let leader = view.live_leader().ok().map(|leader| leader.node);
-        let nodes = leader.into_iter().chain(view.index.controllers.values().copied()).chain(view.brokers());
-        nodes.flat_map(|node| &node.api_versions.result).find_map(finalized_level)
+        let nodes = leader
+            .into_iter()
+            .chain(view.index.controllers.values().copied())
+            .chain(view.brokers());
+        nodes
+            .flat_map(|node| &node.api_versions.result)
+            .find_map(finalized_level)
     };
-    view.log().ok().and_then(|log| log.metadata_version()).or_else(reported_level)
+    view.log()
+        .ok()
+        .and_then(|log| log.metadata_version())
+        .or_else(reported_level)
 }
 
 /// Confluent Server finalizes its own feature instead of `metadata.version`. No table of its levels is public.
 pub(crate) fn has_confluent_level(view: &ClusterView<'_>) -> Truth {
     view.log_shows(|log| {
         log.metadata_version().is_none()
-            && log.records.features.iter().any(|(name, _)| name == "confluent.metadata.version")
+            && log
+                .records
+                .features
+                .iter()
+                .any(|(name, _)| name == "confluent.metadata.version")
     })
 }
 
@@ -37,7 +49,10 @@ pub(crate) fn target(view: &ClusterView<'_>) -> Option<Minor> {
 /// The oldest release that the node can have. Zero if unknown, so that every change since then counts.
 pub(crate) fn running(view: &ClusterView<'_>, subject: Subject) -> Minor {
     let versions = view.node(subject).ok().and_then(Node::versions);
-    versions.and_then(ApiVersions::releases).map(|(oldest, _)| oldest.minor()).unwrap_or_default()
+    versions
+        .and_then(ApiVersions::releases)
+        .map(|(oldest, _)| oldest.minor())
+        .unwrap_or_default()
 }
 
 /// The highest `metadata.version` that any node supports.

@@ -23,13 +23,26 @@ impl Roles {
 pub(crate) fn roles(view: &ClusterView<'_>, id: NodeId) -> Roles {
     // A controller with the id of a ZooKeeper broker is another process.
     if matches!(view.broker(id), Ok((_, Role::ZookeeperBroker))) {
-        return Roles { is_broker: true, is_controller: false };
+        return Roles {
+            is_broker: true,
+            is_controller: false,
+        };
     }
     let nodes = [Subject::Broker(id), Subject::Controller(id)];
-    let setting =
-        nodes.into_iter().find_map(|node| view.node(node).ok()?.configs.result.as_ref().ok()?.value("process.roles"));
+    let setting = nodes.into_iter().find_map(|node| {
+        view.node(node)
+            .ok()?
+            .configs
+            .result
+            .as_ref()
+            .ok()?
+            .value("process.roles")
+    });
     if let Some(setting) = setting {
-        return Roles { is_broker: setting.contains("broker"), is_controller: setting.contains("controller") };
+        return Roles {
+            is_broker: setting.contains("broker"),
+            is_controller: setting.contains("controller"),
+        };
     }
     let log = view.log().ok();
     Roles {

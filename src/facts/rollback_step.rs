@@ -20,7 +20,11 @@ pub fn rollback_step(view: &ClusterView<'_>) -> Known<RollbackStep> {
 }
 
 fn decide(view: &ClusterView<'_>) -> Known<RollbackStep> {
-    let running = view.known_brokers.iter().filter(|id| BROKER_MODE.read(view, Subject::Broker(**id)).is_ok()).count();
+    let running = view
+        .known_brokers
+        .iter()
+        .filter(|id| BROKER_MODE.read(view, Subject::Broker(**id)).is_ok())
+        .count();
     let has_controller = view.any_responds(NodeKind::Controller);
     let awaits_broker = running < view.known_brokers.len() && !view.declared.accepts(Waiver::BrokerAnswers);
     if any_in_mode(view, BrokerMode::Kraft).is_proven() || awaits_broker && has_controller && needs_migration_mode(view)
@@ -34,15 +38,27 @@ fn decide(view: &ClusterView<'_>) -> Known<RollbackStep> {
         is_migrated(view).is_proven() || znodes(view, "/migration").is_ok_and(|(it, _)| belongs_to_controllers(it));
     let is_back = all_running_without_flag(view).is_proven() && is_controlled_by(view, Control::Broker).is_proven();
     if is_back && !(has_controller && has_migrated) {
-        return Ok(if awaits_broker { RollbackStep::LeaveMigration } else { RollbackStep::Done });
+        return Ok(if awaits_broker {
+            RollbackStep::LeaveMigration
+        } else {
+            RollbackStep::Done
+        });
     }
     if all_running_without_flag(view).is_proven()
         && is_controlled_by(view, Control::Nobody).is_proven()
         && !has_migrated
     {
-        return unknown(ErrorKind::NotLoaded, "the brokers haven't elected a controller yet", None);
+        return unknown(
+            ErrorKind::NotLoaded,
+            "the brokers haven't elected a controller yet",
+            None,
+        );
     }
-    if has_controller { Ok(RollbackStep::StopControllers) } else { step_without_controllers(view) }
+    if has_controller {
+        Ok(RollbackStep::StopControllers)
+    } else {
+        step_without_controllers(view)
+    }
 }
 
 fn step_without_controllers(view: &ClusterView<'_>) -> Known<RollbackStep> {
@@ -59,13 +75,19 @@ fn step_without_controllers(view: &ClusterView<'_>) -> Known<RollbackStep> {
     // Controllers that are still running could migrate the metadata while a broker restarts.
     let is_unproved = may_be_running && controllers_stopped(view).is_err();
     let is_stopped = !is_unproved || view.declared.accepts(Waiver::ControllersStopped);
-    Ok(if is_stopped { RollbackStep::LeaveMigration } else { RollbackStep::StopControllers })
+    Ok(if is_stopped {
+        RollbackStep::LeaveMigration
+    } else {
+        RollbackStep::StopControllers
+    })
 }
 
 /// The mode in which a broker starts in a rollback. Before the metadata migration, its registration would trigger it.
 pub(crate) fn needs_migration_mode(view: &ClusterView<'_>) -> bool {
     let is_waiting = MIGRATION_STATE
-        .satisfies(view, Subject::Quorum, |it| it.upper_bound() < ZkMigrationState::Migration)
+        .satisfies(view, Subject::Quorum, |it| {
+            it.upper_bound() < ZkMigrationState::Migration
+        })
         .is_proven();
     !is_controlled_by(view, Control::Broker).is_proven() && !is_waiting && !all_running_without_flag(view).is_proven()
 }
@@ -73,21 +95,35 @@ pub(crate) fn needs_migration_mode(view: &ClusterView<'_>) -> bool {
 /// Whether brokers can't elect a controller among themselves yet, or a new attempt would not migrate the metadata.
 pub(crate) fn belongs_to_controllers(znodes: &Znodes) -> bool {
     let has_kraft_controller = znodes.controller.is_some_and(|controller| controller.kraft_epoch >= 0);
-    has_kraft_controller || znodes.migration.is_some_and(|znode| znode.offset.is_none_or(|offset| offset > -1))
+    has_kraft_controller
+        || znodes
+            .migration
+            .is_some_and(|znode| znode.offset.is_none_or(|offset| offset > -1))
 }
 
 pub(crate) fn controllers_stopped(view: &ClusterView<'_>) -> SignalResult<bool> {
     if let Some(node) = view.responding(NodeKind::Controller).next() {
         return Ok(Measurement::new(false, None).with_examples([node.endpoint.to_string()]));
     }
-    let mut configured: BTreeSet<_> =
-        view.brokers().flat_map(|node| &node.configs.result).flat_map(Configs::controllers).collect();
+    let mut configured: BTreeSet<_> = view
+        .brokers()
+        .flat_map(|node| &node.configs.result)
+        .flat_map(Configs::controllers)
+        .collect();
     if configured.is_empty() {
         // Brokers without the migration flag don't name the controllers.
-        configured.extend(view.probe.nodes_of(NodeKind::Controller).map(|it| (it.configured_id, it.endpoint.clone())));
+        configured.extend(
+            view.probe
+                .nodes_of(NodeKind::Controller)
+                .map(|it| (it.configured_id, it.endpoint.clone())),
+        );
     }
     if configured.is_empty() {
-        return unknown(ErrorKind::NotAsked, "no broker has reported controller.quorum.voters", None);
+        return unknown(
+            ErrorKind::NotAsked,
+            "no broker has reported controller.quorum.voters",
+            None,
+        );
     }
     for (id, endpoint) in configured {
         let mut controllers = view.probe.nodes_of(NodeKind::Controller);

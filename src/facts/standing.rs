@@ -28,19 +28,28 @@ impl ClusterView<'_> {
 }
 
 fn votes_actively(view: &ClusterView<'_>, node: Subject) -> Option<bool> {
-    let (id, leader) = (node.id().filter(|id| view.voters.contains(id))?, view.live_leader().ok()?);
+    let (id, leader) = (
+        node.id().filter(|id| view.voters.contains(id))?,
+        view.live_leader().ok()?,
+    );
     Some(!leader.has_lost(id) || leader.has_new_disk(id))
 }
 
 fn of_broker(view: &ClusterView<'_>, id: NodeId) -> Standing {
     // Without the migration flag, a broker doesn't use the registration that it may still have.
-    let registration =
-        if uses_plain_zookeeper(view, id).is_proven() { Some(None) } else { view.log().ok().map(|log| log.broker(id)) };
+    let registration = if uses_plain_zookeeper(view, id).is_proven() {
+        Some(None)
+    } else {
+        view.log().ok().map(|log| log.broker(id))
+    };
     let shows = |test: &dyn Fn(&Registration) -> bool| Truth::from(registration.map(|it| it.is_some_and(test)));
     let is_fenced = shows(&|it| it.fenced).and(|| is_migrated(view));
     let is_listed = Truth::from(view.has_broker_list().then(|| listed_by_any(view).contains(&id)));
     // The mark of a shutdown stays in the registration of a stopped broker.
-    let has_responded = [view].into_iter().chain(view.earlier.as_deref()).any(|view| view.broker(id).is_ok());
+    let has_responded = [view]
+        .into_iter()
+        .chain(view.earlier.as_deref())
+        .any(|view| view.broker(id).is_ok());
     Standing {
         is_member: if is_fenced.is_proven() { Truth::False } else { is_listed },
         is_listed,
@@ -66,7 +75,11 @@ pub(crate) fn is_shutting_down(view: &ClusterView<'_>, broker: NodeId) -> Truth 
 /// No client can use a broker that neither responds nor is listed. If no broker has a list, the controllers decide.
 pub(crate) fn is_useless(view: &ClusterView<'_>, id: NodeId) -> Truth {
     let standing = view.standing(Subject::Broker(id));
-    let is_unlisted = if view.has_broker_list() { !standing.is_listed } else { !standing.is_member };
+    let is_unlisted = if view.has_broker_list() {
+        !standing.is_listed
+    } else {
+        !standing.is_member
+    };
     is_unlisted.and(|| view.broker(id).is_err().into())
 }
 
@@ -78,5 +91,7 @@ pub(super) fn are_lists_kept(view: &ClusterView<'_>) -> Truth {
 /// The brokers that don't respond or are shutting down. A rolling gate needs them for each broker.
 pub(crate) fn unsettled_brokers<'v>(view: &'v ClusterView<'_>) -> &'v [NodeId] {
     let is_unsettled = |id: &NodeId| view.broker(*id).is_err() || is_shutting_down(view, *id).is_proven();
-    view.once.unsettled_brokers.get_or_init(|| view.known_brokers.iter().copied().filter(is_unsettled).collect())
+    view.once
+        .unsettled_brokers
+        .get_or_init(|| view.known_brokers.iter().copied().filter(is_unsettled).collect())
 }

@@ -46,9 +46,20 @@ pub fn list(subjects: &[Subject]) -> String {
             ids => Some(format!("{noun}s {}", join(ids))),
         }
     };
-    let brokers = of_kind("broker", |subject| if let Subject::Broker(id) = subject { Some(*id) } else { None });
-    let controllers =
-        of_kind("controller", |subject| if let Subject::Controller(id) = subject { Some(*id) } else { None });
+    let brokers = of_kind("broker", |subject| {
+        if let Subject::Broker(id) = subject {
+            Some(*id)
+        } else {
+            None
+        }
+    });
+    let controllers = of_kind("controller", |subject| {
+        if let Subject::Controller(id) = subject {
+            Some(*id)
+        } else {
+            None
+        }
+    });
     let mut kinds = [brokers, controllers];
     if matches!(subjects.first(), Some(Subject::Controller(_))) {
         kinds.reverse();
@@ -92,7 +103,12 @@ pub(crate) fn join_first(items: &[String], limit: usize) -> String {
         [item] => item.clone(),
         [first @ .., last] if items.len() <= limit => format!("{} and {last}", first.join(", ")),
         _ => {
-            let first = items.iter().take(limit).map(String::as_str).collect::<Vec<_>>().join(", ");
+            let first = items
+                .iter()
+                .take(limit)
+                .map(String::as_str)
+                .collect::<Vec<_>>()
+                .join(", ");
             format!("{first} and {} more", items.len() - limit)
         }
     }
@@ -100,7 +116,11 @@ pub(crate) fn join_first(items: &[String], limit: usize) -> String {
 
 /// The number of processes. A combined node counts once.
 pub fn count_nodes(subjects: &[Subject]) -> usize {
-    subjects.iter().filter_map(|subject| subject.id()).collect::<BTreeSet<_>>().len()
+    subjects
+        .iter()
+        .filter_map(|subject| subject.id())
+        .collect::<BTreeSet<_>>()
+        .len()
 }
 
 /// Keeps the first name of each combined node, so that it is restarted once.

@@ -101,7 +101,10 @@ pub(crate) fn all(facts: impl IntoIterator<Item = SignalResult<bool>>) -> Signal
 }
 
 pub(crate) fn not(fact: SignalResult<bool>) -> SignalResult<bool> {
-    fact.map(|fact| Measurement { value: !fact.value, ..fact })
+    fact.map(|fact| Measurement {
+        value: !fact.value,
+        ..fact
+    })
 }
 
 fn decide(facts: impl IntoIterator<Item = SignalResult<bool>>, decisive: bool) -> SignalResult<bool> {
@@ -128,8 +131,15 @@ pub(super) fn passes<T: Copy + PartialOrd>(measurement: Measurement<T>, test: Te
     match measurement.passes(test) {
         Some(passes) => Ok(Measurement::new(passes, measurement.evidence).with_examples(measurement.examples)),
         None => match measurement.upper {
-            Some((_, error)) => Err(Box::new(Unavailable { error, evidence: measurement.evidence })),
-            None => unknown(ErrorKind::Internal, "internal error in kraft-check", measurement.evidence),
+            Some((_, error)) => Err(Box::new(Unavailable {
+                error,
+                evidence: measurement.evidence,
+            })),
+            None => unknown(
+                ErrorKind::Internal,
+                "internal error in kraft-check",
+                measurement.evidence,
+            ),
         },
     }
 }
@@ -139,7 +149,10 @@ mod tests {
     use super::*;
 
     fn fact(value: Option<bool>) -> SignalResult<bool> {
-        value.map_or_else(|| unknown(ErrorKind::TimedOut, "no answer", None), |value| measured(value, None))
+        value.map_or_else(
+            || unknown(ErrorKind::TimedOut, "no answer", None),
+            |value| measured(value, None),
+        )
     }
 
     fn value(result: SignalResult<bool>) -> Option<bool> {
@@ -151,12 +164,23 @@ mod tests {
         let values = [Some(true), Some(false), None];
         for (one, other) in values.into_iter().flat_map(|one| values.map(|other| (one, other))) {
             let known = one.zip(other);
-            let either = if one == Some(true) || other == Some(true) { Some(true) } else { known.map(|_| false) };
-            let both = if one == Some(false) || other == Some(false) { Some(false) } else { known.map(|_| true) };
+            let either = if one == Some(true) || other == Some(true) {
+                Some(true)
+            } else {
+                known.map(|_| false)
+            };
+            let both = if one == Some(false) || other == Some(false) {
+                Some(false)
+            } else {
+                known.map(|_| true)
+            };
             assert_eq!(value(any([fact(one), fact(other)])), either, "{one:?} or {other:?}");
             assert_eq!(value(all([fact(one), fact(other)])), both, "{one:?} and {other:?}");
         }
-        assert_eq!((value(any([])), value(all([])), value(not(fact(None)))), (Some(false), Some(true), None));
+        assert_eq!(
+            (value(any([])), value(all([])), value(not(fact(None)))),
+            (Some(false), Some(true), None)
+        );
     }
 
     #[test]

@@ -13,7 +13,10 @@ pub(crate) fn rule_out_unlisted_brokers(view: &ClusterView<'_>) -> Known<()> {
         let message = format!("node {id} {sign}, but no broker lists it, so --metrics might belong to another cluster");
         unknown(ErrorKind::Ambiguous, message, None)
     };
-    let assigned = view.brokers().flat_map(|node| &node.topics.result).flat_map(|topics| &topics.assigned);
+    let assigned = view
+        .brokers()
+        .flat_map(|node| &node.topics.result)
+        .flat_map(|topics| &topics.assigned);
     if let Some(id) = assigned.flat_map(BTreeMap::keys).copied().find(is_unlisted) {
         return contradiction(id, "has replicas");
     }

@@ -171,7 +171,12 @@ impl BrokerSetting<'_> {
     /// `None` if a person must look it up or choose it.
     pub(crate) fn known_value(&self) -> Option<String> {
         let mut values = self.values.keys();
-        values.next().copied().flatten().filter(|_| values.next().is_none()).map(ToOwned::to_owned)
+        values
+            .next()
+            .copied()
+            .flatten()
+            .filter(|_| values.next().is_none())
+            .map(ToOwned::to_owned)
     }
 }
 

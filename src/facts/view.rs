@@ -84,7 +84,13 @@ impl<'a> ClusterView<'a> {
         let declared = &snapshot.expected;
         let index = NodeIndex::new(probe);
         let gauges = Gauges::new(probe, &snapshot.metric_names, &index);
-        let leader = LeaderSearch { probe, declared: &declared.controllers, index: &index, gauges: &gauges }.find();
+        let leader = LeaderSearch {
+            probe,
+            declared: &declared.controllers,
+            index: &index,
+            gauges: &gauges,
+        }
+        .find();
         let voters = match &leader {
             Ok(Some(leader)) => leader.quorum_info.voter_ids(),
             _ => BTreeSet::new(),
@@ -93,9 +99,19 @@ impl<'a> ClusterView<'a> {
         let listed = broker_lists.iter().flat_map(|list| list.iter()).map(|(id, _)| id);
         // A broker that is down is in no list, but still has its replicas. Only the metadata log tells it from a removed one.
         let has_log = probe.nodes.iter().any(|node| node.log.result.is_ok());
-        let topics = probe.nodes.iter().flat_map(|node| &node.topics.result).flat_map(|topics| &topics.assigned);
-        let with_replicas = topics.flat_map(BTreeMap::keys).filter(|_| declared.brokers.is_none() && !has_log);
-        let discovered: BTreeSet<NodeId> = listed.chain(index.brokers.keys()).chain(with_replicas).copied().collect();
+        let topics = probe
+            .nodes
+            .iter()
+            .flat_map(|node| &node.topics.result)
+            .flat_map(|topics| &topics.assigned);
+        let with_replicas = topics
+            .flat_map(BTreeMap::keys)
+            .filter(|_| declared.brokers.is_none() && !has_log);
+        let discovered: BTreeSet<NodeId> = listed
+            .chain(index.brokers.keys())
+            .chain(with_replicas)
+            .copied()
+            .collect();
         // The leader also knows a controller that can't be reached from here and doesn't vote. One that has just been
         // removed and stopped is still an observer, but refuses connections.
         let observes = |id, node: &Node| {
@@ -113,7 +129,13 @@ impl<'a> ClusterView<'a> {
         Self {
             known_brokers: declared.brokers.iter().flatten().chain(&discovered).copied().collect(),
             expected_brokers: declared.brokers.clone().unwrap_or(discovered),
-            known_controllers: declared.controllers.iter().flatten().copied().chain(responding).collect(),
+            known_controllers: declared
+                .controllers
+                .iter()
+                .flatten()
+                .copied()
+                .chain(responding)
+                .collect(),
             expected_controllers: declared.controllers.clone().unwrap_or(configured),
             probe,
             declared,
@@ -133,7 +155,10 @@ impl<'a> ClusterView<'a> {
         static NOTHING: LazyLock<Probe> = LazyLock::new(Probe::default);
         let (last, earlier) = snapshot.probes.split_last().unwrap_or((&*NOTHING, &[]));
         let earlier = earlier.last().map(|probe| Box::new(Self::new(snapshot, probe)));
-        Self { earlier, ..Self::new(snapshot, last) }
+        Self {
+            earlier,
+            ..Self::new(snapshot, last)
+        }
     }
 
     pub(crate) fn has_controllers(&self) -> bool {
@@ -142,18 +167,31 @@ impl<'a> ClusterView<'a> {
 
     /// Configured controllers that don't respond, don't vote and weren't declared. They were probably replaced.
     pub(crate) fn replaced_controllers(&self) -> impl Iterator<Item = (NodeId, &'a Node, &'a Error)> {
-        let controllers = self.index.controllers.iter().filter(|(id, _)| !self.known_controllers.contains(id));
+        let controllers = self
+            .index
+            .controllers
+            .iter()
+            .filter(|(id, _)| !self.known_controllers.contains(id));
         let configured = controllers.filter(|(_, node)| node.found.is_none());
         configured.filter_map(|(id, node)| Some((*id, *node, node.api_versions.result.as_ref().err()?)))
     }
 
     /// The subject is `None` if the node id of the endpoint is unknown.
     pub fn nodes(&self) -> impl Iterator<Item = (Option<Subject>, &'a Node)> {
-        let NodeIndex { brokers, controllers, unidentified } = &self.index;
-        let brokers =
-            brokers.iter().flat_map(|(id, nodes)| nodes.iter().map(|node| (Some(Subject::Broker(*id)), *node)));
-        let controllers = controllers.iter().map(|(id, node)| (Some(Subject::Controller(*id)), *node));
-        brokers.chain(controllers).chain(unidentified.iter().map(|(node, _)| (None, *node)))
+        let NodeIndex {
+            brokers,
+            controllers,
+            unidentified,
+        } = &self.index;
+        let brokers = brokers
+            .iter()
+            .flat_map(|(id, nodes)| nodes.iter().map(|node| (Some(Subject::Broker(*id)), *node)));
+        let controllers = controllers
+            .iter()
+            .map(|(id, node)| (Some(Subject::Controller(*id)), *node));
+        brokers
+            .chain(controllers)
+            .chain(unidentified.iter().map(|(node, _)| (None, *node)))
     }
 
     pub(crate) fn brokers(&self) -> impl Iterator<Item = &'a Node> {
@@ -161,7 +199,11 @@ impl<'a> ClusterView<'a> {
     }
 
     pub(crate) fn unidentified_brokers(&self) -> impl Iterator<Item = &'a Node> {
-        self.index.unidentified.iter().map(|(node, _)| *node).filter(|node| node.node_kind == NodeKind::Broker)
+        self.index
+            .unidentified
+            .iter()
+            .map(|(node, _)| *node)
+            .filter(|node| node.node_kind == NodeKind::Broker)
     }
 
     /// Broker addresses without a known id that list no brokers. Each might be an additional broker that is down or
@@ -177,12 +219,16 @@ impl<'a> ClusterView<'a> {
 
     /// Whether the brokers list this id, or assign replicas to it. A broker that is down is in no list.
     pub(crate) fn knows_broker(&self, id: NodeId) -> bool {
-        let mut assigned = self.brokers().flat_map(|node| &node.topics.result).flat_map(|topics| &topics.assigned);
+        let mut assigned = self
+            .brokers()
+            .flat_map(|node| &node.topics.result)
+            .flat_map(|topics| &topics.assigned);
         self.known_brokers.contains(&id) || assigned.any(|assigned| assigned.contains_key(&id))
     }
 
     pub(crate) fn contact(&self, node: Subject) -> Contact {
-        self.node(node).map_or_else(|failure| Contact::after(failure.error.kind), |_| Contact::Responds)
+        self.node(node)
+            .map_or_else(|failure| Contact::after(failure.error.kind), |_| Contact::Responds)
     }
 
     /// Includes addresses whose node id is unknown.
@@ -209,7 +255,8 @@ impl<'a> ClusterView<'a> {
 
     /// Whether only brokers report the leader.
     pub(crate) fn is_leader_hidden(&self) -> bool {
-        self.live_leader().is_ok_and(|leader| leader.node.node_kind == NodeKind::Broker)
+        self.live_leader()
+            .is_ok_and(|leader| leader.node.node_kind == NodeKind::Broker)
     }
 
     /// The metadata log of the live leader.
@@ -233,15 +280,27 @@ impl<'a> ClusterView<'a> {
     }
 
     pub(crate) fn broker(&self, id: NodeId) -> Known<(&'a Node, Role)> {
-        let find_all = || self.index.brokers.keys().filter_map(|id| Some((*id, self.find_broker(*id).ok()?))).collect();
-        self.once.brokers.get_or_init(find_all).get(&id).map_or_else(|| self.find_broker(id), |broker| Ok(*broker))
+        let find_all = || {
+            self.index
+                .brokers
+                .keys()
+                .filter_map(|id| Some((*id, self.find_broker(*id).ok()?)))
+                .collect()
+        };
+        self.once
+            .brokers
+            .get_or_init(find_all)
+            .get(&id)
+            .map_or_else(|| self.find_broker(id), |broker| Ok(*broker))
     }
 
     fn find_broker(&self, id: NodeId) -> Known<(&'a Node, Role)> {
         let nodes = self.index.brokers.get(&id).map(Vec::as_slice).unwrap_or_default();
         // After a port change, a broker can be listed at two endpoints. The one that responds is current.
         let mut responding = nodes.iter().filter(|node| node.responds());
-        let Some(node) = responding.next().or(nodes.first()) else { return unavailable(self.unlisted(), None) };
+        let Some(node) = responding.next().or(nodes.first()) else {
+            return unavailable(self.unlisted(), None);
+        };
         if let Some(other) = responding.next() {
             let message = format!("{} and {} both respond as this broker", node.endpoint, other.endpoint);
             return unknown(ErrorKind::Ambiguous, message, api_versions_evidence(node, "ApiKeys"));
@@ -265,21 +324,36 @@ impl<'a> ClusterView<'a> {
             return Error::new(ErrorKind::NoAddress, "no responding broker lists this broker");
         }
         if !self.broker_lists.is_empty() {
-            return Error::new(ErrorKind::NoAddress, "the brokers have no metadata, so add its address to -b");
+            return Error::new(
+                ErrorKind::NoAddress,
+                "the brokers have no metadata, so add its address to -b",
+            );
         }
         for node in self.brokers() {
-            let error = node.api_versions.result.as_ref().err().or(node.metadata.result.as_ref().err());
+            let error = node
+                .api_versions
+                .result
+                .as_ref()
+                .err()
+                .or(node.metadata.result.as_ref().err());
             if let Some(error) = error.filter(|error| error.kind.is_access_denied()) {
                 let message = format!("{} doesn't return the broker list ({})", node.endpoint, error.message);
                 return Error::new(error.kind, message);
             }
         }
-        Error::new(ErrorKind::NoAddress, "the address is unknown, because no broker responded")
+        Error::new(
+            ErrorKind::NoAddress,
+            "the address is unknown, because no broker responded",
+        )
     }
 
     pub(crate) fn controller(&self, id: NodeId) -> Known<&'a Node> {
         let Some(node) = self.index.controllers.get(&id) else {
-            return unknown(ErrorKind::NoAddress, format!("the address is unknown, so add -C {id}@HOST:PORT"), None);
+            return unknown(
+                ErrorKind::NoAddress,
+                format!("the address is unknown, so add -C {id}@HOST:PORT"),
+                None,
+            );
         };
         match role(node)? {
             Role::Controller => Ok(node),
@@ -297,23 +371,33 @@ impl<'a> ClusterView<'a> {
 
     /// The topics, and the first broker that has returned them.
     pub(crate) fn topics(&self) -> Known<(&'a Node, &'a Topics)> {
-        let response = self.brokers().find_map(|node| Some((node, node.topics.result.as_ref().ok()?)));
-        response.map_or_else(|| unknown(ErrorKind::NotAsked, "no broker has returned its topics", None), Ok)
+        let response = self
+            .brokers()
+            .find_map(|node| Some((node, node.topics.result.as_ref().ok()?)));
+        response.map_or_else(
+            || unknown(ErrorKind::NotAsked, "no broker has returned its topics", None),
+            Ok,
+        )
     }
 
     pub(crate) fn scrape_owner(&self, scrape: &Scrape) -> Option<Subject> {
         let id = self.index.scrape_owner(scrape)?;
         let is_broker = self.known_brokers.contains(&id) && !self.known_controllers.contains(&id);
-        Some(if is_broker { Subject::Broker(id) } else { Subject::Controller(id) })
+        Some(if is_broker {
+            Subject::Broker(id)
+        } else {
+            Subject::Controller(id)
+        })
     }
 }
 
 fn role(node: &Node) -> Known<Role> {
     let error = match node.api_versions.result.as_ref().map(ApiVersions::role) {
         Ok(Some(role)) => return Ok(role),
-        Ok(None) => {
-            Error::new(ErrorKind::WrongTarget, "the node doesn't list the APIs of a Kafka broker or controller")
-        }
+        Ok(None) => Error::new(
+            ErrorKind::WrongTarget,
+            "the node doesn't list the APIs of a Kafka broker or controller",
+        ),
         Err(error) => error.clone(),
     };
     unavailable(error, api_versions_evidence(node, "ApiKeys"))

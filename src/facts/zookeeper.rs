@@ -14,9 +14,15 @@ use crate::probe::zookeeper::as_zookeeper_error;
 pub const MIGRATION_ZNODE_LEFT: Signal<bool> = signal("/migration of an earlier attempt", |view, _| {
     let (znodes, evidence) = znodes(view, "/migration")?;
     // An empty znode blocks the migration, too (KAFKA-19480).
-    let is_left = znodes.migration.is_some_and(|znode| znode.offset.is_none_or(|offset| offset > -1));
+    let is_left = znodes
+        .migration
+        .is_some_and(|znode| znode.offset.is_none_or(|offset| offset > -1));
     let is_empty = znodes.migration.is_some_and(|znode| znode.offset.is_none());
-    let reason = if is_empty { "it is empty" } else { "it is left over from an earlier attempt" };
+    let reason = if is_empty {
+        "it is empty"
+    } else {
+        "it is left over from an earlier attempt"
+    };
     Ok(Measurement::new(is_left, evidence).with_examples(is_left.then(|| reason.to_owned())))
 });
 
@@ -28,8 +34,8 @@ pub const CONTROLLERS_USE_ZOOKEEPER: Signal<bool> = signal("/migration of the co
 
 /// Unknown if ZooKeeper hangs or closes the connection, as servers without a majority do. Any other error can have its
 /// cause between this host and ZooKeeper, and matters only if ZooKeeper must respond.
-pub const ZOOKEEPER_REFUSES: Signal<bool> =
-    signal("refused connection to ZooKeeper", |view, _| match &view.probe.zookeeper.result {
+pub const ZOOKEEPER_REFUSES: Signal<bool> = signal("refused connection to ZooKeeper", |view, _| {
+    match &view.probe.zookeeper.result {
         Err(error) if error.kind == ErrorKind::Refused => {
             Ok(Measurement::new(true, None).with_examples([error.message.to_string()]))
         }
@@ -42,7 +48,8 @@ pub const ZOOKEEPER_REFUSES: Signal<bool> =
         Err(error) if error.kind == ErrorKind::NotAsked || must_respond(view) => unavailable(error.clone(), None),
         _ if let ZookeeperIdentity::WrongAddress(reason) = view.zookeeper_identity() => wrong_address(reason, None),
         _ => measured(false, None),
-    });
+    }
+});
 
 fn wrong_address<T>(reason: &str, evidence: Option<Evidence>) -> Known<T> {
     unknown(ErrorKind::WrongZookeeper, format!("--zookeeper {reason}"), evidence)
@@ -68,7 +75,9 @@ pub const DUAL_WRITE_ACTIVE: Signal<bool> = signal("changes that reach ZooKeeper
     let (current, evidence) = znodes(view, "/migration")?;
     let leader = view.live_leader()?;
     if MIGRATION_STATE
-        .satisfies(view, Subject::Quorum, |state| state.upper_bound() < ZkMigrationState::Migration)
+        .satisfies(view, Subject::Quorum, |state| {
+            state.upper_bound() < ZkMigrationState::Migration
+        })
         .is_proven()
     {
         return unknown(ErrorKind::NotAsked, "the metadata has not been migrated", evidence);
@@ -85,13 +94,19 @@ pub const DUAL_WRITE_ACTIVE: Signal<bool> = signal("changes that reach ZooKeeper
         return measured(true, evidence);
     }
     let previous_leader = earlier.live_leader()?;
-    let growth = leader.quorum_info.high_watermark.saturating_sub(previous_leader.quorum_info.high_watermark);
+    let growth = leader
+        .quorum_info
+        .high_watermark
+        .saturating_sub(previous_leader.quorum_info.high_watermark);
     if !is_same(previous_leader, leader) || growth <= GROWTH_MIN {
         let message = "the controllers have not written enough changes between the two probes";
         return unknown(ErrorKind::NotConfirmed, message, evidence);
     }
     if current.controller.is_some_and(|znode| znode.kraft_epoch < 0) {
-        let example = format!("broker {} is still the active controller", controller.unwrap_or_default());
+        let example = format!(
+            "broker {} is still the active controller",
+            controller.unwrap_or_default()
+        );
         return Ok(Measurement::new(false, evidence).with_examples([example]));
     }
     let example = format!("/migration stays at offset {}", offset(current));
@@ -101,10 +116,21 @@ pub const DUAL_WRITE_ACTIVE: Signal<bool> = signal("changes that reach ZooKeeper
 /// Unknown unless the znodes belong to this cluster. An empty ZooKeeper that the nodes use belongs to it, because the
 /// controllers can fill it again.
 pub(crate) fn znodes<'a>(view: &ClusterView<'a>, path: &'static str) -> Known<(&'a Znodes, Evidence)> {
-    let Response { at, latency_us, result, .. } = &view.probe.zookeeper;
-    let source = Source::Api { api: "ZooKeeper", version: 0, field: path };
+    let Response {
+        at, latency_us, result, ..
+    } = &view.probe.zookeeper;
+    let source = Source::Api {
+        api: "ZooKeeper",
+        version: 0,
+        field: path,
+    };
     let endpoint = result.as_ref().ok().map(|znodes| znodes.server.clone());
-    let evidence = Evidence { source, endpoint, at: *at, latency_us: *latency_us };
+    let evidence = Evidence {
+        source,
+        endpoint,
+        at: *at,
+        latency_us: *latency_us,
+    };
     let znodes = match result {
         Ok(znodes) => znodes,
         Err(error) if error.kind == ErrorKind::NoAddress => return unavailable(without_address(view, error), evidence),
@@ -122,7 +148,11 @@ pub(crate) fn znodes<'a>(view: &ClusterView<'a>, path: &'static str) -> Known<(&
 
 /// The address is in the settings of the nodes, so an error that hides them is the reason.
 pub(crate) fn without_address(view: &ClusterView<'_>, error: &Error) -> Error {
-    let mut errors = view.probe.nodes.iter().filter_map(|node| node.configs.result.as_ref().err());
+    let mut errors = view
+        .probe
+        .nodes
+        .iter()
+        .filter_map(|node| node.configs.result.as_ref().err());
     let hidden = errors.find(|error| error.kind == ErrorKind::Denied || error.kind.is_lost());
     hidden.map_or_else(
         || error.clone(),
@@ -139,7 +169,12 @@ pub(crate) fn needs_broker_settings(view: &ClusterView<'_>) -> Option<ErrorKind>
 /// Whether ZooKeeper must respond: it has an address in `--zookeeper`, or it responded earlier in the same wait.
 /// kraft-check can log in there only with Kerberos.
 pub(crate) fn must_respond(view: &ClusterView<'_>) -> bool {
-    let is_denied = view.probe.zookeeper.result.as_ref().is_err_and(|error| error.kind.is_access_denied());
+    let is_denied = view
+        .probe
+        .zookeeper
+        .result
+        .as_ref()
+        .is_err_and(|error| error.kind.is_access_denied());
     view.declared.zookeeper && !is_denied
 }
 
@@ -162,9 +197,15 @@ pub(crate) fn given_address<'a>(view: &ClusterView<'a>) -> Option<&'a str> {
 /// The controller that has written to ZooKeeper between two probes, in which no node reported a leader to this host.
 pub(super) fn hidden_writer(view: &ClusterView<'_>) -> Option<NodeId> {
     let last_write = |view: &ClusterView<'_>| {
-        let (znodes, _) = znodes(view, "/migration").ok().filter(|_| view.live_leader().is_err())?;
+        let (znodes, _) = znodes(view, "/migration")
+            .ok()
+            .filter(|_| view.live_leader().is_err())?;
         let id = znodes.controller.filter(|znode| znode.kraft_epoch >= 0)?.id;
-        let is_hidden = view.index.controllers.get(&id).is_none_or(|node| node.quorum.result.is_err());
+        let is_hidden = view
+            .index
+            .controllers
+            .get(&id)
+            .is_none_or(|node| node.quorum.result.is_err());
         is_hidden.then_some((id, znodes.written_offset()?))
     };
     let ((former, before), (id, now)) = (last_write(view.earlier.as_deref()?)?, last_write(view)?);

@@ -15,16 +15,21 @@ use crate::probe::snapshot::Znodes;
 
 impl ClusterView<'_> {
     pub(crate) fn zookeeper_identity(&self) -> &ZookeeperIdentity {
-        self.once.zookeeper_identity.get_or_init(|| match &self.probe.zookeeper.result {
-            Ok(znodes) => of_znodes(self, znodes),
-            Err(_) => of_file(self),
-        })
+        self.once
+            .zookeeper_identity
+            .get_or_init(|| match &self.probe.zookeeper.result {
+                Ok(znodes) => of_znodes(self, znodes),
+                Err(_) => of_file(self),
+            })
     }
 }
 
 fn of_znodes(view: &ClusterView<'_>, znodes: &Znodes) -> ZookeeperIdentity {
     let known = known_cluster_ids(view);
-    let address = znodes.given_address.clone().unwrap_or_else(|| znodes.server.to_string());
+    let address = znodes
+        .given_address
+        .clone()
+        .unwrap_or_else(|| znodes.server.to_string());
     let finding = match znodes.cluster_id.as_deref() {
         None => format!("{address} has no /cluster/id"),
         // A broker that finds an empty ZooKeeper creates an id, and exits before any election.
@@ -35,7 +40,9 @@ fn of_znodes(view: &ClusterView<'_>, znodes: &Znodes) -> ZookeeperIdentity {
         }
         Some(id) => format!("{address} has another cluster id, {id}"),
     };
-    let Some(given) = &znodes.given_address else { return ZookeeperIdentity::Lost(finding) };
+    let Some(given) = &znodes.given_address else {
+        return ZookeeperIdentity::Lost(finding);
+    };
     let mut used = addresses_of_nodes(view).chain(address_in_file(view)).peekable();
     let example = used.peek().copied();
     // Only the controllers can have created `/migration` in an empty ZooKeeper.
@@ -51,7 +58,9 @@ fn of_znodes(view: &ClusterView<'_>, znodes: &Znodes) -> ZookeeperIdentity {
 /// address, the mistake is in the file.
 fn of_file(view: &ClusterView<'_>) -> ZookeeperIdentity {
     let refusal = view.probe.trial.as_ref().and_then(|trial| trial.wrong_zookeeper());
-    let Some((refusal, address)) = refusal.zip(address_in_file(view)) else { return ZookeeperIdentity::Unread };
+    let Some((refusal, address)) = refusal.zip(address_in_file(view)) else {
+        return ZookeeperIdentity::Unread;
+    };
     if addresses_of_nodes(view).any(|used| is_other_zookeeper(address, used)) {
         return ZookeeperIdentity::Unread;
     }

@@ -44,7 +44,11 @@ impl CauseStatus {
     }
 
     pub fn subjects(&self) -> &[Subject] {
-        if let Self::Confirmed(_, subjects) = self { subjects } else { &[] }
+        if let Self::Confirmed(_, subjects) = self {
+            subjects
+        } else {
+            &[]
+        }
     }
 }
 

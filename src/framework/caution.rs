@@ -56,7 +56,10 @@ pub struct Phrase {
 
 impl Phrase {
     pub(crate) fn new(template: &'static str) -> Self {
-        Self { template, values: Vec::new() }
+        Self {
+            template,
+            values: Vec::new(),
+        }
     }
 }
 
@@ -95,7 +98,15 @@ impl Caution {
 
     fn new(id: &'static str, bearing: Bearing, template: &'static str) -> Self {
         let phrase = Phrase::new(template);
-        Self { id, phrase, when: None, nodes: Vec::new(), commands: Vec::new(), refers_to: None, bearing }
+        Self {
+            id,
+            phrase,
+            when: None,
+            nodes: Vec::new(),
+            commands: Vec::new(),
+            refers_to: None,
+            bearing,
+        }
     }
 
     pub(crate) fn with(mut self, placeholder: &'static str, value: impl Into<String>) -> Self {
@@ -104,7 +115,10 @@ impl Caution {
     }
 
     pub(crate) fn when(self, when: When) -> Self {
-        Self { when: Some(when), ..self }
+        Self {
+            when: Some(when),
+            ..self
+        }
     }
 
     pub(crate) fn about(self, nodes: Vec<Subject>) -> Self {
@@ -122,6 +136,9 @@ impl Caution {
     }
 
     pub(crate) fn refers_to(self, question: Question) -> Self {
-        Self { refers_to: Some(question), ..self }
+        Self {
+            refers_to: Some(question),
+            ..self
+        }
     }
 }

@@ -139,12 +139,18 @@ pub(crate) const fn guard(danger: Danger) -> Check {
 impl Check {
     /// Skips the check if its value can't exist in this setup. A lost response still makes the verdict unknown.
     pub(crate) const fn optional(self) -> Self {
-        Self { is_optional: true, ..self }
+        Self {
+            is_optional: true,
+            ..self
+        }
     }
 
     /// Skips the check where the condition is false.
     pub(crate) const fn when(self, condition: &'static Condition) -> Self {
-        Self { when: Some(condition), ..self }
+        Self {
+            when: Some(condition),
+            ..self
+        }
     }
 
     /// Lists the possible causes of a failure, if there are several.
@@ -160,22 +166,34 @@ impl Check {
     /// Advises another remedy in the clusters for which `only_where` holds. This comes before the alternatives in
     /// [`Remedy::unless`], which apply to every check that shares the remedy.
     pub(crate) const fn unless(self, only_where: fn(&ClusterView<'_>) -> bool, remedy: Remedy) -> Self {
-        Self { alternative: Some(Alternative { only_where, remedy }), ..self }
+        Self {
+            alternative: Some(Alternative { only_where, remedy }),
+            ..self
+        }
     }
 
     /// Names a tempting action that does harm.
     pub(crate) const fn never(self, never: &'static str) -> Self {
-        Self { never: Some(never), ..self }
+        Self {
+            never: Some(never),
+            ..self
+        }
     }
 
     /// For a check that blocks a gate. In other questions, its failure is a problem that the printed step solves.
     pub(crate) const fn outside_gate(self) -> Self {
-        Self { failure: Failure::Problem(Severity::Error), ..self.optional() }
+        Self {
+            failure: Failure::Problem(Severity::Error),
+            ..self.optional()
+        }
     }
 
     /// Lets a person open the gate with `--accept`.
     pub(crate) const fn acceptable(self, risk: Risk) -> Self {
-        Self { risk: Some(risk), ..self }
+        Self {
+            risk: Some(risk),
+            ..self
+        }
     }
 
     /// `None` if a failure only means that the next step is due.

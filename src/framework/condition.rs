@@ -19,5 +19,10 @@ pub(crate) const fn applies(
     text: &'static str,
     holds: fn(&ClusterView<'_>, Subject) -> SignalResult<bool>,
 ) -> Condition {
-    Condition { text, holds, allows_no_subjects: false, is_reported_elsewhere: false }
+    Condition {
+        text,
+        holds,
+        allows_no_subjects: false,
+        is_reported_elsewhere: false,
+    }
 }

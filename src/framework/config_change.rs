@@ -29,11 +29,18 @@ impl ConfigChange {
 
     /// Leaves out unknown values and placeholders.
     pub(crate) fn edits(&self) -> Vec<Edit> {
-        let known = self.set.iter().filter_map(|(name, value)| Some((name.clone(), value.clone()?)));
-        let assignments =
-            known.filter(|(_, value)| !value.contains('<')).map(|(name, value)| Edit::Set { name, value });
+        let known = self
+            .set
+            .iter()
+            .filter_map(|(name, value)| Some((name.clone(), value.clone()?)));
+        let assignments = known
+            .filter(|(_, value)| !value.contains('<'))
+            .map(|(name, value)| Edit::Set { name, value });
         let renames = self.rename.iter().map(|(from, to)| Edit::Rename { from, to });
-        renames.chain(self.remove.iter().map(|name| Edit::Remove(name))).chain(assignments).collect()
+        renames
+            .chain(self.remove.iter().map(|name| Edit::Remove(name)))
+            .chain(assignments)
+            .collect()
     }
 }
 
@@ -51,7 +58,8 @@ impl Assignments {
     }
 
     pub(crate) fn extend<N: Into<String>>(&mut self, lines: impl IntoIterator<Item = (N, Option<String>)>) {
-        self.0.extend(lines.into_iter().map(|(name, value)| (name.into(), value)));
+        self.0
+            .extend(lines.into_iter().map(|(name, value)| (name.into(), value)));
     }
 }
 

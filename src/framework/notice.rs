@@ -44,7 +44,10 @@ pub struct WarningText {
 
 impl WarningText {
     pub(crate) fn new(node: Option<Subject>, clause: impl Into<String>) -> Self {
-        Self { node, clause: clause.into() }
+        Self {
+            node,
+            clause: clause.into(),
+        }
     }
 }
 

@@ -62,7 +62,10 @@ impl Question {
     }
 
     pub(crate) fn status_of_file() -> Self {
-        Self { needs_file: true, ..Self::status() }
+        Self {
+            needs_file: true,
+            ..Self::status()
+        }
     }
 
     pub(crate) fn health() -> Self {
@@ -78,7 +81,10 @@ impl Question {
     }
 
     pub(crate) fn upgrade_to(release: &str) -> Self {
-        Self { release: release.parse().ok(), ..Self::gate("upgrade") }
+        Self {
+            release: release.parse().ok(),
+            ..Self::gate("upgrade")
+        }
     }
 
     pub(crate) fn about(mut self, nodes: &[Subject]) -> Self {

@@ -108,7 +108,10 @@ impl Remedy {
 
     /// This remedy, or the first alternative that applies.
     pub(crate) fn for_cluster(&self, view: &ClusterView<'_>) -> &Self {
-        self.unless.iter().find(|it| (it.only_where)(view)).map_or(self, |it| &it.remedy)
+        self.unless
+            .iter()
+            .find(|it| (it.only_where)(view))
+            .map_or(self, |it| &it.remedy)
     }
 
     pub(crate) const fn on(self, on: Targets) -> Self {
@@ -116,11 +119,17 @@ impl Remedy {
     }
 
     pub(crate) const fn when(self, when: When) -> Self {
-        Self { when: Some(when), ..self }
+        Self {
+            when: Some(when),
+            ..self
+        }
     }
 
     pub(crate) const fn after_soak(self, soak: Soak) -> Self {
-        Self { soak: Some(soak), ..self.when(When::Soaked) }
+        Self {
+            soak: Some(soak),
+            ..self.when(When::Soaked)
+        }
     }
 
     pub(crate) const fn unless(self, unless: &'static [Alternative]) -> Self {
@@ -133,35 +142,59 @@ impl Remedy {
     }
 
     pub(crate) const fn stops(self, pace: Pace) -> Self {
-        Self { stops_nodes: true, ..self.pace(pace) }
+        Self {
+            stops_nodes: true,
+            ..self.pace(pace)
+        }
     }
 
     pub(crate) const fn cures(self, waiver: Waiver) -> Self {
-        Self { cures: Some(waiver), ..self }
+        Self {
+            cures: Some(waiver),
+            ..self
+        }
     }
 
     pub(crate) const fn irreversible(self) -> Self {
-        Self { irreversible: true, ..self }
+        Self {
+            irreversible: true,
+            ..self
+        }
     }
 
     pub(crate) const fn deletes_data(self) -> Self {
-        Self { deletes_data: true, ..self.irreversible() }
+        Self {
+            deletes_data: true,
+            ..self.irreversible()
+        }
     }
 
     pub(crate) const fn config(self, config: fn(&ClusterView<'_>, Subject) -> ConfigChange) -> Self {
-        Self { config: Some(config), ..self }
+        Self {
+            config: Some(config),
+            ..self
+        }
     }
 
     pub(crate) const fn commands(self, commands: fn(&ClusterView<'_>, Subject) -> Vec<ToolCommand>) -> Self {
-        Self { commands: Some(commands), ..self }
+        Self {
+            commands: Some(commands),
+            ..self
+        }
     }
 
     pub(crate) const fn cautions(self, cautions: FindCautions) -> Self {
-        Self { cautions: Some(cautions), ..self }
+        Self {
+            cautions: Some(cautions),
+            ..self
+        }
     }
 
     pub(crate) const fn refers_to(self, question: fn(Option<Subject>) -> Question) -> Self {
-        Self { refers_to: Some(question), ..self }
+        Self {
+            refers_to: Some(question),
+            ..self
+        }
     }
 }
 

@@ -20,14 +20,26 @@ pub enum Covers {
 
 impl Risk {
     pub(crate) const fn of_failure(waiver: Waiver, stake: &'static str) -> Self {
-        Self { waiver, covers: Covers::Failure, stake }
+        Self {
+            waiver,
+            covers: Covers::Failure,
+            stake,
+        }
     }
 
     pub(crate) const fn of_doubt(waiver: Waiver, stake: &'static str) -> Self {
-        Self { waiver, covers: Covers::Doubt, stake }
+        Self {
+            waiver,
+            covers: Covers::Doubt,
+            stake,
+        }
     }
 
     pub(crate) const fn of_both(waiver: Waiver, stake: &'static str) -> Self {
-        Self { waiver, covers: Covers::Both, stake }
+        Self {
+            waiver,
+            covers: Covers::Both,
+            stake,
+        }
     }
 }

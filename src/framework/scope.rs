@@ -37,7 +37,9 @@ impl Scope {
             Self::Controllers => controllers(&mut view.known_controllers.iter().copied()),
             Self::PossibleVoters if view.voters.is_empty() => Self::Controllers.resolve(view),
             Self::Voters | Self::PossibleVoters => controllers(&mut view.voters.iter().copied()),
-            Self::Nodes => [Self::Controllers, Self::ExpectedBrokers].map(|nodes| nodes.resolve(view)).concat(),
+            Self::Nodes => [Self::Controllers, Self::ExpectedBrokers]
+                .map(|nodes| nodes.resolve(view))
+                .concat(),
         }
     }
 

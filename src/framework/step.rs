@@ -14,8 +14,13 @@ use crate::kafka::server_properties::settings::Mode;
 impl Health {
     pub const ALL: &[Self] = Self::VARIANTS;
     /// The groups that a cluster without KRaft controllers can't pass.
-    pub(crate) const OF_CONTROLLERS: &[Self] =
-        &[Self::Metadata, Self::Controllers, Self::Quorum, Self::DualWrite, Self::Authorizer];
+    pub(crate) const OF_CONTROLLERS: &[Self] = &[
+        Self::Metadata,
+        Self::Controllers,
+        Self::Quorum,
+        Self::DualWrite,
+        Self::Authorizer,
+    ];
 }
 
 /// The texts follow `doesn't check`.

@@ -102,11 +102,17 @@ impl ToolCommand {
     }
 
     pub(crate) fn new(tool: Tool, target: Target) -> Self {
-        Self { target: Some(target), ..Self::local(tool) }
+        Self {
+            target: Some(target),
+            ..Self::local(tool)
+        }
     }
 
     pub(crate) fn subcommand(self, subcommand: &'static str) -> Self {
-        Self { subcommand: Some(subcommand), ..self }
+        Self {
+            subcommand: Some(subcommand),
+            ..self
+        }
     }
 
     pub(crate) fn arg(mut self, argument: impl Into<String>) -> Self {
@@ -120,7 +126,13 @@ impl ToolCommand {
 
     /// Adds an option whose value is a JSON file.
     pub(crate) fn json_file(self, option: &'static str, name: &'static str, content: &Value) -> Self {
-        let file = InputFile { name, content: content.to_string() };
-        Self { file: Some(file), ..self.args([option, name]) }
+        let file = InputFile {
+            name,
+            content: content.to_string(),
+        };
+        Self {
+            file: Some(file),
+            ..self.args([option, name])
+        }
     }
 }

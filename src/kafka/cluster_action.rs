@@ -19,7 +19,10 @@ impl<S: ByteStream> Connection<S> {
     /// A controller checks the permission, then the cluster id, and then refuses the epoch. So it sends no records.
     pub(crate) async fn require_action_at_controller(&mut self, cluster_id: Option<&str>) -> Result<(), Error> {
         let cluster_id = cluster_id.map(|id| StrBytes::from_string(id.to_owned()));
-        let response = self.fetch(&fetch_request(0, 0, 0).with_cluster_id(cluster_id)).await.result?;
+        let response = self
+            .fetch(&fetch_request(0, 0, 0).with_cluster_id(cluster_id))
+            .await
+            .result?;
         match response.error_code {
             protocol::INCONSISTENT_CLUSTER_ID => Err(other_cluster()),
             protocol::CLUSTER_AUTHORIZATION_FAILED => Err(denied()),
@@ -45,11 +48,21 @@ impl<S: ByteStream> Connection<S> {
         let topic = OffsetForLeaderTopic::default()
             .with_topic(TopicName(StrBytes::from_static_str(NO_TOPIC)))
             .with_partitions(vec![OffsetForLeaderPartition::default()]);
-        let request = OffsetForLeaderEpochRequest::default().with_replica_id(BrokerId(-1)).with_topics(vec![topic]);
-        if self.request(&request, decode::epoch_errors).await.result?.contains(&protocol::TOPIC_AUTHORIZATION_FAILED) {
+        let request = OffsetForLeaderEpochRequest::default()
+            .with_replica_id(BrokerId(-1))
+            .with_topics(vec![topic]);
+        if self
+            .request(&request, decode::epoch_errors)
+            .await
+            .result?
+            .contains(&protocol::TOPIC_AUTHORIZATION_FAILED)
+        {
             return Err(denied());
         }
-        Err(Error::new(ErrorKind::NotShown, "the broker doesn't report whether this user has ClusterAction"))
+        Err(Error::new(
+            ErrorKind::NotShown,
+            "the broker doesn't report whether this user has ClusterAction",
+        ))
     }
 }
 

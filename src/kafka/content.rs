@@ -116,7 +116,14 @@ impl Acl {
 }
 
 // In the order of their codes, which start at 2 (`ResourceType.java`, `AclOperation.java`, `AclPermissionType.java`).
-pub const RESOURCE_TYPES: [&str; 6] = ["Topic", "Group", "Cluster", "TransactionalId", "DelegationToken", "User"];
+pub const RESOURCE_TYPES: [&str; 6] = [
+    "Topic",
+    "Group",
+    "Cluster",
+    "TransactionalId",
+    "DelegationToken",
+    "User",
+];
 pub const OPERATIONS: [&str; 14] = [
     "All",
     "Read",
@@ -149,10 +156,16 @@ impl Item {
             let (_, name) = entity.iter().find(|(other, _)| *other == kind)?;
             Some(format!("{noun} {}", name.unwrap_or(DEFAULT_ENTITY)))
         };
-        let parts = [("user", "user"), ("client-id", "client id"), ("ip", "IP address")].into_iter().filter_map(part);
+        let parts = [("user", "user"), ("client-id", "client id"), ("ip", "IP address")]
+            .into_iter()
+            .filter_map(part);
         let is_of_user = entity.iter().any(|(kind, _)| *kind == "user");
         let (entity, name) = (parts.collect::<Vec<_>>().join(" with ").into(), name.into());
-        if is_of_user { Self::UserQuota { entity, name } } else { Self::ClientQuota { entity, name } }
+        if is_of_user {
+            Self::UserQuota { entity, name }
+        } else {
+            Self::ClientQuota { entity, name }
+        }
     }
 
     pub fn kind(&self) -> Kind {
@@ -197,7 +210,10 @@ impl Item {
             | Self::BrokerSetting { broker: of, name }
             | Self::ClientQuota { entity: of, name }
             | Self::UserQuota { entity: of, name }
-            | Self::ScramUser { user: of, mechanism: name }
+            | Self::ScramUser {
+                user: of,
+                mechanism: name,
+            }
             | Self::Subscription { subscription: of, name } => of.len() + name.len(),
         };
         let value = match value {
@@ -238,10 +254,25 @@ impl fmt::Display for Item {
             Self::TopicSetting { topic, name } => write!(f, "setting {name} of topic {topic}"),
             Self::BrokerSetting { broker, name } => write!(f, "setting {name} of broker {broker}"),
             Self::Acl(acl) => {
-                let Acl { resource_type, resource, principal, host, operation, permission, .. } = &**acl;
-                let from = if host == "*" { String::new() } else { format!(" from {host}") };
+                let Acl {
+                    resource_type,
+                    resource,
+                    principal,
+                    host,
+                    operation,
+                    permission,
+                    ..
+                } = &**acl;
+                let from = if host == "*" {
+                    String::new()
+                } else {
+                    format!(" from {host}")
+                };
                 let pattern = if acl.is_prefix { "prefix " } else { "" };
-                write!(f, "ACL {permission} {principal}{from} {operation} on {resource_type} {pattern}{resource}")
+                write!(
+                    f,
+                    "ACL {permission} {principal}{from} {operation} on {resource_type} {pattern}{resource}"
+                )
             }
             Self::ClientQuota { entity, name } | Self::UserQuota { entity, name } => {
                 write!(f, "quota {name} of {entity}")
@@ -255,7 +286,9 @@ impl fmt::Display for Item {
 /// The order of the replicas counts, because the first one is the preferred leader.
 pub(crate) fn replicas_checksum(partition: i32, replicas: &[NodeId]) -> u32 {
     let numbers = [partition].into_iter().chain(replicas.iter().copied());
-    numbers.fold(0, |checksum, number| crc32c::crc32c_append(checksum, &number.to_be_bytes()))
+    numbers.fold(0, |checksum, number| {
+        crc32c::crc32c_append(checksum, &number.to_be_bytes())
+    })
 }
 
 /// `PathUtils.validatePath` of ZooKeeper. It sees the characters above U+FFFF as surrogates, which it refuses.
@@ -289,7 +322,9 @@ fn is_public_setting(name: &str) -> bool {
 }
 
 fn has_secret_word(name: &str) -> bool {
-    ["password", "secret", "token", "credential", "jaas", "ssl."].iter().any(|word| name.contains(word))
+    ["password", "secret", "token", "credential", "jaas", "ssl."]
+        .iter()
+        .any(|word| name.contains(word))
 }
 
 #[cfg(test)]
@@ -298,7 +333,16 @@ mod tests {
 
     #[test]
     fn names_that_zookeeper_refuses() {
-        for name in ["team/app", "/", ".", "..", "a\tb", "a\u{85}", "\u{e000}", "smile\u{1f600}"] {
+        for name in [
+            "team/app",
+            "/",
+            ".",
+            "..",
+            "a\tb",
+            "a\u{85}",
+            "\u{e000}",
+            "smile\u{1f600}",
+        ] {
             assert!(!is_znode_name(name), "{name:?}");
         }
         for name in ["*", "team.app", "...", "a b", "grün", "日本"] {
@@ -308,8 +352,18 @@ mod tests {
 
     #[test]
     fn values_that_might_be_secrets_are_dropped() {
-        let value = |name: &str| Item::BrokerSetting { broker: "1".into(), name: name.into() }.setting_value("x");
-        let secrets = ["listener.name.in.ssl.key.password", "listener.name.in.plain.sasl.jaas.config", "my.plugin.pin"];
+        let value = |name: &str| {
+            Item::BrokerSetting {
+                broker: "1".into(),
+                name: name.into(),
+            }
+            .setting_value("x")
+        };
+        let secrets = [
+            "listener.name.in.ssl.key.password",
+            "listener.name.in.plain.sasl.jaas.config",
+            "my.plugin.pin",
+        ];
         assert_eq!(secrets.map(value), [Value::Present, Value::Present, Value::Present]);
         assert_eq!(value("log.shipper.password"), Value::Present);
         assert_eq!(value("log.retention.ms"), Value::Text("x".into()));

@@ -35,5 +35,6 @@ pub async fn connect_any(addresses: Vec<SocketAddr>) -> Result<TcpStream, Error>
 
 async fn connect_to(address: SocketAddr) -> Result<TcpStream, Error> {
     let tcp = TcpStream::connect(address).await;
-    tcp.and_then(|tcp| tcp.set_nodelay(true).map(|()| tcp)).map_err(|error| from_io_error(&error))
+    tcp.and_then(|tcp| tcp.set_nodelay(true).map(|()| tcp))
+        .map_err(|error| from_io_error(&error))
 }

@@ -46,7 +46,8 @@ impl ResolvConf {
             match words.next() {
                 Some("nameserver") => {
                     let address = words.next().and_then(|word| word.parse::<IpAddr>().ok());
-                    conf.servers.extend(address.map(|address| SocketAddr::new(address, PORT)));
+                    conf.servers
+                        .extend(address.map(|address| SocketAddr::new(address, PORT)));
                 }
                 Some("search" | "domain") => conf.search_domains = words.map(ToOwned::to_owned).collect(),
                 _ => {}
@@ -64,8 +65,11 @@ impl ResolvConf {
         names.insert(if host.contains('.') { 0 } else { names.len() }, host.to_owned());
         for name in names {
             for kind in [RecordType::A, RecordType::AAAA] {
-                let addresses: Vec<_> =
-                    records(&name, kind, &self.servers).await.iter().filter_map(RData::ip_addr).collect();
+                let addresses: Vec<_> = records(&name, kind, &self.servers)
+                    .await
+                    .iter()
+                    .filter_map(RData::ip_addr)
+                    .collect();
                 if !addresses.is_empty() {
                     return addresses;
                 }
@@ -77,8 +81,12 @@ impl ResolvConf {
 
 /// Returns the addresses in the order of the resolver.
 pub(crate) async fn resolve(host: &str, port: u16) -> Result<Vec<SocketAddr>, Error> {
-    let mut lookup =
-        pin!(async { lookup_host((host, port)).await.map(Vec::from_iter).map_err(|it| lookup_error(&it)) });
+    let mut lookup = pin!(async {
+        lookup_host((host, port))
+            .await
+            .map(Vec::from_iter)
+            .map_err(|it| lookup_error(&it))
+    });
     if !cfg!(target_env = "musl") {
         return lookup.await;
     }
@@ -103,7 +111,9 @@ pub(crate) async fn resolve(host: &str, port: u16) -> Result<Vec<SocketAddr>, Er
 
 async fn second_opinion(host: &str, port: u16) -> Option<Vec<SocketAddr>> {
     let conf = ResolvConf::read();
-    let addresses = timeout(SECOND_OPINION_TIMEOUT, Box::pin(conf.addresses(host))).await.ok()?;
+    let addresses = timeout(SECOND_OPINION_TIMEOUT, Box::pin(conf.addresses(host)))
+        .await
+        .ok()?;
     (!addresses.is_empty()).then(|| addresses.into_iter().map(|ip| (ip, port).into()).collect())
 }
 
@@ -122,11 +132,20 @@ fn lookup_error(error: &io::Error) -> Error {
 /// Sorted by priority and weight. Empty if there are none.
 pub async fn services(name: &str, servers: &[SocketAddr]) -> Vec<Endpoint> {
     let records = records(name, RecordType::SRV, servers).await.into_iter();
-    let mut services: Vec<_> =
-        records.filter_map(|record| if let RData::SRV(service) = record { Some(service) } else { None }).collect();
+    let mut services: Vec<_> = records
+        .filter_map(|record| {
+            if let RData::SRV(service) = record {
+                Some(service)
+            } else {
+                None
+            }
+        })
+        .collect();
     services.sort_by_key(|service| (service.priority, Reverse(service.weight)));
     let endpoints = services.iter().map(|service| (service.target.to_ascii(), service.port));
-    endpoints.filter_map(|(host, port)| Endpoint::of_peer(host.trim_end_matches('.'), port)).collect()
+    endpoints
+        .filter_map(|(host, port)| Endpoint::of_peer(host.trim_end_matches('.'), port))
+        .collect()
 }
 
 async fn records(name: &str, kind: RecordType, servers: &[SocketAddr]) -> Vec<RData> {
@@ -150,5 +169,8 @@ async fn ask(address: SocketAddr, name: &str, kind: RecordType) -> Result<Lookup
     let mut resolver = Resolver::builder_with_config(config, TokioRuntimeProvider::default());
     let options = resolver.options_mut();
     (options.timeout, options.attempts, options.use_hosts_file) = (TIMEOUT, 0, ResolveHosts::Never);
-    resolver.build()?.lookup(format!("{}.", name.trim_end_matches('.')), kind).await
+    resolver
+        .build()?
+        .lookup(format!("{}.", name.trim_end_matches('.')), kind)
+        .await
 }

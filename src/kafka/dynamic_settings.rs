@@ -99,7 +99,12 @@ fn starts_with_threads(at_start: i64, cluster_default: Option<i64>, threads: i64
 fn is_same(one: &str, other: &str) -> bool {
     let entries = |text: &str| -> BTreeSet<String> {
         let entries = text.split(',').map(str::trim).filter(|entry| !entry.is_empty());
-        entries.map(|it| it.parse::<f64>().map_or_else(|_| it.to_lowercase(), |number| number.to_string())).collect()
+        entries
+            .map(|it| {
+                it.parse::<f64>()
+                    .map_or_else(|_| it.to_lowercase(), |number| number.to_string())
+            })
+            .collect()
     };
     one == other || entries(one) == entries(other)
 }
@@ -137,7 +142,9 @@ mod tests {
     fn value_for_the_file_is_always_accepted() {
         for (at_start, value) in (1..20).flat_map(|at_start| (1..20).map(move |value| (at_start, value))) {
             for cluster_default in (1..20).map(Some).chain([None]) {
-                let Some(needed) = for_file("num.io.threads", at_start, cluster_default, value) else { continue };
+                let Some(needed) = for_file("num.io.threads", at_start, cluster_default, value) else {
+                    continue;
+                };
                 let needed = i32::try_from(needed).expect("a small number");
                 assert_eq!(for_file("num.io.threads", needed, cluster_default, value), None);
             }
@@ -146,7 +153,11 @@ mod tests {
 
     #[test]
     fn spelling_is_no_difference() {
-        for (typed, parsed) in [("TRUE", "true"), ("compact, delete", "compact,delete"), (" 1e6", "1000000.0")] {
+        for (typed, parsed) in [
+            ("TRUE", "true"),
+            ("compact, delete", "compact,delete"),
+            (" 1e6", "1000000.0"),
+        ] {
             assert!(is_same(typed, parsed), "{typed}");
         }
         assert!(!is_same("compact,delete", "delete") && !is_same("4", ""));

@@ -25,7 +25,10 @@ impl Endpoint {
         const HOST_MAX: usize = 255;
         let is_host = |c: char| c.is_ascii_alphanumeric() || ".-_:%".contains(c);
         let is_valid = (1..=HOST_MAX).contains(&host.len()) && host.chars().all(is_host) && port > 0;
-        is_valid.then(|| Self { host: host.to_ascii_lowercase(), port })
+        is_valid.then(|| Self {
+            host: host.to_ascii_lowercase(),
+            port,
+        })
     }
 
     /// As a word of a printed command. The host can come from an edited snapshot, or be an IPv6 address in brackets.

@@ -19,9 +19,10 @@ pub(crate) fn from_io_error(error: &io::Error) -> Error {
     }
     match error.kind() {
         io::ErrorKind::ConnectionRefused => Error::new(ErrorKind::Refused, "connection refused"),
-        io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset | io::ErrorKind::BrokenPipe => {
-            Error::new(ErrorKind::Closed, "the connection was closed before the response was complete")
-        }
+        io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset | io::ErrorKind::BrokenPipe => Error::new(
+            ErrorKind::Closed,
+            "the connection was closed before the response was complete",
+        ),
         io::ErrorKind::HostUnreachable => Error::new(ErrorKind::Unreachable, "no route to host"),
         io::ErrorKind::NetworkUnreachable => Error::new(ErrorKind::Unreachable, "network unreachable"),
         _ => Error::new(ErrorKind::Unreachable, error.to_string()),
@@ -30,7 +31,10 @@ pub(crate) fn from_io_error(error: &io::Error) -> Error {
 
 /// The peer closed the connection during the handshake, without a TLS alert.
 pub(crate) fn not_tls() -> Error {
-    Error::new(ErrorKind::TlsNotSpoken, "the port doesn't seem to speak TLS, but kraft-check connects with TLS")
+    Error::new(
+        ErrorKind::TlsNotSpoken,
+        "the port doesn't seem to speak TLS, but kraft-check connects with TLS",
+    )
 }
 
 /// Finds the rustls error at any depth. reqwest wraps it several times.
@@ -54,10 +58,16 @@ pub(crate) fn from_tls_error(error: &rustls::Error) -> Error {
         rustls::Error::InvalidCertificate(error) => from_certificate_error(error),
         rustls::Error::AlertReceived(alert) => from_alert(*alert),
         rustls::Error::InvalidMessage(InvalidMessage::InvalidContentType | InvalidMessage::UnknownProtocolVersion) => {
-            Error::new(ErrorKind::TlsNotSpoken, "the port doesn't speak TLS, but kraft-check connects with TLS")
+            Error::new(
+                ErrorKind::TlsNotSpoken,
+                "the port doesn't speak TLS, but kraft-check connects with TLS",
+            )
         }
         rustls::Error::PeerIncompatible(rustls::PeerIncompatible::NoCertificateRequestSignatureSchemesInCommon) => {
-            Error::new(ErrorKind::TlsUnsupportedKey, "the server and kraft-check have no common signature algorithm")
+            Error::new(
+                ErrorKind::TlsUnsupportedKey,
+                "the server and kraft-check have no common signature algorithm",
+            )
         }
         // These messages come from rustls and contain no text from the peer.
         other => Error::new(ErrorKind::TlsFailed, format!("the TLS handshake failed ({other})")),
@@ -71,14 +81,21 @@ fn from_certificate_error(error: &CertificateError) -> Error {
             Error::new(ErrorKind::TlsExpired, message)
         }
         CertificateError::NotValidYetContext { not_before, .. } => {
-            let message = format!("the certificate, or one in its chain, isn't valid before {}", time(*not_before));
+            let message = format!(
+                "the certificate, or one in its chain, isn't valid before {}",
+                time(*not_before)
+            );
             Error::new(ErrorKind::TlsExpired, message)
         }
         CertificateError::Expired => {
             Error::new(ErrorKind::TlsExpired, "the certificate has an invalid validity period")
         }
         CertificateError::NotValidForNameContext { expected, presented } => {
-            let message = format!("the certificate isn't valid for {} ({})", expected.to_str(), names(presented));
+            let message = format!(
+                "the certificate isn't valid for {} ({})",
+                expected.to_str(),
+                names(presented)
+            );
             Error::new(ErrorKind::TlsWrongHostname, message)
         }
         // The issuer has a trusted name but another key, for example because the CA was recreated.
@@ -89,18 +106,23 @@ fn from_certificate_error(error: &CertificateError) -> Error {
         CertificateError::UnknownIssuer => {
             Error::new(ErrorKind::TlsUnknownIssuer, "the certificate's issuer isn't trusted")
         }
-        CertificateError::UnsupportedSignatureAlgorithmContext { signature_algorithm_id: signature, .. } => {
-            unsupported(signature, &[])
-        }
+        CertificateError::UnsupportedSignatureAlgorithmContext {
+            signature_algorithm_id: signature,
+            ..
+        } => unsupported(signature, &[]),
         CertificateError::UnsupportedSignatureAlgorithmForPublicKeyContext {
             signature_algorithm_id: signature,
             public_key_algorithm_id: key,
         } => unsupported(signature, key),
-        CertificateError::InvalidPurpose | CertificateError::InvalidPurposeContext { .. } => {
-            Error::new(ErrorKind::TlsFailed, "the certificate isn't for servers (extendedKeyUsage has no serverAuth)")
-        }
+        CertificateError::InvalidPurpose | CertificateError::InvalidPurposeContext { .. } => Error::new(
+            ErrorKind::TlsFailed,
+            "the certificate isn't for servers (extendedKeyUsage has no serverAuth)",
+        ),
         CertificateError::Other(other) => from_other_error(other),
-        other => Error::new(ErrorKind::TlsFailed, format!("the certificate can't be verified ({other})")),
+        other => Error::new(
+            ErrorKind::TlsFailed,
+            format!("the certificate can't be verified ({other})"),
+        ),
     }
 }
 
@@ -129,7 +151,10 @@ fn from_other_error(other: &rustls::OtherError) -> Error {
         ),
         text => {
             let text: String = text.chars().flat_map(char::escape_debug).take(80).collect();
-            Error::new(ErrorKind::TlsFailed, format!("the certificate can't be verified ({text})"))
+            Error::new(
+                ErrorKind::TlsFailed,
+                format!("the certificate can't be verified ({text})"),
+            )
         }
     }
 }
@@ -138,13 +163,29 @@ fn from_other_error(other: &rustls::OtherError) -> Error {
 fn unsupported(signature: &[u8], key: &[u8]) -> Error {
     const KINDS: [(&[u8], &str); 5] = [
         (&[0x06, 0x05, 0x2b, 0x81, 0x04, 0x00, 0x23], "with a P-521 key"),
-        (&[0x06, 0x09, 0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 0x01, 0x01, 0x05], "with SHA-1"),
+        (
+            &[0x06, 0x09, 0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 0x01, 0x01, 0x05],
+            "with SHA-1",
+        ),
         (&[0x06, 0x07, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x04, 0x01], "with SHA-1"),
-        (&[0x06, 0x08, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x04, 0x03, 0x04], "with ECDSA and SHA-512 (usual for P-521)"),
-        (&[0x06, 0x09, 0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 0x01, 0x01, 0x04], "with MD5"),
+        (
+            &[0x06, 0x08, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x04, 0x03, 0x04],
+            "with ECDSA and SHA-512 (usual for P-521)",
+        ),
+        (
+            &[0x06, 0x09, 0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 0x01, 0x01, 0x04],
+            "with MD5",
+        ),
     ];
-    let has_oid = |oid: &[u8]| [key, signature].iter().any(|id| id.windows(oid.len()).any(|window| window == oid));
-    let method = KINDS.iter().find(|(oid, _)| has_oid(oid)).map_or("with an algorithm", |(_, method)| method);
+    let has_oid = |oid: &[u8]| {
+        [key, signature]
+            .iter()
+            .any(|id| id.windows(oid.len()).any(|window| window == oid))
+    };
+    let method = KINDS
+        .iter()
+        .find(|(oid, _)| has_oid(oid))
+        .map_or("with an algorithm", |(_, method)| method);
     Error::new(
         ErrorKind::TlsUnsupportedKey,
         format!("the certificate is signed {method}, which kraft-check doesn't support"),
@@ -162,13 +203,18 @@ fn from_alert(alert: AlertDescription) -> Error {
         | AlertDescription::UnknownCA
         | AlertDescription::AccessDenied
         | AlertDescription::CertificateRequired => Error::new(ErrorKind::TlsClientRefused, format!("TLS alert {name}")),
-        _ => Error::new(ErrorKind::TlsAlert, format!("the server ended the TLS handshake with alert {name}")),
+        _ => Error::new(
+            ErrorKind::TlsAlert,
+            format!("the server ended the TLS handshake with alert {name}"),
+        ),
     }
 }
 
 /// Name from RFC 8446, section 6, for example `handshake_failure` for `HandshakeFailure`.
 fn name(alert: AlertDescription) -> String {
-    let Some(name) = alert.as_str() else { return u8::from(alert).to_string() };
+    let Some(name) = alert.as_str() else {
+        return u8::from(alert).to_string();
+    };
     let mut snake_case = String::new();
     let mut previous = 'A';
     for letter in name.chars() {
@@ -184,8 +230,16 @@ fn name(alert: AlertDescription) -> String {
 /// webpki formats a name as `DnsName("b1.example")`. Only `b1.example` is kept, without control characters.
 fn names(presented: &[String]) -> String {
     let extract = |name: &String| {
-        let inner = name.split_once('(').and_then(|(_, rest)| rest.strip_suffix(')')).unwrap_or(name);
-        inner.trim_matches('"').chars().filter(|c| !c.is_control()).take(100).collect::<String>()
+        let inner = name
+            .split_once('(')
+            .and_then(|(_, rest)| rest.strip_suffix(')'))
+            .unwrap_or(name);
+        inner
+            .trim_matches('"')
+            .chars()
+            .filter(|c| !c.is_control())
+            .take(100)
+            .collect::<String>()
     };
     let names: Vec<String> = presented.iter().take(NAMES_MAX).map(extract).collect();
     match presented.len().checked_sub(NAMES_MAX) {
@@ -199,7 +253,10 @@ fn time(time: UnixTime) -> String {
     UNIX_EPOCH
         .checked_add(Duration::from_secs(time.as_secs()))
         .filter(|time| *time < UNIX_EPOCH + Duration::from_secs(YEAR_10000))
-        .map_or_else(|| "an unknown time".to_owned(), |time| humantime::format_rfc3339_seconds(time).to_string())
+        .map_or_else(
+            || "an unknown time".to_owned(),
+            |time| humantime::format_rfc3339_seconds(time).to_string(),
+        )
 }
 
 /// RFC 3339 has only four digits for the year.

@@ -71,15 +71,24 @@ enum Others {
 
 impl Release {
     const fn new(major: u8, minor: u8) -> Self {
-        Self { minor: (major, minor), others: Others::None }
+        Self {
+            minor: (major, minor),
+            others: Others::None,
+        }
     }
 
     /// The release with this level of `metadata.version`, or one that came after the newest known release.
     pub fn of_level(level: i16) -> Self {
         let (major, minor) = releases::newest();
-        let after = Self { minor: (major, minor + 1), others: Others::Newer };
+        let after = Self {
+            minor: (major, minor + 1),
+            others: Others::Newer,
+        };
         let known = metadata_version::release(level).and_then(releases::minor);
-        known.map_or(after, |minor| Self { minor, others: Others::None })
+        known.map_or(after, |minor| Self {
+            minor,
+            others: Others::None,
+        })
     }
 
     /// Major and minor version.
@@ -143,7 +152,10 @@ impl ApiVersions {
 
     /// The lowest and the highest version of an API.
     pub(crate) fn range(&self, key: i16) -> Option<(i16, i16)> {
-        self.apis.iter().find(|api| api.0 == key).map(|(_, lowest, highest)| (*lowest, *highest))
+        self.apis
+            .iter()
+            .find(|api| api.0 == key)
+            .map(|(_, lowest, highest)| (*lowest, *highest))
     }
 
     fn highest(&self, key: i16) -> Option<i16> {
@@ -172,9 +184,15 @@ impl ApiVersions {
         let release = match self.range(FETCH)? {
             (4.., ..=17) => Release::new(4, 0),
             // Old recordings don't contain the features of the nodes.
-            (4.., _) => by_level().unwrap_or(Release { minor: (4, 1), others: Others::Newer }),
+            (4.., _) => by_level().unwrap_or(Release {
+                minor: (4, 1),
+                others: Others::Newer,
+            }),
             (_, ..=13) => by_level().unwrap_or_else(|| self.release_before_3_5()),
-            (_, 14..=15) => match (self.highest(ADD_PARTITIONS_TO_TXN), self.highest(CREATE_DELEGATION_TOKEN)) {
+            (_, 14..=15) => match (
+                self.highest(ADD_PARTITIONS_TO_TXN),
+                self.highest(CREATE_DELEGATION_TOKEN),
+            ) {
                 (Some(..=3), _) | (None, None) => Release::new(3, 5),
                 _ => Release::new(3, 6),
             },
@@ -210,11 +228,19 @@ impl ApiVersions {
             ((2, 1), FETCH, 10),
         ];
         let has_zookeeper = self.role() == Some(Role::ZookeeperBroker);
-        let sign = signs.into_iter().find(|(_, key, version)| self.highest(*key) >= Some(*version));
+        let sign = signs
+            .into_iter()
+            .find(|(_, key, version)| self.highest(*key) >= Some(*version));
         match sign {
             Some(((major, minor), ..)) if has_zookeeper => Release::new(major, minor),
-            None if has_zookeeper => Release { minor: (2, 0), others: Others::Older },
-            _ => Release { minor: (3, 4), others: Others::Older },
+            None if has_zookeeper => Release {
+                minor: (2, 0),
+                others: Others::Older,
+            },
+            _ => Release {
+                minor: (3, 4),
+                others: Others::Older,
+            },
         }
     }
 
@@ -303,8 +329,15 @@ pub struct Metadata {
 /// Marks a list that a recording omits, because the previous node returned the same one. Otherwise, the size would grow
 /// with the square of the number of brokers.
 fn as_before() -> BrokerList {
-    static AS_BEFORE: LazyLock<BrokerList> =
-        LazyLock::new(|| Arc::new([(NodeId::MIN, Endpoint { host: String::new(), port: 0 })]));
+    static AS_BEFORE: LazyLock<BrokerList> = LazyLock::new(|| {
+        Arc::new([(
+            NodeId::MIN,
+            Endpoint {
+                host: String::new(),
+                port: 0,
+            },
+        )])
+    });
     Arc::clone(&AS_BEFORE)
 }
 
@@ -403,7 +436,8 @@ impl ReportedSetting {
 
     /// Kafka shows a password in a URL.
     pub(crate) fn hide_secret(&mut self) {
-        self.in_file.take_if(|value| crate::kafka::security::secret::embeds_secret(value));
+        self.in_file
+            .take_if(|value| crate::kafka::security::secret::embeds_secret(value));
     }
 }
 
@@ -438,13 +472,19 @@ impl Configs {
     /// (`host:port,host:port`, 3.9 and newer). Skips invalid entries.
     pub fn controllers(&self) -> impl Iterator<Item = (Option<NodeId>, Endpoint)> {
         let quorum = ["controller.quorum.voters", "controller.quorum.bootstrap.servers"];
-        quorum.into_iter().filter_map(|name| self.value(name)).flat_map(|value| value.split(',')).filter_map(controller)
+        quorum
+            .into_iter()
+            .filter_map(|name| self.value(name))
+            .flat_map(|value| value.split(','))
+            .filter_map(controller)
     }
 
     /// Shortens a complete list. Defaults are left out unless `names` has them, and values unless `needs_value`.
     #[must_use]
     pub fn with_changes_only(mut self, names: &[&str], needs_value: fn(&str) -> bool) -> Self {
-        let properties = std::mem::take(&mut self.properties).into_iter().zip(std::mem::take(&mut self.sources));
+        let properties = std::mem::take(&mut self.properties)
+            .into_iter()
+            .zip(std::mem::take(&mut self.sources));
         for ((name, value), source) in properties {
             let is_named = names.contains(&name.as_str());
             if is_named || source != DEFAULT_CONFIG {

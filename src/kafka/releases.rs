@@ -49,7 +49,9 @@ impl Refused {
             Self::Words(words) => entries().any(|entry| words.contains(&entry)),
             Self::Empty => value.is_empty(),
             Self::EmptyEntry => !value.is_empty() && value.split(',').any(|entry| entry.trim().is_empty()),
-            Self::Repeated => entries().enumerate().any(|(index, entry)| entries().take(index).any(|it| it == entry)),
+            Self::Repeated => entries()
+                .enumerate()
+                .any(|(index, entry)| entries().take(index).any(|it| it == entry)),
         }
     }
 }
@@ -68,7 +70,9 @@ pub fn minor(name: &str) -> Option<Minor> {
 
 /// What the release refuses of a setting, although an earlier release accepts it.
 pub fn refused(name: &str, release: Minor) -> &'static [Refused] {
-    let mut rows = REFUSED.iter().filter(|(since, known, _)| *known == name && *since <= release);
+    let mut rows = REFUSED
+        .iter()
+        .filter(|(since, known, _)| *known == name && *since <= release);
     rows.next_back().map_or(&[], |(.., refused)| refused)
 }
 
@@ -87,29 +91,43 @@ pub struct Order {
 const FIRST_WITH_LIMITS: Minor = (3, 9);
 
 pub fn is_removed(name: &str, release: Minor) -> bool {
-    REMOVED.iter().any(|(since, removed)| *removed == name && *since <= release)
+    REMOVED
+        .iter()
+        .any(|(since, removed)| *removed == name && *since <= release)
 }
 
 /// The `ConfigType` of a setting, and the values that the release refuses. `None` if it accepts any text.
 pub fn limits(name: &str, release: Minor) -> Option<(i8, &'static [Refused])> {
-    let row = VALUES.iter().rfind(|(since, known, ..)| *known == name && *since <= release.max(FIRST_WITH_LIMITS));
+    let row = VALUES
+        .iter()
+        .rfind(|(since, known, ..)| *known == name && *since <= release.max(FIRST_WITH_LIMITS));
     row.map(|(.., kind, refused)| (*kind, *refused))
 }
 
 pub fn orders(release: Minor) -> impl Iterator<Item = &'static Order> {
-    let rows = ORDERS.iter().filter(|(since, _)| *since <= release.max(FIRST_WITH_LIMITS));
+    let rows = ORDERS
+        .iter()
+        .filter(|(since, _)| *since <= release.max(FIRST_WITH_LIMITS));
     let latest: BTreeMap<_, _> = rows.map(|(_, order)| ((order.low.0, order.high.0), order)).collect();
-    latest.into_values().filter(move |it| !is_removed(it.low.0, release) && !is_removed(it.high.0, release))
+    latest
+        .into_values()
+        .filter(move |it| !is_removed(it.low.0, release) && !is_removed(it.high.0, release))
 }
 
 /// What the value must be, if Kafka can't parse it as this `ConfigType` (`ConfigDef.parseType`).
 pub fn needed_type(kind: i8, value: &str) -> Option<&'static str> {
     let (is_valid, needed) = match kind {
-        1 => (["true", "false"].iter().any(|it| it.eq_ignore_ascii_case(value)), "true or false"),
+        1 => (
+            ["true", "false"].iter().any(|it| it.eq_ignore_ascii_case(value)),
+            "true or false",
+        ),
         3 => (value.parse::<i32>().is_ok(), "a whole number up to 2147483647"),
         4 => (value.parse::<i16>().is_ok(), "a whole number up to 32767"),
         5 => (value.parse::<i64>().is_ok(), "a whole number"),
-        6 => (value.trim_end_matches(['d', 'D', 'f', 'F']).parse::<f64>().is_ok(), "a number"),
+        6 => (
+            value.trim_end_matches(['d', 'D', 'f', 'F']).parse::<f64>().is_ok(),
+            "a number",
+        ),
         _ => return None,
     };
     (!is_valid).then_some(needed)
@@ -122,7 +140,11 @@ mod tests {
     #[test]
     fn refused_values_are_recognized() {
         let cases = [
-            (Refused::Outside(&[(-1.0, -1.0), (1.0, f64::MAX)]), &["0", "-2"][..], &["-1", "1", "", "text"][..]),
+            (
+                Refused::Outside(&[(-1.0, -1.0), (1.0, f64::MAX)]),
+                &["0", "-2"][..],
+                &["-1", "1", "", "text"][..],
+            ),
             (Refused::OtherThan(&["a", "b"]), &["a,c", "c"], &["a", "b,a", "a,", ""]),
             (Refused::Words(&["a"]), &["a", "b, a"], &["b", "", "aa"]),
             (Refused::Empty, &[""], &["a", ","]),
@@ -131,7 +153,10 @@ mod tests {
         ];
         for (refused, yes, no) in cases {
             for (values, expected) in [(yes, true), (no, false)] {
-                assert!(values.iter().all(|value| refused.contains(value) == expected), "{refused:?} {values:?}");
+                assert!(
+                    values.iter().all(|value| refused.contains(value) == expected),
+                    "{refused:?} {values:?}"
+                );
             }
         }
     }

@@ -46,7 +46,12 @@ impl<T> Response<T> {
 impl<T> Default for Response<T> {
     fn default() -> Self {
         let result = Err(Error::new(ErrorKind::NotAsked, "not requested"));
-        Self { at: Timestamp::default(), latency_us: 0, version: 0, result }
+        Self {
+            at: Timestamp::default(),
+            latency_us: 0,
+            version: 0,
+            result,
+        }
     }
 }
 
@@ -69,7 +74,12 @@ impl Stopwatch {
 
     pub(crate) fn finish<T>(self, version: i16, result: Result<T, Error>) -> Response<T> {
         let latency_us = u64::try_from(self.0.elapsed().as_micros()).unwrap_or(u64::MAX);
-        Response { at: Timestamp::now(), latency_us, version, result }
+        Response {
+            at: Timestamp::now(),
+            latency_us,
+            version,
+            result,
+        }
     }
 }
 

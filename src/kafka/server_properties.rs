@@ -83,7 +83,12 @@ impl ServerProperties {
 
     fn parse_as(image: Option<Image>, bytes: Vec<u8>) -> Result<Self, String> {
         let entries = image.map_or_else(|| entries(&bytes), |image| image.entries(&bytes))?;
-        Ok(Self { bytes, entries, variables: BTreeMap::new(), image })
+        Ok(Self {
+            bytes,
+            entries,
+            variables: BTreeMap::new(),
+            image,
+        })
     }
 
     pub fn bytes(&self) -> &[u8] {
@@ -92,7 +97,10 @@ impl ServerProperties {
 
     /// With unresolved references to config providers.
     pub fn properties(&self) -> Properties {
-        self.entries.iter().map(|entry| (entry.name.clone(), entry.value.clone())).collect()
+        self.entries
+            .iter()
+            .map(|entry| (entry.name.clone(), entry.value.clone()))
+            .collect()
     }
 
     fn entry(&self, name: &str) -> Option<&Entry> {
@@ -103,8 +111,11 @@ impl ServerProperties {
     #[must_use]
     pub fn started_with(mut self, overrides: &[(String, String)], variables: BTreeMap<String, String>) -> Self {
         self.entries.extend(self.defaults_of_image());
-        self.entries
-            .extend(overrides.iter().map(|(name, value)| Entry::new(name.clone(), value.trim(), OVERRIDE, 0..0)));
+        self.entries.extend(
+            overrides
+                .iter()
+                .map(|(name, value)| Entry::new(name.clone(), value.trim(), OVERRIDE, 0..0)),
+        );
         Self { variables, ..self }
     }
 
@@ -117,18 +128,27 @@ impl ServerProperties {
 
     /// The names with another value in `next`, including those of secrets.
     pub(crate) fn changed_names(&self, next: &Self) -> BTreeSet<String> {
-        self.differences(next).into_iter().map(|it| it.name).filter(|name| is_name(name)).collect()
+        self.differences(next)
+            .into_iter()
+            .map(|it| it.name)
+            .filter(|name| is_name(name))
+            .collect()
     }
 
     /// Whether `next` gives any user fewer rights without an ACL.
     pub(crate) fn loses_rights_in(&self, next: &Self) -> bool {
-        let allows_all =
-            |file: &Self| file.entry(ALLOW_EVERYONE).is_some_and(|it| it.value.eq_ignore_ascii_case("true"));
+        let allows_all = |file: &Self| {
+            file.entry(ALLOW_EVERYONE)
+                .is_some_and(|it| it.value.eq_ignore_ascii_case("true"))
+        };
         !self.super_users().is_subset(&next.super_users()) || allows_all(self) && !allows_all(next)
     }
 
     fn super_users(&self) -> BTreeSet<&str> {
-        let users = self.entry(SUPER_USERS).into_iter().flat_map(|entry| entry.value.split(';'));
+        let users = self
+            .entry(SUPER_USERS)
+            .into_iter()
+            .flat_map(|entry| entry.value.split(';'));
         users.map(str::trim).filter(|user| !user.is_empty()).collect()
     }
 
@@ -143,11 +163,25 @@ impl ServerProperties {
             let is_kept = is_needed(&entry.name)
                 || is_number(&entry.name)
                 || (is_known(&entry.name) || is_public(&entry.name)) && !is_secret(&entry.name);
-            let value = is_kept.then(|| self.resolve(entry).ok()).flatten().filter(|value| !embeds_secret(value));
-            let name = if is_name(&entry.name) { entry.name.clone() } else { String::new() };
-            Line { number: entry.number, name, is_padded: entry.is_padded && value.is_some(), value }
+            let value = is_kept
+                .then(|| self.resolve(entry).ok())
+                .flatten()
+                .filter(|value| !embeds_secret(value));
+            let name = if is_name(&entry.name) {
+                entry.name.clone()
+            } else {
+                String::new()
+            };
+            Line {
+                number: entry.number,
+                name,
+                is_padded: entry.is_padded && value.is_some(),
+                value,
+            }
         };
-        Settings { lines: self.effective().map(line).collect() }
+        Settings {
+            lines: self.effective().map(line).collect(),
+        }
     }
 }
 
@@ -179,7 +213,13 @@ fn entries(bytes: &[u8]) -> Result<Vec<Entry>, String> {
 impl Entry {
     fn new(name: String, raw: &str, number: usize, span: Range<usize>) -> Self {
         let value = raw.trim_matches(|c| c <= ' ').to_owned();
-        Self { name, is_padded: value != raw, value, number, span }
+        Self {
+            name,
+            is_padded: value != raw,
+            value,
+            number,
+            span,
+        }
     }
 
     fn place(&self) -> String {
@@ -215,8 +255,15 @@ fn physical_lines(bytes: &[u8]) -> impl Iterator<Item = Range<usize>> {
     let mut start = 0;
     std::iter::from_fn(move || {
         let rest = bytes.get(start..).filter(|rest| !rest.is_empty())?;
-        let text = rest.iter().position(|byte| b"\r\n".contains(byte)).unwrap_or(rest.len());
-        let end = if rest.get(text..text + 2) == Some(b"\r\n") { text + 2 } else { rest.len().min(text + 1) };
+        let text = rest
+            .iter()
+            .position(|byte| b"\r\n".contains(byte))
+            .unwrap_or(rest.len());
+        let end = if rest.get(text..text + 2) == Some(b"\r\n") {
+            text + 2
+        } else {
+            rest.len().min(text + 1)
+        };
         start += end;
         Some(start - end..start)
     })
@@ -244,7 +291,10 @@ impl Meta {
     pub(crate) fn read(file: &Path) -> Result<Self, String> {
         let properties = parse_file(&read_limited(file)?, latin1)?;
         let value = |name: &str| properties.get(name).map(|value| value.trim());
-        let version = value("version").unwrap_or("0").parse().map_err(|_| "its version isn't a number")?;
+        let version = value("version")
+            .unwrap_or("0")
+            .parse()
+            .map_err(|_| "its version isn't a number")?;
         Ok(Self {
             version,
             cluster_id: value("cluster.id").map(ToOwned::to_owned),

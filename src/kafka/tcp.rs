@@ -59,10 +59,17 @@ pub(crate) async fn secure(
             .map_err(|error| Error::new(ErrorKind::TlsWrongHostname, error.to_string()))?,
     };
     let tracker = ReadTracker { tcp, read_any: false };
-    match TlsConnector::from(Arc::clone(tls)).connect(name, tracker).into_fallible().await {
+    match TlsConnector::from(Arc::clone(tls))
+        .connect(name, tracker)
+        .into_fallible()
+        .await
+    {
         Ok(tls) => Ok(Box::new(tls)),
         Err((error, tracker)) => match from_io_error(&error) {
-            Error { kind: ErrorKind::Closed, .. } if !tracker.read_any => Err(not_tls()),
+            Error {
+                kind: ErrorKind::Closed,
+                ..
+            } if !tracker.read_any => Err(not_tls()),
             error => Err(with_client_cert_hint(error, security)),
         },
     }
@@ -77,8 +84,13 @@ pub(crate) async fn connect_within(
     let addresses = timeout_at(limits.request_deadline(), resolve(&endpoint.host, endpoint.port)).await;
     let addresses =
         addresses.map_err(|_| Error::new(ErrorKind::DnsFailed, limits.timeout_reason("answer from DNS")))??;
-    let limits = Limits { request_timeout: connect_timeout, ..limits };
-    timeout_at(limits.request_deadline(), connect_any(addresses)).await.map_err(|_| limits.no_connection())?
+    let limits = Limits {
+        request_timeout: connect_timeout,
+        ..limits
+    };
+    timeout_at(limits.request_deadline(), connect_any(addresses))
+        .await
+        .map_err(|_| limits.no_connection())?
 }
 
 /// Whether the name or address is one of this host. `None` if the resolver fails.
@@ -94,7 +106,9 @@ pub(crate) async fn is_own_host(host: &str) -> Option<bool> {
 /// Binding alone works for any address with `ip_nonlocal_bind`. Connecting a UDP socket needs a route from the address,
 /// and sends nothing.
 fn is_own_address(address: SocketAddr) -> bool {
-    UdpSocket::bind((address.ip(), 0)).and_then(|socket| socket.connect(address)).is_ok()
+    UdpSocket::bind((address.ip(), 0))
+        .and_then(|socket| socket.connect(address))
+        .is_ok()
 }
 
 /// Adds whether we sent a certificate, because the peer's alert doesn't always make that clear.
@@ -102,11 +116,17 @@ pub(crate) fn with_client_cert_hint(error: Error, security: &Security) -> Error 
     if error.kind != ErrorKind::TlsClientRefused {
         return error;
     }
-    let has_certificate = security.tls.as_ref().is_some_and(|tls| tls.client_auth_cert_resolver.has_certs());
+    let has_certificate = security
+        .tls
+        .as_ref()
+        .is_some_and(|tls| tls.client_auth_cert_resolver.has_certs());
     let reason = if has_certificate {
         "the server rejected our certificate"
     } else {
         "the server requires a client certificate, but no keystore is configured"
     };
-    Error { message: format!("{reason} ({})", error.message).into(), ..error }
+    Error {
+        message: format!("{reason} ({})", error.message).into(),
+        ..error
+    }
 }

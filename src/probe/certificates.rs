@@ -56,7 +56,10 @@ async fn shake_hands<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nod
         Some(async move {
             let stopwatch = Stopwatch::start();
             let result = context.pool.network.certificate(&endpoint, context.limits).await;
-            node.inner_listener = Some(Box::new(InnerListener { endpoint, expiry: stopwatch.finish(0, result) }));
+            node.inner_listener = Some(Box::new(InnerListener {
+                endpoint,
+                expiry: stopwatch.finish(0, result),
+            }));
             node
         })
     });
@@ -92,9 +95,15 @@ fn of_broker(node: &Node) -> Option<Endpoint> {
 }
 
 fn of_controller(node: &Node, listener: &str) -> Endpoint {
-    let has_several = |configs: &&Configs| configs.value(CONTROLLER_LISTENERS).is_some_and(|names| names.contains(','));
+    let has_several = |configs: &&Configs| {
+        configs
+            .value(CONTROLLER_LISTENERS)
+            .is_some_and(|names| names.contains(','))
+    };
     let configs = node.configs.result.as_ref().ok().filter(has_several);
-    configs.and_then(|configs| address(node, configs, listener)).unwrap_or_else(|| node.endpoint.clone())
+    configs
+        .and_then(|configs| address(node, configs, listener))
+        .unwrap_or_else(|| node.endpoint.clone())
 }
 
 /// Nodes connect to the first listener in the list. `None` unless it uses TLS.
@@ -107,7 +116,9 @@ fn controller_listener(nodes: &Nodes) -> Option<String> {
 
 /// The name of the listener, or else its security protocol.
 pub(crate) fn inter_broker_listener(configs: &Configs) -> &str {
-    let name = configs.value("inter.broker.listener.name").or_else(|| configs.value("security.inter.broker.protocol"));
+    let name = configs
+        .value("inter.broker.listener.name")
+        .or_else(|| configs.value("security.inter.broker.protocol"));
     name.unwrap_or("PLAINTEXT")
 }
 
@@ -117,12 +128,16 @@ fn uses_tls(configs: &Configs, listener: &str) -> bool {
 
 /// The security protocol of the listener, in upper case.
 pub(crate) fn protocol(configs: &Configs, listener: &str) -> String {
-    entry(configs, "listener.security.protocol.map", ":", listener).unwrap_or(listener).to_ascii_uppercase()
+    entry(configs, "listener.security.protocol.map", ":", listener)
+        .unwrap_or(listener)
+        .to_ascii_uppercase()
 }
 
 /// A listener without a host accepts connections at every address of the node.
 pub(crate) fn address(node: &Node, configs: &Configs, listener: &str) -> Option<Endpoint> {
-    let address = [ADVERTISED_LISTENERS, "listeners"].iter().find_map(|name| entry(configs, name, "://", listener))?;
+    let address = [ADVERTISED_LISTENERS, "listeners"]
+        .iter()
+        .find_map(|name| entry(configs, name, "://", listener))?;
     let (host, port) = address.rsplit_once(':')?;
     let host = match host.trim_matches(['[', ']']) {
         "" | "0.0.0.0" | "::" => &node.endpoint.host,
@@ -133,6 +148,11 @@ pub(crate) fn address(node: &Node, configs: &Configs, listener: &str) -> Option<
 
 /// What follows the name of this listener in a property that has an entry for each listener.
 pub(crate) fn entry<'a>(configs: &'a Configs, property: &str, separator: &str, listener: &str) -> Option<&'a str> {
-    let mut entries = configs.value(property)?.split(',').filter_map(|entry| entry.split_once(separator));
-    entries.find(|(name, _)| name.trim().eq_ignore_ascii_case(listener)).map(|(_, value)| value.trim())
+    let mut entries = configs
+        .value(property)?
+        .split(',')
+        .filter_map(|entry| entry.split_once(separator));
+    entries
+        .find(|(name, _)| name.trim().eq_ignore_ascii_case(listener))
+        .map(|(_, value)| value.trim())
 }

@@ -35,9 +35,16 @@ pub(crate) struct BrokerProof {
 pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) -> Option<BrokerProof> {
     let plan = &context.plan;
     let is_quorum_incomplete = !is_quorum_complete(nodes);
-    let is_silent = |node: &Node| node.api_versions.result.as_ref().is_err_and(|error| error.kind.is_timeout());
-    let may_use_former_leader =
-        has_leader(nodes) && nodes.values().any(|node| node.node_kind == NodeKind::Controller && is_silent(node));
+    let is_silent = |node: &Node| {
+        node.api_versions
+            .result
+            .as_ref()
+            .is_err_and(|error| error.kind.is_timeout())
+    };
+    let may_use_former_leader = has_leader(nodes)
+        && nodes
+            .values()
+            .any(|node| node.node_kind == NodeKind::Controller && is_silent(node));
     let mut proof = reference_broker(nodes, plan).map(|(key, node)| BrokerProof {
         broker: key.clone(),
         may_use_former_leader,
@@ -59,24 +66,36 @@ pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut
 
 /// If an advertised address doesn't work, its broker might be the one that responds at an address in `-b`.
 pub(crate) async fn identify_aliases<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) {
-    if !nodes.values().any(|node| node.found == Some(DiscoveredVia::Metadata) && node.versions().is_none()) {
+    if !nodes
+        .values()
+        .any(|node| node.found == Some(DiscoveredVia::Metadata) && node.versions().is_none())
+    {
         return;
     }
     let is_alias = |node: &&Node| node.found.is_none() && node.metadata.result.is_ok() && node.own_id().is_none();
-    let tasks = nodes.values().filter(is_alias).map(|node| read_id(Arc::clone(context), node.clone())).collect();
+    let tasks = nodes
+        .values()
+        .filter(is_alias)
+        .map(|node| read_id(Arc::clone(context), node.clone()))
+        .collect();
     store_updates(context, nodes, tasks).await;
 }
 
 async fn read_id<N: Network>(context: Arc<ProbeContext<N>>, mut node: Node) -> Node {
-    let response = context.with_connection(&node, async |connection| connection.broker_id().await).await;
+    let response = context
+        .with_connection(&node, async |connection| connection.broker_id().await)
+        .await;
     node.reported_id = response.unwrap_or_default();
     node
 }
 
 /// Reads the ids of discovered controllers, unless another node already reports them.
 pub(crate) async fn identify_discovered<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) {
-    let reported_endpoints: BTreeSet<Endpoint> =
-        nodes.values().flat_map(Node::named_controllers).map(|(_, endpoint)| endpoint).collect();
+    let reported_endpoints: BTreeSet<Endpoint> = nodes
+        .values()
+        .flat_map(Node::named_controllers)
+        .map(|(_, endpoint)| endpoint)
+        .collect();
     let is_reported = |node: &Node| !context.plan.prove_cluster_id && reported_endpoints.contains(&node.endpoint);
     read_from_controllers(context, nodes, |node| node.found.is_some() && !is_reported(node)).await;
 }
@@ -102,7 +121,11 @@ fn reference_broker<'a>(nodes: &'a Nodes, plan: &Plan) -> Option<(&'a NodeKey, &
     };
     let is_usable = |node: &Node| node.node_kind == NodeKind::Broker && node.accepts_requests();
     // Each pass ends with the first match, usually the first broker, because finding the own id takes long.
-    let find = |best| nodes.iter().find(|(_, node)| is_usable(node) && rank(node) == Some(best));
+    let find = |best| {
+        nodes
+            .iter()
+            .find(|(_, node)| is_usable(node) && rank(node) == Some(best))
+    };
     (0..=2).find_map(find)
 }
 
@@ -112,15 +135,26 @@ fn followers(nodes: &Nodes) -> BTreeSet<NodeId> {
         let now = quorum.voters.iter().filter_map(|voter| voter.last_fetch).max();
         let is_recent = |last_fetch: i64| now.is_none_or(|now| now.saturating_sub(last_fetch) <= FETCH_AGE_MAX_MS);
         let replicas = quorum.voters.iter().chain(&quorum.observers);
-        replicas.filter(|replica| replica.last_fetch.is_none_or(is_recent)).map(|replica| replica.id).collect()
+        replicas
+            .filter(|replica| replica.last_fetch.is_none_or(is_recent))
+            .map(|replica| replica.id)
+            .collect()
     };
-    nodes.values().filter_map(Node::quorum_info).flat_map(of_quorum).collect()
+    nodes
+        .values()
+        .filter_map(Node::quorum_info)
+        .flat_map(of_quorum)
+        .collect()
 }
 
 impl BrokerProof {
     fn forwarding_timeout<N: Network>(&self, context: &ProbeContext<N>) -> Duration {
         let (silences, whole) = (context.pool.history.silences(), context.plan.request_timeout);
-        let usual = if self.follows_leader { whole } else { whole.mul_f32(FORWARD_SHARE) };
+        let usual = if self.follows_leader {
+            whole
+        } else {
+            whole.mul_f32(FORWARD_SHARE)
+        };
         if self.may_use_former_leader || silences.is_forwarding_stuck && !self.follows_leader {
             usual.min(silences.second_chance())
         } else {
@@ -130,9 +164,13 @@ impl BrokerProof {
 
     /// Returns whether the responses tie the broker to the quorum.
     pub(crate) async fn read<N: Network>(self, context: &ProbeContext<N>, nodes: &mut Nodes) -> bool {
-        let Some(node) = nodes.get_mut(&self.broker) else { return false };
+        let Some(node) = nodes.get_mut(&self.broker) else {
+            return false;
+        };
         let (own_id, plan) = (node.own_id(), &context.plan);
-        let Ok(mut pooled) = context.connection(node).await else { return false };
+        let Ok(mut pooled) = context.connection(node).await else {
+            return false;
+        };
         let connection = &mut pooled.connection;
         let is_kraft = node.role() == Some(Role::KraftBroker);
         // Sent first: the broker forwards `DescribeQuorum` to the leader, which can time out and break the connection.
@@ -158,8 +196,12 @@ impl BrokerProof {
         {
             node.configs = configs(connection, [id], plan.depth).await;
         }
-        let proves_cluster =
-            has_voter_endpoints.is_some() || node.configs.result.as_ref().is_ok_and(|configs| names_all(configs, plan));
+        let proves_cluster = has_voter_endpoints.is_some()
+            || node
+                .configs
+                .result
+                .as_ref()
+                .is_ok_and(|configs| names_all(configs, plan));
         context.release(node, pooled);
         proves_cluster
     }
@@ -167,7 +209,11 @@ impl BrokerProof {
 
 fn names_all(configs: &Configs, plan: &Plan) -> bool {
     let configured: BTreeSet<Endpoint> = configs.controllers().map(|(_, endpoint)| endpoint).collect();
-    !plan.controllers.is_empty() && plan.controllers.iter().all(|controller| configured.contains(&controller.endpoint))
+    !plan.controllers.is_empty()
+        && plan
+            .controllers
+            .iter()
+            .all(|controller| configured.contains(&controller.endpoint))
 }
 
 /// Sends `DescribeCluster`, and `DescribeConfigs` to controllers whose id is still unknown.
@@ -179,7 +225,9 @@ pub(crate) async fn read_from_controllers<N: Network>(
     let ids = known_ids(nodes);
     let is_selected = |node: &&Node| node.is_usable_controller() && node.cluster.was_skipped() && is_selected(node);
     let selected = nodes.values().filter(is_selected);
-    let tasks = selected.map(|node| read_from_controller(Arc::clone(context), node.clone(), ids.clone())).collect();
+    let tasks = selected
+        .map(|node| read_from_controller(Arc::clone(context), node.clone(), ids.clone()))
+        .collect();
     store_updates(context, nodes, tasks).await;
 }
 
@@ -188,13 +236,19 @@ async fn read_from_controller<N: Network>(
     mut node: Node,
     ids: BTreeSet<NodeId>,
 ) -> Node {
-    let Ok(mut pooled) = context.connection(&node).await else { return node };
+    let Ok(mut pooled) = context.connection(&node).await else {
+        return node;
+    };
     node.cluster = pooled.connection.cluster().await;
     let has_endpoint =
         |controllers: &[(NodeId, Endpoint)]| controllers.iter().any(|(_, endpoint)| *endpoint == node.endpoint);
     let is_identified = node.configured_id.is_some()
         || node.quorum_info().is_some()
-        || node.cluster.result.as_ref().is_ok_and(|cluster| has_endpoint(&cluster.controllers));
+        || node
+            .cluster
+            .result
+            .as_ref()
+            .is_ok_and(|cluster| has_endpoint(&cluster.controllers));
     if !is_identified && !ids.is_empty() && pooled.connection.is_usable() {
         node.configs = configs(&mut pooled.connection, ids, context.plan.depth).await;
     }
@@ -208,11 +262,14 @@ async fn read_from_controller<N: Network>(
 /// Also reads the leader's configuration if no other response distinguishes a cloned cluster with the same cluster id.
 /// That is the case while every broker uses ZooKeeper, and before 3.9, where `DescribeQuorum` has no voter addresses.
 pub(crate) async fn read_controller_configs<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) {
-    let has_broker_configs =
-        nodes.values().any(|node| node.node_kind == NodeKind::Broker && node.configs.result.is_ok());
+    let has_broker_configs = nodes
+        .values()
+        .any(|node| node.node_kind == NodeKind::Broker && node.configs.result.is_ok());
     let has_kraft_broker = nodes.values().any(|node| node.role() == Some(Role::KraftBroker));
     let identifies_cluster = |node: &Node| {
-        let is_needed = node.quorum_info().is_some_and(|quorum| !has_kraft_broker || quorum.nodes.is_empty());
+        let is_needed = node
+            .quorum_info()
+            .is_some_and(|quorum| !has_kraft_broker || quorum.nodes.is_empty());
         has_broker_configs && is_needed && node.log.result.is_ok()
     };
     let is_selected = |node: &&Node| {
@@ -222,16 +279,26 @@ pub(crate) async fn read_controller_configs<N: Network>(context: &Arc<ProbeConte
     if !nodes.values().any(|node| is_selected(&node)) {
         return;
     }
-    let reported_ids: BTreeMap<Endpoint, NodeId> =
-        nodes.values().flat_map(Node::named_controllers).map(|(id, endpoint)| (endpoint, id)).collect();
+    let reported_ids: BTreeMap<Endpoint, NodeId> = nodes
+        .values()
+        .flat_map(Node::named_controllers)
+        .map(|(id, endpoint)| (endpoint, id))
+        .collect();
     let id_of = |node: &Node| node.configured_id.or_else(|| reported_ids.get(&node.endpoint).copied());
-    let selected = nodes.values().filter(is_selected).filter_map(|node| Some((node.clone(), id_of(node)?)));
-    let tasks = selected.map(|(node, id)| read_own_configs(Arc::clone(context), node, id)).collect();
+    let selected = nodes
+        .values()
+        .filter(is_selected)
+        .filter_map(|node| Some((node.clone(), id_of(node)?)));
+    let tasks = selected
+        .map(|(node, id)| read_own_configs(Arc::clone(context), node, id))
+        .collect();
     store_updates(context, nodes, tasks).await;
 }
 
 async fn read_own_configs<N: Network>(context: Arc<ProbeContext<N>>, mut node: Node, id: NodeId) -> Node {
-    let Ok(mut pooled) = context.connection(&node).await else { return node };
+    let Ok(mut pooled) = context.connection(&node).await else {
+        return node;
+    };
     node.configs = configs(&mut pooled.connection, [id], context.plan.depth).await;
     context.release(&node, pooled);
     node
@@ -241,5 +308,7 @@ fn known_ids(nodes: &Nodes) -> BTreeSet<NodeId> {
     let quorums = nodes.values().filter_map(Node::quorum_info);
     let quorums = quorums.flat_map(|quorum| quorum.voters.iter().chain(&quorum.observers).map(|replica| replica.id));
     let controllers = nodes.values().filter(|node| node.node_kind == NodeKind::Controller);
-    quorums.chain(controllers.filter_map(|node| node.configured_id)).collect()
+    quorums
+        .chain(controllers.filter_map(|node| node.configured_id))
+        .collect()
 }

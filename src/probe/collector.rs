@@ -82,7 +82,14 @@ impl<'a, N: Network> Collector<'a, N> {
     pub(super) fn add(&mut self, target: Target) {
         if let Target::Node(kind, address, _) = &target {
             self.requested_nodes.insert((*kind, address.endpoint.clone()));
-            let id = address.id.or_else(|| self.context.pool.history.bootstrap_ids().get(&address.endpoint).copied());
+            let id = address.id.or_else(|| {
+                self.context
+                    .pool
+                    .history
+                    .bootstrap_ids()
+                    .get(&address.endpoint)
+                    .copied()
+            });
             self.ids.extend(id.map(|id| (address.endpoint.clone(), id)));
         }
         self.waiting.push_back(target);
@@ -99,7 +106,11 @@ impl<'a, N: Network> Collector<'a, N> {
         let is_new = || !self.requested_nodes.contains(&(NodeKind::Broker, endpoint.clone()));
         if self.listed_brokers < LISTED_BROKERS_MAX && !self.configured_ids.contains(&id) && is_new() {
             self.listed_brokers += 1;
-            self.add(Target::Node(NodeKind::Broker, Address { id: None, endpoint }, Some(discovered_via)));
+            self.add(Target::Node(
+                NodeKind::Broker,
+                Address { id: None, endpoint },
+                Some(discovered_via),
+            ));
         }
     }
 
@@ -113,12 +124,24 @@ impl<'a, N: Network> Collector<'a, N> {
         if let Some(id) = id {
             self.note_id(&endpoint, id);
         }
-        let url = self.context.plan.controller_metrics_url.as_ref().map(|template| template.of(id, &endpoint));
+        let url = self
+            .context
+            .plan
+            .controller_metrics_url
+            .as_ref()
+            .map(|template| template.of(id, &endpoint));
         // Skip a URL whose `{id}` could not be replaced.
         if let Some(url) = url.filter(|url| !url.contains("{id}")) {
-            self.add_scrape(id.map_or_else(|| MetricsOwner::Endpoint(endpoint.clone()), MetricsOwner::Id), url);
+            self.add_scrape(
+                id.map_or_else(|| MetricsOwner::Endpoint(endpoint.clone()), MetricsOwner::Id),
+                url,
+            );
         }
-        self.add(Target::Node(NodeKind::Controller, Address { id: None, endpoint }, Some(discovered_via)));
+        self.add(Target::Node(
+            NodeKind::Controller,
+            Address { id: None, endpoint },
+            Some(discovered_via),
+        ));
     }
 
     fn note_id(&mut self, endpoint: &Endpoint, id: NodeId) {
@@ -153,7 +176,9 @@ impl<'a, N: Network> Collector<'a, N> {
             {
                 self.running.abort_all();
             }
-            let Some(result) = self.running.join_next_with_id().await else { return };
+            let Some(result) = self.running.join_next_with_id().await else {
+                return;
+            };
             match result {
                 Ok((id, outcome)) => {
                     self.running_targets.remove(&id);
@@ -192,12 +217,18 @@ impl<'a, N: Network> Collector<'a, N> {
             Target::Node(kind, address, discovered_via) => {
                 let id = self.ids.get(&address.endpoint).copied();
                 self.running.spawn(async move {
-                    TargetResult::Node(Box::new(probe_unless_silent(&context, kind, address, discovered_via, id).await))
+                    TargetResult::Node(Box::new(
+                        probe_unless_silent(&context, kind, address, discovered_via, id).await,
+                    ))
                 })
             }
             Target::Metrics(owner, url) => self.running.spawn(async move {
                 let scrape = read_metrics(&context, &url).await;
-                TargetResult::Metrics(Scrape { owner, url: redact_url(&url), metrics: scrape })
+                TargetResult::Metrics(Scrape {
+                    owner,
+                    url: redact_url(&url),
+                    metrics: scrape,
+                })
             }),
         };
         self.running_targets.insert(handle.id(), target);
@@ -213,7 +244,11 @@ impl<'a, N: Network> Collector<'a, N> {
             && error.kind.is_timeout()
             && u128::from(node.api_versions.latency_us) >= self.context.plan.request_timeout.as_micros()
         {
-            self.context.pool.history.silences().add(self.ids.get(&node.endpoint).copied(), &node.endpoint, error);
+            self.context
+                .pool
+                .history
+                .silences()
+                .add(self.ids.get(&node.endpoint).copied(), &node.endpoint, error);
         }
         if let Ok(api_versions) = &mut node.api_versions.result {
             self.api_lists.share(&mut api_versions.apis);
@@ -236,12 +271,22 @@ impl<'a, N: Network> Collector<'a, N> {
             self.first_controller.get_or_insert_with(Instant::now);
         }
         if node.found.is_none() && node.configured_id.is_none() {
-            self.context.pool.history.bootstrap_ids().extend(node.own_id().map(|id| (node.endpoint.clone(), id)));
+            self.context
+                .pool
+                .history
+                .bootstrap_ids()
+                .extend(node.own_id().map(|id| (node.endpoint.clone(), id)));
         }
         // With `-C`, the configured controllers decide whether the list of a broker is needed.
         let names_controllers = self.context.plan.must_find_controllers()
             && self.discovered_controllers == 0
-            && node.configs.result.iter().flat_map(Configs::controllers).next().is_some();
+            && node
+                .configs
+                .result
+                .iter()
+                .flat_map(Configs::controllers)
+                .next()
+                .is_some();
         self.nodes.insert((node.node_kind, node.endpoint.clone()), node);
         if names_controllers {
             self.add_reported_controllers();
@@ -258,7 +303,9 @@ async fn probe_unless_silent<N: Network>(
     id: Option<NodeId>,
 ) -> Node {
     let silence = context.pool.history.silences().error(id, &address.endpoint);
-    let Some(error) = silence else { return probe_node(context, kind, address, found, id).await };
+    let Some(error) = silence else {
+        return probe_node(context, kind, address, found, id).await;
+    };
     let stopwatch = Stopwatch::start();
     let limit = context.pool.history.silences().second_chance();
     let node = timeout(limit, Box::pin(probe_node(context, kind, address.clone(), found, id))).await;
@@ -280,16 +327,30 @@ async fn read_metrics<N: Network>(context: &ProbeContext<N>, url: &str) -> Respo
         Depth::Stage | Depth::Health => Requests::No,
     };
     let stopwatch = Stopwatch::start();
-    let limits = Limits { request_timeout: plan.page_timeout, ..*limits };
+    let limits = Limits {
+        request_timeout: plan.page_timeout,
+        ..*limits
+    };
     let scrape = Box::pin(async {
         let scrape = metrics::read(&pool.network, url, &plan.metric_names, requests);
         let timed_out = |_| Err(Error::new(ErrorKind::TimedOut, limits.timeout_reason("answer")));
-        timeout_at(limits.request_deadline(), scrape).await.unwrap_or_else(timed_out)
+        timeout_at(limits.request_deadline(), scrape)
+            .await
+            .unwrap_or_else(timed_out)
     });
-    let Some(credentials) = pool.network.metrics_credentials() else { return stopwatch.finish(0, scrape.await) };
-    let (key, is_rejection) = ((Audience::MetricsEndpoints, credentials), |it: &Error| *it == metrics::unauthorized());
-    stopwatch
-        .finish(0, pool.history.rejections.attempt(key, url, limits.request_deadline(), is_rejection, scrape).await)
+    let Some(credentials) = pool.network.metrics_credentials() else {
+        return stopwatch.finish(0, scrape.await);
+    };
+    let (key, is_rejection) = ((Audience::MetricsEndpoints, credentials), |it: &Error| {
+        *it == metrics::unauthorized()
+    });
+    stopwatch.finish(
+        0,
+        pool.history
+            .rejections
+            .attempt(key, url, limits.request_deadline(), is_rejection, scrape)
+            .await,
+    )
 }
 
 /// Stores the nodes that these tasks return. If a task panics, its node stays unchanged.
@@ -320,7 +381,11 @@ fn skipped(target: Target, reason: &Error) -> TargetResult {
         }
         Target::Metrics(owner, url) => {
             let scrape = Stopwatch::start().error(reason.clone());
-            TargetResult::Metrics(Scrape { owner, url: redact_url(&url), metrics: scrape })
+            TargetResult::Metrics(Scrape {
+                owner,
+                url: redact_url(&url),
+                metrics: scrape,
+            })
         }
     }
 }

@@ -23,7 +23,10 @@ pub enum Contact {
 
 impl Contact {
     pub(crate) fn of(node: &Node) -> Self {
-        node.api_versions.result.as_ref().map_or_else(|error| Self::after(error.kind), |_| Self::Responds)
+        node.api_versions
+            .result
+            .as_ref()
+            .map_or_else(|error| Self::after(error.kind), |_| Self::Responds)
     }
 
     pub(crate) fn after(error: ErrorKind) -> Self {

@@ -40,7 +40,11 @@ pub(crate) async fn read<N: Network>(
     }
     // Without the metadata log, there is nothing to compare the states of the partitions with.
     let has_log_to_compare = log.is_some_and(|log| log.is_dual_write());
-    let plan = if has_log_to_compare { needed } else { needed.min(ContentPlan::Always) };
+    let plan = if has_log_to_compare {
+        needed
+    } else {
+        needed.min(ContentPlan::Always)
+    };
     let stopwatch = Stopwatch::start();
     let mut zookeeper = match (target, &znodes.result) {
         (Some(Ok(target)), Ok(znodes)) => {
@@ -64,14 +68,23 @@ pub(crate) async fn read<N: Network>(
             zookeeper.items = kraft.items.clone();
         }
     }
-    Some(Contents { zookeeper, kraft, outdated_states })
+    Some(Contents {
+        zookeeper,
+        kraft,
+        outdated_states,
+    })
 }
 
 /// Whether every broker has waited longer than Kafka needs. A value in ZooKeeper can be the cause.
 fn is_migration_overdue(log: &MetadataLog, nodes: &Nodes) -> bool {
     log.awaits_migration()
-        && nodes.values().filter_map(Node::versions).all(ApiVersions::has_migration_flag)
-        && log.newest_registration_age().is_some_and(|age| age > Duration::from_mins(1))
+        && nodes
+            .values()
+            .filter_map(Node::versions)
+            .all(ApiVersions::has_migration_flag)
+        && log
+            .newest_registration_age()
+            .is_some_and(|age| age > Duration::from_mins(1))
 }
 
 /// Only of topics with the same id and replicas on both sides, because no other state would fit into ZooKeeper.

@@ -19,17 +19,27 @@ pub struct ControllerSetting {
 }
 
 const fn setting(name: &'static str, effect: &'static str, source: &'static str) -> ControllerSetting {
-    ControllerSetting { name, effect, is_critical: false, former_name: None, source }
+    ControllerSetting {
+        name,
+        effect,
+        is_critical: false,
+        former_name: None,
+        source,
+    }
 }
 
 impl ControllerSetting {
     const fn critical(self) -> Self {
-        Self { is_critical: true, ..self }
+        Self {
+            is_critical: true,
+            ..self
+        }
     }
 
     /// Whether the node has the setting in its file, or `kafka-configs.sh` has set it for this node. `None` if unknown.
     pub fn is_set(&self, configs: &Configs) -> Option<bool> {
-        self.source(configs).map(|source| matches!(source, DYNAMIC_BROKER_CONFIG | STATIC_BROKER_CONFIG))
+        self.source(configs)
+            .map(|source| matches!(source, DYNAMIC_BROKER_CONFIG | STATIC_BROKER_CONFIG))
     }
 
     /// Whether neither the node nor the cluster has a value. `None` if unknown.
@@ -45,7 +55,11 @@ impl ControllerSetting {
     fn source(&self, configs: &Configs) -> Option<i8> {
         let source = configs.source(self.name)?;
         let former_source = self.former_name.and_then(|name| configs.source(name));
-        Some(if source == DEFAULT_CONFIG { former_source.unwrap_or(source) } else { source })
+        Some(if source == DEFAULT_CONFIG {
+            former_source.unwrap_or(source)
+        } else {
+            source
+        })
     }
 }
 
@@ -54,43 +68,119 @@ const CONTROLLER_SERVER: &str = "ControllerServer.scala";
 
 /// Kafka 3.4 and newer, unless the source names a release. The most important ones first.
 pub static CONTROLLER_SETTINGS: [ControllerSetting; 21] = [
-    setting(REPLICATION_FACTOR, "new topics have a single replica", "KAFKA-18886; ControllerServer.scala").critical(),
-    setting("delete.topic.enable", "every topic can be deleted", "ControllerApis.scala: deleteTopics").critical(),
-    setting("create.topic.policy.class.name", "no policy checks new topics", CONTROLLER_SERVER).critical(),
-    setting("alter.config.policy.class.name", "no policy checks changes of configurations", CONTROLLER_SERVER)
-        .critical(),
+    setting(
+        REPLICATION_FACTOR,
+        "new topics have a single replica",
+        "KAFKA-18886; ControllerServer.scala",
+    )
+    .critical(),
+    setting(
+        "delete.topic.enable",
+        "every topic can be deleted",
+        "ControllerApis.scala: deleteTopics",
+    )
+    .critical(),
+    setting(
+        "create.topic.policy.class.name",
+        "no policy checks new topics",
+        CONTROLLER_SERVER,
+    )
+    .critical(),
+    setting(
+        "alter.config.policy.class.name",
+        "no policy checks changes of configurations",
+        CONTROLLER_SERVER,
+    )
+    .critical(),
     setting(
         "allow.everyone.if.no.acl.found",
         "users without an ACL lose their rights",
         "StandardAuthorizer.java: configure",
     )
     .critical(),
-    setting("super.users", "super users lose their rights", "StandardAuthorizer.java: configure").critical(),
+    setting(
+        "super.users",
+        "super users lose their rights",
+        "StandardAuthorizer.java: configure",
+    )
+    .critical(),
     setting(
         "remote.log.storage.system.enable",
         "topics with tiered storage can't be created or changed",
         "ControllerConfigurationValidator.scala",
     )
     .critical(),
-    setting("num.partitions", "new topics have a single partition", "KAFKA-19655; ControllerServer.scala"),
-    setting("min.insync.replicas", "topics can lose their minimum of in-sync replicas", "KafkaConfigSchema.java"),
+    setting(
+        "num.partitions",
+        "new topics have a single partition",
+        "KAFKA-19655; ControllerServer.scala",
+    ),
+    setting(
+        "min.insync.replicas",
+        "topics can lose their minimum of in-sync replicas",
+        "KafkaConfigSchema.java",
+    ),
     ControllerSetting {
         former_name: Some("delegation.token.master.key"),
-        ..setting("delegation.token.secret.key", "delegation tokens can't be created", CONTROLLER_SERVER)
+        ..setting(
+            "delegation.token.secret.key",
+            "delegation tokens can't be created",
+            CONTROLLER_SERVER,
+        )
     },
-    setting("delegation.token.max.lifetime.ms", "new delegation tokens have another lifetime", CONTROLLER_SERVER),
-    setting("delegation.token.expiry.time.ms", "new delegation tokens have another lifetime", CONTROLLER_SERVER),
+    setting(
+        "delegation.token.max.lifetime.ms",
+        "new delegation tokens have another lifetime",
+        CONTROLLER_SERVER,
+    ),
+    setting(
+        "delegation.token.expiry.time.ms",
+        "new delegation tokens have another lifetime",
+        CONTROLLER_SERVER,
+    ),
     setting(
         "delegation.token.expiry.check.interval.ms",
         "expired delegation tokens are removed at other times",
         CONTROLLER_SERVER,
     ),
-    setting("unclean.leader.election.enable", "partitions can stay offline", "3.9 and newer: KafkaConfigSchema.java"),
-    setting("auto.leader.rebalance.enable", "the controllers balance leaders", CONTROLLER_SERVER),
-    setting("leader.imbalance.check.interval.seconds", "leaders are balanced at other times", CONTROLLER_SERVER),
-    setting("broker.session.timeout.ms", "failed brokers are detected at other times", CONTROLLER_SERVER),
-    setting("principal.builder.class", "the controllers can't read the users' names", "ControllerApis.scala"),
-    setting("client.quota.callback.class", "the controllers apply other quotas", "QuotaFactory.scala"),
-    setting("controller.quota.window.num", "the controllers apply other quotas", "QuotaFactory.scala"),
-    setting("controller.quota.window.size.seconds", "the controllers apply other quotas", "QuotaFactory.scala"),
+    setting(
+        "unclean.leader.election.enable",
+        "partitions can stay offline",
+        "3.9 and newer: KafkaConfigSchema.java",
+    ),
+    setting(
+        "auto.leader.rebalance.enable",
+        "the controllers balance leaders",
+        CONTROLLER_SERVER,
+    ),
+    setting(
+        "leader.imbalance.check.interval.seconds",
+        "leaders are balanced at other times",
+        CONTROLLER_SERVER,
+    ),
+    setting(
+        "broker.session.timeout.ms",
+        "failed brokers are detected at other times",
+        CONTROLLER_SERVER,
+    ),
+    setting(
+        "principal.builder.class",
+        "the controllers can't read the users' names",
+        "ControllerApis.scala",
+    ),
+    setting(
+        "client.quota.callback.class",
+        "the controllers apply other quotas",
+        "QuotaFactory.scala",
+    ),
+    setting(
+        "controller.quota.window.num",
+        "the controllers apply other quotas",
+        "QuotaFactory.scala",
+    ),
+    setting(
+        "controller.quota.window.size.seconds",
+        "the controllers apply other quotas",
+        "QuotaFactory.scala",
+    ),
 ];

@@ -13,7 +13,10 @@ use crate::probe::{ContentPlan, Nodes, Stopwatch, metadata_log};
 /// The response is apart from [`crate::probe::snapshot::Probe::zookeeper`], because no node needs this ZooKeeper.
 pub(super) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &Nodes) -> Response<FormerZookeeper> {
     let stopwatch = Stopwatch::start();
-    let is_unmigrated = nodes.values().flat_map(|node| &node.log.result).any(|log| has_brokers_without_migration(log));
+    let is_unmigrated = nodes
+        .values()
+        .flat_map(|node| &node.log.result)
+        .any(|log| has_brokers_without_migration(log));
     match zookeeper::former_target(nodes, &context.plan).filter(|_| is_unmigrated) {
         Some(target) => stopwatch.finish(0, Box::pin(compare(context, nodes, target)).await),
         None => Response::default(),
@@ -33,9 +36,14 @@ async fn compare<N: Network>(
     let znodes = zookeeper::read(context, Some(&Ok(target.clone()))).await.result?;
     let (mut shared_topics, mut own_topics) = (0, Vec::new());
     let of_brokers = metadata_log::cluster_id(nodes);
-    let is_same_cluster = znodes.cluster_id.as_ref().is_some_and(|id| of_brokers.is_none_or(|own| own.as_str() == id));
+    let is_same_cluster = znodes
+        .cluster_id
+        .as_ref()
+        .is_some_and(|id| of_brokers.is_none_or(|own| own.as_str() == id));
     if is_same_cluster && znodes.written_offset().is_none() {
-        let stored = zookeeper::content(context, &znodes.server, &target, ContentPlan::BeforeMigration).await?.items;
+        let stored = zookeeper::content(context, &znodes.server, &target, ContentPlan::BeforeMigration)
+            .await?
+            .items;
         let kraft = metadata_log::read_content(context, nodes, i64::MAX).await.result?.items;
         for (item, _) in stored.0.iter() {
             let Item::Topic(name) = item else { continue };
@@ -46,10 +54,19 @@ async fn compare<N: Network>(
             }
         }
     }
-    Ok(FormerZookeeper { address: target.address.to_string(), znodes, shared_topics, own_topics })
+    Ok(FormerZookeeper {
+        address: target.address.to_string(),
+        znodes,
+        shared_topics,
+        own_topics,
+    })
 }
 
 /// A client can have created a topic again, with the same name and another id.
 fn topic_id<'a>(items: &'a Items, topic: &Item) -> Option<&'a str> {
-    if let Some(Value::Topic { id, .. }) = items.get(topic) { id.as_deref() } else { None }
+    if let Some(Value::Topic { id, .. }) = items.get(topic) {
+        id.as_deref()
+    } else {
+        None
+    }
 }

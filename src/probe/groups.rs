@@ -16,14 +16,21 @@ const GROUPS_PER_REQUEST: usize = 20;
 
 /// Each broker describes the groups that it coordinates.
 pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) {
-    let brokers = nodes.values().filter(|node| node.node_kind == NodeKind::Broker && node.metadata.result.is_ok());
-    let tasks = brokers.map(|broker| read_broker(Arc::clone(context), broker.clone())).collect();
+    let brokers = nodes
+        .values()
+        .filter(|node| node.node_kind == NodeKind::Broker && node.metadata.result.is_ok());
+    let tasks = brokers
+        .map(|broker| read_broker(Arc::clone(context), broker.clone()))
+        .collect();
     store_updates(context, nodes, tasks).await;
 }
 
 async fn read_broker<N: Network>(context: Arc<ProbeContext<N>>, mut node: Node) -> Node {
     let stopwatch = Stopwatch::start();
-    let members = context.with_connection(&node, async |connection| old_members(connection).await).await.flatten();
+    let members = context
+        .with_connection(&node, async |connection| old_members(connection).await)
+        .await
+        .flatten();
     node.old_members = stopwatch.finish(0, members);
     node
 }

@@ -42,8 +42,16 @@ pub(crate) async fn read_missing<S: ByteStream>(
     connection: &mut Connection<S>,
     node: &Node,
 ) -> Response<Vec<Arc<str>>> {
-    let (Ok(metadata), Ok(configs)) = (&node.metadata.result, &node.configs.result) else { return Response::default() };
-    let too_wide = INTERNAL_TOPICS.iter().filter(|it| replicas(configs, it.factor) > Some(metadata.brokers.len()));
+    let (Ok(metadata), Ok(configs)) = (&node.metadata.result, &node.configs.result) else {
+        return Response::default();
+    };
+    let too_wide = INTERNAL_TOPICS
+        .iter()
+        .filter(|it| replicas(configs, it.factor) > Some(metadata.brokers.len()));
     let names: Vec<Arc<str>> = too_wide.map(|topic| topic.name.into()).collect();
-    if names.is_empty() { Response::default() } else { connection.missing_topics(&names).await }
+    if names.is_empty() {
+        Response::default()
+    } else {
+        connection.missing_topics(&names).await
+    }
 }

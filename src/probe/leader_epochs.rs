@@ -28,7 +28,9 @@ pub(super) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut
         return;
     }
     let topics = sample(nodes, PARTITIONS_MAX / brokers.len());
-    let tasks = brokers.into_iter().map(|node| read_node(Arc::clone(context), node.clone(), Arc::clone(&topics)));
+    let tasks = brokers
+        .into_iter()
+        .map(|node| read_node(Arc::clone(context), node.clone(), Arc::clone(&topics)));
     let tasks = tasks.filter(|_| !topics.is_empty()).collect();
     store_updates(context, nodes, tasks).await;
 }
@@ -36,21 +38,37 @@ pub(super) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut
 /// Whether the node uses ZooKeeper, in a release that accepts commands from KRaft controllers.
 pub(super) fn may_have_migrated(node: &Node) -> bool {
     node.role() == Some(Role::ZookeeperBroker)
-        && node.versions().is_some_and(|it| it.release_before_migration().is_none())
+        && node
+            .versions()
+            .is_some_and(|it| it.release_before_migration().is_none())
 }
 
 /// Topics with about this many partitions. Their checksums decide, so that each probe takes the same ones.
 pub(super) fn sample(nodes: &Nodes, partitions: usize) -> Arc<[Arc<str>]> {
     let lists = || nodes.values().flat_map(|node| &node.topics.result);
-    let per_topic = lists().map(|list| list.partitions.div_ceil(list.topics.max(1))).max().unwrap_or(1).max(1);
-    let names: BTreeSet<(u32, &Arc<str>)> =
-        lists().flat_map(names).map(|name| (crc32c::crc32c(name.as_bytes()), name)).collect();
+    let per_topic = lists()
+        .map(|list| list.partitions.div_ceil(list.topics.max(1)))
+        .max()
+        .unwrap_or(1)
+        .max(1);
+    let names: BTreeSet<(u32, &Arc<str>)> = lists()
+        .flat_map(names)
+        .map(|name| (crc32c::crc32c(name.as_bytes()), name))
+        .collect();
     let count = (partitions / per_topic as usize).clamp(1, TOPICS_MAX);
-    names.into_iter().take(count).map(|(_, name)| Arc::clone(name)).collect()
+    names
+        .into_iter()
+        .take(count)
+        .map(|(_, name)| Arc::clone(name))
+        .collect()
 }
 
 fn names(topics: &Topics) -> impl Iterator<Item = &Arc<str>> {
-    let healthy = topics.placement.iter().flat_map(|placement| placement.iter()).map(|placement| &placement.topic);
+    let healthy = topics
+        .placement
+        .iter()
+        .flat_map(|placement| placement.iter())
+        .map(|placement| &placement.topic);
     healthy.chain(topics.degraded.iter().map(|partition| &partition.topic))
 }
 
@@ -58,11 +76,16 @@ async fn read_node<N: Network>(context: Arc<ProbeContext<N>>, mut node: Node, to
     let stopwatch = Stopwatch::start();
     let (own_id, mut led) = (node.own_id().filter(|_| may_have_migrated(&node)), Vec::new());
     let keep_led = |leader, epoch| led.extend((Some(leader) == own_id && led.len() < LED_MAX).then_some(epoch));
-    let response =
-        context.with_connection(&node, async |connection| connection.leader_epochs(&topics, keep_led).await).await;
+    let response = context
+        .with_connection(&node, async |connection| {
+            connection.leader_epochs(&topics, keep_led).await
+        })
+        .await;
     node.leader_epochs = response.unwrap_or_else(|error| stopwatch.error(error));
     if node.leader_epochs.result.is_ok() && !led.is_empty() {
-        let response = context.with_connection(&node, async |connection| connection.refused_epochs(&led).await).await;
+        let response = context
+            .with_connection(&node, async |connection| connection.refused_epochs(&led).await)
+            .await;
         node.refused_epochs = response.unwrap_or_else(|error| stopwatch.error(error));
     }
     node

@@ -21,16 +21,24 @@ const PAGES_MAX: usize = 200;
 const LOG_ENDS_MAX: usize = 1_000;
 
 pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) {
-    let kraft_broker =
-        nodes.values_mut().find(|node| node.role() == Some(Role::KraftBroker) && node.topics.result.is_ok());
+    let kraft_broker = nodes
+        .values_mut()
+        .find(|node| node.role() == Some(Role::KraftBroker) && node.topics.result.is_ok());
     if let Some(broker) = kraft_broker {
         read_eligible_leaders(context, broker).await;
     }
     // The ends of the logs only matter if there is a choice between two replicas.
     let mut replicas: BTreeMap<NodeId, BTreeSet<(Arc<str>, i32)>> = BTreeMap::new();
-    for partition in nodes.values().flat_map(leaderless).filter(|partition| partition.replicas.len() > 2) {
+    for partition in nodes
+        .values()
+        .flat_map(leaderless)
+        .filter(|partition| partition.replicas.len() > 2)
+    {
         for id in partition.replicas.iter().filter(|id| !partition.offline.contains(id)) {
-            replicas.entry(*id).or_default().insert((Arc::clone(&partition.topic), partition.index));
+            replicas
+                .entry(*id)
+                .or_default()
+                .insert((Arc::clone(&partition.topic), partition.index));
         }
     }
     if replicas.is_empty() {
@@ -38,7 +46,11 @@ pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut
     }
     let brokers = nodes.values().filter(|node| node.metadata.result.is_ok());
     let tasks = brokers.filter_map(|broker| {
-        let partitions = replicas.remove(&broker.own_id()?)?.into_iter().take(LOG_ENDS_MAX).collect();
+        let partitions = replicas
+            .remove(&broker.own_id()?)?
+            .into_iter()
+            .take(LOG_ENDS_MAX)
+            .collect();
         Some(read_log_ends(Arc::clone(context), broker.clone(), partitions))
     });
     let tasks = tasks.collect();
@@ -59,7 +71,9 @@ async fn read_eligible_leaders<N: Network>(context: &ProbeContext<N>, broker: &m
     }
     let stopwatch = Stopwatch::start();
     let topics = Vec::from_iter(topics);
-    let result = context.with_connection(broker, async |connection| eligible_leaders(connection, &topics).await).await;
+    let result = context
+        .with_connection(broker, async |connection| eligible_leaders(connection, &topics).await)
+        .await;
     broker.eligible_leaders = stopwatch.finish(0, result.flatten());
 }
 
@@ -75,7 +89,10 @@ async fn eligible_leaders<S: ByteStream>(
             partitions.extend(page.partitions);
             pages += 1;
             if pages > PAGES_MAX || partitions.len() > DEGRADED_MAX {
-                return Err(Error::new(ErrorKind::TooLarge, "too many partitions have no in-sync replica"));
+                return Err(Error::new(
+                    ErrorKind::TooLarge,
+                    "too many partitions have no in-sync replica",
+                ));
             }
             cursor = page.next;
             if cursor.is_none() {
@@ -93,7 +110,9 @@ async fn read_log_ends<N: Network>(
     partitions: Vec<(Arc<str>, i32)>,
 ) -> Node {
     let stopwatch = Stopwatch::start();
-    let response = context.with_connection(&broker, async |connection| log_ends(connection, &partitions).await).await;
+    let response = context
+        .with_connection(&broker, async |connection| log_ends(connection, &partitions).await)
+        .await;
     broker.log_ends = response.unwrap_or_else(|error| stopwatch.error(error));
     broker
 }

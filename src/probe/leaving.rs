@@ -11,15 +11,27 @@ use crate::probe::{Nodes, Stopwatch};
 
 pub(crate) async fn read<N: Network>(context: &ProbeContext<N>, nodes: &mut Nodes, id: NodeId) {
     let has_replicas = |node: &Node| {
-        let assigned = node.topics.result.as_ref().ok().and_then(|topics| topics.assigned.as_ref());
+        let assigned = node
+            .topics
+            .result
+            .as_ref()
+            .ok()
+            .and_then(|topics| topics.assigned.as_ref());
         assigned.is_some_and(|assigned| assigned.contains_key(&id))
     };
     // The broker that leaves might have lost the controllers, and return old metadata.
-    let source = nodes.iter().filter(|(_, node)| has_replicas(node)).min_by_key(|(_, node)| node.own_id() == Some(id));
-    let Some((key, source)) = source.filter(|_| !has_reassignment(nodes)) else { return };
+    let source = nodes
+        .iter()
+        .filter(|(_, node)| has_replicas(node))
+        .min_by_key(|(_, node)| node.own_id() == Some(id));
+    let Some((key, source)) = source.filter(|_| !has_reassignment(nodes)) else {
+        return;
+    };
     let stopwatch = Stopwatch::start();
     let (key, result) = (key.clone(), partitions_with_sizes(context, nodes, source, id).await);
-    nodes.entry(key).and_modify(|node| node.leaving = stopwatch.finish(0, result));
+    nodes
+        .entry(key)
+        .and_modify(|node| node.leaving = stopwatch.finish(0, result));
 }
 
 async fn partitions_with_sizes<N: Network>(
@@ -28,16 +40,32 @@ async fn partitions_with_sizes<N: Network>(
     source: &Node,
     id: NodeId,
 ) -> Result<LeavingBroker, Error> {
-    let partitions = context.with_connection(source, async |connection| connection.partitions_of(id).await).await?;
+    let partitions = context
+        .with_connection(source, async |connection| connection.partitions_of(id).await)
+        .await?;
     let (partitions, mut sizes) = (partitions.result?, Vec::new());
     let responding = nodes.values().filter(|node| node.metadata.result.is_ok());
     let brokers: BTreeMap<NodeId, &Node> = responding.filter_map(|node| Some((node.own_id()?, node))).collect();
     let mut requests: BTreeMap<NodeId, Vec<(Arc<str>, i32)>> = BTreeMap::new();
-    for Partition { topic, index, leader, isr, .. } in &partitions {
-        let holder = if isr.contains(&id) && brokers.contains_key(&id) { id } else { *leader };
+    for Partition {
+        topic,
+        index,
+        leader,
+        isr,
+        ..
+    } in &partitions
+    {
+        let holder = if isr.contains(&id) && brokers.contains_key(&id) {
+            id
+        } else {
+            *leader
+        };
         requests.entry(holder).or_default().push((Arc::clone(topic), *index));
     }
-    for (broker, replicas) in requests.iter().filter_map(|(id, replicas)| Some((brokers.get(id)?, replicas))) {
+    for (broker, replicas) in requests
+        .iter()
+        .filter_map(|(id, replicas)| Some((brokers.get(id)?, replicas)))
+    {
         let response = context.with_connection(broker, async |connection| connection.replica_sizes(replicas).await);
         sizes.extend(response.await?.result?);
     }

@@ -20,10 +20,14 @@ pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut
     let brokers = || nodes.values().filter(is_asked);
     let has_authorizer = !brokers().all(Node::has_no_authorizer);
     let tasks = brokers().cloned();
-    let tasks = tasks.map(|node| read_node(Arc::clone(context), node, has_authorizer)).collect();
+    let tasks = tasks
+        .map(|node| read_node(Arc::clone(context), node, has_authorizer))
+        .collect();
     store_updates(context, nodes, tasks).await;
     let log_dirs = nodes.values_mut().flat_map(|node| &mut node.log_dirs.result);
-    let topics = log_dirs.flat_map(|log_dirs| std::mem::take(&mut log_dirs.topics)).collect();
+    let topics = log_dirs
+        .flat_map(|log_dirs| std::mem::take(&mut log_dirs.topics))
+        .collect();
     has_authorizer.then_some(topics)
 }
 
@@ -36,7 +40,9 @@ async fn read_node<N: Network>(context: Arc<ProbeContext<N>>, mut node: Node, ke
         } else {
             connection.log_dirs(keeps_topics).await
         };
-        let Ok(log_dirs) = &mut response.result else { return response };
+        let Ok(log_dirs) = &mut response.result else {
+            return response;
+        };
         let unused = std::mem::take(&mut log_dirs.unused);
         if let Some(id) = owner_of_strays.filter(|_| !unused.is_empty()) {
             match strays(connection, id, unused).await {
@@ -52,8 +58,14 @@ async fn read_node<N: Network>(context: Arc<ProbeContext<N>>, mut node: Node, ke
 
 /// Stray directories only matter for the migration. On a broker without metadata, every directory would look stray.
 fn needs_strays(node: &Node, content: ContentPlan) -> bool {
-    let has_flag = node.versions().is_some_and(|versions| versions.zk_migration_ready == Some(true));
-    let has_metadata = node.metadata.result.as_ref().is_ok_and(|metadata| !metadata.brokers.is_empty());
+    let has_flag = node
+        .versions()
+        .is_some_and(|versions| versions.zk_migration_ready == Some(true));
+    let has_metadata = node
+        .metadata
+        .result
+        .as_ref()
+        .is_ok_and(|metadata| !metadata.brokers.is_empty());
     let is_migrating = has_flag || content != ContentPlan::Never;
     is_migrating && node.role() == Some(Role::ZookeeperBroker) && has_metadata
 }

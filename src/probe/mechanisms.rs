@@ -16,11 +16,16 @@ pub(super) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut
         let mut of_role = nodes.values().filter(|node| node.role() == Some(role));
         of_role.find_map(|node| Some((node, node.configs.result.as_ref().ok()?)))
     };
-    let Some(broker) = first(Role::ZookeeperBroker) else { return };
-    let tasks = [broker].into_iter().chain(first(Role::Controller)).filter_map(|(node, configs)| {
-        let listener = sasl_listener(node, configs)?;
-        Some(read_node(Arc::clone(context), node.clone(), configs.id, listener))
-    });
+    let Some(broker) = first(Role::ZookeeperBroker) else {
+        return;
+    };
+    let tasks = [broker]
+        .into_iter()
+        .chain(first(Role::Controller))
+        .filter_map(|(node, configs)| {
+            let listener = sasl_listener(node, configs)?;
+            Some(read_node(Arc::clone(context), node.clone(), configs.id, listener))
+        });
     let tasks = tasks.collect();
     store_updates(context, nodes, tasks).await;
 }
@@ -31,22 +36,44 @@ fn sasl_listener(node: &Node, configs: &Configs) -> Option<String> {
         Role::Controller => *items(configs.value(CONTROLLER_LISTENERS)?).first()?,
         Role::ZookeeperBroker | Role::KraftBroker => inter_broker_listener(configs),
     };
-    protocol(configs, listener).starts_with("SASL").then(|| listener.to_ascii_uppercase())
+    protocol(configs, listener)
+        .starts_with("SASL")
+        .then(|| listener.to_ascii_uppercase())
 }
 
 async fn read_node<N: Network>(context: Arc<ProbeContext<N>>, mut node: Node, id: NodeId, listener: String) -> Node {
     let stopwatch = Stopwatch::start();
-    let response = context.with_connection(&node, async |connection| connection.configs([id], &[]).await).await;
-    let Response { at, latency_us, version, result } = response.unwrap_or_else(|error| stopwatch.error(error));
-    node.mechanisms = Response { at, latency_us, version, result: result.and_then(|it| mechanisms(&it, listener)) };
+    let response = context
+        .with_connection(&node, async |connection| connection.configs([id], &[]).await)
+        .await;
+    let Response {
+        at,
+        latency_us,
+        version,
+        result,
+    } = response.unwrap_or_else(|error| stopwatch.error(error));
+    node.mechanisms = Response {
+        at,
+        latency_us,
+        version,
+        result: result.and_then(|it| mechanisms(&it, listener)),
+    };
     node
 }
 
 fn mechanisms(configs: &Configs, listener: String) -> Result<Mechanisms, Error> {
-    let value = configs.reported(&of_listener(&listener, MECHANISMS)).or_else(|| configs.reported(MECHANISMS));
-    let enabled: Vec<String> = items(value.unwrap_or_default()).into_iter().map(ToOwned::to_owned).collect();
+    let value = configs
+        .reported(&of_listener(&listener, MECHANISMS))
+        .or_else(|| configs.reported(MECHANISMS));
+    let enabled: Vec<String> = items(value.unwrap_or_default())
+        .into_iter()
+        .map(ToOwned::to_owned)
+        .collect();
     if enabled.is_empty() {
-        return Err(Error::new(ErrorKind::NotShown, "the node doesn't report sasl.enabled.mechanisms"));
+        return Err(Error::new(
+            ErrorKind::NotShown,
+            "the node doesn't report sasl.enabled.mechanisms",
+        ));
     }
     Ok(Mechanisms { listener, enabled })
 }

@@ -45,19 +45,26 @@ pub(crate) struct Names {
 
 impl Names {
     pub(crate) fn of(nodes: &Nodes) -> Self {
-        Self { cluster_id: cluster_id(nodes), controllers: nodes.values().flat_map(Node::named_controllers).collect() }
+        Self {
+            cluster_id: cluster_id(nodes),
+            controllers: nodes.values().flat_map(Node::named_controllers).collect(),
+        }
     }
 }
 
 /// Returns whether [`check_controllers`] can add something.
 pub(crate) async fn read<N: Network>(context: &ProbeContext<N>, nodes: &mut Nodes, names: &Names) -> bool {
     let cluster_id = &names.cluster_id;
-    let Some((first_key, first_leader)) = leader(nodes) else { return true };
+    let Some((first_key, first_leader)) = leader(nodes) else {
+        return true;
+    };
     let stopwatch = Stopwatch::start();
     let (mut key, mut leader) = (first_key.clone(), first_leader);
     let mut cursor: Option<Box<LogCursor>> = None;
-    let mut result =
-        Err(Error::new(ErrorKind::ErrorCode, "the quorum leader changed repeatedly while the metadata log was read"));
+    let mut result = Err(Error::new(
+        ErrorKind::ErrorCode,
+        "the quorum leader changed repeatedly while the metadata log was read",
+    ));
     for _ in 0..=ELECTIONS_MAX {
         let Some(node) = nodes.get_mut(&key) else { break };
         let outcome = match context.connection(node).await {
@@ -65,7 +72,11 @@ pub(crate) async fn read<N: Network>(context: &ProbeContext<N>, nodes: &mut Node
                 let cursor = cursor.get_or_insert_with(|| start(&mut pooled, cluster_id.as_ref()));
                 let outcome = read_node(&mut pooled.connection, node, cursor, leader).await;
                 if context.plan.registration_time && matches!(outcome, Ok(ReadOutcome::CaughtUp)) {
-                    let mut reader = LogReader { connection: &mut pooled.connection, cursor, leader };
+                    let mut reader = LogReader {
+                        connection: &mut pooled.connection,
+                        cursor,
+                        leader,
+                    };
                     reader.cursor.replay.newest_registration = reader.newest_registration().await;
                 }
                 context.release(node, pooled);
@@ -75,7 +86,10 @@ pub(crate) async fn read<N: Network>(context: &ProbeContext<N>, nodes: &mut Node
         };
         match outcome {
             Ok(ReadOutcome::CaughtUp) => {
-                result = cursor.as_ref().map(|cursor| Box::new(cursor.to_metadata_log(leader))).ok_or_else(no_log);
+                result = cursor
+                    .as_ref()
+                    .map(|cursor| Box::new(cursor.to_metadata_log(leader)))
+                    .ok_or_else(no_log);
                 break;
             }
             Ok(ReadOutcome::LeaderChanged(new_leader)) => {
@@ -88,7 +102,10 @@ pub(crate) async fn read<N: Network>(context: &ProbeContext<N>, nodes: &mut Node
             Err(error) => {
                 // The replay might contain a partially applied batch.
                 let denied = (error.kind == ErrorKind::Denied).then(|| (Instant::now(), error.clone()));
-                cursor = Some(Box::new(LogCursor { denied, ..LogCursor::default() }));
+                cursor = Some(Box::new(LogCursor {
+                    denied,
+                    ..LogCursor::default()
+                }));
                 result = Err(error);
                 break;
             }
@@ -96,7 +113,10 @@ pub(crate) async fn read<N: Network>(context: &ProbeContext<N>, nodes: &mut Node
     }
     if let Some(node) = nodes.get_mut(&key) {
         let versions = node.versions();
-        node.log = stopwatch.finish(versions.and_then(common_version::<FetchRequest>).unwrap_or_default(), result);
+        node.log = stopwatch.finish(
+            versions.and_then(common_version::<FetchRequest>).unwrap_or_default(),
+            result,
+        );
         if let Some(mut pooled) = context.acquire(node) {
             pooled.log = cursor;
             context.release(node, pooled);
@@ -109,7 +129,12 @@ pub(crate) async fn read<N: Network>(context: &ProbeContext<N>, nodes: &mut Node
         }
     }
     // The controller logs an error for every denied `Fetch`.
-    let is_denied = |node: &Node| node.log.result.as_ref().is_err_and(|error| error.kind == ErrorKind::Denied);
+    let is_denied = |node: &Node| {
+        node.log
+            .result
+            .as_ref()
+            .is_err_and(|error| error.kind == ErrorKind::Denied)
+    };
     cluster_id.is_some() && !nodes.values().any(is_denied)
 }
 
@@ -121,7 +146,9 @@ pub(crate) async fn read_content<N: Network>(
     written: i64,
 ) -> Response<KraftContent> {
     let stopwatch = Stopwatch::start();
-    let Some(node) = nodes.values().find(|node| !node.log.was_skipped()) else { return Response::default() };
+    let Some(node) = nodes.values().find(|node| !node.log.was_skipped()) else {
+        return Response::default();
+    };
     let read = async {
         let log = node.log.result.as_ref().map_err(Clone::clone)?;
         let mut pooled = context.connection(node).await?;
@@ -132,10 +159,20 @@ pub(crate) async fn read_content<N: Network>(
         });
         let mut cursor = start(&mut pooled, cluster_id(nodes).as_ref());
         (cursor.replay.content_written, cursor.replay.has_states) = (Some(written), has_states);
-        let leader = Leader { id: log.leader, epoch: log.epoch };
-        let mut reader = LogReader { connection: &mut pooled.connection, cursor: &mut cursor, leader };
+        let leader = Leader {
+            id: log.leader,
+            epoch: log.epoch,
+        };
+        let mut reader = LogReader {
+            connection: &mut pooled.connection,
+            cursor: &mut cursor,
+            leader,
+        };
         if let ReadOutcome::LeaderChanged(_) = reader.read().await? {
-            return Err(Error::new(ErrorKind::ErrorCode, "the quorum leader changed while the metadata log was read"));
+            return Err(Error::new(
+                ErrorKind::ErrorCode,
+                "the quorum leader changed while the metadata log was read",
+            ));
         }
         let replayed = cursor.replay.to_content();
         pooled.log = Some(cursor);
@@ -162,7 +199,8 @@ pub(super) fn cluster_id(nodes: &Nodes) -> Option<StrBytes> {
     let metadata = nodes.values().flat_map(|node| &node.metadata.result);
     let mut ids = metadata.filter_map(|metadata| metadata.cluster_id.as_deref());
     let first = ids.next()?;
-    ids.all(|id| id == first).then(|| StrBytes::from_string(first.to_owned()))
+    ids.all(|id| id == first)
+        .then(|| StrBytes::from_string(first.to_owned()))
 }
 
 /// Checks whether the other configured controllers belong to the brokers' cluster, and which leader they know.
@@ -178,10 +216,15 @@ pub(crate) async fn check_controllers<N: Network>(
         is_asked && node.quorum.result.is_ok() && node.cluster_check.was_skipped()
     };
     let unchecked = nodes.values().filter(|node| is_unchecked(node));
-    let mut tasks: Vec<_> =
-        unchecked.map(|node| check_controller(Arc::clone(context), node.clone(), cluster_id.cloned())).collect();
-    let is_denied =
-        |node: &Node| node.cluster_check.result.as_ref().is_err_and(|error| error.kind == ErrorKind::Denied);
+    let mut tasks: Vec<_> = unchecked
+        .map(|node| check_controller(Arc::clone(context), node.clone(), cluster_id.cloned()))
+        .collect();
+    let is_denied = |node: &Node| {
+        node.cluster_check
+            .result
+            .as_ref()
+            .is_err_and(|error| error.kind == ErrorKind::Denied)
+    };
     while !tasks.is_empty() && !nodes.values().any(is_denied) {
         // Until one controller has permitted the request, only one of them can log a denial.
         let is_permitted = nodes.values().any(|node| node.cluster_check.result.is_ok());
@@ -198,8 +241,13 @@ async fn check_controller<N: Network>(
     // No quorum uses epoch 0, so the response contains no records.
     let no_leader = Leader { id: -1, epoch: 0 };
     let stopwatch = Stopwatch::start();
-    let Ok(mut pooled) = context.connection(&node).await else { return node };
-    let mut cursor = LogCursor { cluster_id, ..LogCursor::default() };
+    let Ok(mut pooled) = context.connection(&node).await else {
+        return node;
+    };
+    let mut cursor = LogCursor {
+        cluster_id,
+        ..LogCursor::default()
+    };
     let outcome = read_node(&mut pooled.connection, &mut node, &mut cursor, no_leader).await;
     context.release(&node, pooled);
     if let Err(error) = outcome
@@ -215,17 +263,29 @@ fn leader(nodes: &Nodes) -> Option<(NodeKey, Leader)> {
     let controllers = nodes.iter().filter(|(_, node)| node.node_kind == NodeKind::Controller);
     let claims = controllers.filter_map(|(key, node)| {
         let quorum = node.quorum_info()?;
-        Some((key, Leader { id: quorum.leader, epoch: quorum.epoch }))
+        Some((
+            key,
+            Leader {
+                id: quorum.leader,
+                epoch: quorum.epoch,
+            },
+        ))
     });
-    claims.max_by_key(|(_, leader)| leader.epoch).map(|(key, leader)| (key.clone(), leader))
+    claims
+        .max_by_key(|(_, leader)| leader.epoch)
+        .map(|(key, leader)| (key.clone(), leader))
 }
 
 /// Finds the controller by its configured id, or by the id that any node reports for its endpoint.
 fn controller(nodes: &Nodes, names: &Names, id: NodeId) -> Option<NodeKey> {
     let is_reported = |node: &Node| names.controllers.contains(&(id, node.endpoint.clone()));
-    let has_id =
-        |node: &Node| node.configured_id.map_or_else(|| is_reported(node), |configured_id| configured_id == id);
-    let entry = nodes.iter().find(|(_, node)| node.node_kind == NodeKind::Controller && has_id(node));
+    let has_id = |node: &Node| {
+        node.configured_id
+            .map_or_else(|| is_reported(node), |configured_id| configured_id == id)
+    };
+    let entry = nodes
+        .iter()
+        .find(|(_, node)| node.node_kind == NodeKind::Controller && has_id(node));
     entry.map(|(key, _)| key.clone())
 }
 
@@ -239,7 +299,9 @@ fn unknown_leader(leader: Leader) -> String {
 /// Repeats `DescribeQuorum`. An election during the probe is left to [`read`], which finds the new leader.
 pub(crate) async fn refresh_leader<N: Network>(context: &ProbeContext<N>, nodes: &mut Nodes) {
     let Some((key, _)) = leader(nodes) else { return };
-    let Some(mut node) = nodes.get(&key).cloned() else { return };
+    let Some(mut node) = nodes.get(&key).cloned() else {
+        return;
+    };
     refresh_quorum(context, Some(&mut node)).await;
     if node.quorum_info().is_some() {
         nodes.insert(key, node);
@@ -248,7 +310,9 @@ pub(crate) async fn refresh_leader<N: Network>(context: &ProbeContext<N>, nodes:
 
 /// Asks the followers again. While the probe has waited for a leader that hangs, they have elected another one.
 pub(crate) async fn find_new_leader<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) {
-    let followers = nodes.values().filter(|node| node.node_kind == NodeKind::Controller && node.quorum.result.is_ok());
+    let followers = nodes
+        .values()
+        .filter(|node| node.node_kind == NodeKind::Controller && node.quorum.result.is_ok());
     let tasks = followers.cloned().map(|mut node| {
         let context = Arc::clone(context);
         async move {
@@ -277,7 +341,13 @@ async fn read_node<S: ByteStream>(
 ) -> Result<ReadOutcome, Error> {
     let versions = node.api_versions.result.as_ref().map_err(Clone::clone)?;
     let stopwatch = Stopwatch::start();
-    let outcome = LogReader { connection, cursor, leader }.read().await;
+    let outcome = LogReader {
+        connection,
+        cursor,
+        leader,
+    }
+    .read()
+    .await;
     // Brokers don't compare the cluster id of a `Fetch`.
     let is_controller = versions.role() == Some(Role::Controller);
     if let Some((matches, leader)) = cursor.identity.take().filter(|_| is_controller) {
@@ -323,7 +393,10 @@ impl<S: ByteStream> LogReader<'_, S> {
                 code => return Err(FetchRequest::error(code)),
             }
             if partition.high_watermark < 0 {
-                return Err(Error::new(ErrorKind::NotLoaded, "the leader doesn't know its high watermark yet"));
+                return Err(Error::new(
+                    ErrorKind::NotLoaded,
+                    "the leader doesn't know its high watermark yet",
+                ));
             }
             if partition.diverging.is_some() || partition.snapshot.is_some() {
                 self.cursor.restart()?;
@@ -334,13 +407,17 @@ impl<S: ByteStream> LogReader<'_, S> {
             }
             self.cursor.count(partition.records.len())?;
             let previous = self.cursor.replay.next();
-            self.cursor.replay.apply_log(&partition.records, partition.high_watermark)?;
+            self.cursor
+                .replay
+                .apply_log(&partition.records, partition.high_watermark)?;
             let (next, end) = (self.cursor.replay.next(), partition.high_watermark);
             if next >= end {
                 return Ok(ReadOutcome::CaughtUp);
             }
             if next == previous {
-                return Err(malformed(format!("no record at offset {next}, but the high watermark is {end}")));
+                return Err(malformed(format!(
+                    "no record at offset {next}, but the high watermark is {end}"
+                )));
             }
         }
     }
@@ -358,7 +435,9 @@ impl<S: ByteStream> LogReader<'_, S> {
             let partition = self.connection.fetch(&request).await.result.ok()?.partition?;
             self.cursor.count(partition.records.len()).ok()?;
             if partition.snapshot.is_none() {
-                return next_batch(&mut &*partition.records).ok()?.map(|batch| batch.base_timestamp);
+                return next_batch(&mut &*partition.records)
+                    .ok()?
+                    .map(|batch| batch.base_timestamp);
             }
             // The record is deleted. After a leader change, the log start also returns a snapshot.
             offset = partition.log_start_offset.saturating_add(1);
@@ -403,7 +482,10 @@ impl<S: ByteStream> LogReader<'_, S> {
         let mut pending: Vec<u8> = Vec::new();
         loop {
             let request = protocol::fetch_snapshot_request(snapshot, self.leader.epoch, position, SNAPSHOT_PART_BYTES);
-            let (response, next) = self.connection.fetch_snapshot(&request, next_request.take().as_ref()).await;
+            let (response, next) = self
+                .connection
+                .fetch_snapshot(&request, next_request.take().as_ref())
+                .await;
             let response = response.result?;
             records = records.or(next);
             let part = match (response.error_code, response.partition) {
@@ -433,7 +515,10 @@ impl<S: ByteStream> LogReader<'_, S> {
                 };
             }
             if part.bytes.is_empty() {
-                return Err(malformed(format!("the snapshot ends at byte {position} of {}", part.size)));
+                return Err(malformed(format!(
+                    "the snapshot ends at byte {position} of {}",
+                    part.size
+                )));
             }
         }
     }

@@ -47,7 +47,11 @@ pub(crate) async fn read<N: Network>(
         return read_jolokia(network, &base, requests).await;
     }
     let with_requests = requests != Requests::No;
-    let request = HttpRequest { metric_names: names.to_vec(), requests: with_requests, ..HttpRequest::get(url) };
+    let request = HttpRequest {
+        metric_names: names.to_vec(),
+        requests: with_requests,
+        ..HttpRequest::get(url)
+    };
     let response = network.scrape(&request).await?;
     if let 300..=401 = response.code {
         ensure_ok_status(&response)?;
@@ -82,7 +86,10 @@ async fn read_jolokia<N: Network>(network: &N, base: &str, requests: Requests) -
         Requests::IfPossible => jolokia::request_metrics(network, base).await.ok(),
         Requests::Required => Some(jolokia::request_metrics(network, base).await?),
     };
-    Ok(Metrics { requests: requests.map(Box::new), ..scrape })
+    Ok(Metrics {
+        requests: requests.map(Box::new),
+        ..scrape
+    })
 }
 
 /// Parses the response of Strimzi's agent to `/v1/kraft-migration/`, which is exactly `{"state":N}`.
@@ -90,8 +97,15 @@ fn strimzi(object: &Value) -> Option<Metrics> {
     let object = object.as_object().filter(|object| object.len() == 1)?;
     let value = number(object.get("state")?)?;
     let labels = vec![("field".to_owned(), "state".to_owned())];
-    let sample = Sample { name: Gauge::ZkMigrationState.object_name(), labels, value };
-    Some(Metrics { samples: vec![sample], ..Metrics::default() })
+    let sample = Sample {
+        name: Gauge::ZkMigrationState.object_name(),
+        labels,
+        value,
+    };
+    Some(Metrics {
+        samples: vec![sample],
+        ..Metrics::default()
+    })
 }
 
 fn ensure_ok_status(response: &HttpResponse) -> Result<(), Error> {
@@ -136,13 +150,18 @@ fn json(text: &str) -> Result<Option<Value>, Error> {
         Ok(value) => Ok(Some(value)),
         Err(error) => {
             let (line, column) = (error.line(), error.column());
-            Err(not_metrics(format!("the response isn't valid JSON (line {line}, column {column})")))
+            Err(not_metrics(format!(
+                "the response isn't valid JSON (line {line}, column {column})"
+            )))
         }
     }
 }
 
 pub(crate) fn json_too_large() -> Error {
-    Error::new(ErrorKind::TooLarge, format!("the JSON response is larger than {JSON_LIMIT} bytes"))
+    Error::new(
+        ErrorKind::TooLarge,
+        format!("the JSON response is larger than {JSON_LIMIT} bytes"),
+    )
 }
 
 /// Accepts a JSON number or a string that contains a number. Returns the original text.

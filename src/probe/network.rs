@@ -101,7 +101,9 @@ impl Network for TcpNetwork {
     type Stream = Box<dyn Stream>;
 
     async fn connect(&self, _: NodeKind, endpoint: &Endpoint, limits: Limits) -> Result<Self::Stream, Error> {
-        Ok(Box::new(tcp::connect_within(endpoint, limits, limits.request_timeout).await?))
+        Ok(Box::new(
+            tcp::connect_within(endpoint, limits, limits.request_timeout).await?,
+        ))
     }
 
     async fn secure(&self, tcp: Self::Stream, node_kind: NodeKind, endpoint: &Endpoint) -> Result<Self::Stream, Error> {
@@ -123,8 +125,14 @@ impl Network for TcpNetwork {
         }
         // A firewall drops the connection, while a server that hangs accepts it at first. So the two timeouts differ.
         let tcp = Box::new(tcp::connect_within(server, limits, connect_timeout).await?);
-        let security = Security { tls, ..Security::default() };
-        let limits = Limits { request_timeout: INNER_HANDSHAKE_TIMEOUT.max(connect_timeout), ..limits };
+        let security = Security {
+            tls,
+            ..Security::default()
+        };
+        let limits = Limits {
+            request_timeout: INNER_HANDSHAKE_TIMEOUT.max(connect_timeout),
+            ..limits
+        };
         let stream = timeout_at(limits.request_deadline(), tcp::secure(tcp, server, &security)).await;
         stream.map_err(|_| Error::new(ErrorKind::TimedOut, limits.timeout_reason("TLS handshake")))?
     }
@@ -135,7 +143,10 @@ impl Network for TcpNetwork {
 
     async fn certificate(&self, listener: &Endpoint, limits: Limits) -> Result<Expiry, Error> {
         let tcp = tcp::connect_within(listener, limits, INNER_CONNECT_TIMEOUT).await?;
-        let limits = Limits { request_timeout: INNER_HANDSHAKE_TIMEOUT.min(limits.request_timeout), ..limits };
+        let limits = Limits {
+            request_timeout: INNER_HANDSHAKE_TIMEOUT.min(limits.request_timeout),
+            ..limits
+        };
         let expiry = timeout_at(limits.request_deadline(), expiry::read(tcp, &listener.host)).await;
         expiry.map_err(|_| Error::new(ErrorKind::TimedOut, "the TLS handshake timed out"))?
     }
@@ -153,7 +164,11 @@ impl Network for TcpNetwork {
     }
 
     fn metrics_credentials(&self) -> Option<Fingerprint> {
-        self.security.scrapes.authorization.as_ref().map(|secret| Fingerprint::of(secret.expose()))
+        self.security
+            .scrapes
+            .authorization
+            .as_ref()
+            .map(|secret| Fingerprint::of(secret.expose()))
     }
 
     async fn scrape(&self, request: &HttpRequest) -> Result<HttpResponse, Error> {

@@ -90,14 +90,28 @@ pub const ZOOKEEPER_PROPERTIES: [&str; 16] = [
 /// The properties that a recording has of each node.
 fn properties(depth: Depth) -> &'static [&'static str] {
     static ALL: LazyLock<Vec<&str>> = LazyLock::new(|| {
-        let settings = CONTROLLER_SETTINGS.iter().flat_map(|setting| [Some(setting.name), setting.former_name]);
+        let settings = CONTROLLER_SETTINGS
+            .iter()
+            .flat_map(|setting| [Some(setting.name), setting.former_name]);
         let others = ZOOKEEPER_PROPERTIES
             .into_iter()
             .chain([ADVERTISED_LISTENERS, CONTROLLED_SHUTDOWN])
             .chain(settings.flatten());
-        let dynamic = THREAD_COUNTS.into_iter().chain(LISTENERS).chain(RETENTION).chain([CLEANER_ENABLE]);
-        let of_topics = INTERNAL_TOPICS.iter().flat_map(|topic| [Some(topic.factor), topic.min_isr]).flatten();
-        let names = PROPERTIES.into_iter().chain(others).chain(REPLICA_PROPERTIES).chain(dynamic).chain(of_topics);
+        let dynamic = THREAD_COUNTS
+            .into_iter()
+            .chain(LISTENERS)
+            .chain(RETENTION)
+            .chain([CLEANER_ENABLE]);
+        let of_topics = INTERNAL_TOPICS
+            .iter()
+            .flat_map(|topic| [Some(topic.factor), topic.min_isr])
+            .flatten();
+        let names = PROPERTIES
+            .into_iter()
+            .chain(others)
+            .chain(REPLICA_PROPERTIES)
+            .chain(dynamic)
+            .chain(of_topics);
         Vec::from_iter(names.collect::<BTreeSet<_>>())
     });
     if depth == Depth::Stage { &PROPERTIES } else { &ALL }
@@ -113,7 +127,10 @@ struct ConfigRequest {
 impl ConfigRequest {
     /// For an upgrade, any line can stop the new release.
     fn new(depth: Depth, all_settings: bool) -> Self {
-        Self { depth, is_whole: all_settings || depth == Depth::Upgrade }
+        Self {
+            depth,
+            is_whole: all_settings || depth == Depth::Upgrade,
+        }
     }
 
     fn names(self) -> &'static [&'static str] {
@@ -126,7 +143,9 @@ impl ConfigRequest {
             return response;
         }
         let names = properties(Depth::Upgrade);
-        let result = response.result.map(|configs| configs.with_changes_only(names, changed_settings::needs_value));
+        let result = response
+            .result
+            .map(|configs| configs.with_changes_only(names, changed_settings::needs_value));
         Response { result, ..response }
     }
 }
@@ -165,13 +184,20 @@ impl Node {
     /// The configured id, or the id that the broker itself reports for this endpoint.
     pub(crate) fn own_id(&self) -> Option<NodeId> {
         let brokers = self.metadata.result.iter().flat_map(|metadata| &*metadata.brokers);
-        let mut ids = brokers.filter(|(_, endpoint)| *endpoint == self.endpoint).map(|(id, _)| *id);
+        let mut ids = brokers
+            .filter(|(_, endpoint)| *endpoint == self.endpoint)
+            .map(|(id, _)| *id);
         self.configured_id.or_else(|| ids.next()).or_else(|| self.unlisted_id())
     }
 
     /// The id that a broker without metadata has reported.
     pub(crate) fn unlisted_id(&self) -> Option<NodeId> {
-        self.configs.result.as_ref().ok().filter(|_| self.lists_no_broker()).map(|configs| configs.id)
+        self.configs
+            .result
+            .as_ref()
+            .ok()
+            .filter(|_| self.lists_no_broker())
+            .map(|configs| configs.id)
     }
 
     /// Where the connection has led.
@@ -187,7 +213,11 @@ impl Node {
 
     /// Whether this is a controller that has responded and denied no request.
     pub(crate) fn is_usable_controller(&self) -> bool {
-        let is_denied = self.quorum.result.as_ref().is_err_and(|error| error.kind == ErrorKind::Denied);
+        let is_denied = self
+            .quorum
+            .result
+            .as_ref()
+            .is_err_and(|error| error.kind == ErrorKind::Denied);
         self.node_kind == NodeKind::Controller && self.accepts_requests() && !is_denied
     }
 
@@ -200,7 +230,10 @@ impl Node {
     }
 
     pub(crate) fn lists_no_broker(&self) -> bool {
-        self.metadata.result.as_ref().is_ok_and(|metadata| metadata.brokers.is_empty())
+        self.metadata
+            .result
+            .as_ref()
+            .is_ok_and(|metadata| metadata.brokers.is_empty())
     }
 
     /// The controllers that this node reports with an id, including itself if it is the leader.
@@ -225,7 +258,10 @@ impl Node {
     /// Whether further requests make sense: the node has the expected role, and its last response was not lost.
     pub(crate) fn accepts_requests(&self) -> bool {
         self.identity_error().is_none_or(|error| {
-            matches!(error.kind, ErrorKind::Denied | ErrorKind::ErrorCode | ErrorKind::Malformed | ErrorKind::NotListed)
+            matches!(
+                error.kind,
+                ErrorKind::Denied | ErrorKind::ErrorCode | ErrorKind::Malformed | ErrorKind::NotListed
+            )
         })
     }
 }
@@ -238,18 +274,32 @@ pub(crate) async fn probe_node<N: Network>(
     discovered_via: Option<DiscoveredVia>,
     listed_id: Option<NodeId>,
 ) -> Node {
-    let Address { id: configured_id, endpoint } = address;
-    let mut node = Node { node_kind: kind, configured_id, endpoint, found: discovered_via, ..Node::default() };
+    let Address {
+        id: configured_id,
+        endpoint,
+    } = address;
+    let mut node = Node {
+        node_kind: kind,
+        configured_id,
+        endpoint,
+        found: discovered_via,
+        ..Node::default()
+    };
     let (api_versions, pooled) = connect(context, &node).await;
     node.api_versions = api_versions;
     node.certificate = pooled.as_ref().and_then(|pooled| N::expiry(pooled.connection.stream()));
-    let (Ok(versions), Some(mut pooled)) = (&node.api_versions.result, pooled) else { return node };
+    let (Ok(versions), Some(mut pooled)) = (&node.api_versions.result, pooled) else {
+        return node;
+    };
     pooled.connection.limits = context.limits;
     let security = context.security(&node);
     node.peer = N::peer(pooled.connection.stream()).map(|address| {
         // SNI can't contain an IP address (RFC 6066).
         let has_name = security.tls.is_some() && node.endpoint.host.parse::<IpAddr>().is_err();
-        Peer { address: address.to_string(), server_name: has_name.then(|| node.endpoint.host.clone()) }
+        Peer {
+            address: address.to_string(),
+            server_name: has_name.then(|| node.endpoint.host.clone()),
+        }
     });
     let is_broker = match (kind, versions.role()) {
         (NodeKind::Broker, Some(Role::ZookeeperBroker | Role::KraftBroker)) => true,
@@ -264,11 +314,16 @@ pub(crate) async fn probe_node<N: Network>(
         Err(error) if is_broker => node.metadata = stopwatch.error(error),
         Err(error) => node.quorum = stopwatch.error(error),
     }
-    if node.identity_error().is_some_and(|error| error.kind == ErrorKind::Closed)
+    if node
+        .identity_error()
+        .is_some_and(|error| error.kind == ErrorKind::Closed)
         && is_new
         && security.login.as_ref().is_none_or(|login| login.is_kerberos())
         && let Ok(mut new_pooled) = Box::pin(context.connect(&node)).await
-        && let Some(reason) = new_pooled.connection.closing_reason(&node.endpoint.host, security).await
+        && let Some(reason) = new_pooled
+            .connection
+            .closing_reason(&node.endpoint.host, security)
+            .await
     {
         match kind {
             NodeKind::Broker => node.metadata.result = Err(reason),
@@ -287,7 +342,10 @@ async fn read_broker<N: Network>(
     listed_id: Option<NodeId>,
 ) {
     let (plan, last) = (&context.plan, &context.pool.last_brokers);
-    let is_first = plan.brokers.first().is_some_and(|first| first.endpoint == node.endpoint);
+    let is_first = plan
+        .brokers
+        .first()
+        .is_some_and(|first| first.endpoint == node.endpoint);
     let needs_configs = node.needs_configs(plan.depth) || is_first && plan.must_find_controllers();
     let request = ConfigRequest::new(plan.depth, plan.all_settings);
     if let Some(id) = node.configured_id.or(listed_id).filter(|_| needs_configs) {
@@ -331,7 +389,11 @@ async fn read_controller<S: ByteStream>(
     listed_id: Option<NodeId>,
     depth: Depth,
 ) {
-    if let Some(id) = node.configured_id.or(listed_id).filter(|_| node.needs_configs(depth) && !pooled.is_denied) {
+    if let Some(id) = node
+        .configured_id
+        .or(listed_id)
+        .filter(|_| node.needs_configs(depth) && !pooled.is_denied)
+    {
         let request = ConfigRequest::new(depth, false);
         let configs;
         (node.quorum, configs) = pooled.connection.quorum_and_configs(id, request.names()).await;
@@ -361,7 +423,11 @@ type Opened<S> = (Response<ApiVersions>, Option<PooledConnection<S>>);
 /// are tried as well. The first one keeps the whole timeout, because a slow node needs it.
 async fn connect<N: Network>(context: &ProbeContext<N>, node: &Node) -> Opened<N::Stream> {
     let newer = async {
-        let interval = if context.security(node).tls.is_some() { TLS_RETRY_INTERVAL } else { RETRY_INTERVAL };
+        let interval = if context.security(node).tls.is_some() {
+            TLS_RETRY_INTERVAL
+        } else {
+            RETRY_INTERVAL
+        };
         let mut attempts = interval_at(Instant::now() + interval, interval);
         loop {
             attempts.tick().await;
@@ -385,7 +451,12 @@ async fn reuse_or_open<N: Network>(context: &ProbeContext<N>, node: &Node) -> Op
     if let Some(mut pooled) = context.acquire(node) {
         let response = stopwatch.answer(pooled.connection.api_versions().await);
         // An error can be due to the old connection, so retry on a new one. After a timeout, don't wait again.
-        if response.result.as_ref().err().is_none_or(|error| error.kind == ErrorKind::TimedOut) {
+        if response
+            .result
+            .as_ref()
+            .err()
+            .is_none_or(|error| error.kind == ErrorKind::TimedOut)
+        {
             return (response, Some(pooled));
         }
     }
@@ -399,7 +470,9 @@ async fn open<N: Network>(context: &ProbeContext<N>, node: &Node) -> Opened<N::S
         Err(error) => return (stopwatch.error(error), None),
     };
     let mut response = pooled.connection.api_versions().await;
-    response.result = response.result.map_err(|error| with_client_cert_hint(error, context.security(node)));
+    response.result = response
+        .result
+        .map_err(|error| with_client_cert_hint(error, context.security(node)));
     (stopwatch.answer(response), Some(pooled))
 }
 

@@ -15,12 +15,17 @@ const TIMEOUT: Duration = Duration::from_secs(3);
 type Responses = Vec<(NodeKey, Response<Vec<Reassignment>>)>;
 
 pub(crate) fn has_reassignment(nodes: &Nodes) -> bool {
-    nodes.values().flat_map(|node| &node.reassignments.result).any(|reassignments| !reassignments.is_empty())
+    nodes
+        .values()
+        .flat_map(|node| &node.reassignments.result)
+        .any(|reassignments| !reassignments.is_empty())
 }
 
 /// A former leader can still claim to lead.
 pub(super) fn leaders(nodes: &Nodes) -> impl Iterator<Item = &Node> {
-    nodes.values().filter(|node| node.node_kind == NodeKind::Controller && node.quorum_info().is_some())
+    nodes
+        .values()
+        .filter(|node| node.node_kind == NodeKind::Controller && node.quorum_info().is_some())
 }
 
 /// The broker that is reported as the controller. A KRaft broker only forwards the request to the leader, so it is used
@@ -35,7 +40,10 @@ pub(super) fn broker(nodes: &Nodes) -> Option<&Node> {
         Some(Role::ZookeeperBroker) => !is_quorum_down || !node.versions().is_some_and(ApiVersions::has_migration_flag),
         _ => is_leader_hidden,
     };
-    let mut brokers = nodes.values().filter(knows_reassignments).filter(|node| broker_metadata(node).is_some());
+    let mut brokers = nodes
+        .values()
+        .filter(knows_reassignments)
+        .filter(|node| broker_metadata(node).is_some());
     brokers.find(|node| node.own_id().is_some_and(|id| controller_ids.contains(&id)))
 }
 
@@ -44,8 +52,13 @@ pub(super) async fn read<N: Network>(context: &ProbeContext<N>, sources: Vec<Nod
     let mut responses = Vec::new();
     for node in sources {
         let stopwatch = Stopwatch::start();
-        let response = context.with_connection(&node, async |connection| connection.reassignments(TIMEOUT).await).await;
-        responses.push(((node.node_kind, node.endpoint), response.unwrap_or_else(|error| stopwatch.error(error))));
+        let response = context
+            .with_connection(&node, async |connection| connection.reassignments(TIMEOUT).await)
+            .await;
+        responses.push((
+            (node.node_kind, node.endpoint),
+            response.unwrap_or_else(|error| stopwatch.error(error)),
+        ));
     }
     responses
 }

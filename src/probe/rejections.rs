@@ -40,7 +40,8 @@ struct Record {
 
 impl Record {
     fn is_proven(&self) -> bool {
-        self.accepted.is_some_and(|accepted| accepted.elapsed() < PROOF_LIFETIME)
+        self.accepted
+            .is_some_and(|accepted| accepted.elapsed() < PROOF_LIFETIME)
     }
 
     fn objection(&self, peer: &str) -> Option<Error> {
@@ -61,7 +62,9 @@ impl Rejections {
         login: impl Future<Output = Result<T, Error>>,
     ) -> Result<T, Error> {
         let turn = Arc::clone(&self.records().entry(key).or_default().turn);
-        let mut turn = timeout_at(deadline.min(Instant::now() + TURN_MAX), turn.lock_owned()).await.ok();
+        let mut turn = timeout_at(deadline.min(Instant::now() + TURN_MAX), turn.lock_owned())
+            .await
+            .ok();
         let (objection, is_proven) = {
             let mut records = self.records();
             let record = records.entry(key).or_default();
@@ -85,7 +88,9 @@ impl Rejections {
 
     /// Whether only a new login at another node can lift a rejection.
     pub(crate) fn need_proof(&self, kind: NodeKind, credentials: Fingerprint) -> bool {
-        self.records().get(&(Audience::Nodes(kind), credentials)).is_some_and(|record| !record.errors.is_empty())
+        self.records()
+            .get(&(Audience::Nodes(kind), credentials))
+            .is_some_and(|record| !record.errors.is_empty())
     }
 
     fn records(&self) -> MutexGuard<'_, BTreeMap<(Audience, Fingerprint), Record>> {

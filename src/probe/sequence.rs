@@ -44,22 +44,38 @@ pub(super) async fn run<N: Network>(context: &Arc<ProbeContext<N>>) -> Probe {
         cluster_identity::read_controller_configs(context, &mut collector.nodes).await;
         probe_named_leader(&mut collector).await;
         let (nodes, ended) = (collector.nodes.into_values().collect(), Timestamp::now());
-        return Probe { began, ended, nodes, ..Probe::default() };
+        return Probe {
+            began,
+            ended,
+            nodes,
+            ..Probe::default()
+        };
     }
     let proof = complete_quorum(&mut collector).await;
     let target = zookeeper::target(&collector.nodes, plan);
     let zookeeper = Box::pin(read_side_by_side(context, &mut collector.nodes, proof, target.as_ref())).await;
     probe_registered_brokers(&mut collector, &zookeeper).await;
-    let Collector { mut nodes, mut scrapes, .. } = collector;
+    let Collector {
+        mut nodes, mut scrapes, ..
+    } = collector;
     mechanisms::read(context, &mut nodes).await;
     if plan.depth == Depth::Stage {
         topics::read_for_stage(context, &mut nodes).await;
     }
-    let configs = TopicConfigs { context, zookeeper: target.iter().flatten().next(), znodes: &zookeeper };
+    let configs = TopicConfigs {
+        context,
+        zookeeper: target.iter().flatten().next(),
+        znodes: &zookeeper,
+    };
     let (mut epochs, mut ids) = Default::default();
     if plan.depth >= Depth::Health {
         let partitions = controller_epochs::partitions(&nodes);
-        let of_zookeeper = Box::pin(controller_epochs::read(context, partitions, configs.zookeeper, &zookeeper));
+        let of_zookeeper = Box::pin(controller_epochs::read(
+            context,
+            partitions,
+            configs.zookeeper,
+            &zookeeper,
+        ));
         (epochs, ()) = tokio::join!(of_zookeeper, leader_epochs::read(context, &mut nodes));
         configs.read_min_isr(&mut nodes).await;
         configs.read_throttled_replicas(&mut nodes).await;
@@ -155,8 +171,10 @@ async fn read_controllers<N: Network>(
     let of_controllers = async {
         let needs_checks = metadata_log::read(context, controllers, names).await;
         _ = log_is_read.set(());
-        let leaders =
-            reassignments::leaders(controllers).filter(|_| context.plan.depth >= Depth::Health).cloned().collect();
+        let leaders = reassignments::leaders(controllers)
+            .filter(|_| context.plan.depth >= Depth::Health)
+            .cloned()
+            .collect();
         let checks = async {
             if needs_checks {
                 metadata_log::check_controllers(context, controllers, names.cluster_id.as_ref()).await;
@@ -179,9 +197,13 @@ async fn probe_registered_brokers<N: Network>(collector: &mut Collector<'_, N>, 
     }
     collector.collect().await;
     let nodes = &mut collector.nodes;
-    if nodes.values().any(|node| node.found == Some(DiscoveredVia::Log) && node.metadata.result.is_ok()) {
-        let was_asked =
-            nodes.values().any(|node| node.node_kind == NodeKind::Broker && !node.reassignments.was_skipped());
+    if nodes
+        .values()
+        .any(|node| node.found == Some(DiscoveredVia::Log) && node.metadata.result.is_ok())
+    {
+        let was_asked = nodes
+            .values()
+            .any(|node| node.node_kind == NodeKind::Broker && !node.reassignments.was_skipped());
         let controller = reassignments::broker(nodes).filter(|_| !was_asked).cloned();
         read_partitions(collector.context, nodes, controller).await;
     }
@@ -190,7 +212,10 @@ async fn probe_registered_brokers<N: Network>(collector: &mut Collector<'_, N>, 
 /// A controller of Kafka 4 keeps naming its last leader until another one is elected (KIP-996).
 async fn probe_named_leader<N: Network>(collector: &mut Collector<'_, N>) {
     let followers = collector.nodes.values().filter(|node| node.quorum_info().is_none());
-    let Some(leader) = followers.flat_map(|node| &node.cluster_check.result).find_map(|check| check.leader) else {
+    let Some(leader) = followers
+        .flat_map(|node| &node.cluster_check.result)
+        .find_map(|check| check.leader)
+    else {
         return;
     };
     for (address, discovered_via) in discovery::controllers(&collector.nodes, &collector.context.plan) {
@@ -215,5 +240,7 @@ async fn discover_controllers<N: Network>(collector: &mut Collector<'_, N>) {
 }
 
 fn is_quorum_old<N: Network>(collector: &Collector<'_, N>) -> bool {
-    collector.first_controller.is_some_and(|responded| responded.elapsed() > LEADER_AGE_MAX)
+    collector
+        .first_controller
+        .is_some_and(|responded| responded.elapsed() > LEADER_AGE_MAX)
 }

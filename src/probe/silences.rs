@@ -22,9 +22,15 @@ pub(crate) struct Silences {
 impl Silences {
     /// The earlier error of this peer, on this port or on the other port of a combined node.
     pub(super) fn error(&self, id: Option<NodeId>, endpoint: &Endpoint) -> Option<Error> {
-        let of_other_port =
-            || self.peers.iter().find(|(other, it)| id.is_some() && it.0 == id && other.host == endpoint.host);
-        self.peers.get(endpoint).or_else(|| Some(of_other_port()?.1)).map(|(_, error)| error.clone())
+        let of_other_port = || {
+            self.peers
+                .iter()
+                .find(|(other, it)| id.is_some() && it.0 == id && other.host == endpoint.host)
+        };
+        self.peers
+            .get(endpoint)
+            .or_else(|| Some(of_other_port()?.1))
+            .map(|(_, error)| error.clone())
     }
 
     pub(super) fn add(&mut self, id: Option<NodeId>, endpoint: &Endpoint, error: &Error) {

@@ -156,7 +156,11 @@ impl Probe {
         self.nodes_of(NodeKind::Broker).map(move |node| {
             let listed = node.metadata.result.as_ref().ok().and_then(|Metadata { brokers, .. }| {
                 let index = || brokers.iter().rev().map(|(id, endpoint)| (endpoint, *id)).collect();
-                lists.entry(Arc::as_ptr(brokers)).or_insert_with(index).get(&node.endpoint).copied()
+                lists
+                    .entry(Arc::as_ptr(brokers))
+                    .or_insert_with(index)
+                    .get(&node.endpoint)
+                    .copied()
             });
             (node.configured_id.or(listed), node)
         })
@@ -165,12 +169,19 @@ impl Probe {
     /// Distinct lists only: identical lists share one allocation.
     pub fn broker_lists(&self) -> impl Iterator<Item = &BrokerList> {
         let mut known_lists = HashSet::new();
-        let lists = self.nodes.iter().flat_map(|node| &node.metadata.result).map(|metadata| &metadata.brokers);
+        let lists = self
+            .nodes
+            .iter()
+            .flat_map(|node| &node.metadata.result)
+            .map(|metadata| &metadata.brokers);
         lists.filter(move |list| known_lists.insert(Arc::as_ptr(list)))
     }
 
     fn broker_lists_mut(&mut self) -> impl Iterator<Item = &mut BrokerList> {
-        self.nodes.iter_mut().flat_map(|node| &mut node.metadata.result).map(|metadata| &mut metadata.brokers)
+        self.nodes
+            .iter_mut()
+            .flat_map(|node| &mut node.metadata.result)
+            .map(|metadata| &mut metadata.brokers)
     }
 }
 
@@ -289,7 +300,9 @@ impl Node {
     /// Without an authorizer, a broker hides nothing. Kafka reports an unset value as an empty one.
     pub fn has_no_authorizer(&self) -> bool {
         let configs = self.configs.result.as_ref().ok();
-        configs.and_then(|configs| configs.reported("authorizer.class.name")).is_some_and(str::is_empty)
+        configs
+            .and_then(|configs| configs.reported("authorizer.class.name"))
+            .is_some_and(str::is_empty)
     }
 
     /// `None` if the node did not respond.

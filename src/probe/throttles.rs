@@ -12,10 +12,14 @@ pub struct Side {
     pub replicas: &'static str,
 }
 
-pub const LEADER: Side =
-    Side { rate: "leader.replication.throttled.rate", replicas: "leader.replication.throttled.replicas" };
-pub const FOLLOWER: Side =
-    Side { rate: "follower.replication.throttled.rate", replicas: "follower.replication.throttled.replicas" };
+pub const LEADER: Side = Side {
+    rate: "leader.replication.throttled.rate",
+    replicas: "leader.replication.throttled.replicas",
+};
+pub const FOLLOWER: Side = Side {
+    rate: "follower.replication.throttled.rate",
+    replicas: "follower.replication.throttled.replicas",
+};
 
 impl Side {
     /// Kafka ignores a rate in the properties file. Some releases hide the value like that of a password.

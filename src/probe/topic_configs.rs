@@ -46,7 +46,11 @@ impl<N: Network> TopicConfigs<'_, N> {
     /// For topics with a replica out of sync. Before a stop, for all topics that can lose a replica and stay online.
     pub(crate) async fn read_min_isr(&self, nodes: &mut Nodes) {
         let (mut topics, mut degraded) = (BTreeSet::new(), BTreeSet::new());
-        for set in nodes.values().flat_map(|node| &node.topics.result).flat_map(Topics::typical_replica_sets) {
+        for set in nodes
+            .values()
+            .flat_map(|node| &node.topics.result)
+            .flat_map(Topics::typical_replica_sets)
+        {
             if set.in_sync.len() < set.replicas.len() {
                 degraded.insert(set.topic);
                 topics.insert(set.topic);
@@ -63,14 +67,22 @@ impl<N: Network> TopicConfigs<'_, N> {
         let mut known = reusable.map(|(_, values)| values).unwrap_or_default();
         known.retain(|it| !degraded.contains(&it.topic) && topics.remove(&it.topic));
         let topics: Vec<Arc<str>> = topics.into_iter().cloned().collect();
-        let Some((key, response)) = self.read(nodes, &topics, Request::MinIsr).await else { return };
-        let result = response.result.and_then(|values| any_permitted([known, values.min_isr].concat()));
+        let Some((key, response)) = self.read(nodes, &topics, Request::MinIsr).await else {
+            return;
+        };
+        let result = response
+            .result
+            .and_then(|values| any_permitted([known, values.min_isr].concat()));
         if let (Ok(values), true) = (&result, self.context.plan.interruptions && !is_reused) {
             *history.min_isr() = Some((Instant::now() + began.elapsed() * REUSE_FACTOR, values.clone()));
         }
         if let Some(node) = nodes.get_mut(&key) {
-            node.min_isr =
-                Response { result, at: response.at, latency_us: response.latency_us, version: response.version };
+            node.min_isr = Response {
+                result,
+                at: response.at,
+                latency_us: response.latency_us,
+                version: response.version,
+            };
         }
     }
 
@@ -80,7 +92,10 @@ impl<N: Network> TopicConfigs<'_, N> {
             return;
         }
         let (history, are_all) = (&self.context.pool.history, self.context.plan.interruptions);
-        let sets = nodes.values().flat_map(|node| &node.topics.result).flat_map(Topics::typical_replica_sets);
+        let sets = nodes
+            .values()
+            .flat_map(|node| &node.topics.result)
+            .flat_map(Topics::typical_replica_sets);
         let sets = sets.filter(|set| are_all || set.in_sync.len() < set.replicas.len());
         let topics = Vec::from_iter(sets.map(|set| Arc::clone(set.topic)).collect::<BTreeSet<_>>());
         if topics.is_empty() {
@@ -91,9 +106,15 @@ impl<N: Network> TopicConfigs<'_, N> {
         let result = if let Some((_, settings)) = reusable {
             Ok(settings)
         } else {
-            let result = self.settings(nodes, &topics, &[LEADER.replicas, FOLLOWER.replicas]).await;
+            let result = self
+                .settings(nodes, &topics, &[LEADER.replicas, FOLLOWER.replicas])
+                .await;
             let until = Instant::now() + began.elapsed() * REUSE_FACTOR;
-            *history.throttled_replicas() = result.clone().ok().filter(|_| are_all).map(|settings| (until, settings));
+            *history.throttled_replicas() = result
+                .clone()
+                .ok()
+                .filter(|_| are_all)
+                .map(|settings| (until, settings));
             result
         };
         if let Some(node) = nodes.values_mut().find(|node| node.topics.result.is_ok()) {
@@ -124,7 +145,11 @@ impl<N: Network> TopicConfigs<'_, N> {
                 Ok(registration) => {
                     let response = self.send(broker, topics, request, registration).await;
                     // The next broker would time out, too, if the cause is in ZooKeeper.
-                    let is_final = response.result.as_ref().err().is_none_or(|error| error.kind != ErrorKind::Closed);
+                    let is_final = response
+                        .result
+                        .as_ref()
+                        .err()
+                        .is_none_or(|error| error.kind != ErrorKind::Closed);
                     (stopwatch.answer(response), is_final)
                 }
                 Err(reason) => (stopwatch.error(withheld(request, &reason)), false),
@@ -150,7 +175,10 @@ impl<N: Network> TopicConfigs<'_, N> {
         };
         let registration = zookeeper::registration(self.context, &znodes.server, target, id).await;
         let Some(registration) = registration.map_err(|error| as_zookeeper_error(&error))? else {
-            return Err(Error::new(ErrorKind::ZookeeperFailed, format!("broker {id} has no session in ZooKeeper")));
+            return Err(Error::new(
+                ErrorKind::ZookeeperFailed,
+                format!("broker {id} has no session in ZooKeeper"),
+            ));
         };
         if self.context.pool.history.timed_out().get(&broker.endpoint) == Some(&registration) {
             return Err(Error::new(ErrorKind::TimedOut, "an earlier request timed out"));
@@ -177,7 +205,11 @@ impl<N: Network> TopicConfigs<'_, N> {
                 Ok(used) => version = used,
                 Err(error) => {
                     if let Some(registration) = registration.filter(|_| error.kind == ErrorKind::TimedOut) {
-                        self.context.pool.history.timed_out().insert(broker.endpoint.clone(), registration);
+                        self.context
+                            .pool
+                            .history
+                            .timed_out()
+                            .insert(broker.endpoint.clone(), registration);
                     }
                     return stopwatch.error(error);
                 }
@@ -213,7 +245,11 @@ impl Values {
 
 fn any_permitted(values: Vec<MinIsr>) -> Result<Vec<MinIsr>, Error> {
     let is_denied = !values.is_empty() && values.iter().all(|it| it.min_isr.is_none());
-    if is_denied { Err(DescribeConfigsRequest::error(TOPIC_AUTHORIZATION_FAILED)) } else { Ok(values) }
+    if is_denied {
+        Err(DescribeConfigsRequest::error(TOPIC_AUTHORIZATION_FAILED))
+    } else {
+        Ok(values)
+    }
 }
 
 fn withheld(request: Request, reason: &Error) -> Error {
@@ -221,6 +257,9 @@ fn withheld(request: Request, reason: &Error) -> Error {
         Request::MinIsr => "min.insync.replicas of topics wasn't",
         Request::Settings(_) => "the settings of topics weren't",
     };
-    let message = format!("{settings} read, because the broker might not reach ZooKeeper ({})", reason.message);
+    let message = format!(
+        "{settings} read, because the broker might not reach ZooKeeper ({})",
+        reason.message
+    );
     Error::new(reason.kind, message)
 }

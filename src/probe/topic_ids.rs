@@ -43,7 +43,10 @@ pub(super) async fn read<N: Network>(
         return response;
     }
     let stopwatch = Stopwatch::start();
-    let response = stopwatch.finish(source.topics.version, compare(context, nodes, source, target, znodes).await);
+    let response = stopwatch.finish(
+        source.topics.version,
+        compare(context, nodes, source, target, znodes).await,
+    );
     if response.result.as_ref().is_ok_and(is_reusable) {
         *history.topic_ids() = Some((Instant::now() + began.elapsed() * REUSE_FACTOR, response.clone()));
     }
@@ -53,11 +56,18 @@ pub(super) async fn read<N: Network>(
 /// A ZooKeeper broker comes first, because the replicas of such brokers are compared with its ids.
 fn source(nodes: &Nodes) -> Option<&Node> {
     let has_ids = |node: &&Node| node.topics.result.is_ok() && node.topics.version >= FIRST_WITH_TOPIC_ID;
-    nodes.values().filter(has_ids).min_by_key(|node| node.role() != Some(Role::ZookeeperBroker))
+    nodes
+        .values()
+        .filter(has_ids)
+        .min_by_key(|node| node.role() != Some(Role::ZookeeperBroker))
 }
 
 fn is_reusable(ids: &TopicIds) -> bool {
-    let mut errors = ids.brokers.values().filter_map(|result| result.as_ref().err()).chain(&ids.zookeeper_error);
+    let mut errors = ids
+        .brokers
+        .values()
+        .filter_map(|result| result.as_ref().err())
+        .chain(&ids.zookeeper_error);
     ids.suspects.is_empty() && errors.all(|error| !error.kind.is_lost())
 }
 
@@ -80,13 +90,20 @@ async fn compare<N: Network>(
         (Ok(target), Ok(znodes)) if znodes.has_cluster_of(&source.metadata) => {
             zookeeper::topic_znodes(context, &znodes.server, target, &topics, is_suspect).await
         }
-        _ => Err(Error::new(ErrorKind::NotAsked, "the ZooKeeper of this cluster wasn't read")),
+        _ => Err(Error::new(
+            ErrorKind::NotAsked,
+            "the ZooKeeper of this cluster wasn't read",
+        )),
     };
     let zookeeper_error = stored.as_ref().err().cloned();
     let mut stored = stored.unwrap_or_default();
     let mut suspects = Vec::new();
     if !stored.is_empty() || !refused.is_empty() {
-        let lasting: BTreeSet<[u8; 16]> = read_topics(context, source).await?.iter().map(|topic| topic.id).collect();
+        let lasting: BTreeSet<[u8; 16]> = read_topics(context, source)
+            .await?
+            .iter()
+            .map(|topic| topic.id)
+            .collect();
         for topic in topics.iter().filter(|topic| lasting.contains(&topic.id)) {
             let znode = stored.remove(&topic.name);
             if znode.is_some() || refused.contains(&topic.id) {
@@ -94,12 +111,23 @@ async fn compare<N: Network>(
             }
         }
     }
-    let brokers = refusals.into_iter().map(|(broker, result)| (broker, result.map(drop))).collect();
-    Ok(TopicIds { suspects, zookeeper_error, brokers, topics })
+    let brokers = refusals
+        .into_iter()
+        .map(|(broker, result)| (broker, result.map(drop)))
+        .collect();
+    Ok(TopicIds {
+        suspects,
+        zookeeper_error,
+        brokers,
+        topics,
+    })
 }
 
 async fn read_topics<N: Network>(context: &ProbeContext<N>, broker: &Node) -> Result<Vec<IdentifiedTopic>, Error> {
-    context.with_connection(broker, async |connection| connection.identified_topics().await).await?.result
+    context
+        .with_connection(broker, async |connection| connection.identified_topics().await)
+        .await?
+        .result
 }
 
 /// A KRaft broker isn't asked, because it renames a replica with another id when it starts.
@@ -110,11 +138,21 @@ async fn ask_brokers<N: Network>(
 ) -> Refusals {
     let mut assigned: BTreeMap<NodeId, Vec<PartitionId>> = BTreeMap::new();
     let is_asked = |node: &&Node| node.role() == Some(Role::ZookeeperBroker) && broker_metadata(node).is_some();
-    let brokers: BTreeMap<NodeId, &Node> =
-        nodes.values().filter(is_asked).filter_map(|node| Some((node.own_id()?, node))).collect();
+    let brokers: BTreeMap<NodeId, &Node> = nodes
+        .values()
+        .filter(is_asked)
+        .filter_map(|node| Some((node.own_id()?, node)))
+        .collect();
     for topic in topics {
-        for replica in topic.replicas.iter().filter(|replica| brokers.contains_key(&replica.broker)) {
-            assigned.entry(replica.broker).or_default().push((topic.id, replica.index));
+        for replica in topic
+            .replicas
+            .iter()
+            .filter(|replica| brokers.contains_key(&replica.broker))
+        {
+            assigned
+                .entry(replica.broker)
+                .or_default()
+                .push((topic.id, replica.index));
         }
     }
     let (mut running, mut refusals) = (JoinSet::new(), Refusals::new());
@@ -150,5 +188,11 @@ fn suspect(topic: &IdentifiedTopic, znode: Option<TopicZnode>, refusals: &Refusa
             refusing.extend(refused.contains(&(topic.id, replica.index)).then_some(*replica));
         }
     }
-    SuspectTopic { name: Arc::clone(&topic.name), id: uuid(topic.id), znode, asked, refusing }
+    SuspectTopic {
+        name: Arc::clone(&topic.name),
+        id: uuid(topic.id),
+        znode,
+        asked,
+        refusing,
+    }
 }

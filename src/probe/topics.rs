@@ -27,10 +27,15 @@ pub(crate) async fn read_for_health<N: Network>(context: &Arc<ProbeContext<N>>, 
     }
     // Read before the topics, so that a new topic isn't taken for a hidden one.
     let existing = log_dirs::read(context, nodes).await;
-    let mut tasks: Vec<_> =
-        sources(nodes).map(|node| read_node(Arc::clone(context), node.clone(), existing.clone())).collect();
+    let mut tasks: Vec<_> = sources(nodes)
+        .map(|node| read_node(Arc::clone(context), node.clone(), existing.clone()))
+        .collect();
     while !tasks.is_empty() {
-        let at_once = if context.plan.content == ContentPlan::Kept { 1 } else { tasks.len() };
+        let at_once = if context.plan.content == ContentPlan::Kept {
+            1
+        } else {
+            tasks.len()
+        };
         store_updates(context, nodes, tasks.drain(..at_once).collect()).await;
     }
     share_placement(nodes);
@@ -38,7 +43,10 @@ pub(crate) async fn read_for_health<N: Network>(context: &Arc<ProbeContext<N>>, 
 
 /// The brokers usually agree, and one copy needs 200 bytes for each topic.
 fn share_placement(nodes: &mut Nodes) {
-    let mut lists = nodes.values_mut().flat_map(|node| &mut node.topics.result).flat_map(|it| &mut it.placement);
+    let mut lists = nodes
+        .values_mut()
+        .flat_map(|node| &mut node.topics.result)
+        .flat_map(|it| &mut it.placement);
     if let (Some(first), Some(second)) = (lists.next(), lists.next())
         && first == second
     {
@@ -53,8 +61,13 @@ fn waiting_broker(nodes: &Nodes) -> Option<&Node> {
         let flag = node.versions().and_then(|versions| versions.zk_migration_ready);
         on_zookeeper(node) && flag == Some(true)
     };
-    let is_done = nodes.values().flat_map(|node| &node.log.result).any(|log| !log.awaits_migration());
-    let broker = nodes.values().find(|node| on_zookeeper(node) && broker_metadata(node).is_some());
+    let is_done = nodes
+        .values()
+        .flat_map(|node| &node.log.result)
+        .any(|log| !log.awaits_migration());
+    let broker = nodes
+        .values()
+        .find(|node| on_zookeeper(node) && broker_metadata(node).is_some());
     broker.filter(|_| !is_done && nodes.values().any(in_migration))
 }
 
@@ -73,8 +86,10 @@ fn sources(nodes: &Nodes) -> impl Iterator<Item = &Node> {
     let mut brokers = nodes.values().filter(|node| broker_metadata(node).is_some());
     let first = brokers.next();
     let has_other_role = |node: &&Node| first.is_some_and(|first| node.role() != first.role());
-    let second =
-        brokers.clone().find(has_other_role).or_else(|| brokers.clone().find(|node| is_zookeeper_controller(node)));
+    let second = brokers
+        .clone()
+        .find(has_other_role)
+        .or_else(|| brokers.clone().find(|node| is_zookeeper_controller(node)));
     first.into_iter().chain(second.or_else(|| brokers.next()))
 }
 
@@ -97,7 +112,9 @@ async fn read_node<N: Network>(
     existing: Option<BTreeSet<Arc<str>>>,
 ) -> Node {
     let stopwatch = Stopwatch::start();
-    let response = context.with_connection(&node, async |connection| topics(connection, existing).await).await;
+    let response = context
+        .with_connection(&node, async |connection| topics(connection, existing).await)
+        .await;
     node.topics = response.unwrap_or_else(|error| stopwatch.error(error));
     node
 }
@@ -106,7 +123,9 @@ async fn topics<S: ByteStream>(
     connection: &mut Connection<S>,
     mut existing: Option<BTreeSet<Arc<str>>>,
 ) -> Response<Topics> {
-    let mut response = connection.topics(existing.as_mut().unwrap_or(&mut BTreeSet::new())).await;
+    let mut response = connection
+        .topics(existing.as_mut().unwrap_or(&mut BTreeSet::new()))
+        .await;
     if let (Ok(topics), Some(unlisted)) = (&mut response.result, existing) {
         match hidden_topics(connection, &Vec::from_iter(unlisted)).await {
             Ok(hidden) => topics.hidden = Some(hidden),

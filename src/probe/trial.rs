@@ -65,17 +65,32 @@ pub struct Present {
 
 impl Present {
     pub async fn read<N: Network>(pool: &Arc<ConnectionPool<N>>, plan: &Plan, around: &Surroundings<'_>) -> Self {
-        let context = ProbeContext { pool: Arc::clone(pool), plan: plan.clone(), limits: limits(plan) };
-        let source = around.node.map(|node| (around.id, node)).or_else(|| around.brokers.first().copied());
+        let context = ProbeContext {
+            pool: Arc::clone(pool),
+            plan: plan.clone(),
+            limits: limits(plan),
+        };
+        let source = around
+            .node
+            .map(|node| (around.id, node))
+            .or_else(|| around.brokers.first().copied());
         let mut reported = Response::default();
         if let Some((id, node)) = source {
-            let response =
-                context.with_connection(node, async |connection| connection.reported_settings(id).await).await;
+            let response = context
+                .with_connection(node, async |connection| connection.reported_settings(id).await)
+                .await;
             reported = response.unwrap_or_else(|error| Stopwatch::start().error(error));
         }
         let directories = disks::identify(&former_directories(&reported, around));
-        let process = directories.iter().filter(|it| is_own(it, around)).find_map(|it| Process::using(&it.path));
-        Self { reported, directories, process }
+        let process = directories
+            .iter()
+            .filter(|it| is_own(it, around))
+            .find_map(|it| Process::using(&it.path));
+        Self {
+            reported,
+            directories,
+            process,
+        }
     }
 
     /// Tries the lines alone, and also returns the whole configuration. Without `overrides`, the node keeps its own.
@@ -88,7 +103,9 @@ impl Present {
         let process = self.process.as_ref();
         let overrides = overrides.map(<[_]>::to_vec).or_else(|| process.map(Process::overrides));
         let variables = process.map(Process::variables).unwrap_or_default();
-        let file = file.clone().started_with(overrides.as_deref().unwrap_or_default(), variables);
+        let file = file
+            .clone()
+            .started_with(overrides.as_deref().unwrap_or_default(), variables);
         let (mut settings, is_running) = (file.settings(|name| self.is_public(name)), around.node.is_some());
         let mut reported = self.reported.clone();
         if let Ok(reported) = &mut reported.result {
@@ -97,7 +114,10 @@ impl Present {
             reported.iter_mut().for_each(ReportedSetting::hide_secret);
             settings.lines.extend(lines_of_image(&file, &settings, reported));
         }
-        let listeners = settings.logins_without_line(settings.mode()).into_iter().map(|login| login.listener);
+        let listeners = settings
+            .logins_without_line(settings.mode())
+            .into_iter()
+            .map(|login| login.listener);
         let compare = |started: ServerProperties| SinceStart {
             changed: started.changed_names(&file),
             loses_rights: started.loses_rights_in(&file),
@@ -115,7 +135,10 @@ impl Present {
             settings,
             reported,
             is_running,
-            since_start: process.filter(|_| !file.is_of_container()).and_then(Process::started_file).map(compare),
+            since_start: process
+                .filter(|_| !file.is_of_container())
+                .and_then(Process::started_file)
+                .map(compare),
             unresolved: file.unresolved(),
             traits: traits.into_iter().flatten().collect(),
             ..Trial::default()
@@ -124,7 +147,12 @@ impl Present {
     }
 
     fn is_public(&self, name: &str) -> bool {
-        let mut settings = self.reported.result.iter().flatten().filter(|setting| setting.is_public());
+        let mut settings = self
+            .reported
+            .result
+            .iter()
+            .flatten()
+            .filter(|setting| setting.is_public());
         settings.any(|setting| setting.name == name || Some(setting.name.as_str()) == without_listener(name))
     }
 
@@ -138,17 +166,29 @@ impl Present {
 
 /// What the scripts of a container image have added for the running node, they will add again.
 fn lines_of_image(file: &ServerProperties, settings: &Settings, reported: &[ReportedSetting]) -> Vec<Line> {
-    let added =
-        reported.iter().filter(|it| it.is_in_file && !settings.has(&it.name) && file.may_come_from_image(&it.name));
+    let added = reported
+        .iter()
+        .filter(|it| it.is_in_file && !settings.has(&it.name) && file.may_come_from_image(&it.name));
     added
-        .map(|it| Line { number: FROM_IMAGE, name: it.name.clone(), value: it.in_file.clone(), is_padded: false })
+        .map(|it| Line {
+            number: FROM_IMAGE,
+            name: it.name.clone(),
+            value: it.in_file.clone(),
+            is_padded: false,
+        })
         .collect()
 }
 
 fn former_directories<'a>(reported: &'a Response<Vec<ReportedSetting>>, around: &'a Surroundings<'_>) -> Vec<&'a str> {
     let value = |name| {
-        let setting = reported.result.iter().flatten().find(|it| it.name == name && around.node.is_some());
-        setting.and_then(|it| it.in_file.as_deref().or(it.default.as_deref())).or_else(|| around.value(name))
+        let setting = reported
+            .result
+            .iter()
+            .flatten()
+            .find(|it| it.name == name && around.node.is_some());
+        setting
+            .and_then(|it| it.in_file.as_deref().or(it.default.as_deref()))
+            .or_else(|| around.value(name))
     };
     let mut directories = items(value(LOG_DIRS).or_else(|| value(LOG_DIR)).unwrap_or_default());
     directories.extend(value(METADATA_DIR).filter(|it| !directories.contains(it)));
@@ -164,27 +204,47 @@ fn is_own(directory: &Directory, around: &Surroundings<'_>) -> bool {
 
 /// The probe can have used up `--timeout`, and an attempt without time would look like a firewall.
 fn limits(plan: &Plan) -> Limits {
-    Limits { deadline: Instant::now() + plan.request_timeout * 3, request_timeout: plan.request_timeout }
+    Limits {
+        deadline: Instant::now() + plan.request_timeout * 3,
+        request_timeout: plan.request_timeout,
+    }
 }
 
 /// `None` if the resolver doesn't respond.
 async fn is_here(endpoint: &Endpoint, limits: Limits) -> Option<bool> {
-    timeout_at(limits.request_deadline(), is_own_host(&endpoint.host)).await.ok()?
+    timeout_at(limits.request_deadline(), is_own_host(&endpoint.host))
+        .await
+        .ok()?
 }
 
 /// A ZooKeeper broker loads its dynamic settings before it opens a listener, and Kafka hides their passwords.
 fn require_static(settings: &Settings, listener: &str, around: &Surroundings<'_>) -> Result<(), Obstacle> {
-    let secret_of_image = settings.lines.iter().find(|line| line.number == FROM_IMAGE && line.value.is_none());
+    let secret_of_image = settings
+        .lines
+        .iter()
+        .find(|line| line.number == FROM_IMAGE && line.value.is_none());
     if let Some(line) = secret_of_image.filter(|_| settings.protocol(listener) != Some("PLAINTEXT")) {
         return Err(Obstacle::NotTried(format!("only the image knows {}", line.name)));
     }
-    let Some(configs) = around.node.and_then(|node| node.configs.result.as_ref().ok()) else { return Ok(()) };
+    let Some(configs) = around.node.and_then(|node| node.configs.result.as_ref().ok()) else {
+        return Ok(());
+    };
     let prefix = of_listener(listener, "");
-    let is_about_login =
-        |name: &str| name.strip_prefix(&prefix).is_some_and(|it| it.contains("ssl.") || it.contains("sasl."));
-    let is_dynamic =
-        |name: &str| matches!(configs.source(name), Some(DYNAMIC_BROKER_CONFIG | DYNAMIC_DEFAULT_BROKER_CONFIG));
-    match configs.properties.iter().find(|(name, _)| is_about_login(name) && is_dynamic(name)) {
+    let is_about_login = |name: &str| {
+        name.strip_prefix(&prefix)
+            .is_some_and(|it| it.contains("ssl.") || it.contains("sasl."))
+    };
+    let is_dynamic = |name: &str| {
+        matches!(
+            configs.source(name),
+            Some(DYNAMIC_BROKER_CONFIG | DYNAMIC_DEFAULT_BROKER_CONFIG)
+        )
+    };
+    match configs
+        .properties
+        .iter()
+        .find(|(name, _)| is_about_login(name) && is_dynamic(name))
+    {
         Some((name, _)) if !settings.mode().is_kraft() => {
             Err(Obstacle::NotTried(format!("{name} is a dynamic setting")))
         }

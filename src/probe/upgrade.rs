@@ -38,12 +38,20 @@ const TOPIC_SETTINGS: &[&str] = &[
 const PARTITIONS_PER_REQUEST: usize = 250;
 
 pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, configs: &TopicConfigs<'_, N>, nodes: &mut Nodes) {
-    let Some((key, node)) = nodes.iter().find(|(_, node)| node.topics.result.is_ok()) else { return };
+    let Some((key, node)) = nodes.iter().find(|(_, node)| node.topics.result.is_ok()) else {
+        return;
+    };
     let (key, (responses, led)) = (key.clone(), read_settings(configs, nodes, node).await);
-    nodes.entry(key).and_modify(|node| node.upgrade = Some(Box::new(responses)));
-    let brokers = nodes.values().filter(|node| node.node_kind == NodeKind::Broker && node.versions().is_some());
+    nodes
+        .entry(key)
+        .and_modify(|node| node.upgrade = Some(Box::new(responses)));
+    let brokers = nodes
+        .values()
+        .filter(|node| node.node_kind == NodeKind::Broker && node.versions().is_some());
     let leaders = brokers.filter_map(|broker| Some((broker.clone(), led.get(&broker.own_id()?)?.clone())));
-    let tasks = leaders.map(|(broker, led)| read_timestamps(Arc::clone(context), broker, led)).collect();
+    let tasks = leaders
+        .map(|(broker, led)| read_timestamps(Arc::clone(context), broker, led))
+        .collect();
     store_updates(context, nodes, tasks).await;
 }
 
@@ -60,7 +68,9 @@ async fn read_settings<N: Network>(
         responses.zookeeper_has_config = stopwatch.finish(0, has_config);
     }
     let stopwatch = Stopwatch::start();
-    let Ok(mut pooled) = configs.context.connection(node).await else { return (responses, LedPartitions::new()) };
+    let Ok(mut pooled) = configs.context.connection(node).await else {
+        return (responses, LedPartitions::new());
+    };
     responses.cluster_defaults = pooled.connection.cluster_defaults(&[MIN_ISR]).await;
     let led = pooled.connection.led_partitions().await.result;
     configs.context.release(node, pooled);
@@ -90,7 +100,9 @@ async fn highest_timestamps<S: ByteStream>(
 
 async fn read_timestamps<N: Network>(context: Arc<ProbeContext<N>>, mut node: Node, led: Vec<(Arc<str>, i32)>) -> Node {
     let stopwatch = Stopwatch::start();
-    let result = context.with_connection(&node, async |connection| highest_timestamps(connection, &led).await).await;
+    let result = context
+        .with_connection(&node, async |connection| highest_timestamps(connection, &led).await)
+        .await;
     let response = match result.flatten() {
         Ok((version, timestamps)) => stopwatch.finish(version, Ok(timestamps)),
         Err(error) => stopwatch.error(error),

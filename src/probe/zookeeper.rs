@@ -67,9 +67,16 @@ impl ConnectString {
         };
         // ZooKeeper's client skips empty entries, which templates often write.
         let entries = servers.split(',').filter(|entry| !entry.trim().is_empty());
-        let servers = entries.map(server).collect::<Option<Vec<Endpoint>>>().filter(|servers| !servers.is_empty())?;
+        let servers = entries
+            .map(server)
+            .collect::<Option<Vec<Endpoint>>>()
+            .filter(|servers| !servers.is_empty())?;
         let chroot = chroot.trim_matches([' ', '/']);
-        let chroot = if chroot.is_empty() { String::new() } else { format!("/{chroot}") };
+        let chroot = if chroot.is_empty() {
+            String::new()
+        } else {
+            format!("/{chroot}")
+        };
         Some(Self { servers, chroot })
     }
 
@@ -128,10 +135,18 @@ pub(crate) fn target(nodes: &Nodes, plan: &Plan) -> Option<Result<Target, Error>
     }
     let mut releases = nodes.values().filter_map(|node| node.versions()?.releases());
     let has_reassignments = releases.any(|(oldest, _)| oldest.minor() < (2, 4));
-    let on_zookeeper = || nodes.values().filter(|node| is_on_zookeeper(node)).filter_map(Node::own_id).collect();
+    let on_zookeeper = || {
+        nodes
+            .values()
+            .filter(|node| is_on_zookeeper(node))
+            .filter_map(Node::own_id)
+            .collect()
+    };
     let checks_sessions = is_only_witness || plan.depth >= Depth::Health && nodes.values().any(writes_to_zookeeper);
     let brokers = || (plan.interruptions || checks_sessions || plan.content == ContentPlan::Always).then(on_zookeeper);
-    let users = nodes.values().filter(|node| writes_to_zookeeper(node) || is_on_zookeeper(node));
+    let users = nodes
+        .values()
+        .filter(|node| writes_to_zookeeper(node) || is_on_zookeeper(node));
     let clients = Arc::new(NodeHosts::new(users));
     let target = |address, uses_tls| Target {
         address,
@@ -141,14 +156,24 @@ pub(crate) fn target(nodes: &Nodes, plan: &Plan) -> Option<Result<Target, Error>
         clients: Arc::clone(&clients),
     };
     let unknown = || Error::new(ErrorKind::NoAddress, "no node reports zookeeper.connect");
-    Some(address(nodes, plan).map(|(address, uses_tls)| target(address, uses_tls)).ok_or_else(unknown))
+    Some(
+        address(nodes, plan)
+            .map(|(address, uses_tls)| target(address, uses_tls))
+            .ok_or_else(unknown),
+    )
 }
 
 /// For a ZooKeeper that no node needs any more. `None` if its address is unknown.
 pub(crate) fn former_target(nodes: &Nodes, plan: &Plan) -> Option<Target> {
     let (address, uses_tls) = address(nodes, plan)?;
     let clients = Arc::new(NodeHosts::new(std::iter::empty()));
-    Some(Target { address, uses_tls, has_reassignments: false, brokers: None, clients })
+    Some(Target {
+        address,
+        uses_tls,
+        has_reassignments: false,
+        brokers: None,
+        clients,
+    })
 }
 
 /// With whether it needs TLS. Another address than that of the nodes can belong to a port without TLS.
@@ -158,7 +183,10 @@ fn address(nodes: &Nodes, plan: &Plan) -> Option<(ConnectString, bool)> {
         let address = ConnectString::parse(configs.value("zookeeper.connect")?)?.relative_to(node);
         Some((address, configs.value("zookeeper.ssl.client.enable") == Some("true")))
     };
-    plan.zookeeper.clone().map(|address| (address, false)).or_else(|| nodes.values().find_map(configured))
+    plan.zookeeper
+        .clone()
+        .map(|address| (address, false))
+        .or_else(|| nodes.values().find_map(configured))
 }
 
 pub(crate) async fn read<N: Network>(
@@ -182,8 +210,12 @@ pub(crate) async fn read_after<N: Network>(
     };
     let (mut attempts, turn) = (JoinSet::new(), Arc::new(Semaphore::new(1)));
     for server in target.address.servers.iter().take(SERVERS_MAX).cloned() {
-        let (context, target, turn, start) =
-            (Arc::clone(context), target.clone(), Arc::clone(&turn), Arc::clone(start));
+        let (context, target, turn, start) = (
+            Arc::clone(context),
+            target.clone(),
+            Arc::clone(&turn),
+            Arc::clone(start),
+        );
         attempts.spawn(async move { (read_server(&context, &server, &target, &turn, &start).await, server) });
     }
     let mut errors = Vec::new();
@@ -246,12 +278,23 @@ pub(crate) async fn controller_epochs<N: Network>(
     target: &Target,
     partitions: BTreeSet<(Arc<str>, i32)>,
 ) -> Result<ControllerEpochs, Error> {
-    let states: Vec<String> = partitions.iter().map(|(topic, index)| StateZnode::path(topic, *index)).collect();
-    let paths: Vec<&str> = states.iter().map(String::as_str).chain(["/controller_epoch", "/controller"]).collect();
+    let states: Vec<String> = partitions
+        .iter()
+        .map(|(topic, index)| StateZnode::path(topic, *index))
+        .collect();
+    let paths: Vec<&str> = states
+        .iter()
+        .map(String::as_str)
+        .chain(["/controller_epoch", "/controller"])
+        .collect();
     let mut data = get(context, server, connect(context, server, target).await?, target, &paths).await?;
     let (controller, epoch) = (data.pop().flatten(), data.pop().flatten().ok_or_else(malformed)?);
     let found = partitions.into_iter().zip(data).filter_map(|((topic, index), stored)| {
-        Some(StateEpoch { topic, index, epoch: content::state_znode(&stored?).ok()?.controller_epoch })
+        Some(StateEpoch {
+            topic,
+            index,
+            epoch: content::state_znode(&stored?).ok()?.controller_epoch,
+        })
     });
     Ok(ControllerEpochs {
         current: parse(&epoch.data)?,
@@ -271,7 +314,10 @@ pub(crate) async fn has_config<N: Network>(
     let mut root = target.clone();
     root.address.chroot.clear();
     let stream = connect(context, server, &root).await?;
-    Ok(get(context, server, stream, &root, &["/zookeeper/config"]).await?.iter().any(Option::is_some))
+    Ok(get(context, server, stream, &root, &["/zookeeper/config"])
+        .await?
+        .iter()
+        .any(Option::is_some))
 }
 
 /// Reads `/cluster/id` without a login. `None` if there is no such znode.
@@ -279,7 +325,12 @@ pub(crate) async fn cluster_id_at(stream: impl ByteStream, chroot: &str) -> Resu
     let mut session = Session::open(stream).await?;
     let stored = session.get(&[format!("{chroot}/cluster/id")]).await?;
     session.close().await;
-    stored.into_iter().flatten().next().map(|it| Ok(parse::<ClusterIdData>(&it.data)?.bounded_id())).transpose()
+    stored
+        .into_iter()
+        .flatten()
+        .next()
+        .map(|it| Ok(parse::<ClusterIdData>(&it.data)?.bounded_id()))
+        .transpose()
 }
 
 /// The server that connects first gets the first session.
@@ -305,23 +356,40 @@ async fn read_server<N: Network>(
         start.wait().await;
         (session, data) = open_first(context, server, connect(context, server, target).await?, target).await?;
     }
-    let registrations: Vec<String> = target.brokers.iter().flatten().map(|id| format!("/brokers/ids/{id}")).collect();
+    let registrations: Vec<String> = target
+        .brokers
+        .iter()
+        .flatten()
+        .map(|id| format!("/brokers/ids/{id}"))
+        .collect();
     let mut paths = vec!["/controller", "/migration", "/controller_epoch", "/brokers/ids"];
     paths.extend(target.has_reassignments.then_some("/admin/reassign_partitions"));
     let common = data.len() + paths.len();
     paths.extend(registrations.iter().map(String::as_str));
-    let list = target.brokers.as_ref().map(|_| format!("{}/brokers/ids", target.address.chroot));
+    let list = target
+        .brokers
+        .as_ref()
+        .map(|_| format!("{}/brokers/ids", target.address.chroot));
     let (children, stored) = within_limit(context, finish(session, target, list, &paths)).await?;
     data.extend(stored);
     let other_brokers = other_brokers(context, server, target, children).await?;
     let registrations = data.split_off(common.min(data.len()));
     let brokers = target.brokers.as_ref().map(|ids| {
-        let registered = ids.iter().zip(registrations).filter_map(|(id, data)| Some((*id, data?)));
-        registered.map(|(id, data)| Ok((id, parse::<BrokerData>(&data.data)?.timestamp))).collect::<Result<_, Error>>()
+        let registered = ids
+            .iter()
+            .zip(registrations)
+            .filter_map(|(id, data)| Some((*id, data?)));
+        registered
+            .map(|(id, data)| Ok((id, parse::<BrokerData>(&data.data)?.timestamp)))
+            .collect::<Result<_, Error>>()
     });
     let given_address = context.plan.zookeeper.as_ref().map(ToString::to_string);
-    let znodes =
-        Znodes { brokers: brokers.transpose()?, other_brokers, given_address, ..znodes(server.clone(), data)? };
+    let znodes = Znodes {
+        brokers: brokers.transpose()?,
+        other_brokers,
+        given_address,
+        ..znodes(server.clone(), data)?
+    };
     if let Some(permit) = permit {
         // No other server is needed.
         permit.forget();
@@ -356,23 +424,31 @@ async fn connect<N: Network>(
     target: &Target,
 ) -> Result<N::Stream, Error> {
     let network = &context.pool.network;
-    let error = match network.zookeeper(server, target.uses_tls, context.limits, connect_timeout(&context.plan)).await {
+    let error = match network
+        .zookeeper(server, target.uses_tls, context.limits, connect_timeout(&context.plan))
+        .await
+    {
         Ok(stream) => return Ok(stream),
         Err(error) => error,
     };
     let is_on_node = async || {
-        let is_on_node = timeout_at(context.limits.request_deadline(), target.clients.include_own(network, server));
+        let is_on_node = timeout_at(
+            context.limits.request_deadline(),
+            target.clients.include_own(network, server),
+        );
         is_on_node.await.unwrap_or(false)
     };
     let may_be_tunnel = context.plan.zookeeper.is_none() && (is_local(&server.host) || target.clients.are_mixed_up);
     Err(match error.kind {
         // A firewall admits the hosts of the nodes. So the server's host is down, or its queue of connections is full.
-        ErrorKind::ConnectTimedOut | ErrorKind::Unreachable if is_on_node().await => {
-            Error::new(ErrorKind::TimedOut, format!("{}, from the host of a Kafka node", error.message))
-        }
-        ErrorKind::Refused if may_be_tunnel && !is_on_node().await => {
-            Error::new(ErrorKind::Unreachable, "this address leads to ZooKeeper only on the hosts of the nodes")
-        }
+        ErrorKind::ConnectTimedOut | ErrorKind::Unreachable if is_on_node().await => Error::new(
+            ErrorKind::TimedOut,
+            format!("{}, from the host of a Kafka node", error.message),
+        ),
+        ErrorKind::Refused if may_be_tunnel && !is_on_node().await => Error::new(
+            ErrorKind::Unreachable,
+            "this address leads to ZooKeeper only on the hosts of the nodes",
+        ),
         _ => error,
     })
 }
@@ -391,7 +467,11 @@ fn connect_timeout(plan: &Plan) -> Duration {
 fn main_error(errors: &[(Endpoint, Error)]) -> Error {
     let weight = |kind: ErrorKind| {
         let count = errors.iter().filter(|(_, error)| error.kind == kind).count();
-        (kind == ErrorKind::Denied, kind.is_lost() || kind == ErrorKind::Refused && count * 2 > errors.len(), count)
+        (
+            kind == ErrorKind::Denied,
+            kind.is_lost() || kind == ErrorKind::Refused && count * 2 > errors.len(),
+            count,
+        )
     };
     match errors.iter().max_by_key(|(_, error)| weight(error.kind)) {
         Some((server, Error { kind, message })) => Error::new(*kind, format!("{server}: {message}")),
@@ -424,7 +504,9 @@ async fn get<N: Network>(
     target: &Target,
     paths: &[&str],
 ) -> Result<Vec<Option<Stored>>, Error> {
-    let Some((first, others)) = paths.split_first() else { return Ok(Vec::new()) };
+    let Some((first, others)) = paths.split_first() else {
+        return Ok(Vec::new());
+    };
     let read = async {
         let (session, mut data) = open(context, server, stream, target, first).await?;
         data.extend(finish(session, target, None, others).await?.1);
@@ -440,7 +522,10 @@ async fn finish<S: ByteStream>(
     parent: Option<String>,
     paths: &[&str],
 ) -> Result<(Znode, Vec<Option<Stored>>), Error> {
-    let paths: Vec<String> = paths.iter().map(|path| format!("{}{path}", target.address.chroot)).collect();
+    let paths: Vec<String> = paths
+        .iter()
+        .map(|path| format!("{}{path}", target.address.chroot))
+        .collect();
     let (mut batches, mut data) = (paths.chunks(REQUESTS_AT_ONCE), Vec::new());
     let last = batches.next_back().unwrap_or_default();
     for paths in batches {
@@ -495,11 +580,21 @@ async fn open<N: Network>(
 ) -> Result<(Session<N::Stream>, Vec<Option<Stored>>), Error> {
     let (network, paths) = (&context.pool.network, [format!("{}{path}", target.address.chroot)]);
     let mut session = Session::open(stream).await?;
-    let login = network.security(NodeKind::Broker).login.as_ref().filter(|login| login.is_kerberos());
+    let login = network
+        .security(NodeKind::Broker)
+        .login
+        .as_ref()
+        .filter(|login| login.is_kerberos());
     let data = match (session.get(&paths).await, login) {
         (Err(error), Some(login)) if error.kind == ErrorKind::Denied => {
             session = Session::open(connect(context, server, target).await?).await?;
-            session.log_in(login.begin_at_zookeeper(&server.host, context.limits.request_deadline()).await?).await?;
+            session
+                .log_in(
+                    login
+                        .begin_at_zookeeper(&server.host, context.limits.request_deadline())
+                        .await?,
+                )
+                .await?;
             session.get(&paths).await
         }
         (data, _) => data,
@@ -514,20 +609,35 @@ fn znodes(server: Endpoint, data: Vec<Option<Stored>>) -> Result<Znodes, Error> 
         std::array::from_fn(|_| data.next().flatten());
     let cluster_id = cluster_id.map(|it| parse::<ClusterIdData>(&it.data)).transpose()?;
     let controller = controller.map(|it| parse::<ControllerData>(&it.data)).transpose()?;
-    let (migration_created, last_write) = migration.as_ref().map(|it| (it.created, it.modified)).unwrap_or_default();
-    let migration = migration.map(|it| if it.data.is_empty() { Ok(None) } else { parse(&it.data).map(Some) });
+    let (migration_created, last_write) = migration
+        .as_ref()
+        .map(|it| (it.created, it.modified))
+        .unwrap_or_default();
+    let migration = migration.map(|it| {
+        if it.data.is_empty() {
+            Ok(None)
+        } else {
+            parse(&it.data).map(Some)
+        }
+    });
     let controller_epoch = controller_epoch.map(|it| parse::<i32>(&it.data)).transpose()?;
     // Without a reassignment, there is no such znode.
-    let reassignments = data.next().map(|it| it.map_or_else(|| Ok(ReassignmentData::default()), |it| parse(&it.data)));
+    let reassignments = data
+        .next()
+        .map(|it| it.map_or_else(|| Ok(ReassignmentData::default()), |it| parse(&it.data)));
     Ok(Znodes {
         server,
         cluster_id: cluster_id.map(|data| data.bounded_id()),
-        controller: controller
-            .map(|data| ControllerZnode { id: data.brokerid, kraft_epoch: data.kraft_controller_epoch.unwrap_or(-1) }),
-        migration: migration.transpose()?.map(|data: Option<MigrationData>| MigrationZnode {
-            offset: data.as_ref().map(|data| data.kraft_metadata_offset),
-            controller_epoch: data.and_then(|data| data.kraft_controller_epoch),
+        controller: controller.map(|data| ControllerZnode {
+            id: data.brokerid,
+            kraft_epoch: data.kraft_controller_epoch.unwrap_or(-1),
         }),
+        migration: migration
+            .transpose()?
+            .map(|data: Option<MigrationData>| MigrationZnode {
+                offset: data.as_ref().map(|data| data.kraft_metadata_offset),
+                controller_epoch: data.and_then(|data| data.kraft_controller_epoch),
+            }),
         controller_epoch,
         brokers: None,
         other_brokers: BTreeMap::new(),
@@ -535,7 +645,9 @@ fn znodes(server: Endpoint, data: Vec<Option<Stored>>) -> Result<Znodes, Error> 
         migration_created,
         broker_sessions: broker_ids.map(|it| it.children_created),
         given_address: None,
-        reassignments: reassignments.transpose()?.map(|it| it.partitions.into_iter().map(Reassignment::from).collect()),
+        reassignments: reassignments
+            .transpose()?
+            .map(|it| it.partitions.into_iter().map(Reassignment::from).collect()),
     })
 }
 
@@ -584,8 +696,20 @@ struct ReassignedPartition {
 }
 
 impl From<ReassignedPartition> for Reassignment {
-    fn from(ReassignedPartition { topic, partition: index, replicas }: ReassignedPartition) -> Self {
-        Self { topic, index, replicas, adding: Vec::new(), removing: Vec::new() }
+    fn from(
+        ReassignedPartition {
+            topic,
+            partition: index,
+            replicas,
+        }: ReassignedPartition,
+    ) -> Self {
+        Self {
+            topic,
+            index,
+            replicas,
+            adding: Vec::new(),
+            removing: Vec::new(),
+        }
     }
 }
 

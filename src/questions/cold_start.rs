@@ -38,8 +38,10 @@ pub(crate) fn advise(
     if view.any_response() || outages.is_empty() || !outages.iter().all(|outage| outage.life.seems_stopped()) {
         return;
     }
-    let start =
-        |remedy| Action { solves: problems.iter().map(|problem| problem.id).collect(), ..Action::plain(remedy) };
+    let start = |remedy| Action {
+        solves: problems.iter().map(|problem| problem.id).collect(),
+        ..Action::plain(remedy)
+    };
     let zookeeper = evaluate_subject(&ZOOKEEPER_NEEDED, view, Subject::Cluster);
     if zookeeper.has_failed() {
         let first = Action::plain(&START_ZOOKEEPER).solving(ZOOKEEPER_NEEDED.id);
@@ -68,7 +70,11 @@ pub(crate) fn advise(
 fn without_cluster(runs: &CheckResult, view: &ClusterView<'_>) -> Option<Problem> {
     let has_cluster = evaluate_subject(&ZOOKEEPER_HAS_CLUSTER, view, Subject::Cluster);
     if has_cluster.closes_gate() {
-        return Some(finding_problem(&has_cluster, Severity::Critical, fix(&has_cluster, view)));
+        return Some(finding_problem(
+            &has_cluster,
+            Severity::Critical,
+            fix(&has_cluster, view),
+        ));
     }
     unknown_problem(runs, &[], view).filter(|_| runs.error_kind() == Some(ErrorKind::WrongZookeeper))
 }

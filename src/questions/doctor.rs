@@ -56,29 +56,61 @@ pub fn examine(snapshot: &Snapshot, access: &ClientSecurity) -> Diagnosis {
         began: snapshot.probes.first().map(|probe| probe.began).unwrap_or_default(),
         ended: snapshot.probes.last().map(|probe| probe.ended).unwrap_or_default(),
     };
-    let Some(probe) = snapshot.probes.last() else { return diagnosis };
+    let Some(probe) = snapshot.probes.last() else {
+        return diagnosis;
+    };
     let view = ClusterView::new(snapshot, probe);
     diagnosis.warnings = find_warnings([&CERTIFICATE_EXPIRES], Occasion::default(), &view);
     // ACLs apply to the whole cluster, so any broker that responds can be used in the grant commands.
-    let broker = view.nodes().find(|(_, node)| node.node_kind == NodeKind::Broker && node.responds());
+    let broker = view
+        .nodes()
+        .find(|(_, node)| node.node_kind == NodeKind::Broker && node.responds());
     let bootstrap_server = broker.map_or_else(|| "HOST:PORT".to_owned(), |(_, node)| node.endpoint.quoted());
-    let missing = Missing { topics: hidden_topics(&view), state: !state_is_exact(&view) };
+    let missing = Missing {
+        topics: hidden_topics(&view),
+        state: !state_is_exact(&view),
+    };
     for (subject, node) in view.nodes() {
         if is_planned(node, &view) {
-            let hops = vec![hop(PLANNED.to_owned(), HopStatus::NotNeeded, "not started yet".to_owned())];
-            diagnosis.nodes.push(NodeDiagnosis { subject, place: node.endpoint.to_string(), hops });
+            let hops = vec![hop(
+                PLANNED.to_owned(),
+                HopStatus::NotNeeded,
+                "not started yet".to_owned(),
+            )];
+            diagnosis.nodes.push(NodeDiagnosis {
+                subject,
+                place: node.endpoint.to_string(),
+                hops,
+            });
             continue;
         }
         let security = access.of(node.node_kind);
         let mut hops = connection_hops(node, security);
         hops.extend(rights(node, security, &bootstrap_server, &missing));
-        let scrapes = probe.scrapes.iter().filter(|scrape| subject.is_some() && view.scrape_owner(scrape) == subject);
+        let scrapes = probe
+            .scrapes
+            .iter()
+            .filter(|scrape| subject.is_some() && view.scrape_owner(scrape) == subject);
         hops.extend(scrapes.map(|scrape| metrics(&view, scrape, must_export_state(node))));
-        diagnosis.nodes.push(NodeDiagnosis { subject, place: node.endpoint.to_string(), hops });
+        diagnosis.nodes.push(NodeDiagnosis {
+            subject,
+            place: node.endpoint.to_string(),
+            hops,
+        });
     }
-    for outage in outages(&view).iter().filter(|outage| outage.contact() == Contact::NoAddress) {
-        let hop = Hop { id: Some(outage.id()), ..failure(MEMBERSHIP.to_owned(), &outage.error) };
-        diagnosis.nodes.push(NodeDiagnosis { subject: outage.node, place: "down".to_owned(), hops: vec![hop] });
+    for outage in outages(&view)
+        .iter()
+        .filter(|outage| outage.contact() == Contact::NoAddress)
+    {
+        let hop = Hop {
+            id: Some(outage.id()),
+            ..failure(MEMBERSHIP.to_owned(), &outage.error)
+        };
+        diagnosis.nodes.push(NodeDiagnosis {
+            subject: outage.node,
+            place: "down".to_owned(),
+            hops: vec![hop],
+        });
     }
     // Metrics endpoints of nodes that were not probed get a separate entry.
     let probed_subjects: Vec<Option<Subject>> = diagnosis.nodes.iter().map(|node| node.subject).collect();
@@ -99,17 +131,25 @@ pub fn examine(snapshot: &Snapshot, access: &ClientSecurity) -> Diagnosis {
 /// Most clusters close the port of ZooKeeper to other hosts, so only a response without the cluster is a failure.
 fn zookeeper_without_cluster(view: &ClusterView<'_>) -> Option<NodeDiagnosis> {
     let hop = match view.zookeeper_identity() {
-        ZookeeperIdentity::WrongAddress(reason) => {
-            failure(ZOOKEEPER.to_owned(), &Error::new(ErrorKind::WrongZookeeper, format!("--zookeeper {reason}")))
-        }
+        ZookeeperIdentity::WrongAddress(reason) => failure(
+            ZOOKEEPER.to_owned(),
+            &Error::new(ErrorKind::WrongZookeeper, format!("--zookeeper {reason}")),
+        ),
         ZookeeperIdentity::Lost(reason) => {
             let message = format!("ZooKeeper has lost this cluster: {reason}");
-            Hop { id: Some(ZOOKEEPER_HAS_CLUSTER.id), ..hop(ZOOKEEPER.to_owned(), HopStatus::Failed, message) }
+            Hop {
+                id: Some(ZOOKEEPER_HAS_CLUSTER.id),
+                ..hop(ZOOKEEPER.to_owned(), HopStatus::Failed, message)
+            }
         }
         ZookeeperIdentity::Unread | ZookeeperIdentity::Own | ZookeeperIdentity::Unrelated(_) => return None,
     };
     let place = view.probe.zookeeper.result.as_ref().ok()?.server.to_string();
-    Some(NodeDiagnosis { subject: None, place, hops: vec![hop] })
+    Some(NodeDiagnosis {
+        subject: None,
+        place,
+        hops: vec![hop],
+    })
 }
 
 fn connection_hops(node: &Node, security: &Security) -> Vec<Hop> {
@@ -125,7 +165,12 @@ fn connection_hops(node: &Node, security: &Security) -> Vec<Hop> {
     let steps = [
         (ConnectStep::Dns, "dns", !is_address, "host name resolved".to_owned()),
         (ConnectStep::Tcp, "tcp", true, "connected".to_owned()),
-        (ConnectStep::Tls, "tls", security.tls.is_some(), "certificate verified".to_owned()),
+        (
+            ConnectStep::Tls,
+            "tls",
+            security.tls.is_some(),
+            "certificate verified".to_owned(),
+        ),
         (ConnectStep::Sasl, "sasl", security.login.is_some(), logged_in(security)),
         (ConnectStep::ApiVersions, "api-versions", true, answered(node)),
     ];
@@ -141,9 +186,11 @@ fn connection_hops(node: &Node, security: &Security) -> Vec<Hop> {
         let name = name.to_owned();
         hops.push(match step_error {
             Some(error) => failure(name, error),
-            None if step == ConnectStep::Sasl && wrong_role.is_some() => {
-                hop(name, HopStatus::NotTried, "the node doesn't have the expected role".to_owned())
-            }
+            None if step == ConnectStep::Sasl && wrong_role.is_some() => hop(
+                name,
+                HopStatus::NotTried,
+                "the node doesn't have the expected role".to_owned(),
+            ),
             None if is_unreached => hop(name, HopStatus::NotTried, "an earlier step failed".to_owned()),
             None => hop(name, HopStatus::Passed, message),
         });
@@ -155,7 +202,11 @@ fn connection_hops(node: &Node, security: &Security) -> Vec<Hop> {
 fn failing(node: &Node) -> Option<&Error> {
     let is_login_error = |error: &&Error| failed_step(error.kind) == ConnectStep::Sasl;
     let later_errors = [node.metadata.result.as_ref().err(), node.quorum.result.as_ref().err()];
-    node.api_versions.result.as_ref().err().or_else(|| later_errors.into_iter().flatten().find(is_login_error))
+    node.api_versions
+        .result
+        .as_ref()
+        .err()
+        .or_else(|| later_errors.into_iter().flatten().find(is_login_error))
 }
 
 fn failed_step(kind: ErrorKind) -> ConnectStep {
@@ -185,14 +236,20 @@ fn failed_step(kind: ErrorKind) -> ConnectStep {
 }
 
 fn logged_in(security: &Security) -> String {
-    let Some(login) = &security.login else { return String::new() };
+    let Some(login) = &security.login else {
+        return String::new();
+    };
     let user = login.user().map_or_else(String::new, |user| format!(" as {user}"));
     format!("logged in{user} ({})", login.mechanism())
 }
 
 fn answered(node: &Node) -> String {
-    let Ok(api_versions) = &node.api_versions.result else { return String::new() };
-    let role = api_versions.role().map_or_else(|| "an unknown role".to_owned(), |role| role.to_string());
+    let Ok(api_versions) = &node.api_versions.result else {
+        return String::new();
+    };
+    let role = api_versions
+        .role()
+        .map_or_else(|| "an unknown role".to_owned(), |role| role.to_string());
     format!("responded as {role}")
 }
 
@@ -211,7 +268,10 @@ fn rights(node: &Node, security: &Security, bootstrap_server: &str, missing: &Mi
         .as_ref()
         .err()
         .filter(|error| error.kind != ErrorKind::NotAsked && failed_step(error.kind) != ConnectStep::Sasl);
-    let mut hops: Vec<Hop> = metadata_error.map(|error| failure("metadata".to_owned(), error)).into_iter().collect();
+    let mut hops: Vec<Hop> = metadata_error
+        .map(|error| failure("metadata".to_owned(), error))
+        .into_iter()
+        .collect();
     for permission in &PERMISSIONS {
         for (&api, attempt) in permission.apis.iter().zip((permission.attempts)(node)) {
             let name = format!("{} on {}", permission.operation, permission.resource.words());
@@ -239,7 +299,11 @@ fn rights(node: &Node, security: &Security, bootstrap_server: &str, missing: &Mi
                     });
                 }
                 Attempt::Nothing(reason) => {
-                    hops.push(hop(name, HopStatus::NotTried, format!("{api} isn't needed, because {reason}")));
+                    hops.push(hop(
+                        name,
+                        HopStatus::NotTried,
+                        format!("{api} isn't needed, because {reason}"),
+                    ));
                 }
                 Attempt::Never => {}
             }
@@ -250,13 +314,21 @@ fn rights(node: &Node, security: &Security, bootstrap_server: &str, missing: &Mi
 
 fn is_super_user(node: &Node, security: &Security) -> bool {
     let user = security.login.as_deref().and_then(acl_name);
-    let users = node.configs.result.as_ref().ok().and_then(|configs| configs.value("super.users"));
+    let users = node
+        .configs
+        .result
+        .as_ref()
+        .ok()
+        .and_then(|configs| configs.value("super.users"));
     user.zip(users)
         .is_some_and(|(user, users)| users.split(';').any(|it| it.trim().strip_prefix("User:") == Some(user)))
 }
 
 fn hidden_topics(view: &ClusterView<'_>) -> Option<Error> {
-    let shown = TOPICS_SHOWN.read(view, Subject::Cluster).err().map(|unavailable| unavailable.error);
+    let shown = TOPICS_SHOWN
+        .read(view, Subject::Cluster)
+        .err()
+        .map(|unavailable| unavailable.error);
     let missing = || missing_topics(view).map(|message| Error::new(ErrorKind::NotShown, message));
     shown.filter(|error| error.kind == ErrorKind::NotShown).or_else(missing)
 }
@@ -264,16 +336,27 @@ fn hidden_topics(view: &ClusterView<'_>) -> Option<Error> {
 /// The name after `User:`. Kafka's default rule keeps only the first part of a Kerberos principal (`KerberosRule.java`).
 fn acl_name(login: &Login) -> Option<&str> {
     let user = login.user()?;
-    if login.is_kerberos() { user.split(['/', '@']).next() } else { Some(user) }
+    if login.is_kerberos() {
+        user.split(['/', '@']).next()
+    } else {
+        Some(user)
+    }
 }
 
 fn with_grant(mut hop: Hop, permission: &Permission, security: &Security, bootstrap_server: &str) -> Hop {
     // The principal is unknown for client certificates (ssl.principal.mapping.rules) and for OAuth tokens.
-    let login = security.login.as_deref().filter(|login| login.mechanism() != "OAUTHBEARER");
+    let login = security
+        .login
+        .as_deref()
+        .filter(|login| login.mechanism() != "OAUTHBEARER");
     let principal = format!("User:{}", login.and_then(acl_name).unwrap_or("NAME"));
     // A user who lacks permissions usually can't read the brokers' rules either.
     if login.is_some_and(Login::is_kerberos) {
-        hop.words.extend([" (as ", &principal, ", unless sasl.kerberos.principal.to.local.rules is set)"]);
+        hop.words.extend([
+            " (as ",
+            &principal,
+            ", unless sasl.kerberos.principal.to.local.rules is set)",
+        ]);
     }
     hop.grant = Some(format!(
         "kafka-acls.sh --bootstrap-server {bootstrap_server} --command-config admin.properties \
@@ -301,12 +384,22 @@ fn metrics(view: &ClusterView<'_>, scrape: &Scrape, requires_state: bool) -> Hop
     let name = METRICS.to_owned();
     match error {
         None => hop(name, HopStatus::Passed, scrape.url.clone()),
-        Some(error) => Hop { words: format!("{}: {}", scrape.url, error.message), ..failure(name, error) },
+        Some(error) => Hop {
+            words: format!("{}: {}", scrape.url, error.message),
+            ..failure(name, error)
+        },
     }
 }
 
 fn hop(name: String, outcome: HopStatus, message: String) -> Hop {
-    Hop { name, outcome, words: message, error_kind: None, id: None, grant: None }
+    Hop {
+        name,
+        outcome,
+        words: message,
+        error_kind: None,
+        id: None,
+        grant: None,
+    }
 }
 
 fn failure(name: String, error: &Error) -> Hop {

@@ -47,15 +47,37 @@ pub fn plan(snapshot: &Snapshot, times: Times) -> Report {
     let mut planner = Planner::new(snapshot);
     let steps = planner.steps();
     let is_over = steps.is_empty() && view.phase().is_without_zookeeper();
-    let connections =
-        if steps.is_empty() || is_migrated(view).is_proven() { Vec::new() } else { planner.connections() };
+    let connections = if steps.is_empty() || is_migrated(view).is_proven() {
+        Vec::new()
+    } else {
+        planner.connections()
+    };
     let can_go_back = !steps.is_empty() && rollback(view) != Some(Rollback::Impossible);
-    let back_out = if can_go_back { OUTLINE.iter().map(|remedy| planner.undo(remedy)).collect() } else { Vec::new() };
-    let clean_up = if view.phase().is_after_migration() || !steps.is_empty() { CLEAN_UP } else { &[] };
-    let roadmap = Roadmap { steps, connections, back_out, clean_up, soak: times.soak, restart_time: times.restart };
+    let back_out = if can_go_back {
+        OUTLINE.iter().map(|remedy| planner.undo(remedy)).collect()
+    } else {
+        Vec::new()
+    };
+    let clean_up = if view.phase().is_after_migration() || !steps.is_empty() {
+        CLEAN_UP
+    } else {
+        &[]
+    };
+    let roadmap = Roadmap {
+        steps,
+        connections,
+        back_out,
+        clean_up,
+        soak: times.soak,
+        restart_time: times.restart,
+    };
 
-    let stages = STAGES.iter().filter(|stage| roadmap.steps.iter().any(|step| step.id == stage.id));
-    let mut remaining: Vec<&'static Step> = stages.filter_map(|stage| Some(stage.milestone.as_ref()?.step)).collect();
+    let stages = STAGES
+        .iter()
+        .filter(|stage| roadmap.steps.iter().any(|step| step.id == stage.id));
+    let mut remaining: Vec<&'static Step> = stages
+        .filter_map(|stage| Some(stage.milestone.as_ref()?.step))
+        .collect();
     if remaining.is_empty() && !is_over {
         // The requirements of this step name what can't be read.
         remaining.push(if view.phase() == Phase::Unknown && view.has_controllers() {
@@ -64,26 +86,47 @@ pub fn plan(snapshot: &Snapshot, times: Times) -> Report {
             &PROVISION_QUORUM
         });
     }
-    let notices = remaining.first().into_iter().flat_map(|step| step.notices).chain(health_coverage().notices);
+    let notices = remaining
+        .first()
+        .into_iter()
+        .flat_map(|step| step.notices)
+        .chain(health_coverage().notices);
     let mut results = obstacles(&remaining, evaluator);
     let warnings = waive_accepted(&mut results, view);
     worst_first(&mut results);
     let case = Case {
         question: Question::new(QuestionKind::Plan),
         nodes: Vec::new(),
-        coverage: Coverage { notices: notices.collect(), has_soak_period: times.soak.is_some(), ..Coverage::default() },
+        coverage: Coverage {
+            notices: notices.collect(),
+            has_soak_period: times.soak.is_some(),
+            ..Coverage::default()
+        },
         results,
         outages: if is_over { Vec::new() } else { outages(view) },
         needs_running_nodes: false,
         evaluator,
     };
-    conclude(case, &PlanInquiry { roadmap, is_over }, Addendum { warnings, ..Addendum::default() })
+    conclude(
+        case,
+        &PlanInquiry { roadmap, is_over },
+        Addendum {
+            warnings,
+            ..Addendum::default()
+        },
+    )
 }
 
 /// All that the next gate requires, and what is known to fail in the later ones. A step that is due isn't an obstacle.
 fn obstacles(remaining: &[&'static Step], evaluator: &Evaluator<'_>) -> Vec<CheckResult> {
-    let Some((next, later)) = remaining.split_first() else { return Vec::new() };
-    let required = unique(next.requirements().into_iter().filter(|check| check.failure != Failure::StepDue));
+    let Some((next, later)) = remaining.split_first() else {
+        return Vec::new();
+    };
+    let required = unique(
+        next.requirements()
+            .into_iter()
+            .filter(|check| check.failure != Failure::StepDue),
+    );
     let mut results = evaluator.evaluate(required.clone());
     let lasting = lasting_checks().filter(|check| is_in_force(check, &evaluator.view));
     let others = later.iter().flat_map(|step| step.checks).chain(lasting);
@@ -117,9 +160,10 @@ impl Inquiry for PlanInquiry {
             _ if self.is_over && !self.roadmap.clean_up.is_empty() => {
                 Summary::new(None, Clause::new("the migration is finalized"))
             }
-            _ if self.is_over => {
-                Summary::new(None, Clause::new("nothing remains, because this cluster runs KRaft without ZooKeeper"))
-            }
+            _ if self.is_over => Summary::new(
+                None,
+                Clause::new("nothing remains, because this cluster runs KRaft without ZooKeeper"),
+            ),
             Verdict::Complete => ready("no check finds an obstacle to the migration"),
             verdict => {
                 let clause = first_clause(&judgement.problems)
@@ -132,13 +176,19 @@ impl Inquiry for PlanInquiry {
     /// A gate only advises what is most urgent. The plan adds the other repairs, unless a danger or an outage comes first.
     fn advise(&self, case: &Case<'_>, _: &Judgement) -> Vec<Action> {
         let mut actions = urgent_actions(&case.results, &case.outages, case.view()).unwrap_or_default();
-        let has_danger =
-            case.results.iter().any(|it| it.check.is_guard() && it.finding.status == FindingStatus::Blocked);
+        let has_danger = case
+            .results
+            .iter()
+            .any(|it| it.check.is_guard() && it.finding.status == FindingStatus::Blocked);
         if has_danger || !case.outages.is_empty() {
             return actions;
         }
         let is_unsolved = |it: &&CheckResult| actions.iter().all(|action| !action.solves.contains(&it.finding.id));
-        let unsolved = case.results.iter().filter(|it| has_failed_or_blocks(it)).filter(is_unsolved);
+        let unsolved = case
+            .results
+            .iter()
+            .filter(|it| has_failed_or_blocks(it))
+            .filter(is_unsolved);
         let mut repairs = merge_remedies(unsolved, case.view());
         for restart in repairs.iter_mut().filter(|action| action.stops_nodes) {
             restart.only_if = Some(gate_restart(&restart.nodes));

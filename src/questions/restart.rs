@@ -50,8 +50,15 @@ pub static GATE: Gate = Gate {
 pub fn restart_in_rounds(at_once: usize, addendum: Addendum, snapshot: &Snapshot) -> Known<Report> {
     let rounds = Rounds::of_all_nodes(at_once, &ClusterView::latest(snapshot))?;
     let nodes = rounds.as_ref().map(|rounds| rounds.next().to_vec()).unwrap_or_default();
-    let arguments = Arguments { nodes, ..Arguments::default() };
-    Ok(answer_in_rounds(&GateQuery::new(&GATE, &arguments, snapshot), rounds, addendum))
+    let arguments = Arguments {
+        nodes,
+        ..Arguments::default()
+    };
+    Ok(answer_in_rounds(
+        &GateQuery::new(&GATE, &arguments, snapshot),
+        rounds,
+        addendum,
+    ))
 }
 
 static RESTART: Step = Step {
@@ -79,7 +86,10 @@ static RESTART: Step = Step {
         ZOOKEEPER_NOT_REACHED,
         DYNAMIC_SETTINGS_UNCONFIRMED,
     ],
-    omits: &[Omission { groups: Health::ALL, because: "a restart is often the repair of an unhealthy cluster" }],
+    omits: &[Omission {
+        groups: Health::ALL,
+        because: "a restart is often the repair of an unhealthy cluster",
+    }],
     ..Step::new("restart a node")
 };
 
@@ -97,21 +107,34 @@ const CONTROLLERS_CURRENT: Check = Check {
 };
 
 static CONTROLLER_STARTS: Condition = applies("to the restart of a controller", |view, _| {
-    measured(view.proposal.stop.ids().into_iter().any(|id| roles(view, id).is_controller), None)
+    measured(
+        view.proposal
+            .stop
+            .ids()
+            .into_iter()
+            .any(|id| roles(view, id).is_controller),
+        None,
+    )
 });
 
-static LEADERS_MOVE: Condition =
-    applies("to the restart of a running broker", |view, _| measured(stopping_brokers(view).next().is_some(), None));
+static LEADERS_MOVE: Condition = applies("to the restart of a running broker", |view, _| {
+    measured(stopping_brokers(view).next().is_some(), None)
+});
 
 /// A broker that is down has already lost what only its process knew.
 static BROKER_RUNS: Condition = applies("to a running broker", |view, node| {
     measured(matches!(node, Subject::Broker(_)) && view.node(node).is_ok(), None)
 });
 
-static BROKERS_ELECT_LEADERS: Condition =
-    applies("to the restart of a running broker, if no KRaft controller leads", |view, subject| {
-        all([(LEADERS_MOVE.holds)(view, subject), (WITHOUT_QUORUM.holds)(view, subject)])
-    });
+static BROKERS_ELECT_LEADERS: Condition = applies(
+    "to the restart of a running broker, if no KRaft controller leads",
+    |view, subject| {
+        all([
+            (LEADERS_MOVE.holds)(view, subject),
+            (WITHOUT_QUORUM.holds)(view, subject),
+        ])
+    },
+);
 
 /// The controllers tell ZooKeeper brokers about a new partition leader only after ZooKeeper has it.
 static LEADERS_MOVE_THROUGH_ZOOKEEPER: Condition = applies(
@@ -123,16 +146,22 @@ static LEADERS_MOVE_THROUGH_ZOOKEEPER: Condition = applies(
 );
 
 /// `may-restart` reports a ZooKeeper that the restarting broker needs itself.
-static KRAFT_BROKER_HANDS_OVER: Condition =
-    applies("to the restart of a running KRaft broker, while another broker uses ZooKeeper", |view, _| {
+static KRAFT_BROKER_HANDS_OVER: Condition = applies(
+    "to the restart of a running KRaft broker, while another broker uses ZooKeeper",
+    |view, _| {
         let is_kraft = stopping_brokers(view).any(|id| !is_on_zookeeper(view, id).is_proven());
         measured(is_kraft && any_in_mode(view, BrokerMode::Migration).is_proven(), None)
-    });
+    },
+);
 
 /// Those that can lead partitions, which includes a listed broker that this host can't query.
 fn stopping_brokers(view: &ClusterView<'_>) -> impl Iterator<Item = NodeId> {
-    let ids =
-        view.proposal.stop.ids().into_iter().filter(|id| view.knows_broker(*id) && !is_fenced(view, *id).is_proven());
+    let ids = view
+        .proposal
+        .stop
+        .ids()
+        .into_iter()
+        .filter(|id| view.knows_broker(*id) && !is_fenced(view, *id).is_proven());
     ids.filter(|id| !is_useless(view, *id).is_proven() && !view.life(Subject::Broker(*id)).seems_stopped())
 }
 
@@ -141,7 +170,10 @@ const ONLY_METADATA_COPY: Notice = Notice {
     bearing: Bearing::Effect,
     find: |view, occasion| match Voters.resolve(view).as_slice() {
         [voter] if occasion.nodes.iter().any(|node| node.id() == voter.id()) => {
-            vec![WarningText::new(Some(*voter), format!("{voter} has the only copy of the metadata, so keep its disk"))]
+            vec![WarningText::new(
+                Some(*voter),
+                format!("{voter} has the only copy of the metadata, so keep its disk"),
+            )]
         }
         _ => Vec::new(),
     },
@@ -166,7 +198,10 @@ pub(crate) const LEADERS_NOT_BACK: Notice = Notice {
         let count: u32 = counts.iter().sum();
         let verb = if brokers.len() == 1 { "hasn't" } else { "haven't" };
         let plural = if count == 1 { "" } else { "s" };
-        warn(format!("{} {verb} regained the lead of {count} partition{plural}", list(&brokers)))
+        warn(format!(
+            "{} {verb} regained the lead of {count} partition{plural}",
+            list(&brokers)
+        ))
     },
     meaning: "After a restart, other brokers still lead the partitions of this broker, and have its load.",
     manual_steps: &[TOPIC_REPLICAS, ELECT_PREFERRED],
@@ -185,9 +220,17 @@ const ACTIVE_CONTROLLER: Notice = Notice {
     bearing: Bearing::Effect,
     find: |view, occasion| {
         let controller = zookeeper_controller(view).filter(|_| view.known_brokers.len() > 1);
-        let active = occasion.nodes.iter().filter(|node| controller.is_some() && node.id() == controller);
+        let active = occasion
+            .nodes
+            .iter()
+            .filter(|node| controller.is_some() && node.id() == controller);
         active
-            .map(|node| WarningText::new(Some(*node), format!("{node} is the active controller, so restart it last")))
+            .map(|node| {
+                WarningText::new(
+                    Some(*node),
+                    format!("{node} is the active controller, so restart it last"),
+                )
+            })
             .collect()
     },
     meaning: "With ZooKeeper, each restart of the active controller moves it to a broker that might restart next.",

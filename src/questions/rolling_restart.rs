@@ -36,10 +36,24 @@ pub static GATE: Gate = Gate {
 
 static ROLL: Step = Step {
     done: &[NODE_RESTARTED, NO_BROKER_FORGOTTEN],
-    checks: &[START_KNOWN, DYNAMIC_SETTINGS_KEPT, ZOOKEEPER_HAS_TOPIC_IDS, REPLICAS_HAVE_TOPIC_ID, LEADERS_BACK],
+    checks: &[
+        START_KNOWN,
+        DYNAMIC_SETTINGS_KEPT,
+        ZOOKEEPER_HAS_TOPIC_IDS,
+        REPLICAS_HAVE_TOPIC_ID,
+        LEADERS_BACK,
+    ],
     notices: &[DYNAMIC_SETTINGS_UNCONFIRMED],
-    omits: &[Omission { groups: &[Health::Authorizer], because: "this restart can add it" }],
-    turn: Some(Turn { done: IS_FINISHED, queue: queue_to_restart, requires: &[MAY_RESTART], order: &TURN }),
+    omits: &[Omission {
+        groups: &[Health::Authorizer],
+        because: "this restart can add it",
+    }],
+    turn: Some(Turn {
+        done: IS_FINISHED,
+        queue: queue_to_restart,
+        requires: &[MAY_RESTART],
+        order: &TURN,
+    }),
     ..Step::new("restart the remaining nodes[, one at a time]")
 };
 
@@ -48,9 +62,16 @@ fn actions(query: &GateQuery<'_>) -> Vec<Action> {
     let view = query.view();
     let rounds = || Some(Rounds::of_step(query).ok()??.next().to_vec());
     let first = || Vec::from_iter(queue_to_restart(view).ok().and_then(|queue| head(view, &queue)));
-    let nodes = query.node().map(|node| vec![node]).or_else(rounds).unwrap_or_else(first);
+    let nodes = query
+        .node()
+        .map(|node| vec![node])
+        .or_else(rounds)
+        .unwrap_or_else(first);
     let pace = if nodes.len() > 1 { Pace::Together } else { Pace::InTurn };
-    let action = Action { pace, ..Action::new(&NODE_RESTARTED.remedy, &nodes, view).solving(NODE_RESTARTED.id) };
+    let action = Action {
+        pace,
+        ..Action::new(&NODE_RESTARTED.remedy, &nodes, view).solving(NODE_RESTARTED.id)
+    };
     Vec::from_iter((!nodes.is_empty()).then_some(action))
 }
 
@@ -59,7 +80,9 @@ pub fn running_processes(start: &Snapshot) -> BTreeMap<NodeId, Incarnation> {
     let view = &ClusterView::latest(start);
     let ids = all_nodes(view).into_iter().filter_map(Subject::id);
     let processes = ids.filter_map(|id| Some((id, incarnation(view, id).ok()?)));
-    processes.filter(|(_, process)| *process != Incarnation::default()).collect()
+    processes
+        .filter(|(_, process)| *process != Incarnation::default())
+        .collect()
 }
 
 /// Before the migration, the addresses in `-C` can belong to controllers that don't exist yet.
@@ -69,9 +92,13 @@ fn takes_part(view: &ClusterView<'_>, node: Subject) -> bool {
 }
 
 const IS_FINISHED: Signal<bool> = signal("restart since the snapshot", |view, node| {
-    let Some(id) = node.id().filter(|_| takes_part(view, node)) else { return measured(true, None) };
+    let Some(id) = node.id().filter(|_| takes_part(view, node)) else {
+        return measured(true, None);
+    };
     match view.declared.former_processes.get(&id) {
-        Some(former) => view.node(node).and_then(|_| measured(has_restarted(view, id, former)?, None)),
+        Some(former) => view
+            .node(node)
+            .and_then(|_| measured(has_restarted(view, id, former)?, None)),
         None => measured(false, None),
     }
 });
@@ -81,18 +108,27 @@ fn queue_to_restart(view: &ClusterView<'_>) -> Known<Queue> {
     let (mut nodes, controller) = (all_nodes(view), zookeeper_controller(view));
     nodes.retain(|node| takes_part(view, *node));
     nodes.sort_by_key(|node| node.id() == controller);
-    queue(view, nodes, |node| Ok(node_progress(view, node, IS_FINISHED.read(view, node)?.value)))
+    queue(view, nodes, |node| {
+        Ok(node_progress(view, node, IS_FINISHED.read(view, node)?.value))
+    })
 }
 
 const HAS_TURN: Signal<bool> = signal("turn to restart", |view, node| {
     let queue = queue_to_restart(view)?;
     // The queue has a combined node as a controller.
-    let listed = queue.iter().map(|(other, _)| *other).find(|other| other.id() == node.id());
+    let listed = queue
+        .iter()
+        .map(|(other, _)| *other)
+        .find(|other| other.id() == node.id());
     turn(view, listed.unwrap_or(node), &queue)
 });
 
-const TURN: Check =
-    turn_check("turn-to-restart", Nodes, HAS_TURN.is(true), "it isn't the turn of {node} yet{examples}");
+const TURN: Check = turn_check(
+    "turn-to-restart",
+    Nodes,
+    HAS_TURN.is(true),
+    "it isn't the turn of {node} yet{examples}",
+);
 
 const NODE_RESTARTED: Check = check(Definition {
     id: "restart-finished",
@@ -115,7 +151,9 @@ const UNRECORDED: Signal<u64> = signal("number of nodes that the snapshot lacks"
     nodes.retain(|it| {
         takes_part(view, *it)
             && view.node(*it).is_ok()
-            && it.id().is_some_and(|id| !view.declared.former_processes.contains_key(&id))
+            && it
+                .id()
+                .is_some_and(|id| !view.declared.former_processes.contains_key(&id))
     });
     Ok(Measurement::count(&nodes, None))
 });
@@ -149,7 +187,9 @@ const WITHOUT_LEAD: Signal<u64> = signal("number of restarted brokers without th
     Ok(Measurement::count(&restarted.collect::<Vec<_>>(), None))
 });
 
-static IS_REQUIRED: Condition = applies("with --leaders-back", |view, _| measured(view.declared.leaders_back, None));
+static IS_REQUIRED: Condition = applies("with --leaders-back", |view, _| {
+    measured(view.declared.leaders_back, None)
+});
 
 const LEADERS_BACK: Check = check(Definition {
     id: "leaders-back",

@@ -42,14 +42,20 @@ pub fn second_probe_delay(snapshot: &Snapshot, always_twice: bool) -> Option<Dur
 
 /// When a second probe must confirm a danger that the only probe shows. `None` if there is no danger.
 pub fn confirmation_delay(snapshot: &Snapshot) -> Option<Duration> {
-    let [only] = snapshot.probes.as_slice() else { return None };
+    let [only] = snapshot.probes.as_slice() else {
+        return None;
+    };
     let view = ClusterView::new(snapshot, only);
     if awaits_dual_write(&view) || has_resigned(&view) {
         return Some(CONFIRM_ZOOKEEPER_AFTER);
     }
     if is_unconfirmed(MIGRATION_ZNODE_UNCHANGED, &view) {
         // A controller whose host is off has already delayed the first probe.
-        return Some(CONFIRM_ZOOKEEPER_AFTER.saturating_sub(only.ended.since(only.began)).max(CONFIRM_GUARD_AFTER));
+        return Some(
+            CONFIRM_ZOOKEEPER_AFTER
+                .saturating_sub(only.ended.since(only.began))
+                .max(CONFIRM_GUARD_AFTER),
+        );
     }
     has_danger(&view).then_some(CONFIRM_GUARD_AFTER)
 }
@@ -74,11 +80,17 @@ fn awaits_dual_write(view: &ClusterView<'_>) -> bool {
 }
 
 fn is_finalized(view: &ClusterView<'_>) -> bool {
-    MIGRATION_STATE.satisfies(view, Subject::Quorum, |state| state.value == ZkMigrationState::PostMigration).is_proven()
+    MIGRATION_STATE
+        .satisfies(view, Subject::Quorum, |state| {
+            state.value == ZkMigrationState::PostMigration
+        })
+        .is_proven()
 }
 
 fn is_unconfirmed(signal: Signal<bool>, view: &ClusterView<'_>) -> bool {
-    signal.read(view, Subject::Quorum).is_err_and(|it| it.error.kind == ErrorKind::NotConfirmed)
+    signal
+        .read(view, Subject::Quorum)
+        .is_err_and(|it| it.error.kind == ErrorKind::NotConfirmed)
 }
 
 fn has_danger(view: &ClusterView<'_>) -> bool {
@@ -87,8 +99,13 @@ fn has_danger(view: &ClusterView<'_>) -> bool {
 
 /// A migrated value can make every leader resign, and only ZooKeeper still shows that value.
 pub(crate) fn lacks_cause_of_elections(snapshot: &Snapshot) -> bool {
-    let can_read = snapshot.probes.last().is_some_and(|it| it.content.is_none() && it.zookeeper.result.is_ok());
+    let can_read = snapshot
+        .probes
+        .last()
+        .is_some_and(|it| it.content.is_none() && it.zookeeper.result.is_ok());
     can_read
         && snapshot.depth >= Depth::Health
-        && REPEATED_ELECTIONS.truth(&ClusterView::latest(snapshot), Subject::Quorum).is_proven()
+        && REPEATED_ELECTIONS
+            .truth(&ClusterView::latest(snapshot), Subject::Quorum)
+            .is_proven()
 }

@@ -33,10 +33,15 @@ pub(crate) static NOTICES: &[Notice] = &[METADATA_LOST, DISK_WAS_ALMOST_FULL, NO
 
 /// What has changed since the recording. Lost topics outweigh every other answer.
 pub fn changes(recorded: &Snapshot, current: &Snapshot) -> Addendum {
-    let view = &ClusterView { earlier: Some(Box::new(ClusterView::latest(recorded))), ..ClusterView::latest(current) };
+    let view = &ClusterView {
+        earlier: Some(Box::new(ClusterView::latest(recorded))),
+        ..ClusterView::latest(current)
+    };
     let content = earlier(view).and_then(|recorded| with_recording(recorded, view));
     let mut addendum = Addendum::default();
-    addendum.comparisons.push(Comparison::new(Counterpart::Snapshot, content));
+    addendum
+        .comparisons
+        .push(Comparison::new(Counterpart::Snapshot, content));
     let kept = evaluate_subject(&RECORDED_TOPICS_KEPT, view, Subject::Quorum);
     if kept.finding.status == FindingStatus::Blocked {
         let restore = Action::new(&RESTORE_METADATA, &[], view).explained_by(kept.finding.id);
@@ -45,7 +50,9 @@ pub fn changes(recorded: &Snapshot, current: &Snapshot) -> Addendum {
         addendum.objections.push(objection);
     } else {
         // Only the worst notice counts.
-        addendum.warnings.extend(find_warnings(NOTICES, Occasion::default(), view).into_iter().next());
+        addendum
+            .warnings
+            .extend(find_warnings(NOTICES, Occasion::default(), view).into_iter().next());
     }
     addendum
 }
@@ -54,7 +61,14 @@ pub fn changes(recorded: &Snapshot, current: &Snapshot) -> Addendum {
 const TOPICS_LOST: Signal<u64> = signal("topics of the snapshot that are lost", |view, _| {
     let recorded = earlier(view)?;
     let missing = recorded.topics()?.1.topics.saturating_sub(view.topics()?.1.topics);
-    measured(if has_lost_metadata(recorded, view) { missing.into() } else { 0 }, None)
+    measured(
+        if has_lost_metadata(recorded, view) {
+            missing.into()
+        } else {
+            0
+        },
+        None,
+    )
 });
 
 pub(crate) static RECORDED_TOPICS_KEPT: Check = check(Definition {
@@ -104,7 +118,9 @@ const NODES_NOT_COMPARED: Notice = Notice {
     id: "nodes-not-compared",
     bearing: Bearing::Effect,
     find: |view, _| {
-        let Some((recorded, age)) = recording(view) else { return Vec::new() };
+        let Some((recorded, age)) = recording(view) else {
+            return Vec::new();
+        };
         // Without controllers, there is no metadata log to miss.
         if [recorded, view].iter().any(|view| view.phase() == Phase::OnZookeeper) {
             return Vec::new();
@@ -128,15 +144,22 @@ const NODES_CHANGED: Notice = Notice {
     id: "nodes-changed",
     bearing: Bearing::Effect,
     find: |view, _| {
-        let Some((recorded, age)) = recording(view) else { return Vec::new() };
-        let (Ok(before), Ok(now)) = (processes(recorded), processes(view)) else { return Vec::new() };
+        let Some((recorded, age)) = recording(view) else {
+            return Vec::new();
+        };
+        let (Ok(before), Ok(now)) = (processes(recorded), processes(view)) else {
+            return Vec::new();
+        };
         let mut groups: BTreeMap<&str, Vec<Subject>> = BTreeMap::new();
         for node in before.keys().chain(now.keys()).collect::<BTreeSet<_>>() {
             if let Some(change) = change(before.get(node), now.get(node)) {
                 groups.entry(change).or_default().push(*node);
             }
         }
-        let changes: Vec<String> = groups.iter().map(|(change, nodes)| format!("{} {change}", list(nodes))).collect();
+        let changes: Vec<String> = groups
+            .iter()
+            .map(|(change, nodes)| format!("{} {change}", list(nodes)))
+            .collect();
         if changes.is_empty() {
             return Vec::new();
         }
@@ -152,17 +175,25 @@ const NODES_CHANGED: Notice = Notice {
 /// The id of the recorded cluster if it differs from that of the current one. Unknown ids don't differ.
 pub fn other_cluster(recorded: &Snapshot, current: &Snapshot) -> Option<String> {
     let id = |snapshot: &Snapshot| cluster_id(&ClusterView::latest(snapshot));
-    id(recorded).zip(id(current)).filter(|(recorded, current)| recorded != current).map(|(recorded, _)| recorded)
+    id(recorded)
+        .zip(id(current))
+        .filter(|(recorded, current)| recorded != current)
+        .map(|(recorded, _)| recorded)
 }
 
 /// The metadata log never becomes shorter, and the epoch never falls, unless the controllers start with empty disks. After a
 /// rollback, they do, and ZooKeeper has the metadata until they migrate it again.
 fn has_lost_metadata(recorded: &ClusterView<'_>, current: &ClusterView<'_>) -> bool {
     let quorum = |view: &ClusterView<'_>| {
-        let leader = view.live_leader().ok().filter(|_| any_in_mode(view, BrokerMode::Kraft).is_proven())?;
+        let leader = view
+            .live_leader()
+            .ok()
+            .filter(|_| any_in_mode(view, BrokerMode::Kraft).is_proven())?;
         Some((leader.quorum_info.epoch, leader.quorum_info.high_watermark))
     };
-    let quorums = quorum(recorded).zip(quorum(current)).filter(|_| cluster_id(recorded) == cluster_id(current));
+    let quorums = quorum(recorded)
+        .zip(quorum(current))
+        .filter(|_| cluster_id(recorded) == cluster_id(current));
     quorums.is_some_and(|(before, now)| now.0 < before.0 || now.1 < before.1)
         && !has_migrated_again(recorded, current).is_proven()
 }
@@ -181,14 +212,37 @@ fn processes<'a>(view: &ClusterView<'a>) -> Result<BTreeMap<Subject, Process<'a>
     let (log, leader) = (view.log()?, view.live_leader()?);
     let brokers = log.records.brokers.iter().map(|broker| {
         let directories = broker.log_dirs.iter().map(String::as_str).collect();
-        (Subject::Broker(broker.id), Process { incarnation: Some(&broker.incarnation), directories })
+        (
+            Subject::Broker(broker.id),
+            Process {
+                incarnation: Some(&broker.incarnation),
+                directories,
+            },
+        )
     });
     let controllers = view.voters.iter().map(|id| {
-        let incarnation = log.controller(*id).and_then(|controller| controller.incarnation.as_deref());
-        let directories = leader.quorum_info.directories.get(id).map(String::as_str).into_iter().collect();
-        (Subject::Controller(*id), Process { incarnation, directories })
+        let incarnation = log
+            .controller(*id)
+            .and_then(|controller| controller.incarnation.as_deref());
+        let directories = leader
+            .quorum_info
+            .directories
+            .get(id)
+            .map(String::as_str)
+            .into_iter()
+            .collect();
+        (
+            Subject::Controller(*id),
+            Process {
+                incarnation,
+                directories,
+            },
+        )
     });
-    let unregistered = view.known_brokers.iter().filter(|id| uses_plain_zookeeper(view, **id).is_proven());
+    let unregistered = view
+        .known_brokers
+        .iter()
+        .filter(|id| uses_plain_zookeeper(view, **id).is_proven());
     let unregistered = unregistered.map(|id| (Subject::Broker(*id), Process::default()));
     Ok(unregistered.chain(brokers).chain(controllers).collect())
 }
@@ -200,9 +254,17 @@ fn change(before: Option<&Process<'_>>, now: Option<&Process<'_>>) -> Option<&'s
         (_, None) => return Some("removed"),
     };
     let has_directories = !before.directories.is_empty() && !now.directories.is_empty();
-    if has_directories && !now.directories.iter().any(|directory| before.directories.contains(directory)) {
+    if has_directories
+        && !now
+            .directories
+            .iter()
+            .any(|directory| before.directories.contains(directory))
+    {
         return Some("replaced");
     }
-    let has_restarted = before.incarnation.zip(now.incarnation).is_some_and(|(before, now)| before != now);
+    let has_restarted = before
+        .incarnation
+        .zip(now.incarnation)
+        .is_some_and(|(before, now)| before != now);
     has_restarted.then_some("restarted")
 }

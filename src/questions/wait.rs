@@ -109,7 +109,11 @@ struct CompleteStreak {
 
 impl Wait {
     pub fn new(rules: Rules) -> Self {
-        Self { rules, slow_at: rules.slow_after, ..Self::default() }
+        Self {
+            rules,
+            slow_at: rules.slow_after,
+            ..Self::default()
+        }
     }
 
     /// Records a finished probe. Returns the next step and the events to report.
@@ -121,10 +125,17 @@ impl Wait {
         let (changed, progress) = self.movement.after(ended, report);
         let next = self.next(probe);
         self.last = Some((ended, report.ended));
-        self.pause = if let Next::Probe(pause) = next { pause } else { Duration::ZERO };
+        self.pause = if let Next::Probe(pause) = next {
+            pause
+        } else {
+            Duration::ZERO
+        };
         let streak = self.series.map_or(self.blocked, |series| series.probes);
         self.last_probe = Some(ProbeSummary::of(report, self.probes, streak, self.stable(ended)));
-        let mut events = vec![EventKind::Sample { changed: changed && !is_first, next }];
+        let mut events = vec![EventKind::Sample {
+            changed: changed && !is_first,
+            next,
+        }];
         if !progress.is_empty() {
             events.push(EventKind::Progress(progress));
         }
@@ -143,22 +154,48 @@ impl Wait {
 
     /// Adds the summary of the last probe to an event.
     pub fn event(&self, elapsed: Duration, kind: EventKind) -> Event {
-        Event { elapsed, kind, last_probe: self.last_probe.clone() }
+        Event {
+            elapsed,
+            kind,
+            last_probe: self.last_probe.clone(),
+        }
     }
 
     pub fn progress(&self, elapsed: Duration) -> WaitProgress<'_> {
-        WaitProgress { rules: self.rules, elapsed, last_probe: self.last_probe.as_ref() }
+        WaitProgress {
+            rules: self.rules,
+            elapsed,
+            last_probe: self.last_probe.as_ref(),
+        }
     }
 
     pub fn ended(&self, ended_by: WaitEnd, elapsed: Duration) -> WaitSummary {
         let stable = self.last_probe.as_ref().map_or(Duration::ZERO, |probe| probe.stable);
-        WaitSummary { ended_by, probes: self.probes, elapsed, stable }
+        WaitSummary {
+            ended_by,
+            probes: self.probes,
+            elapsed,
+            stable,
+        }
     }
 
     fn count(&mut self, probe: &ProbeTaken<'_>) {
-        let ProbeTaken { ended, suspended, report, .. } = *probe;
-        self.unanswered_in_a_row = if report.any_response { 0 } else { self.unanswered_in_a_row.saturating_add(1) };
-        self.blocked = if report.verdict == Verdict::Blocked { self.blocked.saturating_add(1) } else { 0 };
+        let ProbeTaken {
+            ended,
+            suspended,
+            report,
+            ..
+        } = *probe;
+        self.unanswered_in_a_row = if report.any_response {
+            0
+        } else {
+            self.unanswered_in_a_row.saturating_add(1)
+        };
+        self.blocked = if report.verdict == Verdict::Blocked {
+            self.blocked.saturating_add(1)
+        } else {
+            0
+        };
         let is_refused = exit::for_report(report) == &exit::DENIED;
         self.refused = if is_refused { self.refused.saturating_add(1) } else { 0 };
         let gap = self.gap(probe);
@@ -168,31 +205,47 @@ impl Wait {
         let suspended_time = gap.saturating_sub(self.pause + WAKES_LATE_MAX) + suspended;
         self.series = match self.series {
             _ if report.verdict != Verdict::Complete => None,
-            Some(CompleteStreak { since, probes }) if is_unbroken => {
-                Some(CompleteStreak { since: (since + suspended_time).min(ended), probes: probes.saturating_add(1) })
-            }
-            _ => Some(CompleteStreak { since: ended, probes: 1 }),
+            Some(CompleteStreak { since, probes }) if is_unbroken => Some(CompleteStreak {
+                since: (since + suspended_time).min(ended),
+                probes: probes.saturating_add(1),
+            }),
+            _ => Some(CompleteStreak {
+                since: ended,
+                probes: 1,
+            }),
         };
     }
 
     /// The time between the last two probes. The monotonic clock stops while the machine sleeps, so the surplus of the
     /// wall clock is added. Adjusting the wall clock can only prolong the wait.
     fn gap(&self, probe: &ProbeTaken<'_>) -> Duration {
-        let Some((last_ended, last_wall)) = self.last else { return Duration::ZERO };
+        let Some((last_ended, last_wall)) = self.last else {
+            return Duration::ZERO;
+        };
         let wall_elapsed = Duration::from_millis(probe.report.ended.0.saturating_sub(last_wall.0));
         let sleep_time = wall_elapsed.saturating_sub(probe.ended.saturating_sub(last_ended));
         probe.began.saturating_sub(last_ended) + sleep_time
     }
 
     fn stable(&self, now: Duration) -> Duration {
-        self.series.map_or(Duration::ZERO, |series| now.saturating_sub(series.since))
+        self.series
+            .map_or(Duration::ZERO, |series| now.saturating_sub(series.since))
     }
 
     fn next(&self, probe: &ProbeTaken<'_>) -> Next {
         let ended = probe.ended;
-        let Rules { timeout, stable_for, samples, blocked_samples, no_progress, .. } = self.rules;
+        let Rules {
+            timeout,
+            stable_for,
+            samples,
+            blocked_samples,
+            no_progress,
+            ..
+        } = self.rules;
         // A complete stage only needs to stay complete, so missing progress doesn't matter.
-        let stalls_at = no_progress.filter(|_| self.series.is_none()).map(|time| self.movement.since() + time);
+        let stalls_at = no_progress
+            .filter(|_| self.series.is_none())
+            .map(|time| self.movement.since() + time);
         let remaining = stalls_at.map(|at| at.saturating_sub(ended));
         let pause = self.pause(probe).min(remaining.unwrap_or(Duration::MAX));
         if probe.report.verdict == Verdict::Done {
@@ -227,15 +280,25 @@ impl Wait {
     }
 
     fn pause(&self, probe: &ProbeTaken<'_>) -> Duration {
-        let ProbeTaken { began, ended, report, chance, .. } = *probe;
+        let ProbeTaken {
+            began,
+            ended,
+            report,
+            chance,
+            ..
+        } = *probe;
         let interval = self.interval();
         let backoff = interval.saturating_mul(2_u32.saturating_pow(self.unanswered_in_a_row.saturating_sub(1)));
         let pause = backoff.min(BACK_OFF_MAX.max(interval));
-        let has_last_node = report.progress.is_some_and(|progress| progress.passed + 1 >= progress.of);
+        let has_last_node = report
+            .progress
+            .is_some_and(|progress| progress.passed + 1 >= progress.of);
         let may_end_soon = self.series.is_none() && (self.nodes <= SMALL_CLUSTER_MAX || has_last_node);
         let pause = match self.rules.is_interval_fixed {
             false if self.is_confirming() => return pause,
-            false if may_end_soon => (ended.saturating_sub(began) * PROBES_PER_PAUSE).max(SHORT_PAUSE).min(pause),
+            false if may_end_soon => (ended.saturating_sub(began) * PROBES_PER_PAUSE)
+                .max(SHORT_PAUSE)
+                .min(pause),
             _ => pause,
         };
         pause.mul_f64(JITTER_LEAST + 2.0 * (1.0 - JITTER_LEAST) * chance.clamp(0.0, 1.0))

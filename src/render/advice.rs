@@ -52,7 +52,14 @@ impl<'a> Wording<'a> {
     }
 
     pub fn new(connection: &'a Connection, kafka_versions: &'a [String]) -> Self {
-        Self { medium: Medium::Report, tools: Tools { connection, kafka_versions }, has_background: true }
+        Self {
+            medium: Medium::Report,
+            tools: Tools {
+                connection,
+                kafka_versions,
+            },
+            has_background: true,
+        }
     }
 
     pub(crate) fn for_medium(self, medium: Medium<'a>) -> Self {
@@ -71,13 +78,25 @@ impl<'a> Wording<'a> {
 
     /// The instruction, and then each caution. The commands of the action itself aren't included.
     pub(crate) fn paragraphs(self, action: &Action) -> Vec<Paragraph> {
-        let mut paragraphs = vec![Paragraph { text: self.instruction(action), commands: Vec::new() }];
-        for caution in action.all_cautions().filter(|it| self.has_background || it.bearing != Bearing::Background) {
+        let mut paragraphs = vec![Paragraph {
+            text: self.instruction(action),
+            commands: Vec::new(),
+        }];
+        for caution in action
+            .all_cautions()
+            .filter(|it| self.has_background || it.bearing != Bearing::Background)
+        {
             let commands = self.tools.lines(&caution.commands);
-            paragraphs.push(Paragraph { text: self.caution(caution, action), commands });
+            paragraphs.push(Paragraph {
+                text: self.caution(caution, action),
+                commands,
+            });
         }
         let login = self.tools.login_hint(action);
-        paragraphs.extend(login.map(|text| Paragraph { text, commands: Vec::new() }));
+        paragraphs.extend(login.map(|text| Paragraph {
+            text,
+            commands: Vec::new(),
+        }));
         paragraphs
     }
 
@@ -117,9 +136,10 @@ impl<'a> Wording<'a> {
                 ("controllers", Medium::Manual { .. }) => "all controllers".to_owned(),
                 ("controllers", _) => list(controllers(action)),
                 ("them", _) => if controllers(action).len() == 1 { "it" } else { "them" }.to_owned(),
-                ("leader", _) => {
-                    action.names.leader.map_or_else(|| "the active controller".to_owned(), |it| it.to_string())
-                }
+                ("leader", _) => action
+                    .names
+                    .leader
+                    .map_or_else(|| "the active controller".to_owned(), |it| it.to_string()),
                 ("config", _) if let Some(file) = &action.file => format!("the file {file}"),
                 ("config", _) => format!("the configuration {}", self.place_of_config()),
                 ("settings", _) => format!("the settings {}", self.place_of_config()),
@@ -181,15 +201,26 @@ fn command_in_text(question: &Question) -> String {
 
 /// A combined node keeps both names, so that the text calls it a node.
 fn own_nodes(action: &Action) -> Vec<Subject> {
-    let roles_of =
-        |node: &Subject| action.names.roles.iter().filter(|role| role.id() == node.id()).copied().collect::<Vec<_>>();
+    let roles_of = |node: &Subject| {
+        action
+            .names
+            .roles
+            .iter()
+            .filter(|role| role.id() == node.id())
+            .copied()
+            .collect::<Vec<_>>()
+    };
     action.nodes.iter().flat_map(roles_of).collect()
 }
 
 /// The nodes of the action if they are controllers, or else all controllers.
 fn controllers(action: &Action) -> &[Subject] {
     let are_controllers = action.nodes.iter().all(|node| matches!(node, Subject::Controller(_)));
-    if are_controllers && !action.nodes.is_empty() { &action.nodes } else { &action.names.controllers }
+    if are_controllers && !action.nodes.is_empty() {
+        &action.nodes
+    } else {
+        &action.names.controllers
+    }
 }
 
 /// How the nodes follow each other, for these placeholders:
@@ -199,7 +230,11 @@ fn controllers(action: &Action) -> &[Subject] {
 /// - `{pace}` follows a sentence that has said so. `{pace_in_sync}` also says to wait for the replicas.
 fn pace(placeholder: &str, action: &Action, noun: &str) -> String {
     const IN_SYNC: &str = "wait until all replicas are in sync before the next";
-    let count = if action.pace == Pace::LeaderLast { controllers(action).len() } else { action.nodes.len() };
+    let count = if action.pace == Pace::LeaderLast {
+        controllers(action).len()
+    } else {
+        action.nodes.len()
+    };
     let order = match action.pace {
         Pace::LeaderLast => ", the active controller last",
         Pace::ControllersFirst if !are_all_controllers(action) => ", controllers first",
@@ -207,8 +242,11 @@ fn pace(placeholder: &str, action: &Action, noun: &str) -> String {
     };
     let is_round = action.pace == Pace::Together;
     let is_single = count == 1 && !is_round;
-    let nodes =
-        if is_round { "all nodes of this round together".to_owned() } else { format!("one {noun} at a time{order}") };
+    let nodes = if is_round {
+        "all nodes of this round together".to_owned()
+    } else {
+        format!("one {noun} at a time{order}")
+    };
     match placeholder {
         "restart" if is_single => format!("restart the {noun}"),
         "restart" => format!("restart {nodes}"),
@@ -216,7 +254,10 @@ fn pace(placeholder: &str, action: &Action, noun: &str) -> String {
         "in_turn" => format!(", {nodes}"),
         "pace" => format!(" Restart {nodes}."),
         "pace_in_sync" if is_single => format!("Then {IN_SYNC} restart"),
-        "pace_in_sync" => format!("Restart {nodes}, and {IN_SYNC} {}", if is_round { "round" } else { "restart" }),
+        "pace_in_sync" => format!(
+            "Restart {nodes}, and {IN_SYNC} {}",
+            if is_round { "round" } else { "restart" }
+        ),
         unknown => format!("{{{unknown}}}"),
     }
 }
@@ -224,5 +265,8 @@ fn pace(placeholder: &str, action: &Action, noun: &str) -> String {
 /// Includes combined nodes.
 fn are_all_controllers(action: &Action) -> bool {
     !action.nodes.is_empty()
-        && action.nodes.iter().all(|node| action.names.controllers.iter().any(|it| it.id() == node.id()))
+        && action
+            .nodes
+            .iter()
+            .all(|node| action.names.controllers.iter().any(|it| it.id() == node.id()))
 }

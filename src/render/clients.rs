@@ -43,7 +43,10 @@ impl Document for ClientsReport {
     }
 
     fn human(&self, style: Style) -> String {
-        let mut text = Text { text: String::new(), width: style.width };
+        let mut text = Text {
+            text: String::new(),
+            width: style.width,
+        };
         text.line("", &self.summary());
         for detail in self.details(style.findings) {
             text.line("  ", &detail);
@@ -62,9 +65,18 @@ impl Document for ClientsReport {
     }
 
     fn row(&self) -> Row {
-        let has_timed_out = self.clients.outage.as_ref().is_some_and(|(_, error)| error.kind.is_timeout());
+        let has_timed_out = self
+            .clients
+            .outage
+            .as_ref()
+            .is_some_and(|(_, error)| error.kind.is_timeout());
         let (message, warnings) = (sanitize(&summary(&self.clients)), about_settings(&self.warnings));
-        Row { message, has_timed_out, warnings, ..Row::default() }
+        Row {
+            message,
+            has_timed_out,
+            warnings,
+            ..Row::default()
+        }
     }
 
     fn has_verdict(&self) -> bool {
@@ -72,28 +84,56 @@ impl Document for ClientsReport {
     }
 
     fn nagios(&self, _: bool) -> String {
-        let observed = self.clients.shortest().map(|(_, time)| format!(" observed={}s;;;0", time.as_secs()));
-        let perfdata = format!("old_requests={};0;;0{}", self.clients.count(), observed.unwrap_or_default());
+        let observed = self
+            .clients
+            .shortest()
+            .map(|(_, time)| format!(" observed={}s;;;0", time.as_secs()));
+        let perfdata = format!(
+            "old_requests={};0;;0{}",
+            self.clients.count(),
+            observed.unwrap_or_default()
+        );
         let details = self.details(false).into_iter().map(|detail| plain(&detail) + "\n");
-        let next = self.action.iter().map(|action| format!("Next: {}\n", plain(&self.wording().text(action))));
+        let next = self
+            .action
+            .iter()
+            .map(|action| format!("Next: {}\n", plain(&self.wording().text(action))));
         plugin_output(self.exit(), &self.summary(), &perfdata, details.chain(next))
     }
 
     /// The names differ from those of other commands, whose files the same collector can read.
     fn prometheus(&self) -> String {
-        let mut metrics = Metrics { text: String::new(), cluster: self.cluster_name.as_deref().unwrap_or_default() };
+        let mut metrics = Metrics {
+            text: String::new(),
+            cluster: self.cluster_name.as_deref().unwrap_or_default(),
+        };
         let target = || vec![("target", self.clients.target.to_string())];
         let exit_code = [(target(), self.exit().code.to_string())];
-        metrics.add("clients_exit_code", "Exit code of the last run: 0 none, 1 old clients, 3 unknown.", exit_code);
+        metrics.add(
+            "clients_exit_code",
+            "Exit code of the last run: 0 none, 1 old clients, 3 unknown.",
+            exit_code,
+        );
         let ended = [(target(), seconds(self.ended.since(Timestamp(0))))];
         metrics.add("clients_last_run_timestamp_seconds", "Time of the last run.", ended);
         let observed = self.clients.shortest().map(|(_, time)| (target(), seconds(time)));
-        metrics.add("clients_observed_seconds", "How long every broker has counted requests.", observed);
+        metrics.add(
+            "clients_observed_seconds",
+            "How long every broker has counted requests.",
+            observed,
+        );
         let requests = self.clients.requests.iter().map(|old| {
-            let request = [("request", old.request.name.to_owned()), ("version", old.version.to_string())];
+            let request = [
+                ("request", old.request.name.to_owned()),
+                ("version", old.version.to_string()),
+            ];
             (target().into_iter().chain(request).collect(), old.count.to_string())
         });
-        metrics.add("clients_old_requests", "Requests that the target release doesn't support.", requests);
+        metrics.add(
+            "clients_old_requests",
+            "Requests that the target release doesn't support.",
+            requests,
+        );
         metrics.text
     }
 }
@@ -105,16 +145,28 @@ impl ClientsReport {
     }
 
     fn summary(&self) -> String {
-        let recorded = if self.is_recorded { format!(" Recorded {} UTC.", minute(self.ended)) } else { String::new() };
+        let recorded = if self.is_recorded {
+            format!(" Recorded {} UTC.", minute(self.ended))
+        } else {
+            String::new()
+        };
         let name = self.label.as_ref().map_or_else(String::new, |name| format!("{name}: "));
         name + &summary(&self.clients) + &recorded
     }
 
     fn details(&self, with_all: bool) -> Vec<String> {
-        let OldClients { requests, observed, members, connections, .. } = &self.clients;
+        let OldClients {
+            requests,
+            observed,
+            members,
+            connections,
+            ..
+        } = &self.clients;
         let mut details: Vec<String> = requests.iter().map(old_requests).collect();
         if !connections.is_empty() {
-            let names = connections.iter().map(|(software, count)| format!("{} ({count})", software_name(software)));
+            let names = connections
+                .iter()
+                .map(|(software, count)| format!("{} ({count})", software_name(software)));
             details.push(format!(
                 "Open connections of other libraries than Java's: {}.",
                 join(&names.collect::<Vec<_>>())
@@ -130,7 +182,10 @@ impl ClientsReport {
                     details.push(format!("- {} more (-v lists them)", members.len() - limit));
                 }
             }
-            Err(error) => details.push(format!("The members of consumer groups are unknown: {}.", error.message)),
+            Err(error) => details.push(format!(
+                "The members of consumer groups are unknown: {}.",
+                error.message
+            )),
         }
         if self.clients.answer() != ClientVerdict::NoneFound {
             details.extend(observed.iter().filter_map(|(id, time)| {
@@ -142,7 +197,15 @@ impl ClientsReport {
     }
 
     fn to_json(&self) -> impl Serialize {
-        let OldClients { target, required, requests, observed, members, connections, .. } = &self.clients;
+        let OldClients {
+            target,
+            required,
+            requests,
+            observed,
+            members,
+            connections,
+            ..
+        } = &self.clients;
         let exit = self.exit();
         let rest = self.clients.shortest().map(|(_, time)| required.saturating_sub(time));
         let brokers = observed.iter().map(|(id, time)| {
@@ -152,9 +215,13 @@ impl ClientsReport {
                 error: time.as_ref().err().map(|error| sanitize(&error.message)),
             }
         });
-        let connections =
-            connections.iter().map(|(software, count)| object! { client: software_name(software), count });
-        let members = members.as_ref().ok().map(|members| members.iter().map(json_member).collect::<Vec<_>>());
+        let connections = connections
+            .iter()
+            .map(|(software, count)| object! { client: software_name(software), count });
+        let members = members
+            .as_ref()
+            .ok()
+            .map(|members| members.iter().map(json_member).collect::<Vec<_>>());
         object! {
             verdict: match self.clients.answer() {
                 ClientVerdict::NoneFound => Verdict::Complete,
@@ -182,7 +249,14 @@ impl ClientsReport {
 }
 
 fn old_requests(old: &OldRequests) -> String {
-    let OldRequests { request, version, count, brokers, software, none_since } = old;
+    let OldRequests {
+        request,
+        version,
+        count,
+        brokers,
+        software,
+        none_since,
+    } = old;
     let plural = if *count == 1 { "" } else { "s" };
     let from = match software.iter().map(software_name).collect::<Vec<_>>().as_slice() {
         [] => String::new(),
@@ -195,14 +269,30 @@ fn old_requests(old: &OldRequests) -> String {
 }
 
 fn software_name(Software { name, version }: &Software) -> String {
-    if name == version { name.clone() } else { format!("{name} {version}") }
+    if name == version {
+        name.clone()
+    } else {
+        format!("{name} {version}")
+    }
 }
 
-fn member(GroupMember { group, client_id, address }: &GroupMember) -> String {
+fn member(
+    GroupMember {
+        group,
+        client_id,
+        address,
+    }: &GroupMember,
+) -> String {
     format!("- {client_id} at {address} in group {group}")
 }
 
-fn json_member(GroupMember { group, client_id, address }: &GroupMember) -> impl Serialize {
+fn json_member(
+    GroupMember {
+        group,
+        client_id,
+        address,
+    }: &GroupMember,
+) -> impl Serialize {
     object! { group: sanitize(group), client_id: sanitize(client_id), address: sanitize(address) }
 }
 

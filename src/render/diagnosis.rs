@@ -22,7 +22,10 @@ impl Document for Diagnosis {
     }
 
     fn human(&self, style: Style) -> String {
-        let mut text = Text { text: String::new(), width: style.width };
+        let mut text = Text {
+            text: String::new(),
+            width: style.width,
+        };
         let label = self.label.as_ref().map_or_else(String::new, |name| format!("{name}: "));
         text.line("", &format!("{label}{}", summary(self)));
         for node in &self.nodes {
@@ -36,7 +39,10 @@ impl Document for Diagnosis {
                 text.line("  ", &format!("{name}: {}", hop.words));
             }
             if !node.fails() && self.nodes.len() <= NODES_MAX {
-                text.line("  ", &format!("{name}: {}", planned(node).map_or("ok", |hop| &hop.words)));
+                text.line(
+                    "  ",
+                    &format!("{name}: {}", planned(node).map_or("ok", |hop| &hop.words)),
+                );
             }
         }
         next(&mut text, self);
@@ -49,7 +55,10 @@ impl Document for Diagnosis {
     fn markdown(&self, page: &mut Page) {
         page.code(&self.human(Style::default()));
         page.heading(2, "Checks");
-        let hops = self.nodes.iter().flat_map(|node| node.hops.iter().map(move |hop| (node, hop)));
+        let hops = self
+            .nodes
+            .iter()
+            .flat_map(|node| node.hops.iter().map(move |hop| (node, hop)));
         let rows = hops.map(|(node, hop)| [name(node), hop.name.clone(), outcome(hop), hop.words.clone()]);
         page.table(["node", "check", "result", "details"], rows);
     }
@@ -73,18 +82,27 @@ fn planned(node: &NodeDiagnosis) -> Option<&Hop> {
 }
 
 fn name(node: &NodeDiagnosis) -> String {
-    node.subject.map_or_else(|| node.place.clone(), |subject| format!("{subject} ({})", node.place))
+    node.subject
+        .map_or_else(|| node.place.clone(), |subject| format!("{subject} ({})", node.place))
 }
 
 fn outcome(hop: &Hop) -> String {
-    if hop.outcome == HopStatus::Passed { "ok" } else { hop.outcome.word() }.replace('_', " ")
+    if hop.outcome == HopStatus::Passed {
+        "ok"
+    } else {
+        hop.outcome.word()
+    }
+    .replace('_', " ")
 }
 
 fn hops(text: &mut Text, node: &NodeDiagnosis) {
     for hop in &node.hops {
         let outcome = outcome(hop);
         let id = hop.id.map_or_else(String::new, |id| format!(" [{id}]"));
-        text.line(&format!("    {outcome:<10} "), &format!("{}: {}{id}", hop.name, hop.words));
+        text.line(
+            &format!("    {outcome:<10} "),
+            &format!("{}: {}{id}", hop.name, hop.words),
+        );
     }
 }
 
@@ -130,15 +148,27 @@ fn summary(diagnosis: &Diagnosis) -> String {
     }
     let failed = diagnosis.nodes.iter().filter(|node| node.fails()).count();
     let is_down = |node: &&NodeDiagnosis| node.hops.iter().any(|hop| hop.name == MEMBERSHIP);
-    let down: Vec<Subject> = diagnosis.nodes.iter().filter(is_down).filter_map(|node| node.subject).collect();
-    match (failed, diagnosis.nodes.iter().filter(|node| planned(node).is_none()).count()) {
+    let down: Vec<Subject> = diagnosis
+        .nodes
+        .iter()
+        .filter(is_down)
+        .filter_map(|node| node.subject)
+        .collect();
+    match (
+        failed,
+        diagnosis.nodes.iter().filter(|node| planned(node).is_none()).count(),
+    ) {
         (1.., _) if failed == down.len() => {
             let verb = if failed == 1 { "is" } else { "are" };
             sentence(format!("{} {verb} down. All other nodes can be queried", list(&down)))
         }
         (_, 0) => "No node was queried.".to_owned(),
         (0, 1) => "The node can be queried.".to_owned(),
-        (_, 1) if diagnosis.failed().all(|hop| hop.error_kind == Some(ErrorKind::NotShown)) => {
+        (_, 1)
+            if diagnosis
+                .failed()
+                .all(|hop| hop.error_kind == Some(ErrorKind::NotShown)) =>
+        {
             "The node can be queried, but it shows this user no topics.".to_owned()
         }
         (_, 1) => "The node can't be queried.".to_owned(),
@@ -146,7 +176,11 @@ fn summary(diagnosis: &Diagnosis) -> String {
         (_, total) if diagnosis.failed().all(|hop| hop.name == METRICS) => {
             format!("All {total} nodes can be queried, but not all metrics endpoints.")
         }
-        (_, total) if diagnosis.failed().all(|hop| hop.error_kind == Some(ErrorKind::NotShown)) => {
+        (_, total)
+            if diagnosis
+                .failed()
+                .all(|hop| hop.error_kind == Some(ErrorKind::NotShown)) =>
+        {
             format!("All {total} nodes can be queried, but they show this user no topics.")
         }
         (failed, total) => format!("{failed} of {total} nodes can't be queried."),

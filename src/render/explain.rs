@@ -52,9 +52,18 @@ const SUGGESTIONS: usize = 3;
 
 /// Shell variables in the commands of manual steps, with their meaning.
 const VARIABLES: [(&str, &str); 14] = [
-    ("BROKER", "HOST:PORT of a broker. If Kafka requires a login, add --command-config FILE right after it."),
-    ("CONTROLLER", "HOST:PORT of a controller. If Kafka requires a login, add --command-config FILE right after it."),
-    ("ZOOKEEPER", "HOST:PORT of a ZooKeeper server, with the path in zookeeper.connect, such as zk1:2181/kafka."),
+    (
+        "BROKER",
+        "HOST:PORT of a broker. If Kafka requires a login, add --command-config FILE right after it.",
+    ),
+    (
+        "CONTROLLER",
+        "HOST:PORT of a controller. If Kafka requires a login, add --command-config FILE right after it.",
+    ),
+    (
+        "ZOOKEEPER",
+        "HOST:PORT of a ZooKeeper server, with the path in zookeeper.connect, such as zk1:2181/kafka.",
+    ),
     ("HOST", "The host in the message."),
     ("PORT", "The port in the message."),
     ("ID", "The node id."),
@@ -165,7 +174,11 @@ pub fn fix(kind: ErrorKind) -> &'static str {
 /// Grouped by kind.
 pub fn topics() -> Vec<Article> {
     let checks = every_check();
-    let causes = || checks.iter().flat_map(|check| check.causes.iter().map(move |cause| (*check, cause)));
+    let causes = || {
+        checks
+            .iter()
+            .flat_map(|check| check.causes.iter().map(move |cause| (*check, cause)))
+    };
     let stages = new("stages", Kind::Guide, "All stages with their checks.".to_owned());
     let mut topics = vec![stages, exit_codes()];
     topics.extend(guides::guides());
@@ -184,13 +197,21 @@ pub fn topics() -> Vec<Article> {
     for topic in &mut topics {
         let is_used = |name| topic.manual_steps.iter().any(|step| uses_variable(step.command, name));
         let variables = VARIABLES.into_iter().filter(|(name, _)| is_used(name));
-        topic.variables = variables.map(|(id, brief)| SeeAlso { id, brief: brief.to_owned() }).collect();
+        topic.variables = variables
+            .map(|(id, brief)| SeeAlso {
+                id,
+                brief: brief.to_owned(),
+            })
+            .collect();
     }
     topics
 }
 
 fn uses_variable(command: &str, variable: &str) -> bool {
-    let mut names = command.split('$').skip(1).map(|rest| rest.split(|c: char| !c.is_ascii_uppercase()).next());
+    let mut names = command
+        .split('$')
+        .skip(1)
+        .map(|rest| rest.split(|c: char| !c.is_ascii_uppercase()).next());
     names.any(|name| name == Some(variable))
 }
 
@@ -270,7 +291,11 @@ fn of_checklist(list: Checklist) -> Article {
     let kind = if list.id == HEALTH { Kind::Health } else { Kind::Stage };
     let mut meaning = format!("Complete when {}.", list.complete_when.trim_end_matches('.'));
     if STAGES.iter().any(|stage| stage.id == list.id) {
-        meaning.extend([" kraft-check gate ", list.id, " prints the steps, with the new configuration."]);
+        meaning.extend([
+            " kraft-check gate ",
+            list.id,
+            " prints the steps, with the new configuration.",
+        ]);
     }
     Article {
         meaning: Some(meaning),
@@ -282,18 +307,29 @@ fn of_checklist(list: Checklist) -> Article {
 
 fn of_gate(gate: &Gate) -> Article {
     let steps = gate.steps.all();
-    let steps = if let Steps::Variants { .. } = gate.steps { steps.get(..1).unwrap_or_default() } else { steps };
+    let steps = if let Steps::Variants { .. } = gate.steps {
+        steps.get(..1).unwrap_or_default()
+    } else {
+        steps
+    };
     let mut meaning = vec![format!(
         "kraft-check gate {} is open if these checks pass, and done if the step has been taken.",
         gate.usage()
     )];
     add_new(
         &mut meaning,
-        steps.iter().flat_map(|step| step.omits).map(|Omission { groups, because }| {
-            let names: Vec<String> = groups.iter().map(ToString::to_string).collect();
-            let names = if *groups == Health::ALL { "the health of the cluster".to_owned() } else { join(&names) };
-            format!("It doesn't check {names}, because {because}.")
-        }),
+        steps
+            .iter()
+            .flat_map(|step| step.omits)
+            .map(|Omission { groups, because }| {
+                let names: Vec<String> = groups.iter().map(ToString::to_string).collect();
+                let names = if *groups == Health::ALL {
+                    "the health of the cluster".to_owned()
+                } else {
+                    join(&names)
+                };
+                format!("It doesn't check {names}, because {because}.")
+            }),
     );
     Article {
         meaning: Some(meaning.join(" ")),
@@ -304,7 +340,13 @@ fn of_gate(gate: &Gate) -> Article {
 }
 
 fn requirements(checks: impl IntoIterator<Item = &'static Check>) -> Vec<SeeAlso> {
-    checks.into_iter().map(|check| SeeAlso { id: check.id, brief: requirement(check) }).collect()
+    checks
+        .into_iter()
+        .map(|check| SeeAlso {
+            id: check.id,
+            brief: requirement(check),
+        })
+        .collect()
 }
 
 /// What must be true for the check to pass.
@@ -338,8 +380,15 @@ fn of_check(check: &'static Check) -> Article {
     if let Some(risk) = check.risk {
         meaning.extend([" A person can waive it with --accept ", risk.waiver.id(), "."]);
     }
-    let containing = checklists().into_iter().filter(|stage| stage.checks.iter().any(|other| other.id == check.id));
-    let see: Vec<SeeAlso> = containing.map(|stage| SeeAlso { id: stage.id, brief: stage.title.to_owned() }).collect();
+    let containing = checklists()
+        .into_iter()
+        .filter(|stage| stage.checks.iter().any(|other| other.id == check.id));
+    let see: Vec<SeeAlso> = containing
+        .map(|stage| SeeAlso {
+            id: stage.id,
+            brief: stage.title.to_owned(),
+        })
+        .collect();
     let (id, of) = (check.id, check.scope);
     let causes = check.causes.iter().map(|cause| TopicCause {
         id: cause.driver_condition.map(|condition| condition.remedy.id),
@@ -356,16 +405,32 @@ fn of_check(check: &'static Check) -> Article {
         source: Some(check.source),
         documentation: chapters::of_check(check),
         see,
-        ..new(id, if check.is_guard() { Kind::SafetyCheck } else { Kind::Check }, failure(check))
+        ..new(
+            id,
+            if check.is_guard() {
+                Kind::SafetyCheck
+            } else {
+                Kind::Check
+            },
+            failure(check),
+        )
     }
 }
 
 fn of_notice(notice: &Notice) -> Article {
-    of_texts(notice.id, Kind::Warning, texts(notice.meaning, notice.manual_steps, notice.advice, notice.documentation))
+    of_texts(
+        notice.id,
+        Kind::Warning,
+        texts(notice.meaning, notice.manual_steps, notice.advice, notice.documentation),
+    )
 }
 
 fn of_premise(premise: &Premise) -> Article {
-    of_texts(premise.id, Kind::Assumption, texts(premise.meaning, premise.manual_steps, premise.advice, MONITORING))
+    of_texts(
+        premise.id,
+        Kind::Assumption,
+        texts(premise.meaning, premise.manual_steps, premise.advice, MONITORING),
+    )
 }
 
 fn risk_accepted() -> Article {
@@ -388,7 +453,11 @@ fn slow_stage() -> Article {
         fix: vec![RESUME_STAGE.advice.to_owned()],
         source: Some("RegisterBrokerRecord.json"),
         documentation: MIGRATION,
-        ..new(SLOW_STAGE, Kind::Check, "The current stage has made no progress for a long time.".to_owned())
+        ..new(
+            SLOW_STAGE,
+            Kind::Check,
+            "The current stage has made no progress for a long time.".to_owned(),
+        )
     }
 }
 
@@ -401,12 +470,26 @@ fn of_condition(check: &'static Check, cause: &'static Cause) -> Option<Article>
     Some(Article {
         meaning: Some(format!("Sign: {}", sentence(cause.identified_by, check.scope, ""))),
         manual_steps: steps_of(id).unwrap_or(check.manual_steps).to_vec(),
-        fix: [advice].into_iter().chain(bugs.map(crate::report::text::sentence)).collect(),
-        never: check.never.iter().map(|never| sentence(never, check.scope, "")).collect(),
+        fix: [advice]
+            .into_iter()
+            .chain(bugs.map(crate::report::text::sentence))
+            .collect(),
+        never: check
+            .never
+            .iter()
+            .map(|never| sentence(never, check.scope, ""))
+            .collect(),
         source: Some("KRaftMigrationDriver.java and QuorumFeatures.java, Kafka 3.4 to 3.9"),
         documentation: MIGRATION,
-        see: vec![SeeAlso { id: check.id, brief: failure(check) }],
-        ..new(id, Kind::Condition, format!("Kafka has not migrated the metadata yet: {}.", cause.text))
+        see: vec![SeeAlso {
+            id: check.id,
+            brief: failure(check),
+        }],
+        ..new(
+            id,
+            Kind::Condition,
+            format!("Kafka has not migrated the metadata yet: {}.", cause.text),
+        )
     })
 }
 
@@ -425,10 +508,22 @@ fn of_exit(exit: &'static Exit) -> Article {
             "kraft-check never treats an unknown value as good.",
             "Retry. If the result is still unknown, run kraft-check doctor to find out which node can't be read.",
         ),
-        4 => ("Repeating the steps would restart nodes for nothing.", "Continue with the next stage."),
-        64 => ("kraft-check has not contacted the cluster.", "Correct the flag or value that the message names."),
-        70 => ("There is no result.", "Report the bug with the message, and attach a file from --snapshot."),
-        74 => ("The result is incomplete or missing.", "Free some disk space, or write to another file."),
+        4 => (
+            "Repeating the steps would restart nodes for nothing.",
+            "Continue with the next stage.",
+        ),
+        64 => (
+            "kraft-check has not contacted the cluster.",
+            "Correct the flag or value that the message names.",
+        ),
+        70 => (
+            "There is no result.",
+            "Report the bug with the message, and attach a file from --snapshot.",
+        ),
+        74 => (
+            "The result is incomplete or missing.",
+            "Free some disk space, or write to another file.",
+        ),
         77 => (
             "Retrying doesn't help.",
             "Correct the credentials, or grant the missing permission. kraft-check doctor prints the commands.",
@@ -454,7 +549,12 @@ fn of_exit(exit: &'static Exit) -> Article {
 }
 
 fn new(id: &'static str, topic: Kind, brief: String) -> Article {
-    Article { id, topic, brief, ..Article::default() }
+    Article {
+        id,
+        topic,
+        brief,
+        ..Article::default()
+    }
 }
 
 fn of_texts(id: &'static str, kind: Kind, texts: Texts) -> Article {

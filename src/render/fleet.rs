@@ -42,7 +42,11 @@ pub struct Member {
 impl Member {
     fn exit(&self) -> &'static Exit {
         let exit = self.document.monitoring_exit();
-        if ORDER.contains(&exit) || exit.signal().is_some() { exit } else { &exit::UNKNOWN }
+        if ORDER.contains(&exit) || exit.signal().is_some() {
+            exit
+        } else {
+            &exit::UNKNOWN
+        }
     }
 
     fn is_fine(&self) -> bool {
@@ -75,7 +79,12 @@ pub struct Fleet {
 impl Fleet {
     pub fn new(answers: Answers, mut members: Vec<Member>, (began, ended): (Timestamp, Timestamp)) -> Self {
         members.sort_by_key(|member| (member.rank(), Reverse(member.verdict())));
-        Self { answers, members, began, ended }
+        Self {
+            answers,
+            members,
+            began,
+            ended,
+        }
     }
 
     fn count_fine(&self) -> usize {
@@ -97,7 +106,13 @@ impl Fleet {
             let count = self.members.iter().filter(|member| member.verdict() == verdict).count();
             (count > 0).then(|| format!("{count} {}", self.word(verdict)))
         };
-        let verdicts = [Verdict::Blocked, Verdict::NotYet, Verdict::Unknown, Verdict::Complete, Verdict::Done];
+        let verdicts = [
+            Verdict::Blocked,
+            Verdict::NotYet,
+            Verdict::Unknown,
+            Verdict::Complete,
+            Verdict::Done,
+        ];
         let counts: Vec<String> = verdicts.into_iter().filter_map(count).collect();
         format!("{}: {}.", counted(self.members.len(), "cluster"), counts.join(", "))
     }
@@ -127,16 +142,32 @@ impl Fleet {
             let new: Vec<Warning> = row.warnings.into_iter().filter(is_new).collect();
             warnings.extend(new);
         }
-        warnings.extend(names.into_iter().filter(|(_, names)| names.len() > 1).map(|(id, mut names)| {
-            names.sort_by(Ord::cmp);
-            let message = format!("{} are the same cluster ({id}). Correct the wrong address.", join(&names));
-            Warning { id: SettingsWarning::ClusterRepeated.id(), subject: None, message }
-        }));
+        warnings.extend(
+            names
+                .into_iter()
+                .filter(|(_, names)| names.len() > 1)
+                .map(|(id, mut names)| {
+                    names.sort_by(Ord::cmp);
+                    let message = format!(
+                        "{} are the same cluster ({id}). Correct the wrong address.",
+                        join(&names)
+                    );
+                    Warning {
+                        id: SettingsWarning::ClusterRepeated.id(),
+                        subject: None,
+                        message,
+                    }
+                }),
+        );
         warnings
     }
 
     fn cells(&self, member: &Member, row: &Row) -> [String; 5] {
-        let warnings = if row.notes.is_empty() { String::new() } else { row.notes.len().to_string() };
+        let warnings = if row.notes.is_empty() {
+            String::new()
+        } else {
+            row.notes.len().to_string()
+        };
         [
             sanitize(&member.name),
             self.word(member.verdict()).to_owned(),
@@ -150,7 +181,11 @@ impl Fleet {
         let row = |member: &Member| {
             let mut row = member.document.row();
             if row.has_timed_out {
-                row.message.extend([" Retry with --cluster ", &shell::quote(&member.name), " --request-timeout 30s."]);
+                row.message.extend([
+                    " Retry with --cluster ",
+                    &shell::quote(&member.name),
+                    " --request-timeout 30s.",
+                ]);
             }
             row
         };
@@ -170,8 +205,19 @@ impl Document for Fleet {
         let cells = rows.iter().map(|(member, row)| self.cells(member, row));
         let cells: Vec<_> = [HEADER.map(ToOwned::to_owned)].into_iter().chain(cells).collect();
         let mut table = aligned(&cells).into_iter();
-        let mut text = Text { text: self.summary() + "\n", width: style.width };
-        text.text.extend(["  ", table.next().map(|header| header.join("  ")).unwrap_or_default().trim_end(), "\n"]);
+        let mut text = Text {
+            text: self.summary() + "\n",
+            width: style.width,
+        };
+        text.text.extend([
+            "  ",
+            table
+                .next()
+                .map(|header| header.join("  "))
+                .unwrap_or_default()
+                .trim_end(),
+            "\n",
+        ]);
         let mut has_more = false;
         for (mut cells, (member, row)) in table.zip(&rows) {
             let length = 4 + cells.join("  ").chars().count() + row.message.chars().count();
@@ -179,8 +225,13 @@ impl Document for Fleet {
             if style.coloured {
                 cells[1] = in_colour(&cells[1], member.verdict());
             }
-            let details = if fits { &row.message } else { row.problem.unwrap_or_default() };
-            text.text.extend([format!("  {}  {details}", cells.join("  ")).trim_end(), "\n"]);
+            let details = if fits {
+                &row.message
+            } else {
+                row.problem.unwrap_or_default()
+            };
+            text.text
+                .extend([format!("  {}  {details}", cells.join("  ")).trim_end(), "\n"]);
             has_more |= !row.notes.is_empty() || !fits && !member.is_fine();
             if style.times {
                 let notes = row.notes.iter().map(|note| format!("Warning: {}", note.message));
@@ -215,8 +266,11 @@ impl Document for Fleet {
 
     /// Each cluster has the document that the command returns for it alone.
     fn json(&self, command: &[String], findings: bool) -> String {
-        let documents: Vec<String> =
-            self.members.iter().map(|member| member.document.json(command, findings)).collect();
+        let documents: Vec<String> = self
+            .members
+            .iter()
+            .map(|member| member.document.json(command, findings))
+            .collect();
         let clusters = self.members.iter().zip(&documents).map(|(member, document)| {
             let document: Option<&RawValue> = serde_json::from_str(document).ok();
             object! { name: &member.name, exit_code: member.exit().code, document }
@@ -243,9 +297,15 @@ impl Document for Fleet {
     fn nagios(&self, is_verbose: bool) -> String {
         let total = self.members.len();
         let perfdata = format!("clusters={total};;;0 problems={};;;0", total - self.count_fine());
-        let rows = self.rows().into_iter().filter(|(member, _)| is_verbose || !member.is_fine());
+        let rows = self
+            .rows()
+            .into_iter()
+            .filter(|(member, _)| is_verbose || !member.is_fine());
         let rows = rows.map(|(member, row)| format!("{}: {}\n", plain(&sanitize(&member.name)), plain(&row.message)));
-        let warnings = self.warnings().into_iter().map(|warning| format!("Warning: {}\n", plain(&warning.message)));
+        let warnings = self
+            .warnings()
+            .into_iter()
+            .map(|warning| format!("Warning: {}\n", plain(&warning.message)));
         plugin_output(self.monitoring_exit(), &self.summary(), &perfdata, rows.chain(warnings))
     }
 
@@ -253,16 +313,25 @@ impl Document for Fleet {
     fn prometheus(&self) -> String {
         let mut metrics: BTreeMap<String, String> = BTreeMap::new();
         for member in &self.members {
-            let mut own = Metrics { text: member.document.prometheus(), cluster: &member.name };
+            let mut own = Metrics {
+                text: member.document.prometheus(),
+                cluster: &member.name,
+            };
             let help = "Exit code for each of several clusters, also for one that could not be checked.";
             own.add("fleet_exit_code", help, [(vec![], member.exit().code.to_string())]);
             for metric in own.text.split("# HELP ").skip(1) {
                 // The help and the type have a line each.
-                let end = metric.match_indices('\n').nth(1).map_or(metric.len(), |(end, _)| end + 1);
+                let end = metric
+                    .match_indices('\n')
+                    .nth(1)
+                    .map_or(metric.len(), |(end, _)| end + 1);
                 let (head, samples) = metric.split_at(end);
                 metrics.entry(head.to_owned()).or_default().push_str(samples);
             }
         }
-        metrics.into_iter().flat_map(|(head, samples)| ["# HELP ".to_owned(), head, samples]).collect()
+        metrics
+            .into_iter()
+            .flat_map(|(head, samples)| ["# HELP ".to_owned(), head, samples])
+            .collect()
     }
 }

@@ -31,14 +31,22 @@ pub(crate) fn headline(report: &Report) -> Headline<'_> {
     let Summary { label, clause, .. } = &report.summary;
     let answer = report.summary.answer();
     let Some(cause) = cause(report).filter(|_| !report.verdict.is_yes()) else {
-        return Headline { text: answer, cause: None, answer: None };
+        return Headline {
+            text: answer,
+            cause: None,
+            answer: None,
+        };
     };
     if !report.any_response {
         // The answer is about the brokers.
         let is_about_brokers = |it: &&Problem| !matches!(it.nodes.first(), Some(Subject::Controller(_)));
         let cause = report.problems.iter().find(is_about_brokers).unwrap_or(cause);
         let text = format!("{}: {}", capitalize(&clause.text), lowercase_first(&cause.message));
-        return Headline { text, cause: Some(cause), answer: None };
+        return Headline {
+            text,
+            cause: Some(cause),
+            answer: None,
+        };
     }
     let is_described = cause.is_described_by(clause);
     let (label, rest) = match label {
@@ -50,13 +58,23 @@ pub(crate) fn headline(report: &Report) -> Headline<'_> {
         Some(Label::Position(position)) if is_described => (None, Some(sentence(position.as_str()))),
         _ if is_described => (None, None),
         _ if report.is_status() => (None, Some(answer)),
-        _ => return Headline { text: answer, cause: None, answer: None },
+        _ => {
+            return Headline {
+                text: answer,
+                cause: None,
+                answer: None,
+            };
+        }
     };
     let text = match label {
         Some(label) => format!("{label}: {}", lowercase_first(&cause.message)),
         None => cause.message.clone(),
     };
-    Headline { text, cause: Some(cause), answer: rest }
+    Headline {
+        text,
+        cause: Some(cause),
+        answer: rest,
+    }
 }
 
 /// The problem that the next step solves, because others can be its consequences. A danger always comes first.
@@ -70,5 +88,9 @@ fn cause(report: &Report) -> Option<&Problem> {
 pub(crate) fn tag(problem: &Problem) -> String {
     let Problem { id, check, .. } = *problem;
     let names_fault = GUARDS.iter().any(|guard| guard.id == id) || ErrorKind::all().any(|kind| kind.id() == id);
-    if check.is_none() || names_fault { format!("[{id}]") } else { format!("[failed: {id}]") }
+    if check.is_none() || names_fault {
+        format!("[{id}]")
+    } else {
+        format!("[failed: {id}]")
+    }
 }

@@ -51,25 +51,42 @@ pub(crate) fn report(report: &Report, style: Style) -> String {
     if style.one_line {
         return log_line(report, style);
     }
-    let mut text = Text { text: String::new(), width: style.width };
+    let mut text = Text {
+        text: String::new(),
+        width: style.width,
+    };
     let name = report.summary.name();
     let headline = headline(report);
     let cluster = cluster(report);
-    let id = headline.cause.map_or_else(String::new, |problem| format!(" {}", tag(problem)));
-    let recorded = if cluster.is_none() { recording_suffix(report) } else { String::new() };
+    let id = headline
+        .cause
+        .map_or_else(String::new, |problem| format!(" {}", tag(problem)));
+    let recorded = if cluster.is_none() {
+        recording_suffix(report)
+    } else {
+        String::new()
+    };
     text.line("", &format!("{name}{}{recorded}{id}", headline.text));
     // A step that damages metadata must not hide its warning behind the configuration.
     let (important, warnings): (Vec<&Warning>, Vec<&Warning>) = shown_warnings(report, style)
         .partition(|warning| report.is_open_gate() && warning.id == RELEASE_WITH_DEFECTS.id);
-    let messages =
-        |warnings: Vec<&Warning>| warnings.into_iter().map(|warning| warning.message.clone()).collect::<Vec<_>>();
+    let messages = |warnings: Vec<&Warning>| {
+        warnings
+            .into_iter()
+            .map(|warning| warning.message.clone())
+            .collect::<Vec<_>>()
+    };
     text.list("Warning: ", &messages(important), LINES_MAX);
     for (number, round) in (1..).zip(report.rounds.iter().flatten()) {
         text.line("", &format!("Round {number}: {}", subject::list(round)));
     }
     let has_problem = report.faults().next().is_some();
     if has_problem {
-        let write = if report.roadmap.is_some() { roadmap::obstacles } else { next };
+        let write = if report.roadmap.is_some() {
+            roadmap::obstacles
+        } else {
+            next
+        };
         write(&mut text, report, headline.other_problems(report).collect(), style);
     }
     let has_nodes = report.any_response && (report.is_status() || style.times);
@@ -86,7 +103,11 @@ pub(crate) fn report(report: &Report, style: Style) -> String {
         nodes(&mut text, report, style);
     }
     if !has_problem {
-        text.text += if has_nodes && !report.actions.is_empty() { "\n" } else { "" };
+        text.text += if has_nodes && !report.actions.is_empty() {
+            "\n"
+        } else {
+            ""
+        };
         next(&mut text, report, Vec::new(), style);
     }
     if let Some(plan) = &report.roadmap {
@@ -98,13 +119,24 @@ pub(crate) fn report(report: &Report, style: Style) -> String {
     reach(&mut text, report, style);
     rollback(&mut text, report);
     upgrades(&mut text, report);
-    text.list("Warning: ", &messages(warnings), if style.times { usize::MAX } else { LINES_MAX });
-    report.comparisons.iter().for_each(|it| comparison::write(&mut text, it));
+    text.list(
+        "Warning: ",
+        &messages(warnings),
+        if style.times { usize::MAX } else { LINES_MAX },
+    );
+    report
+        .comparisons
+        .iter()
+        .for_each(|it| comparison::write(&mut text, it));
     if let Some(wait) = report.wait {
         text.line("", &event::wait_summary(wait));
     }
     details(&mut text, report, style);
-    if style.coloured { coloured(&text.text, report) } else { text.text }
+    if style.coloured {
+        coloured(&text.text, report)
+    } else {
+        text.text
+    }
 }
 
 /// The cause and the answer, and the ids of everything else that is wrong.
@@ -113,7 +145,9 @@ fn log_line(report: &Report, style: Style) -> String {
     let mut parts = vec![format!("{}{}", report.summary.name(), headline.text)];
     parts.extend(headline.cause.map(tag).into_iter().chain(headline.answer.clone()));
     let problems = headline.other_problems(report).map(|problem| problem.id);
-    let others: BTreeSet<&str> = problems.chain(shown_warnings(report, style).map(|warning| warning.id)).collect();
+    let others: BTreeSet<&str> = problems
+        .chain(shown_warnings(report, style).map(|warning| warning.id))
+        .collect();
     parts.extend((!others.is_empty()).then(|| format!("Also: {}.", Vec::from_iter(others).join(", "))));
     let line = format!("{}\n", sanitize(&parts.join(" ")));
     if style.coloured { coloured(&line, report) } else { line }
@@ -121,8 +155,15 @@ fn log_line(report: &Report, style: Style) -> String {
 
 /// Only `-v` prints the warnings that need no action.
 fn shown_warnings(report: &Report, style: Style) -> impl Iterator<Item = &Warning> {
-    let is_background = |id| every_notice().iter().any(|it| it.id == id && it.bearing == Bearing::Background);
-    report.warnings.iter().filter(move |warning| style.times || !is_background(warning.id))
+    let is_background = |id| {
+        every_notice()
+            .iter()
+            .any(|it| it.id == id && it.bearing == Bearing::Background)
+    };
+    report
+        .warnings
+        .iter()
+        .filter(move |warning| style.times || !is_background(warning.id))
 }
 
 /// The changes of the file as a diff, and the parts that weren't tried.
@@ -145,7 +186,12 @@ fn reach(text: &mut Text, report: &Report, style: Style) {
             text.line("", &format!("No flaw was found in {path}."));
         }
     }
-    for part in report.reach.not_tried.iter().chain(report.reach.background.iter().filter(|_| style.times)) {
+    for part in report
+        .reach
+        .not_tried
+        .iter()
+        .chain(report.reach.background.iter().filter(|_| style.times))
+    {
         text.line("Not tried: ", &format!("{part}."));
     }
 }
@@ -159,10 +205,18 @@ fn nodes(text: &mut Text, report: &Report, style: Style) {
         text.text += &nodes::table(&report.nodes);
         Vec::new()
     } else {
-        let down = if style.coloured { format!("{RED}{}{NO_COLOUR}", nodes::DOWN) } else { nodes::DOWN.to_owned() };
+        let down = if style.coloured {
+            format!("{RED}{}{NO_COLOUR}", nodes::DOWN)
+        } else {
+            nodes::DOWN.to_owned()
+        };
         nodes::groups(&report.nodes, &down)
     };
-    groups.extend(report.metadata_state.map(|state| ("metadata".to_owned(), state.words().to_owned())));
+    groups.extend(
+        report
+            .metadata_state
+            .map(|state| ("metadata".to_owned(), state.words().to_owned())),
+    );
     let width = groups.iter().map(|(state, _)| visible_width(state)).max().unwrap_or(0);
     for (state, members) in groups {
         let padding = " ".repeat(width - visible_width(&state));
@@ -181,7 +235,12 @@ pub(crate) fn row(report: &Report) -> Row {
         stage: if report.any_response { stage(report) } else { "" },
         message: sanitize(&message),
         problem: cause.map(|problem| problem.id),
-        notes: report.warnings.iter().filter(|it| !warnings.contains(it)).cloned().collect(),
+        notes: report
+            .warnings
+            .iter()
+            .filter(|it| !warnings.contains(it))
+            .cloned()
+            .collect(),
         has_timed_out: report.problems.first().is_some_and(has_timed_out),
         cluster_id: report.cluster_id.clone(),
         warnings,
@@ -232,12 +291,18 @@ fn visible_width(text: &str) -> usize {
     let mut pieces = text.split('\u{1b}');
     let first = pieces.next().unwrap_or_default();
     let after_codes = pieces.filter_map(|piece| Some(piece.split_once('m')?.1));
-    [first].into_iter().chain(after_codes).map(|piece| piece.chars().count()).sum()
+    [first]
+        .into_iter()
+        .chain(after_codes)
+        .map(|piece| piece.chars().count())
+        .sum()
 }
 
 /// Marks recorded snapshots in the first line.
 fn recording_suffix(report: &Report) -> String {
-    report.recorded.map_or_else(String::new, |at| format!(" Recorded {} UTC.", minute(at)))
+    report
+        .recorded
+        .map_or_else(String::new, |at| format!(" Recorded {} UTC.", minute(at)))
 }
 
 pub(crate) fn word(verdict: Verdict) -> &'static str {
@@ -270,8 +335,11 @@ fn rollback(text: &mut Text, report: &Report) {
     let restarts = 2 * count(BrokerMode::Kraft) + count(BrokerMode::Migration);
     if report.is_status() && is_possible && restarts > 0 {
         let is_broker = |node: &&NodeStatus| matches!(node.node, Some(Subject::Broker(_)));
-        let at_least =
-            if report.nodes.iter().filter(is_broker).any(|node| node.mode.is_none()) { "at least " } else { "" };
+        let at_least = if report.nodes.iter().filter(is_broker).any(|node| node.mode.is_none()) {
+            "at least "
+        } else {
+            ""
+        };
         let plural = if restarts == 1 { "" } else { "s" };
         text.line(
             "",
@@ -288,9 +356,18 @@ fn upgrades(text: &mut Text, report: &Report) {
         QuestionKind::Stage(_) | QuestionKind::Health | QuestionKind::Plan => false,
     });
     // The warning says the same.
-    let is_unfinished = report.warnings.iter().any(|warning| warning.id == UPGRADE_UNFINISHED.id);
-    let Some(UpgradeLimit { current, highest, limited_by }) =
-        report.upgrade_limit.as_ref().filter(|_| is_last_step && report.problems.is_empty() && !is_unfinished)
+    let is_unfinished = report
+        .warnings
+        .iter()
+        .any(|warning| warning.id == UPGRADE_UNFINISHED.id);
+    let Some(UpgradeLimit {
+        current,
+        highest,
+        limited_by,
+    }) = report
+        .upgrade_limit
+        .as_ref()
+        .filter(|_| is_last_step && report.problems.is_empty() && !is_unfinished)
     else {
         return;
     };
@@ -301,7 +378,10 @@ fn upgrades(text: &mut Text, report: &Report) {
     };
     let limit = sentence(format!("{supporters} up to {}", level_name(*highest)));
     if current != highest {
-        text.line("", &format!("The metadata.version is {}. {limit}", level_name(*current)));
+        text.line(
+            "",
+            &format!("The metadata.version is {}. {limit}", level_name(*current)),
+        );
     }
     if report.is_status() && *highest < FIRST_LEVEL_OF_4 {
         text.line("", "Before you upgrade to Kafka 4, run kraft-check gate upgrade 4.4.");
@@ -314,13 +394,26 @@ fn details(text: &mut Text, report: &Report, style: Style) {
         text.text += "\nChecks:\n";
         let say_the_same = |a: &Finding, b: &Finding| (a.status, &a.text) == (b.status, &b.text) && b.causes.is_empty();
         for alike in report.findings.chunk_by(say_the_same) {
-            let Some(first @ Finding { status, causes, .. }) = alike.first() else { continue };
-            let word = if *status == FindingStatus::Pass { "ok" } else { status.word() }.replace('_', " ");
+            let Some(first @ Finding { status, causes, .. }) = alike.first() else {
+                continue;
+            };
+            let word = if *status == FindingStatus::Pass {
+                "ok"
+            } else {
+                status.word()
+            }
+            .replace('_', " ");
             let ids = alike.iter().map(|finding| finding.id).collect::<Vec<_>>().join(", ");
             text.line(&format!("  {word:<8} "), &format!("{} [{ids}]", first.message()));
             for cause in causes {
-                let proof = cause.status.proof().map_or_else(String::new, |proof| format!(" ({proof})"));
-                text.line("           ", &format!("{}: {}{proof}", cause.status.word(), cause.cause.text));
+                let proof = cause
+                    .status
+                    .proof()
+                    .map_or_else(String::new, |proof| format!(" ({proof})"));
+                text.line(
+                    "           ",
+                    &format!("{}: {}{proof}", cause.status.word(), cause.cause.text),
+                );
             }
         }
     }
@@ -331,7 +424,10 @@ fn details(text: &mut Text, report: &Report, style: Style) {
         }
         for (id, records) in report.metadata_lag.iter().filter(|(_, records)| *records > 0) {
             let plural = if *records == 1 { "" } else { "s" };
-            text.line("  ", &format!("broker {id} has to apply {records} more metadata record{plural}"));
+            text.line(
+                "  ",
+                &format!("broker {id} has to apply {records} more metadata record{plural}"),
+            );
         }
     }
 }
@@ -344,7 +440,12 @@ pub(crate) struct Text {
 
 impl Text {
     pub(crate) fn line(&mut self, prefix: &str, entry: &str) {
-        wrapped_at(&mut self.text, prefix, &sanitize(entry), self.width.unwrap_or(usize::MAX));
+        wrapped_at(
+            &mut self.text,
+            prefix,
+            &sanitize(entry),
+            self.width.unwrap_or(usize::MAX),
+        );
     }
 
     /// Wrapped, but never truncated. For lists whose items are sanitized.

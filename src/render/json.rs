@@ -133,7 +133,15 @@ pub(crate) fn report(report: &Report, exit: &Exit, with_findings: bool) -> impl 
     }
 }
 
-fn stage(StageStatus { id, number, verdict, position, next }: StageStatus) -> impl Serialize {
+fn stage(
+    StageStatus {
+        id,
+        number,
+        verdict,
+        position,
+        next,
+    }: StageStatus,
+) -> impl Serialize {
     object! { id, number, of: STAGES.len(), verdict: verdict.word(), position, next }
 }
 
@@ -196,19 +204,36 @@ fn finding(finding: &Finding) -> impl Serialize {
 #[derive(Serialize)]
 #[serde(untagged)]
 enum JsonSource {
-    Api { api: &'static str, version: i16, field: &'static str },
-    Derived { derived: &'static str },
-    Metrics { endpoint: String, metric: String, labels: BTreeMap<String, String> },
+    Api {
+        api: &'static str,
+        version: i16,
+        field: &'static str,
+    },
+    Derived {
+        derived: &'static str,
+    },
+    Metrics {
+        endpoint: String,
+        metric: String,
+        labels: BTreeMap<String, String>,
+    },
 }
 
 fn source(source: &Source) -> JsonSource {
     match source {
-        Source::Api { api, version, field } => JsonSource::Api { api, version: *version, field },
+        Source::Api { api, version, field } => JsonSource::Api {
+            api,
+            version: *version,
+            field,
+        },
         Source::Derived(basis) => JsonSource::Derived { derived: basis },
         Source::Metrics { url, metric, labels } => JsonSource::Metrics {
             endpoint: sanitize(url),
             metric: sanitize(metric),
-            labels: labels.iter().map(|(name, value)| (sanitize(name), sanitize(value))).collect(),
+            labels: labels
+                .iter()
+                .map(|(name, value)| (sanitize(name), sanitize(value)))
+                .collect(),
         },
     }
 }

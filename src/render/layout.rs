@@ -8,11 +8,18 @@ pub(crate) fn counted(count: usize, noun: &str) -> String {
 
 /// Pads each cell to the width of its column.
 pub(crate) fn aligned<const N: usize>(rows: &[[String; N]]) -> Vec<[String; N]> {
-    let width = |column: usize| rows.iter().filter_map(|row| row.get(column)).map(|cell| cell.chars().count()).max();
+    let width = |column: usize| {
+        rows.iter()
+            .filter_map(|row| row.get(column))
+            .map(|cell| cell.chars().count())
+            .max()
+    };
     let widths: [usize; N] = std::array::from_fn(|column| width(column).unwrap_or(0));
     let pad = |row: &[String; N]| {
         let mut row = row.clone();
-        row.iter_mut().zip(widths).for_each(|(cell, width)| *cell = format!("{cell:width$}"));
+        row.iter_mut()
+            .zip(widths)
+            .for_each(|(cell, width)| *cell = format!("{cell:width$}"));
         row
     };
     rows.iter().map(pad).collect()
@@ -31,7 +38,12 @@ pub(crate) fn format_duration(time: Duration) -> String {
 
 /// Lists the first names, and counts the rest of `total`.
 pub(crate) fn list(names: &[String], limit: usize, total: usize) -> String {
-    let listed = names.iter().take(limit).map(String::as_str).collect::<Vec<_>>().join(", ");
+    let listed = names
+        .iter()
+        .take(limit)
+        .map(String::as_str)
+        .collect::<Vec<_>>()
+        .join(", ");
     match total.saturating_sub(limit) {
         0 => listed,
         rest => format!("{listed} and {rest} more"),
@@ -39,7 +51,14 @@ pub(crate) fn list(names: &[String], limit: usize, total: usize) -> String {
 }
 
 /// Names that keep their first letter within a sentence.
-const PROPER: [&str; 6] = ["Kafka", "KRaft", "ZooKeeper", "Metadata", "DescribeQuorum", "ApiVersions"];
+const PROPER: [&str; 6] = [
+    "Kafka",
+    "KRaft",
+    "ZooKeeper",
+    "Metadata",
+    "DescribeQuorum",
+    "ApiVersions",
+];
 
 /// Names such as `Kafka` keep their first letter.
 pub(crate) fn lowercase_first(text: &str) -> String {

@@ -56,7 +56,10 @@ impl Page {
 
     /// Writes nothing without a line.
     fn listing(&mut self, language: &str, lines: impl IntoIterator<Item = String>) {
-        let lines: String = lines.into_iter().flat_map(|line| [escape(&line), "\n".to_owned()]).collect();
+        let lines: String = lines
+            .into_iter()
+            .flat_map(|line| [escape(&line), "\n".to_owned()])
+            .collect();
         if !lines.is_empty() {
             self.block(language, &lines);
         }
@@ -81,7 +84,8 @@ impl Page {
     }
 
     pub(crate) fn table<const N: usize>(&mut self, header: [&str; N], rows: impl IntoIterator<Item = [String; N]>) {
-        self.0.extend(["\n| ", &header.join(" | "), " |\n", &"|---".repeat(N), "|\n"]);
+        self.0
+            .extend(["\n| ", &header.join(" | "), " |\n", &"|---".repeat(N), "|\n"]);
         for row in rows {
             self.0.extend(["| ", &row.map(|cell| plain(&cell)).join(" | "), " |\n"]);
         }

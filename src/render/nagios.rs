@@ -22,11 +22,17 @@ const REST_MAX: usize = 32;
 
 /// The next step follows the first line, and with `-v` the nodes and warnings.
 pub(crate) fn report(report: &Report, exit: &Exit, is_verbose: bool) -> String {
-    let prefix = report.wait.and_then(wait_failure).map_or_else(String::new, |reason| format!("{reason}. "));
+    let prefix = report
+        .wait
+        .and_then(wait_failure)
+        .map_or_else(String::new, |reason| format!("{reason}. "));
     let name = report.summary.name();
     // A pager shows only the first line.
     let headline = headline(report);
-    let answer = headline.answer.as_ref().map_or_else(String::new, |answer| format!(" {answer}"));
+    let answer = headline
+        .answer
+        .as_ref()
+        .map_or_else(String::new, |answer| format!(" {answer}"));
     let summary = format!("{name}{prefix}{}{answer}", headline.text);
     let perfdata = perfdata(report);
     let end_of_cause = with_state(exit, &format!("{name}{prefix}{}", headline.text));
@@ -34,14 +40,28 @@ pub(crate) fn report(report: &Report, exit: &Exit, is_verbose: bool) -> String {
     let room = room(&perfdata);
     let is_cut = is_too_long(&with_state(exit, &summary), room)
         && is_too_long(&end_of_cause, room.saturating_sub(ELLIPSIS.len()));
-    let problems = headline.cause.filter(|_| is_cut).into_iter().chain(headline.other_problems(report));
+    let problems = headline
+        .cause
+        .filter(|_| is_cut)
+        .into_iter()
+        .chain(headline.other_problems(report));
     let problems = problems.map(|problem| format!("Problem: {}\n", plain(&problem.message)));
-    let warnings = report.warnings.iter().map(|warning| format!("Warning: {}\n", plain(&warning.message)));
-    let nodes =
-        nodes::groups(&report.nodes, nodes::DOWN).into_iter().map(|(state, nodes)| format!("{state}: {nodes}\n"));
+    let warnings = report
+        .warnings
+        .iter()
+        .map(|warning| format!("Warning: {}\n", plain(&warning.message)));
+    let nodes = nodes::groups(&report.nodes, nodes::DOWN)
+        .into_iter()
+        .map(|(state, nodes)| format!("{state}: {nodes}\n"));
     let details = warnings.chain(nodes).filter(|_| is_verbose);
-    let assumptions = report.stated_assumptions(is_verbose).map(|assumption| plain(&assumption.message) + "\n");
-    let lines = next_steps(report).into_iter().chain(problems).chain(assumptions).chain(details);
+    let assumptions = report
+        .stated_assumptions(is_verbose)
+        .map(|assumption| plain(&assumption.message) + "\n");
+    let lines = next_steps(report)
+        .into_iter()
+        .chain(problems)
+        .chain(assumptions)
+        .chain(details);
     plugin_output(exit, &summary, &perfdata, lines)
 }
 
@@ -55,7 +75,9 @@ fn next_steps(report: &Report) -> Vec<String> {
     let mut lines = Vec::new();
     for action in &report.actions {
         lines.push(format!("Next: {}\n", plain(&wording.text(action))));
-        let of_cautions = action.all_cautions().flat_map(|caution| wording.tools.lines(&caution.commands));
+        let of_cautions = action
+            .all_cautions()
+            .flat_map(|caution| wording.tools.lines(&caution.commands));
         let commands = of_cautions.chain(wording.tools.lines(&action.commands));
         lines.extend(commands.map(|command| format!("  {}\n", whole(&command))));
     }
@@ -100,14 +122,26 @@ fn first_line(summary: &str, perfdata: &str) -> String {
     let summary = single_line(summary);
     let summary = match summary.char_indices().nth(room) {
         None => summary,
-        Some(_) => summary.chars().take(room.saturating_sub(ELLIPSIS.len())).chain(ELLIPSIS.chars()).collect(),
+        Some(_) => summary
+            .chars()
+            .take(room.saturating_sub(ELLIPSIS.len()))
+            .chain(ELLIPSIS.chars())
+            .collect(),
     };
-    if perfdata.is_empty() { summary + "\n" } else { format!("{summary}{SEPARATOR}{perfdata}\n") }
+    if perfdata.is_empty() {
+        summary + "\n"
+    } else {
+        format!("{summary}{SEPARATOR}{perfdata}\n")
+    }
 }
 
 /// For the summary, in characters.
 fn room(perfdata: &str) -> usize {
-    let used = if perfdata.is_empty() { 0 } else { SEPARATOR.len() + perfdata.len() };
+    let used = if perfdata.is_empty() {
+        0
+    } else {
+        SEPARATOR.len() + perfdata.len()
+    };
     FIRST_LINE_MAX.saturating_sub(used)
 }
 
@@ -122,9 +156,17 @@ fn perfdata(report: &Report) -> String {
     // Before the migration, status has no stage to measure.
     let is_measured = !report.is_status() || report.stage.is_some();
     if let Some(Progress { passed, of: total }) = report.progress.filter(|_| is_measured) {
-        data.push(format!("{}={passed};{total}:;;0;{total}", report.subject_id().replace('-', "_")));
+        data.push(format!(
+            "{}={passed};{total}:;;0;{total}",
+            report.subject_id().replace('-', "_")
+        ));
     }
-    let brokers = || report.nodes.iter().filter(|node| matches!(node.node, Some(Subject::Broker(_))));
+    let brokers = || {
+        report
+            .nodes
+            .iter()
+            .filter(|node| matches!(node.node, Some(Subject::Broker(_))))
+    };
     if brokers().next().is_some() {
         let down = brokers().filter(|node| node.presence.has_failed()).count();
         data.push(format!("brokers_down={down};0;;0;{}", brokers().count()));
@@ -132,7 +174,10 @@ fn perfdata(report: &Report) -> String {
     if let Some(lag) = report.voters_lag_max {
         data.push(format!("voters_lag_max={lag};;;0"));
     }
-    data.push(format!("duration={:.3}s;;;0", report.ended.since(report.began).as_secs_f64()));
+    data.push(format!(
+        "duration={:.3}s;;;0",
+        report.ended.since(report.began).as_secs_f64()
+    ));
     data.join(" ")
 }
 

@@ -8,8 +8,17 @@ pub(super) fn nodes(report: &Report) -> impl Iterator<Item = (Subject, Option<&s
     // A wait can time out while the gate is open, but not yet for `--stable-for`.
     let is_permitted = exit::for_report(report) == &exit::COMPLETE;
     report.next.iter().filter(move |_| is_permitted).map(|next| {
-        let status = report.nodes.iter().find(|it| it.node.and_then(Subject::id) == next.id());
-        (*next, status.and_then(|it| it.endpoint.as_ref()).map(|it| it.host.as_str()).filter(|it| is_plain(it)))
+        let status = report
+            .nodes
+            .iter()
+            .find(|it| it.node.and_then(Subject::id) == next.id());
+        (
+            *next,
+            status
+                .and_then(|it| it.endpoint.as_ref())
+                .map(|it| it.host.as_str())
+                .filter(|it| is_plain(it)),
+        )
     })
 }
 
@@ -32,6 +41,10 @@ mod tests {
     #[test]
     fn host_is_never_an_option_or_a_second_word() {
         assert!(["b2.example", "kafka_2", "fe80::1%eth0"].into_iter().all(is_plain));
-        assert!(!["-Fconfig", "b2 b3", "b2;reboot", "$(id)", "b2\n"].into_iter().any(is_plain));
+        assert!(
+            !["-Fconfig", "b2 b3", "b2;reboot", "$(id)", "b2\n"]
+                .into_iter()
+                .any(is_plain)
+        );
     }
 }

@@ -13,7 +13,10 @@ use crate::report::{NodeStatus, Report, Verdict};
 /// Unknown values are omitted. The collector refuses samples with a time of their own.
 pub(crate) fn report(report: &Report, exit: &Exit) -> String {
     let cluster = report.cluster_name.as_ref().or(report.cluster_id.as_ref());
-    let mut metrics = Metrics { text: String::new(), cluster: cluster.map_or("", String::as_str) };
+    let mut metrics = Metrics {
+        text: String::new(),
+        cluster: cluster.map_or("", String::as_str),
+    };
     metrics.add(
         "exit_code",
         "Exit code of the last run. For status: 0 ok, 1 problem, 2 blocked, 3 unknown, 77 denied.",
@@ -22,12 +25,21 @@ pub(crate) fn report(report: &Report, exit: &Exit) -> String {
     let ended = seconds(report.ended.since(Timestamp(0)));
     metrics.add("last_run_timestamp_seconds", "Time of the last run.", [(vec![], ended)]);
     let duration = seconds(report.ended.since(report.began));
-    metrics.add("run_duration_seconds", "Duration of the last run.", [(vec![], duration)]);
-    let stage = report.stage.map(|stage| (vec![("stage", stage.id.to_owned())], stage.number.to_string()));
+    metrics.add(
+        "run_duration_seconds",
+        "Duration of the last run.",
+        [(vec![], duration)],
+    );
+    let stage = report
+        .stage
+        .map(|stage| (vec![("stage", stage.id.to_owned())], stage.number.to_string()));
     metrics.add("stage", "Number of the stage that was checked, from 1 to 4.", stage);
     let known_stages = report.stages.iter().filter(|(_, verdict)| *verdict != Verdict::Unknown);
     let stages = known_stages.map(|(stage, verdict)| {
-        (vec![("stage", (*stage).to_owned())], u8::from(*verdict == Verdict::Complete).to_string())
+        (
+            vec![("stage", (*stage).to_owned())],
+            u8::from(*verdict == Verdict::Complete).to_string(),
+        )
     });
     metrics.add("stage_complete", "Whether the stage is complete.", stages);
     let problems = report.faults().map(|problem| {
@@ -36,7 +48,10 @@ pub(crate) fn report(report: &Report, exit: &Exit) -> String {
         (labels, problem.nodes.len().max(1))
     });
     metrics.add("problem", "Number of nodes with this problem.", counts(problems));
-    let brokers = report.nodes.iter().filter(|node| matches!(node.node, Some(Subject::Broker(_))));
+    let brokers = report
+        .nodes
+        .iter()
+        .filter(|node| matches!(node.node, Some(Subject::Broker(_))));
     let brokers = brokers.map(|broker| (vec![("mode", mode(broker).to_owned())], 1));
     metrics.add("brokers", "Number of brokers in this mode.", counts(brokers));
     metrics.text
@@ -73,7 +88,10 @@ pub(crate) struct Metrics<'a> {
 impl Metrics<'_> {
     pub(crate) fn add(&mut self, name: &str, help: &str, samples: impl IntoIterator<Item = (Labels, String)>) {
         // Writing to a string cannot fail.
-        let _ = writeln!(self.text, "# HELP kraft_check_{name} {help}\n# TYPE kraft_check_{name} gauge");
+        let _ = writeln!(
+            self.text,
+            "# HELP kraft_check_{name} {help}\n# TYPE kraft_check_{name} gauge"
+        );
         for (labels, value) in samples {
             let labels = [("cluster", self.cluster.to_owned())].into_iter().chain(labels);
             let labels = labels.map(|(label, value)| format!("{label}=\"{}\"", escape(&value)));
@@ -85,6 +103,8 @@ impl Metrics<'_> {
 
 /// The format has an escape for a line feed, but not for other control characters.
 fn escape(value: &str) -> String {
-    let lines = value.split('\n').map(|line| sanitize(line).replace('\\', "\\\\").replace('"', "\\\""));
+    let lines = value
+        .split('\n')
+        .map(|line| sanitize(line).replace('\\', "\\\\").replace('"', "\\\""));
     lines.collect::<Vec<_>>().join("\\n")
 }

@@ -45,10 +45,21 @@ fn table(phases: &[PhaseReport]) -> String {
         let id = report.subject_id();
         id.split_at(id.find('-').map_or(id.len(), |hyphen| hyphen + 1))
     });
-    let widths: Vec<usize> = names.clone().map(|(start, end)| start.len().max(end.len()).max(VERDICT_WIDTH)).collect();
-    let title_width = phases.iter().map(|phase| phase.title.chars().count()).max().unwrap_or(0);
+    let widths: Vec<usize> = names
+        .clone()
+        .map(|(start, end)| start.len().max(end.len()).max(VERDICT_WIDTH))
+        .collect();
+    let title_width = phases
+        .iter()
+        .map(|phase| phase.title.chars().count())
+        .max()
+        .unwrap_or(0);
     let row = |title: &str, cells: Vec<&str>| {
-        let cells: Vec<String> = cells.iter().zip(&widths).map(|(cell, width)| format!("{cell:<width$}")).collect();
+        let cells: Vec<String> = cells
+            .iter()
+            .zip(&widths)
+            .map(|(cell, width)| format!("{cell:<width$}"))
+            .collect();
         format!("{title:<title_width$} {}\n", cells.join("  ").trim_end())
     };
     let (starts, ends) = names.unzip();

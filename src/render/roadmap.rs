@@ -18,9 +18,18 @@ pub(crate) fn effort(restarts: usize, rounds: usize) -> String {
 }
 
 pub(crate) fn total(roadmap: &Roadmap) -> String {
-    let (steps, restarts) = (counted(roadmap.steps.len(), "step"), counted(roadmap.restarts(), "restart"));
-    let time = roadmap.duration().map(|time| format!(", which take {} without the soak period", format_duration(time)));
-    format!("Total: {steps} with {restarts} in {}{}.", counted(roadmap.rounds(), "round"), time.unwrap_or_default())
+    let (steps, restarts) = (
+        counted(roadmap.steps.len(), "step"),
+        counted(roadmap.restarts(), "restart"),
+    );
+    let time = roadmap
+        .duration()
+        .map(|time| format!(", which take {} without the soak period", format_duration(time)));
+    format!(
+        "Total: {steps} with {restarts} in {}{}.",
+        counted(roadmap.rounds(), "round"),
+        time.unwrap_or_default()
+    )
 }
 
 /// Such as `brokers 1-50`.
@@ -31,7 +40,11 @@ pub(crate) fn nodes(nodes: &[Subject]) -> String {
         Some(_) => "controller",
     };
     let ids: BTreeSet<_> = nodes.iter().filter_map(|node| node.id()).collect();
-    format!("{noun}{} {}", if ids.len() == 1 { "" } else { "s" }, ranges(&ids).join(", "))
+    format!(
+        "{noun}{} {}",
+        if ids.len() == 1 { "" } else { "s" },
+        ranges(&ids).join(", ")
+    )
 }
 
 pub(crate) fn rollback(step: &PlannedStep) -> String {
@@ -53,29 +66,46 @@ pub(crate) fn interruptions(step: &PlannedStep, limit: usize) -> Option<String> 
     let describe =
         |names: &[String], state| (!names.is_empty()).then(|| format!("{} ({state})", list(names, limit, names.len())));
     let unknown = (!topics.is_complete).then(|| "possibly others, which can't be checked".to_owned());
-    let parts: Vec<String> = [describe(&topics.offline, "offline"), describe(&topics.read_only, "read-only"), unknown]
-        .into_iter()
-        .flatten()
-        .collect();
+    let parts: Vec<String> = [
+        describe(&topics.offline, "offline"),
+        describe(&topics.read_only, "read-only"),
+        unknown,
+    ]
+    .into_iter()
+    .flatten()
+    .collect();
     (!parts.is_empty()).then(|| parts.join(", and "))
 }
 
 /// The names of the properties that any node changes. `None` for a new file.
 pub(crate) fn changed_names(step: &PlannedStep) -> Option<String> {
-    let changes = || step.actions.iter().filter_map(|action| action.config.as_ref()).filter(|it| !it.is_new_file);
+    let changes = || {
+        step.actions
+            .iter()
+            .filter_map(|action| action.config.as_ref())
+            .filter(|it| !it.is_new_file)
+    };
     let set = changes().flat_map(|it| it.set.keys().map(String::as_str).chain(it.rename.values().copied()));
     let removed = changes().flat_map(|it| it.remove.iter().copied().chain(it.rename.keys().copied()));
     let parts = [("sets", set.collect::<BTreeSet<_>>()), ("removes", removed.collect())];
     let parts = parts.into_iter().filter(|(_, names)| !names.is_empty());
-    let parts: Vec<String> =
-        parts.map(|(verb, names)| format!("{verb} {}", Vec::from_iter(names).join(", "))).collect();
+    let parts: Vec<String> = parts
+        .map(|(verb, names)| format!("{verb} {}", Vec::from_iter(names).join(", ")))
+        .collect();
     (!parts.is_empty()).then(|| parts.join(", and "))
 }
 
 /// The address, followed by the protocol and the permission if a node reports them.
 pub(crate) fn details(connection: &NeededConnection) -> String {
     let permission = connection.permission.map(|permission| format!("needs {permission}"));
-    let parts: Vec<String> = [connection.protocol.clone(), permission].into_iter().flatten().collect();
+    let parts: Vec<String> = [connection.protocol.clone(), permission]
+        .into_iter()
+        .flatten()
+        .collect();
     let address = connection.address.as_deref().unwrap_or("unknown address");
-    if parts.is_empty() { address.to_owned() } else { format!("{address} ({})", join(&parts)) }
+    if parts.is_empty() {
+        address.to_owned()
+    } else {
+        format!("{address} ({})", join(&parts))
+    }
 }

@@ -12,9 +12,17 @@ impl Document for Settings {
         // A config file with the same effect. The settings of the selected cluster are at the top level.
         let mut text = String::new();
         if let Some(file) = &self.file {
-            let cluster = self.cluster.as_ref().map_or_else(String::new, |name| format!(", cluster {name}"));
+            let cluster = self
+                .cluster
+                .as_ref()
+                .map_or_else(String::new, |name| format!(", cluster {name}"));
             // Writing to a string cannot fail, here and below.
-            let _ = writeln!(text, "# {}{}", sanitize(&file.display().to_string()), sanitize(&cluster));
+            let _ = writeln!(
+                text,
+                "# {}{}",
+                sanitize(&file.display().to_string()),
+                sanitize(&cluster)
+            );
         }
         for setting in &self.all {
             let Some(value) = setting.redacted() else { continue };
@@ -22,10 +30,18 @@ impl Document for Settings {
                 Value::Truth(truth) => truth.to_string(),
                 Value::Text(text) => quoted(&text),
                 Value::List(texts) => {
-                    format!("[{}]", texts.iter().map(|text| quoted(text)).collect::<Vec<_>>().join(", "))
+                    format!(
+                        "[{}]",
+                        texts.iter().map(|text| quoted(text)).collect::<Vec<_>>().join(", ")
+                    )
                 }
             };
-            let _ = writeln!(text, "{} = {value} # {}", setting.key, sanitize(&setting.origin.words()));
+            let _ = writeln!(
+                text,
+                "{} = {value} # {}",
+                setting.key,
+                sanitize(&setting.origin.words())
+            );
         }
         text
     }

@@ -18,21 +18,42 @@ const ELLIPSIS: &str = "...";
 
 /// Lists as many node ids as fit into `room` characters. A line that is too long without ids is truncated.
 pub fn status_line(progress: WaitProgress<'_>, room: usize) -> String {
-    let WaitProgress { rules, elapsed, last_probe: probe } = progress;
+    let WaitProgress {
+        rules,
+        elapsed,
+        last_probe: probe,
+    } = progress;
     let bar = probe.and_then(|probe| probe.progress).map(bar);
     let time = format!("{} of {}", seconds(elapsed), format_duration(rules.timeout));
-    let node_count = probe.and_then(|probe| probe.failing_check.as_ref()).map_or(0, |check| check.nodes.len());
+    let node_count = probe
+        .and_then(|probe| probe.failing_check.as_ref())
+        .map_or(0, |check| check.nodes.len());
     let format_line = |names: usize| {
-        let state = probe.map_or_else(|| "first probe".to_owned(), |probe| describe_state(probe, &rules, names));
-        bar.iter().cloned().chain([time.clone(), state]).collect::<Vec<_>>().join(BETWEEN)
+        let state = probe.map_or_else(
+            || "first probe".to_owned(),
+            |probe| describe_state(probe, &rules, names),
+        );
+        bar.iter()
+            .cloned()
+            .chain([time.clone(), state])
+            .collect::<Vec<_>>()
+            .join(BETWEEN)
     };
-    (0..=node_count).rev().map(format_line).find(|line| fits(line, room)).unwrap_or_else(|| cut(&format_line(0), room))
+    (0..=node_count)
+        .rev()
+        .map(format_line)
+        .find(|line| fits(line, room))
+        .unwrap_or_else(|| cut(&format_line(0), room))
 }
 
 fn bar(Progress { passed, of: total }: Progress) -> String {
     // Rounded down, so that the bar is full only if all nodes pass.
     let full = (passed * BAR).checked_div(total).unwrap_or(0);
-    format!("[{}{}] {passed}/{total}", "#".repeat(full), "-".repeat(BAR.saturating_sub(full)))
+    format!(
+        "[{}{}] {passed}/{total}",
+        "#".repeat(full),
+        "-".repeat(BAR.saturating_sub(full))
+    )
 }
 
 /// `names` is the number of nodes to list by id.
@@ -44,7 +65,11 @@ fn describe_state(probe: &ProbeSummary, rules: &Rules, names: usize) -> String {
     let describe_probes = |required: u16| format!("{word} in {} of {required} probes", probe.in_a_row);
     match (probe.verdict, &probe.failing_check) {
         (Verdict::Complete, _) if probe.stable < rules.stable_for => {
-            format!("{word} for {} of {}", seconds(probe.stable), format_duration(rules.stable_for))
+            format!(
+                "{word} for {} of {}",
+                seconds(probe.stable),
+                format_duration(rules.stable_for)
+            )
         }
         (Verdict::Complete, _) => describe_probes(rules.samples),
         (Verdict::Blocked, Some(check)) if rules.blocked_samples > 1 => {

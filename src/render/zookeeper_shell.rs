@@ -10,11 +10,17 @@ const LINES_MAX: usize = 500_000;
 
 /// Each line names the version that it replaces, so the same input changes nothing a second time.
 pub(super) fn input(report: &Report) -> String {
-    let inputs = report.actions.iter().flat_map(|action| &action.commands).flat_map(|command| &command.input);
+    let inputs = report
+        .actions
+        .iter()
+        .flat_map(|action| &action.commands)
+        .flat_map(|command| &command.input);
     let rewrites = inputs.flat_map(|input| input.rewrites.iter());
     let writes = rewrites.flat_map(|rewrite| rewrite.versions.clone().map(move |version| (rewrite, version)));
-    writes.take(LINES_MAX).fold(String::new(), |mut text, (Rewrite { path, data, .. }, version)| {
-        let _ = writeln!(text, "set -v {version} {path} {data}");
-        text
-    })
+    writes
+        .take(LINES_MAX)
+        .fold(String::new(), |mut text, (Rewrite { path, data, .. }, version)| {
+            let _ = writeln!(text, "set -v {version} {path} {data}");
+            text
+        })
 }

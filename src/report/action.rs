@@ -69,7 +69,14 @@ impl Action {
     /// To word several alike actions as one.
     pub(crate) fn for_nodes_of(&self, actions: &[Self]) -> Self {
         let nodes: Vec<Subject> = actions.iter().flat_map(|action| action.nodes.clone()).collect();
-        Self { names: Names { roles: nodes.clone(), ..self.names.clone() }, nodes, ..self.clone() }
+        Self {
+            names: Names {
+                roles: nodes.clone(),
+                ..self.names.clone()
+            },
+            nodes,
+            ..self.clone()
+        }
     }
 
     /// For a remedy that needs nothing from the cluster.
@@ -152,13 +159,24 @@ impl Action {
     /// The file has passed its checks, so it needs no further change.
     pub(crate) fn use_file(&mut self, trial: &Trial) {
         let is_own = self.nodes.iter().any(|node| node.id() == Some(trial.id));
-        let Some(config) = self.config.take_if(|_| is_own) else { return };
-        self.cautions.splice(0..0, config.cautions.into_iter().filter(|caution| !caution.is_checked_with_file()));
+        let Some(config) = self.config.take_if(|_| is_own) else {
+            return;
+        };
+        self.cautions.splice(
+            0..0,
+            config
+                .cautions
+                .into_iter()
+                .filter(|caution| !caution.is_checked_with_file()),
+        );
         self.file = Some(trial.path.clone());
     }
 
     /// Those of the configuration come first.
     pub fn all_cautions(&self) -> impl Iterator<Item = &Caution> {
-        self.config.iter().flat_map(|config| &config.cautions).chain(&self.cautions)
+        self.config
+            .iter()
+            .flat_map(|config| &config.cautions)
+            .chain(&self.cautions)
     }
 }

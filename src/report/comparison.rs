@@ -35,11 +35,21 @@ pub struct Difference {
 
 impl Comparison {
     pub(crate) fn new(with: Counterpart, result: Known<content::Comparison<'_>>) -> Self {
-        let content::Comparison { reference, denied, differences, unconfirmed } = match result {
+        let content::Comparison {
+            reference,
+            denied,
+            differences,
+            unconfirmed,
+        } = match result {
             Ok(comparison) => comparison,
             Err(failure) => {
                 let not_compared = vec![failure.error.message.into_owned()];
-                return Self { with, compared: None, not_compared, differences: Vec::new() };
+                return Self {
+                    with,
+                    compared: None,
+                    not_compared,
+                    differences: Vec::new(),
+                };
             }
         };
         let items = || reference.0.iter().filter(|(item, _)| !denied.contains(&item.kind()));
@@ -52,7 +62,9 @@ impl Comparison {
         let not_compared = [
             (!denied.is_empty()).then(|| format!("{} (ZooKeeper requires a login)", subject::join(&denied))),
             has_secrets.then(|| "the values of secrets".to_owned()),
-            unconfirmed.first().map(|first| format!("what changed during the check ({})", first.item)),
+            unconfirmed
+                .first()
+                .map(|first| format!("what changed during the check ({})", first.item)),
         ];
         let difference = |it: &content::Difference<'_>| Difference {
             kind: it.item.kind(),
@@ -62,6 +74,11 @@ impl Comparison {
         let mut differences: Vec<Difference> = differences.iter().map(difference).collect();
         // A subscription has several settings.
         differences.dedup();
-        Self { with, compared: Some(compared), not_compared: not_compared.into_iter().flatten().collect(), differences }
+        Self {
+            with,
+            compared: Some(compared),
+            not_compared: not_compared.into_iter().flatten().collect(),
+            differences,
+        }
     }
 }

@@ -19,17 +19,40 @@ pub struct Exit {
 }
 
 pub static COMPLETE: Exit = exit(0, "complete", false, "every required check passed; a gate is open");
-pub static NOT_YET: Exit = exit(1, "not yet", true, "a check failed; waiting or the next step can change it");
-pub static BLOCKED: Exit =
-    exit(2, "blocked", false, "a dangerous situation, or something that a person must change first");
-pub static UNKNOWN: Exit = exit(3, "unknown", true, "something that decides the answer could not be read");
+pub static NOT_YET: Exit = exit(
+    1,
+    "not yet",
+    true,
+    "a check failed; waiting or the next step can change it",
+);
+pub static BLOCKED: Exit = exit(
+    2,
+    "blocked",
+    false,
+    "a dangerous situation, or something that a person must change first",
+);
+pub static UNKNOWN: Exit = exit(
+    3,
+    "unknown",
+    true,
+    "something that decides the answer could not be read",
+);
 pub static DONE: Exit = exit(4, "done", false, "only gate: the steps have been taken, so skip them");
 pub static USAGE: Exit = exit(64, "usage", false, "bad flag or value, no address");
 pub static INTERNAL: Exit = exit(70, "internal", false, "a bug in kraft-check");
 pub static OUTPUT: Exit = exit(74, "output", false, "the report could not be written");
-pub static DENIED: Exit =
-    exit(77, "denied", false, "credentials rejected, or a permission is missing for a request that decides");
-pub static CONFIG: Exit = exit(78, "config", false, "configuration invalid, contradictory or not trustworthy");
+pub static DENIED: Exit = exit(
+    77,
+    "denied",
+    false,
+    "credentials rejected, or a permission is missing for a request that decides",
+);
+pub static CONFIG: Exit = exit(
+    78,
+    "config",
+    false,
+    "configuration invalid, contradictory or not trustworthy",
+);
 pub static TIMEOUT: Exit = exit(124, "timeout", true, "only a wait: --timeout or --no-progress expired");
 
 pub static HUNG_UP: Exit = exit(129, "hangup", false, "SIGHUP; the process ends by it");
@@ -37,8 +60,9 @@ pub static INTERRUPTED: Exit = exit(130, "interrupted", false, "SIGINT; the proc
 pub static TERMINATED: Exit = exit(143, "terminated", false, "SIGTERM; the process ends by it");
 
 /// Every exit code except those of signals, in ascending order.
-pub static EXITS: [&Exit; 11] =
-    [&COMPLETE, &NOT_YET, &BLOCKED, &UNKNOWN, &DONE, &USAGE, &INTERNAL, &OUTPUT, &DENIED, &CONFIG, &TIMEOUT];
+pub static EXITS: [&Exit; 11] = [
+    &COMPLETE, &NOT_YET, &BLOCKED, &UNKNOWN, &DONE, &USAGE, &INTERNAL, &OUTPUT, &DENIED, &CONFIG, &TIMEOUT,
+];
 
 impl Exit {
     /// Monitoring plugins only use 0 to 3, so every higher code becomes 3 (UNKNOWN).
@@ -53,7 +77,12 @@ impl Exit {
 }
 
 const fn exit(code: u8, name: &'static str, retryable: bool, when: &'static str) -> Exit {
-    Exit { code, name, retryable, when }
+    Exit {
+        code,
+        name,
+        retryable,
+        when,
+    }
 }
 
 /// A missing permission replaces unknown, but no other verdict. After a wait, only the reason for its end counts.
@@ -99,7 +128,11 @@ pub fn for_plugin(report: &Report) -> &'static Exit {
     let is_down =
         |problem: &Problem| matches!(problem.fix, Fix::Error(kind) if Contact::after(kind).is_connection_failure());
     let are_all_down = !report.any_response && !report.problems.is_empty() && report.problems.iter().all(is_down);
-    if report.is_status() && are_all_down { &BLOCKED } else { for_monitoring(report) }
+    if report.is_status() && are_all_down {
+        &BLOCKED
+    } else {
+        for_monitoring(report)
+    }
 }
 
 /// The migration may take weeks, so an incomplete stage is fine.
@@ -114,7 +147,11 @@ fn for_status(report: &Report) -> &'static Exit {
 
 /// Denied access takes precedence over other failures.
 pub fn for_diagnosis(diagnosis: &Diagnosis) -> &'static Exit {
-    match diagnosis.failed().map(|hop| hop.error_kind.is_some_and(ErrorKind::is_access_denied)).max() {
+    match diagnosis
+        .failed()
+        .map(|hop| hop.error_kind.is_some_and(ErrorKind::is_access_denied))
+        .max()
+    {
         Some(true) => &DENIED,
         Some(false) => &UNKNOWN,
         None if diagnosis.nodes.is_empty() => &UNKNOWN,

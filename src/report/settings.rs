@@ -62,7 +62,10 @@ impl Settings {
     }
 
     pub fn origin(&self, key: &str) -> &Origin {
-        self.all.iter().find(|setting| setting.key == key).map_or(&Origin::Default, |setting| &setting.origin)
+        self.all
+            .iter()
+            .find(|setting| setting.key == key)
+            .map_or(&Origin::Default, |setting| &setting.origin)
     }
 
     /// The flags with which another kraft-check command queries the same cluster from the same directory and
@@ -75,20 +78,30 @@ impl Settings {
                 Some(Value::List(texts)) => texts,
                 Some(Value::Truth(_)) | None => &[],
             };
-            flags.extend(values.iter().map(|value| ConnectionFlag { key, name, value: value.clone() }));
+            flags.extend(values.iter().map(|value| ConnectionFlag {
+                key,
+                name,
+                value: value.clone(),
+            }));
         }
         flags
     }
 
     /// [`Settings::connection_flags`] as words of a command line.
     pub fn connection_args(&self) -> Vec<String> {
-        self.connection_flags().into_iter().flat_map(|flag| [flag.name.to_owned(), flag.value]).collect()
+        self.connection_flags()
+            .into_iter()
+            .flat_map(|flag| [flag.name.to_owned(), flag.value])
+            .collect()
     }
 
     fn typed_without_secret(&self, key: &str) -> Option<&Value> {
         let mut settings = self.selection.iter().chain(&self.all);
         let setting = settings.find(|setting| setting.key == key && setting.origin == Origin::Flag)?;
-        setting.value.as_ref().filter(|value| setting.redacted().as_ref() == Some(*value))
+        setting
+            .value
+            .as_ref()
+            .filter(|value| setting.redacted().as_ref() == Some(*value))
     }
 
     /// The flags as typed, without secrets.

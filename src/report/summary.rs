@@ -16,7 +16,11 @@ pub struct Clause {
 
 impl Clause {
     pub(crate) fn new(text: impl Into<String>) -> Self {
-        Self { text: text.into(), about: None, names_doubt: false }
+        Self {
+            text: text.into(),
+            about: None,
+            names_doubt: false,
+        }
     }
 }
 
@@ -40,17 +44,26 @@ pub struct Summary {
 
 impl Summary {
     pub(crate) fn new(label: Option<Label>, clause: Clause) -> Self {
-        Self { cluster: None, label, clause }
+        Self {
+            cluster: None,
+            label,
+            clause,
+        }
     }
 
     /// Begins a line about this cluster.
     pub(crate) fn name(&self) -> String {
-        self.cluster.as_ref().map_or_else(String::new, |name| format!("{name}: "))
+        self.cluster
+            .as_ref()
+            .map_or_else(String::new, |name| format!("{name}: "))
     }
 
     /// Without the name of the cluster.
     pub(crate) fn answer(&self) -> String {
-        let label = self.label.as_ref().map_or_else(String::new, |label| format!("{label}: "));
+        let label = self
+            .label
+            .as_ref()
+            .map_or_else(String::new, |label| format!("{label}: "));
         sentence(label + &self.clause.text)
     }
 }

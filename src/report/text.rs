@@ -29,7 +29,10 @@ pub(crate) fn capitalize(clause: impl Into<String>) -> String {
 pub(crate) fn format_age(age: Duration) -> String {
     let seconds = age.as_secs();
     let units = [(86_400, "days"), (3_600, "hours"), (60, "minutes")];
-    let (size, unit) = units.into_iter().find(|(size, _)| seconds >= 2 * size).unwrap_or((1, "s"));
+    let (size, unit) = units
+        .into_iter()
+        .find(|(size, _)| seconds >= 2 * size)
+        .unwrap_or((1, "s"));
     format!("{} {unit}", seconds / size)
 }
 
@@ -43,5 +46,9 @@ pub(crate) fn time(timestamp: Timestamp) -> String {
 /// For example `2026-12-24 at 22:25 UTC`.
 pub(crate) fn minute(timestamp: Timestamp) -> String {
     let text = time(timestamp);
-    format!("{} at {} UTC", text.get(..10).unwrap_or_default(), text.get(11..16).unwrap_or_default())
+    format!(
+        "{} at {} UTC",
+        text.get(..10).unwrap_or_default(),
+        text.get(11..16).unwrap_or_default()
+    )
 }

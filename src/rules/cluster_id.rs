@@ -31,8 +31,10 @@ pub(crate) const OTHER_CLUSTER: Check = guard(Danger {
 })
 .never("Don't use any result for these addresses.");
 
-pub(crate) const CHECK_ADDRESSES: Remedy =
-    Remedy::new("check-addresses", "Make sure that -b, -C and --expect-cluster-id belong to the same cluster.");
+pub(crate) const CHECK_ADDRESSES: Remedy = Remedy::new(
+    "check-addresses",
+    "Make sure that -b, -C and --expect-cluster-id belong to the same cluster.",
+);
 
 /// During a migration, a wrong file looks like a wrong address.
 fn if_addresses_are_right(view: &ClusterView<'_>) -> Option<Caution> {
@@ -40,8 +42,11 @@ fn if_addresses_are_right(view: &ClusterView<'_>) -> Option<Caution> {
     nodes.retain(|node| running_mode(view, *node).is_some_and(Mode::has_flag));
     let template = "If they do, a node has a wrong file or was formatted for another cluster. To \
         find it, run {question} on the host of {nodes}.";
-    (!nodes.is_empty())
-        .then(|| Caution::repair("check-file", template).about(nodes).refers_to(Question::status_of_file()))
+    (!nodes.is_empty()).then(|| {
+        Caution::repair("check-file", template)
+            .about(nodes)
+            .refers_to(Question::status_of_file())
+    })
 }
 
 pub(crate) const SAME_CLUSTER: Check = check(Definition {
@@ -65,9 +70,15 @@ pub(crate) const SAME_CLUSTER: Check = check(Definition {
 pub(crate) static BROKERS_AND_LEADER: Condition = Condition {
     // `quorum-has-leader` reports why the condition is unknown.
     is_reported_elsewhere: true,
-    ..applies("if a broker is known and the controller quorum has a leader", |view, subject| {
-        all([measured(!view.known_brokers.is_empty(), None), LIVE_LEADER.read(view, subject)])
-    })
+    ..applies(
+        "if a broker is known and the controller quorum has a leader",
+        |view, subject| {
+            all([
+                measured(!view.known_brokers.is_empty(), None),
+                LIVE_LEADER.read(view, subject),
+            ])
+        },
+    )
 };
 
 pub(crate) const BROKER_IN_EXPECTED_CLUSTER: Check = check(Definition {
@@ -87,5 +98,6 @@ pub(crate) const BROKER_IN_EXPECTED_CLUSTER: Check = check(Definition {
 })
 .when(&CLUSTER_DECLARED);
 
-pub(crate) static CLUSTER_DECLARED: Condition =
-    applies("with --expect-cluster-id", |view, _| measured(view.declared.cluster_id.is_some(), None));
+pub(crate) static CLUSTER_DECLARED: Condition = applies("with --expect-cluster-id", |view, _| {
+    measured(view.declared.cluster_id.is_some(), None)
+});

@@ -49,14 +49,20 @@ pub(crate) fn format_storage(view: &ClusterView<'_>, file: &str) -> ToolCommand 
     let id = id.unwrap_or("<cluster id of the brokers>");
     let command = ToolCommand::local(Tool::Storage).subcommand("format");
     // One generated id in 64 starts with a dash, and would otherwise be taken for an option.
-    let command =
-        if id.starts_with('-') { command.arg(format!("--cluster-id={id}")) } else { command.args(["-t", id]) };
+    let command = if id.starts_with('-') {
+        command.arg(format!("--cluster-id={id}"))
+    } else {
+        command.args(["-t", id])
+    };
     command.args(["-c", file])
 }
 
 /// For a command on the host of this broker. A placeholder if neither the broker nor its file names them.
 pub(crate) fn log_directories<'a>(view: &ClusterView<'a>, broker: NodeId) -> Vec<&'a str> {
-    let reported = view.broker(broker).ok().and_then(|(node, _)| node.log_dirs.result.as_ref().ok());
+    let reported = view
+        .broker(broker)
+        .ok()
+        .and_then(|(node, _)| node.log_dirs.result.as_ref().ok());
     match (reported, view.probe.trial.as_deref()) {
         (Some(log_dirs), _) if !log_dirs.disks.is_empty() => log_dirs.disks.iter().map(|disk| &*disk.path).collect(),
         (_, Some(trial)) if trial.id == broker => trial.settings.log_directories(),
@@ -66,7 +72,8 @@ pub(crate) fn log_directories<'a>(view: &ClusterView<'a>, broker: NodeId) -> Vec
 
 /// `Topic.validate`. Any other character could start a command of its own, or lead to another directory.
 pub(crate) fn is_topic_name(name: &str) -> bool {
-    name.bytes().all(|it| it.is_ascii_alphanumeric() || b"._-".contains(&it))
+    name.bytes()
+        .all(|it| it.is_ascii_alphanumeric() || b"._-".contains(&it))
 }
 
 pub(crate) fn is_cluster_id(id: &str) -> bool {

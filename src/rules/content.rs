@@ -37,7 +37,11 @@ pub(crate) struct Difference<'a> {
 
 impl fmt::Display for Difference<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let change = if self.state == State::Different { "the last change of " } else { "" };
+        let change = if self.state == State::Different {
+            "the last change of "
+        } else {
+            ""
+        };
         write!(f, "{change}{}", self.item)
     }
 }
@@ -54,23 +58,37 @@ pub(crate) struct Comparison<'a> {
 
 /// What ZooKeeper doesn't have, or has in an older version.
 pub(crate) fn lacking<'a>(differences: &[Difference<'a>]) -> Vec<Difference<'a>> {
-    differences.iter().filter(|it| it.state != State::Extra).copied().collect()
+    differences
+        .iter()
+        .filter(|it| it.state != State::Extra)
+        .copied()
+        .collect()
 }
 
 pub(crate) fn extra<'a>(differences: &[Difference<'a>]) -> Vec<Difference<'a>> {
-    differences.iter().filter(|it| it.state == State::Extra).copied().collect()
+    differences
+        .iter()
+        .filter(|it| it.state == State::Extra)
+        .copied()
+        .collect()
 }
 
 /// Leaves out what ZooKeeper can't store, because [`UNSTORABLE`] counts that.
 pub const LACKING_IN_ZOOKEEPER: Signal<u64> = signal("number of items that ZooKeeper lacks", |view, _| {
-    let Comparison { differences, unconfirmed, .. } = with_zookeeper(view)?;
+    let Comparison {
+        differences,
+        unconfirmed,
+        ..
+    } = with_zookeeper(view)?;
     let evidence = Sides::of(view)?.evidence;
     let mut lacking_items = lacking(&differences);
     lacking_items.retain(|it| it.item.fits_in_zookeeper());
     match lacking(&unconfirmed).first() {
-        Some(first) if lacking_items.is_empty() => {
-            unknown(ErrorKind::NotConfirmed, format!("only one probe shows that ZooKeeper lacks {first}"), evidence)
-        }
+        Some(first) if lacking_items.is_empty() => unknown(
+            ErrorKind::NotConfirmed,
+            format!("only one probe shows that ZooKeeper lacks {first}"),
+            evidence,
+        ),
         _ => Ok(Measurement::count(&lacking_items, evidence)
             .with_topics(lacking_items.iter().filter_map(|it| it.item.topic()))),
     }
@@ -96,13 +114,28 @@ pub(crate) fn missing_znodes<'a>(view: &ClusterView<'a>) -> Vec<MissingZnodes<'a
     let Ok(sides) = Sides::of(view) else { return Vec::new() };
     let (zookeeper, has_stopped) = (sides.zookeeper, have_writes_stopped(view).is_proven());
     let missing = |(item, value): &'a (Item, Value)| {
-        let (Item::Topic(topic), Value::Topic { id, partitions, .. }) = (item, value) else { return None };
-        let Value::Topic { id: stored_id, partitions: assigned, .. } = zookeeper.items.get(item)? else { return None };
+        let (Item::Topic(topic), Value::Topic { id, partitions, .. }) = (item, value) else {
+            return None;
+        };
+        let Value::Topic {
+            id: stored_id,
+            partitions: assigned,
+            ..
+        } = zookeeper.items.get(item)?
+        else {
+            return None;
+        };
         let unusual = zookeeper.partition_znodes.get(topic);
         let has_znode = |index: &u32| unusual.map_or(index < assigned, |it| it.iter().any(|all| all.contains(index)));
-        let partitions: Vec<u32> = (0..PARTITIONS_MAX.min(*partitions)).filter(|index| !has_znode(index)).collect();
+        let partitions: Vec<u32> = (0..PARTITIONS_MAX.min(*partitions))
+            .filter(|index| !has_znode(index))
+            .collect();
         let is_missing = id == stored_id && !partitions.is_empty() && (has_stopped || !sides.is_pending(item));
-        is_missing.then(|| MissingZnodes { topic, lacks_parent: matches!(unusual, Some(None)), partitions })
+        is_missing.then(|| MissingZnodes {
+            topic,
+            lacks_parent: matches!(unusual, Some(None)),
+            partitions,
+        })
     };
     sides.kraft.items.0.iter().filter_map(missing).collect()
 }
@@ -114,10 +147,20 @@ pub(crate) fn have_writes_stopped(view: &ClusterView<'_>) -> Truth {
 /// KRaft is the reference. A difference counts if both probes show it, and if no write to ZooKeeper is pending for it.
 pub(crate) fn with_zookeeper<'a>(view: &ClusterView<'a>) -> Known<Comparison<'a>> {
     let (sides, has_stopped) = (Sides::of(view)?, have_writes_stopped(view).is_proven());
-    let previous = earlier(view).and_then(Sides::of).map(|sides| sides.differences(has_stopped)).unwrap_or_default();
-    let (differences, unconfirmed) =
-        sides.differences(has_stopped).into_iter().partition(|it| previous.binary_search(it).is_ok());
-    Ok(Comparison { reference: &sides.kraft.items, denied: sides.zookeeper.denied.clone(), differences, unconfirmed })
+    let previous = earlier(view)
+        .and_then(Sides::of)
+        .map(|sides| sides.differences(has_stopped))
+        .unwrap_or_default();
+    let (differences, unconfirmed) = sides
+        .differences(has_stopped)
+        .into_iter()
+        .partition(|it| previous.binary_search(it).is_ok());
+    Ok(Comparison {
+        reference: &sides.kraft.items,
+        denied: sides.zookeeper.denied.clone(),
+        differences,
+        unconfirmed,
+    })
 }
 
 /// The topics of the brokers, next to those in ZooKeeper.
@@ -131,17 +174,31 @@ pub(crate) struct ServedTopics<'a> {
 pub(crate) fn served_topics<'a>(view: &ClusterView<'a>) -> Known<ServedTopics<'a>> {
     let has_log = stable_log(view).is_ok() && with_zookeeper(view).is_ok();
     let unknown_to_zookeeper = |view: &ClusterView<'a>| -> Known<(usize, BTreeSet<&'a Arc<str>>)> {
-        let is_asked =
-            |node: &Node| !has_log || node.own_id().is_some_and(|id| uses_plain_zookeeper(view, id).is_proven());
+        let is_asked = |node: &Node| {
+            !has_log
+                || node
+                    .own_id()
+                    .is_some_and(|id| uses_plain_zookeeper(view, id).is_proven())
+        };
         let responses = reported_topics(view).0.into_iter().filter(|(node, _)| is_asked(node));
-        let mut names: BTreeSet<_> =
-            responses.flat_map(|(_, topics)| topics.replica_sets()).map(|it| it.topic).collect();
+        let mut names: BTreeSet<_> = responses
+            .flat_map(|(_, topics)| topics.replica_sets())
+            .map(|it| it.topic)
+            .collect();
         if names.is_empty() {
-            return unknown(ErrorKind::NotAsked, "no broker lists topics that could be compared", None);
+            return unknown(
+                ErrorKind::NotAsked,
+                "no broker lists topics that could be compared",
+                None,
+            );
         }
         let (count, (zookeeper, _)) = (names.len(), zookeeper_content(view)?);
         if zookeeper.denied.contains(&Kind::Topics) {
-            return unknown(ErrorKind::ZookeeperLogin, "ZooKeeper requires a login for the topics", None);
+            return unknown(
+                ErrorKind::ZookeeperLogin,
+                "ZooKeeper requires a login for the topics",
+                None,
+            );
         }
         names.retain(|name| zookeeper.items.get(&Item::Topic(Arc::clone(name))).is_none());
         Ok((count, names))
@@ -149,8 +206,13 @@ pub(crate) fn served_topics<'a>(view: &ClusterView<'a>) -> Known<ServedTopics<'a
     let (count, names) = unknown_to_zookeeper(view)?;
     // The first probe can have passed its content on to the second one.
     let before = earlier(view).and_then(unknown_to_zookeeper).ok();
-    let lacking = names.into_iter().filter(|name| before.as_ref().is_none_or(|(_, before)| before.contains(name)));
-    Ok(ServedTopics { count, lacking: lacking.collect() })
+    let lacking = names
+        .into_iter()
+        .filter(|name| before.as_ref().is_none_or(|(_, before)| before.contains(name)));
+    Ok(ServedTopics {
+        count,
+        lacking: lacking.collect(),
+    })
 }
 
 pub const TOPICS_LACKING_IN_ZOOKEEPER: Signal<u64> =
@@ -167,16 +229,23 @@ pub(crate) fn with_recording<'a>(recorded: &ClusterView<'a>, current: &ClusterVi
     denied.extend(denied_now);
     let mut differences = lacking(&differences(reference, items));
     differences.retain(|it| !denied.contains(&it.item.kind()));
-    Ok(Comparison { reference, denied, differences, unconfirmed: Vec::new() })
+    Ok(Comparison {
+        reference,
+        denied,
+        differences,
+        unconfirmed: Vec::new(),
+    })
 }
 
 /// The content of KRaft from the metadata migration on, and otherwise that of ZooKeeper.
 fn served<'a>(view: &ClusterView<'a>) -> Known<(&'a Items, BTreeSet<Kind>)> {
     match &view.probe.content {
         Some(content) if !content.kraft.was_skipped() => Ok((&kraft_content(view)?.items, BTreeSet::new())),
-        Some(content) if content.zookeeper.was_skipped() => {
-            unknown(ErrorKind::NotLoaded, "no controller has returned the metadata log", None)
-        }
+        Some(content) if content.zookeeper.was_skipped() => unknown(
+            ErrorKind::NotLoaded,
+            "no controller has returned the metadata log",
+            None,
+        ),
         _ => zookeeper_content(view).map(|(content, _)| (&content.items, content.denied.clone())),
     }
 }
@@ -191,7 +260,11 @@ pub(crate) struct Sides<'a> {
 impl<'a> Sides<'a> {
     pub(crate) fn of(view: &ClusterView<'a>) -> Known<Self> {
         let (zookeeper, evidence) = zookeeper_content(view)?;
-        Ok(Self { kraft: kraft_content(view)?, zookeeper, evidence })
+        Ok(Self {
+            kraft: kraft_content(view)?,
+            zookeeper,
+            evidence,
+        })
     }
 
     fn differences(&self, with_pending: bool) -> Vec<Difference<'a>> {
@@ -211,12 +284,23 @@ impl<'a> Sides<'a> {
 const NOT_READ: &str = "topics, settings, ACLs and quotas weren't read (kraft-check status --snapshot saves them)";
 
 pub(crate) fn zookeeper_content<'a>(view: &ClusterView<'a>) -> Known<(&'a ZookeeperContent, Evidence)> {
-    let Some(content) = &view.probe.content else { return unknown(ErrorKind::NotAsked, NOT_READ, None) };
+    let Some(content) = &view.probe.content else {
+        return unknown(ErrorKind::NotAsked, NOT_READ, None);
+    };
     let (_, evidence) = znodes(view, "/brokers/topics")?;
-    let evidence = Evidence { at: content.zookeeper.at, latency_us: content.zookeeper.latency_us, ..evidence };
+    let evidence = Evidence {
+        at: content.zookeeper.at,
+        latency_us: content.zookeeper.latency_us,
+        ..evidence
+    };
     match &content.zookeeper.result {
         Ok(content) => Ok((content, evidence)),
-        Err(error) if matches!(error.kind, ErrorKind::Malformed | ErrorKind::TooLarge | ErrorKind::ErrorCode) => {
+        Err(error)
+            if matches!(
+                error.kind,
+                ErrorKind::Malformed | ErrorKind::TooLarge | ErrorKind::ErrorCode
+            ) =>
+        {
             unavailable(error.clone(), evidence)
         }
         Err(error) => unavailable(as_zookeeper_error(error), evidence),
@@ -225,9 +309,15 @@ pub(crate) fn zookeeper_content<'a>(view: &ClusterView<'a>) -> Known<(&'a Zookee
 
 /// The content only counts if it comes from the log of the live leader.
 fn kraft_content<'a>(view: &ClusterView<'a>) -> Known<&'a KraftContent> {
-    let Some(content) = &view.probe.content else { return unknown(ErrorKind::NotAsked, NOT_READ, None) };
+    let Some(content) = &view.probe.content else {
+        return unknown(ErrorKind::NotAsked, NOT_READ, None);
+    };
     view.log()?;
-    content.kraft.result.as_ref().or_else(|error| unavailable(error.clone(), None))
+    content
+        .kraft
+        .result
+        .as_ref()
+        .or_else(|error| unavailable(error.clone(), None))
 }
 
 /// Sorted. A topic that only one side has stands for its settings.
@@ -236,14 +326,25 @@ fn differences<'a>(reference: &'a Items, other: &'a Items) -> Vec<Difference<'a>
         return Vec::new();
     }
     let of_reference = reference.0.iter().filter_map(|(item, value)| match other.get(item) {
-        None => Some(Difference { item, state: State::Missing }),
-        Some(other) => (!is_same(value, other)).then_some(Difference { item, state: State::Different }),
+        None => Some(Difference {
+            item,
+            state: State::Missing,
+        }),
+        Some(other) => (!is_same(value, other)).then_some(Difference {
+            item,
+            state: State::Different,
+        }),
     });
     let extra = other.0.iter().filter(|(item, _)| reference.get(item).is_none());
-    let extra = extra.map(|(item, _)| Difference { item, state: State::Extra });
+    let extra = extra.map(|(item, _)| Difference {
+        item,
+        state: State::Extra,
+    });
     let is_on_both_sides = |topic: Item| reference.get(&topic).is_some() && other.get(&topic).is_some();
-    let mut differences: Vec<_> =
-        of_reference.chain(extra).filter(|it| topic_of_setting(it.item).is_none_or(is_on_both_sides)).collect();
+    let mut differences: Vec<_> = of_reference
+        .chain(extra)
+        .filter(|it| topic_of_setting(it.item).is_none_or(is_on_both_sides))
+        .collect();
     differences.sort();
     differences
 }
@@ -251,13 +352,27 @@ fn differences<'a>(reference: &'a Items, other: &'a Items) -> Vec<Difference<'a>
 /// A topic gets its id when the cluster is upgraded to Kafka 2.8.
 fn is_same(reference: &Value, other: &Value) -> bool {
     match (reference, other) {
-        (Value::Topic { id: None, .. }, Value::Topic { partitions, replicas, .. }) => {
-            *reference == Value::Topic { id: None, partitions: *partitions, replicas: *replicas }
+        (
+            Value::Topic { id: None, .. },
+            Value::Topic {
+                partitions, replicas, ..
+            },
+        ) => {
+            *reference
+                == Value::Topic {
+                    id: None,
+                    partitions: *partitions,
+                    replicas: *replicas,
+                }
         }
         _ => reference == other,
     }
 }
 
 fn topic_of_setting(item: &Item) -> Option<Item> {
-    if let Item::TopicSetting { topic, .. } = item { Some(Item::Topic(Arc::clone(topic))) } else { None }
+    if let Item::TopicSetting { topic, .. } = item {
+        Some(Item::Topic(Arc::clone(topic)))
+    } else {
+        None
+    }
 }

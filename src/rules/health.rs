@@ -75,8 +75,10 @@ static CONTROLLERS: &[Check] = &[
 ];
 
 /// Also skips the check before a quorum exists, when there are no voters.
-pub(crate) static CONTROLLERS_DECLARED_IF_ANY: Condition =
-    Condition { allows_no_subjects: true, ..CONTROLLERS_DECLARED };
+pub(crate) static CONTROLLERS_DECLARED_IF_ANY: Condition = Condition {
+    allows_no_subjects: true,
+    ..CONTROLLERS_DECLARED
+};
 
 static QUORUM: &[Check] = &[
     LEADER_STAYS,
@@ -142,13 +144,21 @@ pub fn health_checks() -> impl Iterator<Item = &'static Check> {
 }
 
 pub(crate) fn health_checks_except(omitted: &[Health]) -> impl Iterator<Item = &'static Check> {
-    Health::ALL.iter().filter(|group| !omitted.contains(group)).flat_map(|group| group.checks())
+    Health::ALL
+        .iter()
+        .filter(|group| !omitted.contains(group))
+        .flat_map(|group| group.checks())
 }
 
 impl Step {
     /// The checks of the stage in `after`, those of the step, and all health checks that the step doesn't omit.
     pub fn requirements(&self) -> Vec<&'static Check> {
-        let omitted: Vec<Health> = self.omits.iter().flat_map(|omission| omission.groups).copied().collect();
+        let omitted: Vec<Health> = self
+            .omits
+            .iter()
+            .flat_map(|omission| omission.groups)
+            .copied()
+            .collect();
         let of_stage = self.after.into_iter().flat_map(|stage| stage.checks);
         unique(of_stage.chain(self.checks).chain(health_checks_except(&omitted)))
     }

@@ -37,8 +37,11 @@ static WITHOUT_NOTICE: &[Check] = &[
 ];
 
 /// A notice with its own id is their warning.
-static WITH_NOTICE: &[Check] =
-    &[ZOOKEEPER_CAN_STORE, ZOOKEEPER_GETS_CHANGES.when(&WAY_BACK_CHECKED), CONTROLLER_HAS_CRITICAL_SETTINGS];
+static WITH_NOTICE: &[Check] = &[
+    ZOOKEEPER_CAN_STORE,
+    ZOOKEEPER_GETS_CHANGES.when(&WAY_BACK_CHECKED),
+    CONTROLLER_HAS_CRITICAL_SETTINGS,
+];
 
 /// Why Kafka doesn't migrate the metadata. Kafka waits for all brokers, so these include the obstacles of a registration.
 pub(crate) const OBSTACLES: &[Check] = &[

@@ -184,8 +184,10 @@ pub(crate) const CLUSTER_ID_OF_CONTROLLERS: &ManualStep = &manual_step(
      permission Alter on the cluster. If Kafka requires a login, add --config FILE.",
 );
 
-pub(crate) const CLUSTER_ID_ON_DISK: &ManualStep =
-    &manual_step("grep cluster.id $DATA/meta.properties", "Shows the cluster id in the data directory of a node.");
+pub(crate) const CLUSTER_ID_ON_DISK: &ManualStep = &manual_step(
+    "grep cluster.id $DATA/meta.properties",
+    "Shows the cluster id in the data directory of a node.",
+);
 
 pub(crate) const CLUSTER_ID_IN_ZOOKEEPER: &ManualStep = &manual_step(
     "zookeeper-shell.sh $ZOOKEEPER get /cluster/id",
@@ -197,8 +199,10 @@ pub(crate) const DIRECTORY_VERSION: &ManualStep = &manual_step(
     "Lists log directories that were formatted during the migration. Check every directory of log.dirs.",
 );
 
-pub(crate) const KAFKA_VERSION: &ManualStep =
-    &manual_step("grep 'Kafka version' $LOG | tail -1", "Shows the release that the node runs.");
+pub(crate) const KAFKA_VERSION: &ManualStep = &manual_step(
+    "grep 'Kafka version' $LOG | tail -1",
+    "Shows the release that the node runs.",
+);
 
 pub(crate) const FEATURES: &ManualStep = &manual_step(
     "kafka-features.sh --bootstrap-server $BROKER describe",
@@ -247,8 +251,10 @@ pub(crate) const TIMESTAMPS: &ManualStep = &manual_step(
      kafka-console-consumer.sh with --property print.timestamp=true shows the record.",
 );
 
-pub(crate) const JAVA_VERSION: &ManualStep =
-    &manual_step("java -version", "Shows the version of Java on this host. Kafka 4 requires 17 or later.");
+pub(crate) const JAVA_VERSION: &ManualStep = &manual_step(
+    "java -version",
+    "Shows the version of Java on this host. Kafka 4 requires 17 or later.",
+);
 
 pub(crate) const TOPICS: &ManualStep = &manual_step(
     "kafka-topics.sh --bootstrap-server $BROKER --describe \\\n  --under-replicated-partitions",

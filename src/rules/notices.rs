@@ -72,7 +72,9 @@ const ADDRESS_WITHOUT_ID: Notice = Notice {
     find: |view, occasion| {
         let explanation = "no broker advertises this address, so its id is unknown. Add the id: ID@HOST:PORT";
         let addresses = unidentified_brokers(view, occasion).filter(|(_, ids)| ids.is_empty());
-        addresses.map(|(address, _)| WarningText::new(None, format!("{address}: {explanation}"))).collect()
+        addresses
+            .map(|(address, _)| WarningText::new(None, format!("{address}: {explanation}")))
+            .collect()
     },
     meaning: "A broker responds at this address but doesn't advertise it, so kraft-check ignores the broker.",
     manual_steps: &[BROKERS, ADVERTISED],
@@ -86,9 +88,15 @@ const ADDRESS_WITH_TWO_IDS: Notice = Notice {
     find: |view, occasion| {
         let describe = |(address, ids): (&Endpoint, &BTreeSet<NodeId>)| {
             let ids = ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(" and ");
-            WarningText::new(None, format!("{address} is the address of two brokers, {ids}, so it is ignored"))
+            WarningText::new(
+                None,
+                format!("{address} is the address of two brokers, {ids}, so it is ignored"),
+            )
         };
-        unidentified_brokers(view, occasion).filter(|(_, ids)| ids.len() > 1).map(describe).collect()
+        unidentified_brokers(view, occasion)
+            .filter(|(_, ids)| ids.len() > 1)
+            .map(describe)
+            .collect()
     },
     meaning: "Two broker ids have the same address, so kraft-check ignores responses from this address.",
     manual_steps: &[BROKERS, ADVERTISED],
@@ -136,9 +144,14 @@ const COMBINED_NODE: Notice = Notice {
     find: |view, _| {
         // Before the controllers are running, a common id is a mistake in -C.
         let is_migrating = matches!(view.phase(), Phase::Migrating | Phase::GoingBack | Phase::Unknown);
-        let combined = view.known_brokers.iter().filter(|id| is_migrating && roles(view, **id).is_combined());
+        let combined = view
+            .known_brokers
+            .iter()
+            .filter(|id| is_migrating && roles(view, **id).is_combined());
         let text = "is also a controller, so its migration flag isn't checked";
-        combined.map(|id| WarningText::new(Some(Subject::Broker(*id)), format!("broker {id} {text}"))).collect()
+        combined
+            .map(|id| WarningText::new(Some(Subject::Broker(*id)), format!("broker {id} {text}")))
+            .collect()
     },
     meaning: "The node is both broker and controller, a combination that the migration doesn't support.",
     manual_steps: &[ADVERTISED],
@@ -150,7 +163,10 @@ const BROKERS_NOT_ASKED: Notice = Notice {
     id: "brokers-not-asked",
     bearing: Bearing::Effect,
     find: |view, occasion| {
-        let is_required = occasion.checks.iter().any(|check| check.scope == Scope::ExpectedBrokers);
+        let is_required = occasion
+            .checks
+            .iter()
+            .any(|check| check.scope == Scope::ExpectedBrokers);
         let has_address = view.probe.nodes_of(NodeKind::Broker).next().is_some();
         if is_required || has_address || !view.known_brokers.is_empty() {
             return Vec::new();
@@ -186,13 +202,24 @@ const METRICS_NOT_PROVED: Notice = Notice {
     id: "metrics-not-proved",
     bearing: Bearing::Effect,
     find: |view, _| {
-        let evidence = MIGRATION_STATE.read(view, Subject::Quorum).ok().and_then(|state| state.evidence);
-        let Some(Evidence { source: Source::Metrics { url, .. }, .. }) = evidence else { return Vec::new() };
+        let evidence = MIGRATION_STATE
+            .read(view, Subject::Quorum)
+            .ok()
+            .and_then(|state| state.evidence);
+        let Some(Evidence {
+            source: Source::Metrics { url, .. },
+            ..
+        }) = evidence
+        else {
+            return Vec::new();
+        };
         let scrape = view.probe.scrapes.iter().find(|scrape| scrape.url == url);
         if scrape.is_none_or(|scrape| view.gauges.error(scrape, Gauge::LastAppliedRecordOffset).is_none()) {
             return Vec::new();
         }
-        warn(format!("only {url} reports ZkMigrationState, and nothing proves that it belongs to this cluster"))
+        warn(format!(
+            "only {url} reports ZkMigrationState, and nothing proves that it belongs to this cluster"
+        ))
     },
     meaning: "kraft-check can't verify that the metrics endpoint belongs to this cluster.",
     manual_steps: &[METRICS],
@@ -209,9 +236,10 @@ const REGISTRATIONS_DENIED: Notice = Notice {
             return Vec::new();
         }
         match MIGRATING_BROKERS.read(view, Subject::Quorum) {
-            Err(it) if it.error.kind == ErrorKind::Denied => {
-                warn(format!("can't find ZooKeeper brokers that are missing in --expect-brokers: {}", it.error.message))
-            }
+            Err(it) if it.error.kind == ErrorKind::Denied => warn(format!(
+                "can't find ZooKeeper brokers that are missing in --expect-brokers: {}",
+                it.error.message
+            )),
             _ => Vec::new(),
         }
     },
@@ -238,21 +266,35 @@ fn different_clusters(view: &ClusterView<'_>) -> Vec<WarningText> {
                 nodes if nodes.is_empty() => "an unidentified node".to_owned(),
                 nodes => list(&nodes),
             };
-        let mut descriptions: Vec<String> =
-            cluster_ids(view).iter().map(|(id, subjects)| format!("{id} ({})", describe(subjects))).collect();
-        descriptions
-            .extend(view.declared.cluster_id.iter().map(|declared| format!("{declared} (--expect-cluster-id)")));
-        return warn(format!("the nodes belong to different clusters: {}", descriptions.join(", ")));
+        let mut descriptions: Vec<String> = cluster_ids(view)
+            .iter()
+            .map(|(id, subjects)| format!("{id} ({})", describe(subjects)))
+            .collect();
+        descriptions.extend(
+            view.declared
+                .cluster_id
+                .iter()
+                .map(|declared| format!("{declared} (--expect-cluster-id)")),
+        );
+        return warn(format!(
+            "the nodes belong to different clusters: {}",
+            descriptions.join(", ")
+        ));
     }
     let foreign_nodes: Vec<String> = nodes_in_other_cluster(view)
         .map(|(subject, node)| {
-            subject.map_or(node.endpoint.to_string(), |subject| format!("{subject} ({})", node.endpoint))
+            subject.map_or(node.endpoint.to_string(), |subject| {
+                format!("{subject} ({})", node.endpoint)
+            })
         })
         .collect();
     if foreign_nodes.is_empty() {
         return Vec::new();
     }
-    warn(format!("a controller belongs to a different cluster than the brokers: {}", foreign_nodes.join(", ")))
+    warn(format!(
+        "a controller belongs to a different cluster than the brokers: {}",
+        foreign_nodes.join(", ")
+    ))
 }
 
 const CLUSTER_NOT_PROVED: Notice = Notice {
@@ -279,7 +321,9 @@ pub(crate) const RELEASE_UNKNOWN: Notice = Notice {
     id: "release-unknown",
     bearing: Bearing::Effect,
     find: |view, _| {
-        let Some(to) = view.proposal.upgrade_to.filter(|to| to.is_unknown()) else { return Vec::new() };
+        let Some(to) = view.proposal.upgrade_to.filter(|to| to.is_unknown()) else {
+            return Vec::new();
+        };
         let (major, minor) = releases::newest();
         warn(format!(
             "this version of kraft-check knows Kafka up to {major}.{minor}, so what {to} changes \

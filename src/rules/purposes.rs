@@ -30,12 +30,20 @@ use crate::rules::zookeeper::obstacles::{ZOOKEEPER_CAN_STORE, ZOOKEEPER_HAS_PART
 
 /// The check that a node fails by not responding.
 pub(crate) fn of_silent_node(kind: NodeKind) -> &'static Check {
-    if kind == NodeKind::Broker { &BROKER_RESPONDS } else { &CONTROLLER_ANSWERS }
+    if kind == NodeKind::Broker {
+        &BROKER_RESPONDS
+    } else {
+        &CONTROLLER_ANSWERS
+    }
 }
 
 /// The check that becomes unknown if an address has the id of another node.
 pub(crate) fn of_wrong_id(kind: NodeKind) -> &'static Check {
-    if kind == NodeKind::Broker { &BROKERS_KNOWN } else { &CONTROLLERS_KNOWN }
+    if kind == NodeKind::Broker {
+        &BROKERS_KNOWN
+    } else {
+        &CONTROLLERS_KNOWN
+    }
 }
 
 /// Whether a failure of this check makes every controller that is down a part of the problem.
@@ -75,7 +83,10 @@ impl MixUp {
 /// A mistyped `-C` would delete the data of another cluster. And a KRaft broker loses its replicas with the data of the
 /// controllers, also if that broker is down now.
 pub(crate) fn against_deletion(view: &ClusterView<'_>) -> Option<&'static Check> {
-    let has_kraft_broker = view.known_brokers.iter().any(|id| view.mode(*id).last() == Some(BrokerMode::Kraft));
+    let has_kraft_broker = view
+        .known_brokers
+        .iter()
+        .any(|id| view.mode(*id).last() == Some(BrokerMode::Kraft));
     let is_safe = !has_kraft_broker && is_one_cluster(view).is_proven();
     if is_safe { None } else { Some(&SAME_CLUSTER) }
 }

@@ -81,8 +81,13 @@ const IDS: &[&str] = &[NODE_ID, BROKER_ID, ID_GENERATION, RESERVED_ID_MAX];
 
 const QUORUM: &[&str] = &[VOTERS, BOOTSTRAP_SERVERS];
 
-const NAMES: &[&str] =
-    &[PROTOCOL_MAP, CONTROLLER_LISTENERS, CONTROL_PLANE_LISTENER, INTER_BROKER_LISTENER, INTER_BROKER_SECURITY];
+const NAMES: &[&str] = &[
+    PROTOCOL_MAP,
+    CONTROLLER_LISTENERS,
+    CONTROL_PLANE_LISTENER,
+    INTER_BROKER_LISTENER,
+    INTER_BROKER_SECURITY,
+];
 
 const ADDRESSES: &[&str] = &[LISTENERS, ADVERTISED_LISTENERS];
 
@@ -100,7 +105,12 @@ impl<'v, 'a> NextFile<'v, 'a> {
             .trial
             .as_deref()
             .filter(|trial| Some(trial.id) == node.id() && view.proposal.file_of.is_some())?;
-        Some(Self { view, node, trial, settings: &trial.settings })
+        Some(Self {
+            view,
+            node,
+            trial,
+            settings: &trial.settings,
+        })
     }
 
     /// `None` unless the gate tries the file.
@@ -115,10 +125,13 @@ impl<'v, 'a> NextFile<'v, 'a> {
     /// Skips the rules that need a value which only the node can resolve. `validity` reports such a value.
     fn apply(self, rules: &[Rule]) -> Vec<Flaw> {
         let is_unresolved = |name: &&str| {
-            self.settings.unresolved().any(|line| without_listener(&line.name).unwrap_or(&line.name) == *name)
+            self.settings
+                .unresolved()
+                .any(|line| without_listener(&line.name).unwrap_or(&line.name) == *name)
         };
-        let applicable =
-            rules.iter().filter(|(_, needs)| !needs.iter().copied().flatten().chain(MODE).any(is_unresolved));
+        let applicable = rules
+            .iter()
+            .filter(|(_, needs)| !needs.iter().copied().flatten().chain(MODE).any(is_unresolved));
         applicable.flat_map(|(rule, _)| rule(self)).collect()
     }
 
@@ -142,8 +155,17 @@ impl<'v, 'a> NextFile<'v, 'a> {
 
     /// The file with which the node has started. Kafka reports the name of a line with a password, but not its value.
     fn running_settings(self) -> Option<Settings> {
-        let reported = self.trial.reported.result.as_ref().ok().filter(|_| self.trial.is_running)?;
-        let in_file = reported.iter().filter(|it| it.is_in_file).map(|it| (it.name.as_str(), it.in_file.as_deref()));
+        let reported = self
+            .trial
+            .reported
+            .result
+            .as_ref()
+            .ok()
+            .filter(|_| self.trial.is_running)?;
+        let in_file = reported
+            .iter()
+            .filter(|it| it.is_in_file)
+            .map(|it| (it.name.as_str(), it.in_file.as_deref()));
         Some(Settings::of_values(in_file)).filter(|settings| !settings.lines.is_empty())
     }
 
@@ -158,7 +180,10 @@ impl<'v, 'a> NextFile<'v, 'a> {
         if !self.trial.reported.result.iter().flatten().any(|it| it.is_in_file) {
             return Truth::Unknown;
         }
-        match (self.trial.reported(name).filter(|it| it.is_in_file), self.settings.line(name)) {
+        match (
+            self.trial.reported(name).filter(|it| it.is_in_file),
+            self.settings.line(name),
+        ) {
             (Some(before), Some(line)) => {
                 let values = before.in_file.as_deref().zip(line.value.as_deref());
                 values.map_or(Truth::Unknown, |(before, after)| (items(before) != items(after)).into())
@@ -192,22 +217,33 @@ impl<'v, 'a> NextFile<'v, 'a> {
     fn flaw(self, name: &str, rest: impl fmt::Display) -> Flaw {
         let line = self.settings.line(name).map(|line| line.number);
         let cure = (line == Some(OVERRIDE)).then_some(Cure::ChangeOverride);
-        Flaw { line, cure, ..Flaw::new(format!("{name} {rest}")) }
+        Flaw {
+            line,
+            cure,
+            ..Flaw::new(format!("{name} {rest}"))
+        }
     }
 
     /// `reason` follows the value.
     fn must_be(self, name: &str, value: impl fmt::Display, reason: &str) -> Flaw {
-        self.flaw(name, format!("must be {value}{reason}")).set(name, Some(value.to_string()))
+        self.flaw(name, format!("must be {value}{reason}"))
+            .set(name, Some(value.to_string()))
     }
 
     fn must_go(self, name: &'static str, reason: &str) -> Flaw {
-        Flaw { remove: vec![name], ..self.flaw(name, format!("must be removed{reason}")) }
+        Flaw {
+            remove: vec![name],
+            ..self.flaw(name, format!("must be removed{reason}"))
+        }
     }
 }
 
 impl Flaw {
     fn new(clause: impl Into<String>) -> Self {
-        Self { clause: clause.into(), ..Self::default() }
+        Self {
+            clause: clause.into(),
+            ..Self::default()
+        }
     }
 
     fn doubt(self) -> Self {
@@ -215,7 +251,10 @@ impl Flaw {
     }
 
     fn cure(self, cure: Cure) -> Self {
-        Self { cure: Some(cure), ..self }
+        Self {
+            cure: Some(cure),
+            ..self
+        }
     }
 
     fn set(mut self, name: &str, value: Option<String>) -> Self {
@@ -233,9 +272,15 @@ impl fmt::Display for Flaw {
 
 /// The certain flaws, or else the doubts. Another host only checks the lines, so it has no doubts.
 pub(crate) fn flaws(view: &ClusterView<'_>, node: Subject, find: FindFlaws) -> Vec<Flaw> {
-    let Some(file) = NextFile::of(view, node) else { return Vec::new() };
+    let Some(file) = NextFile::of(view, node) else {
+        return Vec::new();
+    };
     let (doubts, certain): (Vec<Flaw>, Vec<Flaw>) = find(file).into_iter().partition(|flaw| flaw.is_doubt);
-    if certain.is_empty() && !file.is_elsewhere() { doubts } else { certain }
+    if certain.is_empty() && !file.is_elsewhere() {
+        doubts
+    } else {
+        certain
+    }
 }
 
 /// The first flaw is the example. The advice lists the others.
@@ -244,7 +289,12 @@ pub(crate) fn count_flaws(view: &ClusterView<'_>, node: Subject, find: FindFlaws
         return unknown(ErrorKind::NotAsked, "--server-properties isn't set", None);
     }
     let source = Source::Derived("--server-properties");
-    let evidence = Evidence { source, endpoint: None, at: view.probe.ended, latency_us: 0 };
+    let evidence = Evidence {
+        source,
+        endpoint: None,
+        at: view.probe.ended,
+        latency_us: 0,
+    };
     let flaws = flaws(view, node, find);
     if let Some(doubt) = flaws.first().filter(|flaw| flaw.is_doubt) {
         return unknown(ErrorKind::NotTried, doubt.to_string(), evidence);

@@ -13,8 +13,14 @@ use crate::simulator::fault::Fault;
 use crate::simulator::version::Version;
 
 /// Requests of current clients and of followers, with their version.
-const USUAL: [(&str, u8); 6] =
-    [("ApiVersions", 3), ("Metadata", 12), ("Produce", 9), ("Fetch", 15), ("FetchConsumer", 15), ("FetchFollower", 15)];
+const USUAL: [(&str, u8); 6] = [
+    ("ApiVersions", 3),
+    ("Metadata", 12),
+    ("Produce", 9),
+    ("Fetch", 15),
+    ("FetchConsumer", 15),
+    ("FetchFollower", 15),
+];
 /// Requests of Java 0.10.2 and Sarama 1.38. `Fetch` is the sum of consumers and followers.
 const OLD: [(&str, u8); 4] = [("Produce", 2), ("Fetch", 3), ("FetchConsumer", 3), ("OffsetCommit", 1)];
 const REQUESTS: u8 = 40;
@@ -23,7 +29,9 @@ const GROUP: &str = "invoices";
 
 /// `format` is one of the formats in `page.rs`.
 pub(crate) fn metrics(cluster: &Cluster, id: NodeId, format: usize) -> String {
-    let Some(broker) = cluster.brokers.get(&id) else { return String::new() };
+    let Some(broker) = cluster.brokers.get(&id) else {
+        return String::new();
+    };
     // The simulated clock is ahead of the local one.
     let started = broker.started.saturating_sub(cluster.skipped_ms);
     let mut text = format!("process_start_time_seconds {}.{:03}\n", started / 1000, started % 1000);
@@ -33,9 +41,18 @@ pub(crate) fn metrics(cluster: &Cluster, id: NodeId, format: usize) -> String {
         let labels = format!("request=\"{request}\",version=\"{version}\"");
         // Writing to a string can't fail.
         let _ = match format {
-            0 => writeln!(text, "kafka_network_RequestMetrics_Count{{name=\"RequestsPerSec\",{labels},}} {REQUESTS}.0"),
-            1 => writeln!(text, "kafka_network_requestmetrics_count{{name=\"RequestsPerSec\",{labels}}} {REQUESTS}.0"),
-            _ => writeln!(text, "kafka_network_requestmetrics_requests_total{{{labels},}} {REQUESTS}.0"),
+            0 => writeln!(
+                text,
+                "kafka_network_RequestMetrics_Count{{name=\"RequestsPerSec\",{labels},}} {REQUESTS}.0"
+            ),
+            1 => writeln!(
+                text,
+                "kafka_network_requestmetrics_count{{name=\"RequestsPerSec\",{labels}}} {REQUESTS}.0"
+            ),
+            _ => writeln!(
+                text,
+                "kafka_network_requestmetrics_requests_total{{{labels},}} {REQUESTS}.0"
+            ),
         };
     }
     for (request, version) in OLD.iter().filter(|_| has_old && cluster.release(id) >= Version::V3_7) {
@@ -57,7 +74,9 @@ pub(crate) fn metrics(cluster: &Cluster, id: NodeId, format: usize) -> String {
 }
 
 pub(crate) fn list_groups(cluster: &Cluster, id: NodeId) -> ListGroupsResponse {
-    let group = ListedGroup::default().with_group_id(GroupId(GROUP.into())).with_protocol_type("consumer".into());
+    let group = ListedGroup::default()
+        .with_group_id(GroupId(GROUP.into()))
+        .with_protocol_type("consumer".into());
     let has_group = cluster.faults.has(id, Fault::OldClients);
     ListGroupsResponse::default().with_groups(has_group.then_some(group).into_iter().collect())
 }
@@ -70,7 +89,9 @@ pub(crate) fn describe_groups(request: &DescribeGroupsRequest) -> DescribeGroups
         .with_client_host("/192.0.2.7".into())
         .with_member_metadata(Bytes::from(metadata));
     let group = |id: &GroupId| {
-        let group = DescribedGroup::default().with_group_id(id.clone()).with_protocol_type("consumer".into());
+        let group = DescribedGroup::default()
+            .with_group_id(id.clone())
+            .with_protocol_type("consumer".into());
         group.with_members(vec![member.clone()])
     };
     DescribeGroupsResponse::default().with_groups(request.groups.iter().map(group).collect())

@@ -111,7 +111,10 @@ pub struct Cluster {
 /// As long as a real one, and made of the same characters.
 pub(crate) fn random_cluster_id(random: &mut fastrand::Rng) -> String {
     let id = protocol::uuid(random.u128(..).to_be_bytes());
-    format!("{SIMULATED_ID_PREFIX}{}", id.get(SIMULATED_ID_PREFIX.len()..).unwrap_or_default())
+    format!(
+        "{SIMULATED_ID_PREFIX}{}",
+        id.get(SIMULATED_ID_PREFIX.len()..).unwrap_or_default()
+    )
 }
 
 impl Cluster {
@@ -123,7 +126,12 @@ impl Cluster {
         now: u64,
         seed: u64,
     ) -> Self {
-        let broker = |(id, endpoint)| (id, Broker::new(Mode::Zookeeper, endpoint, now.saturating_sub(UPTIME_MS)));
+        let broker = |(id, endpoint)| {
+            (
+                id,
+                Broker::new(Mode::Zookeeper, endpoint, now.saturating_sub(UPTIME_MS)),
+            )
+        };
         let mut cluster = Self {
             version,
             cluster_id: random_cluster_id(&mut fastrand::Rng::with_seed(seed)),
@@ -203,7 +211,11 @@ impl Cluster {
     pub fn restart_broker(&mut self, id: NodeId, mode: Mode) {
         if let Some(broker) = self.brokers.get_mut(&id) {
             let (endpoint, rack) = (broker.endpoint.clone(), broker.rack.take());
-            *broker = Broker { rack, restarts: broker.restarts + 1, ..Broker::new(mode, endpoint, self.now) };
+            *broker = Broker {
+                rack,
+                restarts: broker.restarts + 1,
+                ..Broker::new(mode, endpoint, self.now)
+            };
         }
         self.zookeeper_controller.take_if(|controller| *controller == id);
     }
@@ -256,7 +268,11 @@ impl Cluster {
 
     fn partition(&mut self, topic: &str, index: usize) -> Option<&mut Partition> {
         let topics = Arc::make_mut(&mut self.topics);
-        topics.iter_mut().find(|candidate| candidate.name == topic)?.partitions.get_mut(index)
+        topics
+            .iter_mut()
+            .find(|candidate| candidate.name == topic)?
+            .partitions
+            .get_mut(index)
     }
 
     /// A KRaft broker opens its listener only after the quorum has accepted its registration.
@@ -270,19 +286,31 @@ impl Cluster {
     /// A connection belongs to one process and ends when this number changes.
     pub(crate) fn restarts(&self, id: NodeId) -> u32 {
         let controller = self.quorum.controllers.get(&id).map(|controller| controller.restarts);
-        self.brokers.get(&id).map(|broker| broker.restarts).or(controller).unwrap_or_default()
+        self.brokers
+            .get(&id)
+            .map(|broker| broker.restarts)
+            .or(controller)
+            .unwrap_or_default()
     }
 
     pub(crate) fn reported_cluster_id(&self, id: NodeId) -> StrBytes {
         let is_other = self.faults.has(id, Fault::OtherCluster);
-        if is_other { "another-cluster-by-fault".into() } else { self.cluster_id.clone().into() }
+        if is_other {
+            "another-cluster-by-fault".into()
+        } else {
+            self.cluster_id.clone().into()
+        }
     }
 
     /// Value of `zookeeper.metadata.migration.enable`.
     pub(crate) fn migration_flag(&self, id: NodeId) -> bool {
         match self.brokers.get(&id) {
             Some(broker) => broker.mode == Mode::Migration,
-            None => self.quorum.controllers.get(&id).is_some_and(|controller| controller.flag),
+            None => self
+                .quorum
+                .controllers
+                .get(&id)
+                .is_some_and(|controller| controller.flag),
         }
     }
 
@@ -299,17 +327,27 @@ impl Cluster {
         if self.kafka_4 {
             return Version::V3_9;
         }
-        if self.faults.has(id, Fault::OtherRelease) { self.version.neighbour() } else { self.version }
+        if self.faults.has(id, Fault::OtherRelease) {
+            self.version.neighbour()
+        } else {
+            self.version
+        }
     }
 
     /// The highest `metadata.version` that the node supports.
     pub(crate) fn supported_level(&self, id: NodeId) -> i16 {
-        if self.runs_kafka_4(id) { KAFKA_4_LEVEL } else { self.release(id).metadata_level() }
+        if self.runs_kafka_4(id) {
+            KAFKA_4_LEVEL
+        } else {
+            self.release(id).metadata_level()
+        }
     }
 
     /// Determines the finalized `metadata.version`.
     pub(crate) fn lowest_release(&self) -> Version {
-        self.faults.any(Fault::OtherRelease).map_or(self.version, |id| self.version.min(self.release(id)))
+        self.faults
+            .any(Fault::OtherRelease)
+            .map_or(self.version, |id| self.version.min(self.release(id)))
     }
 
     /// Whether the KRaft controllers manage the ZooKeeper-based brokers. A quorum left over from an earlier attempt
@@ -328,7 +366,11 @@ impl Cluster {
 
     /// The topics in the metadata log up to this offset. Empty before the metadata migration.
     pub(crate) fn topics_at(&self, end: i64) -> Arc<Vec<Topic>> {
-        if self.quorum.is_migrated_at(end) { Arc::clone(&self.topics) } else { Arc::default() }
+        if self.quorum.is_migrated_at(end) {
+            Arc::clone(&self.topics)
+        } else {
+            Arc::default()
+        }
     }
 
     pub(crate) fn finalize_upgrade(&mut self) {
@@ -338,7 +380,11 @@ impl Cluster {
 
     /// The finalized `metadata.version`.
     pub(crate) fn finalized_level(&self) -> i16 {
-        if self.is_dynamic { KAFKA_4_LEVEL } else { self.lowest_release().metadata_level() }
+        if self.is_dynamic {
+            KAFKA_4_LEVEL
+        } else {
+            self.lowest_release().metadata_level()
+        }
     }
 
     fn step(&mut self) {
@@ -348,7 +394,10 @@ impl Cluster {
         (self.quorum.now, self.quorum.level) = (self.now, level);
         self.quorum.supported_level = if self.kafka_4 { KAFKA_4_LEVEL } else { level };
         if self.faults.any(Fault::NoLeader).is_some() {
-            self.quorum.controllers.values_mut().for_each(|controller| controller.leads = None);
+            self.quorum
+                .controllers
+                .values_mut()
+                .for_each(|controller| controller.leads = None);
         } else {
             self.quorum.elect(&mut self.random);
         }
@@ -357,7 +406,10 @@ impl Cluster {
         {
             self.quorum.force_election(id);
         }
-        let observers = self.brokers.iter().filter(|(_, broker)| broker.up && broker.mode != Mode::Zookeeper);
+        let observers = self
+            .brokers
+            .iter()
+            .filter(|(_, broker)| broker.up && broker.mode != Mode::Zookeeper);
         let observers: Vec<NodeId> = observers.map(|(id, _)| *id).collect();
         self.quorum.fetch(&observers, &self.faults, &mut self.random);
         if self.quorum.active().is_some() {
@@ -366,7 +418,10 @@ impl Cluster {
             self.quorum.register_controllers(&self.faults);
         }
         self.migrate_metadata();
-        let has_quorum_metadata = |id| self.metadata_cache(id).is_some_and(|it| it.source == MetadataSource::Quorum);
+        let has_quorum_metadata = |id| {
+            self.metadata_cache(id)
+                .is_some_and(|it| it.source == MetadataSource::Quorum)
+        };
         if let Some(id) = self.faults.any(Fault::EarlyFinalization)
             && self.quorum.state() == Some(MigrationState::Migration)
             && self.brokers.keys().any(|id| has_quorum_metadata(*id))
@@ -402,7 +457,8 @@ impl Cluster {
             let is_running = broker.up && broker.mode != Mode::Zookeeper;
             if is_running && is_accepted && !self.quorum.is_current_process(*id, broker.restarts) {
                 let level = self.supported_level(*id);
-                self.quorum.register(*id, broker.restarts, on_zookeeper, &broker.endpoint, level);
+                self.quorum
+                    .register(*id, broker.restarts, on_zookeeper, &broker.endpoint, level);
             }
         }
     }
@@ -443,8 +499,15 @@ impl Cluster {
         }
         for partition in topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
             // The preferred leader lost its disk, and no other replica had all the data.
-            let is_lost = partition.replicas.first().is_some_and(|first| self.faults.has(*first, Fault::Offline));
-            let synced = partition.replicas.iter().copied().filter(|id| !is_lost && self.has_synced_replicas(*id));
+            let is_lost = partition
+                .replicas
+                .first()
+                .is_some_and(|first| self.faults.has(*first, Fault::Offline));
+            let synced = partition
+                .replicas
+                .iter()
+                .copied()
+                .filter(|id| !is_lost && self.has_synced_replicas(*id));
             partition.settle(&synced.collect::<Vec<_>>());
         }
         self.topics = Arc::new(topics);
@@ -452,7 +515,11 @@ impl Cluster {
 
     /// Moves one partition off this broker, to a spare broker if there is one. The move never completes.
     fn begin_endless_reassignment(&self, id: NodeId, topics: &mut [Topic]) {
-        if topics.iter().flat_map(|topic| &topic.partitions).any(|partition| partition.removing.contains(&id)) {
+        if topics
+            .iter()
+            .flat_map(|topic| &topic.partitions)
+            .any(|partition| partition.removing.contains(&id))
+        {
             return;
         }
         let mut partitions = topics.iter_mut().flat_map(|topic| &mut topic.partitions);
@@ -478,7 +545,9 @@ impl Cluster {
         let is_kraft_controlled = self.is_kraft_controlled();
         let has_leader = self.quorum.active().is_some();
         let quorum_cache = self.new_metadata_cache(MetadataSource::Quorum);
-        let zookeeper_cache = self.zookeeper_controller.map(|id| self.new_metadata_cache(MetadataSource::Broker(id)));
+        let zookeeper_cache = self
+            .zookeeper_controller
+            .map(|id| self.new_metadata_cache(MetadataSource::Broker(id)));
         for (id, broker) in self.brokers.iter_mut().filter(|(_, broker)| broker.up) {
             let cache = match broker.mode {
                 Mode::Kraft => Some(&quorum_cache).filter(|_| has_leader && self.quorum.is_registered(*id, false)),
@@ -500,11 +569,20 @@ impl Cluster {
             MetadataSource::Broker(_) => broker.mode != Mode::Kraft,
         };
         let alive = self.brokers.iter().filter(|(_, broker)| broker.is_alive(self.now));
-        let brokers = alive.filter(|(id, broker)| is_listed(id, broker)).map(|(id, _)| *id).collect();
+        let brokers = alive
+            .filter(|(id, broker)| is_listed(id, broker))
+            .map(|(id, _)| *id)
+            .collect();
         let topics = match source {
             MetadataSource::Quorum => self.topics_at(i64::MAX),
             MetadataSource::Broker(_) => Arc::clone(&self.topics),
         };
-        Arc::new(MetadataCache { source, brokers, topics, listed: OnceLock::new(), positions: OnceLock::new() })
+        Arc::new(MetadataCache {
+            source,
+            brokers,
+            topics,
+            listed: OnceLock::new(),
+            positions: OnceLock::new(),
+        })
     }
 }

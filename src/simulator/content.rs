@@ -34,10 +34,19 @@ pub(crate) fn records(index: usize, topic: &Topic) -> Vec<Record> {
         record(PARTITION, &|fields| {
             fields.extend(number.to_be_bytes());
             fields.extend(topic_id(index));
-            for ids in [&partition.replicas, &partition.in_sync, &partition.removing, &partition.adding] {
+            for ids in [
+                &partition.replicas,
+                &partition.in_sync,
+                &partition.removing,
+                &partition.adding,
+            ] {
                 list(fields, ids, |fields, id| fields.extend(id.to_be_bytes()));
             }
-            fields.extend([partition.leader.unwrap_or(-1), partition.epoch, 0].map(i32::to_be_bytes).as_flattened());
+            fields.extend(
+                [partition.leader.unwrap_or(-1), partition.epoch, 0]
+                    .map(i32::to_be_bytes)
+                    .as_flattened(),
+            );
         })
     }));
     records.extend(own_min_isr(topic).map(|value| {
@@ -56,16 +65,26 @@ pub(crate) fn znodes(topics: &[Topic]) -> Znodes {
     for (index, topic) in topics.iter().enumerate() {
         let path = format!("/brokers/topics/{}", topic.name);
         let partitions: BTreeMap<usize, _> = topic.partitions.iter().map(|it| &it.replicas).enumerate().collect();
-        znodes.extend(partitions.keys().map(|number| (format!("{path}/partitions/{number}"), String::new())));
+        znodes.extend(
+            partitions
+                .keys()
+                .map(|number| (format!("{path}/partitions/{number}"), String::new())),
+        );
         for (number, partition) in (0..).zip(&topic.partitions) {
             let (leader, isr) = (partition.leader.unwrap_or(-1), &partition.in_sync);
             let state = json!({ "controller_epoch": 1, "leader": leader, "leader_epoch": partition.epoch, "isr": isr });
             znodes.insert(StateZnode::path(topic.name, number), state.to_string());
         }
         let id = protocol::uuid(topic_id(index));
-        znodes.insert(path, json!({ "version": 3, "topic_id": id, "partitions": partitions }).to_string());
+        znodes.insert(
+            path,
+            json!({ "version": 3, "topic_id": id, "partitions": partitions }).to_string(),
+        );
         let config: BTreeMap<_, _> = own_min_isr(topic).map(|value| (MIN_ISR, value)).into_iter().collect();
-        znodes.insert(format!("/config/topics/{}", topic.name), json!({ "version": 1, "config": config }).to_string());
+        znodes.insert(
+            format!("/config/topics/{}", topic.name),
+            json!({ "version": 1, "config": config }).to_string(),
+        );
     }
     znodes
 }

@@ -98,48 +98,132 @@ const DRIP: Duration = Duration::from_millis(10);
 impl Fault {
     /// Each fault with the nodes that can have it, and what such a node does.
     pub const ALL: [(Self, FaultTarget, &'static str); 51] = [
-        (Self::Refuse, Any, "refuses connections, like a node that has just stopped"),
+        (
+            Self::Refuse,
+            Any,
+            "refuses connections, like a node that has just stopped",
+        ),
         (Self::Silent, Any, "accepts connections but never responds"),
-        (Self::Slow(SLOW), Any, "responds after 2 s, or after a given time as in slow:3s"),
+        (
+            Self::Slow(SLOW),
+            Any,
+            "responds after 2 s, or after a given time as in slow:3s",
+        ),
         (Self::Cut, Any, "closes the connection halfway through each response"),
-        (Self::Drip(DRIP), Any, "sends one byte every 10 ms, or at a given interval as in drip:1s"),
+        (
+            Self::Drip(DRIP),
+            Any,
+            "sends one byte every 10 ms, or at a given interval as in drip:1s",
+        ),
         (Self::Garbage, Any, "sends unreadable responses"),
         (Self::OtherCorrelationId, Any, "responds with a wrong correlation id"),
         (Self::Huge, Any, "announces a response of 2 GiB"),
-        (Self::LyingCounts, Any, "announces more elements than a response can contain"),
-        (Self::Error35, Any, "rejects every version of ApiVersions with UNSUPPORTED_VERSION (35)"),
-        (Self::ClosesAfterFirst, Any, "closes the connection after the first response"),
+        (
+            Self::LyingCounts,
+            Any,
+            "announces more elements than a response can contain",
+        ),
+        (
+            Self::Error35,
+            Any,
+            "rejects every version of ApiVersions with UNSUPPORTED_VERSION (35)",
+        ),
+        (
+            Self::ClosesAfterFirst,
+            Any,
+            "closes the connection after the first response",
+        ),
         (Self::OtherCluster, Any, "belongs to another cluster"),
         (Self::FlagOff, Any, "runs without zookeeper.metadata.migration.enable"),
-        (Self::Lagging, Controllers, "fetches the metadata log but falls behind the leader"),
-        (Self::TwoLeaders, Controllers, "leads in the same epoch as the actual leader"),
+        (
+            Self::Lagging,
+            Controllers,
+            "fetches the metadata log but falls behind the leader",
+        ),
+        (
+            Self::TwoLeaders,
+            Controllers,
+            "leads in the same epoch as the actual leader",
+        ),
         (Self::NoLeader, Controllers, "prevents the election of a leader"),
         (
             Self::EarlyFinalization,
             Controllers,
             "is elected without the migration flag right after the metadata migration",
         ),
-        (Self::Unexpected, Strangers, "is an additional broker that --expect-brokers doesn't list"),
-        (Self::ControllerIdStuck, Brokers, "always reports the same controller id, instead of a random broker"),
-        (Self::PageRefused, Controllers, "has a metrics endpoint that refuses connections"),
-        (Self::PageWithoutMetric, Controllers, "has no ZkMigrationState in its metrics"),
+        (
+            Self::Unexpected,
+            Strangers,
+            "is an additional broker that --expect-brokers doesn't list",
+        ),
+        (
+            Self::ControllerIdStuck,
+            Brokers,
+            "always reports the same controller id, instead of a random broker",
+        ),
+        (
+            Self::PageRefused,
+            Controllers,
+            "has a metrics endpoint that refuses connections",
+        ),
+        (
+            Self::PageWithoutMetric,
+            Controllers,
+            "has no ZkMigrationState in its metrics",
+        ),
         (Self::PageNotLoaded, Controllers, "reports -1 as ZkMigrationState"),
-        (Self::PageTwoValues, Controllers, "reports two values of ZkMigrationState"),
-        (Self::PageEndless, Controllers, "has a metrics endpoint that never stops sending"),
-        (Self::PageRedirect, Controllers, "has a metrics endpoint that redirects to /login"),
+        (
+            Self::PageTwoValues,
+            Controllers,
+            "reports two values of ZkMigrationState",
+        ),
+        (
+            Self::PageEndless,
+            Controllers,
+            "has a metrics endpoint that never stops sending",
+        ),
+        (
+            Self::PageRedirect,
+            Controllers,
+            "has a metrics endpoint that redirects to /login",
+        ),
         (Self::PageHtml, Controllers, "has a metrics endpoint that returns HTML"),
-        (Self::Reassigning, Brokers, "has a partition reassignment that never finishes. Requires two brokers"),
+        (
+            Self::Reassigning,
+            Brokers,
+            "has a partition reassignment that never finishes. Requires two brokers",
+        ),
         (Self::UnderReplicated, Brokers, "has replicas that are out of sync"),
-        (Self::Offline, Brokers, "lost its disk, which makes partitions offline, but still responds"),
+        (
+            Self::Offline,
+            Brokers,
+            "lost its disk, which makes partitions offline, but still responds",
+        ),
         (Self::Fenced, Brokers, "is running but fenced"),
-        (Self::TopicsHidden, Brokers, "returns no topics, as for a user without permissions"),
+        (
+            Self::TopicsHidden,
+            Brokers,
+            "returns no topics, as for a user without permissions",
+        ),
         (Self::SomeTopicsHidden, Brokers, "omits the first topic"),
-        (Self::TopicDeletion, Brokers, "can't delete a topic. Visible in its metrics"),
+        (
+            Self::TopicDeletion,
+            Brokers,
+            "can't delete a topic. Visible in its metrics",
+        ),
         (Self::OtherRelease, Any, "runs the previous Kafka release"),
-        (Self::ReassignmentsSilent, Any, "never responds to ListPartitionReassignments"),
+        (
+            Self::ReassignmentsSilent,
+            Any,
+            "never responds to ListPartitionReassignments",
+        ),
         (Self::ReassignmentsDenied, Any, "denies ListPartitionReassignments"),
         (Self::MetadataErrors, Controllers, "reports a MetadataErrorCount of 1"),
-        (Self::WriteBehind, Controllers, "writes to ZooKeeper too slowly while it leads"),
+        (
+            Self::WriteBehind,
+            Controllers,
+            "writes to ZooKeeper too slowly while it leads",
+        ),
         (Self::EpochMoves, Controllers, "wins a new election every second"),
         (Self::NotFetching, Controllers, "doesn't fetch the metadata log"),
         (
@@ -148,15 +232,47 @@ impl Fault {
             "doesn't write changes to ZooKeeper while it leads, although its metrics look healthy",
         ),
         (Self::ZookeeperDown, Any, "uses a ZooKeeper that refuses connections"),
-        (Self::SettingsMissing, Controllers, "has Kafka's default of a setting that the brokers have in their files"),
-        (Self::SmallSegments, Brokers, "has a topic whose segment.bytes Kafka 4.1 refuses"),
-        (Self::FutureRecords, Brokers, "has records from a producer whose clock is two days ahead"),
+        (
+            Self::SettingsMissing,
+            Controllers,
+            "has Kafka's default of a setting that the brokers have in their files",
+        ),
+        (
+            Self::SmallSegments,
+            Brokers,
+            "has a topic whose segment.bytes Kafka 4.1 refuses",
+        ),
+        (
+            Self::FutureRecords,
+            Brokers,
+            "has records from a producer whose clock is two days ahead",
+        ),
         (Self::OldClients, Brokers, "has clients that stop working on Kafka 4"),
-        (Self::NotAdded, Controllers, "was never added to the dynamic quorum, or was removed from it"),
-        (Self::NewDisk, Controllers, "has a new disk, but its old one is still a voter of the dynamic quorum"),
-        (Self::NoStaticList, Any, "has no controller.quorum.voters, as in a dynamic quorum"),
-        (Self::OtherAddress, Controllers, "advertises an address that isn't in controller.quorum.voters"),
-        (Self::Down, Any, "is stopped in the held phase, so that its replicas are out of sync"),
+        (
+            Self::NotAdded,
+            Controllers,
+            "was never added to the dynamic quorum, or was removed from it",
+        ),
+        (
+            Self::NewDisk,
+            Controllers,
+            "has a new disk, but its old one is still a voter of the dynamic quorum",
+        ),
+        (
+            Self::NoStaticList,
+            Any,
+            "has no controller.quorum.voters, as in a dynamic quorum",
+        ),
+        (
+            Self::OtherAddress,
+            Controllers,
+            "advertises an address that isn't in controller.quorum.voters",
+        ),
+        (
+            Self::Down,
+            Any,
+            "is stopped in the held phase, so that its replicas are out of sync",
+        ),
     ];
 
     /// The name on the command line.
@@ -188,7 +304,10 @@ impl Fault {
     }
 
     pub fn target(self) -> FaultTarget {
-        Self::ALL.into_iter().find(|(fault, ..)| fault.is_same_kind(self)).map_or(Any, |(_, target, _)| target)
+        Self::ALL
+            .into_iter()
+            .find(|(fault, ..)| fault.is_same_kind(self))
+            .map_or(Any, |(_, target, _)| target)
     }
 
     /// Ignores the duration of [`Fault::Slow`] and [`Fault::Drip`].

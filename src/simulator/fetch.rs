@@ -53,7 +53,11 @@ fn epoch_error(cluster: &Cluster, id: NodeId, requested_epoch: i32) -> i16 {
 }
 
 pub(crate) fn fetch(cluster: &Cluster, id: NodeId, role: Role, request: &FetchRequest) -> FetchResponse {
-    if request.cluster_id.as_ref().is_some_and(|requested| *requested != cluster.reported_cluster_id(id)) {
+    if request
+        .cluster_id
+        .as_ref()
+        .is_some_and(|requested| *requested != cluster.reported_cluster_id(id))
+    {
         return FetchResponse::default().with_error_code(protocol::INCONSISTENT_CLUSTER_ID);
     }
     // A request for the metadata log, as `protocol::fetch_request` builds it.
@@ -64,9 +68,13 @@ pub(crate) fn fetch(cluster: &Cluster, id: NodeId, role: Role, request: &FetchRe
         let data = if role == Role::Controller {
             partition_data(cluster, id, request.max_wait_ms, partition)
         } else {
-            PartitionData::default().with_error_code(UNKNOWN_TOPIC_ID).with_high_watermark(-1)
+            PartitionData::default()
+                .with_error_code(UNKNOWN_TOPIC_ID)
+                .with_high_watermark(-1)
         };
-        let topic = FetchableTopicResponse::default().with_topic_id(METADATA_TOPIC_ID).with_partitions(vec![data]);
+        let topic = FetchableTopicResponse::default()
+            .with_topic_id(METADATA_TOPIC_ID)
+            .with_partitions(vec![data]);
         return FetchResponse::default().with_responses(vec![topic]);
     }
     if role == Role::ZookeeperBroker {
@@ -77,9 +85,16 @@ pub(crate) fn fetch(cluster: &Cluster, id: NodeId, role: Role, request: &FetchRe
 
 /// For the request of `protocol::replica_ids`. Each simulated replica has the id of its topic.
 fn refuse_epochs(topic: &FetchTopic) -> FetchableTopicResponse {
-    let refusal = PartitionData::default().with_error_code(protocol::UNKNOWN_LEADER_EPOCH).with_high_watermark(-1);
-    let partitions = topic.partitions.iter().map(|it| refusal.clone().with_partition_index(it.partition));
-    FetchableTopicResponse::default().with_topic_id(topic.topic_id).with_partitions(partitions.collect())
+    let refusal = PartitionData::default()
+        .with_error_code(protocol::UNKNOWN_LEADER_EPOCH)
+        .with_high_watermark(-1);
+    let partitions = topic
+        .partitions
+        .iter()
+        .map(|it| refusal.clone().with_partition_index(it.partition));
+    FetchableTopicResponse::default()
+        .with_topic_id(topic.topic_id)
+        .with_partitions(partitions.collect())
 }
 
 fn partition_data(cluster: &Cluster, id: NodeId, max_wait_ms: i32, requested: &FetchPartition) -> PartitionData {
@@ -87,7 +102,11 @@ fn partition_data(cluster: &Cluster, id: NodeId, max_wait_ms: i32, requested: &F
     let (epoch, leader) = known_leader(cluster, id);
     let leader = leader.map_or(NO_NODE, BrokerId);
     let data = PartitionData::default()
-        .with_current_leader(LeaderIdAndEpoch::default().with_leader_id(leader).with_leader_epoch(epoch))
+        .with_current_leader(
+            LeaderIdAndEpoch::default()
+                .with_leader_id(leader)
+                .with_leader_epoch(epoch),
+        )
         .with_high_watermark(-1)
         .with_log_start_offset(quorum.log_start)
         .with_records(Some(Bytes::new()));
@@ -107,19 +126,33 @@ fn partition_data(cluster: &Cluster, id: NodeId, max_wait_ms: i32, requested: &F
     {
         return data.with_snapshot_id(FetchedId::default().with_end_offset(end_offset).with_epoch(epoch));
     }
-    let SnapshotId { end_offset, epoch } = quorum.log.end_of_epoch(requested.last_fetched_epoch, controller.log_end);
+    let SnapshotId { end_offset, epoch } = quorum
+        .log
+        .end_of_epoch(requested.last_fetched_epoch, controller.log_end);
     let is_common = epoch == requested.last_fetched_epoch && end_offset >= requested.fetch_offset;
     if requested.fetch_offset > 0 && !is_common {
         return data.with_diverging_epoch(EpochEndOffset::default().with_epoch(epoch).with_end_offset(end_offset));
     }
-    data.with_records(Some(quorum.log.bytes(requested.fetch_offset, controller.log_end, quorum.fetch_max).into()))
+    data.with_records(Some(
+        quorum
+            .log
+            .bytes(requested.fetch_offset, controller.log_end, quorum.fetch_max)
+            .into(),
+    ))
 }
 
 pub(crate) fn fetch_snapshot(cluster: &Cluster, id: NodeId, request: &FetchSnapshotRequest) -> FetchSnapshotResponse {
-    if request.cluster_id.as_ref().is_some_and(|requested| *requested != cluster.reported_cluster_id(id)) {
+    if request
+        .cluster_id
+        .as_ref()
+        .is_some_and(|requested| *requested != cluster.reported_cluster_id(id))
+    {
         return FetchSnapshotResponse::default().with_error_code(protocol::INCONSISTENT_CLUSTER_ID);
     }
-    let topic = request.topics.first().filter(|topic| topic.name.0.as_str() == protocol::METADATA_TOPIC);
+    let topic = request
+        .topics
+        .first()
+        .filter(|topic| topic.name.0.as_str() == protocol::METADATA_TOPIC);
     let partition = topic.and_then(|topic| snapshot_part(cluster, id, topic.partitions.first()?, request.max_bytes));
     let Some(partition) = partition else {
         // Real controllers return this code for every snapshot error.
@@ -143,10 +176,13 @@ fn snapshot_part(
         return None;
     }
     let bytes = cluster.quorum.log.snapshot(snapshot);
-    let remaining = bytes.get(usize::try_from(requested.position).ok()?..).filter(|remaining| !remaining.is_empty())?;
+    let remaining = bytes
+        .get(usize::try_from(requested.position).ok()?..)
+        .filter(|remaining| !remaining.is_empty())?;
     let length = usize::try_from(max_bytes).unwrap_or(0).min(remaining.len());
-    let leader =
-        LeaderOfSnapshot::default().with_leader_id(BrokerId(id)).with_leader_epoch(requested.current_leader_epoch);
+    let leader = LeaderOfSnapshot::default()
+        .with_leader_id(BrokerId(id))
+        .with_leader_epoch(requested.current_leader_epoch);
     let part = PartitionSnapshot::default()
         .with_snapshot_id(PartId::default().with_end_offset(end_offset).with_epoch(epoch))
         .with_current_leader(leader)

@@ -41,20 +41,31 @@ impl Log {
     }
 
     pub(crate) fn append(&mut self, epoch: i32, at: u64, records: Vec<Record>) {
-        let batch = Batch { offset: self.end(), epoch, at, records };
+        let batch = Batch {
+            offset: self.end(),
+            epoch,
+            at,
+            records,
+        };
         self.image.apply(&batch);
         self.batches.push(batch);
     }
 
     pub(crate) fn image_at(&self, end: i64) -> Image {
         let mut image = Image::default();
-        self.batches.iter().take_while(|batch| batch.offset < end).for_each(|batch| image.apply(batch));
+        self.batches
+            .iter()
+            .take_while(|batch| batch.offset < end)
+            .for_each(|batch| image.apply(batch));
         image
     }
 
     /// Same as `ReplicatedLog.endOffsetForEpoch`, for a log that ends at `log_end`.
     pub(crate) fn end_of_epoch(&self, epoch: i32, log_end: i64) -> SnapshotId {
-        let last = self.batches.iter().rfind(|batch| batch.epoch <= epoch && batch.offset < log_end);
+        let last = self
+            .batches
+            .iter()
+            .rfind(|batch| batch.epoch <= epoch && batch.offset < log_end);
         last.map_or(SnapshotId { end_offset: 0, epoch }, |batch| SnapshotId {
             end_offset: batch.end(),
             epoch: batch.epoch,
@@ -64,7 +75,10 @@ impl Log {
     /// Returns at most `most` bytes, starting with the batch that contains `from`. The last batch can be truncated, but
     /// never the first.
     pub(crate) fn bytes(&self, from: i64, log_end: i64, most: usize) -> Vec<u8> {
-        let batches = self.batches.iter().filter(|batch| batch.offset < log_end && batch.end() > from);
+        let batches = self
+            .batches
+            .iter()
+            .filter(|batch| batch.offset < log_end && batch.end() > from);
         let mut batches = batches.map(|batch| self.encode(batch.offset, batch.epoch, batch.at, &batch.records));
         let mut bytes = batches.next().unwrap_or_default();
         let most = most.max(bytes.len());
@@ -81,19 +95,31 @@ impl Log {
     pub(crate) fn snapshot(&self, id: SnapshotId) -> Vec<u8> {
         let image = self.image_at(id.end_offset);
         let mut records = vec![
-            Record::FeatureLevel { name: METADATA_VERSION.to_owned(), level: image.level },
+            Record::FeatureLevel {
+                name: METADATA_VERSION.to_owned(),
+                level: image.level,
+            },
             Record::ZkMigrationState(image.state.map_or(0, |state| state as i8)),
         ];
         records.extend(image.brokers.into_values().map(Record::RegisterBroker));
         records.extend(image.controllers.into_values().map(Record::RegisterController));
         let covered = self.batches.iter().take_while(|batch| batch.offset < id.end_offset);
-        records
-            .extend(covered.flat_map(|batch| &batch.records).filter(|it| matches!(it, Record::Content(..))).cloned());
-        let header = Record::SnapshotHeader { last_contained: i64::try_from(image.last_append).unwrap_or(i64::MAX) };
+        records.extend(
+            covered
+                .flat_map(|batch| &batch.records)
+                .filter(|it| matches!(it, Record::Content(..)))
+                .cloned(),
+        );
+        let header = Record::SnapshotHeader {
+            last_contained: i64::try_from(image.last_append).unwrap_or(i64::MAX),
+        };
         let end = 1 + i64::try_from(records.len()).unwrap_or(i64::MAX);
         let batches = [(0, vec![header]), (1, records), (end, vec![Record::SnapshotFooter])];
         let at = image.last_append + STEP_MS;
-        batches.into_iter().flat_map(|(offset, records)| self.encode(offset, id.epoch, at, &records)).collect()
+        batches
+            .into_iter()
+            .flat_map(|(offset, records)| self.encode(offset, id.epoch, at, &records))
+            .collect()
     }
 
     fn encode(&self, offset: i64, epoch: i32, at: u64, records: &[Record]) -> Vec<u8> {

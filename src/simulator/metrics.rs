@@ -52,7 +52,11 @@ fn gauges(cluster: &Cluster, id: NodeId) -> Vec<(&'static str, f64)> {
 fn zookeeper_broker_gauges(cluster: &Cluster, id: NodeId) -> Vec<(&'static str, f64)> {
     let is_controller = cluster.zookeeper_controller == Some(id);
     let topics: &[Topic] = if is_controller { &cluster.topics } else { &[] };
-    let alive_brokers = cluster.brokers.values().filter(|broker| broker.up && is_controller).count();
+    let alive_brokers = cluster
+        .brokers
+        .values()
+        .filter(|broker| broker.up && is_controller)
+        .count();
     let is_deleting = is_controller && cluster.faults.any(Fault::TopicDeletion).is_some();
     let mut gauges = vec![
         ("ActiveBrokerCount", count(alive_brokers)),
@@ -81,8 +85,14 @@ fn topic_gauges(topics: &[Topic]) -> [(&'static str, f64); 4] {
     [
         ("GlobalPartitionCount", count(partitions().count())),
         ("GlobalTopicCount", count(topics.len())),
-        ("OfflinePartitionsCount", count(partitions().filter(|partition| partition.leader.is_none()).count())),
-        ("PreferredReplicaImbalanceCount", count(partitions().filter(is_imbalanced).count())),
+        (
+            "OfflinePartitionsCount",
+            count(partitions().filter(|partition| partition.leader.is_none()).count()),
+        ),
+        (
+            "PreferredReplicaImbalanceCount",
+            count(partitions().filter(is_imbalanced).count()),
+        ),
     ]
 }
 
@@ -96,7 +106,11 @@ fn controller_gauges(cluster: &Cluster, id: NodeId, controller: &Controller) -> 
     let image = cluster.quorum.log.image_at(end);
     let state = image.state.map_or(-1.0, |state| f64::from(state as u8));
     let fenced = image.brokers.values().filter(|broker| broker.fenced).count();
-    let migrating = image.brokers.values().filter(|broker| broker.is_migrating_zk_broker).count();
+    let migrating = image
+        .brokers
+        .values()
+        .filter(|broker| broker.is_migrating_zk_broker)
+        .count();
     let number = |value: i64| f64::from(i32::try_from(value).unwrap_or(i32::MAX));
     let offset = number(end - 1);
     let mut gauges = vec![
@@ -122,7 +136,10 @@ fn controller_gauges(cluster: &Cluster, id: NodeId, controller: &Controller) -> 
         // Only controllers with the migration flag on run a migration driver.
         if controller.flag {
             let is_behind = has(Fault::WriteBehind) && controller.leads.is_some() && cluster.quorum.is_migrated_at(end);
-            gauges.push(("ZkWriteBehindLag", if is_behind { number(write_behind(end - 1)) } else { 0.0 }));
+            gauges.push((
+                "ZkWriteBehindLag",
+                if is_behind { number(write_behind(end - 1)) } else { 0.0 },
+            ));
         }
     }
     gauges

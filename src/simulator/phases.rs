@@ -20,7 +20,12 @@ pub struct Phase {
 impl Phase {
     fn new(title: &str, description: &'static str, transition: impl Fn(&mut Cluster) + Send + Sync + 'static) -> Self {
         let id = title.to_lowercase().replace(' ', "-");
-        Self { id, title: title.to_owned(), description, transition: Box::new(transition) }
+        Self {
+            id,
+            title: title.to_owned(),
+            description,
+            transition: Box::new(transition),
+        }
     }
 
     fn restart_broker(id: NodeId, mode: Mode, title: &str) -> Self {
@@ -55,26 +60,43 @@ fn restart_unexpected_brokers(cluster: &mut Cluster, mode: Mode) {
 pub fn phases(brokers: &[NodeId], controllers: &[NodeId]) -> Vec<Phase> {
     let restart_all = |mode, title| brokers.iter().map(move |id| Phase::restart_broker(*id, mode, title));
     let mut phases = vec![
-        Phase::new("nothing begun", "all brokers use ZooKeeper, no KRaft controller is running", |cluster| {
-            cluster.reset();
-            // A later phase starts the metadata migration.
-            cluster.migration_delayed = true;
-        }),
-        Phase::new("quorum up", "the KRaft controllers are running", Cluster::start_controllers),
+        Phase::new(
+            "nothing begun",
+            "all brokers use ZooKeeper, no KRaft controller is running",
+            |cluster| {
+                cluster.reset();
+                // A later phase starts the metadata migration.
+                cluster.migration_delayed = true;
+            },
+        ),
+        Phase::new(
+            "quorum up",
+            "the KRaft controllers are running",
+            Cluster::start_controllers,
+        ),
     ];
     phases.extend(restart_all(Mode::Migration, "in migration mode"));
-    phases.push(Phase::new("metadata copied", "Kafka has migrated the metadata to the KRaft controllers", |cluster| {
-        cluster.migration_delayed = false;
-    }));
+    phases.push(Phase::new(
+        "metadata copied",
+        "Kafka has migrated the metadata to the KRaft controllers",
+        |cluster| {
+            cluster.migration_delayed = false;
+        },
+    ));
     phases.extend(restart_all(Mode::Kraft, "on KRaft"));
     // The leader is unknown here. Restarting it triggers an election.
     for id in controllers.iter().copied() {
         let (title, description) = if controllers.last() == Some(&id) {
             ("finalized", "all controllers restarted without the migration flag")
         } else {
-            (&*format!("controller {id} without the flag"), "restarted without the migration flag")
+            (
+                &*format!("controller {id} without the flag"),
+                "restarted without the migration flag",
+            )
         };
-        phases.push(Phase::new(title, description, move |cluster| cluster.restart_controller(id, false)));
+        phases.push(Phase::new(title, description, move |cluster| {
+            cluster.restart_controller(id, false)
+        }));
     }
     phases.push(Phase::new(
         "Kafka 4 installed",
@@ -113,9 +135,13 @@ pub fn phases(brokers: &[NodeId], controllers: &[NodeId]) -> Vec<Phase> {
             }
         },
     ));
-    phases.push(Phase::new("controllers removed", "a broker is the controller again", |cluster| {
-        cluster.remove_controllers(false);
-    }));
+    phases.push(Phase::new(
+        "controllers removed",
+        "a broker is the controller again",
+        |cluster| {
+            cluster.remove_controllers(false);
+        },
+    ));
     phases.extend(restart_all(Mode::Zookeeper, "back on ZooKeeper"));
     phases
 }

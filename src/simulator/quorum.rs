@@ -95,9 +95,22 @@ impl Quorum {
     pub(crate) fn new(controllers: impl IntoIterator<Item = (NodeId, Endpoint)>) -> Self {
         let controllers = controllers
             .into_iter()
-            .map(|(id, endpoint)| (id, Controller { endpoint, ..Controller::default() }))
+            .map(|(id, endpoint)| {
+                (
+                    id,
+                    Controller {
+                        endpoint,
+                        ..Controller::default()
+                    },
+                )
+            })
             .collect();
-        Self { controllers, snapshot_every: SNAPSHOT_EVERY, fetch_max: FETCH_MAX, ..Self::default() }
+        Self {
+            controllers,
+            snapshot_every: SNAPSHOT_EVERY,
+            fetch_max: FETCH_MAX,
+            ..Self::default()
+        }
     }
 
     /// The leader, if a majority of the controllers is connected.
@@ -117,12 +130,19 @@ impl Quorum {
     }
 
     pub fn state_at(&self, end: i64) -> Option<MigrationState> {
-        if end >= self.log.end() { self.state() } else { self.log.image_at(end).state }
+        if end >= self.log.end() {
+            self.state()
+        } else {
+            self.log.image_at(end).state
+        }
     }
 
     /// Whether the metadata has been migrated at this offset.
     pub fn is_migrated_at(&self, end: i64) -> bool {
-        matches!(self.state_at(end), Some(MigrationState::Migration | MigrationState::PostMigration))
+        matches!(
+            self.state_at(end),
+            Some(MigrationState::Migration | MigrationState::PostMigration)
+        )
     }
 
     /// Includes stopped brokers.
@@ -132,10 +152,18 @@ impl Quorum {
 
     /// Based on what this leader knows about the voters. −1 if unknown.
     pub fn high_watermark(&self, leader: NodeId) -> i64 {
-        let Some(controller) = self.controllers.get(&leader) else { return -1 };
+        let Some(controller) = self.controllers.get(&leader) else {
+            return -1;
+        };
         let follower = |id| controller.followers.get(id).filter(|_| !self.new_disks.contains(id));
         let follower_end = |id| follower(id).map_or(-1, |follower| follower.log_end);
-        let ends = self.voters().map(|id| if *id == leader { controller.log_end } else { follower_end(id) });
+        let ends = self.voters().map(|id| {
+            if *id == leader {
+                controller.log_end
+            } else {
+                follower_end(id)
+            }
+        });
         let mut ends: Vec<i64> = ends.collect();
         ends.sort_by(Ord::cmp);
         ends.get((ends.len() - 1) / 2).copied().unwrap_or(-1)
@@ -175,7 +203,10 @@ impl Quorum {
     }
 
     fn connected(&self) -> impl Iterator<Item = (NodeId, &Controller)> {
-        let connected = self.controllers.iter().filter(|(_, controller)| controller.is_connected());
+        let connected = self
+            .controllers
+            .iter()
+            .filter(|(_, controller)| controller.is_connected());
         connected.map(|(id, controller)| (*id, controller))
     }
 
@@ -184,7 +215,8 @@ impl Quorum {
     }
 
     fn connected_voters(&self) -> impl Iterator<Item = (NodeId, &Controller)> {
-        self.connected().filter(|(id, _)| !self.not_added.contains(id) && !self.new_disks.contains(id))
+        self.connected()
+            .filter(|(id, _)| !self.not_added.contains(id) && !self.new_disks.contains(id))
     }
 
     fn has_majority(&self) -> bool {
@@ -192,7 +224,10 @@ impl Quorum {
     }
 
     pub(crate) fn finalize(&mut self, level: i16) {
-        self.append(vec![Record::FeatureLevel { name: METADATA_VERSION.to_owned(), level }]);
+        self.append(vec![Record::FeatureLevel {
+            name: METADATA_VERSION.to_owned(),
+            level,
+        }]);
     }
 
     /// Elects a random controller among those with the longest log.
@@ -202,14 +237,18 @@ impl Quorum {
             return;
         }
         // The first election needs no delay, because there was no leader before.
-        let since = *self.leaderless_since.get_or_insert(if self.epoch == 0 { 0 } else { self.now });
+        let since = *self
+            .leaderless_since
+            .get_or_insert(if self.epoch == 0 { 0 } else { self.now });
         if since + ELECTION_MS > self.now {
             return;
         }
         // Controllers that have just started are candidates only if there are no others.
         let rank = |controller: &Controller| (controller.started + ELECTION_MS <= since, controller.log_end);
         let highest = self.connected_voters().map(|(_, controller)| rank(controller)).max();
-        let candidates = self.connected_voters().filter(|(_, controller)| Some(rank(controller)) == highest);
+        let candidates = self
+            .connected_voters()
+            .filter(|(_, controller)| Some(rank(controller)) == highest);
         let candidates: Vec<NodeId> = candidates.map(|(id, _)| id).collect();
         if let Some(id) = random.choice(candidates) {
             self.leaderless_since = None;
@@ -229,7 +268,9 @@ impl Quorum {
         self.epoch += 1;
         self.leader_discovered = false;
         let (epoch, end, state) = (self.epoch, self.log.end(), self.state());
-        let Some(flag) = self.controllers.get(&id).map(|controller| controller.flag) else { return };
+        let Some(flag) = self.controllers.get(&id).map(|controller| controller.flag) else {
+            return;
+        };
         // An isolated controller doesn't learn about the new epoch.
         for controller in self.controllers.values_mut().filter(|controller| !controller.isolated) {
             (controller.leads, controller.epoch) = (None, epoch);
@@ -252,7 +293,11 @@ impl Quorum {
         self.append(vec![Record::NoOp]);
         let (now, epoch, end) = (self.now, self.epoch, self.log.end());
         let mut fetchers: Vec<NodeId> = self.connected().map(|(id, _)| id).filter(|id| *id != leader).collect();
-        for (&id, controller) in self.controllers.iter_mut().filter(|(_, controller)| controller.is_connected()) {
+        for (&id, controller) in self
+            .controllers
+            .iter_mut()
+            .filter(|(_, controller)| controller.is_connected())
+        {
             if id != leader && (faults.has(id, Fault::Lagging) || faults.has(id, Fault::NotFetching)) {
                 continue;
             }
@@ -269,10 +314,16 @@ impl Quorum {
             fetchers.extend(observers);
         }
         let voters: Vec<NodeId> = self.controllers.keys().copied().collect();
-        let Some(leader) = self.controllers.get_mut(&leader) else { return };
+        let Some(leader) = self.controllers.get_mut(&leader) else {
+            return;
+        };
         for id in fetchers {
             let fetched = now.saturating_sub(random.u64(0..STEP_MS));
-            let follower = Follower { log_end: end, fetched, caught_up: fetched };
+            let follower = Follower {
+                log_end: end,
+                fetched,
+                caught_up: fetched,
+            };
             match leader.followers.get_mut(&id) {
                 // The node keeps fetching from the same offset and falls behind.
                 Some(existing) if faults.has(id, Fault::Lagging) => existing.fetched = fetched,
@@ -282,7 +333,9 @@ impl Quorum {
                 }
             }
         }
-        leader.followers.retain(|id, follower| voters.contains(id) || follower.fetched + OBSERVER_MS > now);
+        leader
+            .followers
+            .retain(|id, follower| voters.contains(id) || follower.fetched + OBSERVER_MS > now);
     }
 
     /// Controllers apply committed records once they have loaded the log and know a leader.
@@ -290,7 +343,11 @@ impl Quorum {
         if self.active_id().is_none() {
             return;
         }
-        for controller in self.controllers.values_mut().filter(|controller| controller.is_connected()) {
+        for controller in self
+            .controllers
+            .values_mut()
+            .filter(|controller| controller.is_connected())
+        {
             let is_loaded = controller.started + LOADING_MS <= self.now && controller.stale_until <= self.now;
             if is_loaded || controller.leads == Some(self.epoch) {
                 controller.published = Some(controller.log_end);
@@ -324,30 +381,49 @@ impl Quorum {
     }
 
     pub(crate) fn is_registered(&self, id: NodeId, on_zookeeper: bool) -> bool {
-        self.registrations().get(&id).is_some_and(|broker| broker.is_migrating_zk_broker == on_zookeeper)
+        self.registrations()
+            .get(&id)
+            .is_some_and(|broker| broker.is_migrating_zk_broker == on_zookeeper)
     }
 
     /// Whether the registration belongs to this process of the broker.
     pub(crate) fn is_current_process(&self, id: NodeId, restarts: u32) -> bool {
-        self.registrations().get(&id).is_some_and(|broker| broker.incarnation == records::uuid(id, restarts))
+        self.registrations()
+            .get(&id)
+            .is_some_and(|broker| broker.incarnation == records::uuid(id, restarts))
     }
 
     pub(crate) fn fence(&mut self, id: NodeId, fenced: bool) {
-        if self.registrations().get(&id).is_some_and(|broker| broker.fenced != fenced) {
-            self.change_registration(BrokerRegistrationChange { id, fenced: Some(fenced), ..Default::default() });
+        if self
+            .registrations()
+            .get(&id)
+            .is_some_and(|broker| broker.fenced != fenced)
+        {
+            self.change_registration(BrokerRegistrationChange {
+                id,
+                fenced: Some(fenced),
+                ..Default::default()
+            });
         }
     }
 
     pub(crate) fn shut_down(&mut self, id: NodeId) {
         if self.active_id().is_some() {
             let in_controlled_shutdown = Some(true);
-            self.change_registration(BrokerRegistrationChange { id, in_controlled_shutdown, ..Default::default() });
+            self.change_registration(BrokerRegistrationChange {
+                id,
+                in_controlled_shutdown,
+                ..Default::default()
+            });
         }
     }
 
     fn change_registration(&mut self, change: BrokerRegistrationChange) {
         if let Some(epoch) = self.registrations().get(&change.id).map(|broker| broker.epoch) {
-            self.append(vec![Record::BrokerRegistrationChange(BrokerRegistrationChange { epoch, ..change })]);
+            self.append(vec![Record::BrokerRegistrationChange(BrokerRegistrationChange {
+                epoch,
+                ..change
+            })]);
         }
     }
 
@@ -357,8 +433,15 @@ impl Quorum {
             return;
         }
         let advertised = |id, controller: &Controller| {
-            let own_name = || Endpoint { host: format!("host-{id}"), ..controller.endpoint.clone() };
-            if faults.has(id, Fault::OtherAddress) { own_name() } else { controller.endpoint.clone() }
+            let own_name = || Endpoint {
+                host: format!("host-{id}"),
+                ..controller.endpoint.clone()
+            };
+            if faults.has(id, Fault::OtherAddress) {
+                own_name()
+            } else {
+                controller.endpoint.clone()
+            }
         };
         let registration = |(id, controller): (NodeId, &Controller)| RegisterController {
             id,
@@ -367,7 +450,9 @@ impl Quorum {
             endpoints: vec![records::listener("CONTROLLER", &advertised(id, controller))],
             features: vec![(METADATA_VERSION.to_owned(), 1, self.supported_level)],
         };
-        let loaded = self.connected().filter(|(_, controller)| controller.started + LOADING_MS <= self.now);
+        let loaded = self
+            .connected()
+            .filter(|(_, controller)| controller.started + LOADING_MS <= self.now);
         let mut registrations: Vec<RegisterController> = loaded.map(registration).collect();
         let known = &self.log.image.controllers;
         let is_known = |new: &RegisterController, old: &RegisterController| {

@@ -16,15 +16,28 @@ pub(crate) fn activation(leader: NodeId, flag: bool, state: Option<MigrationStat
     let leader_change = vec![Record::LeaderChange { leader }];
     match state {
         Some(MigrationState::Migration) if !flag => {
-            vec![leader_change, vec![Record::ZkMigrationState(MigrationState::PostMigration as i8)]]
+            vec![
+                leader_change,
+                vec![Record::ZkMigrationState(MigrationState::PostMigration as i8)],
+            ]
         }
         Some(_) => vec![leader_change],
         None => {
-            let state = if flag { MigrationState::PreMigration } else { MigrationState::None };
+            let state = if flag {
+                MigrationState::PreMigration
+            } else {
+                MigrationState::None
+            };
             let state = Record::ZkMigrationState(state as i8);
-            let version = Record::FeatureLevel { name: METADATA_VERSION.to_owned(), level };
+            let version = Record::FeatureLevel {
+                name: METADATA_VERSION.to_owned(),
+                level,
+            };
             if level >= WITH_TRANSACTIONS {
-                vec![leader_change, vec![Record::BeginTransaction, version, state, Record::EndTransaction]]
+                vec![
+                    leader_change,
+                    vec![Record::BeginTransaction, version, state, Record::EndTransaction],
+                ]
             } else {
                 // Before 3.6, the bootstrap records precede the leader change.
                 vec![vec![version, state], leader_change]
@@ -37,7 +50,11 @@ pub(crate) fn activation(leader: NodeId, flag: bool, state: Option<MigrationStat
 pub(crate) fn migration(topics: &[Topic], level: i16) -> Vec<Vec<Record>> {
     /// Keeps a batch far below its size limit.
     const BATCH_RECORDS: usize = 1_000;
-    let records: Vec<Record> = topics.iter().enumerate().flat_map(|(index, it)| content::records(index, it)).collect();
+    let records: Vec<Record> = topics
+        .iter()
+        .enumerate()
+        .flat_map(|(index, it)| content::records(index, it))
+        .collect();
     let batches = records.chunks(BATCH_RECORDS).map(<[Record]>::to_vec);
     let state = Record::ZkMigrationState(MigrationState::Migration as i8);
     if level >= WITH_TRANSACTIONS {
@@ -53,7 +70,12 @@ pub(crate) fn migration(topics: &[Topic], level: i16) -> Vec<Vec<Record>> {
 
 pub(crate) fn listener(name: &str, endpoint: &Endpoint) -> RecordEndpoint {
     let Endpoint { host, port } = endpoint.clone();
-    RecordEndpoint { name: name.to_owned(), host, port, security_protocol: 0 }
+    RecordEndpoint {
+        name: name.to_owned(),
+        host,
+        port,
+        security_protocol: 0,
+    }
 }
 
 /// Deterministic, and unique for each combination of `id` and `number`.

@@ -33,8 +33,15 @@ const SEED: u64 = 866;
 /// Broker ids start at 1. Controller ids start at 3001, or at 30001 if a broker already has the id 3001.
 pub fn node_ids(brokers: u16, controllers: u16) -> (Vec<NodeId>, Vec<NodeId>) {
     let [preferred, fallback] = FIRST_CONTROLLERS;
-    let first = if NodeId::from(brokers) < preferred { preferred } else { fallback };
-    ((1..=NodeId::from(brokers)).collect(), (first..).take(usize::from(controllers)).collect())
+    let first = if NodeId::from(brokers) < preferred {
+        preferred
+    } else {
+        fallback
+    };
+    (
+        (1..=NodeId::from(brokers)).collect(),
+        (first..).take(usize::from(controllers)).collect(),
+    )
 }
 
 /// A cluster whose clock follows real time.
@@ -49,7 +56,10 @@ impl SharedCluster {
     pub fn new(cluster: Cluster) -> Self {
         // `with` adds `skipped_ms` again.
         let clock_origin = (Instant::now(), cluster.now.saturating_sub(cluster.skipped_ms));
-        Self { cluster: Arc::new(Mutex::new(cluster)), clock_origin }
+        Self {
+            cluster: Arc::new(Mutex::new(cluster)),
+            clock_origin,
+        }
     }
 
     /// Advances the cluster to the current time, then calls `probe`.
@@ -68,11 +78,17 @@ impl SharedCluster {
 pub async fn serve_connection<S: ByteStream>(mut stream: S, cluster: SharedCluster, id: NodeId) -> io::Result<()> {
     let restarts = cluster.with(|cluster| cluster.restarts(id));
     loop {
-        let Ok(request) = RawRequest::read(zookeeper::receive(&mut stream).await?) else { return Ok(()) };
+        let Ok(request) = RawRequest::read(zookeeper::receive(&mut stream).await?) else {
+            return Ok(());
+        };
         let (response, delay, faults) = cluster.with(|cluster| {
             let is_same_process = cluster.is_listening(id) && cluster.restarts(id) == restarts;
             let response = is_same_process.then(|| node::answer(cluster, id, &request)).flatten();
-            (response, node::delay(cluster, id, &request), cluster.faults.of(id).to_vec())
+            (
+                response,
+                node::delay(cluster, id, &request),
+                cluster.faults.of(id).to_vec(),
+            )
         });
         let Some(mut response) = response else { return Ok(()) };
         match delay {
@@ -114,7 +130,10 @@ pub async fn serve_connection<S: ByteStream>(mut stream: S, cluster: SharedClust
 
 /// Serves the znodes of the cluster, like one ZooKeeper server.
 pub async fn serve_zookeeper<S: ByteStream>(stream: S, shared: SharedCluster) -> io::Result<()> {
-    zookeeper::serve(stream, |operation, path| shared.with(|cluster| zookeeper::reply(cluster, operation, path))).await
+    zookeeper::serve(stream, |operation, path| {
+        shared.with(|cluster| zookeeper::reply(cluster, operation, path))
+    })
+    .await
 }
 
 /// The first four bytes are the length, the next four the correlation id.
@@ -170,7 +189,11 @@ impl Rehearsal {
         controllers: u16,
         node_faults: &[NodeFault],
     ) -> io::Result<Self> {
-        let reserve = if port.is_some() { Listening::reserve_fixed } else { Listening::reserve_free };
+        let reserve = if port.is_some() {
+            Listening::reserve_fixed
+        } else {
+            Listening::reserve_free
+        };
         let mut ports = (port.unwrap_or_else(|| fastrand::u16(FIRST_PORTS))..=u16::MAX).map(reserve);
         let is_skipped = |error: &io::Error| {
             port.is_none() && matches!(error.kind(), io::ErrorKind::AddrInUse | io::ErrorKind::PermissionDenied)
@@ -180,13 +203,28 @@ impl Rehearsal {
             reserved.unwrap_or_else(|| Err(io::ErrorKind::AddrNotAvailable.into()))
         };
         let (mut brokers, controllers) = node_ids(brokers, controllers);
-        brokers.extend(node_faults.iter().filter(|it| it.fault == Fault::Unexpected).map(|it| it.node));
+        brokers.extend(
+            node_faults
+                .iter()
+                .filter(|it| it.fault == Fault::Unexpected)
+                .map(|it| it.node),
+        );
         let mut reserve = |id: &NodeId| Ok((*id, next()?));
-        let nodes: BTreeMap<_, _> = brokers.iter().chain(&controllers).map(&mut reserve).collect::<io::Result<_>>()?;
+        let nodes: BTreeMap<_, _> = brokers
+            .iter()
+            .chain(&controllers)
+            .map(&mut reserve)
+            .collect::<io::Result<_>>()?;
         let scrapes = controllers.iter().map(&mut reserve).collect::<io::Result<_>>()?;
         let with_endpoint = |id: NodeId| {
             let port = nodes.get(&id).map_or(0, |node| node.address.port());
-            (id, Endpoint { host: Ipv4Addr::LOCALHOST.to_string(), port })
+            (
+                id,
+                Endpoint {
+                    host: Ipv4Addr::LOCALHOST.to_string(),
+                    port,
+                },
+            )
         };
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         let now = u64::try_from(now.as_millis()).unwrap_or(u64::MAX);
@@ -201,10 +239,18 @@ impl Rehearsal {
         let shared = SharedCluster::new(cluster);
         let mut broker_metrics_url = next()?;
         let cluster_handle = shared.clone();
-        broker_metrics_url.set(true, move |stream| show_scrape(stream, cluster_handle.clone(), None)).await?;
+        broker_metrics_url
+            .set(true, move |stream| show_scrape(stream, cluster_handle.clone(), None))
+            .await?;
         let zookeeper = next()?;
         shared.with(|cluster| cluster.zookeeper_connect = zookeeper.address.to_string());
-        let mut rehearsal = Self { shared, nodes, scrapes, broker_metrics_url, zookeeper };
+        let mut rehearsal = Self {
+            shared,
+            nodes,
+            scrapes,
+            broker_metrics_url,
+            zookeeper,
+        };
         rehearsal.act(|_| ()).await?;
         Ok(rehearsal)
     }
@@ -214,7 +260,9 @@ impl Rehearsal {
         self.shared.with(act);
         let shared = self.shared.clone();
         let is_up = shared.with(|cluster| cluster.faults.any(Fault::ZookeeperDown).is_none());
-        self.zookeeper.set(is_up, move |stream| serve_zookeeper(stream, shared.clone())).await?;
+        self.zookeeper
+            .set(is_up, move |stream| serve_zookeeper(stream, shared.clone()))
+            .await?;
         open_and_close(&mut self.nodes, &self.shared, Fault::Refuse, serve_connection).await?;
         let show_scrape = |stream, shared, id| show_scrape(stream, shared, Some(id));
         open_and_close(&mut self.scrapes, &self.shared, Fault::PageRefused, show_scrape).await
@@ -227,7 +275,10 @@ impl Rehearsal {
     /// Excludes brokers that are missing from `--expect-brokers`.
     pub fn brokers(&self) -> Vec<(NodeId, SocketAddr)> {
         let unexpected: Vec<NodeId> = self.with(|cluster| cluster.faults.with(Fault::Unexpected).collect());
-        let expected = self.nodes.iter().filter(|(id, _)| !self.scrapes.contains_key(id) && !unexpected.contains(id));
+        let expected = self
+            .nodes
+            .iter()
+            .filter(|(id, _)| !self.scrapes.contains_key(id) && !unexpected.contains(id));
         expected.map(|(id, node)| (*id, node.address)).collect()
     }
 
@@ -268,7 +319,11 @@ impl Listening {
         let reserved = TcpSocket::new_v4()?;
         reserved.bind(address)?;
         reserved.set_reuseport(true)?;
-        Ok(Self { address, _reserved: reserved, task: None })
+        Ok(Self {
+            address,
+            _reserved: reserved,
+            task: None,
+        })
     }
 
     /// Also takes a port where connections of an earlier rehearsal are still closing.
@@ -281,7 +336,11 @@ impl Listening {
         drop(exclusive);
         let reserved = shared_socket()?;
         reserved.bind(address)?;
-        Ok(Self { address, _reserved: reserved, task: None })
+        Ok(Self {
+            address,
+            _reserved: reserved,
+            task: None,
+        })
     }
 
     async fn set<F>(&mut self, open: bool, serve: impl Fn(TcpStream) -> F + Send + 'static) -> io::Result<()>
@@ -330,7 +389,9 @@ async fn show_scrape(mut stream: TcpStream, shared: SharedCluster, id: Option<No
     });
     let Some((text, faults)) = scrape else { return Ok(()) };
     if faults.contains(&Fault::PageEndless) {
-        stream.write_all(b"HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nConnection: close\r\n\r\n").await?;
+        stream
+            .write_all(b"HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nConnection: close\r\n\r\n")
+            .await?;
         let lines = format!("# {}\n", "x".repeat(1_000)).repeat(50);
         loop {
             stream.write_all(lines.as_bytes()).await?;
@@ -339,9 +400,15 @@ async fn show_scrape(mut stream: TcpStream, shared: SharedCluster, id: Option<No
     let (head, body) = if faults.contains(&Fault::PageRedirect) {
         ("302 Found\r\nLocation: /login\r\nContent-Type: text/html", "")
     } else if faults.contains(&Fault::PageHtml) {
-        ("200 OK\r\nContent-Type: text/html", "<html><body>Welcome</body></html>\n")
+        (
+            "200 OK\r\nContent-Type: text/html",
+            "<html><body>Welcome</body></html>\n",
+        )
     } else {
-        ("200 OK\r\nContent-Type: text/plain; version=0.0.4; charset=utf-8", text.as_str())
+        (
+            "200 OK\r\nContent-Type: text/plain; version=0.0.4; charset=utf-8",
+            text.as_str(),
+        )
     };
     let length = body.len();
     let response = format!("HTTP/1.1 {head}\r\nContent-Length: {length}\r\nConnection: close\r\n\r\n{body}");

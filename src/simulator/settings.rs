@@ -40,10 +40,17 @@ pub(super) fn settings(cluster: &Cluster, id: NodeId, role: Role) -> impl Fn(&st
     let controllers = || cluster.quorum.controllers.iter();
     let voters = controllers().map(|(id, controller)| format!("{id}@{}", controller.endpoint));
     let voters = voters.collect::<Vec<_>>().join(",");
-    let servers =
-        move || controllers().map(|(_, controller)| controller.endpoint.to_string()).collect::<Vec<_>>().join(",");
+    let servers = move || {
+        controllers()
+            .map(|(_, controller)| controller.endpoint.to_string())
+            .collect::<Vec<_>>()
+            .join(",")
+    };
     let has_list = !cluster.faults.has(id, Fault::NoStaticList);
-    let knows_quorum = cluster.brokers.get(&id).is_none_or(|broker| broker.mode != Mode::Zookeeper);
+    let knows_quorum = cluster
+        .brokers
+        .get(&id)
+        .is_none_or(|broker| broker.mode != Mode::Zookeeper);
     let flag = cluster.migration_flag(id);
     let process_roles = match role {
         Role::Controller => "controller",
@@ -51,7 +58,9 @@ pub(super) fn settings(cluster: &Cluster, id: NodeId, role: Role) -> impl Fn(&st
         Role::ZookeeperBroker => "",
     };
     let hides_topics = |id: &NodeId| {
-        [Fault::TopicsHidden, Fault::SomeTopicsHidden].iter().any(|fault| cluster.faults.has(*id, *fault))
+        [Fault::TopicsHidden, Fault::SomeTopicsHidden]
+            .iter()
+            .any(|fault| cluster.faults.has(*id, *fault))
     };
     let authorizer = match role {
         _ if !cluster.brokers.keys().any(hides_topics) => "",
@@ -72,17 +81,32 @@ pub(super) fn settings(cluster: &Cluster, id: NodeId, role: Role) -> impl Fn(&st
         "zookeeper.connect" => Some((flag || role == Role::ZookeeperBroker).then(|| cluster.zookeeper_connect.clone())),
         "zookeeper.metadata.migration.enable" => Some(Some(flag.to_string())),
         "inter.broker.protocol.version" => Some(Some(cluster.release(id).to_string())),
-        "broker.rack" => cluster.brokers.get(&id).and_then(|broker| broker.rack.clone()).map(Some),
-        "listeners" => cluster.brokers.get(&id).map(|broker| Some(format!("PLAINTEXT://{}", broker.endpoint))),
+        "broker.rack" => cluster
+            .brokers
+            .get(&id)
+            .and_then(|broker| broker.rack.clone())
+            .map(Some),
+        "listeners" => cluster
+            .brokers
+            .get(&id)
+            .map(|broker| Some(format!("PLAINTEXT://{}", broker.endpoint))),
         "log.dirs" => Some(Some("/var/lib/kafka".to_owned())),
         "default.replication.factor" => {
-            let replicas =
-                if cluster.faults.has(id, Fault::SettingsMissing) { 1 } else { cluster.brokers.len().min(3) };
+            let replicas = if cluster.faults.has(id, Fault::SettingsMissing) {
+                1
+            } else {
+                cluster.brokers.len().min(3)
+            };
             Some(Some(replicas.to_string()))
         }
-        "min.insync.replicas" => {
-            Some(Some(if cluster.faults.has(id, Fault::SettingsMissing) { "1" } else { "2" }.to_owned()))
-        }
+        "min.insync.replicas" => Some(Some(
+            if cluster.faults.has(id, Fault::SettingsMissing) {
+                "1"
+            } else {
+                "2"
+            }
+            .to_owned(),
+        )),
         "process.roles" => Some(Some(process_roles.to_owned())),
         // Added in 3.9 (KIP-853).
         "controller.quorum.bootstrap.servers" if cluster.release(id) >= Version::V3_9 => {
@@ -98,9 +122,17 @@ pub(crate) fn file(cluster: &Cluster, id: NodeId) -> Option<String> {
     let value = settings(cluster, id, role);
     let line = |name: &&str| {
         let value = value(name)?.filter(|value| !value.is_empty())?;
-        let name = if *name == "node.id" && role == Role::ZookeeperBroker { "broker.id" } else { name };
+        let name = if *name == "node.id" && role == Role::ZookeeperBroker {
+            "broker.id"
+        } else {
+            name
+        };
         Some(format!("{name}={value}\n"))
     };
-    let listener = cluster.quorum.controllers.get(&id).map(|it| format!("listeners=CONTROLLER://{}\n", it.endpoint));
+    let listener = cluster
+        .quorum
+        .controllers
+        .get(&id)
+        .map(|it| format!("listeners=CONTROLLER://{}\n", it.endpoint));
     Some(PROPERTIES.iter().filter_map(line).chain(listener).collect())
 }

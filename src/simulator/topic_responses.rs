@@ -66,10 +66,17 @@ pub(crate) fn metadata(
 ) -> Vec<MetadataResponseTopic> {
     let is_named = |topic: &Topic, name: &Option<TopicName>| name.as_ref().is_some_and(|it| it.as_str() == topic.name);
     let is_requested = |topic: &&Topic| {
-        request.topics.as_ref().is_none_or(|topics| topics.iter().any(|requested| is_named(topic, &requested.name)))
+        request
+            .topics
+            .as_ref()
+            .is_none_or(|topics| topics.iter().any(|requested| is_named(topic, &requested.name)))
     };
     let partition = |(index, partition): (usize, &Partition)| {
-        let error_code = if partition.leader.is_some() { protocol::NO_ERROR } else { LEADER_NOT_AVAILABLE };
+        let error_code = if partition.leader.is_some() {
+            protocol::NO_ERROR
+        } else {
+            LEADER_NOT_AVAILABLE
+        };
         // Without a leader, even the last in-sync replica is offline.
         let is_online =
             |id: &NodeId| cache.brokers.contains(id) && (partition.leader.is_some() || !partition.in_sync.contains(id));
@@ -86,24 +93,35 @@ pub(crate) fn metadata(
     let topic = |topic: &Topic| {
         MetadataResponseTopic::default()
             .with_name(Some(TopicName(topic.name.into())))
-            .with_topic_id(Uuid::from_bytes(topic_id(position(cache, topic.name).unwrap_or_default())))
+            .with_topic_id(Uuid::from_bytes(topic_id(
+                position(cache, topic.name).unwrap_or_default(),
+            )))
             .with_is_internal(topic.name.starts_with("__"))
             .with_partitions(topic.partitions.iter().enumerate().map(partition).collect())
     };
     let visible = visible_topics(cluster, id, cache);
     let unlisted = |name: &Option<TopicName>| {
         let exists = cache.topics.iter().any(|topic| is_named(topic, name));
-        let error_code =
-            if exists { protocol::TOPIC_AUTHORIZATION_FAILED } else { protocol::UNKNOWN_TOPIC_OR_PARTITION };
-        MetadataResponseTopic::default().with_name(name.clone()).with_error_code(error_code)
+        let error_code = if exists {
+            protocol::TOPIC_AUTHORIZATION_FAILED
+        } else {
+            protocol::UNKNOWN_TOPIC_OR_PARTITION
+        };
+        MetadataResponseTopic::default()
+            .with_name(name.clone())
+            .with_error_code(error_code)
     };
     let requested = request.topics.iter().flatten().map(|requested| &requested.name);
-    let errors = requested.filter(|name| !visible.iter().any(|topic| is_named(topic, name))).map(unlisted);
+    let errors = requested
+        .filter(|name| !visible.iter().any(|topic| is_named(topic, name)))
+        .map(unlisted);
     visible.iter().filter(is_requested).map(topic).chain(errors).collect()
 }
 
 fn position(cache: &MetadataCache, topic: &str) -> Option<usize> {
-    let positions = cache.positions.get_or_init(|| cache.topics.iter().map(|topic| topic.name).zip(0..).collect());
+    let positions = cache
+        .positions
+        .get_or_init(|| cache.topics.iter().map(|topic| topic.name).zip(0..).collect());
     positions.get(topic).copied()
 }
 
@@ -113,8 +131,12 @@ pub(crate) fn min_in_sync(cluster: &Cluster, id: NodeId, name: &str) -> Result<u
     let position = position(cache, name).ok_or(protocol::UNKNOWN_TOPIC_OR_PARTITION)?;
     // The hidden topics come first.
     let visible = visible_topics(cluster, id, cache);
-    let topic = (position + visible.len()).checked_sub(cache.topics.len()).and_then(|position| visible.get(position));
-    topic.map(|topic| topic.min_in_sync).ok_or(protocol::TOPIC_AUTHORIZATION_FAILED)
+    let topic = (position + visible.len())
+        .checked_sub(cache.topics.len())
+        .and_then(|position| visible.get(position));
+    topic
+        .map(|topic| topic.min_in_sync)
+        .ok_or(protocol::TOPIC_AUTHORIZATION_FAILED)
 }
 
 /// Only the settings that kraft-check reads.
@@ -131,10 +153,17 @@ pub(crate) fn configs(
             "segment.bytes" if has_small_segments => ("1000000".to_owned(), TOPIC_CONFIG),
             _ => return None,
         };
-        let config = DescribeConfigsResourceResult::default().with_name(key.clone()).with_value(Some(value.into()));
+        let config = DescribeConfigsResourceResult::default()
+            .with_name(key.clone())
+            .with_value(Some(value.into()));
         Some(config.with_config_source(source))
     };
-    Ok(resource.configuration_keys.iter().flatten().filter_map(config).collect())
+    Ok(resource
+        .configuration_keys
+        .iter()
+        .flatten()
+        .filter_map(config)
+        .collect())
 }
 
 /// The newest record of each partition is as old as the response, or comes from a producer with a wrong clock.
@@ -149,7 +178,9 @@ pub(crate) fn offsets(cluster: &Cluster, id: NodeId, request: &ListOffsetsReques
     };
     let topic = |topic: &ListOffsetsTopic| {
         let partitions = topic.partitions.iter().map(partition).collect();
-        ListOffsetsTopicResponse::default().with_name(topic.name.clone()).with_partitions(partitions)
+        ListOffsetsTopicResponse::default()
+            .with_name(topic.name.clone())
+            .with_partitions(partitions)
     };
     ListOffsetsResponse::default().with_topics(request.topics.iter().map(topic).collect())
 }
@@ -157,26 +188,44 @@ pub(crate) fn offsets(cluster: &Cluster, id: NodeId, request: &ListOffsetsReques
 /// Lists every topic, also those that the user isn't allowed to describe.
 pub(crate) fn log_dirs(cluster: &Cluster, id: NodeId, request: &DescribeLogDirsRequest) -> DescribeLogDirsResponse {
     if cluster.faults.has(id, Fault::Offline) {
-        let failed = DescribeLogDirsResult::default().with_error_code(KAFKA_STORAGE_ERROR).with_log_dir(LOG_DIR);
+        let failed = DescribeLogDirsResult::default()
+            .with_error_code(KAFKA_STORAGE_ERROR)
+            .with_log_dir(LOG_DIR);
         return DescribeLogDirsResponse::default().with_results(vec![failed]);
     }
     let is_requested = |name: &str, index: &i32| {
         let requested = request.topics.as_ref();
-        requested
-            .is_none_or(|topics| topics.iter().any(|it| it.topic.as_str() == name && it.partitions.contains(index)))
+        requested.is_none_or(|topics| {
+            topics
+                .iter()
+                .any(|it| it.topic.as_str() == name && it.partitions.contains(index))
+        })
     };
     let topic = |topic: &Topic| {
-        let here = (0..).zip(&topic.partitions).filter(|(_, partition)| partition.replicas.contains(&id));
+        let here = (0..)
+            .zip(&topic.partitions)
+            .filter(|(_, partition)| partition.replicas.contains(&id));
         let partition = |(index, _)| {
-            DescribeLogDirsPartition::default().with_partition_index(index).with_partition_size(REPLICA_BYTES)
+            DescribeLogDirsPartition::default()
+                .with_partition_index(index)
+                .with_partition_size(REPLICA_BYTES)
         };
-        let partitions: Vec<_> = here.filter(|(index, _)| is_requested(topic.name, index)).map(partition).collect();
+        let partitions: Vec<_> = here
+            .filter(|(index, _)| is_requested(topic.name, index))
+            .map(partition)
+            .collect();
         let found = DescribeLogDirsTopic::default().with_name(TopicName(topic.name.into()));
         (!partitions.is_empty()).then(|| found.with_partitions(partitions))
     };
     let has_request = request.topics.as_ref().is_none_or(|topics| !topics.is_empty());
-    let topics = if has_request { cluster.topics.iter().filter_map(topic).collect() } else { Vec::new() };
-    let directory = DescribeLogDirsResult::default().with_log_dir(LOG_DIR).with_topics(topics);
+    let topics = if has_request {
+        cluster.topics.iter().filter_map(topic).collect()
+    } else {
+        Vec::new()
+    };
+    let directory = DescribeLogDirsResult::default()
+        .with_log_dir(LOG_DIR)
+        .with_topics(topics);
     let directory = directory.with_total_bytes(DISK_BYTES).with_usable_bytes(DISK_BYTES / 2);
     DescribeLogDirsResponse::default().with_results(vec![directory])
 }

@@ -29,14 +29,26 @@ pub struct Partition {
 
 pub(crate) fn initial_topics(brokers: &[NodeId]) -> Vec<Topic> {
     let partition = |number: usize| {
-        let replicas = brokers.iter().copied().cycle().skip(number).take(REPLICAS.min(brokers.len()));
+        let replicas = brokers
+            .iter()
+            .copied()
+            .cycle()
+            .skip(number)
+            .take(REPLICAS.min(brokers.len()));
         let replicas: Vec<NodeId> = replicas.collect();
-        Partition { leader: replicas.first().copied(), in_sync: replicas.clone(), replicas, ..Partition::default() }
+        Partition {
+            leader: replicas.first().copied(),
+            in_sync: replicas.clone(),
+            replicas,
+            ..Partition::default()
+        }
     };
     let topic = |(number, (name, min_in_sync)): (usize, (&'static str, usize))| Topic {
         name,
         min_in_sync: min_in_sync.min(brokers.len()),
-        partitions: (number * PARTITIONS..(number + 1) * PARTITIONS).map(partition).collect(),
+        partitions: (number * PARTITIONS..(number + 1) * PARTITIONS)
+            .map(partition)
+            .collect(),
     };
     NAMES.into_iter().enumerate().map(topic).collect()
 }
@@ -50,11 +62,17 @@ impl Partition {
     /// all data. The last in-sync replica stays in the list, because only it has all the data.
     pub(crate) fn settle(&mut self, synced: &[NodeId]) {
         let may_lead = |id: &NodeId| self.in_sync.contains(id) && synced.contains(id);
-        let leader = self.leader.filter(may_lead).or_else(|| synced.iter().copied().find(may_lead));
+        let leader = self
+            .leader
+            .filter(may_lead)
+            .or_else(|| synced.iter().copied().find(may_lead));
         self.in_sync = if leader.is_some() {
             synced.iter().copied().filter(|id| !self.adding.contains(id)).collect()
         } else {
-            let last = self.leader.filter(|id| self.in_sync.contains(id)).or(self.in_sync.first().copied());
+            let last = self
+                .leader
+                .filter(|id| self.in_sync.contains(id))
+                .or(self.in_sync.first().copied());
             last.into_iter().collect()
         };
         self.epoch += i32::from(leader != self.leader);
@@ -62,8 +80,17 @@ impl Partition {
     }
 
     pub(crate) fn begin_reassignment(&mut self, targets: &[NodeId]) {
-        self.adding = targets.iter().copied().filter(|id| !self.replicas.contains(id)).collect();
-        self.removing = self.replicas.iter().copied().filter(|id| !targets.contains(id)).collect();
+        self.adding = targets
+            .iter()
+            .copied()
+            .filter(|id| !self.replicas.contains(id))
+            .collect();
+        self.removing = self
+            .replicas
+            .iter()
+            .copied()
+            .filter(|id| !targets.contains(id))
+            .collect();
         self.replicas = targets.iter().chain(&self.removing).copied().collect();
     }
 

@@ -54,9 +54,18 @@ impl Version {
         let is_supported = move |key| first_version(role, key).is_some_and(|first| first <= self);
         let highest = move |(key, in_3_9)| {
             let older = BEFORE_3_9.iter().find(|(other, _)| *other == key);
-            (key, older.and_then(|(_, highest)| highest.get(self as usize)).copied().unwrap_or(in_3_9))
+            (
+                key,
+                older
+                    .and_then(|(_, highest)| highest.get(self as usize))
+                    .copied()
+                    .unwrap_or(in_3_9),
+            )
         };
-        (0..).zip(IN_3_9).filter(move |(key, _)| is_supported(*key)).map(highest)
+        (0..)
+            .zip(IN_3_9)
+            .filter(move |(key, _)| is_supported(*key))
+            .map(highest)
     }
 }
 

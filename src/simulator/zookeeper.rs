@@ -38,7 +38,9 @@ pub(crate) async fn serve<S: ByteStream>(
     loop {
         let mut request = receive(&mut stream).await?;
         let (request_id, operation) = (request.try_get_i32()?, request.try_get_i32()?);
-        let length = usize::try_from(request.try_get_i32().unwrap_or(0)).unwrap_or(0).min(request.len());
+        let length = usize::try_from(request.try_get_i32().unwrap_or(0))
+            .unwrap_or(0)
+            .min(request.len());
         let body = reply(operation, &String::from_utf8_lossy(&request.split_to(length)));
         let mut response = BytesMut::new();
         response.put_i32(request_id);
@@ -53,15 +55,28 @@ pub(crate) fn reply(cluster: &Cluster, operation: i32, path: &str) -> Result<Byt
     let mut body = BytesMut::new();
     match operation {
         GET_DATA => {
-            let data = cluster.znodes.get(path).cloned().or_else(|| znode(cluster, path)).ok_or(NO_NODE)?;
+            let data = cluster
+                .znodes
+                .get(path)
+                .cloned()
+                .or_else(|| znode(cluster, path))
+                .ok_or(NO_NODE)?;
             put_text(&mut body, &data);
             body.put_bytes(0, STAT_SIZE);
         }
         GET_CHILDREN => {
             let prefix = format!("{path}/");
-            let below = cluster.znodes.range(prefix.clone()..).map_while(|(path, _)| path.strip_prefix(&prefix));
+            let below = cluster
+                .znodes
+                .range(prefix.clone()..)
+                .map_while(|(path, _)| path.strip_prefix(&prefix));
             let children: Vec<&str> = below.filter(|name| !name.contains('/')).collect();
-            body.put_i32(i32::try_from(children.len()).ok().filter(|count| *count > 0).ok_or(NO_NODE)?);
+            body.put_i32(
+                i32::try_from(children.len())
+                    .ok()
+                    .filter(|count| *count > 0)
+                    .ok_or(NO_NODE)?,
+            );
             for name in children {
                 put_text(&mut body, name);
             }
@@ -94,15 +109,23 @@ fn znode(cluster: &Cluster, path: &str) -> Option<String> {
             // The new leader could not register in ZooKeeper, so the previous one is still there.
             let previous = || quorum.controllers.keys().copied().find(|id| Some(*id) != leader);
             let kraft = if has_stopped || is_left { previous() } else { leader };
-            let (id, epoch) = kraft.map(|id| (id, quorum.epoch)).or(cluster.zookeeper_controller.map(|id| (id, -1)))?;
-            Some(format!(r#"{{"version":2,"brokerid":{id},"timestamp":"0","kraftControllerEpoch":{epoch}}}"#))
+            let (id, epoch) = kraft
+                .map(|id| (id, quorum.epoch))
+                .or(cluster.zookeeper_controller.map(|id| (id, -1)))?;
+            Some(format!(
+                r#"{{"version":2,"brokerid":{id},"timestamp":"0","kraftControllerEpoch":{epoch}}}"#
+            ))
         }
         "/migration" => {
             let offset = match (leader, quorum.state()?) {
                 (Some(leader), MigrationState::Migration) if !has_stopped => {
                     let last_offset = quorum.high_watermark(leader) - 1;
                     let is_behind = cluster.faults.has(leader, Fault::WriteBehind);
-                    if is_behind { last_offset - write_behind(last_offset) } else { last_offset }
+                    if is_behind {
+                        last_offset - write_behind(last_offset)
+                    } else {
+                        last_offset
+                    }
                 }
                 (_, MigrationState::None | MigrationState::PreMigration) => -1,
                 _ => 1,
@@ -115,7 +138,9 @@ fn znode(cluster: &Cluster, path: &str) -> Option<String> {
         "/zookeeper/config" => Some(String::new()),
         "/controller_epoch" => Some(quorum.epoch.saturating_add(1).to_string()),
         _ => {
-            let broker = cluster.brokers.get(&path.strip_prefix("/brokers/ids/")?.parse().ok()?)?;
+            let broker = cluster
+                .brokers
+                .get(&path.strip_prefix("/brokers/ids/")?.parse().ok()?)?;
             (broker.mode != Mode::Kraft).then(|| format!(r#"{{"version":5,"timestamp":"{}"}}"#, broker.started))
         }
     }
@@ -136,5 +161,9 @@ pub(crate) async fn receive<S: AsyncRead + Unpin>(stream: &mut S) -> io::Result<
 async fn send<S: ByteStream>(stream: &mut BufReader<BufWriter<S>>, response: &[u8]) -> io::Result<()> {
     let length = u32::try_from(response.len()).unwrap_or(u32::MAX);
     stream.write_all(&[&length.to_be_bytes(), response].concat()).await?;
-    if stream.buffer().is_empty() { stream.flush().await } else { Ok(()) }
+    if stream.buffer().is_empty() {
+        stream.flush().await
+    } else {
+        Ok(())
+    }
 }

@@ -4,7 +4,11 @@ use std::fmt::Write as _;
 
 /// Quotes words where a shell needs it.
 pub(crate) fn command(words: &[impl AsRef<str>]) -> String {
-    words.iter().map(|word| quote(word.as_ref())).collect::<Vec<_>>().join(" ")
+    words
+        .iter()
+        .map(|word| quote(word.as_ref()))
+        .collect::<Vec<_>>()
+        .join(" ")
 }
 
 pub(crate) fn quote(word: &str) -> String {
@@ -81,11 +85,22 @@ mod tests {
 
     #[test]
     fn usual_words_have_no_quotes() {
-        let words =
-            ["kraft-check", "gate", "restart", "--only", "broker/1,broker/2", "--metrics", "1=http://h/m", "-b"];
+        let words = [
+            "kraft-check",
+            "gate",
+            "restart",
+            "--only",
+            "broker/1,broker/2",
+            "--metrics",
+            "1=http://h/m",
+            "-b",
+        ];
         let line = "kraft-check gate restart --only broker/1,broker/2 --metrics 1=http://h/m -b";
         assert_eq!(command(&words), line);
-        assert_eq!(command(&["", "[::1]:9092", "=ls", "a b"]), "'' '[::1]:9092' '=ls' 'a b'");
+        assert_eq!(
+            command(&["", "[::1]:9092", "=ls", "a b"]),
+            "'' '[::1]:9092' '=ls' 'a b'"
+        );
     }
 
     #[test]

@@ -24,20 +24,28 @@ const UNSAFE: &str = "tests/consumers/unsafe.yml";
 /// Two retries without a delay.
 fn play(playbook: &str, recorded: &Recorded, more: &[&str]) -> Ran {
     let mut command = Command::new(ansible("ansible-playbook"));
-    command.arg(project(playbook)).args(["-e", r#"{"kraft_args": [], "kraft_retries": 2, "kraft_delay": 0}"#]);
+    command
+        .arg(project(playbook))
+        .args(["-e", r#"{"kraft_args": [], "kraft_retries": 2, "kraft_delay": 0}"#]);
     let collections = recorded.file("ansible_collections/kraft_check");
     fs::create_dir_all(&collections).expect("a folder");
     std::os::unix::fs::symlink(project("packaging/ansible"), collections.join("migration")).expect("a link");
     command.args(more).env_clear().env("HOME", recorded.file("home"));
     command.env("ANSIBLE_COLLECTIONS_PATH", recorded.file(""));
-    command.env("ANSIBLE_LOCALHOST_WARNING", "false").env("LC_ALL", "C.UTF-8").env("ANSIBLE_NOCOLOR", "true");
+    command
+        .env("ANSIBLE_LOCALHOST_WARNING", "false")
+        .env("LC_ALL", "C.UTF-8")
+        .env("ANSIBLE_NOCOLOR", "true");
     recorded.run(command)
 }
 
 /// Whether the task after the gate ran. The exit code of the play must agree.
 fn opened(ran: &Ran) -> bool {
     let opened = ran.stdout.contains("TASK [Next step]");
-    assert!(ran.stdout.contains("TASK [Gate]") && ran.stdout.contains("changed=0"), "{ran:?}");
+    assert!(
+        ran.stdout.contains("TASK [Gate]") && ran.stdout.contains("changed=0"),
+        "{ran:?}"
+    );
     assert_eq!(opened, ran.code == 0, "{ran:?}");
     opened
 }
@@ -89,13 +97,18 @@ fn unsafe_playbook_continues_after_the_last_retry() {
 
 /// Runs the task of a README with two retries, followed by another task.
 fn play_example(document: &str, recorded: &Recorded) -> Ran {
-    let task =
-        example(document, "Ansible", "yaml").replace("retries: 60", "retries: 2").replace("delay: 15", "delay: 0");
+    let task = example(document, "Ansible", "yaml")
+        .replace("retries: 60", "retries: 2")
+        .replace("delay: 15", "delay: 0");
     // A recording replaces the address.
     let task = task.replace(r#"[-b, "b1:9092"]"#, "[]");
     let tasks = format!("{task}- name: Next step\n  ansible.builtin.debug:\n").replace('\n', "\n  ");
     let playbook = recorded.file("example.yml");
-    fs::write(&playbook, format!("- hosts: localhost\n  gather_facts: false\n  tasks:\n  {tasks}")).expect("a file");
+    fs::write(
+        &playbook,
+        format!("- hosts: localhost\n  gather_facts: false\n  tasks:\n  {tasks}"),
+    )
+    .expect("a file");
     play(playbook.to_str().expect("a plain path"), recorded, &[])
 }
 
@@ -111,8 +124,14 @@ fn readme_task_continues_only_after_the_stage() {
 #[test]
 fn collection_example_reports_that_kraft_check_is_missing() {
     let ran = play_example("packaging/ansible/README.md", &Recorded::absent());
-    assert!(ran.code != 0 && ran.stdout.contains("Failed to find required executable"), "{ran:?}");
-    assert!(ran.stdout.contains(r#""retryable": false"#), "the module always returns it: {ran:?}");
+    assert!(
+        ran.code != 0 && ran.stdout.contains("Failed to find required executable"),
+        "{ran:?}"
+    );
+    assert!(
+        ran.stdout.contains(r#""retryable": false"#),
+        "the module always returns it: {ran:?}"
+    );
 }
 
 /// Runs `roll.yml` on five hosts with `rounds.py`. Returns whether it succeeded, and the events of each round.
@@ -138,12 +157,25 @@ fn roll(stage: &str, args: &[&str]) -> (bool, Vec<String>) {
         "ansible_connection": "local",
         "ansible_python_interpreter": ansible("python"),
     });
-    let more = ["-i", inventory.to_str().expect("a plain path"), "-e", &variables.to_string()];
+    let more = [
+        "-i",
+        inventory.to_str().expect("a plain path"),
+        "-e",
+        &variables.to_string(),
+    ];
     let ran = play("docs/recipes/roll.yml", &folder, &more);
     println!("{}{}", ran.stdout, ran.stderr);
-    let events = fs::read_to_string(folder.file("events")).unwrap_or_default().replace("broker/", "");
-    let rounds = events.split("plan\n").skip(1).map(|round| round.lines().collect::<BTreeSet<_>>());
-    (ran.code == 0, rounds.map(|events| Vec::from_iter(events).join(", ")).collect())
+    let events = fs::read_to_string(folder.file("events"))
+        .unwrap_or_default()
+        .replace("broker/", "");
+    let rounds = events
+        .split("plan\n")
+        .skip(1)
+        .map(|round| round.lines().collect::<BTreeSet<_>>());
+    (
+        ran.code == 0,
+        rounds.map(|events| Vec::from_iter(events).join(", ")).collect(),
+    )
 }
 
 #[test]
@@ -160,15 +192,28 @@ fn role_follows_a_changed_plan_and_stops_at_the_first_failure() {
 #[test]
 fn play_without_a_node_fails() {
     for limit in [&[][..], &["-i", "c1,", "-l", "c1"]] {
-        let ran =
-            play("docs/recipes/roll.yml", &Recorded::absent(), &[limit, &["-e", "kraft_stage=finalized"]].concat());
-        assert!(ran.code != 0 && ran.stdout.contains("kafka_controllers, but no host matches"), "{ran:?}");
+        let ran = play(
+            "docs/recipes/roll.yml",
+            &Recorded::absent(),
+            &[limit, &["-e", "kraft_stage=finalized"]].concat(),
+        );
+        assert!(
+            ran.code != 0 && ran.stdout.contains("kafka_controllers, but no host matches"),
+            "{ran:?}"
+        );
     }
 }
 
 /// `ansible-test` downloads pip for these tests. The first one is the most important, so it runs without `ansible-test`.
-const WITH_DOWNLOADS: [&str; 7] =
-    ["validate-modules", "ansible-doc", "import", "pep8", "pylint", "runtime-metadata", "yamllint"];
+const WITH_DOWNLOADS: [&str; 7] = [
+    "validate-modules",
+    "ansible-doc",
+    "import",
+    "pep8",
+    "pylint",
+    "runtime-metadata",
+    "yamllint",
+];
 const VALIDATE_MODULES: &str = "ansible_test/_util/controller/sanity/validate-modules/validate.py";
 const MODULE: &str = "plugins/modules/kraft_check.py";
 
@@ -179,18 +224,33 @@ fn ansible_collection_passes_the_sanity_tests() {
     let collection = folder.file("ansible_collections/kraft_check/migration");
     fs::create_dir_all(collection.parent().expect("a folder")).expect("a folder");
     let mut copy = Command::new(on_path("cp"));
-    assert!(copy.arg("-r").arg(project("packaging/ansible")).arg(&collection).status().expect("cp starts").success());
+    assert!(
+        copy.arg("-r")
+            .arg(project("packaging/ansible"))
+            .arg(&collection)
+            .status()
+            .expect("cp starts")
+            .success()
+    );
 
     let programs = python("sanity", "requirements-sanity.txt");
     let command = |program: &str| {
         let mut command = Command::new(programs.join(program));
-        command.current_dir(&collection).env_clear().env("HOME", folder.file("home")).env("LC_ALL", "C.UTF-8");
+        command
+            .current_dir(&collection)
+            .env_clear()
+            .env("HOME", folder.file("home"))
+            .env("LC_ALL", "C.UTF-8");
         command.env("PATH", format!("{}:/usr/bin:/bin", programs.display()));
         command.env("ANSIBLE_COLLECTIONS_PATH", folder.file(""));
         command
     };
     let skipped = WITH_DOWNLOADS.iter().flat_map(|test| ["--skip-test", test]);
-    let tested = command("ansible-test").args(["sanity", "--local"]).args(skipped).output().expect("it starts");
+    let tested = command("ansible-test")
+        .args(["sanity", "--local"])
+        .args(skipped)
+        .output()
+        .expect("it starts");
     assert!(tested.status.success(), "{tested:?}");
 
     let find = "import ansible_test, os; print(os.path.dirname(os.path.dirname(ansible_test.__file__)))";
@@ -207,8 +267,13 @@ fn ansible_collection_passes_the_sanity_tests() {
     let validated = validate.arg(MODULE).output().expect("it starts");
     let result: Value = serde_json::from_slice(&validated.stdout).unwrap_or_else(|_| panic!("{validated:?}"));
     let ignored = fs::read_to_string(collection.join("tests/sanity/ignore-2.19.txt")).expect("a file");
-    let errors = result[MODULE]["errors"].as_array().unwrap_or_else(|| panic!("{result}"));
+    let errors = result[MODULE]["errors"]
+        .as_array()
+        .unwrap_or_else(|| panic!("{result}"));
     let is_ignored =
         |error: &&Value| ignored.contains(&format!("validate-modules:{} ", error["code"].as_str().expect("text")));
-    assert_eq!(errors.iter().filter(|error| !is_ignored(error)).collect::<Vec<_>>(), Vec::<&Value>::new());
+    assert_eq!(
+        errors.iter().filter(|error| !is_ignored(error)).collect::<Vec<_>>(),
+        Vec::<&Value>::new()
+    );
 }

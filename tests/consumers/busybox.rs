@@ -27,8 +27,14 @@ const PACKAGES: &str = r#"
 
 fn install(folder: &Folder, address: &str, prefix: &str) -> Output {
     let mut sh = Command::new(folder.0.join("tools/sh"));
-    sh.arg(project("packaging/install.sh")).arg(address).current_dir(&folder.0).env_clear();
-    sh.env("PATH", folder.0.join("tools")).env("PREFIX", prefix).output().expect("sh starts")
+    sh.arg(project("packaging/install.sh"))
+        .arg(address)
+        .current_dir(&folder.0)
+        .env_clear();
+    sh.env("PATH", folder.0.join("tools"))
+        .env("PREFIX", prefix)
+        .output()
+        .expect("sh starts")
 }
 
 #[test]
@@ -38,15 +44,23 @@ fn script_installs_a_package_with_the_right_checksum() {
     folder.sh(PACKAGES);
     let output = install(&folder, "packages", "installed");
     assert!(output.status.success() && output.stderr.is_empty(), "{output:?}");
-    assert_eq!(fs::read_to_string(folder.0.join("installed/bin/check_kraft")).expect("the binary"), "0.10.0\n");
+    assert_eq!(
+        fs::read_to_string(folder.0.join("installed/bin/check_kraft")).expect("the binary"),
+        "0.10.0\n"
+    );
 
     folder.sh("for package in packages/*.tar.gz; do echo >>$package; done");
     let output = install(&folder, "packages", "refused");
-    assert!(String::from_utf8_lossy(&output.stderr).starts_with("The checksum of "), "{output:?}");
+    assert!(
+        String::from_utf8_lossy(&output.stderr).starts_with("The checksum of "),
+        "{output:?}"
+    );
     assert!(!output.status.success() && !folder.0.join("refused").exists());
 
     // wget only connects if it accepts its options.
-    let server = (13_001..14_000).find_map(|port| TcpListener::bind(("127.0.0.1", port)).ok()).expect("a free port");
+    let server = (13_001..14_000)
+        .find_map(|port| TcpListener::bind(("127.0.0.1", port)).ok())
+        .expect("a free port");
     let address = format!("https://{}", server.local_addr().expect("an address"));
     let connection = thread::spawn(move || server.accept().map(drop));
     let output = install(&folder, &address, "refused");

@@ -69,20 +69,28 @@ const BROKEN: [&[u8]; 4] = [b"\\u", b"\\u12", b"\\ud83d", b"\\ude00"];
 
 #[test]
 fn properties_files_are_parsed_as_in_java() {
-    let seed = std::env::var(SEED).ok().and_then(|seed| seed.parse().ok()).unwrap_or_else(|| fastrand::u64(..));
+    let seed = std::env::var(SEED)
+        .ok()
+        .and_then(|seed| seed.parse().ok())
+        .unwrap_or_else(|| fastrand::u64(..));
     println!("{SEED}={seed}");
     let mut chance = Rng::with_seed(seed);
     let files: Vec<Vec<u8>> = (0..FILES).map(|_| file(&mut chance)).collect();
     let by_java = by_java(&files);
     assert_eq!(by_java.len(), files.len(), "a line for each file");
     let refused = by_java.iter().filter(|line| *line == "refused").count();
-    assert!(refused > FILES / 100 && refused < FILES / 2, "the share of invalid files is wrong: {refused}");
+    assert!(
+        refused > FILES / 100 && refused < FILES / 2,
+        "the share of invalid files is wrong: {refused}"
+    );
     for (file, by_java) in files.iter().zip(&by_java) {
         let ours = parse(&latin1(file)).map_or_else(
             |_| "refused".to_owned(),
             |properties| {
-                let mut all: Vec<String> =
-                    properties.iter().map(|(key, value)| format!("{}={}", hex(key), hex(value))).collect();
+                let mut all: Vec<String> = properties
+                    .iter()
+                    .map(|(key, value)| format!("{}={}", hex(key), hex(value)))
+                    .collect();
                 all.sort();
                 all.join(" ")
             },
@@ -93,9 +101,14 @@ fn properties_files_are_parsed_as_in_java() {
 
 /// One file in eight may contain invalid escapes.
 fn file(chance: &mut Rng) -> Vec<u8> {
-    let pieces: Vec<&[u8]> =
-        PIECES.iter().chain(if chance.u8(..8) == 0 { &BROKEN[..] } else { &[] }).copied().collect();
-    (0..chance.usize(0..24)).flat_map(|_| pieces[chance.usize(..pieces.len())].to_vec()).collect()
+    let pieces: Vec<&[u8]> = PIECES
+        .iter()
+        .chain(if chance.u8(..8) == 0 { &BROKEN[..] } else { &[] })
+        .copied()
+        .collect();
+    (0..chance.usize(0..24))
+        .flat_map(|_| pieces[chance.usize(..pieces.len())].to_vec())
+        .collect()
 }
 
 fn by_java(files: &[Vec<u8>]) -> Vec<String> {
@@ -120,7 +133,11 @@ fn by_java(files: &[Vec<u8>]) -> Vec<String> {
     let output = java.wait_with_output().expect("java ends");
     writer.join().expect("the input was written");
     assert!(output.status.success(), "{output:?}");
-    String::from_utf8(output.stdout).expect("ASCII").lines().map(ToOwned::to_owned).collect()
+    String::from_utf8(output.stdout)
+        .expect("ASCII")
+        .lines()
+        .map(ToOwned::to_owned)
+        .collect()
 }
 
 fn hex(text: &str) -> String {

@@ -22,9 +22,17 @@ const EXEMPT_PYTHON: [&str; 7] = [
 const SHIPPED: [&str; 2] = ["docs/", "packaging/"];
 
 fn tracked_files(patterns: &[&str]) -> Vec<String> {
-    let output = run(Command::new(on_path("git")).args(["ls-files", "-z", "--"]).args(patterns));
-    assert!(output.status.success() && !output.stdout.is_empty(), "no files match {patterns:?}: {output:?}");
-    String::from_utf8_lossy(&output.stdout).split_terminator('\0').map(ToOwned::to_owned).collect()
+    let output = run(Command::new(on_path("git"))
+        .args(["ls-files", "-z", "--"])
+        .args(patterns));
+    assert!(
+        output.status.success() && !output.stdout.is_empty(),
+        "no files match {patterns:?}: {output:?}"
+    );
+    String::from_utf8_lossy(&output.stdout)
+        .split_terminator('\0')
+        .map(ToOwned::to_owned)
+        .collect()
 }
 
 fn run(command: &mut Command) -> Output {
@@ -34,7 +42,11 @@ fn run(command: &mut Command) -> Output {
 fn assert_passes(command: &mut Command) {
     let output = run(command);
     let text = [output.stdout, output.stderr].concat();
-    assert!(output.status.success(), "{command:?}\n{}", String::from_utf8_lossy(&text));
+    assert!(
+        output.status.success(),
+        "{command:?}\n{}",
+        String::from_utf8_lossy(&text)
+    );
 }
 
 #[test]
@@ -60,7 +72,11 @@ fn lint_python(name: &str, arguments: &[&str], is_checked: fn(&str) -> bool, bad
         linter.args(arguments);
         linter
     };
-    let example = env::temp_dir().join(format!("kraft_check_{}_{}.py", arguments[0].replace('-', ""), process::id()));
+    let example = env::temp_dir().join(format!(
+        "kraft_check_{}_{}.py",
+        arguments[0].replace('-', ""),
+        process::id()
+    ));
     fs::write(&example, bad_example).expect("a file");
     let output = run(linter().arg(&example));
     assert_eq!(output.status.code(), Some(1), "{bad_example}: {output:?}");
@@ -74,16 +90,36 @@ fn lint_python(name: &str, arguments: &[&str], is_checked: fn(&str) -> bool, bad
 
 #[test]
 fn new_python_files_pass_ruff() {
-    lint_python("ruff", &["check", "--no-cache", "--config=ruff.toml"], |_| true, "import os\n");
-    lint_python("ruff", &["format", "--diff", "--no-cache", "--config=ruff.toml"], |_| true, "number=1\n");
+    lint_python(
+        "ruff",
+        &["check", "--no-cache", "--config=ruff.toml"],
+        |_| true,
+        "import os\n",
+    );
+    lint_python(
+        "ruff",
+        &["format", "--diff", "--no-cache", "--config=ruff.toml"],
+        |_| true,
+        "number=1\n",
+    );
 }
 
 #[test]
 fn new_shipped_python_files_pass_mypy() {
     // Ansible has no type information.
-    let arguments = ["--strict", "--ignore-missing-imports", "--follow-imports=silent", "--cache-dir=/dev/null"];
+    let arguments = [
+        "--strict",
+        "--ignore-missing-imports",
+        "--follow-imports=silent",
+        "--cache-dir=/dev/null",
+    ];
     let is_shipped = |file: &str| SHIPPED.iter().any(|folder| file.starts_with(folder));
-    lint_python("mypy", &arguments, is_shipped, "def double(number):\n    return 2 * number\n");
+    lint_python(
+        "mypy",
+        &arguments,
+        is_shipped,
+        "def double(number):\n    return 2 * number\n",
+    );
 }
 
 #[test]

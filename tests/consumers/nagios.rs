@@ -92,18 +92,31 @@ impl Nagios {
         let site = Recorded::absent();
         std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_kraft-check"), site.file("check_kraft")).expect("a link");
         let here = site.file("").display().to_string().trim_end_matches('/').to_owned();
-        let main = SITE.replace("HERE", &here).replace("USER", &own("-u")).replace("GROUP", &own("-g"));
+        let main = SITE
+            .replace("HERE", &here)
+            .replace("USER", &own("-u"))
+            .replace("GROUP", &own("-g"));
         let objects = TEMPLATES.to_owned() + objects;
-        for (file, text) in
-            [("nagios.cfg", main), ("resource.cfg", format!("$USER1$={here}\n")), ("objects.cfg", objects)]
-        {
+        for (file, text) in [
+            ("nagios.cfg", main),
+            ("resource.cfg", format!("$USER1$={here}\n")),
+            ("objects.cfg", objects),
+        ] {
             fs::write(site.file(file), text).expect("a written file");
         }
         let log = fs::File::create(site.file("said")).expect("a file");
         let both = log.try_clone().expect("a second handle");
         let mut command = Command::new("setpriv");
-        command.args(["--pdeathsig", "TERM"]).arg(nagios()).arg(site.file("nagios.cfg"));
-        let daemon = command.stdin(Stdio::null()).stdout(log).stderr(both).spawn().expect("setpriv starts");
+        command
+            .args(["--pdeathsig", "TERM"])
+            .arg(nagios())
+            .arg(site.file("nagios.cfg"));
+        let daemon = command
+            .stdin(Stdio::null())
+            .stdout(log)
+            .stderr(both)
+            .spawn()
+            .expect("setpriv starts");
         Self { daemon, site }
     }
 
@@ -112,7 +125,10 @@ impl Nagios {
         let deadline = Instant::now() + PATIENCE;
         loop {
             let file = fs::read_to_string(self.site.file("status.dat")).unwrap_or_default();
-            let blocks = file.split("servicestatus {").skip(1).map(|rest| rest.split("\n\t}").next().unwrap_or(rest));
+            let blocks = file
+                .split("servicestatus {")
+                .skip(1)
+                .map(|rest| rest.split("\n\t}").next().unwrap_or(rest));
             let services: Vec<&str> = blocks.collect();
             if !services.is_empty() && services.iter().all(|block| value(block, "has_been_checked") == "1") {
                 return services.into_iter().map(Shown::of).collect();
@@ -120,7 +136,10 @@ impl Nagios {
             let ended = self.daemon.try_wait().expect("a child can be waited for");
             let said = fs::read_to_string(self.site.file("said")).unwrap_or_default();
             assert!(ended.is_none(), "nagios4 ended: {said}");
-            assert!(Instant::now() < deadline, "not every service was checked within {PATIENCE:?}: {said}");
+            assert!(
+                Instant::now() < deadline,
+                "not every service was checked within {PATIENCE:?}: {said}"
+            );
             thread::sleep(Duration::from_millis(100));
         }
     }
@@ -129,7 +148,9 @@ impl Nagios {
 impl Drop for Nagios {
     fn drop(&mut self) {
         // SIGTERM lets the daemon stop its workers. The child hasn't been reaped, so its pid is still valid.
-        let _ = Command::new("sh").args(["-c", "kill \"$1\"", "sh", &self.daemon.id().to_string()]).output();
+        let _ = Command::new("sh")
+            .args(["-c", "kill \"$1\"", "sh", &self.daemon.id().to_string()])
+            .output();
         let _ = self.daemon.wait();
     }
 }
@@ -157,18 +178,27 @@ impl Shown {
     /// The output of kraft-check, split the way Nagios splits it.
     fn expected(recorded: &str) -> Self {
         let mut command = Command::new(env!("CARGO_BIN_EXE_kraft-check"));
-        command.args(["status", "-o", "nagios", "--from"]).arg(recording(recorded));
+        command
+            .args(["status", "-o", "nagios", "--from"])
+            .arg(recording(recorded));
         let ran = Recorded::absent().run(command);
         let (first, rest) = ran.stdout.split_once('\n').expect("a line");
         let (text, numbers) = first.split_once(" | ").expect("performance data after the text");
         let more = rest.trim_end().replace('\n', "\\n");
         // Nagios replaces semicolons on the first line, because they separate fields in its own files.
-        Self { state: ran.code, text: text.replace(';', ":"), more, numbers: numbers.to_owned() }
+        Self {
+            state: ran.code,
+            text: text.replace(';', ":"),
+            more,
+            numbers: numbers.to_owned(),
+        }
     }
 }
 
 fn value<'a>(block: &'a str, key: &str) -> &'a str {
-    let found = block.lines().find_map(|line| line.trim_start().strip_prefix(key)?.strip_prefix('='));
+    let found = block
+        .lines()
+        .find_map(|line| line.trim_start().strip_prefix(key)?.strip_prefix('='));
     found.unwrap_or_default()
 }
 
@@ -176,9 +206,13 @@ fn value<'a>(block: &'a str, key: &str) -> &'a str {
 fn shown(recipe: &Path) -> String {
     let recipe = fs::read_to_string(recipe).expect("the recipe");
     let lines = recipe.lines().filter_map(|line| line.strip_prefix("#   "));
-    let lines = lines.skip_while(|line| !line.starts_with("define host")).collect::<Vec<_>>();
+    let lines = lines
+        .skip_while(|line| !line.starts_with("define host"))
+        .collect::<Vec<_>>();
     let host = lines.join("\n") + "\n";
-    host.replace("b1.orders.example", "127.0.0.1").replace("-p 9092", "-p 1").replace(":7071", ":1")
+    host.replace("b1.orders.example", "127.0.0.1")
+        .replace("-p 9092", "-p 1")
+        .replace(":7071", ":1")
 }
 
 fn own(which: &str) -> String {
@@ -213,18 +247,32 @@ fn nagios_shows_the_expected_state_for_every_result() {
     for (host, words) in [("mistyped", "--bootstrap-sever"), ("misplaced", "no-such-recording")] {
         let shown = of(host);
         assert_eq!((shown.state, shown.numbers.as_str()), (3, ""), "{shown:?}");
-        assert!(shown.text.starts_with("KRAFT UNKNOWN - ") && shown.text.contains(words), "{shown:?}");
+        assert!(
+            shown.text.starts_with("KRAFT UNKNOWN - ") && shown.text.contains(words),
+            "{shown:?}"
+        );
     }
     // This host runs a live probe, which also tests the quotes and braces in the recipe's comment.
     let silent = of("orders");
-    assert!(silent.state == 2 && silent.text.starts_with("KRAFT CRITICAL - Can't reach any broker: "), "{silent:?}");
+    assert!(
+        silent.state == 2 && silent.text.starts_with("KRAFT CRITICAL - Can't reach any broker: "),
+        "{silent:?}"
+    );
 }
 
 #[test]
 fn readme_command_reports_the_stage_in_nagios() {
     for (phase, state, text) in [
-        ("broker-1-on-kraft", 1, "KRAFT WARNING - simulated: Not yet: 1 of 2 brokers run KRaft."),
-        ("broker-2-on-kraft", 0, "KRAFT OK - simulated: Complete: both brokers run KRaft."),
+        (
+            "broker-1-on-kraft",
+            1,
+            "KRAFT WARNING - simulated: Not yet: 1 of 2 brokers run KRaft.",
+        ),
+        (
+            "broker-2-on-kraft",
+            0,
+            "KRAFT OK - simulated: Complete: both brokers run KRaft.",
+        ),
     ] {
         let held = HeldSimulation::at(phase);
         let command = example("README.md", "## Automation", "text").replace("9092", &held.port());
@@ -232,7 +280,10 @@ fn readme_command_reports_the_stage_in_nagios() {
         let service = "define service {\nuse generic-service\nhost_name b1\nservice_description stage\n\
                        check_command brokers_migrated\ncheck_interval 1\nmax_check_attempts 1\n}\n";
         let services = Nagios::start(&[&command, host, service].concat()).shows();
-        let shown: Vec<_> = services.values().map(|shown| (shown.state, shown.text.as_str())).collect();
+        let shown: Vec<_> = services
+            .values()
+            .map(|shown| (shown.state, shown.text.as_str()))
+            .collect();
         assert_eq!(shown, [(state, text)]);
     }
 }
@@ -243,25 +294,50 @@ fn read_by_perl(numbers: &str) -> String {
          qq(\\n) for Monitoring::Plugin::Performance->parse_perfstring(shift)";
     let mut command = Command::new(on_path("perl"));
     command.args(["-MMonitoring::Plugin::Performance", "-e", READ, numbers]);
-    let Ran { code, stdout, stderr, .. } = Recorded::absent().run(command);
-    assert_eq!((code, stderr.as_str()), (0, ""), "to install missing programs, run: sh tests/install.sh full");
+    let Ran {
+        code, stdout, stderr, ..
+    } = Recorded::absent().run(command);
+    assert_eq!(
+        (code, stderr.as_str()),
+        (0, ""),
+        "to install missing programs, run: sh tests/install.sh full"
+    );
     stdout
 }
 
 #[test]
 fn perl_plugin_library_parses_the_performance_data() {
     for (recorded, expected) in [
-        (COMPLETE, ["brokers_migrated 3 0", "brokers_down 0 0", "voters_lag_max 0 0"]),
-        (NOT_YET, ["brokers_migrated 1 1", "brokers_down 0 0", "voters_lag_max 0 0"]),
-        (BLOCKED, ["brokers_in_migration 1 1", "brokers_down 0 0", "voters_lag_max 0 0"]),
-        (UNKNOWN, ["brokers_migrated 2 1", "brokers_down 1 1", "voters_lag_max 0 0"]),
+        (
+            COMPLETE,
+            ["brokers_migrated 3 0", "brokers_down 0 0", "voters_lag_max 0 0"],
+        ),
+        (
+            NOT_YET,
+            ["brokers_migrated 1 1", "brokers_down 0 0", "voters_lag_max 0 0"],
+        ),
+        (
+            BLOCKED,
+            ["brokers_in_migration 1 1", "brokers_down 0 0", "voters_lag_max 0 0"],
+        ),
+        (
+            UNKNOWN,
+            ["brokers_migrated 2 1", "brokers_down 1 1", "voters_lag_max 0 0"],
+        ),
     ] {
         let numbers = Shown::expected(recorded).numbers;
         let read = read_by_perl(&numbers);
         let lines: Vec<&str> = read.lines().collect();
         let (duration, others) = lines.split_last().expect("numbers");
         assert_eq!(others, expected, "{numbers}");
-        assert!(duration.starts_with("duration ") && duration.ends_with("s 0"), "{duration}");
-        assert_eq!(lines.len(), numbers.split(' ').count(), "the library dropped invalid values: {numbers}");
+        assert!(
+            duration.starts_with("duration ") && duration.ends_with("s 0"),
+            "{duration}"
+        );
+        assert_eq!(
+            lines.len(),
+            numbers.split(' ').count(),
+            "the library dropped invalid values: {numbers}"
+        );
     }
 }

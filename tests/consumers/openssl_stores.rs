@@ -17,7 +17,10 @@ fn folder(name: &str) -> Folder {
 }
 
 fn store(folder: &Folder, password: Option<&str>, key_password: Option<&str>) -> Store {
-    Store { declared: None, ..folder.store("store", password, key_password) }
+    Store {
+        declared: None,
+        ..folder.store("store", password, key_password)
+    }
 }
 
 fn chain(folder: &Folder, keystore: Store) -> Result<Vec<CertificateDer<'static>>, TlsConfigError> {
@@ -26,12 +29,18 @@ fn chain(folder: &Folder, keystore: Store) -> Result<Vec<CertificateDer<'static>
 }
 
 fn certificates(folder: &Folder, name: &str) -> Vec<CertificateDer<'static>> {
-    CertificateDer::pem_file_iter(folder.0.join(name)).expect("a file").map(|it| it.expect("a certificate")).collect()
+    CertificateDer::pem_file_iter(folder.0.join(name))
+        .expect("a file")
+        .map(|it| it.expect("a certificate"))
+        .collect()
 }
 
 fn assert_error(result: Result<impl Sized, TlsConfigError>, property: &str, words: &str) {
     let error = result.err().expect("an error");
-    assert!(error.property == property && error.why.contains(words), "{property}, {words}: {error:?}");
+    assert!(
+        error.property == property && error.why.contains(words),
+        "{property}, {words}: {error:?}"
+    );
     assert!(!error.why.contains(PASSWORD) && !error.why.contains('\n'), "{error:?}");
 }
 
@@ -39,38 +48,75 @@ fn assert_error(result: Result<impl Sized, TlsConfigError>, property: &str, word
 fn pem_keystore_accepts_all_common_key_formats() {
     let folder = folder("pem");
     let expected = Ok(certificates(&folder, "ops.chain"));
-    for cipher in ["-v2 aes-256-cbc", "-v2 aes-128-cbc -v2prf hmacWithSHA1", "-v2 des3", "-scrypt", "-v1 PBE-SHA1-3DES"]
-        .into_iter()
-        .chain(["-v2 aes-192-cbc -v2prf hmacWithSHA512-256", "-v1 PBE-SHA1-2DES"])
+    for cipher in [
+        "-v2 aes-256-cbc",
+        "-v2 aes-128-cbc -v2prf hmacWithSHA1",
+        "-v2 des3",
+        "-scrypt",
+        "-v1 PBE-SHA1-3DES",
+    ]
+    .into_iter()
+    .chain(["-v2 aes-192-cbc -v2prf hmacWithSHA512-256", "-v1 PBE-SHA1-2DES"])
     {
         folder.sh(&format!("encrypt_key {cipher}"));
         let opened = |password, key_password| chain(&folder, store(&folder, password, key_password));
         assert_eq!(opened(None, Some(PASSWORD)), expected, "{cipher}");
         assert_eq!(opened(Some(PASSWORD), None), expected, "{cipher}");
-        assert_error(opened(None, Some("wrong")), "ssl.key.password", "wrong password for the private key");
+        assert_error(
+            opened(None, Some("wrong")),
+            "ssl.key.password",
+            "wrong password for the private key",
+        );
         assert_error(opened(None, None), "ssl.key.password", "required");
     }
     folder.sh("issue rsa root CA:FALSE rsa:2048");
     for (command, certificate) in [
-        ("openssl ec -in ops.key | cat - ops.chain >store; grep 'BEGIN EC PRIVATE' store", "ops.chain"),
-        ("openssl rsa -traditional -in rsa.key | cat - rsa.crt >store; grep 'BEGIN RSA PRIVATE' store", "rsa.crt"),
+        (
+            "openssl ec -in ops.key | cat - ops.chain >store; grep 'BEGIN EC PRIVATE' store",
+            "ops.chain",
+        ),
+        (
+            "openssl rsa -traditional -in rsa.key | cat - rsa.crt >store; grep 'BEGIN RSA PRIVATE' store",
+            "rsa.crt",
+        ),
         // Without extensions, OpenSSL 3.0 creates X.509 version 1.
-        ("openssl x509 -new -subj /CN=ops -key rsa.key -out v1.crt; cat rsa.key v1.crt >store", "v1.crt"),
+        (
+            "openssl x509 -new -subj /CN=ops -key rsa.key -out v1.crt; cat rsa.key v1.crt >store",
+            "v1.crt",
+        ),
     ] {
         folder.sh(command);
-        assert_eq!(chain(&folder, store(&folder, None, None)), Ok(certificates(&folder, certificate)), "{command}");
+        assert_eq!(
+            chain(&folder, store(&folder, None, None)),
+            Ok(certificates(&folder, certificate)),
+            "{command}"
+        );
     }
     folder.sh("openssl rsa -traditional -aes128 -in rsa.key -passout pass:hushhush | cat - rsa.crt >store");
-    assert_error(chain(&folder, store(&folder, None, Some(PASSWORD))), "ssl.keystore.location", "openssl pkcs8 -topk8");
+    assert_error(
+        chain(&folder, store(&folder, None, Some(PASSWORD))),
+        "ssl.keystore.location",
+        "openssl pkcs8 -topk8",
+    );
 }
 
 #[test]
 fn pkcs12_names_the_wrong_or_missing_password() {
     let folder = folder("passwords");
-    for options in ["", "-legacy", "-nomac -certpbe aes-256-cbc", "-certpbe NONE", "-nomac -certpbe NONE"] {
+    for options in [
+        "",
+        "-legacy",
+        "-nomac -certpbe aes-256-cbc",
+        "-certpbe NONE",
+        "-nomac -certpbe NONE",
+    ] {
         folder.sh(&format!("export_p12 ops {options}"));
         let opened = |password, key_password| chain(&folder, store(&folder, password, key_password));
-        assert_eq!(opened(Some(PASSWORD), None), Ok(certificates(&folder, "ops.chain")), "{options}");
+        assert_eq!(
+            opened(Some(PASSWORD), None),
+            Ok(certificates(&folder, "ops.chain")),
+            "{options}"
+        );
         assert!(opened(Some(PASSWORD), Some("unused")).is_ok(), "{options}");
         assert_error(opened(Some("wrong"), None), "ssl.keystore.password", "wrong password");
         assert_error(opened(None, None), "ssl.keystore.password", "required");
@@ -85,14 +131,28 @@ fn pkcs12_without_trust_attributes_is_accepted_with_a_warning() {
     let locked = store(&folder, Some(PASSWORD), None);
     assert!(matches!(warnings(locked.clone()).as_deref(), Ok([one]) if one.contains("Java would trust none")));
     for (kind, count) in [("JKS", 1), ("pkcs12", 1), ("PEM", 2)] {
-        let declared = Store { declared: Some(kind.to_owned()), ..locked.clone() };
+        let declared = Store {
+            declared: Some(kind.to_owned()),
+            ..locked.clone()
+        };
         assert_eq!(warnings(declared).map(|warnings| warnings.len()), Ok(count), "{kind}");
     }
-    assert_error(warnings(store(&folder, Some("wrong"), None)), "ssl.truststore.password", "wrong password");
-    assert_error(warnings(store(&folder, None, None)), "ssl.truststore.password", "required");
+    assert_error(
+        warnings(store(&folder, Some("wrong"), None)),
+        "ssl.truststore.password",
+        "wrong password",
+    );
+    assert_error(
+        warnings(store(&folder, None, None)),
+        "ssl.truststore.password",
+        "required",
+    );
     // As in Java, unencrypted content needs no password, even if the store has a MAC.
     folder.sh("export_p12 root -nokeys -certpbe NONE");
-    assert_eq!(warnings(store(&folder, None, None)).map(|warnings| warnings.len()), Ok(1));
+    assert_eq!(
+        warnings(store(&folder, None, None)).map(|warnings| warnings.len()),
+        Ok(1)
+    );
 }
 
 /// The folder, and a store of each kind. One round keeps the test fast.

@@ -31,17 +31,31 @@ fn the_alerts_fire() {
 fn promtool_accepts_the_metrics() {
     for name in [COMPLETE, BLOCKED, UNKNOWN] {
         let mut promtool = Command::new(prometheus("promtool"));
-        promtool.args(["check", "metrics"]).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        promtool
+            .args(["check", "metrics"])
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped());
         let mut promtool = promtool.spawn().expect("promtool starts");
-        promtool.stdin.take().expect("a pipe").write_all(metrics(name).as_bytes()).expect("promtool reads");
+        promtool
+            .stdin
+            .take()
+            .expect("a pipe")
+            .write_all(metrics(name).as_bytes())
+            .expect("promtool reads");
         let output = promtool.wait_with_output().expect("promtool ends");
-        assert!(output.status.success() && output.stdout.is_empty() && output.stderr.is_empty(), "{output:?}");
+        assert!(
+            output.status.success() && output.stdout.is_empty() && output.stderr.is_empty(),
+            "{output:?}"
+        );
     }
 }
 
 fn metrics(name: &str) -> String {
     let mut command = Command::new(env!("CARGO_BIN_EXE_kraft-check"));
-    command.args(["status", "-o", "prometheus", "--from"]).arg(recording(name));
+    command
+        .args(["status", "-o", "prometheus", "--from"])
+        .arg(recording(name));
     Recorded::absent().run(command).stdout
 }
 
@@ -51,7 +65,9 @@ fn node_exporter_collects_the_file() {
     let file = site.file("kraft-check.prom").display().to_string();
     let status = |flags: &[&str]| {
         let mut command = Command::new(env!("CARGO_BIN_EXE_kraft-check"));
-        command.args(["status", "-q", "-o", &format!("prometheus={file}")]).args(flags);
+        command
+            .args(["status", "-q", "-o", &format!("prometheus={file}")])
+            .args(flags);
         site.run(command)
     };
     let ran = status(&["--from", &recording(UNKNOWN).display().to_string()]);
@@ -83,7 +99,10 @@ fn node_exporter_collects_the_file() {
     let _ = exporter.kill();
     let _ = exporter.wait();
     assert!(collected.contains("node_textfile_scrape_error 0"), "{collected}");
-    for sample in written.lines().filter(|line| !line.starts_with('#') && !line.contains("timestamp")) {
+    for sample in written
+        .lines()
+        .filter(|line| !line.starts_with('#') && !line.contains("timestamp"))
+    {
         assert!(collected.contains(sample), "{sample} is missing in:\n{collected}");
     }
 }

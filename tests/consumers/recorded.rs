@@ -29,7 +29,10 @@ pub(crate) struct Recorded(PathBuf);
 impl Recorded {
     pub(crate) fn probes(recordings: &[&str]) -> Self {
         let recorded = Self::absent();
-        let paths: Vec<String> = recordings.iter().map(|name| recorded.snapshot(name).display().to_string()).collect();
+        let paths: Vec<String> = recordings
+            .iter()
+            .map(|name| recorded.snapshot(name).display().to_string())
+            .collect();
         fs::write(recorded.file("recordings"), paths.join("\n") + "\n").expect("a written file");
         std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_kraft-check"), recorded.file("binary")).expect("a link");
         let program = recorded.file("kraft-check");
@@ -43,7 +46,9 @@ impl Recorded {
             return recording(name);
         }
         let mut health = Command::new(env!("CARGO_BIN_EXE_kraft-check"));
-        health.args(["health", "-b", "127.0.0.1:1", "--snapshot"]).arg(self.file(name));
+        health
+            .args(["health", "-b", "127.0.0.1:1", "--snapshot"])
+            .arg(self.file(name));
         assert_eq!(health.output().expect("kraft-check starts").status.code(), Some(3));
         self.file(name)
     }
@@ -66,7 +71,10 @@ impl Recorded {
     pub(crate) fn run(&self, mut consumer: Command) -> Ran {
         let rest = env::var_os("PATH").expect("PATH is set");
         let path = env::join_paths([self.0.clone()].into_iter().chain(env::split_paths(&rest))).expect("a PATH");
-        Ran::of(&consumer.env("PATH", path).output().expect("the consumer starts"), &self.file("looks"))
+        Ran::of(
+            &consumer.env("PATH", path).output().expect("the consumer starts"),
+            &self.file("looks"),
+        )
     }
 }
 

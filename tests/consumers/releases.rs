@@ -35,15 +35,25 @@ fn settings_are_judged_as_by_the_new_release() {
     for ((old, new), lines) in UPGRADES.iter().zip(lines.chunks(files)) {
         let release = |version| minor(version).expect("a release");
         let refused = lines.iter().filter(|line| line.starts_with("refused")).count();
-        assert!(refused > files / 200, "{old} to {new}: only {refused} of {files} files are refused");
+        assert!(
+            refused > files / 200,
+            "{old} to {new}: only {refused} of {files} files are refused"
+        );
         for line in lines {
             let (verdict, settings) = line.split_once('\t').expect("a verdict and settings");
             if !agrees(verdict == "refused", settings, release(old), release(new)) {
-                differences.entry(*line).or_insert_with(Vec::new).push(format!("{old} to {new}"));
+                differences
+                    .entry(*line)
+                    .or_insert_with(Vec::new)
+                    .push(format!("{old} to {new}"));
             }
         }
     }
-    assert!(differences.is_empty(), "KRAFT_CHECK_TEST_SEED={}: Kafka differs: {differences:#?}", seed());
+    assert!(
+        differences.is_empty(),
+        "KRAFT_CHECK_TEST_SEED={}: Kafka differs: {differences:#?}",
+        seed()
+    );
 }
 
 fn agrees(is_refused: bool, settings: &str, old: Minor, new: Minor) -> bool {
@@ -53,8 +63,17 @@ fn agrees(is_refused: bool, settings: &str, old: Minor, new: Minor) -> bool {
     };
     let properties: Vec<_> = settings.split('\t').map(parse).collect();
     let sources = vec![STATIC_BROKER_CONFIG; properties.len()];
-    let configs = Configs { id: 1, sources, properties, is_whole: true, ..Configs::default() };
-    let effects: Vec<Effect> = changes(&configs, old, new).into_iter().map(|change| change.effect).collect();
+    let configs = Configs {
+        id: 1,
+        sources,
+        properties,
+        is_whole: true,
+        ..Configs::default()
+    };
+    let effects: Vec<Effect> = changes(&configs, old, new)
+        .into_iter()
+        .map(|change| change.effect)
+        .collect();
     // A hidden value is left to a person.
     effects.contains(&Effect::Refused) == is_refused || is_refused && effects.contains(&Effect::Unreadable)
 }
@@ -73,6 +92,9 @@ fn by_kafka(count: u32) -> String {
         .args(UPGRADES.map(|(old, new)| format!("{old}-{new}")))
         .output()
         .expect("java starts");
-    assert!(output.status.success(), "install the jars with: sh tests/install.sh full\n{output:?}");
+    assert!(
+        output.status.success(),
+        "install the jars with: sh tests/install.sh full\n{output:?}"
+    );
     String::from_utf8(output.stdout).expect("UTF-8")
 }

@@ -29,11 +29,16 @@ const ZOOKEEPER: &str = "broker.id=1\nzookeeper.connect=zk1:2181,zk2:2181/kafka\
 const STATIC: &str = "controller.listener.names=CONTROLLER,SPARE\ncontroller.quorum.voters=7@c1:9093,8@c2:9093\n";
 const DYNAMIC: &str = "controller.listener.names=CONTROLLER\ncontroller.quorum.bootstrap.servers=c1:9093,c2:9093\n";
 
-const WITH_ZOOKEEPER: [&[&str]; 2] =
-    [&[BROKER, ZOOKEEPER], &[BROKER, ZOOKEEPER, STATIC, "zookeeper.metadata.migration.enable=true"]];
+const WITH_ZOOKEEPER: [&[&str]; 2] = [
+    &[BROKER, ZOOKEEPER],
+    &[BROKER, ZOOKEEPER, STATIC, "zookeeper.metadata.migration.enable=true"],
+];
 const WITH_KRAFT: [&[&str]; 3] = [
     &[BROKER, DYNAMIC, "process.roles=broker\nnode.id=1"],
-    &[STATIC, "process.roles=controller\nnode.id=7\nlisteners=CONTROLLER://:9093,SPARE://:9096"],
+    &[
+        STATIC,
+        "process.roles=controller\nnode.id=7\nlisteners=CONTROLLER://:9093,SPARE://:9096",
+    ],
     &[
         DYNAMIC,
         "process.roles=broker,controller\nnode.id=7\nlisteners=IN://c1:9092,CONTROLLER://c1:9093\n",
@@ -54,10 +59,17 @@ fn files_are_judged_as_by_kafka_4() {
 fn compare(version: &str, kinds: &[&[&str]]) {
     let mut chance = Rng::with_seed(seed());
     let mut files = BTreeMap::new();
-    for good in
-        kinds.iter().cycle().take(cases(FILES * 5).max(FILES) as usize).map(|parts| COMMON.to_owned() + &parts.concat())
+    for good in kinds
+        .iter()
+        .cycle()
+        .take(cases(FILES * 5).max(FILES) as usize)
+        .map(|parts| COMMON.to_owned() + &parts.concat())
     {
-        let (name, file) = if chance.u8(..3) == 0 { add_value(&good, &mut chance) } else { change(&good, &mut chance) };
+        let (name, file) = if chance.u8(..3) == 0 {
+            add_value(&good, &mut chance)
+        } else {
+            change(&good, &mut chance)
+        };
         files.insert(file, name);
     }
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("files-{version}"));
@@ -71,11 +83,27 @@ fn compare(version: &str, kinds: &[&[&str]]) {
         }
     }
     let accepted = by_kafka.iter().filter(|refusal| refusal.is_none()).count();
-    assert!((files.len() / 4..files.len() * 3 / 4).contains(&accepted), "Kafka accepts {accepted} of {}", files.len());
-    println!("{version}: {} files, {accepted} accepted by Kafka, of which we refuse {stricter:#?}", files.len());
-    assert!(missed.is_empty(), "KRAFT_CHECK_TEST_SEED={}: only Kafka refuses {missed:#?}", seed());
+    assert!(
+        (files.len() / 4..files.len() * 3 / 4).contains(&accepted),
+        "Kafka accepts {accepted} of {}",
+        files.len()
+    );
+    println!(
+        "{version}: {} files, {accepted} accepted by Kafka, of which we refuse {stricter:#?}",
+        files.len()
+    );
+    assert!(
+        missed.is_empty(),
+        "KRAFT_CHECK_TEST_SEED={}: only Kafka refuses {missed:#?}",
+        seed()
+    );
     // The parser also accepts some files with which the node exits later.
-    assert!(stricter.len() * 50 <= accepted, "KRAFT_CHECK_TEST_SEED={}: {} are refused", seed(), stricter.len());
+    assert!(
+        stricter.len() * 50 <= accepted,
+        "KRAFT_CHECK_TEST_SEED={}: {} are refused",
+        seed(),
+        stricter.len()
+    );
 }
 
 /// No node responds, so only the lines decide.
@@ -86,15 +114,31 @@ fn objection(file: &str, version: &str) -> Option<String> {
         changed: settings.lines.iter().map(|line| line.name.clone()).collect(),
         loses_rights: false,
     });
-    let trial = Some(Box::new(Trial { id, settings, since_start, ..Trial::default() }));
+    let trial = Some(Box::new(Trial {
+        id,
+        settings,
+        since_start,
+        ..Trial::default()
+    }));
     let snapshot = Snapshot {
-        probes: vec![Probe { trial, ..Probe::default() }],
+        probes: vec![Probe {
+            trial,
+            ..Probe::default()
+        }],
         depth: Depth::Health,
         expected: Expected::default(),
         metric_names: Vec::new(),
     };
-    let arguments = Arguments { nodes: vec![Subject::Broker(id)], to: version.parse().ok(), member: None };
+    let arguments = Arguments {
+        nodes: vec![Subject::Broker(id)],
+        to: version.parse().ok(),
+        member: None,
+    };
     let report = ask(&restart::GATE, &arguments, &snapshot);
-    let finding = report.findings.into_iter().find(|it| it.id == "file-is-valid").expect("the check of the lines");
+    let finding = report
+        .findings
+        .into_iter()
+        .find(|it| it.id == "file-is-valid")
+        .expect("the check of the lines");
     (finding.status != FindingStatus::Pass).then_some(finding.text)
 }

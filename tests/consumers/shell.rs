@@ -38,7 +38,10 @@ impl HeldSimulation {
             .expect("the binary starts");
         let began = Instant::now();
         while !folder.join("kraft-check.toml").exists() {
-            assert!(began.elapsed() < Duration::from_mins(1), "the rehearsal never reached {phase}");
+            assert!(
+                began.elapsed() < Duration::from_mins(1),
+                "the rehearsal never reached {phase}"
+            );
             sleep(Duration::from_millis(20));
         }
         Self { folder, rehearsal }
@@ -56,7 +59,12 @@ impl HeldSimulation {
     fn run(&self, line: &str) -> Output {
         let own = Path::new(KRAFT_CHECK).parent().expect("a folder").display();
         let path = format!("{own}:{}", std::env::var("PATH").unwrap_or_default());
-        Command::new("sh").args(["-c", line]).env("PATH", path).current_dir(&self.folder).output().expect("sh starts")
+        Command::new("sh")
+            .args(["-c", line])
+            .env("PATH", path)
+            .current_dir(&self.folder)
+            .output()
+            .expect("sh starts")
     }
 }
 
@@ -72,7 +80,11 @@ impl Drop for HeldSimulation {
 fn next_command_runs_after_a_successful_wait() {
     let held = HeldSimulation::at("broker-2-on-kraft");
     let ran = held.run("kraft-check wait brokers-migrated --health --interval 100ms -q && echo next");
-    assert_eq!((ran.status.code(), String::from_utf8_lossy(&ran.stdout).as_ref()), (Some(0), "next\n"), "{ran:?}");
+    assert_eq!(
+        (ran.status.code(), String::from_utf8_lossy(&ran.stdout).as_ref()),
+        (Some(0), "next\n"),
+        "{ran:?}"
+    );
 }
 
 #[test]
@@ -85,7 +97,9 @@ fn next_command_does_not_run_after_a_failed_wait() {
         ("finalized --interval soon", 64),
         ("finalized --config no-such-file.toml", 78),
     ] {
-        let ran = held.run(&format!("kraft-check wait {arguments} --samples 2 --interval 100ms && echo next"));
+        let ran = held.run(&format!(
+            "kraft-check wait {arguments} --samples 2 --interval 100ms && echo next"
+        ));
         let said = String::from_utf8_lossy(&ran.stdout);
         assert_eq!(ran.status.code(), Some(code), "{arguments}: {said}");
         assert!(!said.contains("next\n"), "{arguments}: {said}");
@@ -101,8 +115,14 @@ fn readme_script_continues_only_after_the_stage() {
         let timeout = if code == 0 { "1m" } else { "2s" };
         let script = script.replace("./next-step", "echo next").replace("30m", timeout);
         // Without the config file, the address in the script is all that kraft-check knows.
-        let ran = held.run(&format!("export KRAFT_CHECK_CONFIG=/dev/null KRAFT_CHECK_INTERVAL=100ms\n{script}"));
+        let ran = held.run(&format!(
+            "export KRAFT_CHECK_CONFIG=/dev/null KRAFT_CHECK_INTERVAL=100ms\n{script}"
+        ));
         let stdout = String::from_utf8_lossy(&ran.stdout);
-        assert_eq!((ran.status.code(), stdout.ends_with("next\n")), (Some(code), code == 0), "{ran:?}");
+        assert_eq!(
+            (ran.status.code(), stdout.ends_with("next\n")),
+            (Some(code), code == 0),
+            "{ran:?}"
+        );
     }
 }

@@ -38,7 +38,9 @@ impl Folder {
     /// Runs shell commands with the functions of `stores.sh`.
     pub(crate) fn sh(&self, commands: &str) {
         let mut sh = Command::new("sh");
-        sh.arg("-c").arg(format!(". \"$0\"; {commands}")).arg(project("tests/consumers/stores.sh"));
+        sh.arg("-c")
+            .arg(format!(". \"$0\"; {commands}"))
+            .arg(project("tests/consumers/stores.sh"));
         let ran = sh.current_dir(&self.0).output().expect("sh starts");
         assert!(ran.status.success(), "{commands}: {ran:?}");
     }
@@ -46,9 +48,19 @@ impl Folder {
     /// Splits `args` at spaces and adds the store password.
     fn keytool(&self, args: &str) -> Vec<u8> {
         let mut keytool = Command::new(on_path("keytool"));
-        keytool.current_dir(&self.0).arg("-J-XX:TieredStopAtLevel=1").args(args.split_whitespace());
-        let ran = keytool.args(["-storepass", PASSWORD, "-noprompt"]).output().expect("keytool");
-        assert!(ran.status.success(), "keytool {args}: {}", String::from_utf8_lossy(&ran.stdout));
+        keytool
+            .current_dir(&self.0)
+            .arg("-J-XX:TieredStopAtLevel=1")
+            .args(args.split_whitespace());
+        let ran = keytool
+            .args(["-storepass", PASSWORD, "-noprompt"])
+            .output()
+            .expect("keytool");
+        assert!(
+            ran.status.success(),
+            "keytool {args}: {}",
+            String::from_utf8_lossy(&ran.stdout)
+        );
         ran.stdout
     }
 
@@ -57,9 +69,15 @@ impl Folder {
     fn fill(&self) -> [CertificateDer<'static>; 3] {
         let usual = "-keyalg EC -groupname secp256r1 -validity 9 -storetype JKS";
         let own = format!("-keypass {KEY_PASSWORD}");
-        self.keytool(&format!("-genkeypair -alias root -dname CN=Root -ext bc=ca:true -keystore root.store {usual}"));
-        self.keytool(&format!("-genkeypair -alias below -dname CN=Below -keystore below.store {usual}"));
-        self.keytool(&format!("-genkeypair -alias node -dname CN=node -keystore node.store {usual} {own}"));
+        self.keytool(&format!(
+            "-genkeypair -alias root -dname CN=Root -ext bc=ca:true -keystore root.store {usual}"
+        ));
+        self.keytool(&format!(
+            "-genkeypair -alias below -dname CN=Below -keystore below.store {usual}"
+        ));
+        self.keytool(&format!(
+            "-genkeypair -alias node -dname CN=node -keystore node.store {usual} {own}"
+        ));
         self.keytool("-exportcert -alias root -keystore root.store -file root.pem -rfc");
         self.sign("root", "below", "-ext bc=ca:true", "");
         self.sign("below", "node", &format!("-ext san=dns:{HOST}"), &own);
@@ -71,13 +89,21 @@ impl Folder {
 
     /// Signs the certificate of `whose` with the key of `by` and imports the chain.
     fn sign(&self, by: &str, whose: &str, ext: &str, own: &str) {
-        self.keytool(&format!("-certreq -alias {whose} -keystore {whose}.store -file {whose}.csr {own}"));
+        self.keytool(&format!(
+            "-certreq -alias {whose} -keystore {whose}.store -file {whose}.csr {own}"
+        ));
         let files = format!("-infile {whose}.csr -outfile {whose}.pem -rfc");
         self.keytool(&format!("-gencert -alias {by} -keystore {by}.store {files} {ext}"));
         let above: &[&str] = if by == "root" { &["root"] } else { &["below", "root"] };
-        let reply: String = [whose].iter().chain(above).map(|name| self.text(&format!("{name}.pem"))).collect();
+        let reply: String = [whose]
+            .iter()
+            .chain(above)
+            .map(|name| self.text(&format!("{name}.pem")))
+            .collect();
         fs::write(self.0.join("reply.pem"), reply).expect("a file");
-        self.keytool(&format!("-importcert -alias {whose} -keystore {whose}.store -file reply.pem {own}"));
+        self.keytool(&format!(
+            "-importcert -alias {whose} -keystore {whose}.store -file reply.pem {own}"
+        ));
     }
 
     fn convert(&self, from: &str, to: &str, args: &str) {
@@ -124,7 +150,10 @@ fn configured(truststore: Store, keystore: Option<Store>) -> Result<ClientConfig
 
 pub(crate) fn own(config: &ClientConfig) -> Arc<CertifiedKey> {
     let schemes = [SignatureScheme::ECDSA_NISTP256_SHA256];
-    config.client_auth_cert_resolver.resolve(&[], &schemes).expect("a certificate")
+    config
+        .client_auth_cert_resolver
+        .resolve(&[], &schemes)
+        .expect("a certificate")
 }
 
 /// Runs an in-memory TLS handshake with a node that has this certificate.
@@ -132,7 +161,10 @@ fn shake_hands(config: ClientConfig, node: CertifiedKey) -> Result<(), rustls::E
     let mut shown = ResolvesServerCertUsingSni::new();
     shown.add(HOST, node).expect("a certificate of this name");
     let server = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()));
-    let server = server.with_safe_default_protocol_versions().expect("versions").with_no_client_auth();
+    let server = server
+        .with_safe_default_protocol_versions()
+        .expect("versions")
+        .with_no_client_auth();
     let mut server = ServerConnection::new(Arc::new(server.with_cert_resolver(Arc::new(shown))))?;
     let mut client = ClientConnection::new(Arc::new(config), ServerName::try_from(HOST).expect("a name"))?;
     while client.is_handshaking() {
@@ -186,7 +218,11 @@ fn keytool_pkcs12_opens_in_current_and_legacy_format() {
         let keystore = folder.store("node.store", Some(PASSWORD), None);
         let config = configured(truststore(Some(PASSWORD)), Some(keystore)).expect("stores");
         assert_eq!(own(&config).cert, chain, "{kind}");
-        assert_eq!(shake_hands(config.clone(), own(&config).as_ref().clone()), Ok(()), "{kind}");
+        assert_eq!(
+            shake_hands(config.clone(), own(&config).as_ref().clone()),
+            Ok(()),
+            "{kind}"
+        );
         // Without a password Java ignores encrypted certificates.
         for password in [Some("wrong"), None] {
             let refused = configured(truststore(password), None).expect_err("an error for a wrong or missing password");
@@ -213,7 +249,9 @@ fn refused_property(is_keystore: bool, change: impl FnOnce(&mut Store)) -> Optio
     let mut truststore = JKS.0.store("trust.store", Some(PASSWORD), None);
     let mut keystore = JKS.0.store("node.store", Some(PASSWORD), Some(KEY_PASSWORD));
     change(if is_keystore { &mut keystore } else { &mut truststore });
-    client_config(&settings(truststore, Some(keystore))).err().map(|error| error.property.to_string())
+    client_config(&settings(truststore, Some(keystore)))
+        .err()
+        .map(|error| error.property.to_string())
 }
 
 proptest! {

@@ -31,7 +31,10 @@ struct Lab {
 impl Lab {
     fn new(name: &str) -> Self {
         let is_installed = Path::new(BOUNCY_CASTLE).is_file();
-        assert!(is_installed, "Bouncy Castle is missing; install it with: sh tests/install.sh full");
+        assert!(
+            is_installed,
+            "Bouncy Castle is missing; install it with: sh tests/install.sh full"
+        );
         on_path("pk12util");
         let folder = Folder::new(name);
         folder.sh("authorities");
@@ -73,7 +76,9 @@ impl Lab {
 
     /// Returns the port.
     fn listen(&mut self, node: &str, properties: &str) -> u16 {
-        self.configure(&format!("ssl.keystore.type=PEM ssl.keystore.location={node}.pem {properties}"));
+        self.configure(&format!(
+            "ssl.keystore.type=PEM ssl.keystore.location={node}.pem {properties}"
+        ));
         let port = self.ask("listen tls.properties");
         port.parse().expect(&port)
     }
@@ -87,12 +92,21 @@ impl Lab {
     fn user_of_kraft_check(&mut self, properties: &str, port: u16) -> (String, String) {
         self.configure(properties);
         let output = Command::new(env!("CARGO_BIN_EXE_kraft-check"))
-            .args(["doctor", "--command-config", "tls.properties", "-b", &format!("127.0.0.1:{port}")])
+            .args([
+                "doctor",
+                "--command-config",
+                "tls.properties",
+                "-b",
+                &format!("127.0.0.1:{port}"),
+            ])
             .current_dir(&self.folder.0)
             .env_clear()
             .output()
             .expect("the binary starts");
-        (self.ask("user"), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
+        (
+            self.ask("user"),
+            String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned(),
+        )
     }
 
     fn assert_same_user(&mut self, case: &str, properties: &str, port: u16, user: &str) {
@@ -120,17 +134,26 @@ impl Drop for Lab {
 const KEYSTORES: &[(&str, &str)] = &[
     ("add_key ops PKCS12", ""),
     ("add_key ops PKCS12 -J-Dkeystore.pkcs12.legacy", ""),
-    ("add_key ops JKS -srcalias ops -destkeypass hushhush-key", "ssl.key.password=hushhush-key"),
+    (
+        "add_key ops JKS -srcalias ops -destkeypass hushhush-key",
+        "ssl.key.password=hushhush-key",
+    ),
     ("export_p12 ops", ""),
     ("export_p12 ops -legacy", ""),
-    ("export_p12 ops -legacy -certpbe PBE-SHA1-RC2-128 -keypbe PBE-SHA1-RC2-128", ""),
+    (
+        "export_p12 ops -legacy -certpbe PBE-SHA1-RC2-128 -keypbe PBE-SHA1-RC2-128",
+        "",
+    ),
     ("export_p12 ops -nomac -certpbe NONE -keypbe PBE-SHA1-3DES", ""),
     ("export_p12 ops -macalg sha512 -keypbe aes-128-cbc -iter 1", ""),
     ("export_p12 ops -passout pass:", "ssl.keystore.password="),
     ("export_p12 ops -legacy -passout pass:", "ssl.keystore.password="),
     ("issue ops2 root CA:FALSE rsa:2048; export_p12 ops2", ""),
     // The earlier certificate of the issuer comes first.
-    ("cat ops.key ops.crt below1.crt below2.crt root.crt >renewed.pem; export_p12 renewed", ""),
+    (
+        "cat ops.key ops.crt below1.crt below2.crt root.crt >renewed.pem; export_p12 renewed",
+        "",
+    ),
     ("export_with_nss", ""),
     ("write bouncy-castle", ""),
     ("write cert-manager", ""),
@@ -149,9 +172,17 @@ fn keystores_log_in_the_same_user_as_in_java() {
         lab.assert_same_user(command, &format!("{KEYSTORE} {properties}"), port, USER);
     }
     lab.make("encrypt_key -v1 PBE-SHA1-3DES");
-    lab.assert_same_user("encrypted PEM", &format!("{PEM_KEYSTORE} ssl.key.password=hushhush"), port, USER);
+    lab.assert_same_user(
+        "encrypted PEM",
+        &format!("{PEM_KEYSTORE} ssl.key.password=hushhush"),
+        port,
+        USER,
+    );
     let foreign = lab.listen("node", "ssl.truststore.location=foreign.crt");
-    for command in ["add_key guest JKS; add_key ops JKS", "add_key ops PKCS12; add_key guest PKCS12"] {
+    for command in [
+        "add_key guest JKS; add_key ops JKS",
+        "add_key ops PKCS12; add_key guest PKCS12",
+    ] {
         lab.make(command);
         lab.assert_same_user(command, KEYSTORE, port, USER);
         lab.assert_same_user(command, KEYSTORE, foreign, "CN=guest");
@@ -169,9 +200,17 @@ fn truststores_trust_the_same_nodes_as_in_java() {
         ("write cert-manager", TRUSTSTORE, port),
         ("write key-password", TRUSTSTORE, port),
         ("add_trusted foreign JKS; add_key lonely JKS", TRUSTSTORE, self_signed),
-        ("add_trusted foreign PKCS12; add_key lonely PKCS12", TRUSTSTORE, self_signed),
+        (
+            "add_trusted foreign PKCS12; add_key lonely PKCS12",
+            TRUSTSTORE,
+            self_signed,
+        ),
         ("openssl storeutl root.crt >store", PEM_TRUSTSTORE, port),
-        ("openssl x509 -in root.crt -trustout -addtrust serverAuth -out store", PEM_TRUSTSTORE, port),
+        (
+            "openssl x509 -in root.crt -trustout -addtrust serverAuth -out store",
+            PEM_TRUSTSTORE,
+            port,
+        ),
     ] {
         lab.make(command);
         lab.assert_same_user(command, &format!("{OWN_KEY} {properties}"), port, USER);
@@ -192,17 +231,40 @@ fn unsupported_stores_are_named_and_the_suggested_command_converts_them() {
     let pem_trust = format!("{OWN_KEY} {PEM_TRUSTSTORE}");
     for (command, properties, words, afterwards) in [
         ("add_key ops JCEKS", KEYSTORE, "is a JCEKS store", &converted),
-        ("export_p12 ops -legacy -certpbe PBE-SHA1-RC4-128", KEYSTORE, "encryption (RC4)", &converted),
-        ("export_p12 ops -legacy -keypbe PBE-MD5-DES", KEYSTORE, "encryption (DES)", &converted),
+        (
+            "export_p12 ops -legacy -certpbe PBE-SHA1-RC4-128",
+            KEYSTORE,
+            "encryption (RC4)",
+            &converted,
+        ),
+        (
+            "export_p12 ops -legacy -keypbe PBE-MD5-DES",
+            KEYSTORE,
+            "encryption (DES)",
+            &converted,
+        ),
         ("write bcfks", KEYSTORE, "is a BCFKS store", &converted),
-        ("encrypt_key -v1 PBE-SHA1-RC4-40 -provider legacy -provider default", &pem_key, "encryption (RC4)", &pem_key),
-        ("openssl x509 -in root.crt -outform der -out store", &pem_trust, "is a DER certificate", &pem_trust),
+        (
+            "encrypt_key -v1 PBE-SHA1-RC4-40 -provider legacy -provider default",
+            &pem_key,
+            "encryption (RC4)",
+            &pem_key,
+        ),
+        (
+            "openssl x509 -in root.crt -outform der -out store",
+            &pem_trust,
+            "is a DER certificate",
+            &pem_trust,
+        ),
     ] {
         lab.make(command);
         let printed = lab.assert_refused(command, properties, port, words);
         let (_, advice) = printed.split_once("convert it with ").expect("a command");
         let advice = advice.lines().next().unwrap_or_default().trim_end_matches('.');
-        let advice = advice.replace("STORE", "store").replace("FILE", "store").replace("BC_FIPS_JAR", BOUNCY_CASTLE);
+        let advice = advice
+            .replace("STORE", "store")
+            .replace("FILE", "store")
+            .replace("BC_FIPS_JAR", BOUNCY_CASTLE);
         // The provider without FIPS has the same code for this format.
         let advice = advice.replace("jcajce.provider.BouncyCastleFips", "jce.provider.BouncyCastle");
         lab.folder.sh(&match advice.split(' ').nth(1) {
@@ -224,7 +286,12 @@ fn unsupported_keys_and_ciphers_are_named() {
     let mut lab = Lab::new("keys");
     let cbc = "ssl.cipher.suites=TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA256";
     for (authority, node, properties, words) in [
-        ("rsa:1024", "''", "", "the certificate's issuer has an RSA key with 1024 bits"),
+        (
+            "rsa:1024",
+            "''",
+            "",
+            "the certificate's issuer has an RSA key with 1024 bits",
+        ),
         ("''", "rsa:1536", "", "the certificate has an RSA key with 1536 bits"),
         (P521, "''", "", "signed with a P-521 key"),
         (P521, "'' -sha512", "", "P-521"),
@@ -234,7 +301,10 @@ fn unsupported_keys_and_ciphers_are_named() {
     ] {
         let command = format!("issue old old CA:TRUE {authority}; issue node2 old CA:FALSE {node}");
         lab.make(&command);
-        let (port, client) = (lab.listen("node2", properties), format!("{OWN_KEY} ssl.truststore.location=old.crt"));
+        let (port, client) = (
+            lab.listen("node2", properties),
+            format!("{OWN_KEY} ssl.truststore.location=old.crt"),
+        );
         assert_eq!(lab.user_of_java(&client, port), USER, "{command}");
         lab.assert_refused(&command, &client, port, words);
     }
@@ -242,6 +312,11 @@ fn unsupported_keys_and_ciphers_are_named() {
     for key in [P521, "rsa:1024"] {
         lab.make(&format!("issue ops2 root CA:FALSE {key}; export_p12 ops2"));
         assert_eq!(lab.user_of_java(KEYSTORE, port), USER, "{key}");
-        lab.assert_refused(key, KEYSTORE, port, "no supported private key (RSA with 2048, 3072 or 4096 bits, P-256");
+        lab.assert_refused(
+            key,
+            KEYSTORE,
+            port,
+            "no supported private key (RSA with 2048, 3072 or 4096 bits, P-256",
+        );
     }
 }

@@ -34,13 +34,20 @@ fn show(name: &str, bytes: &[u8]) -> CommandResult {
 
 fuzz_target!(|bytes: &[u8]| {
     // TOML never starts with `{`.
-    let name = if bytes.starts_with(b"{") { "config.json" } else { "config.toml" };
+    let name = if bytes.starts_with(b"{") {
+        "config.json"
+    } else {
+        "config.toml"
+    };
     let shown = show(name, bytes);
     // A file can select an output format that `config` doesn't support.
     let result = format!("{shown:?}");
     let judges_nothing =
         shown.exit.code == USAGE.code && [NO_VERDICT, ONE_DOCUMENT].iter().any(|it| result.contains(it));
-    assert!([COMPLETE.code, CONFIG.code].contains(&shown.exit.code) || judges_nothing, "{shown:?}");
+    assert!(
+        [COMPLETE.code, CONFIG.code].contains(&shown.exit.code) || judges_nothing,
+        "{shown:?}"
+    );
     // What precedes an @ in a URL is masked, because it can be a password. The mask then reads as a user, which is refused.
     let has_masked_url = shown.stdout.contains("://***@");
     if shown.exit.code == COMPLETE.code && shown.format == Format::Human && !has_masked_url {
@@ -48,7 +55,10 @@ fuzz_target!(|bytes: &[u8]| {
         // The first line and the origin after each value contain the file name.
         let settings = |shown: &CommandResult| {
             let lines = shown.stdout.lines().skip(1);
-            lines.filter_map(|line| line.rsplit_once(" # ")).map(|(setting, _)| setting.to_owned()).collect::<Vec<_>>()
+            lines
+                .filter_map(|line| line.rsplit_once(" # "))
+                .map(|(setting, _)| setting.to_owned())
+                .collect::<Vec<_>>()
         };
         assert!(settings(&shown) == settings(&again), "{shown:?}, then {again:?}");
     }

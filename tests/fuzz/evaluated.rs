@@ -12,17 +12,33 @@ use kraft_check::render::{Format, Style, render};
 use kraft_check::report::Report;
 use serde::de::IgnoredAny;
 
-const EVERYTHING: Style = Style { findings: true, times: true, coloured: false, one_line: false, width: None };
+const EVERYTHING: Style = Style {
+    findings: true,
+    times: true,
+    coloured: false,
+    one_line: false,
+    width: None,
+};
 /// Old receivers of plugin output read at most this many bytes.
 const NAGIOS_MAX: usize = 4096;
 const NODES: [Subject; 2] = [Subject::Broker(1), Subject::Controller(3001)];
 
 pub(crate) fn judge(snapshot: &Snapshot) {
-    for report in evaluate_stages(snapshot).into_iter().chain([status(snapshot, Some(Duration::ZERO))]) {
+    for report in evaluate_stages(snapshot)
+        .into_iter()
+        .chain([status(snapshot, Some(Duration::ZERO))])
+    {
         say(&report);
     }
     for (stage, node) in STAGES.iter().zip(NODES.iter().cycle()) {
-        say(&evaluate_with(stage, Options { only: Some(*node), with_health: false }, snapshot));
+        say(&evaluate_with(
+            stage,
+            Options {
+                only: Some(*node),
+                with_health: false,
+            },
+            snapshot,
+        ));
     }
     // The result doesn't matter, but the call must return.
     let _ = confirmation_delay(snapshot);

@@ -16,7 +16,10 @@ use support::apis::{Api, CORRELATION_ID, all};
 /// By the first two bytes of the input.
 static RESPONSES: LazyLock<Vec<([u8; 2], Api)>> = LazyLock::new(|| {
     let byte = |number: i16| u8::try_from(number).expect("a small number");
-    all().into_iter().map(|api| ([byte(api.key), byte(api.version)], api)).collect()
+    all()
+        .into_iter()
+        .map(|api| ([byte(api.key), byte(api.version)], api))
+        .collect()
 });
 
 fuzz_target!(init: write_seeds(), |bytes: &[u8]| -> Corpus {
@@ -31,12 +34,17 @@ fuzz_target!(init: write_seeds(), |bytes: &[u8]| -> Corpus {
 
 /// Writes seeds for every API and version. Recordings of real nodes only cover some versions.
 fn write_seeds() {
-    let Some(folder) = env::var_os("FUZZ_SEEDS").map(PathBuf::from) else { return };
+    let Some(folder) = env::var_os("FUZZ_SEEDS").map(PathBuf::from) else {
+        return;
+    };
     for (head, api) in RESPONSES.iter() {
         for numbers in [&[][..], &[1], &[1, 2, 3, 4]] {
             let seed = [&head[..], &api.make(numbers)[4..]].concat();
-            fs::write(folder.join(format!("made-{}-{}-{}", api.name, api.version, numbers.len())), seed)
-                .expect("a seed");
+            fs::write(
+                folder.join(format!("made-{}-{}-{}", api.name, api.version, numbers.len())),
+                seed,
+            )
+            .expect("a seed");
         }
     }
 }

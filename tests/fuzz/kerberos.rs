@@ -20,10 +20,23 @@ use libfuzzer_sys::fuzz_target;
 const LINE_MAX: usize = 1_000;
 
 fuzz_target!(|bytes: &[u8]| {
-    let (user, server) = (Principal::new(&["probe"], "LAB.TEST"), Principal::new(&["kafka", "b1"], "LAB.TEST"));
+    let (user, server) = (
+        Principal::new(&["probe"], "LAB.TEST"),
+        Principal::new(&["kafka", "b1"], "LAB.TEST"),
+    );
     let mut principals = vec![user.clone()];
-    principals.extend(keytab::read(bytes).unwrap_or_default().into_iter().map(|entry| entry.principal));
-    principals.extend(ticket_cache::read(bytes).unwrap_or_default().into_iter().map(|ticket| ticket.client));
+    principals.extend(
+        keytab::read(bytes)
+            .unwrap_or_default()
+            .into_iter()
+            .map(|entry| entry.principal),
+    );
+    principals.extend(
+        ticket_cache::read(bytes)
+            .unwrap_or_default()
+            .into_iter()
+            .map(|ticket| ticket.client),
+    );
     let key = Key::new(EncryptionType::Aes256Sha1.number(), &[7; 32]).expect("32 bytes");
     for kind in [AS_REP, TGS_REP] {
         match KdcResponse::read(bytes, kind) {
@@ -37,12 +50,26 @@ fuzz_target!(|bytes: &[u8]| {
             None => {}
         }
     }
-    let ticket = Ticket { client: user, server, key, ends: SystemTime::now(), encoded: bytes.to_vec() };
+    let ticket = Ticket {
+        client: user,
+        server,
+        key,
+        ends: SystemTime::now(),
+        encoded: bytes.to_vec(),
+    };
     let (context, _) = Context::start(&ticket).expect("a first message");
     assert!(context.answer(bytes).is_err(), "an invented answer");
     let mut conf = Krb5Conf::default();
-    if conf.add(Path::new("krb5.conf"), &String::from_utf8_lossy(bytes), &mut |_, _| Ok(())).is_ok() {
+    if conf
+        .add(Path::new("krb5.conf"), &String::from_utf8_lossy(bytes), &mut |_, _| {
+            Ok(())
+        })
+        .is_ok()
+    {
         let _ = (conf.kdcs("LAB.TEST"), conf.realm_of("b1.lab.test"));
-        assert!(!conf.realms_between("LAB.TEST", "FAR.TEST").contains(&"LAB.TEST"), "a path in a circle");
+        assert!(
+            !conf.realms_between("LAB.TEST", "FAR.TEST").contains(&"LAB.TEST"),
+            "a path in a circle"
+        );
     }
 });

@@ -30,7 +30,9 @@ fuzz_target!(init: { write_seeds(); read_long_logs() }, |bytes: &[u8]| -> Corpus
 fn read_all(bytes: &mut [u8]) -> usize {
     let (mut left, mut whole) = (bytes, 0);
     while let Ok(Some(size)) = batch_size(left) {
-        let Some((one, rest)) = left.split_at_mut_checked(size) else { break };
+        let Some((one, rest)) = left.split_at_mut_checked(size) else {
+            break;
+        };
         let crc = crc32c::crc32c(&one[CRC_FROM..]);
         one[CRC_AT..CRC_FROM].copy_from_slice(&crc.to_be_bytes());
         whole += usize::from(read(one));
@@ -54,7 +56,13 @@ fn read(bytes: &[u8]) -> bool {
         }
     }
     for record in kept {
-        let written = encode_batch(own.base_offset, own.leader_epoch, own.max_timestamp, from_ref(&record), LEVEL);
+        let written = encode_batch(
+            own.base_offset,
+            own.leader_epoch,
+            own.max_timestamp,
+            from_ref(&record),
+            LEVEL,
+        );
         let again = Batch::read(&written).expect("what is written can be read");
         let raw = again.records().next().expect("one record").expect("a record");
         assert_eq!(Record::read(&again, &raw), Ok(record));
@@ -63,7 +71,12 @@ fn read(bytes: &[u8]) -> bool {
 }
 
 fn records() -> [Vec<Record>; 4] {
-    let place = RecordEndpoint { name: "PLAINTEXT".to_owned(), host: "h".to_owned(), port: 9092, security_protocol: 0 };
+    let place = RecordEndpoint {
+        name: "PLAINTEXT".to_owned(),
+        host: "h".to_owned(),
+        port: 9092,
+        security_protocol: 0,
+    };
     let features = || vec![("metadata.version".to_owned(), 1, LEVEL)];
     let broker = RegisterBroker {
         id: 1,
@@ -82,12 +95,24 @@ fn records() -> [Vec<Record>; 4] {
         in_controlled_shutdown: Some(true),
         log_dirs: vec![[7; 16]],
     };
-    let controller =
-        RegisterController { id: 3001, endpoints: vec![place], features: features(), ..RegisterController::default() };
+    let controller = RegisterController {
+        id: 3001,
+        endpoints: vec![place],
+        features: features(),
+        ..RegisterController::default()
+    };
     let name = "metadata.version".to_owned();
     [
-        vec![Record::BeginTransaction, Record::FeatureLevel { name, level: LEVEL }, Record::ZkMigrationState(2)],
-        vec![Record::RegisterBroker(broker), Record::BrokerRegistrationChange(change), Record::NoOp],
+        vec![
+            Record::BeginTransaction,
+            Record::FeatureLevel { name, level: LEVEL },
+            Record::ZkMigrationState(2),
+        ],
+        vec![
+            Record::RegisterBroker(broker),
+            Record::BrokerRegistrationChange(change),
+            Record::NoOp,
+        ],
         vec![
             Record::RegisterController(controller),
             Record::UnregisterBroker { id: 1, epoch: 7 },
@@ -116,11 +141,24 @@ fn read_long_logs() {
     for records in records() {
         let template = encode_batch(0, 1, 1, &records[..1], LEVEL);
         let own = Batch::read(&template).expect("a batch");
-        let value = own.records().next().expect("one record").expect("a record").value.expect("a value");
+        let value = own
+            .records()
+            .next()
+            .expect("one record")
+            .expect("a record")
+            .value
+            .expect("a value");
         let bytes = long(value, own.is_control);
         let own = Batch::read(&bytes).expect("a batch");
-        let read = own.records().filter(|raw| Record::read(&own, raw.as_ref().expect("a record")).is_ok()).count();
-        assert_eq!(read, if own.is_control { 0 } else { own.count as usize }, "a control record needs a key");
+        let read = own
+            .records()
+            .filter(|raw| Record::read(&own, raw.as_ref().expect("a record")).is_ok())
+            .count();
+        assert_eq!(
+            read,
+            if own.is_control { 0 } else { own.count as usize },
+            "a control record needs a key"
+        );
     }
 }
 
@@ -166,9 +204,13 @@ fn zigzag(value: u64) -> Vec<u8> {
 
 /// Writes seeds that cover every record type.
 fn write_seeds() {
-    let Some(folder) = env::var_os("FUZZ_SEEDS").map(PathBuf::from) else { return };
-    let all: Vec<Vec<u8>> =
-        records().iter().map(|records| encode_batch(5, 1, 1_700_000_000_000, records, LEVEL)).collect();
+    let Some(folder) = env::var_os("FUZZ_SEEDS").map(PathBuf::from) else {
+        return;
+    };
+    let all: Vec<Vec<u8>> = records()
+        .iter()
+        .map(|records| encode_batch(5, 1, 1_700_000_000_000, records, LEVEL))
+        .collect();
     for (seed, number) in all.iter().chain([&all.concat()]).zip(0..) {
         fs::write(folder.join(format!("made-{number}")), seed).expect("a seed");
     }

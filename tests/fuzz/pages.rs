@@ -60,12 +60,19 @@ fn snapshot() -> Snapshot {
         labels: vec![("what".to_owned(), "state".to_owned())],
     };
     let cluster = recording::read(CLUSTER).expect("a recording");
-    Snapshot { metric_names: vec![own], ..cluster }
+    Snapshot {
+        metric_names: vec![own],
+        ..cluster
+    }
 }
 
 /// Runs a probe that only reads the metrics endpoint.
 fn read(text: &str, metric_names: &[MetricName]) -> Vec<Scrape> {
-    let url = if text.trim_start().starts_with('[') { AGENT } else { METRICS };
+    let url = if text.trim_start().starts_with('[') {
+        AGENT
+    } else {
+        METRICS
+    };
     let plan = Plan {
         depth: Depth::Stage,
         broker_metrics_url: None,
@@ -90,15 +97,29 @@ fn read(text: &str, metric_names: &[MetricName]) -> Vec<Scrape> {
         concurrency: 1,
     };
     let network = Arc::new(ConnectionPool::new(OnePage(text.to_owned())));
-    RUNTIME.with(|runtime| runtime.block_on(async { probe(&network, &plan, Instant::now() + IN_TIME).await }).scrapes)
+    RUNTIME.with(|runtime| {
+        runtime
+            .block_on(async { probe(&network, &plan, Instant::now() + IN_TIME).await })
+            .scrapes
+    })
 }
 
 fuzz_target!(|bytes: &[u8]| -> Corpus {
     // Responses that aren't UTF-8 are rejected earlier.
-    let Ok(text) = from_utf8(bytes) else { return Corpus::Reject };
+    let Ok(text) = from_utf8(bytes) else {
+        return Corpus::Reject;
+    };
     SNAPSHOT.with_borrow_mut(|snapshot| {
         let scrapes = read(text, &snapshot.metric_names);
-        let [Scrape { metrics: Response { result: Ok(scrape), .. }, .. }] = scrapes.as_slice() else { return };
+        let [
+            Scrape {
+                metrics: Response { result: Ok(scrape), .. },
+                ..
+            },
+        ] = scrapes.as_slice()
+        else {
+            return;
+        };
         for sample in &scrape.samples {
             assert!(sample.value.parse::<f64>().is_ok(), "{sample:?} is no number");
         }

@@ -12,7 +12,9 @@ use libfuzzer_sys::{Corpus, fuzz_target};
 
 fuzz_target!(|bytes: &[u8]| -> Corpus {
     // Recordings are read as strings.
-    let Ok(text) = from_utf8(bytes) else { return Corpus::Reject };
+    let Ok(text) = from_utf8(bytes) else {
+        return Corpus::Reject;
+    };
     if let Ok(snapshot) = recording::read(text) {
         let written = recording::write(&snapshot);
         let again = recording::read(&written).expect("what is written can be read");

@@ -16,7 +16,12 @@ const LINE_MAX: usize = 400;
 
 fuzz_target!(|bytes: &[u8]| {
     for password in [None, Some(Secret::new(PASSWORD))] {
-        let store = Store { bytes: bytes.to_vec(), declared: None, password: password.clone(), key_password: password };
+        let store = Store {
+            bytes: bytes.to_vec(),
+            declared: None,
+            password: password.clone(),
+            key_password: password,
+        };
         let settings = TlsSettings {
             truststore: Some(store.clone()),
             keystore: None,
@@ -26,7 +31,10 @@ fuzz_target!(|bytes: &[u8]| {
             observations: Observations::default(),
         };
         let trusted = client_config(&settings);
-        let shown = client_config(&TlsSettings { keystore: Some(store), ..settings });
+        let shown = client_config(&TlsSettings {
+            keystore: Some(store),
+            ..settings
+        });
         for lines in [trusted, shown].map(|made| made.map_or_else(|error| vec![error.why], |(_, warnings)| warnings)) {
             for line in lines {
                 let is_line = !line.is_empty() && line.len() <= LINE_MAX && !line.contains(char::is_control);

@@ -22,7 +22,14 @@ const POLL: Duration = Duration::from_millis(50);
 #[ignore = "a further migration, so only the release tier runs it"]
 fn playbook_migrates_to_kraft_and_stops_if_a_broker_stays_down() {
     let kafka = Distribution::fetch(KAFKA);
-    let mut cluster = Cluster::start(&kafka, Shape { brokers: 2, topics: true, ..SMALLEST });
+    let mut cluster = Cluster::start(
+        &kafka,
+        Shape {
+            brokers: 2,
+            topics: true,
+            ..SMALLEST
+        },
+    );
     cluster.provision_controllers();
     let nodes = nodes(&cluster);
     prepare(&nodes);
@@ -37,17 +44,28 @@ fn playbook_migrates_to_kraft_and_stops_if_a_broker_stays_down() {
         "the properties file belongs to broker 2"
     );
     preview_shows_every_host_and_changes_none(&cluster, brokers);
-    assert_eq!(play(&mut cluster, brokers, "brokers-in-migration", None), (true, vec![1, 2]));
+    assert_eq!(
+        play(&mut cluster, brokers, "brokers-in-migration", None),
+        (true, vec![1, 2])
+    );
     assert_eq!(
         play(&mut cluster, brokers, "brokers-migrated", Some(1)),
         (false, vec![1]),
         "broker 2 must not be restarted"
     );
     cluster.start_again(1);
-    assert_eq!(play(&mut cluster, brokers, "brokers-migrated", None), (true, vec![2]), "broker 1 already runs KRaft");
+    assert_eq!(
+        play(&mut cluster, brokers, "brokers-migrated", None),
+        (true, vec![2]),
+        "broker 1 already runs KRaft"
+    );
     assert_eq!(play(&mut cluster, controllers, "finalized", None), (true, vec![3001]));
     assert_eq!(ask("finalized", &whole(&cluster))["exit_code"], 0);
-    assert_eq!(owners(&nodes), owners_before, "the properties files have another owner, mode or place");
+    assert_eq!(
+        owners(&nodes),
+        owners_before,
+        "the properties files have another owner, mode or place"
+    );
 
     crate::harness::ask::create_placed_topics(cluster.endpoint(1), &[("solo".to_owned(), vec![vec![2]], None)])
         .expect("a topic");
@@ -59,16 +77,26 @@ fn playbook_migrates_to_kraft_and_stops_if_a_broker_stays_down() {
     );
     assert_eq!(play(&mut cluster, brokers, "restart", None), (true, vec![1, 2]));
     let log = output(&cluster);
-    assert!(log.contains("While broker 2 is down, clients can't read or write solo"), "{log}");
+    assert!(
+        log.contains("While broker 2 is down, clients can't read or write solo"),
+        "{log}"
+    );
 }
 
 fn preview_shows_every_host_and_changes_none(cluster: &Cluster, nodes: &[(i32, PathBuf)]) {
-    let files =
-        || nodes.iter().map(|(_, it)| fs::read(it.join("server.properties")).expect("a file")).collect::<Vec<_>>();
+    let files = || {
+        nodes
+            .iter()
+            .map(|(_, it)| fs::read(it.join("server.properties")).expect("a file"))
+            .collect::<Vec<_>>()
+    };
     let before = files();
     for is_on_host in [true, false] {
         let variables = serde_json::json!({ "kraft_stage": "brokers-in-migration", "kraft_try_on_host": is_on_host });
-        let status = playbook(cluster, nodes, &variables).args(["--check", "--diff"]).status().expect("a status");
+        let status = playbook(cluster, nodes, &variables)
+            .args(["--check", "--diff"])
+            .status()
+            .expect("a status");
         let log = output(cluster);
         let previews = log.matches(r#""name": "zookeeper.metadata.migration.enable""#).count();
         assert!(status.success() && previews == nodes.len(), "{log}");
@@ -121,7 +149,9 @@ pub(crate) fn install_collection(cluster: &Cluster) {
 }
 
 pub(crate) fn start_playbook(cluster: &Cluster, nodes: &[(i32, PathBuf)], variables: &serde_json::Value) -> Child {
-    playbook(cluster, nodes, variables).spawn().expect("ansible-playbook starts")
+    playbook(cluster, nodes, variables)
+        .spawn()
+        .expect("ansible-playbook starts")
 }
 
 fn playbook(cluster: &Cluster, nodes: &[(i32, PathBuf)], variables: &serde_json::Value) -> Command {
@@ -168,6 +198,10 @@ fn hosts(nodes: &[(i32, PathBuf)]) -> String {
         (format!("{kind}-{id}"), variables)
     };
     let hosts: serde_json::Map<_, _> = nodes.iter().map(host).collect();
-    let group = if nodes[0].0 < 3001 { "kafka_brokers" } else { "kafka_controllers" };
+    let group = if nodes[0].0 < 3001 {
+        "kafka_brokers"
+    } else {
+        "kafka_controllers"
+    };
     serde_json::json!({ group: { "hosts": hosts } }).to_string()
 }

@@ -58,17 +58,27 @@ fn sidecars_migrate_two_brokers_at_once() {
                         if output.stdout != previous {
                             print!("{}", String::from_utf8_lossy(&output.stdout));
                         }
-                        assert!(matches!(output.status.code(), Some(0..=3 | 124)), "node {id}: {output:?}");
+                        assert!(
+                            matches!(output.status.code(), Some(0..=3 | 124)),
+                            "node {id}: {output:?}"
+                        );
                         previous = output.stdout;
                         sleep(PAUSE);
                     }
                 });
             }
-            hosts.serve_until(|| nodes.iter().all(|(_, folder)| folder.join("linked.properties.done").exists()));
+            hosts.serve_until(|| {
+                nodes
+                    .iter()
+                    .all(|(_, folder)| folder.join("linked.properties.done").exists())
+            });
         });
         for (id, folder) in &nodes {
             let output = sidecar(*id, folder, &["--no-such-flag".to_owned()]);
-            assert!(output.status.success(), "a side-car that is done must not run kraft-check: {output:?}");
+            assert!(
+                output.status.success(),
+                "a side-car that is done must not run kraft-check: {output:?}"
+            );
         }
     });
 }
@@ -89,13 +99,21 @@ fn playbook_migrates_two_brokers_at_once() {
             let variables = json!({ "kraft_stage": stage, "kraft_at_once": at_once, "kraft_timeout": "2m" });
             let mut playbook = start_playbook(hosts.cluster, nodes, &variables);
             hosts.serve_until(|| playbook.try_wait().expect("a child can be waited for").is_some());
-            assert!(playbook.wait().expect("an exit status").success(), "{}", output(hosts.cluster));
+            assert!(
+                playbook.wait().expect("an exit status").success(),
+                "{}",
+                output(hosts.cluster)
+            );
         }
     });
 }
 
 fn migrate_under_load(migrate: impl FnOnce(&mut Hosts<'_>)) {
-    let shape = Shape { brokers: 6, racks: &["a", "b", "c"], ..SMALLEST };
+    let shape = Shape {
+        brokers: 6,
+        racks: &["a", "b", "c"],
+        ..SMALLEST
+    };
     let mut cluster = Cluster::start(&Distribution::fetch(KAFKA), shape);
     let controller = ask::metadata(cluster.endpoint(1)).expect("metadata").controller_id.0;
     ask::create_topic_with(cluster.endpoint(controller), "orders", PARTITIONS, 3, Some(2)).expect("a topic");
@@ -121,16 +139,32 @@ fn migrate_under_load(migrate: impl FnOnce(&mut Hosts<'_>)) {
         drop(end);
         load.join().expect("no panic")
     });
-    let Hosts { mut restarts, pairs, began, .. } = hosts;
+    let Hosts {
+        mut restarts,
+        pairs,
+        began,
+        ..
+    } = hosts;
     let records: usize = written.acknowledged.values().map(Vec::len).sum();
-    println!("{:.0?}: restarts {restarts:?}, down together {pairs:?}", began.elapsed());
+    println!(
+        "{:.0?}: restarts {restarts:?}, down together {pairs:?}",
+        began.elapsed()
+    );
     println!("{records} records, slowest write {:.1?}", written.slowest);
     restarts.sort_unstable();
-    assert_eq!(restarts, [1, 1, 2, 2, 3, 3, 4, 4, 5, 5, 6, 6, 3001], "each broker twice, the controller once");
+    assert_eq!(
+        restarts,
+        [1, 1, 2, 2, 3, 3, 4, 4, 5, 5, 6, 6, 3001],
+        "each broker twice, the controller once"
+    );
     assert!(!pairs.is_empty(), "two brokers were never down together");
     await_success(&cluster, &["stage", "finalized", "--health"]);
     assert_eq!(writer.take_failures(), Vec::<String>::new());
-    assert_eq!(written.acknowledged.len(), 24, "every partition of both topics has records");
+    assert_eq!(
+        written.acknowledged.len(),
+        24,
+        "every partition of both topics has records"
+    );
     assert_eq!(writer.count_lost(&written), 0);
 }
 
@@ -150,8 +184,17 @@ struct Hosts<'a> {
 impl Hosts<'_> {
     fn serve_until(&mut self, mut is_finished: impl FnMut() -> bool) {
         while !is_finished() {
-            assert!(self.began.elapsed() < PATIENCE, "{:#}", run(&["status"], &whole(self.cluster)));
-            assert_eq!(self.writer.take_failures(), Vec::<String>::new(), "after the restarts {:?}", self.restarts);
+            assert!(
+                self.began.elapsed() < PATIENCE,
+                "{:#}",
+                run(&["status"], &whole(self.cluster))
+            );
+            assert_eq!(
+                self.writer.take_failures(),
+                Vec::<String>::new(),
+                "after the restarts {:?}",
+                self.restarts
+            );
             let requests = self.nodes.iter().filter(|(_, folder)| command(folder).is_some());
             let requests: Vec<(i32, PathBuf)> = requests.cloned().collect();
             for (id, _) in &requests {
@@ -176,7 +219,10 @@ impl Hosts<'_> {
         let metadata = self.metadata();
         for partition in ask::partitions(&metadata) {
             let replicas = ask::ids(&partition.replica_nodes);
-            assert!(down.iter().filter(|id| replicas.contains(id)).count() < 2, "{down:?} share {partition:?}");
+            assert!(
+                down.iter().filter(|id| replicas.contains(id)).count() < 2,
+                "{down:?} share {partition:?}"
+            );
         }
         self.cluster.stop(id);
         self.stopped.insert(id, Instant::now());
@@ -196,13 +242,21 @@ impl Hosts<'_> {
         self.stopped.remove(&id);
         let starts_metadata_migration = self.restarts.len() == BROKERS && self.stopped.is_empty();
         if starts_metadata_migration && self.cluster.free_stuck_leaders() {
-            println!("no gate allowed this restart, so these failures don't count: {:?}", self.writer.take_failures());
+            println!(
+                "no gate allowed this restart, so these failures don't count: {:?}",
+                self.writer.take_failures()
+            );
         }
     }
 
     fn metadata(&self) -> MetadataResponse {
-        let answers = self.cluster.broker_ids().filter_map(|id| ask::metadata(self.cluster.endpoint(id)).ok());
-        answers.max_by_key(|metadata| metadata.topics.len()).expect("a running broker")
+        let answers = self
+            .cluster
+            .broker_ids()
+            .filter_map(|id| ask::metadata(self.cluster.endpoint(id)).ok());
+        answers
+            .max_by_key(|metadata| metadata.topics.len())
+            .expect("a running broker")
     }
 }
 

@@ -64,7 +64,15 @@ const BACK_AND_AGAIN: &[Expected] = &[
 fn rollback_to_zookeeper_and_second_migration() {
     let kafka = Distribution::fetch(KAFKA);
     let mut walk = PhaseTable::along("back", BACK_AND_AGAIN, whole);
-    let mut cluster = Cluster::start(&kafka, Shape { brokers: 2, controllers: 1, topics: true, ..SMALLEST });
+    let mut cluster = Cluster::start(
+        &kafka,
+        Shape {
+            brokers: 2,
+            controllers: 1,
+            topics: true,
+            ..SMALLEST
+        },
+    );
     cluster.provision_controllers();
     cluster.restart_brokers(BrokerMode::Migration);
     cluster.await_state(MIGRATION);

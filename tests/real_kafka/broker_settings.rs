@@ -35,8 +35,14 @@ fn restart_node(lab: &mut Lab, id: i32) {
 }
 
 fn warnings(answer: &Value, id: &str) -> Vec<String> {
-    let warnings = answer["warnings"].as_array().expect("a list").iter().filter(|it| it["id"] == id);
-    warnings.map(|it| it["message"].as_str().expect("a text").to_owned()).collect()
+    let warnings = answer["warnings"]
+        .as_array()
+        .expect("a list")
+        .iter()
+        .filter(|it| it["id"] == id);
+    warnings
+        .map(|it| it["message"].as_str().expect("a text").to_owned())
+        .collect()
 }
 
 /// Adds the lines of the configuration, and those that the text names.
@@ -51,7 +57,11 @@ fn add_lines(lab: &Lab, action: &Value) {
 fn has_dropped_settings(lab: &Lab) -> Result<Value, String> {
     let answer = lab.ask("health");
     let has_dropped = ids(&answer["problems"]) == ["dynamic-settings-applied"];
-    if has_dropped { Ok(answer["next_actions"][0].clone()) } else { Err(format!("{answer:#}")) }
+    if has_dropped {
+        Ok(answer["next_actions"][0].clone())
+    } else {
+        Err(format!("{answer:#}"))
+    }
 }
 
 /// The broker restarts in spite of the gate, which proves that Kafka refuses each of these thread counts.
@@ -95,7 +105,11 @@ fn every_refused_thread_count_is_found_before_and_after_the_restart() {
 fn broker_keeps_its_dynamic_settings_with_the_printed_lines() {
     let mut lab = Lab::on_kraft(&Distribution::fetch(KAFKA), &[1], &[9], Quorum::Static);
     let spellings = "log.cleanup.policy=[compact, delete],log.preallocate=FALSE,log.cleaner.min.cleanable.ratio=.40";
-    configure(&lab, ALL_BROKERS, &format!("{RETENTION},{spellings},num.replica.fetchers=2"));
+    configure(
+        &lab,
+        ALL_BROKERS,
+        &format!("{RETENTION},{spellings},num.replica.fetchers=2"),
+    );
     configure(
         &lab,
         BROKER_1,
@@ -111,11 +125,22 @@ fn broker_keeps_its_dynamic_settings_with_the_printed_lines() {
     configure(&lab, BROKER_1, &format!("{of_listener}=8"));
     configure(&lab, ALL_BROKERS, "num.io.threads=4");
     let cure = lab.until(GATE, 2)["next_actions"][0].clone();
-    assert_eq!(cure["config"]["set"], json!({ "num.io.threads": "16", of_listener: "8" }));
-    assert_eq!(ids(&lab.until("gate upgrade --to 4.0", 2)["problems"]), ["dynamic-settings-kept"]);
+    assert_eq!(
+        cure["config"]["set"],
+        json!({ "num.io.threads": "16", of_listener: "8" })
+    );
+    assert_eq!(
+        ids(&lab.until("gate upgrade --to 4.0", 2)["problems"]),
+        ["dynamic-settings-kept"]
+    );
     add_lines(&lab, &cure);
     let open = lab.until(&format!("{GATE} --accept dynamic-settings-kept"), 0);
-    assert!(warnings(&open, "dynamic-settings-unconfirmed").concat().contains(of_listener), "{open:#}");
+    assert!(
+        warnings(&open, "dynamic-settings-unconfirmed")
+            .concat()
+            .contains(of_listener),
+        "{open:#}"
+    );
     restart_node(&mut lab, 1);
     lab.until("gate upgrade --to 4.0", 0);
 
@@ -135,13 +160,28 @@ fn broker_moves_to_kraft_with_its_dynamic_settings() {
         tools::run(&kafka, &cluster, &alter(cluster.any_broker(), ALL_BROKERS, settings));
     }
     let advertised = format!("PLAINTEXT://localhost:{}", cluster.any_broker().port());
-    tools::run(&kafka, &cluster, &alter(cluster.any_broker(), BROKER_1, &format!("advertised.listeners={advertised}")));
+    tools::run(
+        &kafka,
+        &cluster,
+        &alter(
+            cluster.any_broker(),
+            BROKER_1,
+            &format!("advertised.listeners={advertised}"),
+        ),
+    );
     let lines = json!({ "advertised.listeners": advertised, "num.replica.fetchers": "4" });
     let has_lines = |answer: &Value| answer["exit_code"] == 2 && answer["next_actions"][0]["config"]["set"] == lines;
     until(&cluster, &["gate", "brokers-migrated"], has_lines);
-    assert!(asked(&cluster, &["gate", "restart", "--only", "1"]).status.success(), "ZooKeeper mode accepts them");
+    assert!(
+        asked(&cluster, &["gate", "restart", "--only", "1"]).status.success(),
+        "ZooKeeper mode accepts them"
+    );
 
-    let open = until(&cluster, &["gate", "brokers-migrated", "--accept=dynamic-settings-kept"], is_yes);
+    let open = until(
+        &cluster,
+        &["gate", "brokers-migrated", "--accept=dynamic-settings-kept"],
+        is_yes,
+    );
     restart(&mut cluster, &open["next_actions"][0]);
     until(&cluster, &["gate", "finalized"], is_yes);
 }
@@ -159,20 +199,37 @@ fn clients_work_after_the_settings_in_the_warnings() {
     assert_eq!(texts.len(), 3, "{texts:?}");
     let alone = format!("health --only broker/1 -o json -b {}", lab.broker(1));
     let alone = kraft_check(&alone.split(' ').map(ToOwned::to_owned).collect::<Vec<_>>());
-    assert_eq!(warnings(&serde_json::from_slice(&alone.stdout).expect("a report"), "too-few-brokers").len(), 3);
+    assert_eq!(
+        warnings(
+            &serde_json::from_slice(&alone.stdout).expect("a report"),
+            "too-few-brokers"
+        )
+        .len(),
+        3
+    );
     assert!(ask::create_topic(lab.broker(1), "orders", 1, -1).is_err());
 
     let outside = lab.ports.take_local();
     for id in [1, 2] {
-        let lines = texts.iter().flat_map(|text| text.split(' ')).filter(|word| word.contains('='));
+        let lines = texts
+            .iter()
+            .flat_map(|text| text.split(' '))
+            .filter(|word| word.contains('='));
         lines.for_each(|line| lab.append(id, line.trim_end_matches('.')));
         let (own, bound) = (format!("PLAINTEXT://{}", lab.broker(id)), lab.ports.take_local());
-        let controller = if id == 1 { format!(",CONTROLLER://{}", lab.controller(1)) } else { String::new() };
+        let controller = if id == 1 {
+            format!(",CONTROLLER://{}", lab.controller(1))
+        } else {
+            String::new()
+        };
         lab.append(
             id,
             &format!("listeners={own},OUT://{bound}{controller}\nadvertised.listeners={own},OUT://{outside}"),
         );
-        lab.append(id, "listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,OUT:PLAINTEXT");
+        lab.append(
+            id,
+            "listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,OUT:PLAINTEXT",
+        );
         restart_node(&mut lab, id);
     }
     let healthy = lab.until("health", 0);
@@ -182,12 +239,26 @@ fn clients_work_after_the_settings_in_the_warnings() {
     ask::create_topic(lab.broker(1), "orders", 1, -1).expect("a topic with default settings");
     lab.eventually(|| lab.write("orders").then_some(()).ok_or_else(|| "no leader".to_owned()));
     let mut consumer = kafka.java(128);
-    consumer.arg("-cp").arg(kafka.class_path()).arg("org.apache.kafka.tools.consumer.ConsoleConsumer");
-    consumer.args(["--topic", "orders", "--from-beginning", "--max-messages", "1", "--timeout-ms", "60000"]);
+    consumer
+        .arg("-cp")
+        .arg(kafka.class_path())
+        .arg("org.apache.kafka.tools.consumer.ConsoleConsumer");
+    consumer.args([
+        "--topic",
+        "orders",
+        "--from-beginning",
+        "--max-messages",
+        "1",
+        "--timeout-ms",
+        "60000",
+    ]);
     let output = run(consumer.args(["--bootstrap-server", &lab.broker(1).to_string()]));
     assert!(output.contains("Processed a total of 1 messages"), "{output}");
     let mut producer = kafka.java(128);
-    producer.arg("-cp").arg(kafka.class_path()).arg("org.apache.kafka.tools.ProducerPerformance");
+    producer
+        .arg("-cp")
+        .arg(kafka.class_path())
+        .arg("org.apache.kafka.tools.ProducerPerformance");
     producer.args("--topic orders --num-records 1 --throughput -1 --record-size 1 --transactional-id t".split(' '));
     let output = run(producer.args(["--bootstrap-server", &lab.broker(1).to_string()]));
     // The record of the transaction, and its commit marker.
@@ -205,29 +276,50 @@ fn topics_can_be_changed_after_the_upgrade() {
     let mut cluster = Cluster::born_in_kraft(&kafka_3, SMALLEST);
     let server = cluster.any_broker();
     let topics = [
-        ("old", "message.format.version=3.0-IV1,message.downconversion.enable=true"),
-        ("strict", "message.timestamp.difference.max.ms=60000,message.timestamp.before.max.ms=5000"),
+        (
+            "old",
+            "message.format.version=3.0-IV1,message.downconversion.enable=true",
+        ),
+        (
+            "strict",
+            "message.timestamp.difference.max.ms=60000,message.timestamp.before.max.ms=5000",
+        ),
     ];
     for (topic, settings) in topics {
         ask::create_topic(server, topic, 1, 1).expect("a topic");
-        tools::run(&kafka_3, &cluster, &alter(server, &format!("topics --entity-name {topic}"), settings));
+        tools::run(
+            &kafka_3,
+            &cluster,
+            &alter(server, &format!("topics --entity-name {topic}"), settings),
+        );
     }
     let gate = ["gate", "upgrade", "--to", "4.0.2"];
     let blocked = until(&cluster, &gate, |answer| answer["exit_code"] == 2);
     assert_eq!(ids(&blocked["problems"]), ["topic-settings-known"]);
     run_commands(&kafka_3, &cluster, &blocked["next_actions"][0]);
-    assert_eq!(warnings(&until(&cluster, &gate, is_yes), "third-party-plugins"), [""; 0]);
+    assert_eq!(
+        warnings(&until(&cluster, &gate, is_yes), "third-party-plugins"),
+        [""; 0]
+    );
 
     for id in [3001, 1] {
         cluster.set_software(id, &kafka_4);
         cluster.restart_edited(id, ToOwned::to_owned);
     }
     for (topic, _) in topics {
-        tools::run(&kafka_4, &cluster, &alter(server, &format!("topics --entity-name {topic}"), "retention.ms=1000"));
+        tools::run(
+            &kafka_4,
+            &cluster,
+            &alter(server, &format!("topics --entity-name {topic}"), "retention.ms=1000"),
+        );
     }
     let describe = format!("kafka-configs.sh --bootstrap-server {server} --describe --topic strict");
     for limit in ["before.max.ms=5000", "after.max.ms=60000"] {
-        tools::run(&kafka_4, &cluster, &format!("{describe} | grep message.timestamp.{limit}"));
+        tools::run(
+            &kafka_4,
+            &cluster,
+            &format!("{describe} | grep message.timestamp.{limit}"),
+        );
     }
 }
 
@@ -239,19 +331,38 @@ fn old_zookeeper_and_plugins_are_named_before_the_upgrade() {
     let mut lab = Lab::on_zookeeper(&kafka, 1, &[1], "sasl.login.class=java.lang.Object\n");
     let open = lab.until("gate upgrade --to 3.9", 0);
     assert_eq!(warnings(&open, "old-zookeeper"), [""; 0]);
-    assert!(warnings(&open, "third-party-plugins").concat().contains("java.lang.Object"), "{open:#}");
+    assert!(
+        warnings(&open, "third-party-plugins")
+            .concat()
+            .contains("java.lang.Object"),
+        "{open:#}"
+    );
 
     // Kafka 2.0 comes with ZooKeeper 3.4.
-    let download = Command::new("sh").current_dir(env!("CARGO_MANIFEST_DIR")).args(["tests/jars.sh", "2.0.1"]).status();
+    let download = Command::new("sh")
+        .current_dir(env!("CARGO_MANIFEST_DIR"))
+        .args(["tests/jars.sh", "2.0.1"])
+        .status();
     assert!(download.expect("a shell").success());
-    let (address, file) = (lab.ports.take_local(), lab.file(1).with_file_name("zookeeper.properties"));
+    let (address, file) = (
+        lab.ports.take_local(),
+        lab.file(1).with_file_name("zookeeper.properties"),
+    );
     let data = file.with_extension("data").display().to_string();
-    let lines = format!("dataDir={data}\nclientPortAddress=127.0.0.1\nclientPort={}\ntickTime=1000\n", address.port());
+    let lines = format!(
+        "dataDir={data}\nclientPortAddress=127.0.0.1\nclientPort={}\ntickTime=1000\n",
+        address.port()
+    );
     fs::write(&file, &lines).expect("a written file");
     let start_zookeeper = |jars: &str| {
         let mut java = kafka.java(128);
-        java.arg("-cp").arg(kafka.class_path().display().to_string().replace("jars-2.8.2", jars));
-        java.args(["-Dzookeeper.jmx.log4j.disable=true", "org.apache.zookeeper.server.ZooKeeperServerMain"]).arg(&file);
+        java.arg("-cp")
+            .arg(kafka.class_path().display().to_string().replace("jars-2.8.2", jars));
+        java.args([
+            "-Dzookeeper.jmx.log4j.disable=true",
+            "org.apache.zookeeper.server.ZooKeeperServerMain",
+        ])
+        .arg(&file);
         Jvm::start(java, &file.with_extension("log"))
     };
     let zookeeper = start_zookeeper("jars-2.0.1");
@@ -269,7 +380,10 @@ fn old_zookeeper_and_plugins_are_named_before_the_upgrade() {
     lab.configure(1, &json!({ "set": {}, "rename": {}, "remove": ["sasl.login.class"] }));
     restart_node(&mut lab, 1);
     let open = lab.until("gate upgrade 3.9", 0);
-    assert_eq!([warnings(&open, "old-zookeeper"), warnings(&open, "third-party-plugins")].concat(), [""; 0]);
+    assert_eq!(
+        [warnings(&open, "old-zookeeper"), warnings(&open, "third-party-plugins")].concat(),
+        [""; 0]
+    );
     lab.configure(1, &open["next_actions"][0]["config"]);
     lab.install(1, &Distribution::fetch(KAFKA));
     restart_node(&mut lab, 1);

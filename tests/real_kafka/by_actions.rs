@@ -27,7 +27,14 @@ const PATIENCE: Duration = Duration::from_mins(2);
 #[test]
 fn advice_followed_literally_finalizes_the_migration() {
     let kafka = Distribution::fetch(KAFKA);
-    let shape = Shape { brokers: 3, controllers: 3, topics: true, authorizer: true, settings: true, ..SMALLEST };
+    let shape = Shape {
+        brokers: 3,
+        controllers: 3,
+        topics: true,
+        authorizer: true,
+        settings: true,
+        ..SMALLEST
+    };
     let mut cluster = Cluster::start(&kafka, shape);
     let produced = topics(&cluster);
     assert!(!produced.is_empty());
@@ -38,17 +45,31 @@ fn advice_followed_literally_finalizes_the_migration() {
     let before = settings::observe(&kafka, &cluster, "before");
     println!("{before:#?}");
     let actions = provisioning(&cluster);
-    let is_forgotten =
-        |line: &&str| ["delete.topic.enable", "num.partitions"].iter().any(|name| line.starts_with(name));
+    let is_forgotten = |line: &&str| {
+        ["delete.topic.enable", "num.partitions"]
+            .iter()
+            .any(|name| line.starts_with(name))
+    };
     cluster.provision_controllers_with(|id, data| {
         let file = settings::printed_file(&actions, id, data);
-        if id == 3003 { file.lines().filter(|line| !is_forgotten(line)).collect::<Vec<_>>().join("\n") } else { file }
+        if id == 3003 {
+            file.lines()
+                .filter(|line| !is_forgotten(line))
+                .collect::<Vec<_>>()
+                .join("\n")
+        } else {
+            file
+        }
     });
     let output = asked(&cluster, &["gate", "brokers-in-migration", "-o", "json"]);
     let document: Value = serde_json::from_slice(&output.stdout).expect("one document");
     assert_eq!(output.status.code(), Some(2), "{document:#}");
     let action = &document["next_actions"][0];
-    assert_eq!(action["config"]["set"], json!({"delete.topic.enable": "false", "num.partitions": "6"}), "{action:#}");
+    assert_eq!(
+        action["config"]["set"],
+        json!({"delete.topic.enable": "false", "num.partitions": "6"}),
+        "{action:#}"
+    );
     assert_eq!(restart(&mut cluster, action), 3003);
 
     let mut restarts = Vec::new();
@@ -56,11 +77,18 @@ fn advice_followed_literally_finalizes_the_migration() {
         restarts.push(restart(&mut cluster, &action));
         if restarts.len() == 4 {
             // Kafka 3.9 can't change the voters, but a controller can get a new disk.
-            assert_eq!(membership::replace(&kafka, &mut cluster, 3002), ["stop-controller", "format-again"]);
+            assert_eq!(
+                membership::replace(&kafka, &mut cluster, 3002),
+                ["stop-controller", "format-again"]
+            );
         }
     }
     restarts.sort_unstable();
-    assert_eq!(restarts, [1, 1, 2, 2, 3, 3, 3001, 3002, 3003], "each broker twice, each controller once");
+    assert_eq!(
+        restarts,
+        [1, 1, 2, 2, 3, 3, 3001, 3002, 3003],
+        "each broker twice, each controller once"
+    );
 
     assert_eq!(settings::observe(&kafka, &cluster, "after"), before);
     let mut topics = topics(&cluster);
@@ -85,7 +113,13 @@ pub(crate) fn provisioning(cluster: &Cluster) -> Value {
 #[ignore = "the full tier has another real rollback, so only the release tier runs it"]
 fn advice_followed_literally_goes_back_to_zookeeper() {
     let kafka = Distribution::fetch(KAFKA);
-    let shape = Shape { brokers: 2, controllers: 3, topics: true, authorizer: true, ..SMALLEST };
+    let shape = Shape {
+        brokers: 2,
+        controllers: 3,
+        topics: true,
+        authorizer: true,
+        ..SMALLEST
+    };
     let mut cluster = Cluster::start(&kafka, shape);
     let produced = topics(&cluster);
     for name in produced.keys() {
@@ -100,17 +134,30 @@ fn advice_followed_literally_goes_back_to_zookeeper() {
 
     let soak = saved(&cluster, "soak.json");
     sleep(Duration::from_secs(1));
-    let elsewhere =
-        concat!(env!("CARGO_MANIFEST_DIR"), "/protocol-fixtures/3.9.2/forward/10-all-brokers-on-kraft.json");
-    for (recording, pause, expected) in
-        [(&*soak, "72h", 1), (&soak, "1s", 0), (&too_early, "1s", 64), (elsewhere, "1s", 64)]
-    {
+    let elsewhere = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/protocol-fixtures/3.9.2/forward/10-all-brokers-on-kraft.json"
+    );
+    for (recording, pause, expected) in [
+        (&*soak, "72h", 1),
+        (&soak, "1s", 0),
+        (&too_early, "1s", 64),
+        (elsewhere, "1s", 64),
+    ] {
         let output = asked(&cluster, &["gate", "finalized", "--since", recording, "--soak", pause]);
-        assert_eq!(output.status.code(), Some(expected), "{recording}: {}", String::from_utf8_lossy(&output.stdout));
+        assert_eq!(
+            output.status.code(),
+            Some(expected),
+            "{recording}: {}",
+            String::from_utf8_lossy(&output.stdout)
+        );
     }
     cluster.replace_disk(2);
     let output = asked(&cluster, &["gate", "rollback", "--since", &soak]);
-    assert!(String::from_utf8_lossy(&output.stdout).contains("broker 2 replaced"), "{output:?}");
+    assert!(
+        String::from_utf8_lossy(&output.stdout).contains("broker 2 replaced"),
+        "{output:?}"
+    );
 
     let mut steps = Vec::new();
     while let Some(action) = next_step_back(&kafka, &cluster) {
@@ -119,7 +166,10 @@ fn advice_followed_literally_goes_back_to_zookeeper() {
             "stop-controllers" => {
                 let leader = cluster.leader();
                 ask::create_topic(cluster.endpoint(leader), "at-the-last-moment", 2, 2).expect("a topic");
-                assert_eq!(next_step_back(&kafka, &cluster).expect("a step")["id"], "stop-controllers");
+                assert_eq!(
+                    next_step_back(&kafka, &cluster).expect("a step")["id"],
+                    "stop-controllers"
+                );
                 cluster.stop_controllers();
             }
             "delete-znodes" => run_commands(&kafka, &cluster, &action),
@@ -145,7 +195,14 @@ fn advice_followed_literally_goes_back_to_zookeeper() {
 #[ignore = "the full tier has another real rollback, so only the release tier runs it"]
 fn advice_rolls_back_before_the_metadata_migration() {
     let kafka = Distribution::fetch(KAFKA);
-    let mut cluster = Cluster::start(&kafka, Shape { brokers: 3, topics: true, ..SMALLEST });
+    let mut cluster = Cluster::start(
+        &kafka,
+        Shape {
+            brokers: 3,
+            topics: true,
+            ..SMALLEST
+        },
+    );
     let before = topics(&cluster);
     cluster.provision_controllers();
     for id in [1, 2] {
@@ -161,7 +218,10 @@ fn advice_rolls_back_before_the_metadata_migration() {
         }
         steps.push(id);
     }
-    assert_eq!(steps, ["stop-controllers", "leave-migration-mode", "leave-migration-mode"]);
+    assert_eq!(
+        steps,
+        ["stop-controllers", "leave-migration-mode", "leave-migration-mode"]
+    );
     assert_eq!(topics(&cluster), before);
 }
 
@@ -174,7 +234,11 @@ fn saved(cluster: &Cluster, name: &str) -> String {
 
 pub(crate) fn asked(cluster: &Cluster, words: &[&str]) -> Output {
     let brokers = format!("1-{}", cluster.broker_ids().end());
-    let words = words.iter().copied().chain(["--expect-brokers", &brokers]).map(ToOwned::to_owned);
+    let words = words
+        .iter()
+        .copied()
+        .chain(["--expect-brokers", &brokers])
+        .map(ToOwned::to_owned);
     kraft_check(&words.chain(flags(cluster)).collect::<Vec<_>>())
 }
 
@@ -202,7 +266,11 @@ pub(crate) fn restart(cluster: &mut Cluster, action: &Value) -> i32 {
         if action["id"] == "leave-migration-mode" {
             allow_zookeeper(&directory);
         }
-        if action["config"].is_null() { properties.to_owned() } else { edited(properties, &action["config"]) }
+        if action["config"].is_null() {
+            properties.to_owned()
+        } else {
+            edited(properties, &action["config"])
+        }
     });
     id
 }
@@ -272,8 +340,13 @@ pub(crate) fn next_restart(cluster: &Cluster) -> Option<Value> {
 
 /// Runs the command that must succeed before the action.
 fn is_allowed(action: &Value) -> bool {
-    let words = action["only_if"].as_array().unwrap_or_else(|| panic!("no command: {action:#}"));
-    let words: Vec<String> = words.iter().map(|word| word.as_str().expect("a word").to_owned()).collect();
+    let words = action["only_if"]
+        .as_array()
+        .unwrap_or_else(|| panic!("no command: {action:#}"));
+    let words: Vec<String> = words
+        .iter()
+        .map(|word| word.as_str().expect("a word").to_owned())
+        .collect();
     assert_eq!(words[0], "kraft-check", "{action:#}");
     let output = kraft_check(&words[1..]);
     match output.status.code() {
@@ -288,5 +361,7 @@ fn is_allowed(action: &Value) -> bool {
 fn topics(cluster: &Cluster) -> BTreeMap<String, usize> {
     let metadata = ask::metadata(cluster.any_broker()).expect("metadata");
     let topics = metadata.topics.iter().filter(|topic| !topic.is_internal);
-    topics.map(|topic| (topic.name.as_ref().expect("a name").to_string(), topic.partitions.len())).collect()
+    topics
+        .map(|topic| (topic.name.as_ref().expect("a name").to_string(), topic.partitions.len()))
+        .collect()
 }

@@ -71,7 +71,11 @@ fn let_certificates_expire(release: &str) {
         if id == CONTROLLER {
             lab.eventually(|| {
                 let answer = lab.ask(&restart);
-                answer["summary"].to_string().contains("(brokers 1 and 2, for").then_some(()).ok_or(answer.to_string())
+                answer["summary"]
+                    .to_string()
+                    .contains("(brokers 1 and 2, for")
+                    .then_some(())
+                    .ok_or(answer.to_string())
             });
         }
     }
@@ -93,7 +97,10 @@ fn assert_expired(answer: &Value, nodes: &str) {
 fn switch_to_tls(lab: &mut Lab, authority: &CertifiedIssuer<'_, KeyPair>) -> String {
     let truststore = lab.file(CONTROLLER).with_file_name("ca.pem");
     fs::write(&truststore, authority.pem()).expect("a written file");
-    let trust = format!("ssl.truststore.type=PEM\nssl.truststore.location={}\n", truststore.display());
+    let trust = format!(
+        "ssl.truststore.type=PEM\nssl.truststore.location={}\n",
+        truststore.display()
+    );
     for id in NODES {
         let lines = format!(
             "{trust}ssl.keystore.type=PEM\nssl.keystore.location=node.pem\n\
@@ -104,7 +111,10 @@ fn switch_to_tls(lab: &mut Lab, authority: &CertifiedIssuer<'_, KeyPair>) -> Str
     for id in BROKERS {
         let inner = lab.ports.take_local();
         let listeners = format!("listeners=PLAINTEXT://{},INNER://{inner}", lab.broker(id));
-        lab.append(id, &format!("{listeners}\ninter.broker.listener.name=INNER\nssl.client.auth=required"));
+        lab.append(
+            id,
+            &format!("{listeners}\ninter.broker.listener.name=INNER\nssl.client.auth=required"),
+        );
     }
     let file = truststore.with_file_name("client.properties");
     fs::write(&file, format!("security.protocol=SSL\n{trust}")).expect("a written file");

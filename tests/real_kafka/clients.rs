@@ -52,18 +52,31 @@ fn start(names: &[&'static str], cluster: &Cluster) -> Vec<Client> {
             (*name, Jvm::start(command, &log), log)
         })
         .collect();
-    started.into_iter().map(|(name, process, log)| finished(name, process, &log)).collect()
+    started
+        .into_iter()
+        .map(|(name, process, log)| finished(name, process, &log))
+        .collect()
 }
 
 fn command(name: &str, classes: &Path) -> Command {
     match name.split_once('-').expect("a library and its version") {
         ("java", version) => {
-            let jars =
-                if version == KAFKA { Distribution::fetch(KAFKA).class_path() } else { client_class_path(version) };
+            let jars = if version == KAFKA {
+                Distribution::fetch(KAFKA).class_path()
+            } else {
+                client_class_path(version)
+            };
             let mut command = java(64);
             // A busy machine must not fail a current client. An old client uses up its patience on Kafka 4.
-            command.arg(if CURRENT.contains(&name) { "-Dpatience.ms=18000" } else { "-Dpatience.ms=8000" });
-            command.arg("-cp").arg(format!("{}:{}", jars.display(), classes.display())).arg("Client");
+            command.arg(if CURRENT.contains(&name) {
+                "-Dpatience.ms=18000"
+            } else {
+                "-Dpatience.ms=8000"
+            });
+            command
+                .arg("-cp")
+                .arg(format!("{}:{}", jars.display(), classes.display()))
+                .arg("Client");
             command
         }
         ("python", _) => {
@@ -74,7 +87,10 @@ fn command(name: &str, classes: &Path) -> Command {
         }
         _ => {
             let program = cache_folder().join("sarama/client");
-            assert!(program.is_file(), "the Sarama client is missing; install it with: sh tests/install.sh full");
+            assert!(
+                program.is_file(),
+                "the Sarama client is missing; install it with: sh tests/install.sh full"
+            );
             mortal(program)
         }
     }
@@ -85,38 +101,59 @@ fn finished(name: &'static str, mut process: Jvm, log: &Path) -> Client {
     let text = eventually(LIMIT, || {
         let has_ended = process.ended().is_some();
         let text = fs::read_to_string(log).unwrap_or_default();
-        require(has_ended || text.lines().any(|line| line == "done"), || format!("{name} doesn't finish:\n{text}"))?;
+        require(has_ended || text.lines().any(|line| line == "done"), || {
+            format!("{name} doesn't finish:\n{text}")
+        })?;
         Ok(text)
     });
     let outcome = ["produced", "consumed", "committed"].map(|it| text.contains(&format!("{it}=true")));
     println!("{name}: {outcome:?} after {:?}", began.elapsed());
-    Client { name, outcome, _process: process }
+    Client {
+        name,
+        outcome,
+        _process: process,
+    }
 }
 
 fn compile(folder: &Path) {
     need(&["javac"], "sh tests/install.sh");
     let mut compiler = Command::new("javac");
-    compiler.arg("-cp").arg(client_class_path("0.10.2.2")).arg("-d").arg(folder.join("client"));
-    let output = compiler.arg(project(SOURCES).join("Client.java")).output().expect("javac starts");
+    compiler
+        .arg("-cp")
+        .arg(client_class_path("0.10.2.2"))
+        .arg("-d")
+        .arg(folder.join("client"));
+    let output = compiler
+        .arg(project(SOURCES).join("Client.java"))
+        .output()
+        .expect("javac starts");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }
 
 fn clients(cluster: &Cluster, more: &[&str]) -> Value {
-    let scrapes = cluster.broker_ids().map(|id| format!("{id}={}", cluster.scrape(id))).collect::<Vec<_>>().join(",");
+    let scrapes = cluster
+        .broker_ids()
+        .map(|id| format!("{id}={}", cluster.scrape(id)))
+        .collect::<Vec<_>>()
+        .join(",");
     let flags = ["-b", &cluster.bootstrap_servers(), "--metrics", &scrapes].map(ToOwned::to_owned);
     run(&[&["clients", "--to", "4.4"], more].concat(), &flags)
 }
 
 fn requests(document: &Value) -> Vec<String> {
     let requests = document["requests"].as_array().expect("requests").iter();
-    requests.map(|old| format!("{} {}", old["request"].as_str().expect("a name"), old["version"])).collect()
+    requests
+        .map(|old| format!("{} {}", old["request"].as_str().expect("a name"), old["version"]))
+        .collect()
 }
 
 /// The client id of each request that the brokers have logged.
 fn logged(cluster: &Cluster) -> Vec<String> {
     let log = |id| fs::read_to_string(cluster.folder().join(format!("broker-{id}/server.log"))).expect("a log");
     let logs: String = cluster.broker_ids().map(log).collect();
-    let ids = logs.lines().filter_map(|line| line.split_once("\"clientId\":\"")?.1.split('"').next());
+    let ids = logs
+        .lines()
+        .filter_map(|line| line.split_once("\"clientId\":\"")?.1.split('"').next());
     ids.map(ToOwned::to_owned).collect()
 }
 
@@ -125,13 +162,25 @@ fn logged(cluster: &Cluster) -> Vec<String> {
 fn clients_that_fail_on_kafka_4_are_found_before() {
     let kafka = Distribution::fetch(KAFKA);
     let broker_metrics_url = &[Flavour::CpAnsible, Flavour::Strimzi, Flavour::Ungated];
-    let cluster = Cluster::start(&kafka, Shape { brokers: 3, topics: true, broker_metrics_url, ..SMALLEST });
+    let cluster = Cluster::start(
+        &kafka,
+        Shape {
+            brokers: 3,
+            topics: true,
+            broker_metrics_url,
+            ..SMALLEST
+        },
+    );
     compile(cluster.folder());
 
     let current = start(&CURRENT, &cluster);
     assert!(current.iter().all(|client| client.outcome == [true; 3]));
     let healthy = clients(&cluster, &["--observed", "1s"]);
-    assert_eq!((&healthy["exit_code"], requests(&healthy)), (&json!(0), vec![]), "{healthy:#}");
+    assert_eq!(
+        (&healthy["exit_code"], requests(&healthy)),
+        (&json!(0), vec![]),
+        "{healthy:#}"
+    );
     let too_short = clients(&cluster, &[]);
     assert_eq!(too_short["exit_code"], 3, "{too_short:#}");
 
@@ -140,9 +189,17 @@ fn clients_that_fail_on_kafka_4_are_found_before() {
     let found = clients(&cluster, &["--observed", "1s"]);
     assert_eq!(found["exit_code"], 1, "{found:#}");
     assert_eq!(requests(&found), ["Produce 2", "FetchConsumer 3", "OffsetCommit 1"]);
-    assert_eq!(found["requests"][0]["brokers"], json!(["broker/1", "broker/2", "broker/3"]), "every exporter");
+    assert_eq!(
+        found["requests"][0]["brokers"],
+        json!(["broker/1", "broker/2", "broker/3"]),
+        "every exporter"
+    );
     let senders = found["possible_senders"].as_array().expect("senders");
-    assert!(OLD.iter().all(|name| senders.iter().any(|sender| sender["client_id"] == *name)), "{found:#}");
+    assert!(
+        OLD.iter()
+            .all(|name| senders.iter().any(|sender| sender["client_id"] == *name)),
+        "{found:#}"
+    );
 
     assert!(logged(&cluster).is_empty(), "the log is off");
     let commands = found["next_actions"][0]["commands"].as_array().expect("commands");
@@ -151,11 +208,20 @@ fn clients_that_fail_on_kafka_4_are_found_before() {
     // Sarama only commits after it has received a record.
     let producer = start(&["java-2.0.1"], &cluster);
     // The commit waits behind a fetch on the same connection.
-    _ = within(LIMIT, || OLD.iter().all(|name| logged(&cluster).iter().any(|id| id == name)).then_some(()).ok_or(()));
+    _ = within(LIMIT, || {
+        OLD.iter()
+            .all(|name| logged(&cluster).iter().any(|id| id == name))
+            .then_some(())
+            .ok_or(())
+    });
     by_hand::run(off, &kafka, cluster.folder());
     let logged_requests = logged(&cluster);
     thread::sleep(Duration::from_secs(1));
-    assert_eq!(logged(&cluster).len(), logged_requests.len(), "the log is off again, although old clients still poll");
+    assert_eq!(
+        logged(&cluster).len(),
+        logged_requests.len(),
+        "the log is off again, although old clients still poll"
+    );
     let logged_clients: BTreeSet<String> = logged_requests.into_iter().collect();
     drop((current, old, producer));
     // A broker counts a fetch when it answers it, which takes up to 500 ms without new records.
@@ -167,16 +233,35 @@ fn clients_that_fail_on_kafka_4_are_found_before() {
     assert!(unchanged["requests"][0]["none_since"].is_string(), "{unchanged:#}");
     thread::sleep(Duration::from_secs(1));
     let upgraded = clients(&cluster, &["--since", &recording, "--observed", "1s"]);
-    assert_eq!((&upgraded["exit_code"], requests(&upgraded)), (&json!(0), vec![]), "{upgraded:#}");
+    assert_eq!(
+        (&upgraded["exit_code"], requests(&upgraded)),
+        (&json!(0), vec![]),
+        "{upgraded:#}"
+    );
 
-    let kafka_4 = Cluster::born_in_kraft(&Distribution::fetch("4.4.0"), Shape { topics: true, ..SMALLEST });
+    let kafka_4 = Cluster::born_in_kraft(
+        &Distribution::fetch("4.4.0"),
+        Shape {
+            topics: true,
+            ..SMALLEST
+        },
+    );
     compile(kafka_4.folder());
     let all = start(&[&CURRENT[..], &OLD].concat(), &kafka_4);
-    let failed = all.iter().filter(|client| client.outcome != [true; 3]).map(|client| client.name.to_owned());
+    let failed = all
+        .iter()
+        .filter(|client| client.outcome != [true; 3])
+        .map(|client| client.name.to_owned());
     assert_eq!(failed.collect::<BTreeSet<_>>(), logged_clients);
-    let outcomes = all.iter().map(|client| (client.name, client.outcome)).collect::<Vec<_>>();
+    let outcomes = all
+        .iter()
+        .map(|client| (client.name, client.outcome))
+        .collect::<Vec<_>>();
     assert!(outcomes.contains(&("java-0.10.2.2", [false; 3])), "{outcomes:?}");
-    assert!(outcomes.contains(&("sarama-1.38.1", [true, true, false])), "{outcomes:?}");
+    assert!(
+        outcomes.contains(&("sarama-1.38.1", [true, true, false])),
+        "{outcomes:?}"
+    );
 }
 
 /// Kafka 3.7 to 3.9.0 count requests as deprecated that Kafka 4 supports, such as `Produce` 3 of Java 0.11 to 2.0. With
@@ -185,13 +270,27 @@ fn clients_that_fail_on_kafka_4_are_found_before() {
 #[ignore = "needs further releases"]
 fn current_clients_cause_no_false_alarm_on_earlier_releases() {
     for (version, has_own_alarm) in [("3.7.2", true), ("3.9.1", false)] {
-        let cluster = Cluster::start(&Distribution::fetch(version), Shape { topics: true, ..SMALLEST });
+        let cluster = Cluster::start(
+            &Distribution::fetch(version),
+            Shape {
+                topics: true,
+                ..SMALLEST
+            },
+        );
         compile(cluster.folder());
         let current = start(&CURRENT, &cluster);
         assert!(current.iter().all(|client| client.outcome == [true; 3]), "{version}");
         let scrape = cluster.page_text(1).expect("metrics");
-        assert_eq!(scrape.contains("name=\"DeprecatedRequestsPerSec\""), has_own_alarm, "{version}");
+        assert_eq!(
+            scrape.contains("name=\"DeprecatedRequestsPerSec\""),
+            has_own_alarm,
+            "{version}"
+        );
         let document = clients(&cluster, &["--observed", "1s"]);
-        assert_eq!((&document["exit_code"], requests(&document)), (&json!(0), vec![]), "{version}: {document:#}");
+        assert_eq!(
+            (&document["exit_code"], requests(&document)),
+            (&json!(0), vec![]),
+            "{version}: {document:#}"
+        );
     }
 }

@@ -13,7 +13,8 @@ fn translate(bench: &Bench, id: i32, variables: &str) -> String {
     fs::create_dir_all(&folder).expect("a folder");
     let kafka = bench.lab.software(id);
     let mut java = kafka.java(256);
-    java.envs(variables.lines().filter_map(|line| line.split_once('='))).current_dir(&folder);
+    java.envs(variables.lines().filter_map(|line| line.split_once('=')))
+        .current_dir(&folder);
     java.arg("-cp").arg(kafka.class_path()).args([
         "kafka.docker.KafkaDockerWrapper",
         "setup",
@@ -34,7 +35,11 @@ fn translate(bench: &Bench, id: i32, variables: &str) -> String {
 fn take_step(bench: &Bench, gate: &str, id: i32, variables: &str) -> String {
     let [present, next] = ["present", "next"].map(|name| bench.lab.folder().join(name));
     fs::write(&present, variables).expect("a file");
-    let files = format!("--server-properties {} -o properties={}", present.display(), next.display());
+    let files = format!(
+        "--server-properties {} -o properties={}",
+        present.display(),
+        next.display()
+    );
     let answer = bench.until(&format!("gate {gate} {id} {files}"), 0);
     assert!(!ids(&answer["warnings"]).contains(&"file-differs"), "{answer:#}");
     fs::read_to_string(next).expect("the next file")
@@ -45,7 +50,10 @@ fn take_step(bench: &Bench, gate: &str, id: i32, variables: &str) -> String {
 fn variables_take_a_cluster_to_kraft() {
     let mut bench = Bench::on_zookeeper(Login::None);
     bench.add_controller(CONTROLLER);
-    let first = format!("KAFKA_LOG_DIRS={}\nKAFKA_HEAP_OPTS=-Xmx1g\n", bench.lab.data(CONTROLLER).display());
+    let first = format!(
+        "KAFKA_LOG_DIRS={}\nKAFKA_HEAP_OPTS=-Xmx1g\n",
+        bench.lab.data(CONTROLLER).display()
+    );
     let controller = take_step(&bench, "quorum-provisioned", CONTROLLER, &first);
     bench.closed(
         "quorum-provisioned",
@@ -58,8 +66,16 @@ fn variables_take_a_cluster_to_kraft() {
     let mut brokers = [1, 2].map(|id| {
         let variable =
             |(name, value): (&str, &str)| format!("KAFKA_{}={value}\n", name.to_uppercase().replace('.', "_"));
-        let variables: String = bench.file(id).lines().filter_map(|line| line.split_once('=')).map(variable).collect();
-        (id, variables + "# Escapes.\nKAFKA_LISTENER_NAME_A__B_C___D_NOTE=x\nKAFKA_BROKER_RACK=r\\u0031\n")
+        let variables: String = bench
+            .file(id)
+            .lines()
+            .filter_map(|line| line.split_once('='))
+            .map(variable)
+            .collect();
+        (
+            id,
+            variables + "# Escapes.\nKAFKA_LISTENER_NAME_A__B_C___D_NOTE=x\nKAFKA_BROKER_RACK=r\\u0031\n",
+        )
     });
     for (id, variables) in &brokers {
         let file = translate(&bench, *id, variables);

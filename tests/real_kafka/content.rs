@@ -21,7 +21,10 @@ use crate::harness::tools;
 use crate::record::{Recordings, Snapshot};
 use crate::{KAFKA, MIGRATION};
 
-const RECORDINGS: Recordings = Recordings { version: KAFKA, series: "content" };
+const RECORDINGS: Recordings = Recordings {
+    version: KAFKA,
+    series: "content",
+};
 const CONTROLLER: i32 = 3001;
 const RATE: &str = "producer_byte_rate";
 const PATIENCE: Duration = Duration::from_mins(3);
@@ -37,7 +40,14 @@ impl Soak {
     /// Creates every kind of content on ZooKeeper, and returns with all brokers in migration mode.
     fn begin(brokers: i32) -> Self {
         let kafka = Distribution::fetch(KAFKA);
-        let cluster = Cluster::start(&kafka, Shape { brokers, authorizer: true, ..SMALLEST });
+        let cluster = Cluster::start(
+            &kafka,
+            Shape {
+                brokers,
+                authorizer: true,
+                ..SMALLEST
+            },
+        );
         let before = cluster.folder().join("before.json").display().to_string();
         let mut soak = Self { kafka, cluster, before };
         soak.create_content(i16::try_from(brokers).expect("a few brokers"));
@@ -51,7 +61,9 @@ impl Soak {
 
     fn create_content(&self, replicas: i16) {
         let broker = self.cluster.any_broker();
-        let controller = self.cluster.endpoint(ask::metadata(broker).expect("metadata").controller_id.0);
+        let controller = self
+            .cluster
+            .endpoint(ask::metadata(broker).expect("metadata").controller_id.0);
         for topic in ["jobs", "sparse"] {
             ask::create_topic(controller, topic, 2, replicas).expect("a topic");
         }
@@ -59,11 +71,22 @@ impl Soak {
         set(broker, OF_BROKER, "", "log.retention.ms", "604800001");
         set(broker, OF_BROKER, "", "plugin.pin", "hushhush");
         let (etl, app) = (("client-id", Some("etl")), ("user", Some("CN=app 1,O=x+y")));
-        for entity in [&[etl][..], &[("client-id", Some("batch"))], &[("user", None)], &[app], &[app, etl]] {
+        for entity in [
+            &[etl][..],
+            &[("client-id", Some("batch"))],
+            &[("user", None)],
+            &[app],
+            &[app, etl],
+        ] {
             set_quota(broker, entity, RATE, Some(50_000_000.0));
         }
         set_quota(broker, &[app], "request_percentage", Some(12.5));
-        set_quota(broker, &[("ip", Some("192.0.2.7"))], "connection_creation_rate", Some(100.0));
+        set_quota(
+            broker,
+            &[("ip", Some("192.0.2.7"))],
+            "connection_creation_rate",
+            Some(100.0),
+        );
         ask::allow(broker, "User:app", GROUP, "billing", DESCRIBE).expect("an ACL");
         deny_prefix(broker, "User:guest", "192.0.2.7", "team-");
         let user = "--entity-type users --entity-name app@corp --add-config SCRAM-SHA-512=[password=hushhush]";
@@ -75,25 +98,39 @@ impl Soak {
     }
 
     fn ask(&self, question: &str) -> Value {
-        let output = asked(&self.cluster, &question.split(' ').chain(["-o", "json"]).collect::<Vec<_>>());
+        let output = asked(
+            &self.cluster,
+            &question.split(' ').chain(["-o", "json"]).collect::<Vec<_>>(),
+        );
         secrets::search(question, &output.stdout);
         let answer: Value = serde_json::from_slice(&output.stdout).expect("one document");
-        println!("{question}: {} {} {}", answer["exit_code"], answer["summary"], answer["comparisons"]);
+        println!(
+            "{question}: {} {} {}",
+            answer["exit_code"], answer["summary"], answer["comparisons"]
+        );
         answer
     }
 
     fn until(&self, question: &str, is_right: impl Fn(&Value) -> bool) -> Value {
         eventually(PATIENCE, || {
             let answer = self.ask(question);
-            if is_right(&answer) { Ok(answer) } else { Err(format!("{question}: {answer:#}")) }
+            if is_right(&answer) {
+                Ok(answer)
+            } else {
+                Err(format!("{question}: {answer:#}"))
+            }
         })
     }
 
     /// Waits until the answer has this exit code, and a problem or warning with this id that contains the text.
     fn expect(&self, question: &str, code: i32, id: &str, text: &str) -> Value {
         self.until(question, |answer| {
-            let notes = ["problems", "warnings"].into_iter().flat_map(|key| answer[key].as_array().expect("a list"));
-            let mut messages = notes.filter(|it| it["id"] == id).map(|it| it["message"].as_str().expect("a text"));
+            let notes = ["problems", "warnings"]
+                .into_iter()
+                .flat_map(|key| answer[key].as_array().expect("a list"));
+            let mut messages = notes
+                .filter(|it| it["id"] == id)
+                .map(|it| it["message"].as_str().expect("a text"));
             answer["exit_code"] == code && messages.any(|message| message.contains(text))
         })
     }
@@ -107,7 +144,9 @@ impl Soak {
     }
 
     fn await_equal(&self) -> Value {
-        self.until("gate rollback", |answer| answer["exit_code"] == 0 && differences(answer).is_empty())
+        self.until("gate rollback", |answer| {
+            answer["exit_code"] == 0 && differences(answer).is_empty()
+        })
     }
 
     fn elect(&mut self) {
@@ -157,16 +196,31 @@ impl Soak {
         }
         // The order of the values in a line isn't stable.
         let sorted = |line: &str| Vec::from_iter(line.split([' ', ',', '\t']).collect::<BTreeSet<_>>()).join(" ");
-        fs::read_to_string(file).expect("the output").lines().map(sorted).collect()
+        fs::read_to_string(file)
+            .expect("the output")
+            .lines()
+            .map(sorted)
+            .collect()
     }
 }
 
 /// Of the last comparison.
 fn differences(answer: &Value) -> Vec<String> {
-    let comparison = answer["comparisons"].as_array().and_then(|all| all.last()).unwrap_or(&Value::Null);
-    assert!(answer["exit_code"] != 0 || comparison["compared"].is_object(), "{answer:#}");
+    let comparison = answer["comparisons"]
+        .as_array()
+        .and_then(|all| all.last())
+        .unwrap_or(&Value::Null);
+    assert!(
+        answer["exit_code"] != 0 || comparison["compared"].is_object(),
+        "{answer:#}"
+    );
     let text = |it: &Value| format!("{} {}", it["state"], it["item"]).replace('"', "");
-    comparison["differences"].as_array().into_iter().flatten().map(text).collect()
+    comparison["differences"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .map(text)
+        .collect()
 }
 
 #[test]
@@ -174,7 +228,12 @@ fn lost_writes_and_unstorable_metadata_are_named_and_cured() {
     let mut soak = Soak::begin(1);
     let broker = soak.cluster.any_broker();
     soak.await_equal();
-    assert!(soak.cluster.zookeeper().delete("/kafka-acl/Group/billing").expect("a response"));
+    assert!(
+        soak.cluster
+            .zookeeper()
+            .delete("/kafka-acl/Group/billing")
+            .expect("a response")
+    );
     let acl = "ACL Allow User:app Describe on Group billing";
     soak.expect("gate brokers-migrated", 0, "zookeeper-brokers-miss", acl);
     ask::allow(broker, "User:app", GROUP, "team/app", DESCRIBE).expect("an ACL");
@@ -192,13 +251,21 @@ fn lost_writes_and_unstorable_metadata_are_named_and_cured() {
     // The repair of the lost ACL needs an election, which would stop all writes now.
     ask::allow(broker, "User:app", GROUP, "team/app", DESCRIBE).expect("an ACL");
     set(broker, OF_SUBSCRIPTION, "all", "interval.ms", "60000");
-    let answer = soak.expect("status", 1, "zookeeper-can-store", "team/app, client metrics subscription all");
+    let answer = soak.expect(
+        "status",
+        1,
+        "zookeeper-can-store",
+        "team/app, client metrics subscription all",
+    );
     soak.expect_recorded("01 unstorable", 2, "zookeeper-can-store", "team/app");
     soak.expect("gate finalized", 0, "unstorable-metadata", "team/app");
     soak.elect();
     let stopped = soak.expect("status", 1, "zookeeper-gets-changes", "no longer write");
     assert_eq!(ids(&stopped["next_actions"]), ["delete-unstorable"]);
-    assert_eq!(stopped["next_actions"][0]["commands"], answer["next_actions"][0]["commands"]);
+    assert_eq!(
+        stopped["next_actions"][0]["commands"],
+        answer["next_actions"][0]["commands"]
+    );
     soak.follow(&stopped, "delete-unstorable");
     let answer = soak.await_equal();
     let counts = json!({
@@ -215,16 +282,32 @@ fn lost_writes_and_unstorable_metadata_are_named_and_cured() {
     let quota = "quota producer_byte_rate of client id batch";
     let entry =
         r#"{"version":1,"acls":[{"principal":"User:new","permissionType":"Allow","operation":"Read","host":"*"}]}"#;
-    soak.run(&format!("zookeeper-shell.sh {} create /kafka-acl/Group/old '{entry}'", soak.cluster.zookeeper().server));
+    soak.run(&format!(
+        "zookeeper-shell.sh {} create /kafka-acl/Group/old '{entry}'",
+        soak.cluster.zookeeper().server
+    ));
     soak.expect_recorded("02 only in ZooKeeper", 0, "deleted-comes-back", quota);
-    soak.expect("gate finalized", 0, "only-in-zookeeper", "ACL Allow User:new Read on Group old");
+    soak.expect(
+        "gate finalized",
+        0,
+        "only-in-zookeeper",
+        "ACL Allow User:new Read on Group old",
+    );
     ask::allow(broker, "User:new", GROUP, "old", 3).expect("the ACL, through a broker");
     soak.elect();
     soak.await_equal();
 
     set(broker, TOPIC, "jobs", "retention.ms", "1");
-    let since = soak.until(&format!("status --since {}", soak.before), |answer| answer["exit_code"] == 0);
-    assert_eq!(differences(&since), ["different setting retention.ms of topic jobs", &format!("missing {quota}")]);
+    let since = soak.until(&format!("status --since {}", soak.before), |answer| {
+        answer["exit_code"] == 0
+    });
+    assert_eq!(
+        differences(&since),
+        [
+            "different setting retention.ms of topic jobs",
+            &format!("missing {quota}")
+        ]
+    );
 }
 
 #[test]
@@ -240,7 +323,12 @@ fn topics_that_an_outage_loses_are_repaired_before_the_rollback() {
         sleep(Duration::from_secs(1));
         add_partitions(broker, "sparse", 4);
     });
-    soak.expect_recorded("03 partitions without znodes", 2, "zookeeper-has-partitions", "topic sparse");
+    soak.expect_recorded(
+        "03 partitions without znodes",
+        2,
+        "zookeeper-has-partitions",
+        "topic sparse",
+    );
     soak.until("gate finalized", |answer| answer["exit_code"] == 0);
     let answer = soak.expect("status", 1, "zookeeper-has-partitions", "topic sparse");
     soak.follow(&answer, "create-partition-znodes");
@@ -259,7 +347,9 @@ fn topics_that_an_outage_loses_are_repaired_before_the_rollback() {
     soak.follow(&answer, "restart-leader");
     // A controller that reads the log in one piece keeps the settings of the deleted topic, and writes them to ZooKeeper.
     // Then the next controller creates the topic, but fails on this znode, and needs another restart.
-    let answer = soak.until("gate rollback", |answer| answer["exit_code"] == 0 || answer["exit_code"] == 2);
+    let answer = soak.until("gate rollback", |answer| {
+        answer["exit_code"] == 0 || answer["exit_code"] == 2
+    });
     if answer["exit_code"] == 2 {
         soak.follow(&answer, "restart-leader");
         // Until then, the first write of the new controller would include the next change.
@@ -280,7 +370,10 @@ fn topics_that_an_outage_loses_are_repaired_before_the_rollback() {
     }
     let after = soak.listed();
     let is_old_setting = |line: &&String| has_old_setting && line.contains("Configs:") && line.contains(" jobs");
-    let changed: Vec<_> = before.symmetric_difference(&after).filter(|line| !is_old_setting(line)).collect();
+    let changed: Vec<_> = before
+        .symmetric_difference(&after)
+        .filter(|line| !is_old_setting(line))
+        .collect();
     assert!(
         before.len() > 20 && matches!(changed[..], [line] if line.contains("'batch'")),
         "{changed:#?}\n{before:#?}"
@@ -298,13 +391,29 @@ fn busy_cluster_shows_no_difference() {
         let changes = scope.spawn(|| {
             let round = |number: &u32| {
                 ask::create_topic_with(broker, "busy", 2, 1, Some(1)).expect("a topic");
-                set(broker, TOPIC, "jobs", "retention.ms", &(86_400_000 + number % 2).to_string());
-                set_quota(broker, &[("user", Some("busy"))], RATE, number.is_multiple_of(2).then_some(1_000.0));
+                set(
+                    broker,
+                    TOPIC,
+                    "jobs",
+                    "retention.ms",
+                    &(86_400_000 + number % 2).to_string(),
+                );
+                set_quota(
+                    broker,
+                    &[("user", Some("busy"))],
+                    RATE,
+                    number.is_multiple_of(2).then_some(1_000.0),
+                );
                 ask::delete_topic(broker, "busy").expect("a deletion");
             };
-            (0..).take_while(|_| !is_over.load(Ordering::Relaxed)).inspect(round).count()
+            (0..)
+                .take_while(|_| !is_over.load(Ordering::Relaxed))
+                .inspect(round)
+                .count()
         });
-        let answers: Vec<_> = (0..50).map(|_| asked(&soak.cluster, &["gate", "rollback", "-o", "json"])).collect();
+        let answers: Vec<_> = (0..50)
+            .map(|_| asked(&soak.cluster, &["gate", "rollback", "-o", "json"]))
+            .collect();
         is_over.store(true, Ordering::Relaxed);
         (answers, changes.join().expect("the changes succeed"))
     });
@@ -314,6 +423,10 @@ fn busy_cluster_shows_no_difference() {
         let answer: Value = serde_json::from_slice(&output.stdout).expect("one document");
         let comparison = &answer["comparisons"][0];
         assert_eq!(comparison["differences"], json!([]), "{answer:#}");
-        assert_eq!(comparison["not_compared"], json!(["the values of secrets"]), "{answer:#}");
+        assert_eq!(
+            comparison["not_compared"],
+            json!(["the values of secrets"]),
+            "{answer:#}"
+        );
     }
 }

@@ -43,7 +43,11 @@ fn controllers_move_to_new_addresses() {
         restart_at(&mut lab, &[id], &now);
         lab.until(&format!("stage quorum-dynamic -C {}", joined(&now)), 0);
     }
-    let blocked = until_action(&lab, &format!("gate restart --only 1 -C {}", now[&7]), "correct-controller-list");
+    let blocked = until_action(
+        &lab,
+        &format!("gate restart --only 1 -C {}", now[&7]),
+        "correct-controller-list",
+    );
     assert_eq!(blocked["exit_code"], 2);
     restart_broker(&mut lab, &blocked["next_actions"][0]);
     lab.until("gate restart --only 9", 0);
@@ -88,7 +92,11 @@ fn only_controller_is_called_down_without_its_id() {
         serde_json::from_slice::<Value>(&output.stdout).expect("a document")
     };
     let health = ask("health");
-    assert_eq!((&health["exit_code"], ids(&health["problems"])), (&1.into(), vec!["connection-refused"]), "{health:#}");
+    assert_eq!(
+        (&health["exit_code"], ids(&health["problems"])),
+        (&1.into(), vec!["connection-refused"]),
+        "{health:#}"
+    );
     for answer in [health, ask("gate restart 1")] {
         assert_eq!(ids(&answer["next_actions"]), ["start-node"], "{answer:#}");
     }
@@ -99,13 +107,19 @@ fn only_controller_is_called_down_without_its_id() {
 fn standalone_nodes_become_one_quorum() {
     let nodes = [1, 2, 3];
     let mut lab = Lab::on_kraft(&Distribution::fetch(RELEASE), &nodes, &nodes, Quorum::Dynamic);
-    let cluster_id = lab.until("health", 0)["cluster"]["id"].as_str().expect("an id").to_owned();
+    let cluster_id = lab.until("health", 0)["cluster"]["id"]
+        .as_str()
+        .expect("an id")
+        .to_owned();
     let format_and_start = |lab: &mut Lab, ids: &[i32], option: &str| {
         for id in ids {
             lab.lose_disk(*id);
         }
         for id in ids {
-            lab.paste(*id, &format!("kafka-storage.sh format -t {cluster_id} -c FILE {option}"));
+            lab.paste(
+                *id,
+                &format!("kafka-storage.sh format -t {cluster_id} -c FILE {option}"),
+            );
             lab.start(*id);
         }
     };
@@ -118,8 +132,12 @@ fn standalone_nodes_become_one_quorum() {
         }
         lab.eventually(|| {
             let status = lab.ask("status");
-            let names_all = status["summary"].to_string().contains("own quorum (controllers 1, 2 and 3)");
-            (names_all && ids(&status["problems"]) == ["separate-quorums"]).then_some(()).ok_or(format!("{status:#}"))
+            let names_all = status["summary"]
+                .to_string()
+                .contains("own quorum (controllers 1, 2 and 3)");
+            (names_all && ids(&status["problems"]) == ["separate-quorums"])
+                .then_some(())
+                .ok_or(format!("{status:#}"))
         });
         assert_eq!(ids(&lab.until("health", 2)["next_actions"]), ["keep-one-quorum"]);
     }
@@ -134,7 +152,11 @@ fn standalone_nodes_become_one_quorum() {
 }
 
 fn joined(addresses: &Addresses) -> String {
-    addresses.values().map(ToString::to_string).collect::<Vec<_>>().join(",")
+    addresses
+        .values()
+        .map(ToString::to_string)
+        .collect::<Vec<_>>()
+        .join(",")
 }
 
 fn restart_at(lab: &mut Lab, ids: &[i32], addresses: &Addresses) {
@@ -142,7 +164,11 @@ fn restart_at(lab: &mut Lab, ids: &[i32], addresses: &Addresses) {
     for id in ids {
         lab.append(
             *id,
-            &format!("listeners=CONTROLLER://{}\n{BOOTSTRAP_SERVERS}={}", addresses[id], joined(addresses)),
+            &format!(
+                "listeners=CONTROLLER://{}\n{BOOTSTRAP_SERVERS}={}",
+                addresses[id],
+                joined(addresses)
+            ),
         );
         lab.start(*id);
     }
@@ -159,6 +185,10 @@ fn restart_broker(lab: &mut Lab, action: &Value) {
 fn until_action(lab: &Lab, words: &str, action: &str) -> Value {
     lab.eventually(|| {
         let answer = lab.ask(words);
-        if answer["next_actions"][0]["id"] == action { Ok(answer) } else { Err(format!("{answer:#}")) }
+        if answer["next_actions"][0]["id"] == action {
+            Ok(answer)
+        } else {
+            Err(format!("{answer:#}"))
+        }
     })
 }

@@ -26,8 +26,15 @@ const DEAD_BROKER: &[Expected] = &[Expected {
 #[test]
 fn dead_broker_with_replicas_stalls_the_metadata_migration() {
     let mut walk = PhaseTable::along("dead-broker", DEAD_BROKER, whole);
-    let mut cluster =
-        Cluster::start(&Distribution::fetch(KAFKA), Shape { brokers: 2, controllers: 1, topics: true, ..SMALLEST });
+    let mut cluster = Cluster::start(
+        &Distribution::fetch(KAFKA),
+        Shape {
+            brokers: 2,
+            controllers: 1,
+            topics: true,
+            ..SMALLEST
+        },
+    );
     cluster.kill(2);
     walk.watch("a broker is dead", &mut cluster, LATER, |cluster| {
         cluster.provision_controllers();
@@ -58,7 +65,10 @@ fn wrong_inter_broker_protocol_version_stalls_the_migration() {
         sleep(NO_COPY_COMES);
     });
     walk.judge("brokers of another IBP", &cluster);
-    assert_eq!(causes(&cluster), ["shown: brokers-protocol-version", "shown: brokers-registered"]);
+    assert_eq!(
+        causes(&cluster),
+        ["shown: brokers-protocol-version", "shown: brokers-registered"]
+    );
     assert_eq!(waits(&cluster), expected_waits("brokers-protocol-version broker/1"));
     assert_wait_ends_without_progress(&mut cluster);
     walk.end(1);
@@ -74,8 +84,15 @@ const STALE_MIGRATION: &[Expected] = &[Expected {
 #[ignore = "the suite replays its recordings, so only the release tier repeats it"]
 fn stale_migration_znode_stalls_the_second_migration() {
     let mut walk = PhaseTable::along("stale-migration", STALE_MIGRATION, whole);
-    let mut cluster =
-        Cluster::start(&Distribution::fetch(KAFKA), Shape { brokers: 1, controllers: 1, topics: true, ..SMALLEST });
+    let mut cluster = Cluster::start(
+        &Distribution::fetch(KAFKA),
+        Shape {
+            brokers: 1,
+            controllers: 1,
+            topics: true,
+            ..SMALLEST
+        },
+    );
     cluster.provision_controllers();
     cluster.restart_broker(1, BrokerMode::Migration);
     cluster.await_state(MIGRATION);
@@ -93,7 +110,10 @@ fn stale_migration_znode_stalls_the_second_migration() {
     walk.judge("a stale migration znode", &cluster);
     // The broker no longer lists topics, so undeclared brokers can't be ruled out.
     let told = waits(&cluster);
-    assert!(told[0].starts_with("driver-") && told[1].starts_with("driver-"), "{told:?}");
+    assert!(
+        told[0].starts_with("driver-") && told[1].starts_with("driver-"),
+        "{told:?}"
+    );
     assert_eq!(told[2..], ["", "", ""]);
     walk.end(1);
 }
@@ -115,8 +135,15 @@ const LOST_RACE: &[Expected] = &[
 #[ignore = "the suite replays its recordings, so only the release tier repeats it"]
 fn leader_with_a_stuck_driver_stalls_the_migration() {
     let mut walk = PhaseTable::on("3.5.2", "lost-race", LOST_RACE, whole);
-    let mut cluster =
-        Cluster::start(&Distribution::fetch("3.5.2"), Shape { brokers: 1, controllers: 3, topics: true, ..SMALLEST });
+    let mut cluster = Cluster::start(
+        &Distribution::fetch("3.5.2"),
+        Shape {
+            brokers: 1,
+            controllers: 3,
+            topics: true,
+            ..SMALLEST
+        },
+    );
     cluster.provision_controllers();
     // On a busy machine, only every third race has a loser.
     let stuck = (0..25).find_map(|_race| {
@@ -129,7 +156,10 @@ fn leader_with_a_stuck_driver_stalls_the_migration() {
     sleep(Duration::from_secs(62));
     walk.judge("a driver that polls no more", &cluster);
     // Only the log shows since when all conditions are met.
-    assert_eq!(waits(&cluster), ["driver-stalled", "driver-stalled", "", "", "driver-stalled"]);
+    assert_eq!(
+        waits(&cluster),
+        ["driver-stalled", "driver-stalled", "", "", "driver-stalled"]
+    );
     assert_eq!(causes(&cluster), ["shown: driver-stalled"]);
 
     // Restarting only the leader doesn't help, because the next leader is elected while it is down.
@@ -153,8 +183,16 @@ fn leader_with_a_stuck_driver_stalls_the_migration() {
 }
 
 const UNREADY: &[Expected] = &[
-    Expected { phase: "nobody has begun", verdicts: [NotYet; 4], why: "a controller doesn't have the migration flag" },
-    Expected { phase: "one broker flagged", verdicts: [NotYet; 4], why: "the same" },
+    Expected {
+        phase: "nobody has begun",
+        verdicts: [NotYet; 4],
+        why: "a controller doesn't have the migration flag",
+    },
+    Expected {
+        phase: "one broker flagged",
+        verdicts: [NotYet; 4],
+        why: "the same",
+    },
     Expected {
         phase: "all flagged",
         verdicts: [NotYet; 4],
@@ -171,8 +209,15 @@ const UNREADY: &[Expected] = &[
 #[ignore = "the suite replays its recordings, so only the release tier repeats it"]
 fn misconfigured_controller_or_broker_stalls_the_migration() {
     let mut walk = PhaseTable::along("unready", UNREADY, whole);
-    let mut cluster =
-        Cluster::start(&Distribution::fetch(KAFKA), Shape { brokers: 2, controllers: 3, topics: true, ..SMALLEST });
+    let mut cluster = Cluster::start(
+        &Distribution::fetch(KAFKA),
+        Shape {
+            brokers: 2,
+            controllers: 3,
+            topics: true,
+            ..SMALLEST
+        },
+    );
     cluster.provision_controllers_with_unflagged_last();
     let unready = *cluster.controller_ids().end();
     let controller = format!("controllers-ready controller/{unready}");
@@ -208,8 +253,15 @@ const LOST_QUORUM: &[Expected] = &[Expected {
 #[ignore = "the suite replays its recordings, so only the release tier repeats it"]
 fn quorum_lost_during_dual_write_is_reported_as_unknown() {
     let mut walk = PhaseTable::along("lost-quorum", LOST_QUORUM, whole);
-    let mut cluster =
-        Cluster::start(&Distribution::fetch(KAFKA), Shape { brokers: 1, controllers: 3, topics: false, ..SMALLEST });
+    let mut cluster = Cluster::start(
+        &Distribution::fetch(KAFKA),
+        Shape {
+            brokers: 1,
+            controllers: 3,
+            topics: false,
+            ..SMALLEST
+        },
+    );
     cluster.provision_controllers();
     cluster.restart_broker(1, BrokerMode::Migration);
     cluster.await_state(MIGRATION);
@@ -233,5 +285,8 @@ fn expected_waits(clause: &str) -> [&str; 5] {
 fn causes(cluster: &Cluster) -> Vec<String> {
     let word = |value: &serde_json::Value| value.as_str().expect("a word").to_owned();
     let causes = verdicts::causes(&ask(MIGRATES_METADATA, &whole(cluster)));
-    causes.iter().map(|cause| format!("{}: {}", word(&cause["status"]), word(&cause["id"]))).collect()
+    causes
+        .iter()
+        .map(|cause| format!("{}: {}", word(&cause["status"]), word(&cause["id"])))
+        .collect()
 }

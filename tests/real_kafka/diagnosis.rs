@@ -67,17 +67,33 @@ fn format_again(rescuer: &mut Rescuer) {
 #[ignore = "restarts a node for each mistake, so only the release tier runs it"]
 fn controller_with_a_wrong_file_or_disk() {
     let (mut rescuer, good) = planned("");
-    rescuer.bench.lab.paste(CONTROLLER, &format!("kafka-storage.sh format -t {OTHER_CLUSTER} -c FILE"));
+    rescuer.bench.lab.paste(
+        CONTROLLER,
+        &format!("kafka-storage.sh format -t {OTHER_CLUSTER} -c FILE"),
+    );
     rescuer.start_with(CONTROLLER, &good);
     rescuer.names("another cluster id", OTHER_CLUSTER);
     format_again(&mut rescuer);
     rescuer.start_with(CONTROLLER, &with_mistakes(&good, &format!("-{FLAG}")));
-    rescuer.names("first start without the flag", "first started without the migration flag");
+    rescuer.names(
+        "first start without the flag",
+        "first started without the migration flag",
+    );
     format_again(&mut rescuer);
     rescuer.restore(CONTROLLER, &good);
     let in_migration = rescuer.bench.next_file("brokers-in-migration", 1);
-    let (map, path) = (format!("{MAP}=CONTROLLER:PLAINTEXT"), format!("zookeeper.connect={}/other", rescuer.zookeeper));
-    rescuer.repairs(CONTROLLER, &good, &[(&map, "needs an entry for INTERNAL"), (&path, "zookeeper.connect must be")]);
+    let (map, path) = (
+        format!("{MAP}=CONTROLLER:PLAINTEXT"),
+        format!("zookeeper.connect={}/other", rescuer.zookeeper),
+    );
+    rescuer.repairs(
+        CONTROLLER,
+        &good,
+        &[
+            (&map, "needs an entry for INTERNAL"),
+            (&path, "zookeeper.connect must be"),
+        ],
+    );
     rescuer.start_with(CONTROLLER, &with_mistakes(&good, "-inter.broker.listener.name"));
     rescuer.start_with(1, &in_migration);
     rescuer.names("-inter.broker.listener.name", "another inter.broker.listener.name");
@@ -90,8 +106,10 @@ fn controller_with_a_wrong_file_or_disk() {
 fn broker_with_a_wrong_file_for_migration_mode() {
     let mut rescuer = provisioned();
     let good = rescuer.bench.next_file("brokers-in-migration", 1);
-    let (controller, data) =
-        (rescuer.bench.lab.controller(CONTROLLER), rescuer.bench.lab.data(1).display().to_string());
+    let (controller, data) = (
+        rescuer.bench.lab.controller(CONTROLLER),
+        rescuer.bench.lab.data(1).display().to_string(),
+    );
     rescuer.repairs(
         1,
         &good,
@@ -105,8 +123,14 @@ fn broker_with_a_wrong_file_for_migration_mode() {
             ("-broker.id", "broker.id must be 1"),
             ("reserved.broker.max.id=0", "broker.id.generation.enable must be false"),
             ("-zookeeper.connect=", "zookeeper.connect is missing"),
-            (&format!("{MAP}=PLAINTEXT:PLAINTEXT,INTERNAL:PLAINTEXT"), "needs an entry for CONTROLLER"),
-            (&format!("authorizer.class.name={STANDARD_AUTHORIZER}"), "authorizer.class.name must be"),
+            (
+                &format!("{MAP}=PLAINTEXT:PLAINTEXT,INTERNAL:PLAINTEXT"),
+                "needs an entry for CONTROLLER",
+            ),
+            (
+                &format!("authorizer.class.name={STANDARD_AUTHORIZER}"),
+                "authorizer.class.name must be",
+            ),
             (&format!("-{FLAG}"), "controller.listener.names must be removed"),
             (&format!("log.dirs={data},{data}2 + {PROTOCOL}=3.6"), PROTOCOL),
         ],
@@ -141,9 +165,18 @@ fn broker_with_a_wrong_file_for_kraft() {
             (&format!("-{VOTERS}"), "controller.quorum.voters is missing"),
             (&format!("{VOTERS}=1@{controller}"), "must not contain 1"),
             ("-controller.listener.names", "controller.listener.names is missing"),
-            (&format!("{MAP}=PLAINTEXT:PLAINTEXT,INTERNAL:PLAINTEXT"), "needs an entry for CONTROLLER"),
-            ("control.plane.listener.name=PLAINTEXT", "control.plane.listener.name must be removed"),
-            (&format!("authorizer.class.name={ACL_AUTHORIZER}"), "authorizer.class.name must be"),
+            (
+                &format!("{MAP}=PLAINTEXT:PLAINTEXT,INTERNAL:PLAINTEXT"),
+                "needs an entry for CONTROLLER",
+            ),
+            (
+                "control.plane.listener.name=PLAINTEXT",
+                "control.plane.listener.name must be removed",
+            ),
+            (
+                &format!("authorizer.class.name={ACL_AUTHORIZER}"),
+                "authorizer.class.name must be",
+            ),
         ],
     );
     rescuer.repairs(1, &in_migration, &[(&format!("{PROTOCOL}=3.8"), "protocol")]);
@@ -158,15 +191,30 @@ fn broker_with_a_wrong_listener_plug_in_or_disk() {
     let lab = &mut rescuer.bench.lab;
     let source = format!("package example; public class SiteAuthorizer extends {ACL_AUTHORIZER} {{}}");
     fs::write(lab.folder().join("SiteAuthorizer.java"), source).expect("a file");
-    lab.paste(1, &format!("javac -cp '{}' -d plug-ins SiteAuthorizer.java", lab.software(1).class_path().display()));
-    let listeners = good.lines().rfind(|line| line.starts_with("listeners=")).expect("listeners");
-    let (port, data, meta) =
-        (lab.ports.take_local(), lab.data(1).display().to_string(), lab.data(1).join("meta.properties"));
+    lab.paste(
+        1,
+        &format!(
+            "javac -cp '{}' -d plug-ins SiteAuthorizer.java",
+            lab.software(1).class_path().display()
+        ),
+    );
+    let listeners = good
+        .lines()
+        .rfind(|line| line.starts_with("listeners="))
+        .expect("listeners");
+    let (port, data, meta) = (
+        lab.ports.take_local(),
+        lab.data(1).display().to_string(),
+        lab.data(1).join("meta.properties"),
+    );
     rescuer.explains(
         1,
         &good,
         &[
-            (&format!("{listeners},CONTROLLER://{port}"), "also the listener of the controllers"),
+            (
+                &format!("{listeners},CONTROLLER://{port}"),
+                "also the listener of the controllers",
+            ),
             ("authorizer.class.name=example.SiteAuthorizer", "example.SiteAuthorizer"),
             (&format!("log.dirs={data},{data}2"), "has no meta.properties"),
             ("-authorizer.class.name", "has no authorizer"),
@@ -186,7 +234,12 @@ fn broker_with_a_wrong_listener_plug_in_or_disk() {
     rescuer.restore(1, &good);
     let next = rescuer.bench.next_file("brokers-migrated", 2);
     rescuer.stop(2);
-    rescuer.bench.closed("brokers-migrated", 2, &with_mistakes(&next, "-node.id"), (2, "node.id must be 2"));
+    rescuer.bench.closed(
+        "brokers-migrated",
+        2,
+        &with_mistakes(&next, "-node.id"),
+        (2, "node.id must be 2"),
+    );
     rescuer.finish();
 }
 
@@ -199,13 +252,25 @@ fn finalization_with_wrong_files() {
     let [on_kraft, _] = [1, 2].map(|id| take_step(&mut rescuer, "brokers-migrated", id));
     let good = rescuer.bench.next_file("finalized", CONTROLLER);
     let without_authorizer = with_mistakes(&good, "-authorizer.class.name");
-    rescuer.bench.closed("finalized", CONTROLLER, &without_authorizer, (2, "authorizer.class.name is gone"));
+    rescuer.bench.closed(
+        "finalized",
+        CONTROLLER,
+        &without_authorizer,
+        (2, "authorizer.class.name is gone"),
+    );
     let flagged = rescuer.bench.file(CONTROLLER);
-    rescuer.explains(CONTROLLER, &flagged, &[("-zookeeper.connect", "zookeeper.connect is missing")]);
+    rescuer.explains(
+        CONTROLLER,
+        &flagged,
+        &[("-zookeeper.connect", "zookeeper.connect is missing")],
+    );
     rescuer.repairs(
         CONTROLLER,
         &good,
-        &[(&format!("authorizer.class.name={ACL_AUTHORIZER}"), "authorizer.class.name must be")],
+        &[(
+            &format!("authorizer.class.name={ACL_AUTHORIZER}"),
+            "authorizer.class.name must be",
+        )],
     );
     rescuer.start_with(CONTROLLER, &without_authorizer);
     rescuer.names("-authorizer.class.name", "has no authorizer");
@@ -216,8 +281,10 @@ fn finalization_with_wrong_files() {
     rescuer.start_with(1, &original);
     rescuer.names("the file from before the migration", "still uses ZooKeeper");
     rescuer.heals();
-    let merged =
-        format!("process.roles=broker,controller + metadata.log.dir={}", rescuer.bench.lab.data(CONTROLLER).display());
+    let merged = format!(
+        "process.roles=broker,controller + metadata.log.dir={}",
+        rescuer.bench.lab.data(CONTROLLER).display()
+    );
     rescuer.explains(1, &on_kraft, &[(&merged, "controller")]);
     rescuer.finish();
 }
@@ -228,11 +295,17 @@ fn passwords_that_only_zookeeper_has() {
     let (mut rescuer, good) = planned("password.encoder.secret=hushhush");
     let lab = &mut rescuer.bench.lab;
     let store = lab.folder().join("keys.p12").display().to_string();
-    lab.try_paste(1, &format!("keytool -genkeypair -keyalg EC -dname CN=node -storepass hushhush -keystore {store}"))
-        .expect("a keystore");
+    lab.try_paste(
+        1,
+        &format!("keytool -genkeypair -keyalg EC -dname CN=node -storepass hushhush -keystore {store}"),
+    )
+    .expect("a keystore");
     let password = "listener.name.secured.ssl.keystore.password=hushhush";
     let (port, original) = (lab.ports.take_local(), rescuer.bench.file(1));
-    let listeners = original.lines().rfind(|line| line.starts_with("listeners=")).expect("listeners");
+    let listeners = original
+        .lines()
+        .rfind(|line| line.starts_with("listeners="))
+        .expect("listeners");
     let secured = format!(
         "{original}\n{listeners},SECURED://{port}\n{MAP}=PLAINTEXT:PLAINTEXT,INTERNAL:PLAINTEXT,SECURED:SSL\n\
          listener.name.secured.ssl.keystore.location={store}\n{password}\n"
@@ -241,17 +314,27 @@ fn passwords_that_only_zookeeper_has() {
     let lab = &rescuer.bench.lab;
     lab.try_paste(
         1,
-        &format!("kafka-configs.sh --bootstrap-server {} --alter --broker 1 --add-config {password}", lab.broker(1)),
+        &format!(
+            "kafka-configs.sh --bootstrap-server {} --alter --broker 1 --add-config {password}",
+            lab.broker(1)
+        ),
     )
     .expect("a setting");
     rescuer.bench.format(CONTROLLER);
     rescuer.start_with(CONTROLLER, &good);
-    assert_eq!(ids(&rescuer.bench.until("gate brokers-in-migration", 2)["problems"]), ["controller-has-secret"]);
+    assert_eq!(
+        ids(&rescuer.bench.until("gate brokers-in-migration", 2)["problems"]),
+        ["controller-has-secret"]
+    );
     rescuer.names("-password.encoder.secret", "has no password.encoder.secret");
     rescuer.heals();
     migrate(&mut rescuer);
     let on_kraft = rescuer.bench.next_file("brokers-migrated", 1);
-    rescuer.explains(1, &on_kraft, &[("-listener.name.secured.ssl.keystore.password", "password")]);
+    rescuer.explains(
+        1,
+        &on_kraft,
+        &[("-listener.name.secured.ssl.keystore.password", "password")],
+    );
     rescuer.finish();
 }
 
@@ -261,22 +344,31 @@ fn empty_znode_and_a_disk_that_was_formatted_for_kraft() {
     let (mut rescuer, good) = planned("");
     let (original, meta) = (rescuer.bench.file(1), rescuer.bench.lab.data(1).join("meta.properties"));
     rescuer.stop(1);
-    rescuer
-        .bench
-        .lab
-        .paste(1, &format!("sed -i.old 's/version=0/version=1/; s/broker.id/node.id/' {}", meta.display()));
+    rescuer.bench.lab.paste(
+        1,
+        &format!(
+            "sed -i.old 's/version=0/version=1/; s/broker.id/node.id/' {}",
+            meta.display()
+        ),
+    );
     rescuer.start_with(1, &original);
     rescuer.names("a disk from the migration, after a rollback", "formatted for KRaft");
     fs::rename(meta.with_extension("properties.old"), meta).expect("a file");
     rescuer.heals();
     // Kafka 3.9.2 repairs the znode itself (KAFKA-19480).
     rescuer.bench.lab.install(CONTROLLER, &Distribution::fetch("3.9.1"));
-    rescuer.bench.lab.paste(1, &format!("zookeeper-shell.sh {} create /migration", rescuer.zookeeper));
+    rescuer.bench.lab.paste(
+        1,
+        &format!("zookeeper-shell.sh {} create /migration", rescuer.zookeeper),
+    );
     rescuer.bench.format(CONTROLLER);
     rescuer.start_with(CONTROLLER, &good);
     rescuer.names("an empty /migration", "it is empty");
     for question in ["plan", "gate brokers-in-migration 1"] {
-        assert_eq!(ids(&rescuer.bench.until(question, 2)["problems"]), ["no-migration-znode"]);
+        assert_eq!(
+            ids(&rescuer.bench.until(question, 2)["problems"]),
+            ["no-migration-znode"]
+        );
     }
     rescuer.heals();
     migrate(&mut rescuer);
@@ -299,7 +391,10 @@ fn new_broker_without_the_flag_and_a_power_failure() {
     lab.add_host(4, None, None, &file);
     lab.start(4);
     lab.eventually(|| ask::api_versions(address).map_err(|error| error.to_string()));
-    rescuer.names("a new broker without the flag", "broker 4 doesn't have the migration flag");
+    rescuer.names(
+        "a new broker without the flag",
+        "broker 4 doesn't have the migration flag",
+    );
     rescuer.stop(4);
     assert!(rescuer.bench.lab.write(TOPIC));
     for id in rescuer.bench.lab.ids() {
@@ -311,9 +406,12 @@ fn new_broker_without_the_flag_and_a_power_failure() {
     rescuer.bench.lab.start(ZOOKEEPER_IDS[0]);
     rescuer.bench.lab.eventually(|| {
         let action = &rescuer.bench.ask("gate rollback")["next_actions"][0];
-        require(action["text"].to_string().contains("Start the controllers, and then the brokers"), || {
-            action.to_string()
-        })
+        require(
+            action["text"]
+                .to_string()
+                .contains("Start the controllers, and then the brokers"),
+            || action.to_string(),
+        )
     });
     for id in [CONTROLLER, 1, 2] {
         rescuer.start_with(id, &rescuer.bench.file(id));

@@ -19,7 +19,9 @@ const NOTHING: [&str; 0] = [];
 
 fn action<'a>(answer: &'a Value, id: &str) -> &'a Value {
     let mut actions = answer["next_actions"].as_array().expect("a list").iter();
-    actions.find(|action| action["id"] == id).unwrap_or_else(|| panic!("no action {id}: {answer:#}"))
+    actions
+        .find(|action| action["id"] == id)
+        .unwrap_or_else(|| panic!("no action {id}: {answer:#}"))
 }
 
 fn with_resigning_controller(name: &'static str) -> (Site, Value) {
@@ -32,7 +34,10 @@ fn with_resigning_controller(name: &'static str) -> (Site, Value) {
 
     let status = site.until("status", "leader-stays");
     assert_eq!(ids(&status["problems"])[0], "no-padded-value", "{status:#}");
-    assert!(!ids(&status["problems"]).contains(&"broker-answers"), "the brokers are running: {status:#}");
+    assert!(
+        !ids(&status["problems"]).contains(&"broker-answers"),
+        "the brokers are running: {status:#}"
+    );
     assert_eq!(ids(&status["next_actions"]), ["set-values-again", "roll-back"]);
     assert!(site.log(CONTROLLER).contains("Renouncing leadership"));
     (site, status)
@@ -63,11 +68,16 @@ fn controllers_have_no_majority() {
     // The leader needs some seconds to notice that it has lost its majority.
     site.lab.eventually(|| {
         let answer = site.until("status", "connection-refused");
-        require(ids(&answer["next_actions"]).contains(&"roll-back"), || format!("{answer:#}"))
+        require(ids(&answer["next_actions"]).contains(&"roll-back"), || {
+            format!("{answer:#}")
+        })
     });
 
     let outcome = site.roll_back();
-    assert_eq!(outcome.steps[..3], ["stop-controllers", "return-together", "delete-znodes"]);
+    assert_eq!(
+        outcome.steps[..3],
+        ["stop-controllers", "return-together", "delete-znodes"]
+    );
     assert!(outcome.accepted.contains("controllers-work"), "{outcome:?}");
 }
 
@@ -79,7 +89,10 @@ fn controllers_are_lost_with_their_disks() {
     site.lab.lose_disk(CONTROLLER);
 
     let outcome = site.roll_back();
-    assert_eq!(outcome.steps[..3], ["name-zookeeper", "return-together", "delete-znodes"]);
+    assert_eq!(
+        outcome.steps[..3],
+        ["name-zookeeper", "return-together", "delete-znodes"]
+    );
     assert!(outcome.accepted.contains("zookeeper-compared"), "{outcome:?}");
 }
 
@@ -112,7 +125,10 @@ fn kraft_broker_does_not_start() {
     site.lab.until("gate rollback 1 --expect-brokers 1,2", 1);
 
     let outcome = site.roll_back();
-    assert_eq!(outcome.steps[..3], ["start-node", "return-to-migration-mode", "stop-controllers"]);
+    assert_eq!(
+        outcome.steps[..3],
+        ["start-node", "return-to-migration-mode", "stop-controllers"]
+    );
     assert_eq!(Vec::from_iter(&outcome.accepted), NOTHING);
 }
 
@@ -129,14 +145,20 @@ fn all_brokers_are_fenced() {
     site.until("status", "no-fenced-broker");
 
     let outcome = site.roll_back();
-    assert_eq!(outcome.steps[..4], ["stop-controllers", "name-zookeeper", "return-together", "delete-znodes"]);
+    assert_eq!(
+        outcome.steps[..4],
+        ["stop-controllers", "name-zookeeper", "return-together", "delete-znodes"]
+    );
 }
 
 #[test]
 #[ignore = "each emergency needs a cluster, so only the release tier runs it"]
 fn controllers_cannot_command_the_brokers() {
     let mut site = Site::on_zookeeper("no-commands");
-    site.provision(&[CONTROLLER], "listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:SSL");
+    site.provision(
+        &[CONTROLLER],
+        "listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:SSL",
+    );
     site.enter_migration_mode();
     action(&site.until("status", "broker-follows-quorum"), "roll-back");
 
@@ -167,12 +189,17 @@ fn controller_has_the_id_of_a_broker() {
     site.provision_as(1);
     for question in ["status", "stage quorum-provisioned", "gate brokers-in-migration 1"] {
         let controller = site.lab.controller(CONTROLLER);
-        let answer = site.lab.until(&format!("{question} -C 1@{controller} --expect-brokers 1,2"), 2);
+        let answer = site
+            .lab
+            .until(&format!("{question} -C 1@{controller} --expect-brokers 1,2"), 2);
         assert_eq!(ids(&answer["problems"])[0], "controller-has-broker-id", "{answer:#}");
     }
     site.enter_migration_mode();
     site.await_migration();
-    assert_eq!(ids(&site.until("status", "controller-has-broker-id")["next_actions"]), ["roll-back"]);
+    assert_eq!(
+        ids(&site.until("status", "controller-has-broker-id")["next_actions"]),
+        ["roll-back"]
+    );
 
     let outcome = site.roll_back();
     assert_eq!(Vec::from_iter(&outcome.accepted), NOTHING);
@@ -201,7 +228,12 @@ fn old_controllers_come_back() {
     site.delete_znode("/controller");
     site.lab.await_brokers();
     let done = site.lab.until("gate rollback --expect-brokers 1,2", 4);
-    assert!(action(&done, "remove-controllers")["commands"].to_string().contains("delete /migration"), "{done:#}");
+    assert!(
+        action(&done, "remove-controllers")["commands"]
+            .to_string()
+            .contains("delete /migration"),
+        "{done:#}"
+    );
     site.create_topic("late");
     site.lab.start(CONTROLLER);
     site.await_deletion_in_zookeeper("late");
@@ -229,7 +261,10 @@ fn znodes_were_deleted_before_the_brokers_left_kraft() {
 fn brokers_join_controllers_that_were_finalized_too_early() {
     let mut site = Site::in_dual_write("early", &[CONTROLLER]);
     site.lab.stop(&[CONTROLLER]);
-    site.remove_lines(CONTROLLER, &["zookeeper.metadata.migration.enable", "zookeeper.connect"]);
+    site.remove_lines(
+        CONTROLLER,
+        &["zookeeper.metadata.migration.enable", "zookeeper.connect"],
+    );
     site.lab.start(CONTROLLER);
     let status = site.until("status", "finalized-over-zookeeper");
     assert_eq!(site.lab.ask("gate rollback")["exit_code"], 2);
@@ -251,8 +286,15 @@ fn brokers_join_controllers_that_were_finalized_too_early() {
 fn principal_without_a_type_stops_the_writes_to_zookeeper() {
     const READ: i8 = 3;
     let authorizer = |class: &str| format!("authorizer.class.name={class}\nsuper.users=User:ANONYMOUS");
-    let mut site = Site::of_release("no-type", "3.7.2", &authorizer("kafka.security.authorizer.AclAuthorizer"));
-    site.provision(&[CONTROLLER], &authorizer("org.apache.kafka.metadata.authorizer.StandardAuthorizer"));
+    let mut site = Site::of_release(
+        "no-type",
+        "3.7.2",
+        &authorizer("kafka.security.authorizer.AclAuthorizer"),
+    );
+    site.provision(
+        &[CONTROLLER],
+        &authorizer("org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
+    );
     site.enter_migration_mode();
     site.lab.until("stage brokers-in-migration --health", 0);
     ask::allow(site.lab.controller(CONTROLLER), "alice", TOPIC, "orders", READ).expect("an ACL");
@@ -261,7 +303,10 @@ fn principal_without_a_type_stops_the_writes_to_zookeeper() {
     let delete = &answer["next_actions"][0];
     assert_eq!(ids(&delete["cautions"]), ["use-admin-api"], "{delete:#}");
     let remove = "--remove --force --allow-principal alice --operation Read --topic orders";
-    let refusal = site.lab.try_paste(1, &format!("kafka-acls.sh --bootstrap-server {} {remove}", site.lab.broker(1)));
+    let refusal = site.lab.try_paste(
+        1,
+        &format!("kafka-acls.sh --bootstrap-server {} {remove}", site.lab.broker(1)),
+    );
     assert!(refusal.is_err(), "kafka-acls.sh can delete the ACL");
     site.restart(&[CONTROLLER]);
     site.until("status", "zookeeper-can-store");
@@ -282,7 +327,9 @@ fn directory_without_a_topic_id_is_named_and_moved() {
     site.await_migration();
     for (id, directory) in directories.iter().rev() {
         let status = site.until("status", "stray-directories-renamed");
-        let advice = action(&status, "move-stray-directories")["text"].as_str().expect("text");
+        let advice = action(&status, "move-stray-directories")["text"]
+            .as_str()
+            .expect("text");
         assert!(advice.contains(&directory.display().to_string()), "{status:#}");
         site.lab.until(&format!("gate restart {id}"), 0);
         site.lab.stop(&[*id]);

@@ -28,14 +28,19 @@ fn with_own_mounts(test: fn(&Path)) {
         return test(Path::new(&folder));
     }
     let (folder, mut unshare) = (new_folder(), mortal("unshare"));
-    unshare.args(["--map-root-user", "--mount"]).arg(env::current_exe().expect("the test program")).env(DISKS, &folder);
+    unshare
+        .args(["--map-root-user", "--mount"])
+        .arg(env::current_exe().expect("the test program"))
+        .env(DISKS, &folder);
     unshare.args([
         "--exact",
         "--include-ignored",
         "--nocapture",
         thread::current().name().expect("the name of a test"),
     ]);
-    let status = launch(unshare).and_then(|mut child| child.wait()).expect("unshare starts");
+    let status = launch(unshare)
+        .and_then(|mut child| child.wait())
+        .expect("unshare starts");
     let has_mounted = fs::read_dir(&folder).expect("a folder").next().is_some();
     fs::remove_dir_all(folder).expect("the folder can be deleted");
     assert!(
@@ -48,7 +53,10 @@ fn with_own_mounts(test: fn(&Path)) {
 fn small_disk(folder: &Path, name: &str) -> PathBuf {
     let disk = folder.join(name);
     fs::create_dir(&disk).expect("a mount point");
-    let mount = Command::new("mount").args(["-t", "tmpfs", "-o", "size=100000000", "tmpfs"]).arg(&disk).status();
+    let mount = Command::new("mount")
+        .args(["-t", "tmpfs", "-o", "size=100000000", "tmpfs"])
+        .arg(&disk)
+        .status();
     assert!(mount.expect("mount starts").success());
     disk.join("data")
 }
@@ -65,14 +73,27 @@ fn produce(lab: &Lab, leader: i32, topic: &str, megabytes: usize) -> bool {
 }
 
 fn create(lab: &Lab, topic: &str, partitions: &[&[i32]]) {
-    lab.create_topics(&[(topic.to_owned(), partitions.iter().map(|it| it.to_vec()).collect(), None)]);
-    lab.eventually(|| if lab.write(topic) { Ok(()) } else { Err(format!("no record in {topic}")) });
+    lab.create_topics(&[(
+        topic.to_owned(),
+        partitions.iter().map(|it| it.to_vec()).collect(),
+        None,
+    )]);
+    lab.eventually(|| {
+        if lab.write(topic) {
+            Ok(())
+        } else {
+            Err(format!("no record in {topic}"))
+        }
+    });
 }
 
 fn replicas(lab: &Lab, topic: &str) -> Vec<Vec<i32>> {
     let mut partitions = lab.partitions(topic);
     partitions.sort_by_key(|it| it.partition_index);
-    partitions.iter().map(|it| it.replica_nodes.iter().map(|id| id.0).collect()).collect()
+    partitions
+        .iter()
+        .map(|it| it.replica_nodes.iter().map(|id| id.0).collect())
+        .collect()
 }
 
 /// Asks until the first action has this id, and returns the answer.
@@ -80,7 +101,11 @@ fn advised(lab: &Lab, question: &str, action: &str) -> Value {
     lab.eventually(|| {
         let answer = lab.ask(question);
         println!("{} {}", answer["next_actions"][0]["text"], answer["warnings"]);
-        if answer["next_actions"][0]["id"] == action { Ok(answer) } else { Err(format!("{answer:#}")) }
+        if answer["next_actions"][0]["id"] == action {
+            Ok(answer)
+        } else {
+            Err(format!("{answer:#}"))
+        }
     })
 }
 
@@ -105,7 +130,10 @@ fn mentions(value: &Value, text: &str) {
 }
 
 fn assert_no_throttle(lab: &Lab, broker: i32) {
-    let describe = format!("kafka-configs.sh --bootstrap-server {} --describe --entity-type", lab.broker(broker));
+    let describe = format!(
+        "kafka-configs.sh --bootstrap-server {} --describe --entity-type",
+        lab.broker(broker)
+    );
     let both = format!("{describe} topics >settings && {describe} brokers --entity-name {broker} >>settings");
     lab.paste(broker, &format!("{both} && ! grep throttled settings"));
 }
@@ -130,10 +158,16 @@ fn replicas_only_move_to_disks_with_room() {
         occupy(&first, 96);
         occupy(&second, 70);
         for question in ["health", "gate restart --only 1"] {
-            mentions(&lab.until(question, 0)["warnings"], "Broker 2 has only 3.9 MB of 100 MB free in ");
+            mentions(
+                &lab.until(question, 0)["warnings"],
+                "Broker 2 has only 3.9 MB of 100 MB free in ",
+            );
         }
         let blocked = lab.until("gate remove-broker 1", 2);
-        mentions(&blocked["summary"], "30 MB must move to broker 2, where 33 MB are free and 20 MB must stay free");
+        mentions(
+            &blocked["summary"],
+            "30 MB must move to broker 2, where 33 MB are free and 20 MB must stay free",
+        );
         assert_eq!(ids(&blocked["next_actions"]), ["make-room"]);
 
         // Kafka would choose the directory with the fewest partitions.
@@ -142,21 +176,45 @@ fn replicas_only_move_to_disks_with_room() {
         let full = if used == &first { &second } else { &first };
         occupy(used, 0);
         occupy(full, 96);
-        mentions(&lab.until("gate remove-broker 1", 2)["summary"], "broker 2 might choose its fullest directory");
-        let alter = format!("kafka-configs.sh --bootstrap-server {} --alter --entity-type brokers", lab.broker(2));
-        lab.paste(2, &format!("{alter} --entity-name 2 --add-config cordoned.log.dirs={}", full.display()));
+        mentions(
+            &lab.until("gate remove-broker 1", 2)["summary"],
+            "broker 2 might choose its fullest directory",
+        );
+        let alter = format!(
+            "kafka-configs.sh --bootstrap-server {} --alter --entity-type brokers",
+            lab.broker(2)
+        );
+        lab.paste(
+            2,
+            &format!(
+                "{alter} --entity-name 2 --add-config cordoned.log.dirs={}",
+                full.display()
+            ),
+        );
         let closed = advised(&lab, "gate remove-broker 1", "move-replicas");
         mentions(&closed["warnings"], "share a rack: orders in rack a");
-        mentions(&closed["warnings"], "consumer groups (offsets.topic.replication.factor=3)");
-        assert!(!closed["next_actions"].to_string().contains(&lab.broker(1).to_string()), "{closed:#}");
+        mentions(
+            &closed["warnings"],
+            "consumer groups (offsets.topic.replication.factor=3)",
+        );
+        assert!(
+            !closed["next_actions"].to_string().contains(&lab.broker(1).to_string()),
+            "{closed:#}"
+        );
         lab.run_commands(1, &closed["next_actions"][0]);
         lab.until("gate remove-broker 1", 0);
         assert_eq!(replicas(&lab, "orders"), [[2, 3], [3, 2]]);
         assert!(used.join("orders-0").exists());
         assert_eq!(lab.records("orders"), records);
 
-        mentions(&advised(&lab, "gate remove-broker 2", "add-broker")["summary"], "apart from the cordoned broker 1");
-        assert_eq!(finish_removal(&mut lab, 1), ["remove-throttle", "stop-broker", "unregister-broker"]);
+        mentions(
+            &advised(&lab, "gate remove-broker 2", "add-broker")["summary"],
+            "apart from the cordoned broker 1",
+        );
+        assert_eq!(
+            finish_removal(&mut lab, 1),
+            ["remove-throttle", "stop-broker", "unregister-broker"]
+        );
         assert_no_throttle(&lab, 2);
         lab.start(1);
         lab.await_brokers();
@@ -169,7 +227,13 @@ fn replicas_only_move_to_disks_with_room() {
 fn full_disk_is_named_before_and_after_the_broker_exits() {
     with_own_mounts(|folder| {
         let disk = small_disk(folder, "disk");
-        let lines = |id| if id == 2 { format!("log.dirs={}\n", disk.display()) } else { String::new() };
+        let lines = |id| {
+            if id == 2 {
+                format!("log.dirs={}\n", disk.display())
+            } else {
+                String::new()
+            }
+        };
         let mut lab = Lab::with_lines(&Distribution::fetch(KAFKA), &[1, 2], &[1], Quorum::Static, lines);
         create(&lab, "orders", &[&[2, 1]]);
         occupy(&disk, 96);
@@ -197,13 +261,22 @@ fn two_brokers_leave_although_one_is_dead() {
     let records = lab.records("orders");
     // Broker 3 begins to leave first, and keeps its replica while that of broker 4 moves.
     let closed = advised(&lab, "gate remove-broker 3", "move-replicas");
-    lab.paste(3, closed["next_actions"][0]["commands"][0].as_str().expect("the cordon"));
+    lab.paste(
+        3,
+        closed["next_actions"][0]["commands"][0].as_str().expect("the cordon"),
+    );
     lab.kill(4);
     lab.await_brokers();
-    lab.run_commands(4, &advised(&lab, "gate remove-broker 4", "move-replicas")["next_actions"][0]);
+    lab.run_commands(
+        4,
+        &advised(&lab, "gate remove-broker 4", "move-replicas")["next_actions"][0],
+    );
     assert_eq!(finish_removal(&mut lab, 4), ["unregister-broker"]);
     lab.forget(4);
-    lab.run_commands(3, &advised(&lab, "gate remove-broker 3", "move-replicas")["next_actions"][0]);
+    lab.run_commands(
+        3,
+        &advised(&lab, "gate remove-broker 3", "move-replicas")["next_actions"][0],
+    );
     finish_removal(&mut lab, 3);
     assert_eq!(lab.records("orders"), records);
 }
@@ -219,7 +292,10 @@ fn leftover_throttle_is_named_before_and_after_a_restart() {
     lab.paste(4, &command.replace("--throttle 50000000", "--throttle 100000"));
     lab.until("gate remove-broker 4", 0);
     assert_eq!(replicas(&lab, "orders"), [[1, 2], [2, 3]]);
-    mentions(&advised(&lab, "gate remove-broker 3", "move-replicas")["next_actions"], "It leaves out broker 4");
+    mentions(
+        &advised(&lab, "gate remove-broker 3", "move-replicas")["next_actions"],
+        "It leaves out broker 4",
+    );
 
     let warning = "broker 2 would copy orders at up to 100 kB/s after a restart";
     mentions(&lab.until("gate restart --only 2", 0)["warnings"], warning);
@@ -261,10 +337,22 @@ fn broker_leaves_once_the_others_run_kraft() {
     // Until its session in ZooKeeper ends, broker 1 might still run.
     cluster.await_deregistration(1);
 
-    let question =
-        ["gate", "remove-broker", "2", "-o", "json", "-b", &cluster.endpoint(3).to_string()].map(String::from);
+    let question = [
+        "gate",
+        "remove-broker",
+        "2",
+        "-o",
+        "json",
+        "-b",
+        &cluster.endpoint(3).to_string(),
+    ]
+    .map(String::from);
     let open: Value = serde_json::from_slice(&kraft_check(&question).stdout).expect("one document");
-    assert_eq!(ids(&open["next_actions"]), ["stop-broker", "unregister-broker"], "{open:#}");
+    assert_eq!(
+        ids(&open["next_actions"]),
+        ["stop-broker", "unregister-broker"],
+        "{open:#}"
+    );
     cluster.stop(2);
     cluster.await_fenced(2);
     run_commands(&kafka, &cluster, &open["next_actions"][1]);
@@ -288,8 +376,16 @@ fn move_replicas_on_kafka_2(release: &str) {
     let lab = Lab::on_zookeeper(&kafka, 1, &[1, 2], "");
     create(&lab, "orders", &[&[1], &[2]]);
     let paste = |action: &Value| {
-        let java = format!("java -cp '{}' kafka.admin.ReassignPartitionsCommand", kafka.class_path().display());
-        for command in action["commands"].as_array().expect("a list").iter().filter_map(Value::as_str) {
+        let java = format!(
+            "java -cp '{}' kafka.admin.ReassignPartitionsCommand",
+            kafka.class_path().display()
+        );
+        for command in action["commands"]
+            .as_array()
+            .expect("a list")
+            .iter()
+            .filter_map(Value::as_str)
+        {
             lab.paste(1, &command.replace("kafka-reassign-partitions.sh", &java));
         }
     };
@@ -297,6 +393,9 @@ fn move_replicas_on_kafka_2(release: &str) {
     mentions(&closed["next_actions"], "First check the free disk space");
     paste(&closed["next_actions"][0]);
     paste(&advised(&lab, "gate remove-broker 1", "remove-throttle")["next_actions"][0]);
-    assert_eq!(ids(&advised(&lab, "gate remove-broker 1", "stop-broker")["next_actions"]), ["stop-broker"]);
+    assert_eq!(
+        ids(&advised(&lab, "gate remove-broker 1", "stop-broker")["next_actions"]),
+        ["stop-broker"]
+    );
     assert_eq!(replicas(&lab, "orders"), [[2], [2]]);
 }

@@ -41,13 +41,20 @@ fn rollback_after_a_stall_interrupts_writes_no_longer_than_any_other() {
     let refusal = stalled.longest_refusal;
     drop(stalled);
     assert!(outcome.has_repaired_epochs, "{outcome:?}");
-    let stop = outcome.steps.iter().position(|step| step == "stop-controllers").expect("the controllers have stopped");
+    let stop = outcome
+        .steps
+        .iter()
+        .position(|step| step == "stop-controllers")
+        .expect("the controllers have stopped");
     assert_eq!(outcome.steps[stop + 1..], ["leave-migration-mode"; 2]);
     assert_eq!(Vec::from_iter(&outcome.accepted), NOTHING);
 
     let mut control = in_soak_period("no-stall");
     control.roll_back();
-    println!("longest refusal: {refusal:.1?} after the stall, {:.1?} without", control.longest_refusal);
+    println!(
+        "longest refusal: {refusal:.1?} after the stall, {:.1?} without",
+        control.longest_refusal
+    );
     assert!(refusal <= control.longest_refusal + MARGIN);
 }
 
@@ -59,7 +66,10 @@ fn leader_that_ignores_the_controller_is_named_and_restarted() {
     site.flags += " --accept=zookeeper-has-epochs";
 
     let outcome = site.roll_back();
-    assert!(outcome.steps.iter().any(|step| step == "restart-ignoring-leader"), "{outcome:?}");
+    assert!(
+        outcome.steps.iter().any(|step| step == "restart-ignoring-leader"),
+        "{outcome:?}"
+    );
 }
 
 #[test]
@@ -83,12 +93,21 @@ fn low_controller_epoch_blocks_every_answer_until_a_new_election() {
 
     let blocked = site.until("gate rollback 1", "controller-epoch-fits");
     // The controller that is running doesn't read the new epoch.
-    site.lab.paste(1, blocked["next_actions"][0]["commands"][0].as_str().expect("a command"));
+    site.lab.paste(
+        1,
+        blocked["next_actions"][0]["commands"][0].as_str().expect("a command"),
+    );
     for question in ["gate rollback", "gate restart 1", "health", "status"] {
         let answer = site.until(question, "controller-epoch-fits");
-        assert_eq!((&answer["exit_code"], ids(&answer["next_actions"])[0]), (&2.into(), "raise-controller-epoch"));
+        assert_eq!(
+            (&answer["exit_code"], ids(&answer["next_actions"])[0]),
+            (&2.into(), "raise-controller-epoch")
+        );
     }
-    assert_eq!(site.roll_back().steps, ["raise-controller-epoch", "leave-migration-mode", "leave-migration-mode"]);
+    assert_eq!(
+        site.roll_back().steps,
+        ["raise-controller-epoch", "leave-migration-mode", "leave-migration-mode"]
+    );
 }
 
 #[test]
@@ -96,14 +115,31 @@ fn low_controller_epoch_blocks_every_answer_until_a_new_election() {
 fn controller_with_a_lower_epoch_than_the_brokers_know_is_replaced() {
     let mut site = Site::in_dual_write("stale", &[CONTROLLER]);
     site.lab.stop(&[CONTROLLER]);
-    let known: i32 = site.read_znode("/controller_epoch").and_then(|epoch| epoch.parse().ok()).expect("an epoch");
+    let known: i32 = site
+        .read_znode("/controller_epoch")
+        .and_then(|epoch| epoch.parse().ok())
+        .expect("an epoch");
     // The election adds 1.
-    site.lab.paste(1, &format!("zookeeper-shell.sh {} set /controller_epoch {}", site.zookeeper, known - 2));
+    site.lab.paste(
+        1,
+        &format!(
+            "zookeeper-shell.sh {} set /controller_epoch {}",
+            site.zookeeper,
+            known - 2
+        ),
+    );
     site.delete_znode("/controller");
     site.delete_znode("/migration");
 
     for question in ["gate restart 1", "health", "status", "gate rollback"] {
         assert_ne!(site.until(question, "controller-is-obeyed")["exit_code"], 0);
     }
-    assert_eq!(site.roll_back().steps, ["replace-ignored-controller", "leave-migration-mode", "leave-migration-mode"]);
+    assert_eq!(
+        site.roll_back().steps,
+        [
+            "replace-ignored-controller",
+            "leave-migration-mode",
+            "leave-migration-mode"
+        ]
+    );
 }

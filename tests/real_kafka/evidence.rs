@@ -19,14 +19,35 @@ use crate::takeovers::{create_filled_topic, has_records};
 const NOTHING: [&str; 0] = [];
 
 fn assert_restore_is_next(answer: &Value) {
-    let first = (&answer["exit_code"], ids(&answer["problems"])[0], ids(&answer["next_actions"]));
-    assert_eq!(first, (&2.into(), "zookeeper-has-cluster", vec!["restore-zookeeper"]), "{answer:#}");
+    let first = (
+        &answer["exit_code"],
+        ids(&answer["problems"])[0],
+        ids(&answer["next_actions"]),
+    );
+    assert_eq!(
+        first,
+        (&2.into(), "zookeeper-has-cluster", vec!["restore-zookeeper"]),
+        "{answer:#}"
+    );
 }
 
 fn assert_address_is_wrong(answer: &Value, words: &str) {
-    let first = (&answer["exit_code"], ids(&answer["problems"])[0], ids(&answer["next_actions"]));
-    assert_eq!(first, (&3.into(), "wrong-zookeeper", vec!["solve-problem"]), "{answer:#}");
-    assert!(answer["problems"][0]["message"].as_str().is_some_and(|it| it.contains(words)), "{answer:#}");
+    let first = (
+        &answer["exit_code"],
+        ids(&answer["problems"])[0],
+        ids(&answer["next_actions"]),
+    );
+    assert_eq!(
+        first,
+        (&3.into(), "wrong-zookeeper", vec!["solve-problem"]),
+        "{answer:#}"
+    );
+    assert!(
+        answer["problems"][0]["message"]
+            .as_str()
+            .is_some_and(|it| it.contains(words)),
+        "{answer:#}"
+    );
 }
 
 #[test]
@@ -52,15 +73,20 @@ fn zookeeper_that_has_lost_the_cluster_is_restored_before_any_restart() {
     site.lab.start(2);
     site.lab.await_exit(2);
     assert_address_is_wrong(&site.lab.ask(&format!("status {given}")), "has never had a controller");
-    for question in
-        [format!("status {on_host}"), format!("status {on_host} {given}"), format!("gate restart 2 {on_host}")]
-    {
+    for question in [
+        format!("status {on_host}"),
+        format!("status {on_host} {given}"),
+        format!("gate restart 2 {on_host}"),
+    ] {
         assert_restore_is_next(&site.lab.ask(&question));
     }
 
     site.on_stopped_zookeeper("rm -r data/version-2; mv backup data/version-2");
     site.await_expired_sessions();
-    assert_eq!(ids(&site.lab.ask(&format!("status {given}"))["next_actions"]), ["start-cluster"]);
+    assert_eq!(
+        ids(&site.lab.ask(&format!("status {given}"))["next_actions"]),
+        ["start-cluster"]
+    );
     site.restart(&BROKERS);
     site.lab.until("status", 0);
     assert_eq!(Vec::from_iter(site.finish()), NOTHING);
@@ -71,8 +97,14 @@ fn zookeeper_that_has_lost_the_cluster_is_restored_before_any_restart() {
 fn forgotten_chroot_is_named() {
     let mut lab = Lab::plan_zookeeper(&Distribution::fetch(KAFKA), 1, &[1], "");
     let file = fs::read_to_string(lab.file(1)).expect("a file");
-    let server = file.lines().find_map(|line| line.strip_prefix("zookeeper.connect=")).expect("an address");
-    lab.append(1, &format!("zookeeper.connect={server}/kafka/prod\noffsets.topic.replication.factor=1"));
+    let server = file
+        .lines()
+        .find_map(|line| line.strip_prefix("zookeeper.connect="))
+        .expect("an address");
+    lab.append(
+        1,
+        &format!("zookeeper.connect={server}/kafka/prod\noffsets.topic.replication.factor=1"),
+    );
     lab.boot();
     lab.until(&format!("status --zookeeper {server}/kafka/prod"), 0);
 
@@ -81,7 +113,10 @@ fn forgotten_chroot_is_named() {
         assert_address_is_wrong(&lab.ask(&format!("{question} --zookeeper {server}")), &hint);
     }
     let doctor = lab.ask(&format!("doctor --zookeeper {server}"));
-    assert!(doctor["exit_code"] == 3 && doctor.to_string().contains(&hint), "{doctor:#}");
+    assert!(
+        doctor["exit_code"] == 3 && doctor.to_string().contains(&hint),
+        "{doctor:#}"
+    );
 }
 
 #[test]
@@ -111,7 +146,12 @@ fn save_in_format_10(proof: &Path, copy: &Path) {
     recording["format_version"] = 10.into();
     remove_fields(
         &mut recording,
-        &["broker_sessions", "migration_created", "last_migrating_registration", "topic_ids"],
+        &[
+            "broker_sessions",
+            "migration_created",
+            "last_migrating_registration",
+            "topic_ids",
+        ],
     );
     fs::write(copy, recording.to_string()).expect("a written file");
 }
@@ -136,7 +176,11 @@ fn soak_proof_ends_when_a_broker_returns_to_zookeeper() {
     site.take_step("brokers-migrated");
     let [config, proof, old_proof] =
         ["kraft-check.toml", "soak.json", "old.json"].map(|name| site.lab.folder().join(name));
-    fs::write(&config, format!("soak = \"1s\"\nsoak-proof = \"{}\"\n", proof.display())).expect("a written file");
+    fs::write(
+        &config,
+        format!("soak = \"1s\"\nsoak-proof = \"{}\"\n", proof.display()),
+    )
+    .expect("a written file");
     let with_config = format!("gate finalized --config {}", config.display());
     let with_old_proof = format!("gate finalized --soak 1s --since {}", old_proof.display());
     let save_proof = |site: &Site| {
@@ -188,18 +232,28 @@ fn controllers_stop_only_after_the_running_brokers_have_caught_up() {
     let mut site = Site::in_dual_write("catch-up", &[CONTROLLER]);
     site.create_topic("big");
     let broker = site.lab.broker(1);
-    configure(broker, &Owner::Topic("big".to_owned()), "leader.replication.throttled.replicas", Some("*"))
-        .expect("a list");
+    configure(
+        broker,
+        &Owner::Topic("big".to_owned()),
+        "leader.replication.throttled.replicas",
+        Some("*"),
+    )
+    .expect("a list");
     configure(broker, &Owner::Broker(1), RATE, Some("1000")).expect("a throttle");
     site.lab.stop(&[2]);
     for _ in 0..40 {
         let value = Bytes::from(vec![0; 500_000]);
         site.lab.eventually(|| {
-            require(ask::produce_value(broker, "big", 0, value.clone()).is_ok_and(|it| it == 0), String::new)
+            require(
+                ask::produce_value(broker, "big", 0, value.clone()).is_ok_and(|it| it == 0),
+                String::new,
+            )
         });
     }
     // The replicas of a broker that is down don't close the step.
-    let without_broker = site.lab.until(&format!("gate rollback --accept broker-answers {}", site.flags), 0);
+    let without_broker = site
+        .lab
+        .until(&format!("gate rollback --accept broker-answers {}", site.flags), 0);
     assert_eq!(ids(&without_broker["next_actions"]), ["stop-controllers"]);
 
     site.lab.start(2);
@@ -209,7 +263,8 @@ fn controllers_stop_only_after_the_running_brokers_have_caught_up() {
         (&closed["exit_code"], ids(&closed["next_actions"])),
         (&1.into(), vec!["wait-for-replicas", "accept-risk"])
     );
-    site.lab.until(&format!("gate rollback --accept replicas-caught-up {}", site.flags), 0);
+    site.lab
+        .until(&format!("gate rollback --accept replicas-caught-up {}", site.flags), 0);
 
     configure(broker, &Owner::Broker(1), RATE, None).expect("no throttle");
     assert_eq!(Vec::from_iter(&site.roll_back().accepted), NOTHING);
@@ -219,9 +274,15 @@ fn controllers_stop_only_after_the_running_brokers_have_caught_up() {
 /// Asks where the directory of broker 1 doesn't exist, as on another host or outside a container.
 fn ask_elsewhere(site: &Site, question: &str) -> Value {
     let words = shlex::try_join(site.lab.command(question).iter().map(String::as_str)).expect("plain words");
-    let script = format!("mount -t tmpfs none 1 && {} {words} >answer.json", binary::path().display());
+    let script = format!(
+        "mount -t tmpfs none 1 && {} {words} >answer.json",
+        binary::path().display()
+    );
     let quoted = shlex::try_quote(&script).expect("a plain script");
-    site.lab.paste(1, &format!("unshare --map-root-user --mount sh -c {quoted} || test -s answer.json"));
+    site.lab.paste(
+        1,
+        &format!("unshare --map-root-user --mount sh -c {quoted} || test -s answer.json"),
+    );
     serde_json::from_slice(&fs::read(site.lab.folder().join("answer.json")).expect("an answer")).expect("JSON")
 }
 
@@ -229,27 +290,53 @@ fn ask_elsewhere(site: &Site, question: &str) -> Value {
 #[ignore = "needs a cluster, so only the release tier runs it"]
 fn other_log_directory_closes_the_gate_on_every_host() {
     let mut site = Site::in_dual_write("other-directory", &[CONTROLLER]);
-    let (data, moved, next) = (site.lab.data(1), site.lab.folder().join("1/moved"), site.lab.folder().join("next"));
+    let (data, moved, next) = (
+        site.lab.data(1),
+        site.lab.folder().join("1/moved"),
+        site.lab.folder().join("next"),
+    );
     let file = fs::read_to_string(site.lab.file(1)).expect("a file");
     let (data_name, moved_name) = (data.display().to_string(), moved.display().to_string());
     let restart = format!("gate restart 1 --server-properties {}", next.display());
     fs::write(&next, file.replace(&data_name, &moved_name)).expect("a written file");
     for answer in [ask_elsewhere(&site, &restart), site.lab.ask(&restart)] {
-        assert_eq!((&answer["exit_code"], ids(&answer["problems"])), (&2.into(), vec!["disk-fits"]), "{answer:#}");
-        assert_eq!(answer["next_actions"][0]["config"]["set"], json!({ "log.dirs": data_name }));
+        assert_eq!(
+            (&answer["exit_code"], ids(&answer["problems"])),
+            (&2.into(), vec!["disk-fits"]),
+            "{answer:#}"
+        );
+        assert_eq!(
+            answer["next_actions"][0]["config"]["set"],
+            json!({ "log.dirs": data_name })
+        );
     }
 
     // A container without the variable would get the default of its image.
-    let settings = file.lines().filter_map(|line| line.split_once('=')).filter(|(name, _)| *name != "log.dirs");
-    let variables: Vec<String> =
-        settings.map(|(name, value)| format!("KAFKA_{}={value}\n", name.to_uppercase().replace('.', "_"))).collect();
+    let settings = file
+        .lines()
+        .filter_map(|line| line.split_once('='))
+        .filter(|(name, _)| *name != "log.dirs");
+    let variables: Vec<String> = settings
+        .map(|(name, value)| format!("KAFKA_{}={value}\n", name.to_uppercase().replace('.', "_")))
+        .collect();
     let (old, new) = (site.lab.folder().join("old.env"), site.lab.folder().join("new.env"));
     fs::write(&old, variables.concat()).expect("a written file");
-    assert_eq!(ask_elsewhere(&site, &format!("gate restart 1 --server-properties {}", old.display()))["exit_code"], 2);
-    let step = format!("gate brokers-migrated 1 --server-properties {} -o properties={}", old.display(), new.display());
+    assert_eq!(
+        ask_elsewhere(&site, &format!("gate restart 1 --server-properties {}", old.display()))["exit_code"],
+        2
+    );
+    let step = format!(
+        "gate brokers-migrated 1 --server-properties {} -o properties={}",
+        old.display(),
+        new.display()
+    );
     let answer = ask_elsewhere(&site, &step);
     assert_eq!(answer["exit_code"], 0, "{answer:#}");
-    assert!(fs::read_to_string(new).expect("a file").contains(&format!("KAFKA_LOG_DIRS={data_name}\n")));
+    assert!(
+        fs::read_to_string(new)
+            .expect("a file")
+            .contains(&format!("KAFKA_LOG_DIRS={data_name}\n"))
+    );
 
     site.lab.until(&format!("{restart} --accept directories-moved"), 0);
     site.lab.stop(&[1]);

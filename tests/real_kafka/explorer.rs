@@ -33,20 +33,30 @@ use crate::harness::network;
 /// On ZooKeeper, the last in-sync replica loses its disk. On KRaft, a broker is killed during a reassignment.
 #[test]
 fn fixed_seeds_keep_the_promises() {
-    explore(|seed, steps, history| explore_cluster(Layout::choose, seed, steps, history), [596, 5], 1);
+    explore(
+        |seed, steps, history| explore_cluster(Layout::choose, seed, steps, history),
+        [596, 5],
+        1,
+    );
 }
 
 #[test]
 #[ignore = "takes five minutes for each seed, so only the release tier runs it"]
 fn random_seeds_keep_the_promises() {
-    explore_at_random(|seed, steps, history| explore_cluster(Layout::choose, seed, steps, history), 3);
+    explore_at_random(
+        |seed, steps, history| explore_cluster(Layout::choose, seed, steps, history),
+        3,
+    );
 }
 
 #[test]
 #[ignore = "needs root, and takes ten minutes for each seed, so only the release tier runs it"]
 fn rough_migrations_keep_the_promises() {
     network::isolated(&[KAFKA, past::KAFKA_2], || {
-        explore_at_random(|seed, steps, history| explore_cluster(Layout::choose_rough, seed, steps, history), 2);
+        explore_at_random(
+            |seed, steps, history| explore_cluster(Layout::choose_rough, seed, steps, history),
+            2,
+        );
     });
 }
 
@@ -71,7 +81,10 @@ fn explore(run: Run, seeds: impl IntoIterator<Item = u64>, steps: u64) {
     for seed in seeds {
         let mut history = History::begin(seed);
         if let Err(panic) = catch_unwind(AssertUnwindSafe(|| run(seed, steps, &mut history))) {
-            history.fault(Fault::Harness, panic.downcast_ref::<String>().map_or("a panic", String::as_str));
+            history.fault(
+                Fault::Harness,
+                panic.downcast_ref::<String>().map_or("a panic", String::as_str),
+            );
             history.end_step(Outcome::Abandoned);
         }
         failures.extend(history.failures);
@@ -79,8 +92,14 @@ fn explore(run: Run, seeds: impl IntoIterator<Item = u64>, steps: u64) {
     }
     assert!(failures.is_empty(), "\n{}", failures.join("\n\n"));
     // 5%, rounded up, because a short run has few closed gates.
-    let needless = closed.iter().filter(|outcome| **outcome == Outcome::NeedlesslyClosed).count();
-    assert!(needless <= closed.len().div_ceil(20), "too many gates were closed needlessly: {closed:?}");
+    let needless = closed
+        .iter()
+        .filter(|outcome| **outcome == Outcome::NeedlesslyClosed)
+        .count();
+    assert!(
+        needless <= closed.len().div_ceil(20),
+        "too many gates were closed needlessly: {closed:?}"
+    );
 }
 
 fn explore_cluster(choose: fn(&mut Rng) -> Layout, seed: u64, mut steps: u64, history: &mut History) {
@@ -119,7 +138,11 @@ fn explore_cluster(choose: fn(&mut Rng) -> Layout, seed: u64, mut steps: u64, hi
         }
         // Otherwise, the rollbacks would keep most steps in the first stages.
         if outcome == Outcome::RolledBack {
-            last_forward = if step > last_forward { step + random.u64(..=ROUGH_STEPS) } else { step };
+            last_forward = if step > last_forward {
+                step + random.u64(..=ROUGH_STEPS)
+            } else {
+                step
+            };
         }
     }
 }

@@ -18,7 +18,15 @@ const ROUND_TRIP: Duration = Duration::from_millis(200);
 const QUESTIONS: [&str; 3] = ["stage brokers-migrated", "health", "gate restart 2"];
 
 fn in_soak_period(kafka: &Distribution) -> Cluster {
-    let mut cluster = Cluster::migrating(kafka, Shape { brokers: 3, controllers: 3, topics: true, ..SMALLEST });
+    let mut cluster = Cluster::migrating(
+        kafka,
+        Shape {
+            brokers: 3,
+            controllers: 3,
+            topics: true,
+            ..SMALLEST
+        },
+    );
     cluster.restart_brokers(BrokerMode::Kraft);
     cluster
 }
@@ -33,10 +41,15 @@ fn a_cluster_to_be_measured() {
     let cluster = in_soak_period(&kafka);
 
     let controller = cluster.endpoint(*cluster.controller_ids().start());
-    let told = format!("classes={classes}\nbroker={}\ncontroller={controller}\n", cluster.endpoint(1));
+    let told = format!(
+        "classes={classes}\nbroker={}\ncontroller={controller}\n",
+        cluster.endpoint(1)
+    );
     // Rename the complete file, because it is read as soon as it exists.
     let partial = file.with_extension("partial");
-    fs::write(&partial, told).and_then(|()| fs::rename(&partial, &file)).expect("the file can be written");
+    fs::write(&partial, told)
+        .and_then(|()| fs::rename(&partial, &file))
+        .expect("the file can be written");
     while file.exists() {
         thread::sleep(Duration::from_millis(100));
     }
@@ -82,7 +95,10 @@ fn round_trips(cluster: &Cluster) -> String {
 
 fn hanging_nodes(cluster: &mut Cluster) -> String {
     let leader = cluster.leader();
-    let follower = cluster.controller_ids().find(|id| *id != leader).expect("three controllers");
+    let follower = cluster
+        .controller_ids()
+        .find(|id| *id != leader)
+        .expect("three controllers");
     let mut table = "| what hangs | `status` | `gate rollback` |\n|---|---:|---:|\n".to_owned();
     for (name, id) in [
         ("a broker", Some(3)),

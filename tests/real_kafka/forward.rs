@@ -82,7 +82,11 @@ const WHOLE_WAY: &[Expected] = &[
         verdicts: [Complete, Complete, Complete, Complete],
         why: "completed stages stay complete",
     },
-    Expected { phase: "nobody answers", verdicts: [Unknown, Unknown, Unknown, Unknown], why: "no node responds" },
+    Expected {
+        phase: "nobody answers",
+        verdicts: [Unknown, Unknown, Unknown, Unknown],
+        why: "no node responds",
+    },
 ];
 
 /// The same phases without metrics and log, judged by migration flags and registered brokers alone.
@@ -111,9 +115,20 @@ const WHOLE_WAY_BLIND: &[[Verdict; 4]] = &[
 #[ignore = "the suite replays its recordings, so only the release tier repeats it"]
 fn migration_with_three_brokers_and_three_controllers() {
     let kafka = Distribution::fetch(KAFKA);
-    let walk = PhaseTable::along("forward", WHOLE_WAY, whole).blind(WHOLE_WAY_BLIND).by_hand(&kafka);
+    let walk = PhaseTable::along("forward", WHOLE_WAY, whole)
+        .blind(WHOLE_WAY_BLIND)
+        .by_hand(&kafka);
     let mut walk = walk.by_one_address("one broker flagged");
-    let mut cluster = Cluster::start(&kafka, Shape { brokers: 3, controllers: 3, topics: true, jmx: true, ..SMALLEST });
+    let mut cluster = Cluster::start(
+        &kafka,
+        Shape {
+            brokers: 3,
+            controllers: 3,
+            topics: true,
+            jmx: true,
+            ..SMALLEST
+        },
+    );
     walk.judge("pure ZooKeeper", &cluster);
 
     cluster.provision_controllers();
@@ -127,7 +142,10 @@ fn migration_with_three_brokers_and_three_controllers() {
     walk.judge("all in migration mode", &cluster);
 
     let leader = cluster.leader();
-    let standby = cluster.controller_ids().find(|id| *id != leader).expect("three controllers");
+    let standby = cluster
+        .controller_ids()
+        .find(|id| *id != leader)
+        .expect("three controllers");
     cluster.kill(standby);
     walk.judge("a voter just stopped", &cluster);
     sleep(Duration::from_secs(12));
@@ -144,13 +162,19 @@ fn migration_with_three_brokers_and_three_controllers() {
     cluster.restart_broker(3, BrokerMode::Kraft);
     walk.judge("all brokers on KRaft", &cluster);
     let next = &ask("finalized", &whole(&cluster))["next_actions"][0];
-    assert_eq!((&next["id"], &next["irreversible"]), (&"finalize".into(), &true.into()), "{next:#}");
+    assert_eq!(
+        (&next["id"], &next["irreversible"]),
+        (&"finalize".into(), &true.into()),
+        "{next:#}"
+    );
     assert_omitted_flags_affect_only_related_verdicts(&cluster);
     cluster.stop(3);
     walk.judge("a KRaft broker stopped", &cluster);
     cluster.start_again(3);
 
-    let [first, others @ ..] = &cluster.controller_ids().collect::<Vec<_>>()[..] else { panic!("no controllers") };
+    let [first, others @ ..] = &cluster.controller_ids().collect::<Vec<_>>()[..] else {
+        panic!("no controllers")
+    };
     cluster.restart_controller(*first, ControllerMode::Finalized);
     walk.judge("one controller without the flag", &cluster);
     for id in others {
@@ -174,7 +198,10 @@ fn assert_rolling_restart_proceeds_node_by_node(cluster: &Cluster) {
         let flags = [whole(cluster), vec!["--only".to_owned(), node.to_owned()]].concat();
         Verdict::of(&ask("brokers-migrated", &flags))
     };
-    assert_eq!((only("broker/1"), only("broker/2"), only("broker/9")), (Complete, NotYet, Unknown));
+    assert_eq!(
+        (only("broker/1"), only("broker/2"), only("broker/9")),
+        (Complete, NotYet, Unknown)
+    );
     let output = binary::output(binary::command().args(["status", "-o", "json"]).args(whole(cluster)));
     let document: Value = serde_json::from_slice(&output.stdout).expect("one document");
     assert_eq!(
@@ -210,17 +237,33 @@ fn assert_omitted_flags_affect_only_related_verdicts(cluster: &Cluster) {
         [Complete, Complete, Unknown, NotYet],
         "without --expect-brokers, metrics and log, a broker could be missing"
     );
-    assert!(replayed[2].to_string().contains("--expect-brokers isn't set"), "{:#}", replayed[2]);
+    assert!(
+        replayed[2].to_string().contains("--expect-brokers isn't set"),
+        "{:#}",
+        replayed[2]
+    );
 
     // One controller address also leads to the brokers.
     let controller = cluster.endpoint(*cluster.controller_ids().start());
     let one_controller = ["-C".to_owned(), controller.to_string()];
-    assert_eq!(verdicts(&one_controller), ["complete", "complete", "complete", "not_yet"], "one controller is enough");
+    assert_eq!(
+        verdicts(&one_controller),
+        ["complete", "complete", "complete", "not_yet"],
+        "one controller is enough"
+    );
 }
 
 const SMALLEST_WAY: &[Expected] = &[
-    Expected { phase: "pure ZooKeeper", verdicts: [Unknown, NotYet, NotYet, NotYet], why: "no controller answers" },
-    Expected { phase: "controller up", verdicts: [Complete, NotYet, NotYet, NotYet], why: "the broker has not begun" },
+    Expected {
+        phase: "pure ZooKeeper",
+        verdicts: [Unknown, NotYet, NotYet, NotYet],
+        why: "no controller answers",
+    },
+    Expected {
+        phase: "controller up",
+        verdicts: [Complete, NotYet, NotYet, NotYet],
+        why: "the broker has not begun",
+    },
     Expected {
         phase: "broker in migration mode",
         verdicts: [Complete, Complete, NotYet, NotYet],
@@ -231,7 +274,11 @@ const SMALLEST_WAY: &[Expected] = &[
         verdicts: [Complete, Complete, Complete, NotYet],
         why: "only the controller is left",
     },
-    Expected { phase: "finalized", verdicts: [Complete, Complete, Complete, Complete], why: "all stages are complete" },
+    Expected {
+        phase: "finalized",
+        verdicts: [Complete, Complete, Complete, Complete],
+        why: "all stages are complete",
+    },
 ];
 
 #[test]

@@ -23,7 +23,12 @@ const TIMES: usize = 20;
 #[test]
 fn gates_report_all_wrong_settings_at_once() {
     let kafka = Distribution::fetch(KAFKA);
-    let shape = Shape { brokers: 2, topics: true, authorizer: true, ..SMALLEST };
+    let shape = Shape {
+        brokers: 2,
+        topics: true,
+        authorizer: true,
+        ..SMALLEST
+    };
     let mut cluster = Cluster::start(&kafka, shape);
     let only_brokers = |cluster: &Cluster| without(&without(&whole(cluster), "--metrics"), "-C");
     assert_eq!(exit(&open("quorum-provisioned", &only_brokers(&cluster))), 0);
@@ -36,7 +41,11 @@ fn gates_report_all_wrong_settings_at_once() {
     let closed = run(&["gate", "quorum-provisioned"], &only_brokers(&cluster));
     assert_eq!(exit(&closed), 2, "{closed:#}");
     assert_problem(&closed, "protocol-allows-migration", "can't start in migration mode");
-    assert_problem(&closed, "log-dirs-allow-migration", "multiple log directories (aka JBOD)");
+    assert_problem(
+        &closed,
+        "log-dirs-allow-migration",
+        "multiple log directories (aka JBOD)",
+    );
 
     cluster.restart_edited(1, |text| {
         let text = text.replace("inter.broker.protocol.version=3.3", "inter.broker.protocol.version=3.8");
@@ -44,7 +53,11 @@ fn gates_report_all_wrong_settings_at_once() {
     });
     until(|| run(&["health"], &only_brokers(&cluster)), 0);
     let closed = run(&["gate", "quorum-provisioned"], &only_brokers(&cluster));
-    assert_eq!((exit(&closed), &closed["problems"][0]["id"]), (2, &"one-protocol-version".into()), "{closed:#}");
+    assert_eq!(
+        (exit(&closed), &closed["problems"][0]["id"]),
+        (2, &"one-protocol-version".into()),
+        "{closed:#}"
+    );
     cluster.provision_controllers();
     cluster.restart_edited(3001, |text| {
         let kept = |line: &&str| !line.starts_with("authorizer") && !line.starts_with("inter.broker.listener");
@@ -54,8 +67,16 @@ fn gates_report_all_wrong_settings_at_once() {
     assert_eq!(exit(&run(&["gate", "quorum-provisioned"], &whole(&cluster))), 4);
     let closed = run(&["gate", "brokers-in-migration"], &whole(&cluster));
     assert_eq!(exit(&closed), 2, "{closed:#}");
-    assert_problem(&closed, "protocol-matches-controllers", "does not support finalized version");
-    assert_problem(&closed, "controller-knows-listener", "does not have the current inter.broker.listener");
+    assert_problem(
+        &closed,
+        "protocol-matches-controllers",
+        "does not support finalized version",
+    );
+    assert_problem(
+        &closed,
+        "controller-knows-listener",
+        "does not have the current inter.broker.listener",
+    );
     assert_problem(&closed, "controller-has-authorizer", "Security features are disabled");
 }
 
@@ -64,7 +85,12 @@ fn gates_report_all_wrong_settings_at_once() {
 #[ignore = "takes three minutes, so only the release tier runs it"]
 fn gates_stay_open_under_load() {
     let kafka = Distribution::fetch(KAFKA);
-    let shape = Shape { brokers: 3, controllers: 3, topics: true, ..SMALLEST };
+    let shape = Shape {
+        brokers: 3,
+        controllers: 3,
+        topics: true,
+        ..SMALLEST
+    };
     let mut cluster = Cluster::start(&kafka, shape);
     passes(&kafka, &cluster, "quorum-provisioned");
     cluster.provision_controllers();
@@ -90,7 +116,12 @@ fn passes(kafka: &Distribution, cluster: &Cluster, stage: &str) {
 #[test]
 fn stopped_dual_write_closes_the_gate_until_it_is_fixed() {
     let kafka = Distribution::fetch(KAFKA);
-    let shape = Shape { brokers: 2, controllers: 3, topics: true, ..SMALLEST };
+    let shape = Shape {
+        brokers: 2,
+        controllers: 3,
+        topics: true,
+        ..SMALLEST
+    };
     let mut cluster = Cluster::migrating(&kafka, shape);
     let flags = whole(&cluster);
     open("brokers-migrated", &flags);
@@ -100,8 +131,15 @@ fn stopped_dual_write_closes_the_gate_until_it_is_fixed() {
     assert_eq!(exit(&run(&["stage", "brokers-in-migration"], &flags)), 2);
     assert_eq!(exit(&run(&["health"], &flags)), 2);
 
-    let restarted = closed["next_actions"][0]["nodes"][0].as_str().expect("a node").to_owned();
-    let id = restarted.strip_prefix("controller/").expect("a controller").parse().expect("an id");
+    let restarted = closed["next_actions"][0]["nodes"][0]
+        .as_str()
+        .expect("a node")
+        .to_owned();
+    let id = restarted
+        .strip_prefix("controller/")
+        .expect("a controller")
+        .parse()
+        .expect("an id");
     cluster.stop(id);
     cluster.start_again(id);
     until(|| run(&["gate", "brokers-migrated"], &flags), 0);
@@ -134,7 +172,10 @@ fn stop_dual_write(cluster: &mut Cluster, flags: &[String]) -> Value {
 
 fn knows(cluster: &Cluster, topic: &str) -> bool {
     let metadata = ask::metadata(cluster.any_broker()).expect("metadata");
-    metadata.topics.iter().any(|it| it.name.as_ref().is_some_and(|name| name.as_str() == topic))
+    metadata
+        .topics
+        .iter()
+        .any(|it| it.name.as_ref().is_some_and(|name| name.as_str() == topic))
 }
 
 /// The cluster was changed a moment ago, so the gate may take some time to open.
@@ -145,18 +186,24 @@ fn open(stage: &str, flags: &[String]) -> Value {
 pub(crate) fn until(look: impl Fn() -> Value, expected: u64) -> Value {
     eventually(PATIENCE, || {
         let document = look();
-        require(exit(&document) == expected, || format!("expected exit code {expected}: {document:#}"))?;
+        require(exit(&document) == expected, || {
+            format!("expected exit code {expected}: {document:#}")
+        })?;
         Ok(document)
     })
 }
 
 pub(crate) fn exit(document: &Value) -> u64 {
-    document.as_u64().unwrap_or_else(|| document["exit_code"].as_u64().expect("a code"))
+    document
+        .as_u64()
+        .unwrap_or_else(|| document["exit_code"].as_u64().expect("a code"))
 }
 
 pub(crate) fn assert_problem(document: &Value, id: &str, kafkas_error: &str) {
     let problems = document["problems"].as_array().expect("problems");
     let problem = problems.iter().find(|problem| problem["id"] == id);
-    let fix = problem.unwrap_or_else(|| panic!("no {id}: {document:#}"))["fix"].as_str().expect("a fix");
+    let fix = problem.unwrap_or_else(|| panic!("no {id}: {document:#}"))["fix"]
+        .as_str()
+        .expect("a fix");
     assert!(fix.contains(kafkas_error), "{id}: {fix}");
 }

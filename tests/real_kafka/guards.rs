@@ -18,7 +18,11 @@ const LOST_FLAGS: &[Expected] = &[
         verdicts: [Blocked; 4],
         why: "its election would finalize the migration while brokers use ZooKeeper",
     },
-    Expected { phase: "its flag is back", verdicts: [Complete, Complete, NotYet, NotYet], why: "nothing was lost" },
+    Expected {
+        phase: "its flag is back",
+        verdicts: [Complete, Complete, NotYet, NotYet],
+        why: "nothing was lost",
+    },
     Expected {
         phase: "a broker without its flag",
         verdicts: [Blocked; 4],
@@ -34,26 +38,44 @@ const LOST_FLAGS: &[Expected] = &[
         verdicts: [Blocked; 4],
         why: "the state is POST_MIGRATION while brokers use ZooKeeper, so the cluster is split",
     },
-    Expected { phase: "the flag put back too late", verdicts: [Blocked; 4], why: "POST_MIGRATION can't be undone" },
+    Expected {
+        phase: "the flag put back too late",
+        verdicts: [Blocked; 4],
+        why: "POST_MIGRATION can't be undone",
+    },
 ];
 
 #[test]
 fn lost_migration_flags_block_every_stage() {
     let kafka = Distribution::fetch(KAFKA);
     let mut walk = PhaseTable::along("lost-flags", LOST_FLAGS, by_id);
-    let mut cluster = Cluster::start(&kafka, Shape { brokers: 2, controllers: 3, topics: true, ..SMALLEST });
+    let mut cluster = Cluster::start(
+        &kafka,
+        Shape {
+            brokers: 2,
+            controllers: 3,
+            topics: true,
+            ..SMALLEST
+        },
+    );
     cluster.provision_controllers();
     cluster.restart_brokers(BrokerMode::Migration);
     cluster.await_state(MIGRATION);
     walk.judge("all in migration mode", &cluster);
 
     let leader = cluster.leader();
-    let forgetful = cluster.controller_ids().find(|id| *id != leader).expect("three controllers");
+    let forgetful = cluster
+        .controller_ids()
+        .find(|id| *id != leader)
+        .expect("three controllers");
     cluster.restart_controller(forgetful, ControllerMode::Finalized);
     walk.watch("a standby has no flag", &mut cluster, &STAGES, |_| ());
     walk.judge("a standby without its flag", &cluster);
     let document = ask("brokers-in-migration", &by_id(&cluster));
-    assert_eq!(findings(&document, "voter-without-flag"), [format!("controller {forgetful} blocked")]);
+    assert_eq!(
+        findings(&document, "voter-without-flag"),
+        [format!("controller {forgetful} blocked")]
+    );
     assert_hidden_controllers_keep_the_leader_running(&mut cluster, forgetful);
     cluster.restart_controller(forgetful, ControllerMode::Flagged);
     walk.judge("its flag is back", &cluster);
@@ -79,7 +101,10 @@ fn lost_migration_flags_block_every_stage() {
     });
     walk.judge("finalized by accident", &cluster);
     let document = ask("finalized", &by_id(&cluster));
-    assert_eq!(findings(&document, "finalized-over-zookeeper"), ["broker 1 blocked", "broker 2 blocked"]);
+    assert_eq!(
+        findings(&document, "finalized-over-zookeeper"),
+        ["broker 1 blocked", "broker 2 blocked"]
+    );
     walk.watch("the flag is put back too late", &mut cluster, &STAGES, |cluster| {
         cluster.restart_controller(forgetful, ControllerMode::Flagged);
     });
@@ -94,14 +119,26 @@ fn assert_hidden_controllers_keep_the_leader_running(cluster: &mut Cluster, forg
     let hidden = |is_hidden: &dyn Fn(i32) -> bool| {
         let address = |id: i32| {
             // No program listens on ports 1 to 3, and a configured address has precedence.
-            if is_hidden(id) { format!("{id}@127.0.0.1:{}", id % 10) } else { format!("{id}@{}", cluster.endpoint(id)) }
+            if is_hidden(id) {
+                format!("{id}@127.0.0.1:{}", id % 10)
+            } else {
+                format!("{id}@{}", cluster.endpoint(id))
+            }
         };
         let controllers: Vec<String> = cluster.controller_ids().map(address).collect();
         let flags = [brokers(cluster), vec!["-C".to_owned(), controllers.join(",")]].concat();
         run(&["gate", "restart", "--only", &leader], &flags)["exit_code"].clone()
     };
-    assert_eq!(hidden(&|_| false), 1, "the election of controller {forgetful} would finalize the migration");
-    assert_eq!(hidden(&|id| id == forgetful), 1, "its registration shows the missing flag");
+    assert_eq!(
+        hidden(&|_| false),
+        1,
+        "the election of controller {forgetful} would finalize the migration"
+    );
+    assert_eq!(
+        hidden(&|id| id == forgetful),
+        1,
+        "its registration shows the missing flag"
+    );
     assert_eq!(hidden(&|_| true), 3);
 }
 
@@ -147,7 +184,14 @@ const EARLIER_ATTEMPT: &[Expected] = &[
 fn quorum_left_over_from_an_earlier_attempt_blocks() {
     let kafka = Distribution::fetch(KAFKA);
     let mut walk = PhaseTable::along("earlier-attempt", EARLIER_ATTEMPT, whole);
-    let mut cluster = Cluster::start(&kafka, Shape { brokers: 2, topics: true, ..SMALLEST });
+    let mut cluster = Cluster::start(
+        &kafka,
+        Shape {
+            brokers: 2,
+            topics: true,
+            ..SMALLEST
+        },
+    );
     cluster.provision_controllers();
     cluster.restart_brokers(BrokerMode::Migration);
     cluster.await_state(MIGRATION);
@@ -156,13 +200,21 @@ fn quorum_left_over_from_an_earlier_attempt_blocks() {
     cluster.restart_brokers(BrokerMode::Zookeeper);
     cluster.start_controllers();
     walk.judge("left over, brokers not flagged", &cluster);
-    walk.watch("brokers join a quorum that was left over", &mut cluster, LATER, |cluster| {
-        cluster.restart_brokers(BrokerMode::Migration);
-    });
+    walk.watch(
+        "brokers join a quorum that was left over",
+        &mut cluster,
+        LATER,
+        |cluster| {
+            cluster.restart_brokers(BrokerMode::Migration);
+        },
+    );
     assert_eq!(cluster.gauge(3001, "ZkMigrationState"), Some(f64::from(MIGRATION)));
     assert_eq!(cluster.gauge(3001, "MigratingZkBrokerCount"), Some(2.0));
     walk.judge("left over, all flagged", &cluster);
     let document = ask("brokers-in-migration", &whole(&cluster));
-    assert_eq!(findings(&document, "broker-follows-quorum"), ["broker 1 not_yet", "broker 2 not_yet"]);
+    assert_eq!(
+        findings(&document, "broker-follows-quorum"),
+        ["broker 1 not_yet", "broker 2 not_yet"]
+    );
     walk.end(0);
 }

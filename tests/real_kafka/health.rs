@@ -18,7 +18,10 @@ use crate::record::{Recordings, Snapshot};
 use crate::verdicts::{brokers, findings, run, whole};
 use crate::{KAFKA, MIGRATION, POST_MIGRATION};
 
-const RECORDINGS: Recordings = Recordings { version: KAFKA, series: "health" };
+const RECORDINGS: Recordings = Recordings {
+    version: KAFKA,
+    series: "health",
+};
 
 /// How long a cluster may take to become healthy again after a change.
 const PATIENCE: Duration = Duration::from_secs(40);
@@ -31,7 +34,15 @@ const AT_ONCE: usize = 4;
 #[ignore = "the suite replays its recordings, so only the release tier repeats it"]
 fn every_phase_of_a_migration_is_healthy() {
     let kafka = Distribution::fetch(KAFKA);
-    let mut cluster = Cluster::start(&kafka, Shape { brokers: 2, controllers: 3, topics: true, ..SMALLEST });
+    let mut cluster = Cluster::start(
+        &kafka,
+        Shape {
+            brokers: 2,
+            controllers: 3,
+            topics: true,
+            ..SMALLEST
+        },
+    );
     // There are no controllers yet, and `health` must not require any.
     let without_controllers = [brokers(&cluster), with_pages(&cluster)].concat();
     healthy("pure ZooKeeper", &without_controllers);
@@ -44,7 +55,9 @@ fn every_phase_of_a_migration_is_healthy() {
     let document = ails("a deletion that waits", "not_yet", &without_controllers);
     assert_eq!(findings(&document, "no-topic-deletion"), ["cluster not_yet"]);
     cluster.start_again(other);
-    await_report("the topic is deleted", &without_controllers, |document| document["verdict"] == "complete");
+    await_report("the topic is deleted", &without_controllers, |document| {
+        document["verdict"] == "complete"
+    });
 
     cluster.provision_controllers();
     healthy("controllers up", &everything(&cluster));
@@ -61,7 +74,12 @@ fn every_phase_of_a_migration_is_healthy() {
     let both = run(&["stage", "brokers-migrated", "--health"], &everything(&cluster));
     assert_eq!(both["verdict"], "not_yet");
     let findings_of_both = both["findings"].as_array().expect("findings");
-    assert!(findings_of_both.iter().any(|finding| finding["id"] == "no-offline-partition"), "{both:#}");
+    assert!(
+        findings_of_both
+            .iter()
+            .any(|finding| finding["id"] == "no-offline-partition"),
+        "{both:#}"
+    );
     assert_eq!(findings(&both, "broker-runs-kraft"), ["broker 2 not_yet"]);
     cluster.restart_broker(2, BrokerMode::Kraft);
     healthy("all brokers on KRaft", &everything(&cluster));
@@ -88,14 +106,25 @@ fn every_phase_of_a_migration_is_healthy() {
             });
         }
     });
-    println!("under load: {LOOKS} looks complete in {:.1} s", began.elapsed().as_secs_f64());
+    println!(
+        "under load: {LOOKS} looks complete in {:.1} s",
+        began.elapsed().as_secs_f64()
+    );
     drop(load);
 }
 
 #[test]
 fn health_detects_each_problem() {
     let kafka = Distribution::fetch(KAFKA);
-    let mut cluster = Cluster::migrating(&kafka, Shape { brokers: 4, controllers: 3, topics: true, ..SMALLEST });
+    let mut cluster = Cluster::migrating(
+        &kafka,
+        Shape {
+            brokers: 4,
+            controllers: 3,
+            topics: true,
+            ..SMALLEST
+        },
+    );
     healthy("four brokers", &everything(&cluster));
 
     let mut three = everything(&cluster);
@@ -108,7 +137,10 @@ fn health_detects_each_problem() {
     moved.begin(&kafka, &cluster, 1_000);
     let document = ails("a throttled reassignment", "not_yet", &everything(&cluster));
     assert_eq!(findings(&document, "no-reassignment"), ["cluster not_yet"]);
-    assert!(message(&document, "no-reassignment").contains("orders-0"), "{document:#}");
+    assert!(
+        message(&document, "no-reassignment").contains("orders-0"),
+        "{document:#}"
+    );
     let document = run(&["stage", "brokers-in-migration", "--health"], &everything(&cluster));
     assert_eq!(findings(&document, "no-reassignment"), ["cluster not_yet"]);
     moved.cancel(&kafka, &cluster);
@@ -124,7 +156,10 @@ fn health_detects_each_problem() {
     await_healthy("the broker is back", &cluster);
 
     let leader = cluster.leader();
-    let held = cluster.controller_ids().find(|id| *id != leader).expect("three controllers");
+    let held = cluster
+        .controller_ids()
+        .find(|id| *id != leader)
+        .expect("three controllers");
     cluster.hold(held, true);
     // The last fetch may be pending at the leader for another half second.
     thread::sleep(Duration::from_secs(1));
@@ -137,19 +172,29 @@ fn health_detects_each_problem() {
     for id in cluster.controller_ids().filter(|id| *id != held).collect::<Vec<_>>() {
         cluster.kill(id);
     }
-    let seen: Vec<String> =
-        (0..5).map(|_| assert_unhealthy_or_unknown("a lost quorum", &everything(&cluster))).collect();
+    let seen: Vec<String> = (0..5)
+        .map(|_| assert_unhealthy_or_unknown("a lost quorum", &everything(&cluster)))
+        .collect();
     println!("a lost quorum: {seen:?}");
 }
 
 #[test]
 fn health_is_unknown_without_topic_permissions() {
     let kafka = Distribution::fetch(KAFKA);
-    let cluster = Cluster::born_in_kraft(&kafka, Shape { topics: true, authorizer: true, ..SMALLEST });
+    let cluster = Cluster::born_in_kraft(
+        &kafka,
+        Shape {
+            topics: true,
+            authorizer: true,
+            ..SMALLEST
+        },
+    );
     healthy("all rights", &everything(&cluster));
     ask::deny_describe(cluster.endpoint(3001), "payments").expect("a rule");
     // An ACL takes a moment to reach the broker.
-    let document = await_report("one topic hidden", &everything(&cluster), |document| document["verdict"] == "unknown");
+    let document = await_report("one topic hidden", &everything(&cluster), |document| {
+        document["verdict"] == "unknown"
+    });
     assert_eq!(findings(&document, "all-topics-shown"), ["cluster unknown"]);
     ask::deny_describe(cluster.endpoint(3001), "*").expect("a rule");
     let document = await_report("every topic hidden", &everything(&cluster), |document| {
@@ -158,7 +203,10 @@ fn health_is_unknown_without_topic_permissions() {
     assert_eq!(document["verdict"], "unknown");
     // Without metrics the number of topics is unknown, so an empty list doesn't prove health.
     let document = run(&["health"], &whole(&cluster)[..6]);
-    assert_eq!((document["verdict"].as_str(), findings(&document, "topics-shown").len()), (Some("unknown"), 1));
+    assert_eq!(
+        (document["verdict"].as_str(), findings(&document, "topics-shown").len()),
+        (Some("unknown"), 1)
+    );
 }
 
 /// Includes the metrics endpoints of the brokers.
@@ -197,7 +245,9 @@ fn without_election(check: impl Fn() -> Value) -> Value {
 }
 
 fn await_healthy(phase: &str, cluster: &Cluster) {
-    await_report(phase, &everything(cluster), |document| document["verdict"] == "complete");
+    await_report(phase, &everything(cluster), |document| {
+        document["verdict"] == "complete"
+    });
 }
 
 fn ails(phase: &str, verdict: &str, flags: &[String]) -> Value {
@@ -211,7 +261,10 @@ fn ails(phase: &str, verdict: &str, flags: &[String]) -> Value {
 fn assert_unhealthy_or_unknown(phase: &str, flags: &[String]) -> String {
     let document = run_and_record(phase, flags);
     let verdict = document["verdict"].as_str().expect("a verdict").to_owned();
-    assert!(["unknown", "not_yet"].contains(&verdict.as_str()), "{phase}: {document:#}");
+    assert!(
+        ["unknown", "not_yet"].contains(&verdict.as_str()),
+        "{phase}: {document:#}"
+    );
     verdict
 }
 
@@ -222,7 +275,11 @@ fn await_report(phase: &str, flags: &[String], is_so: impl Fn(&Value) -> bool) -
         if is_so(&document) { Ok(document) } else { Err(document) }
     });
     let document = document.unwrap_or_else(|document| panic!("{phase}: {document:#}"));
-    println!("{phase}: {} after {:.1} s", document["verdict"], began.elapsed().as_secs_f64());
+    println!(
+        "{phase}: {} after {:.1} s",
+        document["verdict"],
+        began.elapsed().as_secs_f64()
+    );
     document
 }
 
@@ -242,18 +299,34 @@ fn run_and_record(phase: &str, flags: &[String]) -> Value {
 
 fn message(document: &Value, id: &str) -> String {
     let findings = document["findings"].as_array().expect("findings");
-    findings.iter().find(|finding| finding["id"] == id).map(|it| it["message"].to_string()).unwrap_or_default()
+    findings
+        .iter()
+        .find(|finding| finding["id"] == id)
+        .map(|it| it["message"].to_string())
+        .unwrap_or_default()
 }
 
 /// Moves a replica of `orders-0` to the broker that has none.
 fn replica_move(cluster: &Cluster) -> Move<'static> {
     let metadata = ask::metadata(cluster.endpoint(1)).expect("metadata");
-    let topic =
-        metadata.topics.iter().find(|topic| topic.name.as_ref().is_some_and(|name| name.0.as_str() == "orders"));
+    let topic = metadata
+        .topics
+        .iter()
+        .find(|topic| topic.name.as_ref().is_some_and(|name| name.0.as_str() == "orders"));
     let partitions = &topic.expect("the topic").partitions;
-    let first = partitions.iter().find(|partition| partition.partition_index == 0).expect("a partition");
+    let first = partitions
+        .iter()
+        .find(|partition| partition.partition_index == 0)
+        .expect("a partition");
     let mut replicas: Vec<i32> = first.replica_nodes.iter().map(|id| id.0).collect();
-    let other = cluster.broker_ids().find(|id| !replicas.contains(id)).expect("a broker without a replica");
+    let other = cluster
+        .broker_ids()
+        .find(|id| !replicas.contains(id))
+        .expect("a broker without a replica");
     *replicas.last_mut().expect("replicas") = other;
-    Move { topic: "orders", partition: 0, replicas }
+    Move {
+        topic: "orders",
+        partition: 0,
+        replicas,
+    }
 }

@@ -23,19 +23,42 @@ const ONE_BEAN: Option<&str> = Some(
 const NO_POST: Option<&str> = Some("<restrict><http><method>get</method></http></restrict>");
 
 const AGENTS: &[Jolokia] = &[
-    Jolokia { agent: ONE, policy: None },
-    Jolokia { agent: ONE, policy: ONE_BEAN },
-    Jolokia { agent: ONE, policy: NO_POST },
-    Jolokia { agent: TWO, policy: None },
-    Jolokia { agent: TWO, policy: ONE_BEAN },
-    Jolokia { agent: TWO, policy: NO_POST },
+    Jolokia {
+        agent: ONE,
+        policy: None,
+    },
+    Jolokia {
+        agent: ONE,
+        policy: ONE_BEAN,
+    },
+    Jolokia {
+        agent: ONE,
+        policy: NO_POST,
+    },
+    Jolokia {
+        agent: TWO,
+        policy: None,
+    },
+    Jolokia {
+        agent: TWO,
+        policy: ONE_BEAN,
+    },
+    Jolokia {
+        agent: TWO,
+        policy: NO_POST,
+    },
 ];
 
 const READ: &str = "read/kafka.controller:type=KafkaController,name=ZkMigrationState";
 
 #[test]
 fn jolokia_provides_the_state_under_every_policy() {
-    let shape = Shape { controllers: 6, first_controller: 4001, jolokia: AGENTS, ..SMALLEST };
+    let shape = Shape {
+        controllers: 6,
+        first_controller: 4001,
+        jolokia: AGENTS,
+        ..SMALLEST
+    };
     let mut cluster = Cluster::migrating(&Distribution::fetch(KAFKA), shape);
     judge(&cluster, [Complete, Complete, NotYet, NotYet]);
     cluster.restart_brokers(BrokerMode::Kraft);
@@ -45,16 +68,32 @@ fn jolokia_provides_the_state_under_every_policy() {
 /// Each agent alone must be enough for these verdicts, by its base URL and by the URL of the bean.
 fn judge(cluster: &Cluster, verdicts: [Verdict; 4]) {
     for (id, agent) in cluster.controller_ids().zip(AGENTS) {
-        for path in ["/jolokia", "/jolokia/", &format!("/jolokia/{READ}"), &format!("/jolokia/{READ}/Value")] {
+        for path in [
+            "/jolokia",
+            "/jolokia/",
+            &format!("/jolokia/{READ}"),
+            &format!("/jolokia/{READ}/Value"),
+        ] {
             // Only combined controllers use the second listener, so Jolokia can have its port.
             let url = format!("http://{}{path}", cluster.second_endpoint(id));
             let page = ["--metrics".to_owned(), format!("{id}={url}")];
             let flags = [&brokers(cluster)[..], &controllers(cluster), &page].concat();
             let documents = STAGES.map(ask_without_log(&flags));
-            assert_eq!(documents.each_ref().map(Verdict::of), verdicts, "{agent:?} {path}: {:#}", documents[1]);
+            assert_eq!(
+                documents.each_ref().map(Verdict::of),
+                verdicts,
+                "{agent:?} {path}: {:#}",
+                documents[1]
+            );
             let findings = documents[3]["findings"].as_array().expect("findings");
-            let shown = findings.iter().any(|finding| finding["source"]["endpoint"] == url.as_str());
-            assert!(shown, "{agent:?} {path}: no finding has this URL as its source: {:#}", documents[3]);
+            let shown = findings
+                .iter()
+                .any(|finding| finding["source"]["endpoint"] == url.as_str());
+            assert!(
+                shown,
+                "{agent:?} {path}: no finding has this URL as its source: {:#}",
+                documents[3]
+            );
         }
     }
 }

@@ -11,15 +11,24 @@ use crate::{KAFKA, POST_MIGRATION};
 const OLDEST: &str = "4.0.2";
 const NEWEST: &str = "4.4.0";
 
-const BORN: &[Expected] =
-    &[Expected { phase: "born in KRaft", verdicts: [Complete; 4], why: "the cluster never used ZooKeeper" }];
+const BORN: &[Expected] = &[Expected {
+    phase: "born in KRaft",
+    verdicts: [Complete; 4],
+    why: "the cluster never used ZooKeeper",
+}];
 
 #[test]
 fn cluster_created_in_kraft_mode_completes_every_stage() {
     for version in [KAFKA, OLDEST, NEWEST] {
         let mut walk = PhaseTable::on(version, "born-in-kraft", BORN, whole);
         let kafka = Distribution::fetch(version);
-        let mut cluster = Cluster::born_in_kraft(&kafka, Shape { snapshot_bytes: Some(500), ..SMALLEST });
+        let mut cluster = Cluster::born_in_kraft(
+            &kafka,
+            Shape {
+                snapshot_bytes: Some(500),
+                ..SMALLEST
+            },
+        );
         walk.judge("born in KRaft", &cluster);
         walk.hold_log(&mut cluster, &kafka);
         walk.end(4);
@@ -27,7 +36,11 @@ fn cluster_created_in_kraft_mode_completes_every_stage() {
 }
 
 const FINALIZED: &[Expected] = &[
-    Expected { phase: "finalized on 3.9", verdicts: [Complete; 4], why: "the migration is finalized" },
+    Expected {
+        phase: "finalized on 3.9",
+        verdicts: [Complete; 4],
+        why: "the migration is finalized",
+    },
     Expected {
         phase: "one controller on Kafka 4",
         verdicts: [Complete; 4],
@@ -49,7 +62,13 @@ const FINALIZED: &[Expected] = &[
 #[ignore = "a further upgrade, so only the release tier runs it"]
 fn finalized_cluster_stays_complete_on_upgrade_to_kafka_4() {
     let mut walk = PhaseTable::along("finalized-to-4", FINALIZED, whole);
-    let mut cluster = Cluster::migrating(&Distribution::fetch(KAFKA), Shape { controllers: 3, ..SMALLEST });
+    let mut cluster = Cluster::migrating(
+        &Distribution::fetch(KAFKA),
+        Shape {
+            controllers: 3,
+            ..SMALLEST
+        },
+    );
     cluster.restart_brokers(BrokerMode::Kraft);
     for id in cluster.controller_ids() {
         cluster.restart_controller(id, ControllerMode::Finalized);
@@ -80,13 +99,28 @@ const OVER_ZOOKEEPER: &[Expected] = &[Expected {
 #[test]
 fn kafka_4_controller_with_zookeeper_brokers_blocks() {
     let mut walk = PhaseTable::along("4-over-zookeeper", OVER_ZOOKEEPER, by_id);
-    let mut cluster = Cluster::migrating(&Distribution::fetch(KAFKA), Shape { brokers: 2, topics: true, ..SMALLEST });
+    let mut cluster = Cluster::migrating(
+        &Distribution::fetch(KAFKA),
+        Shape {
+            brokers: 2,
+            topics: true,
+            ..SMALLEST
+        },
+    );
     cluster.stop(3001);
     cluster.set_software(3001, &Distribution::fetch(OLDEST));
-    walk.watch("Kafka 4 starts over ZooKeeper brokers", &mut cluster, &STAGES, |cluster| cluster.start_again(3001));
+    walk.watch(
+        "Kafka 4 starts over ZooKeeper brokers",
+        &mut cluster,
+        &STAGES,
+        |cluster| cluster.start_again(3001),
+    );
     walk.judge("Kafka 4 over ZooKeeper brokers", &cluster);
     let document = ask("finalized", &by_id(&cluster));
-    assert_eq!(findings(&document, "zookeeper-beside-kafka-4"), ["broker 1 blocked", "broker 2 blocked"]);
+    assert_eq!(
+        findings(&document, "zookeeper-beside-kafka-4"),
+        ["broker 1 blocked", "broker 2 blocked"]
+    );
     walk.end(0);
 }
 
@@ -99,15 +133,27 @@ const BEFORE_THE_END: &[Expected] = &[Expected {
 #[test]
 fn kafka_4_controller_before_finalization_blocks() {
     let mut walk = PhaseTable::along("4-before-the-end", BEFORE_THE_END, whole);
-    let mut cluster = Cluster::migrating(&Distribution::fetch(KAFKA), Shape { controllers: 3, ..SMALLEST });
+    let mut cluster = Cluster::migrating(
+        &Distribution::fetch(KAFKA),
+        Shape {
+            controllers: 3,
+            ..SMALLEST
+        },
+    );
     cluster.restart_brokers(BrokerMode::Kraft);
     let leader = cluster.leader();
-    let early = cluster.controller_ids().find(|id| *id != leader).expect("three controllers");
+    let early = cluster
+        .controller_ids()
+        .find(|id| *id != leader)
+        .expect("three controllers");
     cluster.set_software(early, &Distribution::fetch(OLDEST));
     cluster.restart_controller(early, ControllerMode::Finalized);
     walk.watch("a controller on Kafka 4 joins too early", &mut cluster, &STAGES, |_| ());
     walk.judge("one controller on Kafka 4", &cluster);
     let document = ask("finalized", &whole(&cluster));
-    assert_eq!(findings(&document, "kafka-4-before-the-end"), [format!("controller {early} blocked")]);
+    assert_eq!(
+        findings(&document, "kafka-4-before-the-end"),
+        [format!("controller {early} blocked")]
+    );
     walk.end(0);
 }

@@ -40,7 +40,10 @@ fn cluster_that_only_knows_kerberos_is_migrated_by_its_advice() {
     let (keytab, cache) = (cluster.client("keytab"), cluster.client("cache"));
     cluster.await_open("quorum-provisioned", &keytab);
     cluster.format_controller();
-    let tried = cluster.await_open(&format!("quorum-provisioned 3001 {}", cluster.file_flag(CONTROLLER)), &keytab);
+    let tried = cluster.await_open(
+        &format!("quorum-provisioned 3001 {}", cluster.file_flag(CONTROLLER)),
+        &keytab,
+    );
     assert_eq!(tried["nodes"][0], "controller/3001");
     cluster.start(CONTROLLER);
     for client in [&keytab, &cache] {
@@ -53,7 +56,10 @@ fn cluster_that_only_knows_kerberos_is_migrated_by_its_advice() {
         if stage == "brokers-migrated" {
             assert_eq!(cluster.await_open("rollback", &cache)["id"], "stop-controllers");
             let log = fs::read_to_string(cluster.folder.join("0.log")).expect("the log of ZooKeeper");
-            assert!(log.contains("authenticationID=probe@LAB.TEST"), "kraft-check hasn't logged in to ZooKeeper");
+            assert!(
+                log.contains("authenticationID=probe@LAB.TEST"),
+                "kraft-check hasn't logged in to ZooKeeper"
+            );
         }
         cluster.restart(stage, &action, &keytab);
         let (code, document) = cluster.ask(&["wait", stage, "--timeout", "60s"], &cache);
@@ -65,11 +71,22 @@ impl Cluster {
     fn new() -> Self {
         let mut ports = Ports::claim();
         let folder = std::env::temp_dir().join(format!("kraft-check-kerberos-{}", std::process::id()));
-        let kdc =
-            Kdc::start(&folder.join("kdc"), ports.take_local(), &["probe", "kafka/localhost", "zookeeper/localhost"]);
-        let addresses = [ZOOKEEPER, BROKER, CONTROLLER].map(|id| (id, ports.take_local())).into();
-        let cluster =
-            Self { kafka: Distribution::fetch(KAFKA), folder, kdc, addresses, running: BTreeMap::new(), _ports: ports };
+        let kdc = Kdc::start(
+            &folder.join("kdc"),
+            ports.take_local(),
+            &["probe", "kafka/localhost", "zookeeper/localhost"],
+        );
+        let addresses = [ZOOKEEPER, BROKER, CONTROLLER]
+            .map(|id| (id, ports.take_local()))
+            .into();
+        let cluster = Self {
+            kafka: Distribution::fetch(KAFKA),
+            folder,
+            kdc,
+            addresses,
+            running: BTreeMap::new(),
+            _ports: ports,
+        };
         let jaas = format!(
             "Server {{ {} }};\nClient {{ {} }};\n",
             cluster.service("zookeeper/localhost"),
@@ -147,8 +164,14 @@ impl Cluster {
     fn java(&self, heap_mib: u32) -> Command {
         let mut java = self.kafka.java(heap_mib);
         java.arg(self.kdc.jvm_option());
-        java.arg(format!("-Djava.security.auth.login.config={}/jaas.conf", self.folder.display()));
-        java.arg(format!("-Dlog4j.configuration=file:{}/log4j.properties", self.folder.display()));
+        java.arg(format!(
+            "-Djava.security.auth.login.config={}/jaas.conf",
+            self.folder.display()
+        ));
+        java.arg(format!(
+            "-Dlog4j.configuration=file:{}/log4j.properties",
+            self.folder.display()
+        ));
         java.arg("-cp").arg(self.kafka.class_path());
         java
     }
@@ -156,7 +179,11 @@ impl Cluster {
     /// Returns when the node listens.
     fn start(&mut self, id: i32) {
         let mut java = self.java(256);
-        java.arg(if id == ZOOKEEPER { "org.apache.zookeeper.server.quorum.QuorumPeerMain" } else { "kafka.Kafka" });
+        java.arg(if id == ZOOKEEPER {
+            "org.apache.zookeeper.server.quorum.QuorumPeerMain"
+        } else {
+            "kafka.Kafka"
+        });
         java.arg(self.folder.join(format!("{id}.properties")));
         let log = self.folder.join(format!("{id}.log"));
         let mut jvm = Jvm::start(java, &log);
@@ -170,11 +197,18 @@ impl Cluster {
 
     fn format_controller(&self) {
         let meta = fs::read_to_string(self.folder.join("1/meta.properties")).expect("the broker has started");
-        let cluster_id = meta.lines().find_map(|line| line.strip_prefix("cluster.id=")).expect("a cluster id");
+        let cluster_id = meta
+            .lines()
+            .find_map(|line| line.strip_prefix("cluster.id="))
+            .expect("a cluster id");
         let mut java = self.java(128);
-        java.args(["kafka.tools.StorageTool", "format"]).arg(format!("--cluster-id={cluster_id}")).arg("--config");
+        java.args(["kafka.tools.StorageTool", "format"])
+            .arg(format!("--cluster-id={cluster_id}"))
+            .arg("--config");
         java.arg(self.folder.join("3001.properties"));
-        Jvm::start(java, &self.folder.join("format.log")).finish(PATIENCE).expect("a formatted directory");
+        Jvm::start(java, &self.folder.join("format.log"))
+            .finish(PATIENCE)
+            .expect("a formatted directory");
     }
 
     fn file_flag(&self, id: i32) -> String {
@@ -184,10 +218,16 @@ impl Cluster {
     /// Restarts the node of the action with the file that the gate has written and tried.
     fn restart(&mut self, gate: &str, action: &Value, client: &Path) {
         println!("{action:#}");
-        let (_, id) = action["nodes"][0].as_str().and_then(|node| node.split_once('/')).expect("a node");
+        let (_, id) = action["nodes"][0]
+            .as_str()
+            .and_then(|node| node.split_once('/'))
+            .expect("a node");
         let id: i32 = id.parse().expect("an id");
         let next = self.folder.join("next.properties");
-        self.await_open(&format!("{gate} {id} {} -o properties={}", self.file_flag(id), next.display()), client);
+        self.await_open(
+            &format!("{gate} {id} {} -o properties={}", self.file_flag(id), next.display()),
+            client,
+        );
         fs::rename(next, self.folder.join(format!("{id}.properties"))).expect("the next file");
         self.running.remove(&id).expect("a running node").stop();
         self.start(id);
@@ -197,9 +237,15 @@ impl Cluster {
     fn client(&self, kind: &str) -> PathBuf {
         let options = if kind == "keytab" {
             let keytab = self.kdc.keytab("probe");
-            format!("useKeyTab=true storeKey=true keyTab=\"{}\" principal=\"probe@LAB.TEST\"", keytab.display())
+            format!(
+                "useKeyTab=true storeKey=true keyTab=\"{}\" principal=\"probe@LAB.TEST\"",
+                keytab.display()
+            )
         } else {
-            format!("useTicketCache=true ticketCache=\"{}\"", self.kdc.ticket_cache().display())
+            format!(
+                "useTicketCache=true ticketCache=\"{}\"",
+                self.kdc.ticket_cache().display()
+            )
         };
         let text = format!(
             "security.protocol=SASL_PLAINTEXT\nsasl.kerberos.service.name=kafka\nsasl.jaas.config={MODULE} {options};\n"
@@ -210,21 +256,37 @@ impl Cluster {
     fn assert_accepted_by_kafkas_own_tool(&self, client: &Path) {
         let mut java = self.java(128);
         java.args(["kafka.admin.BrokerApiVersionsCommand", "--bootstrap-server"]);
-        java.arg(format!("localhost:{}", self.port(BROKER))).arg("--command-config").arg(client);
+        java.arg(format!("localhost:{}", self.port(BROKER)))
+            .arg("--command-config")
+            .arg(client);
         let output = java.output().expect("java starts");
         let text = String::from_utf8_lossy(&output.stdout);
-        assert!(output.status.success() && text.contains("Metadata(3)"), "{}: {output:?}", client.display());
+        assert!(
+            output.status.success() && text.contains("Metadata(3)"),
+            "{}: {output:?}",
+            client.display()
+        );
     }
 
     /// Returns the exit code and the document.
     fn ask(&self, words: &[&str], client: &Path) -> (i32, Value) {
         let mut kraft_check = binary::command();
-        kraft_check.env("KAFKA_OPTS", self.kdc.jvm_option()).args(words).args(["-o", "json"]);
-        kraft_check.args(["--expect-brokers", "1", "-b"]).arg(format!("localhost:{}", self.port(BROKER)));
-        kraft_check.arg("-C").arg(format!("{CONTROLLER}@localhost:{}", self.port(CONTROLLER)));
+        kraft_check
+            .env("KAFKA_OPTS", self.kdc.jvm_option())
+            .args(words)
+            .args(["-o", "json"]);
+        kraft_check
+            .args(["--expect-brokers", "1", "-b"])
+            .arg(format!("localhost:{}", self.port(BROKER)));
+        kraft_check
+            .arg("-C")
+            .arg(format!("{CONTROLLER}@localhost:{}", self.port(CONTROLLER)));
         let output = binary::output(kraft_check.arg("--command-config").arg(client));
         let document = serde_json::from_slice(&output.stdout);
-        (output.status.code().expect("an exit code"), document.unwrap_or_else(|error| panic!("{error}: {output:?}")))
+        (
+            output.status.code().expect("an exit code"),
+            document.unwrap_or_else(|error| panic!("{error}: {output:?}")),
+        )
     }
 
     /// Returns the next action when the gate is open.

@@ -22,7 +22,10 @@ use crate::harness::security::samba::{PASSWORD, Samba};
 use crate::kerberos::{LOGGING, MODULE};
 
 const PATIENCE: Duration = Duration::from_mins(2);
-const JVM_OPTIONS: [&str; 2] = ["-Djava.security.auth.login.config=jaas.conf", "-Djava.security.krb5.conf=krb5.conf"];
+const JVM_OPTIONS: [&str; 2] = [
+    "-Djava.security.auth.login.config=jaas.conf",
+    "-Djava.security.krb5.conf=krb5.conf",
+];
 
 /// A broker that requires Kerberos. Its folder is the working directory of all clients.
 struct Broker {
@@ -52,13 +55,24 @@ fn krb5_conf(name: &str, kdcs: &str) -> String {
 impl Broker {
     fn start(folder: PathBuf, ports: &mut Ports, krb5_conf: &str, keytab: &Path, properties: &str) -> Self {
         let [port, admin_port, controller] = [(); 3].map(|()| ports.take_local().port());
-        let mut broker = Self { kafka: Distribution::fetch(KAFKA), folder, port, admin_port, process: None };
-        let login =
-            format!("useKeyTab=true storeKey=true keyTab=\"{}\" principal=\"kafka/localhost\"", keytab.display());
+        let mut broker = Self {
+            kafka: Distribution::fetch(KAFKA),
+            folder,
+            port,
+            admin_port,
+            process: None,
+        };
+        let login = format!(
+            "useKeyTab=true storeKey=true keyTab=\"{}\" principal=\"kafka/localhost\"",
+            keytab.display()
+        );
         broker.write("jaas.conf", &format!("KafkaServer {{ {MODULE} {login}; }};"));
         broker.write("krb5.conf", krb5_conf);
         broker.write("log4j.properties", LOGGING);
-        broker.write("client.properties", "security.protocol=SASL_PLAINTEXT\nsasl.kerberos.service.name=kafka\n");
+        broker.write(
+            "client.properties",
+            "security.protocol=SASL_PLAINTEXT\nsasl.kerberos.service.name=kafka\n",
+        );
         broker.write("admin.properties", "");
         let server = format!(
             "process.roles=broker,controller\nnode.id=1\nlog.dirs=data\ncontroller.quorum.voters=1@localhost:{controller}\n\
@@ -70,7 +84,11 @@ impl Broker {
         broker.write("server.properties", &server);
         broker.tool("kafka.tools.StorageTool format -t MkU3OEVBNTcwNTJENDM2Qg -c server.properties");
         let mut java = broker.java(256);
-        java.args(["-Dlog4j.configuration=file:log4j.properties", "kafka.Kafka", "server.properties"]);
+        java.args([
+            "-Dlog4j.configuration=file:log4j.properties",
+            "kafka.Kafka",
+            "server.properties",
+        ]);
         let mut jvm = Jvm::start(java, &broker.folder.join("broker.log"));
         eventually(PATIENCE, || {
             assert!(jvm.ended().is_none(), "{}", broker.log());
@@ -92,7 +110,10 @@ impl Broker {
 
     fn java(&self, heap_mib: u32) -> Command {
         let mut java = self.kafka.java(heap_mib);
-        java.current_dir(&self.folder).args(JVM_OPTIONS).arg("-cp").arg(self.kafka.class_path());
+        java.current_dir(&self.folder)
+            .args(JVM_OPTIONS)
+            .arg("-cp")
+            .arg(self.kafka.class_path());
         java
     }
 
@@ -103,15 +124,22 @@ impl Broker {
     /// `modules` are the flag and the options of each login module.
     fn configure(&self, krb5_conf: &str, modules: &str) {
         let class = MODULE.trim_end_matches("required");
-        let modules: Vec<_> = modules.split_inclusive(';').map(|module| format!("{class}{module}\n")).collect();
+        let modules: Vec<_> = modules
+            .split_inclusive(';')
+            .map(|module| format!("{class}{module}\n"))
+            .collect();
         self.write("jaas.conf", &format!("KafkaClient {{ {} }};", modules.concat()));
         self.write("krb5.conf", krb5_conf);
     }
 
     fn kraft_check(&self, words: &str) -> Command {
         let mut kraft_check = binary::command();
-        kraft_check.current_dir(&self.folder).env("KAFKA_OPTS", JVM_OPTIONS.join(" "));
-        kraft_check.args(words.split(' ')).args(["--command-config", "client.properties", "--request-timeout", "20s"]);
+        kraft_check
+            .current_dir(&self.folder)
+            .env("KAFKA_OPTS", JVM_OPTIONS.join(" "));
+        kraft_check
+            .args(words.split(' '))
+            .args(["--command-config", "client.properties", "--request-timeout", "20s"]);
         kraft_check.args(["-b", &format!("localhost:{}", self.port)]);
         kraft_check
     }
@@ -125,14 +153,19 @@ impl Broker {
         let before = self.log().len();
         let result = client();
         let log = self.log();
-        let user = log[before..].rsplit_once("authenticationID=").and_then(|(_, rest)| rest.split(';').next());
+        let user = log[before..]
+            .rsplit_once("authenticationID=")
+            .and_then(|(_, rest)| rest.split(';').next());
         (user.map(ToOwned::to_owned), result)
     }
 
     fn assert_same_user(&self, krb5_conf: &str, modules: &str, user: &str) {
         println!("{krb5_conf}{modules}\n");
         self.configure(krb5_conf, modules);
-        let options = format!("--bootstrap-server localhost:{} --command-config client.properties", self.port);
+        let options = format!(
+            "--bootstrap-server localhost:{} --command-config client.properties",
+            self.port
+        );
         let (by_java, ()) = self.user_of(|| self.tool(&format!("kafka.admin.BrokerApiVersionsCommand {options}")));
         assert_eq!(by_java.as_deref(), Some(user), "Java");
         let (found, output) = self.user_of(|| self.doctor());
@@ -143,7 +176,9 @@ impl Broker {
     fn ktutil(&self, lines: &str) {
         self.write("ktutil.txt", lines);
         let input = fs::File::open(self.folder.join("ktutil.txt")).expect("a file");
-        run(program("bin/ktutil", &self.folder).current_dir(&self.folder).stdin(input));
+        run(program("bin/ktutil", &self.folder)
+            .current_dir(&self.folder)
+            .stdin(input));
     }
 }
 
@@ -167,16 +202,25 @@ fn watch_with_an_old_keytab_does_not_lock_the_account() {
     let (folder, mut ports) = (folder("lockout"), Ports::claim());
     let address = ports.take_local();
     let kdc = Kdc::start(&folder.join("kdc"), address, &["batch", "kafka/localhost"]);
-    for query in ["addpol -maxfailure 2 strict", "modprinc -policy strict batch", "ktadd -k new.keytab batch"] {
+    for query in [
+        "addpol -maxfailure 2 strict",
+        "modprinc -policy strict batch",
+        "ktadd -k new.keytab batch",
+    ] {
         kdc.admin(&query.replace("new.keytab", &folder.join("new.keytab").to_string_lossy()));
     }
     let conf = krb5_conf("LAB.TEST", &address.to_string());
     let broker = Broker::start(folder.clone(), &mut ports, &conf, &kdc.keytab("kafka/localhost"), "");
     broker.configure(&conf, &keytab_login("kdc/batch.keytab", "batch"));
-    let _watch = Jvm::start(broker.kraft_check("status --watch -o json=report.json"), &folder.join("watch.log"));
+    let _watch = Jvm::start(
+        broker.kraft_check("status --watch -o json=report.json"),
+        &folder.join("watch.log"),
+    );
     let is_key_wrong = || {
         let file = folder.join("report.json");
-        let report = eventually(PATIENCE, || fs::read_to_string(&file).map_err(|error| format!("no report: {error}")));
+        let report = eventually(PATIENCE, || {
+            fs::read_to_string(&file).map_err(|error| format!("no report: {error}"))
+        });
         fs::remove_file(file).expect("a report");
         report.contains("in the keytab is wrong")
     };
@@ -205,11 +249,21 @@ fn setups_with_mit_kerberos_log_in_the_same_user_as_in_java() {
     let with_kdcs = |kdcs: &str| krb5_conf("LAB.TEST", kdcs);
     let usual = with_kdcs(&address.to_string());
     let rules = "sasl.kerberos.principal.to.local.rules=RULE:[1:$1],DEFAULT\n";
-    let broker = Broker::start(folder.clone(), &mut ports, &usual, &kdc.keytab("kafka/localhost"), rules);
+    let broker = Broker::start(
+        folder.clone(),
+        &mut ports,
+        &usual,
+        &kdc.keytab("kafka/localhost"),
+        rules,
+    );
     let key = |user: &str, password: &str| {
         format!("addent -password -p {user} -k 1 -e aes256-cts -s LAB.TESTtyped\n{password}\n")
     };
-    broker.ktutil(&format!("{}{}wkt appended.keytab\n", key("typed", "first"), key("typed", "second")));
+    broker.ktutil(&format!(
+        "{}{}wkt appended.keytab\n",
+        key("typed", "first"),
+        key("typed", "second")
+    ));
     broker.ktutil(&format!("{}wkt upper.keytab\n", key("TYPED", "second")));
 
     let batch = keytab_login("kdc/batch.keytab", "batch");
@@ -217,8 +271,14 @@ fn setups_with_mit_kerberos_log_in_the_same_user_as_in_java() {
     for (modules, user) in [
         (both("ticketCache=\"kdc/cache\" keyTab=\"kdc/batch.keytab\""), "anna"),
         (both("ticketCache=\"kdc/cache\""), "anna"),
-        (both("ticketCache=\"kdc/cache\" keyTab=\"kdc/batch.keytab\" principal=\"batch\""), "batch"),
-        (format!("sufficient useTicketCache=true ticketCache=\"missing\" doNotPrompt=true;{batch}"), "batch"),
+        (
+            both("ticketCache=\"kdc/cache\" keyTab=\"kdc/batch.keytab\" principal=\"batch\""),
+            "batch",
+        ),
+        (
+            format!("sufficient useTicketCache=true ticketCache=\"missing\" doNotPrompt=true;{batch}"),
+            "batch",
+        ),
         (keytab_login("appended.keytab", "typed"), "typed"),
         (keytab_login("upper.keytab", "typed"), "typed"),
     ] {
@@ -226,7 +286,10 @@ fn setups_with_mit_kerberos_log_in_the_same_user_as_in_java() {
     }
 
     for level in 1..6 {
-        broker.write(&format!("{level}.conf"), &format!("include {}/{}.conf\n", folder.display(), level + 1));
+        broker.write(
+            &format!("{level}.conf"),
+            &format!("include {}/{}.conf\n", folder.display(), level + 1),
+        );
     }
     broker.write("6.conf", &format!("includedir {}/conf.d\n", folder.display()));
     broker.write("conf.d/attic/realm", "");
@@ -239,12 +302,20 @@ fn setups_with_mit_kerberos_log_in_the_same_user_as_in_java() {
         broker.assert_same_user(&conf, &batch, "batch@LAB.TEST");
     }
     let default_keytab = format!("{usual}[libdefaults]\ndefault_keytab_name = FILE:kdc/batch.keytab\n");
-    broker.assert_same_user(&default_keytab, "required useKeyTab=true principal=\"batch\";", "batch@LAB.TEST");
+    broker.assert_same_user(
+        &default_keytab,
+        "required useKeyTab=true principal=\"batch\";",
+        "batch@LAB.TEST",
+    );
     let realms = realm("HUB.TEST", &hub_address.to_string()) + &realm("FAR.TEST", &far_address.to_string());
     let conf = format!(
         "{usual}{realms}[domain_realm]\nlocalhost = LAB.TEST\n[capaths]\nFAR.TEST = {{\nLAB.TEST = HUB.TEST\n}}\n"
     );
-    broker.assert_same_user(&conf, &keytab_login("far/remote.keytab", "remote@FAR.TEST"), "remote@FAR.TEST");
+    broker.assert_same_user(
+        &conf,
+        &keytab_login("far/remote.keytab", "remote@FAR.TEST"),
+        "remote@FAR.TEST",
+    );
 }
 
 #[test]
@@ -258,7 +329,11 @@ fn active_directory_logs_in_the_same_user_as_in_java() {
         "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users=User:ANONYMOUS\n";
     let broker = Broker::start(folder.clone(), &mut ports, &usual, &samba.keytab("kafka"), acls);
 
-    broker.assert_same_user(&usual, &keytab_login("ad/kafka.keytab", "kafka/localhost"), "kafka/localhost@AD.TEST");
+    broker.assert_same_user(
+        &usual,
+        &keytab_login("ad/kafka.keytab", "kafka/localhost"),
+        "kafka/localhost@AD.TEST",
+    );
     broker.assert_same_user(&usual, &keytab_login("ad/Watcher.keytab", "watcher"), "watcher@AD.TEST");
     run(program("bin/kinit", &folder).current_dir(&folder).args([
         "-kt",
@@ -275,12 +350,17 @@ fn active_directory_logs_in_the_same_user_as_in_java() {
 
     // ktutil derives the salt from the name as it is typed.
     let add_key = |file: &str, options: &str| {
-        broker.ktutil(&format!("addent -password -p watcher -k 1 -e aes256-cts {options}\n{PASSWORD}\nwkt {file}\n"));
+        broker.ktutil(&format!(
+            "addent -password -p watcher -k 1 -e aes256-cts {options}\n{PASSWORD}\nwkt {file}\n"
+        ));
         keytab_login(file, "watcher")
     };
     broker.configure(&usual, &add_key("typed.keytab", ""));
     let printed = String::from_utf8(broker.doctor().stdout).expect("text");
-    let salt = printed.split_once("addent ").and_then(|(_, rest)| rest.split(')').next()).expect(&printed);
+    let salt = printed
+        .split_once("addent ")
+        .and_then(|(_, rest)| rest.split(')').next())
+        .expect(&printed);
     broker.assert_same_user(&usual, &add_key("salted.keytab", salt), "watcher@AD.TEST");
 
     broker.configure(&usual, &watcher);
@@ -304,13 +384,18 @@ fn assert_printed_acls_take_effect(broker: &Broker) {
         broker.tool(&grant.replace("kafka-acls.sh", "kafka.admin.AclCommand"));
     }
     eventually(Duration::from_secs(20), || {
-        require(!grants().iter().any(|grant| missing.contains(grant)), || format!("no effect: {missing:#?}"))
+        require(!grants().iter().any(|grant| missing.contains(grant)), || {
+            format!("no effect: {missing:#?}")
+        })
     });
 }
 
 /// Delays each TCP connection to the KDC. UDP is quick, but too small for the tickets of Active Directory.
 fn start_slow_relay(address: SocketAddr, kdc: SocketAddr) {
-    let (tcp, udp) = (TcpListener::bind(address).expect("a port"), UdpSocket::bind(address).expect("a port"));
+    let (tcp, udp) = (
+        TcpListener::bind(address).expect("a port"),
+        UdpSocket::bind(address).expect("a port"),
+    );
     thread::spawn(move || {
         for mut client in tcp.incoming().flatten() {
             thread::spawn(move || -> io::Result<()> {

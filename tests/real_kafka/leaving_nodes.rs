@@ -20,14 +20,22 @@ fn combined_nodes_of_kafka_4_follow_the_printed_steps() {
 #[test]
 #[ignore = "a further release, so only the release tier runs it"]
 fn combined_nodes_of_kafka_3_follow_the_printed_steps() {
-    add_replace_and_remove(&mut Lab::on_kraft(&Distribution::fetch(KAFKA), &COMBINED, &COMBINED, Quorum::Dynamic));
+    add_replace_and_remove(&mut Lab::on_kraft(
+        &Distribution::fetch(KAFKA),
+        &COMBINED,
+        &COMBINED,
+        Quorum::Dynamic,
+    ));
 }
 
 /// Node 3 advertises another name for its controller than the others know.
 fn make_dynamic(lab: &mut Lab) {
     let (broker, port) = (lab.broker(3), lab.controller(3).port());
     lab.stop(&[3]);
-    lab.append(3, &format!("advertised.listeners=PLAINTEXT://{broker},CONTROLLER://localhost:{port}"));
+    lab.append(
+        3,
+        &format!("advertised.listeners=PLAINTEXT://{broker},CONTROLLER://localhost:{port}"),
+    );
     lab.start(3);
     lab.until("health", 0);
     let advertise = &lab.until("stage quorum-dynamic", 2)["next_actions"][0];
@@ -39,14 +47,28 @@ fn make_dynamic(lab: &mut Lab) {
     lab.run_commands(1, &lab.until("stage quorum-dynamic", 1)["next_actions"][0]);
     let restart = lab.eventually(|| {
         let action = lab.ask("stage quorum-dynamic")["next_actions"][0].clone();
-        if action["id"] == "replace-static-list" { Ok(action) } else { Err(action.to_string()) }
+        if action["id"] == "replace-static-list" {
+            Ok(action)
+        } else {
+            Err(action.to_string())
+        }
     });
-    assert_eq!(restart["nodes"].as_array().map(Vec::len), Some(3), "each node restarts once: {restart:#}");
+    assert_eq!(
+        restart["nodes"].as_array().map(Vec::len),
+        Some(3),
+        "each node restarts once: {restart:#}"
+    );
 }
 
 fn add_replace_and_remove(lab: &mut Lab) {
     lab.create_topics(&[("kept".to_owned(), vec![vec![3, 2]], None)]);
-    lab.eventually(|| if lab.write("kept") { Ok(()) } else { Err("no record".to_owned()) });
+    lab.eventually(|| {
+        if lab.write("kept") {
+            Ok(())
+        } else {
+            Err("no record".to_owned())
+        }
+    });
     let records = lab.records("kept");
 
     let address = lab.ports.take_local();
@@ -60,7 +82,10 @@ fn add_replace_and_remove(lab: &mut Lab) {
 
     let address = lab.ports.take_local();
     let open = lab.until(&format!("gate replace-controller 3@{address}"), 0);
-    assert_eq!(ids(&open["next_actions"]), ["stop-controller", "remove-voter", "start-observer", "add-voter"]);
+    assert_eq!(
+        ids(&open["next_actions"]),
+        ["stop-controller", "remove-voter", "start-observer", "add-voter"]
+    );
     for action in open["next_actions"].as_array().expect("a list") {
         lab.await_precondition(action);
         if action["id"] == "start-observer" {
@@ -74,7 +99,10 @@ fn add_replace_and_remove(lab: &mut Lab) {
     assert_eq!(ids(&closed["next_actions"]), ["move-replicas"]);
     follow(lab, 2, &closed);
     let open = lab.until("gate remove-broker controller/2", 0);
-    assert_eq!(ids(&open["next_actions"]), ["remove-throttle", "stop-broker", "remove-voter", "unregister-broker"]);
+    assert_eq!(
+        ids(&open["next_actions"]),
+        ["remove-throttle", "stop-broker", "remove-voter", "unregister-broker"]
+    );
     follow(lab, 2, &open);
     for question in ["gate remove-broker 2", "gate remove-controller 2"] {
         lab.until(question, 4);
@@ -88,7 +116,12 @@ fn add_replace_and_remove(lab: &mut Lab) {
 #[test]
 #[ignore = "takes minutes and isn't about the migration, so only the release tier runs it"]
 fn dead_nodes_leave_without_waiting_for_each_other() {
-    let mut lab = Lab::on_kraft(&Distribution::fetch("4.4.0"), &[1, 2], &[5, 6, 7, 8, 9], Quorum::Dynamic);
+    let mut lab = Lab::on_kraft(
+        &Distribution::fetch("4.4.0"),
+        &[1, 2],
+        &[5, 6, 7, 8, 9],
+        Quorum::Dynamic,
+    );
     lab.create_topics(&[("junk".to_owned(), vec![vec![1, 2]], None)]);
     lab.until("health", 0);
     lab.kill(8);
@@ -101,19 +134,31 @@ fn dead_nodes_leave_without_waiting_for_each_other() {
     let open = lab.until("gate remove-controller 7", 0);
     follow(&mut lab, 7, &open);
 
-    assert_eq!(ids(&lab.until("gate restart --only 6", 2)["problems"]), ["majority-remains"]);
+    assert_eq!(
+        ids(&lab.until("gate restart --only 6", 2)["problems"]),
+        ["majority-remains"]
+    );
     let open = lab.until("gate remove-controller 6", 0);
     assert_eq!(ids(&open["next_actions"]), ["remove-voter", "stop-controller"]);
     follow(&mut lab, 6, &open);
     lab.until("gate remove-controller 6", 4);
 
     lab.stop(&[2]);
-    lab.paste(1, &format!("kafka-cluster.sh unregister --bootstrap-server {} --id 2", lab.broker(1)));
+    lab.paste(
+        1,
+        &format!(
+            "kafka-cluster.sh unregister --bootstrap-server {} --id 2",
+            lab.broker(1)
+        ),
+    );
     lab.forget(2);
     for question in ["health", "gate restart --only 1"] {
         let blocked = lab.until(question, 2);
         assert_eq!(ids(&blocked["next_actions"]), ["replace-removed-replica"]);
-        assert!(blocked["summary"].to_string().contains("junk on broker 2"), "{blocked:#}");
+        assert!(
+            blocked["summary"].to_string().contains("junk on broker 2"),
+            "{blocked:#}"
+        );
         assert!(ids(&lab.until(&format!("{question} --ignore-topic junk"), 0)["warnings"]).contains(&"topics-ignored"));
     }
 }
@@ -137,7 +182,10 @@ fn take(lab: &mut Lab, id: i32, action: &Value) {
         // As the text of the action says.
         Some("add-voter") => {
             let command = action["commands"][0].as_str().expect("a command");
-            lab.paste(id, &format!("{command} || {{ grep -q BROKER_NOT_AVAILABLE tools.log && {command}; }}"));
+            lab.paste(
+                id,
+                &format!("{command} || {{ grep -q BROKER_NOT_AVAILABLE tools.log && {command}; }}"),
+            );
         }
         _ => lab.run_commands(id, action),
     }

@@ -38,7 +38,12 @@ fn fifty_probes_have_no_side_effects() {
 fn assert_no_side_effects(version: &str) {
     let kafka = Distribution::fetch(version);
     let stays = (0..ATTEMPTS).any(|_attempt| {
-        let shape = Shape { controllers: 3, topics: true, snapshot_bytes: Some(50_000), ..SMALLEST };
+        let shape = Shape {
+            controllers: 3,
+            topics: true,
+            snapshot_bytes: Some(50_000),
+            ..SMALLEST
+        };
         let mut cluster = Cluster::migrating(&kafka, shape);
         let before = cluster.quorum_state();
         let looked = catch_unwind(AssertUnwindSafe(|| run_fifty_probes(&cluster, version, before.0)));
@@ -57,7 +62,11 @@ fn assert_no_side_effects(version: &str) {
 
 fn run_fifty_probes(cluster: &Cluster, version: &str, leader: i32) {
     let at = cluster.endpoint(leader);
-    assert_eq!(ask::log::snapshot(at).expect("an answer"), None, "the log already has a snapshot");
+    assert_eq!(
+        ask::log::snapshot(at).expect("an answer"),
+        None,
+        "the log already has a snapshot"
+    );
     let errors = cluster.errors();
     let idle = records_per_second(cluster, leader, || sleep(A_WHILE));
     let busy = records_per_second(cluster, leader, || probe(cluster, LOOKS / 2, false));
@@ -67,7 +76,10 @@ fn run_fifty_probes(cluster: &Cluster, version: &str, leader: i32) {
     await_snapshot(cluster, leader, served);
     let with_snapshot = records_per_second(cluster, leader, || probe(cluster, LOOKS - LOOKS / 2, served));
     println!("{version}: {idle:.2} records a second, {busy:.2} while looking, {with_snapshot:.2} over a snapshot");
-    assert!((busy - idle).abs() < ABOUT && (with_snapshot - idle).abs() < ABOUT, "the high watermark advances");
+    assert!(
+        (busy - idle).abs() < ABOUT && (with_snapshot - idle).abs() < ABOUT,
+        "the high watermark advances"
+    );
     assert_eq!(cluster.errors(), errors, "probes cause errors in the controller logs");
 }
 
@@ -87,7 +99,9 @@ fn probe(cluster: &Cluster, times: usize, over_a_snapshot: bool) {
         let snapshot = Snapshot::new();
         let flags = [by_one_address(cluster), vec![snapshot.flag()]].concat();
         let document = run(&["status"], &flags);
-        let log = snapshot.log().unwrap_or_else(|error| panic!("the log was not read: {error}\n{document:#}"));
+        let log = snapshot
+            .log()
+            .unwrap_or_else(|error| panic!("the log was not read: {error}\n{document:#}"));
         assert_eq!(log["snapshot_end"].is_null(), !over_a_snapshot, "{log:#}");
         // A rate needs a minimum duration.
         if number >= times && began.elapsed() > A_WHILE {
@@ -100,8 +114,12 @@ fn probe(cluster: &Cluster, times: usize, over_a_snapshot: bool) {
 fn await_snapshot(cluster: &Cluster, leader: i32, served: bool) {
     eventually(Duration::from_secs(20), || {
         let written = cluster.metadata_log(leader).1.is_some();
-        let sent = ask::log::snapshot(cluster.endpoint(leader)).expect("an answer").is_some();
-        require(written && sent == served, || format!("no snapshot: written {written}, served {sent}"))
+        let sent = ask::log::snapshot(cluster.endpoint(leader))
+            .expect("an answer")
+            .is_some();
+        require(written && sent == served, || {
+            format!("no snapshot: written {written}, served {sent}")
+        })
     });
 }
 
@@ -120,7 +138,14 @@ const ON_KRAFT: [Verdict; 4] = [Complete, Complete, Complete, NotYet];
 #[ignore = "takes minutes, so only the release tier runs it"]
 fn leader_changes_during_log_reads_never_block_a_stage() {
     let kafka = Distribution::fetch(KAFKA);
-    let mut cluster = Cluster::migrating(&kafka, Shape { controllers: 3, topics: true, ..SMALLEST });
+    let mut cluster = Cluster::migrating(
+        &kafka,
+        Shape {
+            controllers: 3,
+            topics: true,
+            ..SMALLEST
+        },
+    );
     cluster.restart_brokers(BrokerMode::Kraft);
     // More than fits into one response, so that a probe needs several requests.
     let leader = cluster.leader();
@@ -140,18 +165,28 @@ fn leader_changes_during_log_reads_never_block_a_stage() {
         let [.., finalized] = &probe.documents;
         assert_eq!(
             Verdict::of(finalized),
-            if probe.snapshot.log().is_ok() { NotYet } else { Verdict::of(finalized) },
+            if probe.snapshot.log().is_ok() {
+                NotYet
+            } else {
+                Verdict::of(finalized)
+            },
             "{finalized:#}"
         );
         assert_ne!(Verdict::of(finalized), Complete, "{finalized:#}");
         assert!(
-            probe.documents.iter().all(|document| Verdict::of(document) != Verdict::Blocked),
+            probe
+                .documents
+                .iter()
+                .all(|document| Verdict::of(document) != Verdict::Blocked),
             "{:#}",
             probe.documents[0]
         );
         read += usize::from(probe.snapshot.log().is_ok());
     }
-    println!("{} looks while leaders stop, of which {read} read the log to its end", probes.len());
+    println!(
+        "{} looks while leaders stop, of which {read} read the log to its end",
+        probes.len()
+    );
     assert!(probes.len() >= 20 && read > 0);
     assert_eq!(evaluated(&one), ON_KRAFT);
 }
@@ -171,7 +206,11 @@ const REGISTERED: &[Expected] = &[
         verdicts: [Complete, Complete, NotYet, NotYet],
         why: "the snapshot contains the migration state",
     },
-    Expected { phase: "all brokers on KRaft", verdicts: ON_KRAFT, why: "no other broker is registered in the log" },
+    Expected {
+        phase: "all brokers on KRaft",
+        verdicts: ON_KRAFT,
+        why: "no other broker is registered in the log",
+    },
     Expected {
         phase: "a broker is killed",
         verdicts: [Unknown, Unknown, Unknown, NotYet],
@@ -189,7 +228,11 @@ const REGISTERED: &[Expected] = &[
 fn dead_and_unregistered_brokers_are_read_from_a_snapshot() {
     let kafka = Distribution::fetch(KAFKA);
     let mut walk = PhaseTable::along("registered", REGISTERED, by_one_address);
-    let shape = Shape { brokers: 3, snapshot_bytes: Some(300), ..SMALLEST };
+    let shape = Shape {
+        brokers: 3,
+        snapshot_bytes: Some(300),
+        ..SMALLEST
+    };
     let mut cluster = Cluster::start(&kafka, shape);
     cluster.provision_controllers();
     cluster.await_state(PRE_MIGRATION);

@@ -25,13 +25,25 @@ fn script_migrates_and_restarts_after_a_kill() {
         assert_eq!(site.run_with_kill(&of_manual("## Migration")), (0, TWICE.into()));
         site.put_leader_in_the_middle();
         let finalize = of_manual("### Finalizing");
-        assert_eq!(site.run(&finalize.replace("--since soak.json --soak 72h", "")), (2, Vec::new()));
-        assert_eq!(site.run(&finalize.replace("72h", "72h --timeout 5s")), (124, Vec::new()));
-        assert_eq!(site.run_with_kill(&finalize.replace("72h", "5s")), (0, LEADER_LAST.into()));
+        assert_eq!(
+            site.run(&finalize.replace("--since soak.json --soak 72h", "")),
+            (2, Vec::new())
+        );
+        assert_eq!(
+            site.run(&finalize.replace("72h", "72h --timeout 5s")),
+            (124, Vec::new())
+        );
+        assert_eq!(
+            site.run_with_kill(&finalize.replace("72h", "5s")),
+            (0, LEADER_LAST.into())
+        );
         site.until("stage finalized --health", 0);
 
         site.put_leader_in_the_middle();
-        assert_eq!(site.run_with_kill(&of_manual("## Everyday restart")), (0, [LEADER_LAST, BROKERS].concat()));
+        assert_eq!(
+            site.run_with_kill(&of_manual("## Everyday restart")),
+            (0, [LEADER_LAST, BROKERS].concat())
+        );
         site.until("gate upgrade 3.9", 4);
         site.until("gate upgrade 3.9.7 2", 2);
     });
@@ -52,13 +64,18 @@ fn script_rolls_back_after_a_kill() {
 
         // The brokers of the lab never move their leaders back by themselves.
         let restart = of_manual("## Everyday restart").trim().to_owned() + " --skip 2 --leaders-back";
-        let elect =
-            format!("--bootstrap-server {} --election-type preferred --all-topic-partitions", site.lab.broker(2));
+        let elect = format!(
+            "--bootstrap-server {} --election-type preferred --all-topic-partitions",
+            site.lab.broker(2)
+        );
         let (code, first) = site.run(&format!("{restart} --timeout 40s"));
         assert!(code == 124 && site.output().contains("doesn't lead all its partitions"));
         site.lab.paste(2, &format!("kafka-leader-election.sh {elect}"));
         let (code, second) = site.run(&restart);
-        assert!(code == 0 && matches!((&*first, &*second), ([1], [3]) | ([3], [1])), "{first:?} {second:?}");
+        assert!(
+            code == 0 && matches!((&*first, &*second), ([1], [3]) | ([3], [1])),
+            "{first:?} {second:?}"
+        );
     });
 }
 
@@ -83,8 +100,11 @@ fn write_inventory(site: &Site, variables: impl Fn(i32) -> Value) {
 
 /// `take` returns the nodes that it has restarted.
 fn migrate(site: &mut Site, mut take: impl FnMut(&mut Site, &str) -> (i32, Vec<i32>)) {
-    for (stage, nodes) in [("brokers-in-migration", BROKERS), ("brokers-migrated", BROKERS), ("finalized", LEADER_LAST)]
-    {
+    for (stage, nodes) in [
+        ("brokers-in-migration", BROKERS),
+        ("brokers-migrated", BROKERS),
+        ("finalized", LEADER_LAST),
+    ] {
         if stage == "finalized" {
             site.put_leader_in_the_middle();
         }
@@ -104,7 +124,9 @@ fn role_takes_its_order_from_the_gate() {
         let playbook = fs::read_to_string(site.path("roll.yml")).expect("the recipe");
         let command = |stage: &str| {
             let mut commands = playbook.lines().filter_map(|line| line.strip_prefix("#   "));
-            commands.find(|line| line.ends_with(&format!("kraft_stage={stage}"))).expect("a command")
+            commands
+                .find(|line| line.ends_with(&format!("kraft_stage={stage}")))
+                .expect("a command")
         };
         migrate(site, |site, stage| site.run(command(stage)));
         assert_eq!(site.run(command("finalized")), (0, Vec::new()));
@@ -121,14 +143,24 @@ impl Lines {
     }
 
     fn zookeeper(&self) -> &str {
-        self.0[0].1.lines().find_map(|line| line.strip_prefix("zookeeper.connect=")).expect("an address")
+        self.0[0]
+            .1
+            .lines()
+            .find_map(|line| line.strip_prefix("zookeeper.connect="))
+            .expect("an address")
     }
 
     fn others(&self, id: i32) -> String {
         let template = fs::read_to_string(project("docs/recipes/server.properties.j2")).expect("the template");
-        let lines = self.0.iter().filter(|(other, _)| *other == id).flat_map(|(_, file)| file.lines());
-        let is_other =
-            |line: &&str| line.split_once('=').is_some_and(|(name, _)| !template.contains(&format!("\n{name}=")));
+        let lines = self
+            .0
+            .iter()
+            .filter(|(other, _)| *other == id)
+            .flat_map(|(_, file)| file.lines());
+        let is_other = |line: &&str| {
+            line.split_once('=')
+                .is_some_and(|(name, _)| !template.contains(&format!("\n{name}=")))
+        };
         lines.filter(is_other).collect::<Vec<_>>().join("\n")
     }
 }
@@ -178,8 +210,10 @@ fn ansible_template_migrates_and_refuses_an_old_phase() {
 fn puppet_agents_take_turns_and_refuse_an_old_phase() {
     let puppet = on_path("puppet");
     Site::with_producer(|site| {
-        let (lines, class) =
-            (Lines::of(site), fs::read_to_string(project("docs/recipes/template.pp")).expect("a class"));
+        let (lines, class) = (
+            Lines::of(site),
+            fs::read_to_string(project("docs/recipes/template.pp")).expect("a class"),
+        );
         migrate_by_template(site, |site, stage| {
             let ids = if stage == "finalized" { CONTROLLERS } else { BROKERS };
             for id in ids {

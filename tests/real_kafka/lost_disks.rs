@@ -55,7 +55,10 @@ fn newest_copy_wins_over_the_longest() {
         lab.jvm(id).hold(true);
     }
     for _ in 0..50 {
-        assert_eq!(ask::produce_with_acks(lab.broker(1), "trio", 0, "tail".into(), 1).expect("a response"), 0);
+        assert_eq!(
+            ask::produce_with_acks(lab.broker(1), "trio", 0, "tail".into(), 1).expect("a response"),
+            0
+        );
     }
     lab.kill(1);
     for id in [2, 3] {
@@ -71,7 +74,11 @@ fn newest_copy_wins_over_the_longest() {
 
     let answer = lab.eventually(|| {
         let answer = lab.ask("status");
-        if ids(&answer["next_actions"]).contains(&"save-copies") { Ok(answer) } else { Err(format!("{answer:#}")) }
+        if ids(&answer["next_actions"]).contains(&"save-copies") {
+            Ok(answer)
+        } else {
+            Err(format!("{answer:#}"))
+        }
     });
     lab.run_commands(3, &answer["next_actions"][1]);
     lab.await_isr("trio", &[1, 2]);
@@ -87,9 +94,17 @@ fn lost_disk_of_a_combined_node_on_kafka_4_keeps_the_other_copies() {
     let kept = lose_last_replica(&mut lab);
     let status = rescue(&lab);
     assert!(lab.partitions("pair")[0].isr_nodes.is_empty());
-    assert!(status["problems"][0]["message"].to_string().contains("pair-0 on broker 3"), "{status:#}");
+    assert!(
+        status["problems"][0]["message"]
+            .to_string()
+            .contains("pair-0 on broker 3"),
+        "{status:#}"
+    );
     let blocked = lab.until("gate replace-controller 3", 2);
-    assert_eq!(ids(&blocked["next_actions"]), ["keep-disk", "save-copies", "restore-replicas"]);
+    assert_eq!(
+        ids(&blocked["next_actions"]),
+        ["keep-disk", "save-copies", "restore-replicas"]
+    );
     let restore = save_copies(&lab, &blocked);
     let open = lab.until("gate replace-controller 3", 0);
     assert_eq!(ids(&open["next_actions"]), ["format-again"]);
@@ -120,7 +135,13 @@ fn lose_last_replica(lab: &mut Lab) -> [i64; 2] {
 fn write(lab: &Lab, records: usize, isr: &[i32]) {
     lab.await_isr("trio", isr);
     for (topic, _) in TOPICS.repeat(records) {
-        lab.eventually(|| if lab.write(topic) { Ok(()) } else { Err(format!("{topic} refuses a record")) });
+        lab.eventually(|| {
+            if lab.write(topic) {
+                Ok(())
+            } else {
+                Err(format!("{topic} refuses a record"))
+            }
+        });
     }
 }
 
@@ -128,9 +149,16 @@ fn write(lab: &Lab, records: usize, isr: &[i32]) {
 fn rescue(lab: &Lab) -> Value {
     lab.eventually(|| {
         let answer = lab.ask("status");
-        assert!(!answer["next_actions"].to_string().contains("kafka-storage.sh"), "{answer:#}");
+        assert!(
+            !answer["next_actions"].to_string().contains("kafka-storage.sh"),
+            "{answer:#}"
+        );
         let is_ready = ids(&answer["next_actions"]) == ["start-node", "save-copies", "restore-replicas"];
-        if is_ready { Ok(answer) } else { Err(format!("{answer:#}")) }
+        if is_ready {
+            Ok(answer)
+        } else {
+            Err(format!("{answer:#}"))
+        }
     })
 }
 

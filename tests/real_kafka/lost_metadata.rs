@@ -17,9 +17,20 @@ const METADATA: &str = "data/__cluster_metadata-0";
 #[ignore = "takes two minutes, so only the release tier runs it"]
 fn lost_metadata_is_reported_and_restored_from_a_broker() {
     let kafka = Distribution::fetch(KAFKA);
-    let mut cluster = Cluster::born_in_kraft(&kafka, Shape { brokers: 1, controllers: 1, topics: true, ..SMALLEST });
+    let mut cluster = Cluster::born_in_kraft(
+        &kafka,
+        Shape {
+            brokers: 1,
+            controllers: 1,
+            topics: true,
+            ..SMALLEST
+        },
+    );
     tools::produce(&kafka, &cluster, "orders", RECORDS);
-    let (broker, controller) = (cluster.folder().join("broker-1"), cluster.folder().join("controller-3001"));
+    let (broker, controller) = (
+        cluster.folder().join("broker-1"),
+        cluster.folder().join("controller-3001"),
+    );
     let (copy, recording) = (cluster.folder().join("copy"), cluster.folder().join("before.json"));
     let recording = recording.to_str().expect("a path");
     let (code, open) = ask(&cluster, &["gate", "restart", "--only", "controller/3001"]);
@@ -32,25 +43,42 @@ fn lost_metadata_is_reported_and_restored_from_a_broker() {
     until(&cluster, &["health"], is_yes);
     assert_eq!(ask(&cluster, &["status", "--snapshot", recording]).0, 0);
     let meta = fs::read_to_string(controller.join("data/meta.properties")).expect("a formatted directory");
-    let cluster_id = meta.lines().find_map(|line| line.strip_prefix("cluster.id=")).expect("a cluster id");
+    let cluster_id = meta
+        .lines()
+        .find_map(|line| line.strip_prefix("cluster.id="))
+        .expect("a cluster id");
     cluster.stop(3001);
     cluster.replace_data(3001);
     let file = controller.join("server.properties");
-    tools::run(&kafka, &cluster, &format!("kafka-storage.sh format -t {cluster_id} -c {}", file.display()));
+    tools::run(
+        &kafka,
+        &cluster,
+        &format!("kafka-storage.sh format -t {cluster_id} -c {}", file.display()),
+    );
     cluster.start_alone(3001);
-    until(&cluster, &["health"], |document| ids(&document["problems"]).contains(&"no-lost-topics"));
+    until(&cluster, &["health"], |document| {
+        ids(&document["problems"]).contains(&"no-lost-topics")
+    });
     assert_eq!(ask(&cluster, &["gate", "restart", "--only", "broker/1"]).0, 1);
 
     cluster.kill(1);
     copy_files(&broker.join(METADATA), &copy);
     let (code, alarm) = ask(&cluster, &["status"]);
-    assert_eq!((code, ids(&alarm["next_actions"])), (1, vec!["restore-or-begin"]), "{alarm:#}");
+    assert_eq!(
+        (code, ids(&alarm["next_actions"])),
+        (1, vec!["restore-or-begin"]),
+        "{alarm:#}"
+    );
 
     // Somebody starts the broker nevertheless, and deletes the metadata that keeps it from starting.
     fs::remove_dir_all(broker.join(METADATA)).expect("the former metadata");
     cluster.start_again(1);
     let (code, later) = ask(&cluster, &["status", "--since", recording]);
-    assert_eq!((code, ids(&later["problems"])), (2, vec!["recorded-topics-kept"]), "{later:#}");
+    assert_eq!(
+        (code, ids(&later["problems"])),
+        (2, vec!["recorded-topics-kept"]),
+        "{later:#}"
+    );
 
     // As in kraft-check explain controllers.
     cluster.stop(1);

@@ -21,7 +21,15 @@ const PATIENCE: Duration = Duration::from_mins(1);
 #[ignore = "takes three minutes, so only the release tier runs it"]
 fn advice_followed_literally_replaces_every_controller() {
     let kafka = Distribution::fetch("4.4.0");
-    let mut cluster = Cluster::born_in_kraft(&kafka, Shape { brokers: 2, controllers: 3, topics: true, ..SMALLEST });
+    let mut cluster = Cluster::born_in_kraft(
+        &kafka,
+        Shape {
+            brokers: 2,
+            controllers: 3,
+            topics: true,
+            ..SMALLEST
+        },
+    );
     let producer = tools::load(&kafka, &cluster, "orders", RECORDS, A_SECOND);
     let (code, refused) = ask(&cluster, &["gate", "remove-controller", "3001"]);
     assert_eq!(code, 2, "{refused:#}");
@@ -74,7 +82,10 @@ pub(crate) fn replace(kafka: &Distribution, cluster: &mut Cluster, id: i32) -> V
             _ => run_commands(kafka, cluster, action, id),
         }
     }
-    actions.iter().map(|action| action["id"].as_str().expect("an id").to_owned()).collect()
+    actions
+        .iter()
+        .map(|action| action["id"].as_str().expect("an id").to_owned())
+        .collect()
 }
 
 pub(crate) fn ask(cluster: &Cluster, question: &[&str]) -> (i32, Value) {
@@ -85,11 +96,20 @@ pub(crate) fn ask(cluster: &Cluster, question: &[&str]) -> (i32, Value) {
 }
 
 fn await_permission(action: &Value) {
-    let Some(words) = action["only_if"].as_array() else { return };
-    let words: Vec<String> = words[1..].iter().map(|word| word.as_str().expect("a word").to_owned()).collect();
+    let Some(words) = action["only_if"].as_array() else {
+        return;
+    };
+    let words: Vec<String> = words[1..]
+        .iter()
+        .map(|word| word.as_str().expect("a word").to_owned())
+        .collect();
     eventually(PATIENCE, || {
         let output = kraft_check(&words);
-        let reason = format!("{words:?}: {}\n{}", output.status, String::from_utf8_lossy(&output.stdout));
+        let reason = format!(
+            "{words:?}: {}\n{}",
+            output.status,
+            String::from_utf8_lossy(&output.stdout)
+        );
         match output.status.code() {
             Some(0) => Ok(()),
             Some(1 | 3) => Err(reason),
@@ -99,7 +119,11 @@ fn await_permission(action: &Value) {
 }
 
 fn run_commands(kafka: &Distribution, cluster: &Cluster, action: &Value, controller: i32) {
-    let file = cluster.folder().join(format!("controller-{controller}/server.properties")).display().to_string();
+    let file = cluster
+        .folder()
+        .join(format!("controller-{controller}/server.properties"))
+        .display()
+        .to_string();
     for command in action["commands"].as_array().expect("a list") {
         let command = command.as_str().expect("a command");
         tools::run(kafka, cluster, &command.replace("FILE", &file));

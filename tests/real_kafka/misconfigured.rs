@@ -74,7 +74,14 @@ const DEAD_REGISTRATION: &[Expected] = &[
 #[ignore = "the suite replays its recordings, so only the release tier repeats it"]
 fn dead_registered_broker_prevents_later_stages() {
     let mut walk = PhaseTable::along("dead-registration", DEAD_REGISTRATION, whole);
-    let mut cluster = Cluster::migrating(&Distribution::fetch(KAFKA), Shape { brokers: 2, topics: true, ..SMALLEST });
+    let mut cluster = Cluster::migrating(
+        &Distribution::fetch(KAFKA),
+        Shape {
+            brokers: 2,
+            topics: true,
+            ..SMALLEST
+        },
+    );
     cluster.kill(2);
     walk.watch("the other moves to KRaft", &mut cluster, LAST, |cluster| {
         cluster.restart_broker(1, BrokerMode::Kraft);
@@ -86,7 +93,10 @@ fn dead_registered_broker_prevents_later_stages() {
     assert_eq!(findings(&document, "broker-set-complete"), ["quorum unknown"]);
     let one = [&undeclared[..], &["--expect-brokers".to_owned(), "1".to_owned()]].concat();
     walk.judge_with("it was declared as gone", &one);
-    assert_eq!(findings(&ask("brokers-migrated", &one), "no-registration-left"), ["quorum unknown"]);
+    assert_eq!(
+        findings(&ask("brokers-migrated", &one), "no-registration-left"),
+        ["quorum unknown"]
+    );
     cluster.restart_controller(3001, ControllerMode::Finalized);
     cluster.await_state(POST_MIGRATION);
     walk.judge("finalized over it", &cluster);
@@ -105,23 +115,49 @@ const UNHEARD: &[Expected] = &[Expected {
 fn controllers_that_cannot_reach_brokers_are_detected() {
     let mut walk = PhaseTable::along("unheard-controllers", UNHEARD, whole);
     let kafka = Distribution::fetch(KAFKA);
-    let mut cluster = Cluster::start(&kafka, Shape { brokers: 2, topics: true, ..SMALLEST });
+    let mut cluster = Cluster::start(
+        &kafka,
+        Shape {
+            brokers: 2,
+            topics: true,
+            ..SMALLEST
+        },
+    );
     cluster.provision_controllers_as(ControllerMode::Unheard);
-    walk.watch("brokers join controllers that they do not hear", &mut cluster, LATER, |cluster| {
-        for id in cluster.broker_ids() {
-            cluster.restart_broker_that_cannot_rejoin(id, BrokerMode::Migration);
-        }
-        cluster.await_state(MIGRATION);
-    });
-    let green = ["MigratingZkBrokerCount", "ActiveControllerCount", "FencedBrokerCount", "OfflinePartitionsCount"];
-    assert_eq!(green.map(|name| cluster.gauge(3001, name)), [Some(2.0), Some(1.0), Some(0.0), Some(0.0)]);
+    walk.watch(
+        "brokers join controllers that they do not hear",
+        &mut cluster,
+        LATER,
+        |cluster| {
+            for id in cluster.broker_ids() {
+                cluster.restart_broker_that_cannot_rejoin(id, BrokerMode::Migration);
+            }
+            cluster.await_state(MIGRATION);
+        },
+    );
+    let green = [
+        "MigratingZkBrokerCount",
+        "ActiveControllerCount",
+        "FencedBrokerCount",
+        "OfflinePartitionsCount",
+    ];
+    assert_eq!(
+        green.map(|name| cluster.gauge(3001, name)),
+        [Some(2.0), Some(1.0), Some(0.0), Some(0.0)]
+    );
     walk.judge("controllers that no broker hears", &cluster);
     let document = ask("brokers-in-migration", &whole(&cluster));
-    assert_eq!(findings(&document, "broker-follows-quorum"), ["broker 1 not_yet", "broker 2 not_yet"]);
+    assert_eq!(
+        findings(&document, "broker-follows-quorum"),
+        ["broker 1 not_yet", "broker 2 not_yet"]
+    );
     for question in [&["status"][..], &["health"], &["gate", "brokers-migrated"]] {
         let answer = run(question, &whole(&cluster));
         assert_eq!(answer["problems"][0]["id"], "broker-follows-quorum", "{answer:#}");
-        assert_eq!(answer["next_actions"][0]["cautions"][0]["id"], "reach-brokers", "{answer:#}");
+        assert_eq!(
+            answer["next_actions"][0]["cautions"][0]["id"], "reach-brokers",
+            "{answer:#}"
+        );
     }
     walk.end(1);
 }
@@ -190,9 +226,19 @@ const OBSERVERS: &[Expected] = &[
 #[ignore = "the suite replays its recordings, so only the release tier repeats it"]
 fn controllers_without_a_vote_are_reported() {
     let mut walk = PhaseTable::along("observers", OBSERVERS, whole);
-    let shape = Shape { controllers: 3, voters: Voters::Dynamic, topics: true, ..SMALLEST };
+    let shape = Shape {
+        controllers: 3,
+        voters: Voters::Dynamic,
+        topics: true,
+        ..SMALLEST
+    };
     let mut cluster = Cluster::start(&Distribution::fetch(KAFKA), shape);
-    walk.watch("a quorum of one is formed", &mut cluster, &STAGES, Cluster::provision_controllers);
+    walk.watch(
+        "a quorum of one is formed",
+        &mut cluster,
+        &STAGES,
+        Cluster::provision_controllers,
+    );
     walk.judge("two only observe", &cluster);
     cluster.restart_broker(1, BrokerMode::Migration);
     cluster.await_state(MIGRATION);
@@ -209,16 +255,30 @@ fn controllers_without_a_vote_are_reported() {
 /// A removed controller stays registered. Verdicts ignore it unless the user lists it.
 fn assert_removed_controller_is_ignored(cluster: &mut Cluster) {
     let leader = cluster.leader();
-    let removed = cluster.controller_ids().find(|id| *id != leader).expect("three controllers");
+    let removed = cluster
+        .controller_ids()
+        .find(|id| *id != leader)
+        .expect("three controllers");
     cluster.remove_controller(removed);
     let leader = cluster.leader();
     let cluster = &*cluster;
     let verdict = |stage: &str, controllers: &[i32], more: &[&str]| {
-        let places =
-            controllers.iter().map(|id| format!("{id}@{}", cluster.endpoint(*id))).collect::<Vec<_>>().join(",");
+        let places = controllers
+            .iter()
+            .map(|id| format!("{id}@{}", cluster.endpoint(*id)))
+            .collect::<Vec<_>>()
+            .join(",");
         let more = more.iter().map(ToString::to_string);
-        let flags = brokers(cluster).into_iter().chain(["-C".to_owned(), places]).chain(more).collect::<Vec<_>>();
-        let document = if stage == "health" { run(&["health"], &flags) } else { ask(stage, &flags) };
+        let flags = brokers(cluster)
+            .into_iter()
+            .chain(["-C".to_owned(), places])
+            .chain(more)
+            .collect::<Vec<_>>();
+        let document = if stage == "health" {
+            run(&["health"], &flags)
+        } else {
+            ask(stage, &flags)
+        };
         (Verdict::of(&document), document)
     };
     let left: Vec<i32> = cluster.controller_ids().filter(|id| *id != removed).collect();
@@ -230,13 +290,26 @@ fn assert_removed_controller_is_ignored(cluster: &mut Cluster) {
         }
     }
     let (is, document) = verdict("quorum-provisioned", &[leader, removed], &[]);
-    assert!(is == Complete && document.to_string().contains("Remove its address if it was replaced"), "{document:#}");
-    let expected =
-        format!("--expect-controllers={}-{}", cluster.controller_ids().start(), cluster.controller_ids().end());
-    assert_eq!(verdict("quorum-provisioned", &left, &[&expected]).0, NotYet, "it was declared");
+    assert!(
+        is == Complete && document.to_string().contains("Remove its address if it was replaced"),
+        "{document:#}"
+    );
+    let expected = format!(
+        "--expect-controllers={}-{}",
+        cluster.controller_ids().start(),
+        cluster.controller_ids().end()
+    );
+    assert_eq!(
+        verdict("quorum-provisioned", &left, &[&expected]).0,
+        NotYet,
+        "it was declared"
+    );
     // For half a minute, it still counts as an observer.
     eventually(Duration::from_mins(1), || {
-        let warns = verdict("health", &left, &[]).1.to_string().contains("can't be upgraded beyond 3.9-IV0");
+        let warns = verdict("health", &left, &[])
+            .1
+            .to_string()
+            .contains("can't be upgraded beyond 3.9-IV0");
         require(warns, || format!("no warning about controller {removed}"))
     });
 }

@@ -41,10 +41,16 @@ impl Answers {
             require(answer["next_actions"].is_array(), || format!("{words}: {answer}"))?;
             let (summary, actions) = (&answer["summary"], ids(&answer["next_actions"]));
             let main = format!("{summary} {} {actions:?} {}", answer["problems"][0], answer["warnings"]);
-            let has =
-                |text: &&str| text.strip_prefix('!').map_or(main.contains(text), |it| !answer.to_string().contains(it));
+            let has = |text: &&str| {
+                text.strip_prefix('!')
+                    .map_or(main.contains(text), |it| !answer.to_string().contains(it))
+            };
             let line = format!("{words}: {} {main}", answer["exit_code"]);
-            if answer["exit_code"] == code && texts.iter().all(has) { Ok(line) } else { Err(line) }
+            if answer["exit_code"] == code && texts.iter().all(has) {
+                Ok(line)
+            } else {
+                Err(line)
+            }
         });
         match result {
             Ok(line) => println!("{line}"),
@@ -62,7 +68,10 @@ fn named_cluster() -> Lab {
     let mut lab = Lab::plan_zookeeper(&Distribution::fetch(KAFKA), 1, &BROKERS, "");
     name_hosts(HOSTS, lab.folder());
     for id in BROKERS {
-        let (port, inner) = (lab.broker(id).port(), format!("INTERNAL://b{id}:{}", lab.ports.take_local().port()));
+        let (port, inner) = (
+            lab.broker(id).port(),
+            format!("INTERNAL://b{id}:{}", lab.ports.take_local().port()),
+        );
         let lines = format!(
             "listeners=PLAINTEXT://:{port},{inner}\nadvertised.listeners=PLAINTEXT://b{id}:{port},{inner}\n\
              listener.security.protocol.map=PLAINTEXT:PLAINTEXT,INTERNAL:PLAINTEXT\ninter.broker.listener.name=INTERNAL\n\
@@ -72,7 +81,11 @@ fn named_cluster() -> Lab {
     }
     lab.boot();
     lab.await_brokers();
-    lab.create_topics(&[("orders".to_owned(), vec![vec![1, 2, 3], vec![2, 3, 1], vec![3, 1, 2]], None)]);
+    lab.create_topics(&[(
+        "orders".to_owned(),
+        vec![vec![1, 2, 3], vec![2, 3, 1], vec![3, 1, 2]],
+        None,
+    )]);
     lab
 }
 
@@ -86,13 +99,21 @@ fn wrong_addresses_get_their_cause() {
     isolated(&[KAFKA], || {
         let (mut lab, mut answers) = (named_cluster(), Answers::default());
         let [one, two, three]: [SocketAddr; 3] = BROKERS.map(|_| lab.ports.take_local());
-        let _tunnels = [relay(one, lab.broker(1)), relay(two, lab.broker(2)), relay(three, lab.broker(3))];
+        let _tunnels = [
+            relay(one, lab.broker(1)),
+            relay(two, lab.broker(2)),
+            relay(three, lab.broker(3)),
+        ];
         // A load balancer.
         answers.expect(&format!("health -b {one}"), 0, &["!address-without-id"]);
         answers.expect(&format!("gate restart 2 -b 1@{one},2@{two},3@{three}"), 0, &[]);
         for question in ["health", "gate restart 3"] {
             let swapped = format!("{question} -b 2@{one},1@{two},3@{three}");
-            answers.expect(&swapped, 3, &["the address of node 1 leads to node 2", "its own tunnel"]);
+            answers.expect(
+                &swapped,
+                3,
+                &["the address of node 1 leads to node 2", "its own tunnel"],
+            );
         }
 
         // The port mapping of containers.
@@ -105,9 +126,17 @@ fn wrong_addresses_get_their_cause() {
         name_hosts("", lab.folder());
         replace_etc("nsswitch.conf", "hosts: files\n", lab.folder());
         for question in ["status", "gate restart 2"] {
-            answers.expect(&format!("{question} -b {one}"), 3, &["can't be reached", &advertised(&lab, 1), "! down"]);
+            answers.expect(
+                &format!("{question} -b {one}"),
+                3,
+                &["can't be reached", &advertised(&lab, 1), "! down"],
+            );
         }
-        answers.expect("gate restart 3 -b nowhere:9092", 3, &["nowhere:9092", "!--expect-brokers"]);
+        answers.expect(
+            "gate restart 3 -b nowhere:9092",
+            3,
+            &["nowhere:9092", "!--expect-brokers"],
+        );
         name_hosts(HOSTS, lab.folder());
 
         let inner = lab.ports_of(1).into_iter().max().expect("a port");
@@ -119,11 +148,18 @@ fn wrong_addresses_get_their_cause() {
         );
         lab.append(
             1,
-            &format!("advertised.listeners=PLAINTEXT://{},INTERNAL://localhost:{inner}", advertised(&lab, 1)),
+            &format!(
+                "advertised.listeners=PLAINTEXT://{},INTERNAL://localhost:{inner}",
+                advertised(&lab, 1)
+            ),
         );
         lab.start(1);
         let cause = format!("Broker 1 advertises an address that other hosts can't reach (localhost:{inner})");
-        answers.expect(&format!("health -b {}", advertised(&lab, 2)), 1, &[&cause, "!brokers 2 and 3"]);
+        answers.expect(
+            &format!("health -b {}", advertised(&lab, 2)),
+            1,
+            &[&cause, "!brokers 2 and 3"],
+        );
         answers.finish();
     });
 }
@@ -138,7 +174,11 @@ fn firewalls_and_dns_of_a_zookeeper_cluster() {
         answers.expect(&format!("health {brokers} --zookeeper 127.0.0.1:{zookeeper},"), 0, &[]);
 
         cut(ASKER, [zookeeper], Filter::DropNew);
-        answers.expect(&format!("gate restart 3 {brokers}"), 3, &["from the host of a Kafka node"]);
+        answers.expect(
+            &format!("gate restart 3 {brokers}"),
+            3,
+            &["from the host of a Kafka node"],
+        );
         let patient = format!("health {brokers} --zookeeper 127.0.0.1:{zookeeper} --request-timeout 6s");
         answers.expect(&patient, 3, &["within 6 s"]);
         heal();
@@ -168,11 +208,18 @@ fn firewalls_and_dns_of_a_zookeeper_cluster() {
         let controller = ask::metadata(lab.broker(1)).expect("metadata").controller_id.0;
         let (stale, stopping) = (controller % 3 + 1, (controller + 1) % 3 + 1);
         cut(controller, lab.ports_of(stale), Filter::Drop);
-        ask::create_placed_topics(lab.broker(controller), &[("late".to_owned(), vec![vec![controller]], None)])
-            .expect("a topic");
+        ask::create_placed_topics(
+            lab.broker(controller),
+            &[("late".to_owned(), vec![vec![controller]], None)],
+        )
+        .expect("a topic");
         let cause = format!("Broker {stale} has old metadata");
         for question in ["health".to_owned(), format!("gate restart {stopping}")] {
-            answers.expect(&format!("{question} {brokers}"), 1, &[&cause, &format!("must reach b{stale}:")]);
+            answers.expect(
+                &format!("{question} {brokers}"),
+                1,
+                &[&cause, &format!("must reach b{stale}:")],
+            );
         }
         heal();
         answers.expect(&format!("gate restart {stopping} {brokers}"), 0, &[]);
@@ -190,7 +237,11 @@ fn serve_dns(delay: Duration) {
             message.metadata.recursion_available = true;
             let query = message.queries[0].clone();
             if query.query_type() == RecordType::A {
-                message.add_answer(Record::from_rdata(query.name().clone(), 0, RData::A(A::new(127, 0, 0, 1))));
+                message.add_answer(Record::from_rdata(
+                    query.name().clone(),
+                    0,
+                    RData::A(A::new(127, 0, 0, 1)),
+                ));
             }
             let socket = socket.try_clone().expect("a socket");
             thread::spawn(move || {
@@ -214,7 +265,11 @@ fn cuts_around_the_controllers() {
 
         // Only this host is refused.
         let [_, follower, _] = recover(lab);
-        cut(ASKER, [lab.broker(1).port(), lab.controller(follower).port()], Filter::Refuse);
+        cut(
+            ASKER,
+            [lab.broker(1).port(), lab.controller(follower).port()],
+            Filter::Refuse,
+        );
         expect("health", 3, &["can't be reached", "!start-node"]);
         expect("gate restart 2", 3, &["can't be reached", "! is down"]);
 
@@ -250,7 +305,9 @@ fn recover(lab: &Lab) -> [i32; 3] {
     let mut controllers = CONTROLLERS;
     lab.eventually(|| {
         controllers.rotate_left(1);
-        require(ask::quorum(lab.controller(controllers[0])).is_ok(), || "no leader".to_owned())
+        require(ask::quorum(lab.controller(controllers[0])).is_ok(), || {
+            "no leader".to_owned()
+        })
     });
     controllers
 }
@@ -265,6 +322,9 @@ fn rollback_ends_although_the_controller_has_lost_a_broker() {
         ask::create_placed_topics(site.lab.broker(1), &[("missed".to_owned(), vec![vec![1]], None)]).expect("a topic");
         site.until("gate rollback", "controllers-work");
 
-        assert_eq!(site.roll_back().steps[..3], ["stop-controllers", "return-together", "delete-znodes"]);
+        assert_eq!(
+            site.roll_back().steps[..3],
+            ["stop-controllers", "return-together", "delete-znodes"]
+        );
     });
 }

@@ -39,7 +39,12 @@ fn every_mistake_of_a_migration_closes_the_gate_before_the_restart() {
 
     let finalized = bench.next_file("finalized", CONTROLLER);
     let acl = format!("authorizer.class.name={ACL_AUTHORIZER}");
-    bench.refuses("finalized", CONTROLLER, &finalized, &[(&acl, VALID), (&format!("{FLAG}=true"), STEP)]);
+    bench.refuses(
+        "finalized",
+        CONTROLLER,
+        &finalized,
+        &[(&acl, VALID), (&format!("{FLAG}=true"), STEP)],
+    );
     bench.refuses("restart", CONTROLLER, &finalized, &[("", STEP)]);
     bench.restart_with(CONTROLLER, &finalized);
     bench.until("stage finalized --health", 0);
@@ -61,14 +66,23 @@ fn set_up_controller(bench: &mut Bench) {
         ("zookeeper.connect=127.0.0.1:1", NETWORK),
         // V1: the controller has no TLS settings for the brokers, or their super.users lack its user.
         ("-listener.name.internal.", LOGIN),
-        (&format!("listener.name.internal.ssl.keystore.location={}", bench.keystore("stranger", 1)), LOGIN),
+        (
+            &format!(
+                "listener.name.internal.ssl.keystore.location={}",
+                bench.keystore("stranger", 1)
+            ),
+            LOGIN,
+        ),
     ];
     bench.refuses(GATE, CONTROLLER, &file, &mistakes);
     let taken = bench.ask_with(GATE, 1, &file.replace("id=3001", "id=1").replace("=3001@", "=1@"));
     assert_eq!(ids(&taken["problems"])[0], CLUSTER, "{taken:#}");
     let open = bench.require_open(GATE, CONTROLLER, &file).expect("an open gate");
     let start = &open["next_actions"][0];
-    assert!(start["config"].is_null() && start["commands"] == serde_json::json!([]), "{open:#}");
+    assert!(
+        start["config"].is_null() && start["commands"] == serde_json::json!([]),
+        "{open:#}"
+    );
     bench.lab.start(CONTROLLER);
     bench.until("stage quorum-provisioned", 0);
     assert_eq!(bench.ask_with(GATE, CONTROLLER, &file)["verdict"], "done");
@@ -78,13 +92,22 @@ fn enter_migration_mode(bench: &mut Bench) {
     const GATE: &str = "brokers-in-migration";
     let advice = bench.until(&format!("gate {GATE} 1"), 0);
     assert!(ids(&advice["next_actions"][0]["cautions"]).starts_with(&["controller-tls", "authorize-controllers"]));
-    assert!(advice["not_tried"].to_string().contains("from each controller to ZooKeeper and to all brokers"));
+    assert!(
+        advice["not_tried"]
+            .to_string()
+            .contains("from each controller to ZooKeeper and to all brokers")
+    );
 
     // V2: the printed lines alone don't let the broker reach the controllers.
     let without_tls = bench.edited(1, &advice["next_actions"][0]["config"]);
     bench.refuses(GATE, 1, &without_tls, &[("", LOGIN)]);
     bench.restart_with(1, &without_tls);
-    for question in ["status", "health", "stage brokers-in-migration 1", "gate brokers-in-migration 2"] {
+    for question in [
+        "status",
+        "health",
+        "stage brokers-in-migration 1",
+        "gate brokers-in-migration 2",
+    ] {
         let answer = bench.until(question, 1);
         assert_eq!(ids(&answer["problems"])[0], "broker-registered", "{answer:#}");
     }
@@ -114,7 +137,13 @@ fn enter_migration_mode(bench: &mut Bench) {
         ("controller.quorum.voters=3001@127.0.0.1:1", NETWORK),
         (&format!("log.dirs={}", bench.lab.folder().display()), DISK),
         (&format!("log.dirs={}", bench.lab.data(1).display()), DISK),
-        (&format!("listener.name.controller.ssl.keystore.location={}", bench.keystore("stranger", 1)), LOGIN),
+        (
+            &format!(
+                "listener.name.controller.ssl.keystore.location={}",
+                bench.keystore("stranger", 1)
+            ),
+            LOGIN,
+        ),
     ];
     bench.refuses(GATE, 2, &file, &mistakes);
     bench.restart_with(2, &file);
@@ -124,14 +153,20 @@ fn enter_migration_mode(bench: &mut Bench) {
 fn move_to_kraft(bench: &mut Bench) {
     const GATE: &str = "brokers-migrated";
     // Y1: the certificate was renewed with a dynamic setting, and the file names the former one.
-    let (name, renewed) = ("listener.name.internal.ssl.keystore.location", bench.keystore("node", 2));
+    let (name, renewed) = (
+        "listener.name.internal.ssl.keystore.location",
+        bench.keystore("node", 2),
+    );
     set(bench.lab.broker(1), BROKER, "1", name, &renewed);
     let lacking = bench.until(&format!("gate {GATE} 1"), 2);
     assert_eq!(lacking["next_actions"][0]["config"]["set"][name], renewed.as_str());
     let file = bench.next_file(GATE, 1);
     assert!(file.contains(&format!("{name}={renewed}\n")), "{file}");
 
-    let listeners = file.lines().rfind(|line| line.starts_with("listeners=")).expect("a line");
+    let listeners = file
+        .lines()
+        .rfind(|line| line.starts_with("listeners="))
+        .expect("a line");
     let mistakes = [
         (&*format!("{FLAG}=true"), STEP),
         ("-node.id", VALID),
@@ -142,7 +177,14 @@ fn move_to_kraft(bench: &mut Bench) {
         ("control.plane.listener.name=INTERNAL", VALID),
         (&format!("authorizer.class.name={ACL_AUTHORIZER}"), VALID),
         ("advertised.listeners=", VALID),
-        (&format!("log.dirs={},{}", bench.lab.data(1).display(), bench.lab.folder().display()), DISK),
+        (
+            &format!(
+                "log.dirs={},{}",
+                bench.lab.data(1).display(),
+                bench.lab.folder().display()
+            ),
+            DISK,
+        ),
         (&format!("{name}={}", bench.keystore("node", -1)), LISTENER),
         (&format!("{name}=/nowhere.pem"), LISTENER),
     ];
@@ -167,7 +209,13 @@ fn rollback_tries_its_files_and_finds_a_formatted_directory() {
 
     let meta = bench.lab.data(1).join("meta.properties");
     let unformatted = fs::read_to_string(&meta).expect("a file");
-    fs::write(&meta, unformatted.replace("version=0", "version=1").replace("broker.id", "node.id")).expect("a file");
+    fs::write(
+        &meta,
+        unformatted
+            .replace("version=0", "version=1")
+            .replace("broker.id", "node.id"),
+    )
+    .expect("a file");
     let file = bench.next_file("rollback", 1);
     assert!(ids(&bench.ask_with("rollback", 1, &file)["warnings"]).contains(&"directory-formatted"));
     bench.restart_with(1, &file);
@@ -186,9 +234,10 @@ fn rollback_tries_its_files_and_finds_a_formatted_directory() {
 #[test]
 #[ignore = "needs two clusters of its own, so only the release tier runs it"]
 fn line_that_only_the_next_release_refuses_closes_the_upgrade() {
-    for (running, next, line) in
-        [("3.7.2", "3.9.0", "listeners=CONTROLLER://0.0.0.0:PORT"), (KAFKA, "4.4.0", "advertised.listeners=")]
-    {
+    for (running, next, line) in [
+        ("3.7.2", "3.9.0", "listeners=CONTROLLER://0.0.0.0:PORT"),
+        (KAFKA, "4.4.0", "advertised.listeners="),
+    ] {
         let mut bench = Bench::on_kraft(running, Login::None);
         let (good, gate) = (bench.file(CONTROLLER), format!("upgrade {next}"));
         let line = line.replace("PORT", &bench.lab.controller(CONTROLLER).port().to_string());
@@ -215,7 +264,10 @@ fn printed_file_of_the_controllers_works_with_scram_brokers() {
     let voters = addresses.map(|(id, address)| format!("{id}@{address}")).join(",");
     bench.name_controllers(&voters);
     let advice = bench.until(&format!("gate {GATE}"), 0);
-    for ((id, address), action) in addresses.into_iter().zip(advice["next_actions"].as_array().expect("a list")) {
+    for ((id, address), action) in addresses
+        .into_iter()
+        .zip(advice["next_actions"].as_array().expect("a list"))
+    {
         let file = filled_in(&action["config"]["set"], &bench, id) + &bench.login_lines("INTERNAL");
         bench.lab.add_host(id, None, Some(address), &file);
         bench.format(id);
@@ -223,7 +275,10 @@ fn printed_file_of_the_controllers_works_with_scram_brokers() {
         let mistakes = [
             ("-listener.name.controller.sasl.enabled", VALID),
             (scram, CLUSTER),
-            (&bench.login_lines("INTERNAL").replace("hushhush", "hushhush-other"), LOGIN),
+            (
+                &bench.login_lines("INTERNAL").replace("hushhush", "hushhush-other"),
+                LOGIN,
+            ),
         ];
         bench.refuses(GATE, id, &file, &mistakes);
         assert_eq!(bench.ask_with(GATE, id, &file)["verdict"], "open");
@@ -242,7 +297,10 @@ fn wait_ends_after_one_rejected_login(bench: &Bench) {
     };
     let (before, file) = (rejections(), bench.lab.folder().join("rejected.properties"));
     fs::write(&file, bench.file(CONTROLLER).replace("hushhush", "hushhush-other")).expect("a file");
-    let wait = format!("gate quorum-provisioned {CONTROLLER} --server-properties {} --wait", file.display());
+    let wait = format!(
+        "gate quorum-provisioned {CONTROLLER} --server-properties {} --wait",
+        file.display()
+    );
     assert_eq!(ids(&bench.until(&wait, 2)["problems"]), [LOGIN]);
     // Kafka delays its answer and its log line after a failed login.
     sleep(Duration::from_secs(2));
@@ -251,8 +309,9 @@ fn wait_ends_after_one_rejected_login(bench: &Bench) {
 
 pub(crate) fn filled_in(set: &Value, bench: &Bench, id: i32) -> String {
     let lines = set.as_object().expect("an object").iter();
-    let file: Vec<String> =
-        lines.map(|(name, value)| format!("{name}={}\n", value.as_str().expect("a value"))).collect();
+    let file: Vec<String> = lines
+        .map(|(name, value)| format!("{name}={}\n", value.as_str().expect("a value")))
+        .collect();
     file.concat()
         .replace("<empty directory>", &bench.lab.data(id).display().to_string())
         .replace("<user>", "node")

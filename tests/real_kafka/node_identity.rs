@@ -29,7 +29,11 @@ const TWO_CLUSTERS: &[Expected] = &[
         verdicts: [Blocked; 4],
         why: "the controllers report another cluster id",
     },
-    Expected { phase: "two leaders", verdicts: [Blocked; 4], why: "two controllers lead in the same epoch" },
+    Expected {
+        phase: "two leaders",
+        verdicts: [Blocked; 4],
+        why: "two controllers lead in the same epoch",
+    },
 ];
 
 #[test]
@@ -38,7 +42,13 @@ fn nodes_of_two_clusters_block_every_stage() {
     let kafka = Distribution::fetch(KAFKA);
     let mut walk = PhaseTable::along("two-clusters", TWO_CLUSTERS, whole);
     let one = Cluster::migrating(&kafka, SMALLEST);
-    let other = Cluster::born_in_kraft(&kafka, Shape { first_controller: 4001, ..SMALLEST });
+    let other = Cluster::born_in_kraft(
+        &kafka,
+        Shape {
+            first_controller: 4001,
+            ..SMALLEST
+        },
+    );
     let id = |cluster: &Cluster| {
         let told = ask("finalized", &whole(cluster))["cluster"]["id"].clone();
         format!("--expect-cluster-id={}", told.as_str().expect("an id"))
@@ -50,9 +60,15 @@ fn nodes_of_two_clusters_block_every_stage() {
     let scrapes = ["--metrics".to_owned(), format!("{},{}", one.scrapes(), other.scrapes())];
     let strange = [&brokers(&one)[..], &controllers(&other), &scrapes].concat();
     walk.judge_with("controllers of another cluster", &strange);
-    assert_eq!(findings(&ask("finalized", &strange), "other-cluster"), ["quorum blocked"]);
+    assert_eq!(
+        findings(&ask("finalized", &strange), "other-cluster"),
+        ["quorum blocked"]
+    );
 
-    let both = ["-C".to_owned(), format!("{},{}", one.controllers(), other.controllers())];
+    let both = [
+        "-C".to_owned(),
+        format!("{},{}", one.controllers(), other.controllers()),
+    ];
     let two = [&brokers(&one)[..], &both, &scrapes].concat();
     walk.judge_with("two leaders", &two);
     assert_eq!(findings(&ask("finalized", &two), "two-leaders"), ["quorum blocked"]);
@@ -67,16 +83,27 @@ fn controllers_of_a_lookalike_cluster_are_detected() {
     let scrapes = ["--metrics".to_owned(), other.scrapes()];
     let mixed = [&brokers(&one)[..], &controllers(&other), &scrapes].concat();
     for stage in STAGES {
-        assert_eq!(Verdict::of(&ask(stage, &whole(&one))), Complete, "{stage} with the cluster's own controllers");
+        assert_eq!(
+            Verdict::of(&ask(stage, &whole(&one))),
+            Complete,
+            "{stage} with the cluster's own controllers"
+        );
         let document = ask(stage, &mixed);
         assert_eq!(Verdict::of(&document), Blocked, "{stage}: {document:#}");
         assert_eq!(findings(&document, "other-cluster"), ["quorum blocked"]);
-        assert!(document["warnings"].to_string().contains("cluster-ids-differ"), "{document:#}");
+        assert!(
+            document["warnings"].to_string().contains("cluster-ids-differ"),
+            "{document:#}"
+        );
     }
 }
 
 const OWN_NAMES: &[Expected] = &[
-    Expected { phase: "with --metric", verdicts: [Complete, Complete, NotYet, NotYet], why: "the name was given" },
+    Expected {
+        phase: "with --metric",
+        verdicts: [Complete, Complete, NotYet, NotYet],
+        why: "the name was given",
+    },
     Expected {
         phase: "without --metric",
         verdicts: [Complete, Complete, NotYet, NotYet],
@@ -104,7 +131,12 @@ const NAMES: &[Flavour] = &[
 #[ignore = "the suite covers its verdicts, so only the release tier runs it"]
 fn custom_metric_names_are_supported() {
     let mut walk = PhaseTable::along("own-names", OWN_NAMES, whole);
-    let shape = Shape { controllers: 7, first_controller: 4001, scrapes: NAMES, ..SMALLEST };
+    let shape = Shape {
+        controllers: 7,
+        first_controller: 4001,
+        scrapes: NAMES,
+        ..SMALLEST
+    };
     let cluster = Cluster::migrating(&Distribution::fetch(KAFKA), shape);
     let page_of = |flavour: Flavour| {
         let place = NAMES.iter().position(|name| *name == flavour).expect("one of them");
@@ -147,16 +179,33 @@ pub(crate) fn verdicts_by_addresses(cluster: &Cluster) -> [Verdict; 4] {
 /// All brokers must run KRaft. Broker 2 is suspended until it is fenced.
 pub(crate) fn assert_silent_broker_is_expected(cluster: &Cluster) {
     let document = ask("brokers-migrated", &addresses(cluster));
-    let nodes: Vec<&str> =
-        document["nodes"].as_array().expect("nodes").iter().filter_map(|node| node["node"].as_str()).collect();
-    assert_eq!(nodes, ["broker/1", "broker/2", "controller/3001", "controller/3002", "controller/3003"]);
+    let nodes: Vec<&str> = document["nodes"]
+        .as_array()
+        .expect("nodes")
+        .iter()
+        .filter_map(|node| node["node"].as_str())
+        .collect();
+    assert_eq!(
+        nodes,
+        [
+            "broker/1",
+            "broker/2",
+            "controller/3001",
+            "controller/3002",
+            "controller/3003"
+        ]
+    );
     // A suspended broker is expected while another broker lists it. Once it is fenced, its registration has the same
     // effect.
     cluster.hold(2, true);
     assert_eq!(Verdict::of(&ask("brokers-migrated", &addresses(cluster))), Unknown);
     sleep(UNTIL_FENCED);
     assert_eq!(verdicts_by_addresses(cluster), [Unknown, Unknown, Unknown, NotYet]);
-    let declared = [addresses(cluster), vec!["--expect-brokers".to_owned(), "1-2".to_owned()]].concat();
+    let declared = [
+        addresses(cluster),
+        vec!["--expect-brokers".to_owned(), "1-2".to_owned()],
+    ]
+    .concat();
     assert_eq!(
         STAGES.map(|stage| Verdict::of(&ask(stage, &declared))),
         [Unknown, Unknown, Unknown, NotYet],
@@ -170,8 +219,18 @@ const UNTIL_FENCED: Duration = Duration::from_secs(12);
 
 /// One broker address, and the controllers without their ids.
 fn addresses(cluster: &Cluster) -> Vec<String> {
-    let plain: Vec<String> = cluster.controller_ids().map(|id| cluster.endpoint(id).to_string()).collect();
-    let flags = ["-b", &cluster.endpoint(1).to_string(), "-C", &plain.join(","), "--metrics", &cluster.scrapes()];
+    let plain: Vec<String> = cluster
+        .controller_ids()
+        .map(|id| cluster.endpoint(id).to_string())
+        .collect();
+    let flags = [
+        "-b",
+        &cluster.endpoint(1).to_string(),
+        "-C",
+        &plain.join(","),
+        "--metrics",
+        &cluster.scrapes(),
+    ];
     flags.map(ToOwned::to_owned).to_vec()
 }
 
@@ -187,6 +246,9 @@ fn unreachable_advertised_address_is_explained() {
     let lost = from_outside(outside.to_string());
     assert_eq!(Verdict::of(&lost), Unknown, "{lost:#}");
     let words = lost.to_string();
-    assert!(words.contains("connection refused") && words.contains(&format!("-b 1@{outside}")), "{lost:#}");
+    assert!(
+        words.contains("connection refused") && words.contains(&format!("-b 1@{outside}")),
+        "{lost:#}"
+    );
     assert_eq!(Verdict::of(&from_outside(format!("1@{outside}"))), Complete);
 }

@@ -19,7 +19,10 @@ fn commands_run_with_a_login_on_kafka_3() {
     let (mut lab, login) = with_login(KAFKA);
     lab.create_topics(&[("small".to_owned(), vec![vec![1]], None)]);
     let small = "--alter --entity-type topics --entity-name small --add-config segment.bytes=1000000";
-    lab.paste(1, &format!("kafka-configs.sh --bootstrap-server {} {small}", lab.broker(1)));
+    lab.paste(
+        1,
+        &format!("kafka-configs.sh --bootstrap-server {} {small}", lab.broker(1)),
+    );
     lab.run_commands(1, &action(&lab, "gate upgrade 4.4", &login, "enlarge-segments"));
     action(&lab, "gate upgrade 4.4", &login, "upgrade-node");
     lose_broker(&mut lab, &login);
@@ -47,9 +50,13 @@ fn controller_is_replaced_with_a_login() {
         )
     };
     let mut lab = Lab::with_lines(&Distribution::fetch("4.4.0"), &[1], &[7, 8, 9], Quorum::Dynamic, lines);
-    let client = Client::of("SASL_PLAINTEXT").by_password("PLAIN", "admin").write_file(lab.folder(), "controllers");
-    let login =
-        [format!("--bootstrap-server={}", lab.broker(1)), format!("--controller-command-config={}", client.display())];
+    let client = Client::of("SASL_PLAINTEXT")
+        .by_password("PLAIN", "admin")
+        .write_file(lab.folder(), "controllers");
+    let login = [
+        format!("--bootstrap-server={}", lab.broker(1)),
+        format!("--controller-command-config={}", client.display()),
+    ];
     let [stop, remove, format, add] = ["stop-controller", "remove-voter", "format-again", "add-voter"]
         .map(|step| action(&lab, "gate replace-controller 9", &login, step));
     lab.await_precondition(&stop);
@@ -60,9 +67,17 @@ fn controller_is_replaced_with_a_login() {
     lab.start(9);
     lab.await_precondition(&add);
     let copy = lab.folder().join("copy.properties");
-    fs::write(&copy, [lab.file(9), client].map(|file| fs::read_to_string(file).expect("a file")).join("\n"))
-        .expect("a copy");
-    let command = add["commands"][0].as_str().expect("a command").replace("FILE", &copy.display().to_string());
+    fs::write(
+        &copy,
+        [lab.file(9), client]
+            .map(|file| fs::read_to_string(file).expect("a file"))
+            .join("\n"),
+    )
+    .expect("a copy");
+    let command = add["commands"][0]
+        .as_str()
+        .expect("a command")
+        .replace("FILE", &copy.display().to_string());
     lab.eventually(|| lab.try_paste(9, &command));
     lab.until(&format!("gate add-controller 9 {}", login[1]), 4);
 }
@@ -81,7 +96,11 @@ fn lose_broker(lab: &mut Lab, login: &[String]) {
     lab.start(2);
     lab.await_brokers();
     lab.create_topics(&[("pair".to_owned(), vec![vec![2, 1]], None)]);
-    lab.eventually(|| lab.write("pair").then_some(()).ok_or("pair refuses a record".to_owned()));
+    lab.eventually(|| {
+        lab.write("pair")
+            .then_some(())
+            .ok_or("pair refuses a record".to_owned())
+    });
     let records = lab.records("pair");
     lab.stop(&[1]);
     lab.await_isr("pair", &[2]);
@@ -112,7 +131,9 @@ fn with_login(release: &str) -> (Lab, Vec<String>) {
     });
     let folder = lab.file(1).with_file_name("my logins");
     fs::create_dir(&folder).expect("a folder");
-    let brokers = Client::of("SASL_PLAINTEXT").by_password("PLAIN", "admin").write_file(&folder, "brokers");
+    let brokers = Client::of("SASL_PLAINTEXT")
+        .by_password("PLAIN", "admin")
+        .write_file(&folder, "brokers");
     let controllers = Client::of("PLAINTEXT").write_file(&folder, "controllers");
     let flags = vec![
         format!("--bootstrap-server={}", addresses.join(",")),
@@ -125,10 +146,17 @@ fn with_login(release: &str) -> (Lab, Vec<String>) {
 
 /// Asks until the answer has this action.
 fn action(lab: &Lab, question: &str, login: &[String], id: &str) -> Value {
-    let words: Vec<String> = format!("{question} -o json").split(' ').map(ToOwned::to_owned).collect();
+    let words: Vec<String> = format!("{question} -o json")
+        .split(' ')
+        .map(ToOwned::to_owned)
+        .collect();
     lab.eventually(|| {
         let answer: Value = serde_json::from_slice(&kraft_check(&[&words, login].concat()).stdout).expect("a document");
         let actions = answer["next_actions"].as_array().into_iter().flatten();
-        actions.into_iter().find(|action| action["id"] == id).cloned().ok_or(format!("{answer:#}"))
+        actions
+            .into_iter()
+            .find(|action| action["id"] == id)
+            .cloned()
+            .ok_or(format!("{answer:#}"))
     })
 }

@@ -35,11 +35,17 @@ fn cluster_with_logins_acls_and_several_disks_follows_its_plan() {
     }
     let mut bench = Bench::new(lab, Login::PlainOverTls, ACL_AUTHORIZER, "").boot();
     let acl = format!("--add --allow-principal User:etl --operation Read --topic {TOPIC}");
-    bench.lab.paste(1, &format!("kafka-acls.sh --bootstrap-server {} {acl}", bench.lab.broker(1)));
+    bench.lab.paste(
+        1,
+        &format!("kafka-acls.sh --bootstrap-server {} {acl}", bench.lab.broker(1)),
+    );
     bench.add_controller(CONTROLLER);
     let plan = bench.until("plan", 0);
     let to_brokers = &plan["plan"]["connections"][2];
-    assert!(to_brokers["protocol"] == "SASL_SSL" && to_brokers["permission"].is_string(), "{plan:#}");
+    assert!(
+        to_brokers["protocol"] == "SASL_SSL" && to_brokers["permission"].is_string(),
+        "{plan:#}"
+    );
     follow(&mut bench, &plan);
 }
 
@@ -76,7 +82,11 @@ fn born_on_kafka_2() -> Bench {
             .replace(&format!("broker.id={id}\n"), "")
             .replace(&connect, &format!("{connect}/kafka/prod"));
         fs::write(bench.lab.file(id), file).expect("a file");
-        fs::write(bench.lab.data(id).join("meta.properties"), format!("version=0\nbroker.id={id}\n")).expect("a file");
+        fs::write(
+            bench.lab.data(id).join("meta.properties"),
+            format!("version=0\nbroker.id={id}\n"),
+        )
+        .expect("a file");
     }
     bench.boot()
 }
@@ -96,12 +106,17 @@ fn add_odd_values(bench: &Bench) {
     ] {
         set(bench.lab.broker(1), kind, entity, name, value);
     }
-    let (shell, quota) =
-        (format!("zookeeper-shell.sh {}", bench.zookeeper()), r#"{"version":1,"config":{"owner":"etl"}}"#);
-    bench.lab.paste(1, &format!("{shell} create /config/clients/etl '{quota}'"));
+    let (shell, quota) = (
+        format!("zookeeper-shell.sh {}", bench.zookeeper()),
+        r#"{"version":1,"config":{"owner":"etl"}}"#,
+    );
     bench
         .lab
-        .paste(1, &format!(r#"{shell} create /brokers/topics/ghost '{{"version":1,"partitions":{{"0":[1,9]}}}}'"#));
+        .paste(1, &format!("{shell} create /config/clients/etl '{quota}'"));
+    bench.lab.paste(
+        1,
+        &format!(r#"{shell} create /brokers/topics/ghost '{{"version":1,"partitions":{{"0":[1,9]}}}}'"#),
+    );
 }
 
 fn repair(bench: &Bench) {
@@ -116,10 +131,15 @@ fn repair(bench: &Bench) {
             }
         });
     }
-    assert_eq!(ids(&bench.until("health", 2)["next_actions"]), ["replace-removed-replica"]);
+    assert_eq!(
+        ids(&bench.until("health", 2)["next_actions"]),
+        ["replace-removed-replica"]
+    );
     let plan = bench.until("plan", 2);
     let mut actions = plan["next_actions"].as_array().expect("a list").iter();
-    let set_again = actions.find(|action| action["id"] == "set-values-again").expect("a repair");
+    let set_again = actions
+        .find(|action| action["id"] == "set-values-again")
+        .expect("a repair");
     assert_eq!(set_again["commands"].as_array().map(Vec::len), Some(3), "{plan:#}");
     bench.lab.run_commands(1, set_again);
     let shell = format!("zookeeper-shell.sh {}", bench.zookeeper());
@@ -131,21 +151,31 @@ fn repair(bench: &Bench) {
 
 fn follow(bench: &mut Bench, plan: &Value) {
     let steps = plan["plan"]["steps"].as_array().expect("a list");
-    let [.., provision, enter_migration, run_kraft, finalize] = steps.as_slice() else { panic!("{plan:#}") };
+    let [.., provision, enter_migration, run_kraft, finalize] = steps.as_slice() else {
+        panic!("{plan:#}")
+    };
     let action = require_planned(bench, provision, CONTROLLER, "gate quorum-provisioned");
     assert_eq!(action["commands"], provision["actions"][0]["commands"]);
-    let logins = ["CONTROLLER", "INTERNAL"].map(|listener| bench.login_lines(listener)).concat();
+    let logins = ["CONTROLLER", "INTERNAL"]
+        .map(|listener| bench.login_lines(listener))
+        .concat();
     let file =
         filled_in(&action["config"]["set"], bench, CONTROLLER) + &logins + &bench.authorizer(STANDARD_AUTHORIZER);
     fs::write(bench.lab.file(CONTROLLER), &file).expect("a file");
     bench.format(CONTROLLER);
-    bench.require_open("quorum-provisioned", CONTROLLER, &file).expect("an open gate");
+    bench
+        .require_open("quorum-provisioned", CONTROLLER, &file)
+        .expect("an open gate");
     bench.lab.start(CONTROLLER);
 
     for id in BROKERS {
         bench.lab.append(id, &bench.login_lines("CONTROLLER"));
     }
-    for (step, nodes) in [(enter_migration, &BROKERS[..]), (run_kraft, &BROKERS), (finalize, &[CONTROLLER])] {
+    for (step, nodes) in [
+        (enter_migration, &BROKERS[..]),
+        (run_kraft, &BROKERS),
+        (finalize, &[CONTROLLER]),
+    ] {
         let gate = step["id"].as_str().expect("an id");
         for id in nodes.iter().copied() {
             require_planned(bench, step, id, &format!("gate {gate} {id}"));
@@ -162,10 +192,19 @@ fn require_planned(bench: &Bench, step: &Value, id: i32, question: &str) -> Valu
     let answer = bench.lab.eventually(|| {
         let answer = bench.ask(question);
         assert_ne!(answer["verdict"], "blocked", "{answer:#}");
-        if answer["verdict"] == "open" { Ok(answer) } else { Err(format!("{answer:#}")) }
+        if answer["verdict"] == "open" {
+            Ok(answer)
+        } else {
+            Err(format!("{answer:#}"))
+        }
     });
     let is_own = |action: &&Value| action["nodes"].to_string().contains(&format!("/{id}\""));
-    let planned = step["actions"].as_array().expect("a list").iter().find(is_own).expect("an action for the node");
+    let planned = step["actions"]
+        .as_array()
+        .expect("a list")
+        .iter()
+        .find(is_own)
+        .expect("an action for the node");
     assert_eq!(answer["next_actions"][0]["config"], planned["config"], "{question}");
     answer["next_actions"][0].clone()
 }

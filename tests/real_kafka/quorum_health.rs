@@ -20,7 +20,13 @@ const ELECTIONS: usize = 6;
 #[test]
 fn lost_controller_metadata_is_detected() {
     let kafka = Distribution::fetch(KAFKA);
-    let mut cluster = Cluster::born_in_kraft(&kafka, Shape { controllers: 3, ..SMALLEST });
+    let mut cluster = Cluster::born_in_kraft(
+        &kafka,
+        Shape {
+            controllers: 3,
+            ..SMALLEST
+        },
+    );
     let leader = cluster.leader();
     ask::create_topic(cluster.endpoint(leader), "orders", PARTITIONS, 1).expect("a topic");
     for _ in 0..ELECTIONS {
@@ -40,32 +46,58 @@ fn lost_controller_metadata_is_detected() {
 #[test]
 fn controller_without_the_static_voters_is_reported() {
     let kafka = Distribution::fetch(KAFKA);
-    let mut cluster = Cluster::migrating(&kafka, Shape { controllers: 3, ..SMALLEST });
+    let mut cluster = Cluster::migrating(
+        &kafka,
+        Shape {
+            controllers: 3,
+            ..SMALLEST
+        },
+    );
     let flags = whole(&cluster);
     until(|| run(&["health"], &flags), 0);
     let leader = cluster.leader();
-    let standby = cluster.controller_ids().find(|id| *id != leader).expect("three controllers");
+    let standby = cluster
+        .controller_ids()
+        .find(|id| *id != leader)
+        .expect("three controllers");
     let recording = cluster.folder().join("before.json").display().to_string();
     run(&["status", "--snapshot", &recording], &flags);
 
     let mut voters = String::new();
     cluster.begin_restart_edited(standby, |text| {
-        let line = text.lines().find(|line| line.starts_with("controller.quorum.voters=")).expect("a static quorum");
+        let line = text
+            .lines()
+            .find(|line| line.starts_with("controller.quorum.voters="))
+            .expect("a static quorum");
         line.clone_into(&mut voters);
-        let places: Vec<&str> = line.split(['=', ',']).skip(1).filter_map(|voter| voter.split('@').nth(1)).collect();
-        text.replace(line, &format!("controller.quorum.bootstrap.servers={}", places.join(",")))
+        let places: Vec<&str> = line
+            .split(['=', ','])
+            .skip(1)
+            .filter_map(|voter| voter.split('@').nth(1))
+            .collect();
+        text.replace(
+            line,
+            &format!("controller.quorum.bootstrap.servers={}", places.join(",")),
+        )
     });
     // Kafka sometimes stops such a controller: "Expected to be Follower, but the current state is Unattached".
     let sick = eventually(Duration::from_mins(1), || {
         cluster.start_if_exited(standby);
         let document = run(&["health"], &flags);
         let is_found = findings(&document, "controller-knows-voters") == [format!("controller {standby} not_yet")];
-        if is_found { Ok(document) } else { Err(format!("{document:#}")) }
+        if is_found {
+            Ok(document)
+        } else {
+            Err(format!("{document:#}"))
+        }
     });
     assert_problem(&sick, "controller-knows-voters", "Set controller.quorum.voters");
 
     cluster.restart_edited(standby, |text| {
-        let line = text.lines().find(|line| line.starts_with("controller.quorum.bootstrap.servers=")).expect("a line");
+        let line = text
+            .lines()
+            .find(|line| line.starts_with("controller.quorum.bootstrap.servers="))
+            .expect("a line");
         text.replace(line, &voters)
     });
     until(|| run(&["health"], &flags), 0);
@@ -79,7 +111,11 @@ fn controller_without_the_static_voters_is_reported() {
 #[test]
 fn replaced_controller_disk_is_reported() {
     let kafka = Distribution::fetch(KAFKA);
-    let shape = Shape { controllers: 3, voters: Voters::Dynamic, ..SMALLEST };
+    let shape = Shape {
+        controllers: 3,
+        voters: Voters::Dynamic,
+        ..SMALLEST
+    };
     let mut cluster = Cluster::start(&kafka, shape);
     cluster.provision_controllers();
     cluster.add_voter(3002);
@@ -92,11 +128,17 @@ fn replaced_controller_disk_is_reported() {
     cluster.replace_disk(3002);
     cluster.add_voter(3002);
     let changed = run(&["status", "--since", &recording], &flags);
-    assert!(warning(&changed, "nodes-changed").contains("controller 3002 replaced"), "{changed:#}");
+    assert!(
+        warning(&changed, "nodes-changed").contains("controller 3002 replaced"),
+        "{changed:#}"
+    );
 }
 
 fn warning(document: &Value, id: &str) -> String {
     let warnings = document["warnings"].as_array().expect("warnings");
     let warning = warnings.iter().find(|warning| warning["id"] == id);
-    warning.and_then(|warning| warning["message"].as_str()).unwrap_or_default().to_owned()
+    warning
+        .and_then(|warning| warning["message"].as_str())
+        .unwrap_or_default()
+        .to_owned()
 }

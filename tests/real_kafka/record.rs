@@ -26,7 +26,11 @@ use crate::verdicts::{assert_gives_reasons, failing_findings};
 const LOOKS_KEPT: usize = 20;
 
 pub(crate) fn min_incident_probes() -> usize {
-    if std::env::var_os("KRAFT_CHECK_RECORD").is_some() { LOOKS_KEPT } else { 6 }
+    if std::env::var_os("KRAFT_CHECK_RECORD").is_some() {
+        LOOKS_KEPT
+    } else {
+        6
+    }
 }
 
 /// A temporary file, deleted on drop.
@@ -54,7 +58,11 @@ impl Snapshot {
     /// Runs in this process, because the live probes already test the binary.
     fn replay_as(&self, command: &[&str]) -> Value {
         let words = [&["kraft-check"], command, &["-o", "json", "--findings", "--from"]].concat();
-        let args: Vec<OsString> = words.into_iter().map(OsString::from).chain([self.0.clone().into()]).collect();
+        let args: Vec<OsString> = words
+            .into_iter()
+            .map(OsString::from)
+            .chain([self.0.clone().into()])
+            .collect();
         let outcome = invoke(&args, Terminal::default(), &mut CapturedOutput::default());
         let mut document: Value = serde_json::from_str(&outcome.stdout).expect("one document");
         // Everything else must match the report of the live probe.
@@ -71,9 +79,16 @@ impl Snapshot {
     /// The metadata log in the last probe, or the reason why it wasn't read.
     pub(crate) fn log(&self) -> Result<Value, String> {
         let json = self.json();
-        let probe = json["snapshot"]["looks"].as_array().and_then(|probes| probes.last()).expect("a probe");
-        let answers: Vec<&Value> =
-            probe["nodes"].as_array().expect("nodes").iter().map(|node| &node["log"]["outcome"]).collect();
+        let probe = json["snapshot"]["looks"]
+            .as_array()
+            .and_then(|probes| probes.last())
+            .expect("a probe");
+        let answers: Vec<&Value> = probe["nodes"]
+            .as_array()
+            .expect("nodes")
+            .iter()
+            .map(|node| &node["log"]["outcome"])
+            .collect();
         let read = answers.iter().find_map(|said| said.get("said"));
         read.cloned().ok_or_else(|| format!("{answers:?}"))
     }
@@ -98,7 +113,11 @@ impl Snapshot {
 
     fn less(&self, forget: impl Fn(&mut Value)) -> Self {
         let mut json = self.json();
-        json["snapshot"]["looks"].as_array_mut().expect("looks").iter_mut().for_each(forget);
+        json["snapshot"]["looks"]
+            .as_array_mut()
+            .expect("looks")
+            .iter_mut()
+            .for_each(forget);
         let less = Self::new();
         fs::write(&less.0, json.to_string()).expect("a written file");
         less
@@ -145,7 +164,9 @@ impl Recordings {
 
     /// Keeps the Kafka responses of every running node, and the metrics of the controllers.
     pub(crate) fn keep_frames(self, name: &str, cluster: &Cluster) {
-        let Some(folder) = self.folder(&file_name(name)) else { return };
+        let Some(folder) = self.folder(&file_name(name)) else {
+            return;
+        };
         for id in cluster.broker_ids().chain(cluster.controller_ids()) {
             let frames: Vec<String> = ask::frames(cluster.endpoint(id), id)
                 .into_iter()
@@ -211,6 +232,9 @@ pub(crate) fn fingerprint(documents: &[Value; 4]) -> BTreeSet<String> {
     let words = |it: &Value| it["message"].to_string().replace(|c: char| c.is_ascii_digit(), "");
     let failing = documents.iter().flat_map(failing_findings);
     let failing = failing.map(|it| format!("{} {} {}", it["id"], it["subject"], words(it)));
-    let errors = documents.iter().flat_map(errors).map(|it| format!("{} {} {}", it["id"], it["nodes"], it["node"]));
+    let errors = documents
+        .iter()
+        .flat_map(errors)
+        .map(|it| format!("{} {} {}", it["id"], it["nodes"], it["node"]));
     failing.chain(errors).collect()
 }

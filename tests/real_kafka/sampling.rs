@@ -43,8 +43,10 @@ pub(crate) fn probe_while(flags: &[String], least: usize, happen: impl FnOnce())
         let lookers: Vec<_> = (0..AT_ONCE).map(|index| scope.spawn(move || look_on(index))).collect();
         happen();
         over.store(true, Ordering::Relaxed);
-        let mut probes: Vec<_> =
-            lookers.into_iter().flat_map(|looker| looker.join().expect("a finished probe thread")).collect();
+        let mut probes: Vec<_> = lookers
+            .into_iter()
+            .flat_map(|looker| looker.join().expect("a finished probe thread"))
+            .collect();
         probes.sort_by_key(|(began, _)| *began);
         probes.into_iter().map(|(_, probe)| probe).collect()
     })
@@ -54,7 +56,10 @@ fn probe(flags: &[String]) -> Probe {
     let snapshot = Snapshot::new();
     ask(STAGES[0], &[flags, &[snapshot.flag()]].concat());
     let documents = STAGES.map(|stage| snapshot.replay(stage));
-    if documents.iter().any(|document| Verdict::of(document) == Verdict::Blocked) {
+    if documents
+        .iter()
+        .any(|document| Verdict::of(document) == Verdict::Blocked)
+    {
         assert_eq!(snapshot.probes(), 2, "a single probe must not block a stage");
     }
     Probe { snapshot, documents }

@@ -23,8 +23,12 @@ enum User {
     Nobody,
 }
 
-const ALL_USERS: [(User, &str); 4] =
-    [(User::Admin, "admin"), (User::Probe, "probe"), (User::Owner, "probe by certificate"), (User::Nobody, "nobody")];
+const ALL_USERS: [(User, &str); 4] = [
+    (User::Admin, "admin"),
+    (User::Probe, "probe"),
+    (User::Owner, "probe by certificate"),
+    (User::Nobody, "nobody"),
+];
 
 const fn expect(phase: &'static str, verdicts: [Verdict; 4], why: &'static str) -> Expected {
     Expected { phase, verdicts, why }
@@ -38,9 +42,17 @@ const UNPROVED: &str =
 const NOT_TOLD: &str = "this user can read the mode of each node, but not the leader";
 
 const EVERY_PHASE: &[Expected] = &[
-    expect("pure ZooKeeper, admin", [Unknown, NotYet, NotYet, NotYet], "no controller responds"),
+    expect(
+        "pure ZooKeeper, admin",
+        [Unknown, NotYet, NotYet, NotYet],
+        "no controller responds",
+    ),
     expect("pure ZooKeeper, probe", [Unknown, NotYet, NotYet, NotYet], ALIKE),
-    expect("pure ZooKeeper, probe by certificate", [Unknown, NotYet, NotYet, NotYet], ALIKE),
+    expect(
+        "pure ZooKeeper, probe by certificate",
+        [Unknown, NotYet, NotYet, NotYet],
+        ALIKE,
+    ),
     expect(
         "pure ZooKeeper, nobody",
         [Unknown, NotYet, NotYet, NotYet],
@@ -52,7 +64,11 @@ const EVERY_PHASE: &[Expected] = &[
         "the quorum has a leader, and no broker is in migration mode",
     ),
     expect("controllers up, probe", [Unknown, NotYet, NotYet, NotYet], NO_RULES),
-    expect("controllers up, probe by certificate", [Unknown, NotYet, NotYet, NotYet], NO_RULES),
+    expect(
+        "controllers up, probe by certificate",
+        [Unknown, NotYet, NotYet, NotYet],
+        NO_RULES,
+    ),
     expect("controllers up, nobody", [Unknown, NotYet, NotYet, NotYet], NO_RULES),
     expect(
         "one broker flagged, admin",
@@ -60,27 +76,71 @@ const EVERY_PHASE: &[Expected] = &[
         "the other broker is not in migration mode",
     ),
     expect("one broker flagged, probe", [Unknown, NotYet, NotYet, NotYet], NO_RULES),
-    expect("one broker flagged, probe by certificate", [Unknown, NotYet, NotYet, NotYet], NO_RULES),
-    expect("one broker flagged, nobody", [Unknown, NotYet, NotYet, NotYet], NO_RULES),
+    expect(
+        "one broker flagged, probe by certificate",
+        [Unknown, NotYet, NotYet, NotYet],
+        NO_RULES,
+    ),
+    expect(
+        "one broker flagged, nobody",
+        [Unknown, NotYet, NotYet, NotYet],
+        NO_RULES,
+    ),
     expect(
         "all in migration mode, admin",
         [Complete, Complete, NotYet, NotYet],
         "Kafka has migrated the metadata, including users and ACLs",
     ),
-    expect("all in migration mode, probe", [Complete, Complete, NotYet, NotYet], ALIKE),
-    expect("all in migration mode, probe by certificate", [Refused, Refused, NotYet, NotYet], UNPROVED),
-    expect("all in migration mode, nobody", [Refused, Refused, NotYet, NotYet], NOT_TOLD),
+    expect(
+        "all in migration mode, probe",
+        [Complete, Complete, NotYet, NotYet],
+        ALIKE,
+    ),
+    expect(
+        "all in migration mode, probe by certificate",
+        [Refused, Refused, NotYet, NotYet],
+        UNPROVED,
+    ),
+    expect(
+        "all in migration mode, nobody",
+        [Refused, Refused, NotYet, NotYet],
+        NOT_TOLD,
+    ),
     expect(
         "one broker on KRaft, admin",
         [Complete, Complete, NotYet, NotYet],
         "the other broker is still in migration mode",
     ),
-    expect("one broker on KRaft, probe", [Complete, Complete, NotYet, NotYet], ALIKE),
-    expect("one broker on KRaft, probe by certificate", [Complete, Complete, NotYet, NotYet], ALIKE),
-    expect("one broker on KRaft, nobody", [Refused, Refused, NotYet, NotYet], NOT_TOLD),
-    expect("all brokers on KRaft, admin", [Complete, Complete, Complete, NotYet], "only the controllers are left"),
-    expect("all brokers on KRaft, probe", [Complete, Complete, Complete, NotYet], ALIKE),
-    expect("all brokers on KRaft, probe by certificate", [Complete, Complete, Complete, NotYet], ALIKE),
+    expect(
+        "one broker on KRaft, probe",
+        [Complete, Complete, NotYet, NotYet],
+        ALIKE,
+    ),
+    expect(
+        "one broker on KRaft, probe by certificate",
+        [Complete, Complete, NotYet, NotYet],
+        ALIKE,
+    ),
+    expect(
+        "one broker on KRaft, nobody",
+        [Refused, Refused, NotYet, NotYet],
+        NOT_TOLD,
+    ),
+    expect(
+        "all brokers on KRaft, admin",
+        [Complete, Complete, Complete, NotYet],
+        "only the controllers are left",
+    ),
+    expect(
+        "all brokers on KRaft, probe",
+        [Complete, Complete, Complete, NotYet],
+        ALIKE,
+    ),
+    expect(
+        "all brokers on KRaft, probe by certificate",
+        [Complete, Complete, Complete, NotYet],
+        ALIKE,
+    ),
     expect(
         "all brokers on KRaft, nobody",
         [Refused, Refused, Refused, NotYet],
@@ -96,7 +156,13 @@ const EVERY_PHASE: &[Expected] = &[
 fn secured_migration_is_judged_correctly_for_every_user() {
     let kafka = Distribution::fetch(KAFKA);
     let mut walk = PhaseTable::along("secured", EVERY_PHASE, whole);
-    let shape = Shape { brokers: 2, controllers: 3, topics: true, secured: true, ..SMALLEST };
+    let shape = Shape {
+        brokers: 2,
+        controllers: 3,
+        topics: true,
+        secured: true,
+        ..SMALLEST
+    };
     let mut cluster = Cluster::start(&kafka, shape);
     judge(&mut walk, "pure ZooKeeper", &cluster, Form::Jks);
 
@@ -127,7 +193,9 @@ fn assert_doctor_commands_grant_all_permissions(kafka: &Distribution, cluster: &
     let probe = run(&["doctor"], &flags(cluster, User::Probe, Form::Pem));
     assert_eq!(probe["exit_code"], 0, "{probe:#}");
     let certificates = cluster.certificates();
-    let admin = Client::of("SASL_SSL").trusting(certificates, Form::Pem).by_password("SCRAM-SHA-512", "admin");
+    let admin = Client::of("SASL_SSL")
+        .trusting(certificates, Form::Pem)
+        .by_password("SCRAM-SHA-512", "admin");
     let admin = admin.write_file(cluster.folder(), "of an admin");
     let nobody = flags(cluster, User::Nobody, Form::Pem);
     let mut diagnosis = run(&["doctor"], &nobody);
@@ -170,9 +238,12 @@ fn judge(walk: &mut PhaseTable, phase: &str, cluster: &Cluster, form: Form) {
 }
 
 fn assert_health(cluster: &Cluster, by_certificate: Verdict) {
-    for (who, verdict) in
-        [(User::Admin, Complete), (User::Probe, Complete), (User::Owner, by_certificate), (User::Nobody, Refused)]
-    {
+    for (who, verdict) in [
+        (User::Admin, Complete),
+        (User::Probe, Complete),
+        (User::Owner, by_certificate),
+        (User::Nobody, Refused),
+    ] {
         let ask = || run(&["health"], &flags(cluster, who, Form::Pem));
         let mut document = ask();
         // The cluster has changed only seconds ago. Missing permissions aren't retryable.
@@ -187,7 +258,11 @@ fn assert_health(cluster: &Cluster, by_certificate: Verdict) {
 fn flags(cluster: &Cluster, who: User, form: Form) -> Vec<String> {
     let mut flags = whole(cluster);
     let certificates = cluster.certificates();
-    let sasl = |mechanism, user| Client::of("SASL_SSL").trusting(certificates, form).by_password(mechanism, user);
+    let sasl = |mechanism, user| {
+        Client::of("SASL_SSL")
+            .trusting(certificates, form)
+            .by_password(mechanism, user)
+    };
     let (at_brokers, at_controllers) = match who {
         User::Admin => (sasl("SCRAM-SHA-512", "admin"), sasl("SCRAM-SHA-512", "admin")),
         User::Probe => (sasl("SCRAM-SHA-256", "probe"), sasl("PLAIN", "probe")),
@@ -196,11 +271,16 @@ fn flags(cluster: &Cluster, who: User, form: Form) -> Vec<String> {
             flags[1] = cluster.brokers_by_certificate();
             let place = flags.iter().position(|flag| flag == "-C").expect("controllers");
             flags[place + 1] = cluster.controllers_by_certificate();
-            let owner = Client::of("SSL").trusting(certificates, form).showing(certificates, "probe", form);
+            let owner = Client::of("SSL")
+                .trusting(certificates, form)
+                .showing(certificates, "probe", form);
             (owner.clone(), owner)
         }
     };
-    for (flag, client) in [("--command-config", at_brokers), ("--controller-command-config", at_controllers)] {
+    for (flag, client) in [
+        ("--command-config", at_brokers),
+        ("--controller-command-config", at_controllers),
+    ] {
         let file = client.write_file(cluster.folder(), &format!("{who:?}{flag}"));
         flags.extend([flag.to_owned(), file.display().to_string()]);
     }

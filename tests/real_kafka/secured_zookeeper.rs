@@ -16,7 +16,11 @@ use crate::harness::security::zookeeper::Access;
 use crate::harness::settings::printed_file;
 use crate::harness::tools;
 
-const SHAPE: Shape = Shape { brokers: 2, topics: true, ..SMALLEST };
+const SHAPE: Shape = Shape {
+    brokers: 2,
+    topics: true,
+    ..SMALLEST
+};
 /// The longest time that a record may take. Partitions without a leader accept no records.
 const LATENCY_MAX: Duration = Duration::from_secs(10);
 const PATIENCE: Duration = Duration::from_mins(1);
@@ -26,14 +30,27 @@ const PATIENCE: Duration = Duration::from_mins(1);
 #[ignore = "a further migration, so only the release tier runs it"]
 fn zookeeper_with_a_login_there_and_back() {
     let kafka = Distribution::fetch(KAFKA);
-    let mut cluster = Cluster::start(&kafka, Shape { zookeeper: Access::Login, ..SHAPE });
+    let mut cluster = Cluster::start(
+        &kafka,
+        Shape {
+            zookeeper: Access::Login,
+            ..SHAPE
+        },
+    );
     let actions = provisioning(&cluster);
-    assert!(actions[0]["text"].as_str().is_some_and(|text| text.contains("java.security.auth.login.config")));
+    assert!(
+        actions[0]["text"]
+            .as_str()
+            .is_some_and(|text| text.contains("java.security.auth.login.config"))
+    );
     let login = "zookeeper.set.acl=true\n";
     cluster.provision_controllers_with(|id, data| (printed_file(&actions, id, data) + "\n").replace(login, ""));
     let gate = asked(&cluster, &["gate", "brokers-in-migration", "-o", "json"]);
     let document: Value = serde_json::from_slice(&gate.stdout).expect("JSON");
-    assert_eq!(document["problems"][0]["id"], "controllers-use-zookeeper", "{document:#}");
+    assert_eq!(
+        document["problems"][0]["id"], "controllers-use-zookeeper",
+        "{document:#}"
+    );
 
     cluster.stop(3001);
     // More elections than ZooKeeper has seen: its controller can only continue with a higher epoch.
@@ -48,7 +65,13 @@ fn zookeeper_with_a_login_there_and_back() {
 #[ignore = "takes five minutes, so only the release tier runs it"]
 fn zookeeper_with_tls_there_and_back() {
     let kafka = Distribution::fetch(KAFKA);
-    let mut cluster = Cluster::start(&kafka, Shape { zookeeper: Access::Certificate, ..SHAPE });
+    let mut cluster = Cluster::start(
+        &kafka,
+        Shape {
+            zookeeper: Access::Certificate,
+            ..SHAPE
+        },
+    );
     let actions = provisioning(&cluster);
     cluster.provision_controllers_with(|id, data| printed_file(&actions, id, data));
     there_and_back(&kafka, &mut cluster);
@@ -64,7 +87,14 @@ fn there_and_back(kafka: &Distribution, cluster: &mut Cluster) -> Vec<String> {
     let text = String::from_utf8_lossy(&gate.stdout);
     let hidden =
         "No difference. Not compared: broker settings, user quotas and SCRAM users (ZooKeeper requires a login)";
-    assert!(text.contains(if cluster.zookeeper_login().is_some() { hidden } else { "No difference" }), "{text}");
+    assert!(
+        text.contains(if cluster.zookeeper_login().is_some() {
+            hidden
+        } else {
+            "No difference"
+        }),
+        "{text}"
+    );
     let mut commands = Vec::new();
     while let Some(action) = next_step_back(kafka, cluster) {
         if action["id"] == "stop-controllers" {
@@ -78,7 +108,10 @@ fn there_and_back(kafka: &Distribution, cluster: &mut Cluster) -> Vec<String> {
     let (records, latency) = producer.stop();
     println!("{records} records, the slowest after {latency:?}");
     assert!(latency < LATENCY_MAX, "a record took {latency:?}");
-    assert!(tools::consume(kafka, cluster, "orders", records) >= records, "lost records");
+    assert!(
+        tools::consume(kafka, cluster, "orders", records) >= records,
+        "lost records"
+    );
     for id in cluster.broker_ids() {
         let log = fs::read_to_string(cluster.folder().join(format!("broker-{id}/server.log"))).expect("a log");
         // A broker that restarts quickly hides that its partitions had no leader.
@@ -98,17 +131,33 @@ impl Producer {
         let log = cluster.folder().join("producer.log");
         let servers = format!("bootstrap.servers={}", cluster.bootstrap_servers());
         let mut java = kafka.java(128);
-        java.arg("-cp").arg(kafka.class_path()).arg("org.apache.kafka.tools.ProducerPerformance");
-        java.args(["--topic", "orders", "--num-records", "1000000", "--throughput", "100", "--record-size", "100"]);
+        java.arg("-cp")
+            .arg(kafka.class_path())
+            .arg("org.apache.kafka.tools.ProducerPerformance");
+        java.args([
+            "--topic",
+            "orders",
+            "--num-records",
+            "1000000",
+            "--throughput",
+            "100",
+            "--record-size",
+            "100",
+        ]);
         java.args(["--producer-props", "acks=all", "linger.ms=0", &servers]);
-        Self { jvm: Jvm::start(java, &log), log }
+        Self {
+            jvm: Jvm::start(java, &log),
+            log,
+        }
     }
 
     /// The number of acknowledged records, and the longest time that one took.
     fn stop(self) -> (u32, Duration) {
         let before = self.windows().len();
         // The first window can have begun before the last restart.
-        eventually(PATIENCE, || require(self.windows().len() >= before + 2, || "the producer is stuck".into()));
+        eventually(PATIENCE, || {
+            require(self.windows().len() >= before + 2, || "the producer is stuck".into())
+        });
         let windows = self.windows();
         self.jvm.stop();
         let slowest = windows.iter().map(|(_, latency)| *latency).max().expect("a window");
@@ -122,7 +171,10 @@ impl Producer {
         let window = |line: &str| {
             let (records, rest) = line.split_once(" records sent, ")?;
             let latency = rest.strip_suffix(" ms max latency.")?.rsplit(", ").next()?;
-            Some((records.parse().ok()?, Duration::from_secs_f64(latency.parse::<f64>().ok()? / 1000.0)))
+            Some((
+                records.parse().ok()?,
+                Duration::from_secs_f64(latency.parse::<f64>().ok()? / 1000.0),
+            ))
         };
         log.lines().filter_map(window).collect()
     }

@@ -41,7 +41,13 @@ test -e running
 #[ignore = "takes three minutes, so only the release tier runs it"]
 fn sidecars_finish_the_migration_on_every_node() {
     let kafka = Distribution::fetch(KAFKA);
-    let shape = Shape { brokers: 3, controllers: 3, topics: true, authorizer: true, ..SMALLEST };
+    let shape = Shape {
+        brokers: 3,
+        controllers: 3,
+        topics: true,
+        authorizer: true,
+        ..SMALLEST
+    };
     let mut cluster = Cluster::start(&kafka, shape);
     tools::produce(&kafka, &cluster, "orders", RECORDS);
     cluster.provision_controllers();
@@ -64,9 +70,15 @@ fn sidecars_finish_the_migration_on_every_node() {
                     let own = sidecar(*id, folder, flags);
                     for output in [copied, own] {
                         let text = String::from_utf8_lossy(&output.stdout).into_owned();
-                        assert!(matches!(output.status.code(), Some(0..=3 | 78 | 124)), "node {id}: {output:?}");
+                        assert!(
+                            matches!(output.status.code(), Some(0..=3 | 78 | 124)),
+                            "node {id}: {output:?}"
+                        );
                         assert!(!text.is_empty(), "node {id} stopped without a reason: {output:?}");
-                        reasons.lock().expect("no panic").extend(text.lines().map(ToOwned::to_owned));
+                        reasons
+                            .lock()
+                            .expect("no panic")
+                            .extend(text.lines().map(ToOwned::to_owned));
                     }
                     sleep(PAUSE);
                 }
@@ -75,14 +87,32 @@ fn sidecars_finish_the_migration_on_every_node() {
         let end = EndOnDrop(&has_ended);
         let restarts = serve(&mut cluster, &nodes, &reasons);
         drop(end);
-        assert_eq!(restarts, [1, 1, 2, 2, 3, 3, 3001, 3002, 3003], "each broker twice, each controller once");
+        assert_eq!(
+            restarts,
+            [1, 1, 2, 2, 3, 3, 3001, 3002, 3003],
+            "each broker twice, each controller once"
+        );
     });
     let reasons = reasons.into_inner().expect("no panic");
     println!("{reasons:#?}");
-    for part in ["HOLD exists", "isn't the file of this node", "Kafka doesn't start", "is down", "create ", "Done. "] {
-        assert!(reasons.iter().any(|reason| reason.contains(part)), "no run has printed: {part}");
+    for part in [
+        "HOLD exists",
+        "isn't the file of this node",
+        "Kafka doesn't start",
+        "is down",
+        "create ",
+        "Done. ",
+    ] {
+        assert!(
+            reasons.iter().any(|reason| reason.contains(part)),
+            "no run has printed: {part}"
+        );
     }
-    assert_eq!(owners(&nodes), owners_before, "the properties files have another owner, mode or place");
+    assert_eq!(
+        owners(&nodes),
+        owners_before,
+        "the properties files have another owner, mode or place"
+    );
     assert_eq!(tools::consume(&kafka, &cluster, "orders", RECORDS), RECORDS);
 }
 
@@ -101,7 +131,10 @@ pub(crate) fn prepare(nodes: &[(i32, PathBuf)]) {
     for (_, folder) in nodes {
         let (link, file) = (folder.join("server.properties"), folder.join("linked.properties"));
         let properties = fs::read_to_string(&link).expect("the node has been started");
-        let spaced: Vec<String> = properties.lines().map(|line| line.replacen('=', " = ", 1) + "\n").collect();
+        let spaced: Vec<String> = properties
+            .lines()
+            .map(|line| line.replacen('=', " = ", 1) + "\n")
+            .collect();
         fs::remove_file(&link).expect("a file");
         fs::write(&file, spaced.concat()).expect("a file");
         symlink(&file, &link).expect("a link");
@@ -128,7 +161,9 @@ pub(crate) fn owners(nodes: &[(i32, PathBuf)]) -> Vec<(PathBuf, u32, u32, u32)> 
 pub(crate) fn nodes(cluster: &Cluster) -> Vec<(i32, PathBuf)> {
     let folder = |kind: &str, id: i32| (id, cluster.folder().join(format!("{kind}-{id}")));
     let brokers = cluster.broker_ids().map(|id| folder("broker", id));
-    brokers.chain(cluster.controller_ids().map(|id| folder("controller", id))).collect()
+    brokers
+        .chain(cluster.controller_ids().map(|id| folder("controller", id)))
+        .collect()
 }
 
 pub(crate) fn sidecar(id: i32, folder: &Path, flags: &[String]) -> Output {
@@ -139,7 +174,14 @@ pub(crate) fn sidecar(id: i32, folder: &Path, flags: &[String]) -> Output {
         .arg(format!("{kind}/{id}"))
         .args([folder.join("server.properties"), folder.join("service")])
         .args(flags)
-        .env("PATH", format!("{}:{}", binary::folder().display(), std::env::var("PATH").unwrap_or_default()));
+        .env(
+            "PATH",
+            format!(
+                "{}:{}",
+                binary::folder().display(),
+                std::env::var("PATH").unwrap_or_default()
+            ),
+        );
     binary::output(&mut sh)
 }
 
@@ -154,11 +196,19 @@ fn serve(cluster: &mut Cluster, nodes: &[(i32, PathBuf)], reasons: &Mutex<BTreeS
     let mut restarts = Vec::new();
     let mut may_finalize = false;
     loop {
-        assert!(Instant::now() < deadline, "restarted so far: {restarts:?}\n{:#}", run(&["status"], &whole(cluster)));
+        assert!(
+            Instant::now() < deadline,
+            "restarted so far: {restarts:?}\n{:#}",
+            run(&["status"], &whole(cluster))
+        );
         for (id, folder) in nodes {
             let Some(demanded) = command(folder) else { continue };
             let is_down = |folder: &Path| command(folder).is_some() || !folder.join("running").exists();
-            let down: Vec<i32> = nodes.iter().filter(|(_, folder)| is_down(folder)).map(|(id, _)| *id).collect();
+            let down: Vec<i32> = nodes
+                .iter()
+                .filter(|(_, folder)| is_down(folder))
+                .map(|(id, _)| *id)
+                .collect();
             assert_eq!(down, [*id], "two nodes would be down at the same time");
             let _ = fs::remove_file(folder.join("running"));
             let is_restart = demanded.trim() == "restart";
@@ -186,7 +236,13 @@ fn serve(cluster: &mut Cluster, nodes: &[(i32, PathBuf)], reasons: &Mutex<BTreeS
                 cluster.start_again(ZOOKEEPER);
             }
         }
-        let asks_for_mark = || reasons.lock().expect("no panic").iter().any(|reason| reason.contains("create "));
+        let asks_for_mark = || {
+            reasons
+                .lock()
+                .expect("no panic")
+                .iter()
+                .any(|reason| reason.contains("create "))
+        };
         if restarts.len() == 6
             && !may_finalize
             && asks_for_mark()
@@ -210,7 +266,11 @@ fn serve(cluster: &mut Cluster, nodes: &[(i32, PathBuf)], reasons: &Mutex<BTreeS
 /// Asserts that no script starts or restarts a node.
 fn assert_quiet(nodes: &[(i32, PathBuf)]) {
     sleep(PAUSE * 6);
-    let acting: Vec<i32> = nodes.iter().filter(|(_, folder)| command(folder).is_some()).map(|(id, _)| *id).collect();
+    let acting: Vec<i32> = nodes
+        .iter()
+        .filter(|(_, folder)| command(folder).is_some())
+        .map(|(id, _)| *id)
+        .collect();
     assert!(acting.is_empty(), "{acting:?} would be restarted");
 }
 

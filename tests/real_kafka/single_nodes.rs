@@ -19,12 +19,21 @@ impl Host {
     fn formatted(kafka: &Distribution, id: i32, port: SocketAddr, properties: &str) -> Self {
         let host = Self(env::temp_dir().join(format!("kraft-check-{}-port-{}", process::id(), port.port())));
         fs::create_dir(&host.0).expect("a new folder");
-        let common =
-            format!("node.id={id}\nlog.dirs={}/data\ncontroller.listener.names=CONTROLLER\n", host.0.display());
+        let common = format!(
+            "node.id={id}\nlog.dirs={}/data\ncontroller.listener.names=CONTROLLER\n",
+            host.0.display()
+        );
         fs::write(host.0.join("server.properties"), common + properties).expect("a written file");
         // Only the JVM knows this name, as in the network of a container.
         fs::write(host.0.join("hosts"), "127.0.0.1 localhost broker.invalid\n").expect("a written file");
-        let format = ["kafka.tools.StorageTool", "format", "-t", "MkU3OEVBNTcwNTJENDM2Qg", "-c", "server.properties"];
+        let format = [
+            "kafka.tools.StorageTool",
+            "format",
+            "-t",
+            "MkU3OEVBNTcwNTJENDM2Qg",
+            "-c",
+            "server.properties",
+        ];
         host.run(kafka, &format).finish(LIMIT).expect("a formatted directory");
         host
     }
@@ -35,7 +44,10 @@ impl Host {
 
     fn run(&self, kafka: &Distribution, words: &[&str]) -> Jvm {
         let mut java: Command = kafka.java(256);
-        java.current_dir(&self.0).args(["-Djdk.net.hosts.file=hosts", "-cp"]).arg(kafka.class_path()).args(words);
+        java.current_dir(&self.0)
+            .args(["-Djdk.net.hosts.file=hosts", "-cp"])
+            .arg(kafka.class_path())
+            .args(words);
         Jvm::start(java, &self.0.join("server.log"))
     }
 }
@@ -77,7 +89,10 @@ fn combined_node_in_a_container_gets_an_answer_that_helps() {
 
     let status = expect(3, &format!("status -b {outside}"));
     let lines: Vec<&str> = status.lines().collect();
-    assert!(lines[0].starts_with("This host reaches only the broker port of node 1"), "{status}");
+    assert!(
+        lines[0].starts_with("This host reaches only the broker port of node 1"),
+        "{status}"
+    );
     assert!(lines[1].contains("in a container of the same network"), "{status}");
     assert!(!status.contains("Stage") && !status.contains("migration"), "{status}");
 
@@ -98,9 +113,17 @@ fn cluster_from_kafka_3_2_is_not_taken_for_a_migration() {
         "controller.quorum.voters=3001@{controller}\n\
          listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT\n"
     );
-    let hosts = [(3001, controller, "controller", "CONTROLLER"), (1, broker, "broker", "PLAINTEXT")];
+    let hosts = [
+        (3001, controller, "controller", "CONTROLLER"),
+        (1, broker, "broker", "PLAINTEXT"),
+    ];
     let hosts = hosts.map(|(id, address, role, listener)| {
-        Host::formatted(&old, id, address, &format!("{quorum}process.roles={role}\nlisteners={listener}://{address}\n"))
+        Host::formatted(
+            &old,
+            id,
+            address,
+            &format!("{quorum}process.roles={role}\nlisteners={listener}://{address}\n"),
+        )
     });
     let start = |kafka| {
         let nodes = hosts.each_ref().map(|host| host.start(kafka));
@@ -111,7 +134,10 @@ fn cluster_from_kafka_3_2_is_not_taken_for_a_migration() {
     let _nodes = start(&new);
     let addresses = format!("-b {broker} -C 3001@{controller}");
     let status = expect(0, &format!("status {addresses}"));
-    assert!(status.starts_with("Healthy: this cluster runs KRaft") && !status.contains("migration flag"), "{status}");
+    assert!(
+        status.starts_with("Healthy: this cluster runs KRaft") && !status.contains("migration flag"),
+        "{status}"
+    );
     let upgrade = expect(2, &format!("gate upgrade --to 4.4 {addresses}"));
     assert!(upgrade.contains("upgrade --metadata 3.9"), "{upgrade}");
 }

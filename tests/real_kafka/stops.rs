@@ -47,12 +47,26 @@ fn nodes_with_many_topics_stop_as_the_gate_says() {
 /// `further_topics` need both their replicas, on brokers 1 and 2.
 fn stop_random_sets(release: &str, controllers: &[i32], further_topics: usize) {
     let own_lines = |id: i32| {
-        let rack = BROKERS.iter().zip(RACKS).find(|(broker, _)| **broker == id).map_or("none", |(_, rack)| rack);
-        format!("broker.rack={rack}\nmin.insync.replicas={}\n", if id == 3 && release == KAFKA { 2 } else { 1 })
+        let rack = BROKERS
+            .iter()
+            .zip(RACKS)
+            .find(|(broker, _)| **broker == id)
+            .map_or("none", |(_, rack)| rack);
+        format!(
+            "broker.rack={rack}\nmin.insync.replicas={}\n",
+            if id == 3 && release == KAFKA { 2 } else { 1 }
+        )
     };
-    let mut lab = Lab::with_lines(&Distribution::fetch(release), &BROKERS, controllers, Quorum::Static, own_lines);
-    let further: Vec<_> =
-        (0..further_topics).map(|index| (format!("further-{index}"), vec![vec![1, 2]], Some(2))).collect();
+    let mut lab = Lab::with_lines(
+        &Distribution::fetch(release),
+        &BROKERS,
+        controllers,
+        Quorum::Static,
+        own_lines,
+    );
+    let further: Vec<_> = (0..further_topics)
+        .map(|index| (format!("further-{index}"), vec![vec![1, 2]], Some(2)))
+        .collect();
     further.chunks(100).for_each(|topics| lab.create_topics(topics));
     lab.create_topics(
         &TOPICS.map(|(name, sets, min_isr)| (name.to_owned(), sets.iter().map(|it| it.to_vec()).collect(), min_isr)),
@@ -63,8 +77,11 @@ fn stop_random_sets(release: &str, controllers: &[i32], further_topics: usize) {
     let mut random = fastrand::Rng::with_seed(seed);
     let mut stops = 0;
     while stops < STOPS {
-        let (nodes, names) =
-            if stops == 0 { (vec![1, 4], "rack/a".to_owned()) } else { choose(&mut random, controllers) };
+        let (nodes, names) = if stops == 0 {
+            (vec![1, 4], "rack/a".to_owned())
+        } else {
+            choose(&mut random, controllers)
+        };
         let question = format!("gate restart --only {names}");
         if !may_stop_together(&nodes, controllers) {
             lab.until(&question, 2);
@@ -73,11 +90,18 @@ fn stop_random_sets(release: &str, controllers: &[i32], further_topics: usize) {
         stops += 1;
         let open = lab.until(&format!("{question} --snapshot {before}"), 0);
         let has_restarted = format!("wait health --only {names} --restarted-since {before}");
-        assert_eq!(lab.ask(&format!("{has_restarted} -t 2s"))["exit_code"], 124, "no node has restarted yet");
+        assert_eq!(
+            lab.ask(&format!("{has_restarted} -t 2s"))["exit_code"],
+            124,
+            "no node has restarted yet"
+        );
         lab.stop(&nodes);
         assert_only_named_topics_refuse_writes(&lab, &open);
         let needs_further = nodes.contains(&1) || nodes.contains(&2);
-        let named_further = named(&open).iter().filter(|topic| topic.starts_with("further-")).count();
+        let named_further = named(&open)
+            .iter()
+            .filter(|topic| topic.starts_with("further-"))
+            .count();
         assert_eq!(named_further, if needs_further { further_topics } else { 0 });
         for id in &nodes {
             lab.start(*id);
@@ -92,7 +116,11 @@ fn stop_random_sets(release: &str, controllers: &[i32], further_topics: usize) {
     lab.until("health", 0);
     lab.jvm(2).terminate();
     lab.await_isr("pair", &[1]);
-    assert_eq!(ids(&lab.ask("gate restart --only 5")["problems"]), ["may-restart"], "broker 2 is shutting down");
+    assert_eq!(
+        ids(&lab.ask("gate restart --only 5")["problems"]),
+        ["may-restart"],
+        "broker 2 is shutting down"
+    );
 }
 
 /// One to three nodes, each in any of its spellings.
@@ -101,8 +129,15 @@ fn choose(random: &mut fastrand::Rng, controllers: &[i32]) -> (Vec<i32>, String)
     let count = random.usize(1..=3);
     let nodes = random.choose_multiple(all, count);
     let names = nodes.iter().map(|id| {
-        let roles = [("", true), ("broker/", BROKERS.contains(id)), ("controller/", controllers.contains(id))];
-        let roles: Vec<&str> = roles.into_iter().filter_map(|(role, has)| has.then_some(role)).collect();
+        let roles = [
+            ("", true),
+            ("broker/", BROKERS.contains(id)),
+            ("controller/", controllers.contains(id)),
+        ];
+        let roles: Vec<&str> = roles
+            .into_iter()
+            .filter_map(|(role, has)| has.then_some(role))
+            .collect();
         format!("{}{id}", roles[random.usize(..roles.len())])
     });
     let names = names.collect::<Vec<_>>().join(",");
@@ -110,14 +145,19 @@ fn choose(random: &mut fastrand::Rng, controllers: &[i32]) -> (Vec<i32>, String)
 }
 
 fn may_stop_together(nodes: &[i32], controllers: &[i32]) -> bool {
-    let mut groups = TOPICS.iter().flat_map(|(_, sets, _)| sets.iter().copied()).chain([controllers]);
+    let mut groups = TOPICS
+        .iter()
+        .flat_map(|(_, sets, _)| sets.iter().copied())
+        .chain([controllers]);
     groups.all(|group| group.iter().filter(|id| nodes.contains(id)).count() < 2)
 }
 
 fn named(open: &Value) -> BTreeSet<&str> {
     let interrupted = &open["interrupted_topics"];
     assert_eq!(interrupted["complete"], true, "{open:#}");
-    let topics = ["offline", "read_only"].into_iter().flat_map(|key| interrupted[key].as_array().expect("a list"));
+    let topics = ["offline", "read_only"]
+        .into_iter()
+        .flat_map(|key| interrupted[key].as_array().expect("a list"));
     topics.map(|topic| topic.as_str().expect("a name")).collect()
 }
 
@@ -125,8 +165,16 @@ fn assert_only_named_topics_refuse_writes(lab: &Lab, open: &Value) {
     let mut named = named(open);
     named.retain(|topic| !topic.starts_with("further-"));
     lab.eventually(|| {
-        let refusing: BTreeSet<&str> = TOPICS.iter().map(|(name, ..)| *name).filter(|name| !lab.write(name)).collect();
-        if refusing == named { Ok(()) } else { Err(format!("{refusing:?} refuse writes: {open:#}")) }
+        let refusing: BTreeSet<&str> = TOPICS
+            .iter()
+            .map(|(name, ..)| *name)
+            .filter(|name| !lab.write(name))
+            .collect();
+        if refusing == named {
+            Ok(())
+        } else {
+            Err(format!("{refusing:?} refuse writes: {open:#}"))
+        }
     });
     println!("as named, {named:?} refuse writes");
 }

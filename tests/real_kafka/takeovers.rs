@@ -21,7 +21,8 @@ pub(crate) fn create_filled_topic(site: &mut Site, topic: &str) {
 
 pub(crate) fn fill(site: &Site, topic: &str) {
     for _ in 0..RECORDS {
-        site.lab.eventually(|| require(site.lab.write(topic), || format!("{topic} refuses records")));
+        site.lab
+            .eventually(|| require(site.lab.write(topic), || format!("{topic} refuses records")));
     }
 }
 
@@ -50,8 +51,13 @@ fn after_takeover(name: &'static str, deleted: &[&str]) -> Site {
     site
 }
 
-const FORWARD: [&str; 5] =
-    ["status", "health", "gate brokers-migrated", "gate finalized", "gate restart controller/3001"];
+const FORWARD: [&str; 5] = [
+    "status",
+    "health",
+    "gate brokers-migrated",
+    "gate finalized",
+    "gate restart controller/3001",
+];
 
 #[test]
 #[ignore = "needs a cluster, so only the release tier runs it"]
@@ -67,7 +73,8 @@ fn half_done_rollback_ends_before_the_next_migration_begins() {
     site.controllers.clear();
     site.provision(&[CONTROLLER], "");
     site.enter_migration_mode();
-    site.lab.until("stage brokers-in-migration --health --expect-brokers 1,2", 0);
+    site.lab
+        .until("stage brokers-in-migration --health --expect-brokers 1,2", 0);
     assert!(has_records(&site, "late"));
 }
 
@@ -83,7 +90,10 @@ fn controllers_that_start_after_step_3_are_given_up() {
     }
 
     let outcome = site.roll_back();
-    assert_eq!((outcome.steps[0].as_str(), outcome.accepted), ("stop-controllers", BTreeSet::new()));
+    assert_eq!(
+        (outcome.steps[0].as_str(), outcome.accepted),
+        ("stop-controllers", BTreeSet::new())
+    );
     assert!(has_records(&site, "late"));
 }
 
@@ -109,9 +119,15 @@ fn restore_with_sessions(site: &mut Site) {
 fn refill_and_roll_back(site: &mut Site, further: &[&str]) {
     for question in ["status", "gate rollback", "gate restart 1"] {
         let answer = site.until(question, "zookeeper-knows-migration");
-        assert_eq!((&answer["exit_code"], ids(&answer["next_actions"])), (&2.into(), vec!["restore-migration-znodes"]));
+        assert_eq!(
+            (&answer["exit_code"], ids(&answer["next_actions"])),
+            (&2.into(), vec!["restore-migration-znodes"])
+        );
     }
-    assert_eq!(site.follow_status(), [&["restore-migration-znodes", "restart-leader"], further].concat());
+    assert_eq!(
+        site.follow_status(),
+        [&["restore-migration-znodes", "restart-leader"], further].concat()
+    );
     let outcome = site.roll_back();
     assert_eq!(Vec::from_iter(&outcome.accepted), NOTHING);
     assert!(has_records(site, "late"));
@@ -163,13 +179,20 @@ fn skipped_migration_is_blocked_and_the_records_come_back() {
     site.lab.await_brokers();
     // As an application would, which finds that its topic is gone.
     site.create_topic("audit");
-    let on_host = site.lab.ask(&format!("gate restart 1 --server-properties {}", site.lab.file(1).display()));
+    let on_host = site.lab.ask(&format!(
+        "gate restart 1 --server-properties {}",
+        site.lab.file(1).display()
+    ));
     assert!(ids(&on_host["warnings"]).contains(&"stray-records"), "{on_host:#}");
     site.flags = format!("{} --zookeeper {}", site.flags, site.zookeeper);
 
     for question in ["status", "health", "stage finalized", "gate rollback", "gate restart 1"] {
         let answer = site.lab.until(&format!("{question} {}", site.flags), 2);
-        assert_eq!(ids(&answer["next_actions"]), ["recover-stray-directories"], "{answer:#}");
+        assert_eq!(
+            ids(&answer["next_actions"]),
+            ["recover-stray-directories"],
+            "{answer:#}"
+        );
     }
     site.until("status", "migration-skipped");
     assert_eq!(site.follow_status(), ["recover-stray-directories"]);

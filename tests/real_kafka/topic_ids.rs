@@ -15,11 +15,15 @@ const NOTHING: [&str; 0] = [];
 const PARCELS: &str = "parcels";
 
 fn write_znode(site: &Site, verb: &str, path: &str, data: &Value) {
-    site.lab.paste(1, &format!("zookeeper-shell.sh {} {verb} {path} '{data}'", site.zookeeper));
+    site.lab.paste(
+        1,
+        &format!("zookeeper-shell.sh {} {verb} {path} '{data}'", site.zookeeper),
+    );
 }
 
 fn read_znode(site: &Site, path: &str) -> Option<Value> {
-    site.read_znode(path).map(|data| serde_json::from_str(&data).expect("JSON"))
+    site.read_znode(path)
+        .map(|data| serde_json::from_str(&data).expect("JSON"))
 }
 
 /// As CMAK does it. Returns the id that the znode had.
@@ -28,8 +32,17 @@ fn add_partition(site: &Site, topic: &str) -> Value {
     let mut former = read_znode(site, &path).expect("a topic");
     let count = former["partitions"].as_object().expect("partitions").len();
     former["partitions"][count.to_string()] = former["partitions"]["0"].clone();
-    write_znode(site, "set", &path, &json!({ "version": 1, "partitions": former["partitions"] }));
-    site.lab.eventually(|| require(site.lab.partitions(topic).len() > count, || "no new partition".to_owned()));
+    write_znode(
+        site,
+        "set",
+        &path,
+        &json!({ "version": 1, "partitions": former["partitions"] }),
+    );
+    site.lab.eventually(|| {
+        require(site.lab.partitions(topic).len() > count, || {
+            "no new partition".to_owned()
+        })
+    });
     former["topic_id"].take()
 }
 
@@ -46,7 +59,8 @@ fn id_in_zookeeper(site: &Site, topic: &str) -> Value {
 /// The new controller invents an id for the topic.
 fn elect_controller(site: &Site, topic: &str) {
     site.delete_znode("/controller");
-    site.lab.eventually(|| require(!id_in_zookeeper(site, topic).is_null(), || "no new id".to_owned()));
+    site.lab
+        .eventually(|| require(!id_in_zookeeper(site, topic).is_null(), || "no new id".to_owned()));
 }
 
 /// Reads `partition.metadata` without kraft-check.
@@ -54,9 +68,16 @@ fn assert_one_id(site: &Site, topic: &str) {
     let id = id_in_zookeeper(site, topic);
     for partition in site.lab.partitions(topic) {
         for broker in ask::ids(&partition.replica_nodes) {
-            let file = site.lab.data(broker).join(format!("{topic}-{}/partition.metadata", partition.partition_index));
+            let file = site
+                .lab
+                .data(broker)
+                .join(format!("{topic}-{}/partition.metadata", partition.partition_index));
             let text = fs::read_to_string(&file).expect("a file");
-            assert!(text.ends_with(id.as_str().expect("an id")), "{}: {text}, but ZooKeeper has {id}", file.display());
+            assert!(
+                text.ends_with(id.as_str().expect("an id")),
+                "{}: {text}, but ZooKeeper has {id}",
+                file.display()
+            );
         }
     }
 }
@@ -87,13 +108,21 @@ fn topic_without_id_in_zookeeper_is_repaired_before_the_migration() {
     site.lab.until("plan", 0);
     let id = add_partition(&site, PARCELS);
 
-    let controller = read_znode(&site, "/controller").expect("a controller")["brokerid"].as_i64().expect("an id");
+    let controller = read_znode(&site, "/controller").expect("a controller")["brokerid"]
+        .as_i64()
+        .expect("an id");
     for (question, code) in [("plan", 2), ("status", 1), (&format!("gate restart {controller}"), 2)] {
         let answer = site.until(question, "zookeeper-has-topic-ids");
-        assert_eq!((&answer["exit_code"], ids(&answer["next_actions"])[0]), (&code.into(), "restore-topic-ids"));
+        assert_eq!(
+            (&answer["exit_code"], ids(&answer["next_actions"])[0]),
+            (&code.into(), "restore-topic-ids")
+        );
     }
     let harmless = site.lab.until(&format!("gate restart {}", 3 - controller), 0);
-    assert!(ids(&harmless["warnings"]).contains(&"zookeeper-has-topic-ids"), "{harmless:#}");
+    assert!(
+        ids(&harmless["warnings"]).contains(&"zookeeper-has-topic-ids"),
+        "{harmless:#}"
+    );
     assert_eq!(site.follow("plan"), ["restore-topic-ids"]);
     assert_eq!(id_in_zookeeper(&site, PARCELS), id);
     migrate_brokers(&mut site);
@@ -117,7 +146,10 @@ fn id_that_changed_long_ago_is_found_from_any_host() {
     site.lab.until("health", 0);
     for question in ["plan", "gate restart 1", "gate quorum-provisioned"] {
         let answer = site.until(question, "replicas-have-topic-id");
-        assert_eq!((&answer["exit_code"], ids(&answer["next_actions"])[0]), (&2.into(), "find-topic-id"));
+        assert_eq!(
+            (&answer["exit_code"], ids(&answer["next_actions"])[0]),
+            (&2.into(), "find-topic-id")
+        );
     }
     site.until(&format!("status {}", on_host(&site, 1)), "replicas-have-topic-id");
     site.lab.until("gate restart 2", 0);
@@ -134,9 +166,16 @@ fn id_that_changed_long_ago_is_found_from_any_host() {
     elect_controller(&site, "mixed");
     site.lab.paste(
         1,
-        &format!("kafka-topics.sh --bootstrap-server {} --alter --topic mixed --partitions 3", site.lab.broker(1)),
+        &format!(
+            "kafka-topics.sh --bootstrap-server {} --alter --topic mixed --partitions 3",
+            site.lab.broker(1)
+        ),
     );
-    site.lab.eventually(|| require(site.lab.partitions("mixed").len() == 3, || "no new partition".to_owned()));
+    site.lab.eventually(|| {
+        require(site.lab.partitions("mixed").len() == 3, || {
+            "no new partition".to_owned()
+        })
+    });
     assert_eq!(site.follow_status(), ["correct-topic-ids"; 2]);
     assert_one_id(&site, "mixed");
 
@@ -164,7 +203,12 @@ fn records_that_the_migration_has_put_aside_come_back() {
 
     let question = format!("status {}", on_host(&site, 1));
     let answer = site.until(&question, "no-replaced-partition");
-    assert!(answer["problems"][0]["message"].as_str().is_some_and(|it| it.contains("/parcels-0.")), "{answer:#}");
+    assert!(
+        answer["problems"][0]["message"]
+            .as_str()
+            .is_some_and(|it| it.contains("/parcels-0.")),
+        "{answer:#}"
+    );
     assert_eq!(site.follow(&question), ["restore-stray-records"]);
     site.lab.until(&format!("status {}", on_host(&site, 2)), 0);
     assert_one_id(&site, PARCELS);
@@ -184,22 +228,37 @@ fn other_znodes_of_old_tools_migrate_without_an_alarm() {
     create_filled_topic(&mut site, "deleted");
     for (path, data) in [
         ("/config/topics/of-cmak", settings.clone()),
-        ("/brokers/topics/of-cmak", json!({ "version": 1, "partitions": replicas })),
-        ("/brokers/topics/without-settings", json!({ "version": 1, "partitions": replicas })),
+        (
+            "/brokers/topics/of-cmak",
+            json!({ "version": 1, "partitions": replicas }),
+        ),
+        (
+            "/brokers/topics/without-settings",
+            json!({ "version": 1, "partitions": replicas }),
+        ),
         (
             "/brokers/topics/of-2.7",
             json!({ "version": 2, "partitions": replicas, "adding_replicas": {}, "removing_replicas": {} }),
         ),
         // CMAK writes the settings first, so they remain if it fails to create the topic.
         ("/config/topics/never-created", settings),
-        ("/config/brokers/1", json!({ "version": 1, "config": { "log.cleaner.threads": "2" } })),
+        (
+            "/config/brokers/1",
+            json!({ "version": 1, "config": { "log.cleaner.threads": "2" } }),
+        ),
         (
             "-s /config/changes/config_change_",
             json!({ "version": 1, "entity_type": "topics", "entity_name": "of-cmak" }),
         ),
         ("-s /config/changes/config_change_", json!("of-cmak")),
-        ("/admin/reassign_partitions", json!({ "version": 1, "partitions": partitions })),
-        ("/admin/preferred_replica_election", json!({ "version": 1, "partitions": partitions })),
+        (
+            "/admin/reassign_partitions",
+            json!({ "version": 1, "partitions": partitions }),
+        ),
+        (
+            "/admin/preferred_replica_election",
+            json!({ "version": 1, "partitions": partitions }),
+        ),
         ("/admin/schedule_leader_election", json!({ "timeIntervalMinutes": 60 })),
         ("/admin/delete_topics/deleted", json!("")),
         ("/kafka-manager", json!({})),
@@ -230,7 +289,11 @@ fn topics_of_a_protocol_before_2_8_need_no_id() {
     let mut site = Site::of_release("no-ids", KAFKA, "inter.broker.protocol.version=2.7");
     create_filled_topic(&mut site, PARCELS);
     assert_eq!(add_partition(&site, PARCELS), Value::Null);
-    for question in ["status".to_owned(), format!("status {}", on_host(&site, 1)), "gate restart 1".to_owned()] {
+    for question in [
+        "status".to_owned(),
+        format!("status {}", on_host(&site, 1)),
+        "gate restart 1".to_owned(),
+    ] {
         let answer = site.lab.until(&question, 0);
         assert!(!answer["warnings"].to_string().contains("topic-id"), "{answer:#}");
     }

@@ -14,7 +14,10 @@ use crate::sampling::probe_while;
 use crate::verdicts::{STAGES, whole};
 use crate::{KAFKA, MIGRATION};
 
-const RECORDINGS: Recordings = Recordings { version: KAFKA, series: "transients" };
+const RECORDINGS: Recordings = Recordings {
+    version: KAFKA,
+    series: "transients",
+};
 
 /// Two or three probes, which each wait five seconds for the suspended node.
 const A_FEW_LOOKS: Duration = Duration::from_secs(8);
@@ -22,7 +25,15 @@ const A_FEW_LOOKS: Duration = Duration::from_secs(8);
 #[test]
 fn restarts_and_elections_never_block_a_stage() {
     let kafka = Distribution::fetch(KAFKA);
-    let mut cluster = Cluster::start(&kafka, Shape { brokers: 2, controllers: 3, topics: true, ..SMALLEST });
+    let mut cluster = Cluster::start(
+        &kafka,
+        Shape {
+            brokers: 2,
+            controllers: 3,
+            topics: true,
+            ..SMALLEST
+        },
+    );
     cluster.provision_controllers();
     cluster.restart_broker(1, BrokerMode::Migration);
 
@@ -31,8 +42,17 @@ fn restarts_and_elections_never_block_a_stage() {
         cluster.restart_broker(2, BrokerMode::Migration);
         cluster.await_state(MIGRATION);
     });
-    assert_eq!((&seen[0], &seen[1]), (&[Verdict::Complete].into(), &[Verdict::Complete, Verdict::NotYet].into()));
-    assert_eq!((&seen[2], &seen[3]), (&[Verdict::NotYet].into(), &[Verdict::NotYet].into()));
+    assert_eq!(
+        (&seen[0], &seen[1]),
+        (
+            &[Verdict::Complete].into(),
+            &[Verdict::Complete, Verdict::NotYet].into()
+        )
+    );
+    assert_eq!(
+        (&seen[2], &seen[3]),
+        (&[Verdict::NotYet].into(), &[Verdict::NotYet].into())
+    );
 
     // A restarting broker is unreachable, then responds before it knows the controllers. Until then, it may have lost its
     // migration flag, which affects every stage.
@@ -47,16 +67,26 @@ fn restarts_and_elections_never_block_a_stage() {
         "{:?}",
         seen[1]
     );
-    assert_eq!((&seen[2], &seen[3]), (&[Verdict::NotYet].into(), &[Verdict::NotYet].into()));
+    assert_eq!(
+        (&seen[2], &seen[3]),
+        (&[Verdict::NotYet].into(), &[Verdict::NotYet].into())
+    );
 
     // A suspended broker is as unknown as a stopped one. It may have lost its migration flag, which affects every
     // stage.
     cluster.hold(2, true);
-    let seen = verdicts_while(&mut cluster, "broker listens and does not answer", |_| sleep(A_FEW_LOOKS));
+    let seen = verdicts_while(&mut cluster, "broker listens and does not answer", |_| {
+        sleep(A_FEW_LOOKS)
+    });
     cluster.hold(2, false);
     assert_eq!(
         seen,
-        [[Verdict::Unknown].into(), [Verdict::Unknown].into(), [Verdict::NotYet].into(), [Verdict::NotYet].into()]
+        [
+            [Verdict::Unknown].into(),
+            [Verdict::Unknown].into(),
+            [Verdict::NotYet].into(),
+            [Verdict::NotYet].into()
+        ]
     );
 
     // During the restart into KRaft, the broker is unreachable or at least in migration mode.
@@ -64,7 +94,10 @@ fn restarts_and_elections_never_block_a_stage() {
         cluster.restart_broker(2, BrokerMode::Kraft);
     });
     assert_eq!(seen[1], [Verdict::Complete, Verdict::Unknown].into());
-    assert_eq!((&seen[2], &seen[3]), (&[Verdict::NotYet].into(), &[Verdict::NotYet].into()));
+    assert_eq!(
+        (&seen[2], &seen[3]),
+        (&[Verdict::NotYet].into(), &[Verdict::NotYet].into())
+    );
     cluster.restart_broker(1, BrokerMode::Kraft);
 
     // Killing the leader causes an election, and one controller and its exporter are down for a while.
@@ -80,9 +113,16 @@ fn restarts_and_elections_never_block_a_stage() {
         seen[0]
     );
     for (stage, seen) in [(STAGES[1], &seen[1]), (STAGES[2], &seen[2])] {
-        assert!(seen.contains(&Verdict::Complete) && !seen.contains(&Verdict::Blocked), "{stage}: {seen:?}");
+        assert!(
+            seen.contains(&Verdict::Complete) && !seen.contains(&Verdict::Blocked),
+            "{stage}: {seen:?}"
+        );
     }
-    assert!(!seen[3].contains(&Verdict::Complete) && !seen[3].contains(&Verdict::Blocked), "finalized: {:?}", seen[3]);
+    assert!(
+        !seen[3].contains(&Verdict::Complete) && !seen[3].contains(&Verdict::Blocked),
+        "finalized: {:?}",
+        seen[3]
+    );
 }
 
 #[test]
@@ -98,9 +138,15 @@ fn starting_exporter_never_blocks_a_stage() {
         cluster.await_state(MIGRATION);
     });
     for (stage, seen) in [(STAGES[0], &seen[0]), (STAGES[1], &seen[1])] {
-        assert!(seen.contains(&Verdict::Unknown) && !seen.contains(&Verdict::Blocked), "{stage}: {seen:?}");
+        assert!(
+            seen.contains(&Verdict::Unknown) && !seen.contains(&Verdict::Blocked),
+            "{stage}: {seen:?}"
+        );
     }
-    assert!(!seen[2].contains(&Verdict::Complete) && !seen[3].contains(&Verdict::Complete), "{seen:?}");
+    assert!(
+        !seen[2].contains(&Verdict::Complete) && !seen[3].contains(&Verdict::Complete),
+        "{seen:?}"
+    );
 }
 
 /// Returns the verdicts of each stage while `happen` runs.
@@ -112,10 +158,19 @@ fn verdicts_while(cluster: &mut Cluster, what: &str, happen: impl FnOnce(&mut Cl
             RECORDINGS.keep(&probe.snapshot, &format!("{what} {:02}", situations.len()));
         }
     }
-    let seen = [0, 1, 2, 3].map(|stage| probes.iter().map(|probe| Verdict::of(&probe.documents[stage])).collect());
+    let seen = [0, 1, 2, 3].map(|stage| {
+        probes
+            .iter()
+            .map(|probe| Verdict::of(&probe.documents[stage]))
+            .collect()
+    });
     println!("{what}: {} looks, {seen:?}", probes.len());
     let told = |document: &serde_json::Value| format!("{}: {}", document["stage"]["id"], document["summary"]);
-    let told: BTreeSet<String> = probes.iter().flat_map(|probe| &probe.documents[..2]).map(told).collect();
+    let told: BTreeSet<String> = probes
+        .iter()
+        .flat_map(|probe| &probe.documents[..2])
+        .map(told)
+        .collect();
     println!("  {}", told.into_iter().collect::<Vec<_>>().join("\n  "));
     seen
 }

@@ -23,7 +23,15 @@ const PATIENCE: Duration = Duration::from_mins(3);
 #[ignore = "takes ten minutes, so only the release tier runs it"]
 fn advice_followed_literally_leads_from_kafka_2_8_to_4_4() {
     let [kafka_2, kafka_3, kafka_4] = ["2.8.2", KAFKA, TO].map(Distribution::fetch);
-    let mut cluster = Cluster::start(&kafka_2, Shape { brokers: 3, controllers: 3, topics: true, ..SMALLEST });
+    let mut cluster = Cluster::start(
+        &kafka_2,
+        Shape {
+            brokers: 3,
+            controllers: 3,
+            topics: true,
+            ..SMALLEST
+        },
+    );
     for id in cluster.controller_ids() {
         cluster.set_software(id, &kafka_3);
     }
@@ -32,7 +40,9 @@ fn advice_followed_literally_leads_from_kafka_2_8_to_4_4() {
     // Somebody upgrades the first broker without its changes. It can't replicate with the others.
     cluster.set_software(1, &kafka_3);
     cluster.begin_restart_edited(1, |properties| {
-        let others = properties.lines().filter(|line| !line.starts_with("inter.broker.protocol.version="));
+        let others = properties
+            .lines()
+            .filter(|line| !line.starts_with("inter.broker.protocol.version="));
         others.collect::<Vec<_>>().join("\n")
     });
     let steps = follow(&["upgrade", "--to", "3.9"], &kafka_3, &mut cluster, &mut traffic);
@@ -61,7 +71,10 @@ fn follow(gate: &[&str], new: &Distribution, cluster: &mut Cluster, traffic: &mu
     let mut steps = Vec::new();
     while let Some(action) = next_step(gate, cluster) {
         let id = action["id"].as_str().expect("an id");
-        if action["commands"].as_array().is_some_and(|commands| !commands.is_empty()) {
+        if action["commands"]
+            .as_array()
+            .is_some_and(|commands| !commands.is_empty())
+        {
             run_commands(new, cluster, &action);
         } else {
             if ["install-3-9", "upgrade-node"].contains(&id) {
@@ -90,7 +103,10 @@ fn next_step(gate: &[&str], cluster: &Cluster) -> Option<Value> {
 }
 
 fn first_node(action: &Value) -> i32 {
-    let node = action["nodes"][0].as_str().and_then(|node| node.split_once('/')).expect("a node");
+    let node = action["nodes"][0]
+        .as_str()
+        .and_then(|node| node.split_once('/'))
+        .expect("a node");
     node.1.parse().expect("an id")
 }
 
@@ -105,7 +121,11 @@ impl<'a> Traffic<'a> {
     const RECORDS: u32 = 2_000;
 
     fn start(client: &'a Distribution, cluster: &Cluster) -> Self {
-        Self { client, producer: Self::produce(client, cluster), rounds: 1 }
+        Self {
+            client,
+            producer: Self::produce(client, cluster),
+            rounds: 1,
+        }
     }
 
     fn produce(client: &Distribution, cluster: &Cluster) -> Jvm {
@@ -132,7 +152,14 @@ impl<'a> Traffic<'a> {
 #[ignore = "takes minutes and isn't about the migration, so only the release tier runs it"]
 fn advice_followed_literally_upgrades_to_kafka_4() {
     let (kafka, kafka_4) = (Distribution::fetch(KAFKA), Distribution::fetch(TO));
-    let mut cluster = Cluster::born_in_kraft(&kafka, Shape { brokers: 3, topics: true, ..SMALLEST });
+    let mut cluster = Cluster::born_in_kraft(
+        &kafka,
+        Shape {
+            brokers: 3,
+            topics: true,
+            ..SMALLEST
+        },
+    );
     for id in cluster.broker_ids() {
         cluster.restart_edited(id, |properties| format!("{properties}\nmin.insync.replicas=2\n"));
     }
@@ -141,24 +168,43 @@ fn advice_followed_literally_upgrades_to_kafka_4() {
     tools::run(
         &kafka,
         &cluster,
-        &format!("kafka-configs.sh --bootstrap-server {} {small}", cluster.bootstrap_servers()),
+        &format!(
+            "kafka-configs.sh --bootstrap-server {} {small}",
+            cluster.bootstrap_servers()
+        ),
     );
 
     let upgrade = ["gate", "upgrade", "--to", TO, "-o", "json"];
     let document = expect(&asked(&cluster, &upgrade), 2);
-    let problems = document["problems"].as_array().expect("a list").iter().map(|problem| &problem["id"]);
-    assert_eq!(problems.collect::<Vec<_>>(), ["segments-large-enough", "min-isr-kept"], "{document:#}");
+    let problems = document["problems"]
+        .as_array()
+        .expect("a list")
+        .iter()
+        .map(|problem| &problem["id"]);
+    assert_eq!(
+        problems.collect::<Vec<_>>(),
+        ["segments-large-enough", "min-isr-kept"],
+        "{document:#}"
+    );
     for action in document["next_actions"].as_array().expect("a list") {
         run_commands(&kafka, &cluster, action);
     }
 
     let document = expect(&asked(&cluster, &upgrade), 0);
     let nodes = document["next_actions"][0]["nodes"].as_array().expect("a list");
-    let ids = nodes.iter().map(|node| node.as_str().and_then(|node| node.split_once('/')).expect("a node").1);
+    let ids = nodes
+        .iter()
+        .map(|node| node.as_str().and_then(|node| node.split_once('/')).expect("a node").1);
     let ids: Vec<i32> = ids.map(|id| id.parse().expect("an id")).collect();
     assert_eq!(ids, [3001, 1, 2, 3]);
     for id in ids {
-        expect(&asked(&cluster, &["wait", "gate:upgrade", "--to", TO, "-t", "2m", "-o", "json"]), 0);
+        expect(
+            &asked(
+                &cluster,
+                &["wait", "gate:upgrade", "--to", TO, "-t", "2m", "-o", "json"],
+            ),
+            0,
+        );
         cluster.set_software(id, &kafka_4);
         cluster.restart_edited(id, ToOwned::to_owned);
     }
@@ -172,8 +218,14 @@ fn advice_followed_literally_upgrades_to_kafka_4() {
     expect(&asked(&cluster, &finalize), 4);
 
     for topic in ["orders", "payments"] {
-        let words =
-            ["--bootstrap-server", &cluster.bootstrap_servers(), "--describe", "--all", "--entity-type", "topics"];
+        let words = [
+            "--bootstrap-server",
+            &cluster.bootstrap_servers(),
+            "--describe",
+            "--all",
+            "--entity-type",
+            "topics",
+        ];
         let words = [&words[..], &["--entity-name", topic]].concat();
         let configuration = tools::output(&kafka, &cluster, "kafka.admin.ConfigCommand", &words);
         assert!(configuration.contains("min.insync.replicas=2 "), "{configuration}");

@@ -17,7 +17,12 @@ use crate::harness::verdict::Verdict;
 use crate::record::{Recordings, Snapshot, min_incident_probes};
 use crate::sampling::probe_while;
 
-pub(crate) const STAGES: [&str; 4] = ["quorum-provisioned", "brokers-in-migration", "brokers-migrated", "finalized"];
+pub(crate) const STAGES: [&str; 4] = [
+    "quorum-provisioned",
+    "brokers-in-migration",
+    "brokers-migrated",
+    "finalized",
+];
 
 /// The series whose Kafka responses and metrics are recorded. It covers every role in every phase.
 const FRAMES_OF: &str = "forward";
@@ -124,17 +129,22 @@ impl PhaseTable {
         }
         if let Some(by_hand) = self.by_hand.as_ref().filter(|_| cluster.is_running()) {
             let found = by_hand.judge(cluster);
-            let verdicts = self.table[self.next - 1].verdicts.map(|verdict| verdict == Verdict::Complete);
+            let verdicts = self.table[self.next - 1]
+                .verdicts
+                .map(|verdict| verdict == Verdict::Complete);
             let expected: Vec<_> = STAGES.into_iter().zip(verdicts).collect();
             if found != expected {
-                self.wrong.push(format!("{phase}: docs/verify.md finds {found:?}, expected {expected:?}"));
+                self.wrong.push(format!(
+                    "{phase}: docs/verify.md finds {found:?}, expected {expected:?}"
+                ));
             }
         }
     }
 
     fn judge_once(&mut self, phase: &str, cluster: &Cluster) {
         if self.recordings.series == FRAMES_OF {
-            self.recordings.keep_frames(&format!("{:02} {phase}", self.next + 1), cluster);
+            self.recordings
+                .keep_frames(&format!("{:02} {phase}", self.next + 1), cluster);
         }
         let flags = (self.flags)(cluster);
         let snapshot = self.judge_with(phase, &flags);
@@ -160,8 +170,16 @@ impl PhaseTable {
         let no_log = snapshot.without_log();
         // While a controller is down, only the log shows whether it has the migration flag.
         let is_whole = verdicts[0] == Verdict::Complete;
-        let doubted = |verdict| if verdict == Verdict::Complete && !is_whole { Verdict::Unknown } else { verdict };
-        self.hold("  without the log", verdicts.map(doubted), why, |stage| no_log.replay(stage));
+        let doubted = |verdict| {
+            if verdict == Verdict::Complete && !is_whole {
+                Verdict::Unknown
+            } else {
+                verdict
+            }
+        };
+        self.hold("  without the log", verdicts.map(doubted), why, |stage| {
+            no_log.replay(stage)
+        });
         let neither = no_log.without_pages();
         self.hold(
             "  without both",
@@ -186,7 +204,10 @@ impl PhaseTable {
         self.hold("  by one address", verdicts, why, |stage| {
             let document = snapshot.replay(stage);
             if !knows && Verdict::of(&document) == Verdict::Unknown {
-                assert!(document.to_string().contains("-C"), "the report doesn't suggest -C: {document:#}");
+                assert!(
+                    document.to_string().contains("-C"),
+                    "the report doesn't suggest -C: {document:#}"
+                );
             }
             document
         });
@@ -245,8 +266,10 @@ impl PhaseTable {
             let _ = write!(line, " {:<20}", format!("{}{mark}", found.word()));
             if found != wanted {
                 let wanted = wanted.word();
-                self.wrong
-                    .push(format!("{phase}, {stage}: {}, expected {wanted} because {why}\n{document:#}", found.word()));
+                self.wrong.push(format!(
+                    "{phase}, {stage}: {}, expected {wanted} because {why}\n{document:#}",
+                    found.word()
+                ));
             }
             assert_eq!(document["exit_code"], found.code());
         }
@@ -265,17 +288,27 @@ impl PhaseTable {
         let flags = (self.flags)(cluster);
         let probes = probe_while(&flags, min_incident_probes(), || happen(cluster));
         for (stage, number) in STAGES.into_iter().zip(0..) {
-            let seen: BTreeSet<Verdict> = probes.iter().map(|probe| Verdict::of(&probe.documents[number])).collect();
+            let seen: BTreeSet<Verdict> = probes
+                .iter()
+                .map(|probe| Verdict::of(&probe.documents[number]))
+                .collect();
             if broken.contains(&stage) && seen.contains(&Verdict::Complete) {
                 let complete = probes
                     .iter()
                     .find(|probe| Verdict::of(&probe.documents[number]) == Verdict::Complete)
                     .expect("one of them");
-                self.wrong.push(format!("while {what}: {stage} is complete\n{:#}", complete.documents[number]));
+                self.wrong.push(format!(
+                    "while {what}: {stage} is complete\n{:#}",
+                    complete.documents[number]
+                ));
             }
         }
-        let seen = [0, 1, 2, 3]
-            .map(|stage| probes.iter().map(|probe| Verdict::of(&probe.documents[stage])).collect::<BTreeSet<_>>());
+        let seen = [0, 1, 2, 3].map(|stage| {
+            probes
+                .iter()
+                .map(|probe| Verdict::of(&probe.documents[stage]))
+                .collect::<BTreeSet<_>>()
+        });
         println!("  {} looks while {what}: {seen:?}", probes.len());
         self.recordings.keep_probes(what, &probes);
     }
@@ -284,7 +317,12 @@ impl PhaseTable {
     /// The expected number of complete verdicts catches a tool that always reports `unknown`.
     pub(crate) fn end(self, complete: usize) {
         assert_eq!(self.next, self.table.len(), "number of judged phases");
-        assert!(self.wrong.is_empty(), "{} wrong verdicts:\n{}", self.wrong.len(), self.wrong.join("\n"));
+        assert!(
+            self.wrong.is_empty(),
+            "{} wrong verdicts:\n{}",
+            self.wrong.len(),
+            self.wrong.join("\n")
+        );
         assert_eq!(self.complete, complete, "number of complete verdicts");
     }
 }
@@ -305,12 +343,20 @@ pub(crate) fn waits(cluster: &Cluster) -> [String; 5] {
         snapshot.without_log().without_pages().replay(MIGRATES_METADATA),
     ];
     let [all, no_pages, no_log, neither] = replayed.map(|document| waits_for(&document));
-    [all, no_pages, no_log, neither, waits_for(&ask(MIGRATES_METADATA, &by_one_address(cluster)))]
+    [
+        all,
+        no_pages,
+        no_log,
+        neither,
+        waits_for(&ask(MIGRATES_METADATA, &by_one_address(cluster))),
+    ]
 }
 
 pub(crate) fn waits_for(document: &Value) -> String {
     let causes = causes(document);
-    let Some(confirmed) = causes.iter().find(|cause| cause["status"] == "shown") else { return String::new() };
+    let Some(confirmed) = causes.iter().find(|cause| cause["status"] == "shown") else {
+        return String::new();
+    };
     let nodes = confirmed["nodes"].as_array().expect("nodes");
     let words = std::iter::once(&confirmed["id"]).chain(nodes).filter_map(Value::as_str);
     words.collect::<Vec<_>>().join(" ")
@@ -319,7 +365,9 @@ pub(crate) fn waits_for(document: &Value) -> String {
 /// Why Kafka has not migrated the metadata.
 pub(crate) fn causes(document: &Value) -> Vec<Value> {
     let findings = failing_findings(document).filter(|finding| finding["id"] == "metadata-copied");
-    findings.flat_map(|finding| finding["causes"].as_array().expect("causes").clone()).collect()
+    findings
+        .flat_map(|finding| finding["causes"].as_array().expect("causes").clone())
+        .collect()
 }
 
 pub(crate) fn whole(cluster: &Cluster) -> Vec<String> {
@@ -349,7 +397,13 @@ pub(crate) fn by_id(cluster: &Cluster) -> Vec<String> {
 /// Lists all brokers, so that one of them can be down.
 pub(crate) fn brokers(cluster: &Cluster) -> Vec<String> {
     let ids = format!("{}-{}", cluster.broker_ids().start(), cluster.broker_ids().end());
-    ["-b".to_owned(), cluster.bootstrap_servers(), "--expect-brokers".to_owned(), ids].into()
+    [
+        "-b".to_owned(),
+        cluster.bootstrap_servers(),
+        "--expect-brokers".to_owned(),
+        ids,
+    ]
+    .into()
 }
 
 pub(crate) fn controllers(cluster: &Cluster) -> Vec<String> {
@@ -363,10 +417,21 @@ pub(crate) fn ask(stage: &str, flags: &[String]) -> Value {
 /// Runs kraft-check and checks what every report must fulfil.
 pub(crate) fn run(command: &[&str], flags: &[String]) -> Value {
     let began = Instant::now();
-    let output = binary::output(binary::command().args(command).args(["-o", "json", "--findings"]).args(flags));
-    assert!(began.elapsed() < Duration::from_secs(40), "a probe took longer than its 30 s timeout");
+    let output = binary::output(
+        binary::command()
+            .args(command)
+            .args(["-o", "json", "--findings"])
+            .args(flags),
+    );
+    assert!(
+        began.elapsed() < Duration::from_secs(40),
+        "a probe took longer than its 30 s timeout"
+    );
     let document: Value = serde_json::from_slice(&output.stdout).expect("one JSON document");
-    assert_eq!(Some(&document["exit_code"]), output.status.code().map(Value::from).as_ref());
+    assert_eq!(
+        Some(&document["exit_code"]),
+        output.status.code().map(Value::from).as_ref()
+    );
     assert!(output.stderr.is_empty(), "{}", String::from_utf8_lossy(&output.stderr));
     assert_gives_reasons(command, &document);
     document
@@ -375,7 +440,9 @@ pub(crate) fn run(command: &[&str], flags: &[String]) -> Value {
 /// Every verdict except a good one needs a failing finding. `status` has other verdicts, the others have no findings.
 pub(crate) fn assert_gives_reasons(command: &[&str], document: &Value) {
     if !["status", "doctor", "clients"].contains(&command[0]) {
-        let is_complete = ["complete", "open", "done"].iter().any(|verdict| document["verdict"] == *verdict);
+        let is_complete = ["complete", "open", "done"]
+            .iter()
+            .any(|verdict| document["verdict"] == *verdict);
         assert_eq!(failing_findings(document).next().is_none(), is_complete, "{document:#}");
     }
 }
@@ -389,5 +456,8 @@ pub(crate) fn failing_findings(document: &Value) -> impl Iterator<Item = &Value>
 pub(crate) fn findings(document: &Value, id: &str) -> Vec<String> {
     let word = |value: &Value| value.as_str().expect("a word").replace('/', " ");
     let line = |finding: &Value| format!("{} {}", word(&finding["subject"]), word(&finding["status"]));
-    failing_findings(document).filter(|finding| finding["id"] == id).map(line).collect()
+    failing_findings(document)
+        .filter(|finding| finding["id"] == id)
+        .map(line)
+        .collect()
 }

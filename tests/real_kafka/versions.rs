@@ -10,7 +10,11 @@ use crate::verdicts::{Expected, PhaseTable, STAGES, ask, brokers, controllers, w
 use crate::{MIGRATION, POST_MIGRATION};
 
 const FORWARD: &[Expected] = &[
-    Expected { phase: "pure ZooKeeper", verdicts: [Unknown, NotYet, NotYet, NotYet], why: "no controller answers" },
+    Expected {
+        phase: "pure ZooKeeper",
+        verdicts: [Unknown, NotYet, NotYet, NotYet],
+        why: "no controller answers",
+    },
     Expected {
         phase: "controllers up",
         verdicts: [Complete, NotYet, NotYet, NotYet],
@@ -60,12 +64,20 @@ const FORWARD_BLIND: &[[Verdict; 4]] = &[
 ];
 
 /// The limit is low enough for a few snapshots during the migration.
-const SHAPE: Shape =
-    Shape { brokers: 2, controllers: 3, topics: true, jmx: true, snapshot_bytes: Some(4_000), ..SMALLEST };
+const SHAPE: Shape = Shape {
+    brokers: 2,
+    controllers: 3,
+    topics: true,
+    jmx: true,
+    snapshot_bytes: Some(4_000),
+    ..SMALLEST
+};
 
 fn forward(version: &'static str) {
     let kafka = Distribution::fetch(version);
-    let walk = PhaseTable::on(version, "forward", FORWARD, whole).blind(FORWARD_BLIND).by_hand(&kafka);
+    let walk = PhaseTable::on(version, "forward", FORWARD, whole)
+        .blind(FORWARD_BLIND)
+        .by_hand(&kafka);
     let mut walk = walk.by_one_address("one broker flagged");
     let cluster = walk_forward(version, &mut walk);
     walk.end(1 + 1 + 2 + 2 + 3 + 3 + 4);
@@ -78,9 +90,17 @@ fn assert_only_foreign_controllers_block(own: &Cluster, other: &Cluster) {
     let strange = [&brokers(own)[..], &controllers(other), &scrapes].concat();
     let own_controllers = [&brokers(own)[..], &controllers(own), &scrapes].concat();
     for stage in STAGES {
-        assert_eq!(Verdict::of(&ask(stage, &strange)), Blocked, "{stage} with another cluster's controllers");
+        assert_eq!(
+            Verdict::of(&ask(stage, &strange)),
+            Blocked,
+            "{stage} with another cluster's controllers"
+        );
         let document = ask(stage, &own_controllers);
-        assert_eq!(Verdict::of(&document), Complete, "{stage} with another cluster's metrics: {document:#}");
+        assert_eq!(
+            Verdict::of(&document),
+            Complete,
+            "{stage} with another cluster's metrics: {document:#}"
+        );
     }
 }
 

@@ -35,7 +35,10 @@ impl Truth {
     fn of(last_step: impl FnOnce()) -> Self {
         let after = Instant::now();
         last_step();
-        Self { after, by: Instant::now() }
+        Self {
+            after,
+            by: Instant::now(),
+        }
     }
 
     /// Checks that the wait ends neither too early nor too late.
@@ -50,10 +53,18 @@ impl Truth {
         );
         assert_ends_complete(&over);
         let complete = |probe: &&Probe| probe.verdict == Verdict::Complete;
-        let too_early = over.probes.iter().filter(complete).find(|probe| probe.ended < self.after);
+        let too_early = over
+            .probes
+            .iter()
+            .filter(complete)
+            .find(|probe| probe.ended < self.after);
         assert!(too_early.is_none(), "{}: {too_early:?}", over.goal);
         let late = over.probes.iter().filter(|probe| probe.began >= self.by).count() as u64;
-        assert!(late <= over.rule("samples"), "{}: {late} probes after the condition was true", over.goal);
+        assert!(
+            late <= over.rule("samples"),
+            "{}: {late} probes after the condition was true",
+            over.goal
+        );
         over
     }
 }
@@ -61,7 +72,15 @@ impl Truth {
 #[test]
 fn wait_ends_on_time_for_every_stage_of_a_migration() {
     let kafka = Distribution::fetch(KAFKA);
-    let mut cluster = Cluster::start(&kafka, Shape { brokers: 2, controllers: 3, topics: true, ..SMALLEST });
+    let mut cluster = Cluster::start(
+        &kafka,
+        Shape {
+            brokers: 2,
+            controllers: 3,
+            topics: true,
+            ..SMALLEST
+        },
+    );
     let [first, second, third, fourth] = STAGES;
     let mut waiters = [first, second, third, fourth].map(|goal| Waiter::begin(goal, &whole(&cluster), &PATIENT));
     for waiter in &mut waiters {
@@ -115,7 +134,10 @@ fn restart_broker_between_two_probes(cluster: &mut Cluster) {
         assert_eq!(probe.verdict, Verdict::Complete, "{probe:?}");
     }
     // The state between the two probes is unknown, so the stable time starts at zero.
-    assert!(before[1].stable > Duration::ZERO && met[0].stable == Duration::ZERO, "{before:?}, {met:?}");
+    assert!(
+        before[1].stable > Duration::ZERO && met[0].stable == Duration::ZERO,
+        "{before:?}, {met:?}"
+    );
 
     let asked = Instant::now();
     steady.terminate();
@@ -127,15 +149,30 @@ fn restart_broker_between_two_probes(cluster: &mut Cluster) {
     let report = &over.report;
     assert_eq!(over.exit.signal(), Some(15), "{report:#}");
     assert_eq!(report["exit_code"], 143);
-    assert_eq!((&report["verdict"], &report["wait"]["ended_by"]), (&"complete".into(), &"interrupted".into()));
-    assert_eq!((&report["problems"], errors(report)), (&Value::Array(Vec::new()), Vec::new()));
+    assert_eq!(
+        (&report["verdict"], &report["wait"]["ended_by"]),
+        (&"complete".into(), &"interrupted".into())
+    );
+    assert_eq!(
+        (&report["problems"], errors(report)),
+        (&Value::Array(Vec::new()), Vec::new())
+    );
     assert_eq!(over.named("interrupted").len(), 1);
 }
 
 /// Stops and restarts broker 2. The wait must continue after the outage.
 fn stop_broker_during_the_rolling_restart(cluster: &mut Cluster) -> Waiter {
     let hook = format!("sh -c 'cat > \"$1\"' hook '{}'", slow_event_file(cluster).display());
-    let more = ["--interval", "1s", "--timeout", "10m", "--slow-after", "10s", "--on-slow", &hook];
+    let more = [
+        "--interval",
+        "1s",
+        "--timeout",
+        "10m",
+        "--slow-after",
+        "10s",
+        "--on-slow",
+        &hook,
+    ];
     let mut delayed = Waiter::begin(STAGES[2], &whole(cluster), &more);
     let before = delayed.await_next_probe();
     assert_eq!(before.verdict, Verdict::NotYet, "{before:?}");
@@ -154,7 +191,11 @@ fn assert_slow_hook_ran(over: &WaitResult, cluster: &Cluster) {
     let told: Value =
         serde_json::from_slice(&fs::read(slow_event_file(cluster)).expect("the event that the hook received"))
             .expect("JSON");
-    assert_eq!(over.named("slow"), [&told], "the hook receives the same event as the output");
+    assert_eq!(
+        over.named("slow"),
+        [&told],
+        "the hook receives the same event as the output"
+    );
     assert_eq!((&told["kind"], &told["verdict"]), (&"event".into(), &"unknown".into()));
     let hook = &over.named("hook")[0]["hook"];
     assert_eq!((&hook["name"], &hook["exit_code"]), (&"on-slow".into(), &0.into()));
@@ -173,32 +214,64 @@ pub(crate) fn assert_wait_ends_without_progress(cluster: &mut Cluster) {
     let over = Waiter::begin(STAGES[1], &whole(cluster), &more).over();
     let grown = high_watermark() - from;
     let seconds = began.elapsed().as_secs_f64();
-    let last_new = over.events.iter().rfind(|event| event["event"] == "progress" || event["probes"] == 1);
+    let last_new = over
+        .events
+        .iter()
+        .rfind(|event| event["event"] == "progress" || event["probes"] == 1);
     let last_new = last_new.expect("a first probe")["elapsed_ms"].as_u64().expect("a time");
     let elapsed = over.report["wait"]["elapsed_ms"].as_u64().expect("a time");
-    println!("stalled: {}; something new at {last_new} ms, ended at {elapsed} ms", over.summary());
+    println!(
+        "stalled: {}; something new at {last_new} ms, ended at {elapsed} ms",
+        over.summary()
+    );
     println!("the log grew by {grown} records in {seconds:.1} s meanwhile");
     assert_eq!(over.exit.code(), Some(124), "{:#}", over.report);
     let report = &over.report;
-    assert_eq!((&report["verdict"], &report["wait"]["ended_by"]), (&"not_yet".into(), &"no_progress".into()));
-    assert_eq!((&report["exit_code"], &report["retryable"]), (&124.into(), &true.into()));
+    assert_eq!(
+        (&report["verdict"], &report["wait"]["ended_by"]),
+        (&"not_yet".into(), &"no_progress".into())
+    );
+    assert_eq!(
+        (&report["exit_code"], &report["retryable"]),
+        (&124.into(), &true.into())
+    );
     let last_look = over.probes.last().expect("looks").took();
     let stood_still = Duration::from_millis(elapsed - last_new);
     assert!(stood_still >= Duration::from_secs(15), "{stood_still:?}");
-    assert!(stood_still <= Duration::from_secs(15) + last_look + LATE, "{stood_still:?}, {last_look:?}");
+    assert!(
+        stood_still <= Duration::from_secs(15) + last_look + LATE,
+        "{stood_still:?}, {last_look:?}"
+    );
     // Even an idle quorum writes records, which don't count as progress.
     assert!(grown > 15, "{grown} records");
-    assert!(over.probes.iter().all(|probe| probe.verdict == Verdict::NotYet), "{:?}", over.probes);
+    assert!(
+        over.probes.iter().all(|probe| probe.verdict == Verdict::NotYet),
+        "{:?}",
+        over.probes
+    );
 }
 
 /// Checks that the wait succeeded after the first two complete probes in a row, and was never blocked.
 fn assert_ends_complete(over: &WaitResult) {
-    let WaitResult { goal, report, probes, .. } = over;
+    let WaitResult {
+        goal, report, probes, ..
+    } = over;
     assert_eq!(over.exit.code(), Some(0), "{goal}: {report:#}");
-    assert_eq!((&report["verdict"], &report["wait"]["ended_by"]), (&"complete".into(), &"complete".into()), "{goal}");
+    assert_eq!(
+        (&report["verdict"], &report["wait"]["ended_by"]),
+        (&"complete".into(), &"complete".into()),
+        "{goal}"
+    );
     assert_eq!(report["exit_code"], 0, "{goal}");
-    assert_eq!((&report["wait"]["probes"], over.rule("samples")), (&probes.len().into(), 2), "{goal}");
-    assert!(probes.iter().all(|probe| probe.verdict != Verdict::Blocked), "{goal}: {probes:?}");
+    assert_eq!(
+        (&report["wait"]["probes"], over.rule("samples")),
+        (&probes.len().into(), 2),
+        "{goal}"
+    );
+    assert!(
+        probes.iter().all(|probe| probe.verdict != Verdict::Blocked),
+        "{goal}: {probes:?}"
+    );
     let in_a_row = |pair: &[Probe]| pair.iter().all(|probe| probe.verdict == Verdict::Complete);
     let enough = probes.windows(2).position(in_a_row);
     assert_eq!(enough, probes.len().checked_sub(2), "{goal}: {probes:?}");

@@ -32,7 +32,10 @@ fn asking_never_blocks_a_broker_without_zookeeper() {
     let mut lab = Lab::on_zookeeper(&Distribution::fetch(KAFKA), 3, &BROKERS, "");
     lab.create_topics(&[("pair".to_owned(), vec![vec![1, 2], vec![2, 1]], Some(2))]);
     let open = lab.until("gate restart --only broker/2", 0);
-    assert_eq!(open["summary"], "Open: you can restart broker 2 now, but 1 topic will be interrupted.");
+    assert_eq!(
+        open["summary"],
+        "Open: you can restart broker 2 now, but 1 topic will be interrupted."
+    );
 
     // One frozen server doesn't hide the majority.
     lab.jvm(ZOOKEEPER_IDS[0]).hold(true);
@@ -53,7 +56,10 @@ fn asking_never_blocks_a_broker_without_zookeeper() {
     for question in ["health", "gate restart --only broker/2"] {
         let answer = lab.ask(question);
         assert_eq!(ids(&answer["problems"]), ["zookeeper-failed"]);
-        assert!(answer["summary"].to_string().contains("from the host of a Kafka node"), "{answer:#}");
+        assert!(
+            answer["summary"].to_string().contains("from the host of a Kafka node"),
+            "{answer:#}"
+        );
     }
 
     println!("down");
@@ -75,20 +81,34 @@ fn ask_everything(lab: &Lab, flags: &str) {
         thread::scope(|scope| {
             for command in round.iter().flat_map(|command| [command; RUNS]) {
                 let words = match *command {
-                    ONE_NODE => format!("{ONE_NODE} -b {}", lab.broker(1)).split(' ').map(String::from).collect(),
+                    ONE_NODE => format!("{ONE_NODE} -b {}", lab.broker(1))
+                        .split(' ')
+                        .map(String::from)
+                        .collect(),
                     _ => lab.command(&format!("{command}{flags}")),
                 };
                 scope.spawn(move || {
                     let output = kraft_check(&words);
-                    assert!(matches!(output.status.code(), Some(0..=4 | 124)), "{words:?}: {output:?}");
+                    assert!(
+                        matches!(output.status.code(), Some(0..=4 | 124)),
+                        "{words:?}: {output:?}"
+                    );
                 });
             }
         });
     }
     for id in BROKERS {
         let threads = lab.jvm(id).threads();
-        assert_eq!(threads.matches("\"data-plane-kafka-request-handler-").count(), 8, "{threads}");
-        assert_eq!(threads.matches("KafkaApis.handleDescribeConfigsRequest").count(), 0, "blocked on broker {id}");
+        assert_eq!(
+            threads.matches("\"data-plane-kafka-request-handler-").count(),
+            8,
+            "{threads}"
+        );
+        assert_eq!(
+            threads.matches("KafkaApis.handleDescribeConfigsRequest").count(),
+            0,
+            "blocked on broker {id}"
+        );
     }
     assert!(lab.write("pair"), "clients can write");
 }
@@ -104,7 +124,10 @@ fn leftover_directory_is_no_missing_permission() {
     lab.start(1);
     lab.await_brokers();
     lab.await_isr("kept", &[1]);
-    assert!(lab.data(1).join("deleted-0/00000000000000000000.log").exists(), "the broker has loaded it");
+    assert!(
+        lab.data(1).join("deleted-0/00000000000000000000.log").exists(),
+        "the broker has loaded it"
+    );
     for question in ["health", "status", "gate restart --only broker/1"] {
         let answer = lab.ask(question);
         assert_eq!(answer["exit_code"], 0, "{answer:#}");

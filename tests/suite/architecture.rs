@@ -23,8 +23,16 @@ const FOLDERS: &[&str] = &[
 /// The same for the folders of `questions`.
 const AREAS: [&str; 5] = ["rollback", "migration", "upgrade", "membership", "health"];
 const WITHOUT_IO: [&str; 7] = ["render", "questions", "engine", "report", "rules", "framework", "facts"];
-const IO: [&str; 8] =
-    ["tokio", "std::net::Tcp", "std::fs", "std::env", "std::process", "reqwest", "::now(", "println!"];
+const IO: [&str; 8] = [
+    "tokio",
+    "std::net::Tcp",
+    "std::fs",
+    "std::env",
+    "std::process",
+    "reqwest",
+    "::now(",
+    "println!",
+];
 
 #[test]
 fn folders_only_import_from_below() {
@@ -37,10 +45,21 @@ fn folders_only_import_from_below() {
     assert_eq!(documented, FOLDERS);
     for (path, text) in sources("src") {
         let Some(folder) = folder(&path) else { continue };
-        let position = FOLDERS.iter().position(|name| *name == folder).expect("a documented folder");
+        let position = FOLDERS
+            .iter()
+            .position(|name| *name == folder)
+            .expect("a documented folder");
         for above in &FOLDERS[..position] {
-            assert!(!text.contains(&format!("crate::{above}::")), "{} imports from {above}", path.display());
-            assert!(!text.contains(&format!("use crate::{above};")), "{} imports {above}", path.display());
+            assert!(
+                !text.contains(&format!("crate::{above}::")),
+                "{} imports from {above}",
+                path.display()
+            );
+            assert!(
+                !text.contains(&format!("use crate::{above};")),
+                "{} imports {above}",
+                path.display()
+            );
         }
     }
 }
@@ -48,8 +67,10 @@ fn folders_only_import_from_below() {
 /// A submodule may import from its parent. Every other circle is forbidden, also one that passes through a parent.
 #[test]
 fn no_imports_are_circular() {
-    let modules: BTreeMap<String, String> =
-        sources("src").into_iter().filter_map(|(path, text)| Some((module(&path)?, text))).collect();
+    let modules: BTreeMap<String, String> = sources("src")
+        .into_iter()
+        .filter_map(|(path, text)| Some((module(&path)?, text)))
+        .collect();
     let is_inside = |inner: &str, outer: &str| inner.strip_prefix(outer).is_some_and(|rest| rest.starts_with("::"));
     let mut imports: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     for (name, text) in &modules {
@@ -61,16 +82,29 @@ fn no_imports_are_circular() {
         let is_unrelated = |other: &&str| *other != name && !is_inside(name, other);
         imports.insert(name, imported.filter(is_unrelated).collect());
     }
-    assert!(imports["probe"].contains("kafka::connection"), "the parser finds the imports of probe");
-    assert!(imports["probe::trial::host"].contains("probe::trial::user"), "the parser resolves `super`");
+    assert!(
+        imports["probe"].contains("kafka::connection"),
+        "the parser finds the imports of probe"
+    );
+    assert!(
+        imports["probe::trial::host"].contains("probe::trial::user"),
+        "the parser resolves `super`"
+    );
     // Modules whose imports have all been removed can't be part of a cycle.
-    while let Some(name) = imports.iter().find(|(_, imported)| imported.is_empty()).map(|(name, _)| *name) {
+    while let Some(name) = imports
+        .iter()
+        .find(|(_, imported)| imported.is_empty())
+        .map(|(name, _)| *name)
+    {
         imports.remove(name);
         for imported in imports.values_mut() {
             imported.remove(name);
         }
     }
-    assert!(imports.is_empty(), "these modules import each other, or import those that do: {imports:#?}");
+    assert!(
+        imports.is_empty(),
+        "these modules import each other, or import those that do: {imports:#?}"
+    );
 }
 
 #[test]
@@ -89,7 +123,10 @@ fn areas_of_questions_only_import_from_below() {
     for (position, area) in AREAS.iter().enumerate() {
         for (path, text) in sources(&format!("src/questions/{area}")) {
             let paths = imported_paths(&with_absolute_paths(&module(&path).unwrap_or_default(), &text));
-            for imported in paths.iter().filter_map(|path| path.strip_prefix("questions::")?.split("::").next()) {
+            for imported in paths
+                .iter()
+                .filter_map(|path| path.strip_prefix("questions::")?.split("::").next())
+            {
                 let is_allowed = AREAS[position..].contains(&imported) || imported == "cold_start";
                 assert!(is_allowed, "{} imports from {imported}", path.display());
             }
@@ -104,15 +141,20 @@ fn rules() -> Vec<(PathBuf, String)> {
         !is_exempt && folder(path).is_some_and(|folder| WITHOUT_IO[1..6].contains(&folder.as_str()))
     };
     let rules = sources("src").into_iter().filter(|(path, _)| is_rule(path));
-    rules.map(|(path, text)| (path, text.split_whitespace().collect())).collect()
+    rules
+        .map(|(path, text)| (path, text.split_whitespace().collect()))
+        .collect()
 }
 
 fn assert_no_rule_contains(patterns: &[&str]) {
     let mut found = Vec::new();
     for (path, code) in rules() {
         let ends_word = |rest: &str| !rest.starts_with(|next: char| next.is_ascii_lowercase() || next == '_');
-        let contained =
-            patterns.iter().filter(|it| code.split(**it).skip(1).any(|rest| it.ends_with('=') || ends_word(rest)));
+        let contained = patterns.iter().filter(|it| {
+            code.split(**it)
+                .skip(1)
+                .any(|rest| it.ends_with('=') || ends_word(rest))
+        });
         found.extend(contained.map(|pattern| format!("{}: {pattern}", path.display())));
     }
     assert!(found.is_empty(), "{found:#?}");
@@ -164,18 +206,32 @@ fn engine_names_no_check_and_no_gate() {
     for (path, text) in sources("src/engine") {
         let mut words = text.split(|char: char| !char.is_alphanumeric() && char != '_');
         assert_eq!(words.find(|word| checks.contains(*word)), None, "{}", path.display());
-        assert!(!text.contains("Gate(\"") && !text.contains("gate(\""), "{} names a gate", path.display());
+        assert!(
+            !text.contains("Gate(\"") && !text.contains("gate(\""),
+            "{} names a gate",
+            path.display()
+        );
     }
 }
 
 #[test]
 fn every_requirement_in_a_text_has_its_check() {
-    let checks: BTreeSet<&str> = kraft_check::questions::every_check().iter().map(|check| check.id).collect();
+    let checks: BTreeSet<&str> = kraft_check::questions::every_check()
+        .iter()
+        .map(|check| check.id)
+        .collect();
     let mut named = BTreeSet::new();
     let rules = rules();
     for (_, text) in &rules {
-        named.extend(text.split("Bearing::Requirement(\"").skip(1).filter_map(|rest| rest.split('"').next()));
-        let of_cautions = text.split("Caution::requirement(").skip(1).filter_map(|rest| rest.split(',').nth(1));
+        named.extend(
+            text.split("Bearing::Requirement(\"")
+                .skip(1)
+                .filter_map(|rest| rest.split('"').next()),
+        );
+        let of_cautions = text
+            .split("Caution::requirement(")
+            .skip(1)
+            .filter_map(|rest| rest.split(',').nth(1));
         named.extend(of_cautions.map(|check| check.trim().trim_matches('"')));
     }
     assert!(named.len() > 10, "{named:?}");
@@ -188,9 +244,11 @@ fn no_rule_turns_an_unknown_signal_into_false() {
     assert_no_rule_contains(&["log().is_ok_and"]);
     for (path, code) in rules() {
         for call in code.split(".read(").skip(1).chain(code.split(".holds(").skip(1)) {
-            let after_arguments = call
-                .split_once(").")
-                .map_or("", |(arguments, rest)| if arguments.contains([';', '{']) { "" } else { rest });
+            let after_arguments =
+                call.split_once(").").map_or(
+                    "",
+                    |(arguments, rest)| if arguments.contains([';', '{']) { "" } else { rest },
+                );
             assert!(!after_arguments.starts_with("is_ok_and"), "{}", path.display());
         }
     }
@@ -201,7 +259,11 @@ fn no_rule_turns_an_unknown_signal_into_false() {
 fn each_name_of_the_judgement_has_one_path() {
     for (path, text) in sources("src") {
         if folder(&path).is_some_and(|folder| WITHOUT_IO[1..].contains(&folder.as_str())) {
-            assert!(!text.contains("pub use ") && !text.contains("pub(crate) use "), "{}", path.display());
+            assert!(
+                !text.contains("pub use ") && !text.contains("pub(crate) use "),
+                "{}",
+                path.display()
+            );
         }
     }
 }
@@ -209,13 +271,21 @@ fn each_name_of_the_judgement_has_one_path() {
 /// Returns `probe` for `src/probe/pool.rs` and `src/probe.rs`, and `None` for `src/main.rs` and `src/lib.rs`.
 fn folder(path: &Path) -> Option<String> {
     let inside = path.strip_prefix(root().join("src")).expect("a source file");
-    let first = inside.components().next()?.as_os_str().to_str()?.trim_end_matches(".rs");
+    let first = inside
+        .components()
+        .next()?
+        .as_os_str()
+        .to_str()?
+        .trim_end_matches(".rs");
     (!["main", "lib"].contains(&first)).then(|| first.to_owned())
 }
 
 /// Returns `probe::pool` for `src/probe/pool.rs`, and `None` for tests, `src/main.rs` and `src/lib.rs`.
 fn module(path: &Path) -> Option<String> {
-    let inside = path.strip_prefix(root().join("src")).expect("a source file").with_extension("");
+    let inside = path
+        .strip_prefix(root().join("src"))
+        .expect("a source file")
+        .with_extension("");
     let name = inside.to_str().expect("a plain name").replace('/', "::");
     (folder(path).is_some() && !name.contains("::tests")).then_some(name)
 }
@@ -223,16 +293,24 @@ fn module(path: &Path) -> Option<String> {
 /// Rewrites `use super::`. An indented one belongs to a module of tests, and means the file itself.
 fn with_absolute_paths(module: &str, text: &str) -> String {
     let (parent, _) = module.rsplit_once("::").unwrap_or_default();
-    assert!(!text.contains("super::super::"), "{module}: write this path with crate::");
+    assert!(
+        !text.contains("super::super::"),
+        "{module}: write this path with crate::"
+    );
     text.replace("\nuse super::", &format!("\nuse crate::{parent}::"))
 }
 
 /// The paths after each `crate::`, without it. A group such as `probe::{Address, pool}` has a path for each member.
 fn imported_paths(text: &str) -> BTreeSet<String> {
-    let code: String = text.lines().filter(|line| !line.trim_start().starts_with("//")).collect();
+    let code: String = text
+        .lines()
+        .filter(|line| !line.trim_start().starts_with("//"))
+        .collect();
     let mut paths = BTreeSet::new();
     for rest in code.split("crate::").skip(1) {
-        let end = rest.find(|char: char| !char.is_alphanumeric() && !"_:".contains(char)).unwrap_or(rest.len());
+        let end = rest
+            .find(|char: char| !char.is_alphanumeric() && !"_:".contains(char))
+            .unwrap_or(rest.len());
         let (path, rest) = rest.split_at(end);
         match rest.strip_prefix('{').and_then(|group| group.split_once('}')) {
             Some((group, _)) => paths.extend(group.split(',').map(|member| {

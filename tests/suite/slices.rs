@@ -12,7 +12,11 @@ fn read(file: &str) -> String {
 }
 
 fn run_script(arguments: &[&str]) -> Output {
-    Command::new("sh").arg(project("tests/run.sh")).args(arguments).output().expect("sh starts")
+    Command::new("sh")
+        .arg(project("tests/run.sh"))
+        .args(arguments)
+        .output()
+        .expect("sh starts")
 }
 
 #[test]
@@ -29,16 +33,26 @@ fn every_change_runs_the_ignored_tests_of_the_library_and_the_suite() {
     };
     assert!(function("run_suite").contains(" --include-ignored"));
     for tier in ["run_default", "run_full"] {
-        assert!(function(tier).contains("\n    run_suite --lib --test suite --\n"), "{tier}");
+        assert!(
+            function(tier).contains("\n    run_suite --lib --test suite --\n"),
+            "{tier}"
+        );
     }
 }
 
 #[test]
 fn every_fuzz_target_is_in_a_slice() {
     let manifest: toml::Table = read("tests/fuzz/Cargo.toml").parse().expect("a manifest");
-    let targets = manifest["bin"].as_array().expect("a list").iter().filter_map(|target| target["name"].as_str());
+    let targets = manifest["bin"]
+        .as_array()
+        .expect("a list")
+        .iter()
+        .filter_map(|target| target["name"].as_str());
     let table = read("tests/slices.txt");
-    let sliced = table.lines().filter(|line| line.contains("tests/fuzz/run.sh")).filter_map(|it| it.rsplit(' ').next());
+    let sliced = table
+        .lines()
+        .filter(|line| line.contains("tests/fuzz/run.sh"))
+        .filter_map(|it| it.rsplit(' ').next());
     assert_eq!(sliced.collect::<BTreeSet<_>>(), targets.collect());
 }
 
@@ -49,7 +63,12 @@ fn script_lists_every_slice_once() {
     let lines = table.lines().filter(|line| !line.starts_with('#'));
     let mut names: Vec<&str> = lines.filter_map(|line| line.split_whitespace().next()).collect();
     names.dedup();
-    assert_eq!(String::from_utf8_lossy(&run_script(&["slices"]).stdout).lines().collect::<Vec<_>>(), names);
+    assert_eq!(
+        String::from_utf8_lossy(&run_script(&["slices"]).stdout)
+            .lines()
+            .collect::<Vec<_>>(),
+        names
+    );
     assert!(read(".github/workflows/release.yml").contains("sh tests/run.sh slices"));
 }
 
@@ -57,5 +76,8 @@ fn script_lists_every_slice_once() {
 fn unknown_slice_is_a_usage_error() {
     let output = run_script(&["release", "migrat"]);
     assert_eq!(output.status.code(), Some(64), "{output:?}");
-    assert!(String::from_utf8_lossy(&output.stderr).starts_with("unknown slice 'migrat'"), "{output:?}");
+    assert!(
+        String::from_utf8_lossy(&output.stderr).starts_with("unknown slice 'migrat'"),
+        "{output:?}"
+    );
 }

@@ -16,7 +16,10 @@ fn main() -> io::Result<()> {
     let mut command = kraft_check::cli::grammar().disable_help_subcommand(true);
     command.build();
     for shell in [Shell::Bash, Shell::Fish, Shell::Zsh] {
-        fs::write(completions.join(shell.file_name(NAME)), kraft_check::cli::completions(shell))?;
+        fs::write(
+            completions.join(shell.file_name(NAME)),
+            kraft_check::cli::completions(shell),
+        )?;
     }
     clap_mangen::generate_to(command, man)
 }

@@ -49,7 +49,10 @@ impl ConfigMessages {
         for observation in self.observations.all() {
             match observation {
                 Observation::ReadAsUtf8(file) => {
-                    all.warn(SettingsWarning::Properties(PropertyWarning::FileNotAscii), read_as_utf8(&file) + ".");
+                    all.warn(
+                        SettingsWarning::Properties(PropertyWarning::FileNotAscii),
+                        read_as_utf8(&file) + ".",
+                    );
                 }
                 Observation::CommonNameUsed(host) => hosts.push(host),
             }
@@ -63,14 +66,28 @@ impl ConfigMessages {
     }
 
     pub(crate) fn warn(&mut self, kind: SettingsWarning, message: String) {
-        self.warnings.push(Warning { id: kind.id(), subject: None, message });
+        self.warnings.push(Warning {
+            id: kind.id(),
+            subject: None,
+            message,
+        });
     }
 }
 
 impl From<PropertyNotes> for ConfigMessages {
     fn from(notes: PropertyNotes) -> Self {
-        let PropertyNotes { warnings, remarks, secret_variables, observations } = notes;
-        let mut config = Self { warnings: Vec::new(), remarks, secret_variables, observations };
+        let PropertyNotes {
+            warnings,
+            remarks,
+            secret_variables,
+            observations,
+        } = notes;
+        let mut config = Self {
+            warnings: Vec::new(),
+            remarks,
+            secret_variables,
+            observations,
+        };
         for (kind, message) in warnings {
             // These messages begin with the name of a file, which keeps its first letter.
             config.warn(SettingsWarning::Properties(kind), message + ".");
@@ -110,11 +127,17 @@ pub(crate) fn read_all(
         Origin::Flag => "-X".to_owned(),
         origin => origin.name(PROPERTY),
     };
-    let overrides = Overrides { name, properties: args.properties.clone(), scope: scope(settings, PROPERTY) };
+    let overrides = Overrides {
+        name,
+        properties: args.properties.clone(),
+        scope: scope(settings, PROPERTY),
+    };
     let mut logins = Logins::new(overrides, settings);
     let (brokers, broker_security) = logins.read("command-config", args.command_config.as_deref())?;
     let controllers = args.controller_command_config.as_deref();
-    let controllers = controllers.map(|file| logins.read("controller-command-config", Some(file))).transpose()?;
+    let controllers = controllers
+        .map(|file| logins.read("controller-command-config", Some(file)))
+        .transpose()?;
     let (controllers, controller_security) = controllers.unzip();
     let mut notes = std::mem::take(&mut logins.notes);
     let zookeeper = zookeeper::security(&brokers, &broker_security, &mut notes)?;
@@ -125,15 +148,27 @@ pub(crate) fn read_all(
         Some(controllers) => (controllers, "controller-command-config"),
         None => (&brokers, "command-config"),
     };
-    let source = if controllers.is_override(CONTROLLERS) { PROPERTY } else { file_flag };
+    let source = if controllers.is_override(CONTROLLERS) {
+        PROPERTY
+    } else {
+        file_flag
+    };
     // Controllers of a weaker source could belong to another cluster.
     let is_replaced = rank(settings, "bootstrap-server") < rank(settings, source);
     // One timeout applies to connecting and to each request.
     let timeouts = ["request.timeout.ms", "socket.connection.setup.timeout.ms"];
-    let request_timeout = timeouts.into_iter().find(|key| brokers.get(key).is_some()).unwrap_or_default();
+    let request_timeout = timeouts
+        .into_iter()
+        .find(|key| brokers.get(key).is_some())
+        .unwrap_or_default();
     let is_default = request_timeout.is_empty() && *settings.origin("request-timeout") == Origin::Default;
-    let (broker_addresses, broker_scope) =
-        addresses(Some(&brokers), "bootstrap.servers", "bootstrap-server", &args.bootstrap_servers, settings)?;
+    let (broker_addresses, broker_scope) = addresses(
+        Some(&brokers),
+        "bootstrap.servers",
+        "bootstrap-server",
+        &args.bootstrap_servers,
+        settings,
+    )?;
     let (controller_addresses, controller_scope) = addresses(
         (!is_replaced).then_some(controllers),
         CONTROLLERS,
@@ -153,7 +188,12 @@ pub(crate) fn read_all(
         },
         brokers: broker_addresses,
         controllers: controller_addresses,
-        request_timeout: timeout(&brokers, request_timeout, ("request-timeout", args.request_timeout), settings)?,
+        request_timeout: timeout(
+            &brokers,
+            request_timeout,
+            ("request-timeout", args.request_timeout),
+            settings,
+        )?,
         first_response_timeout: (settings.is_one_of_several && is_default).then_some(FIRST_RESPONSE_TIMEOUT),
         probe_timeout: timeout(&brokers, "default.api.timeout.ms", probe_timeout, settings)?,
         notices: logins.add_warning(notes.into()),
@@ -192,16 +232,24 @@ fn addresses(
         let listed: Vec<Address> = addresses.iter().flatten().cloned().collect();
         if listed.is_empty() && !addresses.is_empty() {
             let origin = settings.origin(flag);
-            return Err(error_at(origin, format!("{}: '' has no port. Use [ID@]HOST:PORT", origin.name(flag))));
+            return Err(error_at(
+                origin,
+                format!("{}: '' has no port. Use [ID@]HOST:PORT", origin.name(flag)),
+            ));
         }
         let addresses = merge_duplicates(&listed);
         let addresses = addresses.map_err(|reason| error(&settings.origin(flag).name(flag), &reason));
         return addresses.map(|addresses| (addresses, scope(settings, flag)));
     };
     // Kafka ignores a protocol such as `PLAINTEXT://`.
-    let addresses =
-        texts.iter().map(|text| text.rsplit_once("://").map_or(text.as_str(), |(_, address)| address).parse());
-    let addresses = addresses.collect::<Result<Vec<Address>, _>>().map_err(|InvalidValue(reason)| reason);
+    let addresses = texts.iter().map(|text| {
+        text.rsplit_once("://")
+            .map_or(text.as_str(), |(_, address)| address)
+            .parse()
+    });
+    let addresses = addresses
+        .collect::<Result<Vec<Address>, _>>()
+        .map_err(|InvalidValue(reason)| reason);
     addresses
         .and_then(|addresses| merge_duplicates(&addresses))
         .map(|addresses| (addresses, properties.scope(key)))
@@ -215,10 +263,15 @@ fn timeout(
     (flag, timeout): (&str, Duration),
     settings: &Settings,
 ) -> Result<Duration, CliError> {
-    let Some(text) = properties.get(key) else { return Ok(timeout) };
+    let Some(text) = properties.get(key) else {
+        return Ok(timeout);
+    };
     let time = text.parse::<i32>().ok().and_then(|time| u64::try_from(time).ok());
     let time = time.ok_or_else(|| {
-        properties.refuse(key, &format!("'{text}' is not a number of milliseconds from 0 to {}", i32::MAX))
+        properties.refuse(
+            key,
+            &format!("'{text}' is not a number of milliseconds from 0 to {}", i32::MAX),
+        )
     })?;
     // In Kafka's clients, no request can succeed within 0 ms.
     let is_used = time > 0 && beats_flag(properties, key, flag, settings);
@@ -227,7 +280,11 @@ fn timeout(
 
 /// `-X` only wins if its origin ranks higher than that of the flag. A properties file only overrides defaults.
 fn beats_flag(properties: &ClientProperties, key: &str, flag: &str, settings: &Settings) -> bool {
-    let property_rank = if properties.is_override(key) { rank(settings, PROPERTY) } else { 3 };
+    let property_rank = if properties.is_override(key) {
+        rank(settings, PROPERTY)
+    } else {
+        3
+    };
     property_rank < rank(settings, flag)
 }
 

@@ -50,14 +50,25 @@ pub(crate) fn read<'a>(
 
 /// Also returns an unreadable file, so that it causes an error instead of being skipped.
 pub(crate) fn find_config_file() -> Option<PathBuf> {
-    let absolute_dir = |variable: &str| env::var_os(variable).map(PathBuf::from).filter(|folder| folder.is_absolute());
+    let absolute_dir = |variable: &str| {
+        env::var_os(variable)
+            .map(PathBuf::from)
+            .filter(|folder| folder.is_absolute())
+    };
     let home = absolute_dir("XDG_CONFIG_HOME").or_else(|| absolute_dir("HOME").map(|home| home.join(".config")));
     let user_file = home.map(|home| home.join("kraft-check/config.toml"));
-    let candidates = [Some(LOCAL_FILE.into()), user_file, Some("/etc/kraft-check/config.toml".into())];
-    candidates.into_iter().flatten().find(|path| match path.symlink_metadata() {
-        Ok(_) => true,
-        Err(error) => !matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory),
-    })
+    let candidates = [
+        Some(LOCAL_FILE.into()),
+        user_file,
+        Some("/etc/kraft-check/config.toml".into()),
+    ];
+    candidates
+        .into_iter()
+        .flatten()
+        .find(|path| match path.symlink_metadata() {
+            Ok(_) => true,
+            Err(error) => !matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory),
+        })
 }
 
 fn refuse(path: &Path, reason: &str) -> CliError {

@@ -37,10 +37,20 @@ pub(crate) const FOR_ONE_RUN: [&str; 22] = [
 /// If several clusters are selected, only these top-level keys apply to their combined report.
 pub(crate) const FOR_REPORTS: [&str; 2] = [OUTPUT, "findings"];
 
-pub(crate) const FOR_REHEARSE: [&str; 7] = ["files", "hold", "kafka", "brokers", "controllers", "fault", "first-port"];
+pub(crate) const FOR_REHEARSE: [&str; 7] = [
+    "files",
+    "hold",
+    "kafka",
+    "brokers",
+    "controllers",
+    "fault",
+    "first-port",
+];
 
 /// Returns false for flags that the config file can't set.
 pub(crate) fn is_key(flag: &str) -> bool {
     let for_environment = ["config", "cluster", "health", "verbose"];
-    ![&FOR_ONE_RUN[..], &for_environment, &FOR_REHEARSE].concat().contains(&flag)
+    ![&FOR_ONE_RUN[..], &for_environment, &FOR_REHEARSE]
+        .concat()
+        .contains(&flag)
 }

@@ -62,7 +62,10 @@ pub fn load(
     let settings = merge(&cli.file, cluster, cache, &mut flags).and_then(|settings| {
         let (merged, flags) = cli::parse(&mut grammar, &args, &flags)?;
         cli = merged;
-        let typed = flags.iter().map(|flag| &flag.setting).filter(|setting| setting.origin == Origin::Flag);
+        let typed = flags
+            .iter()
+            .map(|flag| &flag.setting)
+            .filter(|setting| setting.origin == Origin::Flag);
         let typed = typed.cloned().collect();
         let (mut selection, all): (Vec<_>, Vec<_>) = flags
             .into_iter()
@@ -75,7 +78,12 @@ pub fn load(
             setting.value = Some(Value::Text(name.to_owned()));
             setting.origin = Origin::Flag;
         }
-        Ok(Settings { selection, all, typed, ..settings })
+        Ok(Settings {
+            selection,
+            all,
+            typed,
+            ..settings
+        })
     });
     if settings.is_err() {
         cli.output.output = parse_output_args_leniently(&flags::with(&args, &flags)).output;
@@ -103,7 +111,13 @@ fn merge(
     for flag in unset(flags) {
         read_variable(flag)?;
     }
-    let text = |key: &str| match flags.iter().find(|flag| flag.setting.key == key)?.setting.value.as_ref()? {
+    let text = |key: &str| match flags
+        .iter()
+        .find(|flag| flag.setting.key == key)?
+        .setting
+        .value
+        .as_ref()?
+    {
         Value::Text(text) => Some(text.clone()),
         _ => None,
     };
@@ -119,9 +133,14 @@ fn merge(
     let (mut settings, mut values) = match (file::read(config.as_deref(), flags, cache)?, selection.text()) {
         (Some(file), _) => file.select(&selection, needs_cluster)?,
         (None, Some(name)) => {
-            let flag =
-                if matches!(selection, Selection::All) { "--all".to_owned() } else { format!("--cluster {name}") };
-            return Err(config_error(format!("{flag}: no config file found. Set one with --config FILE")));
+            let flag = if matches!(selection, Selection::All) {
+                "--all".to_owned()
+            } else {
+                format!("--cluster {name}")
+            };
+            return Err(config_error(format!(
+                "{flag}: no config file found. Set one with --config FILE"
+            )));
         }
         (None, None) => (Settings::default(), Values::new()),
     };
@@ -139,7 +158,10 @@ fn merge(
     });
     let is_from_file = address.is_none_or(|setting| matches!(setting.origin, Origin::File(_)));
     settings.cluster = settings.cluster.filter(|_| needs_cluster && is_from_file);
-    settings.warnings = ignored_variables(flags).chain(short_pauses(flags)).chain(settings.warnings).collect();
+    settings.warnings = ignored_variables(flags)
+        .chain(short_pauses(flags))
+        .chain(settings.warnings)
+        .collect();
     Ok(settings)
 }
 
@@ -151,9 +173,13 @@ fn refuse_for_several(flags: &[Flag], clusters: usize) -> Result<(), CliError> {
     let mut set =
         settings.filter(|setting| FOR_ONE_CLUSTER.contains(&setting.key.as_str()) || is_shared_proof(setting));
     match set.find(|setting| setting.origin != Origin::Default) {
-        Some(Setting { key, origin, .. }) => {
-            Err(error_at(origin, format!("{} describes one cluster. Select it with --cluster NAME", origin.name(key))))
-        }
+        Some(Setting { key, origin, .. }) => Err(error_at(
+            origin,
+            format!(
+                "{} describes one cluster. Select it with --cluster NAME",
+                origin.name(key)
+            ),
+        )),
         None => Ok(()),
     }
 }
@@ -163,21 +189,28 @@ fn refuse_for_several(flags: &[Flag], clusters: usize) -> Result<(), CliError> {
 fn unset(flags: &mut [Flag]) -> impl Iterator<Item = &mut Flag> {
     let has_address = is_set(flags, ADDRESS, "bootstrap.servers");
     let has_controller = is_set(flags, CONTROLLER_ADDRESS, "bootstrap.controllers");
-    flags.iter_mut().filter(move |Flag { setting, is_excluded, .. }| {
-        let is_replaced = match setting.key.as_str() {
-            CONTROLLER_ADDRESS | "metrics" | "expect-controllers" => has_address || has_controller,
-            ADDRESS | "broker-metrics" | "expect-brokers" | "expect-cluster-id" | "zookeeper" | "cluster" => {
-                has_address
-            }
-            _ => false,
-        };
-        setting.origin == Origin::Default && !is_excluded && !is_replaced
-    })
+    flags.iter_mut().filter(
+        move |Flag {
+                  setting, is_excluded, ..
+              }| {
+            let is_replaced = match setting.key.as_str() {
+                CONTROLLER_ADDRESS | "metrics" | "expect-controllers" => has_address || has_controller,
+                ADDRESS | "broker-metrics" | "expect-brokers" | "expect-cluster-id" | "zookeeper" | "cluster" => {
+                    has_address
+                }
+                _ => false,
+            };
+            setting.origin == Origin::Default && !is_excluded && !is_replaced
+        },
+    )
 }
 
 /// Whether the flag is set, also as a client property of `-X`.
 fn is_set(flags: &[Flag], key: &str, property: &str) -> bool {
-    let settings = flags.iter().map(|flag| &flag.setting).filter(|setting| setting.origin != Origin::Default);
+    let settings = flags
+        .iter()
+        .map(|flag| &flag.setting)
+        .filter(|setting| setting.origin != Origin::Default);
     let is_property = |text: &String| text.split_once('=').is_some_and(|(key, _)| key.trim() == property);
     settings.into_iter().any(|setting| match &setting.value {
         Some(Value::List(texts)) if setting.key == PROPERTY => texts.iter().any(is_property),
@@ -187,10 +220,16 @@ fn is_set(flags: &[Flag], key: &str, property: &str) -> bool {
 
 /// Ignores empty variables.
 fn read_variable(Flag { setting, action, .. }: &mut Flag) -> Result<(), CliError> {
-    let keys = [setting.key.as_str()].into_iter().chain((setting.key == KEY.1).then_some(KEY.0));
+    let keys = [setting.key.as_str()]
+        .into_iter()
+        .chain((setting.key == KEY.1).then_some(KEY.0));
     let read = |name: String| Some((env::var_os(&name).filter(|text| !text.is_empty())?, name));
-    let Some((text, name)) = keys.filter_map(variable).find_map(read) else { return Ok(()) };
-    let text = text.into_string().map_err(|_| usage_error(format!("{name}: the value is not valid UTF-8")))?;
+    let Some((text, name)) = keys.filter_map(variable).find_map(read) else {
+        return Ok(());
+    };
+    let text = text
+        .into_string()
+        .map_err(|_| usage_error(format!("{name}: the value is not valid UTF-8")))?;
     setting.value = Some(match (action, text.as_str()) {
         (ArgAction::Append, _) => Value::List(vec![text]),
         (ArgAction::Set, _) => Value::Text(text),
@@ -207,22 +246,36 @@ fn read_variable(Flag { setting, action, .. }: &mut Flag) -> Result<(), CliError
 
 /// Warns of a pause such as `--soak 72`, which was accepted before the config file had this key.
 fn short_pauses(flags: &[Flag]) -> impl Iterator<Item = Warning> {
-    flags.iter().filter(|flag| PAUSES.contains(&flag.setting.key.as_str())).filter_map(|flag| {
-        let Setting { key, value: Some(Value::Text(text)), origin } = &flag.setting else { return None };
-        let message = format!("{}: {text} means {text} seconds. Add a unit, such as {text}h", origin.name(key));
-        is_bare_number(text).then(|| Warning {
-            id: SettingsWarning::PauseWithoutUnit.id(),
-            subject: None,
-            message: sentence(message),
+    flags
+        .iter()
+        .filter(|flag| PAUSES.contains(&flag.setting.key.as_str()))
+        .filter_map(|flag| {
+            let Setting {
+                key,
+                value: Some(Value::Text(text)),
+                origin,
+            } = &flag.setting
+            else {
+                return None;
+            };
+            let message = format!(
+                "{}: {text} means {text} seconds. Add a unit, such as {text}h",
+                origin.name(key)
+            );
+            is_bare_number(text).then(|| Warning {
+                id: SettingsWarning::PauseWithoutUnit.id(),
+                subject: None,
+                message: sentence(message),
+            })
         })
-    })
 }
 
 /// Warns of variables with our prefix that match no flag, or only one of `rehearse`.
 /// Kubernetes creates some from the name of a Service.
 fn ignored_variables(flags: &[Flag]) -> impl Iterator<Item = Warning> {
-    let variables =
-        env::vars_os().filter(|(_, value)| !value.is_empty()).filter_map(|(name, _)| name.into_string().ok());
+    let variables = env::vars_os()
+        .filter(|(_, value)| !value.is_empty())
+        .filter_map(|(name, _)| name.into_string().ok());
     let mut names: Vec<String> = variables.filter(|name| name.starts_with(VARIABLE_PREFIX)).collect();
     names.sort();
     let is_other = |flag: &&str| flags.iter().all(|known| known.setting.key != **flag);
@@ -239,7 +292,11 @@ fn ignored_variables(flags: &[Flag]) -> impl Iterator<Item = Warning> {
             .then(|| format!("ignored variables of kraft-check rehearse: {}", of_rehearse.join(", "))),
     ];
     let id = SettingsWarning::VariableIgnored.id();
-    messages.into_iter().flatten().map(move |message| Warning { id, subject: None, message: sentence(message) })
+    messages.into_iter().flatten().map(move |message| Warning {
+        id,
+        subject: None,
+        message: sentence(message),
+    })
 }
 
 /// Returns `None` for flags that only the command line sets.

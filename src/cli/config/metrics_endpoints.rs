@@ -20,8 +20,10 @@ pub type MetricsUrls = Vec<(Option<NodeId>, String)>;
 
 /// Parses a template or `ID=URL[,ID=URL]`. A comma only ends a URL if another `ID=` follows.
 pub(crate) fn metrics_urls(text: &str) -> Result<MetricsUrls, InvalidValue> {
-    let by_id =
-        |text: &str| text.split_once('=').and_then(|(id, scrape)| Some((Some(node_id(id)?), scrape.to_owned())));
+    let by_id = |text: &str| {
+        text.split_once('=')
+            .and_then(|(id, scrape)| Some((Some(node_id(id)?), scrape.to_owned())))
+    };
     if by_id(text).is_none() {
         check_template(text)?;
         return Ok(vec![(None, text.to_owned())]);
@@ -33,13 +35,18 @@ pub(crate) fn metrics_urls(text: &str) -> Result<MetricsUrls, InvalidValue> {
             (scrape, _) => scrapes.extend(scrape),
         }
     }
-    scrapes.into_iter().map(|(id, scrape)| Ok((id, url(&scrape)?))).collect()
+    scrapes
+        .into_iter()
+        .map(|(id, scrape)| Ok((id, url(&scrape)?)))
+        .collect()
 }
 
 /// Rejects a template that has the same URL for every broker.
 pub(crate) fn broker_template(text: &str) -> Result<UrlTemplate, InvalidValue> {
     if let Some((id, _)) = text.split_once('=').filter(|(id, _)| node_id(id).is_some()) {
-        return Err(InvalidValue(format!("'{id}=' is for one broker. Use --metrics {id}=URL")));
+        return Err(InvalidValue(format!(
+            "'{id}=' is for one broker. Use --metrics {id}=URL"
+        )));
     }
     check_template(text)?;
     let scrape = example(text, 1);
@@ -61,7 +68,13 @@ fn check_template(text: &str) -> Result<(), InvalidValue> {
 }
 
 fn example(template: &str, id: NodeId) -> String {
-    UrlTemplate(template.to_owned()).of(Some(id), &Endpoint { host: "node.example".to_owned(), port: 9092 })
+    UrlTemplate(template.to_owned()).of(
+        Some(id),
+        &Endpoint {
+            host: "node.example".to_owned(),
+            port: 9092,
+        },
+    )
 }
 
 /// Returns the endpoints of known nodes, and the template for controllers that are discovered later.
@@ -78,7 +91,9 @@ pub(crate) fn scrapes(
     for (id, scrape) in urls.iter().flatten() {
         match id {
             None if template.is_some() => {
-                return Err(invalid("only one URL can be without an id. Use ID=URL for single nodes"));
+                return Err(invalid(
+                    "only one URL can be without an id. Use ID=URL for single nodes",
+                ));
             }
             None => template = Some(UrlTemplate(scrape.clone())),
             Some(id) => {
@@ -92,17 +107,23 @@ pub(crate) fn scrapes(
         for Address { id, endpoint } in controllers {
             let scrape = template.of(*id, endpoint);
             if id.is_none() && scrape.contains("{id}") {
-                return Err(invalid(&format!("{{id}} requires the id of {endpoint}. Use -C ID@{endpoint}")));
+                return Err(invalid(&format!(
+                    "{{id}} requires the id of {endpoint}. Use -C ID@{endpoint}"
+                )));
             }
             let owner = id.map_or_else(|| MetricsOwner::Endpoint(endpoint.clone()), MetricsOwner::Id);
-            scrapes.entry(owner).or_insert(url(&scrape).map_err(|InvalidValue(reason)| invalid(&reason))?);
+            scrapes
+                .entry(owner)
+                .or_insert(url(&scrape).map_err(|InvalidValue(reason)| invalid(&reason))?);
         }
     }
     let mut owners: BTreeMap<&String, &MetricsOwner> = BTreeMap::new();
     for (owner, scrape) in &scrapes {
         if let Some(other) = owners.insert(scrape, owner) {
             let (other, owner, scrape) = (words(other), words(owner), redact_url(scrape));
-            return Err(config_error(format!("{name}: {other} and {owner} have the same URL, {scrape}")));
+            return Err(config_error(format!(
+                "{name}: {other} and {owner} have the same URL, {scrape}"
+            )));
         }
     }
     Ok((scrapes, template))
@@ -112,7 +133,10 @@ pub(crate) fn scrapes(
 /// A host that only another node reported isn't included.
 pub(crate) fn hosts(plan: &Plan) -> Vec<String> {
     let host_pattern = |template: &UrlTemplate| {
-        let placeholder = Endpoint { host: ANY_HOST.to_owned(), port: 1 };
+        let placeholder = Endpoint {
+            host: ANY_HOST.to_owned(),
+            port: 1,
+        };
         // Other nodes report the value of {host}, so the template must end with a fixed domain.
         let pattern = host(&template.of(Some(ANY_ID), &placeholder))?.replace(&ANY_ID.to_string(), "*");
         match pattern.split_once(ANY_HOST) {
@@ -120,28 +144,58 @@ pub(crate) fn hosts(plan: &Plan) -> Vec<String> {
             Some((start, end)) => end.starts_with('.').then(|| format!("{start}*{end}")),
         }
     };
-    let nodes = plan.brokers.iter().chain(&plan.controllers).map(|address| address.endpoint.host.clone());
-    let templates = plan.broker_metrics_url.iter().chain(&plan.controller_metrics_url).filter_map(host_pattern);
-    nodes.chain(plan.scrapes.values().filter_map(|url| host(url))).chain(templates).collect()
+    let nodes = plan
+        .brokers
+        .iter()
+        .chain(&plan.controllers)
+        .map(|address| address.endpoint.host.clone());
+    let templates = plan
+        .broker_metrics_url
+        .iter()
+        .chain(&plan.controller_metrics_url)
+        .filter_map(host_pattern);
+    nodes
+        .chain(plan.scrapes.values().filter_map(|url| host(url)))
+        .chain(templates)
+        .collect()
 }
 
 /// Whether any known metrics endpoint on a remote host uses http.
 pub(crate) fn are_unencrypted(plan: &Plan) -> bool {
     let templates = plan.broker_metrics_url.iter().chain(&plan.controller_metrics_url);
-    let broker_urls =
-        templates.flat_map(|scrape| plan.brokers.iter().map(|broker| scrape.of(Some(ANY_ID), &broker.endpoint)));
+    let broker_urls = templates.flat_map(|scrape| {
+        plan.brokers
+            .iter()
+            .map(|broker| scrape.of(Some(ANY_ID), &broker.endpoint))
+    });
     let is_unencrypted = |url: &str| url.starts_with("http://") && host(url).is_some_and(|host| !is_local(&host));
-    plan.scrapes.values().cloned().chain(broker_urls).any(|url| is_unencrypted(&url))
+    plan.scrapes
+        .values()
+        .cloned()
+        .chain(broker_urls)
+        .any(|url| is_unencrypted(&url))
 }
 
 pub(crate) fn are_all_encrypted(plan: &Plan) -> bool {
-    let templates = plan.broker_metrics_url.iter().chain(&plan.controller_metrics_url).map(|UrlTemplate(text)| text);
-    templates.chain(plan.scrapes.values()).all(|url| url.starts_with("https://"))
+    let templates = plan
+        .broker_metrics_url
+        .iter()
+        .chain(&plan.controller_metrics_url)
+        .map(|UrlTemplate(text)| text);
+    templates
+        .chain(plan.scrapes.values())
+        .all(|url| url.starts_with("https://"))
 }
 
 /// Returns an IPv6 address without brackets.
 fn host(url: &str) -> Option<String> {
-    Some(reqwest::Url::parse(url).ok()?.host_str()?.trim_matches(['[', ']']).to_owned())
+    Some(
+        reqwest::Url::parse(url)
+            .ok()?
+            .host_str()?
+            .trim_matches(['[', ']'])
+            .to_owned(),
+    )
 }
 
 fn words(owner: &MetricsOwner) -> String {
@@ -160,7 +214,11 @@ fn url(text: &str) -> Result<String, InvalidValue> {
     let url = match reqwest::Url::parse(text) {
         Ok(url) => url,
         Err(_) if !text.contains("://") => return error(NO_SCHEME.to_owned()),
-        Err(reason) => return error(format!("invalid URL ({reason}). Use http://HOST:PORT/metrics or ID=URL")),
+        Err(reason) => {
+            return error(format!(
+                "invalid URL ({reason}). Use http://HOST:PORT/metrics or ID=URL"
+            ));
+        }
     };
     if !url.username().is_empty() || url.password().is_some() {
         return error("a URL can't contain a user or password. Use --metrics-config".to_owned());

@@ -16,7 +16,11 @@ const NEEDS_START: &str = "next needs --snapshot FILE for the first node, and th
 const NO_ADDRESS: &str = "only the gates that add, replace or remove a node take its address. Use the id alone";
 
 pub(super) fn without_node() -> CliError {
-    Usage::misplaced("without-interruption", "needs a gate with a node, such as gate restart 2").into()
+    Usage::misplaced(
+        "without-interruption",
+        "needs a gate with a node, such as gate restart 2",
+    )
+    .into()
 }
 
 fn without_rollback() -> CliError {
@@ -31,7 +35,11 @@ struct Words {
 
 impl Words {
     fn of(step: &StepArgs) -> Self {
-        let mut words = Self { nodes: step.only.clone(), address: None, releases: Vec::from_iter(step.to) };
+        let mut words = Self {
+            nodes: step.only.clone(),
+            address: None,
+            releases: Vec::from_iter(step.to),
+        };
         for argument in step.arguments.iter().cloned() {
             match argument {
                 GateArgument::Node(node) => words.nodes.push(node),
@@ -52,7 +60,14 @@ impl Words {
 
 /// Also returns the nodes that restart.
 pub(super) fn of_gate(gate: &Gate, step: &StepArgs) -> Result<(Arguments, Vec<Selector>), CliError> {
-    let (name, Words { nodes, address, releases }) = (gate.name(), Words::of(step));
+    let (
+        name,
+        Words {
+            nodes,
+            address,
+            releases,
+        },
+    ) = (gate.name(), Words::of(step));
     if step.controllers_stopped && gate.id != rollback::gate::GATE.id {
         return Err(without_rollback());
     }
@@ -72,9 +87,16 @@ pub(super) fn of_gate(gate: &Gate, step: &StepArgs) -> Result<(Arguments, Vec<Se
         _ => return Err(usage_error(NO_RELEASE.to_owned())),
     };
     if !gate.parameter.is_member() {
-        return address.map_or(Ok((Arguments { to, ..Arguments::default() }, nodes)), |_| {
-            Err(usage_error(NO_ADDRESS.to_owned()))
-        });
+        return address.map_or(
+            Ok((
+                Arguments {
+                    to,
+                    ..Arguments::default()
+                },
+                nodes,
+            )),
+            |_| Err(usage_error(NO_ADDRESS.to_owned())),
+        );
     }
     let [Selector::Id(id) | Selector::Node(Subject::Broker(id) | Subject::Controller(id))] = *nodes.as_slice() else {
         let example = if gate.parameter == Parameter::Broker {
@@ -82,14 +104,28 @@ pub(super) fn of_gate(gate: &Gate, step: &StepArgs) -> Result<(Arguments, Vec<Se
         } else {
             "controller, such as 3004 or 3004@HOST:PORT"
         };
-        return Err(Usage::NeedsMember { gate: name.to_owned(), example: example.to_owned() }.into());
+        return Err(Usage::NeedsMember {
+            gate: name.to_owned(),
+            example: example.to_owned(),
+        }
+        .into());
     };
-    Ok((Arguments { member: Some(Member { id, endpoint: address }), ..Arguments::default() }, Vec::new()))
+    Ok((
+        Arguments {
+            member: Some(Member { id, endpoint: address }),
+            ..Arguments::default()
+        },
+        Vec::new(),
+    ))
 }
 
 /// The nodes for a stage or for health.
 pub(super) fn without_gate(step: &StepArgs) -> Result<Vec<Selector>, CliError> {
-    let Words { nodes, address, releases } = Words::of(step);
+    let Words {
+        nodes,
+        address,
+        releases,
+    } = Words::of(step);
     super::rolling::refuse_flags(step)?;
     if !releases.is_empty() {
         Err(usage_error(NO_RELEASE.to_owned()))

@@ -41,9 +41,15 @@ impl RollingRestart {
             None => return refuse_flags(step).map(|()| None),
         };
         if step.arguments.len() + step.only.len() > 1 {
-            return Err(Usage::misplaced("restarted-since", "takes one node or none. For rounds, use --at-once").into());
+            return Err(
+                Usage::misplaced("restarted-since", "takes one node or none. For rounds, use --at-once").into(),
+            );
         }
-        Ok(Some(Self { start, skipped: step.skip.clone().unwrap_or_default(), leaders_back: step.leaders_back }))
+        Ok(Some(Self {
+            start,
+            skipped: step.skip.clone().unwrap_or_default(),
+            leaders_back: step.leaders_back,
+        }))
     }
 
     /// Returns the snapshot with the processes that must end.
@@ -51,9 +57,11 @@ impl RollingRestart {
         let start = self.start.as_deref().unwrap_or(current);
         // Every node would seem to have restarted.
         if let Some(id) = other_cluster(start, current) {
-            return Err(
-                Usage::invalid("restarted-since", format!("this is a snapshot of another cluster, {id}")).into()
-            );
+            return Err(Usage::invalid(
+                "restarted-since",
+                format!("this is a snapshot of another cluster, {id}"),
+            )
+            .into());
         }
         let mut snapshot = current.clone();
         snapshot.expected.former_processes = running_processes(start);
@@ -64,6 +72,12 @@ impl RollingRestart {
 }
 
 pub(super) fn refuse_flags(step: &StepArgs) -> Result<(), CliError> {
-    let flag = step.skip.as_ref().map(|_| "skip").or(step.leaders_back.then_some("leaders-back"));
-    flag.map_or(Ok(()), |flag| Err(Usage::misplaced(flag, "needs gate restart with --restarted-since").into()))
+    let flag = step
+        .skip
+        .as_ref()
+        .map(|_| "skip")
+        .or(step.leaders_back.then_some("leaders-back"));
+    flag.map_or(Ok(()), |flag| {
+        Err(Usage::misplaced(flag, "needs gate restart with --restarted-since").into())
+    })
 }

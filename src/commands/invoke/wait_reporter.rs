@@ -40,12 +40,17 @@ enum OnStderr {
 impl<'a> WaitReporter<'a> {
     pub(crate) fn new(live_output: &'a mut dyn LiveOutput, output: &OutputArgs, command: Vec<String>) -> Self {
         let takes_events = |to_file: bool| {
-            output.output.iter().any(|output| output.format.has_events() && output.file.is_some() == to_file)
+            output
+                .output
+                .iter()
+                .any(|output| output.format.has_events() && output.file.is_some() == to_file)
         };
         let on_stderr = match live_output.line_width() {
             _ if output.quiet => OnStderr::Nothing,
             Some(_) => OnStderr::Terminal { drawn: None },
-            None => OnStderr::Lines { last_line_at: Duration::ZERO },
+            None => OnStderr::Lines {
+                last_line_at: Duration::ZERO,
+            },
         };
         Self {
             live_output,
@@ -66,9 +71,13 @@ impl<'a> WaitReporter<'a> {
         let is_overdue = match (&self.on_stderr, &event.kind) {
             (OnStderr::Nothing, _) => return None,
             // Standard error would be silent for too long before the next probe.
-            (OnStderr::Lines { last_line_at }, EventKind::Sample { next: Next::Probe(pause), .. }) => {
-                event.elapsed + *pause > *last_line_at + SILENCE_MAX
-            }
+            (
+                OnStderr::Lines { last_line_at },
+                EventKind::Sample {
+                    next: Next::Probe(pause),
+                    ..
+                },
+            ) => event.elapsed + *pause > *last_line_at + SILENCE_MAX,
             _ => false,
         };
         if is_repeated {
@@ -127,7 +136,10 @@ impl Listener for WaitReporter<'_> {
 }
 
 fn is_complete(event: &Event) -> bool {
-    let is_complete = event.last_probe.as_ref().is_some_and(|probe| probe.verdict == Verdict::Complete);
+    let is_complete = event
+        .last_probe
+        .as_ref()
+        .is_some_and(|probe| probe.verdict == Verdict::Complete);
     matches!(event.kind, EventKind::Sample { .. }) && is_complete
 }
 
@@ -136,7 +148,10 @@ fn is_new(event: &Event) -> bool {
     let is_first = event.last_probe.as_ref().is_some_and(|summary| summary.probes == 1);
     match &event.kind {
         EventKind::Started(_) | EventKind::Slow => true,
-        EventKind::Sample { changed, next: Next::Probe(_) } => *changed || is_first,
+        EventKind::Sample {
+            changed,
+            next: Next::Probe(_),
+        } => *changed || is_first,
         EventKind::Hook(_, result) => *result != HookResult::Code(0),
         EventKind::Sample { next: Next::End(_), .. }
         | EventKind::Progress(_)

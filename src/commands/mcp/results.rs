@@ -25,7 +25,12 @@ pub(super) fn tool_result(mut document: Map<String, Value>, call: &Call, tools: 
         }
         document.insert("shortened".to_owned(), false.into());
     }
-    for action in document.get_mut("next_actions").and_then(Value::as_array_mut).into_iter().flatten() {
+    for action in document
+        .get_mut("next_actions")
+        .and_then(Value::as_array_mut)
+        .into_iter()
+        .flatten()
+    {
         let Value::Object(action) = action else { continue };
         let question = action.remove("only_if_question").filter(Value::is_object);
         action.extend(question.map(|question| (PRECONDITION.to_owned(), check_arguments(&question, tools))));
@@ -33,19 +38,26 @@ pub(super) fn tool_result(mut document: Map<String, Value>, call: &Call, tools: 
             without_repetitions(action);
         }
     }
-    let document =
-        if call.may_be_shortened { shortened(with_brief_steps(with_brief_clusters(document))) } else { document };
+    let document = if call.may_be_shortened {
+        shortened(with_brief_steps(with_brief_clusters(document)))
+    } else {
+        document
+    };
     let text = answer_first(&Value::Object(document.clone()));
     json!({ "content": [{ "type": "text", "text": text }], "structuredContent": document })
 }
 
 /// JSON in which every object begins with its verdict and its summary, because a model reads it in order.
 pub(super) fn answer_first(value: &Value) -> String {
-    let Value::Object(fields) = value else { return value.to_string() };
+    let Value::Object(fields) = value else {
+        return value.to_string();
+    };
     let first = ["verdict", "summary"];
     let others = fields.iter().filter(|(key, _)| !first.contains(&key.as_str()));
     let ordered = first.iter().filter_map(|key| fields.get_key_value(*key)).chain(others);
-    let members: Vec<String> = ordered.map(|(key, value)| format!("{}:{}", json!(key), answer_first(value))).collect();
+    let members: Vec<String> = ordered
+        .map(|(key, value)| format!("{}:{}", json!(key), answer_first(value)))
+        .collect();
     format!("{{{}}}", members.join(","))
 }
 
@@ -70,10 +82,20 @@ fn error_message(error: &Value) -> Option<String> {
 
 /// The fields of a question have the names of the parameters. The server adds its own `--config` to every call.
 fn check_arguments(question: &Value, tools: &Tools) -> Value {
-    let connection = question.get("connection").and_then(Value::as_array).into_iter().flatten();
+    let connection = question
+        .get("connection")
+        .and_then(Value::as_array)
+        .into_iter()
+        .flatten();
     let flags = connection.filter_map(|flag| Some((parameter_name(flag.get("key")?.as_str()?), flag.get("value")?)));
-    let fields = question.as_object().into_iter().flatten().map(|(name, value)| (name.clone(), value));
-    let arguments = fields.chain(flags).filter(|(name, value)| tools.parameter(name).is_some() && !is_unset(value));
+    let fields = question
+        .as_object()
+        .into_iter()
+        .flatten()
+        .map(|(name, value)| (name.clone(), value));
+    let arguments = fields
+        .chain(flags)
+        .filter(|(name, value)| tools.parameter(name).is_some() && !is_unset(value));
     arguments.map(|(name, value)| (name, value.clone())).collect()
 }
 
@@ -95,8 +117,13 @@ fn without_repetitions(action: &mut Map<String, Value>) {
 
 /// Of several clusters, each keeps only its answer.
 fn with_brief_clusters(mut document: Map<String, Value>) -> Map<String, Value> {
-    let Some(Value::Array(clusters)) = document.get_mut("clusters") else { return document };
-    for answer in clusters.iter_mut().filter_map(|cluster| cluster.get_mut("document")?.as_object_mut()) {
+    let Some(Value::Array(clusters)) = document.get_mut("clusters") else {
+        return document;
+    };
+    for answer in clusters
+        .iter_mut()
+        .filter_map(|cluster| cluster.get_mut("document")?.as_object_mut())
+    {
         answer.retain(|key, _| ["verdict", "summary", "error"].contains(&key.as_str()));
     }
     document.insert("shortened".to_owned(), true.into());
@@ -142,7 +169,16 @@ fn shortened(mut document: Map<String, Value>) -> Map<String, Value> {
 fn truncate(key: &str, value: &mut Value, length: usize) {
     match value {
         // A part of a configuration, of a command or of a plan could do harm.
-        _ if ["config", "commands", "cautions", "only_if", PRECONDITION, "plan", "next"].contains(&key) => {}
+        _ if [
+            "config",
+            "commands",
+            "cautions",
+            "only_if",
+            PRECONDITION,
+            "plan",
+            "next",
+        ]
+        .contains(&key) => {}
         Value::Array(items) => {
             if !["next_actions", "assumptions"].contains(&key) {
                 items.truncate(length);

@@ -22,12 +22,17 @@ impl Snapshots {
             let folder = env::temp_dir().join(format!("kraft-check-mcp-{}-{:x}", process::id(), fastrand::u64(..)));
             DirBuilder::new().mode(0o700).create(&folder).map(|()| folder)
         });
-        folder.as_ref().map(|folder| folder.join(name)).map_err(|error| format!("can't save it: {error}"))
+        folder
+            .as_ref()
+            .map(|folder| folder.join(name))
+            .map_err(|error| format!("can't save it: {error}"))
     }
 
     /// A saved snapshot, or else a file below the working directory.
     pub(super) fn source(&self, name: &str) -> Result<PathBuf, String> {
-        let is_below = Path::new(name).components().all(|part| matches!(part, Component::Normal(_)));
+        let is_below = Path::new(name)
+            .components()
+            .all(|part| matches!(part, Component::Normal(_)));
         let saved = self.folder.get().into_iter().flatten().map(|folder| folder.join(name));
         let found = saved.chain([name.into()]).find(|file| is_below && file.is_file());
         found.ok_or_else(|| format!("there is no snapshot '{name}'. Save it first with the parameter snapshot"))

@@ -36,9 +36,15 @@ impl Tools {
                 *values = checks().collect();
             }
             let Value::Object(tool) = tool else { continue };
-            tool.insert("annotations".to_owned(), json!({ "readOnlyHint": true, "openWorldHint": false }));
+            tool.insert(
+                "annotations".to_owned(),
+                json!({ "readOnlyHint": true, "openWorldHint": false }),
+            );
             if tool.get("name").is_some_and(|name| name != EXPLAIN) {
-                tool.insert("outputSchema".to_owned(), serde_json::from_str(REPORT).unwrap_or_default());
+                tool.insert(
+                    "outputSchema".to_owned(),
+                    serde_json::from_str(REPORT).unwrap_or_default(),
+                );
             }
         }
         Self { definitions, selection }
@@ -50,7 +56,9 @@ impl Tools {
 
     /// The schema of this parameter of any tool.
     pub(super) fn parameter(&self, name: &str) -> Option<&Value> {
-        self.definitions.iter().find_map(|tool| tool.pointer("/inputSchema/properties")?.get(name))
+        self.definitions
+            .iter()
+            .find_map(|tool| tool.pointer("/inputSchema/properties")?.get(name))
     }
 
     /// `None` for an unknown tool. The error is for the client.
@@ -60,28 +68,37 @@ impl Tools {
         mut arguments: Map<String, Value>,
         snapshots: &Snapshots,
     ) -> Option<Result<Call, String>> {
-        self.definitions.iter().find(|definition| definition.get("name").is_some_and(|name| name == tool))?;
+        self.definitions
+            .iter()
+            .find(|definition| definition.get("name").is_some_and(|name| name == tool))?;
         arguments.retain(|_, value| !value.is_null());
         for name in ["node", "only"] {
             if let Some(id @ Value::Number(_)) = arguments.get_mut(name) {
                 *id = id.to_string().into();
             }
         }
-        let checked = arguments.iter().try_for_each(|(name, value)| self.check_type(name, value));
+        let checked = arguments
+            .iter()
+            .try_for_each(|(name, value)| self.check_type(name, value));
         Some(checked.and_then(|()| self.command_line(tool, arguments, snapshots)))
     }
 
     fn check_type(&self, name: &str, value: &Value) -> Result<(), String> {
-        let schema = self.parameter(name).ok_or_else(|| format!("unknown parameter '{name}'"))?;
+        let schema = self
+            .parameter(name)
+            .ok_or_else(|| format!("unknown parameter '{name}'"))?;
         let (is_valid, expected) = match schema.get("type").and_then(Value::as_str) {
             Some("boolean") => (value.is_boolean(), "true or false"),
             Some("integer") => (value.is_u64(), "a whole number"),
-            Some("array") => {
-                (value.as_array().is_some_and(|items| items.iter().all(Value::is_string)), "a list of strings")
-            }
+            Some("array") => (
+                value.as_array().is_some_and(|items| items.iter().all(Value::is_string)),
+                "a list of strings",
+            ),
             _ => (value.is_string(), "a string"),
         };
-        is_valid.then_some(()).ok_or_else(|| format!("{name} must be {expected}"))
+        is_valid
+            .then_some(())
+            .ok_or_else(|| format!("{name} must be {expected}"))
     }
 
     fn command_line(
@@ -99,17 +116,28 @@ impl Tools {
             (node, _) => ("node", node),
         };
         let (details, complete_lists) = (take("details") == true, take("complete_lists") == true);
-        let wait_seconds = take("wait_seconds").as_u64().filter(|_| check.is_some()).unwrap_or_default();
+        let wait_seconds = take("wait_seconds")
+            .as_u64()
+            .filter(|_| check.is_some())
+            .unwrap_or_default();
         let (command, name) = match tool {
             "kraft_status" => ("status", None),
             EXPLAIN => ("explain", Some(id.as_deref().ok_or("id is missing")?)),
             _ => command_of(check.as_deref().unwrap_or_default())?,
         };
-        let mut args =
-            vec![command.to_owned(), format!("--output={}", if wait_seconds > 0 { "jsonl" } else { "json" })];
+        let mut args = vec![
+            command.to_owned(),
+            format!("--output={}", if wait_seconds > 0 { "jsonl" } else { "json" }),
+        ];
         let is_replaced =
             |flag: &&[String]| arguments.contains_key("cluster") && flag.first().is_some_and(|it| it == "--cluster");
-        args.extend(self.selection.chunks(2).filter(|flag| !is_replaced(flag)).flatten().cloned());
+        args.extend(
+            self.selection
+                .chunks(2)
+                .filter(|flag| !is_replaced(flag))
+                .flatten()
+                .cloned(),
+        );
         if wait_seconds > 0 {
             // The tools only read, so they run no hooks. The two probes of a wait take more than a second.
             let timeout = format!("--timeout={}s", wait_seconds.clamp(2, WAIT_MAX));
@@ -122,19 +150,35 @@ impl Tools {
         if only.is_some() && !["gate", "stage", HEALTH].contains(&command) {
             return Err(format!("{spelling} doesn't apply to this check"));
         }
-        args.extend(["--"].into_iter().chain(name).chain(only.as_deref()).map(ToOwned::to_owned));
-        Ok(Call { args, wait_seconds, may_be_shortened: !details && !complete_lists && tool != EXPLAIN })
+        args.extend(
+            ["--"]
+                .into_iter()
+                .chain(name)
+                .chain(only.as_deref())
+                .map(ToOwned::to_owned),
+        );
+        Ok(Call {
+            args,
+            wait_seconds,
+            may_be_shortened: !details && !complete_lists && tool != EXPLAIN,
+        })
     }
 }
 
 fn checks() -> impl Iterator<Item = &'static str> {
-    every_stage().map(|stage| stage.id).chain(GATES.iter().map(|gate| gate.id)).chain(COMMANDS)
+    every_stage()
+        .map(|stage| stage.id)
+        .chain(GATES.iter().map(|gate| gate.id))
+        .chain(COMMANDS)
 }
 
 /// The command for a value of `check`, and the name of its stage or gate.
 fn command_of(check: &str) -> Result<(&str, Option<&str>), String> {
     if !checks().any(|known| known == check) {
-        return Err(format!("check: unknown value '{check}'. Use one of {}", checks().collect::<Vec<_>>().join(", ")));
+        return Err(format!(
+            "check: unknown value '{check}'. Use one of {}",
+            checks().collect::<Vec<_>>().join(", ")
+        ));
     }
     Ok(match check.strip_prefix("gate:") {
         Some(gate) => ("gate", Some(gate)),
@@ -148,7 +192,11 @@ fn flags(name: &str, value: &Value, snapshots: &Snapshots) -> Result<Vec<String>
     let text = match (name, value) {
         (_, Value::Bool(is_set)) => return Ok(Vec::from_iter(is_set.then_some(flag))),
         (_, Value::Array(items)) => {
-            return Ok(items.iter().filter_map(Value::as_str).map(|it| format!("{flag}={it}")).collect());
+            return Ok(items
+                .iter()
+                .filter_map(Value::as_str)
+                .map(|it| format!("{flag}={it}"))
+                .collect());
         }
         ("snapshot", Value::String(name)) => snapshots.destination(name)?.display().to_string(),
         ("since" | "restarted_since" | "from", Value::String(name)) => snapshots.source(name)?.display().to_string(),

@@ -35,7 +35,10 @@ impl Restarts {
     pub(super) fn open() -> io::Result<Self> {
         let folder = std::env::temp_dir().join(format!("kraft-check-{:x}", fastrand::u64(..)));
         DirBuilder::new().mode(0o700).create(&folder)?;
-        Ok(Self { listener: UnixListener::bind(folder.join("socket"))?, folder })
+        Ok(Self {
+            listener: UnixListener::bind(folder.join("socket"))?,
+            folder,
+        })
     }
 
     pub(super) fn config_line(&self) -> String {
@@ -56,7 +59,11 @@ impl Drop for Restarts {
 
 pub(super) async fn serve(mut stream: UnixStream, rehearsal: &mut Rehearsal) -> io::Result<()> {
     let mut request = String::new();
-    timeout(PATIENCE, BufReader::new((&mut stream).take(100)).read_line(&mut request)).await??;
+    timeout(
+        PATIENCE,
+        BufReader::new((&mut stream).take(100)).read_line(&mut request),
+    )
+    .await??;
     let (id, mode) = serde_json::from_str(&request)?;
     let mut result = Ok(());
     rehearsal.act(|cluster| result = restart(cluster, id, mode)).await?;
@@ -91,22 +98,36 @@ pub(super) fn request(node: &Selector, file: Option<&Path>) -> Result<(), CliErr
     };
     let id = id.ok_or_else(|| Usage::invalid("restart", "name one node, such as 2"))?;
     let unusable = |path: &Path, reason| CliError::new(&exit::CONFIG, format!("{}: {reason}", path.display()));
-    let mode = file.map(|path| mode_in(path, id).map_err(|reason| unusable(path, reason))).transpose()?;
+    let mode = file
+        .map(|path| mode_in(path, id).map_err(|reason| unusable(path, reason)))
+        .transpose()?;
     let response = exchange(&serde_json::json!([id, mode]).to_string()).map_err(|_| {
-        Usage::invalid("restart", "no simulated cluster is held in this directory. Start one with rehearse --hold")
+        Usage::invalid(
+            "restart",
+            "no simulated cluster is held in this directory. Start one with rehearse --hold",
+        )
     })?;
-    if response.is_empty() { Ok(()) } else { Err(Usage::invalid("restart", response).into()) }
+    if response.is_empty() {
+        Ok(())
+    } else {
+        Err(Usage::invalid("restart", response).into())
+    }
 }
 
 fn mode_in(file: &Path, id: NodeId) -> Result<FileMode, String> {
     let settings = ServerProperties::read(file)?.settings(|_| false);
     let other = settings.id().filter(|other| *other != id);
-    other.map_or(Ok(settings.mode()), |other| Err(format!("this is the file of node {other}")))
+    other.map_or(Ok(settings.mode()), |other| {
+        Err(format!("this is the file of node {other}"))
+    })
 }
 
 fn exchange(request: &str) -> io::Result<String> {
     let config = fs::read_to_string(std::env::var_os("KRAFT_CHECK_CONFIG").unwrap_or_else(|| CONFIG_FILE.into()))?;
-    let socket = config.lines().find_map(|line| line.strip_prefix(SOCKET_LINE)).ok_or(io::ErrorKind::NotFound)?;
+    let socket = config
+        .lines()
+        .find_map(|line| line.strip_prefix(SOCKET_LINE))
+        .ok_or(io::ErrorKind::NotFound)?;
     let (mut stream, mut response) = (std::os::unix::net::UnixStream::connect(socket)?, String::new());
     stream.set_read_timeout(Some(PATIENCE))?;
     writeln!(stream, "{request}")?;
@@ -119,6 +140,9 @@ pub(super) fn write_files(folder: &Path, cluster: &Cluster) -> io::Result<()> {
     fs::create_dir(folder).map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", folder.display())))?;
     let mut ids = cluster.brokers.keys().chain(cluster.quorum.controllers.keys());
     ids.try_for_each(|id| {
-        fs::write(folder.join(format!("{id}.properties")), settings::file(cluster, *id).unwrap_or_default())
+        fs::write(
+            folder.join(format!("{id}.properties")),
+            settings::file(cluster, *id).unwrap_or_default(),
+        )
     })
 }

@@ -13,10 +13,12 @@ use crate::report::FindingStatus;
 use crate::report::action::{Action, Instruction};
 use crate::report::text::time;
 
-pub(crate) const ACCEPT_RISK: Remedy =
-    Remedy::new("accept-risk", "If you can't repair that, a person can decide to continue with {question}.")
-        .when(When::Approved)
-        .refers_to(|_| Question::gate("rollback"));
+pub(crate) const ACCEPT_RISK: Remedy = Remedy::new(
+    "accept-risk",
+    "If you can't repair that, a person can decide to continue with {question}.",
+)
+.when(When::Approved)
+.refers_to(|_| Question::gate("rollback"));
 
 const ACCEPT_WITH_FILE: &str = "If you have checked that yourself, repeat this command with --accept {ids}.";
 
@@ -48,7 +50,9 @@ fn is_final(result: &CheckResult) -> bool {
 }
 
 fn stake(risk: &Risk, view: &ClusterView<'_>) -> Caution {
-    let last_write = znodes(view, "/migration").ok().and_then(|(znodes, _)| znodes.last_write);
+    let last_write = znodes(view, "/migration")
+        .ok()
+        .and_then(|(znodes, _)| znodes.last_write);
     let since = last_write.map_or_else(|| "an unknown time".to_owned(), time);
     Caution::repair(risk.waiver.id(), risk.stake).with("since", since)
 }

@@ -16,7 +16,11 @@ use crate::report::action::Action;
 /// Names the node if there is a single one, and if all nodes that must come first are known.
 pub(crate) fn gate_for(name: &'static str, nodes: &[Subject], are_others_known: bool) -> Question {
     let gate = Question::gate(name);
-    if nodes.len() == 1 && are_others_known { gate.about(nodes) } else { gate }
+    if nodes.len() == 1 && are_others_known {
+        gate.about(nodes)
+    } else {
+        gate
+    }
 }
 
 /// The findings that need the same remedy with the same configuration.
@@ -47,21 +51,45 @@ pub(crate) fn merge_chosen<'a>(
     let mut groups: Vec<Group> = Vec::new();
     for result in if exclusive.is_empty() { others } else { exclusive } {
         let usual = safe_remedy(result, view);
-        let chosen = ChosenRemedy { remedy: choose(usual.remedy), ..usual };
+        let chosen = ChosenRemedy {
+            remedy: choose(usual.remedy),
+            ..usual
+        };
         let remedy = chosen.remedy;
         let nodes = targets(chosen.subject, remedy, view);
-        let config = remedy.config.zip(nodes.first()).map(|(config, node)| config(view, *node));
-        match groups.iter_mut().find(|group| group.chosen.remedy.id == remedy.id && group.config == config) {
+        let config = remedy
+            .config
+            .zip(nodes.first())
+            .map(|(config, node)| config(view, *node));
+        match groups
+            .iter_mut()
+            .find(|group| group.chosen.remedy.id == remedy.id && group.config == config)
+        {
             Some(group) => {
                 add_new(&mut group.nodes, nodes);
                 add_new(&mut group.solves, [result.finding.id]);
             }
-            None => groups.push(Group { chosen, config, nodes, solves: vec![result.finding.id] }),
+            None => groups.push(Group {
+                chosen,
+                config,
+                nodes,
+                solves: vec![result.finding.id],
+            }),
         }
     }
-    let to_action = |Group { chosen, config, nodes, solves }| {
+    let to_action = |Group {
+                         chosen,
+                         config,
+                         nodes,
+                         solves,
+                     }| {
         let action = Action::new(chosen.remedy, &restart_order(nodes, view), view);
-        Action { explain: chosen.explain, solves, config, ..action }
+        Action {
+            explain: chosen.explain,
+            solves,
+            config,
+            ..action
+        }
     };
     groups.into_iter().map(to_action).collect()
 }
@@ -73,7 +101,9 @@ fn targets(subject: Subject, remedy: &Remedy, view: &ClusterView<'_>) -> Vec<Sub
         Targets::Leader => Vec::from_iter(leader(view)),
         Targets::Controllers => {
             let controllers = Scope::Controllers.resolve(view).into_iter();
-            controllers.filter(|node| remedy.config.is_none() || has_flag(node)).collect()
+            controllers
+                .filter(|node| remedy.config.is_none() || has_flag(node))
+                .collect()
         }
         Targets::Brokers(find) => find(view).into_iter().map(Subject::Broker).collect(),
         Targets::Nobody => Vec::new(),
@@ -94,9 +124,21 @@ fn leader(view: &ClusterView<'_>) -> Option<Subject> {
 /// A precondition must not stay closed for what a person has decided, or for what its own action cures.
 /// Neither must the question that was `asked`, if the advice refers to it again.
 pub(crate) fn pass_on_waivers(action: &mut Action, asked: &Question, view: &ClusterView<'_>) {
-    let of_cautions = action.cautions.iter_mut().filter_map(|caution| caution.refers_to.as_mut());
-    let referrals = action.refers_to.iter_mut().chain(of_cautions).filter(|question| question.kind == asked.kind);
-    let lasting = || view.declared.accepted.iter().filter(|waiver| is_lasting(**waiver, view));
+    let of_cautions = action
+        .cautions
+        .iter_mut()
+        .filter_map(|caution| caution.refers_to.as_mut());
+    let referrals = action
+        .refers_to
+        .iter_mut()
+        .chain(of_cautions)
+        .filter(|question| question.kind == asked.kind);
+    let lasting = || {
+        view.declared
+            .accepted
+            .iter()
+            .filter(|waiver| is_lasting(**waiver, view))
+    };
     for question in referrals.chain(&mut action.only_if) {
         question.accepted.extend(lasting());
         question.controllers_stopped |= asked.controllers_stopped && question.kind == asked.kind;

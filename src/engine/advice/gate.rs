@@ -28,7 +28,9 @@ pub(crate) fn remaining_actions_as(query: &GateQuery<'_>, choose: ChooseRemedy<'
     let results = match query.node() {
         Some(node) => {
             let checks = query.step.done.iter().filter(|check| check.scope.includes(node));
-            checks.map(|check| evaluate_subject(check, query.view(), node)).collect()
+            checks
+                .map(|check| evaluate_subject(check, query.view(), node))
+                .collect()
         }
         None => query.evaluator.results(query.step.done),
     };
@@ -41,13 +43,20 @@ pub(crate) fn actions_while_closed(
     refusal: Refusal<'_>,
     is_due: impl Fn(&Check) -> bool,
 ) -> Vec<Action> {
-    let Refusal { verdict, results, outages, is_next } = refusal;
+    let Refusal {
+        verdict,
+        results,
+        outages,
+        is_next,
+    } = refusal;
     if verdict == Verdict::Done || !is_next {
         return Vec::new();
     }
     let view = query.view();
     let after = query.step.after;
-    let in_order = results.iter().filter(|it| is_due(it.check) && !is_step_out_of_order(it.check, after));
+    let in_order = results
+        .iter()
+        .filter(|it| is_due(it.check) && !is_step_out_of_order(it.check, after));
     let results: Vec<CheckResult> = in_order.cloned().collect();
     match query.gate.parameter {
         // The question is only about these nodes, so the advice doesn't repair the rest of the cluster.
@@ -66,22 +75,44 @@ pub(crate) fn actions_while_closed(
 
 /// Other nodes that have stopped are the usual reason to wait with a restart.
 fn towards_restart(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Action> {
-    let is_other =
-        |outage: &Outage| outage.node.and_then(Subject::id).is_none_or(|id| !view.proposal.stop.includes(id));
-    let stopped: Vec<Outage> = outages(view).into_iter().filter(|it| it.is_stopped_node() && is_other(it)).collect();
+    let is_other = |outage: &Outage| {
+        outage
+            .node
+            .and_then(Subject::id)
+            .is_none_or(|id| !view.proposal.stop.includes(id))
+    };
+    let stopped: Vec<Outage> = outages(view)
+        .into_iter()
+        .filter(|it| it.is_stopped_node() && is_other(it))
+        .collect();
     let must_wait = failures(results).any(|it| it.check.remedy.kind == RemedyKind::Wait);
     // Without the ids of the controllers, the answer is unknown, and no check has advice.
     let lacks_controllers =
         failures(results).next().is_none() && stopped.iter().any(|outage| outage.is_unnamed_controller);
     let is_reason = !stopped.is_empty() && (must_wait || lacks_controllers);
-    let starts = if is_reason { start_nodes(&stopped, view) } else { Vec::new() };
+    let starts = if is_reason {
+        start_nodes(&stopped, view)
+    } else {
+        Vec::new()
+    };
     if starts.is_empty() {
         return before_restart(results, &|usual| usual, view);
     }
-    let actions =
-        before_restart(results, &|usual| if usual.kind == RemedyKind::Wait { &ASK_AGAIN } else { usual }, view);
-    let prerequisites: Vec<CheckResult> =
-        purposes::BEFORE_START.iter().map(|check| evaluate_subject(check, view, Subject::Cluster)).collect();
+    let actions = before_restart(
+        results,
+        &|usual| {
+            if usual.kind == RemedyKind::Wait {
+                &ASK_AGAIN
+            } else {
+                usual
+            }
+        },
+        view,
+    );
+    let prerequisites: Vec<CheckResult> = purposes::BEFORE_START
+        .iter()
+        .map(|check| evaluate_subject(check, view, Subject::Cluster))
+        .collect();
     [after_zookeeper(starts, &prerequisites, view), actions].concat()
 }
 

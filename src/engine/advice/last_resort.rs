@@ -18,16 +18,29 @@ pub(crate) const ASK_STATUS: Remedy =
 pub(crate) fn solve(problem: &Problem) -> Action {
     let action = Action::plain(&SOLVE_PROBLEM).solving(problem.id);
     match &problem.fix {
-        Fix::Error(kind) => Action { instruction: Instruction::Error(*kind), ..action },
+        Fix::Error(kind) => Action {
+            instruction: Instruction::Error(*kind),
+            ..action
+        },
         Fix::Advice(fix) if is_withheld(fix) => Action::plain(&ASK_STATUS).solving(problem.id),
-        Fix::Advice(fix) => Action { id: action.id, explain: action.explain, solves: action.solves, ..(**fix).clone() },
+        Fix::Advice(fix) => Action {
+            id: action.id,
+            explain: action.explain,
+            solves: action.solves,
+            ..(**fix).clone()
+        },
     }
 }
 
 /// For a check that only waits for a step.
 pub(crate) fn await_step(pending: &CheckResult, view: &ClusterView<'_>) -> Action {
     let action = fix(pending, view);
-    if is_withheld(&action) { Action::plain(&ASK_STATUS) } else { action }.solving(pending.finding.id)
+    if is_withheld(&action) {
+        Action::plain(&ASK_STATUS)
+    } else {
+        action
+    }
+    .solving(pending.finding.id)
 }
 
 /// If the plan has left out such an action, it isn't safe now.

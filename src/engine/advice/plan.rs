@@ -73,21 +73,36 @@ fn rescues(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Action> {
         return Vec::new();
     }
     let solves: Vec<&str> = purposes::SOLVED_BY_RESCUE.iter().map(|check| check.id).collect();
-    let to_action = |(broker, remedy)| Action { solves: solves.clone(), ..Action::new(remedy, &[broker], view) };
-    rescue::steps(view).into_iter().map(to_action).map(|action| action.explained_by(LOST_DISK)).collect()
+    let to_action = |(broker, remedy)| Action {
+        solves: solves.clone(),
+        ..Action::new(remedy, &[broker], view)
+    };
+    rescue::steps(view)
+        .into_iter()
+        .map(to_action)
+        .map(|action| action.explained_by(LOST_DISK))
+        .collect()
 }
 
 /// Every step requires a healthy cluster.
 fn restore_health(results: &[CheckResult], outages: &[Outage], view: &ClusterView<'_>) -> Urgent {
     let repairs = if outages.is_empty() {
         let cures = cure_failures(results, view);
-        if cures.is_empty() { postponed_restarts(results, view) } else { cures }
+        if cures.is_empty() {
+            postponed_restarts(results, view)
+        } else {
+            cures
+        }
     } else {
         let pressing = failures(results).filter(|it| is_pressing(it, outages, view));
         let pressing = restarts_first(merge_remedies(pressing, view), view);
         [pressing, recover_nodes(results, outages, view)].concat()
     };
-    Urgent { first: restore_flags(view), repairs: Some(repairs), last: Vec::new() }
+    Urgent {
+        first: restore_flags(view),
+        repairs: Some(repairs),
+        last: Vec::new(),
+    }
 }
 
 /// What the failed nodes don't explain, and an election that can end the migration, don't wait for these nodes.
@@ -102,7 +117,10 @@ fn restore_flags(view: &ClusterView<'_>) -> Vec<Action> {
     if view.live_leader().is_ok() {
         return Vec::new();
     }
-    let controllers: Vec<Subject> = controllers_without_flag(view).into_iter().map(Subject::Controller).collect();
+    let controllers: Vec<Subject> = controllers_without_flag(view)
+        .into_iter()
+        .map(Subject::Controller)
+        .collect();
     harmless_restarts(vec![Action::new(&RESTART_WITH_FLAG, &controllers, view)], view)
 }
 
@@ -111,7 +129,10 @@ pub(crate) fn due_steps(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<
     let (of_driver, others): (Vec<_>, Vec<_>) = failures(results).partition(|it| has_driver_condition(it));
     let mut steps = merge_remedies(others.into_iter(), view);
     if steps.is_empty() {
-        steps = of_driver.into_iter().map(|it| advise_driver_condition(it, view)).collect();
+        steps = of_driver
+            .into_iter()
+            .map(|it| advise_driver_condition(it, view))
+            .collect();
     }
     match steps.iter().position(|action| action.irreversible) {
         // The restarts that finalize the migration also remove the migration flags.
@@ -128,7 +149,11 @@ pub(crate) fn before_restart(results: &[CheckResult], choose: ChooseRemedy<'_>, 
 }
 
 fn has_driver_condition(result: &CheckResult) -> bool {
-    result.finding.causes.iter().any(|cause| cause.cause.driver_condition.is_some())
+    result
+        .finding
+        .causes
+        .iter()
+        .any(|cause| cause.cause.driver_condition.is_some())
 }
 
 /// The failures that deserve an action. Nothing cures a symptom while its cause remains.
@@ -141,8 +166,12 @@ pub(crate) fn failures(results: &[CheckResult]) -> impl Iterator<Item = &CheckRe
 
 /// Whether only a restart of this node that no gate allows can cure it.
 fn must_restart_anyway(closed: &CheckResult, results: &[CheckResult]) -> bool {
-    let of_node = results.iter().filter(|it| it.has_failed() && it.finding.subject == closed.finding.subject);
-    of_node.map(|it| &it.check.remedy).any(|remedy| remedy.pace != Pace::Any && !remedy.stops_nodes)
+    let of_node = results
+        .iter()
+        .filter(|it| it.has_failed() && it.finding.subject == closed.finding.subject);
+    of_node
+        .map(|it| &it.check.remedy)
+        .any(|remedy| remedy.pace != Pace::Any && !remedy.stops_nodes)
 }
 
 fn avert_dangers(results: &[CheckResult], outages: &[Outage], view: &ClusterView<'_>) -> Urgent {
@@ -150,7 +179,11 @@ fn avert_dangers(results: &[CheckResult], outages: &[Outage], view: &ClusterView
     let needs_restart = !restarts.is_empty();
     let first = harmless_restarts(restarts, view);
     if !needs_restart || !first.is_empty() {
-        return Urgent { first, repairs: None, last };
+        return Urgent {
+            first,
+            repairs: None,
+            last,
+        };
     }
     let mut repairs = start_nodes(outages, view);
     if repairs.is_empty() {
@@ -163,7 +196,11 @@ fn avert_dangers(results: &[CheckResult], outages: &[Outage], view: &ClusterView
         let ask_again = Caution::repair("ask-again", "Then run {question} again without delay.");
         repair.cautions.push(ask_again.refers_to(Question::status()));
     }
-    Urgent { first, repairs: Some(repairs), last }
+    Urgent {
+        first,
+        repairs: Some(repairs),
+        last,
+    }
 }
 
 /// The actions that stop nodes, and the others.
@@ -201,11 +238,21 @@ fn all_cures(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Action> {
 /// If every cure is a restart that would do harm now, as in a quorum of two, only its gate knows what comes first.
 fn postponed_restarts(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Action> {
     let postpone = |restart: Action| {
-        let caution =
-            Caution::repair("follow-gate-first", "The gate for this restart is closed, so follow its advice first.");
-        Action { only_if: Some(gate_restart(&restart.nodes)), ..restart }.with_cautions([caution])
+        let caution = Caution::repair(
+            "follow-gate-first",
+            "The gate for this restart is closed, so follow its advice first.",
+        );
+        Action {
+            only_if: Some(gate_restart(&restart.nodes)),
+            ..restart
+        }
+        .with_cautions([caution])
     };
-    all_cures(results, view).into_iter().filter(|restart| !restart.nodes.is_empty()).map(postpone).collect()
+    all_cures(results, view)
+        .into_iter()
+        .filter(|restart| !restart.nodes.is_empty())
+        .map(postpone)
+        .collect()
 }
 
 /// Restarts that do no harm come first, because the other failures can be their consequences.
@@ -230,7 +277,11 @@ fn recover_nodes(results: &[CheckResult], outages: &[Outage], view: &ClusterView
         return [permitted, others].concat();
     }
     let cures = cure_failures(results, view);
-    if cures.is_empty() { restarts } else { [cures, others].concat() }
+    if cures.is_empty() {
+        restarts
+    } else {
+        [cures, others].concat()
+    }
 }
 
 /// The advice for the first unmet condition of Kafka's metadata migration, or else the remedy of the check.

@@ -42,7 +42,9 @@ pub(crate) fn start_nodes(outages: &[Outage], view: &ClusterView<'_>) -> Vec<Act
     actions.extend(start_by_id(&named, view));
     actions.extend(may_go_back.then(|| choose_direction(outages, view)));
     actions.extend(
-        removed.into_iter().map(|it| for_outages(Action::new(&FINISH_REMOVAL, it.node.as_slice(), view), &[it])),
+        removed
+            .into_iter()
+            .map(|it| for_outages(Action::new(&FINISH_REMOVAL, it.node.as_slice(), view), &[it])),
     );
     actions
 }
@@ -57,7 +59,10 @@ pub(crate) fn start_brokers(outages: &[Outage], view: &ClusterView<'_>) -> Optio
 pub(crate) fn start_as(remedy: &Remedy, node: Subject, view: &ClusterView<'_>) -> Action {
     let action = Action::new(remedy.for_cluster(view), &[node], view);
     let when = need_their_disks(&[node], view).then_some(When::DiskIntact);
-    Action { when, ..action.with_cautions(obstacles(&[node], view.proposal.mode, view)) }
+    Action {
+        when,
+        ..action.with_cautions(obstacles(&[node], view.proposal.mode, view))
+    }
 }
 
 fn may_start(outage: &Outage, may_go_back: bool, view: &ClusterView<'_>) -> bool {
@@ -90,10 +95,14 @@ fn start_by_id(down: &[&Outage], view: &ClusterView<'_>) -> Option<Action> {
         action.stops_nodes = true;
     }
     if !have_hung {
-        action.cautions.extend(down.iter().any(|outage| outage.may_hang).then(restart_if_hanging));
+        action
+            .cautions
+            .extend(down.iter().any(|outage| outage.may_hang).then(restart_if_hanging));
         action.cautions.push(if_start_fails(&roles, view));
         action.cautions.extend(obstacles(&roles, None, view));
-        action.cautions.extend(roles.iter().any(|node| lacks_witness(view, *node)).then(check_firewall));
+        action
+            .cautions
+            .extend(roles.iter().any(|node| lacks_witness(view, *node)).then(check_firewall));
     }
     if !have_hung && need_their_disks(&action.nodes, view) {
         action.when = Some(When::DiskIntact);
@@ -143,7 +152,10 @@ fn start_addresses(unnamed: &[&Outage], view: &ClusterView<'_>) -> Option<Action
         1 => &START_ADDRESS,
         _ => &START_ADDRESSES,
     };
-    let action = Action { addresses, ..Action::plain(remedy) };
+    let action = Action {
+        addresses,
+        ..Action::plain(remedy)
+    };
     Some(for_outages(action.with_cautions(without_controllers(view)), unnamed))
 }
 
@@ -160,8 +172,13 @@ pub(crate) fn after_zookeeper(
     results: &[CheckResult],
     view: &ClusterView<'_>,
 ) -> Vec<Action> {
-    let check = results.iter().find(|it| it.check.remedy.kind == RemedyKind::StartZookeeper && it.closes_gate());
-    let Some(problem) = check.map(|it| it.check.id).or_else(|| outage_of_migrating_controller(&actions, view)) else {
+    let check = results
+        .iter()
+        .find(|it| it.check.remedy.kind == RemedyKind::StartZookeeper && it.closes_gate());
+    let Some(problem) = check
+        .map(|it| it.check.id)
+        .or_else(|| outage_of_migrating_controller(&actions, view))
+    else {
         return actions;
     };
     let start = match ZOOKEEPER_REFUSES.read(view, Subject::Cluster) {
@@ -181,7 +198,9 @@ fn outage_of_migrating_controller(actions: &[Action], view: &ClusterView<'_>) ->
     let has_flag = |node: &Subject| {
         matches!(node, Subject::Controller(_)) && REGISTERED_MIGRATION_FLAG.truth(view, *node).is_proven()
     };
-    let start = actions.iter().find(|action| action.kind == RemedyKind::Start && action.nodes.iter().any(has_flag))?;
+    let start = actions
+        .iter()
+        .find(|action| action.kind == RemedyKind::Start && action.nodes.iter().any(has_flag))?;
     start.solves.first().copied()
 }
 
@@ -197,7 +216,12 @@ fn choose_direction(outages: &[Outage], view: &ClusterView<'_>) -> Action {
     let controllers: Vec<&Outage> = outages.iter().filter(|outage| is_controller(outage)).collect();
     let mut action = Action::new(remedy, &[], view);
     let nodes: Vec<Subject> = controllers.iter().filter_map(|outage| outage.node).collect();
-    if !nodes.is_empty() && action.cautions.iter().any(|caution| caution.when == Some(When::Otherwise)) {
+    if !nodes.is_empty()
+        && action
+            .cautions
+            .iter()
+            .any(|caution| caution.when == Some(When::Otherwise))
+    {
         action.cautions.push(if_start_fails(&nodes, view).about(nodes));
     }
     for_outages(action, &controllers).explained_by(remedy.id)

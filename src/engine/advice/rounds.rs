@@ -37,14 +37,19 @@ impl Rounds {
         if !view.any_response() {
             return Ok(None);
         }
-        let queue: Queue = all_nodes(view).into_iter().map(|node| (node, Progress::NotTaken)).collect();
+        let queue: Queue = all_nodes(view)
+            .into_iter()
+            .map(|node| (node, Progress::NotTaken))
+            .collect();
         Self::of_queue(&queue, at_once, view)
     }
 
     /// `None` without `--at-once`, and if the step restarts no brokers.
     pub(crate) fn of_step(query: &GateQuery<'_>) -> Known<Option<Self>> {
         let view = query.view();
-        let (Some(at_once), Some(turn)) = (view.declared.at_once, query.step.turn) else { return Ok(None) };
+        let (Some(at_once), Some(turn)) = (view.declared.at_once, query.step.turn) else {
+            return Ok(None);
+        };
         if query.gate.parameter == Parameter::Turn(Scope::Voters) {
             // Controllers restart one at a time anyway.
             return Ok(None);
@@ -62,7 +67,10 @@ impl Rounds {
         Ok(Some(Self {
             rack: common_rack(next),
             obstacle: obstacle(&rounds),
-            nodes: rounds.iter().map(|round| round.iter().map(|place| place.node).collect()).collect(),
+            nodes: rounds
+                .iter()
+                .map(|round| round.iter().map(|place| place.node).collect())
+                .collect(),
         }))
     }
 
@@ -72,14 +80,19 @@ impl Rounds {
 
     /// Limits the restarts of an open gate to the next round.
     pub(crate) fn limit(&self, actions: Vec<Action>, view: &ClusterView<'_>) -> Vec<Action> {
-        actions.into_iter().filter_map(|action| self.limit_one(action, view)).collect()
+        actions
+            .into_iter()
+            .filter_map(|action| self.limit_one(action, view))
+            .collect()
     }
 
     /// `None` if the action is only for later rounds.
     fn limit_one(&self, mut action: Action, view: &ClusterView<'_>) -> Option<Action> {
         let planned: BTreeSet<_> = self.nodes.iter().flatten().map(|node| node.id()).collect();
         let is_planned = action.stops_nodes && action.nodes.iter().all(|node| planned.contains(&node.id()));
-        let Some(only_if) = action.only_if.as_mut().filter(|_| is_planned) else { return Some(action) };
+        let Some(only_if) = action.only_if.as_mut().filter(|_| is_planned) else {
+            return Some(action);
+        };
         only_if.at_once = view.declared.at_once;
         let own = |place: &Subject| action.nodes.iter().copied().find(|node| node.id() == place.id());
         action.nodes = self.next().iter().filter_map(own).collect();
@@ -92,7 +105,10 @@ impl Rounds {
 
 fn common_rack(round: &[Place<'_>]) -> Option<String> {
     let rack = round.first()?.rack?;
-    round.iter().all(|place| place.rack == Some(rack)).then(|| rack.to_owned())
+    round
+        .iter()
+        .all(|place| place.rack == Some(rack))
+        .then(|| rack.to_owned())
 }
 
 fn obstacle(rounds: &[Vec<Place<'_>>]) -> Option<Obstacle> {
@@ -109,8 +125,13 @@ fn obstacle(rounds: &[Vec<Place<'_>>]) -> Option<Obstacle> {
 /// The brokers of the current round that are already down. Empty without `--at-once`.
 pub(crate) fn restarting(query: &GateQuery<'_>) -> BTreeSet<NodeId> {
     let view = query.view();
-    let (Some(at_once), Some(turn)) = (view.declared.at_once, query.step.turn) else { return BTreeSet::new() };
+    let (Some(at_once), Some(turn)) = (view.declared.at_once, query.step.turn) else {
+        return BTreeSet::new();
+    };
     let line = (turn.queue)(view).and_then(|queue| Line::new(view, &queue, at_once));
     let places = line.into_iter().flat_map(|line| line.places);
-    places.filter(|place| place.is_restarting).filter_map(|place| place.node.id()).collect()
+    places
+        .filter(|place| place.is_restarting)
+        .filter_map(|place| place.node.id())
+        .collect()
 }

@@ -7,8 +7,10 @@ use crate::probe::snapshot::Timestamp;
 use crate::report::action::{Action, Instruction};
 use crate::report::text::minute;
 
-pub(crate) const BEGIN_SOAK: Remedy =
-    Remedy::new("begin-pause", "Save a snapshot with {command}. The soak period starts then.");
+pub(crate) const BEGIN_SOAK: Remedy = Remedy::new(
+    "begin-pause",
+    "Save a snapshot with {command}. The soak period starts then.",
+);
 
 pub(crate) const WAIT_FOR_SOAK: Remedy =
     Remedy::new("wait-for-soak-period", "Ask again after the soak period[, on {end}].");
@@ -17,7 +19,10 @@ impl SoakState {
     /// What opens a gate that only waits for the soak period.
     pub(crate) fn action(&self) -> Option<Action> {
         match self {
-            Self::Unproved(command) => Some(Action { commands: vec![command.clone()], ..Action::plain(&BEGIN_SOAK) }),
+            Self::Unproved(command) => Some(Action {
+                commands: vec![command.clone()],
+                ..Action::plain(&BEGIN_SOAK)
+            }),
             Self::Until(end) => Some(Action::plain(&WAIT_FOR_SOAK).with("end", minute(*end))),
             Self::Over => None,
         }
@@ -40,7 +45,15 @@ fn with_end(action: Action, end: Option<Timestamp>) -> Action {
     let Some(soak) = action.soak else { return action };
     let instruction = |template| Instruction::Phrase(Phrase::new(template));
     match end {
-        Some(end) => Action { instruction: instruction(soak.before_end), ..action }.with("end", minute(end)),
-        None => Action { instruction: instruction(soak.after_end), when: None, ..action },
+        Some(end) => Action {
+            instruction: instruction(soak.before_end),
+            ..action
+        }
+        .with("end", minute(end)),
+        None => Action {
+            instruction: instruction(soak.after_end),
+            when: None,
+            ..action
+        },
     }
 }

@@ -52,29 +52,45 @@ pub(crate) fn advise_in_order(
     if let Some(first) = stage.and_then(|stage| first_incomplete_before(stage, evaluator)) {
         return vec![first];
     }
-    steps.into_iter().map(|action| with_precondition(action, stage, view)).collect()
+    steps
+        .into_iter()
+        .map(|action| with_precondition(action, stage, view))
+        .collect()
 }
 
 /// The only action of a stage while health or an earlier stage isn't complete.
 pub const EARLIER_STAGE_FIRST: &str = "earlier-stage-first";
 
-const CHECK_HEALTH_FIRST: Remedy =
-    Remedy::new(EARLIER_STAGE_FIRST, "Find out first whether the cluster is healthy ({question}).")
-        .kind(RemedyKind::Referral)
-        .refers_to(|_| Question::health());
-const CHECK_STAGE_FIRST: Remedy =
-    Remedy::new(EARLIER_STAGE_FIRST, "Find out first whether {stage} is complete ({question}).")
-        .kind(RemedyKind::Referral);
+const CHECK_HEALTH_FIRST: Remedy = Remedy::new(
+    EARLIER_STAGE_FIRST,
+    "Find out first whether the cluster is healthy ({question}).",
+)
+.kind(RemedyKind::Referral)
+.refers_to(|_| Question::health());
+const CHECK_STAGE_FIRST: Remedy = Remedy::new(
+    EARLIER_STAGE_FIRST,
+    "Find out first whether {stage} is complete ({question}).",
+)
+.kind(RemedyKind::Referral);
 const COMPLETE_STAGE_FIRST: Remedy =
     Remedy::new(EARLIER_STAGE_FIRST, "Complete {stage} first.").kind(RemedyKind::Referral);
 
 /// The action for the earliest stage before this one that isn't complete.
 fn first_incomplete_before(stage: &Stage, evaluator: &Evaluator<'_>) -> Option<Action> {
-    let verdicts = stage.earlier().map(|earlier| (earlier.id, evaluator.verdict(earlier.checks)));
+    let verdicts = stage
+        .earlier()
+        .map(|earlier| (earlier.id, evaluator.verdict(earlier.checks)));
     let (id, verdict) = verdicts.filter(|(_, verdict)| *verdict != Verdict::Complete).last()?;
-    let remedy = if verdict == Verdict::Unknown { &CHECK_STAGE_FIRST } else { &COMPLETE_STAGE_FIRST };
+    let remedy = if verdict == Verdict::Unknown {
+        &CHECK_STAGE_FIRST
+    } else {
+        &COMPLETE_STAGE_FIRST
+    };
     let action = Action::plain(remedy).with("stage", id).explained_by(id);
-    Some(Action { refers_to: Some(Question::stage(id)), ..action })
+    Some(Action {
+        refers_to: Some(Question::stage(id)),
+        ..action
+    })
 }
 
 /// For a cluster without KRaft controllers.
@@ -96,15 +112,25 @@ pub(crate) fn provision_hint(view: &ClusterView<'_>) -> Action {
 /// Each restart requires an open gate. What can't be undone requires a healthy cluster.
 fn with_precondition(action: Action, stage: Option<&Stage>, view: &ClusterView<'_>) -> Action {
     if action.irreversible && !action.stops_nodes {
-        return Action { only_if: Some(Question::health()), ..action };
+        return Action {
+            only_if: Some(Question::health()),
+            ..action
+        };
     }
     // The gate of the first stage is about controllers that don't exist yet, so it has no turns.
     if !action.stops_nodes || stage.is_some_and(|stage| stage.previous().is_none()) {
         return action;
     }
     let only_if = match stage {
-        Some(Stage { id, milestone: Some(milestone), .. })
-            if milestone.step.done.iter().any(|check| action.solves.contains(&check.id)) =>
+        Some(Stage {
+            id,
+            milestone: Some(milestone),
+            ..
+        }) if milestone
+            .step
+            .done
+            .iter()
+            .any(|check| action.solves.contains(&check.id)) =>
         {
             // Without --expect-brokers, kraft-check misses a ZooKeeper broker that is down.
             let knows_brokers = view.declared.brokers.is_some() || milestone.brokers == BrokerMode::Kraft;
@@ -112,5 +138,8 @@ fn with_precondition(action: Action, stage: Option<&Stage>, view: &ClusterView<'
         }
         _ => gate_restart(&action.nodes),
     };
-    Action { only_if: Some(only_if), ..action }
+    Action {
+        only_if: Some(only_if),
+        ..action
+    }
 }

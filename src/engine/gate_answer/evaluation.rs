@@ -44,18 +44,30 @@ impl GateEvaluation {
             _ => evaluate_cluster(query, &query.step.requirements(), find_done(query)),
         };
         if query.step.way_out.is_some() {
-            evaluation.outages.retain(|outage| is_in_the_way(outage, &evaluation.results, view));
+            evaluation
+                .outages
+                .retain(|outage| is_in_the_way(outage, &evaluation.results, view));
         }
         let is_due = evaluation.is_next && evaluation.done.is_none();
         evaluation.stopping = query
             .node()
             .or(view.proposal.stop.is_in_turn().then_some(Subject::Cluster))
             .filter(|_| is_due && purposes::stops_node(query.step));
-        evaluation.results.extend(evaluation.stopping.into_iter().flat_map(|node| check_interruptions(node, view)));
+        evaluation.results.extend(
+            evaluation
+                .stopping
+                .into_iter()
+                .flat_map(|node| check_interruptions(node, view)),
+        );
         if let Some(node) = evaluation.stopping {
             let mut failures = check_connections(node, view);
             // Health can have found the same.
-            failures.retain(|new| !evaluation.results.iter().any(|it| it.closes_gate() && it.check.id == new.check.id));
+            failures.retain(|new| {
+                !evaluation
+                    .results
+                    .iter()
+                    .any(|it| it.closes_gate() && it.check.id == new.check.id)
+            });
             evaluation.results.extend(failures);
         }
         evaluation.try_file(query);
@@ -66,7 +78,11 @@ impl GateEvaluation {
     /// A flaw counts before it is the turn of the node. Controllers that run need their file again for the next step.
     fn try_file(&mut self, query: &GateQuery<'_>) {
         let is_needed = query.gate.starts_controllers || self.done.is_none() && !self.awaits_earlier_stage(query);
-        let mut results = if is_needed { check_file(query.view()) } else { Vec::new() };
+        let mut results = if is_needed {
+            check_file(query.view())
+        } else {
+            Vec::new()
+        };
         self.accepted.extend(waive_accepted(&mut results, query.view()));
         if results.iter().any(CheckResult::closes_gate) {
             (self.done, self.is_next) = (None, true);
@@ -79,14 +95,23 @@ impl GateEvaluation {
         // A node that has exited leaves the stage unknown, and its file can show why.
         let stopped = query.node().filter(|node| query.view().life(*node).seems_stopped());
         let is_incomplete = |stage: &Stage| {
-            verdict(query.evaluator.results(stage.checks).iter().filter(|it| Some(it.finding.subject) != stopped))
-                != Verdict::Complete
+            verdict(
+                query
+                    .evaluator
+                    .results(stage.checks)
+                    .iter()
+                    .filter(|it| Some(it.finding.subject) != stopped),
+            ) != Verdict::Complete
         };
         self.verdict() != Verdict::Complete && query.step.after.is_some_and(is_incomplete)
     }
 
     pub(super) fn verdict(&self) -> Verdict {
-        if self.done.is_some() { Verdict::Done } else { verdict(&self.results) }
+        if self.done.is_some() {
+            Verdict::Done
+        } else {
+            verdict(&self.results)
+        }
     }
 
     pub(super) fn has_failed(&self, check: &Check) -> bool {
@@ -96,9 +121,13 @@ impl GateEvaluation {
 
 /// For the whole cluster, or for the turn of one node. While another node has its turn, only the guards are evaluated.
 fn evaluate_cluster(query: &GateQuery<'_>, checks: &[&'static Check], done: Option<String>) -> GateEvaluation {
-    let turn = query.node().and_then(|node| evaluate_turn(query.step, node, query.view()));
+    let turn = query
+        .node()
+        .and_then(|node| evaluate_turn(query.step, node, query.view()));
     // A problem forbids any restart, so it is reported whichever node is next.
-    let is_next = turn.as_ref().is_none_or(|turn| turn.has_passed() || turn.check.severity().is_some());
+    let is_next = turn
+        .as_ref()
+        .is_none_or(|turn| turn.has_passed() || turn.check.severity().is_some());
     let mut results = query.evaluator.results(checks.iter().copied().filter(|_| is_next));
     let accepted = waive_accepted(&mut results, query.view());
     let mut results = query.evaluator.add_guards(results, None);
@@ -121,8 +150,19 @@ fn evaluate_cluster(query: &GateQuery<'_>, checks: &[&'static Check], done: Opti
         }
         None
     };
-    let outages = if is_next { outages(query.view()) } else { blind_spots(&results, query.view()) };
-    GateEvaluation { results, outages, done, is_next, stopping: None, accepted }
+    let outages = if is_next {
+        outages(query.view())
+    } else {
+        blind_spots(&results, query.view())
+    };
+    GateEvaluation {
+        results,
+        outages,
+        done,
+        is_next,
+        stopping: None,
+        accepted,
+    }
 }
 
 /// For a node that joins or leaves. The step's checks are about this node, and the health checks about the others.
@@ -132,20 +172,47 @@ fn evaluate_member(query: &GateQuery<'_>, node: Subject) -> GateEvaluation {
         .requirements()
         .into_iter()
         .partition(|check| !check.scope.is_singleton() && step.checks.iter().any(|own| own.id == check.id));
-    let GateEvaluation { mut results, mut outages, accepted, .. } = evaluate_cluster(query, &of_others, None);
+    let GateEvaluation {
+        mut results,
+        mut outages,
+        accepted,
+        ..
+    } = evaluate_cluster(query, &of_others, None);
     let names = names(node, view);
     results.retain(|it| !names.contains(&it.finding.subject));
     results.extend(of_node.into_iter().map(|check| evaluate_subject(check, view, node)));
-    let kind = if matches!(node, Subject::Broker(_)) { NodeKind::Broker } else { NodeKind::Controller };
-    let needs_quorum = results.iter().any(|it| it.closes_gate() && purposes::needs_quorum(it.check));
+    let kind = if matches!(node, Subject::Broker(_)) {
+        NodeKind::Broker
+    } else {
+        NodeKind::Controller
+    };
+    let needs_quorum = results
+        .iter()
+        .any(|it| it.closes_gate() && purposes::needs_quorum(it.check));
     outages.retain(|outage| {
-        let closes_gate = results.iter().any(|it| it.closes_gate() && Some(it.finding.subject) == outage.node);
+        let closes_gate = results
+            .iter()
+            .any(|it| it.closes_gate() && Some(it.finding.subject) == outage.node);
         let is_needed = outage.kind == kind || closes_gate || needs_quorum && outage.kind == NodeKind::Controller;
         is_needed && !outage.node.is_some_and(|down| names.contains(&down))
     });
-    let proofs: Vec<CheckResult> = step.done.iter().map(|check| evaluate_subject(check, view, node)).collect();
-    let done = proofs.first().filter(|_| verdict(&proofs) == Verdict::Complete).map(|it| it.finding.text.clone());
-    GateEvaluation { results, outages, done, is_next: true, stopping: None, accepted }
+    let proofs: Vec<CheckResult> = step
+        .done
+        .iter()
+        .map(|check| evaluate_subject(check, view, node))
+        .collect();
+    let done = proofs
+        .first()
+        .filter(|_| verdict(&proofs) == Verdict::Complete)
+        .map(|it| it.finding.text.clone());
+    GateEvaluation {
+        results,
+        outages,
+        done,
+        is_next: true,
+        stopping: None,
+        accepted,
+    }
 }
 
 /// The names of this process. A combined node has two.
@@ -159,8 +226,13 @@ fn names(node: Subject, view: &ClusterView<'_>) -> Vec<Subject> {
 /// For nodes that stop together. Each must be able to stop alone, and the set must keep its partitions and the quorum.
 fn evaluate_stop(query: &GateQuery<'_>) -> GateEvaluation {
     let (step, view) = (query.step, query.view());
-    let (of_set, of_each): (Vec<_>, Vec<_>) = step.checks.iter().partition(|check| purposes::is_about_whole_set(check));
-    let known = [Scope::KnownBrokers, Scope::Controllers].map(|scope| scope.resolve(view)).concat();
+    let (of_set, of_each): (Vec<_>, Vec<_>) = step
+        .checks
+        .iter()
+        .partition(|check| purposes::is_about_whole_set(check));
+    let known = [Scope::KnownBrokers, Scope::Controllers]
+        .map(|scope| scope.resolve(view))
+        .concat();
     let mut results = Vec::new();
     for node in query.nodes.iter().copied() {
         let of_node = of_each.iter().map(|check| evaluate_subject(check, view, node));
@@ -172,24 +244,50 @@ fn evaluate_stop(query: &GateQuery<'_>) -> GateEvaluation {
             results.push(unknown_node(purposes::of_unknown_node(), node));
         }
     }
-    results.extend(of_set.into_iter().filter_map(|check| Some(evaluate_subject(check, view, query.node()?))));
-    let of_cluster = step.requirements().into_iter().filter(|check| step.checks.iter().all(|own| own.id != check.id));
+    results.extend(
+        of_set
+            .into_iter()
+            .filter_map(|check| Some(evaluate_subject(check, view, query.node()?))),
+    );
+    let of_cluster = step
+        .requirements()
+        .into_iter()
+        .filter(|check| step.checks.iter().all(|own| own.id != check.id));
     results.extend(query.evaluator.results(of_cluster));
     let accepted = waive_accepted(&mut results, view);
     if verdict(&results) == Verdict::Blocked {
         // What waiting would cure has the same cause, or doesn't matter yet.
         results.retain(|it| it.finding.status != FindingStatus::NotYet);
     }
-    let is_about_controller = query.nodes.iter().filter_map(|node| node.id()).any(|id| roles(view, id).is_controller);
+    let is_about_controller = query
+        .nodes
+        .iter()
+        .filter_map(|node| node.id())
+        .any(|id| roles(view, id).is_controller);
     // The state of the quorum is unknown because controllers are down.
     let lacks_quorum = is_about_controller && verdict(&results) == Verdict::Unknown && view.live_leader().is_err();
-    let outages = if lacks_quorum { outages(view) } else { blind_spots(&results, view) };
-    GateEvaluation { results, outages, done: None, is_next: true, stopping: None, accepted }
+    let outages = if lacks_quorum {
+        outages(view)
+    } else {
+        blind_spots(&results, view)
+    };
+    GateEvaluation {
+        results,
+        outages,
+        done: None,
+        is_next: true,
+        stopping: None,
+        accepted,
+    }
 }
 
 /// The nodes that this host can't reach, if the answer is unknown. Nodes that are down have their own checks.
 fn blind_spots(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Outage> {
-    let mut outages = if verdict(results) == Verdict::Unknown { outages(view) } else { Vec::new() };
+    let mut outages = if verdict(results) == Verdict::Unknown {
+        outages(view)
+    } else {
+        Vec::new()
+    };
     outages.retain(|outage| outage.life.is_out_of_reach() || !view.any_response());
     outages
 }
@@ -201,7 +299,11 @@ pub(crate) fn evaluate_turn(step: &'static Step, node: Subject, view: &ClusterVi
         return None;
     }
     let turn = step.turn?;
-    let failed = turn.requires.iter().map(|check| evaluate_subject(check, view, node)).find(|it| !it.has_passed());
+    let failed = turn
+        .requires
+        .iter()
+        .map(|check| evaluate_subject(check, view, node))
+        .find(|it| !it.has_passed());
     Some(failed.unwrap_or_else(|| evaluate_subject(turn.order, view, node)))
 }
 
@@ -209,7 +311,9 @@ pub(crate) fn evaluate_turn(step: &'static Step, node: Subject, view: &ClusterVi
 fn require_next(step: &'static Step, view: &ClusterView<'_>) -> CheckResult {
     let node = step.turn.and_then(|turn| match (turn.queue)(view) {
         Ok(queue) => head(view, &queue),
-        Err(_) => all_nodes(view).into_iter().find(|node| turn.checks().all(|it| it.scope.includes(*node))),
+        Err(_) => all_nodes(view)
+            .into_iter()
+            .find(|node| turn.checks().all(|it| it.scope.includes(*node))),
     });
     node.and_then(|node| evaluate_turn(step, node, view))
         .unwrap_or_else(|| evaluate_subject(purposes::of_step_without_restart(), view, Subject::Cluster))
@@ -218,7 +322,9 @@ fn require_next(step: &'static Step, view: &ClusterView<'_>) -> CheckResult {
 /// What the turn of a node requires, apart from the order. The cluster is healthy, so one broker stands for all.
 fn first_obstacle(step: &'static Step, view: &ClusterView<'_>) -> Option<CheckResult> {
     let checks = step.turn?.requires;
-    let due = all_nodes(view).into_iter().filter(|node| node.id().is_some_and(|id| view.proposal.stop.includes(id)));
+    let due = all_nodes(view)
+        .into_iter()
+        .filter(|node| node.id().is_some_and(|id| view.proposal.stop.includes(id)));
     let nodes = due.take(view.known_controllers.len() + 1);
     let mut results = nodes.flat_map(|node| checks.iter().map(move |check| evaluate_subject(check, view, node)));
     results.find(CheckResult::closes_gate)
@@ -226,7 +332,11 @@ fn first_obstacle(step: &'static Step, view: &ClusterView<'_>) -> Option<CheckRe
 
 /// What the node has done, or all nodes, if the gate's last step has been taken.
 fn find_done(query: &GateQuery<'_>) -> Option<String> {
-    let last = if let Steps::Sequence { all, .. } = query.gate.steps { all.last()? } else { query.step };
+    let last = if let Steps::Sequence { all, .. } = query.gate.steps {
+        all.last()?
+    } else {
+        query.step
+    };
     if let Some(node) = query.node() {
         let is_done = last.turn.as_ref()?.done.truth(query.view(), node).is_proven();
         let check = last.done.first().filter(|_| is_done)?;
@@ -244,7 +354,10 @@ fn find_done(query: &GateQuery<'_>) -> Option<String> {
 /// Whether a danger, even a possible one, forbids the answer that the step is done. For a possible danger, only the
 /// doubts remain in `results`, because what the step needed no longer matters.
 fn outweighs_done(results: &mut Vec<CheckResult>) -> bool {
-    if results.iter().any(|it| it.check.is_guard() && it.finding.status == FindingStatus::Blocked) {
+    if results
+        .iter()
+        .any(|it| it.check.is_guard() && it.finding.status == FindingStatus::Blocked)
+    {
         return true;
     }
     let has_doubts = results.iter().any(|it| it.is_doubt);

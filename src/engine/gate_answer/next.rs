@@ -18,7 +18,10 @@ pub(super) fn next_nodes(query: &GateQuery<'_>, rounds: Option<&Rounds>) -> Vec<
     let first = || Vec::from_iter(step.turn.and_then(|turn| head(view, &(turn.queue)(view).ok()?)));
     let mut nodes = rounds.map_or_else(first, |rounds| rounds.next().to_vec());
     // The other nodes of a round share no partition with the first one, so one turn stands for all.
-    let has_turn = nodes.first().and_then(|node| evaluate_turn(step, *node, view)).is_some_and(|it| it.has_passed());
+    let has_turn = nodes
+        .first()
+        .and_then(|node| evaluate_turn(step, *node, view))
+        .is_some_and(|it| it.has_passed());
     nodes.retain(|node| has_turn && node.id().is_some_and(|id| view.proposal.stop.includes(id)));
     nodes
 }

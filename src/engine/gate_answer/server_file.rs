@@ -17,7 +17,9 @@ use crate::rules::settings::dynamic::add_lines;
 
 /// Empty without a file.
 pub(crate) fn check_file(view: &ClusterView<'_>) -> Vec<CheckResult> {
-    let Some(file) = NextFile::of_question(view) else { return Vec::new() };
+    let Some(file) = NextFile::of_question(view) else {
+        return Vec::new();
+    };
     let mut results: Vec<CheckResult> = Vec::new();
     for group in GROUPS {
         if results.iter().all(|it| it.finding.status >= FindingStatus::Unknown) {
@@ -39,17 +41,28 @@ pub(crate) fn tried_file(view: &ClusterView<'_>, results: &[CheckResult], is_don
 }
 
 pub(super) fn is_of_file(result: &CheckResult) -> bool {
-    GROUPS.iter().copied().flatten().any(|check| check.id == result.check.id)
+    GROUPS
+        .iter()
+        .copied()
+        .flatten()
+        .any(|check| check.id == result.check.id)
 }
 
 /// An unknown result has no action otherwise, but the remedy of a file also settles its doubts.
 pub(super) fn settle_doubts(view: &ClusterView<'_>, results: &[CheckResult]) -> Vec<Action> {
-    merge_remedies(results.iter().filter(|it| it.finding.status == FindingStatus::Unknown && is_of_file(it)), view)
+    merge_remedies(
+        results
+            .iter()
+            .filter(|it| it.finding.status == FindingStatus::Unknown && is_of_file(it)),
+        view,
+    )
 }
 
 /// What `-o properties` changes in the file of the question.
 pub(crate) fn edits_of_file(query: &GateQuery<'_>) -> Vec<Edit> {
-    let Some(file) = NextFile::of_question(query.view()) else { return Vec::new() };
+    let Some(file) = NextFile::of_question(query.view()) else {
+        return Vec::new();
+    };
     let mut change = query.change_of(file.node);
     if file.settings.mode().is_kraft() && query.view().proposal.mode.is_none() {
         change.set.extend(add_lines(query.view(), file.node).set);
@@ -66,7 +79,9 @@ pub(crate) fn edits_of_file(query: &GateQuery<'_>) -> Vec<Edit> {
 pub(crate) fn reach_with_file(view: &ClusterView<'_>, tried: TriedFile) -> Reach {
     let mut reach = Reach::default();
     match NextFile::of_question(view).zip(tried.fits) {
-        None => reach.not_tried.push("the whole file, because an earlier stage isn't complete".to_owned()),
+        None => reach
+            .not_tried
+            .push("the whole file, because an earlier stage isn't complete".to_owned()),
         Some((_, false)) => {}
         Some((file, true)) => {
             if file.is_elsewhere() {
@@ -74,28 +89,48 @@ pub(crate) fn reach_with_file(view: &ClusterView<'_>, tried: TriedFile) -> Reach
                     "the disks, keystores and connections of {}, because this isn't its host",
                     file.node
                 ));
-                let doubts = RULES_OF_LINES.iter().flat_map(|rule| rule(file)).filter(|flaw| flaw.is_doubt);
+                let doubts = RULES_OF_LINES
+                    .iter()
+                    .flat_map(|rule| rule(file))
+                    .filter(|flaw| flaw.is_doubt);
                 reach.not_tried.extend(doubts.map(|doubt| doubt.to_string()));
             }
             let incoming = format!("connections of other nodes to {}", file.node);
-            let others = [logins::not_tried(file), not_compared(file), Some(incoming), new_release(view)];
-            reach.background = host::not_tried(file).into_iter().chain(others.into_iter().flatten()).collect();
+            let others = [
+                logins::not_tried(file),
+                not_compared(file),
+                Some(incoming),
+                new_release(view),
+            ];
+            reach.background = host::not_tried(file)
+                .into_iter()
+                .chain(others.into_iter().flatten())
+                .collect();
         }
     }
-    Reach { file: Some(tried), ..reach }
+    Reach {
+        file: Some(tried),
+        ..reach
+    }
 }
 
 /// For an open gate that starts a node.
 pub(super) fn not_tried_without_file(view: &ClusterView<'_>) -> Vec<String> {
     let file =
         "the next file, disk, logins and connections of the node (--server-properties FILE on its host)".to_owned();
-    [file].into_iter().chain(new_connections(view)).chain(new_release(view)).collect()
+    [file]
+        .into_iter()
+        .chain(new_connections(view))
+        .chain(new_release(view))
+        .collect()
 }
 
 /// Each release has its own rules for a file, so the installed one can accept what the next one refuses.
 fn new_release(view: &ClusterView<'_>) -> Option<String> {
     let release = view.proposal.upgrade_to?;
-    Some(format!("whether Kafka {release} accepts the file (kafka-storage.sh info -c FILE of that release)"))
+    Some(format!(
+        "whether Kafka {release} accepts the file (kafka-storage.sh info -c FILE of that release)"
+    ))
 }
 
 /// The connections that no node has used so far.
@@ -106,8 +141,16 @@ fn new_connections(view: &ClusterView<'_>) -> Option<String> {
         return None;
     }
     let example = view.brokers().find_map(|node| {
-        let configs = node.configs.result.as_ref().ok().filter(|configs| configs.value(LISTENERS).is_some())?;
-        Some(format!(" (such as {})", address(node, configs, inter_broker_listener(configs))?))
+        let configs = node
+            .configs
+            .result
+            .as_ref()
+            .ok()
+            .filter(|configs| configs.value(LISTENERS).is_some())?;
+        Some(format!(
+            " (such as {})",
+            address(node, configs, inter_broker_listener(configs))?
+        ))
     });
     Some(format!(
         "the connections from each controller to ZooKeeper and to all brokers{}, and from each \

@@ -19,7 +19,10 @@ pub(super) fn summarize_closed(query: &GateQuery<'_>, case: &Case<'_>, judgement
 fn reason(query: &GateQuery<'_>, case: &Case<'_>, judgement: &Judgement) -> Clause {
     let mut failed = case.results.iter().filter(|it| it.closes_gate());
     let of_node = failed.clone().find(|it| query.nodes.contains(&it.finding.subject));
-    let incomplete = query.step.after.filter(|stage| query.evaluator.verdict(stage.checks) != Verdict::Complete);
+    let incomplete = query
+        .step
+        .after
+        .filter(|stage| query.evaluator.verdict(stage.checks) != Verdict::Complete);
     first_clause(&judgement.problems)
         .or_else(|| of_node.map(|it| it.finding.clause()))
         .or_else(|| stage_clause(incomplete?.checks, judgement.verdict, &case.results))
@@ -56,7 +59,10 @@ pub(super) fn summarize_open(inquiry: &GateInquiry<'_>) -> Summary {
         }
     }
     if let Some(whole) = &inquiry.whole {
-        sentences.push(format!("It shares no partition with {}, which must still come back", list(&whole.restarting)));
+        sentences.push(format!(
+            "It shares no partition with {}, which must still come back",
+            list(&whole.restarting)
+        ));
     }
     Summary::new(Some(Label::Verdict("Open")), Clause::new(sentences.join(". ")))
 }
@@ -65,7 +71,11 @@ fn describe_step(inquiry: &GateInquiry<'_>) -> String {
     let query = inquiry.query;
     let is_restart = !query.nodes.is_empty() && !query.gate.parameter.is_member() && !uses(query.step.text, "node");
     let template = if is_restart { "restart {node}" } else { query.step.text };
-    let details = if matches!(inquiry.schedule, Schedule::Step(_)) { Details::Omit } else { Details::Keep };
+    let details = if matches!(inquiry.schedule, Schedule::Step(_)) {
+        Details::Omit
+    } else {
+        Details::Keep
+    };
     let step = fill(template, details, |name, text| match name {
         "node" => text.push_str(&list(&query.nodes)),
         _ => text.extend(query.view().proposal.upgrade_to.map(|to| format!("Kafka {to}"))),
@@ -88,7 +98,10 @@ fn describe_interruptions(interruptions: &Interruptions<'_>) -> Option<String> {
 }
 
 fn describe_next_round(rounds: &Rounds) -> String {
-    let rack = rounds.rack.as_ref().map_or_else(String::new, |rack| format!(" of rack {rack}"));
+    let rack = rounds
+        .rack
+        .as_ref()
+        .map_or_else(String::new, |rack| format!(" of rack {rack}"));
     format!("The next round has {}{rack}", list(rounds.next()))
 }
 

@@ -36,7 +36,11 @@ pub(crate) fn waive_accepted(results: &mut [CheckResult], view: &ClusterView<'_>
         result.skip();
         let finding = &result.finding;
         let message = sentence(format!("{} (accepted)", finding.text));
-        Warning { id: RISK_ACCEPTED, subject: finding.subject.id().map(|_| finding.subject), message }
+        Warning {
+            id: RISK_ACCEPTED,
+            subject: finding.subject.id().map(|_| finding.subject),
+            message,
+        }
     };
     results.iter_mut().filter(is_accepted).map(waive).collect()
 }

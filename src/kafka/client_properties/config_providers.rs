@@ -22,7 +22,11 @@ pub enum Scope {
 
 impl Scope {
     pub(crate) fn check_file(self, path: &Path) -> Result<(), String> {
-        if self == Self::Everything || !is_outside(path) { Ok(()) } else { Err(not_allowed(&path.display())) }
+        if self == Self::Everything || !is_outside(path) {
+            Ok(())
+        } else {
+            Err(not_allowed(&path.display()))
+        }
     }
 }
 
@@ -32,10 +36,15 @@ fn not_allowed(secret: &dyn Display) -> String {
 
 /// Whether the path leads out of the working directory, also through a link or `$CREDENTIALS_DIRECTORY`.
 pub(crate) fn is_outside(path: &Path) -> bool {
-    match (env::current_dir().and_then(fs::canonicalize), fs::canonicalize(resolve_path(path))) {
+    match (
+        env::current_dir().and_then(fs::canonicalize),
+        fs::canonicalize(resolve_path(path)),
+    ) {
         (Ok(folder), Ok(file)) => !file.starts_with(folder),
         // The file doesn't exist.
-        _ => path.components().any(|component| !matches!(component, Component::Normal(_) | Component::CurDir)),
+        _ => path
+            .components()
+            .any(|component| !matches!(component, Component::Normal(_) | Component::CurDir)),
     }
 }
 
@@ -123,7 +132,9 @@ impl Providers {
 
 impl Provider {
     pub(crate) fn of_class(class: &str) -> Option<Self> {
-        OWN.iter().find(|(_, known, _)| class.rsplit('.').next() == Some(known)).map(|(.., provider)| *provider)
+        OWN.iter()
+            .find(|(_, known, _)| class.rsplit('.').next() == Some(known))
+            .map(|(.., provider)| *provider)
     }
 
     pub(crate) fn read(self, path: &str, key: &str) -> Result<String, String> {
@@ -136,15 +147,21 @@ impl Provider {
                 let utf8 = |bytes: &[u8]| String::from_utf8(bytes.to_vec()).unwrap_or_else(|_| latin1(bytes));
                 let properties = bytes.and_then(|bytes| parse_file(&bytes, utf8));
                 let mut properties = properties.map_err(|reason| format!("can't read {path} ({reason})"))?;
-                properties.remove(key).ok_or_else(|| format!("{path} has no property '{key}'"))
+                properties
+                    .remove(key)
+                    .ok_or_else(|| format!("{path} has no property '{key}'"))
             }
             Self::Directory => {
                 let file = Path::new(path).join(key);
                 let is_name = !key.is_empty() && !key.contains('/') && key != "..";
-                let text =
-                    if is_name { read_limited(&resolve_path(&file)) } else { Err("invalid file name".to_owned()) };
-                let text =
-                    text.and_then(decode).map_err(|reason| format!("can't read {} ({reason})", file.display()))?;
+                let text = if is_name {
+                    read_limited(&resolve_path(&file))
+                } else {
+                    Err("invalid file name".to_owned())
+                };
+                let text = text
+                    .and_then(decode)
+                    .map_err(|reason| format!("can't read {} ({reason})", file.display()))?;
                 // Editors add a line feed at the end of the file, which isn't part of the password.
                 Ok(text.trim_end_matches(['\r', '\n']).to_owned())
             }

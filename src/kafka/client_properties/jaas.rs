@@ -59,7 +59,9 @@ impl Module {
     }
 
     pub(crate) fn options(&self, prefix: &str) -> impl Iterator<Item = (&str, &str)> {
-        self.options.iter().filter_map(move |(name, value)| Some((name.strip_prefix(prefix)?, value.as_str())))
+        self.options
+            .iter()
+            .filter_map(move |(name, value)| Some((name.strip_prefix(prefix)?, value.as_str())))
     }
 }
 
@@ -77,7 +79,9 @@ pub(crate) fn line(text: &str) -> Result<Module, String> {
 pub(crate) fn section(text: &str, wanted: &str) -> Result<Vec<Module>, String> {
     let mut tokens = Tokens::of(text);
     while let Some(token) = tokens.next()? {
-        let Token::Word(name) = token else { return Err("expected a section name before {".to_owned()) };
+        let Token::Word(name) = token else {
+            return Err("expected a section name before {".to_owned());
+        };
         if tokens.next()? != Some(Token::Mark('{')) {
             return Err("expected { after a section name".to_owned());
         }
@@ -112,7 +116,11 @@ fn module(tokens: &mut Tokens<'_>) -> Result<Module, String> {
         _ => return Err("must start with the class of a login module".to_owned()),
     };
     let flags = ["required", "requisite", "sufficient", "optional"];
-    let flag = if let Some(Token::Word(flag)) = tokens.next()? { flag.to_ascii_lowercase() } else { String::new() };
+    let flag = if let Some(Token::Word(flag)) = tokens.next()? {
+        flag.to_ascii_lowercase()
+    } else {
+        String::new()
+    };
     if !flags.contains(&flag.as_str()) {
         return Err(format!("expected one of {} after the login module", flags.join(", ")));
     }
@@ -134,7 +142,12 @@ fn module(tokens: &mut Tokens<'_>) -> Result<Module, String> {
         }
     }
     let (class, full_class) = (class.rsplit(['.', '$']).next().unwrap_or_default().to_owned(), class);
-    Ok(Module { class, full_class, is_required: matches!(flag.as_str(), "required" | "requisite"), options })
+    Ok(Module {
+        class,
+        full_class,
+        is_required: matches!(flag.as_str(), "required" | "requisite"),
+        options,
+    })
 }
 
 #[derive(PartialEq, Eq)]
@@ -151,8 +164,11 @@ struct Tokens<'a>(Peekable<Chars<'a>>, fn(char) -> bool);
 impl<'a> Tokens<'a> {
     /// Java only knows ASCII blanks. In UTF-8 that is read as ISO-8859-1, others are halves of letters, such as à.
     fn of(text: &'a str) -> Self {
-        let is_blank =
-            if as_utf8(text).is_some() { |c| c <= ' ' } else { |c: char| c.is_whitespace() || c.is_control() };
+        let is_blank = if as_utf8(text).is_some() {
+            |c| c <= ' '
+        } else {
+            |c: char| c.is_whitespace() || c.is_control()
+        };
         Self(text.chars().peekable(), is_blank)
     }
 
@@ -229,7 +245,9 @@ impl<'a> Tokens<'a> {
                 // An octal escape has at most three digits and fits into one byte.
                 let more_digits = if c <= '3' { 2 } else { 1 };
                 for _ in 0..more_digits {
-                    let Some(digit) = self.0.next_if(|c| c.is_digit(8)).and_then(|c| c.to_digit(8)) else { break };
+                    let Some(digit) = self.0.next_if(|c| c.is_digit(8)).and_then(|c| c.to_digit(8)) else {
+                        break;
+                    };
                     number = number * 8 + digit;
                 }
                 char::from_u32(number).unwrap_or_default()
@@ -248,6 +266,9 @@ pub(crate) fn required_option(
     module: &Module,
     option: &str,
 ) -> PropertiesResult<String> {
-    let configured = module.option(option).filter(|value| !value.is_empty()).map(ToOwned::to_owned);
+    let configured = module
+        .option(option)
+        .filter(|value| !value.is_empty())
+        .map(ToOwned::to_owned);
     configured.ok_or_else(|| properties.refuse(JAAS, &format!("{} requires the option {option}", module.class)))
 }

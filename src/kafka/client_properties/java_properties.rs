@@ -32,12 +32,18 @@ pub fn parse(text: &str) -> Result<Properties, String> {
     for line in lines {
         let (key, value) = split(&line);
         let invalid = || no_escape(key);
-        properties.insert(unescaped(key).ok_or_else(invalid)?, unescaped(value).ok_or_else(invalid)?);
+        properties.insert(
+            unescaped(key).ok_or_else(invalid)?,
+            unescaped(value).ok_or_else(invalid)?,
+        );
     }
     // Decoded last, so that an unpaired surrogate in an overwritten value isn't an error.
     let decode = |(key, value): (&Vec<u16>, &Vec<u16>)| {
         let invalid = |_| no_escape(&String::from_utf16_lossy(key));
-        Ok((String::from_utf16(key).map_err(invalid)?, String::from_utf16(value).map_err(invalid)?))
+        Ok((
+            String::from_utf16(key).map_err(invalid)?,
+            String::from_utf16(value).map_err(invalid)?,
+        ))
     };
     properties.iter().map(decode).collect()
 }
@@ -45,20 +51,30 @@ pub fn parse(text: &str) -> Result<Properties, String> {
 /// Any other text could be part of a secret instead of a key.
 fn no_escape(key: &str) -> String {
     let is_key = key.chars().all(|c| c.is_ascii_alphanumeric() || "._-".contains(c));
-    if is_key { format!("{key}: {NO_ESCAPE}") } else { NO_ESCAPE.to_owned() }
+    if is_key {
+        format!("{key}: {NO_ESCAPE}")
+    } else {
+        NO_ESCAPE.to_owned()
+    }
 }
 
 /// Names the line that ends the value of `key` too early: the next line continues the text.
 pub(crate) fn broken_value(text: &str, key: &str) -> Option<String> {
     let is_continued = |line: &str| line.chars().rev().take_while(|c| *c == '\\').count() % 2 == 1;
-    let mut lines = text.lines().enumerate().skip_while(|(_, line)| !line.trim_start().starts_with(key));
+    let mut lines = text
+        .lines()
+        .enumerate()
+        .skip_while(|(_, line)| !line.trim_start().starts_with(key));
     let (index, last) = lines.find(|(_, line)| !is_continued(line))?;
     let next = lines.next().map(|(_, line)| line.trim_end())?;
     if !next.ends_with(';') && !is_continued(next) {
         return None;
     }
-    let reason =
-        if is_continued(last.trim_end()) { "has a blank after the backslash" } else { "needs a backslash at its end" };
+    let reason = if is_continued(last.trim_end()) {
+        "has a blank after the backslash"
+    } else {
+        "needs a backslash at its end"
+    };
     Some(format!("line {} {reason}", index + 1))
 }
 
@@ -105,7 +121,12 @@ fn split(line: &str) -> (&str, &str) {
     });
     let (key, rest) = line.split_at(end.unwrap_or(line.len()));
     let rest = rest.trim_start_matches(is_blank);
-    (key, rest.strip_prefix(is_separator).unwrap_or(rest).trim_start_matches(is_blank))
+    (
+        key,
+        rest.strip_prefix(is_separator)
+            .unwrap_or(rest)
+            .trim_start_matches(is_blank),
+    )
 }
 
 /// Returns `None` for an invalid `\u` escape, and otherwise UTF-16 code units, because a character can consist of two `\u` escapes.

@@ -27,7 +27,9 @@ pub(crate) fn source(
     if let Some(urls) = module.option(METADATA_SERVICE) {
         return metadata_service(properties, module, urls, notes);
     }
-    let Some(text) = properties.get(ENDPOINT) else { return unsecured(properties, module) };
+    let Some(text) = properties.get(ENDPOINT) else {
+        return unsecured(properties, module);
+    };
     // The error doesn't quote the text, which could contain a password.
     let url = Url::parse(text).map_err(|error| properties.refuse(ENDPOINT, &format!("must be a URL ({error})")))?;
     if !url.username().is_empty() || url.password().is_some() {
@@ -37,8 +39,13 @@ pub(crate) fn source(
     match url.scheme() {
         "file" => {
             let refuse = |reason: &str| properties.refuse(ENDPOINT, reason);
-            let file = url.to_file_path().map_err(|()| refuse("must be file:///PATH for a token file on this host"))?;
-            properties.scope(ENDPOINT).check_file(&file).map_err(|reason| refuse(&reason))?;
+            let file = url
+                .to_file_path()
+                .map_err(|()| refuse("must be file:///PATH for a token file on this host"))?;
+            properties
+                .scope(ENDPOINT)
+                .check_file(&file)
+                .map_err(|reason| refuse(&reason))?;
             Ok(TokenSource::File(file))
         }
         "http" | "https" => {
@@ -50,23 +57,36 @@ pub(crate) fn source(
                 Some(text) => Ok(text.to_owned()),
                 None => required_option(properties, module, option),
             };
-            let is_encoded = properties.get(URL_ENCODED).is_some_and(|text| text.eq_ignore_ascii_case("true"));
+            let is_encoded = properties
+                .get(URL_ENCODED)
+                .is_some_and(|text| text.eq_ignore_ascii_case("true"));
             // RFC 6749 requires this encoding, but Kafka applies it only on request.
             let encode = |text: String| {
-                if is_encoded { form_urlencoded::byte_serialize(text.as_bytes()).collect() } else { text }
+                if is_encoded {
+                    form_urlencoded::byte_serialize(text.as_bytes()).collect()
+                } else {
+                    text
+                }
             };
-            let scope = properties.get("sasl.oauthbearer.scope").or_else(|| module.option("scope"));
+            let scope = properties
+                .get("sasl.oauthbearer.scope")
+                .or_else(|| module.option("scope"));
             Ok(TokenSource::Endpoint {
                 url: text.to_owned(),
                 client_id: encode(read_credential(CLIENT_ID, "clientId")?),
                 client_secret: Secret::new(encode(read_credential(CLIENT_SECRET, "clientSecret")?)),
                 scope: scope.filter(|scope| !scope.is_empty()).map(ToOwned::to_owned),
-                tls: if url.scheme() == "https" { Some(tls(properties, module, notes)?) } else { None },
+                tls: if url.scheme() == "https" {
+                    Some(tls(properties, module, notes)?)
+                } else {
+                    None
+                },
             })
         }
-        other => {
-            Err(properties.refuse(ENDPOINT, &format!("must start with https://, http:// or file://, not {other}:")))
-        }
+        other => Err(properties.refuse(
+            ENDPOINT,
+            &format!("must start with https://, http:// or file://, not {other}:"),
+        )),
     }
 }
 
@@ -76,9 +96,15 @@ fn tls(
     module: &Module,
     notes: &mut PropertyNotes,
 ) -> PropertiesResult<Arc<ClientConfig>> {
-    let options = module.options("ssl.").map(|(name, value)| (format!("ssl.{name}"), value.to_owned()));
+    let options = module
+        .options("ssl.")
+        .map(|(name, value)| (format!("ssl.{name}"), value.to_owned()));
     let name = format!("{}: {JAAS}", properties.name());
-    let overrides = Overrides { name, properties: options.collect(), scope: properties.scope(JAAS) };
+    let overrides = Overrides {
+        name,
+        properties: options.collect(),
+        scope: properties.scope(JAAS),
+    };
     stores::tls(&ClientProperties::read(None, &overrides, notes)?, notes)
 }
 
@@ -105,7 +131,11 @@ fn metadata_service(
     Ok(TokenSource::MetadataService {
         user: required_option(properties, module, "username")?,
         password: Secret::new(required_option(properties, module, "password")?),
-        tls: if urls.contains("https://") { Some(stores::tls(properties, notes)?) } else { None },
+        tls: if urls.contains("https://") {
+            Some(stores::tls(properties, notes)?)
+        } else {
+            None
+        },
         urls: addresses,
     })
 }
@@ -119,13 +149,20 @@ fn unsecured(properties: &ClientProperties, module: &Module) -> PropertiesResult
     for (claim, text) in module.options("unsecuredLoginNumberClaim_") {
         let number: Result<Number, _> = text.trim().parse();
         let reason = || format!("unsecuredLoginNumberClaim_{claim} must be a number");
-        claims.push((claim.to_owned(), Value::Number(number.map_err(|_| properties.refuse(JAAS, &reason()))?)));
+        claims.push((
+            claim.to_owned(),
+            Value::Number(number.map_err(|_| properties.refuse(JAAS, &reason()))?),
+        ));
     }
     for (claim, text) in module.options("unsecuredLoginListClaim_") {
         // The first character is the separator.
         let mut rest = text.chars();
         let items: Vec<Value> = match rest.next() {
-            Some(separator) => rest.as_str().split(separator).map(|item| Value::String(item.to_owned())).collect(),
+            Some(separator) => rest
+                .as_str()
+                .split(separator)
+                .map(|item| Value::String(item.to_owned()))
+                .collect(),
             None => Vec::new(),
         };
         claims.push((claim.to_owned(), Value::Array(items)));

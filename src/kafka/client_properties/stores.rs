@@ -38,7 +38,11 @@ fn read_settings(properties: &ClientProperties, notes: &mut PropertyNotes) -> Pr
     let (config, warnings) =
         client_config(&settings).map_err(|error| refuse(properties, error.property, &error.why))?;
     for warning in warnings {
-        properties.warn(PropertyWarning::TlsNotAsWritten, &format!("{}{warning}", properties.prefix), notes);
+        properties.warn(
+            PropertyWarning::TlsNotAsWritten,
+            &format!("{}{warning}", properties.prefix),
+            notes,
+        );
     }
     Ok(Arc::new(config))
 }
@@ -49,7 +53,10 @@ pub(crate) fn open_as_java(properties: &ClientProperties) -> PropertiesResult<Op
     let (truststore, keystore) = (truststore(properties)?, keystore(properties)?);
     require_type_and_password(properties, "ssl.truststore", truststore.as_ref())?;
     require_type_and_password(properties, "ssl.keystore", keystore.as_ref())?;
-    if keystore.as_ref().is_some_and(|store| !store.is_pem() && store.password.is_none()) {
+    if keystore
+        .as_ref()
+        .is_some_and(|store| !store.is_pem() && store.password.is_none())
+    {
         return Err(properties.refuse(LOCATION_OF_KEY, "needs ssl.keystore.password in the file"));
     }
     open_stores(truststore.as_ref(), keystore.as_ref()).map_err(|error| refuse(properties, error.property, &error.why))
@@ -96,20 +103,35 @@ fn truststore(properties: &ClientProperties) -> PropertiesResult<Option<Store>> 
             return Err(properties.refuse(CERTIFICATES, "can't be combined with ssl.truststore.location"));
         }
         (Some(pem), None) => {
-            inline(properties, CERTIFICATES, pem, declared.as_deref(), "ssl.truststore.type")?;
+            inline(
+                properties,
+                CERTIFICATES,
+                pem,
+                declared.as_deref(),
+                "ssl.truststore.type",
+            )?;
             pem.as_bytes().to_vec()
         }
         (None, Some(file)) => read(properties, LOCATION_OF_TRUST, file)?,
         (None, None) => return Ok(None),
     };
-    Ok(Some(Store { bytes, declared, password, key_password: None }))
+    Ok(Some(Store {
+        bytes,
+        declared,
+        password,
+        key_password: None,
+    }))
 }
 
 fn keystore(properties: &ClientProperties) -> PropertiesResult<Option<Store>> {
     let password = secret(properties, "ssl.keystore.password");
     let key_password = secret(properties, "ssl.key.password");
     let declared = properties.get("ssl.keystore.type").map(ToOwned::to_owned);
-    let bytes = match (properties.get(KEY), properties.get(CHAIN), properties.get(LOCATION_OF_KEY)) {
+    let bytes = match (
+        properties.get(KEY),
+        properties.get(CHAIN),
+        properties.get(LOCATION_OF_KEY),
+    ) {
         (Some(_), _, Some(_)) => {
             return Err(properties.refuse(KEY, "can't be combined with ssl.keystore.location"));
         }
@@ -130,7 +152,12 @@ fn keystore(properties: &ClientProperties) -> PropertiesResult<Option<Store>> {
         (None, None, Some(file)) => read(properties, LOCATION_OF_KEY, file)?,
         (None, None, None) => return Ok(None),
     };
-    Ok(Some(Store { bytes, declared, password, key_password }))
+    Ok(Some(Store {
+        bytes,
+        declared,
+        password,
+        key_password,
+    }))
 }
 
 /// Kafka supports only PEM for inline certificates and keys.
@@ -144,7 +171,11 @@ fn inline(
     if !pem.contains("-----BEGIN ") {
         let is_path = pem.starts_with('/') || pem.contains('.');
         let location = type_key.replace(".type", ".location");
-        let hint = if is_path { format!(". For a file, use {location}") } else { String::new() };
+        let hint = if is_path {
+            format!(". For a file, use {location}")
+        } else {
+            String::new()
+        };
         let reason = format!("must be PEM that starts with -----BEGIN, with its lines joined by \\n{hint}");
         return Err(properties.refuse(key, &reason));
     }
@@ -170,7 +201,10 @@ fn verifies_hostname(properties: &ClientProperties, notes: &mut PropertyNotes) -
     match properties.text(ALGORITHM) {
         None => Ok(true),
         Some("") => {
-            let message = format!("host names aren't verified, because {}{ALGORITHM} is empty", properties.prefix);
+            let message = format!(
+                "host names aren't verified, because {}{ALGORITHM} is empty",
+                properties.prefix
+            );
             properties.warn(PropertyWarning::HostnameNotVerified, &message, notes);
             Ok(false)
         }

@@ -59,7 +59,13 @@ impl<S: ByteStream> Connection<S> {
         let requests: Vec<_> = (0..count).map(|_| self.queue(&named_topics(&[]))).collect();
         let mut ids = Vec::new();
         for pending in requests {
-            ids.extend(self.receive_metadata(pending, last).await.result.into_iter().flat_map(|it| it.controller_ids));
+            ids.extend(
+                self.receive_metadata(pending, last)
+                    .await
+                    .result
+                    .into_iter()
+                    .flat_map(|it| it.controller_ids),
+            );
         }
         ids
     }
@@ -71,8 +77,14 @@ impl<S: ByteStream> Connection<S> {
         id: NodeId,
         properties: &[&'static str],
     ) -> (Response<Metadata>, Response<Configs>) {
-        let (metadata, configs) = (self.queue(&named_topics(&[])), self.queue(&node_configs([id], properties)));
-        (self.receive_metadata(metadata, last).await, self.receive(configs, decode::configs).await)
+        let (metadata, configs) = (
+            self.queue(&named_topics(&[])),
+            self.queue(&node_configs([id], properties)),
+        );
+        (
+            self.receive_metadata(metadata, last).await,
+            self.receive(configs, decode::configs).await,
+        )
     }
 
     async fn receive_metadata(
@@ -80,7 +92,8 @@ impl<S: ByteStream> Connection<S> {
         pending: Pending<MetadataRequest>,
         last: &Mutex<LastBrokers>,
     ) -> Response<Metadata> {
-        self.receive(pending, |reader, version| metadata::metadata(reader, version, last)).await
+        self.receive(pending, |reader, version| metadata::metadata(reader, version, last))
+            .await
     }
 
     pub async fn quorum(&mut self) -> Response<Quorum> {
@@ -93,8 +106,14 @@ impl<S: ByteStream> Connection<S> {
         id: NodeId,
         properties: &[&'static str],
     ) -> (Response<Quorum>, Response<Configs>) {
-        let (quorum, configs) = (self.queue(&describe_quorum()), self.queue(&node_configs([id], properties)));
-        (self.receive(quorum, decode::quorum).await, self.receive(configs, decode::configs).await)
+        let (quorum, configs) = (
+            self.queue(&describe_quorum()),
+            self.queue(&node_configs([id], properties)),
+        );
+        (
+            self.receive(quorum, decode::quorum).await,
+            self.receive(configs, decode::configs).await,
+        )
     }
 
     /// Returns the controllers that a controller knows.
@@ -124,7 +143,8 @@ impl<S: ByteStream> Connection<S> {
 
     /// Returns all topics that this user is allowed to describe, and removes them from `existing`.
     pub async fn topics(&mut self, existing: &mut BTreeSet<Arc<str>>) -> Response<Topics> {
-        self.all_topics(|reader, version| metadata::other_topics(reader, version, existing)).await
+        self.all_topics(|reader, version| metadata::other_topics(reader, version, existing))
+            .await
     }
 
     /// Returns those of the topics that this user isn't allowed to describe.
@@ -153,7 +173,12 @@ impl<S: ByteStream> Connection<S> {
     pub async fn refused_epochs(&mut self, led: &[PartitionEpoch]) -> Response<Vec<PartitionEpoch>> {
         let names: Vec<(Arc<str>, i32)> = led.iter().map(|it| (Arc::clone(&it.topic), it.index)).collect();
         let mut request = list_offsets(CONSUMER, EARLIEST_TIMESTAMP, &names);
-        for (partition, epoch) in request.topics.iter_mut().flat_map(|topic| &mut topic.partitions).zip(led) {
+        for (partition, epoch) in request
+            .topics
+            .iter_mut()
+            .flat_map(|topic| &mut topic.partitions)
+            .zip(led)
+        {
             partition.current_leader_epoch = epoch.leader_epoch;
         }
         self.send(&request, ListOffsetsRequest::MAX_RESPONSE_BYTES, |reader, _, _| {
@@ -168,10 +193,17 @@ impl<S: ByteStream> Connection<S> {
         topics: &[Arc<str>],
         cursor: Option<(Arc<str>, i32)>,
     ) -> Response<EligibleLeadersPage> {
-        let topics = topics.iter().map(|name| TopicRequest::default().with_name(topic_name(name)));
-        let cursor = cursor
-            .map(|(name, index)| Cursor::default().with_topic_name(topic_name(&name)).with_partition_index(index));
-        let request = DescribeTopicPartitionsRequest::default().with_topics(topics.collect()).with_cursor(cursor);
+        let topics = topics
+            .iter()
+            .map(|name| TopicRequest::default().with_name(topic_name(name)));
+        let cursor = cursor.map(|(name, index)| {
+            Cursor::default()
+                .with_topic_name(topic_name(&name))
+                .with_partition_index(index)
+        });
+        let request = DescribeTopicPartitionsRequest::default()
+            .with_topics(topics.collect())
+            .with_cursor(cursor);
         self.request(&request, partitions::eligible_leaders).await
     }
 
@@ -182,22 +214,29 @@ impl<S: ByteStream> Connection<S> {
     }
 
     pub async fn unused_directories(&mut self) -> Response<LogDirs> {
-        self.request(&DescribeLogDirsRequest::default().with_topics(None), log_dirs::unused_directories).await
+        self.request(
+            &DescribeLogDirsRequest::default().with_topics(None),
+            log_dirs::unused_directories,
+        )
+        .await
     }
 
     /// The partitions of a topic must follow each other.
     pub async fn replica_sizes(&mut self, replicas: &[(Arc<str>, i32)]) -> Response<Vec<ReplicaSize>> {
-        let topics = replicas.chunk_by(|(one, _), (other, _)| one == other).filter_map(|of_topic| {
-            let topic = DescribableLogDirTopic::default().with_topic(topic_name(&of_topic.first()?.0));
-            Some(topic.with_partitions(of_topic.iter().map(|(_, index)| *index).collect()))
-        });
+        let topics = replicas
+            .chunk_by(|(one, _), (other, _)| one == other)
+            .filter_map(|of_topic| {
+                let topic = DescribableLogDirTopic::default().with_topic(topic_name(&of_topic.first()?.0));
+                Some(topic.with_partitions(of_topic.iter().map(|(_, index)| *index).collect()))
+            });
         let request = DescribeLogDirsRequest::default().with_topics(Some(topics.collect()));
         self.request(&request, log_dirs::replica_sizes).await
     }
 
     /// Returns the partitions with a replica on this broker, of the topics that this user is allowed to describe.
     pub async fn partitions_of(&mut self, broker: NodeId) -> Response<Vec<Partition>> {
-        self.all_topics(|reader, version| metadata::partitions_of(reader, version, broker)).await
+        self.all_topics(|reader, version| metadata::partitions_of(reader, version, broker))
+            .await
     }
 
     /// Returns the partitions of all topics that this user is allowed to describe.
@@ -214,23 +253,32 @@ impl<S: ByteStream> Connection<S> {
     pub async fn refused_ids(&mut self, partitions: &[PartitionId]) -> Response<Vec<PartitionId>> {
         let version = common_version::<FetchRequest>(&self.versions).unwrap_or_default();
         let request = replica_ids::request(partitions, version);
-        self.send(&request, FetchRequest::MAX_RESPONSE_BYTES, |reader, _, frame| replica_ids::refused(reader, frame))
-            .await
+        self.send(&request, FetchRequest::MAX_RESPONSE_BYTES, |reader, _, frame| {
+            replica_ids::refused(reader, frame)
+        })
+        .await
     }
 
     async fn all_topics<T>(&mut self, read: impl FnOnce(&mut Reader<'_>, i16) -> Result<T, Error>) -> Response<T> {
-        let request = MetadataRequest::default().with_topics(None).with_allow_auto_topic_creation(false);
-        self.send(&request, protocol::TOPICS_LIMIT, |reader, version, _| read(reader, version)).await
+        let request = MetadataRequest::default()
+            .with_topics(None)
+            .with_allow_auto_topic_creation(false);
+        self.send(&request, protocol::TOPICS_LIMIT, |reader, version, _| {
+            read(reader, version)
+        })
+        .await
     }
 
     /// A ZooKeeper broker blocks a request thread until ZooKeeper responds. Only `probe/topic_configs.rs` knows when this
     /// request and [`Connection::topic_settings`] are safe.
     pub async fn min_isr(&mut self, topics: &[Arc<str>]) -> Response<Vec<MinIsr>> {
-        self.request(&topic_configs(topics, &[decode::MIN_ISR]), decode::min_isr).await
+        self.request(&topic_configs(topics, &[decode::MIN_ISR]), decode::min_isr)
+            .await
     }
 
     pub async fn topic_settings(&mut self, topics: &[Arc<str>], names: &[&'static str]) -> Response<Vec<TopicSetting>> {
-        self.request(&topic_configs(topics, names), decode::topic_settings).await
+        self.request(&topic_configs(topics, names), decode::topic_settings)
+            .await
     }
 
     pub async fn cluster_defaults(&mut self, names: &[&'static str]) -> Response<Vec<(String, String)>> {
@@ -240,35 +288,54 @@ impl<S: ByteStream> Connection<S> {
 
     /// Only the leader of a partition responds. It reads one batch of each partition from disk.
     pub async fn highest_timestamps(&mut self, led: &[(Arc<str>, i32)]) -> Response<Vec<HighestTimestamp>> {
-        self.request(&list_offsets(CONSUMER, HIGHEST_TIMESTAMP, led), partitions::highest_timestamps).await
+        self.request(
+            &list_offsets(CONSUMER, HIGHEST_TIMESTAMP, led),
+            partitions::highest_timestamps,
+        )
+        .await
     }
 
     /// Also works for partitions without a leader.
     pub async fn log_ends(&mut self, replicas: &[(Arc<str>, i32)]) -> Response<Vec<LogEnd>> {
-        self.request(&list_offsets(DEBUGGER, LATEST_TIMESTAMP, replicas), partitions::log_ends).await
+        self.request(
+            &list_offsets(DEBUGGER, LATEST_TIMESTAMP, replicas),
+            partitions::log_ends,
+        )
+        .await
     }
 
     /// Also works for partitions without a leader.
     pub async fn newest_records(&mut self, replicas: &[(Arc<str>, i32)]) -> Response<partitions::NewestRecords> {
-        self.request(&list_offsets(DEBUGGER, HIGHEST_TIMESTAMP, replicas), partitions::newest_records).await
+        self.request(
+            &list_offsets(DEBUGGER, HIGHEST_TIMESTAMP, replicas),
+            partitions::newest_records,
+        )
+        .await
     }
 
     /// A broker without a controller responds after a minute or never, hence the timeout.
     pub async fn reassignments(&mut self, timeout: Duration) -> Response<Vec<Reassignment>> {
         self.limits.request_timeout = self.limits.request_timeout.min(timeout);
         let timeout_ms = i32::try_from(timeout.as_millis()).unwrap_or(i32::MAX);
-        let request = ListPartitionReassignmentsRequest::default().with_timeout_ms(timeout_ms).with_topics(None);
+        let request = ListPartitionReassignmentsRequest::default()
+            .with_timeout_ms(timeout_ms)
+            .with_topics(None);
         self.request(&request, decode::reassignments).await
     }
 
     /// Returns the groups that this broker coordinates, and that this user is allowed to describe.
     pub async fn consumer_groups(&mut self) -> Response<Vec<String>> {
-        self.request(&ListGroupsRequest::default(), groups::consumer_groups).await
+        self.request(&ListGroupsRequest::default(), groups::consumer_groups)
+            .await
     }
 
     pub async fn old_members(&mut self, groups: &[String]) -> Response<Vec<GroupMember>> {
         let ids = groups.iter().map(|id| GroupId(StrBytes::from_string(id.clone())));
-        self.request(&DescribeGroupsRequest::default().with_groups(ids.collect()), groups::old_members).await
+        self.request(
+            &DescribeGroupsRequest::default().with_groups(ids.collect()),
+            groups::old_members,
+        )
+        .await
     }
 
     pub async fn fetch(&mut self, request: &FetchRequest) -> Response<FetchBody> {
@@ -284,7 +351,9 @@ impl<S: ByteStream> Connection<S> {
     ) -> (Response<FetchSnapshotBody>, Option<Response<FetchBody>>) {
         let (part, then) = (self.queue(request), then.map(|request| self.queue(request)));
         let limit = FetchSnapshotRequest::MAX_RESPONSE_BYTES;
-        let part = self.receive_up_to(part, limit, |reader, _, frame| fetch::fetch_snapshot(reader, frame)).await;
+        let part = self
+            .receive_up_to(part, limit, |reader, _, frame| fetch::fetch_snapshot(reader, frame))
+            .await;
         match then {
             Some(pending) => (part, Some(self.receive_fetch(pending).await)),
             None => (part, None),
@@ -292,8 +361,10 @@ impl<S: ByteStream> Connection<S> {
     }
 
     async fn receive_fetch(&mut self, pending: Pending<FetchRequest>) -> Response<FetchBody> {
-        self.receive_up_to(pending, FetchRequest::MAX_RESPONSE_BYTES, |reader, _, frame| fetch::fetch(reader, frame))
-            .await
+        self.receive_up_to(pending, FetchRequest::MAX_RESPONSE_BYTES, |reader, _, frame| {
+            fetch::fetch(reader, frame)
+        })
+        .await
     }
 }
 
@@ -312,23 +383,34 @@ fn node_configs(ids: impl IntoIterator<Item = NodeId>, names: &[&'static str]) -
 }
 
 fn named_topics(topics: &[Arc<str>]) -> MetadataRequest {
-    let topics = topics.iter().map(|name| MetadataRequestTopic::default().with_name(Some(topic_name(name))));
-    MetadataRequest::default().with_topics(Some(topics.collect())).with_allow_auto_topic_creation(false)
+    let topics = topics
+        .iter()
+        .map(|name| MetadataRequestTopic::default().with_name(Some(topic_name(name))));
+    MetadataRequest::default()
+        .with_topics(Some(topics.collect()))
+        .with_allow_auto_topic_creation(false)
 }
 
 /// The partitions of a topic must follow each other.
 fn list_offsets(sender: BrokerId, timestamp: i64, partitions: &[(Arc<str>, i32)]) -> ListOffsetsRequest {
-    let topics = partitions.chunk_by(|(one, _), (other, _)| one == other).filter_map(|of_topic| {
-        let indexes = of_topic.iter().map(|(_, index)| *index);
-        let partitions =
-            indexes.map(|index| ListOffsetsPartition::default().with_partition_index(index).with_timestamp(timestamp));
-        Some(
-            ListOffsetsTopic::default()
-                .with_name(topic_name(&of_topic.first()?.0))
-                .with_partitions(partitions.collect()),
-        )
-    });
-    ListOffsetsRequest::default().with_replica_id(sender).with_topics(topics.collect())
+    let topics = partitions
+        .chunk_by(|(one, _), (other, _)| one == other)
+        .filter_map(|of_topic| {
+            let indexes = of_topic.iter().map(|(_, index)| *index);
+            let partitions = indexes.map(|index| {
+                ListOffsetsPartition::default()
+                    .with_partition_index(index)
+                    .with_timestamp(timestamp)
+            });
+            Some(
+                ListOffsetsTopic::default()
+                    .with_name(topic_name(&of_topic.first()?.0))
+                    .with_partitions(partitions.collect()),
+            )
+        });
+    ListOffsetsRequest::default()
+        .with_replica_id(sender)
+        .with_topics(topics.collect())
 }
 
 fn topic_configs(topics: &[Arc<str>], names: &[&'static str]) -> DescribeConfigsRequest {

@@ -51,7 +51,11 @@ impl Topics {
 
     /// The replicas of every partition, except for the omitted ones. Equal sets of one topic can be a single item.
     pub fn replica_sets(&self) -> impl Iterator<Item = ReplicaSet<'_>> {
-        let healthy = self.placement.iter().flat_map(|placement| placement.iter()).flat_map(Placement::replica_sets);
+        let healthy = self
+            .placement
+            .iter()
+            .flat_map(|placement| placement.iter())
+            .flat_map(Placement::replica_sets);
         healthy.chain(self.degraded.iter().map(Partition::replica_set))
     }
 
@@ -77,7 +81,11 @@ pub struct Placement {
 impl Placement {
     fn replica_sets(&self) -> impl Iterator<Item = ReplicaSet<'_>> {
         let sets = self.brokers.chunks(self.width.max(1));
-        sets.map(|replicas| ReplicaSet { topic: &self.topic, replicas, in_sync: replicas })
+        sets.map(|replicas| ReplicaSet {
+            topic: &self.topic,
+            replicas,
+            in_sync: replicas,
+        })
     }
 }
 
@@ -223,13 +231,21 @@ pub struct Partition {
 impl Partition {
     pub fn replica_set(&self) -> ReplicaSet<'_> {
         let in_sync = if self.leader < 0 { &[] } else { self.isr.as_slice() };
-        ReplicaSet { topic: &self.topic, replicas: &self.replicas, in_sync }
+        ReplicaSet {
+            topic: &self.topic,
+            replicas: &self.replicas,
+            in_sync,
+        }
     }
 }
 
 impl fmt::Display for Partition {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.index < 0 { f.write_str(&self.topic) } else { write!(f, "{}-{}", self.topic, self.index) }
+        if self.index < 0 {
+            f.write_str(&self.topic)
+        } else {
+            write!(f, "{}-{}", self.topic, self.index)
+        }
     }
 }
 

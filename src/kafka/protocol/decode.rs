@@ -36,7 +36,9 @@ pub fn api_versions(reader: &mut Reader<'_>, version: i16) -> Result<Option<ApiV
     let [supported, epoch, finalized, zk_migration_ready] = reader.tagged([0, 1, 2, 3])?;
     let zk_migration_ready = Reader::field(zk_migration_ready, Reader::bool)?.unwrap_or_default();
     // `FinalizedFeatures` has the maximum level first.
-    let finalized = Reader::field(finalized, metadata_version)?.flatten().map(|(highest, _)| highest);
+    let finalized = Reader::field(finalized, metadata_version)?
+        .flatten()
+        .map(|(highest, _)| highest);
     Ok(Some(ApiVersions {
         apis: apis.into(),
         zk_migration_ready: (version >= 3).then_some(zk_migration_ready),
@@ -88,7 +90,10 @@ pub fn quorum(reader: &mut Reader<'_>, version: i16) -> Result<Quorum, Error> {
         return Ok(Quorum::NotLeader);
     }
     DescribeQuorumRequest::check(error_code)?;
-    Ok(Quorum::Leader(QuorumInfo { nodes: endpoints::<DescribeQuorumRequest>(nodes)?, ..quorum }))
+    Ok(Quorum::Leader(QuorumInfo {
+        nodes: endpoints::<DescribeQuorumRequest>(nodes)?,
+        ..quorum
+    }))
 }
 
 /// Returns the error code and the quorum without the endpoints of its nodes.
@@ -103,7 +108,18 @@ fn quorum_partition(reader: &mut Reader<'_>, version: i16) -> Result<(i16, Quoru
     let voters = reader.array(|voter| replica(voter, version, &mut directories))?;
     let observers = reader.array(|observer| replica(observer, version, &mut Vec::new()))?;
     let directories = directories.into_iter().collect();
-    Ok((error_code, QuorumInfo { leader, epoch, high_watermark, voters, observers, nodes: Vec::new(), directories }))
+    Ok((
+        error_code,
+        QuorumInfo {
+            leader,
+            epoch,
+            high_watermark,
+            voters,
+            observers,
+            nodes: Vec::new(),
+            directories,
+        },
+    ))
 }
 
 fn replica(
@@ -119,9 +135,18 @@ fn replica(
         }
     }
     let log_end_offset = reader.long()?;
-    let (last_fetch, last_caught_up) = if version >= 1 { (reader.long()?, reader.long()?) } else { (-1, -1) };
+    let (last_fetch, last_caught_up) = if version >= 1 {
+        (reader.long()?, reader.long()?)
+    } else {
+        (-1, -1)
+    };
     let known = |timestamp: i64| (timestamp >= 0).then_some(timestamp);
-    Ok(Replica { id, log_end_offset, last_fetch: known(last_fetch), last_caught_up: known(last_caught_up) })
+    Ok(Replica {
+        id,
+        log_end_offset,
+        last_fetch: known(last_fetch),
+        last_caught_up: known(last_caught_up),
+    })
 }
 
 pub fn cluster(reader: &mut Reader<'_>, version: i16) -> Result<Cluster, Error> {
@@ -146,7 +171,13 @@ pub fn cluster_and_operations(reader: &mut Reader<'_>, version: i16) -> Result<(
     })?;
     let operations = reader.int()?;
     reader.tags()?;
-    Ok((Cluster { cluster_id, controllers: endpoints::<DescribeClusterRequest>(controllers)? }, operations))
+    Ok((
+        Cluster {
+            cluster_id,
+            controllers: endpoints::<DescribeClusterRequest>(controllers)?,
+        },
+        operations,
+    ))
 }
 
 /// The error codes of the partitions in a response to `OffsetForLeaderEpoch`.
@@ -196,7 +227,12 @@ struct Synonyms<'a> {
 
 impl Property<'_> {
     fn dynamic(&self) -> Option<DynamicSetting> {
-        let Synonyms { for_broker, for_cluster, in_file, default } = self.synonyms;
+        let Synonyms {
+            for_broker,
+            for_cluster,
+            in_file,
+            default,
+        } = self.synonyms;
         let value = match self.source {
             DYNAMIC_BROKER_CONFIG => for_broker?,
             DYNAMIC_DEFAULT_BROKER_CONFIG => for_cluster?,
@@ -219,7 +255,12 @@ fn resources<'a>(reader: &mut Reader<'a>, version: i16) -> Result<Vec<Resource<'
         let error_message = resource.raw_text()?.unwrap_or_default();
         resource.take(1)?; // ResourceType
         let name = resource.text()?;
-        Ok(Resource { error_code, error_message, name, properties: resource.array(|it| property(it, version))? })
+        Ok(Resource {
+            error_code,
+            error_message,
+            name,
+            properties: resource.array(|it| property(it, version))?,
+        })
     })?;
     reader.tags()?;
     Ok(resources)
@@ -251,21 +292,37 @@ fn property<'a>(reader: &mut Reader<'a>, version: i16) -> Result<Property<'a>, M
         kind = reader.byte()?;
         reader.raw_text()?; // Documentation
     }
-    Ok(Property { name, value, source, kind, own_line, synonyms })
+    Ok(Property {
+        name,
+        value,
+        source,
+        kind,
+        own_line,
+        synonyms,
+    })
 }
 
 /// Every property that the node knows or has in its file.
 pub fn reported_settings(reader: &mut Reader<'_>, version: i16) -> Result<Vec<ReportedSetting>, Error> {
     let resources = resources(reader, version)?;
-    resources.iter().try_for_each(|resource| DescribeConfigsRequest::check(resource.error_code))?;
+    resources
+        .iter()
+        .try_for_each(|resource| DescribeConfigsRequest::check(resource.error_code))?;
     let to_setting = |property: &Property<'_>| ReportedSetting {
         name: property.name.to_owned(),
         kind: property.kind,
         is_in_file: property.own_line.is_some(),
-        in_file: property.own_line.as_ref().and_then(|OwnLine(value)| value.map(ToOwned::to_owned)),
+        in_file: property
+            .own_line
+            .as_ref()
+            .and_then(|OwnLine(value)| value.map(ToOwned::to_owned)),
         default: property.synonyms.default.map(ToOwned::to_owned),
     };
-    Ok(resources.iter().flat_map(|resource| &resource.properties).map(to_setting).collect())
+    Ok(resources
+        .iter()
+        .flat_map(|resource| &resource.properties)
+        .map(to_setting)
+        .collect())
 }
 
 /// The request can contain several ids, but a node responds only for its own.
@@ -276,9 +333,15 @@ pub fn configs(reader: &mut Reader<'_>, version: i16) -> Result<Configs, Error> 
     match (successes.next(), successes.next()) {
         (Some(Resource { name, properties, .. }), None) => Ok(Configs {
             id: name.parse().map_err(|_| {
-                Error::new(ErrorKind::Malformed, "DescribeConfigs returned a node id that isn't a number")
+                Error::new(
+                    ErrorKind::Malformed,
+                    "DescribeConfigs returned a node id that isn't a number",
+                )
             })?,
-            properties: properties.iter().map(|it| (it.name.to_owned(), it.value.map(ToOwned::to_owned))).collect(),
+            properties: properties
+                .iter()
+                .map(|it| (it.name.to_owned(), it.value.map(ToOwned::to_owned)))
+                .collect(),
             sources: properties.iter().map(|property| property.source).collect(),
             is_whole: false,
             min_isr_in_file: properties
@@ -287,7 +350,10 @@ pub fn configs(reader: &mut Reader<'_>, version: i16) -> Result<Configs, Error> 
                 .and_then(|it| it.synonyms.in_file?.parse().ok()),
             dynamic: properties.iter().filter_map(Property::dynamic).collect(),
         }),
-        (Some(_), Some(_)) => Err(Error::new(ErrorKind::Malformed, "DescribeConfigs returned several node ids")),
+        (Some(_), Some(_)) => Err(Error::new(
+            ErrorKind::Malformed,
+            "DescribeConfigs returned several node ids",
+        )),
         (None, _) => {
             has_code(protocol::CLUSTER_AUTHORIZATION_FAILED)
                 .try_for_each(|denied| DescribeConfigsRequest::check(denied.error_code))?;
@@ -299,7 +365,10 @@ pub fn configs(reader: &mut Reader<'_>, version: i16) -> Result<Configs, Error> 
                     format!("the address of node {asked} leads to node {actual}"),
                 ));
             }
-            Err(Error::new(ErrorKind::ErrorCode, "DescribeConfigs rejected every known node id"))
+            Err(Error::new(
+                ErrorKind::ErrorCode,
+                "DescribeConfigs rejected every known node id",
+            ))
         }
     }
 }
@@ -311,7 +380,9 @@ pub fn broker_id(reader: &mut Reader<'_>, version: i16) -> Result<NodeId, Error>
 
 /// Reads the id from `Unexpected broker id, expected 1 or empty string, but received 2` (`ConfigHelper.scala`).
 fn expected_id(resource: &Resource<'_>) -> Option<NodeId> {
-    let rest = resource.error_message.strip_prefix(b"Unexpected broker id, expected ")?;
+    let rest = resource
+        .error_message
+        .strip_prefix(b"Unexpected broker id, expected ")?;
     let digits = rest.split(|byte| !byte.is_ascii_digit()).next()?;
     str::from_utf8(digits).ok()?.parse().ok()
 }
@@ -322,16 +393,27 @@ pub(crate) const MIN_ISR: &str = "min.insync.replicas";
 /// Skips topics that have been deleted.
 pub fn min_isr(reader: &mut Reader<'_>, version: i16) -> Result<Vec<MinIsr>, Error> {
     let mut values = Vec::new();
-    for topic in resources(reader, version)?.iter().filter(|it| it.error_code != protocol::UNKNOWN_TOPIC_OR_PARTITION) {
+    for topic in resources(reader, version)?
+        .iter()
+        .filter(|it| it.error_code != protocol::UNKNOWN_TOPIC_OR_PARTITION)
+    {
         if topic.error_code == protocol::TOPIC_AUTHORIZATION_FAILED {
-            values.push(MinIsr { topic: topic.name.into(), min_isr: None, is_inherited: false });
+            values.push(MinIsr {
+                topic: topic.name.into(),
+                min_isr: None,
+                is_inherited: false,
+            });
             continue;
         }
         DescribeConfigsRequest::check(topic.error_code)?;
         let property = topic.properties.iter().find(|property| property.name == MIN_ISR);
         values.extend(property.and_then(|property| {
             let min_isr = Some(property.value?.parse().ok()?);
-            Some(MinIsr { topic: topic.name.into(), min_isr, is_inherited: property.source != TOPIC_CONFIG })
+            Some(MinIsr {
+                topic: topic.name.into(),
+                min_isr,
+                is_inherited: property.source != TOPIC_CONFIG,
+            })
         }));
     }
     Ok(values)
@@ -340,12 +422,22 @@ pub fn min_isr(reader: &mut Reader<'_>, version: i16) -> Result<Vec<MinIsr>, Err
 /// Only what was changed for a single topic. Skips topics that have been deleted.
 pub fn topic_settings(reader: &mut Reader<'_>, version: i16) -> Result<Vec<TopicSetting>, Error> {
     let mut settings = Vec::new();
-    for topic in resources(reader, version)?.iter().filter(|it| it.error_code != protocol::UNKNOWN_TOPIC_OR_PARTITION) {
+    for topic in resources(reader, version)?
+        .iter()
+        .filter(|it| it.error_code != protocol::UNKNOWN_TOPIC_OR_PARTITION)
+    {
         DescribeConfigsRequest::check(topic.error_code)?;
-        let changed = topic.properties.iter().filter(|property| property.source == TOPIC_CONFIG);
+        let changed = topic
+            .properties
+            .iter()
+            .filter(|property| property.source == TOPIC_CONFIG);
         settings.extend(changed.filter_map(|property| {
             let (name, value) = (property.name.to_owned(), property.value?.to_owned());
-            Some(TopicSetting { topic: topic.name.into(), name, value })
+            Some(TopicSetting {
+                topic: topic.name.into(),
+                name,
+                value,
+            })
         }));
     }
     Ok(settings)
@@ -354,16 +446,23 @@ pub fn topic_settings(reader: &mut Reader<'_>, version: i16) -> Result<Vec<Topic
 /// What `kafka-configs.sh --entity-default` has set for all brokers.
 pub fn cluster_defaults(reader: &mut Reader<'_>, version: i16) -> Result<Vec<(String, String)>, Error> {
     let resources = resources(reader, version)?;
-    resources.iter().try_for_each(|resource| DescribeConfigsRequest::check(resource.error_code))?;
+    resources
+        .iter()
+        .try_for_each(|resource| DescribeConfigsRequest::check(resource.error_code))?;
     let properties = resources.iter().flat_map(|resource| &resource.properties);
-    Ok(properties.filter_map(|it| Some((it.name.to_owned(), it.value?.to_owned()))).collect())
+    Ok(properties
+        .filter_map(|it| Some((it.name.to_owned(), it.value?.to_owned())))
+        .collect())
 }
 
 pub fn reassignments(reader: &mut Reader<'_>, _: i16) -> Result<Vec<Reassignment>, Error> {
     reader.take(4)?; // ThrottleTimeMs
     let error_code = reader.short()?;
     if error_code == protocol::NOT_CONTROLLER {
-        return Err(Error::new(ErrorKind::ErrorCode, "the broker isn't the active controller (error 41)"));
+        return Err(Error::new(
+            ErrorKind::ErrorCode,
+            "the broker isn't the active controller (error 41)",
+        ));
     }
     ListPartitionReassignmentsRequest::check(error_code)?;
     reader.raw_text()?; // ErrorMessage

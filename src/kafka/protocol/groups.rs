@@ -55,7 +55,11 @@ pub fn old_members(reader: &mut Reader<'_>, version: i16) -> Result<Vec<GroupMem
             member.bytes()?; // MemberAssignment
             if metadata.starts_with(OLD_SUBSCRIPTION) && old_members.len() < MEMBERS_MAX {
                 let address = address.trim_start_matches('/').to_owned();
-                old_members.push(GroupMember { group: Arc::clone(&id), client_id: client_id.to_owned(), address });
+                old_members.push(GroupMember {
+                    group: Arc::clone(&id),
+                    client_id: client_id.to_owned(),
+                    address,
+                });
             }
             Ok(())
         })?;

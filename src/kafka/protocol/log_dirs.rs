@@ -33,7 +33,11 @@ fn replicas(reader: &mut Reader<'_>, version: i16, keeps_topics: bool) -> Result
             let (index, _size, lag) = (partition.int()?, partition.long()?, partition.long()?);
             let is_future = partition.byte()? != 0;
             if lag == WITHOUT_PARTITION && !is_future && unused.len() < UNUSED_MAX {
-                unused.push(PartitionDirectory { log_dir: Arc::clone(log_dir), topic: topic_name(name), index });
+                unused.push(PartitionDirectory {
+                    log_dir: Arc::clone(log_dir),
+                    topic: topic_name(name),
+                    index,
+                });
             }
             Ok(())
         })?;
@@ -46,7 +50,11 @@ fn replicas(reader: &mut Reader<'_>, version: i16, keeps_topics: bool) -> Result
         let message = format!("the broker has more than {TOPICS_ON_BROKER_MAX} topics");
         return Err(Error::new(ErrorKind::TooLarge, message));
     }
-    Ok(LogDirs { topics, unused, ..log_dirs })
+    Ok(LogDirs {
+        topics,
+        unused,
+        ..log_dirs
+    })
 }
 
 /// Skips the incomplete copy of a replica that is moving to another directory.
@@ -58,7 +66,11 @@ pub fn replica_sizes(reader: &mut Reader<'_>, version: i16) -> Result<Vec<Replic
             let (index, bytes) = (partition.int()?, partition.long()?);
             partition.take(8)?; // OffsetLag
             if let (0, Ok(bytes)) = (partition.byte()?, u64::try_from(bytes)) {
-                sizes.push(ReplicaSize { topic: Arc::clone(&topic), index, bytes });
+                sizes.push(ReplicaSize {
+                    topic: Arc::clone(&topic),
+                    index,
+                    bytes,
+                });
             }
             Ok(())
         };
@@ -83,11 +95,19 @@ fn directories<'a>(
         let (error_code, path) = (directory.short()?, directory.text()?);
         let log_dir = Arc::from(path);
         directory.array(|topic| read(&log_dir, topic.raw_text()?, topic))?;
-        let (total, usable) = if version >= 4 { (directory.long()?, directory.long()?) } else { (-1, -1) };
+        let (total, usable) = if version >= 4 {
+            (directory.long()?, directory.long()?)
+        } else {
+            (-1, -1)
+        };
         if error_code != protocol::NO_ERROR {
             log_dirs.failed.push(path.to_owned());
         } else if let (Ok(total @ 1..), Ok(usable)) = (u64::try_from(total), u64::try_from(usable)) {
-            log_dirs.disks.push(Disk { path: path.to_owned(), total, usable });
+            log_dirs.disks.push(Disk {
+                path: path.to_owned(),
+                total,
+                usable,
+            });
         }
         Ok(())
     })?;

@@ -95,8 +95,11 @@ fn encode_record(record: &Record, metadata_version: i16) -> (Option<ControlKey>,
         }
         Record::BrokerRegistrationChange(change) => {
             // The lowest version that has the changed fields (`ReplicationControlManager.java`).
-            let version =
-                if change.log_dirs.is_empty() { u32::from(change.in_controlled_shutdown.is_some()) } else { 2 };
+            let version = if change.log_dirs.is_empty() {
+                u32::from(change.in_controlled_shutdown.is_some())
+            } else {
+                2
+            };
             encode_data(17, version, &registration_change(change))
         }
         Record::NoOp => encode_data(20, 0, &[0]),
@@ -186,7 +189,11 @@ fn uuids(ids: &[[u8; 16]]) -> Option<Vec<u8>> {
 }
 
 fn tags(fields: &mut Vec<u8>, tagged_fields: &[(u64, Option<Vec<u8>>)]) {
-    let present_fields = || tagged_fields.iter().filter_map(|(tag, value)| Some((*tag, value.as_ref()?)));
+    let present_fields = || {
+        tagged_fields
+            .iter()
+            .filter_map(|(tag, value)| Some((*tag, value.as_ref()?)))
+    };
     varint(fields, present_fields().count() as u64);
     for (tag, value) in present_fields() {
         varint(fields, tag);

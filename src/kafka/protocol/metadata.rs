@@ -53,11 +53,18 @@ impl LastBrokers {
             let start = *reader;
             let brokers = brokers(reader)?;
             if brokers.len() > BROKERS_MAX {
-                let message = format!("Metadata lists {} brokers, more than the limit of {BROKERS_MAX}", brokers.len());
+                let message = format!(
+                    "Metadata lists {} brokers, more than the limit of {BROKERS_MAX}",
+                    brokers.len()
+                );
                 return Err(Error::new(ErrorKind::TooLarge, message));
             }
             let list = endpoints::<MetadataRequest>(brokers)?.into();
-            *self = Self { version, bytes: reader.since(&start).into(), list };
+            *self = Self {
+                version,
+                bytes: reader.since(&start).into(),
+                list,
+            };
         }
         Ok(Arc::clone(&self.list))
     }
@@ -66,10 +73,17 @@ impl LastBrokers {
 /// Reads a response without topics.
 pub fn metadata(reader: &mut Reader<'_>, version: i16, last: &Mutex<LastBrokers>) -> Result<Metadata, Error> {
     reader.take(4)?; // ThrottleTimeMs
-    let brokers = last.lock().unwrap_or_else(PoisonError::into_inner).read(reader, version)?;
+    let brokers = last
+        .lock()
+        .unwrap_or_else(PoisonError::into_inner)
+        .read(reader, version)?;
     let (cluster_id, controller_id) = (reader.nullable_text()?, reader.int()?);
     topics_after_controller_id(reader, version, &mut BTreeSet::new())?;
-    Ok(Metadata { brokers, cluster_id: cluster_id.map(ToOwned::to_owned), controller_ids: vec![controller_id] })
+    Ok(Metadata {
+        brokers,
+        cluster_id: cluster_id.map(ToOwned::to_owned),
+        controller_ids: vec![controller_id],
+    })
 }
 
 /// `nodes` are ids, hosts and ports.
@@ -78,7 +92,10 @@ pub(crate) fn endpoints<A: ApiRequest>(nodes: Vec<(NodeId, &str, i32)>) -> Resul
         let endpoint = u16::try_from(port).ok().and_then(|port| Endpoint::of_peer(host, port));
         endpoint.map(|endpoint| (id, endpoint)).ok_or_else(|| {
             let host: String = host.chars().take(TOPIC_NAME_MAX).collect();
-            let message = format!("{} returned an invalid address of node {id} (host '{host}', port {port})", A::NAME);
+            let message = format!(
+                "{} returned an invalid address of node {id} (host '{host}', port {port})",
+                A::NAME
+            );
             Error::new(ErrorKind::Malformed, message)
         })
     };
@@ -129,7 +146,10 @@ pub fn partitions_of(reader: &mut Reader<'_>, version: i16, broker: NodeId) -> R
         for _ in 0..reader.count()? {
             let partition = partition(reader, version)?;
             if partition.replicas.contains(&broker) && partitions.len() <= PARTITIONS_ON_BROKER_MAX {
-                partitions.push(Partition { topic: Arc::clone(&topic), ..partition });
+                partitions.push(Partition {
+                    topic: Arc::clone(&topic),
+                    ..partition
+                });
             }
         }
         Ok(())
@@ -149,14 +169,27 @@ pub fn identified_topics(reader: &mut Reader<'_>, version: i16) -> Result<Vec<Id
         let (_, name, id) = topic_start_with_id(reader, version)?;
         let mut replicas = Vec::new();
         for _ in 0..reader.count()? {
-            let Partition { index, replicas: brokers, isr, .. } = partition(reader, version)?;
+            let Partition {
+                index,
+                replicas: brokers,
+                isr,
+                ..
+            } = partition(reader, version)?;
             for broker in brokers.into_iter().take(REPLICAS_MAX) {
                 let is_in_sync = isr.iter().take(REPLICAS_MAX).any(|id| *id == broker);
-                replicas.push(AssignedReplica { broker, index, is_in_sync });
+                replicas.push(AssignedReplica {
+                    broker,
+                    index,
+                    is_in_sync,
+                });
             }
         }
         if id != NO_TOPIC_ID {
-            topics.push(IdentifiedTopic { name: topic_name(name), id, replicas: replicas.into() });
+            topics.push(IdentifiedTopic {
+                name: topic_name(name),
+                id,
+                replicas: replicas.into(),
+            });
         }
         Ok(())
     })?;
@@ -190,15 +223,28 @@ pub fn leader_epochs(
             partitions += 1;
             if let (Partition { index, leader, .. }, Some(leader_epoch)) = partition_with_epoch(reader, version)? {
                 sum += i64::from(leader_epoch);
-                visit(leader, PartitionEpoch { topic: Arc::clone(&topic), index, leader_epoch });
+                visit(
+                    leader,
+                    PartitionEpoch {
+                        topic: Arc::clone(&topic),
+                        index,
+                        leader_epoch,
+                    },
+                );
             }
         }
         Ok(())
     })?;
     if is_denied {
-        return Err(Error::new(ErrorKind::NotShown, "this broker hides topics that another one shows"));
+        return Err(Error::new(
+            ErrorKind::NotShown,
+            "this broker hides topics that another one shows",
+        ));
     }
-    Ok(LeaderEpochs { partitions, sum: (version >= FIRST_WITH_EPOCH).then_some(sum) })
+    Ok(LeaderEpochs {
+        partitions,
+        sum: (version >= FIRST_WITH_EPOCH).then_some(sum),
+    })
 }
 
 fn topics_with_error(reader: &mut Reader<'_>, version: i16, code: i16) -> Result<Vec<Arc<str>>, Error> {
@@ -278,7 +324,11 @@ type TopicStart<'a> = (i16, Option<&'a [u8]>, [u8; 16]);
 
 fn topic_start_with_id<'a>(reader: &mut Reader<'a>, version: i16) -> Result<TopicStart<'a>, Malformed> {
     let (error_code, name) = (reader.short()?, reader.raw_text()?);
-    let id = if version >= FIRST_WITH_TOPIC_ID { reader.uuid()? } else { NO_TOPIC_ID };
+    let id = if version >= FIRST_WITH_TOPIC_ID {
+        reader.uuid()?
+    } else {
+        NO_TOPIC_ID
+    };
     reader.take(1)?; // IsInternal
     Ok((error_code, name, id))
 }
@@ -300,9 +350,24 @@ fn partition(reader: &mut Reader<'_>, version: i16) -> Result<Partition, Malform
 
 fn partition_with_epoch(reader: &mut Reader<'_>, version: i16) -> Result<(Partition, Option<i32>), Malformed> {
     let (error_code, index, leader) = (reader.short()?, reader.int()?, reader.int()?);
-    let epoch = if version >= FIRST_WITH_EPOCH { Some(reader.int()?) } else { None };
+    let epoch = if version >= FIRST_WITH_EPOCH {
+        Some(reader.int()?)
+    } else {
+        None
+    };
     let (replicas, isr) = (reader.ints()?, reader.ints()?);
     let offline = if version >= 5 { reader.ints()? } else { Vec::new() };
     reader.tags()?;
-    Ok((Partition { topic: Arc::default(), index, error_code, leader, replicas, isr, offline }, epoch))
+    Ok((
+        Partition {
+            topic: Arc::default(),
+            index,
+            error_code,
+            leader,
+            replicas,
+            isr,
+            offline,
+        },
+        epoch,
+    ))
 }

@@ -23,20 +23,52 @@ struct Listed {
 /// Skips empty partitions and deleted topics.
 pub fn highest_timestamps(reader: &mut Reader<'_>, _: i16) -> Result<Vec<HighestTimestamp>, Error> {
     let offsets = offsets(reader)?.into_iter().filter(|it| it.timestamp >= 0);
-    Ok(offsets.map(|Listed { topic, index, timestamp, .. }| HighestTimestamp { topic, index, timestamp }).collect())
+    Ok(offsets
+        .map(
+            |Listed {
+                 topic,
+                 index,
+                 timestamp,
+                 ..
+             }| HighestTimestamp {
+                topic,
+                index,
+                timestamp,
+            },
+        )
+        .collect())
 }
 
 /// Skips deleted topics.
 pub fn log_ends(reader: &mut Reader<'_>, _: i16) -> Result<Vec<LogEnd>, Error> {
-    let to_end = |Listed { topic, index, offset, .. }| LogEnd { topic, index, offset, newest: None };
+    let to_end = |Listed {
+                      topic, index, offset, ..
+                  }| LogEnd {
+        topic,
+        index,
+        offset,
+        newest: None,
+    };
     Ok(offsets(reader)?.into_iter().map(to_end).collect())
 }
 
 /// By topic and index. Skips empty replicas and deleted topics.
 pub fn newest_records(reader: &mut Reader<'_>, _: i16) -> Result<NewestRecords, Error> {
     let offsets = offsets(reader)?.into_iter().filter(|it| it.timestamp >= 0);
-    let to_entry = |Listed { topic, index, timestamp, leader_epoch, .. }| {
-        ((topic, index), NewestRecord { leader_epoch, timestamp })
+    let to_entry = |Listed {
+                        topic,
+                        index,
+                        timestamp,
+                        leader_epoch,
+                        ..
+                    }| {
+        (
+            (topic, index),
+            NewestRecord {
+                leader_epoch,
+                timestamp,
+            },
+        )
     };
     Ok(offsets.map(to_entry).collect())
 }
@@ -46,13 +78,22 @@ pub type NewestRecords = BTreeMap<(Arc<str>, i32), NewestRecord>;
 /// Those of the `asked` partitions whose leader epoch isn't that of the broker. Other errors have other causes.
 pub fn refused_epochs(reader: &mut Reader<'_>, asked: &[PartitionEpoch]) -> Result<Vec<PartitionEpoch>, Error> {
     let is_refused = |it: &Listed| matches!(it.error_code, FENCED_LEADER_EPOCH | UNKNOWN_LEADER_EPOCH);
-    let refused: BTreeSet<_> = listed(reader)?.filter(is_refused).map(|it| (it.topic, it.index)).collect();
-    Ok(asked.iter().filter(|it| refused.contains(&(Arc::clone(&it.topic), it.index))).cloned().collect())
+    let refused: BTreeSet<_> = listed(reader)?
+        .filter(is_refused)
+        .map(|it| (it.topic, it.index))
+        .collect();
+    Ok(asked
+        .iter()
+        .filter(|it| refused.contains(&(Arc::clone(&it.topic), it.index)))
+        .cloned()
+        .collect())
 }
 
 fn offsets(reader: &mut Reader<'_>) -> Result<Vec<Listed>, Error> {
     let existing = listed(reader)?.filter(|it| it.error_code != UNKNOWN_TOPIC_OR_PARTITION);
-    existing.map(|it| ListOffsetsRequest::check(it.error_code).map(|()| it)).collect()
+    existing
+        .map(|it| ListOffsetsRequest::check(it.error_code).map(|()| it))
+        .collect()
 }
 
 fn listed(reader: &mut Reader<'_>) -> Result<impl Iterator<Item = Listed> + use<>, Malformed> {
@@ -101,7 +142,12 @@ pub fn eligible_leaders(reader: &mut Reader<'_>, _: i16) -> Result<EligibleLeade
             let (eligible, last_known) = (nullable_ids(partition)?, nullable_ids(partition)?);
             partition.ints()?; // OfflineReplicas
             if isr.is_empty() {
-                partitions.push(EligibleLeaders { topic: Arc::clone(&name), index, eligible, last_known });
+                partitions.push(EligibleLeaders {
+                    topic: Arc::clone(&name),
+                    index,
+                    eligible,
+                    last_known,
+                });
             }
             Ok(())
         })?;
@@ -122,5 +168,7 @@ pub fn eligible_leaders(reader: &mut Reader<'_>, _: i16) -> Result<EligibleLeade
 }
 
 fn nullable_ids(reader: &mut Reader<'_>) -> Result<Vec<NodeId>, Malformed> {
-    (0..reader.nullable_count()?.unwrap_or(0)).map(|_| reader.int()).collect()
+    (0..reader.nullable_count()?.unwrap_or(0))
+        .map(|_| reader.int())
+        .collect()
 }

@@ -33,13 +33,18 @@ pub fn request(partitions: &[PartitionId], version: i16) -> FetchRequest {
         for (id, index) in of_topic {
             topic.topic_id = Uuid::from_bytes(*id);
             let partition = FetchPartition::default().with_partition(*index);
-            topic.partitions.push(partition.with_current_leader_epoch(NO_SUCH_EPOCH));
+            topic
+                .partitions
+                .push(partition.with_current_leader_epoch(NO_SUCH_EPOCH));
         }
         topics.push(topic);
     }
     // The epoch −1 asks for no fetch session, which would displace that of a client.
-    let request =
-        FetchRequest::default().with_max_wait_ms(0).with_max_bytes(0).with_session_epoch(-1).with_topics(topics);
+    let request = FetchRequest::default()
+        .with_max_wait_ms(0)
+        .with_max_bytes(0)
+        .with_session_epoch(-1)
+        .with_topics(topics);
     if version >= FIRST_WITH_REPLICA_STATE {
         request.with_replica_state(ReplicaState::default().with_replica_id(NO_SUCH_FOLLOWER))
     } else {
@@ -67,5 +72,9 @@ pub fn refused(reader: &mut Reader<'_>, frame: &Bytes) -> Result<Vec<PartitionId
         partitions.map(drop)
     })?;
     reader.tags()?; // NodeEndpoints
-    if is_denied { Err(FetchRequest::error(CLUSTER_AUTHORIZATION_FAILED)) } else { Ok(refused) }
+    if is_denied {
+        Err(FetchRequest::error(CLUSTER_AUTHORIZATION_FAILED))
+    } else {
+        Ok(refused)
+    }
 }

@@ -28,7 +28,12 @@ impl RawRequest {
         let (key, version, correlation_id) = (reader.short()?, reader.short()?, reader.int()?);
         reader.raw_text()?; // ClientId
         let body = frame.split_off(frame.len() - reader.left());
-        Ok(Self { key, version, correlation_id, body })
+        Ok(Self {
+            key,
+            version,
+            correlation_id,
+            body,
+        })
     }
 
     pub fn decode_body<A: ApiRequest>(&self) -> Result<A, String> {

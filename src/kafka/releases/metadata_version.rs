@@ -10,7 +10,11 @@ pub fn level(name: &str) -> Option<i16> {
     let mut parts = name.split('.');
     let release = (parts.next()?, parts.next()?);
     let is_same = |known: &str| known.split("-IV").next().and_then(|known| known.split_once('.')) == Some(release);
-    LEVELS.iter().rev().find(|(_, known)| is_same(known)).map(|(level, _)| *level)
+    LEVELS
+        .iter()
+        .rev()
+        .find(|(_, known)| is_same(known))
+        .map(|(level, _)| *level)
 }
 
 /// The release with this level, such as `3.9`. `None` for a level that none of these releases has.
@@ -33,14 +37,24 @@ mod tests {
 
     #[test]
     fn levels_and_names_match_kafka() {
-        let levels = [("3.9-IV0", 21), ("3.7.1", 19), ("3.7-IV2", 17), ("3.4", 8), ("4.0", 25), ("4.4-IV0", 31)];
+        let levels = [
+            ("3.9-IV0", 21),
+            ("3.7.1", 19),
+            ("3.7-IV2", 17),
+            ("3.4", 8),
+            ("4.0", 25),
+            ("4.4-IV0", 31),
+        ];
         for (name, expected) in levels {
             assert_eq!(level(name), Some(expected), "{name}");
         }
         for name in ["", "2.8", "3.8-IV1", "3.0-IV0", "3.10", "3.x", "3", "5.0", "3.7-IV-1"] {
             assert_eq!(level(name), None, "{name}");
         }
-        assert_eq!([13, 1, 33, 99].map(level_name), ["3.6-IV1 (13)", "3.0-IV1 (1)", "4.4-IV2 (33)", "99"]);
+        assert_eq!(
+            [13, 1, 33, 99].map(level_name),
+            ["3.6-IV1 (13)", "3.0-IV1 (1)", "4.4-IV2 (33)", "99"]
+        );
         assert_eq!([21, 27, 34].map(release), [Some("3.9"), Some("4.1"), None]);
     }
 }

@@ -19,7 +19,10 @@ pub struct UnknownRelease(String);
 impl TargetRelease {
     /// The newest release that the tables contain.
     pub fn newest() -> Self {
-        Self { minor: releases::newest(), patch: None }
+        Self {
+            minor: releases::newest(),
+            patch: None,
+        }
     }
 
     pub fn minor(self) -> Minor {
@@ -44,7 +47,9 @@ impl FromStr for TargetRelease {
             _ => return Err(UnknownRelease(text.to_owned())),
         };
         let is_supported = minor == (3, 9) || minor.0 == 4;
-        is_supported.then_some(Self { minor, patch }).ok_or_else(|| UnknownRelease(text.to_owned()))
+        is_supported
+            .then_some(Self { minor, patch })
+            .ok_or_else(|| UnknownRelease(text.to_owned()))
     }
 }
 

@@ -11,7 +11,11 @@ impl<'a> Reader<'a> {
 
     /// `size` is at most 4 bytes.
     pub(crate) fn number(&mut self, size: usize) -> Option<u32> {
-        Some(self.take(size)?.iter().fold(0, |number, byte| number << 8 | u32::from(*byte)))
+        Some(
+            self.take(size)?
+                .iter()
+                .fold(0, |number, byte| number << 8 | u32::from(*byte)),
+        )
     }
 
     /// Bytes after their length, which has `size` bytes.

@@ -34,7 +34,11 @@ impl ClientKeys {
                 Err(error) => reason = error,
             }
         }
-        if keys.is_empty() { Err(reason) } else { Ok(Self(keys.into_iter().map(Arc::new).collect())) }
+        if keys.is_empty() {
+            Err(reason)
+        } else {
+            Ok(Self(keys.into_iter().map(Arc::new).collect()))
+        }
     }
 
     /// Of the certificate of the first key.
@@ -44,8 +48,13 @@ impl ClientKeys {
 
     /// Whether the choice of the key decides who logs in.
     pub(crate) fn has_several_users(&self) -> bool {
-        let mut subjects = self.0.iter().filter_map(|key| Some(Names::of(key.cert.first()?)?.subject));
-        subjects.next().is_some_and(|first| subjects.any(|other| other != first))
+        let mut subjects = self
+            .0
+            .iter()
+            .filter_map(|key| Some(Names::of(key.cert.first()?)?.subject));
+        subjects
+            .next()
+            .is_some_and(|first| subjects.any(|other| other != first))
     }
 }
 
@@ -53,11 +62,18 @@ impl ResolvesClientCert for ClientKeys {
     /// As in Java, takes a key from an authority that the node lists. Without one, takes the first key, so that the node
     /// reports why it rejects the certificate.
     fn resolve(&self, authorities: &[&[u8]], schemes: &[SignatureScheme]) -> Option<Arc<CertifiedKey>> {
-        let authorities: Vec<Name> = authorities.iter().filter_map(|name| Some(Name::read(name)?.0)).collect();
+        let authorities: Vec<Name> = authorities
+            .iter()
+            .filter_map(|name| Some(Name::read(name)?.0))
+            .collect();
         let is_listed =
             |certificate: &CertificateDer| Names::of(certificate).is_some_and(|it| authorities.contains(&it.issuer));
-        let rank =
-            |key: &&Arc<CertifiedKey>| (key.key.choose_scheme(schemes).is_none(), !key.cert.iter().any(is_listed));
+        let rank = |key: &&Arc<CertifiedKey>| {
+            (
+                key.key.choose_scheme(schemes).is_none(),
+                !key.cert.iter().any(is_listed),
+            )
+        };
         self.0.iter().min_by_key(rank).cloned()
     }
 
@@ -74,17 +90,28 @@ fn certified(
 ) -> Result<CertifiedKey, &'static str> {
     let completed =
         |certificates| der::with_public_key(key, certificates).find_map(|key| any_supported_type(&key).ok());
-    let key = any_supported_type(key).ok().or_else(|| completed(chain)).or_else(|| completed(others));
+    let key = any_supported_type(key)
+        .ok()
+        .or_else(|| completed(chain))
+        .or_else(|| completed(others));
     let key =
         key.ok_or("contains no supported private key (RSA with 2048, 3072 or 4096 bits, P-256, P-384 or Ed25519)")?;
     // A certificate contains its encoded public key. Searching for these bytes also works for X.509 version 1,
     // which rustls can't parse but a peer might accept.
-    let public_key = key.public_key().map(|public_key| public_key.to_vec()).filter(|public_key| !public_key.is_empty());
+    let public_key = key
+        .public_key()
+        .map(|public_key| public_key.to_vec())
+        .filter(|public_key| !public_key.is_empty());
     let is_leaf = |leaf: &CertificateDer<'_>| {
-        public_key.as_ref().is_some_and(|public_key| leaf.windows(public_key.len()).any(|window| window == public_key))
+        public_key
+            .as_ref()
+            .is_some_and(|public_key| leaf.windows(public_key.len()).any(|window| window == public_key))
     };
     let mut chain = if chain.iter().any(is_leaf) { chain } else { others }.to_vec();
-    let leaf = chain.iter().position(is_leaf).ok_or("contains a private key, but no matching certificate")?;
+    let leaf = chain
+        .iter()
+        .position(is_leaf)
+        .ok_or("contains a private key, but no matching certificate")?;
     if let Some(up_to_leaf) = chain.get_mut(..=leaf) {
         up_to_leaf.rotate_right(1);
     }

@@ -27,7 +27,11 @@ pub(crate) fn common_name(certificate: &CertificateDer<'_>) -> Option<String> {
     if names.is_some_and(|(_, names)| names.0.iter().any(|name| matches!(name, GeneralName::DnsName(_)))) {
         return None;
     }
-    let common_name = certificate.subject().iter().filter(|attribute| attribute.oid == COMMON_NAME).last()?;
+    let common_name = certificate
+        .subject()
+        .iter()
+        .filter(|attribute| attribute.oid == COMMON_NAME)
+        .last()?;
     String::from_utf8(common_name.value.value().to_vec()).ok()
 }
 
@@ -36,7 +40,9 @@ pub(crate) fn is_name_of(name: &str, host: &DnsName<'_>) -> bool {
     let host = host.as_ref();
     let parent = name.strip_prefix("*.").filter(|parent| parent.contains('.'));
     name.eq_ignore_ascii_case(host)
-        || parent.zip(host.split_once('.')).is_some_and(|(parent, (_, rest))| parent.eq_ignore_ascii_case(rest))
+        || parent
+            .zip(host.split_once('.'))
+            .is_some_and(|(parent, (_, rest))| parent.eq_ignore_ascii_case(rest))
 }
 
 /// A server certificate of X.509 version 1. Without extensions, only its dates, issuer and signature can be verified.
@@ -82,7 +88,9 @@ impl<'a> Version1<'a> {
         let message = content.get(..content.len() - after.len())?;
         let method = content_of(self.certificate.signature_algorithm())?;
         let algorithms = default_provider().signature_verification_algorithms.all.iter();
-        let mut algorithms = algorithms.filter(|algorithm| *algorithm.signature_alg_id() == *method).copied();
+        let mut algorithms = algorithms
+            .filter(|algorithm| *algorithm.signature_alg_id() == *method)
+            .copied();
         let key = issuer.tbs_certificate().subject_public_key_info();
         is_valid(&mut algorithms, key, message, self.certificate.signature().as_bytes()?).then_some(())
     }

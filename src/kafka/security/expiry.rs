@@ -37,7 +37,9 @@ impl Expiry {
     /// `None` if a certificate can't be parsed.
     pub fn of<'a>(chain: impl IntoIterator<Item = &'a CertificateDer<'a>>) -> Option<Self> {
         let issued = chain.into_iter().filter(|certificate| !is_self_signed(certificate));
-        let ends: Vec<Timestamp> = issued.map(|certificate| not_after(certificate)).collect::<Option<_>>()?;
+        let ends: Vec<Timestamp> = issued
+            .map(|certificate| not_after(certificate))
+            .collect::<Option<_>>()?;
         Some(ends.into_iter().min().map_or(Self::Never, Self::At))
     }
 
@@ -52,13 +54,18 @@ impl Expiry {
 
 fn not_after(certificate: &[u8]) -> Option<Timestamp> {
     let validity: Validity = Validity::from_der(Names::of(certificate)?.validity).ok()?;
-    u64::try_from(validity.not_after.to_unix_duration().as_millis()).ok().map(Timestamp)
+    u64::try_from(validity.not_after.to_unix_duration().as_millis())
+        .ok()
+        .map(Timestamp)
 }
 
 /// Begins a handshake, and closes the connection as soon as the certificates have arrived. It sends no alert, because
 /// Kafka would count that as a failed authentication (`Selector.java`).
 pub(crate) async fn read(mut tcp: TcpStream, host: &str) -> Result<Expiry, Error> {
-    let name = host.parse::<IpAddr>().map(ServerName::from).or_else(|_| ServerName::try_from(host.to_owned()));
+    let name = host
+        .parse::<IpAddr>()
+        .map(ServerName::from)
+        .or_else(|_| ServerName::try_from(host.to_owned()));
     let name = name.map_err(|error| Error::new(ErrorKind::TlsWrongHostname, error.to_string()))?;
     let tls = CONFIG.clone().and_then(|config| ClientConnection::new(config, name));
     let mut tls = tls.map_err(|error| from_tls_error(&error))?;
@@ -68,7 +75,9 @@ pub(crate) async fn read(mut tcp: TcpStream, host: &str) -> Result<Expiry, Error
         while tls.wants_write() {
             tls.write_tls(&mut output).map_err(|error| from_io_error(&error))?;
         }
-        let mut input = exchange(&mut tcp, &output, &mut buffer).await.map_err(|error| from_io_error(&error))?;
+        let mut input = exchange(&mut tcp, &output, &mut buffer)
+            .await
+            .map_err(|error| from_io_error(&error))?;
         while !input.is_empty() {
             if tls.read_tls(&mut input).map_err(|error| from_io_error(&error))? == 0 {
                 return Err(from_io_error(&io::ErrorKind::UnexpectedEof.into()));
@@ -84,13 +93,20 @@ pub(crate) async fn read(mut tcp: TcpStream, host: &str) -> Result<Expiry, Error
 async fn exchange<'a>(tcp: &mut TcpStream, output: &[u8], buffer: &'a mut [u8]) -> io::Result<&'a [u8]> {
     tcp.write_all(output).await?;
     let count = tcp.read(buffer).await?;
-    buffer.get(..count).filter(|input| !input.is_empty()).ok_or_else(|| io::ErrorKind::UnexpectedEof.into())
+    buffer
+        .get(..count)
+        .filter(|input| !input.is_empty())
+        .ok_or_else(|| io::ErrorKind::UnexpectedEof.into())
 }
 
 static CONFIG: LazyLock<Result<Arc<ClientConfig>, rustls::Error>> = LazyLock::new(|| {
     let builder = ClientConfig::builder_with_provider(Arc::new(default_provider()));
     let builder = builder.with_safe_default_protocol_versions()?.dangerous();
-    Ok(Arc::new(builder.with_custom_certificate_verifier(Arc::new(RejectAll)).with_no_client_auth()))
+    Ok(Arc::new(
+        builder
+            .with_custom_certificate_verifier(Arc::new(RejectAll))
+            .with_no_client_auth(),
+    ))
 });
 
 /// Trusts no certificate, so the handshake never completes. Its error carries the dates.
@@ -102,7 +118,9 @@ struct RejectAll;
 struct Found(Expiry);
 
 fn found_in(error: &rustls::Error) -> Option<Expiry> {
-    let rustls::Error::InvalidCertificate(CertificateError::Other(other)) = error else { return None };
+    let rustls::Error::InvalidCertificate(CertificateError::Other(other)) = error else {
+        return None;
+    };
     other.0.downcast_ref().map(|Found(expiry)| *expiry)
 }
 

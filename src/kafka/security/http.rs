@@ -22,7 +22,9 @@ pub fn client(tls: Option<&ClientConfig>) -> Result<Client, String> {
         .no_proxy()
         .redirect(Policy::none())
         .user_agent(concat!("kraft-check/", env!("CARGO_PKG_VERSION")));
-    builder.build().map_err(|error| format!("can't create the HTTP client ({})", innermost(&error)))
+    builder
+        .build()
+        .map_err(|error| format!("can't create the HTTP client ({})", innermost(&error)))
 }
 
 /// Resolves the same names as the connections to Kafka.
@@ -39,9 +41,12 @@ impl Resolve for Names {
 
 fn empty_trust_config() -> Result<ClientConfig, String> {
     let builder = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()));
-    let builder =
-        builder.with_safe_default_protocol_versions().map_err(|error| format!("can't configure TLS ({error})"))?;
-    Ok(builder.with_root_certificates(RootCertStore::empty()).with_no_client_auth())
+    let builder = builder
+        .with_safe_default_protocol_versions()
+        .map_err(|error| format!("can't configure TLS ({error})"))?;
+    Ok(builder
+        .with_root_certificates(RootCertStore::empty())
+        .with_no_client_auth())
 }
 
 /// Returns only the innermost cause: outer errors repeat the URL, which can contain a password.

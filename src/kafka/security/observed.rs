@@ -17,7 +17,10 @@ pub struct Observations(Arc<Mutex<BTreeSet<Observation>>>);
 
 impl Observations {
     pub(crate) fn add(&self, observation: Observation) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(observation);
+        self.0
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .insert(observation);
     }
 
     pub fn all(&self) -> BTreeSet<Observation> {

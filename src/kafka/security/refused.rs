@@ -20,10 +20,17 @@ impl Fingerprint {
 
     /// The message of an earlier refusal.
     pub(crate) fn refusal(self) -> Option<String> {
-        REFUSED.lock().unwrap_or_else(PoisonError::into_inner).get(&self).cloned()
+        REFUSED
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .get(&self)
+            .cloned()
     }
 
     pub(crate) fn set_refused(self, message: &str) {
-        REFUSED.lock().unwrap_or_else(PoisonError::into_inner).insert(self, message.to_owned());
+        REFUSED
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .insert(self, message.to_owned());
     }
 }

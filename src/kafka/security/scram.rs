@@ -97,7 +97,13 @@ struct Keys {
 
 impl Scram {
     pub(crate) fn new(hash: ScramHash, user: String, password: Secret, is_token: bool) -> Self {
-        Self { hash, user, password, is_token, derived_keys: Mutex::default() }
+        Self {
+            hash,
+            user,
+            password,
+            is_token,
+            derived_keys: Mutex::default(),
+        }
     }
 
     pub(crate) fn derivations(&self) -> usize {
@@ -110,7 +116,11 @@ impl Scram {
 
     fn keys(&self, salt: &Salt) -> Arc<Keys> {
         let mut derived_keys = self.derived_keys();
-        let cached = derived_keys.keys.iter().find(|(other, _)| other == salt).map(|(_, keys)| Arc::clone(keys));
+        let cached = derived_keys
+            .keys
+            .iter()
+            .find(|(other, _)| other == salt)
+            .map(|(_, keys)| Arc::clone(keys));
         let keys = cached.unwrap_or_else(|| {
             let keys = Arc::default();
             derived_keys.count += 1;
@@ -128,7 +138,13 @@ impl Scram {
         let mut salted_password = vec![0; self.hash.digest().output_len()];
         // Kafka doesn't apply SASLprep (`ScramFormatter.normalize`), which wouldn't change ASCII.
         let password = self.password.expose().as_bytes();
-        pbkdf2::derive(self.hash.pbkdf2(), salt.iterations, &salt.salt, password, &mut salted_password);
+        pbkdf2::derive(
+            self.hash.pbkdf2(),
+            salt.iterations,
+            &salt.salt,
+            password,
+            &mut salted_password,
+        );
         let salted_password = hmac::Key::new(self.hash.hmac(), &salted_password);
         let client_key = hmac::sign(&salted_password, b"Client Key").as_ref().to_vec();
         let stored_key = digest::digest(self.hash.digest(), &client_key);
@@ -168,7 +184,11 @@ enum Step {
 impl ScramExchange {
     /// The nonce must never be reused.
     pub(crate) fn new(scram: Arc<Scram>, nonce: String) -> Self {
-        Self { scram, nonce, step: Step::Challenge }
+        Self {
+            scram,
+            nonce,
+            step: Step::Challenge,
+        }
     }
 
     pub(crate) fn first(&self) -> Vec<u8> {
@@ -185,8 +205,12 @@ impl ScramExchange {
     /// Returns `None` after the server has proved that it knows the password.
     pub(crate) fn next(&mut self, message: &[u8]) -> Result<Option<Vec<u8>>, ScramError> {
         let step = std::mem::replace(&mut self.step, Step::Over);
-        let message = std::str::from_utf8(message).ok().filter(|message| message.len() <= MESSAGE_MAX);
-        let Some(message) = message else { return Err(invalid_message("an invalid message")) };
+        let message = std::str::from_utf8(message)
+            .ok()
+            .filter(|message| message.len() <= MESSAGE_MAX);
+        let Some(message) = message else {
+            return Err(invalid_message("an invalid message"));
+        };
         match step {
             Step::Challenge => self.answer(message).map(Some),
             Step::Proof { server, auth_message } => {
@@ -211,18 +235,31 @@ impl ScramExchange {
         if !nonce.starts_with(&self.nonce) || nonce.len() == self.nonce.len() {
             return Err(invalid_message("a nonce that doesn't start with ours"));
         }
-        let salt = STANDARD.decode(salt).ok().filter(|salt| !salt.is_empty() && salt.len() <= SALT_MAX);
+        let salt = STANDARD
+            .decode(salt)
+            .ok()
+            .filter(|salt| !salt.is_empty() && salt.len() <= SALT_MAX);
         let salt = salt.ok_or_else(|| invalid_message("an invalid salt"))?;
         let is_allowed = |count: &NonZeroU32| (ITERATIONS_MIN..=ITERATIONS_MAX).contains(&count.get());
         let iterations = iterations.parse().ok().filter(is_allowed).ok_or_else(|| {
-            invalid_message(&format!("an iteration count outside {ITERATIONS_MIN} to {ITERATIONS_MAX}"))
+            invalid_message(&format!(
+                "an iteration count outside {ITERATIONS_MIN} to {ITERATIONS_MAX}"
+            ))
         })?;
         let keys = self.scram.keys(&Salt { salt, iterations });
         let without_proof = format!("c={},r={nonce}", STANDARD.encode(GS2_HEADER));
         let auth_message = format!("{},{challenge},{without_proof}", self.first_bare());
         let signature = hmac::sign(&keys.stored, auth_message.as_bytes());
-        let proof: Vec<u8> = keys.client.iter().zip(signature.as_ref()).map(|(key, sign)| key ^ sign).collect();
-        self.step = Step::Proof { server: keys, auth_message };
+        let proof: Vec<u8> = keys
+            .client
+            .iter()
+            .zip(signature.as_ref())
+            .map(|(key, sign)| key ^ sign)
+            .collect();
+        self.step = Step::Proof {
+            server: keys,
+            auth_message,
+        };
         Ok(format!("{without_proof},p={}", STANDARD.encode(proof)).into_bytes())
     }
 }
@@ -232,7 +269,9 @@ fn verify_server_signature(keys: &Keys, auth_message: &str, message: &str) -> Re
     match attribute.split_once('=') {
         Some(("e", error)) => Err(ScramError::Rejected(error.to_owned())),
         Some(("v", signature)) => {
-            let signature = STANDARD.decode(signature).map_err(|_| invalid_message("an invalid signature"))?;
+            let signature = STANDARD
+                .decode(signature)
+                .map_err(|_| invalid_message("an invalid signature"))?;
             // Constant-time comparison.
             hmac::verify(&keys.server, auth_message.as_bytes(), &signature).map_err(|_| {
                 invalid_message("a wrong signature, so it doesn't know the password and might be an impostor")

@@ -34,9 +34,13 @@ pub fn redact_url(text: &str) -> String {
     while let Some(part) = parts.next() {
         redacted.push_str("://");
         // In `1=http://a,2=http://b`, the end of this part belongs to the next URL.
-        let next_url = part.rsplit_once(',').filter(|(_, start)| parts.peek().is_some() && is_start_of_url(start));
+        let next_url = part
+            .rsplit_once(',')
+            .filter(|(_, start)| parts.peek().is_some() && is_start_of_url(start));
         let (part, next_url) = next_url.map_or((part, None), |(part, start)| (part, Some(start)));
-        let (address, query) = part.split_once('?').map_or((part, None), |(address, query)| (address, Some(query)));
+        let (address, query) = part
+            .split_once('?')
+            .map_or((part, None), |(address, query)| (address, Some(query)));
         match address.rsplit_once('@') {
             Some((_, rest)) => redacted.extend([MASK, "@", rest]),
             None => redacted.push_str(address),
@@ -64,7 +68,14 @@ fn is_start_of_url(text: &str) -> bool {
 pub(crate) fn embeds_secret(value: &str) -> bool {
     let lowercase = value.to_ascii_lowercase();
     let before_equals = lowercase.rsplit_once('=').map_or("", |(before, _)| before);
-    let has_login = |url: &str| url.split(['/', ',']).next().is_some_and(|authority| authority.contains('@'));
-    SECRET_WORDS.iter().chain(&[".key"]).any(|word| before_equals.contains(word))
+    let has_login = |url: &str| {
+        url.split(['/', ','])
+            .next()
+            .is_some_and(|authority| authority.contains('@'))
+    };
+    SECRET_WORDS
+        .iter()
+        .chain(&[".key"])
+        .any(|word| before_equals.contains(word))
         || value.split("://").skip(1).any(has_login)
 }

@@ -45,11 +45,16 @@ impl Store {
 
     /// Tries the key's password, the store's password, and the empty one, which properties don't distinguish from none.
     fn unlock_key<T>(&self, decrypt: impl Fn(&str) -> Result<T, Failure>) -> Result<T, Failure> {
-        let configured = [&self.key_password, &self.password].into_iter().flatten().map(Secret::expose);
+        let configured = [&self.key_password, &self.password]
+            .into_iter()
+            .flatten()
+            .map(Secret::expose);
         let mut passwords: Vec<&str> = configured.chain([""]).collect();
         passwords.dedup();
         let mut results = passwords.into_iter().map(decrypt);
-        results.find(|result| !matches!(result, Err(Failure::WrongPassword))).unwrap_or(Err(Failure::WrongPassword))
+        results
+            .find(|result| !matches!(result, Err(Failure::WrongPassword)))
+            .unwrap_or(Err(Failure::WrongPassword))
     }
 
     /// For a private key in a JKS or PKCS12 store.
@@ -60,7 +65,10 @@ impl Store {
                 StoreErrorSource::Password,
                 "wrong password for the private key, so correct it or set ssl.key.password",
             ),
-            (None, None) => (StoreErrorSource::Password, "required, because the private key is encrypted"),
+            (None, None) => (
+                StoreErrorSource::Password,
+                "required, because the private key is encrypted",
+            ),
         };
         StoreError(source, message.to_owned())
     }
@@ -69,7 +77,10 @@ impl Store {
 impl fmt::Debug for Store {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         // The bytes can contain an unencrypted private key.
-        f.debug_struct("Store").field("bytes", &MASK).field("declared", &self.declared).finish_non_exhaustive()
+        f.debug_struct("Store")
+            .field("bytes", &MASK)
+            .field("declared", &self.declared)
+            .finish_non_exhaustive()
     }
 }
 
@@ -90,7 +101,9 @@ fn unusable(message: impl Into<String>) -> StoreError {
 }
 
 fn too_many_rounds() -> StoreError {
-    unusable(format!("needs more than {ROUNDS_MAX} key derivation rounds, so export it again with fewer"))
+    unusable(format!(
+        "needs more than {ROUNDS_MAX} key derivation rounds, so export it again with fewer"
+    ))
 }
 
 #[derive(Default)]
@@ -121,11 +134,21 @@ impl Format {
         match bytes {
             [0xfe, 0xed, 0xfe, 0xed, ..] => Some(Self::Jks),
             [0xce, 0xce, 0xce, 0xce, ..] => Some(Self::Jceks),
-            [der::SEQUENCE, ..] if bytes.windows(PKCS12_VERSION.len()).take(7).any(|it| it == PKCS12_VERSION) => {
+            [der::SEQUENCE, ..]
+                if bytes
+                    .windows(PKCS12_VERSION.len())
+                    .take(7)
+                    .any(|it| it == PKCS12_VERSION) =>
+            {
                 Some(Self::Pkcs12)
             }
             // PEM files can start with other text, also with the digit 0, which is the tag of a sequence.
-            _ if bytes.windows(pem::BEGIN.len()).any(|window| window == pem::BEGIN.as_bytes()) => Some(Self::Pem),
+            _ if bytes
+                .windows(pem::BEGIN.len())
+                .any(|window| window == pem::BEGIN.as_bytes()) =>
+            {
+                Some(Self::Pem)
+            }
             _ if Names::of(bytes).is_some() => Some(Self::Der),
             _ if is_bcfks(bytes) => Some(Self::Bcfks),
             [der::SEQUENCE, ..] => Some(Self::Pkcs12),
@@ -164,15 +187,22 @@ pub(crate) fn open(store: &Store, purpose: StorePurpose) -> Result<Contents, Sto
         Format::Jks => jks::open(store, purpose),
         Format::Jceks => Err(unusable(format!("is a JCEKS store, so {CONVERT}"))),
         Format::Pkcs12 => pkcs12::open(store, purpose),
-        Format::Der => {
-            Err(unusable("is a DER certificate, so convert it with openssl x509 -inform der -in FILE -out FILE.pem"))
-        }
+        Format::Der => Err(unusable(
+            "is a DER certificate, so convert it with openssl x509 -inform der -in FILE -out FILE.pem",
+        )),
         Format::Bcfks => Err(unusable(format!("is a BCFKS store, so {CONVERT} {BCFKS_OPTIONS}"))),
         Format::Pem => pem::open(store, purpose),
     }?;
-    if let Some(declared) = store.declared.as_deref().filter(|declared| !format.is_declared_by(declared)) {
+    if let Some(declared) = store
+        .declared
+        .as_deref()
+        .filter(|declared| !format.is_declared_by(declared))
+    {
         let declared: String = declared.chars().filter(|c| !c.is_control()).take(20).collect();
-        contents.warnings.push(format!("is read as {}, although its type is set to {declared}", format.name()));
+        contents.warnings.push(format!(
+            "is read as {}, although its type is set to {declared}",
+            format.name()
+        ));
     }
     Ok(contents)
 }

@@ -59,10 +59,17 @@ pub fn client_config(settings: &TlsSettings) -> Result<(ClientConfig, Vec<String
     };
     let builder = ClientConfig::builder_with_provider(provider)
         .with_protocol_versions(&versions)
-        .map_err(|_| tls_error(CIPHERS, "must include a cipher suite of a version in ssl.enabled.protocols"))?
+        .map_err(|_| {
+            tls_error(
+                CIPHERS,
+                "must include a cipher suite of a version in ssl.enabled.protocols",
+            )
+        })?
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(verifier));
-    let Some(keystore) = &settings.keystore else { return Ok((builder.with_no_client_auth(), warnings)) };
+    let Some(keystore) = &settings.keystore else {
+        return Ok((builder.with_no_client_auth(), warnings));
+    };
     let to_config_error = |error: StoreError| blame(error, KEYSTORE, "ssl.keystore.password");
     let mut contents = stores::open(keystore, StorePurpose::Key).map_err(to_config_error)?;
     let keys = ClientKeys::of(&contents).map_err(|reason| tls_error(KEYSTORE, reason))?;
@@ -71,7 +78,12 @@ pub fn client_config(settings: &TlsSettings) -> Result<(ClientConfig, Vec<String
             .warnings
             .push("has keys of several users, so each node gets the first one whose issuer it accepts".to_owned());
     }
-    warnings.extend(contents.warnings.into_iter().map(|warning| format!("{KEYSTORE}: {warning}")));
+    warnings.extend(
+        contents
+            .warnings
+            .into_iter()
+            .map(|warning| format!("{KEYSTORE}: {warning}")),
+    );
     Ok((builder.with_client_cert_resolver(Arc::new(keys)), warnings))
 }
 
@@ -92,7 +104,10 @@ pub(crate) fn open_stores(
 }
 
 fn tls_error(property: &'static str, reason: impl Into<String>) -> TlsConfigError {
-    TlsConfigError { property, why: reason.into() }
+    TlsConfigError {
+        property,
+        why: reason.into(),
+    }
 }
 
 fn blame(StoreError(source, reason): StoreError, location: &'static str, password: &'static str) -> TlsConfigError {
@@ -128,26 +143,49 @@ fn trust(
         return Err(tls_error(TRUSTSTORE, reason));
     }
     if truststore.is_some() && unreadable_count > 0 {
-        warnings.push(format!("{TRUSTSTORE}: ignored invalid certificates ({unreadable_count})"));
+        warnings.push(format!(
+            "{TRUSTSTORE}: ignored invalid certificates ({unreadable_count})"
+        ));
     }
     let chain = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), Arc::clone(provider)).build();
     let chain = chain.map_err(|error| tls_error(TRUSTSTORE, error.to_string()))?;
-    Ok((chain, if truststore.is_some() { distinct_certificates } else { HashSet::new() }))
+    Ok((
+        chain,
+        if truststore.is_some() {
+            distinct_certificates
+        } else {
+            HashSet::new()
+        },
+    ))
 }
 
 fn trusted(store: &Store, warnings: &mut Vec<String>) -> Result<Vec<CertificateDer<'static>>, TlsConfigError> {
     let to_config_error = |error| blame(error, TRUSTSTORE, "ssl.truststore.password");
-    let Contents { trusted, others, own, warnings: store_warnings, .. } =
-        stores::open(store, StorePurpose::Trust).map_err(to_config_error)?;
-    warnings.extend(store_warnings.into_iter().map(|warning| format!("{TRUSTSTORE}: {warning}")));
+    let Contents {
+        trusted,
+        others,
+        own,
+        warnings: store_warnings,
+        ..
+    } = stores::open(store, StorePurpose::Trust).map_err(to_config_error)?;
+    warnings.extend(
+        store_warnings
+            .into_iter()
+            .map(|warning| format!("{TRUSTSTORE}: {warning}")),
+    );
     // Java also trusts the certificate of each private key.
     if !trusted.is_empty() || others.iter().all(|other| own.contains(other)) {
         return Ok([trusted, own].concat());
     }
     // By default, `openssl pkcs12` doesn't mark certificates as trusted.
-    let by_java = if own.is_empty() { "Java would trust none" } else { "Java trusts only that of the private key" };
-    warnings
-        .push(format!("{TRUSTSTORE}: no certificate is marked as trusted, so {by_java}, but kraft-check trusts all"));
+    let by_java = if own.is_empty() {
+        "Java would trust none"
+    } else {
+        "Java trusts only that of the private key"
+    };
+    warnings.push(format!(
+        "{TRUSTSTORE}: no certificate is marked as trusted, so {by_java}, but kraft-check trusts all"
+    ));
     Ok(others)
 }
 
@@ -155,7 +193,9 @@ fn versions(
     enabled: Option<&[String]>,
     warnings: &mut Vec<String>,
 ) -> Result<Vec<&'static SupportedProtocolVersion>, TlsConfigError> {
-    let Some(enabled) = enabled.filter(|enabled| !enabled.is_empty()) else { return Ok(vec![&TLS13, &TLS12]) };
+    let Some(enabled) = enabled.filter(|enabled| !enabled.is_empty()) else {
+        return Ok(vec![&TLS13, &TLS12]);
+    };
     let mut versions = Vec::new();
     let mut unsupported = Vec::new();
     for name in enabled {
@@ -170,7 +210,10 @@ fn versions(
         return Err(tls_error(PROTOCOLS, reason));
     }
     if !unsupported.is_empty() {
-        warnings.push(format!("{PROTOCOLS}: ignored unsupported values ({})", unsupported.join(", ")));
+        warnings.push(format!(
+            "{PROTOCOLS}: ignored unsupported values ({})",
+            unsupported.join(", ")
+        ));
     }
     Ok(versions)
 }
@@ -180,13 +223,18 @@ fn ciphers(
     supported: Vec<SupportedCipherSuite>,
     warnings: &mut Vec<String>,
 ) -> Result<Vec<SupportedCipherSuite>, TlsConfigError> {
-    let Some(configured) = configured.filter(|configured| !configured.is_empty()) else { return Ok(supported) };
+    let Some(configured) = configured.filter(|configured| !configured.is_empty()) else {
+        return Ok(supported);
+    };
     let mut suites = Vec::new();
     let mut unsupported = Vec::new();
     for name in configured {
         // For TLS 1.3, rustls uses the prefix TLS13_ where IANA and Java use TLS_.
         let is_named = |suite: &&SupportedCipherSuite| {
-            suite.suite().as_str().is_some_and(|suite_name| suite_name.replace("TLS13_", "TLS_") == name.trim())
+            suite
+                .suite()
+                .as_str()
+                .is_some_and(|suite_name| suite_name.replace("TLS13_", "TLS_") == name.trim())
         };
         match supported.iter().find(is_named) {
             Some(suite) => suites.push(*suite),

@@ -56,7 +56,10 @@ impl Verifier {
         ocsp_response: &[u8],
         now: UnixTime,
     ) -> Result<(), Error> {
-        match self.chain.verify_server_cert(end_entity, intermediates, server_name, ocsp_response, now) {
+        match self
+            .chain
+            .verify_server_cert(end_entity, intermediates, server_name, ocsp_response, now)
+        {
             Ok(_)
             | Err(Error::InvalidCertificate(
                 CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. },
@@ -67,7 +70,10 @@ impl Verifier {
 
     /// The trusted and presented certificates that have the name of an issuer in the chain.
     fn issuers<'a>(&'a self, chain: &'a [&'a CertificateDer<'a>]) -> impl Iterator<Item = &'a CertificateDer<'a>> {
-        let issuers: Vec<_> = chain.iter().filter_map(|certificate| Some(Names::of(certificate)?.issuer)).collect();
+        let issuers: Vec<_> = chain
+            .iter()
+            .filter_map(|certificate| Some(Names::of(certificate)?.issuer))
+            .collect();
         let candidates = self.trusted.iter().chain(chain.iter().copied());
         candidates.filter(move |candidate| Names::of(candidate).is_some_and(|names| issuers.contains(&names.subject)))
     }
@@ -80,11 +86,16 @@ impl Verifier {
             && let Some(name) = common_name(end_entity)
         {
             if is_name_of(&name, host) {
-                self.observations.add(Observation::CommonNameUsed(host.as_ref().to_owned()));
+                self.observations
+                    .add(Observation::CommonNameUsed(host.as_ref().to_owned()));
                 return Ok(());
             }
             let expected = server_name.to_owned();
-            return Err(CertificateError::NotValidForNameContext { expected, presented: vec![name] }.into());
+            return Err(CertificateError::NotValidForNameContext {
+                expected,
+                presented: vec![name],
+            }
+            .into());
         }
         verify_server_name(&ParsedCertificate::try_from(end_entity)?, server_name)
     }
@@ -101,9 +112,9 @@ impl ServerCertVerifier for Verifier {
     ) -> Result<ServerCertVerified, Error> {
         if !self.trusted.contains(end_entity) {
             let result = match Version1::of(end_entity) {
-                Some(certificate) => {
-                    certificate.verify(&self.trusted, now).map_err(|error| with_issuer(error, end_entity))
-                }
+                Some(certificate) => certificate
+                    .verify(&self.trusted, now)
+                    .map_err(|error| with_issuer(error, end_entity)),
                 None => self.verify_chain(end_entity, intermediates, server_name, ocsp_response, now),
             };
             result.map_err(|error| {
@@ -122,9 +133,9 @@ impl ServerCertVerifier for Verifier {
         dss: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
         match Version1::of(cert) {
-            Some(version_1) => {
-                version_1.verify_handshake(message, dss, false).map(|()| HandshakeSignatureValid::assertion())
-            }
+            Some(version_1) => version_1
+                .verify_handshake(message, dss, false)
+                .map(|()| HandshakeSignatureValid::assertion()),
             None => self.chain.verify_tls12_signature(message, cert, dss),
         }
         .map_err(|error| with_short_key(error, "the certificate", [cert]))
@@ -137,9 +148,9 @@ impl ServerCertVerifier for Verifier {
         dss: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
         match Version1::of(cert) {
-            Some(version_1) => {
-                version_1.verify_handshake(message, dss, true).map(|()| HandshakeSignatureValid::assertion())
-            }
+            Some(version_1) => version_1
+                .verify_handshake(message, dss, true)
+                .map(|()| HandshakeSignatureValid::assertion()),
             None => self.chain.verify_tls13_signature(message, cert, dss),
         }
         .map_err(|error| with_short_key(error, "the certificate", [cert]))
@@ -167,14 +178,23 @@ fn with_short_key<'a>(
     if error != Error::InvalidCertificate(CertificateError::BadSignature) {
         return error;
     }
-    let bits = signers.into_iter().filter_map(|signer| rsa_bits(signer)).find(|bits| *bits < RSA_BITS_MIN);
-    bits.map_or(error, |bits| CertificateError::Other(OtherError(Arc::new(ShortKey { owner, bits }))).into())
+    let bits = signers
+        .into_iter()
+        .filter_map(|signer| rsa_bits(signer))
+        .find(|bits| *bits < RSA_BITS_MIN);
+    bits.map_or(error, |bits| {
+        CertificateError::Other(OtherError(Arc::new(ShortKey { owner, bits }))).into()
+    })
 }
 
 /// Only an RSA key is a sequence. Its first number is the modulus (RFC 8017).
 fn rsa_bits(certificate: &[u8]) -> Option<usize> {
     let certificate = Certificate::from_der(certificate).ok()?;
-    let key = certificate.tbs_certificate().subject_public_key_info().subject_public_key.as_bytes()?;
+    let key = certificate
+        .tbs_certificate()
+        .subject_public_key_info()
+        .subject_public_key
+        .as_bytes()?;
     let (modulus, _) = der::read(der::read(key, der::SEQUENCE)?.0, der::INTEGER)?;
     Some(modulus.iter().skip_while(|byte| **byte == 0).count() * 8)
 }
@@ -184,12 +204,20 @@ fn untrusted(last: &CertificateDer<'_>) -> UntrustedIssuer {
     match Certificate::from_der(last) {
         Ok(certificate) => {
             let certificate = certificate.tbs_certificate();
-            let issuer = certificate.issuer().iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
+            let issuer = certificate
+                .issuer()
+                .iter()
+                .map(ToString::to_string)
+                .collect::<Vec<_>>()
+                .join(", ");
             UntrustedIssuer {
                 issuer: Some(issuer.chars().flat_map(char::escape_debug).take(NAME_MAX).collect()),
                 is_self_signed: certificate.issuer() == certificate.subject(),
             }
         }
-        Err(_) => UntrustedIssuer { issuer: None, is_self_signed: false },
+        Err(_) => UntrustedIssuer {
+            issuer: None,
+            is_self_signed: false,
+        },
     }
 }

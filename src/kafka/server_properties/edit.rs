@@ -31,8 +31,11 @@ impl Edit {
 impl Settings {
     /// Like [`ServerProperties::edited`], for the values that a node has reported.
     pub(crate) fn edited(&self, edits: &[Edit]) -> Self {
-        let mut values: BTreeMap<&str, _> =
-            self.lines.iter().map(|line| (line.name.as_str(), line.value.as_deref())).collect();
+        let mut values: BTreeMap<&str, _> = self
+            .lines
+            .iter()
+            .map(|line| (line.name.as_str(), line.value.as_deref()))
+            .collect();
         for edit in edits {
             match edit {
                 Edit::Set { name, value } => values.insert(name, Some(value)),
@@ -113,7 +116,10 @@ impl ServerProperties {
     /// That of the first line.
     fn line_end(&self) -> &[u8] {
         let first = physical_lines(&self.bytes).next().unwrap_or_default();
-        self.bytes.get(self.text_of(&first).end..first.end).filter(|end| !end.is_empty()).unwrap_or(b"\n")
+        self.bytes
+            .get(self.text_of(&first).end..first.end)
+            .filter(|end| !end.is_empty())
+            .unwrap_or(b"\n")
     }
 
     /// In the order of the lines.
@@ -121,7 +127,14 @@ impl ServerProperties {
         let mut differences: Vec<Difference> = Vec::new();
         for Entry { name, .. } in self.entries.iter().chain(&next.entries) {
             let [before, after] = [self, next].map(|file| file.entry(name).map(|entry| entry.value.as_str()));
-            let masked = |value: &str| if is_secret(name) || embeds_secret(value) { MASK } else { value }.to_owned();
+            let masked = |value: &str| {
+                if is_secret(name) || embeds_secret(value) {
+                    MASK
+                } else {
+                    value
+                }
+                .to_owned()
+            };
             if before != after && differences.iter().all(|known| known.name != *name) {
                 differences.push(Difference {
                     name: name.clone(),
@@ -143,7 +156,10 @@ fn line(name: &str, value: &str) -> String {
                 c if c == '\\' || special.contains(c) => text.extend(['\\', c]),
                 ' '..='~' => text.push(c),
                 // Writing to a string can't fail.
-                _ => c.encode_utf16(&mut [0; 2]).iter().for_each(|unit| _ = write!(text, "\\u{unit:04x}")),
+                _ => c
+                    .encode_utf16(&mut [0; 2])
+                    .iter()
+                    .for_each(|unit| _ = write!(text, "\\u{unit:04x}")),
             }
         }
     };

@@ -17,7 +17,10 @@ const CLASSES: [&str; 5] = [
 const TYPO_MAX: usize = 2;
 
 pub(super) fn require_classes(modules: &[Module], place: &str) -> Result<(), Obstacle> {
-    let Some(other) = modules.iter().find(|module| !CLASSES.contains(&module.full_class.as_str())) else {
+    let Some(other) = modules
+        .iter()
+        .find(|module| !CLASSES.contains(&module.full_class.as_str()))
+    else {
         return Ok(());
     };
     let is_meant =
@@ -30,8 +33,12 @@ pub(super) fn require_classes(modules: &[Module], place: &str) -> Result<(), Obs
 
 /// A broker also connects to itself, as the controller and as the coordinator of transactions.
 pub(super) fn refusal_of_own_user(modules: &[Module]) -> Option<&'static str> {
-    let (user, password) = modules.iter().find_map(|it| it.option("username").zip(it.option("password")))?;
-    let is_accepted = modules.iter().any(|module| module.option(&format!("user_{user}")) == Some(password));
+    let (user, password) = modules
+        .iter()
+        .find_map(|it| it.option("username").zip(it.option("password")))?;
+    let is_accepted = modules
+        .iter()
+        .any(|module| module.option(&format!("user_{user}")) == Some(password));
     (!is_accepted).then_some("has no option user_NAME with its own username and password")
 }
 
@@ -40,6 +47,10 @@ pub(super) fn fault_of_keytab(module: &Module) -> Option<&'static str> {
     if keytab.is_absolute() && keytab.try_exists().is_ok_and(|exists| !exists) {
         return Some("names a keyTab that doesn't exist");
     }
-    let is_true = |name| module.option(name).is_some_and(|value| value.eq_ignore_ascii_case("true"));
+    let is_true = |name| {
+        module
+            .option(name)
+            .is_some_and(|value| value.eq_ignore_ascii_case("true"))
+    };
     (!is_true("useKeyTab") || !is_true("storeKey")).then_some("needs useKeyTab=true and storeKey=true to accept logins")
 }

@@ -52,7 +52,10 @@ struct Scoped<'a> {
 
 impl ServerProperties {
     fn scoped(&self, prefixes: impl Into<Vec<String>>) -> Scoped<'_> {
-        Scoped { file: self, prefixes: prefixes.into() }
+        Scoped {
+            file: self,
+            prefixes: prefixes.into(),
+        }
     }
 
     fn of_listener(&self, listener: &str) -> Scoped<'_> {
@@ -86,12 +89,23 @@ impl ServerProperties {
 
     /// The stores and keytabs that the node reads for this listener.
     pub(crate) fn files_of_listener(&self, settings: &Settings, listener: &str) -> Vec<PathBuf> {
-        let uses_tls = settings.protocol(listener).is_some_and(|protocol| protocol.ends_with("SSL"));
-        let mut files = if uses_tls { self.of_listener(listener).stores() } else { Vec::new() };
+        let uses_tls = settings
+            .protocol(listener)
+            .is_some_and(|protocol| protocol.ends_with("SSL"));
+        let mut files = if uses_tls {
+            self.of_listener(listener).stores()
+        } else {
+            Vec::new()
+        };
         if settings.uses_sasl(listener)
             && let Ok((modules, _)) = self.of_mechanism(listener, DEFAULT_MECHANISM).modules(listener)
         {
-            files.extend(modules.iter().filter_map(|module| module.option("keyTab")).map(PathBuf::from));
+            files.extend(
+                modules
+                    .iter()
+                    .filter_map(|module| module.option("keyTab"))
+                    .map(PathBuf::from),
+            );
         }
         files
     }
@@ -103,9 +117,18 @@ impl ServerProperties {
     /// Opens what the listener needs at the start. Returns when its certificate expires.
     pub(crate) fn open_listener(&self, settings: &Settings, listener: &str) -> Result<Option<Expiry>, Obstacle> {
         let protocol = settings.protocol(listener).unwrap_or_default();
-        let expiry = if protocol.ends_with("SSL") { self.of_listener(listener).open_keystore(listener)? } else { None };
-        for mechanism in settings.enabled_mechanisms(listener).into_iter().filter(|_| protocol.starts_with("SASL")) {
-            self.of_mechanism(listener, mechanism).open_login(settings, listener, mechanism)?;
+        let expiry = if protocol.ends_with("SSL") {
+            self.of_listener(listener).open_keystore(listener)?
+        } else {
+            None
+        };
+        for mechanism in settings
+            .enabled_mechanisms(listener)
+            .into_iter()
+            .filter(|_| protocol.starts_with("SASL"))
+        {
+            self.of_mechanism(listener, mechanism)
+                .open_login(settings, listener, mechanism)?;
         }
         Ok(expiry)
     }
@@ -115,7 +138,10 @@ impl Scoped<'_> {
     fn entry(&self, name: &str) -> Option<&Entry> {
         // A server ignores a JAAS configuration without the name of its mechanism (`JaasContext.java`).
         let count = if name == JAAS { 1 } else { self.prefixes.len() };
-        self.prefixes.iter().take(count).find_map(|prefix| self.file.entry(&format!("{prefix}{name}")))
+        self.prefixes
+            .iter()
+            .take(count)
+            .find_map(|prefix| self.file.entry(&format!("{prefix}{name}")))
     }
 
     fn properties(&self, names: &[&str], mechanism: Option<&str>) -> Result<ClientProperties, Obstacle> {
@@ -131,20 +157,31 @@ impl Scoped<'_> {
 
     fn refuse_plug_ins(&self, names: &[&str]) -> Result<(), Obstacle> {
         let is_foreign = |name: &str, entry: &Entry| matches!(class(name, &entry.value), KeySupport::Refused(_));
-        match names.iter().find_map(|name| self.entry(name).filter(|entry| is_foreign(name, entry))) {
+        match names
+            .iter()
+            .find_map(|name| self.entry(name).filter(|entry| is_foreign(name, entry)))
+        {
             Some(entry) => Err(Obstacle::NotTried(format!("{} names a plug-in", entry.place()))),
             None => Ok(()),
         }
     }
 
     fn stores(&self) -> Vec<PathBuf> {
-        let entries = STORES.iter().filter_map(|store| self.entry(&format!("{store}.location")));
-        entries.flat_map(|entry| self.file.resolve(entry)).map(PathBuf::from).collect()
+        let entries = STORES
+            .iter()
+            .filter_map(|store| self.entry(&format!("{store}.location")));
+        entries
+            .flat_map(|entry| self.file.resolve(entry))
+            .map(PathBuf::from)
+            .collect()
     }
 
     /// Kafka can run as another user, and in another working directory.
     fn require_access(&self) -> Result<(), Obstacle> {
-        for entry in STORES.iter().filter_map(|store| self.entry(&format!("{store}.location"))) {
+        for entry in STORES
+            .iter()
+            .filter_map(|store| self.entry(&format!("{store}.location")))
+        {
             let path = self.file.resolve(entry)?;
             let reason = match File::open(&path).map_err(|error| error.kind()) {
                 Err(io::ErrorKind::PermissionDenied) => "this user can't read the file of",
@@ -160,7 +197,10 @@ impl Scoped<'_> {
         self.refuse_plug_ins(&TLS_PLUG_INS)?;
         for entry in STORES.iter().filter_map(|store| self.entry(&format!("{store}.type"))) {
             if !["JKS", "PKCS12", "PEM"].contains(&self.file.resolve(entry)?.to_ascii_uppercase().as_str()) {
-                return Err(Obstacle::NotTried(format!("only Java can open the type in {}", entry.place())));
+                return Err(Obstacle::NotTried(format!(
+                    "only Java can open the type in {}",
+                    entry.place()
+                )));
             }
         }
         self.require_access()?;
@@ -176,7 +216,11 @@ impl Scoped<'_> {
 
     fn open_keystore(&self, listener: &str) -> Result<Option<Expiry>, Obstacle> {
         let properties = self.tls_properties()?;
-        if properties.get("ssl.keystore.location").or_else(|| properties.get("ssl.keystore.key")).is_none() {
+        if properties
+            .get("ssl.keystore.location")
+            .or_else(|| properties.get("ssl.keystore.key"))
+            .is_none()
+        {
             let name = of_listener(listener, "ssl.keystore.location");
             return Err(Obstacle::Fault(format!("{name} is missing")));
         }
@@ -187,15 +231,23 @@ impl Scoped<'_> {
     fn modules(&self, listener: &str) -> Result<(Vec<Module>, String), Obstacle> {
         if let Some(entry) = self.entry(JAAS) {
             let to_fault = |reason| Obstacle::Fault(format!("{}: {reason}", entry.place()));
-            return Ok((vec![jaas::line(&self.file.resolve(entry)?).map_err(to_fault)?], entry.place()));
+            return Ok((
+                vec![jaas::line(&self.file.resolve(entry)?).map_err(to_fault)?],
+                entry.place(),
+            ));
         }
         let prefix = self.prefixes.first().map_or("", String::as_str);
         match login::server_section(listener) {
-            Some(modules) if modules.iter().any(Module::has_references) => {
-                Err(Obstacle::NotTried("only the JVM can resolve the references in its JAAS file".to_owned()))
-            }
-            Some(modules) => Ok((modules, format!("{prefix}{JAAS} is missing, and the JAAS file in KAFKA_OPTS"))),
-            None => Err(Obstacle::NotTried(format!("without {prefix}{JAAS}, the JVM needs a JAAS file"))),
+            Some(modules) if modules.iter().any(Module::has_references) => Err(Obstacle::NotTried(
+                "only the JVM can resolve the references in its JAAS file".to_owned(),
+            )),
+            Some(modules) => Ok((
+                modules,
+                format!("{prefix}{JAAS} is missing, and the JAAS file in KAFKA_OPTS"),
+            )),
+            None => Err(Obstacle::NotTried(format!(
+                "without {prefix}{JAAS}, the JVM needs a JAAS file"
+            ))),
         }
     }
 
@@ -219,9 +271,13 @@ impl Scoped<'_> {
         require_classes(&modules, &place)?;
         self.refuse_plug_ins(&SASL_PLUG_INS)?;
         if login::lacks_login(&modules, mechanism) {
-            return Err(Obstacle::Fault(format!("{place} has no user for a login with {mechanism}")));
+            return Err(Obstacle::Fault(format!(
+                "{place} has no user for a login with {mechanism}"
+            )));
         }
-        login::of_node(&self.properties(&SASL, Some(mechanism))?, modules).map(Arc::new).map_err(not_tried)
+        login::of_node(&self.properties(&SASL, Some(mechanism))?, modules)
+            .map(Arc::new)
+            .map_err(not_tried)
     }
 }
 

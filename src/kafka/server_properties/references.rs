@@ -35,9 +35,16 @@ impl ServerProperties {
         value.match_indices("${").filter_map(move |(start, _)| {
             let text = value.get(start..)?.split_inclusive('}').next()?;
             let (name, argument) = text.strip_prefix("${")?.strip_suffix('}')?.split_once(':')?;
-            let class = self.entry(&format!("config.providers.{name}.class")).filter(|_| declared.contains(&name))?;
+            let class = self
+                .entry(&format!("config.providers.{name}.class"))
+                .filter(|_| declared.contains(&name))?;
             let (path, key) = argument.split_once(':').unwrap_or(("", argument));
-            Some(Reference { text, provider: Provider::of_class(&class.value), path, key })
+            Some(Reference {
+                text,
+                provider: Provider::of_class(&class.value),
+                path,
+                key,
+            })
         })
     }
 
@@ -51,22 +58,37 @@ impl ServerProperties {
         let provider = reference
             .provider
             .ok_or_else(|| Obstacle::NotTried(format!("{place}: its config provider is a plug-in")))?;
-        let read = provider.read(reference.path, reference.key).map_err(|reason| format!("{place}: {reason}"));
+        let read = provider
+            .read(reference.path, reference.key)
+            .map_err(|reason| format!("{place}: {reason}"));
         let Some(file) = reference.file() else {
-            return read.or_else(|reason| self.variables.get(reference.key).cloned().ok_or(Obstacle::NotTried(reason)));
+            return read.or_else(|reason| {
+                self.variables
+                    .get(reference.key)
+                    .cloned()
+                    .ok_or(Obstacle::NotTried(reason))
+            });
         };
         let is_denied = File::open(&file).is_err_and(|error| error.kind() == ErrorKind::PermissionDenied);
-        read.map_err(if is_denied || file.is_relative() { Obstacle::NotTried } else { Obstacle::Fault })
+        read.map_err(if is_denied || file.is_relative() {
+            Obstacle::NotTried
+        } else {
+            Obstacle::Fault
+        })
     }
 
     /// The settings whose references can't be resolved on this host.
     pub(crate) fn unresolved(&self) -> BTreeMap<String, Obstacle> {
         let entries = self.effective().filter(|entry| is_name(&entry.name));
-        entries.filter_map(|entry| Some((entry.name.clone(), self.resolve(entry).err()?))).collect()
+        entries
+            .filter_map(|entry| Some((entry.name.clone(), self.resolve(entry).err()?)))
+            .collect()
     }
 
     /// The files that the providers read.
     pub(crate) fn referenced_files(&self) -> impl Iterator<Item = PathBuf> {
-        self.effective().flat_map(|entry| self.references(&entry.value)).filter_map(|it| it.file())
+        self.effective()
+            .flat_map(|entry| self.references(&entry.value))
+            .filter_map(|it| it.file())
     }
 }

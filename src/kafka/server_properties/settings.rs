@@ -92,7 +92,10 @@ pub(crate) fn without_listener(name: &str) -> Option<&str> {
 pub(crate) fn split_prefix(name: &str) -> (&str, &str) {
     let rest = without_listener(name).unwrap_or(name);
     let mechanisms = ["gssapi.", "plain.", "scram-sha-256.", "scram-sha-512.", "oauthbearer."];
-    let base = mechanisms.iter().find_map(|it| rest.strip_prefix(it)).filter(|_| rest.len() < name.len());
+    let base = mechanisms
+        .iter()
+        .find_map(|it| rest.strip_prefix(it))
+        .filter(|_| rest.len() < name.len());
     name.split_at(name.len() - base.unwrap_or(rest).len())
 }
 
@@ -196,8 +199,15 @@ impl Listener {
         let (name, address) = text.split_once("://")?;
         let (host, port) = address.rsplit_once(':')?;
         let host = host.trim_start_matches('[').trim_end_matches(']');
-        let port = port.parse().ok().filter(|_| host.is_empty() || Endpoint::of_peer(host, 1).is_some())?;
-        Some(Self { name: name.to_ascii_uppercase(), host: host.to_ascii_lowercase(), port })
+        let port = port
+            .parse()
+            .ok()
+            .filter(|_| host.is_empty() || Endpoint::of_peer(host, 1).is_some())?;
+        Some(Self {
+            name: name.to_ascii_uppercase(),
+            host: host.to_ascii_lowercase(),
+            port,
+        })
     }
 
     /// `None` if the listener accepts connections at every address.
@@ -216,12 +226,18 @@ pub struct ListenerLogin {
 
 impl ListenerLogin {
     pub fn new(listener: &str, mechanism: &str) -> Self {
-        Self { listener: listener.to_ascii_uppercase(), mechanism: mechanism.to_owned() }
+        Self {
+            listener: listener.to_ascii_uppercase(),
+            mechanism: mechanism.to_owned(),
+        }
     }
 
     /// The name of the line with the login module.
     pub fn property(&self) -> String {
-        of_listener(&self.listener, &format!("{}.sasl.jaas.config", self.mechanism.to_ascii_lowercase()))
+        of_listener(
+            &self.listener,
+            &format!("{}.sasl.jaas.config", self.mechanism.to_ascii_lowercase()),
+        )
     }
 }
 
@@ -260,7 +276,9 @@ impl Settings {
 
     /// The lines that the other methods need, but whose values are unknown.
     pub fn unresolved(&self) -> impl Iterator<Item = &Line> {
-        self.lines.iter().filter(|line| line.value.is_none() && is_needed(&line.name))
+        self.lines
+            .iter()
+            .filter(|line| line.value.is_none() && is_needed(&line.name))
     }
 
     pub fn mode(&self) -> Mode {
@@ -277,19 +295,31 @@ impl Settings {
 
     /// `None` if Kafka generates the id.
     pub fn id(&self) -> Option<NodeId> {
-        self.value(NODE_ID).or_else(|| self.value(BROKER_ID))?.parse().ok().filter(|id| *id >= 0)
+        self.value(NODE_ID)
+            .or_else(|| self.value(BROKER_ID))?
+            .parse()
+            .ok()
+            .filter(|id| *id >= 0)
     }
 
     /// Skips invalid entries.
     pub fn listeners(&self) -> Vec<Listener> {
-        let entries = if self.has(LISTENERS) { self.list(LISTENERS) } else { vec![DEFAULT_LISTENERS] };
+        let entries = if self.has(LISTENERS) {
+            self.list(LISTENERS)
+        } else {
+            vec![DEFAULT_LISTENERS]
+        };
         entries.into_iter().filter_map(Listener::parse).collect()
     }
 
     /// Those of the broker, without those of the controller.
     pub fn advertised_listeners(&self) -> Vec<Listener> {
         let own = self.list(ADVERTISED_LISTENERS).into_iter().filter_map(Listener::parse);
-        let mut listeners = if self.has(ADVERTISED_LISTENERS) { own.collect() } else { self.listeners() };
+        let mut listeners = if self.has(ADVERTISED_LISTENERS) {
+            own.collect()
+        } else {
+            self.listeners()
+        };
         let control_plane = self.value(CONTROL_PLANE_LISTENER).map(str::to_ascii_uppercase);
         listeners
             .retain(|it| !self.controller_listeners().contains(&it.name) || control_plane.as_ref() == Some(&it.name));
@@ -298,19 +328,31 @@ impl Settings {
 
     /// Nodes connect to the first one.
     pub fn controller_listeners(&self) -> Vec<String> {
-        self.list(CONTROLLER_LISTENERS).into_iter().map(str::to_ascii_uppercase).collect()
+        self.list(CONTROLLER_LISTENERS)
+            .into_iter()
+            .map(str::to_ascii_uppercase)
+            .collect()
     }
 
     pub fn inter_broker_listener(&self) -> String {
-        let name = self.value(INTER_BROKER_LISTENER).or_else(|| self.value(INTER_BROKER_SECURITY));
+        let name = self
+            .value(INTER_BROKER_LISTENER)
+            .or_else(|| self.value(INTER_BROKER_SECURITY));
         name.unwrap_or("PLAINTEXT").to_ascii_uppercase()
     }
 
     /// One of [`PROTOCOLS`]. `None` if the map has no valid entry for the listener.
     pub fn protocol(&self, listener: &str) -> Option<&'static str> {
-        let known = |name: &str| PROTOCOLS.into_iter().find(|protocol| protocol.eq_ignore_ascii_case(name.trim()));
+        let known = |name: &str| {
+            PROTOCOLS
+                .into_iter()
+                .find(|protocol| protocol.eq_ignore_ascii_case(name.trim()))
+        };
         if self.has(PROTOCOL_MAP) {
-            let mut entries = self.list(PROTOCOL_MAP).into_iter().filter_map(|entry| entry.rsplit_once(':'));
+            let mut entries = self
+                .list(PROTOCOL_MAP)
+                .into_iter()
+                .filter_map(|entry| entry.rsplit_once(':'));
             return known(entries.find(|(name, _)| name.trim().eq_ignore_ascii_case(listener))?.1);
         }
         let is_secured = |it: &Listener| known(&it.name).is_some_and(|protocol| protocol != "PLAINTEXT");
@@ -321,7 +363,9 @@ impl Settings {
 
     /// The name of the line that has the value for this listener.
     pub fn name_for(&self, listener: &str, name: &str) -> String {
-        Some(of_listener(listener, name)).filter(|own| self.has(own)).unwrap_or_else(|| name.to_owned())
+        Some(of_listener(listener, name))
+            .filter(|own| self.has(own))
+            .unwrap_or_else(|| name.to_owned())
     }
 
     /// Whether the name has the prefix of a listener that the node opens or connects to.
@@ -329,12 +373,18 @@ impl Settings {
         let own = self.listeners().into_iter().map(|it| it.name);
         let of_quorum = self.controller_listeners().into_iter().take(1);
         let of_brokers = self.mode().uses_zookeeper().then(|| self.inter_broker_listener());
-        own.chain(of_quorum).chain(of_brokers).any(|listener| name.starts_with(&of_listener(&listener, "")))
+        own.chain(of_quorum)
+            .chain(of_brokers)
+            .any(|listener| name.starts_with(&of_listener(&listener, "")))
     }
 
     pub fn enabled_mechanisms(&self, listener: &str) -> Vec<&str> {
         let name = self.name_for(listener, MECHANISMS);
-        if self.has(&name) { self.list(&name) } else { vec![DEFAULT_MECHANISM] }
+        if self.has(&name) {
+            self.list(&name)
+        } else {
+            vec![DEFAULT_MECHANISM]
+        }
     }
 
     /// `name` is [`BROKER_MECHANISM`] or [`CONTROLLER_MECHANISM`].
@@ -343,14 +393,19 @@ impl Settings {
     }
 
     pub fn uses_sasl(&self, listener: &str) -> bool {
-        self.protocol(listener).is_some_and(|protocol| protocol.starts_with("SASL"))
+        self.protocol(listener)
+            .is_some_and(|protocol| protocol.starts_with("SASL"))
     }
 
     /// The logins in this mode that have no line, so that Kafka looks for them in the JAAS file of its JVM.
     pub fn logins_without_line(&self, mode: Mode) -> Vec<ListenerLogin> {
         let mut logins = Vec::new();
         for Listener { name, .. } in self.listeners().iter().filter(|it| self.uses_sasl(&it.name)) {
-            logins.extend(self.enabled_mechanisms(name).into_iter().map(|it| ListenerLogin::new(name, it)));
+            logins.extend(
+                self.enabled_mechanisms(name)
+                    .into_iter()
+                    .map(|it| ListenerLogin::new(name, it)),
+            );
         }
         logins.extend(self.login_at_other_role(mode));
         logins.retain(|login| !self.has(&login.property()));
@@ -367,32 +422,48 @@ impl Settings {
             Mode::MigratingController => (self.inter_broker_listener(), BROKER_MECHANISM),
             Mode::Zookeeper | Mode::Controller | Mode::Combined => return None,
         };
-        self.uses_sasl(&listener).then(|| ListenerLogin::new(&listener, self.mechanism(name)))
+        self.uses_sasl(&listener)
+            .then(|| ListenerLogin::new(&listener, self.mechanism(name)))
     }
 
     /// The name of the line that lists the controllers. Kafka connects to the bootstrap servers if it has both.
     pub fn quorum_name(&self) -> &'static str {
-        if self.value(BOOTSTRAP_SERVERS).is_some() { BOOTSTRAP_SERVERS } else { VOTERS }
+        if self.value(BOOTSTRAP_SERVERS).is_some() {
+            BOOTSTRAP_SERVERS
+        } else {
+            VOTERS
+        }
     }
 
     /// The name of the line that lists the log directories.
     pub fn directories_name(&self) -> &'static str {
-        if self.has(LOG_DIR) && !self.has(LOG_DIRS) { LOG_DIR } else { LOG_DIRS }
+        if self.has(LOG_DIR) && !self.has(LOG_DIRS) {
+            LOG_DIR
+        } else {
+            LOG_DIRS
+        }
     }
 
     pub fn log_directories(&self) -> Vec<&str> {
         let name = self.directories_name();
-        if self.has(name) { self.list(name) } else { vec!["/tmp/kafka-logs"] }
+        if self.has(name) {
+            self.list(name)
+        } else {
+            vec!["/tmp/kafka-logs"]
+        }
     }
 
     pub fn metadata_directory(&self) -> Option<&str> {
-        self.value(METADATA_DIR).or_else(|| self.log_directories().first().copied())
+        self.value(METADATA_DIR)
+            .or_else(|| self.log_directories().first().copied())
     }
 
     /// Each needs a `meta.properties`.
     pub fn directories(&self) -> Vec<&str> {
         let mut directories = self.log_directories();
-        let of_metadata = self.value(METADATA_DIR).filter(|it| self.mode().uses_quorum() && !directories.contains(it));
+        let of_metadata = self
+            .value(METADATA_DIR)
+            .filter(|it| self.mode().uses_quorum() && !directories.contains(it));
         directories.extend(of_metadata);
         directories
     }

@@ -13,7 +13,13 @@ pub(super) enum Image {
 }
 
 /// They follow `KAFKA_`, and configure the JVM or its logging. So does every name that ends in `_OPTS`.
-const OF_JVM: [&str; 5] = ["VERSION", "LOG4J_ROOT_LOGLEVEL", "LOG4J_LOGGERS", "TOOLS_LOG4J_LOGLEVEL", "JMX_HOSTNAME"];
+const OF_JVM: [&str; 5] = [
+    "VERSION",
+    "LOG4J_ROOT_LOGLEVEL",
+    "LOG4J_LOGGERS",
+    "TOOLS_LOG4J_LOGLEVEL",
+    "JMX_HOSTNAME",
+];
 /// Bitnami's image also takes these without `CFG_`.
 const ALIASES: [&str; 8] = [
     "ADVERTISED_LISTENERS",
@@ -28,8 +34,14 @@ const ALIASES: [&str; 8] = [
 /// The only setting with capital letters.
 const SOCKET: &str = "zookeeper.clientCnxnSocket";
 /// Bitnami's image begins with Kafka's sample file.
-const OF_SAMPLE: [&str; 6] =
-    ["num.", "socket.", "log.retention.", "log.segment.", "offsets.topic.", "transaction.state."];
+const OF_SAMPLE: [&str; 6] = [
+    "num.",
+    "socket.",
+    "log.retention.",
+    "log.segment.",
+    "offsets.topic.",
+    "transaction.state.",
+];
 
 impl Image {
     /// `None` for a properties file.
@@ -41,14 +53,23 @@ impl Image {
         } else if names.iter().any(|name| name.starts_with("KAFKA_CFG_")) {
             Some(Self::Bitnami)
         } else {
-            names.iter().any(|name| name.starts_with("KAFKA_")).then_some(Self::Apache)
+            names
+                .iter()
+                .any(|name| name.starts_with("KAFKA_"))
+                .then_some(Self::Apache)
         }
     }
 
     fn special_names(self) -> [(&'static str, &'static str); 2] {
         match self {
-            Self::Apache => [("CLUSTER_ID", CLUSTER_ID), ("KAFKA_ZOOKEEPER_CLIENT_CNXN_SOCKET", SOCKET)],
-            Self::Bitnami => [("KAFKA_KRAFT_CLUSTER_ID", CLUSTER_ID), ("KAFKA_CFG_ZOOKEEPER_CLIENTCNXNSOCKET", SOCKET)],
+            Self::Apache => [
+                ("CLUSTER_ID", CLUSTER_ID),
+                ("KAFKA_ZOOKEEPER_CLIENT_CNXN_SOCKET", SOCKET),
+            ],
+            Self::Bitnami => [
+                ("KAFKA_KRAFT_CLUSTER_ID", CLUSTER_ID),
+                ("KAFKA_CFG_ZOOKEEPER_CLIENTCNXNSOCKET", SOCKET),
+            ],
         }
     }
 
@@ -64,7 +85,8 @@ impl Image {
             Self::Apache => dotted(rest).replace("...", "-").replace("..", "_"),
             Self::Bitnami => {
                 let name = dotted(rest.strip_prefix("CFG_").or(ALIASES.contains(&rest).then_some(rest))?);
-                name.replace("sasl.ssl", "sasl_ssl").replace("sasl.plaintext", "sasl_plaintext")
+                name.replace("sasl.ssl", "sasl_ssl")
+                    .replace("sasl.plaintext", "sasl_plaintext")
             }
         };
         // `KAFKA_CLUSTER_ID` formats no disk.
@@ -100,11 +122,19 @@ impl Image {
                     None => continue,
                 }
             };
-            let Some(name) = self.setting(variable.trim_end()) else { continue };
-            let quoted = ['"', '\''].into_iter().find_map(|it| value.trim().strip_prefix(it)?.strip_suffix(it));
+            let Some(name) = self.setting(variable.trim_end()) else {
+                continue;
+            };
+            let quoted = ['"', '\'']
+                .into_iter()
+                .find_map(|it| value.trim().strip_prefix(it)?.strip_suffix(it));
             let parsed =
                 parse(&format!("name={}", quoted.unwrap_or(value))).map_err(|it| format!("line {number}: {it}"))?;
-            entries.extend(parsed.into_values().map(|raw| Entry::new(name.clone(), &raw, number, span.clone())));
+            entries.extend(
+                parsed
+                    .into_values()
+                    .map(|raw| Entry::new(name.clone(), &raw, number, span.clone())),
+            );
         }
         Ok(entries)
     }
@@ -120,7 +150,10 @@ fn assignment(line: &str) -> Option<(&str, &str)> {
 impl ServerProperties {
     /// Without any variable yet.
     pub fn of_container() -> Self {
-        Self { image: Some(Image::Apache), ..Self::default() }
+        Self {
+            image: Some(Image::Apache),
+            ..Self::default()
+        }
     }
 
     pub(crate) fn is_of_container(&self) -> bool {
@@ -130,14 +163,25 @@ impl ServerProperties {
     /// What the image sets if no variable does.
     pub(super) fn defaults_of_image(&self) -> Vec<Entry> {
         let Some(image) = self.image else { return Vec::new() };
-        let directory = if image == Image::Bitnami { "/bitnami/kafka/data" } else { "/var/lib/kafka/data" };
-        let listeners = self.entry(ADVERTISED_LISTENERS).filter(|_| image == Image::Apache).map(|advertised| {
-            let listeners = items(&advertised.value).into_iter().filter_map(Listener::parse);
-            listeners.map(|it| format!("{}://0.0.0.0:{}", it.name, it.port)).collect::<Vec<_>>().join(",")
-        });
+        let directory = if image == Image::Bitnami {
+            "/bitnami/kafka/data"
+        } else {
+            "/var/lib/kafka/data"
+        };
+        let listeners = self
+            .entry(ADVERTISED_LISTENERS)
+            .filter(|_| image == Image::Apache)
+            .map(|advertised| {
+                let listeners = items(&advertised.value).into_iter().filter_map(Listener::parse);
+                listeners
+                    .map(|it| format!("{}://0.0.0.0:{}", it.name, it.port))
+                    .collect::<Vec<_>>()
+                    .join(",")
+            });
         let defaults = [(LOG_DIRS, Some(directory)), (LISTENERS, listeners.as_deref())].into_iter();
         let due = defaults.filter(|(name, _)| self.entry(name).is_none());
-        due.filter_map(|(name, value)| Some(Entry::new(name.to_owned(), value?, FROM_IMAGE, 0..0))).collect()
+        due.filter_map(|(name, value)| Some(Entry::new(name.to_owned(), value?, FROM_IMAGE, 0..0)))
+            .collect()
     }
 
     /// Whether a script of the image can derive this setting from other variables and files.
@@ -159,8 +203,14 @@ mod tests {
 
     fn edited(file: &str, name: &str) -> Result<String, String> {
         let edits = [
-            Edit::Rename { from: "broker.id", to: "node.id" },
-            Edit::Set { name: name.to_owned(), value: "x".to_owned() },
+            Edit::Rename {
+                from: "broker.id",
+                to: "node.id",
+            },
+            Edit::Set {
+                name: name.to_owned(),
+                value: "x".to_owned(),
+            },
         ];
         Ok(latin1(ServerProperties::parse(file.into())?.edited(&edits)?.bytes()))
     }
@@ -168,9 +218,16 @@ mod tests {
     #[test]
     fn bitnami_has_its_own_names() {
         let file = "KAFKA_BROKER_ID='1'\r\nKAFKA_CFG_LOG_DIRS=/data\r\n";
-        let with = |line| Ok(format!("KAFKA_CFG_NODE_ID=1\r\nKAFKA_CFG_LOG_DIRS=/data\r\n{line}=x\r\n"));
+        let with = |line| {
+            Ok(format!(
+                "KAFKA_CFG_NODE_ID=1\r\nKAFKA_CFG_LOG_DIRS=/data\r\n{line}=x\r\n"
+            ))
+        };
         assert_eq!(edited(file, CLUSTER_ID), with("KAFKA_KRAFT_CLUSTER_ID"));
-        assert_eq!(edited(file, "listener.name.sasl_ssl.a"), with("KAFKA_CFG_LISTENER_NAME_SASL_SSL_A"));
+        assert_eq!(
+            edited(file, "listener.name.sasl_ssl.a"),
+            with("KAFKA_CFG_LISTENER_NAME_SASL_SSL_A")
+        );
         assert!(edited(file, "listener.name.kraft_controller.a").is_err_and(|it| it.contains("no variable")));
     }
 

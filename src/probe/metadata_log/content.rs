@@ -39,13 +39,24 @@ impl ContentImage {
         let item = match record {
             ContentRecord::Topic { id, name } => Some(self.add_topic(id, name)),
             ContentRecord::RemoveTopic(id) => self.remove_topic(id),
-            ContentRecord::Partition { topic, index, replicas, state } => {
+            ContentRecord::Partition {
+                topic,
+                index,
+                replicas,
+                state,
+            } => {
                 if with_states {
                     self.set_state(topic, index, state);
                 }
                 self.set_replicas(topic, index, &replicas)
             }
-            ContentRecord::PartitionChange { topic, index, replicas, isr, leader } => {
+            ContentRecord::PartitionChange {
+                topic,
+                index,
+                replicas,
+                isr,
+                leader,
+            } => {
                 if let Some(state) = self.topics.get(&topic).and_then(|topic| topic.states.get(&index)) {
                     self.set_state(topic, index, changed(state, isr, leader));
                 }
@@ -60,46 +71,81 @@ impl ContentImage {
                 self.acls.insert(id, item.clone());
                 Some(item)
             }
-            ContentRecord::RemoveAcl(id) => self.acls.remove(&id).inspect(|item| self.release(item, &Value::Present)),
+            ContentRecord::RemoveAcl(id) => self
+                .acls
+                .remove(&id)
+                .inspect(|item| self.release(item, &Value::Present)),
         };
         if let Some((item, offset)) = item.zip(pending_at) {
             let bytes = item.memory_bytes(&Value::Present);
-            self.memory_bytes += if self.changes.insert(item, offset).is_none() { bytes } else { 0 };
+            self.memory_bytes += if self.changes.insert(item, offset).is_none() {
+                bytes
+            } else {
+                0
+            };
         }
     }
 
     fn add_topic(&mut self, id: [u8; 16], name: Arc<str>) -> Item {
         let item = Item::Topic(Arc::clone(&name));
         self.memory_bytes += item.memory_bytes(&Value::Present);
-        self.topics.insert(id, Topic { name, partitions: BTreeMap::new(), states: BTreeMap::new() });
+        self.topics.insert(
+            id,
+            Topic {
+                name,
+                partitions: BTreeMap::new(),
+                states: BTreeMap::new(),
+            },
+        );
         item
     }
 
     fn set_replicas(&mut self, topic: [u8; 16], index: i32, replicas: &[NodeId]) -> Option<Item> {
         let topic = self.topics.get_mut(&topic)?;
-        let is_new = topic.partitions.insert(index, replicas_checksum(index, replicas)).is_none();
+        let is_new = topic
+            .partitions
+            .insert(index, replicas_checksum(index, replicas))
+            .is_none();
         self.memory_bytes += usize::from(is_new) * ENTRY_BYTES;
         Some(Item::Topic(Arc::clone(&topic.name)))
     }
 
     fn set_state(&mut self, topic: [u8; 16], index: i32, state: PartitionState) {
-        let Some(topic) = self.topics.get_mut(&topic) else { return };
+        let Some(topic) = self.topics.get_mut(&topic) else {
+            return;
+        };
         self.memory_bytes += state.memory_bytes();
         let previous = topic.states.insert(index, state);
-        self.memory_bytes = self.memory_bytes.saturating_sub(previous.as_ref().map_or(0, PartitionState::memory_bytes));
+        self.memory_bytes = self
+            .memory_bytes
+            .saturating_sub(previous.as_ref().map_or(0, PartitionState::memory_bytes));
     }
 
     fn remove_topic(&mut self, id: [u8; 16]) -> Option<Item> {
-        let Topic { name, partitions, states } = self.topics.remove(&id)?;
-        let first = Item::TopicSetting { topic: Arc::clone(&name), name: "".into() };
+        let Topic {
+            name,
+            partitions,
+            states,
+        } = self.topics.remove(&id)?;
+        let first = Item::TopicSetting {
+            topic: Arc::clone(&name),
+            name: "".into(),
+        };
         let is_own = |item: &&Item| matches!(item, Item::TopicSetting { topic, .. } if *topic == name);
-        let settings: Vec<Item> =
-            self.others.range(first..).map(|(item, _)| item).take_while(is_own).cloned().collect();
+        let settings: Vec<Item> = self
+            .others
+            .range(first..)
+            .map(|(item, _)| item)
+            .take_while(is_own)
+            .cloned()
+            .collect();
         for setting in &settings {
             self.set(setting, None);
         }
         let of_states: usize = states.values().map(PartitionState::memory_bytes).sum();
-        self.memory_bytes = self.memory_bytes.saturating_sub(partitions.len() * ENTRY_BYTES + of_states);
+        self.memory_bytes = self
+            .memory_bytes
+            .saturating_sub(partitions.len() * ENTRY_BYTES + of_states);
         Some(Item::Topic(name)).inspect(|item| self.release(item, &Value::Present))
     }
 
@@ -118,7 +164,11 @@ impl ContentImage {
     }
 
     pub(crate) fn unstorable(&self) -> Vec<Item> {
-        let items = self.acls.values().chain(self.others.keys()).filter(|item| !item.fits_in_zookeeper());
+        let items = self
+            .acls
+            .values()
+            .chain(self.others.keys())
+            .filter(|item| !item.fits_in_zookeeper());
         let mut items: Vec<Item> = items.cloned().collect();
         items.sort();
         items
@@ -136,12 +186,18 @@ impl ContentImage {
         });
         let acls = self.acls.values().map(|item| (item.clone(), Value::Present));
         let others = self.others.iter().map(|(item, value)| (item.clone(), value.clone()));
-        let pending = self.changes.iter().filter(|(_, offset)| **offset > written).map(|(item, _)| item.clone());
+        let pending = self
+            .changes
+            .iter()
+            .filter(|(_, offset)| **offset > written)
+            .map(|(item, _)| item.clone());
         let with_states = self.topics.values().filter(|topic| !topic.states.is_empty());
         KraftContent {
             items: topics.chain(acls).chain(others).collect(),
             pending: pending.collect(),
-            states: with_states.map(|topic| (Arc::clone(&topic.name), topic.states.clone())).collect(),
+            states: with_states
+                .map(|topic| (Arc::clone(&topic.name), topic.states.clone()))
+                .collect(),
         }
     }
 }
@@ -175,19 +231,43 @@ mod tests {
     #[test]
     fn every_change_raises_the_partition_epoch_and_a_named_leader_the_leader_epoch() {
         let (topic, index) = ([1; 16], 0);
-        let state = PartitionState { leader: 1, isr: vec![1, 2], leader_epoch: 4, partition_epoch: 9 };
-        let change = |isr, leader| ContentRecord::PartitionChange { topic, index, replicas: None, isr, leader };
+        let state = PartitionState {
+            leader: 1,
+            isr: vec![1, 2],
+            leader_epoch: 4,
+            partition_epoch: 9,
+        };
+        let change = |isr, leader| ContentRecord::PartitionChange {
+            topic,
+            index,
+            replicas: None,
+            isr,
+            leader,
+        };
         let mut image = ContentImage::default();
         for record in [
-            ContentRecord::Topic { id: topic, name: "orders".into() },
-            ContentRecord::Partition { topic, index, replicas: vec![1, 2], state },
+            ContentRecord::Topic {
+                id: topic,
+                name: "orders".into(),
+            },
+            ContentRecord::Partition {
+                topic,
+                index,
+                replicas: vec![1, 2],
+                state,
+            },
             change(Some(vec![2]), Some(2)),
             change(Some(vec![2, 1]), None),
             change(None, None),
         ] {
             image.apply(record, None, true);
         }
-        let expected = PartitionState { leader: 2, isr: vec![2, 1], leader_epoch: 5, partition_epoch: 12 };
+        let expected = PartitionState {
+            leader: 2,
+            isr: vec![2, 1],
+            leader_epoch: 5,
+            partition_epoch: 12,
+        };
         assert_eq!(image.to_content(0).states["orders"][&index], expected);
         image.apply(ContentRecord::RemoveTopic(topic), None, true);
         assert_eq!(image.memory_bytes, 0);

@@ -32,7 +32,13 @@ impl LogCursor {
         let log = self.replay.to_metadata_log();
         // A new leader has not committed a record yet.
         let epoch_began = log.epoch_began.filter(|_| self.replay.last_epoch() == leader.epoch);
-        MetadataLog { leader: leader.id, epoch: leader.epoch, bytes: self.bytes, epoch_began, ..log }
+        MetadataLog {
+            leader: leader.id,
+            epoch: leader.epoch,
+            bytes: self.bytes,
+            epoch_began,
+            ..log
+        }
     }
 
     pub(crate) fn restart(&mut self) -> Result<(), Error> {

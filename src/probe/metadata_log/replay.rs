@@ -66,7 +66,11 @@ struct Image {
 impl Replay {
     /// Starts again from the first record.
     pub(crate) fn clear(&mut self) {
-        *self = Self { content_written: self.content_written, has_states: self.has_states, ..Self::default() };
+        *self = Self {
+            content_written: self.content_written,
+            has_states: self.has_states,
+            ..Self::default()
+        };
     }
 
     pub(crate) fn next(&self) -> i64 {
@@ -83,7 +87,9 @@ impl Replay {
     }
 
     pub(crate) fn to_content(&self) -> KraftContent {
-        self.committed().content.to_content(self.content_written.unwrap_or(i64::MAX))
+        self.committed()
+            .content
+            .to_content(self.content_written.unwrap_or(i64::MAX))
     }
 
     pub(crate) fn to_metadata_log(&self) -> MetadataLog {
@@ -157,7 +163,11 @@ impl Replay {
     }
 
     fn take(&mut self, batch: &Batch<'_>, raw: &RawRecord<'_>, offset: Option<i64>) -> Result<(), Error> {
-        let at = if offset.is_none() { self.snapshot_timestamp.unwrap_or(raw.timestamp) } else { raw.timestamp };
+        let at = if offset.is_none() {
+            self.snapshot_timestamp.unwrap_or(raw.timestamp)
+        } else {
+            raw.timestamp
+        };
         self.last_append = self.last_append.max(at);
         let record = Record::read(batch, raw).map_err(malformed)?;
         if !matches!(record, Record::NoOp) {
@@ -231,8 +241,14 @@ impl Replay {
         }
         let is_all = self.content_written.is_some();
         let is_needed = is_all || [CONFIG, ACL, REMOVE_ACL].contains(&key) && self.image.is_dual_write();
-        let record = if is_needed { ContentRecord::read(raw).map_err(malformed)? } else { None };
-        let Some(record) = record.filter(|record| is_all || concerns_unstorable(record)) else { return Ok(()) };
+        let record = if is_needed {
+            ContentRecord::read(raw).map_err(malformed)?
+        } else {
+            None
+        };
+        let Some(record) = record.filter(|record| is_all || concerns_unstorable(record)) else {
+            return Ok(());
+        };
         let pending_at = offset.filter(|offset| self.content_written.is_some_and(|written| *offset > written));
         self.image.content.apply(record, pending_at, self.has_states);
         check_size(self.image.content.memory_bytes)
@@ -280,11 +296,15 @@ impl Image {
     fn check_limits(&self) -> Result<(), Error> {
         let too_large = |message: String| Err(Error::new(ErrorKind::TooLarge, message));
         if self.brokers.len().max(self.controllers.len()) > REGISTRATIONS_MAX {
-            return too_large(format!("the metadata log has more than {REGISTRATIONS_MAX} registrations"));
+            return too_large(format!(
+                "the metadata log has more than {REGISTRATIONS_MAX} registrations"
+            ));
         }
         if self.memory_bytes > IMAGE_BYTES_MAX {
             let limit = IMAGE_BYTES_MAX >> 20;
-            return too_large(format!("the registrations in the metadata log are larger than {limit} MiB"));
+            return too_large(format!(
+                "the registrations in the metadata log are larger than {limit} MiB"
+            ));
         }
         Ok(())
     }
@@ -292,7 +312,11 @@ impl Image {
 
 /// Size in memory, in bytes.
 fn broker_bytes(registration: &Registration) -> usize {
-    let log_dirs: usize = registration.log_dirs.iter().map(|id| size_of::<String>() + id.len()).sum();
+    let log_dirs: usize = registration
+        .log_dirs
+        .iter()
+        .map(|id| size_of::<String>() + id.len())
+        .sum();
     size_of::<Registration>() + registration.incarnation.len() + listeners_bytes(&registration.listeners) + log_dirs
 }
 
@@ -302,7 +326,10 @@ fn controller_bytes(registration: &ControllerRegistration) -> usize {
 }
 
 fn listeners_bytes(listeners: &[Listener]) -> usize {
-    listeners.iter().map(|listener| size_of::<Listener>() + listener.name.len() + listener.endpoint.host.len()).sum()
+    listeners
+        .iter()
+        .map(|listener| size_of::<Listener>() + listener.name.len() + listener.endpoint.host.len())
+        .sum()
 }
 
 fn feature_bytes(name: &str) -> usize {
@@ -312,13 +339,18 @@ fn feature_bytes(name: &str) -> usize {
 /// Splits off the next complete batch. Returns `None` if the batch is incomplete.
 pub(crate) fn next_batch<'a>(remaining: &mut &'a [u8]) -> Result<Option<Batch<'a>>, Error> {
     let size = protocol::batch_size(remaining).map_err(malformed)?;
-    let Some((batch, rest)) = size.and_then(|size| remaining.split_at_checked(size)) else { return Ok(None) };
+    let Some((batch, rest)) = size.and_then(|size| remaining.split_at_checked(size)) else {
+        return Ok(None);
+    };
     *remaining = rest;
     Batch::read(batch).map(Some).map_err(malformed)
 }
 
 pub(crate) fn malformed(reason: impl Display) -> Error {
-    Error::new(ErrorKind::Malformed, format!("the metadata log is malformed ({reason})"))
+    Error::new(
+        ErrorKind::Malformed,
+        format!("the metadata log is malformed ({reason})"),
+    )
 }
 
 fn registration(record: protocol::RegisterBroker, at: i64) -> Registration {
@@ -345,7 +377,11 @@ fn listeners(endpoints: Vec<RecordEndpoint>) -> Vec<Listener> {
     // Skip listeners without a valid address.
     let to_listener = |record: RecordEndpoint| {
         let endpoint = Endpoint::of_peer(&record.host, record.port)?;
-        Some(Listener { name: record.name, endpoint, security_protocol: record.security_protocol })
+        Some(Listener {
+            name: record.name,
+            endpoint,
+            security_protocol: record.security_protocol,
+        })
     };
     let mut listeners: Vec<Listener> = endpoints.into_iter().filter_map(to_listener).collect();
     // The memory limit counts elements, not spare capacity.

@@ -39,7 +39,12 @@ pub struct HttpRequest {
 
 impl HttpRequest {
     pub fn get(url: impl Into<String>) -> Self {
-        Self { url: url.into(), body: None, metric_names: Vec::new(), requests: false }
+        Self {
+            url: url.into(),
+            body: None,
+            metric_names: Vec::new(),
+            requests: false,
+        }
     }
 }
 
@@ -52,7 +57,10 @@ pub struct HttpResponse {
 
 impl HttpResponse {
     pub fn ok(text: impl Into<String>) -> Self {
-        Self { code: 200, text: text.into() }
+        Self {
+            code: 200,
+            text: text.into(),
+        }
     }
 }
 
@@ -65,7 +73,11 @@ pub(crate) struct Http {
 
 impl Http {
     pub(crate) fn new(security: MetricsSecurity) -> Self {
-        Self { security, plain: OnceLock::new(), tls: OnceLock::new() }
+        Self {
+            security,
+            plain: OnceLock::new(),
+            tls: OnceLock::new(),
+        }
     }
 
     pub(crate) async fn send(&self, request: &HttpRequest) -> Result<HttpResponse, Error> {
@@ -78,11 +90,18 @@ impl Http {
         let client = client.as_ref().map_err(Clone::clone)?;
         let mut builder = match &request.body {
             None => client.get(&request.url),
-            Some(body) => client.post(&request.url).header(CONTENT_TYPE, "application/json").body(body.clone()),
+            Some(body) => client
+                .post(&request.url)
+                .header(CONTENT_TYPE, "application/json")
+                .body(body.clone()),
         };
         builder = builder.header(ACCEPT, ACCEPTED_TYPES).header(CACHE_CONTROL, "no-cache");
         let url = Url::parse(&request.url).ok();
-        let host = url.as_ref().and_then(Url::host_str).unwrap_or_default().trim_matches(['[', ']']);
+        let host = url
+            .as_ref()
+            .and_then(Url::host_str)
+            .unwrap_or_default()
+            .trim_matches(['[', ']']);
         let is_trusted = self.security.hosts.include(host);
         if let Some(authorization) = self.security.authorization.as_ref().filter(|_| is_trusted) {
             builder = builder.header(AUTHORIZATION, sensitive(authorization)?);
@@ -94,11 +113,21 @@ impl Http {
                 format!("credentials for metrics endpoints aren't sent to {host}, because it isn't in auth.hosts");
             return Err(Error::new(ErrorKind::Denied, message));
         }
-        let age = response.headers().get(AGE).and_then(|age| age.to_str().ok()?.trim().parse().ok());
+        let age = response
+            .headers()
+            .get(AGE)
+            .and_then(|age| age.to_str().ok()?.trim().parse().ok());
         if let Some(age) = age.filter(|age: &u64| *age > AGE_MAX.as_secs()) {
-            return Err(Error::new(ErrorKind::NotMetrics, format!("a proxy returned metrics that are {age} s old")));
+            return Err(Error::new(
+                ErrorKind::NotMetrics,
+                format!("a proxy returned metrics that are {age} s old"),
+            ));
         }
-        let text = if code == 200 { read(response, request).await? } else { error_body(response).await };
+        let text = if code == 200 {
+            read(response, request).await?
+        } else {
+            error_body(response).await
+        };
         Ok(HttpResponse { code, text })
     }
 
@@ -115,7 +144,10 @@ impl Http {
             observations: Observations::default(),
         };
         let (config, _) = tls::client_config(&settings).map_err(|error| {
-            Error::new(ErrorKind::TlsFailed, format!("can't configure TLS ({}: {})", error.property, error.why))
+            Error::new(
+                ErrorKind::TlsFailed,
+                format!("can't configure TLS ({}: {})", error.property, error.why),
+            )
         })?;
         build_client(Some(&config))
     }
@@ -182,7 +214,10 @@ fn from_reqwest_error(error: &reqwest::Error) -> Error {
         if let Some(io) = inner.downcast_ref::<io::Error>() {
             return match from_io_error(io) {
                 // A plain TCP connect never ends with `Closed`, so this is the TLS handshake.
-                Error { kind: ErrorKind::Closed, .. } if error.is_connect() => not_tls(),
+                Error {
+                    kind: ErrorKind::Closed,
+                    ..
+                } if error.is_connect() => not_tls(),
                 error => error,
             };
         }
@@ -191,6 +226,9 @@ fn from_reqwest_error(error: &reqwest::Error) -> Error {
     if error.is_connect() {
         Error::new(ErrorKind::Unreachable, innermost(error))
     } else {
-        Error::new(ErrorKind::Closed, format!("the response is incomplete ({})", innermost(error)))
+        Error::new(
+            ErrorKind::Closed,
+            format!("the response is incomplete ({})", innermost(error)),
+        )
     }
 }

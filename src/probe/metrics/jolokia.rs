@@ -11,7 +11,11 @@ use crate::probe::snapshot::{Error, ErrorKind, Gauge, Metrics, RequestMetrics, S
 /// Patterns of beans with the attribute to read, and the name of the metric without rules.
 const REQUEST_BEANS: [(&str, &str, &str); 4] = [
     ("java.lang:type=Runtime", "StartTime", ""),
-    ("kafka.network:type=RequestMetrics,name=RequestsPerSec,*", "Count", "kafka_network_RequestMetrics_Count"),
+    (
+        "kafka.network:type=RequestMetrics,name=RequestsPerSec,*",
+        "Count",
+        "kafka_network_RequestMetrics_Count",
+    ),
     (
         "kafka.network:type=RequestMetrics,name=DeprecatedRequestsPerSec,*",
         "Count",
@@ -48,7 +52,9 @@ pub(crate) struct Reply<'a> {
 impl<'a> Reply<'a> {
     pub(crate) fn of(answer: &'a Value) -> Option<Self> {
         let code = answer.get("status")?.as_u64()?;
-        let has_request = answer.get("request").is_some_and(|request| request.get("type").is_some());
+        let has_request = answer
+            .get("request")
+            .is_some_and(|request| request.get("type").is_some());
         let is_jolokia = has_request || answer.get("error_type").is_some();
         is_jolokia.then_some(Self { answer, code })
     }
@@ -82,7 +88,11 @@ impl<'a> Reply<'a> {
             let value = self.value();
             let not_a_number = || not_metrics(format!("the Jolokia value of {} isn't a number", gauge.bean()));
             let value = value.ok_or_else(not_a_number)?;
-            scrape.samples.push(Sample { name: gauge.object_name(), labels: Vec::new(), value });
+            scrape.samples.push(Sample {
+                name: gauge.object_name(),
+                labels: Vec::new(),
+                value,
+            });
         }
         Ok(())
     }
@@ -99,18 +109,28 @@ fn keys(bean: &str) -> (&str, Vec<&str>) {
 /// Evaluates the response to the read URL of a single bean.
 pub(crate) fn one(reply: &Reply<'_>) -> Result<Metrics, Error> {
     if reply.bean().is_some_and(|bean| bean.contains('*')) {
-        return Err(not_metrics("the Jolokia URL has a wildcard. Use the URL of the agent, which ends with /jolokia"));
+        return Err(not_metrics(
+            "the Jolokia URL has a wildcard. Use the URL of the agent, which ends with /jolokia",
+        ));
     }
     let Some(gauge) = reply.gauge() else {
-        return Err(not_metrics("the Jolokia URL reads a bean that isn't in kafka.controller:type=KafkaController"));
+        return Err(not_metrics(
+            "the Jolokia URL reads a bean that isn't in kafka.controller:type=KafkaController",
+        ));
     };
     let mut scrape = Metrics::default();
     reply.add_to(&mut scrape)?;
     if !scrape.denied.is_empty() {
-        return Err(Error::new(ErrorKind::Denied, format!("the Jolokia policy denies {}", gauge.bean())));
+        return Err(Error::new(
+            ErrorKind::Denied,
+            format!("the Jolokia policy denies {}", gauge.bean()),
+        ));
     }
     if scrape.samples.is_empty() {
-        let message = format!("Jolokia has no {}, so the node is starting or has another role", gauge.bean());
+        let message = format!(
+            "Jolokia has no {}, so the node is starting or has another role",
+            gauge.bean()
+        );
         return Err(Error::new(ErrorKind::WithoutMetric, message));
     }
     Ok(scrape)
@@ -142,7 +162,10 @@ pub(crate) async fn read_all<N: Network>(network: &N, base: &str) -> Result<Metr
 pub(crate) async fn request_metrics<N: Network>(network: &N, base: &str) -> Result<RequestMetrics, Error> {
     let reads =
         REQUEST_BEANS.map(|(bean, attribute, _)| json!({"type": "read", "mbean": bean, "attribute": attribute}));
-    let request = HttpRequest { body: Some(Value::from(reads.to_vec()).to_string()), ..HttpRequest::get(base) };
+    let request = HttpRequest {
+        body: Some(Value::from(reads.to_vec()).to_string()),
+        ..HttpRequest::get(base)
+    };
     let response = network.scrape(&request).await?;
     ensure_ok_status(&response)?;
     let Some(Value::Array(replies)) = crate::probe::metrics::json(&response.text)? else {
@@ -152,14 +175,21 @@ pub(crate) async fn request_metrics<N: Network>(network: &N, base: &str) -> Resu
     for ((bean, attribute, name), reply) in REQUEST_BEANS.into_iter().zip(&replies) {
         match (reply.get("status").and_then(Value::as_u64), reply.get("value")) {
             (Some(UNAUTHORIZED | FORBIDDEN), _) => {
-                return Err(Error::new(ErrorKind::Denied, format!("the Jolokia policy denies {bean}")));
+                return Err(Error::new(
+                    ErrorKind::Denied,
+                    format!("the Jolokia policy denies {bean}"),
+                ));
             }
             (Some(OK), Some(Value::Object(beans))) => {
                 for (bean, attributes) in beans {
                     let labels = keys(bean).1.into_iter().filter_map(|key| key.split_once('='));
                     let labels = labels.map(|(key, value)| (key.to_owned(), value.to_owned())).collect();
                     let value = attributes.get(attribute).and_then(number).unwrap_or_default();
-                    metrics.add(&Sample { name: name.to_owned(), labels, value });
+                    metrics.add(&Sample {
+                        name: name.to_owned(),
+                        labels,
+                        value,
+                    });
                 }
             }
             (Some(OK), Some(milliseconds)) => metrics.started = milliseconds.as_u64().map(Timestamp),
@@ -178,7 +208,12 @@ async fn bulk_read<N: Network>(network: &N, base: &str) -> Result<Option<Metrics
         json!({"type": "read", "mbean": gauge.object_name(), "attribute": "Value", "config": config})
     };
     let body = Value::from(Gauge::ALL.map(to_request).to_vec()).to_string();
-    let response = network.scrape(&HttpRequest { body: Some(body), ..HttpRequest::get(base) }).await?;
+    let response = network
+        .scrape(&HttpRequest {
+            body: Some(body),
+            ..HttpRequest::get(base)
+        })
+        .await?;
     if let 403..=405 = response.code {
         return Ok(None);
     }
@@ -204,7 +239,10 @@ fn reply_in(response: &HttpResponse) -> Result<Option<Value>, Error> {
 /// Fails if the policy denies every gauge.
 fn readable(scrape: Metrics) -> Result<Metrics, Error> {
     if scrape.samples.is_empty() && Gauge::ALL.iter().all(|gauge| scrape.denied.contains(gauge)) {
-        return Err(Error::new(ErrorKind::Denied, "the Jolokia policy denies all beans of KafkaController"));
+        return Err(Error::new(
+            ErrorKind::Denied,
+            "the Jolokia policy denies all beans of KafkaController",
+        ));
     }
     Ok(scrape)
 }

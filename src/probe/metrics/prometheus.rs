@@ -24,7 +24,9 @@ pub(crate) fn read(text: &str, names: &[MetricName], with_requests: bool, now: T
     let mut samples = Vec::new();
     let mut requests = with_requests.then(Box::<RequestMetrics>::default);
     for (index, line) in text.lines().enumerate() {
-        let Some((sample, timestamp_ms)) = parse(line, index + 1)? else { continue };
+        let Some((sample, timestamp_ms)) = parse(line, index + 1)? else {
+            continue;
+        };
         let is_request = requests.as_mut().is_some_and(|requests| requests.add(&sample));
         let is_of_controller = is_relevant(&sample, names);
         if !is_request && !is_of_controller {
@@ -38,7 +40,11 @@ pub(crate) fn read(text: &str, names: &[MetricName], with_requests: bool, now: T
             samples.push(sample);
         }
     }
-    Ok(Metrics { samples, denied: Vec::new(), requests })
+    Ok(Metrics {
+        samples,
+        denied: Vec::new(),
+        requests,
+    })
 }
 
 /// Filters a response while it is received, because an exporter without rules sends 30 MB.
@@ -55,7 +61,14 @@ pub(crate) struct Lines<'a> {
 
 impl<'a> Lines<'a> {
     pub(crate) fn new(names: &'a [MetricName], with_requests: bool) -> Self {
-        Self { names, with_requests, relevant: String::new(), has_other: false, unfinished: Vec::new(), number: 0 }
+        Self {
+            names,
+            with_requests,
+            relevant: String::new(),
+            has_other: false,
+            unfinished: Vec::new(),
+            number: 0,
+        }
     }
 
     pub(crate) fn add(&mut self, mut chunk: &[u8]) -> Result<(), Error> {
@@ -86,7 +99,10 @@ impl<'a> Lines<'a> {
             ("KafkaController metrics", RELEVANT_BYTES_MAX)
         };
         if self.relevant.len() > limit {
-            return Err(Error::new(ErrorKind::TooLarge, format!("the {metrics} are larger than {limit} bytes")));
+            return Err(Error::new(
+                ErrorKind::TooLarge,
+                format!("the {metrics} are larger than {limit} bytes"),
+            ));
         }
         Ok(())
     }
@@ -103,7 +119,9 @@ fn parse(line: &str, number: usize) -> Result<Option<(Sample, Option<u64>)>, Err
     if line.is_empty() || line.starts_with('#') {
         return Ok(None);
     }
-    sample(line).map(Some).ok_or_else(|| unreadable(&format!("line {number} isn't a sample")))
+    sample(line)
+        .map(Some)
+        .ok_or_else(|| unreadable(&format!("line {number} isn't a sample")))
 }
 
 /// Whether the sample can belong to `KafkaController`.
@@ -145,16 +163,31 @@ fn sample(line: &str) -> Option<(Sample, Option<u64>)> {
     if fields.next().is_some() {
         return None;
     }
-    Some((Sample { name: name.to_owned(), labels, value: value.to_owned() }, timestamp_ms))
+    Some((
+        Sample {
+            name: name.to_owned(),
+            labels,
+            value: value.to_owned(),
+        },
+        timestamp_ms,
+    ))
 }
 
 /// The Prometheus format uses milliseconds and OpenMetrics uses seconds. Current times in seconds are below
 /// `SECONDS_MAX`.
 fn milliseconds(timestamp: f64) -> u64 {
     const SECONDS_MAX: f64 = 1e11;
-    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "values out of range saturate")]
+    #[expect(
+        clippy::cast_possible_truncation,
+        clippy::cast_sign_loss,
+        reason = "values out of range saturate"
+    )]
     let truncate = |value: f64| value as u64;
-    truncate(if timestamp < SECONDS_MAX { timestamp * 1e3 } else { timestamp })
+    truncate(if timestamp < SECONDS_MAX {
+        timestamp * 1e3
+    } else {
+        timestamp
+    })
 }
 
 /// Returns the labels and the text after the closing brace. `jmx_prometheus_javaagent` 0.x writes a trailing comma.

@@ -24,7 +24,10 @@ impl RequestMetrics {
             return false;
         }
         if let Some(connections) = connections(sample) {
-            let known = self.connections.iter_mut().find(|(software, _)| *software == connections.0);
+            let known = self
+                .connections
+                .iter_mut()
+                .find(|(software, _)| *software == connections.0);
             match known {
                 Some((_, count)) => *count = count.saturating_add(connections.1),
                 None => self.connections.push(connections),
@@ -65,7 +68,11 @@ fn requests(sample: &Sample) -> Option<(Bean, RequestCount)> {
         (Some(request), Some(version)) => (request, version),
         _ => joined_labels(sample)?,
     };
-    let count = RequestCount { request: request.to_owned(), version: version.parse().ok()?, count: count(sample)? };
+    let count = RequestCount {
+        request: request.to_owned(),
+        version: version.parse().ok()?,
+        count: count(sample)?,
+    };
     Some((bean, count))
 }
 
@@ -73,7 +80,10 @@ fn requests(sample: &Sample) -> Option<(Bean, RequestCount)> {
 /// name, as with cp-ansible, or of the next label, as in `request_Produce_version_2_clientSoftwareName="unknown"`.
 fn joined_labels(sample: &Sample) -> Option<(&str, &str)> {
     let name = sample.name.split_once("_request_").map(|(_, labels)| labels);
-    let mut labels = sample.labels.iter().filter_map(|(label, _)| label.strip_prefix("request_"));
+    let mut labels = sample
+        .labels
+        .iter()
+        .filter_map(|(label, _)| label.strip_prefix("request_"));
     let (request, rest) = name.or_else(|| labels.next())?.split_once("_version_")?;
     Some((request, rest.split('_').next()?))
 }
@@ -98,7 +108,9 @@ fn software(sample: &Sample) -> Software {
 
 /// `key` is in lower case and without punctuation.
 fn label<'a>(sample: &'a Sample, key: &str) -> Option<&'a str> {
-    labels(sample).find(|(label, _)| plain(label) == key).map(|(_, value)| value)
+    labels(sample)
+        .find(|(label, _)| plain(label) == key)
+        .map(|(_, value)| value)
 }
 
 /// A rule such as `request=(.+)` also matches the labels that follow, as in `request="Produce, version=2"`. Kafka allows

@@ -49,10 +49,20 @@ fn request_metrics_are_found_with_the_rules_of_every_exporter() {
     for scrape in [WITHOUT_RULES, CP_ANSIBLE, STRIMZI, BITNAMI, &without_blanks] {
         let metrics = metrics(scrape);
         assert_eq!(metrics.started, Some(Timestamp(1_797_929_939_813)));
-        let [requests] = metrics.requests.as_slice() else { panic!("{metrics:?}") };
-        assert_eq!((requests.request.as_str(), requests.version, requests.count), ("FetchConsumer", 3, 4));
-        let [(software, deprecated)] = metrics.deprecated.as_slice() else { panic!("{metrics:?}") };
-        assert_eq!((software.name.as_str(), deprecated.version, deprecated.count), ("unknown", 3, 4));
+        let [requests] = metrics.requests.as_slice() else {
+            panic!("{metrics:?}")
+        };
+        assert_eq!(
+            (requests.request.as_str(), requests.version, requests.count),
+            ("FetchConsumer", 3, 4)
+        );
+        let [(software, deprecated)] = metrics.deprecated.as_slice() else {
+            panic!("{metrics:?}")
+        };
+        assert_eq!(
+            (software.name.as_str(), deprecated.version, deprecated.count),
+            ("unknown", 3, 4)
+        );
     }
     assert_eq!(metrics(WITHOUT_RULES).connections[0].1, 7);
 }
@@ -68,11 +78,19 @@ fn other_probes_drop_request_metrics() {
 fn impossible_numbers_are_ignored() {
     let requests = "kafka_network_requestmetrics_requests_total{request=\"Produce\",version=";
     for value in ["-1.0", "NaN", "+Inf", "1e300"] {
-        let metrics = metrics(&format!("process_start_time_seconds {value}\n{requests}\"2\"}} {value}\n"));
+        let metrics = metrics(&format!(
+            "process_start_time_seconds {value}\n{requests}\"2\"}} {value}\n"
+        ));
         assert_eq!(metrics, RequestMetrics::default(), "{value}");
     }
-    assert_eq!(metrics(&format!("{requests}\"99999\"}} 1.0\n")), RequestMetrics::default());
-    assert_eq!(metrics("process_start_time_seconds 1.8446744073709550e19\n").started, None);
+    assert_eq!(
+        metrics(&format!("{requests}\"99999\"}} 1.0\n")),
+        RequestMetrics::default()
+    );
+    assert_eq!(
+        metrics("process_start_time_seconds 1.8446744073709550e19\n").started,
+        None
+    );
 }
 
 /// Returns this JSON to every request.
@@ -118,5 +136,8 @@ async fn denied_request_metrics_hide_no_gauges_unless_required() {
     let read = async |requests| metrics::read(&agent, "http://node.example/jolokia", &[], requests).await;
     let scrape = read(Requests::IfPossible).await.expect("gauges");
     assert_eq!((scrape.samples.len(), scrape.requests), (1, None));
-    assert_eq!(read(Requests::Required).await.expect_err("a policy").kind, ErrorKind::Denied);
+    assert_eq!(
+        read(Requests::Required).await.expect_err("a policy").kind,
+        ErrorKind::Denied
+    );
 }

@@ -64,7 +64,9 @@ pub type ByPartition<T> = BTreeMap<Arc<str>, BTreeMap<i32, T>>;
 impl Contents {
     /// Whether both sides were read, and ZooKeeper has exactly what KRaft has.
     pub(crate) fn are_equal(&self) -> bool {
-        let (Ok(zookeeper), Ok(kraft)) = (&self.zookeeper.result, &self.kraft.result) else { return false };
+        let (Ok(zookeeper), Ok(kraft)) = (&self.zookeeper.result, &self.kraft.result) else {
+            return false;
+        };
         zookeeper.items == kraft.items
             && zookeeper.partition_znodes.is_empty()
             && self.outdated_states.as_ref().is_none_or(Vec::is_empty)

@@ -85,7 +85,11 @@ impl MetadataLog {
     pub fn newest_registration_at(&self) -> Option<i64> {
         let newest = self.brokers.iter().max_by_key(|broker| broker.epoch)?;
         let is_in_snapshot = self.snapshot_end.is_some_and(|end| newest.epoch < end);
-        if is_in_snapshot { self.newest_registration } else { Some(newest.at) }
+        if is_in_snapshot {
+            self.newest_registration
+        } else {
+            Some(newest.at)
+        }
     }
 }
 

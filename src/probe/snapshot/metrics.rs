@@ -67,7 +67,12 @@ impl Gauge {
         let label = |key: &str| sample.labels.iter().find(|(label, _)| label.eq_ignore_ascii_case(key));
         let is_in_name = ["", "value"].iter().any(|end| {
             let before = before_ending(&sample.name, letters_from_end(end).chain(letters_from_end(self.bean())));
-            before.is_some_and(|before| before.collect::<Vec<_>>().windows(10).any(|letters| letters == b"rellortnoc"))
+            before.is_some_and(|before| {
+                before
+                    .collect::<Vec<_>>()
+                    .windows(10)
+                    .any(|letters| letters == b"rellortnoc")
+            })
         });
         let is_in_label = || {
             label("name").is_some_and(|(_, value)| value.eq_ignore_ascii_case(self.bean()))
@@ -103,12 +108,18 @@ fn before_ending(name: &str, mut ending: impl Iterator<Item = u8>) -> Option<imp
 
 /// Only letters and digits, in lower case. Most samples are other metrics, so no text is built for the comparison.
 fn letters_from_end(text: &str) -> impl Iterator<Item = u8> {
-    text.bytes().rev().filter(u8::is_ascii_alphanumeric).map(|byte| byte.to_ascii_lowercase())
+    text.bytes()
+        .rev()
+        .filter(u8::is_ascii_alphanumeric)
+        .map(|byte| byte.to_ascii_lowercase())
 }
 
 /// The letters and digits, in lower case.
 pub(crate) fn plain(name: &str) -> String {
-    name.chars().filter(char::is_ascii_alphanumeric).map(|c| c.to_ascii_lowercase()).collect()
+    name.chars()
+        .filter(char::is_ascii_alphanumeric)
+        .map(|c| c.to_ascii_lowercase())
+        .collect()
 }
 
 /// Samples whose name contains `controller`, samples with a custom name, and the version of Java. Samples from Jolokia

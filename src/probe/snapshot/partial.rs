@@ -35,8 +35,12 @@ impl Snapshot {
             expected.retain(|id| !ids.contains(id));
         }
         for probe in &mut snapshot.probes {
-            probe.nodes.retain(|node| node.node_kind != NodeKind::Broker || !endpoints.contains(&&node.endpoint));
-            probe.scrapes.retain(|scrape| !matches!(&scrape.owner, MetricsOwner::Id(id) if ids.contains(id)));
+            probe
+                .nodes
+                .retain(|node| node.node_kind != NodeKind::Broker || !endpoints.contains(&&node.endpoint));
+            probe
+                .scrapes
+                .retain(|scrape| !matches!(&scrape.owner, MetricsOwner::Id(id) if ids.contains(id)));
             unlist(probe, ids);
             probe.nodes.iter_mut().for_each(|node| forget(node, ids));
         }
@@ -49,9 +53,12 @@ fn unlist(probe: &mut Probe, ids: &BTreeSet<NodeId>) {
     let mut shortened: HashMap<_, (BrokerList, BrokerList)> = HashMap::new();
     for list in probe.broker_lists_mut() {
         // The original is kept alive, so that no other list gets its address.
-        let (_, short) = shortened
-            .entry(Arc::as_ptr(list))
-            .or_insert_with(|| (Arc::clone(list), list.iter().filter(|(id, _)| !ids.contains(id)).cloned().collect()));
+        let (_, short) = shortened.entry(Arc::as_ptr(list)).or_insert_with(|| {
+            (
+                Arc::clone(list),
+                list.iter().filter(|(id, _)| !ids.contains(id)).cloned().collect(),
+            )
+        });
         *list = Arc::clone(short);
     }
 }
@@ -62,8 +69,14 @@ fn forget(node: &mut Node, ids: &BTreeSet<NodeId>) {
     }
     if let Ok(topics) = &mut node.topics.result {
         topics.degraded.retain(|partition| !lacks_only_one_of(partition, ids));
-        topics.assigned.iter_mut().for_each(|assigned| assigned.retain(|id, _| !ids.contains(id)));
-        topics.loads.iter_mut().for_each(|loads| loads.retain(|id, _| !ids.contains(id)));
+        topics
+            .assigned
+            .iter_mut()
+            .for_each(|assigned| assigned.retain(|id, _| !ids.contains(id)));
+        topics
+            .loads
+            .iter_mut()
+            .for_each(|loads| loads.retain(|id, _| !ids.contains(id)));
     }
 }
 

@@ -33,7 +33,10 @@ struct Heading {
 
 pub fn write(snapshot: &Snapshot) -> String {
     let mut snapshot = snapshot.clone();
-    snapshot.probes.iter_mut().for_each(|probe| omit_repeated(probe.broker_lists_mut()));
+    snapshot
+        .probes
+        .iter_mut()
+        .for_each(|probe| omit_repeated(probe.broker_lists_mut()));
     let recording = Recording {
         kind: "snapshot",
         format_version: FORMAT_VERSION,
@@ -52,7 +55,9 @@ pub fn read(text: &str) -> Result<Snapshot, String> {
     match (heading.kind.as_deref(), heading.format_version) {
         (Some("snapshot"), Some(OLDEST_READ..=FORMAT_VERSION)) => {}
         (Some("snapshot"), Some(version)) => {
-            return Err(format!("snapshot format {version} isn't supported (only {OLDEST_READ} to {FORMAT_VERSION})"));
+            return Err(format!(
+                "snapshot format {version} isn't supported (only {OLDEST_READ} to {FORMAT_VERSION})"
+            ));
         }
         _ => {
             return Err("not a kraft-check snapshot (kind \"snapshot\" or format_version is missing)".to_owned());
@@ -73,7 +78,9 @@ pub fn read(text: &str) -> Result<Snapshot, String> {
     }
     match snapshot.probes.len() {
         1..=PROBES_MAX => Ok(snapshot),
-        probes => Err(format!("the snapshot is damaged (it has {probes} probes instead of one or two)")),
+        probes => Err(format!(
+            "the snapshot is damaged (it has {probes} probes instead of one or two)"
+        )),
     }
 }
 
@@ -81,9 +88,15 @@ pub fn read(text: &str) -> Result<Snapshot, String> {
 fn partial_placement(few: &FewReplicas) -> impl Iterator<Item = Placement> {
     const OTHER: NodeId = -1;
     let by_width = [(1, &few.alone), (2, &few.in_pairs), (3, &few.in_full_sets)];
-    by_width.into_iter().filter(|(_, ids)| !ids.is_empty()).map(|(width, ids)| Placement {
-        topic: few.topic.clone(),
-        width,
-        brokers: ids.iter().flat_map(|id| [*id, OTHER, OTHER].into_iter().take(width)).collect(),
-    })
+    by_width
+        .into_iter()
+        .filter(|(_, ids)| !ids.is_empty())
+        .map(|(width, ids)| Placement {
+            topic: few.topic.clone(),
+            width,
+            brokers: ids
+                .iter()
+                .flat_map(|id| [*id, OTHER, OTHER].into_iter().take(width))
+                .collect(),
+        })
 }

@@ -187,7 +187,11 @@ pub enum Outcome {
 
 impl Trial {
     pub fn reported(&self, name: &str) -> Option<&ReportedSetting> {
-        self.reported.result.iter().flatten().find(|setting| setting.name == name)
+        self.reported
+            .result
+            .iter()
+            .flatten()
+            .find(|setting| setting.name == name)
     }
 
     pub(crate) fn cluster_id_on_disk(&self) -> Option<&str> {
@@ -196,19 +200,29 @@ impl Trial {
 
     /// The error, if the ZooKeeper in the file responds, but doesn't have the cluster.
     pub(crate) fn wrong_zookeeper(&self) -> Option<&Error> {
-        self.host.as_ref()?.attempts.iter().find_map(|attempt| match &attempt.outcome {
-            Outcome::Failed(error) if error.kind == ErrorKind::WrongZookeeper => Some(error),
-            _ => None,
-        })
+        self.host
+            .as_ref()?
+            .attempts
+            .iter()
+            .find_map(|attempt| match &attempt.outcome {
+                Outcome::Failed(error) if error.kind == ErrorKind::WrongZookeeper => Some(error),
+                _ => None,
+            })
     }
 }
 
 impl Directory {
     pub(crate) fn meta(&self) -> Option<&Meta> {
-        if let DirectoryContent::Meta(meta) = &self.content { Some(meta) } else { None }
+        if let DirectoryContent::Meta(meta) = &self.content {
+            Some(meta)
+        } else {
+            None
+        }
     }
 }
 
 pub(crate) fn cluster_id_of(directories: &[Directory]) -> Option<&str> {
-    directories.iter().find_map(|directory| directory.meta()?.cluster_id.as_deref())
+    directories
+        .iter()
+        .find_map(|directory| directory.meta()?.cluster_id.as_deref())
 }

@@ -52,12 +52,18 @@ pub struct Znodes {
 impl Znodes {
     /// Whether ZooKeeper has the id that this broker reports. A probe only sends further requests to such a ZooKeeper.
     pub(crate) fn has_cluster_of(&self, broker: &Response<Metadata>) -> bool {
-        self.cluster_id.is_some() && broker.result.as_ref().is_ok_and(|metadata| metadata.cluster_id == self.cluster_id)
+        self.cluster_id.is_some()
+            && broker
+                .result
+                .as_ref()
+                .is_ok_and(|metadata| metadata.cluster_id == self.cluster_id)
     }
 
     /// `None` if `/controller` doesn't exist, or belongs to the KRaft controllers.
     pub(crate) fn controlling_broker(&self) -> Option<NodeId> {
-        self.controller.filter(|znode| znode.kraft_epoch < 0).map(|znode| znode.id)
+        self.controller
+            .filter(|znode| znode.kraft_epoch < 0)
+            .map(|znode| znode.id)
     }
 
     /// The last offset of the metadata log that ZooKeeper has. `None` if it has got nothing from KRaft controllers.

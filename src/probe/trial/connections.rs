@@ -41,7 +41,11 @@ struct Sasl {
 }
 
 pub(super) fn controllers(settings: &Settings) -> Vec<(Option<NodeId>, Endpoint)> {
-    settings.list(settings.quorum_name()).into_iter().filter_map(controller).collect()
+    settings
+        .list(settings.quorum_name())
+        .into_iter()
+        .filter_map(controller)
+        .collect()
 }
 
 pub(super) async fn try_all(
@@ -53,13 +57,21 @@ pub(super) async fn try_all(
     limits: Limits,
 ) -> Vec<Attempt> {
     let client = |listener: &str, mechanism: &str| {
-        let (protocol, mechanism) = (settings.protocol(listener).unwrap_or_default(), settings.mechanism(mechanism));
+        let (protocol, mechanism) = (
+            settings.protocol(listener).unwrap_or_default(),
+            settings.mechanism(mechanism),
+        );
         let is_static = require_static(settings, listener, around);
-        let tls = protocol.ends_with("SSL").then(|| is_static.clone().and_then(|()| file.client_tls(listener)));
+        let tls = protocol
+            .ends_with("SSL")
+            .then(|| is_static.clone().and_then(|()| file.client_tls(listener)));
         let login = || is_static.and_then(|()| file.client_login(listener, mechanism));
         Client {
             transport: transport(tls),
-            sasl: protocol.starts_with("SASL").then(|| Sasl { mechanism: mechanism.to_owned(), login: login() }),
+            sasl: protocol.starts_with("SASL").then(|| Sasl {
+                mechanism: mechanism.to_owned(),
+                login: login(),
+            }),
             cluster_id: around.cluster_id.map(ToOwned::to_owned),
             chroot: String::new(),
             limits,
@@ -72,7 +84,13 @@ pub(super) async fn try_all(
     let tls = settings.is_true(ZOOKEEPER_TLS).then(|| file.zookeeper_tls());
     // A broker compares the id in ZooKeeper with that on its disk, which is all there is while no node runs.
     let cluster_id = around.cluster_id.or(id_on_disk).map(ToOwned::to_owned);
-    let to_zookeeper = Client { transport: transport(tls), sasl: None, cluster_id, chroot, limits };
+    let to_zookeeper = Client {
+        transport: transport(tls),
+        sasl: None,
+        cluster_id,
+        chroot,
+        limits,
+    };
     let (of_controllers, of_brokers, of_zookeeper) = tokio::join!(
         try_peers(to_controllers, other_controllers(settings, around.id), plan.concurrency),
         try_peers(to_brokers, other_brokers(settings, around), plan.concurrency),
@@ -82,11 +100,16 @@ pub(super) async fn try_all(
 }
 
 fn transport(tls: Option<Result<Arc<rustls::ClientConfig>, Obstacle>>) -> Result<Security, Obstacle> {
-    Ok(Security { tls: tls.transpose()?, ..Security::default() })
+    Ok(Security {
+        tls: tls.transpose()?,
+        ..Security::default()
+    })
 }
 
 fn other_controllers(settings: &Settings, id: NodeId) -> Vec<(Peer, Endpoint)> {
-    let all = controllers(settings).into_iter().filter(|_| settings.mode().uses_quorum());
+    let all = controllers(settings)
+        .into_iter()
+        .filter(|_| settings.mode().uses_quorum());
     let others = all.filter(|(other, _)| !settings.mode().is_controller() || *other != Some(id));
     others.map(|(id, endpoint)| (Peer::Controller(id), endpoint)).collect()
 }
@@ -105,22 +128,43 @@ fn other_brokers(settings: &Settings, around: &Surroundings<'_>) -> Vec<(Peer, E
 }
 
 fn zookeeper(settings: &Settings) -> (Vec<(Peer, Endpoint)>, String) {
-    let address = settings.value(ZOOKEEPER).filter(|_| settings.mode().uses_zookeeper()).and_then(ConnectString::parse);
-    let Some(ConnectString { servers, chroot }) = address else { return Default::default() };
-    (servers.into_iter().map(|server| (Peer::Zookeeper, server)).collect(), chroot)
+    let address = settings
+        .value(ZOOKEEPER)
+        .filter(|_| settings.mode().uses_zookeeper())
+        .and_then(ConnectString::parse);
+    let Some(ConnectString { servers, chroot }) = address else {
+        return Default::default();
+    };
+    (
+        servers.into_iter().map(|server| (Peer::Zookeeper, server)).collect(),
+        chroot,
+    )
 }
 
 /// Only one login is under way until a peer has accepted it. After a rejection, the others aren't tried.
 async fn try_peers(client: Client, peers: Vec<(Peer, Endpoint)>, concurrency: usize) -> Vec<Attempt> {
-    let (client, slots, logins) =
-        (Arc::new(client), Arc::new(Semaphore::new(concurrency)), Arc::new(Semaphore::new(1)));
+    let (client, slots, logins) = (
+        Arc::new(client),
+        Arc::new(Semaphore::new(concurrency)),
+        Arc::new(Semaphore::new(1)),
+    );
     let mut tasks = JoinSet::new();
     for (index, (peer, endpoint)) in peers.into_iter().enumerate() {
         let (client, slots, logins) = (Arc::clone(&client), Arc::clone(&slots), Arc::clone(&logins));
         tasks.spawn(async move {
             let _slot = slots.acquire().await;
-            let outcome = client.attempt(peer, &endpoint, &logins).await.unwrap_or_else(Outcome::Failed);
-            (index, Attempt { peer, endpoint, outcome })
+            let outcome = client
+                .attempt(peer, &endpoint, &logins)
+                .await
+                .unwrap_or_else(Outcome::Failed);
+            (
+                index,
+                Attempt {
+                    peer,
+                    endpoint,
+                    outcome,
+                },
+            )
         });
     }
     let mut attempts = tasks.join_all().await;
@@ -146,22 +190,31 @@ impl Client {
             Ok(security) => security,
             Err(obstacle) => return Ok(Outcome::Obstacle(obstacle.clone())),
         };
-        let stream = self.within_limit("TLS handshake", tcp::secure(Box::new(tcp), endpoint, security)).await?;
+        let stream = self
+            .within_limit("TLS handshake", tcp::secure(Box::new(tcp), endpoint, security))
+            .await?;
         if peer == Peer::Zookeeper {
             return match self.within_limit("answer", cluster_id_at(stream, &self.chroot)).await? {
                 None => Err(Error::new(ErrorKind::WrongZookeeper, "has no /cluster/id")),
-                Some(id) if self.cluster_id.as_ref().is_some_and(|own| *own != id) => {
-                    Err(Error::new(ErrorKind::WrongZookeeper, format!("has another cluster id, {id}")))
-                }
+                Some(id) if self.cluster_id.as_ref().is_some_and(|own| *own != id) => Err(Error::new(
+                    ErrorKind::WrongZookeeper,
+                    format!("has another cluster id, {id}"),
+                )),
                 Some(_) => Ok(Outcome::Works),
             };
         }
         let mut connection = Connection::new(stream, None, self.limits);
-        let versions =
-            connection.api_versions().await.result.map_err(|error| with_client_cert_hint(error, security))?;
+        let versions = connection
+            .api_versions()
+            .await
+            .result
+            .map_err(|error| with_client_cert_hint(error, security))?;
         let is_controller = matches!(peer, Peer::Controller(_));
         if is_controller != (versions.role() == Some(Role::Controller)) {
-            return Err(Error::new(ErrorKind::WrongTarget, "another kind of node has this address"));
+            return Err(Error::new(
+                ErrorKind::WrongTarget,
+                "another kind of node has this address",
+            ));
         }
         let mut security = security.clone();
         if let Some(sasl) = &self.sasl {
@@ -175,7 +228,9 @@ impl Client {
             }
         }
         let Ok(turn) = logins.acquire().await else {
-            return Ok(Outcome::Obstacle(Obstacle::NotTried("another node has rejected the login".to_owned())));
+            return Ok(Outcome::Obstacle(Obstacle::NotTried(
+                "another node has rejected the login".to_owned(),
+            )));
         };
         match connection.log_in(&endpoint.host, &security).await {
             Ok(()) => logins.add_permits(1),
@@ -198,6 +253,8 @@ impl Client {
 
     async fn within_limit<T>(&self, awaited: &str, work: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
         let timed_out = |_| Error::new(ErrorKind::TimedOut, self.limits.timeout_reason(awaited));
-        timeout_at(self.limits.request_deadline(), Box::pin(work)).await.map_err(timed_out)?
+        timeout_at(self.limits.request_deadline(), Box::pin(work))
+            .await
+            .map_err(timed_out)?
     }
 }

@@ -16,7 +16,10 @@ pub(super) fn identify(paths: &[&str]) -> Vec<Directory> {
     let read = |path: &&str| Directory {
         path: (*path).to_owned(),
         content: content(Path::new(path)),
-        usage: DiskUsage { real_path: real_path(Path::new(path)), ..DiskUsage::default() },
+        usage: DiskUsage {
+            real_path: real_path(Path::new(path)),
+            ..DiskUsage::default()
+        },
     };
     paths.iter().map(read).collect()
 }
@@ -39,19 +42,29 @@ fn damaged(reason: String) -> DirectoryContent {
 
 /// `None` if root owns everything.
 pub(super) fn owner(directory: &Directory) -> Option<User> {
-    ["meta.properties", ""].iter().find_map(|name| User::owning(&Path::new(&directory.path).join(name)))
+    ["meta.properties", ""]
+        .iter()
+        .find_map(|name| User::owning(&Path::new(&directory.path).join(name)))
 }
 
 /// Without `user`, the node is taken to run as root.
 pub(super) fn usage(directory: &Path, user: Option<&User>) -> DiskUsage {
     // A ZooKeeper broker creates a missing directory.
-    let Some(existing) = directory.ancestors().find(|it| it.exists()).filter(|it| it.is_absolute() || *it == directory)
+    let Some(existing) = directory
+        .ancestors()
+        .find(|it| it.exists())
+        .filter(|it| it.is_absolute() || *it == directory)
     else {
         return DiskUsage::default();
     };
     let (children, log) = (entries(directory), directory.join(METADATA_LOG));
     let denied = user.and_then(|user| {
-        let child = || children.iter().find(|it| user.lacks(it, needed_rights(it))).map(|it| it.display().to_string());
+        let child = || {
+            children
+                .iter()
+                .find(|it| user.lacks(it, needed_rights(it)))
+                .map(|it| it.display().to_string())
+        };
         user.obstacle(existing, READ | WRITE | SEARCH).or_else(child)
     });
     DiskUsage {
@@ -59,7 +72,11 @@ pub(super) fn usage(directory: &Path, user: Option<&User>) -> DiskUsage {
         free_bytes: free_bytes(existing, user),
         metadata_bytes: log.is_dir().then(|| segment_bytes(&log)),
         denied: denied.or_else(|| (!existing.is_dir()).then(|| existing.display().to_string())),
-        foreign: children.iter().filter(|it| it.is_dir()).map(|it| name(it)).find(|name| !is_of_kafka(name)),
+        foreign: children
+            .iter()
+            .filter(|it| it.is_dir())
+            .map(|it| name(it))
+            .find(|name| !is_of_kafka(name)),
     }
 }
 
@@ -68,12 +85,19 @@ fn real_path(directory: &Path) -> Option<String> {
 }
 
 pub(super) fn segment_bytes(partition: &Path) -> u64 {
-    let segments = entries(partition).into_iter().filter(|it| it.extension().is_some_and(|end| end == "log"));
+    let segments = entries(partition)
+        .into_iter()
+        .filter(|it| it.extension().is_some_and(|end| end == "log"));
     segments.flat_map(fs::metadata).map(|file| file.len()).sum()
 }
 
 pub(super) fn entries(directory: &Path) -> Vec<PathBuf> {
-    fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path()).collect()
+    fs::read_dir(directory)
+        .into_iter()
+        .flatten()
+        .flatten()
+        .map(|entry| entry.path())
+        .collect()
 }
 
 pub(super) fn name(path: &Path) -> String {
@@ -99,8 +123,16 @@ fn is_of_kafka(name: &str) -> bool {
 /// A file system can reserve blocks for root, and some report no size or no inodes.
 fn free_bytes(directory: &Path, user: Option<&User>) -> Option<u64> {
     let disk = rustix::fs::statvfs(directory).ok().filter(|disk| disk.f_blocks > 0)?;
-    let blocks = if user.is_some_and(|user| user.id != 0) { disk.f_bavail } else { disk.f_bfree };
-    Some(if disk.f_files > 0 && disk.f_ffree == 0 { 0 } else { blocks.saturating_mul(disk.f_frsize) })
+    let blocks = if user.is_some_and(|user| user.id != 0) {
+        disk.f_bavail
+    } else {
+        disk.f_bfree
+    };
+    Some(if disk.f_files > 0 && disk.f_ffree == 0 {
+        0
+    } else {
+        blocks.saturating_mul(disk.f_frsize)
+    })
 }
 
 /// Asks without taking the lock, and also finds a process in another container.

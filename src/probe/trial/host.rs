@@ -20,10 +20,15 @@ impl Present {
         let (settings, limits) = (&trial.settings, limits(plan));
         let mut directories = disks::identify(&settings.directories());
         let is_outside = file.is_of_container()
-            && directories.iter().chain(&self.directories).all(|it| it.content == DirectoryContent::Missing);
+            && directories
+                .iter()
+                .chain(&self.directories)
+                .all(|it| it.content == DirectoryContent::Missing);
         // A container has the address of its host, but other paths.
-        let is_host =
-            self.is_host(&directories, settings, around, limits).await.filter(|is_host| !(*is_host && is_outside));
+        let is_host = self
+            .is_host(&directories, settings, around, limits)
+            .await
+            .filter(|is_host| !(*is_host && is_outside));
         trial.is_host_unknown = is_host.is_none();
         if is_host != Some(true) {
             return;
@@ -41,8 +46,15 @@ impl Present {
             strays: partitions::strays(&log_dirs),
             listeners: listeners::open(file, settings, around, is_stopped, limits).await,
             attempts: connections::try_all(plan, file, settings, around, cluster_id_of(&directories), limits).await,
-            unreadable: files.iter().filter_map(|path| user.as_ref()?.obstacle(path, READ)).collect(),
-            likely_user: if user.is_none() && is_stopped { likely_user(trial, around) } else { None },
+            unreadable: files
+                .iter()
+                .filter_map(|path| user.as_ref()?.obstacle(path, READ))
+                .collect(),
+            likely_user: if user.is_none() && is_stopped {
+                likely_user(trial, around)
+            } else {
+                None
+            },
             user: user.as_ref().map(User::name),
             former_directories: self.directories.clone(),
             directories,
@@ -61,16 +73,32 @@ impl Present {
             return Some(true);
         }
         // A container or a tunnel can share the address of the running node, but not its disks.
-        if !self.directories.is_empty() && self.directories.iter().all(|it| it.content == DirectoryContent::Missing) {
+        if !self.directories.is_empty()
+            && self
+                .directories
+                .iter()
+                .all(|it| it.content == DirectoryContent::Missing)
+        {
             return Some(false);
         }
-        let as_voter = connections::controllers(settings).into_iter().filter(|(id, _)| *id == Some(around.id));
+        let as_voter = connections::controllers(settings)
+            .into_iter()
+            .filter(|(id, _)| *id == Some(around.id));
         // The other nodes will look for a new controller at its address among the voters.
-        let known: Vec<Endpoint> = around.addresses.iter().copied().cloned().chain(as_voter.map(|it| it.1)).collect();
+        let known: Vec<Endpoint> = around
+            .addresses
+            .iter()
+            .copied()
+            .cloned()
+            .chain(as_voter.map(|it| it.1))
+            .collect();
         let by_cluster = is_any_here(&known, limits).await;
         let listeners = [settings.listeners(), settings.advertised_listeners()].concat();
         let in_file: Vec<Endpoint> = listeners.iter().filter_map(Listener::endpoint).collect();
-        let has_id = directories.iter().filter_map(Directory::meta).any(|meta| meta.node_id == Some(around.id));
+        let has_id = directories
+            .iter()
+            .filter_map(Directory::meta)
+            .any(|meta| meta.node_id == Some(around.id));
         if has_id && by_cluster.is_none() || is_any_here(&in_file, limits).await == Some(true) {
             Some(true)
         } else {
@@ -113,10 +141,20 @@ async fn is_any_here(endpoints: &[Endpoint], limits: Limits) -> Option<bool> {
 
 /// A broker on this host shows best which user runs Kafka.
 fn likely_user(trial: &Trial, around: &Surroundings<'_>) -> Option<String> {
-    let of_brokers = around.brokers.iter().filter_map(|(_, node)| node.configs.result.as_ref().ok()?.value(LOG_DIRS));
-    let of_broker =
-        of_brokers.flat_map(items).collect::<BTreeSet<_>>().into_iter().find_map(|it| Process::using(it)?.user());
-    let parents = trial.settings.directories().into_iter().filter_map(|it| Path::new(it).parent());
+    let of_brokers = around
+        .brokers
+        .iter()
+        .filter_map(|(_, node)| node.configs.result.as_ref().ok()?.value(LOG_DIRS));
+    let of_broker = of_brokers
+        .flat_map(items)
+        .collect::<BTreeSet<_>>()
+        .into_iter()
+        .find_map(|it| Process::using(it)?.user());
+    let parents = trial
+        .settings
+        .directories()
+        .into_iter()
+        .filter_map(|it| Path::new(it).parent());
     let owners = parents.chain([Path::new(&trial.path)]).filter_map(User::owning);
     let user = of_broker.into_iter().chain(owners).find(|user| user.id != 0);
     user.map(|user| user.name()).or_else(account_of_kafka)

@@ -22,8 +22,10 @@ pub(super) async fn open(
     is_stopped: bool,
     limits: Limits,
 ) -> Vec<OwnListener> {
-    let running: Vec<Listener> =
-        items(around.value(LISTENERS).unwrap_or_default()).into_iter().filter_map(Listener::parse).collect();
+    let running: Vec<Listener> = items(around.value(LISTENERS).unwrap_or_default())
+        .into_iter()
+        .filter_map(Listener::parse)
+        .collect();
     let mut listeners = Vec::new();
     for listener in settings.listeners() {
         let needs_port = is_stopped || !running.is_empty() && running.iter().all(|it| it.port != listener.port);
@@ -48,18 +50,32 @@ pub(super) async fn open(
 fn foreign_address(endpoint: &Endpoint, running: &[Listener]) -> Obstacle {
     let reason = format!("{} isn't an address of this host", endpoint.host);
     let is_in_use = running.iter().any(|listener| listener.host == endpoint.host);
-    if is_in_use { Obstacle::NotTried(reason) } else { Obstacle::Fault(reason) }
+    if is_in_use {
+        Obstacle::NotTried(reason)
+    } else {
+        Obstacle::Fault(reason)
+    }
 }
 
 /// The socket never listens. So it accepts no connection, and doesn't keep a node from starting at the same moment.
 async fn bind(listener: &Listener, limits: Limits) -> Option<Obstacle> {
     let port = listener.port;
     let address = match listener.endpoint() {
-        Some(own) => *timeout_at(limits.request_deadline(), resolve(&own.host, port)).await.ok()?.ok()?.first()?,
+        Some(own) => *timeout_at(limits.request_deadline(), resolve(&own.host, port))
+            .await
+            .ok()?
+            .ok()?
+            .first()?,
         None => SocketAddr::from((Ipv4Addr::UNSPECIFIED, port)),
     };
-    let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() };
-    let error = socket.and_then(|socket| socket.set_reuseaddr(true).and_then(|()| socket.bind(address))).err()?;
+    let socket = if address.is_ipv4() {
+        TcpSocket::new_v4()
+    } else {
+        TcpSocket::new_v6()
+    };
+    let error = socket
+        .and_then(|socket| socket.set_reuseaddr(true).and_then(|()| socket.bind(address)))
+        .err()?;
     Some(match error.kind() {
         ErrorKind::AddrInUse => Obstacle::Fault(format!("another process uses port {port}")),
         _ => Obstacle::NotTried(format!("this user can't open port {port} ({error})")),

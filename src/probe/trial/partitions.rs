@@ -21,13 +21,28 @@ pub(super) fn foreign_replicas(log_dirs: &[&str], broker: NodeId, topics: &[Iden
     let mut foreign = Vec::new();
     for directory in subdirectories(log_dirs) {
         let name = name(&directory);
-        let Some((topic, index)) = partition(&name) else { continue };
+        let Some((topic, index)) = partition(&name) else {
+            continue;
+        };
         let position = topics.binary_search_by(|other| (*other.name).cmp(topic)).ok();
-        let Some(topic) = position.and_then(|position| topics.get(position)) else { continue };
-        let Some(replica) = topic.replicas.iter().find(|it| (it.broker, it.index) == (broker, index)) else { continue };
+        let Some(topic) = position.and_then(|position| topics.get(position)) else {
+            continue;
+        };
+        let Some(replica) = topic
+            .replicas
+            .iter()
+            .find(|it| (it.broker, it.index) == (broker, index))
+        else {
+            continue;
+        };
         let id_of_topic = uuid(topic.id);
         if let Some(id_on_disk) = topic_id(&directory).filter(|id| *id != id_of_topic) {
-            foreign.push(ForeignReplica { topic: Arc::clone(&topic.name), replica: *replica, id_on_disk, id_of_topic });
+            foreign.push(ForeignReplica {
+                topic: Arc::clone(&topic.name),
+                replica: *replica,
+                id_on_disk,
+                id_of_topic,
+            });
         }
     }
     foreign
@@ -37,20 +52,29 @@ pub(super) fn strays(log_dirs: &[&str]) -> Vec<Stray> {
     let mut strays = Vec::new();
     for directory in subdirectories(log_dirs) {
         let name = name(&directory);
-        let Some(former_name) = former_name(&name).filter(|_| segment_bytes(&directory) > 0) else { continue };
-        let Some((topic, _)) = partition(former_name) else { continue };
+        let Some(former_name) = former_name(&name).filter(|_| segment_bytes(&directory) > 0) else {
+            continue;
+        };
+        let Some((topic, _)) = partition(former_name) else {
+            continue;
+        };
         strays.push(Stray {
             path: directory.display().to_string(),
             topic: topic.into(),
             id: topic_id(&directory),
-            id_of_successor: log_dirs.iter().find_map(|log_dir| topic_id(&Path::new(log_dir).join(former_name))),
+            id_of_successor: log_dirs
+                .iter()
+                .find_map(|log_dir| topic_id(&Path::new(log_dir).join(former_name))),
         });
     }
     strays
 }
 
 fn subdirectories(log_dirs: &[&str]) -> Vec<PathBuf> {
-    let mut directories: Vec<PathBuf> = log_dirs.iter().flat_map(|log_dir| entries(Path::new(log_dir))).collect();
+    let mut directories: Vec<PathBuf> = log_dirs
+        .iter()
+        .flat_map(|log_dir| entries(Path::new(log_dir)))
+        .collect();
     directories.sort();
     directories
 }
@@ -70,7 +94,11 @@ fn former_name(name: &str) -> Option<&str> {
 /// `PartitionMetadataFile.java`. Commands contain the id, so it must have the form of `Uuid.java`.
 fn topic_id(directory: &Path) -> Option<String> {
     let mut text = String::new();
-    File::open(directory.join("partition.metadata")).ok()?.take(FILE_MAX).read_to_string(&mut text).ok()?;
+    File::open(directory.join("partition.metadata"))
+        .ok()?
+        .take(FILE_MAX)
+        .read_to_string(&mut text)
+        .ok()?;
     let id = text.lines().find_map(|line| line.strip_prefix("topic_id:"))?.trim();
     let is_valid = id.len() == 22 && id.bytes().all(|it| it.is_ascii_alphanumeric() || b"-_".contains(&it));
     is_valid.then(|| id.to_owned())

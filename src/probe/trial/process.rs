@@ -24,12 +24,21 @@ impl Process {
     /// `None` also if the process is in another container.
     pub(super) fn using(directory: &str) -> Option<Self> {
         let lock = fs::metadata(Path::new(directory).join(".lock")).ok()?;
-        let file = format!("{:02x}:{:02x}:{}", major(lock.dev() as _), minor(lock.dev() as _), lock.ino());
+        let file = format!(
+            "{:02x}:{:02x}:{}",
+            major(lock.dev() as _),
+            minor(lock.dev() as _),
+            lock.ino()
+        );
         let locks = fs::read_to_string("/proc/locks").ok()?;
         let mut rows = locks.lines().map(|line| line.split_whitespace().collect::<Vec<_>>());
         let folder = Path::new("/proc").join(rows.find(|row| row.get(5) == Some(&file.as_str()))?.get(4)?);
         let arguments = words(&folder.join("cmdline"))?;
-        Some(Self { folder, locked: (lock.mtime(), lock.mtime_nsec()), arguments })
+        Some(Self {
+            folder,
+            locked: (lock.mtime(), lock.mtime_nsec()),
+            arguments,
+        })
     }
 
     pub(super) fn user(&self) -> Option<User> {
@@ -42,29 +51,43 @@ impl Process {
                 .flat_map(str::parse)
                 .collect()
         };
-        Some(User { id: *numbers("Uid:").last()?, groups: Some([numbers("Gid:"), numbers("Groups:")].concat()) })
+        Some(User {
+            id: *numbers("Uid:").last()?,
+            groups: Some([numbers("Gid:"), numbers("Groups:")].concat()),
+        })
     }
 
     /// Empty unless this user is root or the user of the process.
     pub(super) fn variables(&self) -> BTreeMap<String, String> {
-        words(&self.folder.join("environ")).iter().flatten().filter_map(|word| assignment(word)).collect()
+        words(&self.folder.join("environ"))
+            .iter()
+            .flatten()
+            .filter_map(|word| assignment(word))
+            .collect()
     }
 
     pub(super) fn overrides(&self) -> Vec<(String, String)> {
         let after_file = self.of_kafka().skip(1);
-        after_file.filter_map(|word| assignment(word.strip_prefix("--override=").unwrap_or(word))).collect()
+        after_file
+            .filter_map(|word| assignment(word.strip_prefix("--override=").unwrap_or(word)))
+            .collect()
     }
 
     /// The arguments after the main class.
     fn of_kafka(&self) -> impl Iterator<Item = &String> {
-        self.arguments.iter().skip_while(|word| *word != "kafka.Kafka" && !word.ends_with(".SupportedKafka")).skip(1)
+        self.arguments
+            .iter()
+            .skip_while(|word| *word != "kafka.Kafka" && !word.ends_with(".SupportedKafka"))
+            .skip(1)
     }
 
     /// `None` if the file has been written or replaced since the start.
     pub(super) fn started_file(&self) -> Option<ServerProperties> {
         let name = self.of_kafka().next()?;
-        let path =
-            self.folder.join(if name.starts_with('/') { "root" } else { "cwd" }).join(name.trim_start_matches('/'));
+        let path = self
+            .folder
+            .join(if name.starts_with('/') { "root" } else { "cwd" })
+            .join(name.trim_start_matches('/'));
         // A start script can write the file before it becomes the JVM. A killed node leaves its lock file.
         let read_at = self.locked.max((self.started()?, 0));
         let is_older = |file: fs::Metadata| (file.ctime(), file.ctime_nsec()) <= read_at;
@@ -75,18 +98,30 @@ impl Process {
 
     /// In seconds since the epoch. It is rounded up, and the time of the boot is only known to the second.
     fn started(&self) -> Option<i64> {
-        let (own, of_host) =
-            (fs::read_to_string(self.folder.join("stat")).ok()?, fs::read_to_string("/proc/stat").ok()?);
+        let (own, of_host) = (
+            fs::read_to_string(self.folder.join("stat")).ok()?,
+            fs::read_to_string("/proc/stat").ok()?,
+        );
         let ticks: i64 = own.rsplit_once(')')?.1.split_whitespace().nth(19)?.parse().ok()?;
-        let boot: i64 = of_host.lines().find_map(|line| line.strip_prefix("btime "))?.parse().ok()?;
+        let boot: i64 = of_host
+            .lines()
+            .find_map(|line| line.strip_prefix("btime "))?
+            .parse()
+            .ok()?;
         Some(boot + ticks / TICKS_PER_SECOND + 2)
     }
 }
 
 fn words(path: &Path) -> Option<Vec<String>> {
-    Some(String::from_utf8_lossy(&fs::read(path).ok()?).split('\0').map(ToOwned::to_owned).collect())
+    Some(
+        String::from_utf8_lossy(&fs::read(path).ok()?)
+            .split('\0')
+            .map(ToOwned::to_owned)
+            .collect(),
+    )
 }
 
 fn assignment(word: &str) -> Option<(String, String)> {
-    word.split_once('=').map(|(name, value)| (name.to_owned(), value.to_owned()))
+    word.split_once('=')
+        .map(|(name, value)| (name.to_owned(), value.to_owned()))
 }

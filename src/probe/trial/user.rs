@@ -20,8 +20,9 @@ impl User {
     pub(super) fn owning(path: &Path) -> Option<Self> {
         let file = fs::metadata(path).ok().filter(|file| file.uid() != 0)?;
         let groups = account(file.uid()).map(|[name, _, _, primary]| {
-            let further =
-                table("/etc/group").into_iter().filter(|[.., members]| members.split(',').any(|it| it == name));
+            let further = table("/etc/group")
+                .into_iter()
+                .filter(|[.., members]| members.split(',').any(|it| it == name));
             let ids = further.map(|[_, _, id, _]| id).chain([primary]);
             ids.flat_map(|id| id.parse()).chain([file.gid()]).collect()
         });
@@ -35,12 +36,20 @@ impl User {
     /// The path itself or a directory above it, if its mode keeps this user out.
     pub(super) fn obstacle(&self, path: &Path, rights: u32) -> Option<String> {
         let real = fs::canonicalize(path).ok()?;
-        let above = path.ancestors().skip(1).chain(real.ancestors().skip(1)).find(|it| self.lacks(it, SEARCH));
-        above.or_else(|| self.lacks(path, rights).then_some(path)).map(|it| it.display().to_string())
+        let above = path
+            .ancestors()
+            .skip(1)
+            .chain(real.ancestors().skip(1))
+            .find(|it| self.lacks(it, SEARCH));
+        above
+            .or_else(|| self.lacks(path, rights).then_some(path))
+            .map(|it| it.display().to_string())
     }
 
     pub(super) fn lacks(&self, path: &Path, rights: u32) -> bool {
-        let Some(file) = fs::metadata(path).ok().filter(|_| self.id != 0) else { return false };
+        let Some(file) = fs::metadata(path).ok().filter(|_| self.id != 0) else {
+            return false;
+        };
         let mode = file.mode();
         let granted = match &self.groups {
             _ if file.uid() == self.id => mode >> 6,
@@ -59,15 +68,31 @@ fn has_acl(path: &Path) -> bool {
 
 /// An account such as `kafka` or `cp-kafka`.
 pub(super) fn account_of_kafka() -> Option<String> {
-    table("/etc/passwd").into_iter().map(|[name, ..]| name).find(|name| name.ends_with("kafka"))
+    table("/etc/passwd")
+        .into_iter()
+        .map(|[name, ..]| name)
+        .find(|name| name.ends_with("kafka"))
 }
 
 fn account(id: u32) -> Option<[String; 4]> {
-    table("/etc/passwd").into_iter().find(|[_, _, own, _]| own.parse() == Ok(id))
+    table("/etc/passwd")
+        .into_iter()
+        .find(|[_, _, own, _]| own.parse() == Ok(id))
 }
 
 /// The first four fields of each line. A static binary can't ask the name services of the host.
 fn table(path: &str) -> Vec<[String; 4]> {
-    let fields = |line: &str| line.split(':').take(4).map(ToOwned::to_owned).collect::<Vec<_>>().try_into().ok();
-    fs::read_to_string(path).unwrap_or_default().lines().filter_map(fields).collect()
+    let fields = |line: &str| {
+        line.split(':')
+            .take(4)
+            .map(ToOwned::to_owned)
+            .collect::<Vec<_>>()
+            .try_into()
+            .ok()
+    };
+    fs::read_to_string(path)
+        .unwrap_or_default()
+        .lines()
+        .filter_map(fields)
+        .collect()
 }

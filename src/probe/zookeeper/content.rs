@@ -33,7 +33,12 @@ pub(crate) async fn read<S: ByteStream>(
     plan: ContentPlan,
 ) -> Result<ZookeeperContent, Error> {
     session.response_max = RESPONSE_MAX;
-    let mut reader = ContentReader { session, chroot, limits, found: Found::default() };
+    let mut reader = ContentReader {
+        session,
+        chroot,
+        limits,
+        found: Found::default(),
+    };
     let partition_counts = reader.topics().await?;
     // They take a third of the requests, and only the comparison with KRaft needs them.
     if plan != ContentPlan::BeforeMigration {
@@ -45,8 +50,19 @@ pub(crate) async fn read<S: ByteStream>(
     if plan == ContentPlan::Rollback {
         reader.states(&partition_counts).await?;
     }
-    let Found { items, denied, partition_znodes, states, .. } = reader.found;
-    Ok(ZookeeperContent { items: items.into_iter().collect(), denied, partition_znodes, states })
+    let Found {
+        items,
+        denied,
+        partition_znodes,
+        states,
+        ..
+    } = reader.found;
+    Ok(ZookeeperContent {
+        items: items.into_iter().collect(),
+        denied,
+        partition_znodes,
+        states,
+    })
 }
 
 /// See [`super::topic_znodes`].
@@ -58,7 +74,12 @@ pub(crate) async fn topic_znodes<S: ByteStream>(
     is_wanted: impl Fn(&IdentifiedTopic, Option<&str>) -> bool,
 ) -> Result<BTreeMap<Arc<str>, TopicZnode>, Error> {
     session.response_max = RESPONSE_MAX;
-    let mut reader = ContentReader { session, chroot, limits, found: Found::default() };
+    let mut reader = ContentReader {
+        session,
+        chroot,
+        limits,
+        found: Found::default(),
+    };
     let mut znodes = BTreeMap::new();
     let path = |topic: &IdentifiedTopic| format!("/brokers/topics/{}", topic.name);
     let reading = reader.request_each(Operation::Data, topics, path, &[Kind::Topics], |found, topic, znode| {
@@ -77,7 +98,10 @@ pub(crate) async fn topic_znodes<S: ByteStream>(
     if reader.found.denied.is_empty() {
         Ok(znodes)
     } else {
-        Err(Error::new(ErrorKind::Denied, "ZooKeeper requires a login for the topics"))
+        Err(Error::new(
+            ErrorKind::Denied,
+            "ZooKeeper requires a login for the topics",
+        ))
     }
 }
 
@@ -124,9 +148,18 @@ impl Found {
         data.settings().try_for_each(|(name, text)| match entity.as_slice() {
             [("user", user)] if name.starts_with("SCRAM-") => {
                 let user = user.unwrap_or(DEFAULT_ENTITY).into();
-                self.add(Item::ScramUser { user, mechanism: name.into() }, Value::Present)
+                self.add(
+                    Item::ScramUser {
+                        user,
+                        mechanism: name.into(),
+                    },
+                    Value::Present,
+                )
             }
-            _ => self.add(Item::quota(&entity, &name), text.trim().parse().map_or(Value::Present, Value::quota)),
+            _ => self.add(
+                Item::quota(&entity, &name),
+                text.trim().parse().map_or(Value::Present, Value::quota),
+            ),
         })
     }
 }
@@ -139,16 +172,34 @@ impl<S: ByteStream> ContentReader<'_, S> {
         let names = self.children("/brokers/topics", kinds).await?;
         self.parse_each("/brokers/topics", &names, kinds, |found, name, data: TopicData| {
             let partitions = u32::try_from(data.partitions.len()).unwrap_or(u32::MAX);
-            let checksums = data.partitions.iter().map(|(index, replicas)| replicas_checksum(*index, replicas));
+            let checksums = data
+                .partitions
+                .iter()
+                .map(|(index, replicas)| replicas_checksum(*index, replicas));
             let replicas = checksums.fold(0, u32::wrapping_add);
             counts.insert(Arc::clone(name), partitions);
-            found.add(Item::Topic(Arc::clone(name)), Value::Topic { id: data.topic_id, partitions, replicas })
+            found.add(
+                Item::Topic(Arc::clone(name)),
+                Value::Topic {
+                    id: data.topic_id,
+                    partitions,
+                    replicas,
+                },
+            )
         })
         .await?;
         let names: Vec<Arc<str>> = counts.keys().cloned().collect();
-        self.parse_each("/config/topics", &names, &[Kind::TopicSettings], |found, topic, data| {
-            found.add_settings(data, |name| Item::TopicSetting { topic: Arc::clone(topic), name })
-        })
+        self.parse_each(
+            "/config/topics",
+            &names,
+            &[Kind::TopicSettings],
+            |found, topic, data| {
+                found.add_settings(data, |name| Item::TopicSetting {
+                    topic: Arc::clone(topic),
+                    name,
+                })
+            },
+        )
         .await?;
         Ok(counts)
     }
@@ -158,10 +209,14 @@ impl<S: ByteStream> ContentReader<'_, S> {
         let names: Vec<Arc<str>> = counts.keys().cloned().collect();
         let path = |name: &Arc<str>| format!("/brokers/topics/{name}/partitions");
         self.request_each(Operation::Children, &names, path, kinds, |found, name, znode| {
-            let indexes: Option<BTreeSet<u32>> =
-                znode.children()?.map(|names| names.iter().filter_map(|name| name.parse().ok()).collect());
+            let indexes: Option<BTreeSet<u32>> = znode
+                .children()?
+                .map(|names| names.iter().filter_map(|name| name.parse().ok()).collect());
             let count = counts.get(name).copied().unwrap_or_default();
-            if !indexes.as_ref().is_some_and(|indexes| indexes.iter().copied().eq(0..count)) {
+            if !indexes
+                .as_ref()
+                .is_some_and(|indexes| indexes.iter().copied().eq(0..count))
+            {
                 found.count(NAME_BYTES * (1 + indexes.as_ref().map_or(0, BTreeSet::len)))?;
                 found.partition_znodes.insert(Arc::clone(name), indexes);
             }
@@ -171,9 +226,11 @@ impl<S: ByteStream> ContentReader<'_, S> {
     }
 
     async fn states(&mut self, counts: &BTreeMap<Arc<str>, u32>) -> Result<(), Error> {
-        let partitions =
-            counts.iter().flat_map(|(topic, count)| (0..*count).map(move |index| (topic, index.cast_signed())));
-        self.found.count(partitions.clone().count() * size_of::<(&Arc<str>, i32)>())?;
+        let partitions = counts
+            .iter()
+            .flat_map(|(topic, count)| (0..*count).map(move |index| (topic, index.cast_signed())));
+        self.found
+            .count(partitions.clone().count() * size_of::<(&Arc<str>, i32)>())?;
         let path = |(topic, index): &(&Arc<str>, i32)| StateZnode::path(topic, *index);
         let kinds = &[Kind::Topics, Kind::TopicSettings];
         self.request_each(
@@ -182,7 +239,9 @@ impl<S: ByteStream> ContentReader<'_, S> {
             path,
             kinds,
             |found, (topic, index), znode| {
-                let Some(znode) = znode.stored()?.as_ref().map(state_znode).transpose()? else { return Ok(()) };
+                let Some(znode) = znode.stored()?.as_ref().map(state_znode).transpose()? else {
+                    return Ok(());
+                };
                 found.count(znode.state.memory_bytes())?;
                 found.states.entry(Arc::clone(topic)).or_default().insert(*index, znode);
                 Ok(())
@@ -195,7 +254,10 @@ impl<S: ByteStream> ContentReader<'_, S> {
         let kinds = &[Kind::BrokerSettings];
         let brokers = self.children("/config/brokers", kinds).await?;
         self.parse_each("/config/brokers", &brokers, kinds, |found, broker, data| {
-            found.add_settings(data, |name| Item::BrokerSetting { broker: Arc::clone(broker), name })
+            found.add_settings(data, |name| Item::BrokerSetting {
+                broker: Arc::clone(broker),
+                name,
+            })
         })
         .await
     }
@@ -228,11 +290,17 @@ impl<S: ByteStream> ContentReader<'_, S> {
         for (parent, kind) in [("/config/clients", "client-id"), ("/config/ips", "ip")] {
             let kinds = &[Kind::ClientQuotas];
             let names = self.children(parent, kinds).await?;
-            self.parse_each(parent, &names, kinds, |found, name, data| found.add_quotas(&[(kind, name)], data)).await?;
+            self.parse_each(parent, &names, kinds, |found, name, data| {
+                found.add_quotas(&[(kind, name)], data)
+            })
+            .await?;
         }
         let (parent, kinds) = ("/config/users", &[Kind::UserQuotas, Kind::ScramUsers]);
         let users = self.children(parent, kinds).await?;
-        self.parse_each(parent, &users, kinds, |found, user, data| found.add_quotas(&[("user", user)], data)).await?;
+        self.parse_each(parent, &users, kinds, |found, user, data| {
+            found.add_quotas(&[("user", user)], data)
+        })
+        .await?;
         let clients: Vec<Arc<str>> = users.iter().map(|user| format!("{user}/clients").into()).collect();
         let pairs = self.grandchildren(parent, &clients, kinds).await?;
         self.parse_each(parent, &pairs, kinds, |found, pair, data| {
@@ -269,10 +337,16 @@ impl<S: ByteStream> ContentReader<'_, S> {
     /// Empty if the znode doesn't exist, or requires a login.
     async fn children(&mut self, path: &str, kinds: &[Kind]) -> Result<Vec<Arc<str>>, Error> {
         let mut children = Vec::new();
-        self.request_each(Operation::Children, &[path], ToString::to_string, kinds, |found, _, znode| {
-            children = znode.children()?.unwrap_or_default();
-            found.count(children.iter().map(|name| NAME_BYTES + name.len()).sum())
-        })
+        self.request_each(
+            Operation::Children,
+            &[path],
+            ToString::to_string,
+            kinds,
+            |found, _, znode| {
+                children = znode.children()?.unwrap_or_default();
+                found.count(children.iter().map(|name| NAME_BYTES + name.len()).sum())
+            },
+        )
         .await?;
         Ok(children)
     }
@@ -287,7 +361,9 @@ impl<S: ByteStream> ContentReader<'_, S> {
     ) -> Result<(), Error> {
         let path = |name: &Arc<str>| format!("{parent}/{name}");
         self.request_each(Operation::Data, names, path, kinds, |found, name, znode| {
-            let Some(data) = znode.stored()?.map(|it| it.data).filter(|data| !data.is_empty()) else { return Ok(()) };
+            let Some(data) = znode.stored()?.map(|it| it.data).filter(|data| !data.is_empty()) else {
+                return Ok(());
+            };
             // The parser's message could quote a credential.
             let invalid = |_| Error::new(ErrorKind::Malformed, format!("{} has invalid data", path(name)));
             add(found, name, serde_json::from_slice(&data).map_err(invalid)?)
@@ -304,7 +380,12 @@ impl<S: ByteStream> ContentReader<'_, S> {
         kinds: &[Kind],
         mut handle: impl FnMut(&mut Found, &T, Znode) -> Result<(), Error>,
     ) -> Result<(), Error> {
-        let Self { session, chroot, limits, found } = self;
+        let Self {
+            session,
+            chroot,
+            limits,
+            found,
+        } = self;
         for names in names.chunks(REQUESTS_AT_ONCE) {
             let paths: Vec<String> = names.iter().map(|name| format!("{chroot}{}", path(name))).collect();
             let batch = async {
@@ -325,20 +406,40 @@ impl<S: ByteStream> ContentReader<'_, S> {
 }
 
 pub(super) fn state_znode(stored: &Stored) -> Result<StateZnode, Error> {
-    let StateData { leader, isr, leader_epoch, controller_epoch } =
-        serde_json::from_slice(&stored.data).map_err(|_| malformed())?;
-    let state = PartitionState { leader, isr, leader_epoch, partition_epoch: stored.version };
-    Ok(StateZnode { state, controller_epoch })
+    let StateData {
+        leader,
+        isr,
+        leader_epoch,
+        controller_epoch,
+    } = serde_json::from_slice(&stored.data).map_err(|_| malformed())?;
+    let state = PartitionState {
+        leader,
+        isr,
+        leader_epoch,
+        partition_epoch: stored.version,
+    };
+    Ok(StateZnode {
+        state,
+        controller_epoch,
+    })
 }
 
 /// `None` for the default. Other names are URL-encoded (`Sanitizer.java`).
 fn entity_name(znode: &str) -> Option<Cow<'_, str>> {
-    form_urlencoded::parse(znode.as_bytes()).next().map(|(name, _)| name).filter(|_| znode != DEFAULT_ENTITY)
+    form_urlencoded::parse(znode.as_bytes())
+        .next()
+        .map(|(name, _)| name)
+        .filter(|_| znode != DEFAULT_ENTITY)
 }
 
 /// Kafka also accepts these words in upper case (`SecurityUtils.java`).
 fn usual_spelling(word: &str, words: &[&str]) -> String {
-    words.iter().copied().find(|usual| usual.eq_ignore_ascii_case(word)).unwrap_or(word).to_owned()
+    words
+        .iter()
+        .copied()
+        .find(|usual| usual.eq_ignore_ascii_case(word))
+        .unwrap_or(word)
+        .to_owned()
 }
 
 #[derive(Deserialize)]

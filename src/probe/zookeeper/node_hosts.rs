@@ -17,7 +17,10 @@ pub(super) struct NodeHosts {
 impl NodeHosts {
     pub(super) fn new<'a>(nodes: impl Iterator<Item = &'a Node> + Clone) -> Self {
         let are_mixed_up = nodes.clone().any(|node| node.misdirection().is_some());
-        Self { hosts: nodes.filter_map(addresses).collect(), are_mixed_up }
+        Self {
+            hosts: nodes.filter_map(addresses).collect(),
+            are_mixed_up,
+        }
     }
 
     /// A tunnel also begins on this host, but the name that its node advertises belongs to another host. An advertised
@@ -39,5 +42,8 @@ impl NodeHosts {
 fn addresses(node: &Node) -> Option<(IpAddr, String)> {
     let mut listed = node.metadata.result.iter().flat_map(|metadata| &*metadata.brokers);
     let own = node.configured_id.and_then(|own| listed.find(|(id, _)| *id == own));
-    Some((node.peer_ip()?, own.map_or(&node.endpoint, |(_, endpoint)| endpoint).host.clone()))
+    Some((
+        node.peer_ip()?,
+        own.map_or(&node.endpoint, |(_, endpoint)| endpoint).host.clone(),
+    ))
 }

@@ -19,7 +19,11 @@ struct Listeners {
 
 /// The paths of the entries in `/brokers/ids` that aren't `known`.
 pub(super) fn others(children: Znode, known: &[NodeId]) -> Result<BTreeMap<NodeId, String>, Error> {
-    let ids = children.children()?.into_iter().flatten().filter_map(|name| name.parse().ok());
+    let ids = children
+        .children()?
+        .into_iter()
+        .flatten()
+        .filter_map(|name| name.parse().ok());
     Ok(ids
         .filter(|id| !known.contains(id))
         .take(REQUESTS_AT_ONCE)
@@ -28,8 +32,10 @@ pub(super) fn others(children: Znode, known: &[NodeId]) -> Result<BTreeMap<NodeI
 }
 
 pub(super) fn endpoint(registration: &[u8], security: &Security) -> Option<Endpoint> {
-    let Listeners { endpoints, listener_security_protocol_map: protocols } =
-        serde_json::from_slice(registration).ok()?;
+    let Listeners {
+        endpoints,
+        listener_security_protocol_map: protocols,
+    } = serde_json::from_slice(registration).ok()?;
     let is_ours = |protocol: &String| {
         protocol.ends_with("SSL") == security.tls.is_some() && protocol.starts_with("SASL") == security.login.is_some()
     };

@@ -29,7 +29,10 @@ const NO_AUTH: i32 = -102;
 const LOGIN_REQUIRED: i32 = -124;
 
 pub(crate) fn malformed() -> Error {
-    Error::new(ErrorKind::Malformed, "the response isn't valid for a Kafka cluster in ZooKeeper")
+    Error::new(
+        ErrorKind::Malformed,
+        "the response isn't valid for a Kafka cluster in ZooKeeper",
+    )
 }
 
 /// `getData` and `getChildren` of `ZooDefs.OpCode`.
@@ -50,7 +53,11 @@ pub(crate) enum Znode {
 impl Znode {
     /// For [`Operation::Data`].
     pub(crate) fn stored(self) -> Result<Option<Stored>, Error> {
-        if let Self::Found(body) = self { Stored::read(body).map(Some) } else { Ok(None) }
+        if let Self::Found(body) = self {
+            Stored::read(body).map(Some)
+        } else {
+            Ok(None)
+        }
     }
 
     /// For [`Operation::Children`].
@@ -87,7 +94,14 @@ impl Stored {
         let (_owner, _length, children) = (long(stat)?, number(stat)?, number(stat)?);
         // Each creation and each deletion of a child is one change.
         let children_created = i64::midpoint(child_changes.into(), children.into());
-        Ok(Self { data, zxid, created, modified, version, children_created })
+        Ok(Self {
+            data,
+            zxid,
+            created,
+            modified,
+            version,
+            children_created,
+        })
     }
 }
 
@@ -108,7 +122,11 @@ pub(crate) struct Session<S> {
 
 impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
     pub(crate) async fn open(stream: S) -> Result<Self, Error> {
-        let mut session = Self { stream: BufReader::new(stream), request_id: 0, response_max: RESPONSE_MAX };
+        let mut session = Self {
+            stream: BufReader::new(stream),
+            request_id: 0,
+            response_max: RESPONSE_MAX,
+        };
         let mut request = BytesMut::new();
         request.put_i32(0); // Protocol version
         request.put_i64(0); // Last transaction
@@ -177,7 +195,10 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
         let mut data = Vec::new();
         for (id, path) in ids.zip(paths) {
             data.push(match self.znode(id, path).await? {
-                Znode::Denied => Err(Error::new(ErrorKind::Denied, format!("ZooKeeper requires a login for {path}"))),
+                Znode::Denied => Err(Error::new(
+                    ErrorKind::Denied,
+                    format!("ZooKeeper requires a login for {path}"),
+                )),
                 znode => znode.stored(),
             }?);
         }
@@ -203,7 +224,10 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
             (NO_NODE, _) => Ok(Znode::Missing),
             (NO_AUTH, _) => Ok(Znode::Denied),
             (LOGIN_REQUIRED, _) => Err(Error::new(ErrorKind::Denied, "ZooKeeper requires a login")),
-            (code, _) => Err(Error::new(ErrorKind::ErrorCode, format!("reading {path} failed with error {code}"))),
+            (code, _) => Err(Error::new(
+                ErrorKind::ErrorCode,
+                format!("reading {path} failed with error {code}"),
+            )),
         }
     }
 
@@ -222,7 +246,11 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
         let mut response = self.receive().await?;
         let request_id = number(&mut response)?;
         response.try_get_i64().map_err(|_| malformed())?; // Transaction
-        if request_id == expected_id { Ok((number(&mut response)?, response)) } else { Err(malformed()) }
+        if request_id == expected_id {
+            Ok((number(&mut response)?, response))
+        } else {
+            Err(malformed())
+        }
     }
 
     pub(crate) async fn close(self) {
@@ -236,7 +264,10 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
     }
 
     async fn write(&mut self, frames: &[u8]) -> Result<(), Error> {
-        self.stream.write_all(frames).await.map_err(|error| from_io_error(&error))?;
+        self.stream
+            .write_all(frames)
+            .await
+            .map_err(|error| from_io_error(&error))?;
         self.stream.flush().await.map_err(|error| from_io_error(&error))
     }
 
@@ -246,7 +277,10 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
             return Err(malformed());
         }
         let mut response = BytesMut::zeroed(length);
-        self.stream.read_exact(&mut response).await.map_err(|error| from_io_error(&error))?;
+        self.stream
+            .read_exact(&mut response)
+            .await
+            .map_err(|error| from_io_error(&error))?;
         Ok(response.freeze())
     }
 }
@@ -258,7 +292,11 @@ fn number(response: &mut Bytes) -> Result<i32, Error> {
 /// Reads a length and the bytes that follow. The length −1 means no data.
 fn buffer(response: &mut Bytes) -> Result<Bytes, Error> {
     let length = usize::try_from(number(response)?).unwrap_or(0);
-    if length > response.len() { Err(malformed()) } else { Ok(response.split_to(length)) }
+    if length > response.len() {
+        Err(malformed())
+    } else {
+        Ok(response.split_to(length))
+    }
 }
 
 fn put_frame(buffer: &mut BytesMut, bytes: &[u8]) {

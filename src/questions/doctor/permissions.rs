@@ -76,7 +76,11 @@ pub static PERMISSIONS: [Permission; 6] = [
             and whether this user sees every topic",
         without: "no stage can be complete, and the exit code is 77 after the metadata migration",
         attempts: |node| {
-            vec![attempt(&node.quorum.result), attempt(&node.reassignments.result), attempt(&node.log_dirs.result)]
+            vec![
+                attempt(&node.quorum.result),
+                attempt(&node.reassignments.result),
+                attempt(&node.log_dirs.result),
+            ]
         },
     },
     Permission {
@@ -102,7 +106,11 @@ pub static PERMISSIONS: [Permission; 6] = [
         attempts: |node| {
             let is_needless = node.topics.result.is_ok() && node.min_isr.was_skipped();
             let nothing = Attempt::Nothing("not needed from this broker");
-            vec![if is_needless { nothing } else { attempt(&node.min_isr.result) }]
+            vec![if is_needless {
+                nothing
+            } else {
+                attempt(&node.min_isr.result)
+            }]
         },
     },
     Permission {

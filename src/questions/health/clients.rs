@@ -21,7 +21,9 @@ pub(crate) const TOO_FEW_BROKERS: Notice = Notice {
     bearing: Bearing::Effect,
     find: |view, _| {
         let brokers = count_brokers(view);
-        let internal = INTERNAL_TOPICS.iter().filter_map(|topic| internal_topic(topic, brokers, view));
+        let internal = INTERNAL_TOPICS
+            .iter()
+            .filter_map(|topic| internal_topic(topic, brokers, view));
         internal.chain(new_topics(brokers, view)).flat_map(warn).collect()
     },
     meaning: "Kafka can't create a topic with more replicas than there are brokers. Without \
@@ -35,17 +37,33 @@ pub(crate) const TOO_FEW_BROKERS: Notice = Notice {
 
 /// Includes brokers that are down, because a lower setting is the wrong cure for them.
 fn count_brokers(view: &ClusterView<'_>) -> usize {
-    let assigned = view.topics().into_iter().flat_map(|(_, topics)| &topics.assigned).flat_map(BTreeMap::keys);
+    let assigned = view
+        .topics()
+        .into_iter()
+        .flat_map(|(_, topics)| &topics.assigned)
+        .flat_map(BTreeMap::keys);
     view.known_brokers.len() + assigned.filter(|id| !view.known_brokers.contains(id)).count()
 }
 
 fn internal_topic(topic: &InternalTopic, brokers: usize, view: &ClusterView<'_>) -> Option<String> {
-    let is_missing = |node: &&Node| node.missing_topics.result.iter().flatten().any(|name| &**name == topic.name);
+    let is_missing = |node: &&Node| {
+        node.missing_topics
+            .result
+            .iter()
+            .flatten()
+            .any(|name| &**name == topic.name)
+    };
     let all_configs = view.brokers().filter(is_missing).flat_map(|node| &node.configs.result);
     let configs = all_configs.max_by_key(|configs| replicas(configs, topic.factor))?;
     let needed = replicas(configs, topic.factor).filter(|needed| *needed > brokers && brokers > 0)?;
-    let min_isr = topic.min_isr.filter(|setting| replicas(configs, setting) > Some(brokers));
-    let lines: Vec<String> = [topic.factor].into_iter().chain(min_isr).map(|it| format!("{it}={brokers}")).collect();
+    let min_isr = topic
+        .min_isr
+        .filter(|setting| replicas(configs, setting) > Some(brokers));
+    let lines: Vec<String> = [topic.factor]
+        .into_iter()
+        .chain(min_isr)
+        .map(|it| format!("{it}={brokers}"))
+        .collect();
     let InternalTopic { name, users, .. } = topic;
     Some(format!(
         "{users} can't work, because {name} needs {needed} brokers, and the cluster has {brokers}. \
@@ -57,7 +75,12 @@ fn internal_topic(topic: &InternalTopic, brokers: usize, view: &ClusterView<'_>)
 /// The controllers' value applies to `CreateTopics`, and a broker's value to topics that are created automatically.
 fn new_topics(brokers: usize, view: &ClusterView<'_>) -> Option<String> {
     let controllers_decide = is_migrated(view).is_proven() || view.phase().is_without_zookeeper();
-    let controllers = view.known_controllers.iter().filter(|_| controllers_decide).copied().map(Subject::Controller);
+    let controllers = view
+        .known_controllers
+        .iter()
+        .filter(|_| controllers_decide)
+        .copied()
+        .map(Subject::Controller);
     let nodes = controllers.chain(view.known_brokers.iter().copied().map(Subject::Broker));
     let factors = nodes.filter_map(|node| Some((node, replicas(configs(view, node).ok()?.0, REPLICATION_FACTOR)?)));
     let (nodes, factors): (Vec<Subject>, Vec<usize>) = factors.filter(|(_, factor)| *factor > brokers).unzip();
@@ -85,7 +108,12 @@ pub(crate) const SAME_ADVERTISED_ADDRESS: Notice = Notice {
             let brokers = list(&ids.into_iter().map(Subject::Broker).collect::<Vec<_>>());
             format!("{brokers} advertise the same address, {listener}. Correct {ADVERTISED_LISTENERS}")
         };
-        owners.into_iter().filter(|(_, ids)| ids.len() > 1).map(describe).flat_map(warn).collect()
+        owners
+            .into_iter()
+            .filter(|(_, ids)| ids.len() > 1)
+            .map(describe)
+            .flat_map(warn)
+            .collect()
     },
     meaning: "Clients of this listener reach only one of these brokers, so they can't use the \
         partitions of the others.",
@@ -97,6 +125,10 @@ pub(crate) const SAME_ADVERTISED_ADDRESS: Notice = Notice {
 
 /// Entries such as `OUT://host:9092`. Kafka replaces an empty host by the name of the machine, and port 0 by a free one.
 fn advertised(configs: &Configs) -> impl Iterator<Item = &str> {
-    let entries = configs.value(ADVERTISED_LISTENERS).into_iter().flat_map(|value| value.split(',')).map(str::trim);
+    let entries = configs
+        .value(ADVERTISED_LISTENERS)
+        .into_iter()
+        .flat_map(|value| value.split(','))
+        .map(str::trim);
     entries.filter(|entry| !entry.is_empty() && !entry.contains("://:") && !entry.ends_with(":0"))
 }

@@ -118,6 +118,10 @@ fn describe(view: &ClusterView<'_>) -> String {
     let nodes = brokers.into_iter().chain(controllers).collect::<Vec<_>>().join(" and ");
     let responds = if nodes == "1 broker" { "responds" } else { "respond" };
     let has_topics = view.topics().is_ok_and(|(_, topics)| topics.topics > 0);
-    let topics = if has_topics { "every partition is in sync" } else { "the cluster has no topics" };
+    let topics = if has_topics {
+        "every partition is in sync"
+    } else {
+        "the cluster has no topics"
+    };
     format!("{nodes} {responds}, and {topics}")
 }

@@ -85,9 +85,11 @@ const HAS_ID: Signal<bool> = signal("node id", |view, subject| {
     match configs(view, subject) {
         Ok((_, evidence)) => measured(true, evidence),
         Err(failure) if failure.error.kind == ErrorKind::NotListed => measured(true, None),
-        Err(failure) if failure.error.kind == ErrorKind::ErrorCode => {
-            unknown(ErrorKind::WrongTarget, "the address belongs to another node", failure.evidence)
-        }
+        Err(failure) if failure.error.kind == ErrorKind::ErrorCode => unknown(
+            ErrorKind::WrongTarget,
+            "the address belongs to another node",
+            failure.evidence,
+        ),
         Err(failure) => Err(failure),
     }
 });
@@ -100,11 +102,20 @@ pub fn node_health(node: Subject, snapshot: &Snapshot) -> Report {
     let checks = responds.chain(NODE_CHECKS).filter(|check| check.scope.includes(node));
     let mut results: Vec<_> = checks.map(|check| evaluate_subject(check, view, node)).collect();
     // The address might belong to another node, whose results would say nothing about this one.
-    if let Some(unidentified) = results.iter().position(|it| it.finding.status == FindingStatus::Unknown) {
+    if let Some(unidentified) = results
+        .iter()
+        .position(|it| it.finding.status == FindingStatus::Unknown)
+    {
         results = vec![results.swap_remove(unidentified)];
     }
-    let outages: Vec<_> = outages(view).into_iter().filter(|it| it.node.is_none_or(|other| other == node)).collect();
-    let coverage = Coverage { notices: vec![&TOO_FEW_BROKERS], ..Coverage::default() };
+    let outages: Vec<_> = outages(view)
+        .into_iter()
+        .filter(|it| it.node.is_none_or(|other| other == node))
+        .collect();
+    let coverage = Coverage {
+        notices: vec![&TOO_FEW_BROKERS],
+        ..Coverage::default()
+    };
     let case = Case {
         question: Question::health().about(&[node]),
         nodes: vec![node],
@@ -138,7 +149,10 @@ impl Inquiry for NodeHealth {
 /// Whether the only address that was probed might belong to another node than the one in the question.
 pub(crate) fn is_other_node(report: &Report) -> bool {
     let kinds = [ErrorKind::Ambiguous, ErrorKind::WrongTarget];
-    report.problems.iter().any(|problem| problem.error.as_ref().is_some_and(|error| kinds.contains(&error.kind)))
+    report
+        .problems
+        .iter()
+        .any(|problem| problem.error.as_ref().is_some_and(|error| kinds.contains(&error.kind)))
 }
 
 fn describe(node: Subject, view: &ClusterView<'_>) -> String {

@@ -14,7 +14,11 @@ pub(crate) const STATIC_LIST_LEFT: Notice = Notice {
     id: "static-list-left",
     bearing: Bearing::Effect,
     find: |view, _| {
-        let mut nodes = if is_dynamic(view).is_proven() { Nodes.resolve(view) } else { Vec::new() };
+        let mut nodes = if is_dynamic(view).is_proven() {
+            Nodes.resolve(view)
+        } else {
+            Vec::new()
+        };
         nodes.retain(|node| HAS_STATIC_LIST.truth(view, *node).is_proven());
         dedup_nodes(&mut nodes);
         let nodes = match nodes.as_slice() {
@@ -22,7 +26,9 @@ pub(crate) const STATIC_LIST_LEFT: Notice = Notice {
             [node] => format!("{node} still has"),
             nodes => format!("{} nodes still have", nodes.len()),
         };
-        warn(format!("the quorum is dynamic, but {nodes} {VOTERS} (kraft-check stage quorum-dynamic)"))
+        warn(format!(
+            "the quorum is dynamic, but {nodes} {VOTERS} (kraft-check stage quorum-dynamic)"
+        ))
     },
     meaning: "The quorum is dynamic, so the nodes ignore controller.quorum.voters, which gets out of date.",
     manual_steps: &[CONTROLLER_CONFIGURATION],
@@ -40,7 +46,11 @@ pub(crate) const EVEN_VOTERS: Notice = Notice {
             return Vec::new();
         }
         // A quorum with two voters can't lose one.
-        let change = if count == 2 { "Add a third one" } else { "Add or remove one" };
+        let change = if count == 2 {
+            "Add a third one"
+        } else {
+            "Add or remove one"
+        };
         warn(format!(
             "the quorum has {count} voters, but tolerates only as many failures as with {}. \
              {change} (kraft-check gate add-controller)",

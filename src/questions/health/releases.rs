@@ -23,8 +23,13 @@ pub(crate) const MIXED_VERSIONS: Notice = Notice {
         if versions.len() < 2 {
             return Vec::new();
         }
-        let descriptions = versions.iter().map(|(version, subjects)| format!("{version} on {}", list(subjects)));
-        warn(format!("the nodes run different versions of Kafka: {}", descriptions.collect::<Vec<_>>().join(", ")))
+        let descriptions = versions
+            .iter()
+            .map(|(version, subjects)| format!("{version} on {}", list(subjects)));
+        warn(format!(
+            "the nodes run different versions of Kafka: {}",
+            descriptions.collect::<Vec<_>>().join(", ")
+        ))
     },
     meaning: "The nodes run different Kafka versions.",
     manual_steps: &[KAFKA_VERSION],
@@ -55,8 +60,13 @@ pub(crate) const UPGRADES_LIMITED: Notice = Notice {
     id: "upgrades-limited",
     bearing: Bearing::Effect,
     find: |view, _| {
-        let limits = replaced(view).into_iter().flatten().filter_map(|it| Some((it.metadata_version?.1, it.id)));
-        let Some((highest, id)) = limits.min() else { return Vec::new() };
+        let limits = replaced(view)
+            .into_iter()
+            .flatten()
+            .filter_map(|it| Some((it.metadata_version?.1, it.id)));
+        let Some((highest, id)) = limits.min() else {
+            return Vec::new();
+        };
         let clause = format!(
             "controller {id} was replaced but is still registered, so metadata.version can't be upgraded beyond {}",
             level_name(highest)
@@ -81,7 +91,9 @@ pub(crate) const UPGRADE_UNFINISHED: Notice = Notice {
         else {
             return Vec::new();
         };
-        let mut nodes = [Scope::KnownBrokers, Scope::Controllers].into_iter().flat_map(|it| it.resolve(view));
+        let mut nodes = [Scope::KnownBrokers, Scope::Controllers]
+            .into_iter()
+            .flat_map(|it| it.resolve(view));
         if !nodes.all(|node| SUPPORTS_NEWEST_LEVEL.truth(view, node).is_proven()) {
             return Vec::new();
         }

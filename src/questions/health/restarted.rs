@@ -40,7 +40,10 @@ pub(crate) fn former_processes(nodes: &[Subject], before: &Snapshot) -> Result<B
     ids.map(|(node, id)| match incarnation(view, id) {
         _ if !view.knows_broker(id) && !view.known_controllers.contains(&id) => Err(format!("it has no {node}")),
         Ok(incarnation) => Ok((id, incarnation)),
-        Err(failure) => Err(format!("it doesn't show the process of {node}: {}", failure.error.message)),
+        Err(failure) => Err(format!(
+            "it doesn't show the process of {node}: {}",
+            failure.error.message
+        )),
     })
     .collect()
 }

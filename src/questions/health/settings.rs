@@ -36,7 +36,10 @@ pub(crate) const SETTINGS_DIFFER: Notice = Notice {
         groups.remove("");
         let of_group = |(text, controllers): (String, Vec<Subject>)| {
             let verb = if controllers.len() == 1 { "has" } else { "have" };
-            warn(format!("{} {verb} other settings than the brokers: {text}", list(&controllers)))
+            warn(format!(
+                "{} {verb} other settings than the brokers: {text}",
+                list(&controllers)
+            ))
         };
         groups.into_iter().flat_map(of_group).collect()
     },
@@ -55,16 +58,24 @@ pub(crate) const TOPICS_WITH_ONE_REPLICA: Notice = Notice {
     find: |view, _| {
         let lacks_factor = |controller| {
             let differences = differences(view, controller).unwrap_or_default();
-            differences.iter().any(|it| it.is_missing && it.broker.setting.name == REPLICATION_FACTOR)
+            differences
+                .iter()
+                .any(|it| it.is_missing && it.broker.setting.name == REPLICATION_FACTOR)
         };
         if !is_migrated(view).is_proven() || !Controllers.resolve(view).into_iter().any(lacks_factor) {
             return Vec::new();
         }
         let sets = view.topics().into_iter().flat_map(|(_, topics)| topics.replica_sets());
-        let alone: BTreeSet<String> =
-            sets.filter(|set| set.replicas.len() == 1).map(|set| set.topic.to_string()).collect();
+        let alone: BTreeSet<String> = sets
+            .filter(|set| set.replicas.len() == 1)
+            .map(|set| set.topic.to_string())
+            .collect();
         let alone = Vec::from_iter(alone);
-        if alone.is_empty() { Vec::new() } else { warn(format!("topics with a single replica: {}", join(&alone))) }
+        if alone.is_empty() {
+            Vec::new()
+        } else {
+            warn(format!("topics with a single replica: {}", join(&alone)))
+        }
     },
     meaning: "A controller lacks default.replication.factor of the brokers, so topics that were \
         created without an own value have a single replica. They lose their data with its disk.",
@@ -84,9 +95,14 @@ pub(crate) const MIN_ISR_DIFFERS: Notice = Notice {
         if brokers_by_value.len() < 2 {
             return Vec::new();
         }
-        let values: Vec<String> =
-            brokers_by_value.iter().map(|(value, brokers)| format!("{value} on {}", list(brokers))).collect();
-        warn(format!("min.insync.replicas differs between the brokers: {}", values.join(", ")))
+        let values: Vec<String> = brokers_by_value
+            .iter()
+            .map(|(value, brokers)| format!("{value} on {}", list(brokers)))
+            .collect();
+        warn(format!(
+            "min.insync.replicas differs between the brokers: {}",
+            values.join(", ")
+        ))
     },
     meaning: "A topic without a value of its own gets the value of each partition's leader, so it \
         changes with elections.",

@@ -41,7 +41,9 @@ pub static ADD: Gate = Gate {
     starts_controllers: true,
     parameter: Parameter::Controller,
     documentation: documentation::CONTROLLER_CHANGES,
-    ..Gate::new("gate:add-controller", Steps::One(&ADD_CONTROLLER), |query| apply([Some(&ADD_VOTER)], query))
+    ..Gate::new("gate:add-controller", Steps::One(&ADD_CONTROLLER), |query| {
+        apply([Some(&ADD_VOTER)], query)
+    })
 };
 
 pub static REMOVE: Gate = Gate {
@@ -54,7 +56,11 @@ pub static REMOVE: Gate = Gate {
 pub static REPLACE: Gate = Gate {
     parameter: Parameter::Controller,
     documentation: documentation::CONTROLLER_CHANGES,
-    ..Gate::new("gate:replace-controller", Steps::One(&REPLACE_CONTROLLER), replacement_steps)
+    ..Gate::new(
+        "gate:replace-controller",
+        Steps::One(&REPLACE_CONTROLLER),
+        replacement_steps,
+    )
 };
 
 /// The topic that explains all steps.
@@ -68,20 +74,32 @@ fn removal_steps(query: &GateQuery<'_>) -> Vec<Action> {
 /// In a dynamic quorum, the controller leaves and joins again, because two voters can't have the same id.
 fn replacement_steps(query: &GateQuery<'_>) -> Vec<Action> {
     let view = query.view();
-    let Some(node @ Subject::Controller(id)) = query.node() else { return Vec::new() };
+    let Some(node @ Subject::Controller(id)) = query.node() else {
+        return Vec::new();
+    };
     let is_running = is_true(FETCHES, query);
     let is_new = is_true(OBSERVES, query);
     let votes = is_true(VOTES, query);
     let stop = is_running.then_some(if votes { &STOP_UNLESS_REPLACED } else { &STOP_CONTROLLER });
-    let member = Member { id, endpoint: view.proposal.stop.new_address().cloned() };
-    let behind = |only_if, remedy| Action { only_if, ..Action::new(remedy, &[node], view).explained_by(GUIDE) };
+    let member = Member {
+        id,
+        endpoint: view.proposal.stop.new_address().cloned(),
+    };
+    let behind = |only_if, remedy| Action {
+        only_if,
+        ..Action::new(remedy, &[node], view).explained_by(GUIDE)
+    };
     // A combined node stays a broker, and can become the last in-sync replica while it stops.
-    let ask_again = roles(view, id).is_combined().then(|| Question::gate(REPLACE.name()).about_member(member.clone()));
+    let ask_again = roles(view, id)
+        .is_combined()
+        .then(|| Question::gate(REPLACE.name()).about_member(member.clone()));
     let stop = stop.map(|remedy| behind(Some(gate_restart(&[node])), remedy));
     if !is_dynamic(view).is_proven() {
         return number(stop.into_iter().chain([behind(ask_again, &FORMAT_AGAIN)]).collect());
     }
-    let may_leave = ask_again.clone().unwrap_or_else(|| Question::gate(REMOVE.name()).about_id(Some(node)));
+    let may_leave = ask_again
+        .clone()
+        .unwrap_or_else(|| Question::gate(REMOVE.name()).about_id(Some(node)));
     let remove = votes.then(|| behind(Some(may_leave), &REMOVE_VOTER));
     let start = match member.endpoint {
         _ if is_new => None,
@@ -89,7 +107,12 @@ fn replacement_steps(query: &GateQuery<'_>) -> Vec<Action> {
         None => Some(with_other_controllers(behind(ask_again, &FORMAT_AGAIN), node, view)),
     };
     let add = behind(Some(Question::gate(ADD.name()).about_member(member)), &ADD_VOTER);
-    number([stop.filter(|_| !is_new), remove, start, Some(add)].into_iter().flatten().collect())
+    number(
+        [stop.filter(|_| !is_new), remove, start, Some(add)]
+            .into_iter()
+            .flatten()
+            .collect(),
+    )
 }
 
 /// The first controller of a quorum often lists only itself. The file of a controller that is down is unknown.
@@ -106,12 +129,17 @@ fn with_other_controllers(mut action: Action, node: Subject, view: &ClusterView<
 }
 
 fn is_true(signal: Signal<bool>, query: &GateQuery<'_>) -> bool {
-    query.node().is_some_and(|node| signal.truth(query.view(), node).is_proven())
+    query
+        .node()
+        .is_some_and(|node| signal.truth(query.view(), node).is_proven())
 }
 
 /// Applies the remedies that are needed to the controller in the question.
 fn apply<const N: usize>(remedies: [Option<&Remedy>; N], query: &GateQuery<'_>) -> Vec<Action> {
-    let actions = remedies.into_iter().flatten().map(|remedy| Action::new(remedy, &query.nodes, query.view()));
+    let actions = remedies
+        .into_iter()
+        .flatten()
+        .map(|remedy| Action::new(remedy, &query.nodes, query.view()));
     actions.map(|action| action.explained_by(GUIDE)).collect()
 }
 
@@ -196,7 +224,10 @@ pub static ADD_CONTROLLER: Step = Step {
             because: "A voter without the metadata can't replace a failed one.",
             source: "KIP-836: LastCaughtUpTimestamp",
             manual_steps: &[REPLICATION],
-            remedy: Remedy::new("wait-for-metadata", "Wait until {nodes} has fetched all metadata, and ask again."),
+            remedy: Remedy::new(
+                "wait-for-metadata",
+                "Wait until {nodes} has fetched all metadata, and ask again.",
+            ),
         }),
     ],
     omits: &[ONLY_QUORUM_MATTERS],

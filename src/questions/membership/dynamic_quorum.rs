@@ -105,21 +105,26 @@ const UPGRADE_FIRST: Remedy = Remedy::new(
 )
 .refers_to(|_| Question::upgrade_to("4.4"));
 
-const MAKE_DYNAMIC: Remedy =
-    Remedy::new("make-dynamic", "Run {command}, which can't be undone.").commands(make_dynamic).irreversible();
+const MAKE_DYNAMIC: Remedy = Remedy::new("make-dynamic", "Run {command}, which can't be undone.")
+    .commands(make_dynamic)
+    .irreversible();
 
 static BECOMES_DYNAMIC: Condition = applies("while the quorum is static and can become dynamic", |view, _| {
     let is_accepted = view.declared.accepted.contains(&Waiver::AddressAdvertised);
-    measured(!is_accepted && !is_dynamic(view).is_proven() && can_become_dynamic(view), None)
+    measured(
+        !is_accepted && !is_dynamic(view).is_proven() && can_become_dynamic(view),
+        None,
+    )
 });
 
 /// Before that, `controller-knows-voters` requires the list.
 pub(crate) const NAME_KNOWN: Check = CONTROLLERS_HAVE_NAME.when(&BROKER_NEEDS_NAME);
 
-static BROKER_NEEDS_NAME: Condition =
-    applies("to brokers that respond, while the quorum can become dynamic", |view, node| {
-        all([(BECOMES_DYNAMIC.holds)(view, node), reports_configuration(view, node)])
-    });
+static BROKER_NEEDS_NAME: Condition = applies(
+    "to brokers that respond, while the quorum can become dynamic",
+    |view, node| all([(BECOMES_DYNAMIC.holds)(view, node), reports_configuration(view, node)]),
+);
 
-static ONCE_DYNAMIC: Condition =
-    applies("once the quorum is dynamic", |view, _| QUORUM_IS_DYNAMIC.read(view, Subject::Quorum));
+static ONCE_DYNAMIC: Condition = applies("once the quorum is dynamic", |view, _| {
+    QUORUM_IS_DYNAMIC.read(view, Subject::Quorum)
+});

@@ -22,8 +22,9 @@ pub(crate) fn is_one_of_two_voters(view: &ClusterView<'_>, node: Subject) -> boo
     view.voters.len() == 2 && node.id().is_some_and(|id| view.voters.contains(&id))
 }
 
-pub(crate) static STOPS_FIRST: Condition =
-    applies("unless the node is one of two voters", |view, node| measured(!is_one_of_two_voters(view, node), None));
+pub(crate) static STOPS_FIRST: Condition = applies("unless the node is one of two voters", |view, node| {
+    measured(!is_one_of_two_voters(view, node), None)
+});
 
 pub(crate) const REMOVE_VOTER: Remedy = Remedy::new(
     "remove-voter",
@@ -72,10 +73,12 @@ pub(crate) const NO_ONLY_REPLICA: Check = check(Definition {
 const CONFIRM_LOSS: &str = "If the disk is lost, so are their records. Then delete these topics, \
     or confirm the loss with --ignore-topic NAME.";
 
-const GIVE_UP_TOPICS: Remedy =
-    Remedy::new("give-up-topics", "Start {nodes} with its disk, and move these replicas to other brokers.")
-        .when(When::DiskIntact)
-        .cautions(|_, _| vec![Caution::repair("confirm-loss", CONFIRM_LOSS).when(When::DiskLost)]);
+const GIVE_UP_TOPICS: Remedy = Remedy::new(
+    "give-up-topics",
+    "Start {nodes} with its disk, and move these replicas to other brokers.",
+)
+.when(When::DiskIntact)
+.cautions(|_, _| vec![Caution::repair("confirm-loss", CONFIRM_LOSS).when(When::DiskLost)]);
 
 fn has_stopped_broker(view: &ClusterView<'_>) -> bool {
     let mut degraded = view.topics().into_iter().flat_map(|(_, topics)| &topics.degraded);
@@ -123,5 +126,7 @@ pub(crate) const NOT_THE_ONLY_VOTER: Check = check(Definition {
 .never("Don't delete the data of this controller.");
 
 /// `may-restart` still protects the partitions and the quorum if the node is running.
-pub(crate) const DEAD_NODES_MAY_LEAVE: Omission =
-    Omission { groups: Health::ALL, because: "a dead node keeps the cluster unhealthy until it has been removed" };
+pub(crate) const DEAD_NODES_MAY_LEAVE: Omission = Omission {
+    groups: Health::ALL,
+    because: "a dead node keeps the cluster unhealthy until it has been removed",
+};

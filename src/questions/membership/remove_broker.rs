@@ -58,7 +58,13 @@ pub static GATE: Gate = Gate {
         "gate:remove-broker",
         Steps::Variants {
             all: &[&REMOVE_BROKER, &REMOVE_NODE],
-            choose: |view, node| if node.is_some_and(|node| votes(view, node)) { &REMOVE_NODE } else { &REMOVE_BROKER },
+            choose: |view, node| {
+                if node.is_some_and(|node| votes(view, node)) {
+                    &REMOVE_NODE
+                } else {
+                    &REMOVE_BROKER
+                }
+            },
         },
         steps,
     )
@@ -103,19 +109,29 @@ static REMOVE_NODE: Step = Step {
 };
 
 /// A reassignment away from a stopped broker with the only replica never ends.
-static IS_DOWN: Condition =
-    applies("while the broker is down", |view, node| measured(view.life(node).may_have_failed(), None));
+static IS_DOWN: Condition = applies("while the broker is down", |view, node| {
+    measured(view.life(node).may_have_failed(), None)
+});
 
 /// The controllers must accept the commands.
-static NEEDS_QUORUM: Condition = applies("once a broker uses the controllers, if this host reaches them", |view, _| {
-    measured(any_broker_uses_quorum(view).is_proven() && !view.is_leader_hidden(), None)
-});
+static NEEDS_QUORUM: Condition = applies(
+    "once a broker uses the controllers, if this host reaches them",
+    |view, _| {
+        measured(
+            any_broker_uses_quorum(view).is_proven() && !view.is_leader_hidden(),
+            None,
+        )
+    },
+);
 
 /// Operators often pass the id of a controller by mistake.
 const IS_NO_CONTROLLER: Signal<bool> = signal("id that no controller has", |view, subject| {
     let id = broker_id(subject)?;
     let is_registered = view.log_shows(|log| log.broker(id).is_some()).is_proven();
-    measured(!view.known_controllers.contains(&id) || view.knows_broker(id) || is_registered, None)
+    measured(
+        !view.known_controllers.contains(&id) || view.knows_broker(id) || is_registered,
+        None,
+    )
 });
 
 const NOT_A_CONTROLLER: Check = check(Definition {
@@ -175,11 +191,19 @@ const OTHERS_SUFFICE: Signal<bool> = signal("enough other brokers for the replic
         return Err(failure);
     }
     let remaining = remaining_brokers(view, id).len();
-    let cordoned: Vec<Subject> = cordoned_brokers(view).filter(|other| *other != id).map(Subject::Broker).collect();
-    let apart =
-        if cordoned.is_empty() { String::new() } else { format!(" apart from the cordoned {}", list(&cordoned)) };
+    let cordoned: Vec<Subject> = cordoned_brokers(view)
+        .filter(|other| *other != id)
+        .map(Subject::Broker)
+        .collect();
+    let apart = if cordoned.is_empty() {
+        String::new()
+    } else {
+        format!(" apart from the cordoned {}", list(&cordoned))
+    };
     all(responses.into_iter().map(|(_, topics)| {
-        let Some(loads) = &topics.loads else { return unknown(ErrorKind::NotAsked, "not in this snapshot", None) };
+        let Some(loads) = &topics.loads else {
+            return unknown(ErrorKind::NotAsked, "not in this snapshot", None);
+        };
         let is_too_wide = |replicas: u32| usize::try_from(replicas).is_ok_and(|replicas| replicas > remaining);
         match loads.get(&id).filter(|load| is_too_wide(load.replicas)) {
             Some(load) => {
@@ -225,9 +249,11 @@ const HAS_ROOM: Signal<bool> = signal("disk space for the replicas", |view, subj
     }
     match plan(view, broker_id(subject)?)? {
         Outcome::Fits(plan) if plan.is_space_checked => measured(true, None),
-        Outcome::Fits(_) => {
-            unknown(ErrorKind::NotShown, "brokers only report their free space from Kafka 3.3 on", None)
-        }
+        Outcome::Fits(_) => unknown(
+            ErrorKind::NotShown,
+            "brokers only report their free space from Kafka 3.3 on",
+            None,
+        ),
         Outcome::TooLarge(reason) => Ok(Measurement::new(false, None).with_examples([reason])),
     }
 });
@@ -272,7 +298,10 @@ const IS_UNREGISTERING_POSSIBLE: Signal<bool> = signal("brokers that accept Unre
 
     let is_accepted = other_kraft_broker(view, id).is_some()
         && (view.life(subject).seems_stopped() || !other_uses_zookeeper(view, id).is_proven());
-    any([measured(is_accepted || view.phase().is_without_zookeeper(), None), not(is_registered_in_kraft(view, id))])
+    any([
+        measured(is_accepted || view.phase().is_without_zookeeper(), None),
+        not(is_registered_in_kraft(view, id)),
+    ])
 });
 
 const CAN_UNREGISTER: Check = check(Definition {
@@ -323,14 +352,19 @@ const EXISTS: Check = check(Definition {
 
 const MOVE_REPLICAS: Remedy = Remedy {
     procedure: Some(reassignment),
-    unless: &[Alternative { only_where: |view| is_reassigning(view).is_proven(), remedy: WAIT_FOR_REASSIGNMENT }],
+    unless: &[Alternative {
+        only_where: |view| is_reassigning(view).is_proven(),
+        remedy: WAIT_FOR_REASSIGNMENT,
+    }],
     ..Remedy::new("move-replicas", "Move the replicas of {nodes} to other brokers.")
 };
 pub(crate) const STOP: Remedy = Remedy::new("stop-broker", "Stop {nodes}, and leave it stopped.");
-const UNREGISTER: Remedy =
-    Remedy::new("unregister-broker", "Once {nodes} is stopped, remove its registration with {commands}.")
-        .commands(commands::unregister)
-        .cautions(repeat_on_zookeeper);
+const UNREGISTER: Remedy = Remedy::new(
+    "unregister-broker",
+    "Once {nodes} is stopped, remove its registration with {commands}.",
+)
+.commands(commands::unregister)
+.cautions(repeat_on_zookeeper);
 
 fn repeat_on_zookeeper(view: &ClusterView<'_>, nodes: &[Subject]) -> Vec<Caution> {
     let mut ids = nodes.iter().filter_map(|node| node.id());
@@ -340,24 +374,37 @@ fn repeat_on_zookeeper(view: &ClusterView<'_>, nodes: &[Subject]) -> Vec<Caution
 }
 
 fn votes(view: &ClusterView<'_>, node: Subject) -> bool {
-    node.id().is_some_and(|id| view.voters.contains(&id) && roles(view, id).is_combined())
+    node.id()
+        .is_some_and(|id| view.voters.contains(&id) && roles(view, id).is_combined())
 }
 
 /// One of two voters leaves the quorum while it runs, because the change needs a majority.
 fn steps(query: &GateQuery<'_>) -> Vec<Action> {
     let view = query.view();
-    let Some(node @ Subject::Broker(id)) = query.node() else { return Vec::new() };
+    let Some(node @ Subject::Broker(id)) = query.node() else {
+        return Vec::new();
+    };
     // A broker that this host can't query can still be running.
     let stop = (!view.life(node).seems_stopped()).then_some(&STOP);
     let leave = votes(view, node).then_some(&REMOVE_VOTER);
     let is_registered = is_registered_in_kraft(view, id).is_ok_and(|it| it.value);
-    let first = if is_one_of_two_voters(view, node) { [leave, stop] } else { [stop, leave] };
+    let first = if is_one_of_two_voters(view, node) {
+        [leave, stop]
+    } else {
+        [stop, leave]
+    };
     let remedies = first.into_iter().flatten().chain(is_registered.then_some(&UNREGISTER));
     let to_action = |remedy| Action::new(remedy, &[node], view).explained_by(UNREGISTERED.id);
     let mut actions: Vec<Action> = remedies.map(to_action).collect();
     let commands = remove_own_throttle(view, id);
     if !commands.is_empty() {
-        actions.insert(0, Action { commands, ..Action::plain(&REMOVE_THROTTLE) });
+        actions.insert(
+            0,
+            Action {
+                commands,
+                ..Action::plain(&REMOVE_THROTTLE)
+            },
+        );
     }
     actions
 }
@@ -371,7 +418,9 @@ fn preparations(query: &GateQuery<'_>, refusal: Refusal<'_>) -> Vec<Action> {
 }
 
 fn reassignment(view: &ClusterView<'_>, node: Subject) -> (Vec<ToolCommand>, Vec<Caution>) {
-    let Subject::Broker(id) = node else { return Default::default() };
+    let Subject::Broker(id) = node else {
+        return Default::default();
+    };
     match plan(view, id) {
         Ok(Outcome::Fits(plan)) => move_replicas(view, id, &plan),
         Ok(Outcome::TooLarge(_)) => Default::default(),
@@ -383,5 +432,10 @@ fn reassignment(view: &ClusterView<'_>, node: Subject) -> (Vec<ToolCommand>, Vec
 }
 
 fn other_uses_zookeeper(view: &ClusterView<'_>, id: NodeId) -> Truth {
-    Truth::any(view.known_brokers.iter().filter(|other| **other != id).map(|other| is_on_zookeeper(view, *other)))
+    Truth::any(
+        view.known_brokers
+            .iter()
+            .filter(|other| **other != id)
+            .map(|other| is_on_zookeeper(view, *other)),
+    )
 }

@@ -21,7 +21,11 @@ pub const IS_KNOWN: Signal<bool> = signal("known controller", |view, subject| {
     let id = controller_id(subject)?;
     let is_registered = || view.log_shows(|log| log.controller(id).is_some()).is_proven();
     let is_known = view.known_controllers.contains(&id) || is_registered();
-    let known: Vec<Subject> = view.known_controllers.iter().map(|id| Subject::Controller(*id)).collect();
+    let known: Vec<Subject> = view
+        .known_controllers
+        .iter()
+        .map(|id| Subject::Controller(*id))
+        .collect();
     let leader = view.live_leader()?;
     Ok(Measurement::new(is_known, leader.evidence("CurrentVoters")).with_examples([format!("only {}", list(&known))]))
 });
@@ -53,14 +57,20 @@ pub const OBSERVES: Signal<bool> = signal("fetches as an observer", |view, subje
 pub const OTHER_VOTERS: Signal<u64> = signal("number of other voters", |view, subject| {
     let (id, leader) = (node_id(subject)?, view.live_leader()?);
     let others = view.voters.iter().filter(|voter| **voter != id).count();
-    measured(u64::try_from(others).unwrap_or(u64::MAX), leader.evidence("CurrentVoters"))
+    measured(
+        u64::try_from(others).unwrap_or(u64::MAX),
+        leader.evidence("CurrentVoters"),
+    )
 });
 
 /// In a dynamic quorum, nodes use the address that a controller advertises, instead of the one in the static list.
 pub const ADVERTISES_LISTED_ADDRESS: Signal<bool> = signal("advertised address", |view, subject| {
     let id = controller_id(subject)?;
     let log = view.log()?;
-    let Some(listener) = log.controller(id).and_then(|registration| registration.listeners.first()) else {
+    let Some(listener) = log
+        .controller(id)
+        .and_then(|registration| registration.listeners.first())
+    else {
         return unknown(ErrorKind::NotAsked, "the controller isn't registered", None);
     };
     let Some(listed) = listed_address(view, id) else {
@@ -75,7 +85,10 @@ pub const ADVERTISES_LISTED_ADDRESS: Signal<bool> = signal("advertised address",
 /// The address of a controller in `controller.quorum.voters` of any node.
 pub(crate) fn listed_address(view: &ClusterView<'_>, id: NodeId) -> Option<Endpoint> {
     let configs = view.nodes().filter_map(|(_, node)| node.configs.result.as_ref().ok());
-    configs.flat_map(Configs::voters).find(|(voter, _)| *voter == id).map(|(_, endpoint)| endpoint)
+    configs
+        .flat_map(Configs::voters)
+        .find(|(voter, _)| *voter == id)
+        .map(|(_, endpoint)| endpoint)
 }
 
 /// Topics that a combined node would lose with its disk.
@@ -88,8 +101,14 @@ pub const ONLY_REPLICAS: Signal<u64> = signal("number of topics with their only 
     if topics.placement.is_none() {
         return unknown(ErrorKind::NotAsked, "not in this snapshot", None);
     }
-    let alone: BTreeSet<&str> =
-        topics.replica_sets().filter(|set| set.replicas == [id]).map(|set| &**set.topic).collect();
-    Ok(Measurement::count(&Vec::from_iter(&alone), response_evidence(node, &node.topics, "Metadata", "ReplicaNodes"))
-        .with_topics(alone))
+    let alone: BTreeSet<&str> = topics
+        .replica_sets()
+        .filter(|set| set.replicas == [id])
+        .map(|set| &**set.topic)
+        .collect();
+    Ok(Measurement::count(
+        &Vec::from_iter(&alone),
+        response_evidence(node, &node.topics, "Metadata", "ReplicaNodes"),
+    )
+    .with_topics(alone))
 });

@@ -37,24 +37,43 @@ pub fn new_controller(
     let listener = broker.map_or("PLAINTEXT", inter_broker_listener);
     let map = value(PROTOCOL_MAP).unwrap_or_else(|| "PLAINTEXT:PLAINTEXT".to_owned());
     let mut entries = map.split(',').filter_map(|entry| entry.trim().split_once(':'));
-    let protocol = entries.find(|(name, _)| name.eq_ignore_ascii_case(listener)).map_or(listener, |(_, it)| it);
+    let protocol = entries
+        .find(|(name, _)| name.eq_ignore_ascii_case(listener))
+        .map_or(listener, |(_, it)| it);
     // Brokers can already have a listener with the usual name, such as that of the control plane.
     let names = [CONTROLLER_LISTENER, "KRAFT_CONTROLLER"];
     let is_free = |name: &&str| map.split(',').all(|entry| !is_listener(entry, name));
     let name = names.into_iter().find(is_free).unwrap_or(CONTROLLER_LISTENER);
-    let voters = controllers.iter().map(|(id, endpoint)| format!("{id}@{endpoint}")).collect::<Vec<_>>().join(",");
-    let voters = if voters.is_empty() { "<id>@<host>:9093,...".to_owned() } else { voters };
+    let voters = controllers
+        .iter()
+        .map(|(id, endpoint)| format!("{id}@{endpoint}"))
+        .collect::<Vec<_>>()
+        .join(",");
+    let voters = if voters.is_empty() {
+        "<id>@<host>:9093,...".to_owned()
+    } else {
+        voters
+    };
     let placeholder = |text: &str| text.to_owned();
     let mut set = Assignments::from_iter([
         ("process.roles", Some(placeholder("controller"))),
-        ("node.id", Some(own.map_or_else(|| placeholder("<id that no broker has>"), |(id, _)| id.to_string()))),
+        (
+            "node.id",
+            Some(own.map_or_else(|| placeholder("<id that no broker has>"), |(id, _)| id.to_string())),
+        ),
         (VOTERS, Some(voters)),
         (CONTROLLER_LISTENERS, Some(name.to_owned())),
         (
             "listeners",
-            Some(own.map_or_else(|| format!("{name}://<host>:9093"), |(_, endpoint)| format!("{name}://{endpoint}"))),
+            Some(own.map_or_else(
+                || format!("{name}://<host>:9093"),
+                |(_, endpoint)| format!("{name}://{endpoint}"),
+            )),
         ),
-        (PROTOCOL_MAP, Some(with_entry(&map, name, &format!("{name}:{protocol}")))),
+        (
+            PROTOCOL_MAP,
+            Some(with_entry(&map, name, &format!("{name}:{protocol}"))),
+        ),
         ("inter.broker.listener.name", Some(listener.to_owned())),
         (ZOOKEEPER, zookeeper_address(view, controllers)),
         (MIGRATION_FLAG, Some(placeholder("true"))),
@@ -67,7 +86,10 @@ pub fn new_controller(
             set.insert(broker_setting.setting.name, Some(broker_setting.value()));
         }
     }
-    if set.iter().any(|(name, value)| name.ends_with(".class.name") && !is_from_kafka(value.as_deref())) {
+    if set
+        .iter()
+        .any(|(name, value)| name.ends_with(".class.name") && !is_from_kafka(value.as_deref()))
+    {
         cautions.push(Caution::requirement(
             "install-classes",
             "plug-ins-load",
@@ -99,7 +121,12 @@ pub fn new_controller(
             "Set sasl.mechanism.controller.protocol, but not to SCRAM: the controllers would never elect a leader.",
         ));
     }
-    ConfigChange { set, is_new_file: true, cautions, ..ConfigChange::default() }
+    ConfigChange {
+        set,
+        is_new_file: true,
+        cautions,
+        ..ConfigChange::default()
+    }
 }
 
 fn add_authorizer(view: &ClusterView<'_>, set: &mut Assignments, cautions: &mut Vec<Caution>) {
@@ -129,8 +156,18 @@ pub(crate) fn complete_controller(file: NextFile<'_, '_>, controllers: &[(NodeId
     let mut whole = new_controller(file.view, own, controllers).set;
     whole.insert(NODE_ID, Some(id.to_string()));
     // Apache's image has no such default, so the file names it.
-    let of_image = settings.line(LOG_DIRS).filter(|line| line.number == FROM_IMAGE).and_then(|line| line.value.clone());
-    whole.insert(LOG_DIRS, Some(of_image.clone().unwrap_or_else(|| format!("/var/lib/kafka/controller-{id}"))));
+    let of_image = settings
+        .line(LOG_DIRS)
+        .filter(|line| line.number == FROM_IMAGE)
+        .and_then(|line| line.value.clone());
+    whole.insert(
+        LOG_DIRS,
+        Some(
+            of_image
+                .clone()
+                .unwrap_or_else(|| format!("/var/lib/kafka/controller-{id}")),
+        ),
+    );
     let is_sample = settings.id().is_some_and(|other| other != id);
     let is_due = |name: &str| match name {
         ROLES | NODE_ID | MIGRATION_FLAG => true,
@@ -145,9 +182,16 @@ pub(crate) fn complete_controller(file: NextFile<'_, '_>, controllers: &[(NodeId
         _ => !settings.has(name) && without_listener(name).is_none_or(|name| !settings.has(name)),
     };
     let set = whole.into_iter().filter(|(name, _)| is_due(name)).collect();
-    let remove =
-        if is_sample && own.is_some() { vec![BOOTSTRAP_SERVERS, ADVERTISED_LISTENERS, BROKER_ID] } else { Vec::new() };
-    ConfigChange { set, remove, ..ConfigChange::default() }
+    let remove = if is_sample && own.is_some() {
+        vec![BOOTSTRAP_SERVERS, ADVERTISED_LISTENERS, BROKER_ID]
+    } else {
+        Vec::new()
+    };
+    ConfigChange {
+        set,
+        remove,
+        ..ConfigChange::default()
+    }
 }
 
 /// Formats the data directory of a new controller. People and agents run this command, so it contains no other text from
@@ -158,8 +202,11 @@ pub fn format_command(view: &ClusterView<'_>) -> ToolCommand {
     let release = version.and_then(|version| version.split('-').next());
     let is_release = |release: &&str| release.bytes().all(|it| it.is_ascii_digit() || it == b'.');
     let release = release.filter(is_release).unwrap_or("<release of the brokers>");
-    format_storage(view, NextFile::of_question(view).map_or("NEW_FILE", |file| &file.trial.path))
-        .args(["--release-version", release])
+    format_storage(
+        view,
+        NextFile::of_question(view).map_or("NEW_FILE", |file| &file.trial.path),
+    )
+    .args(["--release-version", release])
 }
 
 /// What differs for a dynamic quorum (KIP-853), which needs Kafka 3.9. `controllers` are those with a known address.
@@ -168,8 +215,16 @@ pub(crate) fn dynamic_quorum_option(view: &ClusterView<'_>, controllers: &[(Node
     if version.split(['.', '-']).take(2).ne(["3", "9"]) {
         return None;
     }
-    let servers = controllers.iter().map(|(_, endpoint)| endpoint.to_string()).collect::<Vec<_>>().join(",");
-    let servers = if servers.is_empty() { "<host>:9093,..." } else { &servers };
+    let servers = controllers
+        .iter()
+        .map(|(_, endpoint)| endpoint.to_string())
+        .collect::<Vec<_>>()
+        .join(",");
+    let servers = if servers.is_empty() {
+        "<host>:9093,..."
+    } else {
+        &servers
+    };
     let template = "For a dynamic quorum instead, replace controller.quorum.voters with \
         controller.quorum.bootstrap.servers={servers} in the file. Then add --standalone to the \
         format command of one controller only, and --no-initial-controllers for all others.";
@@ -190,7 +245,10 @@ const PLAIN_LOGIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModu
 /// On another host, localhost is another ZooKeeper or none.
 pub(crate) fn zookeeper_address(view: &ClusterView<'_>, controllers: &[(NodeId, &Endpoint)]) -> Option<String> {
     let addresses = broker_configs(view).ok()?.value(ZOOKEEPER)?;
-    let nodes = view.brokers().map(|node| &node.endpoint).chain(controllers.iter().map(|(_, endpoint)| *endpoint));
+    let nodes = view
+        .brokers()
+        .map(|node| &node.endpoint)
+        .chain(controllers.iter().map(|(_, endpoint)| *endpoint));
     let is_elsewhere = { nodes }.any(|endpoint| !is_local(&endpoint.host));
     let is_localhost = addresses.contains("localhost") || addresses.contains("127.0.0.1");
     Some(if is_elsewhere && is_localhost {
@@ -205,11 +263,16 @@ pub(crate) fn add_login(listener: &str, set: &mut Assignments) {
     set.insert("sasl.mechanism.controller.protocol", Some("PLAIN".to_owned()));
     // Otherwise, the listener would enable the mechanisms that are copied from the brokers, such as SCRAM.
     set.insert(of_listener(listener, MECHANISMS), Some("PLAIN".to_owned()));
-    set.insert(of_listener(listener, "plain.sasl.jaas.config"), Some(PLAIN_LOGIN.to_owned()));
+    set.insert(
+        of_listener(listener, "plain.sasl.jaas.config"),
+        Some(PLAIN_LOGIN.to_owned()),
+    );
 }
 
 fn add_login_at_brokers(view: &ClusterView<'_>, set: &mut Assignments, cautions: &mut Vec<Caution>) {
-    let Ok(Accepted { preferred, .. }) = Accepted::by(view, NodeKind::Broker) else { return };
+    let Ok(Accepted { preferred, .. }) = Accepted::by(view, NodeKind::Broker) else {
+        return;
+    };
     set.extend(mechanism_of_brokers(&preferred));
     let template = "Also set {line} as on the brokers, unless the JAAS file of the controller has this login.";
     cautions
@@ -253,7 +316,10 @@ pub(crate) fn add_zookeeper_login(view: &ClusterView<'_>, set: &mut Assignments,
              section Client. Otherwise the migration never starts.",
         ));
     }
-    if set.keys().any(|name| name.starts_with("zookeeper.ssl.") && name.ends_with(".location")) {
+    if set
+        .keys()
+        .any(|name| name.starts_with("zookeeper.ssl.") && name.ends_with(".location"))
+    {
         cautions.push(Caution::requirement(
             "copy-zookeeper-files",
             "node-login-works",

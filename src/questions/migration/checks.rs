@@ -58,10 +58,13 @@ pub(crate) const BROKER_RUNS_KRAFT: Check = check(Definition {
     because: "A broker that still uses ZooKeeper gets no more metadata after the migration has been finalized.",
     source: "listeners of LeaderAndIsrRequest.json, StopReplicaRequest.json, UpdateMetadataRequest.json, 2.8 to 3.9",
     manual_steps: &[BROKER_APIS, NEW_CONFIGURATION, DYNAMIC_PASSWORDS],
-    remedy: Remedy::new("restart-in-kraft-mode", "Restart {nodes} in KRaft mode with {config}. {pace_in_sync}.")
-        .kind(RemedyKind::RestartInKraft)
-        .config(move_to_kraft)
-        .stops(Pace::InTurn),
+    remedy: Remedy::new(
+        "restart-in-kraft-mode",
+        "Restart {nodes} in KRaft mode with {config}. {pace_in_sync}.",
+    )
+    .kind(RemedyKind::RestartInKraft)
+    .config(move_to_kraft)
+    .stops(Pace::InTurn),
 })
 .never(
     "Don't format or replace the broker's log directories, because rolling back to ZooKeeper then \
@@ -81,9 +84,12 @@ pub(crate) const BROKER_FLAG_OFF: Check = check(Definition {
     because: "A KRaft broker doesn't need the migration flag. With it, the failure of a single disk stops the broker.",
     source: "ApiVersionsResponse tag 3 is the node's own configuration; ReplicaManager.scala, Kafka 3.5 to 3.9",
     manual_steps: &[BROKER_FLAG, NEW_CONFIGURATION],
-    remedy: Remedy::new("remove-flag", "Restart {nodes} without the migration flag, with {config}. {pace_in_sync}.")
-        .config(leave_zookeeper)
-        .stops(Pace::InTurn),
+    remedy: Remedy::new(
+        "remove-flag",
+        "Restart {nodes} without the migration flag, with {config}. {pace_in_sync}.",
+    )
+    .config(leave_zookeeper)
+    .stops(Pace::InTurn),
 })
 .when(&RUNS_KRAFT_AND_NOT_COMBINED);
 

@@ -12,12 +12,17 @@ use crate::rules::content::with_zookeeper;
 /// Only an open gate says why it has compared nothing. A closed one has more urgent things to say.
 pub(crate) fn comparison_with_zookeeper(query: &GateQuery<'_>, verdict: Verdict) -> Addendum {
     let view = query.view();
-    let is_dual_write = MIGRATION_STATE.is(ZkMigrationState::Migration).holds(view, Subject::Quorum);
+    let is_dual_write = MIGRATION_STATE
+        .is(ZkMigrationState::Migration)
+        .holds(view, Subject::Quorum);
     if verdict == Verdict::Done || !is_dual_write.is_ok_and(|it| it.value) {
         return Addendum::default();
     }
     let result = with_zookeeper(view);
     let is_shown = result.is_ok() || verdict == Verdict::Complete;
     let comparison = is_shown.then(|| Comparison::new(Counterpart::Zookeeper, result));
-    Addendum { comparisons: Vec::from_iter(comparison), ..Addendum::default() }
+    Addendum {
+        comparisons: Vec::from_iter(comparison),
+        ..Addendum::default()
+    }
 }

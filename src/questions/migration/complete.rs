@@ -47,23 +47,39 @@ pub fn evaluate_with(stage: &'static Stage, options: Options, snapshot: &Snapsho
 /// One report per stage, in the order of the migration.
 pub fn evaluate_stages(snapshot: &Snapshot) -> Vec<Report> {
     let evaluator = Evaluator::new(snapshot);
-    STAGES.iter().map(|stage| answer(stage, Options::default(), &evaluator)).collect()
+    STAGES
+        .iter()
+        .map(|stage| answer(stage, Options::default(), &evaluator))
+        .collect()
 }
 
 fn answer<'a>(stage: &'static Stage, Options { only, with_health }: Options, evaluator: &'a Evaluator<'a>) -> Report {
     let view = &evaluator.view;
-    let mut coverage = if with_health { health_coverage() } else { Coverage::default() }.after(stage.checks);
+    let mut coverage = if with_health {
+        health_coverage()
+    } else {
+        Coverage::default()
+    }
+    .after(stage.checks);
     let results = match only {
         None => evaluator.evaluate(coverage.checks.clone()),
         Some(node) => {
-            let (of_cluster, of_node): (Vec<_>, Vec<_>) =
-                coverage.checks.iter().partition(|check| with_health && health_checks().any(|it| it.id == check.id));
-            evaluator.add_guards([evaluator.results(of_cluster), evaluate_node(&of_node, view, node)].concat(), only)
+            let (of_cluster, of_node): (Vec<_>, Vec<_>) = coverage
+                .checks
+                .iter()
+                .partition(|check| with_health && health_checks().any(|it| it.id == check.id));
+            evaluator.add_guards(
+                [evaluator.results(of_cluster), evaluate_node(&of_node, view, node)].concat(),
+                only,
+            )
         }
     };
     coverage.stage = stage_status_from(stage, &results, view);
     let case = Case {
-        question: Question { with_health, ..Question::stage(stage.id).about(only.as_slice()) },
+        question: Question {
+            with_health,
+            ..Question::stage(stage.id).about(only.as_slice())
+        },
         nodes: Vec::from_iter(only),
         coverage,
         results,
@@ -87,7 +103,13 @@ impl Inquiry for StageInquiry {
 
     fn advise(&self, case: &Case<'_>, _: &Judgement) -> Vec<Action> {
         let of_migration = case.coverage.stage.and(Some(self.0));
-        advise_in_order(of_migration, case.question.with_health, &case.results, &case.outages, case.evaluator)
+        advise_in_order(
+            of_migration,
+            case.question.with_health,
+            &case.results,
+            &case.outages,
+            case.evaluator,
+        )
     }
 }
 
@@ -116,5 +138,7 @@ fn never_used_zookeeper(view: &ClusterView<'_>) -> bool {
 }
 
 fn changed_state(stage: &Stage, view: &ClusterView<'_>) -> Option<MetadataState> {
-    [BROKERS_IN_MIGRATION.id, FINALIZED.id].contains(&stage.id).then(|| metadata_state(view))?
+    [BROKERS_IN_MIGRATION.id, FINALIZED.id]
+        .contains(&stage.id)
+        .then(|| metadata_state(view))?
 }

@@ -37,26 +37,36 @@ pub(crate) fn mention_rollback(action: Action) -> Action {
     if !is_towards_kraft(&action) {
         return action;
     }
-    let caution = Caution::effect("ask-rollback", "If you are rolling back to ZooKeeper, run {question} instead.");
+    let caution = Caution::effect(
+        "ask-rollback",
+        "If you are rolling back to ZooKeeper, run {question} instead.",
+    );
     action.with_cautions([caution.when(When::RollingBack).refers_to(Question::gate("rollback"))])
 }
 
 /// Replaces a step towards KRaft if the cluster might be in a rollback.
-pub(crate) const FORWARD_OR_BACK: Remedy =
-    Remedy::new("forward-or-back", "If you are rolling back to ZooKeeper, continue with {question}.")
-        .when(When::RollingBack)
-        .cautions(|_, _| vec![continue_forward()])
-        .refers_to(|_| Question::gate("rollback"));
+pub(crate) const FORWARD_OR_BACK: Remedy = Remedy::new(
+    "forward-or-back",
+    "If you are rolling back to ZooKeeper, continue with {question}.",
+)
+.when(When::RollingBack)
+.cautions(|_, _| vec![continue_forward()])
+.refers_to(|_| Question::gate("rollback"));
 
 fn continue_forward() -> Caution {
     let caution = Caution::repair("continue-forward", "Otherwise continue with {question}.");
-    caution.when(When::Otherwise).refers_to(Question::gate("brokers-migrated"))
+    caution
+        .when(When::Otherwise)
+        .refers_to(Question::gate("brokers-migrated"))
 }
 
 /// The rollback, if the controllers fail a cluster that still has ZooKeeper, and no other action refers to it.
 pub(crate) fn way_out(actions: &[Action], problems: &[Problem], view: &ClusterView<'_>) -> Option<Action> {
     let is_unfinished = matches!(view.phase(), Phase::Migrating | Phase::Unknown) && may_be_migrating(view);
-    let is_named = actions.iter().flat_map(|it| &it.refers_to).any(|it| it.kind == QuestionKind::Gate("rollback"));
+    let is_named = actions
+        .iter()
+        .flat_map(|it| &it.refers_to)
+        .any(|it| it.kind == QuestionKind::Gate("rollback"));
     let is_of_controllers = |problem: &Problem| [LEADER_STAYS.id, BROKER_FOLLOWS_QUORUM.id].contains(&problem.id);
     let has_failed = problems.iter().any(is_of_controllers) || !problems.is_empty() && view.leadership().seems_lost();
     let has_begun =

@@ -23,16 +23,25 @@ pub const DRIVER_STALLED: &str = "driver-stalled";
 pub(crate) const ZOOKEEPER_LOGIN: &str = "controllers-log-in-to-zookeeper";
 
 const fn clause(id: &'static str, advice: &'static str) -> DriverCondition {
-    DriverCondition { remedy: Remedy::new(id, advice), severity: Some(Severity::Error) }
+    DriverCondition {
+        remedy: Remedy::new(id, advice),
+        severity: Some(Severity::Error),
+    }
 }
 
 /// The gate is closed while the condition isn't met, so the restart has no precondition.
 const fn paced(pace: Pace, condition: DriverCondition) -> DriverCondition {
-    DriverCondition { remedy: condition.remedy.pace(pace), ..condition }
+    DriverCondition {
+        remedy: condition.remedy.pace(pace),
+        ..condition
+    }
 }
 
 const fn expected_clause(id: &'static str, advice: &'static str) -> DriverCondition {
-    DriverCondition { remedy: Remedy::new(id, advice), severity: None }
+    DriverCondition {
+        remedy: Remedy::new(id, advice),
+        severity: None,
+    }
 }
 
 /// In the order in which the driver checks them.
@@ -41,9 +50,10 @@ pub(crate) static METADATA_MIGRATION_BLOCKERS: &[Cause] = &[
         text: "the controller quorum was first started without the migration flag",
         identified_by: "ZkMigrationState is NONE",
         assess: |view, _| match MIGRATION_STATE.read(view, Subject::Quorum) {
-            Ok(state) if state.upper_bound() == ZkMigrationState::None => {
-                confirmed_for(Subject::Quorum, "was first started without the migration flag (state NONE)")
-            }
+            Ok(state) if state.upper_bound() == ZkMigrationState::None => confirmed_for(
+                Subject::Quorum,
+                "was first started without the migration flag (state NONE)",
+            ),
             Ok(state) if state.value >= ZkMigrationState::PreMigration => {
                 CauseStatus::RuledOut("ZkMigrationState isn't NONE")
             }

@@ -48,7 +48,10 @@ static COMPLETE_QUORUM: Step = Step {
     done: quorum_provisioned::QUORUM_PROVISIONED.checks,
     notices: PROVISION_QUORUM.notices,
     mode: PROVISION_QUORUM.mode,
-    omits: &[Omission { groups: Health::ALL, because: "the controllers are already running" }],
+    omits: &[Omission {
+        groups: Health::ALL,
+        because: "the controllers are already running",
+    }],
     ..Step::new(PROVISION_QUORUM.text)
 };
 
@@ -97,5 +100,8 @@ pub fn needs_health(stage: &'static Stage, only: Subject, snapshot: &Snapshot) -
     // With `--at-once`, the turn of the first nodes depends on the partitions, which the cheaper probe doesn't read.
     let needs_partitions = |turn: &CheckResult| view.declared.at_once.is_some() && turn.error_kind().is_some();
     let is_next = |turn: CheckResult| turn.has_passed() || needs_partitions(&turn);
-    stage.milestone.as_ref().is_some_and(|it| evaluate_turn(it.step, only, view).is_none_or(is_next))
+    stage
+        .milestone
+        .as_ref()
+        .is_some_and(|it| evaluate_turn(it.step, only, view).is_none_or(is_next))
 }

@@ -28,17 +28,35 @@ pub(crate) fn steps_towards(
 ) -> Vec<Action> {
     let results = evaluator.evaluate(with_stages(stage, besides).checks);
     let actions = advise_in_order(Some(stage), besides.has_health, &results, outages, evaluator);
-    let ([Action { kind: RemedyKind::Referral, .. }], Some(previous)) = (actions.as_slice(), stage.previous()) else {
+    let (
+        [
+            Action {
+                kind: RemedyKind::Referral,
+                ..
+            },
+        ],
+        Some(previous),
+    ) = (actions.as_slice(), stage.previous())
+    else {
         return actions;
     };
     let earlier_actions = steps_towards(previous, besides, outages, evaluator);
     // If the earlier stage has no action, one of its values is unknown, and the first action says so.
-    if earlier_actions.is_empty() { actions } else { earlier_actions }
+    if earlier_actions.is_empty() {
+        actions
+    } else {
+        earlier_actions
+    }
 }
 
 /// Adds the stage, and the earlier ones, which must stay complete.
 pub(crate) fn with_stages(stage: &'static Stage, besides: &Coverage) -> Coverage {
-    besides.clone().after([stage].into_iter().chain(stage.earlier()).flat_map(|stage| stage.checks))
+    besides.clone().after(
+        [stage]
+            .into_iter()
+            .chain(stage.earlier())
+            .flat_map(|stage| stage.checks),
+    )
 }
 
 const CREATE_CONTROLLER: Remedy = Remedy::new(
@@ -69,8 +87,9 @@ pub(crate) const MOVE_ALERTS: &str = "Collect the metrics of the controllers, to
 pub(crate) fn provision(view: &ClusterView<'_>) -> Vec<Action> {
     let move_alerts = || [Caution::background("move-alerts", MOVE_ALERTS)];
     let configured = view.probe.nodes_of(NodeKind::Controller);
-    let mut controllers: Vec<(NodeId, &Endpoint)> =
-        configured.filter_map(|node| Some((node.configured_id?, &node.endpoint))).collect();
+    let mut controllers: Vec<(NodeId, &Endpoint)> = configured
+        .filter_map(|node| Some((node.configured_id?, &node.endpoint)))
+        .collect();
     controllers.sort_by(Ord::cmp);
     if let Some(file) = NextFile::of_question(view) {
         let remedy = if file.is_of_container() || file.trial.host.is_some() && !awaits_format(file) {
@@ -79,13 +98,23 @@ pub(crate) fn provision(view: &ClusterView<'_>) -> Vec<Action> {
             &FORMAT_AND_START
         };
         let action = Action::new(remedy, &[file.node], view).with_cautions(move_alerts());
-        return vec![Action { config: Some(complete_controller(file, &controllers)), ..action }];
+        return vec![Action {
+            config: Some(complete_controller(file, &controllers)),
+            ..action
+        }];
     }
     let action = |own: Option<(NodeId, &Endpoint)>| {
-        let remedy = if own.is_some() { &CREATE_CONTROLLER } else { &CREATE_CONTROLLERS };
+        let remedy = if own.is_some() {
+            &CREATE_CONTROLLER
+        } else {
+            &CREATE_CONTROLLERS
+        };
         let nodes = Vec::from_iter(own.map(|(id, _)| Subject::Controller(id)));
         let action = Action::new(remedy, &nodes, view).with_cautions(dynamic_quorum_option(view, &controllers));
-        Action { config: Some(new_controller(view, own, &controllers)), ..action.with_cautions(move_alerts()) }
+        Action {
+            config: Some(new_controller(view, own, &controllers)),
+            ..action.with_cautions(move_alerts())
+        }
     };
     if controllers.is_empty() {
         return vec![action(None)];

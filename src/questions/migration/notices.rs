@@ -24,10 +24,16 @@ pub(crate) const CONTROLLERS_NOT_CHECKED: Notice = Notice {
         let settings: Vec<String> = broker_settings(view)
             .iter()
             .map(|it| {
-                it.known_value().map_or(it.setting.name.to_owned(), |value| format!("{}={value}", it.setting.name))
+                it.known_value().map_or(it.setting.name.to_owned(), |value| {
+                    format!("{}={value}", it.setting.name)
+                })
             })
             .collect();
-        let to_compare = if settings.is_empty() { "those of the brokers".to_owned() } else { join(&settings) };
+        let to_compare = if settings.is_empty() {
+            "those of the brokers".to_owned()
+        } else {
+            join(&settings)
+        };
         warn(format!(
             "can't check the configuration of {}. Compare their files with {to_compare}, because \
              the controllers' settings apply once the metadata has been migrated",
@@ -92,7 +98,10 @@ pub(crate) const BROKER_ID_GENERATED: Notice = Notice {
         if brokers.is_empty() {
             return Vec::new();
         }
-        warn(format!("no broker.id is set on {}, which the migration doesn't support", list(&brokers)))
+        warn(format!(
+            "no broker.id is set on {}, which the migration doesn't support",
+            list(&brokers)
+        ))
     },
     meaning: "A broker has no broker.id in its properties file. Kafka refuses to start such a \
         broker in migration mode.",

@@ -24,8 +24,9 @@ pub(crate) fn position(stage: &Stage, view: &ClusterView<'_>) -> Option<Position
     if is_ahead && !is_behind {
         return Some(Position::Past);
     }
-    let next_started =
-        next_stage(stage).and_then(|next| next.milestone.as_ref()).map_or(Some(false), |step| progress.begun(step));
+    let next_started = next_stage(stage)
+        .and_then(|next| next.milestone.as_ref())
+        .map_or(Some(false), |step| progress.begun(step));
     match (progress.begun(step), next_started) {
         (Some(true), Some(false)) => Some(Position::Current),
         (Some(false), _) => Some(Position::Future),
@@ -36,7 +37,12 @@ pub(crate) fn position(stage: &Stage, view: &ClusterView<'_>) -> Option<Position
 /// The last stage that has certainly started.
 pub(crate) fn last_started(view: &ClusterView<'_>) -> Option<&'static Stage> {
     let progress = ObservedProgress::read(view);
-    let has_started = |stage: &&Stage| stage.milestone.as_ref().is_some_and(|step| progress.begun(step) == Some(true));
+    let has_started = |stage: &&Stage| {
+        stage
+            .milestone
+            .as_ref()
+            .is_some_and(|step| progress.begun(step) == Some(true))
+    };
     STAGES.iter().copied().rev().find(has_started)
 }
 
@@ -50,11 +56,24 @@ struct ObservedProgress {
 
 impl ObservedProgress {
     fn read(view: &ClusterView<'_>) -> Self {
-        let mode = |subject| BROKER_MODE.read(view, subject).ok().map(|mode| (mode.value, mode.upper_bound()));
-        let responds = |subject| ANSWERS_AS_CONTROLLER.read(view, subject).ok().map(|response| response.value);
+        let mode = |subject| {
+            BROKER_MODE
+                .read(view, subject)
+                .ok()
+                .map(|mode| (mode.value, mode.upper_bound()))
+        };
+        let responds = |subject| {
+            ANSWERS_AS_CONTROLLER
+                .read(view, subject)
+                .ok()
+                .map(|response| response.value)
+        };
         Self {
             brokers: Scope::ExpectedBrokers.resolve(view).into_iter().map(mode).collect(),
-            state: MIGRATION_STATE.read(view, Subject::Quorum).ok().map(|state| (state.value, state.upper_bound())),
+            state: MIGRATION_STATE
+                .read(view, Subject::Quorum)
+                .ok()
+                .map(|state| (state.value, state.upper_bound())),
             controllers: Scope::Controllers.resolve(view).into_iter().map(responds).collect(),
         }
     }
@@ -72,9 +91,9 @@ impl ObservedProgress {
     fn begun(&self, step: &Milestone) -> Option<bool> {
         let has_mode = |mode: &Option<_>| mode.and_then(|(lower, upper)| reached(lower, upper, step.brokers));
         match (step.state, step.brokers) {
-            (ZkMigrationState::PostMigration, _) => {
-                self.state.and_then(|(lower, upper)| reached(lower, upper, ZkMigrationState::PostMigration))
-            }
+            (ZkMigrationState::PostMigration, _) => self
+                .state
+                .and_then(|(lower, upper)| reached(lower, upper, ZkMigrationState::PostMigration)),
             (_, BrokerMode::Zookeeper) => any(self.controllers.iter().copied()),
             _ => any(self.brokers.iter().map(has_mode)),
         }
@@ -82,7 +101,11 @@ impl ObservedProgress {
 }
 
 fn reached<T: Copy + PartialOrd>(lower: T, upper: T, target: T) -> Option<bool> {
-    if lower >= target { Some(true) } else { (upper < target).then_some(false) }
+    if lower >= target {
+        Some(true)
+    } else {
+        (upper < target).then_some(false)
+    }
 }
 
 /// One true value decides. Otherwise all values must be known, and there must be at least one.
@@ -105,8 +128,9 @@ pub(crate) fn stage_status(stage: &'static Stage, evaluator: &Evaluator<'_>) -> 
 /// Like [`stage_status`], from results that can include other checks. Only the guards and the stage's checks count.
 pub(crate) fn stage_status_from(stage: &Stage, results: &[CheckResult], view: &ClusterView<'_>) -> Option<StageStatus> {
     stage.milestone.as_ref()?;
-    let own =
-        results.iter().filter(|it| it.check.is_guard() || stage.checks.iter().any(|check| check.id == it.check.id));
+    let own = results
+        .iter()
+        .filter(|it| it.check.is_guard() || stage.checks.iter().any(|check| check.id == it.check.id));
     let verdict = match verdict(own.filter(|it| !it.is_doubt)) {
         // A failed health check has skipped these doubts, but it doesn't count here.
         Verdict::Complete if results.iter().any(|it| it.is_doubt) => Verdict::Unknown,

@@ -123,18 +123,28 @@ pub(crate) const ONE_PROTOCOL: Check = check(Definition {
 
 fn raise_protocol(view: &ClusterView<'_>, _: Subject) -> ConfigChange {
     let version = highest_protocol(view).map(|(major, minor)| format!("{major}.{minor}"));
-    ConfigChange { set: [(PROTOCOL_VERSION, version)].into_iter().collect(), ..ConfigChange::default() }
+    ConfigChange {
+        set: [(PROTOCOL_VERSION, version)].into_iter().collect(),
+        ..ConfigChange::default()
+    }
 }
 
 /// Otherwise, `protocol-understood` fails, and the other brokers must lower their version.
-static HIGHEST_IS_UNDERSTOOD: Condition =
-    applies("to ZooKeeper brokers, if all brokers understand the highest version", |view, node| {
-        measured(uses_zookeeper(view, node).is_proven() && highest_protocol(view).is_some(), None)
-    });
+static HIGHEST_IS_UNDERSTOOD: Condition = applies(
+    "to ZooKeeper brokers, if all brokers understand the highest version",
+    |view, node| {
+        measured(
+            uses_zookeeper(view, node).is_proven() && highest_protocol(view).is_some(),
+            None,
+        )
+    },
+);
 
 /// Otherwise, the upgrade comes first, and changes the rest.
 static CAN_MIGRATE: Condition = Condition {
     // `release-can-migrate` reports why the condition is unknown.
     is_reported_elsewhere: true,
-    ..applies("to releases that can migrate", |view, node| RELEASE_CAN_MIGRATE.read(view, node))
+    ..applies("to releases that can migrate", |view, node| {
+        RELEASE_CAN_MIGRATE.read(view, node)
+    })
 };

@@ -61,15 +61,27 @@ impl<'a> Planner<'a> {
         let brokers = ExpectedBrokers.resolve(&view);
         let is_new = matches!(view.phase(), Phase::OnZookeeper | Phase::GoingBack);
         let is_too_old = |check| {
-            brokers.iter().any(|it| evaluate_subject(check, &view, *it).finding.status == FindingStatus::Blocked)
+            brokers
+                .iter()
+                .any(|it| evaluate_subject(check, &view, *it).finding.status == FindingStatus::Blocked)
         };
         if is_new && [&RELEASE_MIGRATES, &RELEASE_KEEPS_ALL].into_iter().any(is_too_old) {
             view.proposal.upgrade_to = "3.9".parse().ok();
         }
-        let file = is_new.then(|| provision(&view).into_iter().find_map(|action| action.config)).flatten();
-        let planned_controller =
-            file.map(|file| Configs { properties: file.set.into_iter().collect(), ..Configs::default() });
-        Self { snapshot, view, brokers, planned_controller, interrupted: BTreeMap::new() }
+        let file = is_new
+            .then(|| provision(&view).into_iter().find_map(|action| action.config))
+            .flatten();
+        let planned_controller = file.map(|file| Configs {
+            properties: file.set.into_iter().collect(),
+            ..Configs::default()
+        });
+        Self {
+            snapshot,
+            view,
+            brokers,
+            planned_controller,
+            interrupted: BTreeMap::new(),
+        }
     }
 
     /// Once one step remains, all later ones do.
@@ -90,8 +102,10 @@ impl<'a> Planner<'a> {
     /// The nodes that aren't known to have taken the step. `None` if the step doesn't remain.
     fn due(&self, done: &'static Check, follows_step: bool) -> Option<Vec<Subject>> {
         let nodes = done.scope.resolve(&self.view).into_iter();
-        let results: Vec<_> =
-            nodes.map(|node| evaluate_subject(done, &self.view, node)).filter(CheckResult::closes_gate).collect();
+        let results: Vec<_> = nodes
+            .map(|node| evaluate_subject(done, &self.view, node))
+            .filter(CheckResult::closes_gate)
+            .collect();
         let remains = follows_step || results.iter().any(CheckResult::has_failed);
         remains.then(|| results.iter().map(|result| result.finding.subject).collect())
     }
@@ -99,7 +113,14 @@ impl<'a> Planner<'a> {
     /// Every broker restarts for the new release, and again for the new protocol.
     fn upgrade(&mut self) -> Option<PlannedStep> {
         let to = Some(self.view.proposal.upgrade_to?);
-        let query = GateQuery::new(&UPGRADE, &Arguments { to, ..Arguments::default() }, self.snapshot);
+        let query = GateQuery::new(
+            &UPGRADE,
+            &Arguments {
+                to,
+                ..Arguments::default()
+            },
+            self.snapshot,
+        );
         let mut actions = (UPGRADE.actions)(&query);
         let installing: Vec<Subject> = actions.iter().flat_map(|action| action.nodes.clone()).collect();
         actions.push(Action::new(&PROTOCOL_RAISED.remedy, &self.brokers, &self.view));
@@ -108,7 +129,10 @@ impl<'a> Planner<'a> {
         Some(PlannedStep {
             title: "Upgrade the brokers to Kafka 3.9",
             actions,
-            before: Question { release: to, ..raise.before },
+            before: Question {
+                release: to,
+                ..raise.before
+            },
             restarts: install.restarts + raise.restarts,
             rounds: install.rounds + raise.rounds,
             schedule: [install.schedule, raise.schedule].concat(),
@@ -122,16 +146,27 @@ impl<'a> Planner<'a> {
         let actions = provision(&self.view);
         let nodes = actions.iter().flat_map(|action| action.nodes.clone()).collect();
         let step = unplanned(&gates::QUORUM_PROVISIONED, nodes);
-        Some(PlannedStep { title: "Set up the controllers", actions, rollback_restarts: Some(0), ..step })
+        Some(PlannedStep {
+            title: "Set up the controllers",
+            actions,
+            rollback_restarts: Some(0),
+            ..step
+        })
     }
 
     fn enter_migration(&mut self, brokers: &[Subject]) -> PlannedStep {
         let step = self.roll(&gates::BROKERS_IN_MIGRATION, brokers, Some(Mode::Migration));
         let member = self.controller();
-        let actions =
-            self.actions(&BROKER_IN_MIGRATION.remedy, brokers, |view, broker| join_quorum(view, broker, member));
+        let actions = self.actions(&BROKER_IN_MIGRATION.remedy, brokers, |view, broker| {
+            join_quorum(view, broker, member)
+        });
         let rollback_restarts = Some(self.brokers.len());
-        PlannedStep { title: "Restart the brokers in migration mode", actions, rollback_restarts, ..step }
+        PlannedStep {
+            title: "Restart the brokers in migration mode",
+            actions,
+            rollback_restarts,
+            ..step
+        }
     }
 
     /// In a rollback, each KRaft broker needs migration mode in between.
@@ -139,34 +174,69 @@ impl<'a> Planner<'a> {
         let step = self.roll(&gates::BROKERS_MIGRATED, brokers, Some(Mode::KraftBroker));
         let actions = self.actions(&BROKER_RUNS_KRAFT.remedy, brokers, move_to_kraft);
         let rollback_restarts = Some(2 * self.brokers.len());
-        PlannedStep { title: "Restart the brokers in KRaft mode", actions, rollback_restarts, ..step }
+        PlannedStep {
+            title: "Restart the brokers in KRaft mode",
+            actions,
+            rollback_restarts,
+            ..step
+        }
     }
 
     fn finalize(&self, due: &[Subject]) -> PlannedStep {
         let (nodes, actions) = match &self.planned_controller {
             Some(file) => {
                 let config = Some(without_zookeeper(Some(
-                    file.value(AUTHORIZER).filter(|class| !class.starts_with('<')).unwrap_or_default(),
+                    file.value(AUTHORIZER)
+                        .filter(|class| !class.starts_with('<'))
+                        .unwrap_or_default(),
                 )));
                 let nodes = Controllers.resolve(&self.view);
-                (nodes.clone(), vec![Action { nodes, config, ..Action::plain(&FINALIZE_PLANNED) }])
+                (
+                    nodes.clone(),
+                    vec![Action {
+                        nodes,
+                        config,
+                        ..Action::plain(&FINALIZE_PLANNED)
+                    }],
+                )
             }
-            None => (due.to_vec(), self.actions(&CONTROLLER_FLAG_OFF.remedy, due, leave_zookeeper)),
+            None => (
+                due.to_vec(),
+                self.actions(&CONTROLLER_FLAG_OFF.remedy, due, leave_zookeeper),
+            ),
         };
-        let restarts = if nodes.is_empty() { USUAL_CONTROLLERS } else { nodes.len() };
+        let restarts = if nodes.is_empty() {
+            USUAL_CONTROLLERS
+        } else {
+            nodes.len()
+        };
         let step = unplanned(&gates::FINALIZED, nodes);
-        PlannedStep { title: "Finalize the migration", actions, restarts, rounds: restarts, ..step }
+        PlannedStep {
+            title: "Finalize the migration",
+            actions,
+            restarts,
+            rounds: restarts,
+            ..step
+        }
     }
 
     /// A step of the rollback, once all brokers run KRaft.
     pub(crate) fn undo(&self, remedy: &Remedy) -> Vec<Action> {
         let Some(change) = remedy.config else {
-            return vec![Action::plain(remedy).with("controllers", "all controllers").with("them", "them")];
+            return vec![
+                Action::plain(remedy)
+                    .with("controllers", "all controllers")
+                    .with("them", "them"),
+            ];
         };
         self.actions(remedy, &self.brokers, |view, broker| {
             let mut change = change(view, broker);
             // The brokers still report their version from before the planned upgrade.
-            if let Some(release) = view.proposal.upgrade_to.filter(|_| change.set.get(PROTOCOL_VERSION).is_some()) {
+            if let Some(release) = view
+                .proposal
+                .upgrade_to
+                .filter(|_| change.set.get(PROTOCOL_VERSION).is_some())
+            {
                 change.set.insert(PROTOCOL_VERSION, Some(release.to_string()));
             }
             change
@@ -177,7 +247,13 @@ impl<'a> Planner<'a> {
     fn roll(&mut self, gate: &'static Gate, brokers: &[Subject], mode: Option<Mode>) -> PlannedStep {
         self.view.proposal.mode = mode;
         self.view.proposal.stop = Stop::InTurn(brokers.iter().filter_map(|broker| broker.id()).collect());
-        let progress = |broker| if brokers.contains(broker) { Progress::NotTaken } else { Progress::Taken };
+        let progress = |broker| {
+            if brokers.contains(broker) {
+                Progress::NotTaken
+            } else {
+                Progress::Taken
+            }
+        };
         let queue: Queue = self.brokers.iter().map(|broker| (*broker, progress(broker))).collect();
         let at_once = self.view.declared.at_once;
         let rounds = at_once.and_then(|at_once| Rounds::of_queue(&queue, at_once, &self.view).ok().flatten());
@@ -210,9 +286,14 @@ impl<'a> Planner<'a> {
                 None => groups.push((config, vec![node])),
             }
         }
-        let remedy = Remedy { config: None, ..*remedy };
-        let to_action =
-            |(config, nodes): (_, Vec<_>)| Action { config: Some(config), ..Action::new(&remedy, &nodes, &self.view) };
+        let remedy = Remedy {
+            config: None,
+            ..*remedy
+        };
+        let to_action = |(config, nodes): (_, Vec<_>)| Action {
+            config: Some(config),
+            ..Action::new(&remedy, &nodes, &self.view)
+        };
         groups.into_iter().map(to_action).collect()
     }
 
@@ -231,16 +312,24 @@ impl<'a> Planner<'a> {
             address: controller
                 .and_then(|it| it.value(VOTERS).or_else(|| it.value(BOOTSTRAP_SERVERS)))
                 .map(ToOwned::to_owned),
-            protocol: controller.and_then(controller_listener).map(|(_, protocol)| protocol.to_owned()),
+            protocol: controller
+                .and_then(controller_listener)
+                .map(|(_, protocol)| protocol.to_owned()),
             permission,
         };
         let listener = broker.map(inter_broker_listener);
-        let example = self.view.brokers().find_map(|node| address(node, node.configs.result.as_ref().ok()?, listener?));
+        let example = self
+            .view
+            .brokers()
+            .find_map(|node| address(node, node.configs.result.as_ref().ok()?, listener?));
         let to_brokers = NeededConnection {
             from: "controllers",
             to: "brokers",
             address: listener.map(|name| {
-                example.map_or_else(|| format!("listener {name}"), |it| format!("listener {name}, such as {it}"))
+                example.map_or_else(
+                    || format!("listener {name}"),
+                    |it| format!("listener {name}, such as {it}"),
+                )
             }),
             protocol: broker
                 .zip(listener)
@@ -259,14 +348,24 @@ impl<'a> Planner<'a> {
                 .map(|is_on| if is_on == "true" { "TLS" } else { "PLAINTEXT" }.to_owned()),
             permission: (of_broker(ZOOKEEPER_ACLS) == Some("true")).then_some("the login of the brokers"),
         };
-        vec![to_controllers("controllers"), to_controllers("brokers"), to_brokers, to_zookeeper]
+        vec![
+            to_controllers("controllers"),
+            to_controllers("brokers"),
+            to_brokers,
+            to_zookeeper,
+        ]
     }
 }
 
 /// A step without restarts.
 fn unplanned(gate: &'static Gate, nodes: Vec<Subject>) -> PlannedStep {
-    let confirmation = gate.stage.map_or(QuestionKind::Health, |stage| QuestionKind::Stage(stage.id));
-    let (before, after) = (Question::gate(gate.name()).about_any("NODE"), Question::new(confirmation));
+    let confirmation = gate
+        .stage
+        .map_or(QuestionKind::Health, |stage| QuestionKind::Stage(stage.id));
+    let (before, after) = (
+        Question::gate(gate.name()).about_any("NODE"),
+        Question::new(confirmation),
+    );
     let is_rolling_stage = gate.stage.is_some() && !gate.starts_controllers;
     PlannedStep {
         id: gate.name(),
@@ -275,9 +374,15 @@ fn unplanned(gate: &'static Gate, nodes: Vec<Subject>) -> PlannedStep {
         actions: Vec::new(),
         before,
         after: if is_rolling_stage {
-            Question { with_health: true, ..after.about_any("NODE") }
+            Question {
+                with_health: true,
+                ..after.about_any("NODE")
+            }
         } else {
-            Question { with_health: gate.stage.is_some(), ..after }
+            Question {
+                with_health: gate.stage.is_some(),
+                ..after
+            }
         },
         restarts: 0,
         rounds: 0,

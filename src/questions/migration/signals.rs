@@ -28,7 +28,9 @@ pub const RELEASE_KEEPS_METADATA: Signal<bool> = signal("release that migrates a
     let node = view.node(subject)?;
     let can_migrate = |api_versions: &&ApiVersions| api_versions.release_before_migration().is_none();
     let releases = node.versions().filter(can_migrate).and_then(ApiVersions::releases);
-    let minor = releases.and_then(|(oldest, _)| oldest.minor_of_3()).filter(|minor| *minor < 7);
+    let minor = releases
+        .and_then(|(oldest, _)| oldest.minor_of_3())
+        .filter(|minor| *minor < 7);
     let defect = minor.map(|minor| match minor {
         4 => "Kafka 3.4 doesn't migrate ACLs".to_owned(),
         _ => format!("Kafka 3.{minor} migrates quotas under wrong names, KAFKA-16222"),
@@ -39,15 +41,23 @@ pub const RELEASE_KEEPS_METADATA: Signal<bool> = signal("release that migrates a
 });
 
 /// `inter.broker.protocol.version` is 3.4 or later. Kafka 3.8.1 and 3.9 need 3.6 (KAFKA-17457).
-pub const PROTOCOL_ALLOWS_MIGRATION: Signal<bool> =
-    signal("inter.broker.protocol.version that allows the migration", |view, subject| {
+pub const PROTOCOL_ALLOWS_MIGRATION: Signal<bool> = signal(
+    "inter.broker.protocol.version that allows the migration",
+    |view, subject| {
         let (version, evidence) = protocol_version(view, subject)?;
         let releases = view.node(subject)?.versions();
-        let newest = releases.and_then(ApiVersions::releases).and_then(|(_, newest)| newest.minor_of_3());
-        let required_level = if newest.is_some_and(|minor| minor >= 8) { LEVEL_3_6 } else { LEVEL_3_4 };
+        let newest = releases
+            .and_then(ApiVersions::releases)
+            .and_then(|(_, newest)| newest.minor_of_3());
+        let required_level = if newest.is_some_and(|minor| minor >= 8) {
+            LEVEL_3_6
+        } else {
+            LEVEL_3_4
+        };
         let is_new_enough = level(version).is_some_and(|level| level >= required_level);
         Ok(Measurement::new(is_new_enough, evidence).with_examples([version.to_owned()]))
-    });
+    },
+);
 
 /// Kafka 3.6 and older can't migrate a broker with several log directories.
 pub const LOG_DIRS_ALLOW_MIGRATION: Signal<bool> =
@@ -85,22 +95,28 @@ pub const WITHOUT_MIGRATION_FLAG: Signal<bool> = signal("no migration flag, and 
     has_taken(controller_progress(view, controller_id(subject)?)?)
 });
 
-pub const TURN_TO_ENTER_MIGRATION: Signal<bool> =
-    signal("turn to restart in migration mode", |view, subject| turn(view, subject, &queue_to_enter_migration(view)?));
+pub const TURN_TO_ENTER_MIGRATION: Signal<bool> = signal("turn to restart in migration mode", |view, subject| {
+    turn(view, subject, &queue_to_enter_migration(view)?)
+});
 
-pub const TURN_TO_RUN_KRAFT: Signal<bool> =
-    signal("turn to restart in KRaft mode", |view, subject| turn(view, subject, &queue_to_run_kraft(view)?));
+pub const TURN_TO_RUN_KRAFT: Signal<bool> = signal("turn to restart in KRaft mode", |view, subject| {
+    turn(view, subject, &queue_to_run_kraft(view)?)
+});
 
 pub const TURN_TO_FINALIZE: Signal<bool> = signal("turn to restart without the migration flag", |view, subject| {
     turn(view, subject, &queue_to_finalize(view)?)
 });
 
 pub(crate) fn queue_to_enter_migration(view: &ClusterView<'_>) -> Known<Queue> {
-    queue(view, declared_brokers(view)?, |node| broker_progress(view, broker_id(node)?, HAS_LEFT_ZOOKEEPER))
+    queue(view, declared_brokers(view)?, |node| {
+        broker_progress(view, broker_id(node)?, HAS_LEFT_ZOOKEEPER)
+    })
 }
 
 pub(crate) fn queue_to_run_kraft(view: &ClusterView<'_>) -> Known<Queue> {
-    queue(view, registered_brokers(view)?, |node| broker_progress(view, broker_id(node)?, RUNS_KRAFT))
+    queue(view, registered_brokers(view)?, |node| {
+        broker_progress(view, broker_id(node)?, RUNS_KRAFT)
+    })
 }
 
 /// The leader comes last: its restart causes an election, which finalizes the migration.

@@ -22,7 +22,11 @@ pub(crate) const RESUME_STAGE: Remedy =
 /// Each restart registers a broker, so the newest registration shows when the stage last made progress.
 pub(crate) fn slow_stage(stage: StageStatus, slow_after: Duration, view: &ClusterView<'_>) -> Option<Problem> {
     let uses_zookeeper = |id: &NodeId| {
-        BROKER_MODE.satisfies(view, Subject::Broker(*id), |mode| mode.upper_bound() < BrokerMode::Kraft).is_proven()
+        BROKER_MODE
+            .satisfies(view, Subject::Broker(*id), |mode| {
+                mode.upper_bound() < BrokerMode::Kraft
+            })
+            .is_proven()
     };
     // Once all brokers run KRaft, a pause of some days is intended.
     if stage.verdict != Verdict::NotYet || !view.known_brokers.iter().any(uses_zookeeper) {
@@ -30,7 +34,11 @@ pub(crate) fn slow_stage(stage: StageStatus, slow_after: Duration, view: &Cluste
     }
     let age = view.log().ok()?.records.newest_registration_age()?;
     let StageStatus { id, number, .. } = stage;
-    let clause = format!("stage {number} of {}, {id}, has made no progress for {}", STAGES.len(), format_age(age));
+    let clause = format!(
+        "stage {number} of {}, {id}, has made no progress for {}",
+        STAGES.len(),
+        format_age(age)
+    );
     (age > slow_after).then(|| Problem {
         topics: BTreeSet::new(),
         id: SLOW_STAGE,
@@ -39,7 +47,10 @@ pub(crate) fn slow_stage(stage: StageStatus, slow_after: Duration, view: &Cluste
         severity: Severity::Error,
         nodes: Vec::new(),
         message: sentence(&clause),
-        clause: Clause { about: Some(SLOW_STAGE), ..Clause::new(clause) },
+        clause: Clause {
+            about: Some(SLOW_STAGE),
+            ..Clause::new(clause)
+        },
         fix: Action::plain(&RESUME_STAGE).into(),
     })
 }

@@ -39,10 +39,20 @@ impl SoakPeriod {
     pub fn since(recorded: &Snapshot, required: Duration) -> Result<Self, String> {
         let baseline = evaluate(&BROKERS_MIGRATED, recorded);
         if baseline.verdict != Verdict::Complete {
-            return Err(format!("{} wasn't complete at the time of this snapshot", BROKERS_MIGRATED.id));
+            return Err(format!(
+                "{} wasn't complete at the time of this snapshot",
+                BROKERS_MIGRATED.id
+            ));
         }
-        let cluster_id = baseline.cluster_id.ok_or("this snapshot doesn't contain the id of its cluster")?;
-        Ok(Self { required, proof: Arc::new(recorded.clone()), began: baseline.ended, cluster_id })
+        let cluster_id = baseline
+            .cluster_id
+            .ok_or("this snapshot doesn't contain the id of its cluster")?;
+        Ok(Self {
+            required,
+            proof: Arc::new(recorded.clone()),
+            began: baseline.ended,
+            cluster_id,
+        })
     }
 
     /// Whether the proof belongs to an earlier attempt of this cluster.
@@ -58,25 +68,37 @@ impl SoakPeriod {
     /// # Errors
     /// Returns the reason if the proof belongs to another cluster.
     pub fn addendum(&self, snapshot: &Snapshot, renewal: &ToolCommand) -> Result<Addendum, String> {
-        let view =
-            ClusterView { earlier: Some(Box::new(ClusterView::latest(&self.proof))), ..ClusterView::latest(snapshot) };
+        let view = ClusterView {
+            earlier: Some(Box::new(ClusterView::latest(&self.proof))),
+            ..ClusterView::latest(snapshot)
+        };
         if cluster_id(&view).is_some_and(|current| current != self.cluster_id) {
             return Err(format!("this is a snapshot of another cluster, {}", self.cluster_id));
         }
         if self.is_stale(snapshot) {
-            let reason = format!("a broker has used ZooKeeper since the snapshot of {}", minute(self.began));
+            let reason = format!(
+                "a broker has used ZooKeeper since the snapshot of {}",
+                minute(self.began)
+            );
             return Ok(without_proof(&reason, renewal.clone()));
         }
         let required = u64::try_from(self.required.as_millis()).unwrap_or(u64::MAX);
         let end = Timestamp(self.began.0.saturating_add(required));
         if view.probe.ended >= end {
             let warnings = find_warnings([&ATTEMPT_NOT_CHECKED], Occasion::default(), &view);
-            return Ok(Addendum { soak: Some(SoakState::Over), warnings, ..Addendum::default() });
+            return Ok(Addendum {
+                soak: Some(SoakState::Over),
+                warnings,
+                ..Addendum::default()
+            });
         }
         let age = format_age(view.probe.ended.since(self.began));
         let required = format_age(self.required);
         let reason = format!("all brokers have run KRaft for {age}, and --soak requires {required}");
-        Ok(addendum(SoakState::Until(end), format!("{reason}. Opens on {}", minute(end))))
+        Ok(addendum(
+            SoakState::Until(end),
+            format!("{reason}. Opens on {}", minute(end)),
+        ))
     }
 }
 
@@ -103,7 +125,10 @@ pub(crate) const SOAK_PERIOD: &str = "soak-period";
 
 /// Nothing proves when the soak period began, so the gate stays closed. `command` creates the proof.
 pub fn without_proof(reason: &str, command: ToolCommand) -> Addendum {
-    addendum(SoakState::Unproved(command), format!("nothing proves how long all brokers have run KRaft ({reason})"))
+    addendum(
+        SoakState::Unproved(command),
+        format!("nothing proves how long all brokers have run KRaft ({reason})"),
+    )
 }
 
 fn addendum(state: SoakState, reason: String) -> Addendum {
@@ -111,5 +136,9 @@ fn addendum(state: SoakState, reason: String) -> Addendum {
         let finding = finding(SOAK_PERIOD, FindingStatus::NotYet, Subject::Cluster, reason);
         Objection::new(finding, Severity::Pending, action, Weight::Last)
     });
-    Addendum { objections: Vec::from_iter(objection), soak: Some(state), ..Addendum::default() }
+    Addendum {
+        objections: Vec::from_iter(objection),
+        soak: Some(state),
+        ..Addendum::default()
+    }
 }

@@ -14,7 +14,12 @@ use crate::questions::migration::stages::finalized::FINALIZED;
 use crate::questions::migration::stages::quorum_provisioned::QUORUM_PROVISIONED;
 
 /// In the order of a migration.
-pub static STAGES: &[&Stage] = &[&QUORUM_PROVISIONED, &BROKERS_IN_MIGRATION, &BROKERS_MIGRATED, &FINALIZED];
+pub static STAGES: &[&Stage] = &[
+    &QUORUM_PROVISIONED,
+    &BROKERS_IN_MIGRATION,
+    &BROKERS_MIGRATED,
+    &FINALIZED,
+];
 
 pub(crate) fn next_stage(stage: &Stage) -> Option<&'static Stage> {
     STAGES.iter().copied().skip_while(|other| other.id != stage.id).nth(1)

@@ -42,10 +42,12 @@ use crate::rules::migration::reversibility::CONTROLLER_KEEPS_FLAG;
 use crate::rules::quorum::releases::RUNS_KAFKA_4;
 use crate::rules::replicas::stray_records::STRAY_RECORDS;
 
-pub(crate) const CONTINUE_FINALIZING: Remedy =
-    Remedy::new("continue-finalizing", "If you are finalizing the migration, continue with {question}.")
-        .refers_to(|_| Question::gate("finalized"))
-        .when(When::Finalizing);
+pub(crate) const CONTINUE_FINALIZING: Remedy = Remedy::new(
+    "continue-finalizing",
+    "If you are finalizing the migration, continue with {question}.",
+)
+.refers_to(|_| Question::gate("finalized"))
+.when(When::Finalizing);
 
 /// Includes the health checks if the snapshot is deep enough.
 pub fn status(snapshot: &Snapshot, slow_after: Option<Duration>) -> Report {
@@ -67,13 +69,22 @@ pub fn status_with_file(
     evaluator.view.proposal.file_of = file_of;
     let evaluator = &evaluator;
     let view = &evaluator.view;
-    let stages: Vec<StageStatus> = STAGES.iter().filter_map(|stage| stage_status(stage, evaluator)).collect();
+    let stages: Vec<StageStatus> = STAGES
+        .iter()
+        .filter_map(|stage| stage_status(stage, evaluator))
+        .collect();
     let place = place(&stages, view);
     let current = current_stage(place, &stages);
-    let mut besides = if snapshot.depth >= Depth::Health { health_coverage() } else { Coverage::default() };
+    let mut besides = if snapshot.depth >= Depth::Health {
+        health_coverage()
+    } else {
+        Coverage::default()
+    };
     // A lasting check also covers the time before its failure does damage, so it replaces the health check.
     let lasting: Vec<&Check> = lasting_checks().filter(|check| is_in_force(check, view)).collect();
-    besides.checks.retain(|check| lasting.iter().all(|other| other.id != check.id));
+    besides
+        .checks
+        .retain(|check| lasting.iter().all(|other| other.id != check.id));
     besides.checks.extend(lasting);
     besides.notices.push(&STRAY_RECORDS);
     let coverage = with_stages(current, &besides);
@@ -82,7 +93,11 @@ pub fn status_with_file(
     let mut case = Case {
         question: Question::status(),
         nodes: Vec::new(),
-        coverage: Coverage { stage, stages: Some(stages), ..coverage },
+        coverage: Coverage {
+            stage,
+            stages: Some(stages),
+            ..coverage
+        },
         results,
         outages: outages(view),
         needs_running_nodes: false,
@@ -177,14 +192,26 @@ impl Status<'_> {
             return ProblemSource::HiddenValues(hidden);
         }
         // Report what closes the next gate, even if this stage is complete.
-        let blockers = if self.stage_is(Verdict::Complete) { self.next_gate_blockers() } else { Vec::new() };
-        if blockers.is_empty() { ProblemSource::Results } else { ProblemSource::NextGate(blockers) }
+        let blockers = if self.stage_is(Verdict::Complete) {
+            self.next_gate_blockers()
+        } else {
+            Vec::new()
+        };
+        if blockers.is_empty() {
+            ProblemSource::Results
+        } else {
+            ProblemSource::NextGate(blockers)
+        }
     }
 
     /// A cluster isn't healthy if a health check can't be read. Hidden topics can have partitions without a leader.
     fn hidden_values(&self) -> Vec<CheckResult> {
         let has_controllers = !matches!(self.place, MigrationPlace::NotStarted);
-        let checks = self.besides.checks.iter().filter(|check| has_controllers || !check.scope.is_about_controllers());
+        let checks = self
+            .besides
+            .checks
+            .iter()
+            .filter(|check| has_controllers || !check.scope.is_about_controllers());
         let mut results = self.evaluator.results(checks.copied());
         results.retain(|it| it.finding.status == FindingStatus::Unknown);
         results
@@ -192,7 +219,9 @@ impl Status<'_> {
 
     fn next_gate_blockers(&self) -> Vec<CheckResult> {
         let next = next_stage(self.current).and_then(|next| next.milestone.as_ref());
-        let mut results = self.evaluator.results(next.into_iter().flat_map(|milestone| milestone.step.checks));
+        let mut results = self
+            .evaluator
+            .results(next.into_iter().flat_map(|milestone| milestone.step.checks));
         results.retain(|it| matches!(it.finding.status, FindingStatus::Blocked | FindingStatus::NotYet));
         results
     }
@@ -217,7 +246,13 @@ impl Status<'_> {
     }
 
     fn actions(&self, problems: &[Problem], outages: &[Outage]) -> Vec<Action> {
-        let Self { evaluator, current, besides, source, .. } = self;
+        let Self {
+            evaluator,
+            current,
+            besides,
+            source,
+            ..
+        } = self;
         if let [problem] = problems
             && problem.id == CONTROLLER_KEEPS_FLAG.id
         {
@@ -234,7 +269,11 @@ impl Status<'_> {
 
     /// For a cluster without problems.
     fn next_steps(&self) -> Vec<Action> {
-        let stage = if self.stage_is(Verdict::Complete) { next_stage(self.current) } else { Some(self.current) };
+        let stage = if self.stage_is(Verdict::Complete) {
+            next_stage(self.current)
+        } else {
+            Some(self.current)
+        };
         match (self.place, stage) {
             (MigrationPlace::NotStarted, _) => vec![provision_hint(&self.evaluator.view)],
             (MigrationPlace::OnKraft, _) => Vec::new(),
@@ -253,7 +292,13 @@ impl Status<'_> {
         } else if stage.verdict == Verdict::Complete {
             at_position(position + ", is complete", clause)
         } else if may_be_finalized(view) {
-            Summary::new(None, Clause::new(format!("{}. Can't tell whether the migration is finalized", clause.text)))
+            Summary::new(
+                None,
+                Clause::new(format!(
+                    "{}. Can't tell whether the migration is finalized",
+                    clause.text
+                )),
+            )
         } else {
             at_position(position, clause)
         }
@@ -272,7 +317,13 @@ impl Inquiry for Status<'_> {
             ProblemSource::NextGate(blockers) => case.judge(Verdict::NotYet, blockers).problems,
         };
         problems.extend(self.slow.clone());
-        self.file.add_problems(Judgement { verdict: self.verdict(case, &problems), problems }, case.view())
+        self.file.add_problems(
+            Judgement {
+                verdict: self.verdict(case, &problems),
+                problems,
+            },
+            case.view(),
+        )
     }
 
     fn summarize(&self, case: &Case<'_>, judgement: &Judgement) -> Summary {
@@ -282,7 +333,9 @@ impl Inquiry for Status<'_> {
         }
         let verdict = judgement.verdict;
         let first_problem = first_clause(&judgement.problems).unwrap_or_default();
-        let known_stage = self.stage.filter(|stage| stage.verdict != Verdict::Unknown || has_known_broker(view));
+        let known_stage = self
+            .stage
+            .filter(|stage| stage.verdict != Verdict::Unknown || has_known_broker(view));
         match (self.place, known_stage) {
             _ if verdict == Verdict::Blocked => summarize_health(verdict, first_problem),
             (MigrationPlace::NotStarted, _)
@@ -328,12 +381,20 @@ fn place(stages: &[StageStatus], view: &ClusterView<'_>) -> MigrationPlace {
 }
 
 fn current_stage(place: MigrationPlace, stages: &[StageStatus]) -> &'static Stage {
-    let is_incomplete = |stage: &&Stage| stages.iter().any(|it| it.id == stage.id && it.verdict != Verdict::Complete);
+    let is_incomplete = |stage: &&Stage| {
+        stages
+            .iter()
+            .any(|it| it.id == stage.id && it.verdict != Verdict::Complete)
+    };
     match place {
         MigrationPlace::In(stage) => stage,
         MigrationPlace::NotStarted => &QUORUM_PROVISIONED,
         MigrationPlace::OnKraft => &FINALIZED,
-        MigrationPlace::Unknown => STAGES.iter().copied().find(is_incomplete).unwrap_or(&QUORUM_PROVISIONED),
+        MigrationPlace::Unknown => STAGES
+            .iter()
+            .copied()
+            .find(is_incomplete)
+            .unwrap_or(&QUORUM_PROVISIONED),
     }
 }
 
@@ -341,8 +402,13 @@ fn current_stage(place: MigrationPlace, stages: &[StageStatus]) -> &'static Stag
 fn finalize_or_return(problem: &Problem) -> Action {
     let template = "Otherwise, restart {nodes} with the former properties file, which has the \
         migration flag (kraft-check explain controller-keeps-flag).";
-    let restore = Caution::repair("restore-flag", template).when(When::Otherwise).about(problem.nodes.clone());
-    Action { solves: vec![problem.id], ..Action::plain(&CONTINUE_FINALIZING).with_cautions([restore]) }
+    let restore = Caution::repair("restore-flag", template)
+        .when(When::Otherwise)
+        .about(problem.nodes.clone());
+    Action {
+        solves: vec![problem.id],
+        ..Action::plain(&CONTINUE_FINALIZING).with_cautions([restore])
+    }
 }
 
 fn at_position(position: impl Into<String>, clause: Clause) -> Summary {
@@ -377,5 +443,7 @@ fn may_be_finalized(view: &ClusterView<'_>) -> bool {
 }
 
 fn has_known_broker(view: &ClusterView<'_>) -> bool {
-    view.known_brokers.iter().any(|id| BROKER_MODE.read(view, Subject::Broker(*id)).is_ok())
+    view.known_brokers
+        .iter()
+        .any(|id| BROKER_MODE.read(view, Subject::Broker(*id)).is_ok())
 }

@@ -32,44 +32,75 @@ impl FileDiagnosis {
         waive_accepted(&mut results, view);
         if file.is_some_and(|file| file.trial.is_running) {
             // A doubt is about the next start, which a gate checks.
-            results.iter_mut().filter(|it| it.finding.status == FindingStatus::Unknown).for_each(CheckResult::skip);
+            results
+                .iter_mut()
+                .filter(|it| it.finding.status == FindingStatus::Unknown)
+                .for_each(CheckResult::skip);
         }
         // A wrong file can be the cause of `other-cluster`.
         let has_danger = dangers(&case.results).any(|danger| danger.check.id != OTHER_CLUSTER.id);
-        let is_peer_down = case.outages.iter().any(|it| it.node.is_some() && it.node != view.proposal.file_of)
+        let is_peer_down = case
+            .outages
+            .iter()
+            .any(|it| it.node.is_some() && it.node != view.proposal.file_of)
             || ZOOKEEPER_REFUSES.truth(view, Subject::Cluster).is_proven();
-        Self { is_secondary: has_danger || is_peer_down && verdict(&results) != Verdict::Blocked, results }
+        Self {
+            is_secondary: has_danger || is_peer_down && verdict(&results) != Verdict::Blocked,
+            results,
+        }
     }
 
     pub(super) fn add_problems(
         &self,
-        Judgement { verdict: of_cluster, mut problems }: Judgement,
+        Judgement {
+            verdict: of_cluster,
+            mut problems,
+        }: Judgement,
         view: &ClusterView<'_>,
     ) -> Judgement {
         let of_file = verdict(&self.results);
         let own = find_problems(of_file, &self.results, &[], view);
         if own.is_empty() {
-            return Judgement { verdict: of_cluster, problems };
+            return Judgement {
+                verdict: of_cluster,
+                problems,
+            };
         }
         problems.retain(|problem| own.iter().all(|it| it.id != problem.id));
         Judgement {
-            verdict: if of_file == Verdict::Blocked || of_cluster.is_yes() { of_file } else { of_cluster },
-            problems: if self.is_secondary { [problems, own] } else { [own, problems] }.concat(),
+            verdict: if of_file == Verdict::Blocked || of_cluster.is_yes() {
+                of_file
+            } else {
+                of_cluster
+            },
+            problems: if self.is_secondary {
+                [problems, own]
+            } else {
+                [own, problems]
+            }
+            .concat(),
         }
     }
 
     /// `None` if the advice for the cluster stands.
     pub(super) fn repairs(&self, case: &Case<'_>) -> Option<Vec<Action>> {
-        let mut actions =
-            merge_remedies(self.results.iter().filter(|it| it.closes_gate() && !self.is_secondary), case.view());
+        let mut actions = merge_remedies(
+            self.results.iter().filter(|it| it.closes_gate() && !self.is_secondary),
+            case.view(),
+        );
         let first = actions.first_mut()?;
         // The problem of a doubt has the id of its error.
-        add_new(&mut first.solves, self.results.iter().filter_map(|it| Some(it.error_kind()?.id())));
+        add_new(
+            &mut first.solves,
+            self.results.iter().filter_map(|it| Some(it.error_kind()?.id())),
+        );
         actions.extend(accept_risks(case.question.clone(), &self.results, case.view()));
         Some(actions)
     }
 
     pub(super) fn reach(&self, view: &ClusterView<'_>) -> Reach {
-        tried_file(view, &self.results, false).map(|file| reach_with_file(view, file)).unwrap_or_default()
+        tried_file(view, &self.results, false)
+            .map(|file| reach_with_file(view, file))
+            .unwrap_or_default()
     }
 }

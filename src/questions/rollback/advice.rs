@@ -54,12 +54,19 @@ pub(super) fn actions(query: &GateQuery<'_>) -> Vec<Action> {
     let mut actions = remaining_actions_as(query, &|usual| with_commands.unwrap_or(usual));
     let queue = queue_to_go_back(view).unwrap_or_default();
     // With `--only`, this gate is the precondition, so it isn't added again.
-    for restart in actions.iter_mut().filter(|action| action.stops_nodes && query.nodes.is_empty()) {
-        restart.nodes.sort_by_key(|node| queue.iter().position(|(other, _)| other == node));
+    for restart in actions
+        .iter_mut()
+        .filter(|action| action.stops_nodes && query.nodes.is_empty())
+    {
+        restart
+            .nodes
+            .sort_by_key(|node| queue.iter().position(|(other, _)| other == node));
         restart.only_if = Some(gate_for(NAME, &restart.nodes, view.declared.brokers.is_some()));
     }
     for restart in actions.iter_mut().filter(|action| action.stops_nodes) {
-        restart.cautions.extend(view.declared.accepts(Waiver::BrokerAnswers).then(await_restart));
+        restart
+            .cautions
+            .extend(view.declared.accepts(Waiver::BrokerAnswers).then(await_restart));
     }
     actions
 }
@@ -79,7 +86,12 @@ pub(super) fn other_actions(query: &GateQuery<'_>, refusal: Refusal<'_>) -> Vec<
         // These brokers have missed the rollback, so their files can still be those of KRaft mode.
         let given_up = view.known_brokers.iter().copied().filter(|id| is_given_up(view, *id));
         let starts = given_up.filter_map(|id| start_behind_gate(id, query));
-        return actions.into_iter().flatten().chain(starts).filter(|_| query.nodes.is_empty()).collect();
+        return actions
+            .into_iter()
+            .flatten()
+            .chain(starts)
+            .filter(|_| query.nodes.is_empty())
+            .collect();
     }
     let starts = prescribed_starts(query);
     if !starts.is_empty() && verdict != Verdict::Blocked {
@@ -92,7 +104,15 @@ pub(super) fn other_actions(query: &GateQuery<'_>, refusal: Refusal<'_>) -> Vec<
     let needs_brokers =
         failures(refusal.results).any(|it| matches!(it.check.remedy.kind, RemedyKind::Start | RemedyKind::Wait));
     let start = recover_brokers(query).filter(|_| needs_brokers && verdict != Verdict::Blocked);
-    if let (None, [wait @ Action { kind: RemedyKind::Wait, .. }]) = (&start, repairs.as_slice()) {
+    if let (
+        None,
+        [
+            wait @ Action {
+                kind: RemedyKind::Wait, ..
+            },
+        ],
+    ) = (&start, repairs.as_slice())
+    {
         return around_needed_brokers(query, wait.clone());
     }
     let urgent = repairs
@@ -101,7 +121,10 @@ pub(super) fn other_actions(query: &GateQuery<'_>, refusal: Refusal<'_>) -> Vec<
         .count();
     repairs.splice(urgent..urgent, start);
     let by_hand = read_zookeeper_by_hand(view).filter(|_| verdict == Verdict::Unknown);
-    repairs.splice(0..0, by_hand.or_else(|| name_zookeeper(view).filter(|_| verdict != Verdict::Blocked)));
+    repairs.splice(
+        0..0,
+        by_hand.or_else(|| name_zookeeper(view).filter(|_| verdict != Verdict::Blocked)),
+    );
     repairs
 }
 
@@ -129,15 +152,21 @@ fn prescribed_starts(query: &GateQuery<'_>) -> Vec<Action> {
     if asks_about_start(view, query.node()) {
         return Vec::new();
     }
-    let down =
-        view.known_brokers.iter().copied().filter(|id| seems_out_of_service(view, *id) && !is_given_up(view, *id));
+    let down = view
+        .known_brokers
+        .iter()
+        .copied()
+        .filter(|id| seems_out_of_service(view, *id) && !is_given_up(view, *id));
     down.filter_map(|id| start_behind_gate(id, query)).collect()
 }
 
 fn start_behind_gate(id: NodeId, query: &GateQuery<'_>) -> Option<Action> {
     let broker = Subject::Broker(id);
     let start = start_broker(broker, query)?.with_cautions([if_start_fails(&[broker], query.view())]);
-    Some(Action { only_if: Some(Question::gate(NAME).about(&[broker])), ..start })
+    Some(Action {
+        only_if: Some(Question::gate(NAME).about(&[broker])),
+        ..start
+    })
 }
 
 fn start_broker(broker: Subject, query: &GateQuery<'_>) -> Option<Action> {
@@ -154,21 +183,42 @@ pub(super) const START_IN_ROLLBACK: Remedy = START_WITH_FLAG
         "Start {nodes} without the migration flag, with {config}. If its process exists, end it \
          first. Don't delete directories that end in -stray or -delete.",
     )
-    .unless(&[Alternative { only_where: needs_migration_mode, remedy: START_WITH_FLAG }]);
+    .unless(&[Alternative {
+        only_where: needs_migration_mode,
+        remedy: START_WITH_FLAG,
+    }]);
 
 /// `wait` is about the brokers that must not stop. Another one may be next, or a person may accept the interruption.
 fn around_needed_brokers(query: &GateQuery<'_>, wait: Action) -> Vec<Action> {
     let queue = queue_to_go_back(query.view()).unwrap_or_default();
-    let next = query.node().or_else(|| Some(queue.iter().find(|(_, progress)| *progress == Progress::NotTaken)?.0));
+    let next = query
+        .node()
+        .or_else(|| Some(queue.iter().find(|(_, progress)| *progress == Progress::NotTaken)?.0));
     let Some(next) = next else { return vec![wait] };
     let about_next = Question::gate(NAME).about(&[next]);
     if wait.nodes.contains(&next) {
-        let question = Question { accepted: [Waiver::MayRestart].into(), ..about_next };
+        let question = Question {
+            accepted: [Waiver::MayRestart].into(),
+            ..about_next
+        };
         let anyway = Action::new(&RESTART_ANYWAY, &[next], query.view());
-        return vec![wait, Action { refers_to: Some(question), solves: vec![MAY_RESTART.id], ..anyway }];
+        return vec![
+            wait,
+            Action {
+                refers_to: Some(question),
+                solves: vec![MAY_RESTART.id],
+                ..anyway
+            },
+        ];
     }
-    let restart = remaining_actions(query).into_iter().find(|action| action.nodes.contains(&next));
-    let restart = restart.map(|action| Action { nodes: vec![next], only_if: Some(about_next), ..action });
+    let restart = remaining_actions(query)
+        .into_iter()
+        .find(|action| action.nodes.contains(&next));
+    let restart = restart.map(|action| Action {
+        nodes: vec![next],
+        only_if: Some(about_next),
+        ..action
+    });
     restart.into_iter().chain([wait]).collect()
 }
 
@@ -189,9 +239,22 @@ fn name_zookeeper(view: &ClusterView<'_>) -> Option<Action> {
 
 fn read_zookeeper_by_hand(view: &ClusterView<'_>) -> Option<Action> {
     let kind = needs_broker_settings(view)?;
-    let advice = if kind == ErrorKind::ZookeeperLogin { ZOOKEEPER_LOGIN } else { ZOOKEEPER_TLS };
-    let commands = ["/controller", "/migration"].map(|path| zookeeper_shell(view, &["get", path])).into();
-    Some(Action { commands, ..Action::plain(&Remedy { advice, ..READ_ZOOKEEPER }).solving(kind.id()) })
+    let advice = if kind == ErrorKind::ZookeeperLogin {
+        ZOOKEEPER_LOGIN
+    } else {
+        ZOOKEEPER_TLS
+    };
+    let commands = ["/controller", "/migration"]
+        .map(|path| zookeeper_shell(view, &["get", path]))
+        .into();
+    Some(Action {
+        commands,
+        ..Action::plain(&Remedy {
+            advice,
+            ..READ_ZOOKEEPER
+        })
+        .solving(kind.id())
+    })
 }
 
 pub(crate) const NAME_ZOOKEEPER: Remedy = Remedy::new(
@@ -222,9 +285,13 @@ fn remedy_with_commands(view: &ClusterView<'_>) -> Option<&'static Remedy> {
 }
 
 const fn with_commands(remedy: &Remedy, advice: &'static str) -> Remedy {
-    Remedy { advice, refers_to: None, ..remedy.irreversible() }
-        .commands(|view, _| commands_to_leave_controllers(view))
-        .cautions(cautions_of_commands)
+    Remedy {
+        advice,
+        refers_to: None,
+        ..remedy.irreversible()
+    }
+    .commands(|view, _| commands_to_leave_controllers(view))
+    .cautions(cautions_of_commands)
 }
 
 fn cautions_of_commands(view: &ClusterView<'_>, _: &[Subject]) -> Vec<Caution> {
@@ -253,10 +320,16 @@ const RAISE_EPOCH: &str = "If /controller_epoch is lower than kraft_controller_e
 /// stay out of sync until it restarts (observed on 3.9.2).
 fn restart_leaders(view: &ClusterView<'_>) -> Option<Action> {
     let is_stuck = |partition: &&Partition| {
-        partition.replicas.iter().any(|id| !partition.isr.contains(id) && view.broker(*id).is_ok())
+        partition
+            .replicas
+            .iter()
+            .any(|id| !partition.isr.contains(id) && view.broker(*id).is_ok())
     };
     let partitions = view.topics().ok()?.1.degraded.iter().filter(is_stuck);
-    let leaders: BTreeSet<NodeId> = partitions.map(|it| it.leader).filter(|id| view.broker(*id).is_ok()).collect();
+    let leaders: BTreeSet<NodeId> = partitions
+        .map(|it| it.leader)
+        .filter(|id| view.broker(*id).is_ok())
+        .collect();
     let leaders: Vec<Subject> = leaders.into_iter().map(Subject::Broker).collect();
     (!leaders.is_empty()).then(|| Action::new(&RESTART_LEADERS, &leaders, view))
 }
@@ -276,11 +349,15 @@ fn remove_controllers(view: &ClusterView<'_>) -> Option<Action> {
     if !has_znode && !view.has_controllers() {
         return None;
     }
-    let mut action = Action { deletes_data: true, ..Action::plain(&REMOVE_CONTROLLERS) };
+    let mut action = Action {
+        deletes_data: true,
+        ..Action::plain(&REMOVE_CONTROLLERS)
+    };
     if has_znode {
-        action
-            .cautions
-            .push(Caution::effect("delete-migration-znode", "After that, delete their znode with {command}."));
+        action.cautions.push(Caution::effect(
+            "delete-migration-znode",
+            "After that, delete their znode with {command}.",
+        ));
         action.cautions.extend(zookeeper_login(view));
         action.commands.push(zookeeper_shell(view, &["delete", "/migration"]));
     }

@@ -25,24 +25,32 @@ pub(crate) fn start_in_rollback(view: &ClusterView<'_>, id: NodeId) -> ConfigCha
     change.remove.push("node.id");
     change.set.insert("broker.id", Some(id.to_string()));
     if id > RESERVED_ID_MAX {
-        change.set.insert("broker.id.generation.enable", Some("false".to_owned()));
+        change
+            .set
+            .insert("broker.id.generation.enable", Some("false".to_owned()));
     }
     if !needs_migration_mode(view) {
         change.set.remove(MIGRATION_FLAG);
-        change.remove.extend([MIGRATION_FLAG, VOTERS, BOOTSTRAP_SERVERS, CONTROLLER_LISTENERS]);
+        change
+            .remove
+            .extend([MIGRATION_FLAG, VOTERS, BOOTSTRAP_SERVERS, CONTROLLER_LISTENERS]);
     }
     change
 }
 
 /// For a broker in migration mode that leaves the migration.
 pub(crate) fn return_to_zookeeper(view: &ClusterView<'_>, broker: Subject) -> ConfigChange {
-    let mut change =
-        ConfigChange { remove: vec![MIGRATION_FLAG, VOTERS, CONTROLLER_LISTENERS], ..ConfigChange::default() };
+    let mut change = ConfigChange {
+        remove: vec![MIGRATION_FLAG, VOTERS, CONTROLLER_LISTENERS],
+        ..ConfigChange::default()
+    };
     if own_value(view, broker, BOOTSTRAP_SERVERS).is_some_and(|servers| !servers.is_empty()) {
         change.remove.push(BOOTSTRAP_SERVERS);
     }
-    let (Some(map), Some(listeners)) = (protocol_map(view, broker), own_value(view, broker, CONTROLLER_LISTENERS))
-    else {
+    let (Some(map), Some(listeners)) = (
+        protocol_map(view, broker),
+        own_value(view, broker, CONTROLLER_LISTENERS),
+    ) else {
         change.set.insert(PROTOCOL_MAP, None);
         return change;
     };
@@ -67,7 +75,10 @@ pub fn commands_to_leave_controllers(view: &ClusterView<'_>) -> Vec<ToolCommand>
     };
     let epoch = higher_epoch(znodes, view).map(|epoch| epoch.to_string());
     let set_epoch = epoch.map(|epoch| zookeeper_shell(view, &["set", "/controller_epoch", &epoch]));
-    let deletions = [znodes.controller.map(|_| delete("/controller")), znodes.migration.map(|_| delete("/migration"))];
+    let deletions = [
+        znodes.controller.map(|_| delete("/controller")),
+        znodes.migration.map(|_| delete("/migration")),
+    ];
     set_epoch.into_iter().chain(deletions.into_iter().flatten()).collect()
 }
 

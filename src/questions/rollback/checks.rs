@@ -57,7 +57,10 @@ pub(super) const STEP_KNOWN: Check = check(Definition {
     because: "The next step depends on the mode of the brokers and on /controller in ZooKeeper.",
     source: "KIP-866",
     manual_steps: &[BROKER_APIS, CONTROLLER_ZNODE],
-    remedy: Remedy::new("make-zookeeper-readable", "Open the port of ZooKeeper for this host, or set --zookeeper."),
+    remedy: Remedy::new(
+        "make-zookeeper-readable",
+        "Open the port of ZooKeeper for this host, or set --zookeeper.",
+    ),
 });
 
 pub(super) const ROLLBACK_ALLOWED: Check = check(Definition {
@@ -99,8 +102,11 @@ pub(super) const CONTROLLERS_WORK: Check = check(Definition {
         ZooKeeper. Otherwise, every restart takes more partitions offline.",
     source: "KRaftMigrationDriver.java; observed on 3.9.2",
     manual_steps: &[STATUS],
-    remedy: Remedy::new("repair-controllers", "Repair the controllers if you can. {question} shows what is wrong.")
-        .refers_to(|_| Question::status()),
+    remedy: Remedy::new(
+        "repair-controllers",
+        "Repair the controllers if you can. {question} shows what is wrong.",
+    )
+    .refers_to(|_| Question::status()),
 })
 .symptom_of(&[LEADER_STAYS])
 .unless(must_give_up_controllers, SAVE_CHANGES)
@@ -133,8 +139,10 @@ pub(super) const BROKER_LEFT_KRAFT: Check = check(Definition {
 })
 .never("Don't delete or format the broker's log directories, because they contain the topics.");
 
-pub(super) const BROKERS_LEFT_KRAFT_TOGETHER: Check =
-    Check { remedy: RETURN_TOGETHER, ..BROKER_LEFT_KRAFT.when(&BROKER_ANSWERS) };
+pub(super) const BROKERS_LEFT_KRAFT_TOGETHER: Check = Check {
+    remedy: RETURN_TOGETHER,
+    ..BROKER_LEFT_KRAFT.when(&BROKER_ANSWERS)
+};
 
 pub(crate) const RETURN_TOGETHER: Remedy = Remedy::new(
     "return-together",
@@ -142,15 +150,22 @@ pub(crate) const RETURN_TOGETHER: Remedy = Remedy::new(
 )
 .config(return_to_migration_mode)
 .pace(Pace::Together)
-.refers_to(|_| Question { controllers_stopped: true, ..Question::gate("rollback") })
+.refers_to(|_| Question {
+    controllers_stopped: true,
+    ..Question::gate("rollback")
+})
 .cautions(|_, _| {
     let kill = "Without controllers, a KRaft broker waits 5 minutes before it stops, so end it with SIGKILL.";
     vec![Caution::effect("kill-brokers", kill)]
 });
 
 /// A rolling restart waits for a broker that is down, unless the question is about this broker.
-pub(super) const BROKER_IS_BACK: Check =
-    Check { assertion: BROKER_RUNS.is(true), ..BROKER_RESPONDS }.when(&ABSENCE_IS_REPORTED).acceptable(BROKER_IS_GONE);
+pub(super) const BROKER_IS_BACK: Check = Check {
+    assertion: BROKER_RUNS.is(true),
+    ..BROKER_RESPONDS
+}
+.when(&ABSENCE_IS_REPORTED)
+.acceptable(BROKER_IS_GONE);
 
 /// A KRaft broker that only this host can't reach would keep serving its clients, without any controller.
 pub(super) const NO_BROKER_HIDDEN: Check = BROKER_IS_BACK.when(&NOT_DOWN);
@@ -162,8 +177,11 @@ const BROKER_IS_GONE: Risk = Risk::of_both(
 
 /// Some steps are for the whole cluster, so waiting alone doesn't bring the turn of a broker.
 pub(super) const BROKER_IS_NEXT: Check = Check {
-    remedy: Remedy::new("wait-for-turn", "Follow {question} until it is the turn of this node, and ask again.")
-        .refers_to(|_| Question::gate("rollback")),
+    remedy: Remedy::new(
+        "wait-for-turn",
+        "Follow {question} until it is the turn of this node, and ask again.",
+    )
+    .refers_to(|_| Question::gate("rollback")),
     ..turn_check(
         "turn-to-go-back",
         ExpectedBrokers,
@@ -203,21 +221,24 @@ pub(super) const ALL_CONTROLLERS_STOPPED: Check = check(Definition {
 pub(super) const NO_CONTROLLER_HIDDEN: Check = ALL_CONTROLLERS_STOPPED.when(&NO_CONTROLLER_RESPONDS);
 
 /// Without sessions, the cluster would stay without a controller.
-pub(super) const BROKER_CAN_TAKE_OVER: Check =
-    BROKER_HAS_SESSION.when(&NEEDS_SESSION).unless(lacks_working_controller, RENEW_TOGETHER);
+pub(super) const BROKER_CAN_TAKE_OVER: Check = BROKER_HAS_SESSION
+    .when(&NEEDS_SESSION)
+    .unless(lacks_working_controller, RENEW_TOGETHER);
 
 fn lacks_working_controller(view: &ClusterView<'_>) -> bool {
     !ROLLING_RESTART_POSSIBLE.truth(view, Subject::Quorum).is_proven()
 }
 
-static NEEDS_SESSION: Condition =
-    applies("to running brokers that use ZooKeeper, until one of them is the controller", |view, subject| {
+static NEEDS_SESSION: Condition = applies(
+    "to running brokers that use ZooKeeper, until one of them is the controller",
+    |view, subject| {
         measured(
             is_on_zookeeper(view, broker_id(subject)?).is_proven()
                 && !is_controlled_by(view, Control::Broker).is_proven(),
             None,
         )
-    });
+    },
+);
 
 pub(super) const STOPPED_ON_PURPOSE: Check = check(Definition {
     id: "controllers-stopped-on-purpose",
@@ -240,12 +261,20 @@ pub(super) const STOPPED_ON_PURPOSE: Check = check(Definition {
 })
 .never("Don't delete /controller or /migration after a failure of the controllers.")
 .when(&CONTROLLERS_WERE_IN_CHARGE)
-.acceptable(Risk::of_failure(Waiver::ControllersStoppedOnPurpose, LATER_CHANGES_LOST));
+.acceptable(Risk::of_failure(
+    Waiver::ControllersStoppedOnPurpose,
+    LATER_CHANGES_LOST,
+));
 
 fn confirm_stop() -> Caution {
     let template = "If you stopped them after this gate said so, run {question}, which prints the commands.";
-    let question = Question { controllers_stopped: true, ..Question::gate("rollback") };
-    Caution::repair("confirm-stop", template).when(When::Otherwise).refers_to(question)
+    let question = Question {
+        controllers_stopped: true,
+        ..Question::gate("rollback")
+    };
+    Caution::repair("confirm-stop", template)
+        .when(When::Otherwise)
+        .refers_to(question)
 }
 
 pub(super) const ZOOKEEPER_IS_QUIET: Check = check(Definition {
@@ -325,7 +354,11 @@ pub(super) const FORMATTED_DIRECTORIES: Notice = Notice {
     find: |_, occasion| {
         let clause = "brokers whose log directories were formatted during the migration need a \
             manual change before the last restart (kraft-check explain rollback)";
-        if occasion.nodes.is_empty() { warn(clause) } else { Vec::new() }
+        if occasion.nodes.is_empty() {
+            warn(clause)
+        } else {
+            Vec::new()
+        }
     },
     meaning: "A broker can't return to ZooKeeper if its log directories were formatted during the \
         migration. Only the disk shows this.",
@@ -336,28 +369,40 @@ pub(super) const FORMATTED_DIRECTORIES: Notice = Notice {
 };
 
 /// A controller that doesn't respond can come back and be elected. It has registered its flag in the metadata log.
-pub(super) const CANDIDATE_KEEPS_FLAG: Check =
-    Check { assertion: REGISTERED_MIGRATION_FLAG.is(true), ..CONTROLLER_KEEPS_FLAG }.when(&MAY_BE_ELECTED);
+pub(super) const CANDIDATE_KEEPS_FLAG: Check = Check {
+    assertion: REGISTERED_MIGRATION_FLAG.is(true),
+    ..CONTROLLER_KEEPS_FLAG
+}
+.when(&MAY_BE_ELECTED);
 
 /// Without the metadata log, `zookeeper-compared` closes the gate, which a person can accept.
-static MAY_BE_ELECTED: Condition =
-    applies("to controllers that respond or have registered, until the migration is finalized", |view, subject| {
+static MAY_BE_ELECTED: Condition = applies(
+    "to controllers that respond or have registered, until the migration is finalized",
+    |view, subject| {
         let is_finalized = POST_MIGRATION_OBSERVED.truth(view, subject).is_proven();
         let is_readable = view.node(subject).is_ok() || REGISTERED_MIGRATION_FLAG.read(view, subject).is_ok();
         measured(is_readable && !is_finalized, None)
-    });
+    },
+);
 
-pub(super) static JOINS_CONTROLLERS: Condition =
-    applies("if the broker starts in migration mode", |view, _| measured(needs_migration_mode(view), None));
+pub(super) static JOINS_CONTROLLERS: Condition = applies("if the broker starts in migration mode", |view, _| {
+    measured(needs_migration_mode(view), None)
+});
 
-static KRAFT_BROKER_RUNS: Condition =
-    applies("while a broker runs KRaft", |view, _| measured(any_in_mode(view, BrokerMode::Kraft).is_proven(), None));
+static KRAFT_BROKER_RUNS: Condition = applies("while a broker runs KRaft", |view, _| {
+    measured(any_in_mode(view, BrokerMode::Kraft).is_proven(), None)
+});
 
 /// A broker that has been given up closes no gate, but each answer warns about it.
-static ABSENCE_IS_REPORTED: Condition =
-    applies("if the question names no broker, and to brokers that a person has given up", |view, subject| {
-        measured(!matches!(view.proposal.stop, Stop::Together(_)) || is_given_up(view, broker_id(subject)?), None)
-    });
+static ABSENCE_IS_REPORTED: Condition = applies(
+    "if the question names no broker, and to brokers that a person has given up",
+    |view, subject| {
+        measured(
+            !matches!(view.proposal.stop, Stop::Together(_)) || is_given_up(view, broker_id(subject)?),
+            None,
+        )
+    },
+);
 
 static NOT_DOWN: Condition = applies("to brokers that clients might still use", |view, subject| {
     measured(!seems_out_of_service(view, broker_id(subject)?), None)
@@ -373,11 +418,14 @@ static RESTART_IS_DUE: Condition = applies("to running brokers that the step res
     measured(is_due && !is_forced(view) && !are_kraft_brokers_stuck(view), None)
 });
 
-static NO_CONTROLLER_RESPONDS: Condition =
-    applies("if no controller responds", |view, _| measured(!view.any_responds(NodeKind::Controller), None));
+static NO_CONTROLLER_RESPONDS: Condition = applies("if no controller responds", |view, _| {
+    measured(!view.any_responds(NodeKind::Controller), None)
+});
 
-static CONTROLLERS_WERE_IN_CHARGE: Condition =
-    applies("unless a broker is the controller, or a controller still writes to ZooKeeper", |view, subject| {
+static CONTROLLERS_WERE_IN_CHARGE: Condition = applies(
+    "unless a broker is the controller, or a controller still writes to ZooKeeper",
+    |view, subject| {
         let is_writing = MIGRATION_ZNODE_UNCHANGED.truth(view, subject).is_ruled_out();
         measured(control(view)? != Control::Broker && !is_writing, None)
-    });
+    },
+);

@@ -20,8 +20,13 @@ pub(super) fn comparison(query: &GateQuery<'_>, verdict: Verdict) -> Addendum {
     }
     let mut addendum = comparison_with_zookeeper(query, verdict);
     let served = served_topics(query.view()).ok().filter(|_| verdict != Verdict::Done);
-    let Some(ServedTopics { count, lacking }) = served else { return addendum };
-    let of_log = addendum.comparisons.pop().filter(|_| with_zookeeper(query.view()).is_ok());
+    let Some(ServedTopics { count, lacking }) = served else {
+        return addendum;
+    };
+    let of_log = addendum
+        .comparisons
+        .pop()
+        .filter(|_| with_zookeeper(query.view()).is_ok());
     let mut comparison = of_log.unwrap_or_else(|| Comparison {
         with: Counterpart::Zookeeper,
         compared: Some(BTreeMap::from([(Kind::Topics, count)])),
@@ -29,7 +34,11 @@ pub(super) fn comparison(query: &GateQuery<'_>, verdict: Verdict) -> Addendum {
         differences: Vec::new(),
     });
     let missing = lacking.into_iter().map(|name| Item::Topic(name.clone()).to_string());
-    let missing = missing.map(|item| Difference { kind: Kind::Topics, item, state: State::Missing });
+    let missing = missing.map(|item| Difference {
+        kind: Kind::Topics,
+        item,
+        state: State::Missing,
+    });
     add_new(&mut comparison.differences, missing);
     addendum.comparisons.push(comparison);
     addendum

@@ -83,28 +83,50 @@ fn due_step(view: &ClusterView<'_>, node: Option<Subject>) -> &'static Step {
 
 /// What all steps have in common.
 const fn step(text: &'static str) -> Step {
-    const HEALTH: Omission = Omission { groups: Health::ALL, because: "a rollback starts from a broken cluster" };
-    const CURES: &[Check] =
-        &[BROKER_LOST_MIGRATION_FLAG, QUORUM_WITHOUT_MIGRATION, CONTROLLER_HAS_BROKER_ID, CONTROLLERS_OUTDATED];
-    const TURN: Turn =
-        Turn { done: ON_PLAIN_ZOOKEEPER, queue: queue_to_go_back, requires: &[], order: &BROKER_IS_NEXT };
+    const HEALTH: Omission = Omission {
+        groups: Health::ALL,
+        because: "a rollback starts from a broken cluster",
+    };
+    const CURES: &[Check] = &[
+        BROKER_LOST_MIGRATION_FLAG,
+        QUORUM_WITHOUT_MIGRATION,
+        CONTROLLER_HAS_BROKER_ID,
+        CONTROLLERS_OUTDATED,
+    ];
+    const TURN: Turn = Turn {
+        done: ON_PLAIN_ZOOKEEPER,
+        queue: queue_to_go_back,
+        requires: &[],
+        order: &BROKER_IS_NEXT,
+    };
     Step {
         notices: &[FORMATTED_DIRECTORIES],
         omits: &[HEALTH],
         turn: Some(TURN),
         way_out: Some(WayOut { cures: CURES }),
-        mode: |view| Some(if needs_migration_mode(view) { Mode::Migration } else { Mode::Zookeeper }),
+        mode: |view| {
+            Some(if needs_migration_mode(view) {
+                Mode::Migration
+            } else {
+                Mode::Zookeeper
+            })
+        },
         ..Step::new(text)
     }
 }
 
 /// Never open, because its check is unknown.
-static UNKNOWN_STEP: Step =
-    Step { checks: &[STEP_KNOWN, ZOOKEEPER_HAS_CLUSTER], ..step("take the next step of the rollback") };
+static UNKNOWN_STEP: Step = Step {
+    checks: &[STEP_KNOWN, ZOOKEEPER_HAS_CLUSTER],
+    ..step("take the next step of the rollback")
+};
 
 /// Never open either. Without a migration, the way back is the remedy of this check.
-static UNDO_MOVE: Step =
-    Step { checks: &[TOPICS_MIGRATED], turn: None, ..step("return to ZooKeeper without a migration") };
+static UNDO_MOVE: Step = Step {
+    checks: &[TOPICS_MIGRATED],
+    turn: None,
+    ..step("return to ZooKeeper without a migration")
+};
 
 static LEAVE_KRAFT: Step = Step {
     done: &[BROKER_LEFT_KRAFT.when(&NOT_GIVEN_UP)],
@@ -131,7 +153,9 @@ static LEAVE_KRAFT: Step = Step {
     ],
     notices: &[DELETED_COMES_BACK, FORMATTED_DIRECTORIES],
     // A broker without the migration flag serves no partition during this rolling restart.
-    way_out: Some(WayOut { cures: &[CONTROLLER_HAS_BROKER_ID, CONTROLLERS_OUTDATED] }),
+    way_out: Some(WayOut {
+        cures: &[CONTROLLER_HAS_BROKER_ID, CONTROLLERS_OUTDATED],
+    }),
     start: Some(&START_IN_ROLLBACK),
     ..step("take step 1 of 4 of the rollback: restart the KRaft brokers in migration mode")
 };
@@ -169,7 +193,11 @@ static LEAVE_KRAFT_TOGETHER: Step = Step {
 
 /// A broker that is down can't make anything worse.
 static START_BROKER: Step = Step {
-    checks: &[ROLLBACK_ALLOWED.when(&JOINS_CONTROLLERS), ZOOKEEPER_NEEDED, ZOOKEEPER_HAS_CLUSTER],
+    checks: &[
+        ROLLBACK_ALLOWED.when(&JOINS_CONTROLLERS),
+        ZOOKEEPER_NEEDED,
+        ZOOKEEPER_HAS_CLUSTER,
+    ],
     turn: None,
     start: Some(&START_IN_ROLLBACK),
     ..step("start {node}")
@@ -239,7 +267,12 @@ static LEAVE_MIGRATION: Step = Step {
 
 /// No known broker has the migration flag any more.
 static FINISH: Step = Step {
-    done: &[BROKER_LEFT_MIGRATION, BROKERS_KNOWN, CONTROLLER_EPOCH_FITS, LEADER_OBEYS],
+    done: &[
+        BROKER_LEFT_MIGRATION,
+        BROKERS_KNOWN,
+        CONTROLLER_EPOCH_FITS,
+        LEADER_OBEYS,
+    ],
     checks: &[
         ZOOKEEPER_NEEDED,
         ZOOKEEPER_HAS_CLUSTER,

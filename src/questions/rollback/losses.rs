@@ -74,22 +74,37 @@ static BROKERS_FOLLOW_QUORUM: Condition =
         measured(all_follow_quorum(view).is_proven(), None)
     });
 
-pub(super) const CAN_STORE: Check = Check { failure: BLOCKS, ..ZOOKEEPER_CAN_STORE }
-    .unless(must_give_up_controllers, SAVE_CHANGES)
-    .when(&ANY_COMPARISON)
-    .acceptable(Risk::of_failure(Waiver::ZookeeperCanStore, "What ZooKeeper can't store is lost."));
+pub(super) const CAN_STORE: Check = Check {
+    failure: BLOCKS,
+    ..ZOOKEEPER_CAN_STORE
+}
+.unless(must_give_up_controllers, SAVE_CHANGES)
+.when(&ANY_COMPARISON)
+.acceptable(Risk::of_failure(
+    Waiver::ZookeeperCanStore,
+    "What ZooKeeper can't store is lost.",
+));
 
-pub(super) const HAS_PARTITIONS: Check = Check { failure: BLOCKS, ..ZOOKEEPER_HAS_PARTITIONS }
-    .when(&COMPARED)
-    .acceptable(Risk::of_failure(Waiver::ZookeeperHasPartitions, "Partitions without a znode can lose their records."));
+pub(super) const HAS_PARTITIONS: Check = Check {
+    failure: BLOCKS,
+    ..ZOOKEEPER_HAS_PARTITIONS
+}
+.when(&COMPARED)
+.acceptable(Risk::of_failure(
+    Waiver::ZookeeperHasPartitions,
+    "Partitions without a znode can lose their records.",
+));
 
 /// Also fails during a large change, because an unconfirmed result would skip this check.
-pub(super) const DUAL_WRITE_CONTINUES: Check =
-    Check { failure: BLOCKS, assertion: DUAL_WRITE_ACTIVE.is(true), ..ZOOKEEPER_GETS_CHANGES }
-        .unless(must_give_up_controllers, SAVE_CHANGES)
-        .when(&COMPARED)
-        .optional()
-        .acceptable(Risk::of_failure(Waiver::ZookeeperGetsChanges, LATER_CHANGES_LOST));
+pub(super) const DUAL_WRITE_CONTINUES: Check = Check {
+    failure: BLOCKS,
+    assertion: DUAL_WRITE_ACTIVE.is(true),
+    ..ZOOKEEPER_GETS_CHANGES
+}
+.unless(must_give_up_controllers, SAVE_CHANGES)
+.when(&COMPARED)
+.optional()
+.acceptable(Risk::of_failure(Waiver::ZookeeperGetsChanges, LATER_CHANGES_LOST));
 
 pub(super) const ZOOKEEPER_HAS_CHANGES: Check = check(Definition {
     id: "zookeeper-has-changes",
@@ -175,36 +190,42 @@ pub(super) const NOTHING_IS_REASSIGNED: Check = NO_REASSIGNMENT.when(&COMPARED).
     "A reassignment doesn't continue on ZooKeeper, so its partitions keep the old and the new replicas.",
 ));
 
-static CHANGES_AT_STAKE: Condition =
-    applies("while the KRaft controllers can have newer metadata than ZooKeeper", |view, _| {
-        measured(are_changes_at_stake(view), None)
-    });
+static CHANGES_AT_STAKE: Condition = applies(
+    "while the KRaft controllers can have newer metadata than ZooKeeper",
+    |view, _| measured(are_changes_at_stake(view), None),
+);
 
-static COMPARED: Condition =
-    applies("if the metadata log and ZooKeeper can be compared", |view, _| measured(is_compared(view), None));
+static COMPARED: Condition = applies("if the metadata log and ZooKeeper can be compared", |view, _| {
+    measured(is_compared(view), None)
+});
 
 static WRITES_CONTINUE: Condition = applies("while the controllers write to ZooKeeper", |view, _| {
     measured(is_compared(view) && !have_writes_stopped(view).is_proven(), None)
 });
 
-static CONTENT_COMPARED: Condition =
-    applies("if the content of the metadata log and of ZooKeeper was read", |view, _| {
-        measured(with_zookeeper(view).is_ok(), None)
-    });
+static CONTENT_COMPARED: Condition = applies(
+    "if the content of the metadata log and of ZooKeeper was read",
+    |view, _| measured(with_zookeeper(view).is_ok(), None),
+);
 
 static ANY_COMPARISON: Condition = applies("if the metadata log and ZooKeeper can be compared", |view, _| {
     measured(is_compared(view) || with_zookeeper(view).is_ok(), None)
 });
 
-static TOPICS_COMPARED: Condition =
-    applies("if the brokers can have topics that the metadata log doesn't show", |view, _| {
-        measured(served_topics(view).is_ok(), None)
-    });
+static TOPICS_COMPARED: Condition = applies(
+    "if the brokers can have topics that the metadata log doesn't show",
+    |view, _| measured(served_topics(view).is_ok(), None),
+);
 
-static ZOOKEEPER_MAY_BE_BEHIND: Condition =
-    applies("if KRaft brokers can have newer in-sync replicas than ZooKeeper", |view, _| {
-        measured(any_in_mode(view, BrokerMode::Kraft).is_proven() && !is_zookeeper_current(view).is_proven(), None)
-    });
+static ZOOKEEPER_MAY_BE_BEHIND: Condition = applies(
+    "if KRaft brokers can have newer in-sync replicas than ZooKeeper",
+    |view, _| {
+        measured(
+            any_in_mode(view, BrokerMode::Kraft).is_proven() && !is_zookeeper_current(view).is_proven(),
+            None,
+        )
+    },
+);
 
 fn is_compared(view: &ClusterView<'_>) -> bool {
     are_changes_at_stake(view) && BOTH_SIDES_READ.read(view, Subject::Quorum).is_ok()

@@ -81,28 +81,39 @@ pub(super) const REPLICAS_CAUGHT_UP: Check = check(Definition {
     "A partition that catches up while the controllers stop can refuse writes until its leader has restarted.",
 ));
 
-static STATES_CAN_CHANGE: Condition =
-    applies("while the KRaft controllers have a leader, and a broker responds", |view, _| {
+static STATES_CAN_CHANGE: Condition = applies(
+    "while the KRaft controllers have a leader, and a broker responds",
+    |view, _| {
         let are_in_charge = view.live_leader().is_ok() && !is_controlled_by(view, Control::Broker).is_proven();
         measured(are_in_charge && view.any_responds(NodeKind::Broker), None)
-    });
+    },
+);
 
 /// While the KRaft controllers hold `/controller`, no node reads the states, so it is safe to write them.
-static STATES_COMPARED: Condition =
-    applies("while the KRaft controllers are in charge, and no write to ZooKeeper is pending", |view, subject| {
+static STATES_COMPARED: Condition = applies(
+    "while the KRaft controllers are in charge, and no write to ZooKeeper is pending",
+    |view, subject| {
         let is_read = with_zookeeper(view).is_ok() && outdated(view).is_some();
         // `zookeeper-has-changes` closes the gate meanwhile.
         let is_pending = !have_writes_stopped(view).is_proven()
-            && MISSING_IN_ZOOKEEPER.satisfies(view, subject, |it| it.value > 0).is_proven();
-        measured(is_read && !is_pending && is_controlled_by(view, Control::Controllers).is_proven(), None)
-    });
+            && MISSING_IN_ZOOKEEPER
+                .satisfies(view, subject, |it| it.value > 0)
+                .is_proven();
+        measured(
+            is_read && !is_pending && is_controlled_by(view, Control::Controllers).is_proven(),
+            None,
+        )
+    },
+);
 
 const OUTDATED_STATES: Signal<u64> = signal("number of partitions with old epochs in ZooKeeper", |view, _| {
     let (confirmed, (_, evidence)) = (confirmed(view), zookeeper_content(view)?);
     match outdated(view) {
-        Some([first, ..]) if confirmed.is_empty() => {
-            unknown(ErrorKind::NotConfirmed, format!("{first} has changed between the two probes"), evidence)
-        }
+        Some([first, ..]) if confirmed.is_empty() => unknown(
+            ErrorKind::NotConfirmed,
+            format!("{first} has changed between the two probes"),
+            evidence,
+        ),
         _ => Ok(Measurement::count(&confirmed, evidence).with_topics(confirmed.iter().map(|it| it.topic.clone()))),
     }
 });
@@ -123,18 +134,44 @@ fn confirmed<'a>(view: &ClusterView<'a>) -> Vec<&'a OutdatedState> {
 
 /// The command asks the gate for its input, so that it writes nothing stale, and nothing once the controllers have stopped.
 fn rewrite_command(view: &ClusterView<'_>) -> ToolCommand {
-    let question = Question { accepted: view.declared.accepted.clone(), ..Question::gate("rollback") };
-    let rewrites = confirmed(view).into_iter().filter(|it| is_topic_name(&it.topic)).map(rewrite).collect();
-    ToolCommand { input: Some(Box::new(Input { question, rewrites })), ..zookeeper_shell(view, &[]) }
+    let question = Question {
+        accepted: view.declared.accepted.clone(),
+        ..Question::gate("rollback")
+    };
+    let rewrites = confirmed(view)
+        .into_iter()
+        .filter(|it| is_topic_name(&it.topic))
+        .map(rewrite)
+        .collect();
+    ToolCommand {
+        input: Some(Box::new(Input { question, rewrites })),
+        ..zookeeper_shell(view, &[])
+    }
 }
 
 /// Only a write raises the version of a znode, and only by one.
-fn rewrite(OutdatedState { topic, index, zookeeper, kraft }: &OutdatedState) -> Rewrite {
-    let PartitionState { leader, isr, leader_epoch, partition_epoch } = kraft;
+fn rewrite(
+    OutdatedState {
+        topic,
+        index,
+        zookeeper,
+        kraft,
+    }: &OutdatedState,
+) -> Rewrite {
+    let PartitionState {
+        leader,
+        isr,
+        leader_epoch,
+        partition_epoch,
+    } = kraft;
     let data = json!({
         "version": 1, "controller_epoch": zookeeper.controller_epoch, "leader": leader, "leader_epoch": leader_epoch, "isr": isr
     });
     let first = zookeeper.state.partition_epoch;
     let versions = first..first.saturating_add(1).max(*partition_epoch);
-    Rewrite { path: StateZnode::path(topic, *index), data: data.to_string(), versions }
+    Rewrite {
+        path: StateZnode::path(topic, *index),
+        data: data.to_string(),
+        versions,
+    }
 }

@@ -35,23 +35,30 @@ pub const ROLLBACK_STEP_KNOWN: Signal<bool> = signal("next step in a rollback", 
 });
 
 /// A person who has read the znodes by hand has found them.
-pub const WITHOUT_KRAFT_CONTROLLER: Signal<bool> =
-    signal("no KRaft controller in ZooKeeper", |view, _| match znodes(view, "/controller") {
+pub const WITHOUT_KRAFT_CONTROLLER: Signal<bool> = signal("no KRaft controller in ZooKeeper", |view, _| {
+    match znodes(view, "/controller") {
         Ok((znodes, evidence)) => measured(!belongs_to_controllers(znodes), evidence),
         Err(_) if view.declared.accepts(Waiver::ZookeeperIsQuiet) => measured(false, None),
         Err(failure) => Err(failure),
-    });
+    }
+});
 
 /// The state of the migration, also if the controllers have lost it or don't respond. After the finalization, they write
 /// nothing to ZooKeeper. So it isn't finalized if ZooKeeper is as far as the KRaft brokers.
 pub const STATE_FOR_ROLLBACK: Signal<ZkMigrationState> = signal("ZkMigrationState", |view, subject| {
     let state = MIGRATION_STATE.read(view, subject);
     let was_migrated = MIGRATION_ZNODE_LEFT.truth(view, subject).is_proven();
-    let is_lost = was_migrated && state.as_ref().is_ok_and(|it| it.upper_bound() == ZkMigrationState::PreMigration);
+    let is_lost = was_migrated
+        && state
+            .as_ref()
+            .is_ok_and(|it| it.upper_bound() == ZkMigrationState::PreMigration);
     if !is_lost && state.as_ref().is_ok_and(|state| state.upper.is_none()) {
         return state;
     }
-    if view.brokers().any(|node| generation(node) == Some(Generation::KraftOnly)) {
+    if view
+        .brokers()
+        .any(|node| generation(node) == Some(Generation::KraftOnly))
+    {
         return measured(ZkMigrationState::Kafka4, None);
     }
     let is_in_migration_mode =
@@ -59,9 +66,11 @@ pub const STATE_FOR_ROLLBACK: Signal<ZkMigrationState> = signal("ZkMigrationStat
     match lag_behind_brokers(view) {
         _ if is_in_migration_mode => measured(ZkMigrationState::Migration, None),
         Some(lag) if lag <= LAG_MAX => measured(ZkMigrationState::Migration, znodes(view, "/migration")?.1),
-        Some(lag) => {
-            unknown(ErrorKind::NotLoaded, format!("ZooKeeper is {lag} metadata records behind the brokers"), None)
-        }
+        Some(lag) => unknown(
+            ErrorKind::NotLoaded,
+            format!("ZooKeeper is {lag} metadata records behind the brokers"),
+            None,
+        ),
         None if is_lost => unknown(ErrorKind::NotLoaded, METADATA_LOST, None),
         None => state,
     }
@@ -72,13 +81,19 @@ const METADATA_LOST: &str = "the controllers have lost their metadata log";
 /// In records. `None` without a KRaft broker, or if `/migration` has no offset.
 fn lag_behind_brokers(view: &ClusterView<'_>) -> Option<u64> {
     let written = znodes(view, "/migration").ok()?.0.written_offset()?;
-    let applied = view.known_brokers.iter().filter_map(|id| Some(brokers::applied(view, *id).ok()?.value)).max()?;
+    let applied = view
+        .known_brokers
+        .iter()
+        .filter_map(|id| Some(brokers::applied(view, *id).ok()?.value))
+        .max()?;
     Some(u64::try_from(applied.saturating_sub(written)).unwrap_or(0))
 }
 
 /// Whether ZooKeeper has every change that the KRaft brokers have applied. Only an election can be missing then.
 pub(super) fn is_zookeeper_current(view: &ClusterView<'_>) -> Truth {
-    DUAL_WRITE_ACTIVE.truth(view, Subject::Quorum).or(|| lag_behind_brokers(view).map(|lag| lag == 0).into())
+    DUAL_WRITE_ACTIVE
+        .truth(view, Subject::Quorum)
+        .or(|| lag_behind_brokers(view).map(|lag| lag == 0).into())
 }
 
 /// Whether the brokers may have got changes from the controllers that ZooKeeper doesn't have.
@@ -111,13 +126,21 @@ pub const BOTH_SIDES_READ: Signal<bool> = signal("metadata log and ZooKeeper", |
 
 /// The example says what is wrong.
 pub const ROLLING_RESTART_POSSIBLE: Signal<bool> =
-    signal("controllers that command the brokers", |view, _| match obstacle_to_rolling_restart(view) {
-        Some(reason) => Ok(Measurement::new(false, None).with_examples([reason])),
-        None => measured(true, view.live_leader()?.evidence("LeaderId")),
-    });
+    signal(
+        "controllers that command the brokers",
+        |view, _| match obstacle_to_rolling_restart(view) {
+            Some(reason) => Ok(Measurement::new(false, None).with_examples([reason])),
+            None => measured(true, view.live_leader()?.evidence("LeaderId")),
+        },
+    );
 
 fn obstacle_to_rolling_restart(view: &ClusterView<'_>) -> Option<String> {
-    let running = || view.known_brokers.iter().copied().filter(|id| !view.life(Subject::Broker(*id)).may_have_failed());
+    let running = || {
+        view.known_brokers
+            .iter()
+            .copied()
+            .filter(|id| !view.life(Subject::Broker(*id)).may_have_failed())
+    };
     let reason = if is_controlled_by(view, Control::Broker).is_proven() {
         "a broker is already the controller"
     } else if REPEATED_ELECTIONS.truth(view, Subject::Quorum).is_proven() {
@@ -169,11 +192,16 @@ pub(super) fn are_kraft_brokers_stuck(view: &ClusterView<'_>) -> bool {
 
 /// A question about a broker that is down is about its start, whichever step the rollback has reached.
 pub(super) fn asks_about_start(view: &ClusterView<'_>, node: Option<Subject>) -> bool {
-    node.and_then(Subject::id).is_some_and(|id| seems_out_of_service(view, id))
+    node.and_then(Subject::id)
+        .is_some_and(|id| seems_out_of_service(view, id))
 }
 
 pub const BROKER_RUNS: Signal<bool> = signal("running broker", |view, subject| {
-    if view.life(subject).seems_failed() { measured(false, None) } else { ANSWERS_AS_BROKER.read(view, subject) }
+    if view.life(subject).seems_failed() {
+        measured(false, None)
+    } else {
+        ANSWERS_AS_BROKER.read(view, subject)
+    }
 });
 
 pub(super) fn is_given_up(view: &ClusterView<'_>, id: NodeId) -> bool {
@@ -189,7 +217,11 @@ pub(super) fn is_forced(view: &ClusterView<'_>) -> bool {
 pub const MISSING_IN_ZOOKEEPER: Signal<u64> =
     signal("number of metadata changes that ZooKeeper doesn't have", |view, _| {
         let (znodes, evidence) = znodes(view, "/migration")?;
-        let committed = earlier(view)?.live_leader()?.quorum_info.high_watermark.saturating_sub(1);
+        let committed = earlier(view)?
+            .live_leader()?
+            .quorum_info
+            .high_watermark
+            .saturating_sub(1);
         let written = znodes.migration.and_then(|znode| znode.offset).unwrap_or(-1);
         measured(u64::try_from(committed.saturating_sub(written)).unwrap_or(0), evidence)
     });
@@ -198,8 +230,9 @@ pub const MISSING_IN_ZOOKEEPER: Signal<u64> =
 pub const CONTROLLERS_STOPPED: Signal<bool> = signal("stopped controllers", |view, _| controllers_stopped(view));
 
 /// Nothing in the cluster tells controllers that were stopped in a rollback from those that have failed.
-pub const STOP_CONFIRMED: Signal<bool> =
-    signal("--controllers-stopped", |view, _| measured(view.declared.controllers_stopped, None));
+pub const STOP_CONFIRMED: Signal<bool> = signal("--controllers-stopped", |view, _| {
+    measured(view.declared.controllers_stopped, None)
+});
 
 /// Between two probes, at least five seconds apart. An active controller writes twice a second.
 pub const MIGRATION_ZNODE_UNCHANGED: Signal<bool> = signal("unchanged /migration", |view, _| {
@@ -210,7 +243,11 @@ pub const MIGRATION_ZNODE_UNCHANGED: Signal<bool> = signal("unchanged /migration
     let earlier = earlier(view)?;
     let (previous, _) = znodes(earlier, "/migration")?;
     if view.probe.began.since(earlier.probe.began) < STANDSTILL {
-        return unknown(ErrorKind::NotConfirmed, "the two probes are less than 5 s apart", evidence);
+        return unknown(
+            ErrorKind::NotConfirmed,
+            "the two probes are less than 5 s apart",
+            evidence,
+        );
     }
     measured(current.migration == previous.migration, evidence)
 });

@@ -8,14 +8,39 @@ use crate::rules::lasting::lasting_checks;
 
 #[test]
 fn checks_that_share_results_ask_the_same() {
-    let stages = every_stage().flat_map(|stage| stage.checks).chain(health_checks()).chain(lasting_checks());
-    let gates = GATES.iter().flat_map(|gate| gate.steps.all()).flat_map(|step| step.checks.iter().chain(step.done));
+    let stages = every_stage()
+        .flat_map(|stage| stage.checks)
+        .chain(health_checks())
+        .chain(lasting_checks());
+    let gates = GATES
+        .iter()
+        .flat_map(|gate| gate.steps.all())
+        .flat_map(|step| step.checks.iter().chain(step.done));
     let checks: Vec<&Check> = stages.chain(gates).collect();
     let content = |it: &Check| {
-        let Check { scope, assertion, failure, passed, failed, unknown, remedy, .. } = it;
-        format!("{scope:?} {assertion} {failure:?} {passed} {failed} {unknown} {}", remedy.id)
+        let Check {
+            scope,
+            assertion,
+            failure,
+            passed,
+            failed,
+            unknown,
+            remedy,
+            ..
+        } = it;
+        format!(
+            "{scope:?} {assertion} {failure:?} {passed} {failed} {unknown} {}",
+            remedy.id
+        )
     };
-    for (one, other) in checks.iter().flat_map(|one| checks.iter().map(move |other| (one, other))) {
-        assert!(!is_same(one, other) || content(one) == content(other), "{} has two meanings", one.id);
+    for (one, other) in checks
+        .iter()
+        .flat_map(|one| checks.iter().map(move |other| (one, other)))
+    {
+        assert!(
+            !is_same(one, other) || content(one) == content(other),
+            "{} has two meanings",
+            one.id
+        );
     }
 }

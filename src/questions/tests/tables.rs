@@ -18,12 +18,23 @@ use crate::text::template::{Details, fill, uses};
 #[test]
 fn stage_ids_are_pinned() {
     let ids: Vec<&str> = STAGES.iter().map(|stage| stage.id).collect();
-    assert_eq!(ids, ["quorum-provisioned", "brokers-in-migration", "brokers-migrated", "finalized"]);
+    assert_eq!(
+        ids,
+        [
+            "quorum-provisioned",
+            "brokers-in-migration",
+            "brokers-migrated",
+            "finalized"
+        ]
+    );
 }
 
 #[test]
 fn exit_codes_are_pinned() {
-    let codes: Vec<(u8, &str, bool)> = EXITS.iter().map(|exit| (exit.code, exit.name, exit.retryable)).collect();
+    let codes: Vec<(u8, &str, bool)> = EXITS
+        .iter()
+        .map(|exit| (exit.code, exit.name, exit.retryable))
+        .collect();
     assert_eq!(
         codes,
         [
@@ -44,7 +55,11 @@ fn exit_codes_are_pinned() {
 
 #[test]
 fn finding_ids_are_pinned() {
-    let ids: BTreeSet<&str> = STAGES.iter().flat_map(|stage| stage.checks).map(|check| check.id).collect();
+    let ids: BTreeSet<&str> = STAGES
+        .iter()
+        .flat_map(|stage| stage.checks)
+        .map(|check| check.id)
+        .collect();
     let pinned = [
         "broker-addresses-known",
         "broker-flag-off",
@@ -130,11 +145,16 @@ fn sentences() -> Vec<Text> {
             .map(|text| (check.id, text))
     };
     let mut sentences: Vec<Text> = checks().flat_map(of_check).collect();
-    sentences
-        .extend(every_notice().iter().flat_map(|notice| [(notice.id, notice.meaning), (notice.id, notice.advice)]));
     sentences.extend(
-        causes().filter_map(|(_, cause)| cause.driver_condition.map(|clause| (clause.remedy.id, clause.remedy.advice))),
+        every_notice()
+            .iter()
+            .flat_map(|notice| [(notice.id, notice.meaning), (notice.id, notice.advice)]),
     );
+    sentences.extend(causes().filter_map(|(_, cause)| {
+        cause
+            .driver_condition
+            .map(|clause| (clause.remedy.id, clause.remedy.advice))
+    }));
     sentences
 }
 
@@ -145,24 +165,34 @@ fn every_check_and_guard_is_documented() {
     }
     for (id, text) in sentences() {
         let has_capital = text.starts_with(char::is_uppercase) || text.starts_with("kraft-check");
-        assert!((text.ends_with('.') || text.ends_with(".{pace}")) && has_capital, "{id}: {text:?}");
+        assert!(
+            (text.ends_with('.') || text.ends_with(".{pace}")) && has_capital,
+            "{id}: {text:?}"
+        );
     }
     for check in checks() {
         assert!(!check.manual_steps.is_empty(), "{}", check.id);
         // The summary has no label for such a sentence.
         assert!(check.unknown.starts_with("can't "), "{}", check.id);
-        assert!(check.never.is_none_or(|never| never.starts_with("Don't ")), "{}", check.id);
+        assert!(
+            check.never.is_none_or(|never| never.starts_with("Don't ")),
+            "{}",
+            check.id
+        );
     }
 }
 
 #[test]
 fn texts_have_plain_words_and_an_upper_bound() {
-    const FORBIDDEN: [&str; 9] =
-        ["seen", "told", "declared", "demanded", "beyond", "the copy", "nobody", "see that", "the flag"];
+    const FORBIDDEN: [&str; 9] = [
+        "seen", "told", "declared", "demanded", "beyond", "the copy", "nobody", "see that", "the flag",
+    ];
     // The name of a node, or a list of eight names.
     let filled = |text: &str| {
         let nodes = "controllers 3001, 3002, 3003, 3004, 3005, 3006, 3007, 3008 and 99 more";
-        text.replace("{nodes}", nodes).replace("{controllers}", nodes).replace("{node}", "controller 3001")
+        text.replace("{nodes}", nodes)
+            .replace("{controllers}", nodes)
+            .replace("{node}", "controller 3001")
     };
     for (id, text) in clauses().into_iter().chain(sentences()) {
         let words = format!(" {} ", text.to_lowercase().replace([',', '.', ':'], " "));
@@ -175,7 +205,9 @@ fn texts_have_plain_words_and_an_upper_bound() {
 #[test]
 fn placeholders_are_known() {
     let require = |(id, text): Text, known: &[&str]| {
-        fill(text, Details::Keep, |name, _| assert!(known.contains(&name), "{id}: {text}"));
+        fill(text, Details::Keep, |name, _| {
+            assert!(known.contains(&name), "{id}: {text}")
+        });
     };
     for text in clauses() {
         require(text, &["node", "no_node", "value", "examples"]);
@@ -187,8 +219,17 @@ fn placeholders_are_known() {
         require(text, &[&names[..], &places, &orders].concat());
     }
     for check in checks().filter(|check| check.scope.is_singleton()) {
-        let Check { passed, failed, unknown, .. } = check;
-        let texts = if check.is_guard() { vec![failed] } else { vec![passed, failed, unknown] };
+        let Check {
+            passed,
+            failed,
+            unknown,
+            ..
+        } = check;
+        let texts = if check.is_guard() {
+            vec![failed]
+        } else {
+            vec![passed, failed, unknown]
+        };
         assert!(texts.iter().all(|text| !text.contains("{node}")), "{}", check.id);
         let finds_nodes = matches!(check.remedy.on, Targets::Brokers(_));
         assert!(finds_nodes || !check.remedy.advice.contains("{nodes}"), "{}", check.id);
@@ -196,8 +237,11 @@ fn placeholders_are_known() {
 }
 
 fn remedies() -> Vec<&'static Remedy> {
-    let of_checks =
-        checks().flat_map(|check| [&check.remedy].into_iter().chain(check.alternative.iter().map(|it| &it.remedy)));
+    let of_checks = checks().flat_map(|check| {
+        [&check.remedy]
+            .into_iter()
+            .chain(check.alternative.iter().map(|it| &it.remedy))
+    });
     let of_driver = causes().filter_map(|(_, cause)| Some(&cause.driver_condition.as_ref()?.remedy));
     let with_alternatives =
         |remedy: &'static Remedy| [remedy].into_iter().chain(remedy.unless.iter().map(|it| &it.remedy));
@@ -209,11 +253,16 @@ fn what_advice_says_is_also_in_its_fields() {
     for remedy in remedies() {
         let Remedy { id, advice, .. } = remedy;
         let has_any = |names: &[&str]| names.iter().any(|name| uses(advice, name));
-        assert!(!has_any(&["restart", "in_turn", "pace", "pace_in_sync"]) || remedy.pace != Pace::Any, "{id}");
+        assert!(
+            !has_any(&["restart", "in_turn", "pace", "pace_in_sync"]) || remedy.pace != Pace::Any,
+            "{id}"
+        );
         assert!(!has_any(&["config", "settings"]) || remedy.config.is_some(), "{id}");
         assert!(!has_any(&["command", "commands"]) || remedy.commands.is_some(), "{id}");
         assert_eq!(has_any(&["question"]), remedy.refers_to.is_some(), "{id}");
-        let is_conditional = ["If ", "Only if ", "When ", "Once the "].iter().any(|word| advice.starts_with(word));
+        let is_conditional = ["If ", "Only if ", "When ", "Once the "]
+            .iter()
+            .any(|word| advice.starts_with(word));
         assert!(!is_conditional || remedy.when.is_some(), "{id}");
         assert!(!advice.contains("below"), "{id}");
     }
@@ -221,7 +270,10 @@ fn what_advice_says_is_also_in_its_fields() {
 
 #[test]
 fn advice_refers_to_gates_that_exist() {
-    for question in remedies().into_iter().filter_map(|remedy| Some((remedy.refers_to?)(None))) {
+    for question in remedies()
+        .into_iter()
+        .filter_map(|remedy| Some((remedy.refers_to?)(None)))
+    {
         match question.kind {
             QuestionKind::Gate(name) => assert!(GATES.iter().any(|gate| gate.name() == name), "{name}"),
             QuestionKind::Stage(id) => assert!(every_stage().any(|stage| stage.id == id), "{id}"),
@@ -233,7 +285,10 @@ fn advice_refers_to_gates_that_exist() {
 #[test]
 fn advice_names_its_risk() {
     for Check { id, remedy, .. } in checks().filter(|check| check.remedy.deletes_data) {
-        assert!(remedy.advice.contains("{controllers}") && remedy.advice.contains("lost"), "{id}");
+        assert!(
+            remedy.advice.contains("{controllers}") && remedy.advice.contains("lost"),
+            "{id}"
+        );
     }
     for check in health_checks() {
         assert!(check.severity().is_some(), "{}", check.id);
@@ -244,9 +299,18 @@ fn advice_names_its_risk() {
 fn check_and_guard_ids_are_unique() {
     for stage in STAGES {
         let mut seen = BTreeSet::new();
-        for id in stage.checks.iter().map(|check| check.id).chain(GUARDS.iter().map(|guard| guard.id)) {
+        for id in stage
+            .checks
+            .iter()
+            .map(|check| check.id)
+            .chain(GUARDS.iter().map(|guard| guard.id))
+        {
             assert!(seen.insert(id), "{id} twice in {}", stage.id);
-            assert!(id.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-'), "{id}");
+            assert!(
+                id.chars()
+                    .all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-'),
+                "{id}"
+            );
         }
     }
 }

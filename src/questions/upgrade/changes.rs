@@ -36,7 +36,9 @@ fn configure_topics<'a>(
     let topics = topics.into_iter().filter(|topic| is_legal_topic(topic));
     let line = format!("{setting}={value}");
     let alter = alter(bootstrap_server(view), "topics");
-    topics.map(|topic| alter.clone().args(["--entity-name", topic, "--add-config", &line])).collect()
+    topics
+        .map(|topic| alter.clone().args(["--entity-name", topic, "--add-config", &line]))
+        .collect()
 }
 
 pub(crate) fn enlarge_segments(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
@@ -44,20 +46,35 @@ pub(crate) fn enlarge_segments(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCo
 }
 
 pub(crate) fn accept_future_timestamps(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
-    configure_topics(view, future_topics(view).unwrap_or_default(), TIMESTAMP_AFTER_MAX, NO_LIMIT)
+    configure_topics(
+        view,
+        future_topics(view).unwrap_or_default(),
+        TIMESTAMP_AFTER_MAX,
+        NO_LIMIT,
+    )
 }
 
 pub(crate) fn unregister_controllers(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
     let command = ToolCommand::new(Tool::Cluster, bootstrap_server(view)).subcommand("unregister-controller");
     let unregister = |id: NodeId| command.clone().args(["--id", &id.to_string()]);
-    limiting_controllers(view).unwrap_or_default().into_iter().map(unregister).collect()
+    limiting_controllers(view)
+        .unwrap_or_default()
+        .into_iter()
+        .map(unregister)
+        .collect()
 }
 
 /// `kafka-features.sh` has `--release-version` from Kafka 4.0 on.
 pub(crate) fn raise_features(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
     // The operator must fill in a release that is newer than kraft-check.
-    let release = newest_level(view).and_then(metadata_version::release).unwrap_or("RELEASE");
-    let option = if runs_kafka_3(view) { "--metadata" } else { "--release-version" };
+    let release = newest_level(view)
+        .and_then(metadata_version::release)
+        .unwrap_or("RELEASE");
+    let option = if runs_kafka_3(view) {
+        "--metadata"
+    } else {
+        "--release-version"
+    };
     vec![ToolCommand::new(Tool::Features, bootstrap_server(view)).args(["upgrade", option, release])]
 }
 
@@ -69,12 +86,16 @@ pub(crate) fn runs_kafka_3(view: &ClusterView<'_>) -> bool {
 /// Only what is in the properties file.
 pub(crate) fn correct_settings(view: &ClusterView<'_>, node: Subject) -> ConfigChange {
     let mut correction = ConfigChange::default();
-    let Ok((configs, _)) = configs(view, node) else { return correction };
+    let Ok((configs, _)) = configs(view, node) else {
+        return correction;
+    };
     let mut lines = Vec::new();
     let is_in_file = |change: &Change| configs.source(&change.name) == Some(STATIC_BROKER_CONFIG);
     for change in changed_settings(view, node).into_iter().filter(is_in_file) {
         if change.set.is_empty() && change.remove {
-            correction.cautions.push(Caution::effect("removed-setting", "{effect}.").with("effect", &change.message));
+            correction
+                .cautions
+                .push(Caution::effect("removed-setting", "{effect}.").with("effect", &change.message));
         }
         for (name, value) in change.set {
             match known_name(&name) {

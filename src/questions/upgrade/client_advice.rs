@@ -23,7 +23,11 @@ pub(super) fn describe_found(clients: &OldClients) -> String {
     let OldClients { target, requests, .. } = clients;
     let count = clients.count();
     let plural = if count == 1 { "" } else { "s" };
-    let will = if requests.iter().all(|old| old.none_since.is_some()) { "might" } else { "will" };
+    let will = if requests.iter().all(|old| old.none_since.is_some()) {
+        "might"
+    } else {
+        "will"
+    };
     let (senders, brokers) = (senders(requests), names(clients.brokers()));
     format!("some {senders} {will} stop working on Kafka {target}: {brokers} received {count} old request{plural}")
 }
@@ -45,7 +49,10 @@ pub fn summary(clients: &OldClients) -> String {
                 format!("Unknown: broker {id} has counted requests for {time}, but --observed requires {required}.")
             }
             None if clients.observed.is_empty() => "Unknown: no broker responded.".to_owned(),
-            None => format!("Unknown: {} can't be checked for old clients.", names(unobserved(clients))),
+            None => format!(
+                "Unknown: {} can't be checked for old clients.",
+                names(unobserved(clients))
+            ),
         },
     }
 }
@@ -62,13 +69,22 @@ pub fn not_checked(clients: &OldClients) -> Option<String> {
         ));
     }
     let errors = || clients.observed.values().filter_map(|time| time.as_ref().err());
-    let error = errors().next().filter(|_| errors().all(|error| error.kind != ErrorKind::WrongTarget))?;
+    let error = errors()
+        .next()
+        .filter(|_| errors().all(|error| error.kind != ErrorKind::WrongTarget))?;
     let brokers = names(unobserved(clients));
-    Some(format!("Old clients weren't checked on {brokers}: {}. Run {command} before the upgrade.", error.message))
+    Some(format!(
+        "Old clients weren't checked on {brokers}: {}. Run {command} before the upgrade.",
+        error.message
+    ))
 }
 
 fn unobserved(clients: &OldClients) -> impl Iterator<Item = NodeId> {
-    clients.observed.iter().filter(|(_, time)| time.is_err()).map(|(id, _)| *id)
+    clients
+        .observed
+        .iter()
+        .filter(|(_, time)| time.is_err())
+        .map(|(id, _)| *id)
 }
 
 fn names(brokers: impl IntoIterator<Item = NodeId>) -> String {
@@ -82,7 +98,12 @@ fn senders(requests: &[OldRequests]) -> String {
         Sender::Consumer => "consumers",
         Sender::AdminTool => "admin tools",
     };
-    join(&senders.into_iter().map(|sender| name(sender).to_owned()).collect::<Vec<_>>())
+    join(
+        &senders
+            .into_iter()
+            .map(|sender| name(sender).to_owned())
+            .collect::<Vec<_>>(),
+    )
 }
 
 /// `None` if there is nothing to do.
@@ -104,7 +125,10 @@ fn complete_observation(clients: &OldClients) -> Option<Action> {
     if let Some((_, time)) = clients.shortest() {
         // Rounded up, because `format_age` rounds down.
         let seconds = clients.required.saturating_sub(time).as_secs() + 1;
-        let unit = [86_400, 3_600, 60].into_iter().find(|unit| seconds >= 2 * unit).unwrap_or(1);
+        let unit = [86_400, 3_600, 60]
+            .into_iter()
+            .find(|unit| seconds >= 2 * unit)
+            .unwrap_or(1);
         let rest = Duration::from_secs(seconds.next_multiple_of(unit));
         return Some(advise("Run this command again in {rest}.").with("rest", format_age(rest)));
     }
@@ -133,13 +157,24 @@ fn upgrade_clients(clients: &OldClients) -> Action {
         return action.with_cautions([Caution::repair("find-clients", template)]);
     };
     let sleep = ToolCommand::local(Tool::Sleep).arg("3600");
-    action.commands = vec![set_log_level(clients, server, "INFO"), sleep, set_log_level(clients, server, "WARN")];
+    action.commands = vec![
+        set_log_level(clients, server, "INFO"),
+        sleep,
+        set_log_level(clients, server, "WARN"),
+    ];
     let template = "To find the clients, log their addresses in kafka-request.log for an hour (Kafka 3.9.1 or later):";
     action.with_cautions([Caution::repair("find-clients", template)])
 }
 
 fn set_log_level(clients: &OldClients, server: &Endpoint, level: &str) -> ToolCommand {
     let command = alter(Target::Broker(Some(server.clone())), "broker-loggers");
-    let command = command.args(["--add-config", &format!("kafka.request.logger={level}"), "--entity-name"]);
-    ToolCommand { for_each: clients.brokers().into_iter().collect(), ..command }
+    let command = command.args([
+        "--add-config",
+        &format!("kafka.request.logger={level}"),
+        "--entity-name",
+    ]);
+    ToolCommand {
+        for_each: clients.brokers().into_iter().collect(),
+        ..command
+    }
 }

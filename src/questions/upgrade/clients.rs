@@ -38,22 +38,77 @@ pub enum Sender {
 /// with an old `inter.broker.protocol.version` send 0 and 1. Consumers start with 3 (`OffsetFetcherUtils.java`).
 pub static REMOVED: [RemovedRequest; 17] = [
     removed("Produce", 2, Sender::Producer, "Producers fail."),
-    removed("FetchConsumer", 3, Sender::Consumer, "Consumers get no records, often without an error."),
-    removed("ListOffsets", 0, Sender::Consumer, "Consumers can't find the start or end of a partition."),
-    removed("OffsetCommit", 1, Sender::Consumer, "Offsets are never committed, often without an error."),
-    removed("OffsetFetch", 0, Sender::Consumer, "Consumers can't read their committed offsets."),
+    removed(
+        "FetchConsumer",
+        3,
+        Sender::Consumer,
+        "Consumers get no records, often without an error.",
+    ),
+    removed(
+        "ListOffsets",
+        0,
+        Sender::Consumer,
+        "Consumers can't find the start or end of a partition.",
+    ),
+    removed(
+        "OffsetCommit",
+        1,
+        Sender::Consumer,
+        "Offsets are never committed, often without an error.",
+    ),
+    removed(
+        "OffsetFetch",
+        0,
+        Sender::Consumer,
+        "Consumers can't read their committed offsets.",
+    ),
     removed("CreateTopics", 1, Sender::AdminTool, "The tool can't create topics."),
     removed("DeleteTopics", 0, Sender::AdminTool, "The tool can't delete topics."),
-    removed("DescribeConfigs", 0, Sender::AdminTool, "The tool can't read configurations."),
+    removed(
+        "DescribeConfigs",
+        0,
+        Sender::AdminTool,
+        "The tool can't read configurations.",
+    ),
     removed("DescribeAcls", 0, Sender::AdminTool, "The tool can't read ACLs."),
     removed("CreateAcls", 0, Sender::AdminTool, "The tool can't create ACLs."),
     removed("DeleteAcls", 0, Sender::AdminTool, "The tool can't delete ACLs."),
-    removed("DescribeLogDirs", 0, Sender::AdminTool, "The tool can't read log directories."),
-    removed("AlterReplicaLogDirs", 0, Sender::AdminTool, "The tool can't move replicas between log directories."),
-    removed("CreateDelegationToken", 0, Sender::AdminTool, "The tool can't create delegation tokens."),
-    removed("RenewDelegationToken", 0, Sender::AdminTool, "The tool can't renew delegation tokens."),
-    removed("ExpireDelegationToken", 0, Sender::AdminTool, "The tool can't expire delegation tokens."),
-    removed("DescribeDelegationToken", 0, Sender::AdminTool, "The tool can't read delegation tokens."),
+    removed(
+        "DescribeLogDirs",
+        0,
+        Sender::AdminTool,
+        "The tool can't read log directories.",
+    ),
+    removed(
+        "AlterReplicaLogDirs",
+        0,
+        Sender::AdminTool,
+        "The tool can't move replicas between log directories.",
+    ),
+    removed(
+        "CreateDelegationToken",
+        0,
+        Sender::AdminTool,
+        "The tool can't create delegation tokens.",
+    ),
+    removed(
+        "RenewDelegationToken",
+        0,
+        Sender::AdminTool,
+        "The tool can't renew delegation tokens.",
+    ),
+    removed(
+        "ExpireDelegationToken",
+        0,
+        Sender::AdminTool,
+        "The tool can't expire delegation tokens.",
+    ),
+    removed(
+        "DescribeDelegationToken",
+        0,
+        Sender::AdminTool,
+        "The tool can't read delegation tokens.",
+    ),
 ];
 
 /// 4.0.1 supports these versions again (KAFKA-19444).
@@ -61,7 +116,12 @@ static REMOVED_IN_4_0_0: RemovedRequest =
     removed("JoinGroup", 1, Sender::Consumer, "Consumers can't join their group.");
 
 const fn removed(name: &'static str, highest: i16, sender: Sender, effect: &'static str) -> RemovedRequest {
-    RemovedRequest { name, highest, sender, effect }
+    RemovedRequest {
+        name,
+        highest,
+        sender,
+        effect,
+    }
 }
 
 /// Returns `None` if the target supports the request in this version.
@@ -127,13 +187,20 @@ impl OldClients {
 
     /// The broker that was observed for the shortest time. `None` if the time is unknown for any broker.
     pub fn shortest(&self) -> Option<(NodeId, Duration)> {
-        let times: Option<Vec<_>> = self.observed.iter().map(|(id, time)| Some((*id, *time.as_ref().ok()?))).collect();
+        let times: Option<Vec<_>> = self
+            .observed
+            .iter()
+            .map(|(id, time)| Some((*id, *time.as_ref().ok()?)))
+            .collect();
         times?.into_iter().min_by_key(|(_, time)| *time)
     }
 
     /// Why the metrics of a broker can't be read, although its endpoint is configured.
     pub fn lost_metrics(&self) -> Option<(NodeId, &Error)> {
-        let mut errors = self.observed.iter().filter_map(|(id, time)| Some((*id, time.as_ref().err()?)));
+        let mut errors = self
+            .observed
+            .iter()
+            .filter_map(|(id, time)| Some((*id, time.as_ref().err()?)));
         errors.find(|(_, error)| match error.kind {
             ErrorKind::NotShown => true,
             // Kafka 4 doesn't count old requests.
@@ -144,12 +211,18 @@ impl OldClients {
 
     /// The number of old requests.
     pub fn count(&self) -> u64 {
-        self.requests.iter().fold(0, |sum, requests| sum.saturating_add(requests.count))
+        self.requests
+            .iter()
+            .fold(0, |sum, requests| sum.saturating_add(requests.count))
     }
 
     /// The brokers that received old requests.
     pub fn brokers(&self) -> BTreeSet<NodeId> {
-        self.requests.iter().flat_map(|requests| &requests.brokers).copied().collect()
+        self.requests
+            .iter()
+            .flat_map(|requests| &requests.brokers)
+            .copied()
+            .collect()
     }
 }
 
@@ -169,7 +242,9 @@ pub fn find_old_clients(
     let mut requests: BTreeMap<(usize, i16), OldRequests> = BTreeMap::new();
     let mut observed = BTreeMap::new();
     let listed = probe.broker_lists().flat_map(|list| list.iter().map(|(id, _)| *id));
-    let brokers: BTreeSet<NodeId> = listed.chain(snapshot.expected.brokers.iter().flatten().copied()).collect();
+    let brokers: BTreeSet<NodeId> = listed
+        .chain(snapshot.expected.brokers.iter().flatten().copied())
+        .collect();
     for id in brokers {
         let (at, metrics) = match responses.request_metrics(id) {
             Ok(metrics) => metrics,
@@ -182,21 +257,33 @@ pub fn find_old_clients(
         let before = before.filter(|(_, before)| before.started == metrics.started && metrics.started.is_some());
         let mut time = counting_time(responses.nodes.get(&id).copied(), at, metrics);
         for counted in metrics.requests.iter().filter(|counted| counted.count > 0) {
-            let Some(request) = find_removed(target, &counted.request, counted.version) else { continue };
-            let none_since = before.filter(|(_, before)| before.requests.contains(counted)).map(|(at, _)| at);
-            if let Some(quiet) = none_since.map(|since| at.since(since)).filter(|quiet| *quiet >= required) {
+            let Some(request) = find_removed(target, &counted.request, counted.version) else {
+                continue;
+            };
+            let none_since = before
+                .filter(|(_, before)| before.requests.contains(counted))
+                .map(|(at, _)| at);
+            if let Some(quiet) = none_since
+                .map(|since| at.since(since))
+                .filter(|quiet| *quiet >= required)
+            {
                 time = time.map(|time| time.min(quiet));
                 continue;
             }
-            let position = REMOVED.iter().position(|known| known == request).unwrap_or(REMOVED.len());
-            let old = requests.entry((position, counted.version)).or_insert_with(|| OldRequests {
-                request,
-                version: counted.version,
-                count: 0,
-                brokers: BTreeSet::new(),
-                software: BTreeSet::new(),
-                none_since,
-            });
+            let position = REMOVED
+                .iter()
+                .position(|known| known == request)
+                .unwrap_or(REMOVED.len());
+            let old = requests
+                .entry((position, counted.version))
+                .or_insert_with(|| OldRequests {
+                    request,
+                    version: counted.version,
+                    count: 0,
+                    brokers: BTreeSet::new(),
+                    software: BTreeSet::new(),
+                    none_since,
+                });
             old.count = old.count.saturating_add(counted.count);
             old.brokers.insert(id);
             old.software.extend(senders(metrics, request.name, counted.version));
@@ -208,7 +295,10 @@ pub fn find_old_clients(
     let has_responded = probe.nodes_of(NodeKind::Broker).any(Node::responds);
     let failure = |node: &Node| Some((node.endpoint.clone(), node.api_versions.result.as_ref().err()?.clone()));
     OldClients {
-        outage: probe.nodes_of(NodeKind::Broker).find_map(failure).filter(|_| !has_responded),
+        outage: probe
+            .nodes_of(NodeKind::Broker)
+            .find_map(failure)
+            .filter(|_| !has_responded),
         members: possible_members(probe, &requests),
         connections: connections(&responses, &requests),
         log_via: log_via(&responses, &requests),
@@ -234,7 +324,10 @@ impl<'a> Responses<'a> {
             }
         }
         // Only other brokers list the id of one that doesn't respond.
-        let by_endpoint: BTreeMap<_, _> = probe.nodes_of(NodeKind::Broker).map(|node| (&node.endpoint, node)).collect();
+        let by_endpoint: BTreeMap<_, _> = probe
+            .nodes_of(NodeKind::Broker)
+            .map(|node| (&node.endpoint, node))
+            .collect();
         for (id, endpoint) in probe.broker_lists().flat_map(|list| list.iter()) {
             if let Some(node) = by_endpoint.get(endpoint) {
                 nodes.entry(*id).or_insert(*node);
@@ -250,9 +343,17 @@ impl<'a> Responses<'a> {
 
     /// Returns the metrics with the time of the response.
     fn request_metrics(&self, id: NodeId) -> Result<(Timestamp, &'a RequestMetrics), Error> {
-        let scrape =
-            self.scrapes.get(&id).ok_or_else(|| Error::new(ErrorKind::NotAsked, "no metrics endpoint is known"))?;
-        let metrics = scrape.metrics.result.as_ref().map_err(Clone::clone)?.requests.as_deref();
+        let scrape = self
+            .scrapes
+            .get(&id)
+            .ok_or_else(|| Error::new(ErrorKind::NotAsked, "no metrics endpoint is known"))?;
+        let metrics = scrape
+            .metrics
+            .result
+            .as_ref()
+            .map_err(Clone::clone)?
+            .requests
+            .as_deref();
         let metrics =
             metrics.ok_or_else(|| Error::new(ErrorKind::NotShown, "the request metrics aren't in this snapshot"))?;
         if metrics.requests.is_empty() {
@@ -261,7 +362,11 @@ impl<'a> Responses<'a> {
         }
         // Every broker has at least counted the requests of this probe. Otherwise, the exporter leaves out requests, or
         // exports their rate.
-        if !metrics.requests.iter().any(|counted| counted.request == "ApiVersions" && counted.count > 0) {
+        if !metrics
+            .requests
+            .iter()
+            .any(|counted| counted.request == "ApiVersions" && counted.count > 0)
+        {
             let message = "the metrics endpoint doesn't export the Count of RequestsPerSec for every request";
             return Err(Error::new(ErrorKind::NotShown, message));
         }
@@ -277,7 +382,10 @@ fn counting_time(node: Option<&Node>, at: Timestamp, metrics: &RequestMetrics) -
         return Err(Error::new(ErrorKind::WrongTarget, message));
     }
     let started = metrics.started.ok_or_else(|| {
-        Error::new(ErrorKind::WithoutMetric, "the metrics endpoint has no process_start_time_seconds")
+        Error::new(
+            ErrorKind::WithoutMetric,
+            "the metrics endpoint has no process_start_time_seconds",
+        )
     })?;
     Ok(at.since(started))
 }
@@ -296,10 +404,13 @@ fn senders(metrics: &RequestMetrics, name: &str, version: i16) -> impl Iterator<
 fn possible_members(probe: &Probe, requests: &[OldRequests]) -> Result<BTreeSet<GroupMember>, Error> {
     let mut members = BTreeSet::new();
     for (id, node) in probe.brokers() {
-        let is_possible = requests.iter().filter(|old| old.request.sender == Sender::Consumer).any(|old| {
-            let is_for_coordinator = !["FetchConsumer", "ListOffsets"].contains(&old.request.name);
-            !is_for_coordinator || id.is_some_and(|id| old.brokers.contains(&id))
-        });
+        let is_possible = requests
+            .iter()
+            .filter(|old| old.request.sender == Sender::Consumer)
+            .any(|old| {
+                let is_for_coordinator = !["FetchConsumer", "ListOffsets"].contains(&old.request.name);
+                !is_for_coordinator || id.is_some_and(|id| old.brokers.contains(&id))
+            });
         if is_possible && node.metadata.result.is_ok() {
             members.extend(node.old_members.result.clone()?);
         }
@@ -309,7 +420,11 @@ fn possible_members(probe: &Probe, requests: &[OldRequests]) -> Result<BTreeSet<
 
 fn connections(responses: &Responses<'_>, requests: &[OldRequests]) -> BTreeMap<Software, u64> {
     let mut connections = BTreeMap::new();
-    for id in requests.iter().flat_map(|requests| &requests.brokers).collect::<BTreeSet<&NodeId>>() {
+    for id in requests
+        .iter()
+        .flat_map(|requests| &requests.brokers)
+        .collect::<BTreeSet<&NodeId>>()
+    {
         let metrics = responses.request_metrics(*id);
         for (software, count) in metrics.iter().flat_map(|(_, metrics)| &metrics.connections) {
             if *count > 0 && !["apache-kafka-java", "kraft-check"].contains(&software.name.as_str()) {
@@ -322,7 +437,10 @@ fn connections(responses: &Responses<'_>, requests: &[OldRequests]) -> BTreeMap<
 }
 
 fn log_via(responses: &Responses<'_>, requests: &[OldRequests]) -> Option<Endpoint> {
-    let mut brokers = requests.iter().flat_map(|requests| &requests.brokers).map(|id| responses.nodes.get(id).copied());
+    let mut brokers = requests
+        .iter()
+        .flat_map(|requests| &requests.brokers)
+        .map(|id| responses.nodes.get(id).copied());
     let can_log = |node: Option<&Node>| {
         let releases = node.and_then(|node| node.versions()?.releases());
         releases.is_some_and(|(oldest, _)| oldest.minor() == (3, 9))

@@ -31,7 +31,12 @@ pub static UPGRADE: Gate = Gate {
                 }
             },
         },
-        |query| remaining_actions(query).into_iter().map(|action| complete_installation(action, query)).collect(),
+        |query| {
+            remaining_actions(query)
+                .into_iter()
+                .map(|action| complete_installation(action, query))
+                .collect()
+        },
     )
 };
 
@@ -44,7 +49,12 @@ pub static FINALIZE_UPGRADE: Gate = Gate {
 
 /// Adds the patch release and the precondition to an action that installs the new release.
 fn complete_installation(mut action: Action, query: &GateQuery<'_>) -> Action {
-    let Some(to) = query.view().proposal.upgrade_to.filter(|_| action.kind == RemedyKind::Install) else {
+    let Some(to) = query
+        .view()
+        .proposal
+        .upgrade_to
+        .filter(|_| action.kind == RemedyKind::Install)
+    else {
         return action;
     };
     if let Some(defect) = defect(to).filter(|_| to.patch.is_none()) {
@@ -53,11 +63,18 @@ fn complete_installation(mut action: Action, query: &GateQuery<'_>) -> Action {
             "release-sound",
             "Install {fixed} or later. Before, {effect}.",
         );
-        action.cautions.push(caution.with("fixed", defect.fixed.to_string()).with("effect", defect.effect));
+        action.cautions.push(
+            caution
+                .with("fixed", defect.fixed.to_string())
+                .with("effect", defect.effect),
+        );
     }
     // With `--only`, this gate is the precondition, so it isn't added again.
     if query.nodes.is_empty() {
-        action.only_if = Some(Question { release: Some(to), ..Question::gate(UPGRADE.name()) });
+        action.only_if = Some(Question {
+            release: Some(to),
+            ..Question::gate(UPGRADE.name())
+        });
     }
     action
 }

@@ -20,7 +20,9 @@ pub(crate) const METRICS_LOST: Notice = Notice {
         let Some(target) = target(view) else { return Vec::new() };
         let mut lines: BTreeMap<String, Vec<Subject>> = BTreeMap::new();
         for node in Scope::Nodes.resolve(view) {
-            let line = configs(view, node).ok().and_then(|(it, _)| reporters_with_jmx(it, running(view, node), target));
+            let line = configs(view, node)
+                .ok()
+                .and_then(|(it, _)| reporters_with_jmx(it, running(view, node), target));
             if let Some(line) = line {
                 lines.entry(line).or_default().push(node);
             }
@@ -42,10 +44,19 @@ pub(crate) const PLUGINS: Notice = Notice {
     id: "third-party-plugins",
     bearing: Bearing::Effect,
     find: |view, _| {
-        let Some((major, minor)) = target(view) else { return Vec::new() };
+        let Some((major, minor)) = target(view) else {
+            return Vec::new();
+        };
         let mut users: BTreeMap<&str, BTreeSet<Subject>> = BTreeMap::new();
-        for node in Scope::Nodes.resolve(view).into_iter().filter(|node| running(view, *node) < (major, minor)) {
-            for class in configs(view, node).into_iter().flat_map(|(configs, _)| plugins(configs)) {
+        for node in Scope::Nodes
+            .resolve(view)
+            .into_iter()
+            .filter(|node| running(view, *node) < (major, minor))
+        {
+            for class in configs(view, node)
+                .into_iter()
+                .flat_map(|(configs, _)| plugins(configs))
+            {
                 users.entry(class).or_default().insert(node);
             }
         }
@@ -68,7 +79,9 @@ pub(crate) const OLD_ZOOKEEPER: Notice = Notice {
     id: "old-zookeeper",
     bearing: Bearing::Effect,
     find: |view, _| {
-        let has_config = upgrade_responses(view).ok().and_then(|(_, it)| it.zookeeper_has_config.result.as_ref().ok());
+        let has_config = upgrade_responses(view)
+            .ok()
+            .and_then(|(_, it)| it.zookeeper_has_config.result.as_ref().ok());
         let came_with_3_4 = |node: &Subject| uses_zookeeper(view, *node).is_proven() && running(view, *node) < (2, 4);
         match has_config {
             Some(false) => {

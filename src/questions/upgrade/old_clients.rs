@@ -16,14 +16,23 @@ use crate::report::{Finding, FindingStatus, Verdict, Warning};
 pub(crate) fn old_clients(query: &GateQuery<'_>, verdict: Verdict) -> Addendum {
     let view = query.view();
     // Kafka 3.9 accepts all clients, and Kafka 4 has already refused old ones.
-    let has_kafka_3 = view.known_brokers.iter().any(|id| running(view, Subject::Broker(*id)) < (4, 0));
-    let to = view.proposal.upgrade_to.filter(|to| to.minor() >= (4, 0) && has_kafka_3);
+    let has_kafka_3 = view
+        .known_brokers
+        .iter()
+        .any(|id| running(view, Subject::Broker(*id)) < (4, 0));
+    let to = view
+        .proposal
+        .upgrade_to
+        .filter(|to| to.minor() >= (4, 0) && has_kafka_3);
     let Some(to) = to else { return Addendum::default() };
     let clients = find_old_clients(query.snapshot, None, to, OBSERVED);
     let is_about_cluster = query.nodes.is_empty();
     let decides = is_about_cluster && !view.declared.accepted.contains(&Waiver::OldClients);
     if let Some(objection) = objection(&clients).filter(|_| decides) {
-        return Addendum { objections: vec![objection], ..Addendum::default() };
+        return Addendum {
+            objections: vec![objection],
+            ..Addendum::default()
+        };
     }
     let warning = match clients.answer() {
         _ if verdict != Verdict::Complete => None,
@@ -31,20 +40,33 @@ pub(crate) fn old_clients(query: &GateQuery<'_>, verdict: Verdict) -> Addendum {
         ClientVerdict::Found => Some(client_advice::summary(&clients)),
         ClientVerdict::Unknown => client_advice::not_checked(&clients).filter(|_| is_about_cluster),
     };
-    let warning = warning.map(|message| Warning { id: OLD_CLIENTS, subject: None, message });
-    Addendum { warnings: Vec::from_iter(warning), ..Addendum::default() }
+    let warning = warning.map(|message| Warning {
+        id: OLD_CLIENTS,
+        subject: None,
+        message,
+    });
+    Addendum {
+        warnings: Vec::from_iter(warning),
+        ..Addendum::default()
+    }
 }
 
 fn objection(clients: &OldClients) -> Option<Objection> {
     let action = client_advice::action(clients)?;
     if clients.answer() == ClientVerdict::Found {
-        let found =
-            finding(OLD_CLIENTS, FindingStatus::Blocked, Subject::Cluster, client_advice::describe_found(clients));
+        let found = finding(
+            OLD_CLIENTS,
+            FindingStatus::Blocked,
+            Subject::Cluster,
+            client_advice::describe_found(clients),
+        );
         return Some(Objection::new(found, Severity::Critical, action, Weight::Equal));
     }
     let (id, error) = clients.lost_metrics()?;
     let message = format!("can't check broker {id} for old clients: {}", error.message);
-    let doubt =
-        Finding { names_doubt: true, ..finding(OLD_CLIENTS, FindingStatus::Unknown, Subject::Cluster, message) };
+    let doubt = Finding {
+        names_doubt: true,
+        ..finding(OLD_CLIENTS, FindingStatus::Unknown, Subject::Cluster, message)
+    };
     Some(Objection::new(doubt, Severity::Critical, action, Weight::Last))
 }

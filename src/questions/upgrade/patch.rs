@@ -21,9 +21,14 @@ use crate::rules::manual_steps::KAFKA_VERSION;
 use crate::rules::restarts::turn::all_nodes;
 
 const IS_PROVABLE: Signal<bool> = signal("release that Kafka reports", |view, _| {
-    let to = view.proposal.upgrade_to.filter(|to| to.patch.is_some_and(|patch| patch > 0));
+    let to = view
+        .proposal
+        .upgrade_to
+        .filter(|to| to.patch.is_some_and(|patch| patch > 0));
     let might_lack_patch = |to: TargetRelease| {
-        all_nodes(view).into_iter().any(|node| view.node(node).is_ok() && running(view, node) <= to.minor())
+        all_nodes(view)
+            .into_iter()
+            .any(|node| view.node(node).is_ok() && running(view, node) <= to.minor())
     };
     measured(!to.is_some_and(might_lack_patch), None)
 });
@@ -53,7 +58,15 @@ pub(super) fn unread_patch(query: &GateQuery<'_>, verdict: Verdict) -> Addendum 
     let result = evaluate_subject(&PATCH_KNOWN, query.view(), Subject::Cluster);
     let objection = (verdict == Verdict::Done && result.closes_gate()).then(|| {
         let action = Action::plain(&PATCH_KNOWN.remedy).explained_by(PATCH_KNOWN.id);
-        Objection::new(Rc::unwrap_or_clone(result.finding), Severity::Error, action, Weight::Overriding)
+        Objection::new(
+            Rc::unwrap_or_clone(result.finding),
+            Severity::Error,
+            action,
+            Weight::Overriding,
+        )
     });
-    Addendum { objections: Vec::from_iter(objection), ..Addendum::default() }
+    Addendum {
+        objections: Vec::from_iter(objection),
+        ..Addendum::default()
+    }
 }

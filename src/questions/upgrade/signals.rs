@@ -33,7 +33,9 @@ const LEVEL_MIN: i16 = 7;
 
 /// Brokers that use ZooKeeper decide, even if no controller is known.
 pub const LEFT_ZOOKEEPER: Signal<bool> = signal("end of the migration from ZooKeeper", |view, _| {
-    let is_over = MIGRATION_STATE.at_least(ZkMigrationState::PostMigration).holds(view, Subject::Quorum);
+    let is_over = MIGRATION_STATE
+        .at_least(ZkMigrationState::PostMigration)
+        .holds(view, Subject::Quorum);
     all([not(BROKER_ON_ZOOKEEPER.read(view, Subject::Cluster)), is_over])
 });
 
@@ -66,8 +68,14 @@ pub const LEVEL_ALLOWS_UPGRADE: Signal<bool> = signal("metadata.version that Kaf
 });
 
 pub const LIMITING_CONTROLLERS: Signal<u64> = signal("number of registered controllers that are gone", |view, _| {
-    let limiting: Vec<Subject> = limiting_controllers(view)?.into_iter().map(Subject::Controller).collect();
-    Ok(Measurement::count(&limiting, view.log()?.evidence("RegisterControllerRecord")))
+    let limiting: Vec<Subject> = limiting_controllers(view)?
+        .into_iter()
+        .map(Subject::Controller)
+        .collect();
+    Ok(Measurement::count(
+        &limiting,
+        view.log()?.evidence("RegisterControllerRecord"),
+    ))
 });
 
 /// Registered controllers that don't support the newest `metadata.version`, and no longer run. Kafka refuses the upgrade
@@ -87,12 +95,14 @@ pub(crate) fn can_unregister_controllers(view: &ClusterView<'_>) -> bool {
 }
 
 /// Settings with which the node can't start.
-pub const REFUSED_SETTINGS: Signal<u64> =
-    signal("number of settings that the new release refuses", |view, subject| count(view, subject, Effect::Refused));
+pub const REFUSED_SETTINGS: Signal<u64> = signal("number of settings that the new release refuses", |view, subject| {
+    count(view, subject, Effect::Refused)
+});
 
 /// Settings that no longer have an effect.
-pub const IGNORED_SETTINGS: Signal<u64> =
-    signal("number of settings that the new release ignores", |view, subject| count(view, subject, Effect::Ignored));
+pub const IGNORED_SETTINGS: Signal<u64> = signal("number of settings that the new release ignores", |view, subject| {
+    count(view, subject, Effect::Ignored)
+});
 
 /// What no node reports, such as a Java property. Only a person can know whether it is right.
 pub const UNCONFIRMED_SETTINGS: Signal<u64> = signal("number of settings to confirm", |view, subject| {
@@ -105,7 +115,11 @@ pub const UNCONFIRMED_SETTINGS: Signal<u64> = signal("number of settings to conf
 fn count(view: &ClusterView<'_>, subject: Subject, effect: Effect) -> SignalResult<u64> {
     let (configs, evidence) = configs(view, subject)?;
     let changes = changed_settings(view, subject);
-    let messages: Vec<String> = changes.into_iter().filter(|it| it.effect == effect).map(|it| it.message).collect();
+    let messages: Vec<String> = changes
+        .into_iter()
+        .filter(|it| it.effect == effect)
+        .map(|it| it.message)
+        .collect();
     if messages.is_empty() && !configs.is_whole {
         return unknown(ErrorKind::NotAsked, "this snapshot doesn't have all settings", evidence);
     }
@@ -114,7 +128,11 @@ fn count(view: &ClusterView<'_>, subject: Subject, effect: Effect) -> SignalResu
 
 /// Those that the new release treats in another way. Empty if the node doesn't report its settings.
 pub(crate) fn changed_settings(view: &ClusterView<'_>, subject: Subject) -> Vec<Change> {
-    let Some((configs, target)) = configs(view, subject).ok().map(|(configs, _)| configs).zip(target(view)) else {
+    let Some((configs, target)) = configs(view, subject)
+        .ok()
+        .map(|(configs, _)| configs)
+        .zip(target(view))
+    else {
         return Vec::new();
     };
     changes(configs, running(view, subject), target)
@@ -123,14 +141,18 @@ pub(crate) fn changed_settings(view: &ClusterView<'_>, subject: Subject) -> Vec<
 /// Topics with which no broker can start. Kafka 4.0 still accepts them.
 pub const SMALL_SEGMENTS: Signal<u64> = signal("number of topics with small segments", |view, _| {
     let (settings, evidence) = topic_settings(view)?;
-    let topics: Vec<String> = small_segments(view, settings).map(|it| format!("{}: {}", it.topic, it.value)).collect();
+    let topics: Vec<String> = small_segments(view, settings)
+        .map(|it| format!("{}: {}", it.topic, it.value))
+        .collect();
     Ok(Measurement::count(&topics, evidence).with_topics(topics_with_small_segments(view)))
 });
 
 fn small_segments<'a>(view: &ClusterView<'_>, settings: &'a [TopicSetting]) -> impl Iterator<Item = &'a TopicSetting> {
     let is_refused = target(view).is_some_and(|target| target >= (4, 1));
     let is_small = |it: &TopicSetting| it.value.parse::<i64>().is_ok_and(|bytes| bytes < SEGMENT_BYTES_MIN);
-    settings.iter().filter(move |it| is_refused && it.name == SEGMENT_BYTES && is_small(it))
+    settings
+        .iter()
+        .filter(move |it| is_refused && it.name == SEGMENT_BYTES && is_small(it))
 }
 
 pub(crate) fn topics_with_small_segments<'a>(view: &ClusterView<'a>) -> Vec<&'a str> {
@@ -158,17 +180,30 @@ pub(crate) fn future_topics<'a>(view: &ClusterView<'a>) -> Known<BTreeSet<&'a st
     };
     // The broker's own configuration can set the limit.
     let limit = format!("log.{TIMESTAMP_AFTER_MAX}");
-    let accepts_future = |node: &Node| node.configs.result.as_ref().is_ok_and(|configs| is_set(configs, &limit));
-    for node in view.brokers().filter(|node| runs_kafka_3(node) && !accepts_future(node)) {
+    let accepts_future = |node: &Node| {
+        node.configs
+            .result
+            .as_ref()
+            .is_ok_and(|configs| is_set(configs, &limit))
+    };
+    for node in view
+        .brokers()
+        .filter(|node| runs_kafka_3(node) && !accepts_future(node))
+    {
         let Some(responses) = &node.upgrade else { continue };
         let response = &responses.future_timestamps;
-        let latest = i64::try_from(response.at.0).unwrap_or(i64::MAX).saturating_add(TIMESTAMP_AFTER_MAX_MS);
+        let latest = i64::try_from(response.at.0)
+            .unwrap_or(i64::MAX)
+            .saturating_add(TIMESTAMP_AFTER_MAX_MS);
         let is_refused = |it: &&HighestTimestamp| it.timestamp > latest && !is_accepted(&it.topic);
         match &response.result {
             Ok(timestamps) => topics.extend(timestamps.iter().filter(is_refused).map(|it| &*it.topic)),
             Err(_) if response.was_skipped() => {}
             Err(error) => {
-                return unavailable(error.clone(), response_evidence(node, response, "ListOffsets", "Timestamp"));
+                return unavailable(
+                    error.clone(),
+                    response_evidence(node, response, "ListOffsets", "Timestamp"),
+                );
             }
         }
     }
@@ -182,7 +217,9 @@ pub(crate) fn runs_only_kafka_4(view: &ClusterView<'_>) -> bool {
 
 /// `message.timestamp.after.max.ms` exists from Kafka 3.6 on (KIP-937).
 pub(crate) fn runs_release_before_3_6(view: &ClusterView<'_>) -> bool {
-    let mut releases = view.brokers().filter_map(|node| node.versions().and_then(ApiVersions::releases));
+    let mut releases = view
+        .brokers()
+        .filter_map(|node| node.versions().and_then(ApiVersions::releases));
     releases.any(|(oldest, _)| oldest.minor() < (3, 6))
 }
 
@@ -202,27 +239,51 @@ pub const MIN_ISR_KEPT: Signal<bool> = signal("min.insync.replicas after the upg
 
 /// From `jvm_info` or `jvm_runtime_info`, which every Prometheus JMX exporter has.
 pub const HAS_JAVA_17: Signal<bool> = signal("Java 17 or later", |view, subject| {
-    let scrapes = view.probe.scrapes.iter().filter(|scrape| view.scrape_owner(scrape) == Some(subject));
-    let samples = scrapes.flat_map(|scrape| &scrape.metrics.result).flat_map(|scrape| &scrape.samples);
-    let mut labels = samples.filter(|sample| sample.is_java_version()).flat_map(|sample| &sample.labels);
-    let version = labels.find(|(name, _)| name == "version").map(|(_, version)| version.as_str());
+    let scrapes = view
+        .probe
+        .scrapes
+        .iter()
+        .filter(|scrape| view.scrape_owner(scrape) == Some(subject));
+    let samples = scrapes
+        .flat_map(|scrape| &scrape.metrics.result)
+        .flat_map(|scrape| &scrape.samples);
+    let mut labels = samples
+        .filter(|sample| sample.is_java_version())
+        .flat_map(|sample| &sample.labels);
+    let version = labels
+        .find(|(name, _)| name == "version")
+        .map(|(_, version)| version.as_str());
     let Some(version) = version else {
-        return unknown(ErrorKind::NotAsked, "no metrics endpoint reports the version of Java", None);
+        return unknown(
+            ErrorKind::NotAsked,
+            "no metrics endpoint reports the version of Java",
+            None,
+        );
     };
     // Java 8 calls itself 1.8.
-    let major = version.strip_prefix("1.").unwrap_or(version).split(['.', '+', '-', '_']).next();
-    let is_new_enough = major.and_then(|major| major.parse::<u32>().ok()).is_none_or(|major| major >= JAVA_MIN);
+    let major = version
+        .strip_prefix("1.")
+        .unwrap_or(version)
+        .split(['.', '+', '-', '_'])
+        .next();
+    let is_new_enough = major
+        .and_then(|major| major.parse::<u32>().ok())
+        .is_none_or(|major| major >= JAVA_MIN);
     Ok(Measurement::new(is_new_enough, None).with_examples([format!("Java {version}")]))
 });
 
 pub const TURN_TO_UPGRADE: Signal<bool> = signal("turn to get the new release", |view, subject| {
     let queue = queue_to_upgrade(view)?;
-    let as_controller =
-        queue.iter().map(|(node, _)| *node).find(|node| Some(*node) == subject.id().map(Subject::Controller));
+    let as_controller = queue
+        .iter()
+        .map(|(node, _)| *node)
+        .find(|node| Some(*node) == subject.id().map(Subject::Controller));
     turn(view, as_controller.unwrap_or(subject), &queue)
 });
 
 /// In the order of the printed steps.
 pub(crate) fn queue_to_upgrade(view: &ClusterView<'_>) -> Known<Queue> {
-    queue(view, all_nodes(view), |node| Ok(node_progress(view, node, RUNS_TARGET.read(view, node)?.value)))
+    queue(view, all_nodes(view), |node| {
+        Ok(node_progress(view, node, RUNS_TARGET.read(view, node)?.value))
+    })
 }

@@ -34,16 +34,38 @@ use crate::rules::topics::ids::{REPLICAS_HAVE_TOPIC_ID, ZOOKEEPER_HAS_TOPIC_IDS}
 
 pub static UPGRADE_TO_3_9: Step = Step {
     done: &[RUNS_3_9, PROTOCOL_RAISED, NO_BROKER_FORGOTTEN],
-    checks: &[PROTOCOL_FITS, DYNAMIC_SETTINGS_KEPT, ZOOKEEPER_HAS_TOPIC_IDS, REPLICAS_HAVE_TOPIC_ID],
-    notices: &[UPGRADES_LIMITED, METRICS_LOST, PLUGINS, OLD_ZOOKEEPER, DYNAMIC_SETTINGS_UNCONFIRMED],
-    omits: &[Omission { groups: &[Health::DualWrite], because: "the newer release can be their repair" }],
-    turn: Some(Turn { done: RUNS_TARGET, queue: queue_to_upgrade, requires: &[MAY_RESTART], order: &TURN }),
+    checks: &[
+        PROTOCOL_FITS,
+        DYNAMIC_SETTINGS_KEPT,
+        ZOOKEEPER_HAS_TOPIC_IDS,
+        REPLICAS_HAVE_TOPIC_ID,
+    ],
+    notices: &[
+        UPGRADES_LIMITED,
+        METRICS_LOST,
+        PLUGINS,
+        OLD_ZOOKEEPER,
+        DYNAMIC_SETTINGS_UNCONFIRMED,
+    ],
+    omits: &[Omission {
+        groups: &[Health::DualWrite],
+        because: "the newer release can be their repair",
+    }],
+    turn: Some(Turn {
+        done: RUNS_TARGET,
+        queue: queue_to_upgrade,
+        requires: &[MAY_RESTART],
+        order: &TURN,
+    }),
     ..Step::new("start the nodes with {release}")
 };
 
 /// Before the migration, the addresses in `-C` can belong to controllers that don't exist yet.
 static EXISTS: Condition = applies("to nodes that exist already", |view, node| {
-    measured(matches!(node, Subject::Broker(_)) || view.phase() != Phase::OnZookeeper, None)
+    measured(
+        matches!(node, Subject::Broker(_)) || view.phase() != Phase::OnZookeeper,
+        None,
+    )
 });
 
 const RUNS_3_9: Check = check(Definition {

@@ -54,9 +54,12 @@ pub static UPGRADE_TO_4: Step = Step {
             source: "KIP-833",
             manual_steps: &[STATE],
             // The other repairs are for KRaft nodes, and can stop a ZooKeeper broker.
-            remedy: Remedy::new("finish-migration", "Finish the migration first. {question} shows the next step.")
-                .kind(RemedyKind::Exclusive)
-                .refers_to(|_| Question::status()),
+            remedy: Remedy::new(
+                "finish-migration",
+                "Finish the migration first. {question} shows the next step.",
+            )
+            .kind(RemedyKind::Exclusive)
+            .refers_to(|_| Question::status()),
         }),
         check(Definition {
             id: "metadata-version-supported",
@@ -87,8 +90,11 @@ pub static UPGRADE_TO_4: Step = Step {
                 start of every broker.",
             source: "KIP-1030; observed on 4.1.2 and 4.4.0: Error starting LogManager",
             manual_steps: &[TOPIC_SETTINGS],
-            remedy: Remedy::new("enlarge-segments", "Raise segment.bytes of these topics with {commands}.")
-                .commands(enlarge_segments),
+            remedy: Remedy::new(
+                "enlarge-segments",
+                "Raise segment.bytes of these topics with {commands}.",
+            )
+            .commands(enlarge_segments),
         })
         .never(CURE_FIRST),
         TOPIC_SETTINGS_KNOWN,
@@ -130,7 +136,9 @@ pub static UPGRADE_TO_4: Step = Step {
             because: "A node doesn't start if a setting has a value that its release refuses.",
             source: "KIP-1030; observed on 4.0.2, 4.1.2 and 4.4.0",
             manual_steps: &[NODE_SETTINGS],
-            remedy: Remedy::new("correct-settings", CORRECT_SETTINGS).config(correct_settings).stops(Pace::InTurn),
+            remedy: Remedy::new("correct-settings", CORRECT_SETTINGS)
+                .config(correct_settings)
+                .stops(Pace::InTurn),
         }),
         check(Definition {
             id: "settings-effective",
@@ -145,7 +153,9 @@ pub static UPGRADE_TO_4: Step = Step {
             because: "Without the new names, delegation tokens are off, and limits for timestamps don't apply.",
             source: "observed on 4.0.2, 4.1.2 and 4.4.0",
             manual_steps: &[NODE_SETTINGS],
-            remedy: Remedy::new("correct-settings", CORRECT_SETTINGS).config(correct_settings).stops(Pace::InTurn),
+            remedy: Remedy::new("correct-settings", CORRECT_SETTINGS)
+                .config(correct_settings)
+                .stops(Pace::InTurn),
         }),
         check(Definition {
             id: "settings-confirmed",
@@ -214,8 +224,12 @@ pub static UPGRADE_TO_4: Step = Step {
     ..Step::new("start the nodes with {release}")
 };
 
-pub(crate) const TURN: Check =
-    turn_check("turn-to-upgrade", Nodes, TURN_TO_UPGRADE.is(true), "{node} isn't next{examples}");
+pub(crate) const TURN: Check = turn_check(
+    "turn-to-upgrade",
+    Nodes,
+    TURN_TO_UPGRADE.is(true),
+    "{node} isn't next{examples}",
+);
 
 const NODE_UPGRADED: Check = check(Definition {
     id: "node-upgraded",
@@ -276,10 +290,12 @@ const METADATA_VERSION_NEWEST: Check = check(Definition {
 .unless(runs_kafka_3, RAISE_METADATA_VERSION);
 
 /// Kafka 3 has no other features.
-const RAISE_METADATA_VERSION: Remedy =
-    Remedy::new("raise-metadata-version", "Raise metadata.version with {command}, which can't be undone.")
-        .irreversible()
-        .commands(raise_features);
+const RAISE_METADATA_VERSION: Remedy = Remedy::new(
+    "raise-metadata-version",
+    "Raise metadata.version with {command}, which can't be undone.",
+)
+.irreversible()
+.commands(raise_features);
 
 pub static RAISE_FEATURES: Step = Step {
     done: &[METADATA_VERSION_NEWEST, NO_BROKER_FORGOTTEN],
@@ -330,10 +346,12 @@ pub static RAISE_FEATURES: Step = Step {
     ..Step::new("finalize the upgrade, which can't be undone")
 };
 
-const UNREGISTER: Remedy =
-    Remedy::new("unregister-controllers", "Remove these controllers with {commands}, unless they will return.")
-        .commands(unregister_controllers)
-        .when(When::Removed);
+const UNREGISTER: Remedy = Remedy::new(
+    "unregister-controllers",
+    "Remove these controllers with {commands}, unless they will return.",
+)
+.commands(unregister_controllers)
+.when(When::Removed);
 
 const UPGRADE_FOR_TIMESTAMPS: Remedy = Remedy::new(
     "upgrade-for-timestamps",
@@ -369,5 +387,9 @@ const fn min_isr_check() -> Check {
 
 static REPLACES_MIN_ISR: Condition = applies("to upgrades to Kafka 4.1 or later", |view, _| match target(view) {
     Some(target) => measured(target >= (4, 1), None),
-    None => unknown(ErrorKind::NotLoaded, "no node reports which metadata.version it supports", None),
+    None => unknown(
+        ErrorKind::NotLoaded,
+        "no node reports which metadata.version it supports",
+        None,
+    ),
 });

@@ -47,14 +47,16 @@ const UPGRADE_FIRST: Remedy = Remedy::new(
      message.timestamp.difference.max.ms.",
 );
 
-static COMES_FROM_KAFKA_3: Condition =
-    applies("while a node runs Kafka 3", |view, _| measured(!runs_only_kafka_4(view), None));
+static COMES_FROM_KAFKA_3: Condition = applies("while a node runs Kafka 3", |view, _| {
+    measured(!runs_only_kafka_4(view), None)
+});
 
 const REMOVED_SETTINGS: Signal<u64> = signal("number of removed settings of topics", |view, _| {
     let (settings, evidence) = topic_settings(view)?;
     let removed = settings.iter().filter(|it| is_removed(it));
-    let (texts, topics): (Vec<_>, Vec<_>) =
-        removed.map(|it| (format!("{}: {}", it.topic, it.name), &*it.topic)).unzip();
+    let (texts, topics): (Vec<_>, Vec<_>) = removed
+        .map(|it| (format!("{}: {}", it.topic, it.name), &*it.topic))
+        .unzip();
     Ok(Measurement::count(&texts, evidence).with_topics(topics))
 });
 
@@ -76,7 +78,11 @@ fn remove_settings(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
     of_topics.retain(|topic, settings| is_legal_topic(topic) && settings.iter().any(|it| is_removed(it)));
     let server = bootstrap_server(view);
     let command = |(topic, settings): (&str, Vec<&TopicSetting>)| {
-        let removed: Vec<&str> = settings.iter().filter(|it| is_removed(it)).map(|it| it.name.as_str()).collect();
+        let removed: Vec<&str> = settings
+            .iter()
+            .filter(|it| is_removed(it))
+            .map(|it| it.name.as_str())
+            .collect();
         let limits = new_limits(&settings);
         let mut command = alter(server.clone(), "topics").args(["--entity-name", topic]);
         if !limits.is_empty() {
@@ -93,6 +99,8 @@ fn new_limits(settings: &[&TopicSetting]) -> Vec<String> {
     let Some(limit) = find(TIMESTAMP_DIFFERENCE_MAX).and_then(|it| it.value.parse::<i64>().ok()) else {
         return Vec::new();
     };
-    let names = [TIMESTAMP_BEFORE_MAX, TIMESTAMP_AFTER_MAX].into_iter().filter(|name| find(name).is_none());
+    let names = [TIMESTAMP_BEFORE_MAX, TIMESTAMP_AFTER_MAX]
+        .into_iter()
+        .filter(|name| find(name).is_none());
     names.map(|name| format!("{name}={limit}")).collect()
 }

@@ -24,9 +24,14 @@ impl AddressCheck {
     /// Returns new problems, up to and including the first probe with a response. Later, a missing node is probably
     /// restarting.
     pub fn after(&mut self, snapshot: &Snapshot, only: Option<Subject>) -> Vec<String> {
-        let Some(probe) = snapshot.probes.last().filter(|_| !self.has_response) else { return Vec::new() };
+        let Some(probe) = snapshot.probes.last().filter(|_| !self.has_response) else {
+            return Vec::new();
+        };
         self.has_response = probe.nodes.iter().any(Node::responds);
-        self.has_resolved |= probe.nodes.iter().any(|node| node.found.is_none() && !is_unresolved(node));
+        self.has_resolved |= probe
+            .nodes
+            .iter()
+            .any(|node| node.found.is_none() && !is_unresolved(node));
         let hosts = probe.nodes.iter().filter(|node| is_unresolved(node));
         let mut problems: Vec<String> = hosts.map(|node| format!("{}: unknown host", node.endpoint)).collect();
         problems.extend(
@@ -50,9 +55,16 @@ fn is_unresolved(node: &Node) -> bool {
 
 /// Expected nodes that neither a broker nor the quorum lists.
 fn unknown_nodes(probe: &Probe, snapshot: &Snapshot, only: Option<Subject>) -> Vec<Subject> {
-    let brokers: BTreeSet<NodeId> = probe.broker_lists().flat_map(|list| list.iter()).map(|(id, _)| *id).collect();
+    let brokers: BTreeSet<NodeId> = probe
+        .broker_lists()
+        .flat_map(|list| list.iter())
+        .map(|(id, _)| *id)
+        .collect();
     let quorums = probe.nodes.iter().filter_map(Node::quorum_info);
-    let voters: BTreeSet<NodeId> = quorums.flat_map(|quorum| &quorum.voters).map(|voter| voter.id).collect();
+    let voters: BTreeSet<NodeId> = quorums
+        .flat_map(|quorum| &quorum.voters)
+        .map(|voter| voter.id)
+        .collect();
     let expected = &snapshot.expected;
     let expected_brokers = expected.brokers.iter().flatten().copied().map(Subject::Broker);
     let expected_controllers = expected.controllers.iter().flatten().copied().map(Subject::Controller);

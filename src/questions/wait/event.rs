@@ -65,7 +65,13 @@ pub struct ProbeSummary {
 
 impl ProbeSummary {
     pub(crate) fn of(report: &Report, probes: u64, in_a_row: u16, stable: Duration) -> Self {
-        let Report { verdict, progress, any_response, ended: at, .. } = *report;
+        let Report {
+            verdict,
+            progress,
+            any_response,
+            ended: at,
+            ..
+        } = *report;
         Self {
             probes,
             in_a_row,
@@ -94,14 +100,25 @@ pub struct FailingCheck {
 impl FailingCheck {
     fn of(report: &Report) -> Option<Self> {
         // Findings are sorted worst first.
-        let first = report.findings.first().filter(|_| !matches!(report.verdict, Verdict::Complete | Verdict::Done))?;
+        let first = report
+            .findings
+            .first()
+            .filter(|_| !matches!(report.verdict, Verdict::Complete | Verdict::Done))?;
         let is_same_check = |finding: &&Finding| (finding.id, finding.status) == (first.id, first.status);
-        let subjects = report.findings.iter().filter(is_same_check).map(|finding| finding.subject);
+        let subjects = report
+            .findings
+            .iter()
+            .filter(is_same_check)
+            .map(|finding| finding.subject);
         let nodes = subjects.filter(|subject| matches!(subject, Subject::Broker(_) | Subject::Controller(_)));
         let mut nodes: Vec<Subject> = nodes.collect();
         let count = nodes.len();
         nodes.truncate(NAMES_MAX);
-        Some(Self { by: first.id, nodes, count })
+        Some(Self {
+            by: first.id,
+            nodes,
+            count,
+        })
     }
 }
 

@@ -14,7 +14,11 @@ pub struct FormerBrokers(BTreeMap<NodeId, Endpoint>);
 impl FormerBrokers {
     pub fn remember(&mut self, snapshot: &Snapshot) {
         let view = ClusterView::latest(snapshot);
-        let responding = view.index.brokers.keys().filter_map(|id| Some((*id, view.broker(*id).ok()?.0)));
+        let responding = view
+            .index
+            .brokers
+            .keys()
+            .filter_map(|id| Some((*id, view.broker(*id).ok()?.0)));
         self.0.extend(responding.map(|(id, node)| (id, node.endpoint.clone())));
     }
 
@@ -34,11 +38,19 @@ impl FormerBrokers {
     pub(crate) fn add_missing(&self, configured: &[Address], snapshot: &Snapshot) -> Option<Vec<Address>> {
         let view = ClusterView::latest(snapshot);
         let is_unused = |endpoint: &Endpoint| configured.iter().all(|it| it.endpoint != *endpoint || it.id.is_none());
-        let missing =
-            self.0.iter().filter(|(id, endpoint)| !view.index.brokers.contains_key(id) && is_unused(endpoint));
-        let missing: Vec<Address> =
-            missing.map(|(id, endpoint)| Address { id: Some(*id), endpoint: endpoint.clone() }).collect();
-        let others = configured.iter().filter(|address| missing.iter().all(|it| it.endpoint != address.endpoint));
+        let missing = self
+            .0
+            .iter()
+            .filter(|(id, endpoint)| !view.index.brokers.contains_key(id) && is_unused(endpoint));
+        let missing: Vec<Address> = missing
+            .map(|(id, endpoint)| Address {
+                id: Some(*id),
+                endpoint: endpoint.clone(),
+            })
+            .collect();
+        let others = configured
+            .iter()
+            .filter(|address| missing.iter().all(|it| it.endpoint != address.endpoint));
         (!missing.is_empty()).then(|| others.chain(&missing).cloned().collect())
     }
 }

@@ -61,7 +61,8 @@ impl ProgressTracker {
 
     fn voters(&mut self, report: &Report) -> Vec<ProgressChange> {
         let lagging = &report.lagging;
-        self.nearest.retain(|id, _| lagging.iter().any(|(other, _)| other == id));
+        self.nearest
+            .retain(|id, _| lagging.iter().any(|(other, _)| other == id));
         let detect_progress = |(id, to): &(NodeId, u64)| {
             let nearest = self.nearest.entry(*id).or_insert(*to);
             let from = std::mem::replace(nearest, (*nearest).min(*to));

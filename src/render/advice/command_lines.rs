@@ -72,7 +72,13 @@ impl Tools<'_> {
     /// can be too short for all partitions of a large cluster.
     pub(crate) fn input_command(self, command: &ToolCommand) -> Option<Vec<String>> {
         let question = &command.input.as_ref()?.question;
-        Some([self.ask(question), ["--timeout=10m", "--output=zookeeper-shell"].map(String::from).into()].concat())
+        Some(
+            [
+                self.ask(question),
+                ["--timeout=10m", "--output=zookeeper-shell"].map(String::from).into(),
+            ]
+            .concat(),
+        )
     }
 
     /// The arguments of each call of the tool, without quotes.
@@ -81,7 +87,11 @@ impl Tools<'_> {
         if command.for_each.is_empty() {
             return vec![arguments];
         }
-        command.for_each.iter().map(|id| [&arguments[..], &[id.to_string()]].concat()).collect()
+        command
+            .for_each
+            .iter()
+            .map(|id| [&arguments[..], &[id.to_string()]].concat())
+            .collect()
     }
 
     /// The login follows the address, because some tools accept it only before their further arguments.
@@ -121,14 +131,20 @@ impl Tools<'_> {
     /// Only if a command of the action needs a file that doesn't exist yet.
     pub(super) fn login_hint(self, action: &Action) -> Option<String> {
         let of_cautions = action.all_cautions().flat_map(|caution| &caution.commands);
-        let mut files = action.commands.iter().chain(of_cautions).filter_map(|command| self.client_properties(command));
+        let mut files = action
+            .commands
+            .iter()
+            .chain(of_cautions)
+            .filter_map(|command| self.client_properties(command));
         let is_needed = self.connection.login == Login::NotInFile && files.any(|file| file == PLACEHOLDER);
         is_needed.then(|| format!("Write your client properties into {PLACEHOLDER}, including those of -X."))
     }
 
     /// The command that asks this question about the same cluster, and ignores the same topics.
     pub fn ask(self, question: &Question) -> Vec<String> {
-        let Connection { flags, ignored_topics, .. } = self.connection;
+        let Connection {
+            flags, ignored_topics, ..
+        } = self.connection;
         let mut words = question_words(question);
         words.extend(ignored_topics.iter().map(|topic| format!("--ignore-topic={topic}")));
         words.extend(flags.iter().flat_map(|flag| [flag.name.to_owned(), flag.value.clone()]));
@@ -138,14 +154,24 @@ impl Tools<'_> {
 
 fn address(tool: Tool, target: &Target) -> Vec<Word> {
     let (option, address, variable) = match target {
-        Target::Broker(endpoint) => ("--bootstrap-server", endpoint.as_ref().map(ToString::to_string), "$BROKER"),
-        Target::Controller(endpoint) => {
-            ("--bootstrap-controller", endpoint.as_ref().map(ToString::to_string), "$CONTROLLER")
-        }
+        Target::Broker(endpoint) => (
+            "--bootstrap-server",
+            endpoint.as_ref().map(ToString::to_string),
+            "$BROKER",
+        ),
+        Target::Controller(endpoint) => (
+            "--bootstrap-controller",
+            endpoint.as_ref().map(ToString::to_string),
+            "$CONTROLLER",
+        ),
         Target::Zookeeper(address) => ("--zookeeper", address.clone(), "$ZOOKEEPER"),
     };
     let address = address.map_or(Word::Variable(variable), Word::Text);
-    if tool == Tool::ZookeeperShell { vec![address] } else { vec![Word::new(option), address] }
+    if tool == Tool::ZookeeperShell {
+        vec![address]
+    } else {
+        vec![Word::new(option), address]
+    }
 }
 
 fn has_one_option(release: &str) -> bool {
@@ -195,8 +221,14 @@ mod tests {
 
     #[test]
     fn each_tool_gets_the_login_option_of_its_release() {
-        let login = Login::Files { brokers: Some("c.properties".to_owned()), controllers: String::new() };
-        let connection = &Connection { login, ..Connection::default() };
+        let login = Login::Files {
+            brokers: Some("c.properties".to_owned()),
+            controllers: String::new(),
+        };
+        let connection = &Connection {
+            login,
+            ..Connection::default()
+        };
         for (tool, release, option) in [
             (Tool::Configs, "3.9", "--command-config"),
             (Tool::Cluster, "4.1 or 4.2", "--config"),
@@ -204,11 +236,17 @@ mod tests {
             (Tool::LeaderElection, "3.9", "--admin.config"),
             (Tool::LeaderElection, "5.0", "--command-config"),
         ] {
-            let tools = Tools { connection, kafka_versions: &[release.to_owned()] };
+            let tools = Tools {
+                connection,
+                kafka_versions: &[release.to_owned()],
+            };
             let line = tools.line(&ToolCommand::new(tool, Target::Broker(None)).args(["--id", "a b"]));
             assert_eq!(
                 line,
-                format!("{} --bootstrap-server $BROKER {option} c.properties --id 'a b'", <&str>::from(tool))
+                format!(
+                    "{} --bootstrap-server $BROKER {option} c.properties --id 'a b'",
+                    <&str>::from(tool)
+                )
             );
         }
     }

@@ -86,7 +86,10 @@ pub(super) fn actions() -> Vec<Article> {
     }));
     let remedies = |check: &'static Check| {
         let alternative = check.alternative.as_ref().map(|alternative| &alternative.remedy);
-        [&check.remedy].into_iter().chain(alternative).map(move |remedy| (check, remedy))
+        [&check.remedy]
+            .into_iter()
+            .chain(alternative)
+            .map(move |remedy| (check, remedy))
     };
     let checks = every_check();
     for (check, remedy) in checks.iter().copied().chain(GUARDS).flat_map(remedies) {
@@ -94,13 +97,16 @@ pub(super) fn actions() -> Vec<Article> {
         let is_other = |check: &&Check| check.remedy.id == remedy.id && one("the", check.scope) != one("the", of);
         let nodes = if checks.iter().any(is_other) { Scope::Nodes } else { of };
         let advice = advice(remedy, &one("the", nodes), of);
-        let index = actions.iter().position(|action| action.id == remedy.id).unwrap_or_else(|| {
-            actions.push(Article {
-                documentation: chapters::of_check(check),
-                ..new(remedy.id, Kind::Action, advice.clone())
+        let index = actions
+            .iter()
+            .position(|action| action.id == remedy.id)
+            .unwrap_or_else(|| {
+                actions.push(Article {
+                    documentation: chapters::of_check(check),
+                    ..new(remedy.id, Kind::Action, advice.clone())
+                });
+                actions.len() - 1
             });
-            actions.len() - 1
-        });
         let Some(action) = actions.get_mut(index) else { continue };
         add_new(&mut action.fix, [advice]);
         action.config = action.config.take().or_else(|| configuration(remedy));
@@ -109,18 +115,36 @@ pub(super) fn actions() -> Vec<Article> {
         let has_step = |step: &&ManualStep| action.manual_steps.iter().any(|other| other.command == step.command);
         let new_steps: Vec<&'static ManualStep> = steps.iter().copied().filter(|step| !has_step(step)).collect();
         action.manual_steps.extend(new_steps);
-        add_new(&mut action.see, [SeeAlso { id, brief: failure(check) }]);
+        add_new(
+            &mut action.see,
+            [SeeAlso {
+                id,
+                brief: failure(check),
+            }],
+        );
     }
     actions
 }
 
 fn earlier_stage_first() -> Article {
-    let lists = STAGES.iter().map(|stage| Checklist::of_stage(stage)).chain([Checklist::of_health()]);
+    let lists = STAGES
+        .iter()
+        .map(|stage| Checklist::of_stage(stage))
+        .chain([Checklist::of_health()]);
     Article {
         meaning: Some("The steps of a stage can do harm before the earlier stages are complete.".to_owned()),
         fix: vec!["Run kraft-check stage with the stage that the report names, and follow its advice.".to_owned()],
         documentation: MIGRATION,
-        see: lists.map(|list| SeeAlso { id: list.id, brief: list.title.to_owned() }).collect(),
-        ..new(EARLIER_STAGE_FIRST, Kind::Action, "Complete an earlier stage first.".to_owned())
+        see: lists
+            .map(|list| SeeAlso {
+                id: list.id,
+                brief: list.title.to_owned(),
+            })
+            .collect(),
+        ..new(
+            EARLIER_STAGE_FIRST,
+            Kind::Action,
+            "Complete an earlier stage first.".to_owned(),
+        )
     }
 }

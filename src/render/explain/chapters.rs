@@ -11,14 +11,22 @@ use crate::rules::lasting::lasting_checks;
 use crate::rules::quorum::split::SEPARATE_QUORUMS;
 
 pub(super) fn of_stage(stage: &Stage) -> Option<&'static str> {
-    if stage.milestone.is_some() { MIGRATION } else { CONTROLLER_CHANGES }
+    if stage.milestone.is_some() {
+        MIGRATION
+    } else {
+        CONTROLLER_CHANGES
+    }
 }
 
 /// A check that several questions share belongs to the most general one.
 pub(super) fn of_check(check: &Check) -> Option<&'static str> {
     let has_it = |checks: &[Check]| checks.iter().any(|other| other.id == check.id);
     if check.is_guard() {
-        return if [OTHER_CLUSTER.id, SEPARATE_QUORUMS.id].contains(&check.id) { CONTROLLERS } else { MIGRATION };
+        return if [OTHER_CLUSTER.id, SEPARATE_QUORUMS.id].contains(&check.id) {
+            CONTROLLERS
+        } else {
+            MIGRATION
+        };
     }
     if health_checks_except(&[Health::DualWrite]).any(|other| other.id == check.id) || has_it(NODE_CHECKS) {
         return MONITORING;
@@ -31,8 +39,14 @@ pub(super) fn of_check(check: &Check) -> Option<&'static str> {
     let of_step = steps.find(|(_, step)| {
         has_it(step.checks)
             || has_it(step.done)
-            || step.turn.is_some_and(|turn| turn.checks().any(|other| other.id == check.id))
+            || step
+                .turn
+                .is_some_and(|turn| turn.checks().any(|other| other.id == check.id))
     });
-    let is_of_migration = lasting_checks().chain(Health::DualWrite.checks()).any(|other| other.id == check.id);
-    of_step.map_or(if is_of_migration { MIGRATION } else { RESTARTS }, |(gate, _)| gate.documentation)
+    let is_of_migration = lasting_checks()
+        .chain(Health::DualWrite.checks())
+        .any(|other| other.id == check.id);
+    of_step.map_or(if is_of_migration { MIGRATION } else { RESTARTS }, |(gate, _)| {
+        gate.documentation
+    })
 }

@@ -58,5 +58,7 @@ pub(super) fn guides() -> impl Iterator<Item = Article> {
 
 /// The id of the guide that translates this word.
 pub(super) fn translating(word: &str) -> Option<&'static str> {
-    FOREIGN_TERMS.contains(&word.replace('-', "").as_str()).then_some("terms")
+    FOREIGN_TERMS
+        .contains(&word.replace('-', "").as_str())
+        .then_some("terms")
 }

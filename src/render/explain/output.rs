@@ -45,7 +45,10 @@ impl Document for Topics {
     }
 
     fn json(&self, command: &[String], _: bool) -> String {
-        let listed = self.0.iter().map(|topic| object! { id: topic.id, topic: topic.topic, brief: &topic.brief });
+        let listed = self
+            .0
+            .iter()
+            .map(|topic| object! { id: topic.id, topic: topic.topic, brief: &topic.brief });
         let body = object! { topics: listed.collect::<Vec<_>>() };
         line(command, Some(self.exit()), "topics", body)
     }
@@ -57,7 +60,15 @@ impl Document for Article {
     }
 
     fn json(&self, command: &[String], _: bool) -> String {
-        line(command, Some(self.exit()), "explanation", Self { brief: headline(self), ..self.clone() })
+        line(
+            command,
+            Some(self.exit()),
+            "explanation",
+            Self {
+                brief: headline(self),
+                ..self.clone()
+            },
+        )
     }
 }
 
@@ -87,10 +98,16 @@ fn stages() -> String {
         health and quorum-dynamic follow, which aren't part of the migration.\n"
         .to_owned();
     for stage in checklists() {
-        let number = STAGES.iter().position(|other| other.id == stage.id).map(|index| format!("{}. ", index + 1));
+        let number = STAGES
+            .iter()
+            .position(|other| other.id == stage.id)
+            .map(|index| format!("{}. ", index + 1));
         let _ = writeln!(text, "\n{}{}: {}", number.unwrap_or_default(), stage.id, stage.title);
         let marker = |required| if required { ' ' } else { '*' };
-        let checks = stage.checks.iter().map(|check| (check.id, marker(!check.is_optional), requirement(check)));
+        let checks = stage
+            .checks
+            .iter()
+            .map(|check| (check.id, marker(!check.is_optional), requirement(check)));
         list(&mut text, checks);
     }
     text.push_str("\nSafety checks: dangerous situations that block every stage\n");
@@ -166,12 +183,23 @@ fn check(text: &mut String, topic: &Article) {
 }
 
 fn configuration(text: &mut String, config: Option<&ConfigChange>) {
-    let Some(change @ ConfigChange { set, rename, remove, .. }) = config else { return };
+    let Some(
+        change @ ConfigChange {
+            set, rename, remove, ..
+        },
+    ) = config
+    else {
+        return;
+    };
     text.push_str("\nConfiguration\n");
     for (key, value) in set.iter() {
         let value = value.as_deref().unwrap_or("...");
         // In a properties file, a backslash continues the line.
-        let separator = if key.len() + value.len() < 70 { "" } else { "\\\n            " };
+        let separator = if key.len() + value.len() < 70 {
+            ""
+        } else {
+            "\\\n            "
+        };
         let _ = writeln!(text, "  set     {key}={separator}{value}");
     }
     for (from, to) in rename {
@@ -194,9 +222,20 @@ fn more(text: &mut String, topic: &Article) {
     };
     if !heading.is_empty() && !topic.see.is_empty() {
         let _ = writeln!(text, "\n{heading}");
-        list(text, topic.see.iter().map(|see_also| (see_also.id, ' ', see_also.brief.clone())));
+        list(
+            text,
+            topic
+                .see
+                .iter()
+                .map(|see_also| (see_also.id, ' ', see_also.brief.clone())),
+        );
     }
-    let related: Vec<&str> = topic.see.iter().map(|see_also| see_also.id).filter(|_| heading.is_empty()).collect();
+    let related: Vec<&str> = topic
+        .see
+        .iter()
+        .map(|see_also| see_also.id)
+        .filter(|_| heading.is_empty())
+        .collect();
     let related = (!related.is_empty()).then(|| format!("See also: kraft-check explain {}", related.join(", ")));
     let source = topic.source.map(|source| format!("Source: {source}"));
     let entries = [topic.documentation.map(ToOwned::to_owned), source, related];
@@ -210,8 +249,12 @@ fn more(text: &mut String, topic: &Article) {
 
 fn topics(topics: &[Article], with_all: bool) -> String {
     let mut text = "kraft-check explain ID shows what an id means, and how to check and fix it.\n".to_owned();
-    let is_main =
-        |kind: Kind| matches!(kind, Kind::Guide | Kind::Stage | Kind::Health | Kind::Gate | Kind::SafetyCheck);
+    let is_main = |kind: Kind| {
+        matches!(
+            kind,
+            Kind::Guide | Kind::Stage | Kind::Health | Kind::Gate | Kind::SafetyCheck
+        )
+    };
     // The guide `exit-codes` lists the exit codes.
     for kind in Kind::iter().filter(|kind| is_main(*kind) || with_all && *kind != Kind::ExitCode) {
         let of_kind = topics.iter().filter(|topic| topic.topic == kind);
@@ -219,7 +262,11 @@ fn topics(topics: &[Article], with_all: bool) -> String {
         if is_main(kind) {
             list(&mut text, of_kind.map(|topic| (topic.id, ' ', topic.brief.clone())));
         } else {
-            wrapped(&mut text, "  ", &of_kind.map(|topic| topic.id).collect::<Vec<_>>().join(", "));
+            wrapped(
+                &mut text,
+                "  ",
+                &of_kind.map(|topic| topic.id).collect::<Vec<_>>().join(", "),
+            );
         }
     }
     if !with_all {

@@ -28,7 +28,8 @@ pub(super) fn sentence(template: &str, of: Scope, value: &str) -> String {
 
 /// Such as `this broker`.
 pub(super) fn one(determiner: &str, of: Scope) -> String {
-    of.singular().map_or_else(|| of.words().to_owned(), |noun| format!("{determiner} {noun}"))
+    of.singular()
+        .map_or_else(|| of.words().to_owned(), |noun| format!("{determiner} {noun}"))
 }
 
 /// `nodes` stands for the nodes of the action.
@@ -47,17 +48,27 @@ pub(super) fn configuration(remedy: &Remedy) -> Option<ConfigChange> {
 /// `None` if the change has no cautions.
 pub(super) fn cautions(change: &ConfigChange) -> Option<String> {
     let action = Action::plain(&Remedy::fix(""));
-    let texts = change.cautions.iter().map(|it| word("the node", Scope::Nodes, |wording| wording.caution(it, &action)));
+    let texts = change
+        .cautions
+        .iter()
+        .map(|it| word("the node", Scope::Nodes, |wording| wording.caution(it, &action)));
     (!change.cautions.is_empty()).then(|| texts.collect::<Vec<_>>().join(" "))
 }
 
 fn word(nodes: &str, of: Scope, write: impl FnOnce(Wording<'_>) -> String) -> String {
-    let medium = Medium::Manual { nodes, noun: of.singular().unwrap_or("broker") };
+    let medium = Medium::Manual {
+        nodes,
+        noun: of.singular().unwrap_or("broker"),
+    };
     write(Wording::new(&Connection::default(), &[]).for_medium(medium))
 }
 
 fn without_cluster<T>(read: impl FnOnce(&ClusterView<'_>) -> T) -> T {
-    let snapshot =
-        Snapshot { depth: Depth::Stage, expected: Expected::default(), metric_names: Vec::new(), probes: Vec::new() };
+    let snapshot = Snapshot {
+        depth: Depth::Stage,
+        expected: Expected::default(),
+        metric_names: Vec::new(),
+        probes: Vec::new(),
+    };
     read(&ClusterView::new(&snapshot, &Probe::default()))
 }

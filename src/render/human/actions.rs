@@ -22,7 +22,10 @@ fn sentences(text: &str) -> impl Iterator<Item = &str> {
     let mut rest = text;
     std::iter::from_fn(move || {
         let is_end = |(index, _): &(usize, &str)| rest[index + 2..].starts_with(char::is_uppercase);
-        let end = rest.match_indices(". ").find(is_end).map_or(rest.len(), |(index, _)| index + 1);
+        let end = rest
+            .match_indices(". ")
+            .find(is_end)
+            .map_or(rest.len(), |(index, _)| index + 1);
         let (sentence, next) = rest.split_at(end);
         rest = next.trim_start();
         (!sentence.is_empty()).then_some(sentence)
@@ -52,13 +55,26 @@ fn commands(text: &mut Text, lines: &[String]) {
 /// `problems` are those that the first line doesn't name. Each stands before the action that solves it.
 pub(super) fn next(text: &mut Text, report: &Report, mut problems: Vec<&Problem>, style: Style) {
     let wording = Wording::of(report).with_background(style.times);
-    match (report.actions.as_slice(), report.gate_with_steps().filter(|_| !style.times)) {
+    match (
+        report.actions.as_slice(),
+        report.gate_with_steps().filter(|_| !style.times),
+    ) {
         (_, Some(gate)) => {
-            text.literal("Next: ask the gate for the steps: ", &shell::command(&wording.tools.ask(gate)));
+            text.literal(
+                "Next: ask the gate for the steps: ",
+                &shell::command(&wording.tools.ask(gate)),
+            );
         }
         ([step], _) if !style.times && is_left_to_gate(step, report) => {
             let instruction = wording.for_medium(Medium::Status).instruction(step);
-            advice(text, "Next: ", &[Paragraph { text: instruction, commands: Vec::new() }]);
+            advice(
+                text,
+                "Next: ",
+                &[Paragraph {
+                    text: instruction,
+                    commands: Vec::new(),
+                }],
+            );
             precondition(text, step, report);
         }
         (actions @ [first, _, ..], _) if actions.iter().all(|it| new_file(it).is_some()) => {
@@ -66,22 +82,39 @@ pub(super) fn next(text: &mut Text, report: &Report, mut problems: Vec<&Problem>
         }
         (actions, _) => {
             for (index, action) in actions.iter().enumerate() {
-                let solved = problems.iter().position(|problem| index > 0 && action.solves.contains(&problem.id));
+                let solved = problems
+                    .iter()
+                    .position(|problem| index > 0 && action.solves.contains(&problem.id));
                 if let Some(position) = solved {
                     text.line("Problem: ", &describe(problems.remove(position)));
                 }
-                instructions(text, if index == 0 || solved.is_some() { "Next: " } else { "Then: " }, action, wording);
+                instructions(
+                    text,
+                    if index == 0 || solved.is_some() {
+                        "Next: "
+                    } else {
+                        "Then: "
+                    },
+                    action,
+                    wording,
+                );
                 precondition(text, action, report);
             }
         }
     }
-    text.list("Problem: ", &problems.into_iter().map(describe).collect::<Vec<_>>(), LINES_MAX);
+    text.list(
+        "Problem: ",
+        &problems.into_iter().map(describe).collect::<Vec<_>>(),
+        LINES_MAX,
+    );
 }
 
 /// The gate of a stage prints the configuration and the cautions of its step, so `status` doesn't repeat them.
 fn is_left_to_gate(step: &Action, report: &Report) -> bool {
-    let has_gate =
-        step.only_if.as_ref().is_some_and(|gate| STAGES.iter().any(|it| gate.kind == QuestionKind::Gate(it.id)));
+    let has_gate = step
+        .only_if
+        .as_ref()
+        .is_some_and(|gate| STAGES.iter().any(|it| gate.kind == QuestionKind::Gate(it.id)));
     has_gate && report.is_status() && report.faults().next().is_none() && step.commands.is_empty()
 }
 
@@ -91,12 +124,18 @@ pub(crate) fn all_instructions(text: &mut Text, label: &str, actions: &[Action],
         [first, _, ..] if actions.iter().all(|it| new_file(it).is_some()) => {
             new_files(text, label, first, actions, wording);
         }
-        _ => actions.iter().for_each(|action| instructions(text, label, action, wording)),
+        _ => actions
+            .iter()
+            .for_each(|action| instructions(text, label, action, wording)),
     }
 }
 
 fn new_file(action: &Action) -> Option<&NewFile> {
-    action.config.as_ref().filter(|config| config.is_new_file).map(|config| &config.set)
+    action
+        .config
+        .as_ref()
+        .filter(|config| config.is_new_file)
+        .map(|config| &config.set)
 }
 
 /// The lines that all new nodes share, then those of each node.
@@ -124,13 +163,22 @@ fn new_files(text: &mut Text, label: &str, first: &Action, actions: &[Action], w
 pub(crate) fn instructions(text: &mut Text, label: &str, action: &Action, wording: Wording<'_>) {
     advice(text, label, &wording.paragraphs(action));
     let config = &action.config;
-    if let Some(ConfigChange { set, is_new_file: true, .. }) = config {
+    if let Some(ConfigChange {
+        set, is_new_file: true, ..
+    }) = config
+    {
         for (key, value) in set.iter() {
             text.literal("        ", &format!("{key}={}", value.as_deref().unwrap_or_default()));
         }
-    } else if let Some(ConfigChange { set, rename, remove, .. }) = config.as_ref().filter(|it| !it.is_empty()) {
+    } else if let Some(ConfigChange {
+        set, rename, remove, ..
+    }) = config.as_ref().filter(|it| !it.is_empty())
+    {
         // The text explains what to do about an unknown authorizer.
-        for (key, value) in set.iter().filter(|(key, value)| value.is_some() || **key != "authorizer.class.name") {
+        for (key, value) in set
+            .iter()
+            .filter(|(key, value)| value.is_some() || **key != "authorizer.class.name")
+        {
             let entry = value.as_ref().map_or_else(
                 || format!("{key} (unknown value: see server.properties of another node)"),
                 |value| format!("{key}={value}"),
@@ -160,5 +208,8 @@ fn precondition(text: &mut Text, action: &Action, report: &Report) {
     } else {
         "Before each restart, this must return 0"
     };
-    text.literal(&format!("      {label}: "), &shell::command(&Wording::of(report).tools.ask(question)));
+    text.literal(
+        &format!("      {label}: "),
+        &shell::command(&Wording::of(report).tools.ask(question)),
+    );
 }

@@ -8,7 +8,10 @@ use crate::render::sanitize;
 use crate::report::wait::{WaitEnd, WaitSummary};
 
 pub fn event(event: &Event) -> String {
-    let state = event.last_probe.as_ref().map_or_else(String::new, |probe| probe.summary.clone());
+    let state = event
+        .last_probe
+        .as_ref()
+        .map_or_else(String::new, |probe| probe.summary.clone());
     let message = match &event.kind {
         EventKind::Started(rules) if rules.is_interval_fixed => {
             let (timeout, interval) = (format_duration(rules.timeout), format_duration(rules.interval));
@@ -17,7 +20,10 @@ pub fn event(event: &Event) -> String {
         EventKind::Started(rules) => format!("waiting for up to {}", format_duration(rules.timeout)),
         EventKind::Sample { .. } => state,
         EventKind::Progress(changes) => {
-            format!("progress: {}", changes.iter().map(moving).collect::<Vec<_>>().join(", "))
+            format!(
+                "progress: {}",
+                changes.iter().map(moving).collect::<Vec<_>>().join(", ")
+            )
         }
         EventKind::Slow => format!("slow: still {state}"),
         EventKind::Hook(trigger, result) => format!("--{}: {}", trigger.flag(), hook(result)),
@@ -50,10 +56,23 @@ fn hook(result: &HookResult) -> String {
 }
 
 pub(crate) fn wait_summary(wait: WaitSummary) -> String {
-    let WaitSummary { ended_by, probes, elapsed, .. } = wait;
-    let probes = if probes == 1 { "1 probe".to_owned() } else { format!("{probes} probes") };
+    let WaitSummary {
+        ended_by,
+        probes,
+        elapsed,
+        ..
+    } = wait;
+    let probes = if probes == 1 {
+        "1 probe".to_owned()
+    } else {
+        format!("{probes} probes")
+    };
     let is_yes = matches!(ended_by, WaitEnd::Complete | WaitEnd::Done);
-    let reason = if is_yes { String::new() } else { format!(": {}", reason(ended_by)) };
+    let reason = if is_yes {
+        String::new()
+    } else {
+        format!(": {}", reason(ended_by))
+    };
     format!("Waited {} ({probes}){reason}.", format_duration(elapsed))
 }
 

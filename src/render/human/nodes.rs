@@ -44,12 +44,18 @@ pub(crate) fn groups(nodes: &[NodeStatus], down: &str) -> Vec<(String, String)> 
         let (state, members) = match group {
             Group::Brokers(Rank::Down, _) => (down, brokers(&nodes)),
             Group::Brokers(_, state) => (state, brokers(&nodes)),
-            Group::Unidentified => {
-                ("unknown id", nodes.iter().map(|node| endpoint(node)).collect::<Vec<_>>().join(", "))
-            }
-            Group::Controllers => {
-                ("controllers", nodes.iter().map(|node| controller(node, down)).collect::<Vec<_>>().join(", "))
-            }
+            Group::Unidentified => (
+                "unknown id",
+                nodes.iter().map(|node| endpoint(node)).collect::<Vec<_>>().join(", "),
+            ),
+            Group::Controllers => (
+                "controllers",
+                nodes
+                    .iter()
+                    .map(|node| controller(node, down))
+                    .collect::<Vec<_>>()
+                    .join(", "),
+            ),
         };
         let version = version.map_or_else(String::new, |version| format!(", {version}"));
         (format!("{state}{version}"), members)
@@ -77,8 +83,11 @@ fn brokers(nodes: &[&NodeStatus]) -> String {
     let ids: Vec<NodeId> = nodes.iter().filter_map(|node| id(node)).collect();
     let ranges = ranges(&ids);
     let noun = if ids.len() == 1 { "broker" } else { "brokers" };
-    let count =
-        if ranges.len() == 1 || ranges.len() == ids.len() { String::new() } else { format!(" ({})", ids.len()) };
+    let count = if ranges.len() == 1 || ranges.len() == ids.len() {
+        String::new()
+    } else {
+        format!(" ({})", ids.len())
+    };
     format!("{noun} {}{count}", ranges.join(", "))
 }
 
@@ -99,7 +108,9 @@ fn id(node: &NodeStatus) -> Option<NodeId> {
 }
 
 fn endpoint(node: &NodeStatus) -> String {
-    node.endpoint.as_ref().map_or_else(String::new, |endpoint| sanitize(&endpoint.to_string()))
+    node.endpoint
+        .as_ref()
+        .map_or_else(String::new, |endpoint| sanitize(&endpoint.to_string()))
 }
 
 /// Clusters with more nodes get no line for each of them.
@@ -108,12 +119,17 @@ pub(crate) const NODES_MAX: usize = 12;
 /// One line for each node, with its version and address.
 pub(crate) fn table(nodes: &[NodeStatus]) -> String {
     let cells = |node: &NodeStatus| {
-        let name = node.node.map_or_else(|| "unknown node".to_owned(), |node| node.to_string());
+        let name = node
+            .node
+            .map_or_else(|| "unknown node".to_owned(), |node| node.to_string());
         let version = node.kafka_version.clone().unwrap_or_default();
         [name, state(node).to_owned(), version, endpoint(node)]
     };
     let rows: Vec<[String; 4]> = nodes.iter().map(cells).collect();
-    aligned(&rows).iter().map(|row| format!("  {}", row.join("   ")).trim_end().to_owned() + "\n").collect()
+    aligned(&rows)
+        .iter()
+        .map(|row| format!("  {}", row.join("   ")).trim_end().to_owned() + "\n")
+        .collect()
 }
 
 fn state(node: &NodeStatus) -> &'static str {

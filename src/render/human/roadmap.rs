@@ -18,13 +18,20 @@ const TOPICS_MAX: usize = 3;
 
 /// `problems` are those that the first line doesn't name.
 pub(super) fn obstacles(text: &mut Text, report: &Report, problems: Vec<&Problem>, style: Style) {
-    let mut repairs = Text { text: String::new(), width: text.width };
+    let mut repairs = Text {
+        text: String::new(),
+        width: text.width,
+    };
     next(&mut repairs, report, problems.clone(), style);
     if style.times || repairs.text.lines().count() <= REPAIR_LINES_MAX {
         text.text += &repairs.text;
         return;
     }
-    text.list("Problem: ", &problems.into_iter().map(describe).collect::<Vec<_>>(), PROBLEMS_MAX);
+    text.list(
+        "Problem: ",
+        &problems.into_iter().map(describe).collect::<Vec<_>>(),
+        PROBLEMS_MAX,
+    );
     text.line("Next: ", "ask again with -v, which prints the repair of each problem.");
 }
 
@@ -61,14 +68,20 @@ pub(super) fn steps(text: &mut Text, roadmap: &Roadmap, wording: Wording<'_>, st
     if !roadmap.connections.is_empty() {
         text.text += "\nNew connections:\n";
         for connection in &roadmap.connections {
-            text.line("  ", &format!("{} to {}: {}", connection.from, connection.to, details(connection)));
+            text.line(
+                "  ",
+                &format!("{} to {}: {}", connection.from, connection.to, details(connection)),
+            );
         }
         text.line("", MOVE_ALERTS);
     }
     if style.times {
         clean_up(text, roadmap, "Clean up after the last step:");
     }
-    text.line("", "-o markdown prints a change ticket, with the back-out and the clean-up.");
+    text.line(
+        "",
+        "-o markdown prints a change ticket, with the back-out and the clean-up.",
+    );
 }
 
 fn clean_up(text: &mut Text, roadmap: &Roadmap, heading: &str) {

@@ -50,7 +50,9 @@ fn caution<'a>(caution: &'a Caution, action: &'a Action, wording: Wording<'a>) -
 }
 
 fn tool_commands<'a>(commands: &'a [ToolCommand], tools: Tools<'a>) -> impl Serialize {
-    let calls = commands.iter().flat_map(|command| tools.calls(command).into_iter().map(move |call| (command, call)));
+    let calls = commands
+        .iter()
+        .flat_map(|command| tools.calls(command).into_iter().map(move |call| (command, call)));
     let to_json = move |(command, arguments): (&'a ToolCommand, Vec<String>)| {
         object! { tool: <&str>::from(command.tool), arguments, file: &command.file, input: tools.input_command(command) }
     };
@@ -59,7 +61,11 @@ fn tool_commands<'a>(commands: &'a [ToolCommand], tools: Tools<'a>) -> impl Seri
 
 /// The names are those of the parameters for MCP.
 fn question<'a>(question: &'a Question, tools: Tools<'a>) -> impl Serialize {
-    let flags = tools.connection.flags.iter().map(|flag| object! { key: flag.key, value: &flag.value });
+    let flags = tools
+        .connection
+        .flags
+        .iter()
+        .map(|flag| object! { key: flag.key, value: &flag.value });
     object! {
         check: match question.kind {
             QuestionKind::Status => "status".to_owned(),

@@ -53,9 +53,12 @@ fn moved(changes: &[ProgressChange]) -> impl Serialize {
             ProgressChange::HighWatermark { from, to } => {
                 ("high_watermark", Some(Subject::Quorum), Some(from), Some(to))
             }
-            ProgressChange::Voter { id, from, to } => {
-                ("records_behind", Some(Subject::Controller(id)), to_signed(from), to_signed(to))
-            }
+            ProgressChange::Voter { id, from, to } => (
+                "records_behind",
+                Some(Subject::Controller(id)),
+                to_signed(from),
+                to_signed(to),
+            ),
         };
         object! { what, subject, from, to }
     };

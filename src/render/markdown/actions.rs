@@ -8,7 +8,9 @@ use crate::text::shell;
 
 pub(super) fn write(page: &mut Page, actions: &[Action], wording: Wording<'_>) {
     if let [first, _, ..] = actions
-        && actions.iter().all(|it| it.config.as_ref().is_some_and(|config| config.is_new_file))
+        && actions
+            .iter()
+            .all(|it| it.config.as_ref().is_some_and(|config| config.is_new_file))
     {
         return new_nodes(page, first, actions, wording);
     }
@@ -42,7 +44,12 @@ fn new_nodes(page: &mut Page, first: &Action, actions: &[Action], wording: Wordi
     paragraphs(page, &first.for_nodes_of(actions), wording);
     page.listing("properties", files.iter().take(1).flatten().filter(is_shared).cloned());
     for (action, file) in actions.iter().zip(&files) {
-        page.tasks(action.nodes.iter().map(|node| (format!("{node}, which also gets these lines:"), None)));
+        page.tasks(
+            action
+                .nodes
+                .iter()
+                .map(|node| (format!("{node}, which also gets these lines:"), None)),
+        );
         page.listing("properties", file.iter().filter(|line| !is_shared(line)).cloned());
     }
     page.paragraph("This command formats the disk of a controller:");
@@ -56,11 +63,22 @@ fn paragraphs(page: &mut Page, action: &Action, wording: Wording<'_>) {
     }
 }
 
-fn lines(ConfigChange { set, rename, remove, is_new_file, .. }: &ConfigChange) -> Vec<String> {
+fn lines(
+    ConfigChange {
+        set,
+        rename,
+        remove,
+        is_new_file,
+        ..
+    }: &ConfigChange,
+) -> Vec<String> {
     let sign = if *is_new_file { "" } else { "+ " };
     let removed = remove.iter().map(|name| format!("- {name}"));
-    let renamed = rename.iter().flat_map(|(from, to)| [format!("- {from}"), format!("+ {to}=<value of {from}>")]);
-    let added =
-        set.iter().map(|(name, value)| format!("{sign}{name}={}", value.as_deref().unwrap_or("<unknown value>")));
+    let renamed = rename
+        .iter()
+        .flat_map(|(from, to)| [format!("- {from}"), format!("+ {to}=<value of {from}>")]);
+    let added = set
+        .iter()
+        .map(|(name, value)| format!("{sign}{name}={}", value.as_deref().unwrap_or("<unknown value>")));
     removed.chain(renamed).chain(added).collect()
 }

@@ -13,7 +13,10 @@ pub(crate) fn write(page: &mut Page, report: &Report) {
     }
     if !report.warnings.is_empty() {
         page.heading(2, "Warnings");
-        page.table(["id", "warning"], report.warnings.iter().map(|it| [it.id.to_owned(), it.message.clone()]));
+        page.table(
+            ["id", "warning"],
+            report.warnings.iter().map(|it| [it.id.to_owned(), it.message.clone()]),
+        );
     }
     if report.any_response {
         page.heading(2, "Nodes");
@@ -46,12 +49,20 @@ fn checks(findings: &[Finding]) -> Vec<[String; 4]> {
 fn row(finding: &Finding, nodes: &[Subject]) -> [String; 4] {
     let (brokers, controllers): (Vec<Subject>, Vec<Subject>) =
         nodes.iter().partition(|it| matches!(it, Subject::Broker(_)));
-    let names: Vec<String> =
-        [brokers, controllers].iter().filter(|it| !it.is_empty()).map(|it| name_nodes(it)).collect();
+    let names: Vec<String> = [brokers, controllers]
+        .iter()
+        .filter(|it| !it.is_empty())
+        .map(|it| name_nodes(it))
+        .collect();
     let (result, details) = match finding.status {
         FindingStatus::Pass => ("ok", finding.message()),
         FindingStatus::Skipped => ("skipped", "Doesn't affect this answer.".to_owned()),
         status => (status.word(), finding.message()),
     };
-    [finding.id.to_owned(), result.replace('_', " "), names.join(", "), details]
+    [
+        finding.id.to_owned(),
+        result.replace('_', " "),
+        names.join(", "),
+        details,
+    ]
 }

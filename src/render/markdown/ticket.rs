@@ -17,12 +17,17 @@ const WRITE_FILE: [&str; 5] = ["--server-properties", "FILE", "-o", "properties=
 pub(super) fn write(page: &mut Page, roadmap: &Roadmap, report: &Report) {
     let wording = Wording::of(report).with_background(false);
     let name = report.cluster_name.as_ref().or(report.cluster_id.as_ref());
-    page.title(&name.map_or_else(|| "Migration to KRaft".to_owned(), |name| format!("Migration of {name} to KRaft")));
+    page.title(&name.map_or_else(
+        || "Migration to KRaft".to_owned(),
+        |name| format!("Migration of {name} to KRaft"),
+    ));
     page.paragraph(&report.summary.answer());
     if report.faults().next().is_some() {
         page.heading(2, "Obstacles");
         page.tasks(
-            report.faults().map(|problem| (format!("Repair: {}", problem.message), Some(problem.id.to_owned()))),
+            report
+                .faults()
+                .map(|problem| (format!("Repair: {}", problem.message), Some(problem.id.to_owned()))),
         );
         actions::write(page, &report.actions, wording);
     }
@@ -57,7 +62,14 @@ fn impact(page: &mut Page, roadmap: &Roadmap) {
         ]
     };
     page.table(
-        ["step", "nodes", "restarts", "rounds", "interrupted topics", "back-out after this step"],
+        [
+            "step",
+            "nodes",
+            "restarts",
+            "rounds",
+            "interrupted topics",
+            "back-out after this step",
+        ],
         (1..).zip(&roadmap.steps).map(row),
     );
     page.paragraph(&total(roadmap));
@@ -72,7 +84,10 @@ fn preparation(page: &mut Page, roadmap: &Roadmap, wording: Wording<'_>) {
             &["--snapshot", BEFORE],
             wording,
         ),
-        ("Install kraft-check on every host, and keep a copy of each properties file.".to_owned(), None),
+        (
+            "Install kraft-check on every host, and keep a copy of each properties file.".to_owned(),
+            None,
+        ),
     ];
     if roadmap.connections.is_empty() {
         return page.tasks(tasks);
@@ -98,7 +113,9 @@ fn steps(page: &mut Page, roadmap: &Roadmap, wording: Wording<'_>) {
         "NODE is the id of a node, and FILE is its properties file. Continue only after exit code \
          0. Exit code 4 means that this part is already done.",
     );
-    let period = roadmap.soak.map_or_else(|| "72h".to_owned(), |soak| format_duration(soak).replace(' ', ""));
+    let period = roadmap
+        .soak
+        .map_or_else(|| "72h".to_owned(), |soak| format_duration(soak).replace(' ', ""));
     let after_soak = ["--since", SOAK, "--soak", &period];
     for (number, step) in (1..).zip(&roadmap.steps) {
         let is_final = step.rollback_restarts.is_none();
@@ -128,14 +145,24 @@ fn write_step(page: &mut Page, step: &PlannedStep, flags: &[&str], wording: Word
     if !step.schedule.is_empty() {
         page.table(
             ["round", "nodes"],
-            (1_usize..).zip(&step.schedule).map(|(number, round)| [number.to_string(), nodes(round)]),
+            (1_usize..)
+                .zip(&step.schedule)
+                .map(|(number, round)| [number.to_string(), nodes(round)]),
         );
     }
     page.paragraph("For each node:");
     let routine = if step.restarts == 0 {
         vec![
-            ("Save its file as NEW_FILE, and format its disk with the command above.".to_owned(), None),
-            ask("On its host, check the file:", &step.before, &["--server-properties", "NEW_FILE"], wording),
+            (
+                "Save its file as NEW_FILE, and format its disk with the command above.".to_owned(),
+                None,
+            ),
+            ask(
+                "On its host, check the file:",
+                &step.before,
+                &["--server-properties", "NEW_FILE"],
+                wording,
+            ),
             ("Start the node.".to_owned(), None),
         ]
     } else {
@@ -146,7 +173,12 @@ fn write_step(page: &mut Page, step: &PlannedStep, flags: &[&str], wording: Word
                 &[flags, &["-o", "next", "--wait"]].concat(),
                 wording,
             ),
-            ask("On its host, write and check the new file:", &step.before, &WRITE_FILE, wording),
+            ask(
+                "On its host, write and check the new file:",
+                &step.before,
+                &WRITE_FILE,
+                wording,
+            ),
             ("Replace FILE by NEW_FILE, and restart the node.".to_owned(), None),
             ask("Confirm the restart:", &step.after, &["--wait"], wording),
         ]
@@ -214,7 +246,10 @@ fn back_out(page: &mut Page, roadmap: &Roadmap, wording: Wording<'_>) {
 }
 
 fn of_cluster(question: &Question) -> Question {
-    Question { nodes: Vec::new(), ..question.clone() }
+    Question {
+        nodes: Vec::new(),
+        ..question.clone()
+    }
 }
 
 /// A task with its command.

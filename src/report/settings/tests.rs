@@ -1,7 +1,11 @@
 use crate::report::settings::{Origin, Setting, Settings, Value};
 
 fn setting(key: &str, value: Value, origin: Origin) -> Setting {
-    Setting { key: key.to_owned(), value: Some(value), origin }
+    Setting {
+        key: key.to_owned(),
+        value: Some(value),
+        origin,
+    }
 }
 
 fn list(texts: &[&str]) -> Value {
@@ -20,7 +24,11 @@ fn connection_args_have_typed_flags_in_a_stable_order() {
             setting("expect-brokers", text("1-3"), Origin::Flag),
             setting("command-config", text("client.properties"), Origin::Flag),
             setting("bootstrap-server", list(&["b1:9092", "b2:9092"]), Origin::Flag),
-            setting("bootstrap-controller", list(&["c1:9093"]), Origin::Environment("X".to_owned())),
+            setting(
+                "bootstrap-controller",
+                list(&["c1:9093"]),
+                Origin::Environment("X".to_owned()),
+            ),
             setting("expect-cluster-id", text("id"), Origin::File("kraft-check.toml".into())),
             setting("timeout", text("10s"), Origin::Flag),
             setting("output", list(&["json"]), Origin::Flag),
@@ -36,6 +44,16 @@ fn connection_args_have_typed_flags_in_a_stable_order() {
 fn connection_args_have_no_secrets() {
     let properties = list(&["sasl.mechanism=PLAIN", "sasl.password=hunter2"]);
     let metrics = list(&["http://probe:hunter2@h/m"]);
-    let all = vec![setting("property", properties, Origin::Flag), setting("metrics", metrics, Origin::Flag)];
-    assert_eq!(Settings { all, ..Settings::default() }.connection_args(), Vec::<String>::new());
+    let all = vec![
+        setting("property", properties, Origin::Flag),
+        setting("metrics", metrics, Origin::Flag),
+    ];
+    assert_eq!(
+        Settings {
+            all,
+            ..Settings::default()
+        }
+        .connection_args(),
+        Vec::<String>::new()
+    );
 }

@@ -90,18 +90,35 @@ pub(crate) const BROKER_GETS_METADATA: Check = check(Definition {
     .cautions(|view, nodes| {
         let forget = "If the connection works, restart each broker that still lists a deleted \
             topic, one at a time. This happens after a rollback that has lost topics.";
-        vec![reach_brokers(view, nodes), Caution::repair("forget-deleted-topics", forget).when(When::NoCauseFound)]
+        vec![
+            reach_brokers(view, nodes),
+            Caution::repair("forget-deleted-topics", forget).when(When::NoCauseFound),
+        ]
     }),
 })
 .optional()
 .when(&BROKER_ANSWERS)
-.symptom_of(&[LEADER_STAYS, CONTROLLER_HAS_MECHANISM, PROTOCOL_ACCEPTED, BROKER_FOLLOWS_QUORUM, ZOOKEEPER_RUNS])
+.symptom_of(&[
+    LEADER_STAYS,
+    CONTROLLER_HAS_MECHANISM,
+    PROTOCOL_ACCEPTED,
+    BROKER_FOLLOWS_QUORUM,
+    ZOOKEEPER_RUNS,
+])
 .never("Don't restart another broker before this one has up-to-date metadata.");
 
 fn reach_brokers(view: &ClusterView<'_>, brokers: &[Subject]) -> Caution {
     let address = |broker: &Subject| registered_address(view, *broker).or_else(|| inner_address(view, broker.id()?));
-    let addresses: Vec<String> = brokers.iter().filter_map(address).map(|address| address.to_string()).collect();
-    let addresses = if addresses.is_empty() { "the listener between the brokers".to_owned() } else { join(&addresses) };
+    let addresses: Vec<String> = brokers
+        .iter()
+        .filter_map(address)
+        .map(|address| address.to_string())
+        .collect();
+    let addresses = if addresses.is_empty() {
+        "the listener between the brokers".to_owned()
+    } else {
+        join(&addresses)
+    };
     let reach = "Every controller must reach {addresses}, with the TLS settings and the login of this listener.";
     Caution::repair("reach-brokers", reach).with("addresses", addresses)
 }
@@ -110,7 +127,10 @@ fn reach_brokers(view: &ClusterView<'_>, brokers: &[Subject]) -> Caution {
 fn registered_address(view: &ClusterView<'_>, broker: Subject) -> Option<Endpoint> {
     let name = inter_broker_listener(own_configs(view, broker)?);
     let registration = view.log().ok()?.broker(broker.id()?)?;
-    let listener = registration.listeners.iter().find(|listener| listener.name.eq_ignore_ascii_case(name))?;
+    let listener = registration
+        .listeners
+        .iter()
+        .find(|listener| listener.name.eq_ignore_ascii_case(name))?;
     Some(listener.endpoint.clone())
 }
 
@@ -129,8 +149,11 @@ pub(crate) const CLUSTER_HAS_CONTROLLER: Check = check(Definition {
         of themselves until /controller is deleted. A broker that starts meanwhile knows no topic.",
     source: "KafkaController.scala; observed on 3.9.2",
     manual_steps: &[CONTROLLER_ZNODE],
-    remedy: Remedy::new("finish-rollback", "Finish the rollback with {question}. A restart of a broker doesn't help.")
-        .refers_to(|_| Question::gate("rollback")),
+    remedy: Remedy::new(
+        "finish-rollback",
+        "Finish the rollback with {question}. A restart of a broker doesn't help.",
+    )
+    .refers_to(|_| Question::gate("rollback")),
 })
 .when(&WITHOUT_FLAG);
 
@@ -159,28 +182,35 @@ pub(crate) const BROKER_FOLLOWS_QUORUM: Check = check(Definition {
 .when(&MIGRATED_AND_ON_ZOOKEEPER)
 .symptom_of(&[LEADER_STAYS, CONTROLLER_HAS_MECHANISM, PROTOCOL_ACCEPTED])
 .causes(BROKER_NOT_FOLLOWING)
-.unless(|view| any_broker_uses_quorum(view).is_proven(), CHECK_BROKER.cautions(needs_of_controllers))
+.unless(
+    |view| any_broker_uses_quorum(view).is_proven(),
+    CHECK_BROKER.cautions(needs_of_controllers),
+)
 .never(
     "Don't restart the broker in KRaft mode, because topics that the KRaft controllers don't know \
      would be lost.",
 );
 
-const CHECK_CONTROLLERS: Remedy =
-    Remedy::new("check-controllers", "Check the log of the active controller for failed connections to {nodes}.")
-        .cautions(|view, nodes| {
-            let left_over =
-                "If the controllers are left over from an earlier attempt, follow {question}, and begin again.";
-            let left_over = Caution::repair("set-up-new-controllers", left_over)
-                .when(When::ControllersLeftOver)
-                .refers_to(Question::gate("rollback"));
-            [needs_of_controllers(view, nodes), vec![left_over]].concat()
-        });
+const CHECK_CONTROLLERS: Remedy = Remedy::new(
+    "check-controllers",
+    "Check the log of the active controller for failed connections to {nodes}.",
+)
+.cautions(|view, nodes| {
+    let left_over = "If the controllers are left over from an earlier attempt, follow {question}, and begin again.";
+    let left_over = Caution::repair("set-up-new-controllers", left_over)
+        .when(When::ControllersLeftOver)
+        .refers_to(Question::gate("rollback"));
+    [needs_of_controllers(view, nodes), vec![left_over]].concat()
+});
 
 /// The controllers connect to the brokers for the first time after the metadata migration.
 pub(crate) fn needs_of_controllers(view: &ClusterView<'_>, brokers: &[Subject]) -> Vec<Caution> {
     let authorize = "If the log has CLUSTER_AUTHORIZATION_FAILED, add the user of the controllers \
         to super.users of the brokers.";
-    let mut cautions = vec![reach_brokers(view, brokers), Caution::repair("authorize-controllers", authorize)];
+    let mut cautions = vec![
+        reach_brokers(view, brokers),
+        Caution::repair("authorize-controllers", authorize),
+    ];
     if Accepted::by(view, NodeKind::Broker).is_ok() {
         let template =
             "To find a missing login, run {question} with --server-properties on the host of each controller.";
@@ -215,5 +245,8 @@ pub(crate) static BROKER_NOT_FOLLOWING: &[Cause] = &[
 ];
 
 fn controller_of(view: &ClusterView<'_>, subject: Subject) -> Option<ReportedController> {
-    REPORTED_CONTROLLER.read(view, subject).ok().map(|controller| controller.value)
+    REPORTED_CONTROLLER
+        .read(view, subject)
+        .ok()
+        .map(|controller| controller.value)
 }

@@ -42,15 +42,19 @@ pub(crate) const KNOWS_OTHER_CONTROLLER: Check = check(Definition {
     because: "A broker finds a new leader only through the controllers in its own list. Otherwise, it is fenced.",
     source: SOURCE,
     manual_steps: &[CONTROLLER_LIST, STATUS],
-    remedy: Remedy::new("extend-controller-list", "First restart {nodes} with {config}{in_turn} ({question}).")
-        .config(list_all_voters)
-        .stops(Pace::InTurn)
-        .refers_to(|node| Question::gate("restart").about_id(node)),
+    remedy: Remedy::new(
+        "extend-controller-list",
+        "First restart {nodes} with {config}{in_turn} ({question}).",
+    )
+    .config(list_all_voters)
+    .stops(Pace::InTurn)
+    .refers_to(|node| Question::gate("restart").about_id(node)),
 });
 
 /// The example names the entries.
-pub const LISTS_ONLY_STOPPING: Signal<bool> =
-    signal("list with only controllers that stop", |view, node| has_best(view, node, Entry::Stopping));
+pub const LISTS_ONLY_STOPPING: Signal<bool> = signal("list with only controllers that stop", |view, node| {
+    has_best(view, node, Entry::Stopping)
+});
 
 fn has_best(view: &ClusterView<'_>, node: Subject, best: Entry) -> Known<Measurement<bool>> {
     match controller_list(view, node)? {
@@ -75,7 +79,9 @@ pub(crate) enum Entry {
 
 /// `None` if the node has no list, or while the quorum has no leader, which other checks report.
 pub(crate) fn controller_list(view: &ClusterView<'_>, node: Subject) -> Known<Option<ControllerList>> {
-    let Ok(leader) = view.live_leader() else { return Ok(None) };
+    let Ok(leader) = view.live_leader() else {
+        return Ok(None);
+    };
     if view.node(node).is_err() || node.id().is_some_and(|id| uses_plain_zookeeper(view, id).is_proven()) {
         return Ok(None);
     }
@@ -86,7 +92,9 @@ pub(crate) fn controller_list(view: &ClusterView<'_>, node: Subject) -> Known<Op
     let (mut best, mut stopping, mut names) = (None, None, Vec::new());
     for (id, address) in entries(configs) {
         // A dynamic quorum ignores the ids in the list.
-        let id = id.filter(|_| !leader.quorum_info.is_dynamic()).or_else(|| advertised_by(view, leader, &address));
+        let id = id
+            .filter(|_| !leader.quorum_info.is_dynamic())
+            .or_else(|| advertised_by(view, leader, &address));
         let contact = id.map_or_else(|| of_address(view, leader, &address), |id| of_id(view, leader, id));
         let take_turns = view.proposal.stop.is_in_turn()
             && contact == Entry::Stopping
@@ -97,7 +105,10 @@ pub(crate) fn controller_list(view: &ClusterView<'_>, node: Subject) -> Known<Op
         }
         names.push(id.map_or_else(|| address.to_string(), |id| Subject::Controller(id).to_string()));
     }
-    Ok(best.map(|best| ControllerList { best, names: join(&names) }))
+    Ok(best.map(|best| ControllerList {
+        best,
+        names: join(&names),
+    }))
 }
 
 /// The list of a node.
@@ -119,13 +130,19 @@ fn advertised_by(view: &ClusterView<'_>, leader: &Leader<'_>, address: &Endpoint
     let registrations = view.log().into_iter().flat_map(|log| &log.records.controllers);
     let registered = registrations.flat_map(|it| it.listeners.iter().map(|listener| (it.id, &listener.endpoint)));
     let is_same = |other: &Endpoint| other.port == address.port && is_one_name(&other.host, &address.host);
-    voters.chain(registered).find(|(_, endpoint)| is_same(endpoint)).map(|(id, _)| id)
+    voters
+        .chain(registered)
+        .find(|(_, endpoint)| is_same(endpoint))
+        .map(|(id, _)| id)
 }
 
 /// A refused connection only proves something if this host reaches the leader at the address that the nodes use.
 fn of_address(view: &ClusterView<'_>, leader: &Leader<'_>, address: &Endpoint) -> Entry {
     let is_in_same_network = !view.is_leader_hidden() && advertised_by(view, leader, &leader.node.endpoint).is_some();
-    let node = view.probe.nodes_of(NodeKind::Controller).find(|node| node.endpoint == *address);
+    let node = view
+        .probe
+        .nodes_of(NodeKind::Controller)
+        .find(|node| node.endpoint == *address);
     match node.map(Contact::of) {
         Some(Contact::Responds) => Entry::Unidentified,
         Some(contact) if contact.is_vacant() && is_in_same_network => Entry::Gone,
@@ -150,16 +167,29 @@ fn of_id(view: &ClusterView<'_>, leader: &Leader<'_>, id: NodeId) -> Entry {
 pub(crate) fn list_all_voters(view: &ClusterView<'_>, node: Subject) -> ConfigChange {
     let (property, value) = complete_list(view);
     let has_static_list = own_value(view, node, VOTERS).is_some_and(|voters| !voters.is_empty());
-    let remove = if property != VOTERS && has_static_list { vec![VOTERS] } else { Vec::new() };
-    ConfigChange { set: Assignments::from_iter([(property, value)]), remove, ..ConfigChange::default() }
+    let remove = if property != VOTERS && has_static_list {
+        vec![VOTERS]
+    } else {
+        Vec::new()
+    };
+    ConfigChange {
+        set: Assignments::from_iter([(property, value)]),
+        remove,
+        ..ConfigChange::default()
+    }
 }
 
 /// The property for the list of a node, and a value with all voters.
 pub(crate) fn complete_list(view: &ClusterView<'_>) -> (&'static str, Option<String>) {
-    let Ok(leader) = view.live_leader() else { return (BOOTSTRAP_SERVERS, None) };
+    let Ok(leader) = view.live_leader() else {
+        return (BOOTSTRAP_SERVERS, None);
+    };
     if !leader.quorum_info.is_dynamic() {
         let of_leader = configs(view, Subject::Controller(leader.id())).ok();
-        return (VOTERS, of_leader.and_then(|(configs, _)| Some(configs.value(VOTERS)?.to_owned())));
+        return (
+            VOTERS,
+            of_leader.and_then(|(configs, _)| Some(configs.value(VOTERS)?.to_owned())),
+        );
     }
     let address = |voter: &NodeId| leader.quorum_info.nodes.iter().find(|(id, _)| id == voter);
     let addresses: Option<Vec<String>> = view.voters.iter().map(|id| Some(address(id)?.1.to_string())).collect();
@@ -192,8 +222,9 @@ pub(crate) const KNOWS_RUNNING_CONTROLLER: Check = check(Definition {
     .pace(Pace::InTurn),
 });
 
-pub const LISTS_ONLY_GONE: Signal<bool> =
-    signal("list without a running controller", |view, node| has_best(view, node, Entry::Gone));
+pub const LISTS_ONLY_GONE: Signal<bool> = signal("list without a running controller", |view, node| {
+    has_best(view, node, Entry::Gone)
+});
 
 pub(crate) static CONTROLLER_LIST_NOT_CHECKED: Notice = Notice {
     id: "controller-list-not-checked",
@@ -201,8 +232,12 @@ pub(crate) static CONTROLLER_LIST_NOT_CHECKED: Notice = Notice {
     find: |view, _| {
         let unidentified = stops_controller(view).then_some(Entry::Unidentified);
         let doubtful: Vec<Entry> = unidentified.into_iter().chain([Entry::Unconfirmed]).collect();
-        let Some((brokers, names)) = with_best(view, dependent_brokers(view), &doubtful) else { return Vec::new() };
-        warn(format!("make sure that {brokers} can reach a controller that keeps running through {names}"))
+        let Some((brokers, names)) = with_best(view, dependent_brokers(view), &doubtful) else {
+            return Vec::new();
+        };
+        warn(format!(
+            "make sure that {brokers} can reach a controller that keeps running through {names}"
+        ))
     },
     meaning: "No controller advertises this address in the list of a broker. It can be a load balancer, or outdated.",
     manual_steps: &[CONTROLLER_LIST, STATUS],
@@ -220,9 +255,13 @@ pub(crate) fn stops_controller(view: &ClusterView<'_>) -> bool {
 
 /// The brokers whose best entry is one of these, and the entries of the first.
 fn with_best(view: &ClusterView<'_>, brokers: Vec<Subject>, best: &[Entry]) -> Option<(String, String)> {
-    let lists = brokers.into_iter().filter_map(|broker| Some((broker, controller_list(view, broker).ok()??)));
-    let (brokers, names): (Vec<_>, Vec<_>) =
-        lists.filter(|(_, list)| best.contains(&list.best)).map(|(broker, list)| (broker, list.names)).unzip();
+    let lists = brokers
+        .into_iter()
+        .filter_map(|broker| Some((broker, controller_list(view, broker).ok()??)));
+    let (brokers, names): (Vec<_>, Vec<_>) = lists
+        .filter(|(_, list)| best.contains(&list.best))
+        .map(|(broker, list)| (broker, list.names))
+        .unzip();
     Some((list(&brokers), names.into_iter().next()?))
 }
 
@@ -252,8 +291,12 @@ pub(crate) const CONTROLLER_LIST_OUTDATED: Notice = Notice {
             let is_outdated = || LISTS_ONLY_GONE.truth(view, *broker).is_proven();
             !is_voter && *outdated.entry(key).or_insert_with(is_outdated)
         });
-        let Some((brokers, names)) = with_best(view, brokers, &[Entry::Gone]) else { return Vec::new() };
-        warn(format!("{brokers} can't find a new leader of the quorum, because no listed controller runs ({names})"))
+        let Some((brokers, names)) = with_best(view, brokers, &[Entry::Gone]) else {
+            return Vec::new();
+        };
+        warn(format!(
+            "{brokers} can't find a new leader of the quorum, because no listed controller runs ({names})"
+        ))
     },
     meaning: "No controller in the list of this broker is running. The broker is fenced after the next election.",
     manual_steps: &[CONTROLLER_LIST, STATUS],

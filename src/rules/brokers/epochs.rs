@@ -44,7 +44,12 @@ pub(crate) const CONTROLLER_EPOCH_FITS: Check = check(Definition {
          epoch, and keep serving their clients meanwhile.",
     )
     .on(Targets::Nobody)
-    .commands(|view, _| elect_again(view, epochs(view).and_then(later_state).map(|state| epoch_above(state.epoch))))
+    .commands(|view, _| {
+        elect_again(
+            view,
+            epochs(view).and_then(later_state).map(|state| epoch_above(state.epoch)),
+        )
+    })
     .cautions(|view, _| Vec::from_iter(zookeeper_login(view))),
 })
 .optional()
@@ -58,9 +63,15 @@ const EPOCH_TOO_LOW: Signal<bool> = signal("partition with a higher epoch than t
     };
     let reason = match later_state(epochs) {
         Some(StateEpoch { topic, index, epoch }) => {
-            format!("/controller_epoch is {}, but {topic}-{index} has {epoch}", epochs.current)
+            format!(
+                "/controller_epoch is {}, but {topic}-{index} has {epoch}",
+                epochs.current
+            )
         }
-        None if epochs.controller_zxid.is_some_and(|elected| elected < epochs.epoch_zxid) => {
+        None if epochs
+            .controller_zxid
+            .is_some_and(|elected| elected < epochs.epoch_zxid) =>
+        {
             "/controller_epoch was changed after its election".to_owned()
         }
         None => return measured(false, evidence),
@@ -79,7 +90,10 @@ fn later_state(epochs: &ControllerEpochs) -> Option<&StateEpoch> {
 /// A controller reads `/controller_epoch` only in its election.
 fn elect_again(view: &ClusterView<'_>, epoch: Option<i32>) -> Vec<ToolCommand> {
     let raise = epoch.map(|epoch| zookeeper_shell(view, &["set", "/controller_epoch", &epoch.to_string()]));
-    raise.into_iter().chain([zookeeper_shell(view, &["delete", "/controller"])]).collect()
+    raise
+        .into_iter()
+        .chain([zookeeper_shell(view, &["delete", "/controller"])])
+        .collect()
 }
 
 /// No request returns the controller epoch that a broker knows.
@@ -112,18 +126,25 @@ pub(crate) const CONTROLLER_IS_OBEYED: Check = check(Definition {
 .when(&WITHOUT_QUORUM);
 
 const CONTROLLER_IGNORED: Signal<bool> = signal("controller that ignores itself", |view, _| {
-    let Some(id) = znodes(view, "/controller")?.0.controlling_broker().filter(|id| view.broker(*id).is_ok()) else {
+    let Some(id) = znodes(view, "/controller")?
+        .0
+        .controlling_broker()
+        .filter(|id| view.broker(*id).is_ok())
+    else {
         return unknown(ErrorKind::NotAsked, "no running broker is the controller", None);
     };
     let reported = REPORTED_CONTROLLER.read(view, Subject::Broker(id));
-    let is_ignored = reported.as_ref().is_ok_and(|it| it.value == ReportedController::AnyBroker);
+    let is_ignored = reported
+        .as_ref()
+        .is_ok_and(|it| it.value == ReportedController::AnyBroker);
     let example = is_ignored.then(|| format!("broker {id} still follows the KRaft controllers"));
     Ok(Measurement::new(is_ignored, reported.ok().and_then(|it| it.evidence)).with_examples(example))
 });
 
 /// Next to working KRaft controllers, a higher epoch would give the cluster two controllers.
-pub(crate) static WITHOUT_QUORUM: Condition =
-    applies("if no KRaft controller leads", |view, _| measured(view.live_leader().is_err(), None));
+pub(crate) static WITHOUT_QUORUM: Condition = applies("if no KRaft controller leads", |view, _| {
+    measured(view.live_leader().is_err(), None)
+});
 
 pub(crate) const LEADER_OBEYS: Check = check(Definition {
     id: "leader-obeys-controller",

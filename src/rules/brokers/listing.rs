@@ -85,15 +85,17 @@ pub(crate) const BROKER_LISTS_TOPICS: Check = check(Definition {
 
 /// The number of topics in the metadata log if the broker lists none, and otherwise 0. Unlike [`MISSES_UPDATES`], this
 /// needs no second broker. The first topic of a cluster can be on its way, so two probes must agree.
-pub const UNLISTED_TOPICS: Signal<u64> =
-    signal("topics of the metadata log while the broker lists none", |view, subject| {
+pub const UNLISTED_TOPICS: Signal<u64> = signal(
+    "topics of the metadata log while the broker lists none",
+    |view, subject| {
         let id = broker_id(subject)?;
         let count = unlisted_topics(view, id)?;
         if count.value > 0 && unlisted_topics(earlier(view)?, id)?.value == 0 {
             return measured(0, count.evidence);
         }
         Ok(count)
-    });
+    },
+);
 
 fn unlisted_topics(view: &ClusterView<'_>, id: NodeId) -> SignalResult<u64> {
     let (node, _) = view.broker(id)?;

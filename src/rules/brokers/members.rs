@@ -75,7 +75,9 @@ pub const FENCED_BROKERS: Signal<u64> = signal("FencedBrokerCount", |view, _| ma
 /// For a broker that is still registered.
 pub(crate) fn finish_removal(template: &'static str) -> Caution {
     let question = Question::gate("remove-broker").about_id(None);
-    Caution::repair("finish-removal", template).when(When::Removed).refers_to(question)
+    Caution::repair("finish-removal", template)
+        .when(When::Removed)
+        .refers_to(question)
 }
 
 pub(crate) const BROKERS_KNOWN: Check = check(Definition {
@@ -99,12 +101,19 @@ pub(crate) const BROKERS_KNOWN: Check = check(Definition {
 .when(&BROKER_LIST_INCOMPLETE);
 
 /// Brokers in `--expect-brokers` are checked individually, but an unidentified address might be another broker.
-pub(crate) static BROKER_LIST_INCOMPLETE: Condition =
-    applies("without --expect-brokers, or if an address in -b belongs to an unknown broker", |view, _| {
+pub(crate) static BROKER_LIST_INCOMPLETE: Condition = applies(
+    "without --expect-brokers, or if an address in -b belongs to an unknown broker",
+    |view, _| {
         let is_responding_broker = |node: &Node| node.node_kind == NodeKind::Broker && node.responds();
-        let has_unknown = || view.index.unidentified.iter().any(|(node, _)| is_responding_broker(node));
+        let has_unknown = || {
+            view.index
+                .unidentified
+                .iter()
+                .any(|(node, _)| is_responding_broker(node))
+        };
         measured(view.declared.brokers.is_none() || has_unknown(), None)
-    });
+    },
+);
 
 /// For steps that count as taken.
 pub(crate) const NO_BROKER_FORGOTTEN: Check = check(Definition {
@@ -138,7 +147,11 @@ pub const EVERY_BROKER_FOUND: Signal<bool> = signal("every registered broker", |
     }
     let failure = match view.log() {
         Ok(log) => {
-            let is_found = log.records.brokers.iter().all(|broker| view.known_brokers.contains(&broker.id));
+            let is_found = log
+                .records
+                .brokers
+                .iter()
+                .all(|broker| view.known_brokers.contains(&broker.id));
             return measured(is_found, log.evidence("RegisterBrokerRecord"));
         }
         Err(failure) => failure,
@@ -172,8 +185,9 @@ pub(crate) const NO_UNEXPECTED_BROKER: Check = check(Definition {
 })
 .when(&BROKERS_DECLARED);
 
-pub(crate) static BROKERS_DECLARED: Condition =
-    applies("with --expect-brokers", |view, _| measured(view.declared.brokers.is_some(), None));
+pub(crate) static BROKERS_DECLARED: Condition = applies("with --expect-brokers", |view, _| {
+    measured(view.declared.brokers.is_some(), None)
+});
 
 pub(crate) const CHECK_BROKER: Remedy = Remedy::new(
     "check-broker",
@@ -188,7 +202,10 @@ pub(crate) const CHECK_BROKER: Remedy = Remedy::new(
 /// In ZooKeeper, the registration of a broker ends when the broker stops.
 pub const IS_REGISTERED: Signal<bool> = signal("registration of the broker", |view, subject| {
     let id = broker_id(subject)?;
-    let is_listed = view.broker_lists.iter().any(|list| list.iter().any(|(listed, _)| *listed == id));
+    let is_listed = view
+        .broker_lists
+        .iter()
+        .any(|list| list.iter().any(|(listed, _)| *listed == id));
     match view.broker(id) {
         Ok(_) => return measured(true, None),
         Err(_) if is_listed => return measured(true, None),

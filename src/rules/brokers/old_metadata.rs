@@ -18,10 +18,16 @@ pub const MISSES_UPDATES: Signal<bool> = signal("missed updates of the metadata"
     let (node, _) = view.broker(id)?;
     // After a rollback, brokers that haven't restarted yet still know the topics that ZooKeeper never got.
     if reports_kraft(node).may_be() || view.phase() == Phase::GoingBack {
-        return unknown(ErrorKind::NotAsked, "only ZooKeeper brokers are compared, and not during a rollback", None);
+        return unknown(
+            ErrorKind::NotAsked,
+            "only ZooKeeper brokers are compared, and not during a rollback",
+            None,
+        );
     }
     let (own, evidence) = read_response(node, &node.leader_epochs, "Metadata", "LeaderEpoch")?;
-    let Some(difference) = difference(view, *own) else { return measured(false, evidence) };
+    let Some(difference) = difference(view, *own) else {
+        return measured(false, evidence);
+    };
     let earlier = earlier(view)?;
     let was_the_same = epochs(earlier, id) == Some(*own);
     let is_stuck = was_the_same && self::difference(earlier, *own).is_some();
@@ -73,9 +79,15 @@ fn difference(view: &ClusterView<'_>, own: LeaderEpochs) -> Option<String> {
 /// The broker with the current metadata: a KRaft broker that follows the log, or the ZooKeeper controller. Otherwise,
 /// the majority decides.
 fn current(view: &ClusterView<'_>) -> Option<(NodeId, LeaderEpochs)> {
-    let all: BTreeMap<NodeId, LeaderEpochs> =
-        view.known_brokers.iter().filter_map(|id| Some((*id, epochs(view, *id)?))).collect();
-    let follows_log = all.keys().copied().find(|id| lag(view, *id).is_some_and(|lag| lag <= APPLIED_LATE_MAX));
+    let all: BTreeMap<NodeId, LeaderEpochs> = view
+        .known_brokers
+        .iter()
+        .filter_map(|id| Some((*id, epochs(view, *id)?)))
+        .collect();
+    let follows_log = all
+        .keys()
+        .copied()
+        .find(|id| lag(view, *id).is_some_and(|lag| lag <= APPLIED_LATE_MAX));
     let on_zookeeper = all.iter().filter(|(id, _)| is_on_zookeeper(view, **id).is_proven());
     let id = follows_log
         .or_else(|| acting_controller(view))

@@ -60,7 +60,12 @@ pub const PROTOCOL_UNDERSTOOD: Signal<bool> = signal("protocol that all brokers 
         return Ok(Measurement::new(true, None));
     }
     let (mut older, mut failure) = (Vec::new(), None);
-    for other in view.known_brokers.iter().map(|id| Subject::Broker(*id)).filter(|other| *other != subject) {
+    for other in view
+        .known_brokers
+        .iter()
+        .map(|id| Subject::Broker(*id))
+        .filter(|other| *other != subject)
+    {
         match release(view, other) {
             Ok(release) if release.minor() < own => older.push(other),
             Ok(_) => {}
@@ -87,14 +92,21 @@ fn protocol(view: &ClusterView<'_>, broker: Subject) -> Known<Minor> {
     let (configs, evidence) = configs(view, broker)?;
     match configs.value(PROTOCOL_VERSION).and_then(releases::minor) {
         Some(protocol) => Ok(protocol),
-        None => unknown(ErrorKind::NotShown, "the broker doesn't report inter.broker.protocol.version", evidence),
+        None => unknown(
+            ErrorKind::NotShown,
+            "the broker doesn't report inter.broker.protocol.version",
+            evidence,
+        ),
     }
 }
 
 /// `None` unless all brokers report their release.
 fn oldest_release(view: &ClusterView<'_>) -> Option<Minor> {
     let release = |id: &NodeId| release(view, Subject::Broker(*id)).ok().map(Release::minor);
-    *view.once.oldest_release.get_or_init(|| view.known_brokers.iter().map(release).min()?)
+    *view
+        .once
+        .oldest_release
+        .get_or_init(|| view.known_brokers.iter().map(release).min()?)
 }
 
 fn release(view: &ClusterView<'_>, broker: Subject) -> Known<Release> {
@@ -113,7 +125,10 @@ pub(crate) fn common_protocol(view: &ClusterView<'_>) -> Option<String> {
 }
 
 pub(crate) fn set_protocol(version: String) -> ConfigChange {
-    ConfigChange { set: [(PROTOCOL_VERSION, Some(version))].into_iter().collect(), ..ConfigChange::default() }
+    ConfigChange {
+        set: [(PROTOCOL_VERSION, Some(version))].into_iter().collect(),
+        ..ConfigChange::default()
+    }
 }
 
 pub(crate) const PROTOCOL_FITS_CONTROLLERS: Check = check(Definition {
@@ -137,30 +152,48 @@ pub(crate) const PROTOCOL_FITS_CONTROLLERS: Check = check(Definition {
          {restart}. Otherwise, the controllers reject the broker: Unable to register because the \
          broker does not support finalized version of metadata.version.",
     )
-    .config(|view, _| metadata_version(view).and_then(name).map(|it| set_protocol(it.to_string())).unwrap_or_default())
+    .config(|view, _| {
+        metadata_version(view)
+            .and_then(name)
+            .map(|it| set_protocol(it.to_string()))
+            .unwrap_or_default()
+    })
     .stops(Pace::InTurn)
-    .unless(&[Alternative { only_where: is_level_too_new, remedy: UPGRADE_BROKERS }]),
+    .unless(&[Alternative {
+        only_where: is_level_too_new,
+        remedy: UPGRADE_BROKERS,
+    }]),
 })
 .when(&PROTOCOL_COMPARABLE)
 .unless(differ_from_most_brokers, FORMAT_FOR_RELEASE);
 
-pub const PROTOCOL_MATCHES_CONTROLLERS: Signal<bool> =
-    signal("inter.broker.protocol.version that matches metadata.version", |view, subject| {
+pub const PROTOCOL_MATCHES_CONTROLLERS: Signal<bool> = signal(
+    "inter.broker.protocol.version that matches metadata.version",
+    |view, subject| {
         let (version, evidence) = protocol_version(view, subject)?;
         let Some(finalized) = metadata_version(view) else {
-            return unknown(ErrorKind::NotLoaded, "the metadata.version of the controllers is unknown", evidence);
+            return unknown(
+                ErrorKind::NotLoaded,
+                "the metadata.version of the controllers is unknown",
+                evidence,
+            );
         };
         let is_equal = level(version) == Some(finalized);
         let example = format!("{version}, but metadata.version is {}", level_name(finalized));
         Ok(Measurement::new(is_equal, evidence).with_examples([example]))
-    });
+    },
+);
 
 pub(crate) fn protocol_version<'a>(view: &ClusterView<'a>, subject: Subject) -> Known<(&'a str, Evidence)> {
     let (configs, evidence) = configs(view, subject)?;
     if let Some(version) = configs.value("inter.broker.protocol.version") {
         return Ok((version, evidence));
     }
-    unknown(ErrorKind::NotShown, "the node doesn't report inter.broker.protocol.version", evidence)
+    unknown(
+        ErrorKind::NotShown,
+        "the node doesn't report inter.broker.protocol.version",
+        evidence,
+    )
 }
 
 /// A broker exits if its protocol version is above its release.
@@ -174,17 +207,23 @@ pub(crate) fn is_above_a_release(view: &ClusterView<'_>, protocol: Minor) -> Tru
 }
 
 /// `protocol-not-compared` warns about Confluent Server.
-static PROTOCOL_COMPARABLE: Condition =
-    applies("to brokers that use ZooKeeper, except with Confluent Server", |view, subject| {
+static PROTOCOL_COMPARABLE: Condition = applies(
+    "to brokers that use ZooKeeper, except with Confluent Server",
+    |view, subject| {
         all([
             measured(!has_confluent_level(view).is_proven(), None),
             BROKER_MODE.at_most(BrokerMode::Migration).holds(view, subject),
         ])
-    });
+    },
+);
 
 /// Whether it is easier to format the controllers again than to restart most brokers.
 fn differ_from_most_brokers(view: &ClusterView<'_>) -> bool {
-    let differs = |id: &&NodeId| PROTOCOL_MATCHES_CONTROLLERS.truth(view, Subject::Broker(**id)).is_ruled_out();
+    let differs = |id: &&NodeId| {
+        PROTOCOL_MATCHES_CONTROLLERS
+            .truth(view, Subject::Broker(**id))
+            .is_ruled_out()
+    };
     let differing = view.known_brokers.iter().filter(differs).count();
     differing * 2 > view.known_brokers.len()
         && is_one_cluster(view).is_proven()
@@ -194,7 +233,11 @@ fn differ_from_most_brokers(view: &ClusterView<'_>) -> bool {
 /// Afterwards, the controllers can't be set up again without going back.
 pub(crate) static NO_BROKER_IN_MIGRATION: Condition =
     applies("before the first broker is in migration mode", |view, _| {
-        let has_joined = |id: &NodeId| BROKER_MODE.at_least(BrokerMode::Migration).holds(view, Subject::Broker(*id));
+        let has_joined = |id: &NodeId| {
+            BROKER_MODE
+                .at_least(BrokerMode::Migration)
+                .holds(view, Subject::Broker(*id))
+        };
         not(any(view.known_brokers.iter().map(has_joined)))
     });
 
@@ -213,7 +256,10 @@ pub(crate) const FORMAT_FOR_RELEASE: Remedy = Remedy::new(
 pub(crate) const PROTOCOL_ACCEPTED: Check = PROTOCOL_FITS_CONTROLLERS.outside_gate().when(&NEEDS_REGISTRATION);
 
 static NEEDS_REGISTRATION: Condition = applies(MIGRATED_AND_ON_ZOOKEEPER.text, |view, subject| {
-    all([(PROTOCOL_COMPARABLE.holds)(view, subject), (MIGRATED_AND_ON_ZOOKEEPER.holds)(view, subject)])
+    all([
+        (PROTOCOL_COMPARABLE.holds)(view, subject),
+        (MIGRATED_AND_ON_ZOOKEEPER.holds)(view, subject),
+    ])
 });
 
 pub const HAS_HIGHEST_PROTOCOL: Signal<bool> = signal("highest protocol among the brokers", |view, subject| {
@@ -226,8 +272,11 @@ pub const HAS_HIGHEST_PROTOCOL: Signal<bool> = signal("highest protocol among th
 /// Among the ZooKeeper brokers. `None` unless every broker is known to understand it.
 pub(crate) fn highest_protocol(view: &ClusterView<'_>) -> Option<Minor> {
     *view.once.highest_protocol.get_or_init(|| {
-        let brokers =
-            view.known_brokers.iter().map(|id| Subject::Broker(*id)).filter(|it| uses_zookeeper(view, *it).is_proven());
+        let brokers = view
+            .known_brokers
+            .iter()
+            .map(|id| Subject::Broker(*id))
+            .filter(|it| uses_zookeeper(view, *it).is_proven());
         let highest = brokers.filter_map(|broker| protocol(view, broker).ok()).max()?;
         (highest <= oldest_release(view)?).then_some(highest)
     })
@@ -250,10 +299,15 @@ const LAST: Minor = (3, 9);
 
 /// Whether all ZooKeeper brokers run 3.9, so that only the protocol is left to raise.
 pub(crate) fn all_run_3_9(view: &ClusterView<'_>) -> SignalResult<bool> {
-    all(view.known_brokers.iter().map(|id| measured(release(view, Subject::Broker(*id))?.minor() >= LAST, None)))
+    all(view
+        .known_brokers
+        .iter()
+        .map(|id| measured(release(view, Subject::Broker(*id))?.minor() >= LAST, None)))
 }
 
 /// The oldest release of the brokers, if it can't migrate to KRaft.
 pub(crate) fn release_to_replace(view: &ClusterView<'_>) -> Option<Release> {
-    view.brokers().filter_map(|node| node.versions()?.release_before_migration()).min()
+    view.brokers()
+        .filter_map(|node| node.versions()?.release_before_migration())
+        .min()
 }

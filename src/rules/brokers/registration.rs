@@ -63,14 +63,19 @@ const IS_REGISTERED: Signal<bool> = signal("registration as a ZooKeeper broker",
         let reason = "it isn't connected to them".to_owned();
         return Ok(Measurement::new(false, leader.evidence("Observers")).with_examples([reason]));
     }
-    measured(is_registered_in(view, id, BrokerMode::Migration).is_proven(), log.evidence("RegisterBrokerRecord"))
+    measured(
+        is_registered_in(view, id, BrokerMode::Migration).is_proven(),
+        log.evidence("RegisterBrokerRecord"),
+    )
 });
 
 /// Afterward, `no-fenced-broker` and `broker-follows-quorum` report the same.
 static AWAITS_METADATA: Condition = applies(
     "to brokers in migration mode, before the metadata migration, if the metadata log was read",
     |view, node| {
-        let is_in_migration = BROKER_MODE.satisfies(view, node, |mode| mode.value == BrokerMode::Migration).is_proven();
+        let is_in_migration = BROKER_MODE
+            .satisfies(view, node, |mode| mode.value == BrokerMode::Migration)
+            .is_proven();
         let state = MIGRATION_STATE.read(view, Subject::Quorum);
         let is_before = state.is_ok_and(|state| state.upper_bound() == ZkMigrationState::PreMigration);
         measured(is_in_migration && is_before && view.log().is_ok(), None)
@@ -103,8 +108,9 @@ pub(crate) const NO_REGISTRATION_LEFT: Check = check(Definition {
 );
 
 /// A registration is only left over once no broker runs on ZooKeeper.
-pub(crate) static NO_BROKER_ON_ZOOKEEPER: Condition =
-    applies("once no broker uses ZooKeeper", |view, subject| not(BROKER_ON_ZOOKEEPER.read(view, subject)));
+pub(crate) static NO_BROKER_ON_ZOOKEEPER: Condition = applies("once no broker uses ZooKeeper", |view, subject| {
+    not(BROKER_ON_ZOOKEEPER.read(view, subject))
+});
 
 pub(crate) static REGISTRATION_REMAINS: &[Cause] = &[
     Cause {
@@ -115,7 +121,11 @@ pub(crate) static REGISTRATION_REMAINS: &[Cause] = &[
             if unknown_brokers.is_empty() {
                 CauseStatus::RuledOut("every expected broker runs KRaft")
             } else {
-                confirmed(brokers_that(&unknown_brokers, "is not responding", "are not responding"))
+                confirmed(brokers_that(
+                    &unknown_brokers,
+                    "is not responding",
+                    "are not responding",
+                ))
             }
         },
         driver_condition: None,
@@ -138,7 +148,15 @@ pub(crate) static REGISTRATION_REMAINS: &[Cause] = &[
 pub(crate) fn brokers(view: &ClusterView<'_>, is_match: impl Fn(Option<BrokerMode>) -> bool) -> Vec<i32> {
     let subjects = Scope::KnownBrokers.resolve(view).into_iter();
     let matching = subjects.filter(|subject| is_match(BROKER_MODE.read(view, *subject).ok().map(|mode| mode.value)));
-    matching.filter_map(|subject| if let Subject::Broker(id) = subject { Some(id) } else { None }).collect()
+    matching
+        .filter_map(|subject| {
+            if let Subject::Broker(id) = subject {
+                Some(id)
+            } else {
+                None
+            }
+        })
+        .collect()
 }
 
 /// The brokers with the verb in the right number, such as `brokers 3 and 4 are down`.

@@ -35,30 +35,43 @@ pub(crate) fn has_migrated_again(then: &ClusterView<'_>, now: &ClusterView<'_>) 
         let mut records = now.records.states.iter().filter(|record| record.offset.is_some());
         records.any(|record| record.state == MIGRATION && record.at > then.records.last_append)
     });
-    let has_later_znode = own_znodes(now).filter(|now| now.written_offset().is_some()).is_some_and(|now| {
-        // Older snapshots lack the time of ZooKeeper.
-        let time = own_znodes(then).and_then(|then| then.last_write).unwrap_or(then.probe.ended);
-        now.migration_created.is_some_and(|created| created > time)
-    });
+    let has_later_znode = own_znodes(now)
+        .filter(|now| now.written_offset().is_some())
+        .is_some_and(|now| {
+            // Older snapshots lack the time of ZooKeeper.
+            let time = own_znodes(then)
+                .and_then(|then| then.last_write)
+                .unwrap_or(then.probe.ended);
+            now.migration_created.is_some_and(|created| created > time)
+        });
     Truth::proven_if(has_later_record || has_later_znode)
 }
 
 /// A lower number belongs to a ZooKeeper that was restored or replaced.
 fn has_new_session(then: &ClusterView<'_>, now: &ClusterView<'_>) -> Truth {
-    match (own_znodes(then).and_then(|it| it.broker_sessions), own_znodes(now).and_then(|it| it.broker_sessions)) {
+    match (
+        own_znodes(then).and_then(|it| it.broker_sessions),
+        own_znodes(now).and_then(|it| it.broker_sessions),
+    ) {
         (Some(then), Some(now)) if now >= then => (now > then).into(),
         _ => Truth::Unknown,
     }
 }
 
 fn has_new_registration(then: &ClusterView<'_>, now: &ClusterView<'_>) -> Truth {
-    let (Ok(then), Ok(now)) = (then.log(), now.log()) else { return Truth::Unknown };
+    let (Ok(then), Ok(now)) = (then.log(), now.log()) else {
+        return Truth::Unknown;
+    };
     let (then, now) = (then.records, now.records);
     if now.last_migrating_registration.is_some_and(|at| at > then.last_append) {
         return Truth::True;
     }
     let has_all_records_since = now.snapshot_end.is_none() || now.snapshot_end == then.snapshot_end;
-    if has_all_records_since { Truth::False } else { Truth::Unknown }
+    if has_all_records_since {
+        Truth::False
+    } else {
+        Truth::Unknown
+    }
 }
 
 fn own_znodes<'a>(view: &ClusterView<'a>) -> Option<&'a Znodes> {

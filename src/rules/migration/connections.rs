@@ -63,12 +63,16 @@ pub const INTER_BROKER_LISTENER_MATCHES: Signal<bool> =
     });
 
 fn name_listener_of_brokers(view: &ClusterView<'_>, controller: Subject) -> ConfigChange {
-    let Ok(broker) = broker_configs(view) else { return ConfigChange::default() };
+    let Ok(broker) = broker_configs(view) else {
+        return ConfigChange::default();
+    };
     let name = inter_broker_listener(broker);
     let map =
         protocol_map(view, controller).map(|map| with_entry(map, name, &format!("{name}:{}", protocol(broker, name))));
     ConfigChange {
-        set: [(INTER_BROKER_LISTENER, Some(name.to_owned())), (PROTOCOL_MAP, map)].into_iter().collect(),
+        set: [(INTER_BROKER_LISTENER, Some(name.to_owned())), (PROTOCOL_MAP, map)]
+            .into_iter()
+            .collect(),
         // Kafka refuses a file with both properties.
         remove: vec![INTER_BROKER_SECURITY],
         ..ConfigChange::default()
@@ -88,13 +92,17 @@ pub(crate) const CONTROLLERS_REACH_ZOOKEEPER: Check = check(Definition {
     because: "Controllers that can't write to ZooKeeper never migrate the metadata.",
     source: "KRaftMigrationDriver.java: RecoverMigrationStateFromZKEvent; observed on 3.9.2: NoAuth",
     manual_steps: &[MIGRATION_ZNODE, ZOOKEEPER_LOG],
-    remedy: Remedy::new("connect-controllers", CONNECT_TO_ZOOKEEPER).stops(Pace::LeaderLast).on(Targets::Controllers),
+    remedy: Remedy::new("connect-controllers", CONNECT_TO_ZOOKEEPER)
+        .stops(Pace::LeaderLast)
+        .on(Targets::Controllers),
 })
 .optional()
 .when(&AWAITS_MIGRATION);
 
 pub(crate) static AWAITS_MIGRATION: Condition = applies("before the metadata has been migrated", |view, subject| {
-    MIGRATION_STATE.at_most(ZkMigrationState::PreMigration).holds(view, subject)
+    MIGRATION_STATE
+        .at_most(ZkMigrationState::PreMigration)
+        .holds(view, subject)
 });
 
 pub(crate) const NO_MIGRATION_ZNODE: Check = check(Definition {
@@ -119,9 +127,15 @@ pub(crate) const NO_MIGRATION_ZNODE: Check = check(Definition {
 
 /// A controller reads the znode once, but retries while the znode is empty.
 fn forget_znode(view: &ClusterView<'_>) -> Option<Caution> {
-    znodes(view, "/migration").ok()?.0.written_offset().filter(|_| view.any_responds(NodeKind::Controller))?;
-    let restart =
-        Caution::repair("restart-controllers", "Then restart {nodes}, because a controller keeps the old offset.");
+    znodes(view, "/migration")
+        .ok()?
+        .0
+        .written_offset()
+        .filter(|_| view.any_responds(NodeKind::Controller))?;
+    let restart = Caution::repair(
+        "restart-controllers",
+        "Then restart {nodes}, because a controller keeps the old offset.",
+    );
     Some(restart.about(Controllers.resolve(view)))
 }
 
@@ -129,8 +143,13 @@ fn forget_znode(view: &ClusterView<'_>) -> Option<Caution> {
 pub(crate) const MIGRATION_ZNODE_USABLE: Check = NO_MIGRATION_ZNODE.when(&BEFORE_TAKEOVER);
 
 /// The controllers take `/controller` before they write an offset, so a running metadata migration never counts.
-static BEFORE_TAKEOVER: Condition =
-    applies("while the controllers wait, and a broker is the controller", |view, subject| {
+static BEFORE_TAKEOVER: Condition = applies(
+    "while the controllers wait, and a broker is the controller",
+    |view, subject| {
         let is_waiting = MIGRATION_STATE.is(ZkMigrationState::PreMigration).holds(view, subject);
-        all([measured(is_controlled_by(view, Control::Broker).is_proven(), None), is_waiting])
-    });
+        all([
+            measured(is_controlled_by(view, Control::Broker).is_proven(), None),
+            is_waiting,
+        ])
+    },
+);

@@ -37,7 +37,10 @@ pub(crate) const BROKER_LOST_MIGRATION_FLAG: Check = guard(Danger {
     remedy: FLAG_OR_FORMAT,
 })
 .causes(BROKER_LOST_FLAG)
-.unless(|view| any_broker_uses_quorum(view).is_proven(), RESTART_IN_MIGRATION_MODE)
+.unless(
+    |view| any_broker_uses_quorum(view).is_proven(),
+    RESTART_IN_MIGRATION_MODE,
+)
 .never(
     "Don't set the migration flag before you know the cause. With controllers of an earlier \
      attempt, every check would pass on outdated metadata. Don't delete data of controllers that a \
@@ -102,16 +105,20 @@ pub(crate) const VOTER_WITHOUT_FLAG: Check = guard(Danger {
 .never("Don't stop or restart the active controller before that, because this causes an election.");
 
 /// Falls back to the controller's registration in the metadata log.
-pub const REGISTERED_MIGRATION_FLAG: Signal<bool> =
-    signal("zkMigrationReady", |view, subject| match (ZK_MIGRATION_READY.read(view, subject), subject) {
+pub const REGISTERED_MIGRATION_FLAG: Signal<bool> = signal("zkMigrationReady", |view, subject| {
+    match (ZK_MIGRATION_READY.read(view, subject), subject) {
         (Err(failure), Subject::Controller(id)) => registered_flag(view, id).ok_or(failure),
         (result, _) => result,
-    });
+    }
+});
 
 /// The migration flag at the controller's last start (Kafka 3.7 and later).
 pub(crate) fn registered_flag(view: &ClusterView<'_>, id: NodeId) -> Option<Measurement<bool>> {
     let log = view.log().ok()?;
-    Some(Measurement::new(log.controller(id)?.zk_migration_ready, log.evidence("RegisterControllerRecord")))
+    Some(Measurement::new(
+        log.controller(id)?.zk_migration_ready,
+        log.evidence("RegisterControllerRecord"),
+    ))
 }
 
 pub(crate) const RESTART_WITH_FLAG: Remedy = Remedy::new(

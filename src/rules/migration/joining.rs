@@ -35,29 +35,42 @@ pub(crate) const BROKER_HAS_VOTERS: Check = check(Definition {
     manual_steps: &[BROKER_CONFIGURATION, STATUS],
     remedy: Remedy::new("correct-voters", "Restart {nodes} with {config}{in_turn}.")
         .config(|view, _| {
-            let voters = leader_configs(view).ok().and_then(|it| it.value(VOTERS)).map(ToOwned::to_owned);
-            ConfigChange { set: [(VOTERS, voters)].into_iter().collect(), ..ConfigChange::default() }
+            let voters = leader_configs(view)
+                .ok()
+                .and_then(|it| it.value(VOTERS))
+                .map(ToOwned::to_owned);
+            ConfigChange {
+                set: [(VOTERS, voters)].into_iter().collect(),
+                ..ConfigChange::default()
+            }
         })
         .stops(Pace::InTurn),
 })
 .optional()
 .when(&JOINS_STATIC_QUORUM);
 
-static JOINS_STATIC_QUORUM: Condition =
-    applies("to brokers in migration mode, if the quorum is static", |view, subject| {
+static JOINS_STATIC_QUORUM: Condition = applies(
+    "to brokers in migration mode, if the quorum is static",
+    |view, subject| {
         let is_static = view.live_leader().is_ok_and(|leader| !leader.quorum_info.is_dynamic());
         measured(is_static && running_mode(view, subject) == Some(Mode::Migration), None)
-    });
+    },
+);
 
 /// Another address can lead to the same controller, so it only counts if the broker doesn't reach the leader.
-const HAS_VOTERS: Signal<bool> = signal("controller.quorum.voters like that of the controllers", |view, subject| {
-    let ((own, evidence), leader) = (configs(view, subject)?, view.live_leader()?);
-    let Some(value) = own.value(VOTERS) else { return measured(true, evidence) };
-    let address = |configs: &Configs| configs.voters().find(|(id, _)| *id == leader.id());
-    let has_ids = view.voters.iter().all(|voter| own.voters().any(|(id, _)| id == *voter));
-    let fits = has_ids && (is_fetching(view, subject)? || address(own) == address(leader_configs(view)?));
-    Ok(Measurement::new(fits, evidence).with_examples([value.to_owned()]))
-});
+const HAS_VOTERS: Signal<bool> = signal(
+    "controller.quorum.voters like that of the controllers",
+    |view, subject| {
+        let ((own, evidence), leader) = (configs(view, subject)?, view.live_leader()?);
+        let Some(value) = own.value(VOTERS) else {
+            return measured(true, evidence);
+        };
+        let address = |configs: &Configs| configs.voters().find(|(id, _)| *id == leader.id());
+        let has_ids = view.voters.iter().all(|voter| own.voters().any(|(id, _)| id == *voter));
+        let fits = has_ids && (is_fetching(view, subject)? || address(own) == address(leader_configs(view)?));
+        Ok(Measurement::new(fits, evidence).with_examples([value.to_owned()]))
+    },
+);
 
 pub(crate) const BROKER_HAS_CONTROLLER_PROTOCOL: Check = check(Definition {
     id: "broker-has-controller-protocol",
@@ -86,18 +99,28 @@ pub(crate) const BROKER_HAS_CONTROLLER_PROTOCOL: Check = check(Definition {
 .when(&LACKS_CONNECTION);
 
 /// A second listener or a proxy can accept another protocol.
-static LACKS_CONNECTION: Condition =
-    applies("to brokers in migration mode that don't fetch from the active controller", |view, subject| {
+static LACKS_CONNECTION: Condition = applies(
+    "to brokers in migration mode that don't fetch from the active controller",
+    |view, subject| {
         let is_silent = is_fetching(view, subject).is_ok_and(|is_fetching| !is_fetching);
         measured(is_silent && running_mode(view, subject) == Some(Mode::Migration), None)
-    });
+    },
+);
 
 const HAS_PROTOCOL: Signal<bool> = signal("security protocol like that of the controllers", |view, subject| {
     let ((own, evidence), leader) = (configs(view, subject)?, leader_configs(view)?);
     let Some(((name, used), (_, expected))) = controller_listener(own).zip(controller_listener(leader)) else {
-        return unknown(ErrorKind::NotShown, "the listener of the controllers isn't reported", evidence);
+        return unknown(
+            ErrorKind::NotShown,
+            "the listener of the controllers isn't reported",
+            evidence,
+        );
     };
-    let mut others = leader.value(CONTROLLER_LISTENERS).unwrap_or_default().split(',').skip(1);
+    let mut others = leader
+        .value(CONTROLLER_LISTENERS)
+        .unwrap_or_default()
+        .split(',')
+        .skip(1);
     let fits = used.trim().eq_ignore_ascii_case(expected.trim())
         || others.any(|other| protocol(leader, other.trim()).eq_ignore_ascii_case(used.trim()));
     let difference = (!fits).then(|| format!("{name} is {used} instead of {expected}"));
@@ -107,7 +130,11 @@ const HAS_PROTOCOL: Signal<bool> = signal("security protocol like that of the co
 fn corrected_map(view: &ClusterView<'_>, broker: Subject) -> Option<String> {
     let (name, _) = controller_listener(configs(view, broker).ok()?.0)?;
     let (_, expected) = controller_listener(leader_configs(view).ok()?)?;
-    Some(with_entry(protocol_map(view, broker)?, name, &format!("{name}:{expected}")))
+    Some(with_entry(
+        protocol_map(view, broker)?,
+        name,
+        &format!("{name}:{expected}"),
+    ))
 }
 
 /// An older fetch can be from the previous process, which had another file.

@@ -62,10 +62,16 @@ const STOP_THE_DRIVER: [Defect; 8] = [
 ];
 
 pub fn driver_bug_lines() -> impl Iterator<Item = String> {
-    STOP_THE_DRIVER.iter().map(|Defect { jira, fixed_in, words: description }| {
-        let fix = fixed_in.map_or_else(String::new, |(_, release)| format!(" (fixed in {release})"));
-        format!("{jira}{fix}: {description}")
-    })
+    STOP_THE_DRIVER.iter().map(
+        |Defect {
+             jira,
+             fixed_in,
+             words: description,
+         }| {
+            let fix = fixed_in.map_or_else(String::new, |(_, release)| format!(" (fixed in {release})"));
+            format!("{jira}{fix}: {description}")
+        },
+    )
 }
 
 /// Text after the name of the release and a colon. `minor` is the 9 in Kafka 3.9.

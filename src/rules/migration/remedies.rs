@@ -20,8 +20,10 @@ pub(crate) const FORMAT_CONTROLLERS: Remedy = Remedy::new(
 .on(Targets::Controllers)
 .deletes_data();
 
-pub(crate) const WITH_USELESS_CONTROLLERS: Alternative =
-    Alternative { only_where: must_give_up_controllers, remedy: GIVE_UP_CONTROLLERS };
+pub(crate) const WITH_USELESS_CONTROLLERS: Alternative = Alternative {
+    only_where: must_give_up_controllers,
+    remedy: GIVE_UP_CONTROLLERS,
+};
 
 /// The only way forward once a broker has been the controller after the metadata migration.
 pub(crate) const GIVE_UP_CONTROLLERS: Remedy = Remedy::new(
@@ -32,20 +34,26 @@ pub(crate) const GIVE_UP_CONTROLLERS: Remedy = Remedy::new(
 )
 .refers_to(|_| Question::gate("rollback"));
 
-pub(crate) const ROLL_BACK: Remedy =
-    Remedy::new("roll-back", "If you find no repair, you can still roll back to ZooKeeper ({question}).")
-        .refers_to(|_| Question::gate("rollback"))
-        .when(When::NoCauseFound);
+pub(crate) const ROLL_BACK: Remedy = Remedy::new(
+    "roll-back",
+    "If you find no repair, you can still roll back to ZooKeeper ({question}).",
+)
+.refers_to(|_| Question::gate("rollback"))
+.when(When::NoCauseFound);
 
-pub(crate) const UPGRADE_BROKERS: Remedy =
-    Remedy::new("upgrade-brokers", "Upgrade the brokers to Kafka 3.9 first ({question}).")
-        .refers_to(|_| Question::upgrade_to("3.9"));
+pub(crate) const UPGRADE_BROKERS: Remedy = Remedy::new(
+    "upgrade-brokers",
+    "Upgrade the brokers to Kafka 3.9 first ({question}).",
+)
+.refers_to(|_| Question::upgrade_to("3.9"));
 
-pub(crate) const RESTART_IN_MIGRATION_MODE: Remedy =
-    Remedy::new("restart-in-migration-mode", "Restart {nodes} in migration mode with {config}. {pace_in_sync}.")
-        .config(enter_migration_mode)
-        .stops(Pace::InTurn)
-        .cautions(|_, _| vec![Caution::background("keep-topics-unchanged", KEEP_TOPICS_UNCHANGED)]);
+pub(crate) const RESTART_IN_MIGRATION_MODE: Remedy = Remedy::new(
+    "restart-in-migration-mode",
+    "Restart {nodes} in migration mode with {config}. {pace_in_sync}.",
+)
+.config(enter_migration_mode)
+.stops(Pace::InTurn)
+.cautions(|_, _| vec![Caution::background("keep-topics-unchanged", KEEP_TOPICS_UNCHANGED)]);
 
 pub(crate) const PROVISION_CONTROLLERS: Remedy =
     Remedy::new("provision-controllers", "Set up the KRaft controllers ({question}).")

@@ -64,10 +64,16 @@ pub(crate) const CONTROLLERS_HAVE_ZOOKEEPER: Check = check(Definition {
 /// `zookeeper-runs` is about the time before.
 static CONTROLLER_NEEDS_ZOOKEEPER: Condition = Condition {
     allows_no_subjects: true,
-    ..applies("once all brokers run KRaft, while a controller has the migration flag", |view, subject| {
-        let has_flag = |id: &NodeId| ZK_MIGRATION_READY.read(view, Subject::Controller(*id));
-        all([not(BROKER_ON_ZOOKEEPER.read(view, subject)), any(view.known_controllers.iter().map(has_flag))])
-    })
+    ..applies(
+        "once all brokers run KRaft, while a controller has the migration flag",
+        |view, subject| {
+            let has_flag = |id: &NodeId| ZK_MIGRATION_READY.read(view, Subject::Controller(*id));
+            all([
+                not(BROKER_ON_ZOOKEEPER.read(view, subject)),
+                any(view.known_controllers.iter().map(has_flag)),
+            ])
+        },
+    )
 };
 
 pub(crate) static WAY_BACK_CHECKED: Condition = Condition {
@@ -81,10 +87,16 @@ pub(crate) static WAY_BACK_CHECKED: Condition = Condition {
 /// While a broker uses ZooKeeper, a missing flag is a danger that blocks every stage. It also matters if that is unknown.
 pub(crate) static WAY_BACK_OPEN: Condition = Condition {
     allows_no_subjects: true,
-    ..applies("once all brokers run KRaft, until the migration is finalized", |view, subject| {
-        let is_danger = BROKER_ON_ZOOKEEPER.truth(view, subject).is_proven();
-        all([MIGRATION_STATE.is(ZkMigrationState::Migration).holds(view, subject), measured(!is_danger, None)])
-    })
+    ..applies(
+        "once all brokers run KRaft, until the migration is finalized",
+        |view, subject| {
+            let is_danger = BROKER_ON_ZOOKEEPER.truth(view, subject).is_proven();
+            all([
+                MIGRATION_STATE.is(ZkMigrationState::Migration).holds(view, subject),
+                measured(!is_danger, None),
+            ])
+        },
+    )
 };
 
 /// `None` if unknown, or if the migration hasn't begun.
@@ -94,17 +106,25 @@ pub fn rollback(view: &ClusterView<'_>) -> Option<Rollback> {
     }
     let Ok(state) = MIGRATION_STATE.read(view, Subject::Quorum) else {
         let is_on_the_way = znodes(view, "/migration").is_ok()
-            && matches!(rollback_step(view), Ok(RollbackStep::DeleteZnodes | RollbackStep::LeaveMigration));
+            && matches!(
+                rollback_step(view),
+                Ok(RollbackStep::DeleteZnodes | RollbackStep::LeaveMigration)
+            );
         return is_on_the_way.then_some(Rollback::Possible);
     };
     match (state.value, state.upper_bound()) {
         (ZkMigrationState::PreMigration, ZkMigrationState::PreMigration) => Some(Rollback::Possible),
         (ZkMigrationState::Migration, ZkMigrationState::Migration) => {
             let is_active = DUAL_WRITE_ACTIVE.read(view, Subject::Quorum).ok()?.value;
-            let lacks_content =
-                LACKING_IN_ZOOKEEPER.satisfies(view, Subject::Quorum, |count| count.value > 0).is_proven();
+            let lacks_content = LACKING_IN_ZOOKEEPER
+                .satisfies(view, Subject::Quorum, |count| count.value > 0)
+                .is_proven();
             let cannot_store = unstorable(view).is_some_and(|items| !items.is_empty());
-            Some(if is_active && !lacks_content && !cannot_store { Rollback::Possible } else { Rollback::Lossy })
+            Some(if is_active && !lacks_content && !cannot_store {
+                Rollback::Possible
+            } else {
+                Rollback::Lossy
+            })
         }
         (ZkMigrationState::None | ZkMigrationState::PreMigration | ZkMigrationState::Migration, _) => None,
         (ZkMigrationState::PostMigration | ZkMigrationState::BornInKraft | ZkMigrationState::Kafka4, _) => {

@@ -50,8 +50,17 @@ pub(crate) const MIGRATION_SKIPPED: Check = guard(Danger {
 pub(crate) const UNMIGRATED_TOPICS: Signal<u64> =
     signal("number of topics that the controllers never got", |view, _| {
         let response = &view.probe.former_zookeeper;
-        let source = Source::Api { api: "ZooKeeper", version: 0, field: "/brokers/topics" };
-        let evidence = Evidence { source, endpoint: None, at: response.at, latency_us: response.latency_us };
+        let source = Source::Api {
+            api: "ZooKeeper",
+            version: 0,
+            field: "/brokers/topics",
+        };
+        let evidence = Evidence {
+            source,
+            endpoint: None,
+            at: response.at,
+            latency_us: response.latency_us,
+        };
         let former = match &response.result {
             Ok(former) => former,
             Err(error) if view.declared.zookeeper && !response.was_skipped() => {
@@ -60,9 +69,16 @@ pub(crate) const UNMIGRATED_TOPICS: Signal<u64> =
             // A line that is left in the file of a broker doesn't promise that this ZooKeeper still exists.
             Err(_) => return measured(0, None),
         };
-        let is_own = former.znodes.cluster_id.as_deref().is_some_and(|id| cluster_ids(view).keys().eq([&id]));
+        let is_own = former
+            .znodes
+            .cluster_id
+            .as_deref()
+            .is_some_and(|id| cluster_ids(view).keys().eq([&id]));
         let is_skipped = is_own && former.shared_topics == 0 && !moved_brokers(view).is_empty();
-        let evidence = Evidence { endpoint: Some(former.znodes.server.clone()), ..evidence };
+        let evidence = Evidence {
+            endpoint: Some(former.znodes.server.clone()),
+            ..evidence
+        };
         let topics = if is_skipped { &former.own_topics } else { &[][..] };
         Ok(Measurement::count(topics, evidence).with_topics(topics.iter().cloned()))
     });
@@ -84,10 +100,15 @@ pub(crate) const RECOVER_STRAYS: Remedy = Remedy::new(
         disks, in directories that end in .kraft-stray or belong to new topics.";
     let deleted = "Up to Kafka 3.6, a broker deletes the directories after a minute. If they are \
         gone, restore the disks from a backup before you start a broker.";
-    let may_delete =
-        view.brokers().filter_map(|node| node.versions()?.releases()).any(|(oldest, _)| oldest.minor() < (3, 7));
+    let may_delete = view
+        .brokers()
+        .filter_map(|node| node.versions()?.releases())
+        .any(|(oldest, _)| oldest.minor() < (3, 7));
     let deleted = may_delete.then(|| Caution::repair("restore-disks", deleted));
-    [Caution::repair("later-records-hidden", later)].into_iter().chain(deleted).collect()
+    [Caution::repair("later-records-hidden", later)]
+        .into_iter()
+        .chain(deleted)
+        .collect()
 });
 
 /// The `metadata.version` of these controllers says nothing about the former protocol version.
@@ -104,9 +125,13 @@ fn return_to_zookeeper(view: &ClusterView<'_>, broker: Subject) -> ConfigChange 
 
 /// With the log directories of all these brokers, because the script skips those that its host doesn't have.
 fn rename_command(view: &ClusterView<'_>) -> ToolCommand {
-    let directories: BTreeSet<&str> =
-        moved_brokers(view).into_iter().flat_map(|id| log_directories(view, id)).collect();
-    ToolCommand::local(Tool::Shell).args(["-c", RENAME, "sh"]).args(directories)
+    let directories: BTreeSet<&str> = moved_brokers(view)
+        .into_iter()
+        .flat_map(|id| log_directories(view, id))
+        .collect();
+    ToolCommand::local(Tool::Shell)
+        .args(["-c", RENAME, "sh"])
+        .args(directories)
 }
 
 /// For gates that have no guards, or that would otherwise advise to stay on KRaft.

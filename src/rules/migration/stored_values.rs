@@ -40,8 +40,11 @@ pub(crate) const NO_PADDED_VALUE: Check = check(Definition {
     source: "ReplicationControlManager.java: getTopicEffectiveMinIsr; \
         ConfigurationControlManager.java; observed on 3.9.2",
     manual_steps: &[RAW_SETTINGS],
-    remedy: Remedy::new("set-values-again", "Set these values again without the blanks, with {commands}.")
-        .commands(set_again),
+    remedy: Remedy::new(
+        "set-values-again",
+        "Set these values again without the blanks, with {commands}.",
+    )
+    .commands(set_again),
 })
 .optional();
 
@@ -75,9 +78,10 @@ pub(crate) const VALUES_NOT_CHECKED: Notice = Notice {
         Ok((content, _)) if content.denied.contains(&Kind::TopicSettings) => {
             warn("can't check the settings of topics for blanks, because ZooKeeper requires a login")
         }
-        Err(failure) if view.probe.content.is_some() && view.probe.zookeeper.result.is_ok() => {
-            warn(format!("can't check the settings of topics for blanks: {}", failure.error.message))
-        }
+        Err(failure) if view.probe.content.is_some() && view.probe.zookeeper.result.is_ok() => warn(format!(
+            "can't check the settings of topics for blanks: {}",
+            failure.error.message
+        )),
         _ => Vec::new(),
     },
     meaning: "A blank in min.insync.replicas stops the cluster after the metadata migration. Only \
@@ -100,13 +104,19 @@ const RAW_QUOTAS: &ManualStep = &ManualStep {
 
 const PADDED_VALUES: Signal<u64> = signal("number of values with blanks", |view, _| {
     let (items, evidence) = stored(view)?;
-    Ok(Measurement::count(&items.iter().filter_map(Padded::of).collect::<Vec<_>>(), evidence))
+    Ok(Measurement::count(
+        &items.iter().filter_map(Padded::of).collect::<Vec<_>>(),
+        evidence,
+    ))
 });
 
 const FOREIGN_ENTRIES: Signal<u64> = signal("number of entries that Kafka can't migrate", |view, _| {
     let (items, evidence) = stored(view)?;
     let foreign = items.iter().filter(|(item, value)| is_foreign(item, value));
-    Ok(Measurement::count(&foreign.map(|(item, _)| item).collect::<Vec<_>>(), evidence))
+    Ok(Measurement::count(
+        &foreign.map(|(item, _)| item).collect::<Vec<_>>(),
+        evidence,
+    ))
 });
 
 /// Many clusters don't let this host read ZooKeeper, so only a lost response closes the gate.
@@ -168,5 +178,10 @@ fn set_again(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
         };
         entity.arg("--add-config").arg(format!("{name}={trimmed}"))
     };
-    stored(view).into_iter().flat_map(|(items, _)| items).filter_map(Padded::of).map(command).collect()
+    stored(view)
+        .into_iter()
+        .flat_map(|(items, _)| items)
+        .filter_map(Padded::of)
+        .map(command)
+        .collect()
 }

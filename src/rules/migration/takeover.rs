@@ -60,7 +60,10 @@ pub(crate) const CONTROLLERS_OUTDATED: Check = guard(Danger {
 pub(crate) const FINALIZED_OVER_ZOOKEEPER: Check = guard(Danger {
     id: "finalized-over-zookeeper",
     scope: KnownBrokers,
-    conditions: &[LAST_KNOWN_BROKER_MODE.at_most(BrokerMode::Migration), POST_MIGRATION_OBSERVED.is(true)],
+    conditions: &[
+        LAST_KNOWN_BROKER_MODE.at_most(BrokerMode::Migration),
+        POST_MIGRATION_OBSERVED.is(true),
+    ],
     message: "{node} still uses ZooKeeper, but the migration is finalized, so it gets no more metadata",
     because: "Kafka finalizes the migration without checking the brokers. The cluster is now split in two.",
     source: "ActivationRecordsGenerator.java; observed on 3.9.1: no broker serves topics that are \
@@ -88,7 +91,10 @@ pub(crate) const FINALIZED_OVER_ZOOKEEPER: Check = guard(Danger {
 /// A broker without the migration flag has no separate topics, as long as no broker is the controller in ZooKeeper.
 fn follow_finalized_controllers(view: &ClusterView<'_>) -> bool {
     let has_no_controller = |id: &NodeId| view.broker(*id).is_ok_and(|(node, _)| node.lists_no_broker());
-    let mut without_flag = view.known_brokers.iter().filter(|id| view.mode(**id).is(BrokerMode::Zookeeper).is_proven());
+    let mut without_flag = view
+        .known_brokers
+        .iter()
+        .filter(|id| view.mode(**id).is(BrokerMode::Zookeeper).is_proven());
     is_controlled_by(view, Control::Controllers).is_proven() && without_flag.all(has_no_controller)
 }
 
@@ -100,12 +106,19 @@ const JOIN_FINALIZED_CONTROLLERS: Remedy = Remedy::new(
      interrupt them longer, because the other brokers don't learn about new leaders.",
 )
 .config(skip_to_kraft)
-.unless(&[Alternative { only_where: is_one_broker_left, remedy: JOIN_ALONE }])
+.unless(&[Alternative {
+    only_where: is_one_broker_left,
+    remedy: JOIN_ALONE,
+}])
 .pace(Pace::Together)
 .when(When::Approved);
 
 fn is_one_broker_left(view: &ClusterView<'_>) -> bool {
-    view.known_brokers.iter().filter(|id| view.mode(**id).last() != Some(BrokerMode::Kraft)).count() == 1
+    view.known_brokers
+        .iter()
+        .filter(|id| view.mode(**id).last() != Some(BrokerMode::Kraft))
+        .count()
+        == 1
 }
 
 const JOIN_ALONE: Remedy = Remedy::new(

@@ -49,7 +49,11 @@ pub const VOTER_FETCHES: Signal<bool> = signal("fetch between the two probes", |
     }
     let previous = earlier(view)?.live_leader()?;
     if !is_same(previous, current) {
-        return unknown(ErrorKind::NotConfirmed, "the quorum leader changed between the two probes", None);
+        return unknown(
+            ErrorKind::NotConfirmed,
+            "the quorum leader changed between the two probes",
+            None,
+        );
     }
     let last_fetch = |leader: &Leader<'_>| leader.quorum_info.voter(id)?.last_fetch;
     // `voter-has-disk` reports a new disk.
@@ -83,8 +87,9 @@ pub(crate) const VOTER_CAUGHT_UP: Check = check(Definition {
 .never(ONE_VOTER_AT_A_TIME);
 
 /// Time since the voter last fetched or was last caught up, whichever is longer, by the leader's clock.
-pub const VOTER_LAG: Signal<Millis> =
-    signal("lag behind the leader", |view, subject| view.live_leader()?.lag(controller_id(subject)?));
+pub const VOTER_LAG: Signal<Millis> = signal("lag behind the leader", |view, subject| {
+    view.live_leader()?.lag(controller_id(subject)?)
+});
 
 pub(crate) fn is_caught_up(view: &ClusterView<'_>, voter: NodeId) -> Truth {
     VOTER_LAG.at_most(FETCH_MAX).truth(view, Subject::Controller(voter))

@@ -57,8 +57,9 @@ pub(crate) const NO_METADATA_ERROR: Check = check(Definition {
 .optional();
 
 /// Kafka 3.3 and later.
-pub const METADATA_ERRORS: Signal<u64> =
-    signal("MetadataErrorCount", |view, _| view.leader_gauge(Gauge::MetadataErrorCount));
+pub const METADATA_ERRORS: Signal<u64> = signal("MetadataErrorCount", |view, _| {
+    view.leader_gauge(Gauge::MetadataErrorCount)
+});
 
 pub(crate) const QUORUM_HAS_LEADER: Check = check(Definition {
     id: "quorum-has-leader",

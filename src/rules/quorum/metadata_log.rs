@@ -47,8 +47,9 @@ pub(crate) const BROKER_APPLIES_METADATA: Check = check(Definition {
 
 /// Records committed in the first probe, at least a second ago, that the broker hasn't applied in the second.
 /// The high watermark never decreases, even with a new leader.
-pub const METADATA_LAG: Signal<u64> =
-    signal("number of metadata records not applied after a second", |view, subject| {
+pub const METADATA_LAG: Signal<u64> = signal(
+    "number of metadata records not applied after a second",
+    |view, subject| {
         let id = broker_id(subject)?;
         let applied = brokers::applied(view, id)?;
         let behind = brokers::behind(view.live_leader()?.quorum_info.high_watermark, applied.value);
@@ -56,8 +57,12 @@ pub const METADATA_LAG: Signal<u64> =
             return measured(behind.min(APPLIED_LATE_MAX), applied.evidence);
         }
         let previous = earlier(view)?.live_leader()?;
-        measured(brokers::behind(previous.quorum_info.high_watermark, applied.value), applied.evidence)
-    });
+        measured(
+            brokers::behind(previous.quorum_info.high_watermark, applied.value),
+            applied.evidence,
+        )
+    },
+);
 
 /// How many records an idle quorum has written between the responses of this broker and of the leader. In a distant
 /// cluster, they are several round trips apart.
@@ -66,7 +71,13 @@ fn written_between(view: &ClusterView<'_>, broker: NodeId) -> Known<u64> {
     const IDLE_INTERVAL_MS: u64 = 500;
     /// A longer gap has another cause than distance, so a second probe decides.
     const GAP_MAX_MS: u64 = 3_000;
-    let gap = view.broker(broker)?.0.api_versions.at.0.abs_diff(view.live_leader()?.node.quorum.at.0);
+    let gap = view
+        .broker(broker)?
+        .0
+        .api_versions
+        .at
+        .0
+        .abs_diff(view.live_leader()?.node.quorum.at.0);
     Ok((gap.min(GAP_MAX_MS) + IDLE_INTERVAL_MS * 4 / 5) / IDLE_INTERVAL_MS)
 }
 
@@ -105,7 +116,10 @@ pub const METADATA_EXISTS: Signal<bool> = signal("registered brokers", |view, _|
     // Before the first migration, ZooKeeper has the metadata.
     let is_in_zookeeper =
         || log.records.awaits_migration() && MIGRATION_ZNODE_LEFT.truth(view, Subject::Quorum).is_ruled_out();
-    measured(!(log.is_new() && are_down) || is_in_zookeeper(), log.evidence("RegisterBrokerRecord"))
+    measured(
+        !(log.is_new() && are_down) || is_in_zookeeper(),
+        log.evidence("RegisterBrokerRecord"),
+    )
 });
 
 pub(crate) const NO_LOST_TOPICS: Check = check(Definition {
@@ -132,12 +146,18 @@ pub const TOPICS_ONLY_ON_BROKERS: Signal<u64> = signal("topics that only the bro
     let leader = view.live_leader()?;
     let is_detached =
         |node: &Node| reports_kraft(node).is_proven() && node.own_id().is_some_and(|id| !leader.is_followed_by(id));
-    let detached = reported_topics(view).0.into_iter().filter(|(node, _)| is_detached(node));
+    let detached = reported_topics(view)
+        .0
+        .into_iter()
+        .filter(|(node, _)| is_detached(node));
     let Some(topics) = detached.map(|(_, topics)| topics.topics).max() else {
         return measured(0, leader.evidence("Observers"));
     };
     let log = view.log()?;
-    measured(if log.is_new() { topics.into() } else { 0 }, log.evidence("RegisterBrokerRecord"))
+    measured(
+        if log.is_new() { topics.into() } else { 0 },
+        log.evidence("RegisterBrokerRecord"),
+    )
 });
 
 pub(crate) const RESTORE_METADATA: Remedy = Remedy::new(
@@ -146,7 +166,10 @@ pub(crate) const RESTORE_METADATA: Remedy = Remedy::new(
      recent metadata log (kraft-check explain controllers).",
 )
 .cautions(|_, _| {
-    vec![Caution::effect("keep-stray-directories", "Don't delete directories that end in -stray or -delete.")]
+    vec![Caution::effect(
+        "keep-stray-directories",
+        "Don't delete directories that end in -stray or -delete.",
+    )]
 });
 
 pub(crate) const NO_LOST_METADATA: Check = check(Definition {
@@ -172,9 +195,13 @@ pub(crate) const NO_LOST_METADATA: Check = check(Definition {
 
 /// Records that a broker had applied in the first probe, but that the quorum doesn't have in the second. Committed
 /// records are never lost, unless controllers lost their data.
-pub const LOST_RECORDS: Signal<u64> =
-    signal("number of applied metadata records that the controllers have lost", |view, subject| {
-        let (id, last_offset) = (broker_id(subject)?, view.live_leader()?.quorum_info.high_watermark.saturating_sub(1));
+pub const LOST_RECORDS: Signal<u64> = signal(
+    "number of applied metadata records that the controllers have lost",
+    |view, subject| {
+        let (id, last_offset) = (
+            broker_id(subject)?,
+            view.live_leader()?.quorum_info.high_watermark.saturating_sub(1),
+        );
         let lost = |applied: i64| u64::try_from(applied.saturating_sub(last_offset)).unwrap_or(0);
         let applied = brokers::applied(view, id)?;
         // The quorum can write some records between the two responses.
@@ -183,16 +210,20 @@ pub const LOST_RECORDS: Signal<u64> =
         }
         let applied = brokers::applied(earlier(view)?, id)?;
         measured(lost(applied.value), applied.evidence)
-    });
+    },
+);
 
 /// Otherwise, the last offset of the quorum belongs to another log.
 pub(crate) static USES_QUORUM: Condition = Condition {
     // `broker-answers` and `same-cluster` report why the condition is unknown.
     is_reported_elsewhere: true,
-    ..applies("to KRaft brokers, if brokers and controllers belong to the same cluster", |view, subject| {
-        all([
-            BROKER_MODE.is(BrokerMode::Kraft).holds(view, subject),
-            CLUSTER_MATCH.is(ClusterMatch::Same).holds(view, subject),
-        ])
-    })
+    ..applies(
+        "to KRaft brokers, if brokers and controllers belong to the same cluster",
+        |view, subject| {
+            all([
+                BROKER_MODE.is(BrokerMode::Kraft).holds(view, subject),
+                CLUSTER_MATCH.is(ClusterMatch::Same).holds(view, subject),
+            ])
+        },
+    )
 };

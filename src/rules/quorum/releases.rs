@@ -16,7 +16,10 @@ use crate::rules::migration::flag::registered_flag;
 pub(crate) const ZOOKEEPER_BESIDE_KAFKA_4: Check = guard(Danger {
     id: "zookeeper-beside-kafka-4",
     scope: KnownBrokers,
-    conditions: &[LAST_KNOWN_BROKER_MODE.at_most(BrokerMode::Migration), KAFKA_4_CONTROLLER.is(true)],
+    conditions: &[
+        LAST_KNOWN_BROKER_MODE.at_most(BrokerMode::Migration),
+        KAFKA_4_CONTROLLER.is(true),
+    ],
     message: "{node} still uses ZooKeeper and gets no more metadata, because a controller runs Kafka 4",
     because: "Kafka 4 doesn't support ZooKeeper brokers. Its controllers start without a warning, and ignore them.",
     source: "KIP-896, Kafka 4.0 upgrade notes; observed on 4.0.2: no broker serves topics that are \
@@ -42,9 +45,10 @@ pub const KAFKA_4_CONTROLLER: Signal<bool> = signal("any controller on Kafka 4",
 
 pub(crate) fn runs_kafka_4(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
     match (view.controller(id), registered_flag(view, id)) {
-        (Ok(node), _) => {
-            measured(generation(node) == Some(Generation::KraftOnly), api_versions_evidence(node, "ApiKeys"))
-        }
+        (Ok(node), _) => measured(
+            generation(node) == Some(Generation::KraftOnly),
+            api_versions_evidence(node, "ApiKeys"),
+        ),
         // Kafka 4 can't register with the migration flag, so such a registration proves an older release.
         (Err(_), Some(flag)) if flag.value => measured(false, flag.evidence),
         (Err(failure), _) => Err(failure),
@@ -69,8 +73,9 @@ pub(crate) const KAFKA_4_BEFORE_THE_END: Check = guard(Danger {
 })
 .never("Don't upgrade another controller or restart the active controller before that.");
 
-pub const RUNS_KAFKA_4: Signal<bool> =
-    signal("controller on Kafka 4", |view, subject| runs_kafka_4(view, controller_id(subject)?));
+pub const RUNS_KAFKA_4: Signal<bool> = signal("controller on Kafka 4", |view, subject| {
+    runs_kafka_4(view, controller_id(subject)?)
+});
 
 /// `None` if unknown. Controllers register from `metadata.version` 3.7 on.
 pub(crate) fn upgrade_limit(view: &ClusterView<'_>) -> Option<UpgradeLimit> {
@@ -81,12 +86,23 @@ pub(crate) fn upgrade_limit(view: &ClusterView<'_>) -> Option<UpgradeLimit> {
     let controllers = log.records.controllers.iter();
     let controllers = controllers.map(|it| Some((Subject::Controller(it.id), it.metadata_version?.1)));
     // A broker in migration mode registers the version that it was configured with.
-    let brokers = log.records.brokers.iter().filter(|broker| mode_of(broker) == BrokerMode::Kraft);
+    let brokers = log
+        .records
+        .brokers
+        .iter()
+        .filter(|broker| mode_of(broker) == BrokerMode::Kraft);
     let brokers = brokers.map(|it| Some((Subject::Broker(it.id), it.metadata_version?.1)));
     let supported: Vec<(Subject, i16)> = controllers.chain(brokers).collect::<Option<_>>()?;
-    let (highest, newest) = (supported.iter().map(|it| it.1).min()?, supported.iter().map(|it| it.1).max()?);
+    let (highest, newest) = (
+        supported.iter().map(|it| it.1).min()?,
+        supported.iter().map(|it| it.1).max()?,
+    );
     let limits = supported.iter().filter(|it| it.1 == highest && highest < newest);
-    Some(UpgradeLimit { current: log.metadata_version()?, highest, limited_by: limits.map(|it| it.0).collect() })
+    Some(UpgradeLimit {
+        current: log.metadata_version()?,
+        highest,
+        limited_by: limits.map(|it| it.0).collect(),
+    })
 }
 
 /// How far `metadata.version` can be upgraded, by the registrations of all nodes.

@@ -34,16 +34,32 @@ pub(crate) const SEPARATE_QUORUMS: Check = guard(Danger {
 /// Each is the only voter of its quorum, whatever the epochs are. One list must name them all, because a clone in `-C`
 /// also has the same cluster id.
 pub const STANDALONE_LEADERS: Signal<bool> = signal("controllers that each lead their own quorum", |view, _| {
-    let is_alone = |node: &Node| node.quorum_info().is_some_and(|it| it.is_dynamic() && it.voters.len() == 1);
-    let leaders = view.index.controllers.iter().filter(|(_, node)| node.quorum_info().is_some());
+    let is_alone = |node: &Node| {
+        node.quorum_info()
+            .is_some_and(|it| it.is_dynamic() && it.voters.len() == 1)
+    };
+    let leaders = view
+        .index
+        .controllers
+        .iter()
+        .filter(|(_, node)| node.quorum_info().is_some());
     let (ids, nodes): (Vec<Subject>, Vec<&Node>) = leaders.map(|(id, node)| (Subject::Controller(*id), *node)).unzip();
     if nodes.len() < 2 || !nodes.iter().any(|node| is_alone(node)) || share_a_voter(&nodes) {
         return measured(false, None);
     }
     let names_two = |configs: &Configs| {
-        configs.controllers().filter(|(_, listed)| nodes.iter().any(|node| node.endpoint == *listed)).count() > 1
+        configs
+            .controllers()
+            .filter(|(_, listed)| nodes.iter().any(|node| node.endpoint == *listed))
+            .count()
+            > 1
     };
-    let are_meant_as_one = view.probe.nodes.iter().flat_map(|node| &node.configs.result).any(names_two);
+    let are_meant_as_one = view
+        .probe
+        .nodes
+        .iter()
+        .flat_map(|node| &node.configs.result)
+        .any(names_two);
     let is_one_cluster = !cluster_ids_differ(view) && nodes_in_other_cluster(view).next().is_none();
     Ok(Measurement::new(are_meant_as_one && is_one_cluster, None).with_examples([list(&ids)]))
 });
@@ -51,7 +67,11 @@ pub const STANDALONE_LEADERS: Signal<bool> = signal("controllers that each lead 
 /// A former leader can still claim to lead.
 fn share_a_voter(leaders: &[&Node]) -> bool {
     let mut ids = BTreeSet::new();
-    !leaders.iter().filter_map(|node| node.quorum_info()).flat_map(|it| &it.voters).all(|voter| ids.insert(voter.id))
+    !leaders
+        .iter()
+        .filter_map(|node| node.quorum_info())
+        .flat_map(|it| &it.voters)
+        .all(|voter| ids.insert(voter.id))
 }
 
 pub(crate) const TWO_LEADERS_IN_EPOCH: Check = guard(Danger {

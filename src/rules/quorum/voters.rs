@@ -49,7 +49,10 @@ pub(crate) const CONTROLLER_KNOWS_VOTERS: Check = check(Definition {
 pub const KNOWS_VOTERS: Signal<bool> = signal("controller.quorum.voters in a static quorum", |view, subject| {
     let (configs, evidence) = configs(view, subject)?;
     let is_dynamic = view.live_leader()?.quorum_info.is_dynamic();
-    measured(is_dynamic || configs.value("controller.quorum.voters").is_some(), evidence)
+    measured(
+        is_dynamic || configs.value("controller.quorum.voters").is_some(),
+        evidence,
+    )
 });
 
 pub(crate) const CONTROLLER_VOTES: Check = check(Definition {
@@ -150,8 +153,9 @@ pub(crate) const CONTROLLER_ANSWERS: Check = check(Definition {
     remedy: START_NODE,
 });
 
-pub const ANSWERS_AS_CONTROLLER: Signal<bool> =
-    signal("response as a controller", |view, subject| answers(view, controller_id(subject)?));
+pub const ANSWERS_AS_CONTROLLER: Signal<bool> = signal("response as a controller", |view, subject| {
+    answers(view, controller_id(subject)?)
+});
 
 /// A controller that neither responds nor fetches from the leader is down.
 pub(crate) fn answers(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
@@ -203,7 +207,10 @@ pub(crate) const NO_UNEXPECTED_VOTER: Check = check(Definition {
     because: "An unexpected voter can belong to another cluster, or be a controller that you don't monitor.",
     source: "KIP-595: DescribeQuorum CurrentVoters",
     manual_steps: &[STATUS],
-    remedy: Remedy::new("declare-or-remove", "Add {nodes} to --expect-controllers, or remove {nodes} from the quorum."),
+    remedy: Remedy::new(
+        "declare-or-remove",
+        "Add {nodes} to --expect-controllers, or remove {nodes} from the quorum.",
+    ),
 })
 .when(&CONTROLLERS_DECLARED)
 .never("Don't remove a voter before you know which cluster needs it.");
@@ -221,14 +228,23 @@ pub(crate) const CONTROLLERS_KNOWN: Check = check(Definition {
     because: "A response only counts if the id of the controller is known.",
     source: "KIP-853: DescribeQuorum Nodes, 3.9+; KIP-919: DescribeCluster of controllers, 3.7+",
     manual_steps: &[STATUS],
-    remedy: Remedy::new("give-id", "Add the id of the controller to its address: -C ID@HOST:PORT."),
+    remedy: Remedy::new(
+        "give-id",
+        "Add the id of the controller to its address: -C ID@HOST:PORT.",
+    ),
 });
 
 /// Controllers that were replaced but are still registered. Needs metadata.version 3.7 or later, as registrations do.
 pub const REPLACED_CONTROLLERS: Signal<u64> =
     signal("number of replaced controllers that are still registered", |view, _| {
-        let replaced: Vec<Subject> = replaced(view)?.into_iter().map(|it| Subject::Controller(it.id)).collect();
-        Ok(Measurement::count(&replaced, view.log()?.evidence("RegisterControllerRecord")))
+        let replaced: Vec<Subject> = replaced(view)?
+            .into_iter()
+            .map(|it| Subject::Controller(it.id))
+            .collect();
+        Ok(Measurement::count(
+            &replaced,
+            view.log()?.evidence("RegisterControllerRecord"),
+        ))
     });
 
 /// Controllers that are registered but neither vote nor fetch. A new controller of a dynamic quorum is a live observer
@@ -236,7 +252,12 @@ pub const REPLACED_CONTROLLERS: Signal<u64> =
 pub fn replaced<'a>(view: &ClusterView<'a>) -> Known<Vec<&'a ControllerRegistration>> {
     let (leader, log) = (view.live_leader()?, view.log()?);
     let is_replaced = |id: NodeId| !view.voters.contains(&id) && !leader.is_live_observer(id);
-    Ok(log.records.controllers.iter().filter(|controller| is_replaced(controller.id)).collect())
+    Ok(log
+        .records
+        .controllers
+        .iter()
+        .filter(|controller| is_replaced(controller.id))
+        .collect())
 }
 
 /// A dynamic quorum starts with one voter, and the other controllers are added later.

@@ -26,11 +26,22 @@ pub(crate) const DISK_ALMOST_FULL: Notice = Notice {
     id: "disk-almost-full",
     bearing: Bearing::Effect,
     find: |view, _| {
-        let disks: BTreeMap<_, _> = almost_full(view).map(|(id, disk)| ((disk.usable, id, &disk.path), disk)).collect();
+        let disks: BTreeMap<_, _> = almost_full(view)
+            .map(|(id, disk)| ((disk.usable, id, &disk.path), disk))
+            .collect();
         let brokers: BTreeSet<Subject> = disks.keys().map(|(_, id, _)| Subject::Broker(*id)).collect();
-        let Some(((_, id, _), fullest)) = disks.first_key_value() else { return Vec::new() };
-        let others: Vec<Subject> = brokers.into_iter().filter(|other| *other != Subject::Broker(*id)).collect();
-        let others = if others.is_empty() { String::new() } else { format!(". Also almost full: {}", list(&others)) };
+        let Some(((_, id, _), fullest)) = disks.first_key_value() else {
+            return Vec::new();
+        };
+        let others: Vec<Subject> = brokers
+            .into_iter()
+            .filter(|other| *other != Subject::Broker(*id))
+            .collect();
+        let others = if others.is_empty() {
+            String::new()
+        } else {
+            format!(". Also almost full: {}", list(&others))
+        };
         let clause = format!(
             "broker {id} has only {}. Free some space, because a full disk stops it{others}",
             free_space(fullest)
@@ -47,9 +58,18 @@ pub(crate) const DISK_ALMOST_FULL: Notice = Notice {
 };
 
 pub(crate) fn almost_full<'a>(view: &ClusterView<'a>) -> impl Iterator<Item = (NodeId, &'a Disk)> {
-    let brokers = view.index.brokers.iter().flat_map(|(id, nodes)| nodes.iter().map(|node| (*id, *node)));
-    let disks =
-        brokers.flat_map(|(id, node)| node.log_dirs.result.iter().flat_map(|it| &it.disks).map(move |it| (id, it)));
+    let brokers = view
+        .index
+        .brokers
+        .iter()
+        .flat_map(|(id, nodes)| nodes.iter().map(|node| (*id, *node)));
+    let disks = brokers.flat_map(|(id, node)| {
+        node.log_dirs
+            .result
+            .iter()
+            .flat_map(|it| &it.disks)
+            .map(move |it| (id, it))
+    });
     disks.filter(|(_, disk)| disk.usable < reserve(disk))
 }
 
@@ -70,8 +90,16 @@ pub(crate) struct Size(pub(crate) u64);
 
 impl fmt::Display for Size {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let units = [(1_000_000_000_000, "TB"), (1_000_000_000, "GB"), (1_000_000, "MB"), (1_000, "kB")];
-        let (factor, unit) = units.into_iter().find(|(factor, _)| self.0 >= *factor).unwrap_or((1, "bytes"));
+        let units = [
+            (1_000_000_000_000, "TB"),
+            (1_000_000_000, "GB"),
+            (1_000_000, "MB"),
+            (1_000, "kB"),
+        ];
+        let (factor, unit) = units
+            .into_iter()
+            .find(|(factor, _)| self.0 >= *factor)
+            .unwrap_or((1, "bytes"));
         match (self.0 / factor, self.0 % factor * 10 / factor) {
             (whole @ ..10, tenths @ 1..) => write!(f, "{whole}.{tenths} {unit}"),
             (whole, _) => write!(f, "{whole} {unit}"),
@@ -90,15 +118,27 @@ pub(crate) const DISK_WAS_ALMOST_FULL: Notice = Notice {
     bearing: Bearing::Effect,
     find: |view, _| {
         let has_failed = |(id, disk): &(NodeId, &Disk)| match view.broker(*id) {
-            Ok((node, _)) => node.log_dirs.result.as_ref().is_ok_and(|it| it.failed.contains(&disk.path)),
+            Ok((node, _)) => node
+                .log_dirs
+                .result
+                .as_ref()
+                .is_ok_and(|it| it.failed.contains(&disk.path)),
             Err(_) => view.knows_broker(*id),
         };
         let describe = |(id, disk): (NodeId, &Disk)| {
             let free = free_space(disk);
             let clause = format!("the disk of broker {id} is probably full, because the snapshot shows only {free}");
-            WarningText::new(Some(Subject::Broker(id)), clause + ". Enlarge the disk before you start the broker")
+            WarningText::new(
+                Some(Subject::Broker(id)),
+                clause + ". Enlarge the disk before you start the broker",
+            )
         };
-        view.earlier.iter().flat_map(|earlier| almost_full(earlier)).filter(has_failed).map(describe).collect()
+        view.earlier
+            .iter()
+            .flat_map(|earlier| almost_full(earlier))
+            .filter(has_failed)
+            .map(describe)
+            .collect()
     },
     meaning: "A broker is down, or has lost a log directory. The disk was almost full in the snapshot of --since.",
     manual_steps: &[FREE_SPACE],
@@ -132,13 +172,22 @@ pub(crate) const NO_FAILED_DISK: Check = check(Definition {
 /// Kafka stops using a log directory after an error of its disk.
 pub const FAILED_LOG_DIRS: Signal<u64> = signal("failed log directories", |view, _| {
     let (mut failed, mut evidence, mut failure) = (Vec::new(), None, None);
-    for (id, node) in view.known_brokers.iter().filter_map(|id| Some((id, view.broker(*id).ok()?.0))) {
+    for (id, node) in view
+        .known_brokers
+        .iter()
+        .filter_map(|id| Some((id, view.broker(*id).ok()?.0)))
+    {
         match read_response(node, &node.log_dirs, "DescribeLogDirs", "ErrorCode") {
             Ok((log_dirs, of_broker)) => {
                 if !log_dirs.failed.is_empty() || evidence.is_none() {
                     evidence = Some(of_broker);
                 }
-                failed.extend(log_dirs.failed.iter().map(|directory| format!("{directory} on broker {id}")));
+                failed.extend(
+                    log_dirs
+                        .failed
+                        .iter()
+                        .map(|directory| format!("{directory} on broker {id}")),
+                );
             }
             Err(error) => failure = Some(error),
         }

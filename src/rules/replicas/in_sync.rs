@@ -44,8 +44,11 @@ pub const UNDER_REPLICATED: Signal<u64> = signal("number of under-replicated par
 
 /// The examples name the brokers whose replicas are out of sync.
 fn under_replicated(node: &Node, topics: &Topics) -> Measurement<u64> {
-    let partitions: Vec<&Partition> =
-        topics.degraded.iter().filter(|partition| is_under_replicated(partition)).collect();
+    let partitions: Vec<&Partition> = topics
+        .degraded
+        .iter()
+        .filter(|partition| is_under_replicated(partition))
+        .collect();
     let example = |partition: &&Partition| {
         if partition.leader < 0 {
             return format!("{partition} without a leader");
@@ -101,7 +104,11 @@ pub const UNDER_MIN_ISR: Signal<u64> = signal("number of partitions under min.in
 /// Only partitions with an out-of-sync replica can be below `min.insync.replicas`.
 fn under_min_isr(view: &ClusterView<'_>, node: &Node, topics: &Topics) -> SignalResult<u64> {
     let (mut under_min, mut failure) = (Vec::new(), None);
-    for partition in topics.degraded.iter().filter(|partition| is_under_replicated(partition)) {
+    for partition in topics
+        .degraded
+        .iter()
+        .filter(|partition| is_under_replicated(partition))
+    {
         match MinIsrs::of(view).required(partition.replica_set(), [partition.leader].into_iter()) {
             Ok(required) if partition.isr.len() < required => under_min.push(partition),
             Ok(_) => {}
@@ -115,23 +122,35 @@ fn under_min_isr(view: &ClusterView<'_>, node: &Node, topics: &Topics) -> Signal
 }
 
 /// The in-sync replicas of these partitions can change at any moment.
-pub const CATCHING_UP: Signal<u64> = signal("number of partitions for which a running broker catches up", |view, _| {
-    worst_response(view, |node, topics| {
-        let (mut partitions, mut examples) = (Vec::new(), Vec::new());
-        for partition in topics.degraded.iter().filter(|partition| has_commanded_leader(view, partition)) {
-            if let Some(broker) = partition.replicas.iter().find(|id| is_catching_up(view, partition, **id)) {
-                partitions.push(partition);
-                examples.push(format!("{partition} on broker {broker}"));
+pub const CATCHING_UP: Signal<u64> = signal(
+    "number of partitions for which a running broker catches up",
+    |view, _| {
+        worst_response(view, |node, topics| {
+            let (mut partitions, mut examples) = (Vec::new(), Vec::new());
+            for partition in topics
+                .degraded
+                .iter()
+                .filter(|partition| has_commanded_leader(view, partition))
+            {
+                if let Some(broker) = partition
+                    .replicas
+                    .iter()
+                    .find(|id| is_catching_up(view, partition, **id))
+                {
+                    partitions.push(partition);
+                    examples.push(format!("{partition} on broker {broker}"));
+                }
             }
-        }
-        Ok(tally(node, topics, &partitions).with_examples(examples))
-    })
-});
+            Ok(tally(node, topics, &partitions).with_examples(examples))
+        })
+    },
+);
 
 /// If the KRaft controllers have never reached the leader, it changes no state through them, and waiting doesn't help.
 fn has_commanded_leader(view: &ClusterView<'_>, partition: &Partition) -> bool {
-    let follows_quorum =
-        REPORTED_CONTROLLER.is(ReportedController::AnyBroker).truth(view, Subject::Broker(partition.leader));
+    let follows_quorum = REPORTED_CONTROLLER
+        .is(ReportedController::AnyBroker)
+        .truth(view, Subject::Broker(partition.leader));
     partition.leader >= 0 && follows_quorum.may_be()
 }
 

@@ -34,13 +34,20 @@ pub(crate) enum Rescue {
 
 /// Ordered by topic and index.
 pub(crate) fn last_copies<'a>(view: &ClusterView<'a>) -> Vec<LastCopy<'a>> {
-    let degraded = reported_topics(view).0.into_iter().flat_map(|(_, topics)| &topics.degraded);
+    let degraded = reported_topics(view)
+        .0
+        .into_iter()
+        .flat_map(|(_, topics)| &topics.degraded);
     let mut copies = BTreeMap::new();
     for partition in degraded.filter(|partition| partition.replicas.len() > 1) {
         let holders = holders(view, partition);
         if !holders.iter().any(|id| is_online(view, partition, *id)) {
             let rescue = rescue(view, partition, &holders);
-            copies.entry((&partition.topic, partition.index)).or_insert(LastCopy { partition, holders, rescue });
+            copies.entry((&partition.topic, partition.index)).or_insert(LastCopy {
+                partition,
+                holders,
+                rescue,
+            });
         }
     }
     copies.into_values().collect()
@@ -48,7 +55,9 @@ pub(crate) fn last_copies<'a>(view: &ClusterView<'a>) -> Vec<LastCopy<'a>> {
 
 /// The partitions that would lose the copies of other brokers if this broker started with an empty disk.
 pub(crate) fn held_by<'a>(view: &ClusterView<'a>, broker: NodeId) -> Known<Vec<&'a Partition>> {
-    let copies = last_copies(view).into_iter().filter(|copy| copy.holders.contains(&broker));
+    let copies = last_copies(view)
+        .into_iter()
+        .filter(|copy| copy.holders.contains(&broker));
     let partitions: Vec<&Partition> = copies.map(|copy| copy.partition).collect();
     if partitions.is_empty() {
         rule_out_unseen_copies(view, &[broker])?;
@@ -61,7 +70,11 @@ pub(crate) fn rule_out_unseen_copies(view: &ClusterView<'_>, brokers: &[NodeId])
     ALL_TOPICS_SHOWN.read(view, Subject::Cluster)?;
     let (responses, failure) = reported_topics(view);
     if responses.iter().any(|(_, topics)| topics.degraded_omitted > 0) {
-        return unknown(ErrorKind::TooLarge, "only the first degraded partitions were recorded", None);
+        return unknown(
+            ErrorKind::TooLarge,
+            "only the first degraded partitions were recorded",
+            None,
+        );
     }
     // Without a controller, partitions look healthy although all their brokers are down.
     let is_deserted = |set: ReplicaSet<'_>| {
@@ -69,25 +82,44 @@ pub(crate) fn rule_out_unseen_copies(view: &ClusterView<'_>, brokers: &[NodeId])
             && set.in_sync.iter().any(|id| brokers.contains(id))
             && set.in_sync.iter().all(|id| view.broker(*id).is_err())
     };
-    if responses.iter().flat_map(|(_, topics)| topics.replica_sets()).any(is_deserted) {
-        return unknown(ErrorKind::NotConfirmed, "no in-sync replica of a partition responds", None);
+    if responses
+        .iter()
+        .flat_map(|(_, topics)| topics.replica_sets())
+        .any(is_deserted)
+    {
+        return unknown(
+            ErrorKind::NotConfirmed,
+            "no in-sync replica of a partition responds",
+            None,
+        );
     }
     failure.map_or(Ok(()), Err)
 }
 
 /// For a controller that is also a broker.
-pub const LAST_COPIES: Signal<u64> = signal("number of partitions with their last in-sync replica", |view, subject| {
-    let id = controller_id(subject)?;
-    if !view.knows_broker(id) {
-        return measured(0, None);
-    }
-    let (partitions, (node, _)) = (held_by(view, id)?, view.topics()?);
-    Ok(Measurement::count(&partitions, response_evidence(node, &node.topics, "Metadata", "IsrNodes"))
+pub const LAST_COPIES: Signal<u64> = signal(
+    "number of partitions with their last in-sync replica",
+    |view, subject| {
+        let id = controller_id(subject)?;
+        if !view.knows_broker(id) {
+            return measured(0, None);
+        }
+        let (partitions, (node, _)) = (held_by(view, id)?, view.topics()?);
+        Ok(Measurement::count(
+            &partitions,
+            response_evidence(node, &node.topics, "Metadata", "IsrNodes"),
+        )
         .with_topics(partitions.iter().map(|it| it.topic.clone())))
-});
+    },
+);
 
 fn rescue(view: &ClusterView<'_>, partition: &Partition, holders: &[NodeId]) -> Rescue {
-    let others: Vec<NodeId> = partition.replicas.iter().copied().filter(|id| !holders.contains(id)).collect();
+    let others: Vec<NodeId> = partition
+        .replicas
+        .iter()
+        .copied()
+        .filter(|id| !holders.contains(id))
+        .collect();
     if partition.leader >= 0 || holders.len() > 1 || !others.iter().all(|id| is_online(view, partition, *id)) {
         return Rescue::Later;
     }
@@ -95,7 +127,9 @@ fn rescue(view: &ClusterView<'_>, partition: &Partition, holders: &[NodeId]) -> 
         [only] => Some(*only),
         _ => newest_copy(view, partition, &others),
     };
-    winner.filter(|id| running(view, Subject::Broker(*id)) >= FIRST_WITH_ELECTION).map_or(Rescue::ByHand, Rescue::Elect)
+    winner
+        .filter(|id| running(view, Subject::Broker(*id)) >= FIRST_WITH_ELECTION)
+        .map_or(Rescue::ByHand, Rescue::Elect)
 }
 
 /// The release that added `kafka-leader-election.sh` (KIP-460).
@@ -103,10 +137,17 @@ const FIRST_WITH_ELECTION: Minor = (2, 4);
 
 /// A former leader can have a long tail that was never committed, so the leader epoch counts before the length (KIP-966).
 fn newest_copy(view: &ClusterView<'_>, partition: &Partition, brokers: &[NodeId]) -> Option<NodeId> {
-    let ends: Vec<&LogEnd> = brokers.iter().map(|id| log_end(view, partition, *id)).collect::<Option<_>>()?;
+    let ends: Vec<&LogEnd> = brokers
+        .iter()
+        .map(|id| log_end(view, partition, *id))
+        .collect::<Option<_>>()?;
     let is_newest = |end: &LogEnd| ends.iter().all(|other| supersedes(end, other));
     // Of equal copies, the first one needs no reassignment.
-    brokers.iter().zip(&ends).find(|(_, end)| is_newest(end)).map(|(id, _)| *id)
+    brokers
+        .iter()
+        .zip(&ends)
+        .find(|(_, end)| is_newest(end))
+        .map(|(id, _)| *id)
 }
 
 /// Whether `end` has every committed record of `other`. A replica only reveals the epoch of its highest timestamp, which
@@ -115,11 +156,14 @@ fn supersedes(end: &LogEnd, other: &LogEnd) -> bool {
     if end == other || other.offset == 0 {
         return true;
     }
-    let (Some(own), Some(others)) = (end.newest, other.newest) else { return false };
+    let (Some(own), Some(others)) = (end.newest, other.newest) else {
+        return false;
+    };
     own.timestamp > others.timestamp && (own.leader_epoch, end.offset) > (others.leader_epoch, other.offset)
 }
 
 fn log_end<'a>(view: &ClusterView<'a>, partition: &Partition, broker: NodeId) -> Option<&'a LogEnd> {
     let ends = view.broker(broker).ok()?.0.log_ends.result.as_ref().ok()?;
-    ends.iter().find(|end| end.index == partition.index && end.topic == partition.topic)
+    ends.iter()
+        .find(|end| end.index == partition.index && end.topic == partition.topic)
 }

@@ -32,7 +32,10 @@ pub(crate) const NO_OFFLINE_PARTITION: Check = check(Definition {
         "Start the brokers that have the last in-sync replicas of these partitions. If they are \
          running, check their logs and disks.",
     )
-    .unless(&[Alternative { only_where: |view| unelected(view).next().is_some(), remedy: ELECT_ONLY_REPLICA }]),
+    .unless(&[Alternative {
+        only_where: |view| unelected(view).next().is_some(),
+        remedy: ELECT_ONLY_REPLICA,
+    }]),
 })
 .symptom_of(BROKERS_NOT_COMMANDED)
 .never(
@@ -41,12 +44,17 @@ pub(crate) const NO_OFFLINE_PARTITION: Check = check(Definition {
      leader, because records that only this broker has would be lost.",
 );
 
-pub const OFFLINE_PARTITIONS: Signal<u64> =
-    signal("number of partitions without a leader", |view, _| count_partitions(view, |partition| partition.leader < 0));
+pub const OFFLINE_PARTITIONS: Signal<u64> = signal("number of partitions without a leader", |view, _| {
+    count_partitions(view, |partition| partition.leader < 0)
+});
 
 fn count_partitions(view: &ClusterView<'_>, is_counted: fn(&Partition) -> bool) -> SignalResult<u64> {
     worst_response(view, |node, topics| {
-        let partitions: Vec<&Partition> = topics.degraded.iter().filter(|partition| is_counted(partition)).collect();
+        let partitions: Vec<&Partition> = topics
+            .degraded
+            .iter()
+            .filter(|partition| is_counted(partition))
+            .collect();
         let example = |partition: &&Partition| match holders(view, partition)
             .into_iter()
             .map(Subject::Broker)

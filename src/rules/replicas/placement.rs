@@ -35,28 +35,48 @@ pub(crate) const NO_REPLICA_ON_REMOVED_BROKER: Check = check(Definition {
 })
 .optional();
 
-pub const REPLICAS_ON_REMOVED_BROKERS: Signal<u64> =
-    signal("topics with a replica on a removed broker", |view, _| on_removed_brokers(view, |_| true));
+pub const REPLICAS_ON_REMOVED_BROKERS: Signal<u64> = signal("topics with a replica on a removed broker", |view, _| {
+    on_removed_brokers(view, |_| true)
+});
 
 /// Kafka unregisters a broker even if it has replicas, and these never return. ZooKeeper keeps no registration of a
 /// stopped broker, so only `--expect-brokers` distinguishes it from a removed one.
 pub(crate) fn on_removed_brokers(view: &ClusterView<'_>, is_counted: impl Fn(&Partition) -> bool) -> SignalResult<u64> {
     view.topics()?;
-    let log = view.log().ok().filter(|log| view.phase().is_without_zookeeper() && !log.is_new());
+    let log = view
+        .log()
+        .ok()
+        .filter(|log| view.phase().is_without_zookeeper() && !log.is_new());
     let are_all_declared = view.phase() == Phase::OnZookeeper && view.declared.brokers.is_some();
     if log.is_none() && !are_all_declared {
-        return unknown(ErrorKind::NotShown, "no metadata log shows which brokers are registered", None);
+        return unknown(
+            ErrorKind::NotShown,
+            "no metadata log shows which brokers are registered",
+            None,
+        );
     }
     let is_removed =
         |id: &&NodeId| !view.known_brokers.contains(id) && log.as_ref().is_none_or(|log| log.broker(**id).is_none());
     let mut topics = BTreeMap::new();
-    for partition in reported_topics(view).0.into_iter().flat_map(|(_, topics)| &topics.degraded) {
-        if let Some(id) = partition.replicas.iter().find(is_removed).filter(|_| is_counted(partition)) {
+    for partition in reported_topics(view)
+        .0
+        .into_iter()
+        .flat_map(|(_, topics)| &topics.degraded)
+    {
+        if let Some(id) = partition
+            .replicas
+            .iter()
+            .find(is_removed)
+            .filter(|_| is_counted(partition))
+        {
             topics.insert(format!("{} on broker {id}", partition.topic), partition.topic.clone());
         }
     }
-    Ok(Measurement::count(&topics.keys().collect::<Vec<_>>(), log.map(|log| log.evidence("UnregisterBrokerRecord")))
-        .with_topics(topics.into_values()))
+    Ok(Measurement::count(
+        &topics.keys().collect::<Vec<_>>(),
+        log.map(|log| log.evidence("UnregisterBrokerRecord")),
+    )
+    .with_topics(topics.into_values()))
 }
 
 pub(crate) const REPLACE_REMOVED_REPLICA: Remedy = Remedy::new(
@@ -69,11 +89,16 @@ pub(crate) const REPLACE_REMOVED_REPLICA: Remedy = Remedy::new(
 /// The examples are topics.
 pub const HAS_REPLICAS: Signal<bool> = signal("replicas of the broker", |view, subject| {
     let id = broker_id(subject)?;
-    let Some(assigned) = assigned(view) else { return unknown(ErrorKind::NotAsked, "not in this snapshot", None) };
+    let Some(assigned) = assigned(view) else {
+        return unknown(ErrorKind::NotAsked, "not in this snapshot", None);
+    };
     match assigned.get(&id) {
         Some(topics) => {
             let mut names: Vec<String> = topics.iter().take(EXAMPLES_MAX).map(ToString::to_string).collect();
-            let load = view.topics().ok().and_then(|(_, topics)| topics.loads.as_ref()?.get(&id));
+            let load = view
+                .topics()
+                .ok()
+                .and_then(|(_, topics)| topics.loads.as_ref()?.get(&id));
             let total = load.map_or(0, |load| usize::try_from(load.topics).unwrap_or(usize::MAX));
             if let (Some(last), others @ 1..) = (names.last_mut(), total.saturating_sub(topics.len().min(EXAMPLES_MAX)))
             {

@@ -41,7 +41,11 @@ pub const REASSIGNMENTS: Signal<u64> = signal("number of partitions being reassi
 fn reassignments(view: &ClusterView<'_>) -> SignalResult<u64> {
     let read_leader = || count_reassignments(view.live_leader()?.node);
     let read_brokers = || {
-        let mut result = unknown(ErrorKind::NotAsked, "no responding broker is the active controller", None);
+        let mut result = unknown(
+            ErrorKind::NotAsked,
+            "no responding broker is the active controller",
+            None,
+        );
         for node in view.brokers().filter(|node| !node.reassignments.was_skipped()) {
             result = count_reassignments(node);
             if result.is_ok() {
@@ -58,7 +62,11 @@ fn reassignments(view: &ClusterView<'_>) -> SignalResult<u64> {
     let read_either = || match (read_leader(), read_brokers()) {
         (Ok(leader), Ok(broker)) => Ok(worse(leader, broker)),
         (Ok(measurement), Err(_)) | (Err(_), Ok(measurement)) => Ok(measurement),
-        (Err(leader), Err(broker)) => Err(if broker.error.kind == ErrorKind::NotAsked { leader } else { broker }),
+        (Err(leader), Err(broker)) => Err(if broker.error.kind == ErrorKind::NotAsked {
+            leader
+        } else {
+            broker
+        }),
     };
     let has_no_zookeeper_broker = || any_on_zookeeper(view).is_ok_and(|observed| !observed.value);
     match migration_state(view) {

@@ -48,7 +48,9 @@ pub(crate) const ELECT_ONLY_REPLICA: Remedy = Remedy::new(
 /// Partitions without a leader whose only replica is online.
 pub(crate) fn unelected<'a>(view: &ClusterView<'a>) -> impl Iterator<Item = &'a Partition> {
     let degraded = view.topics().into_iter().flat_map(|(_, topics)| &topics.degraded);
-    degraded.filter(|it| it.leader < 0 && matches!(*it.replicas, [id] if is_online(view, it, id))).take(PARTITIONS_MAX)
+    degraded
+        .filter(|it| it.leader < 0 && matches!(*it.replicas, [id] if is_online(view, it, id)))
+        .take(PARTITIONS_MAX)
 }
 
 /// A partition, and the broker with its newest copy.
@@ -72,7 +74,9 @@ impl Election<'_> {
 
 /// The brokers whose partitions can be rescued now, each with its steps.
 pub(crate) fn steps(view: &ClusterView<'_>) -> Vec<(Subject, &'static Remedy)> {
-    let copies = last_copies(view).into_iter().filter(|copy| matches!(copy.rescue, Rescue::Elect(_)));
+    let copies = last_copies(view)
+        .into_iter()
+        .filter(|copy| matches!(copy.rescue, Rescue::Elect(_)));
     let mut brokers: Vec<Subject> = copies.flat_map(|copy| copy.holders).map(Subject::Broker).collect();
     brokers.sort();
     brokers.dedup();
@@ -87,36 +91,67 @@ pub(crate) fn steps(view: &ClusterView<'_>) -> Vec<(Subject, &'static Remedy)> {
 }
 
 fn elections<'a>(view: &ClusterView<'a>, broker: Subject) -> Vec<Election<'a>> {
-    let elections = last_copies(view).into_iter().filter_map(|LastCopy { partition, holders, rescue }| {
-        let Rescue::Elect(winner) = rescue else { return None };
-        let others = partition.replicas.iter().copied().filter(|id| !holders.contains(id)).collect();
-        holders.iter().any(|id| Subject::Broker(*id) == broker).then_some(Election { partition, winner, others })
-    });
+    let elections = last_copies(view).into_iter().filter_map(
+        |LastCopy {
+             partition,
+             holders,
+             rescue,
+         }| {
+            let Rescue::Elect(winner) = rescue else { return None };
+            let others = partition
+                .replicas
+                .iter()
+                .copied()
+                .filter(|id| !holders.contains(id))
+                .collect();
+            holders
+                .iter()
+                .any(|id| Subject::Broker(*id) == broker)
+                .then_some(Election {
+                    partition,
+                    winner,
+                    others,
+                })
+        },
+    );
     elections.take(PARTITIONS_MAX).collect()
 }
 
 /// Kafka's tool refuses an assignment with a broker that is down, so the new order omits the lost replica.
 fn elect(view: &ClusterView<'_>, broker: Subject) -> Vec<ToolCommand> {
     let elections = elections(view, broker);
-    let reordered = elections.iter().filter(|election| election.needs_reassignment()).map(|election| {
-        let mut replicas = election.others.clone();
-        replicas.sort_by_key(|id| *id != election.winner);
-        election.assignment(&replicas)
-    });
+    let reordered = elections
+        .iter()
+        .filter(|election| election.needs_reassignment())
+        .map(|election| {
+            let mut replicas = election.others.clone();
+            replicas.sort_by_key(|id| *id != election.winner);
+            election.assignment(&replicas)
+        });
     let mut commands = reassign_all(view, "newest.json", reordered);
     commands.push(unclean_election(view, elections.iter().map(|it| it.partition)));
     commands
 }
 
 fn unclean_election<'a>(view: &ClusterView<'_>, partitions: impl Iterator<Item = &'a Partition>) -> ToolCommand {
-    let partitions: Vec<Value> = partitions.map(|it| json!({ "topic": it.topic, "partition": it.index })).collect();
+    let partitions: Vec<Value> = partitions
+        .map(|it| json!({ "topic": it.topic, "partition": it.index }))
+        .collect();
     let command = ToolCommand::new(Tool::LeaderElection, bootstrap_server(view)).args(["--election-type", "unclean"]);
-    command.json_file("--path-to-json-file", "elect.json", &json!({ "partitions": partitions }))
+    command.json_file(
+        "--path-to-json-file",
+        "elect.json",
+        &json!({ "partitions": partitions }),
+    )
 }
 
 fn restore(view: &ClusterView<'_>, broker: Subject) -> Vec<ToolCommand> {
     let reordered = elections(view, broker).into_iter().filter(Election::needs_reassignment);
-    reassign_all(view, "restore.json", reordered.map(|it| it.assignment(&it.partition.replicas)))
+    reassign_all(
+        view,
+        "restore.json",
+        reordered.map(|it| it.assignment(&it.partition.replicas)),
+    )
 }
 
 fn reassign_all(
@@ -128,5 +163,10 @@ fn reassign_all(
     if partitions.is_empty() {
         return Vec::new();
     }
-    vec![reassign(bootstrap_server(view), &["--execute", "--additional"], file, &partitions)]
+    vec![reassign(
+        bootstrap_server(view),
+        &["--execute", "--additional"],
+        file,
+        &partitions,
+    )]
 }

@@ -53,14 +53,21 @@ pub(crate) const STRAYS_RENAMED: Check = Check {
     ..NO_STRAY_DIRECTORY.when(&RENAMES_STRAYS)
 };
 
-static RENAMES_STRAYS: Condition =
-    applies("to brokers in migration mode that follow the KRaft controllers, from Kafka 3.7 on", |view, subject| {
+static RENAMES_STRAYS: Condition = applies(
+    "to brokers in migration mode that follow the KRaft controllers, from Kafka 3.7 on",
+    |view, subject| {
         let releases = view.node(subject).ok().and_then(|node| node.versions()?.releases());
-        let follows = REPORTED_CONTROLLER.is(ReportedController::AnyBroker).holds(view, subject);
+        let follows = REPORTED_CONTROLLER
+            .is(ReportedController::AnyBroker)
+            .holds(view, subject);
         let is_migrated = (MIGRATED_AND_ON_ZOOKEEPER.holds)(view, subject);
         let is_commanded = all([is_migrated, follows]).is_ok_and(|it| it.value);
-        measured(is_commanded && releases.is_some_and(|(oldest, _)| oldest.minor() >= (3, 7)), None)
-    });
+        measured(
+            is_commanded && releases.is_some_and(|(oldest, _)| oldest.minor() >= (3, 7)),
+            None,
+        )
+    },
+);
 
 const TOPIC_ID: &ManualStep = &ManualStep {
     command: "cat $DATA/TOPIC-PARTITION/partition.metadata",
@@ -86,10 +93,17 @@ fn cautions(view: &ClusterView<'_>, brokers: &[Subject]) -> Vec<Caution> {
         let strays = &view.node(*broker).ok()?.log_dirs.result.as_ref().ok()?.strays;
         let paths: Vec<String> = strays.iter().map(ToString::to_string).collect();
         let caution = Caution::repair("stray-directories", "Move these on {broker}: {paths}.");
-        Some(caution.with("broker", broker.to_string()).with("paths", paths.join(", ")))
+        Some(
+            caution
+                .with("broker", broker.to_string())
+                .with("paths", paths.join(", ")),
+        )
     };
     let harmless = "If each of them has the file partition.metadata, add --accept no-stray-directory instead.";
-    let order = Caution::repair("any-order", "If the gate of one broker is closed, begin with another broker.");
+    let order = Caution::repair(
+        "any-order",
+        "If the gate of one broker is closed, begin with another broker.",
+    );
     let order = (brokers.len() > 1).then_some(order);
     brokers
         .iter()

@@ -43,7 +43,10 @@ pub(crate) const NO_REPLACED_PARTITION: Check = check(Definition {
     remedy: RESTORE_RECORDS,
 })
 .never("Don't delete these directories, unless the topic was deleted on purpose.")
-.acceptable(Risk::of_failure(Waiver::NoReplacedPartition, "The records in these directories stay hidden."));
+.acceptable(Risk::of_failure(
+    Waiver::NoReplacedPartition,
+    "The records in these directories stay hidden.",
+));
 
 const STRAYS_LISTED: &ManualStep = &ManualStep {
     command: "du -sh $DATA/*-stray",
@@ -57,12 +60,20 @@ const REPLACED_PARTITIONS: Signal<u64> = signal("number of stray directories of 
 });
 
 fn strays<'a>(view: &ClusterView<'a>) -> impl Iterator<Item = &'a Stray> + use<'a> {
-    view.probe.trial.iter().flat_map(|trial| &trial.host).flat_map(|host| &host.strays)
+    view.probe
+        .trial
+        .iter()
+        .flat_map(|trial| &trial.host)
+        .flat_map(|host| &host.strays)
 }
 
 /// The former and the present id. With the same id, the replica had only moved away, and the partition has all its records.
 fn ids_if_replaced(stray: &Stray) -> Option<(&str, &str)> {
-    stray.id.as_deref().zip(stray.id_of_successor.as_deref()).filter(|(former, present)| former != present)
+    stray
+        .id
+        .as_deref()
+        .zip(stray.id_of_successor.as_deref())
+        .filter(|(former, present)| former != present)
 }
 
 /// All replicas stop together, because a leader with the new log would make a restored follower delete its records again.
@@ -91,10 +102,18 @@ const RESTORE_RECORDS: Remedy = Remedy::new(
 });
 
 fn brokers_with_replicas(view: &ClusterView<'_>) -> Vec<NodeId> {
-    let topics: BTreeSet<&str> = strays(view).filter(|it| ids_if_replaced(it).is_some()).map(|it| &*it.topic).collect();
+    let topics: BTreeSet<&str> = strays(view)
+        .filter(|it| ids_if_replaced(it).is_some())
+        .map(|it| &*it.topic)
+        .collect();
     let sets = view.topics().into_iter().flat_map(|(_, all)| all.replica_sets());
-    let of_topics = sets.filter(|set| topics.contains(&**set.topic)).flat_map(|set| set.replicas);
-    let brokers: BTreeSet<NodeId> = of_topics.copied().chain(view.probe.trial.iter().map(|trial| trial.id)).collect();
+    let of_topics = sets
+        .filter(|set| topics.contains(&**set.topic))
+        .flat_map(|set| set.replicas);
+    let brokers: BTreeSet<NodeId> = of_topics
+        .copied()
+        .chain(view.probe.trial.iter().map(|trial| trial.id))
+        .collect();
     brokers.into_iter().collect()
 }
 
@@ -115,13 +134,21 @@ const RESTORE: &str = concat!(
 /// Brokers with other log directories get a command of their own, which does nothing on another host.
 fn restore_commands(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
     let named = strays(view).filter(|stray| is_topic_name(&stray.topic));
-    let topics: BTreeSet<_> = named.filter_map(|stray| Some((&*stray.topic, ids_if_replaced(stray)?))).collect();
-    let layouts: BTreeSet<Vec<&str>> =
-        brokers_with_replicas(view).into_iter().map(|id| log_directories(view, id)).collect();
+    let topics: BTreeSet<_> = named
+        .filter_map(|stray| Some((&*stray.topic, ids_if_replaced(stray)?)))
+        .collect();
+    let layouts: BTreeSet<Vec<&str>> = brokers_with_replicas(view)
+        .into_iter()
+        .map(|id| log_directories(view, id))
+        .collect();
     let mut commands = Vec::new();
     for (topic, (former, present)) in topics {
         let command = ToolCommand::local(Tool::Shell).args(["-c", RESTORE, "sh", topic, former, present]);
-        commands.extend(layouts.iter().map(|directories| command.clone().args(directories.iter().copied())));
+        commands.extend(
+            layouts
+                .iter()
+                .map(|directories| command.clone().args(directories.iter().copied())),
+        );
     }
     commands
 }

@@ -46,18 +46,31 @@ pub(crate) const NO_THROTTLED_REPLICA: Check = check(Definition {
 .optional();
 
 pub const THROTTLED_REPLICAS: Signal<u64> = signal("number of throttled replicas that are out of sync", |view, _| {
-    if !view.topics()?.1.degraded.iter().any(|partition| catching_up(view, partition).next().is_some()) {
+    if !view
+        .topics()?
+        .1
+        .degraded
+        .iter()
+        .any(|partition| catching_up(view, partition).next().is_some())
+    {
         return unknown(ErrorKind::NotAsked, "no replica is catching up", None);
     }
     let slowed = Throttles::of(view)?.slowed_replicas();
-    let texts: Vec<String> =
-        slowed.iter().map(|(partition, id, rate)| format!("broker {id} copies {partition} at {rate}")).collect();
+    let texts: Vec<String> = slowed
+        .iter()
+        .map(|(partition, id, rate)| format!("broker {id} copies {partition} at {rate}"))
+        .collect();
     Ok(Measurement::count(&texts, None).with_topics(slowed.iter().map(|(partition, ..)| partition.topic.clone())))
 });
 
 fn catching_up(view: &ClusterView<'_>, partition: &Partition) -> impl Iterator<Item = NodeId> {
     let is_missing = |id: &NodeId| !partition.isr.contains(id) && !partition.offline.contains(id);
-    partition.replicas.iter().copied().take(REPLICAS_MAX).filter(move |id| view.broker(*id).is_ok() && is_missing(id))
+    partition
+        .replicas
+        .iter()
+        .copied()
+        .take(REPLICAS_MAX)
+        .filter(move |id| view.broker(*id).is_ok() && is_missing(id))
 }
 
 pub(crate) struct Throttles<'v, 'a> {
@@ -77,16 +90,30 @@ impl<'v, 'a> Throttles<'v, 'a> {
             let replicas = (value.trim() != "*").then(|| value.split(',').filter_map(replica).collect());
             ((&**topic, name.as_str()), replicas)
         };
-        Ok(Self { view, lists: settings.iter().map(list).collect() })
+        Ok(Self {
+            view,
+            lists: settings.iter().map(list).collect(),
+        })
     }
 
     /// The topics whose replicas on this broker would catch up slowly after a restart, with the lowest rate.
     pub(crate) fn after_restart(&self, broker: NodeId) -> Option<(BTreeSet<&'a str>, Rate)> {
-        let sets = self.view.topics().ok()?.1.replica_sets().filter(|set| set.replicas.contains(&broker));
+        let sets = self
+            .view
+            .topics()
+            .ok()?
+            .1
+            .replica_sets()
+            .filter(|set| set.replicas.contains(&broker));
         let (mut topics, mut rates) = (BTreeSet::new(), BTreeSet::new());
         for set in sets.filter(|set| set.replicas.len() > 1) {
             let side = |id: NodeId| if id == broker { FOLLOWER } else { LEADER };
-            if let Some(rate) = set.replicas.iter().filter_map(|id| self.rate(side(*id), *id, set.topic, None)).min() {
+            if let Some(rate) = set
+                .replicas
+                .iter()
+                .filter_map(|id| self.rate(side(*id), *id, set.topic, None))
+                .min()
+            {
                 topics.insert(&**set.topic);
                 rates.insert(rate);
             }
@@ -111,7 +138,10 @@ impl<'v, 'a> Throttles<'v, 'a> {
         for partition in degraded.filter(|partition| partition.leader >= 0) {
             for id in catching_up(self.view, partition) {
                 let rate = |(side, broker)| self.rate(side, broker, &partition.topic, Some(partition.index));
-                let lowest = [(FOLLOWER, id), (LEADER, partition.leader)].into_iter().filter_map(rate).min();
+                let lowest = [(FOLLOWER, id), (LEADER, partition.leader)]
+                    .into_iter()
+                    .filter_map(rate)
+                    .min();
                 slowed.extend(lowest.map(|rate| (partition, id, rate)));
             }
         }
@@ -122,7 +152,10 @@ impl<'v, 'a> Throttles<'v, 'a> {
     fn rate(&self, side: Side, broker: NodeId, topic: &'a str, index: Option<i32>) -> Option<Rate> {
         let range = (broker, index.unwrap_or(0))..=(broker, index.unwrap_or(i32::MAX));
         let replicas = self.lists.get(&(topic, side.replicas))?;
-        if replicas.as_ref().is_some_and(|replicas| replicas.range(range).next().is_none()) {
+        if replicas
+            .as_ref()
+            .is_some_and(|replicas| replicas.range(range).next().is_none())
+        {
             return None;
         }
         let (configs, _) = configs(self.view, Subject::Broker(broker)).ok()?;
@@ -162,8 +195,14 @@ pub(crate) const REMOVE_THROTTLE: Remedy = Remedy::new(
     "Remove the throttle with {command}, unless it is intended. Replicas then catch up at full speed.",
 )
 .commands(|view, _| {
-    let slowed = Throttles::of(view).map(|throttles| throttles.slowed_replicas()).unwrap_or_default();
-    remove_throttle(view, bootstrap_server(view), &slowed.iter().map(|(it, ..)| &*it.topic).collect())
+    let slowed = Throttles::of(view)
+        .map(|throttles| throttles.slowed_replicas())
+        .unwrap_or_default();
+    remove_throttle(
+        view,
+        bootstrap_server(view),
+        &slowed.iter().map(|(it, ..)| &*it.topic).collect(),
+    )
 })
 .when(When::Unintended);
 
@@ -178,16 +217,22 @@ pub(crate) fn remove_throttle(view: &ClusterView<'_>, server: Target, topics: &B
             .map(|topic| alter.clone().args(["--entity-name", topic, "--delete-config", &lists]))
             .collect();
     }
-    let partitions: Vec<_> =
-        topics.iter().map(|topic| json!({"topic": topic, "partition": 0, "replicas": []})).collect();
+    let partitions: Vec<_> = topics
+        .iter()
+        .map(|topic| json!({"topic": topic, "partition": 0, "replicas": []}))
+        .collect();
     vec![reassign(server, &["--verify"], "throttled.json", &partitions)]
 }
 
 /// Before Kafka 2.6, the tools for reassignments and for the settings of topics write to ZooKeeper (KIP-455).
 pub(crate) fn zookeeper_target(view: &ClusterView<'_>) -> Option<Target> {
-    let mut releases = view.brokers().filter_map(|node| node.versions()?.release_before_migration());
+    let mut releases = view
+        .brokers()
+        .filter_map(|node| node.versions()?.release_before_migration());
     releases.find(|release| release.minor() < (2, 6))?;
-    let address = broker_configs(view).ok().and_then(|configs| configs.value("zookeeper.connect"));
+    let address = broker_configs(view)
+        .ok()
+        .and_then(|configs| configs.value("zookeeper.connect"));
     Some(Target::Zookeeper(address.map(ToOwned::to_owned)))
 }
 
@@ -217,7 +262,9 @@ fn throttles_before_stop(view: &ClusterView<'_>, occasion: Occasion<'_>) -> Vec<
         Err(failure) if failure.error.kind == ErrorKind::NotAsked => return Vec::new(),
         Err(failure) => {
             let (brokers, reason) = (list(&brokers_with_rate(view)), &failure.error.message);
-            return warn(format!("a throttle is left over on {brokers}, but its topics are unknown: {reason}"));
+            return warn(format!(
+                "a throttle is left over on {brokers}, but its topics are unknown: {reason}"
+            ));
         }
     };
     let describe = |id: NodeId| {
@@ -234,5 +281,7 @@ fn throttles_before_stop(view: &ClusterView<'_>, occasion: Occasion<'_>) -> Vec<
 
 pub(crate) fn brokers_with_rate(view: &ClusterView<'_>) -> Vec<Subject> {
     let brokers = view.known_brokers.iter().copied().map(Subject::Broker);
-    brokers.filter(|broker| configs(view, *broker).is_ok_and(|(configs, _)| has_rate(configs))).collect()
+    brokers
+        .filter(|broker| configs(view, *broker).is_ok_and(|(configs, _)| has_rate(configs)))
+        .collect()
 }

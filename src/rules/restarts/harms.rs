@@ -40,7 +40,9 @@ pub const MAY_STOP: Signal<bool> = signal("no harm by a restart", |view, subject
         Subject::Quorum | Subject::Cluster => return unknown(ErrorKind::NotAsked, "only a node can restart", None),
     };
     // A combined node stops in both roles.
-    let of_broker = BROKER_HARMS.iter().filter(|_| is_broker && !is_useless(view, id).is_proven());
+    let of_broker = BROKER_HARMS
+        .iter()
+        .filter(|_| is_broker && !is_useless(view, id).is_proven());
     let of_controller = CONTROLLER_HARMS.iter().filter(|_| is_controller);
     not(any(of_broker.chain(of_controller).map(|harm| harm(view, id))))
 });
@@ -69,7 +71,11 @@ const CONTROLLER_HARMS: &[Harm] = &[
 
 /// If the fact is true, the restart does harm for this reason.
 fn harmful_if(fact: SignalResult<bool>, reason: &str) -> SignalResult<bool> {
-    if fact?.value { harmful(reason) } else { measured(false, None) }
+    if fact?.value {
+        harmful(reason)
+    } else {
+        measured(false, None)
+    }
 }
 
 /// Brokers that hang don't wait for each other. The controllers remove a fenced broker from all in-sync replicas, so its
@@ -79,7 +85,10 @@ fn other_broker_is_down(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool
         return measured(false, None);
     }
     let hangs = |id: NodeId| view.life(Subject::Broker(id)) == Life::Hangs;
-    let others = unsettled_brokers(view).iter().copied().filter(|other| *other != id && !(hangs(id) && hangs(*other)));
+    let others = unsettled_brokers(view)
+        .iter()
+        .copied()
+        .filter(|other| *other != id && !(hangs(id) && hangs(*other)));
     any(others.map(|other| match view.broker(other) {
         Ok(_) if is_shutting_down(view, other).is_proven() && !is_shutting_down(view, id).is_proven() => {
             harmful(format!("broker {other} is shutting down"))
@@ -114,7 +123,10 @@ fn successor_has_old_metadata(view: &ClusterView<'_>, id: NodeId) -> SignalResul
 }
 
 fn shares_partition(view: &ClusterView<'_>, one: NodeId, other: NodeId) -> bool {
-    let mut sets = reported_topics(view).0.into_iter().flat_map(|(_, topics)| topics.replica_sets());
+    let mut sets = reported_topics(view)
+        .0
+        .into_iter()
+        .flat_map(|(_, topics)| topics.replica_sets());
     sets.any(|set| set.in_sync.contains(&one) && set.in_sync.contains(&other))
 }
 
@@ -129,7 +141,9 @@ fn zookeeper_refuses(view: &ClusterView<'_>) -> SignalResult<bool> {
 }
 
 fn broker_needs_zookeeper(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
-    let uses_zookeeper = BROKER_MODE.at_most(BrokerMode::Migration).holds(view, Subject::Broker(id));
+    let uses_zookeeper = BROKER_MODE
+        .at_most(BrokerMode::Migration)
+        .holds(view, Subject::Broker(id));
     harmful_if(all([zookeeper_refuses(view), uses_zookeeper]), WITHOUT_ZOOKEEPER)
 }
 
@@ -141,10 +155,17 @@ fn controller_needs_zookeeper(view: &ClusterView<'_>, id: NodeId) -> SignalResul
 /// A broker registers with the leader, which it finds through its list of voters. Only a dynamic quorum needs no list.
 fn broker_cant_register(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
     let broker = Subject::Broker(id);
-    let uses_quorum =
-        BROKER_MODE.satisfies(view, broker, |mode| mode.upper_bound() >= BrokerMode::Migration).is_proven();
-    let (Ok(leader), true) = (view.live_leader(), uses_quorum) else { return measured(false, None) };
-    if CLUSTER_MATCH.is(ClusterMatch::Other).truth(view, Subject::Quorum).is_proven() {
+    let uses_quorum = BROKER_MODE
+        .satisfies(view, broker, |mode| mode.upper_bound() >= BrokerMode::Migration)
+        .is_proven();
+    let (Ok(leader), true) = (view.live_leader(), uses_quorum) else {
+        return measured(false, None);
+    };
+    if CLUSTER_MATCH
+        .is(ClusterMatch::Other)
+        .truth(view, Subject::Quorum)
+        .is_proven()
+    {
         return harmful("it couldn't register again, because the controllers have another cluster id");
     }
     if leader.quorum_info.is_dynamic() {
@@ -154,10 +175,16 @@ fn broker_cant_register(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool
         Err(failure) if !is_hidden(failure.error.kind) => return measured(false, None),
         configs => configs?,
     };
-    if configs.value(VOTERS).is_none_or(|voters| voters.split(',').any(|voter| is_entry_of(leader.id(), voter))) {
+    if configs
+        .value(VOTERS)
+        .is_none_or(|voters| voters.split(',').any(|voter| is_entry_of(leader.id(), voter)))
+    {
         return measured(false, evidence);
     }
-    harmful(format!("its {VOTERS} lacks controller {}, which leads, so it couldn't register again", leader.id()))
+    harmful(format!(
+        "its {VOTERS} lacks controller {}, which leads, so it couldn't register again",
+        leader.id()
+    ))
 }
 
 /// A broker that starts drops the replicas of all topics that the controllers don't have.
@@ -165,12 +192,21 @@ fn metadata_is_lost(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
     if is_on_zookeeper(view, id).is_proven() || !view.live_leader().is_ok_and(|leader| !leader.is_followed_by(id)) {
         return measured(false, None);
     }
-    let reason = format!("the controllers have lost metadata, so it would {}", fate_of_stray_replicas(view, id));
-    if LOST_RECORDS.satisfies(view, Subject::Broker(id), |lost| lost.value > 0).is_proven() {
+    let reason = format!(
+        "the controllers have lost metadata, so it would {}",
+        fate_of_stray_replicas(view, id)
+    );
+    if LOST_RECORDS
+        .satisfies(view, Subject::Broker(id), |lost| lost.value > 0)
+        .is_proven()
+    {
         return harmful(reason);
     }
     let has_other_topics = TOPICS_ONLY_ON_BROKERS.at_least(1).holds(view, Subject::Quorum);
-    harmful_if(any([has_other_topics, not(METADATA_EXISTS.read(view, Subject::Quorum))]), &reason)
+    harmful_if(
+        any([has_other_topics, not(METADATA_EXISTS.read(view, Subject::Quorum))]),
+        &reason,
+    )
 }
 
 /// Up to Kafka 3.6, a broker deletes them after a minute. Later releases only rename them (KAFKA-14616).
@@ -185,7 +221,9 @@ fn fate_of_stray_replicas(view: &ClusterView<'_>, id: NodeId) -> &'static str {
 /// Controllers that a rollback has stopped would take over the cluster again, with old metadata. Only a person knows
 /// whether a rollback or a failure has stopped them.
 fn start_undoes_rollback(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
-    let (Err(without_quorum), Err(_)) = (view.live_leader(), view.controller(id)) else { return measured(false, None) };
+    let (Err(without_quorum), Err(_)) = (view.live_leader(), view.controller(id)) else {
+        return measured(false, None);
+    };
     if matches!(view.leadership(), Leadership::Vacant(_)) {
         return measured(false, None);
     }
@@ -212,15 +250,17 @@ fn voters_are_missing(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> 
     };
     let counts = |other: &NodeId| *other != id && (view.controller(*other).is_ok() || stands_in(*other));
     let others = view.known_controllers.iter().copied().filter(counts);
-    any(others.map(|other| match KNOWS_VOTERS.read(view, Subject::Controller(other)) {
-        Ok(knows) if !knows.value => {
-            harmful(format!("controller {other} has lost {VOTERS}, so correct the files of all controllers first"))
-        }
-        Err(failure) if is_hidden(failure.error.kind) => Err(failure),
-        // After a lost response, a node gets no further request.
-        Err(_) if let Some(error) = view.controller(other).ok().and_then(node_error) => unavailable(error, None),
-        _ => measured(false, None),
-    }))
+    any(
+        others.map(|other| match KNOWS_VOTERS.read(view, Subject::Controller(other)) {
+            Ok(knows) if !knows.value => harmful(format!(
+                "controller {other} has lost {VOTERS}, so correct the files of all controllers first"
+            )),
+            Err(failure) if is_hidden(failure.error.kind) => Err(failure),
+            // After a lost response, a node gets no further request.
+            Err(_) if let Some(error) = view.controller(other).ok().and_then(node_error) => unavailable(error, None),
+            _ => measured(false, None),
+        }),
+    )
 }
 
 const WITHOUT_LEADER: &str = "the controllers have no leader";
@@ -257,17 +297,30 @@ fn replicas_are_needed(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool>
     // A broker that has lost the controllers returns old metadata, so every response counts.
     let (responses, failure) = reported_topics(view);
     let harms = responses.into_iter().flat_map(|(_, topics)| {
-        let omitted = || unknown(ErrorKind::NotConfirmed, "only the first degraded partitions were recorded", None);
-        let partitions = topics.degraded.iter().map(move |partition| loses_replica(view, partition, id));
+        let omitted = || {
+            unknown(
+                ErrorKind::NotConfirmed,
+                "only the first degraded partitions were recorded",
+                None,
+            )
+        };
+        let partitions = topics
+            .degraded
+            .iter()
+            .map(move |partition| loses_replica(view, partition, id));
         partitions.chain((topics.degraded_omitted > 0).then(omitted))
     });
-    any(harms.chain(failure.map(Err)).chain([not(ALL_TOPICS_SHOWN.read(view, Subject::Cluster))]))
+    any(harms
+        .chain(failure.map(Err))
+        .chain([not(ALL_TOPICS_SHOWN.read(view, Subject::Cluster))]))
 }
 
 /// Topics that keep this broker from stopping for good, because a missing replica is on a broker that no longer exists.
 pub const NEEDED_FOR_GOOD: Signal<u64> = signal("topics that wait for a removed broker", |view, subject| {
     let needs_broker = |partition: &Partition| {
-        subject.id().is_some_and(|id| loses_replica(view, partition, id).is_ok_and(|loses| loses.value))
+        subject
+            .id()
+            .is_some_and(|id| loses_replica(view, partition, id).is_ok_and(|loses| loses.value))
     };
     // This only decides between waiting and acting. `MAY_STOP` keeps the gate closed if something is unknown.
     on_removed_brokers(view, needs_broker).or_else(|_| measured(0, None))
@@ -300,9 +353,14 @@ fn election_finalizes(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> 
         return measured(false, None);
     }
     if let Some(other) = without_flag.first().filter(|_| may_be_in_dual_write(view)) {
-        return harmful(format!("the election of controller {other} would finalize the migration"));
+        return harmful(format!(
+            "the election of controller {other} would finalize the migration"
+        ));
     }
-    let others = view.known_controllers.iter().filter(|other| **other != id && may_be_elected(view, **other));
+    let others = view
+        .known_controllers
+        .iter()
+        .filter(|other| **other != id && may_be_elected(view, **other));
     let any_lacks_flag =
         any(others.map(|other| not(REGISTERED_MIGRATION_FLAG.read(view, Subject::Controller(*other)))));
     harmful_if(
@@ -329,22 +387,34 @@ fn election_stops_writes(view: &ClusterView<'_>, id: NodeId) -> SignalResult<boo
 /// Only the stop of the leader causes an election, but without a known leader any restart can decide one. A leader with
 /// Kafka 4 has finished the migration, so the election doesn't matter.
 fn can_cause_election(view: &ClusterView<'_>, id: NodeId) -> bool {
-    view.live_leader()
-        .map_or(true, |leader| leader.id() == id && generation(leader.node) != Some(Generation::KraftOnly))
+    view.live_leader().map_or(true, |leader| {
+        leader.id() == id && generation(leader.node) != Some(Generation::KraftOnly)
+    })
 }
 
 fn may_be_in_dual_write(view: &ClusterView<'_>) -> bool {
     let state = MIGRATION_STATE.read(view, Subject::Quorum);
-    state.map_or(true, |state| (state.value..=state.upper_bound()).contains(&ZkMigrationState::Migration))
+    state.map_or(true, |state| {
+        (state.value..=state.upper_bound()).contains(&ZkMigrationState::Migration)
+    })
 }
 
 /// Controllers that lack the migration flag, although others have it or a broker uses ZooKeeper. Until the migration is
 /// finalized, their election would do that.
 pub(crate) fn controllers_without_flag(view: &ClusterView<'_>) -> Vec<NodeId> {
     let is_finalized = POST_MIGRATION_OBSERVED.truth(view, Subject::Quorum).is_proven();
-    let flag = |id: &NodeId| ZK_MIGRATION_READY.read(view, Subject::Controller(*id)).ok().map(|flag| flag.value);
+    let flag = |id: &NodeId| {
+        ZK_MIGRATION_READY
+            .read(view, Subject::Controller(*id))
+            .ok()
+            .map(|flag| flag.value)
+    };
     let needs_flag = !is_finalized
         && (BROKER_ON_ZOOKEEPER.truth(view, Subject::Quorum).is_proven()
             || view.known_controllers.iter().any(|id| flag(id) == Some(true)));
-    view.known_controllers.iter().copied().filter(|id| needs_flag && flag(id) == Some(false)).collect()
+    view.known_controllers
+        .iter()
+        .copied()
+        .filter(|id| needs_flag && flag(id) == Some(false))
+        .collect()
 }

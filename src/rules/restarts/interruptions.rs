@@ -59,17 +59,27 @@ pub const SHARED_TOPICS: Signal<u64> = signal("topics with several replicas on t
         return measured(0, None);
     }
     let (node, topics) = view.topics()?;
-    let sets = reported_topics(view).0.into_iter().flat_map(|(_, topics)| topics.replica_sets());
+    let sets = reported_topics(view)
+        .0
+        .into_iter()
+        .flat_map(|(_, topics)| topics.replica_sets());
     let shared = sets.filter(|set| set.replicas.iter().filter(|id| stopping.contains(id)).count() > 1);
     let shared: BTreeSet<&str> = shared.map(|set| &**set.topic).collect();
-    let known =
-        Measurement::count(&Vec::from_iter(&shared), response_evidence(node, &node.topics, "Metadata", "ReplicaNodes"))
-            .with_topics(shared);
-    Ok(Measurement { upper: (!topics.has_all_replicas()).then_some((u64::MAX, WITHOUT_PLACEMENT)), ..known })
+    let known = Measurement::count(
+        &Vec::from_iter(&shared),
+        response_evidence(node, &node.topics, "Metadata", "ReplicaNodes"),
+    )
+    .with_topics(shared);
+    Ok(Measurement {
+        upper: (!topics.has_all_replicas()).then_some((u64::MAX, WITHOUT_PLACEMENT)),
+        ..known
+    })
 });
 
-pub(crate) const WITHOUT_PLACEMENT: Error =
-    Error { kind: ErrorKind::NotShown, message: Cow::Borrowed("the snapshot doesn't have the replicas of all topics") };
+pub(crate) const WITHOUT_PLACEMENT: Error = Error {
+    kind: ErrorKind::NotShown,
+    message: Cow::Borrowed("the snapshot doesn't have the replicas of all topics"),
+};
 
 /// Only with `--without-interruption`.
 pub(crate) const NO_TOPIC_INTERRUPTED: Check = check(Definition {
@@ -85,17 +95,25 @@ pub(crate) const NO_TOPIC_INTERRUPTED: Check = check(Definition {
     because: "Waiting doesn't help a topic that has a single replica, or as many as min.insync.replicas.",
     source: "Metadata: ReplicaNodes; min.insync.replicas",
     manual_steps: &[TOPICS],
-    remedy: Remedy::new("add-replicas", "Add a replica to these topics first (kafka-reassign-partitions.sh)."),
+    remedy: Remedy::new(
+        "add-replicas",
+        "Add a replica to these topics first (kafka-reassign-partitions.sh).",
+    ),
 });
 
 /// A lower bound if something wasn't read.
 pub const INTERRUPTED_TOPICS: Signal<u64> = signal("topics that need these nodes", |view, subject| {
     let interruptions = Interruptions::of(view, subject);
-    let evidence =
-        view.topics().ok().map(|(node, _)| response_evidence(node, &node.topics, "Metadata", "ReplicaNodes"));
+    let evidence = view
+        .topics()
+        .ok()
+        .map(|(node, _)| response_evidence(node, &node.topics, "Metadata", "ReplicaNodes"));
     let known = Measurement::count(&interruptions.topics(), evidence)
         .with_topics(interruptions.topics().iter().map(ToString::to_string));
-    Ok(Measurement { upper: interruptions.unread.map(|error| (u64::MAX, error)), ..known })
+    Ok(Measurement {
+        upper: interruptions.unread.map(|error| (u64::MAX, error)),
+        ..known
+    })
 });
 
 /// Each set contains names of topics.
@@ -117,7 +135,10 @@ impl<'a> Interruptions<'a> {
         }
         let (mut responses, failure) = reported_topics(view);
         responses.dedup_by_key(|(_, topics)| *topics);
-        let mut interruptions = Self { unread: failure.map(|failure| failure.error), ..Self::default() };
+        let mut interruptions = Self {
+            unread: failure.map(|failure| failure.error),
+            ..Self::default()
+        };
         let min_isrs = MinIsrs::of(view);
         if let Err(hidden) = ALL_TOPICS_SHOWN.read(view, Subject::Cluster) {
             interruptions.unread.get_or_insert(hidden.error);
@@ -166,7 +187,10 @@ fn incomplete(topics: &Topics, min_isrs: &MinIsrs<'_>) -> Option<Error> {
     // Up to format 7, a recording lists a topic with three replicas only if its `min.insync.replicas` was read.
     let is_partial = topics.few_replicas.is_some() && min_isrs.topics() < topics.topics as usize;
     if topics.degraded_omitted > 0 {
-        Some(Error::new(ErrorKind::TooLarge, "only the first degraded partitions were recorded"))
+        Some(Error::new(
+            ErrorKind::TooLarge,
+            "only the first degraded partitions were recorded",
+        ))
     } else if topics.placement.is_none() || is_partial {
         Some(WITHOUT_PLACEMENT)
     } else {
@@ -194,19 +218,24 @@ pub(crate) const INTERRUPTIONS_CHECKED: Check = check(Definition {
 });
 
 /// Never false. Unknown if the request was lost, which a missing permission or a firewall doesn't explain.
-pub const MIN_ISR_ARRIVED: Signal<bool> =
-    signal("min.insync.replicas of the topics", |view, _| match MinIsrs::of(view).failure() {
+pub const MIN_ISR_ARRIVED: Signal<bool> = signal("min.insync.replicas of the topics", |view, _| {
+    match MinIsrs::of(view).failure() {
         // A broker without a session isn't asked, and only its restart gives it one.
         Some(_) if view.declared.accepts(Waiver::BrokerHasSession) && view.probe.zookeeper.result.is_ok() => {
             measured(true, None)
         }
         Some(error) if error.kind.is_lost() => unavailable(error.clone(), None),
         _ => measured(true, None),
-    });
+    }
+});
 
 /// What every open gate warns about if it stops a node.
-pub(crate) static STOP_NOTICES: [&Notice; 4] =
-    [&TOPICS_UNAVAILABLE, &NO_CONTROLLED_SHUTDOWN, &CERTIFICATE_NOT_CHECKED, &CONTROLLER_LIST_NOT_CHECKED];
+pub(crate) static STOP_NOTICES: [&Notice; 4] = [
+    &TOPICS_UNAVAILABLE,
+    &NO_CONTROLLED_SHUTDOWN,
+    &CERTIFICATE_NOT_CHECKED,
+    &CONTROLLER_LIST_NOT_CHECKED,
+];
 
 static NO_CONTROLLED_SHUTDOWN: Notice = Notice {
     id: "no-controlled-shutdown",
@@ -215,7 +244,14 @@ static NO_CONTROLLED_SHUTDOWN: Notice = Notice {
         let is_off = |broker: &Subject| {
             configs(view, *broker).is_ok_and(|(configs, _)| configs.value(CONTROLLED_SHUTDOWN) == Some("false"))
         };
-        let brokers: Vec<Subject> = view.proposal.stop.ids().into_iter().map(Subject::Broker).filter(is_off).collect();
+        let brokers: Vec<Subject> = view
+            .proposal
+            .stop
+            .ids()
+            .into_iter()
+            .map(Subject::Broker)
+            .filter(is_off)
+            .collect();
         if brokers.is_empty() {
             return Vec::new();
         }
@@ -236,7 +272,11 @@ static TOPICS_UNAVAILABLE: Notice = Notice {
     bearing: Bearing::Effect,
     find: |view, occasion| {
         let first = occasion.nodes.first().copied();
-        let Interruptions { offline, read_only, unread } = Interruptions::of(view, first.unwrap_or(Subject::Cluster));
+        let Interruptions {
+            offline,
+            read_only,
+            unread,
+        } = Interruptions::of(view, first.unwrap_or(Subject::Cluster));
         let nodes = list(occasion.nodes);
         let (while_down, holder) = match occasion.nodes {
             [] => ("during some of the restarts".to_owned(), "a broker has"),
@@ -246,8 +286,9 @@ static TOPICS_UNAVAILABLE: Notice = Notice {
         let mut clauses = Vec::new();
         if !offline.is_empty() {
             let topics = names(offline.iter().copied());
-            clauses
-                .push(format!("{while_down}, clients can't read or write {topics}, because {holder} an only replica"));
+            clauses.push(format!(
+                "{while_down}, clients can't read or write {topics}, because {holder} an only replica"
+            ));
         }
         if !read_only.is_empty() {
             let topics = names(read_only.iter().copied());
@@ -256,7 +297,10 @@ static TOPICS_UNAVAILABLE: Notice = Notice {
                  min.insync.replicas requires all replicas"
             ));
         }
-        for (topic, users) in [("__consumer_offsets", "consumer groups"), ("__transaction_state", "transactions")] {
+        for (topic, users) in [
+            ("__consumer_offsets", "consumer groups"),
+            ("__transaction_state", "transactions"),
+        ] {
             if offline.contains(topic) || read_only.contains(topic) {
                 clauses.push(format!("{while_down}, some {users} stop, because they need {topic}"));
             }

@@ -48,8 +48,10 @@ pub(crate) const MAJORITY_REMAINS: Check = check(Definition {
 pub const ENOUGH_VOTERS_REMAIN: Signal<bool> = signal("majority of the other voters", |view, subject| {
     let stopping = stopping(view, subject);
     let (voters, down) = (view.voters.len(), view.voters.intersection(&stopping).count());
-    let is_only_voter_alone =
-        voters == 1 && stopping.difference(&view.voters).all(|id| is_useless(view, *id).is_proven());
+    let is_only_voter_alone = voters == 1
+        && stopping
+            .difference(&view.voters)
+            .all(|id| is_useless(view, *id).is_proven());
     let is_enough = down == 0 || is_only_voter_alone || is_majority(voters - down, voters);
     Ok(Measurement::new(is_enough, None).with_examples([format!("{down} of {voters} voters would be down")]))
 });
@@ -114,7 +116,11 @@ fn keeps_running(view: &ClusterView<'_>, leader: &Leader<'_>, voter: &Replica, a
     let has_vanished =
         view.controller(voter.id).is_err() && view.earlier.as_ref().is_some_and(|it| it.controller(voter.id).is_ok());
     let is_down = has_vanished || view.life(Subject::Controller(voter.id)).seems_stopped();
-    if is_down { measured(false, None) } else { VOTER_FETCHES.read(view, Subject::Controller(voter.id)) }
+    if is_down {
+        measured(false, None)
+    } else {
+        VOTER_FETCHES.read(view, Subject::Controller(voter.id))
+    }
 }
 
 /// Whether the stop leaves too few voters to keep the leader, or too few that have caught up to commit a change. A
@@ -149,22 +155,33 @@ fn without_leader(view: &ClusterView<'_>, id: NodeId, stopping: &BTreeSet<NodeId
 
 /// The restart of a leader that hangs is the cure, if the other controllers can elect a new one.
 fn is_replaceable_leader(view: &ClusterView<'_>, id: NodeId, stopping: &BTreeSet<NodeId>) -> bool {
-    let others = view.known_controllers.difference(stopping).filter(|other| view.controller(**other).is_ok());
+    let others = view
+        .known_controllers
+        .difference(stopping)
+        .filter(|other| view.controller(**other).is_ok());
     matches!(view.leadership(), Leadership::Leader(leader, _) if leader == id)
         && view.life(Subject::Controller(id)) == Life::Hangs
         && (is_majority(others.count(), view.known_controllers.len()) || is_only_voter_of_brokers(view, id))
 }
 
 fn is_only_voter_of_brokers(view: &ClusterView<'_>, id: NodeId) -> bool {
-    let configs = view.known_brokers.iter().flat_map(|broker| configs(view, Subject::Broker(*broker)));
-    let lists: Vec<&str> = configs.filter_map(|(it, _)| it.value(VOTERS)).filter(|list| !list.is_empty()).collect();
+    let configs = view
+        .known_brokers
+        .iter()
+        .flat_map(|broker| configs(view, Subject::Broker(*broker)));
+    let lists: Vec<&str> = configs
+        .filter_map(|(it, _)| it.value(VOTERS))
+        .filter(|list| !list.is_empty())
+        .collect();
     let mut voters = lists.iter().flat_map(|list| list.split(','));
     view.known_controllers.len() == 1 && !lists.is_empty() && voters.all(|voter| is_entry_of(id, voter))
 }
 
 /// For an entry of `controller.quorum.voters`.
 pub(crate) fn is_entry_of(id: NodeId, voter: &str) -> bool {
-    voter.split_once('@').is_some_and(|(listed, _)| listed.trim() == id.to_string())
+    voter
+        .split_once('@')
+        .is_some_and(|(listed, _)| listed.trim() == id.to_string())
 }
 
 fn has_failed(view: &ClusterView<'_>, controller: NodeId) -> bool {

@@ -28,9 +28,20 @@ use crate::rules::settings::reported::reports_configuration;
 /// The checks of the file replace these rules, because the file can already have the repair.
 fn name_flaws(view: &ClusterView<'_>, node: Subject, rule: FindFlaws) -> Known<(Vec<Flaw>, Evidence)> {
     let joins = view.proposal.upgrade_to.is_none() && running_mode(view, node) == Some(Mode::Zookeeper);
-    let edits = if joins { enter_migration_mode(view, node).edits() } else { Vec::new() };
+    let edits = if joins {
+        enter_migration_mode(view, node).edits()
+    } else {
+        Vec::new()
+    };
     let (flaws, evidence) = without_file(view, node, &edits, rule)?;
-    Ok((if NextFile::of(view, node).is_some() { Vec::new() } else { flaws }, evidence))
+    Ok((
+        if NextFile::of(view, node).is_some() {
+            Vec::new()
+        } else {
+            flaws
+        },
+        evidence,
+    ))
 }
 
 fn count(view: &ClusterView<'_>, node: Subject, rule: FindFlaws) -> SignalResult<u64> {
@@ -38,14 +49,18 @@ fn count(view: &ClusterView<'_>, node: Subject, rule: FindFlaws) -> SignalResult
 }
 
 fn repair(view: &ClusterView<'_>, node: Subject, rule: FindFlaws) -> ConfigChange {
-    name_flaws(view, node, rule).map(|(flaws, _)| repair_of(flaws)).unwrap_or_default()
+    name_flaws(view, node, rule)
+        .map(|(flaws, _)| repair_of(flaws))
+        .unwrap_or_default()
 }
 
-const CLASHES: Signal<u64> =
-    signal("number of listeners with the controllers' name", |view, node| count(view, node, clash));
+const CLASHES: Signal<u64> = signal("number of listeners with the controllers' name", |view, node| {
+    count(view, node, clash)
+});
 
-const UNKNOWN_NAMES: Signal<u64> =
-    signal("number of names that the controllers lack", |view, node| count(view, node, unknown_name));
+const UNKNOWN_NAMES: Signal<u64> = signal("number of names that the controllers lack", |view, node| {
+    count(view, node, unknown_name)
+});
 
 const CORRECT_NAME: Remedy = Remedy::new(
     "correct-listener-name",
@@ -103,12 +118,19 @@ pub(crate) const AUTHORIZER_FITS: Check = check(Definition {
     ),
 })
 .when(&LEAVES_ZOOKEEPER)
-.acceptable(Risk::of_failure(Waiver::AuthorizerFits, "If the class needs ZooKeeper, the node exits at its start."));
+.acceptable(Risk::of_failure(
+    Waiver::AuthorizerFits,
+    "If the class needs ZooKeeper, the node exits at its start.",
+));
 
 static LEAVES_ZOOKEEPER: Condition = applies("to nodes that use ZooKeeper, and restart in this step", |view, node| {
     let proposal = &view.proposal;
     let is_about_all = matches!(proposal.stop, Stop::Nobody) || proposal.mode == Some(Mode::Migration);
     let restarts = is_about_all || node.id().is_some_and(|id| proposal.stop.includes(id));
     let is_due = restarts && running_mode(view, node).is_some_and(Mode::uses_zookeeper);
-    if is_due { reports_configuration(view, node) } else { measured(false, None) }
+    if is_due {
+        reports_configuration(view, node)
+    } else {
+        measured(false, None)
+    }
 });

@@ -30,8 +30,10 @@ pub(crate) const FINISH_REMOVAL: Remedy = Remedy::new(
 )
 .refers_to(|node| Question::gate("remove-broker").about_id(node));
 
-pub(crate) const RESTART_HANGING_NODES: Remedy =
-    Remedy { advice: "Check {nodes}. If a restart is necessary, {restart}.", ..RESTART_HANGING_NODE };
+pub(crate) const RESTART_HANGING_NODES: Remedy = Remedy {
+    advice: "Check {nodes}. If a restart is necessary, {restart}.",
+    ..RESTART_HANGING_NODE
+};
 
 pub(crate) const RESTART_HANGING_NODE: Remedy = START_NODE
     .worded("Check or restart {nodes} before you restart another node.")
@@ -95,7 +97,11 @@ pub(crate) const CHOOSE_DIRECTION: Remedy = Remedy::new(
 )
 .when(When::RollingBack)
 .refers_to(|_| Question::gate("rollback"))
-.cautions(|_, _| vec![start_controllers("Otherwise start the controllers before you restart another node.")]);
+.cautions(|_, _| {
+    vec![start_controllers(
+        "Otherwise start the controllers before you restart another node.",
+    )]
+});
 
 fn start_controllers(template: &'static str) -> Caution {
     Caution::repair("start-controllers", template).when(When::Otherwise)
@@ -105,13 +111,17 @@ fn start_controllers(template: &'static str) -> Caution {
 pub(crate) const DIRECTION_AFTER_ROLLBACK: Remedy = Remedy {
     advice: "If you have rolled back to ZooKeeper, leave the controllers stopped, and delete \
         /migration with the command of {question}.",
-    ..CHOOSE_DIRECTION
-        .when(When::RolledBack)
-        .cautions(|_, _| vec![start_controllers("Otherwise start them before you restart another node.")])
+    ..CHOOSE_DIRECTION.when(When::RolledBack).cautions(|_, _| {
+        vec![start_controllers(
+            "Otherwise start them before you restart another node.",
+        )]
+    })
 };
 
-pub(crate) const KEEP_DISK: Remedy =
-    Remedy::new("keep-disk", "Start {nodes} with its disk, and wait until the other replicas are in sync.")
-        .kind(RemedyKind::StartWithDisk)
-        .when(When::DiskIntact)
-        .cautions(|_, _| vec![Caution::repair("read-lost-disk", ELECT_OTHERS_FIRST).when(When::DiskLost)]);
+pub(crate) const KEEP_DISK: Remedy = Remedy::new(
+    "keep-disk",
+    "Start {nodes} with its disk, and wait until the other replicas are in sync.",
+)
+.kind(RemedyKind::StartWithDisk)
+.when(When::DiskIntact)
+.cautions(|_, _| vec![Caution::repair("read-lost-disk", ELECT_OTHERS_FIRST).when(When::DiskLost)]);

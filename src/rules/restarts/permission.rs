@@ -28,15 +28,20 @@ pub(crate) const MAY_RESTART: Check = check(Definition {
         controllers need a majority, and no election may finalize the migration.",
     source: "Metadata: IsrNodes; min.insync.replicas; DescribeQuorum",
     manual_steps: &[TOPICS, REPLICATION],
-    remedy: Remedy::new("wait-to-restart", "Don't restart {nodes} yet. {question} shows what must be done first.")
-        .kind(RemedyKind::Wait)
-        .refers_to(|_| Question::status()),
+    remedy: Remedy::new(
+        "wait-to-restart",
+        "Don't restart {nodes} yet. {question} shows what must be done first.",
+    )
+    .kind(RemedyKind::Wait)
+    .refers_to(|_| Question::status()),
 })
 .symptom_of(&[BROKER_FOLLOWS_QUORUM, BROKER_GETS_METADATA, LEADER_OBEYS]);
 
 /// Replaces the referral to `status` once the earlier actions name the reason.
-pub(crate) const ASK_AGAIN: Remedy =
-    Remedy { refers_to: None, ..MAY_RESTART.remedy.worded("Ask again before you restart {nodes}.") };
+pub(crate) const ASK_AGAIN: Remedy = Remedy {
+    refers_to: None,
+    ..MAY_RESTART.remedy.worded("Ask again before you restart {nodes}.")
+};
 
 /// The question to ask before a restart. It names only the first node, because a list would ask whether all these nodes may
 /// be down together.

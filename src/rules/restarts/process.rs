@@ -13,26 +13,40 @@ use crate::rules::settings::reported::configs;
 /// What identifies the running process of a node. Unknown if neither ZooKeeper nor the metadata log shows it.
 pub(crate) fn incarnation(view: &ClusterView<'_>, id: NodeId) -> Known<Incarnation> {
     let znodes = view.probe.zookeeper.result.as_ref();
-    let in_zookeeper = znodes.ok().and_then(|znodes| znodes.brokers.as_ref()?.get(&id).cloned());
+    let in_zookeeper = znodes
+        .ok()
+        .and_then(|znodes| znodes.brokers.as_ref()?.get(&id).cloned());
     // A broker without the migration flag doesn't renew the registration that it may still have.
     let log = view.log().ok().filter(|_| !uses_plain_zookeeper(view, id).is_proven());
-    let of_broker =
-        log.as_ref().filter(|_| view.knows_broker(id)).and_then(|log| Some(log.broker(id)?.incarnation.clone()));
+    let of_broker = log
+        .as_ref()
+        .filter(|_| view.knows_broker(id))
+        .and_then(|log| Some(log.broker(id)?.incarnation.clone()));
     let in_log = of_broker.or_else(|| log?.controller(id)?.incarnation.clone());
     if in_zookeeper.is_some() || in_log.is_some() {
         return Ok(Incarnation { in_zookeeper, in_log });
     }
     if view.broker(id).is_err() && view.controller(id).is_err() {
         // Only a node that is down has no process. Otherwise, its old process would later look like a new one.
-        let node = if view.knows_broker(id) { Subject::Broker(id) } else { Subject::Controller(id) };
+        let node = if view.knows_broker(id) {
+            Subject::Broker(id)
+        } else {
+            Subject::Controller(id)
+        };
         return require_reached(view, node).map(|()| Incarnation::default());
     }
     if is_on_zookeeper(view, id).is_proven() {
-        znodes.map_err(as_zookeeper_error).or_else(|error| unavailable(error, None))?;
+        znodes
+            .map_err(as_zookeeper_error)
+            .or_else(|error| unavailable(error, None))?;
         return unknown(ErrorKind::NotShown, "its registration in ZooKeeper wasn't read", None);
     }
     view.log()?;
-    unknown(ErrorKind::NotShown, "it isn't registered, which controllers are only from metadata.version 3.7 on", None)
+    unknown(
+        ErrorKind::NotShown,
+        "it isn't registered, which controllers are only from metadata.version 3.7 on",
+        None,
+    )
 }
 
 /// The nodes of `--restarted-since` that still run the same process.
@@ -53,9 +67,11 @@ pub(crate) fn has_restarted(view: &ClusterView<'_>, id: NodeId, former: &Incarna
     match pairs.iter().find_map(|(former, now)| former.as_ref().zip(now.as_ref())) {
         Some((former, now)) => Ok(former != now),
         None if *former == Incarnation::default() || now == Incarnation::default() => Ok(now != Incarnation::default()),
-        None => {
-            unknown(ErrorKind::NotShown, "only ZooKeeper shows one process, and only the metadata log the other", None)
-        }
+        None => unknown(
+            ErrorKind::NotShown,
+            "only ZooKeeper shows one process, and only the metadata log the other",
+            None,
+        ),
     }
 }
 

@@ -22,7 +22,10 @@ const READ_LOST_DISK: &str = "read-lost-disk";
 /// What to beware of when these nodes start. `mode` is `None` if they keep their mode.
 pub(crate) fn obstacles(nodes: &[Subject], mode: Option<Mode>, view: &ClusterView<'_>) -> Vec<Caution> {
     // Several nodes at once have another cause, such as a power failure.
-    let single = nodes.first().and_then(|node| node.id()).filter(|_| count_nodes(nodes) == 1);
+    let single = nodes
+        .first()
+        .and_then(|node| node.id())
+        .filter(|_| count_nodes(nodes) == 1);
     let mut cautions = disk_obstacles(nodes, single, view);
     let may_be_full = !cautions.is_empty() && single.is_some_and(|id| view.knows_broker(id));
     if mode.is_some_and(|mode| !mode.is_kraft()) {
@@ -40,7 +43,10 @@ pub(crate) fn obstacles(nodes: &[Subject], mode: Option<Mode>, view: &ClusterVie
 /// A node that exits looks like one that was stopped. Only its host can tell them apart.
 pub(crate) fn if_start_fails(nodes: &[Subject], view: &ClusterView<'_>) -> Caution {
     let caution = if nodes.iter().all(|node| NextFile::of(view, *node).is_some()) {
-        Caution::repair("read-log", "If the node doesn't come up, read the last error in its server.log.")
+        Caution::repair(
+            "read-log",
+            "If the node doesn't come up, read the last error in its server.log.",
+        )
     } else {
         let template =
             "If a node doesn't come up, run {question} on its host, and read the last error in its server.log.";
@@ -52,14 +58,20 @@ pub(crate) fn if_start_fails(nodes: &[Subject], view: &ClusterView<'_>) -> Cauti
 /// Whether none of these nodes may start with an empty disk.
 pub(crate) fn need_their_disks(nodes: &[Subject], view: &ClusterView<'_>) -> bool {
     let holders: BTreeSet<NodeId> = last_copies(view).into_iter().flat_map(|copy| copy.holders).collect();
-    nodes.iter().filter_map(|node| node.id()).all(|id| holders.contains(&id))
+    nodes
+        .iter()
+        .filter_map(|node| node.id())
+        .all(|id| holders.contains(&id))
 }
 
 fn disk_obstacles(nodes: &[Subject], single: Option<NodeId>, view: &ClusterView<'_>) -> Vec<Caution> {
     let controllers = &view.known_controllers;
     let has_all_controllers = controllers.iter().all(|id| nodes.contains(&Subject::Controller(*id)));
-    let mut cautions =
-        if has_all_controllers && !controllers.is_empty() { without_controllers(view) } else { Vec::new() };
+    let mut cautions = if has_all_controllers && !controllers.is_empty() {
+        without_controllers(view)
+    } else {
+        Vec::new()
+    };
     let copies = last_copies(view);
     let last_replicas = last_replicas(nodes, &copies);
     if last_replicas.is_empty()
@@ -78,7 +90,9 @@ pub(crate) fn without_controllers(view: &ClusterView<'_>) -> Vec<Caution> {
     // With formatted controllers, the brokers drop all their replicas.
     let lost = "If the disks of all controllers are lost, read kraft-check explain controllers before you format one.";
     let mut cautions = vec![Caution::repair("read-controllers", lost).when(When::DiskLost)];
-    let may_migrate = view.brokers().any(|node| generation(node).is_some_and(|it| it != Generation::KraftOnly));
+    let may_migrate = view
+        .brokers()
+        .any(|node| generation(node).is_some_and(|it| it != Generation::KraftOnly));
     if may_migrate && view.probe.zookeeper.result.is_err() {
         let template = "A controller with the migration flag exits unless ZooKeeper responds.";
         cautions.push(Caution::repair("needs-zookeeper", template));
@@ -89,11 +103,19 @@ pub(crate) fn without_controllers(view: &ClusterView<'_>) -> Vec<Caution> {
 /// Also for a broker that uses ZooKeeper, which starts with an empty disk without any command.
 fn last_replicas(nodes: &[Subject], copies: &[LastCopy<'_>]) -> Vec<Caution> {
     let is_starting = |id: &NodeId| nodes.iter().any(|node| node.id() == Some(*id));
-    let copies: Vec<_> = copies.iter().filter(|copy| copy.holders.iter().any(is_starting)).collect();
+    let copies: Vec<_> = copies
+        .iter()
+        .filter(|copy| copy.holders.iter().any(is_starting))
+        .collect();
     if copies.is_empty() {
         return Vec::new();
     }
-    let holders: BTreeSet<NodeId> = copies.iter().flat_map(|copy| &copy.holders).copied().filter(is_starting).collect();
+    let holders: BTreeSet<NodeId> = copies
+        .iter()
+        .flat_map(|copy| &copy.holders)
+        .copied()
+        .filter(is_starting)
+        .collect();
     let partitions: Vec<String> = copies.iter().map(|copy| copy.partition.to_string()).collect();
     let template =
         "Don't start {nodes} with an empty disk, because the other brokers would delete their copies of {partitions}.";
@@ -111,7 +133,11 @@ fn after_loss(copies: &[&LastCopy<'_>]) -> Option<Caution> {
         let template = "If a disk is lost, start the other brokers, wait a minute, and run {question} again.";
         Caution::requirement("start-others-first", "disk-fits", template).refers_to(Question::status())
     } else {
-        Caution::requirement(READ_LOST_DISK, "disk-fits", "If the disk is lost, follow kraft-check explain lost-disk.")
+        Caution::requirement(
+            READ_LOST_DISK,
+            "disk-fits",
+            "If the disk is lost, follow kraft-check explain lost-disk.",
+        )
     };
     Some(caution.when(When::DiskLost))
 }
@@ -119,7 +145,10 @@ fn after_loss(copies: &[&LastCopy<'_>]) -> Option<Caution> {
 /// While the partitions aren't known, any broker can have the last in-sync replica of one.
 fn unknown_replicas(nodes: &[Subject], copies: &[LastCopy<'_>], view: &ClusterView<'_>) -> Option<Caution> {
     let holders: BTreeSet<&NodeId> = copies.iter().flat_map(|copy| &copy.holders).collect();
-    let brokers = nodes.iter().filter(|node| matches!(node, Subject::Broker(_))).filter_map(|node| node.id());
+    let brokers = nodes
+        .iter()
+        .filter(|node| matches!(node, Subject::Broker(_)))
+        .filter_map(|node| node.id());
     let others: Vec<NodeId> = brokers.filter(|id| !holders.contains(id)).collect();
     let is_unknown = !others.is_empty() && rule_out_unseen_copies(view, &others).is_err();
     let caution = Caution::requirement(
@@ -135,15 +164,24 @@ fn new_disk(id: NodeId, view: &ClusterView<'_>) -> Option<Caution> {
     if view.known_controllers.contains(&id) {
         let question = Question::gate("replace-controller").about_id(Some(Subject::Controller(id)));
         let follow = Caution::repair("replace-controller", "If its disk was replaced, follow {question}.");
-        return view.live_leader().is_ok().then(|| follow.when(When::DiskLost).refers_to(question));
+        return view
+            .live_leader()
+            .is_ok()
+            .then(|| follow.when(When::DiskLost).refers_to(question));
     }
     let is_registered = is_registered_in(view, id, BrokerMode::Kraft).is_proven();
     if !is_registered && !view.phase().is_without_zookeeper() {
         return None;
     }
     let is_only_broker = view.log().is_ok() && view.known_brokers.iter().all(|other| *other == id);
-    let format = Caution::requirement("format-disk", "disk-fits", "If a disk was replaced, first run {command}.");
-    let format = format.when(When::DiskLost).command(format_storage(view, "FILE").arg("--ignore-formatted"));
+    let format = Caution::requirement(
+        "format-disk",
+        "disk-fits",
+        "If a disk was replaced, first run {command}.",
+    );
+    let format = format
+        .when(When::DiskLost)
+        .command(format_storage(view, "FILE").arg("--ignore-formatted"));
     (is_only_broker || held_by(view, id).is_ok()).then_some(format)
 }
 
@@ -154,5 +192,9 @@ fn older_release(view: &ClusterView<'_>) -> Option<Caution> {
     let level = metadata_version(view).filter(|_| may_have_upgraded)?;
     let template = "If it was installed again, it needs Kafka {release} or later for metadata.version {level}.";
     let caution = Caution::repair("install-release", template).when(When::Reinstalled);
-    Some(caution.with("release", release(level)?.to_string()).with("level", level_name(level)))
+    Some(
+        caution
+            .with("release", release(level)?.to_string())
+            .with("level", level_name(level)),
+    )
 }

@@ -66,8 +66,11 @@ pub(crate) const fn turn_check(id: &'static str, scope: Scope, assertion: Assert
         because: "Two nodes that are down at the same time can make partitions or the quorum unavailable.",
         source: "registrations in the metadata log",
         manual_steps: &[REPLICATION],
-        remedy: Remedy::new("wait-for-turn", "Wait until it is the turn of this node, and ask again.")
-            .cautions(|view, _| Vec::from_iter(if_node_stays_down(view))),
+        remedy: Remedy::new(
+            "wait-for-turn",
+            "Wait until it is the turn of this node, and ask again.",
+        )
+        .cautions(|view, _| Vec::from_iter(if_node_stays_down(view))),
     })
 }
 
@@ -75,18 +78,35 @@ pub(crate) const fn turn_check(id: &'static str, scope: Scope, assertion: Assert
 fn if_node_stays_down(view: &ClusterView<'_>) -> Option<Caution> {
     let caution = Caution::repair("node-stays-down", "If a node stays down, run {question}.");
     let has_failed = |node: Subject| view.life(node).seems_failed();
-    all_nodes(view).into_iter().any(has_failed).then(|| caution.refers_to(Question::status()))
+    all_nodes(view)
+        .into_iter()
+        .any(has_failed)
+        .then(|| caution.refers_to(Question::status()))
 }
 
 /// The controllers before the brokers. The leader is the last of the controllers, so that there is a single election.
 pub(crate) fn all_nodes(view: &ClusterView<'_>) -> Vec<Subject> {
     let leader = view.live_leader().ok().map(Leader::id);
     // Before the migration, the addresses in `-C` can belong to controllers that don't exist yet.
-    let mut controllers: Vec<NodeId> =
-        view.known_controllers.iter().copied().filter(|_| view.phase() != Phase::OnZookeeper).collect();
+    let mut controllers: Vec<NodeId> = view
+        .known_controllers
+        .iter()
+        .copied()
+        .filter(|_| view.phase() != Phase::OnZookeeper)
+        .collect();
     controllers.sort_by_key(|id| (Some(*id) == leader, *id));
-    let brokers = view.known_brokers.iter().copied().filter(|id| !controllers.contains(id)).map(Subject::Broker);
-    controllers.iter().copied().map(Subject::Controller).chain(brokers).collect()
+    let brokers = view
+        .known_brokers
+        .iter()
+        .copied()
+        .filter(|id| !controllers.contains(id))
+        .map(Subject::Broker);
+    controllers
+        .iter()
+        .copied()
+        .map(Subject::Controller)
+        .chain(brokers)
+        .collect()
 }
 
 /// ZooKeeper brokers aren't registered with the controllers, so nothing shows a broker that is down.
@@ -113,7 +133,11 @@ pub(crate) fn registered_brokers(view: &ClusterView<'_>) -> Known<Vec<Subject>> 
 /// If it isn't the turn of the node, the reason is the example.
 pub(crate) fn turn(view: &ClusterView<'_>, subject: Subject, queue: &Queue) -> SignalResult<bool> {
     if queue.iter().all(|(node, _)| *node != subject) {
-        return unknown(ErrorKind::NoExpectation, format!("{subject} isn't one of the expected nodes"), None);
+        return unknown(
+            ErrorKind::NoExpectation,
+            format!("{subject} isn't one of the expected nodes"),
+            None,
+        );
     }
     queue.iter().try_for_each(|(node, _)| require_reached(view, *node))?;
     let obstacle = match view.declared.at_once {
@@ -129,12 +153,23 @@ pub(crate) fn queue(
     nodes: impl IntoIterator<Item = Subject>,
     progress: impl Fn(Subject) -> Known<Progress>,
 ) -> Known<Queue> {
-    let of_node = |node| if view.node(node).is_ok() { progress(node) } else { Ok(Progress::Restarting) };
+    let of_node = |node| {
+        if view.node(node).is_ok() {
+            progress(node)
+        } else {
+            Ok(Progress::Restarting)
+        }
+    };
     nodes.into_iter().map(|node| Ok((node, of_node(node)?))).collect()
 }
 
 fn obstacle_in_single_file(view: &ClusterView<'_>, subject: Subject, queue: &Queue) -> Option<String> {
-    let first = |wanted| queue.iter().find(|(_, progress)| *progress == wanted).map(|(node, _)| *node);
+    let first = |wanted| {
+        queue
+            .iter()
+            .find(|(_, progress)| *progress == wanted)
+            .map(|(node, _)| *node)
+    };
     match (first(Progress::Restarting), first(Progress::NotTaken)) {
         (Some(node), _) if view.life(node) == Life::Hangs => Some(format!("{node} isn't responding")),
         (Some(node), _) if view.life(node).is_stopped().is_ruled_out() => {
@@ -148,10 +183,21 @@ fn obstacle_in_single_file(view: &ClusterView<'_>, subject: Subject, queue: &Que
 
 /// The first node that hasn't finished the step.
 pub(crate) fn head(view: &ClusterView<'_>, queue: &Queue) -> Option<Subject> {
-    let line = view.declared.at_once.and_then(|at_once| Line::new(view, queue, at_once).ok());
+    let line = view
+        .declared
+        .at_once
+        .and_then(|at_once| Line::new(view, queue, at_once).ok());
     let in_line = line.and_then(|line| line.places.into_iter().find(|place| !place.is_restarting));
-    let first = |wanted| queue.iter().find(|(_, progress)| *progress == wanted).map(|(node, _)| *node);
-    in_line.map(|place| place.node).or_else(|| first(Progress::NotTaken)).or_else(|| first(Progress::Restarting))
+    let first = |wanted| {
+        queue
+            .iter()
+            .find(|(_, progress)| *progress == wanted)
+            .map(|(node, _)| *node)
+    };
+    in_line
+        .map(|place| place.node)
+        .or_else(|| first(Progress::NotTaken))
+        .or_else(|| first(Progress::Restarting))
 }
 
 /// A broker counts only with its current registration, because the controllers fence it until it has caught up.
@@ -165,7 +211,11 @@ pub(crate) fn broker_progress(view: &ClusterView<'_>, id: NodeId, has_taken: Has
         return Ok(Progress::NotTaken);
     }
     let is_current = is_registered_in(view, id, mode.value).is_proven();
-    Ok(if is_current { Progress::Taken } else { Progress::Restarting })
+    Ok(if is_current {
+        Progress::Taken
+    } else {
+        Progress::Restarting
+    })
 }
 
 pub(crate) type HasTaken = fn(BrokerMode) -> bool;
@@ -185,5 +235,9 @@ pub(crate) fn node_progress(view: &ClusterView<'_>, node: Subject, has_taken: bo
         }
         _ => true,
     };
-    if is_ready { Progress::Taken } else { Progress::Restarting }
+    if is_ready {
+        Progress::Taken
+    } else {
+        Progress::Restarting
+    }
 }

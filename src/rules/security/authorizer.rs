@@ -46,7 +46,10 @@ pub(crate) const CONTROLLER_HAS_AUTHORIZER: Check = check(Definition {
 pub const HAS_AUTHORIZER_OF_BROKERS: Signal<bool> =
     signal("authorizer.class.name, if the brokers have one", |view, subject| {
         let (configs, evidence) = configs(view, subject)?;
-        measured(configs.value(AUTHORIZER).is_some() || !any_broker_has_authorizer(view)?, evidence)
+        measured(
+            configs.value(AUTHORIZER).is_some() || !any_broker_has_authorizer(view)?,
+            evidence,
+        )
     });
 
 /// Among the brokers that report their settings. Unknown if none does.
@@ -66,7 +69,10 @@ pub(crate) fn any_broker_has_authorizer(view: &ClusterView<'_>) -> Known<bool> {
 fn add_authorizer(view: &ClusterView<'_>, controller: Subject) -> ConfigChange {
     let mut set = add_settings(view, controller).set;
     set.insert(AUTHORIZER, Some(STANDARD_AUTHORIZER.to_owned()));
-    ConfigChange { set, ..ConfigChange::default() }
+    ConfigChange {
+        set,
+        ..ConfigChange::default()
+    }
 }
 
 /// For health. Before the metadata migration, the brokers still enforce all ACLs.
@@ -74,12 +80,15 @@ pub(crate) static ACLS_ENFORCED: &[Check] = &[CONTROLLER_HAS_AUTHORIZER.outside_
 
 static CONTROLLERS_DECIDE: Condition = Condition {
     allows_no_subjects: true,
-    ..applies("to controllers that report their configuration, once they have the metadata", |view, subject| {
-        all([
-            measured(*possible_periods(view).end() >= Period::DualWrite, None),
-            (CONFIGURATION_REPORTED.holds)(view, subject),
-        ])
-    })
+    ..applies(
+        "to controllers that report their configuration, once they have the metadata",
+        |view, subject| {
+            all([
+                measured(*possible_periods(view).end() >= Period::DualWrite, None),
+                (CONFIGURATION_REPORTED.holds)(view, subject),
+            ])
+        },
+    )
 };
 
 /// Health only warns, because a rolling restart that adds or removes the authorizer looks the same.
@@ -109,6 +118,13 @@ const BROKERS_WITHOUT_AUTHORIZER: Signal<u64> = signal("number of brokers withou
     let lacks_it =
         |id: &NodeId| configs(view, Subject::Broker(*id)).is_ok_and(|(it, _)| it.value(AUTHORIZER).is_none());
     let is_needed = any_broker_has_authorizer(view)?;
-    let brokers = view.known_brokers.iter().copied().filter(|id| is_needed && lacks_it(id));
-    Ok(Measurement::count(&brokers.map(Subject::Broker).collect::<Vec<_>>(), None))
+    let brokers = view
+        .known_brokers
+        .iter()
+        .copied()
+        .filter(|id| is_needed && lacks_it(id));
+    Ok(Measurement::count(
+        &brokers.map(Subject::Broker).collect::<Vec<_>>(),
+        None,
+    ))
 });

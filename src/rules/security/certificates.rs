@@ -53,12 +53,23 @@ pub(crate) const CERTIFICATES_VALID: Check = check(Definition {
 
 /// For the cluster, all certificates count. For a node, those that matter if the nodes in the question stop.
 pub const CERTIFICATE_EXPIRED: Signal<bool> = signal("expired certificate between the nodes", |view, subject| {
-    let listeners = if subject.id().is_some() { needed_listeners(view) } else { inner_listeners(view).collect() };
-    let expired: Vec<(Subject, &InnerListener)> =
-        listeners.iter().filter(|(_, node, it)| has_expired(view, node, it)).map(|(id, _, it)| (*id, *it)).collect();
+    let listeners = if subject.id().is_some() {
+        needed_listeners(view)
+    } else {
+        inner_listeners(view).collect()
+    };
+    let expired: Vec<(Subject, &InnerListener)> = listeners
+        .iter()
+        .filter(|(_, node, it)| has_expired(view, node, it))
+        .map(|(id, _, it)| (*id, *it))
+        .collect();
     let Some((_, first)) = expired.first() else {
         let is_any_known = listeners.iter().any(|(.., listener)| listener.expiry.result.is_ok());
-        return if is_any_known { measured(false, None) } else { unknown(ErrorKind::NotAsked, "none was read", None) };
+        return if is_any_known {
+            measured(false, None)
+        } else {
+            unknown(ErrorKind::NotAsked, "none was read", None)
+        };
     };
     let mut nodes: Vec<Subject> = expired.iter().map(|(node, _)| *node).collect();
     dedup_nodes(&mut nodes);
@@ -76,7 +87,12 @@ pub(crate) fn needed_listeners<'a>(view: &ClusterView<'a>) -> Vec<Listener<'a>> 
     let needs_controllers = any_stopping(&|id| !uses_plain_zookeeper(view, id).is_proven());
     let is_needed = |node: Subject| {
         let leaves = node.id().is_some_and(|id| view.proposal.stop.removes(id));
-        !leaves && if matches!(node, Subject::Broker(_)) { needs_brokers } else { needs_controllers }
+        !leaves
+            && if matches!(node, Subject::Broker(_)) {
+                needs_brokers
+            } else {
+                needs_controllers
+            }
     };
     inner_listeners(view).filter(|(node, ..)| is_needed(*node)).collect()
 }
@@ -84,7 +100,9 @@ pub(crate) fn needed_listeners<'a>(view: &ClusterView<'a>) -> Vec<Listener<'a>> 
 type Listener<'a> = (Subject, &'a Node, &'a InnerListener);
 
 fn inner_listeners<'a>(view: &ClusterView<'a>) -> impl Iterator<Item = Listener<'a>> {
-    let listeners = view.nodes().filter_map(|(id, node)| Some((id?, node, node.inner_listener.as_deref()?)));
+    let listeners = view
+        .nodes()
+        .filter_map(|(id, node)| Some((id?, node, node.inner_listener.as_deref()?)));
     listeners.filter(|(node, ..)| !matches!(node, Subject::Controller(id) if !view.known_controllers.contains(id)))
 }
 
@@ -113,14 +131,26 @@ pub(crate) const CERTIFICATE_EXPIRES: Notice = Notice {
         if occasion.problems.contains(&CERTIFICATES_VALID.id) {
             ends.retain(|(end, _)| *end >= view.probe.ended);
         }
-        let Some(&(first, _)) = ends.first() else { return Vec::new() };
+        let Some(&(first, _)) = ends.first() else {
+            return Vec::new();
+        };
         let mut nodes: Vec<Subject> = ends.iter().map(|(_, node)| *node).collect();
         dedup_nodes(&mut nodes);
         nodes.sort_unstable();
-        let expires = format!("{} at {}", if first < view.probe.ended { "expired" } else { "expires" }, date(first));
+        let expires = format!(
+            "{} at {}",
+            if first < view.probe.ended { "expired" } else { "expires" },
+            date(first)
+        );
         match nodes.as_slice() {
-            [node] => vec![WarningText::new(Some(*node), format!("renew the certificate of {node}, which {expires}"))],
-            nodes => warn(format!("renew the certificates of {}. The first one {expires}", list(nodes))),
+            [node] => vec![WarningText::new(
+                Some(*node),
+                format!("renew the certificate of {node}, which {expires}"),
+            )],
+            nodes => warn(format!(
+                "renew the certificates of {}. The first one {expires}",
+                list(nodes)
+            )),
         }
     },
     meaning: "A certificate, or one in its chain, expires within 14 days. After that, every new connection fails.",
@@ -135,7 +165,12 @@ pub(crate) fn expiring(view: &ClusterView<'_>) -> Vec<(Timestamp, Subject)> {
     let mut ends = Vec::new();
     for (subject, node) in view.nodes() {
         let inner = node.inner_listener.iter().flat_map(|listener| &listener.expiry.result);
-        let end = node.certificate.iter().chain(inner).filter_map(|it| it.within(WARNING_DAYS, view.probe.ended)).min();
+        let end = node
+            .certificate
+            .iter()
+            .chain(inner)
+            .filter_map(|it| it.within(WARNING_DAYS, view.probe.ended))
+            .min();
         ends.extend(end.zip(subject));
     }
     ends.sort_unstable();

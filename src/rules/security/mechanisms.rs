@@ -44,7 +44,11 @@ pub const BROKERS_ENABLE_MECHANISM: Signal<bool> =
         let accepted = Accepted::by(view, NodeKind::Broker)?;
         let has_flag = ZK_MIGRATION_READY.truth(view, controller).is_proven();
         if !has_flag || view.phase() == Phase::GoingBack {
-            return unknown(ErrorKind::NotAsked, "only a running controller of a migration connects to brokers", None);
+            return unknown(
+                ErrorKind::NotAsked,
+                "only a running controller of a migration connects to brokers",
+                None,
+            );
         }
         let (configs, evidence) = configs(view, controller)?;
         let mechanism = configs.value(BROKER_MECHANISM).unwrap_or(DEFAULT_MECHANISM);

@@ -32,10 +32,16 @@ pub(crate) const CONTROLLER_HAS_SECRET: Check = check(Definition {
         its dynamic settings.",
     source: "ZkMigrationClient.scala; observed on 3.9.1: Per-broker configs could not be applied",
     manual_steps: &[CONTROLLER_CONFIGURATION],
-    remedy: Remedy::new("add-encoder-secret", "Copy password.encoder.secret from a broker to {nodes}. Then {restart}.")
-        .config(|_, _| ConfigChange { set: [(ENCODER_SECRET, None)].into_iter().collect(), ..ConfigChange::default() })
-        .cautions(|view, _| Vec::from_iter(is_migrated(view).may_be().then(set_passwords_again)))
-        .stops(Pace::LeaderLast),
+    remedy: Remedy::new(
+        "add-encoder-secret",
+        "Copy password.encoder.secret from a broker to {nodes}. Then {restart}.",
+    )
+    .config(|_, _| ConfigChange {
+        set: [(ENCODER_SECRET, None)].into_iter().collect(),
+        ..ConfigChange::default()
+    })
+    .cautions(|view, _| Vec::from_iter(is_migrated(view).may_be().then(set_passwords_again)))
+    .stops(Pace::LeaderLast),
 })
 .optional()
 .when(&CONFIGURATION_REPORTED);
@@ -47,8 +53,9 @@ fn set_passwords_again() -> Caution {
     )
 }
 
-const HAS_SECRET: Signal<bool> =
-    signal("password.encoder.secret, if a broker has dynamic passwords", |view, subject| {
+const HAS_SECRET: Signal<bool> = signal(
+    "password.encoder.secret, if a broker has dynamic passwords",
+    |view, subject| {
         let (own, evidence) = configs(view, subject)?;
         let has_secret = |configs: &Configs| configs.source(ENCODER_SECRET) == Some(STATIC_BROKER_CONFIG);
         let uses_it = |broker| {
@@ -59,4 +66,5 @@ const HAS_SECRET: Signal<bool> =
             has_secret(own) || is_finalizing || !view.known_brokers.iter().copied().map(Subject::Broker).any(uses_it),
             evidence,
         )
-    });
+    },
+);

@@ -17,10 +17,19 @@ pub(crate) struct Accepted<'a> {
 impl<'a> Accepted<'a> {
     pub(crate) fn by(view: &ClusterView<'a>, kind: NodeKind) -> Known<Self> {
         let Some(node) = view.probe.nodes_of(kind).find(|node| !node.mechanisms.was_skipped()) else {
-            return unknown(ErrorKind::NotAsked, "no ZooKeeper broker requires SASL from other nodes", None);
+            return unknown(
+                ErrorKind::NotAsked,
+                "no ZooKeeper broker requires SASL from other nodes",
+                None,
+            );
         };
         let (mechanisms, _) = read_response(node, &node.mechanisms, "DescribeConfigs", "sasl.enabled.mechanisms")?;
-        let own = node.configs.result.as_ref().ok().and_then(|configs| configs.value(property(kind)));
+        let own = node
+            .configs
+            .result
+            .as_ref()
+            .ok()
+            .and_then(|configs| configs.value(property(kind)));
         let mut enabled = mechanisms.enabled.iter().map(String::as_str);
         let mechanism = enabled.clone().find(|it| Some(*it) == own).or_else(|| enabled.next());
         let preferred = ListenerLogin::new(&mechanisms.listener, mechanism.unwrap_or(DEFAULT_MECHANISM));

@@ -24,17 +24,26 @@ pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
 fn listeners(file: NextFile<'_, '_>) -> Vec<Flaw> {
     // Kafka 2 can have `port` instead of `listeners`, which the changes of the upgrade replace.
     let is_comparable = |before: &Settings| before.has(LISTENERS) || !before.has("port");
-    let Some(before) = file.running_settings().filter(is_comparable) else { return Vec::new() };
+    let Some(before) = file.running_settings().filter(is_comparable) else {
+        return Vec::new();
+    };
     let is_dynamic = |configs: &Configs| configs.dynamic.iter().any(|it| ADDRESSES.contains(&it.name.as_str()));
     if configs(file.view, file.node).is_ok_and(|(configs, _)| is_dynamic(configs)) {
         return Vec::new();
     }
     // No client uses the control plane, or a controller before the first broker has joined.
     let is_used = |it: &Listener| {
-        before.value(CONTROL_PLANE_LISTENER).is_none_or(|name| !name.eq_ignore_ascii_case(&it.name))
+        before
+            .value(CONTROL_PLANE_LISTENER)
+            .is_none_or(|name| !name.eq_ignore_ascii_case(&it.name))
             && (before.mode().is_broker() || !all_running_without_flag(file.view).is_proven())
     };
-    before.listeners().into_iter().filter(is_used).filter_map(|it| lost_listener(file, &before, &it)).collect()
+    before
+        .listeners()
+        .into_iter()
+        .filter(is_used)
+        .filter_map(|it| lost_listener(file, &before, &it))
+        .collect()
 }
 
 /// Clients know a listener by its port, not by its name.
@@ -45,17 +54,28 @@ fn lost_listener(file: NextFile<'_, '_>, before: &Settings, old: &Listener) -> O
         Some(if before.has(setting) {
             flaw.set(setting, before.value(setting).map(ToOwned::to_owned))
         } else {
-            Flaw { remove: vec![setting], ..flaw }
+            Flaw {
+                remove: vec![setting],
+                ..flaw
+            }
         })
     };
     let advertised = |settings: &Settings, name: &str| {
-        settings.advertised_listeners().into_iter().find(|it| it.name == name).map(|it| (it.host, it.port))
+        settings
+            .advertised_listeners()
+            .into_iter()
+            .find(|it| it.name == name)
+            .map(|it| (it.host, it.port))
     };
     let known_as = advertised(before, name);
     let has_host = |new: &Listener| {
         new.host == old.host || new.endpoint().is_none() || known_as.as_ref().is_some_and(|(host, _)| *host == new.host)
     };
-    let Some(new) = after.listeners().into_iter().find(|new| new.port == *port && has_host(new)) else {
+    let Some(new) = after
+        .listeners()
+        .into_iter()
+        .find(|new| new.port == *port && has_host(new))
+    else {
         return restore(LISTENERS, format!("no longer has {name}://{}:{port}", old.host));
     };
     if known_as.is_some() && known_as != advertised(after, name) {
@@ -66,7 +86,10 @@ fn lost_listener(file: NextFile<'_, '_>, before: &Settings, old: &Listener) -> O
         };
         return restore(setting, format!("changes the address that clients get for {name}"));
     }
-    if before.protocol(name).is_some_and(|protocol| Some(protocol) != after.protocol(&new.name)) {
+    if before
+        .protocol(name)
+        .is_some_and(|protocol| Some(protocol) != after.protocol(&new.name))
+    {
         return restore(PROTOCOL_MAP, format!("changes the protocol of {name}"));
     }
     lost_login(file, before, name)
@@ -75,12 +98,15 @@ fn lost_listener(file: NextFile<'_, '_>, before: &Settings, old: &Listener) -> O
 fn lost_login(file: NextFile<'_, '_>, before: &Settings, listener: &str) -> Option<Flaw> {
     let after = file.settings;
     let enabled = after.enabled_mechanisms(listener);
-    let gone =
-        before.enabled_mechanisms(listener).into_iter().find(|it| after.uses_sasl(listener) && !enabled.contains(it));
+    let gone = before
+        .enabled_mechanisms(listener)
+        .into_iter()
+        .find(|it| after.uses_sasl(listener) && !enabled.contains(it));
     if let Some(mechanism) = gone {
-        return Some(
-            file.flaw(&before.name_for(listener, MECHANISMS), format!("no longer enables {mechanism} for {listener}")),
-        );
+        return Some(file.flaw(
+            &before.name_for(listener, MECHANISMS),
+            format!("no longer enables {mechanism} for {listener}"),
+        ));
     }
     let names = [before, after].map(|it| it.name_for(listener, "ssl.client.auth"));
     let [old, new] =
@@ -88,11 +114,16 @@ fn lost_login(file: NextFile<'_, '_>, before: &Settings, listener: &str) -> Opti
     // Without a certificate, every client is the user ANONYMOUS.
     let loses_users = !["required", "requested"].contains(&new.as_str()) && old != "none" && after.has(AUTHORIZER);
     let is_harmful = old != new && after.protocol(listener) == Some("SSL") && (new == "required" || loses_users);
-    is_harmful.then(|| file.flaw(&names[0], format!("changes from {old} to {new}")).set(&names[0], Some(old.clone())))
+    is_harmful.then(|| {
+        file.flaw(&names[0], format!("changes from {old} to {new}"))
+            .set(&names[0], Some(old.clone()))
+    })
 }
 
 fn rights(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let Some(before) = file.running_settings() else { return Vec::new() };
+    let Some(before) = file.running_settings() else {
+        return Vec::new();
+    };
     let is_gone = |name| before.has(name) && !file.settings.has(name);
     let loses_rights = file
         .trial
@@ -101,19 +132,23 @@ fn rights(file: NextFile<'_, '_>) -> Vec<Flaw> {
         .map_or_else(|| is_gone(SUPER_USERS) || is_gone(ALLOW_EVERYONE), |it| it.loses_rights);
     Vec::from_iter(match (before.value(AUTHORIZER), file.settings.value(AUTHORIZER)) {
         (Some(class), None) if file.settings.mode().is_controller() => {
-            let flaw =
-                file.flaw(AUTHORIZER, "is gone, so every user could change topics, and no user could change ACLs");
+            let flaw = file.flaw(
+                AUTHORIZER,
+                "is gone, so every user could change topics, and no user could change ACLs",
+            );
             Some(flaw.set(AUTHORIZER, Some(class.replace(ACL_AUTHORIZER, STANDARD_AUTHORIZER))))
         }
         (Some(_), None) if file.view.proposal.mode.is_some() => {
             Some(file.flaw(AUTHORIZER, "is gone, so every user could read and write every topic"))
         }
-        (None, Some(_)) if file.settings.mode().is_broker() => {
-            Some(file.flaw(AUTHORIZER, "is new, so every client and node needs an ACL or an entry in super.users"))
-        }
-        (Some(_), Some(_)) if loses_rights => {
-            Some(file.flaw(SUPER_USERS, format!("or {ALLOW_EVERYONE} allows fewer users than before")))
-        }
+        (None, Some(_)) if file.settings.mode().is_broker() => Some(file.flaw(
+            AUTHORIZER,
+            "is new, so every client and node needs an ACL or an entry in super.users",
+        )),
+        (Some(_), Some(_)) if loses_rights => Some(file.flaw(
+            SUPER_USERS,
+            format!("or {ALLOW_EVERYONE} allows fewer users than before"),
+        )),
         _ => None,
     })
 }
@@ -125,12 +160,18 @@ fn lost_settings(file: NextFile<'_, '_>) -> Vec<Flaw> {
     }
     let Some(before) = file.running_settings() else {
         let is_missing = !file.settings.has(AUTHORIZER) && matches!(any_broker_has_authorizer(file.view), Ok(true));
-        return Vec::from_iter(
-            is_missing
-                .then(|| file.must_be(AUTHORIZER, STANDARD_AUTHORIZER, ", because the brokers have an authorizer")),
-        );
+        return Vec::from_iter(is_missing.then(|| {
+            file.must_be(
+                AUTHORIZER,
+                STANDARD_AUTHORIZER,
+                ", because the brokers have an authorizer",
+            )
+        }));
     };
-    let critical = broker_settings(file.view).iter().map(|it| it.setting).filter(|it| it.is_critical);
+    let critical = broker_settings(file.view)
+        .iter()
+        .map(|it| it.setting)
+        .filter(|it| it.is_critical);
     // `rights` reports these two.
     let others = critical.filter(|it| ![SUPER_USERS, ALLOW_EVERYONE].contains(&it.name));
     let gone = others.filter(|it| before.has(it.name) && !file.settings.has(it.name));
@@ -154,7 +195,10 @@ pub(crate) fn other_values(file: NextFile<'_, '_>, is_critical: bool) -> Vec<Fla
             .value(broker.setting.name)
             .filter(|own| !broker.values.keys().flatten().any(|it| it.eq_ignore_ascii_case(own)))?;
         let (name, value) = (broker.setting.name, broker.known_value()?);
-        Some(file.flaw(name, format!("is {own}, but the brokers have {value}")).set(name, Some(value)))
+        Some(
+            file.flaw(name, format!("is {own}, but the brokers have {value}"))
+                .set(name, Some(value)),
+        )
     };
     broker_settings(file.view)
         .iter()

@@ -36,8 +36,13 @@ pub(crate) static GROUPS: [&[Check]; 6] = [
 ];
 
 /// The rules whose doubts another host can name.
-pub(crate) const RULES_OF_LINES: [FindFlaws; 5] =
-    [mode::flaws, validity::flaws, cluster::flaws, logins::flaws, plug_ins::flaws];
+pub(crate) const RULES_OF_LINES: [FindFlaws; 5] = [
+    mode::flaws,
+    validity::flaws,
+    cluster::flaws,
+    logins::flaws,
+    plug_ins::flaws,
+];
 
 const MIGHT_FAIL: &str = "If that part of the file is wrong, the node doesn't start or doesn't join.";
 
@@ -68,8 +73,10 @@ const fn file_check(id: &'static str, (assertion, remedy): (crate::facts::assert
     }
 }
 
-const CORRECT_FILE: Remedy =
-    Remedy::new("correct-file", "Correct the file of {nodes}, and ask again before the restart.");
+const CORRECT_FILE: Remedy = Remedy::new(
+    "correct-file",
+    "Correct the file of {nodes}, and ask again before the restart.",
+);
 
 const FITS_STEP: Check = check(Definition {
     passed: "the file starts {node} in the mode of this step",
@@ -77,7 +84,10 @@ const FITS_STEP: Check = check(Definition {
     because: "A broker that starts in KRaft mode too early loses its replicas, and a controller \
         without the migration flag can finalize the migration.",
     source: "KIP-866",
-    ..file_check("file-fits-step", rule!(mode::flaws, "number of lines that don't fit the step", WRITE_FILE))
+    ..file_check(
+        "file-fits-step",
+        rule!(mode::flaws, "number of lines that don't fit the step", WRITE_FILE),
+    )
 })
 .acceptable(Risk::of_doubt(Waiver::FileFitsStep, MIGHT_FAIL));
 
@@ -96,7 +106,10 @@ const IS_VALID: Check = check(Definition {
     failed: "{node} wouldn't start with this file{examples}",
     because: "Kafka validates its file only at the start, when the old process has already stopped.",
     source: "KafkaConfig.scala: validateValues; DescribeConfigs: ConfigType",
-    ..file_check("file-is-valid", rule!(validity::flaws, "number of lines that Kafka refuses", CORRECT_FILE))
+    ..file_check(
+        "file-is-valid",
+        rule!(validity::flaws, "number of lines that Kafka refuses", CORRECT_FILE),
+    )
 })
 .acceptable(Risk::of_doubt(Waiver::FileIsValid, MIGHT_FAIL));
 
@@ -105,7 +118,14 @@ const FITS_CLUSTER: Check = check(Definition {
     failed: "the file of {node} doesn't fit this cluster{examples}",
     because: "With such a file, the node starts, but never joins the cluster or changes its behavior.",
     source: "ClusterControlManager.java; observed on 3.9.1",
-    ..file_check("file-fits-cluster", rule!(cluster::flaws, "number of lines that don't fit the cluster", CORRECT_FILE))
+    ..file_check(
+        "file-fits-cluster",
+        rule!(
+            cluster::flaws,
+            "number of lines that don't fit the cluster",
+            CORRECT_FILE
+        ),
+    )
 })
 .acceptable(Risk::of_doubt(Waiver::FileFitsCluster, MIGHT_FAIL));
 
@@ -116,7 +136,10 @@ const DISK_FITS: Check = check(Definition {
         the directory of another node, it doesn't start.",
     source: "MetaPropertiesEnsemble.java",
     manual_steps: &[META_PROPERTIES],
-    ..file_check("disk-fits", rule!(disks::flaws, "number of wrong log directories", CORRECT_DISK))
+    ..file_check(
+        "disk-fits",
+        rule!(disks::flaws, "number of wrong log directories", CORRECT_DISK),
+    )
 })
 .never("Don't format a directory of a broker that has data elsewhere.")
 .acceptable(Risk::of_doubt(
@@ -128,7 +151,12 @@ const CORRECT_DISK: Remedy = Remedy::new(
     "correct-directories",
     "Correct the log directories of {nodes}, or mount the right disk. Then ask again.",
 )
-.cautions(|view, nodes| nodes.iter().filter_map(|node| repair_of_disk(NextFile::of(view, *node)?)).collect());
+.cautions(|view, nodes| {
+    nodes
+        .iter()
+        .filter_map(|node| repair_of_disk(NextFile::of(view, *node)?))
+        .collect()
+});
 
 const META_PROPERTIES: &ManualStep = &ManualStep {
     command: "grep -H . $DATA/meta.properties",
@@ -141,7 +169,10 @@ const LISTENERS_OPEN: Check = check(Definition {
     because: "A node reads its keystores only at the start, so a file that was moved or has \
         expired stays unnoticed until then.",
     source: "DefaultSslEngineFactory.java, JaasContext.java",
-    ..file_check("listeners-open", rule!(host::listener_flaws, "number of listeners that fail", CORRECT_FILE))
+    ..file_check(
+        "listeners-open",
+        rule!(host::listener_flaws, "number of listeners that fail", CORRECT_FILE),
+    )
 })
 .acceptable(Risk::of_doubt(Waiver::ListenersOpen, MIGHT_FAIL));
 
@@ -151,13 +182,23 @@ const LOGINS_WORK: Check = check(Definition {
     because: "If the controllers can't command the brokers after the metadata migration, the brokers get no metadata.",
     source: "ChannelBuilders.java; DescribeCluster: ClusterAuthorizedOperations; observed on 3.9.2",
     manual_steps: &[CLUSTER_ACLS],
-    ..file_check("node-login-works", rule!(host::refused, "number of refused logins", CORRECT_LOGIN))
+    ..file_check(
+        "node-login-works",
+        rule!(host::refused, "number of refused logins", CORRECT_LOGIN),
+    )
 })
 .acceptable(Risk::of_doubt(Waiver::NodeLoginWorks, MIGHT_FAIL));
 
-const CORRECT_LOGIN: Remedy =
-    Remedy::new("correct-node-login", "Correct the ssl and sasl lines that {nodes} uses for this listener.")
-        .cautions(|view, nodes| nodes.iter().filter_map(|node| permit_user(NextFile::of(view, *node)?)).collect());
+const CORRECT_LOGIN: Remedy = Remedy::new(
+    "correct-node-login",
+    "Correct the ssl and sasl lines that {nodes} uses for this listener.",
+)
+.cautions(|view, nodes| {
+    nodes
+        .iter()
+        .filter_map(|node| permit_user(NextFile::of(view, *node)?))
+        .collect()
+});
 
 fn permit_user(file: NextFile<'_, '_>) -> Option<Caution> {
     let template = "If the user is the right one, allow it ClusterAction. For a controller, add \
@@ -197,7 +238,10 @@ const PLUG_INS_LOAD: Check = check(Definition {
     unknown: "can't tell whether {node} can load a new plug-in",
     because: "A node exits if a class is missing or throws an exception. Only the JVM of the node can try a class.",
     source: "AbstractConfig.java: getConfiguredInstance",
-    ..file_check("plug-ins-load", rule!(plug_ins::flaws, "number of plug-ins that fail", INSTALL_PLUG_IN))
+    ..file_check(
+        "plug-ins-load",
+        rule!(plug_ins::flaws, "number of plug-ins that fail", INSTALL_PLUG_IN),
+    )
 })
 .acceptable(Risk::of_doubt(
     Waiver::PlugInsLoad,
@@ -215,9 +259,15 @@ const CLIENTS_KEEP_ACCESS: Check = check(Definition {
     because: "A node without a listener or a right starts and looks healthy. A rolling restart \
         then cuts off all its clients.",
     source: "KafkaConfig.scala: dataPlaneListeners; StandardAuthorizer.java",
-    ..file_check("clients-keep-access", rule!(access::flaws, "number of changes for clients", CORRECT_FILE))
+    ..file_check(
+        "clients-keep-access",
+        rule!(access::flaws, "number of changes for clients", CORRECT_FILE),
+    )
 })
-.acceptable(Risk::of_failure(Waiver::ClientsKeepAccess, "Clients and nodes that rely on the former setting fail."));
+.acceptable(Risk::of_failure(
+    Waiver::ClientsKeepAccess,
+    "Clients and nodes that rely on the former setting fail.",
+));
 
 const PEERS_REACHED: Check = check(Definition {
     failure: Failure::Problem(Severity::Error),
@@ -227,7 +277,10 @@ const PEERS_REACHED: Check = check(Definition {
         unnoticed until then.",
     source: "observed on 3.9.2",
     manual_steps: &[OPEN_PORT],
-    ..file_check("node-reaches-peers", rule!(host::unreached, "number of failed connections", OPEN_CONNECTION))
+    ..file_check(
+        "node-reaches-peers",
+        rule!(host::unreached, "number of failed connections", OPEN_CONNECTION),
+    )
 });
 
 const OPEN_CONNECTION: Remedy = Remedy::new(
@@ -251,7 +304,9 @@ fn repair_of_disk(file: NextFile<'_, '_>) -> Option<Caution> {
         return Some(Caution::repair("restore-old-format", template));
     }
     if file.trial.is_running
-        || disks::flaws(file).iter().any(|flaw| flaw.cure.is_some() || flaw.is_doubt || !flaw.set.is_empty())
+        || disks::flaws(file)
+            .iter()
+            .any(|flaw| flaw.cure.is_some() || flaw.is_doubt || !flaw.set.is_empty())
     {
         return None;
     }
@@ -267,8 +322,13 @@ fn repair_of_disk(file: NextFile<'_, '_>) -> Option<Caution> {
     })
 }
 
-pub(crate) const NOTICES: [&Notice; 5] =
-    [&STRAY_RECORDS, &DIRECTORY_OF_IMAGE, &DIRECTORY_OF_ROOT, &FILE_DIFFERS, &DIRECTORY_FORMATTED];
+pub(crate) const NOTICES: [&Notice; 5] = [
+    &STRAY_RECORDS,
+    &DIRECTORY_OF_IMAGE,
+    &DIRECTORY_OF_ROOT,
+    &FILE_DIFFERS,
+    &DIRECTORY_FORMATTED,
+];
 
 const FILE_DIFFERS: Notice = Notice {
     id: "file-differs",
@@ -291,9 +351,14 @@ const DIRECTORY_FORMATTED: Notice = Notice {
     bearing: Bearing::Effect,
     find: |view, _| {
         let describe = |file: NextFile<'_, '_>| {
-            let paths: Vec<String> = disks::formatted_directories(file).into_iter().map(ToOwned::to_owned).collect();
-            let clause =
-                format!("a rollback needs a manual change in {}, which was formatted for KRaft", join_first(&paths, 3));
+            let paths: Vec<String> = disks::formatted_directories(file)
+                .into_iter()
+                .map(ToOwned::to_owned)
+                .collect();
+            let clause = format!(
+                "a rollback needs a manual change in {}, which was formatted for KRaft",
+                join_first(&paths, 3)
+            );
             (!paths.is_empty()).then(|| WarningText::new(Some(file.node), clause))
         };
         Vec::from_iter(NextFile::of_question(view).and_then(describe))
@@ -327,10 +392,14 @@ const DIRECTORY_OF_ROOT: Notice = Notice {
     id: "directory-of-root",
     bearing: Bearing::Effect,
     find: |view, occasion| {
-        let directory =
-            NextFile::of_question(view).and_then(disks::formatted_by_root).filter(|_| occasion.problems.is_empty());
+        let directory = NextFile::of_question(view)
+            .and_then(disks::formatted_by_root)
+            .filter(|_| occasion.problems.is_empty());
         directory.map_or_else(Vec::new, |it| {
-            warn(format!("{} belongs to root, so only root can start the controller", it.path))
+            warn(format!(
+                "{} belongs to root, so only root can start the controller",
+                it.path
+            ))
         })
     },
     meaning: "After sudo kafka-storage.sh format, the directory belongs to root. No other user of \

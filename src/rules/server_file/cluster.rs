@@ -51,7 +51,11 @@ pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
 
 /// The id with which the image of a KRaft node must format an empty disk. `None` for any other file.
 pub(crate) fn id_for_image<'a>(file: NextFile<'_, 'a>, mode: Mode) -> Option<&'a str> {
-    cluster_ids(file.view).keys().next().copied().filter(|_| file.is_of_container() && mode.is_kraft())
+    cluster_ids(file.view)
+        .keys()
+        .next()
+        .copied()
+        .filter(|_| file.is_of_container() && mode.is_kraft())
 }
 
 /// Without the variable, an image exits or invents an id. A node that already runs KRaft needs no proof.
@@ -59,9 +63,11 @@ fn id_of_cluster(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let own = file.settings.value(CLUSTER_ID);
     let needs_proof = own.is_some() || !running_mode(file.view, file.node).is_some_and(Mode::is_kraft);
     let needed = id_for_image(file, file.settings.mode()).filter(|id| needs_proof && own != Some(id));
-    Vec::from_iter(
-        needed.map(|id| Flaw::new(format!("CLUSTER_ID, or KAFKA_KRAFT_CLUSTER_ID for Bitnami, must be {id}"))),
-    )
+    Vec::from_iter(needed.map(|id| {
+        Flaw::new(format!(
+            "CLUSTER_ID, or KAFKA_KRAFT_CLUSTER_ID for Bitnami, must be {id}"
+        ))
+    }))
 }
 
 fn free_id(file: NextFile<'_, '_>) -> Vec<Flaw> {
@@ -70,14 +76,21 @@ fn free_id(file: NextFile<'_, '_>) -> Vec<Flaw> {
 }
 
 fn voters(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let is_static = file.view.live_leader().is_ok_and(|leader| !leader.quorum_info.is_dynamic());
+    let is_static = file
+        .view
+        .live_leader()
+        .is_ok_and(|leader| !leader.quorum_info.is_dynamic());
     if !is_static || !file.settings.mode().uses_quorum() {
         return Vec::new();
     }
     let own: Vec<_> = file.settings.list(VOTERS).into_iter().filter_map(controller).collect();
     let ids: BTreeSet<NodeId> = own.iter().filter_map(|(id, _)| *id).collect();
-    let running: Vec<_> = configurations(file, NodeKind::Controller).flat_map(Configs::voters).collect();
-    let is_swapped = own.iter().any(|(id, own)| running.iter().any(|(other, it)| it == own && Some(*other) != *id));
+    let running: Vec<_> = configurations(file, NodeKind::Controller)
+        .flat_map(Configs::voters)
+        .collect();
+    let is_swapped = own
+        .iter()
+        .any(|(id, own)| running.iter().any(|(other, it)| it == own && Some(*other) != *id));
     let flaw = file.flaw(VOTERS, "must list the same controllers as the running quorum");
     Vec::from_iter((is_swapped || ids != file.view.voters).then(|| flaw.set(VOTERS, of_controllers(file, VOTERS))))
 }
@@ -85,14 +98,19 @@ fn voters(file: NextFile<'_, '_>) -> Vec<Flaw> {
 /// With another host, the address can be forwarded to any port.
 fn own_port(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let mut voters = file.settings.list(VOTERS).into_iter().filter_map(controller);
-    let Some((_, own)) = voters.find(|(id, _)| *id == Some(file.id())) else { return Vec::new() };
+    let Some((_, own)) = voters.find(|(id, _)| *id == Some(file.id())) else {
+        return Vec::new();
+    };
     let listeners = file.settings.listeners();
     let is_wrong = listeners.iter().any(|it| it.host == own.host) && listeners.iter().all(|it| it.port != own.port);
     Vec::from_iter(is_wrong.then(|| file.flaw(LISTENERS, format!("must have the address {own}, like {VOTERS}"))))
 }
 
 fn zookeeper_path(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let own = file.settings.value(ZOOKEEPER).filter(|_| file.settings.mode().uses_zookeeper());
+    let own = file
+        .settings
+        .value(ZOOKEEPER)
+        .filter(|_| file.settings.mode().uses_zookeeper());
     let Some((own, running)) = own.and_then(ConnectString::parse).zip(of_other_nodes(file, ZOOKEEPER)) else {
         return Vec::new();
     };
@@ -103,7 +121,11 @@ fn zookeeper_path(file: NextFile<'_, '_>) -> Vec<Flaw> {
 /// If the nodes use that ZooKeeper too, it has lost the cluster, and the file is right.
 fn zookeeper_cluster(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let is_lost = matches!(file.view.zookeeper_identity(), ZookeeperIdentity::Lost(_));
-    let Some(refusal) = file.trial.wrong_zookeeper().filter(|_| !is_lost && zookeeper_path(file).is_empty()) else {
+    let Some(refusal) = file
+        .trial
+        .wrong_zookeeper()
+        .filter(|_| !is_lost && zookeeper_path(file).is_empty())
+    else {
         return Vec::new();
     };
     let flaw = file.flaw(ZOOKEEPER, format!("names a ZooKeeper that {}", refusal.message));
@@ -113,12 +135,20 @@ fn zookeeper_cluster(file: NextFile<'_, '_>) -> Vec<Flaw> {
 fn inter_broker(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let own = file.settings.inter_broker_listener();
     let lacks_listener = |node: &Node| {
-        let configs =
-            node.configs.result.as_ref().ok().filter(|it| it.id != file.id() && it.value(LISTENERS).is_some())?;
-        address(node, configs, &own).is_none().then(|| inter_broker_listener(configs).to_owned())
+        let configs = node
+            .configs
+            .result
+            .as_ref()
+            .ok()
+            .filter(|it| it.id != file.id() && it.value(LISTENERS).is_some())?;
+        address(node, configs, &own)
+            .is_none()
+            .then(|| inter_broker_listener(configs).to_owned())
     };
     let needed = match file.settings.mode() {
-        Mode::MigratingController => broker_configs(file.view).ok().map(|it| inter_broker_listener(it).to_owned()),
+        Mode::MigratingController => broker_configs(file.view)
+            .ok()
+            .map(|it| inter_broker_listener(it).to_owned()),
         Mode::Controller => None,
         _ => file.view.brokers().find_map(lacks_listener),
     };
@@ -135,8 +165,14 @@ fn protocols(file: NextFile<'_, '_>) -> Vec<Flaw> {
             continue;
         };
         if own != needed {
-            let flaw = file.flaw(PROTOCOL_MAP, format!("must have {listener}:{needed}, as on the running nodes"));
-            flaws.push(flaw.set(PROTOCOL_MAP, settings.has(PROTOCOL_MAP).then(|| map_with(file, &listener, &needed))));
+            let flaw = file.flaw(
+                PROTOCOL_MAP,
+                format!("must have {listener}:{needed}, as on the running nodes"),
+            );
+            flaws.push(flaw.set(
+                PROTOCOL_MAP,
+                settings.has(PROTOCOL_MAP).then(|| map_with(file, &listener, &needed)),
+            ));
         }
     }
     flaws
@@ -144,31 +180,55 @@ fn protocols(file: NextFile<'_, '_>) -> Vec<Flaw> {
 
 fn mechanism(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let mode = file.settings.mode();
-    let (kind, peers) =
-        if mode.is_broker() { (NodeKind::Controller, "controllers") } else { (NodeKind::Broker, "brokers") };
-    let Some((own, accepted)) = file.settings.login_at_other_role(mode).zip(Accepted::by(file.view, kind).ok()) else {
+    let (kind, peers) = if mode.is_broker() {
+        (NodeKind::Controller, "controllers")
+    } else {
+        (NodeKind::Broker, "brokers")
+    };
+    let Some((own, accepted)) = file
+        .settings
+        .login_at_other_role(mode)
+        .zip(Accepted::by(file.view, kind).ok())
+    else {
         return Vec::new();
     };
     let reason = format!(", because the {peers} don't enable {}", own.mechanism);
-    Vec::from_iter(accepted.excludes(&own).then(|| file.must_be(property(kind), accepted.preferred.mechanism, &reason)))
+    Vec::from_iter(
+        accepted
+            .excludes(&own)
+            .then(|| file.must_be(property(kind), accepted.preferred.mechanism, &reason)),
+    )
 }
 
 /// The controllers get the SCRAM users with the metadata migration, which needs their logins first.
 fn controller_login(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let settings = file.settings;
-    let protocol = settings.controller_listeners().first().and_then(|listener| settings.protocol(listener));
+    let protocol = settings
+        .controller_listeners()
+        .first()
+        .and_then(|listener| settings.protocol(listener));
     let is_scram = protocol.is_some_and(|it| it.starts_with("SASL"))
         && settings.mechanism(CONTROLLER_MECHANISM).starts_with("SCRAM");
     let is_new = settings.mode() == Mode::MigratingController && file.view.live_leader().is_err();
-    let flaw = || file.flaw(CONTROLLER_MECHANISM, "must not be SCRAM, because new controllers have no SCRAM users");
+    let flaw = || {
+        file.flaw(
+            CONTROLLER_MECHANISM,
+            "must not be SCRAM, because new controllers have no SCRAM users",
+        )
+    };
     Vec::from_iter((is_scram && is_new).then(flaw))
 }
 
 fn protocol_version(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let default = || file.trial.reported(PROTOCOL_VERSION)?.default.as_deref();
-    let own =
-        file.settings.value(PROTOCOL_VERSION).or_else(default).filter(|_| file.settings.mode() == Mode::Migration);
-    let Some((own, finalized)) = own.zip(metadata_version(file.view)) else { return Vec::new() };
+    let own = file
+        .settings
+        .value(PROTOCOL_VERSION)
+        .or_else(default)
+        .filter(|_| file.settings.mode() == Mode::Migration);
+    let Some((own, finalized)) = own.zip(metadata_version(file.view)) else {
+        return Vec::new();
+    };
     let needed = name(finalized).filter(|_| level(own) != Some(finalized));
     Vec::from_iter(needed.map(|it| file.must_be(PROTOCOL_VERSION, it, ", like metadata.version of the controllers")))
 }
@@ -177,16 +237,27 @@ fn protocol_version(file: NextFile<'_, '_>) -> Vec<Flaw> {
 fn settings_of_brokers(file: NextFile<'_, '_>) -> Vec<Flaw> {
     const OF_ZOOKEEPER: [&str; 2] = ["password.encoder.secret", "zookeeper.set.acl"];
     let is_due = file.settings.mode() == Mode::MigratingController && !file.view.phase().is_without_zookeeper();
-    let Some(broker) = broker_configs(file.view).ok().filter(|_| is_due) else { return Vec::new() };
+    let Some(broker) = broker_configs(file.view).ok().filter(|_| is_due) else {
+        return Vec::new();
+    };
     let is_set =
         |name: &&str| broker.source(name).is_some_and(|it| it != DEFAULT_CONFIG) && broker.value(name) != Some("false");
-    let mut needed: Vec<(&str, Option<String>)> =
-        OF_ZOOKEEPER.into_iter().filter(is_set).map(|name| (name, broker.value(name).map(ToOwned::to_owned))).collect();
-    needed.extend(broker.value(AUTHORIZER).map(|_| (AUTHORIZER, Some(STANDARD_AUTHORIZER.to_owned()))));
+    let mut needed: Vec<(&str, Option<String>)> = OF_ZOOKEEPER
+        .into_iter()
+        .filter(is_set)
+        .map(|name| (name, broker.value(name).map(ToOwned::to_owned)))
+        .collect();
+    needed.extend(
+        broker
+            .value(AUTHORIZER)
+            .map(|_| (AUTHORIZER, Some(STANDARD_AUTHORIZER.to_owned()))),
+    );
     let critical = broker_settings(file.view).iter().filter(|it| it.setting.is_critical);
     needed.extend(critical.map(|it| (it.setting.name, it.known_value())));
     let missing = needed.into_iter().filter(|(name, _)| !file.settings.has(name));
-    missing.map(|(name, value)| file.flaw(name, "is missing, but the brokers have it").set(name, value)).collect()
+    missing
+        .map(|(name, value)| file.flaw(name, "is missing, but the brokers have it").set(name, value))
+        .collect()
 }
 
 /// A KRaft broker opens its listeners before it loads its dynamic settings.
@@ -198,14 +269,23 @@ fn passwords(file: NextFile<'_, '_>) -> Vec<Flaw> {
     };
     let missing = dynamic_passwords(file.view, file.node).into_iter().filter(is_missing);
     missing
-        .map(|name| file.flaw(name, "is only a dynamic setting, but KRaft needs it in the file").set(name, None))
+        .map(|name| {
+            file.flaw(name, "is only a dynamic setting, but KRaft needs it in the file")
+                .set(name, None)
+        })
         .collect()
 }
 
 /// Confluent Server has its own levels, so only a broker that has joined proves the version.
 fn vendor_protocol(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let is_first = file.settings.mode() == Mode::Migration && all_running_without_flag(file.view).is_proven();
-    let flaw = || file.flaw(PROTOCOL_VERSION, "must be the release for which the controllers were formatted").doubt();
+    let flaw = || {
+        file.flaw(
+            PROTOCOL_VERSION,
+            "must be the release for which the controllers were formatted",
+        )
+        .doubt()
+    };
     Vec::from_iter((is_first && has_confluent_level(file.view).is_proven()).then(flaw))
 }
 
@@ -214,6 +294,12 @@ fn encoder_secret(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let has_passwords = |id: &NodeId| !dynamic_passwords(file.view, Subject::Broker(*id)).is_empty();
     let is_needed =
         file.is_new_controller() && file.is_provisioning() && file.view.known_brokers.iter().any(has_passwords);
-    let flaw = || file.flaw("password.encoder.secret", "must be that of the brokers, which Kafka hides").doubt();
+    let flaw = || {
+        file.flaw(
+            "password.encoder.secret",
+            "must be that of the brokers, which Kafka hides",
+        )
+        .doubt()
+    };
     Vec::from_iter(is_needed.then(flaw))
 }

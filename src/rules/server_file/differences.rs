@@ -17,7 +17,9 @@ const SYNONYMS: [&str; 2] = [NODE_ID, BROKER_ID];
 /// Empty if the node hasn't reported its file.
 fn running<'a>(file: NextFile<'a, '_>) -> Vec<&'a ReportedSetting> {
     let reported = file.trial.reported.result.iter().flatten();
-    reported.filter(|setting| file.trial.is_running && setting.is_in_file).collect()
+    reported
+        .filter(|setting| file.trial.is_running && setting.is_in_file)
+        .collect()
 }
 
 /// Each text is a clause.
@@ -26,8 +28,13 @@ pub(crate) fn differences(file: NextFile<'_, '_>) -> Vec<String> {
     if running.is_empty() {
         return other_values(file, false).iter().map(ToString::to_string).collect();
     }
-    let describe = |Line { number, name, value, .. }: &Line| {
-        let before = running.iter().find(|setting| setting.name == *name).map(|setting| setting.in_file.as_deref());
+    let describe = |Line {
+                        number, name, value, ..
+                    }: &Line| {
+        let before = running
+            .iter()
+            .find(|setting| setting.name == *name)
+            .map(|setting| setting.in_file.as_deref());
         let place = place(*number);
         match (before, value.as_deref()) {
             _ if name.is_empty() => None,
@@ -40,10 +47,20 @@ pub(crate) fn differences(file: NextFile<'_, '_>) -> Vec<String> {
             (Some(_), _) => None,
         }
     };
-    let changed = file.settings.lines.iter().filter(|line| !is_of_step(file, &line.name)).filter_map(describe);
-    let removed = running.iter().filter(|it| !file.settings.has(&it.name) && !is_of_step(file, &it.name));
-    let hint =
-        if file.trial.traits.contains(&Trait::OverridesKnown) { "" } else { ", unless it comes from --override" };
+    let changed = file
+        .settings
+        .lines
+        .iter()
+        .filter(|line| !is_of_step(file, &line.name))
+        .filter_map(describe);
+    let removed = running
+        .iter()
+        .filter(|it| !file.settings.has(&it.name) && !is_of_step(file, &it.name));
+    let hint = if file.trial.traits.contains(&Trait::OverridesKnown) {
+        ""
+    } else {
+        ", unless it comes from --override"
+    };
     let nameless = file.settings.lines.iter().filter(|line| line.name.is_empty());
     changed
         .chain(removed.map(|setting| format!("{} is gone{hint}", setting.name)))
@@ -72,9 +89,18 @@ pub(crate) fn not_compared(file: NextFile<'_, '_>) -> Option<String> {
     let is_hidden = |line: &&Line| {
         file.trial.changes.is_none() && line.number != FROM_IMAGE && file.is_new(&line.name) == Truth::Unknown
     };
-    let numbers: Vec<String> =
-        file.settings.lines.iter().filter(is_hidden).map(|line| line.number.to_string()).collect();
+    let numbers: Vec<String> = file
+        .settings
+        .lines
+        .iter()
+        .filter(is_hidden)
+        .map(|line| line.number.to_string())
+        .collect();
     let lines = if numbers.len() == 1 { "line" } else { "lines" };
-    (!numbers.is_empty())
-        .then(|| format!("changes in {lines} {}, whose values Kafka hides", join_first(&numbers, usize::MAX)))
+    (!numbers.is_empty()).then(|| {
+        format!(
+            "changes in {lines} {}, whose values Kafka hides",
+            join_first(&numbers, usize::MAX)
+        )
+    })
 }

@@ -41,12 +41,19 @@ fn directories<'a>(file: NextFile<'a, '_>) -> impl Iterator<Item = &'a Directory
 /// `rest` follows the path.
 fn flaw(file: NextFile<'_, '_>, directory: &Directory, rest: &str) -> Flaw {
     let is_of_logs = file.settings.log_directories().contains(&directory.path.as_str());
-    let name = if is_of_logs { file.settings.directories_name() } else { METADATA_DIR };
+    let name = if is_of_logs {
+        file.settings.directories_name()
+    } else {
+        METADATA_DIR
+    };
     file.flaw(name, format!("names {}, {rest}", directory.path))
 }
 
 fn is_empty(directory: &Directory) -> bool {
-    matches!(directory.content, DirectoryContent::Missing | DirectoryContent::WithoutMeta)
+    matches!(
+        directory.content,
+        DirectoryContent::Missing | DirectoryContent::WithoutMeta
+    )
 }
 
 /// The format command needs the written file, so it belongs to the step. A container runs it at its start.
@@ -69,7 +76,10 @@ fn lost_directories(file: NextFile<'_, '_>) -> Vec<Flaw> {
         _ if running.logs.iter().all(|path| keeps_directory(file, path)) => return Vec::new(),
         _ => (file.settings.directories_name(), running.logs.join(",")),
     };
-    vec![file.must_be(name, paths, ", where the node has its data").cure(Cure::AcceptMove)]
+    vec![
+        file.must_be(name, paths, ", where the node has its data")
+            .cure(Cure::AcceptMove),
+    ]
 }
 
 struct RunningDirectories {
@@ -84,21 +94,35 @@ fn running_directories(file: NextFile<'_, '_>) -> Option<RunningDirectories> {
         // Without the permission for its settings, a broker still reports its log directories.
         let disks = &file.view.node(file.node).ok()?.log_dirs.result.as_ref().ok()?.disks;
         let logs: Vec<String> = disks.iter().map(|disk| disk.path.clone()).collect();
-        let are_comparable = file.settings.log_directories().iter().all(|path| Path::new(path).is_absolute());
+        let are_comparable = file
+            .settings
+            .log_directories()
+            .iter()
+            .all(|path| Path::new(path).is_absolute());
         return (are_comparable && !logs.is_empty()).then_some(RunningDirectories { logs, metadata: None });
     };
     Some(RunningDirectories {
         logs: running.log_directories().into_iter().map(ToOwned::to_owned).collect(),
-        metadata: running.value(METADATA_DIR).filter(|_| running.mode().uses_quorum()).map(ToOwned::to_owned),
+        metadata: running
+            .value(METADATA_DIR)
+            .filter(|_| running.mode().uses_quorum())
+            .map(ToOwned::to_owned),
     })
 }
 
 /// On the host of the node, a link can give the directory another name.
 fn keeps_directory(file: NextFile<'_, '_>, path: &str) -> bool {
     let mut former = file.trial.host.iter().flat_map(|host| &host.former_directories);
-    let real_path = former.find(|it| it.path == path).and_then(|it| it.usage.real_path.as_ref());
+    let real_path = former
+        .find(|it| it.path == path)
+        .and_then(|it| it.usage.real_path.as_ref());
     let has_other_name = real_path.is_some() && directories(file).any(|it| it.usage.real_path.as_ref() == real_path);
-    has_other_name || file.settings.directories().into_iter().any(|kept| Path::new(kept) == Path::new(path))
+    has_other_name
+        || file
+            .settings
+            .directories()
+            .into_iter()
+            .any(|kept| Path::new(kept) == Path::new(path))
 }
 
 /// The operator moves the data while the node is stopped, so the new directories can still be empty.
@@ -108,7 +132,9 @@ fn is_move_accepted(file: NextFile<'_, '_>) -> bool {
 
 /// Whether a file of variables leaves `log.dirs` to the image. Each image has another default.
 pub(crate) fn relies_on_image(file: NextFile<'_, '_>) -> bool {
-    file.settings.line(LOG_DIRS).is_some_and(|line| line.number == FROM_IMAGE)
+    file.settings
+        .line(LOG_DIRS)
+        .is_some_and(|line| line.number == FROM_IMAGE)
 }
 
 /// The value of `log.dirs` for a written file that would rely on the image. `None` if nothing shows where the data is.
@@ -129,8 +155,13 @@ fn unknown_default_of_image(file: NextFile<'_, '_>) -> Option<Flaw> {
 }
 
 fn identities(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let Some(host) = &file.trial.host else { return Vec::new() };
-    host.directories.iter().filter_map(|it| Some(flaw(file, it, &problem(file, host, it)?))).collect()
+    let Some(host) = &file.trial.host else {
+        return Vec::new();
+    };
+    host.directories
+        .iter()
+        .filter_map(|it| Some(flaw(file, it, &problem(file, host, it)?)))
+        .collect()
 }
 
 fn problem(file: NextFile<'_, '_>, host: &Host, directory: &Directory) -> Option<String> {
@@ -157,8 +188,16 @@ fn problem_of_meta(file: NextFile<'_, '_>, meta: &Meta) -> Option<String> {
         .filter(|(_, nodes)| nodes.iter().any(|it| matches!(it, Some(Subject::Broker(_)))))
         .map(|it| *it.0)
         .collect();
-    let known = if of_brokers.is_empty() { clusters.keys().copied().collect() } else { of_brokers };
-    if let Some(id) = meta.cluster_id.as_deref().filter(|id| !known.is_empty() && !known.contains(id)) {
+    let known = if of_brokers.is_empty() {
+        clusters.keys().copied().collect()
+    } else {
+        of_brokers
+    };
+    if let Some(id) = meta
+        .cluster_id
+        .as_deref()
+        .filter(|id| !known.is_empty() && !known.contains(id))
+    {
         return Some(format!("which belongs to the cluster {id}"));
     }
     if let Some(id) = meta.node_id.filter(|id| *id != file.id()) {
@@ -173,7 +212,9 @@ fn is_refused_without_flag(file: NextFile<'_, '_>, meta: &Meta) -> bool {
 
 /// Whether the broker only starts after a change of `meta.properties`.
 pub(crate) fn needs_old_format(file: NextFile<'_, '_>) -> bool {
-    directories(file).filter_map(Directory::meta).any(|meta| is_refused_without_flag(file, meta))
+    directories(file)
+        .filter_map(Directory::meta)
+        .any(|meta| is_refused_without_flag(file, meta))
 }
 
 /// The directories that would stop the last restart of a rollback.
@@ -181,18 +222,37 @@ pub(crate) fn formatted_directories<'a>(file: NextFile<'a, '_>) -> Vec<&'a str> 
     let can_return = matches!(file.settings.mode(), Mode::Migration | Mode::KraftBroker)
         && !file.view.phase().is_without_zookeeper();
     let directories = directories(file).filter(|_| can_return);
-    directories.filter(|it| it.meta().is_some_and(|meta| meta.version > 0)).map(|it| it.path.as_str()).collect()
+    directories
+        .filter(|it| it.meta().is_some_and(|meta| meta.version > 0))
+        .map(|it| it.path.as_str())
+        .collect()
 }
 
 fn usage(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let user = file.trial.host.as_ref().and_then(|host| host.user.clone()).unwrap_or_else(|| "root".to_owned());
+    let user = file
+        .trial
+        .host
+        .as_ref()
+        .and_then(|host| host.user.clone())
+        .unwrap_or_else(|| "root".to_owned());
     let judge = |directory: &Directory| {
-        let DiskUsage { denied, free_bytes, foreign, .. } = &directory.usage;
+        let DiskUsage {
+            denied,
+            free_bytes,
+            foreign,
+            ..
+        } = &directory.usage;
         if let Some(path) = denied {
             let cure = if path.starts_with(&directory.path) {
-                Cure::GiveDirectory { user: user.clone(), path: directory.path.clone() }
+                Cure::GiveDirectory {
+                    user: user.clone(),
+                    path: directory.path.clone(),
+                }
             } else {
-                Cure::AllowReading { user: user.clone(), path: path.clone() }
+                Cure::AllowReading {
+                    user: user.clone(),
+                    path: path.clone(),
+                }
             };
             return Some(flaw(file, directory, &format!("but the user {user} can't use {path}")).cure(cure));
         }
@@ -228,7 +288,11 @@ fn duplicates(file: NextFile<'_, '_>) -> Vec<Flaw> {
 
 /// `KafkaRaftServer.initializeLogDirs` refuses the log in any other directory.
 fn metadata_log(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let Some(place) = file.settings.metadata_directory().filter(|_| file.settings.mode().is_kraft()) else {
+    let Some(place) = file
+        .settings
+        .metadata_directory()
+        .filter(|_| file.settings.mode().is_kraft())
+    else {
         return Vec::new();
     };
     let (right, wrong): (Vec<_>, Vec<_>) = directories(file)
@@ -250,8 +314,9 @@ fn earlier_attempt(file: NextFile<'_, '_>) -> Vec<Flaw> {
         Ok(log) => !log.records.controllers.is_empty() && log.controller(file.id()).is_none(),
         Err(_) => {
             file.view.live_leader().is_err()
-                && znodes(file.view, "/migration")
-                    .map_or(!file.view.any_responds(NodeKind::Controller), |(it, _)| it.migration.is_none())
+                && znodes(file.view, "/migration").map_or(!file.view.any_responds(NodeKind::Controller), |(it, _)| {
+                    it.migration.is_none()
+                })
         }
     };
     let is_due = file.is_new_controller()
@@ -259,14 +324,22 @@ fn earlier_attempt(file: NextFile<'_, '_>) -> Vec<Flaw> {
         && is_stranger
         && all_running_without_flag(file.view).is_proven();
     let used = directories(file).filter(|it| is_due && it.usage.metadata_bytes.is_some_and(|bytes| bytes > 0));
-    used.map(|it| flaw(file, it, "which has the metadata of an earlier attempt").cure(Cure::FormatAgain)).collect()
+    used.map(|it| flaw(file, it, "which has the metadata of an earlier attempt").cure(Cure::FormatAgain))
+        .collect()
 }
 
 /// A directory that the running node uses needs no proof.
 fn unread(file: NextFile<'_, '_>) -> Vec<Flaw> {
     if file.trial.is_host_unknown && !awaits_format(file) {
-        let clause = format!("has no data of {} here, and nothing shows whether this is its host", file.node);
-        return vec![file.flaw(file.settings.directories_name(), clause).doubt().cure(Cure::NameAddress)];
+        let clause = format!(
+            "has no data of {} here, and nothing shows whether this is its host",
+            file.node
+        );
+        return vec![
+            file.flaw(file.settings.directories_name(), clause)
+                .doubt()
+                .cure(Cure::NameAddress),
+        ];
     }
     let former = file.trial.host.iter().flat_map(|host| &host.former_directories);
     let is_in_use = directories(file).map(|it| &it.path).eq(former.map(|it| &it.path));
@@ -284,8 +357,12 @@ fn missing_data(file: NextFile<'_, '_>) -> Vec<Flaw> {
     if file.trial.is_running || file.trial.host.is_none() || !file.settings.mode().is_broker() {
         return Vec::new();
     }
-    let registered =
-        file.view.log().ok().and_then(|log| Some(log.broker(file.id())?.log_dirs.len())).unwrap_or_default();
+    let registered = file
+        .view
+        .log()
+        .ok()
+        .and_then(|log| Some(log.broker(file.id())?.log_dirs.len()))
+        .unwrap_or_default();
     let fewer = || {
         file.flaw(
             file.settings.directories_name(),
@@ -295,7 +372,11 @@ fn missing_data(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let empty = directories(file)
         .find(|it| is_empty(it))
         .map(|it| flaw(file, it, "which has no data, so it is new or misspelled"));
-    Vec::from_iter(empty.or_else(|| (file.settings.log_directories().len() < registered).then(fewer)).map(Flaw::doubt))
+    Vec::from_iter(
+        empty
+            .or_else(|| (file.settings.log_directories().len() < registered).then(fewer))
+            .map(Flaw::doubt),
+    )
 }
 
 /// The directory of a new controller that only root can use, as after `sudo kafka-storage.sh format`.
@@ -307,8 +388,16 @@ pub(crate) fn formatted_by_root<'a>(file: NextFile<'a, '_>) -> Option<&'a Direct
 fn owner(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let user = file.trial.host.as_ref().and_then(|host| host.likely_user.clone());
     let describe = |(directory, user): (&Directory, String)| {
-        let flaw = flaw(file, directory, &format!("which belongs to root, but Kafka might start as {user}")).doubt();
-        flaw.cure(Cure::GiveDirectory { user, path: directory.path.clone() })
+        let flaw = flaw(
+            file,
+            directory,
+            &format!("which belongs to root, but Kafka might start as {user}"),
+        )
+        .doubt();
+        flaw.cure(Cure::GiveDirectory {
+            user,
+            path: directory.path.clone(),
+        })
     };
     Vec::from_iter(formatted_by_root(file).zip(user).map(describe))
 }

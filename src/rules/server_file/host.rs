@@ -27,10 +27,19 @@ pub(crate) fn listener_flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
 }
 
 fn unreadable_files(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let Some(Host { unreadable, user: Some(user), .. }) = &file.trial.host else { return Vec::new() };
+    let Some(Host {
+        unreadable,
+        user: Some(user),
+        ..
+    }) = &file.trial.host
+    else {
+        return Vec::new();
+    };
     let describe = |path: &String| {
-        Flaw::new(format!("the user {user} can't read {path}"))
-            .cure(Cure::AllowReading { user: user.clone(), path: path.clone() })
+        Flaw::new(format!("the user {user} can't read {path}")).cure(Cure::AllowReading {
+            user: user.clone(),
+            path: path.clone(),
+        })
     };
     unreadable.iter().map(describe).collect()
 }
@@ -50,7 +59,9 @@ fn needs_jaas_file(file: NextFile<'_, '_>, listener: &str) -> bool {
 }
 
 fn is_new_listener(file: NextFile<'_, '_>, name: &str) -> bool {
-    let is_added = file.running_settings().is_some_and(|before| before.listeners().iter().all(|it| it.name != name));
+    let is_added = file
+        .running_settings()
+        .is_some_and(|before| before.listeners().iter().all(|it| it.name != name));
     (is_added || has_new_login(file, name)) && !needs_jaas_file(file, name)
 }
 
@@ -62,7 +73,11 @@ fn is_new_connection(file: NextFile<'_, '_>, peer: Peer) -> bool {
         }
         Peer::Broker(_) => (file.settings.inter_broker_listener(), false),
         Peer::Controller(_) => (
-            file.settings.controller_listeners().into_iter().next().unwrap_or_default(),
+            file.settings
+                .controller_listeners()
+                .into_iter()
+                .next()
+                .unwrap_or_default(),
             running_mode(file.view, file.node) == Some(Mode::Zookeeper),
         ),
     };
@@ -80,16 +95,30 @@ fn listeners(file: NextFile<'_, '_>) -> Vec<Flaw> {
             }
             _ => {}
         }
-        if listener.expiry.is_some_and(|expiry| expiry.within(0, file.view.probe.ended).is_some()) {
+        if listener
+            .expiry
+            .is_some_and(|expiry| expiry.within(0, file.view.probe.ended).is_some())
+        {
             let name = file.settings.name_for(&listener.name, "ssl.keystore.location");
-            flaws.push(file.flaw(&name, format!("has an expired certificate for the listener {}", listener.name)));
+            flaws.push(file.flaw(
+                &name,
+                format!("has an expired certificate for the listener {}", listener.name),
+            ));
         }
     }
     flaws
 }
 
 pub(crate) fn unreached(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    results(file).filter_map(|result| if let Result::Unreached(flaw) = result { Some(flaw) } else { None }).collect()
+    results(file)
+        .filter_map(|result| {
+            if let Result::Unreached(flaw) = result {
+                Some(flaw)
+            } else {
+                None
+            }
+        })
+        .collect()
 }
 
 pub(crate) fn refused(file: NextFile<'_, '_>) -> Vec<Flaw> {
@@ -97,7 +126,13 @@ pub(crate) fn refused(file: NextFile<'_, '_>) -> Vec<Flaw> {
 }
 
 fn refusals(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let all = results(file).filter_map(|result| if let Result::Refused(flaw) = result { Some(flaw) } else { None });
+    let all = results(file).filter_map(|result| {
+        if let Result::Refused(flaw) = result {
+            Some(flaw)
+        } else {
+            None
+        }
+    });
     let mut flaws: Vec<Flaw> = all.collect();
     flaws.dedup_by(|one, other| one.clause == other.clause);
     flaws
@@ -105,13 +140,23 @@ fn refusals(file: NextFile<'_, '_>) -> Vec<Flaw> {
 
 /// Whether a node has accepted the login, but denied `ClusterAction`.
 pub(crate) fn lacks_permission(file: NextFile<'_, '_>) -> bool {
-    let mut attempts = file.trial.host.iter().flat_map(|host| &host.attempts).filter(|it| it.peer != Peer::Zookeeper);
+    let mut attempts = file
+        .trial
+        .host
+        .iter()
+        .flat_map(|host| &host.attempts)
+        .filter(|it| it.peer != Peer::Zookeeper);
     attempts.any(|it| matches!(&it.outcome, Outcome::Failed(error) if error.kind == ErrorKind::Denied))
 }
 
 fn results(file: NextFile<'_, '_>) -> impl Iterator<Item = Result> {
     let is_needed = move |it: &&Attempt| it.peer != Peer::Zookeeper || file.release() < (4, 0);
-    file.trial.host.iter().flat_map(|host| &host.attempts).filter(is_needed).map(move |attempt| result(file, attempt))
+    file.trial
+        .host
+        .iter()
+        .flat_map(|host| &host.attempts)
+        .filter(is_needed)
+        .map(move |attempt| result(file, attempt))
 }
 
 fn result(file: NextFile<'_, '_>, attempt: &Attempt) -> Result {
@@ -138,7 +183,10 @@ fn result(file: NextFile<'_, '_>, attempt: &Attempt) -> Result {
         Peer::Broker(_) => None,
     };
     let flaw = Flaw::new(format!("{peer}: {message}"));
-    let at_line = Flaw { line: line.map(|line| line.number), ..flaw.clone() };
+    let at_line = Flaw {
+        line: line.map(|line| line.number),
+        ..flaw.clone()
+    };
     match kind {
         _ if Contact::after(*kind).is_network_failure() && !must_respond(file, attempt) => {
             Result::NotTried(format!("{peer}, which doesn't respond"))
@@ -149,8 +197,15 @@ fn result(file: NextFile<'_, '_>, attempt: &Attempt) -> Result {
         ErrorKind::KdcUnreachable | ErrorKind::NoToken => Result::Unreached(flaw),
         ErrorKind::WrongTarget => Result::Refused(at_line),
         ErrorKind::SaslMechanism => {
-            let name = if matches!(attempt.peer, Peer::Broker(_)) { BROKER_MECHANISM } else { CONTROLLER_MECHANISM };
-            Result::Refused(file.flaw(name, format!("must be a mechanism of {peers}: {message}")).set(name, None))
+            let name = if matches!(attempt.peer, Peer::Broker(_)) {
+                BROKER_MECHANISM
+            } else {
+                CONTROLLER_MECHANISM
+            };
+            Result::Refused(
+                file.flaw(name, format!("must be a mechanism of {peers}: {message}"))
+                    .set(name, None),
+            )
         }
         ErrorKind::Denied if attempt.peer == Peer::Zookeeper => Result::NotTried(ZOOKEEPER_LOGIN.to_owned()),
         ErrorKind::TlsUnsupportedKey => untried(file, attempt, format!("the login at {peers}: {message}")),
@@ -168,11 +223,20 @@ fn result(file: NextFile<'_, '_>, attempt: &Attempt) -> Result {
 
 /// The list of the controllers is only the repair if this host has just reached the peer at its address there.
 fn with_working_voters(flaw: Flaw, file: NextFile<'_, '_>, attempt: &Attempt) -> Flaw {
-    let Peer::Controller(Some(id)) = attempt.peer else { return flaw };
-    let voters = file.view.controller(id).ok().filter(|node| node.endpoint != attempt.endpoint).and_then(|node| {
-        let configs = node.configs.result.as_ref().ok()?;
-        configs.value(VOTERS).filter(|_| configs.voters().any(|voter| voter == (id, node.endpoint.clone())))
-    });
+    let Peer::Controller(Some(id)) = attempt.peer else {
+        return flaw;
+    };
+    let voters = file
+        .view
+        .controller(id)
+        .ok()
+        .filter(|node| node.endpoint != attempt.endpoint)
+        .and_then(|node| {
+            let configs = node.configs.result.as_ref().ok()?;
+            configs
+                .value(VOTERS)
+                .filter(|_| configs.voters().any(|voter| voter == (id, node.endpoint.clone())))
+        });
     match voters.filter(|_| file.settings.quorum_name() == VOTERS) {
         Some(voters) => flaw.set(VOTERS, Some(voters.to_owned())),
         None => flaw,
@@ -195,7 +259,12 @@ fn must_respond(file: NextFile<'_, '_>, attempt: &Attempt) -> bool {
         it.peer == attempt.peer
             && !matches!(&it.outcome, Outcome::Failed(error) if Contact::after(error.kind).is_network_failure())
     };
-    let has_alternative = file.trial.host.iter().flat_map(|host| &host.attempts).any(is_alternative);
+    let has_alternative = file
+        .trial
+        .host
+        .iter()
+        .flat_map(|host| &host.attempts)
+        .any(is_alternative);
     match attempt.peer {
         Peer::Broker(_) => true,
         Peer::Controller(Some(id)) => {
@@ -208,7 +277,9 @@ fn must_respond(file: NextFile<'_, '_>, attempt: &Attempt) -> bool {
 
 /// What the node already does. Each text follows `Not tried:`.
 pub(crate) fn not_tried(file: NextFile<'_, '_>) -> Vec<String> {
-    let Some(host) = &file.trial.host else { return Vec::new() };
+    let Some(host) = &file.trial.host else {
+        return Vec::new();
+    };
     let mut parts = Vec::new();
     for Directory { path, content, .. } in &host.directories {
         if let DirectoryContent::Obstacle(Obstacle::NotTried(reason)) = content {
@@ -220,7 +291,13 @@ pub(crate) fn not_tried(file: NextFile<'_, '_>) -> Vec<String> {
             parts.push(format!("the listener {}: {reason}", listener.name));
         }
     }
-    parts.extend(results(file).filter_map(|result| if let Result::NotTried(it) = result { Some(it) } else { None }));
+    parts.extend(results(file).filter_map(|result| {
+        if let Result::NotTried(it) = result {
+            Some(it)
+        } else {
+            None
+        }
+    }));
     if file.settings.mode().uses_zookeeper() && file.settings.is_true(ZOOKEEPER_ACLS) {
         parts.push(ZOOKEEPER_LOGIN.to_owned());
     }

@@ -19,7 +19,10 @@ pub(crate) const MISSING_LOGINS: Signal<u64> = signal("number of missing logins"
         return Ok(count);
     };
     let lines: Vec<String> = missing(file).iter().map(ListenerLogin::property).collect();
-    let message = format!("the file lacks {}, and KAFKA_OPTS names no JAAS file with this login", join(&lines));
+    let message = format!(
+        "the file lacks {}, and KAFKA_OPTS names no JAAS file with this login",
+        join(&lines)
+    );
     unknown(ErrorKind::JaasFileUnread, message, count.evidence)
 });
 
@@ -34,7 +37,10 @@ fn zookeeper(file: NextFile<'_, '_>) -> Vec<Flaw> {
     if has_login || !settings.mode().uses_zookeeper() || !settings.is_true(ZOOKEEPER_ACLS) {
         return Vec::new();
     }
-    let flaw = file.flaw(ZOOKEEPER_ACLS, "needs a JAAS file with the section Client in KAFKA_OPTS");
+    let flaw = file.flaw(
+        ZOOKEEPER_ACLS,
+        "needs a JAAS file with the section Client in KAFKA_OPTS",
+    );
     let is_unproved = traits.contains(&Trait::JaasFileOfNode) || file.is_new(ZOOKEEPER_ACLS).is_proven();
     Vec::from_iter(is_unproved.then(|| flaw.doubt()))
 }
@@ -48,7 +54,9 @@ fn missing(file: NextFile<'_, '_>) -> Vec<ListenerLogin> {
     let (mode, in_use) = (file.settings.mode(), in_use(file));
     // A controller only connects to brokers that use ZooKeeper.
     let is_left_over = mode == Mode::MigratingController && any_on_zookeeper(file.view).is_ok_and(|it| !it.value);
-    let mut logins = file.settings.logins_without_line(if is_left_over { Mode::Controller } else { mode });
+    let mut logins = file
+        .settings
+        .logins_without_line(if is_left_over { Mode::Controller } else { mode });
     logins.retain(|login| !in_use.contains(login) && !file.trial.in_jaas_file.contains(&login.listener));
     logins
 }
@@ -72,7 +80,11 @@ fn in_use(file: NextFile<'_, '_>) -> Vec<ListenerLogin> {
 /// Nothing shows how a new controller starts, so only a file without any login suggests a JAAS file.
 fn has_jaas_file(file: NextFile<'_, '_>) -> bool {
     if file.is_new_controller() {
-        return !file.settings.lines.iter().any(|line| line.name.ends_with(".sasl.jaas.config"));
+        return !file
+            .settings
+            .lines
+            .iter()
+            .any(|line| line.name.ends_with(".sasl.jaas.config"));
     }
     !in_use(file).is_empty()
 }

@@ -12,7 +12,11 @@ use crate::probe::snapshot::trial::Trait;
 use crate::rules::server_file::{Cure, Flaw, NextFile};
 
 pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    file.apply(&[(|file| Vec::from_iter(other_id(file)), &[]), (step, &[]), (hidden_overrides, &[])])
+    file.apply(&[
+        (|file| Vec::from_iter(other_id(file)), &[]),
+        (step, &[]),
+        (hidden_overrides, &[]),
+    ])
 }
 
 fn step(file: NextFile<'_, '_>) -> Vec<Flaw> {
@@ -24,7 +28,13 @@ fn step(file: NextFile<'_, '_>) -> Vec<Flaw> {
         }
         // The later checks know what a mode needs, and also accept other ways to write it.
         (_, Some(_)) => Vec::new(),
-        (_, None) => file.view.proposal.edits.iter().filter_map(|edit| due(file, edit)).collect(),
+        (_, None) => file
+            .view
+            .proposal
+            .edits
+            .iter()
+            .filter_map(|edit| due(file, edit))
+            .collect(),
     }
 }
 
@@ -52,7 +62,10 @@ pub(crate) fn lacks_edits(file: NextFile<'_, '_>) -> bool {
 
 /// An override would replace the line that the step has added.
 fn hidden_overrides(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let Some(running) = file.running_settings().filter(|_| !file.trial.traits.contains(&Trait::OverridesKnown)) else {
+    let Some(running) = file
+        .running_settings()
+        .filter(|_| !file.trial.traits.contains(&Trait::OverridesKnown))
+    else {
         return Vec::new();
     };
     let is_other = |it: &&Difference| {
@@ -71,9 +84,17 @@ fn hidden_overrides(file: NextFile<'_, '_>) -> Vec<Flaw> {
 fn other_id(file: NextFile<'_, '_>) -> Option<Flaw> {
     let other = file.settings.id().filter(|id| *id != file.id())?;
     let name = if file.settings.has(NODE_ID) { NODE_ID } else { BROKER_ID };
-    let flaw = file.must_be(name, file.id(), &format!(" instead of {other}, unless this is the file of another node"));
+    let flaw = file.must_be(
+        name,
+        file.id(),
+        &format!(" instead of {other}, unless this is the file of another node"),
+    );
     let may_be_overridden = !file.trial.traits.contains(&Trait::OverridesKnown) && !file.is_new_controller();
-    Some(if may_be_overridden { flaw.cure(Cure::PassOverrides) } else { flaw })
+    Some(if may_be_overridden {
+        flaw.cure(Cure::PassOverrides)
+    } else {
+        flaw
+    })
 }
 
 fn other_mode(file: NextFile<'_, '_>, needed: Mode) -> Flaw {

@@ -11,7 +11,9 @@ pub(crate) fn configurations<'a>(file: NextFile<'_, 'a>, kind: NodeKind) -> impl
 }
 
 pub(crate) fn of_controllers(file: NextFile<'_, '_>, name: &str) -> Option<String> {
-    configurations(file, NodeKind::Controller).find_map(|configs| configs.value(name)).map(ToOwned::to_owned)
+    configurations(file, NodeKind::Controller)
+        .find_map(|configs| configs.value(name))
+        .map(ToOwned::to_owned)
 }
 
 pub(crate) fn of_other_nodes(file: NextFile<'_, '_>, name: &str) -> Option<String> {
@@ -23,12 +25,24 @@ pub(crate) fn of_other_nodes(file: NextFile<'_, '_>, name: &str) -> Option<Strin
 pub(crate) fn protocol_elsewhere(file: NextFile<'_, '_>, listener: &str) -> Option<String> {
     let mut all = configurations(file, NodeKind::Controller).chain(configurations(file, NodeKind::Broker));
     let owner = all.find(|configs| entry(configs, LISTENERS, "://", listener).is_some())?;
-    Some(entry(owner, PROTOCOL_MAP, ":", listener).unwrap_or("PLAINTEXT").to_ascii_uppercase())
+    Some(
+        entry(owner, PROTOCOL_MAP, ":", listener)
+            .unwrap_or("PLAINTEXT")
+            .to_ascii_uppercase(),
+    )
 }
 
 /// The protocol map of the file with this entry.
 pub(crate) fn map_with(file: NextFile<'_, '_>, listener: &str, protocol: &str) -> String {
     let is_other = |entry: &&str| !entry.to_ascii_uppercase().starts_with(&format!("{listener}:"));
-    let others = file.settings.list(PROTOCOL_MAP).into_iter().filter(is_other).map(ToOwned::to_owned);
-    others.chain([format!("{listener}:{protocol}")]).collect::<Vec<_>>().join(",")
+    let others = file
+        .settings
+        .list(PROTOCOL_MAP)
+        .into_iter()
+        .filter(is_other)
+        .map(ToOwned::to_owned);
+    others
+        .chain([format!("{listener}:{protocol}")])
+        .collect::<Vec<_>>()
+        .join(",")
 }

@@ -16,9 +16,13 @@ use crate::rules::settings::reported::configs;
 
 pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let judge = |line: &Line| {
-        let class =
-            classes(&line.name, line.value.as_deref()?).into_iter().find(|it| !is_proved(file, &line.name, it))?;
-        Some(file.flaw(&line.name, format!("names {class}, which the node hasn't loaded yet")).doubt())
+        let class = classes(&line.name, line.value.as_deref()?)
+            .into_iter()
+            .find(|it| !is_proved(file, &line.name, it))?;
+        Some(
+            file.flaw(&line.name, format!("names {class}, which the node hasn't loaded yet"))
+                .doubt(),
+        )
     };
     file.settings
         .lines
@@ -30,7 +34,11 @@ pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
 }
 
 fn is_proved(file: NextFile<'_, '_>, name: &str, class: &str) -> bool {
-    let before = file.trial.reported(name).and_then(|it| it.in_file.as_deref()).filter(|_| !file.is_new_controller());
+    let before = file
+        .trial
+        .reported(name)
+        .and_then(|it| it.in_file.as_deref())
+        .filter(|_| !file.is_new_controller());
     let is_loaded = match file.is_new(name) {
         Truth::True => before.is_some_and(|before| items(before).contains(&class)),
         Truth::False => true,
@@ -44,8 +52,10 @@ fn return_to_zookeeper(file: NextFile<'_, '_>) -> Option<Flaw> {
     let class = foreign_authorizer(file.settings.value(AUTHORIZER))?;
     let leaves_kraft = !file.settings.mode().is_kraft() && running_mode(file.view, file.node)?.is_kraft();
     let is_proved = users(file.view, class).any(|configs| configs.value(ROLES).is_none());
-    (leaves_kraft && !is_proved)
-        .then(|| file.flaw(AUTHORIZER, format!("names {class}, which no ZooKeeper broker runs")).doubt())
+    (leaves_kraft && !is_proved).then(|| {
+        file.flaw(AUTHORIZER, format!("names {class}, which no ZooKeeper broker runs"))
+            .doubt()
+    })
 }
 
 /// `authorizer-fits` covers a node that still runs.
@@ -54,18 +64,32 @@ fn start_without_zookeeper(file: NextFile<'_, '_>) -> Option<Flaw> {
     let leaves_zookeeper =
         !file.trial.is_running && !file.settings.has(ZOOKEEPER) && file.view.phase() == Phase::Migrating;
     let is_proved = users(file.view, class).any(|configs| configs.value(ZOOKEEPER).is_none());
-    (leaves_zookeeper && !is_proved)
-        .then(|| file.flaw(AUTHORIZER, format!("names {class}, which no node runs without ZooKeeper")).doubt())
+    (leaves_zookeeper && !is_proved).then(|| {
+        file.flaw(
+            AUTHORIZER,
+            format!("names {class}, which no node runs without ZooKeeper"),
+        )
+        .doubt()
+    })
 }
 
 fn foreign_authorizer(class: Option<&str>) -> Option<&str> {
     class.filter(|class| {
-        ![ACL_AUTHORIZER, STANDARD_AUTHORIZER, "kafka.security.auth.SimpleAclAuthorizer"].contains(class)
+        ![
+            ACL_AUTHORIZER,
+            STANDARD_AUTHORIZER,
+            "kafka.security.auth.SimpleAclAuthorizer",
+        ]
+        .contains(class)
     })
 }
 
 fn users<'a>(view: &ClusterView<'a>, class: &str) -> impl Iterator<Item = &'a Configs> {
-    view.probe.nodes.iter().flat_map(|node| &node.configs.result).filter(move |it| it.value(AUTHORIZER) == Some(class))
+    view.probe
+        .nodes
+        .iter()
+        .flat_map(|node| &node.configs.result)
+        .filter(move |it| it.value(AUTHORIZER) == Some(class))
 }
 
 /// A controller with the migration flag proves nothing, because a subclass of `AclAuthorizer` finds ZooKeeper there.

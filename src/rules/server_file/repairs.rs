@@ -10,7 +10,9 @@ pub(crate) fn repair_of(flaws: Vec<Flaw>) -> ConfigChange {
     let mut change = ConfigChange::default();
     for (index, flaw) in flaws.into_iter().enumerate() {
         if index > 0 {
-            change.cautions.push(Caution::repair("further-flaw", "Also: {flaw}.").with("flaw", flaw.to_string()));
+            change
+                .cautions
+                .push(Caution::repair("further-flaw", "Also: {flaw}.").with("flaw", flaw.to_string()));
         }
         let cure = flaw.cure.map(caution).filter(|cure| !change.cautions.contains(cure));
         change.cautions.extend(cure);
@@ -22,12 +24,14 @@ pub(crate) fn repair_of(flaws: Vec<Flaw>) -> ConfigChange {
 
 fn caution(cure: Cure) -> Caution {
     let (id, template) = match &cure {
-        Cure::GiveDirectory { .. } => {
-            ("give-directory", "Run chown -R {user} {path} as root, and give the owner all rights.")
-        }
-        Cure::AllowReading { .. } => {
-            ("allow-access", "Change the owner, group or mode of {path}, so that {user} has access.")
-        }
+        Cure::GiveDirectory { .. } => (
+            "give-directory",
+            "Run chown -R {user} {path} as root, and give the owner all rights.",
+        ),
+        Cure::AllowReading { .. } => (
+            "allow-access",
+            "Change the owner, group or mode of {path}, so that {user} has access.",
+        ),
         Cure::FreeSpace => ("free-space", "Enlarge the disk, or remove files that aren't Kafka's."),
         Cure::MoveDirectory => ("move-directory", "Move that subdirectory out of the log directory."),
         Cure::AcceptMove => (
@@ -36,9 +40,10 @@ fn caution(cure: Cure) -> Caution {
              --accept directories-moved. Records that stay behind are lost unless another broker \
              has them. If the node starts with --override, pass the same flags to kraft-check.",
         ),
-        Cure::RemoveDirectoryId => {
-            ("remove-directory-id", "Remove the line directory.id from the meta.properties that you have copied.")
-        }
+        Cure::RemoveDirectoryId => (
+            "remove-directory-id",
+            "Remove the line directory.id from the meta.properties that you have copied.",
+        ),
         Cure::FormatAgain => (
             "format-again",
             "Move that directory away, and format an empty one. Its old metadata would replace that in ZooKeeper.",
@@ -48,16 +53,18 @@ fn caution(cure: Cure) -> Caution {
             "The value comes from --override, so change the start command of the node. Then pass \
              its new overrides to kraft-check, or --override none.",
         ),
-        Cure::PassOverrides => {
-            ("pass-overrides", "If the node starts with --override, pass the same flags to kraft-check.")
-        }
+        Cure::PassOverrides => (
+            "pass-overrides",
+            "If the node starts with --override, pass the same flags to kraft-check.",
+        ),
         Cure::AskOnHost => (
             "ask-as-node",
             "If the line is right, ask as root, with the working directory and the environment of the node.",
         ),
-        Cure::NameAddress => {
-            ("name-address", "On another host, add the address of the node as ID@HOST:PORT to -b or -C.")
-        }
+        Cure::NameAddress => (
+            "name-address",
+            "On another host, add the address of the node as ID@HOST:PORT to -b or -C.",
+        ),
         Cure::RenameListener => (
             "rename-listener",
             "Give the listener of the controllers a name that no broker has, such as \
@@ -66,9 +73,9 @@ fn caution(cure: Cure) -> Caution {
         ),
     };
     match cure {
-        Cure::GiveDirectory { user, path } | Cure::AllowReading { user, path } => {
-            Caution::repair(id, template).with("user", quote(&user)).with("path", quote(&path))
-        }
+        Cure::GiveDirectory { user, path } | Cure::AllowReading { user, path } => Caution::repair(id, template)
+            .with("user", quote(&user))
+            .with("path", quote(&path)),
         _ => Caution::repair(id, template),
     }
 }

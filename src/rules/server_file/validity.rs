@@ -24,7 +24,14 @@ type IsValid = fn(&str) -> bool;
 
 /// A later group needs what the earlier ones check.
 const GROUPS: [&[Rule]; 3] = [
-    &[(values::flaws, &[]), (blanks, &[]), (roles, &[]), (lists, &[]), (empty_values, &[]), (spellings, &[])],
+    &[
+        (values::flaws, &[]),
+        (blanks, &[]),
+        (roles, &[]),
+        (lists, &[]),
+        (empty_values, &[]),
+        (spellings, &[]),
+    ],
     &[
         (ids, &[IDS]),
         (zookeeper, &[&[ZOOKEEPER]]),
@@ -72,18 +79,37 @@ fn empty_values(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let names = [CONTROL_PLANE_LISTENER, INTER_BROKER_LISTENER, PROTOCOL_VERSION]
         .into_iter()
         .chain(settings.mode().uses_quorum().then_some(METADATA_DIR))
-        .chain(settings.uses_sasl(&settings.inter_broker_listener()).then_some(BROKER_MECHANISM))
-        .chain(settings.controller_listeners().iter().any(|it| settings.uses_sasl(it)).then_some(CONTROLLER_MECHANISM));
-    let is_empty = |name: &&str| file.settings.line(name).is_some_and(|line| line.value.as_deref() == Some(""));
+        .chain(
+            settings
+                .uses_sasl(&settings.inter_broker_listener())
+                .then_some(BROKER_MECHANISM),
+        )
+        .chain(
+            settings
+                .controller_listeners()
+                .iter()
+                .any(|it| settings.uses_sasl(it))
+                .then_some(CONTROLLER_MECHANISM),
+        );
+    let is_empty = |name: &&str| {
+        file.settings
+            .line(name)
+            .is_some_and(|line| line.value.as_deref() == Some(""))
+    };
     let refused = names.filter(is_empty).filter(|name| !is_removed(name, file.release()));
-    refused.map(|name| file.must_go(name, ", because an empty value isn't the default")).collect()
+    refused
+        .map(|name| file.must_go(name, ", because an empty value isn't the default"))
+        .collect()
 }
 
 /// Kafka reads these lists more strictly than the others.
 fn spellings(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let (settings, mut flaws) = (file.settings, Vec::new());
     for name in [ROLES, VOTERS, BOOTSTRAP_SERVERS] {
-        if settings.value(name).is_some_and(|value| Refused::EmptyEntry.contains(value)) {
+        if settings
+            .value(name)
+            .is_some_and(|value| Refused::EmptyEntry.contains(value))
+        {
             flaws.push(file.must_be(name, settings.list(name).join(","), ", without an empty entry"));
         }
     }
@@ -96,7 +122,9 @@ fn spellings(file: NextFile<'_, '_>) -> Vec<Flaw> {
     if !settings.mode().is_broker() && has_duplicate(distinct(file, settings.controller_listeners()).into_iter()) {
         flaws.push(file.flaw(CONTROLLER_LISTENERS, "must name each listener once"));
     }
-    let advertised = distinct(file, settings.list(ADVERTISED_LISTENERS)).into_iter().filter_map(Listener::parse);
+    let advertised = distinct(file, settings.list(ADVERTISED_LISTENERS))
+        .into_iter()
+        .filter_map(Listener::parse);
     if has_duplicate(advertised.map(|it| it.name)) {
         flaws.push(file.flaw(ADVERTISED_LISTENERS, "must have another name for each listener"));
     }
@@ -107,7 +135,12 @@ fn early_listeners(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let is_unknown = |name: &&str| file.settings.listeners().iter().all(|it| it.name != *name);
     let unknown = file.settings.list(EARLY_LISTENERS).into_iter().filter(is_unknown);
     unknown
-        .map(|name| file.flaw(EARLY_LISTENERS, format!("must not contain {name}, which isn't in listeners")))
+        .map(|name| {
+            file.flaw(
+                EARLY_LISTENERS,
+                format!("must not contain {name}, which isn't in listeners"),
+            )
+        })
         .collect()
 }
 
@@ -115,30 +148,46 @@ fn blanks(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let lines = READ_WITH_BLANKS.into_iter().filter_map(|name| file.settings.line(name));
     let padded = lines.filter(|line| line.is_padded && file.settings.mode().is_controller());
     let reason = "must not end with a blank, because a controller doesn't remove it";
-    padded.map(|line| file.flaw(&line.name, reason).set(&line.name, line.value.clone())).collect()
+    padded
+        .map(|line| file.flaw(&line.name, reason).set(&line.name, line.value.clone()))
+        .collect()
 }
 
 fn roles(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let roles = distinct(file, file.settings.list(ROLES));
-    let is_valid =
-        matches!(roles[..], [] | ["broker" | "controller"] | ["broker", "controller"] | ["controller", "broker"]);
+    let is_valid = matches!(
+        roles[..],
+        [] | ["broker" | "controller"] | ["broker", "controller"] | ["controller", "broker"]
+    );
     Vec::from_iter((!is_valid).then(|| file.flaw(ROLES, "must be broker, controller or broker,controller")))
 }
 
 fn lists(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let is_protocol = |entry: &str| {
-        entry.rsplit_once(':').is_some_and(|(_, name)| PROTOCOLS.iter().any(|it| it.eq_ignore_ascii_case(name.trim())))
+        entry
+            .rsplit_once(':')
+            .is_some_and(|(_, name)| PROTOCOLS.iter().any(|it| it.eq_ignore_ascii_case(name.trim())))
     };
     let is_listener = |entry: &str| Listener::parse(entry).is_some();
     let forms: [(&str, &str, IsValid); 6] = [
         ("max.connections.per.ip.overrides", "HOST:NUMBER", |entry| {
-            entry.rsplit_once(':').is_some_and(|(_, count)| count.trim().parse::<i32>().is_ok())
+            entry
+                .rsplit_once(':')
+                .is_some_and(|(_, count)| count.trim().parse::<i32>().is_ok())
         }),
         (LISTENERS, "NAME://HOST:PORT", is_listener),
         (ADVERTISED_LISTENERS, "NAME://HOST:PORT", is_listener),
-        (PROTOCOL_MAP, "NAME:PLAINTEXT, NAME:SSL, NAME:SASL_PLAINTEXT or NAME:SASL_SSL", is_protocol),
-        (VOTERS, "ID@HOST:PORT", |entry| matches!(controller(entry), Some((Some(_), _)))),
-        (BOOTSTRAP_SERVERS, "HOST:PORT", |entry| matches!(controller(entry), Some((None, _)))),
+        (
+            PROTOCOL_MAP,
+            "NAME:PLAINTEXT, NAME:SSL, NAME:SASL_PLAINTEXT or NAME:SASL_SSL",
+            is_protocol,
+        ),
+        (VOTERS, "ID@HOST:PORT", |entry| {
+            matches!(controller(entry), Some((Some(_), _)))
+        }),
+        (BOOTSTRAP_SERVERS, "HOST:PORT", |entry| {
+            matches!(controller(entry), Some((None, _)))
+        }),
     ];
     let mut flaws = Vec::new();
     for (name, form, is_valid) in forms {
@@ -150,7 +199,10 @@ fn lists(file: NextFile<'_, '_>) -> Vec<Flaw> {
         flaws.push(file.flaw(LISTENERS, "must not be empty"));
     }
     // One IPv4 and one IPv6 address can share a port.
-    let ports = listeners.iter().filter(|it| it.port > 0).map(|it| (it.port, it.host.contains(':')));
+    let ports = listeners
+        .iter()
+        .filter(|it| it.port > 0)
+        .map(|it| (it.port, it.host.contains(':')));
     if has_duplicate(listeners.iter().map(|it| &it.name)) || has_duplicate(ports) {
         flaws.push(file.flaw(LISTENERS, "must have another name and another port for each listener"));
     }
@@ -176,7 +228,10 @@ fn has_duplicate<T: Ord>(mut items: impl Iterator<Item = T>) -> bool {
 fn ids(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let (settings, id) = (file.settings, file.id());
     let number = |name| settings.value(name).and_then(|value| value.parse::<NodeId>().ok());
-    if number(NODE_ID).zip(number(BROKER_ID)).is_some_and(|(node, broker)| node != broker) {
+    if number(NODE_ID)
+        .zip(number(BROKER_ID))
+        .is_some_and(|(node, broker)| node != broker)
+    {
         return vec![file.must_be(BROKER_ID, id, ", like node.id")];
     }
     let mode = settings.mode();
@@ -187,7 +242,11 @@ fn ids(file: NextFile<'_, '_>) -> Vec<Flaw> {
     }
     let has_id = settings.id().is_some() || mode == Mode::Migration;
     if !mode.is_kraft() && generates && has_id && id > number(RESERVED_ID_MAX).unwrap_or(1_000) {
-        flaws.push(file.must_be(ID_GENERATION, "false", ", because the id is above reserved.broker.max.id"));
+        flaws.push(file.must_be(
+            ID_GENERATION,
+            "false",
+            ", because the id is above reserved.broker.max.id",
+        ));
     }
     flaws
 }
@@ -196,9 +255,10 @@ fn zookeeper(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let mode = file.settings.mode();
     let flaw = match file.settings.value(ZOOKEEPER) {
         _ if file.release() >= (4, 0) => None,
-        None if mode.uses_zookeeper() => {
-            Some(file.flaw(ZOOKEEPER, "is missing").set(ZOOKEEPER, of_other_nodes(file, ZOOKEEPER)))
-        }
+        None if mode.uses_zookeeper() => Some(
+            file.flaw(ZOOKEEPER, "is missing")
+                .set(ZOOKEEPER, of_other_nodes(file, ZOOKEEPER)),
+        ),
         None if file.settings.is_true(MIGRATION_FLAG) => Some(file.must_go(MIGRATION_FLAG, " with zookeeper.connect")),
         Some(address) if mode.uses_zookeeper() && ConnectString::parse(address).is_none() => {
             Some(file.flaw(ZOOKEEPER, "must be such as zk1:2181,zk2:2181/kafka"))
@@ -210,21 +270,35 @@ fn zookeeper(file: NextFile<'_, '_>) -> Vec<Flaw> {
 
 fn quorum(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let (settings, mode) = (file.settings, file.settings.mode());
-    let voters: Vec<NodeId> = settings.list(VOTERS).into_iter().filter_map(|entry| controller(entry)?.0).collect();
+    let voters: Vec<NodeId> = settings
+        .list(VOTERS)
+        .into_iter()
+        .filter_map(|entry| controller(entry)?.0)
+        .collect();
     let flaw = if !mode.uses_quorum() {
         None
     } else if settings.value(settings.quorum_name()).is_none() {
-        let name = if of_controllers(file, BOOTSTRAP_SERVERS).is_some() { BOOTSTRAP_SERVERS } else { VOTERS };
+        let name = if of_controllers(file, BOOTSTRAP_SERVERS).is_some() {
+            BOOTSTRAP_SERVERS
+        } else {
+            VOTERS
+        };
         Some(file.flaw(name, "is missing").set(name, of_controllers(file, name)))
     } else if !mode.is_controller() && voters.contains(&file.id()) {
-        let flaw = file.flaw(VOTERS, format!("must not contain {}, which is the id of this broker", file.id()));
+        let flaw = file.flaw(
+            VOTERS,
+            format!("must not contain {}, which is the id of this broker", file.id()),
+        );
         Some(if file.view.known_controllers.contains(&file.id()) {
             flaw
         } else {
             flaw.set(VOTERS, of_controllers(file, VOTERS))
         })
     } else if mode.is_controller() && !voters.is_empty() && !voters.contains(&file.id()) {
-        Some(file.flaw(VOTERS, format!("must contain {}, which is the id of this controller", file.id())))
+        Some(file.flaw(
+            VOTERS,
+            format!("must contain {}, which is the id of this controller", file.id()),
+        ))
     } else {
         None
     };
@@ -241,15 +315,28 @@ fn controller_listeners(file: NextFile<'_, '_>) -> Vec<Flaw> {
     }
     if mode.uses_quorum() && names.is_empty() {
         let of_controllers = of_controllers(file, CONTROLLER_LISTENERS);
-        flaws.push(file.flaw(CONTROLLER_LISTENERS, "is missing").set(CONTROLLER_LISTENERS, of_controllers));
+        flaws.push(
+            file.flaw(CONTROLLER_LISTENERS, "is missing")
+                .set(CONTROLLER_LISTENERS, of_controllers),
+        );
     } else if !mode.uses_quorum() && !names.is_empty() {
         flaws.push(file.must_go(CONTROLLER_LISTENERS, " together with the migration flag"));
     } else if mode == Mode::KraftBroker {
         flaws.extend(clash(file));
     } else if let Some(name) = names.iter().find(|name| !is_own(name)).filter(|_| mode.is_controller()) {
-        flaws.push(file.flaw(LISTENERS, format!("must contain {name}, which is in {CONTROLLER_LISTENERS}")));
-    } else if let Some(other) = listeners.iter().find(|it| !names.contains(&it.name)).filter(|_| !mode.is_broker()) {
-        flaws.push(file.flaw(LISTENERS, format!("must not contain {}, because the node isn't a broker", other.name)));
+        flaws.push(file.flaw(
+            LISTENERS,
+            format!("must contain {name}, which is in {CONTROLLER_LISTENERS}"),
+        ));
+    } else if let Some(other) = listeners
+        .iter()
+        .find(|it| !names.contains(&it.name))
+        .filter(|_| !mode.is_broker())
+    {
+        flaws.push(file.flaw(
+            LISTENERS,
+            format!("must not contain {}, because the node isn't a broker", other.name),
+        ));
     }
     flaws
 }
@@ -262,13 +349,21 @@ fn protocols(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let listeners = [settings.listeners(), settings.advertised_listeners()].concat();
     let mut names: BTreeSet<String> = listeners.into_iter().map(|listener| listener.name).collect();
     // A broker in migration mode only reads the first name.
-    names.extend(settings.controller_listeners().into_iter().take(if settings.mode().is_kraft() {
-        usize::MAX
-    } else {
-        1
-    }));
-    names.extend(settings.has(INTER_BROKER_LISTENER).then(|| settings.inter_broker_listener()));
-    let missing: Vec<String> = names.into_iter().filter(|name| settings.protocol(name).is_none()).collect();
+    names.extend(
+        settings
+            .controller_listeners()
+            .into_iter()
+            .take(if settings.mode().is_kraft() { usize::MAX } else { 1 }),
+    );
+    names.extend(
+        settings
+            .has(INTER_BROKER_LISTENER)
+            .then(|| settings.inter_broker_listener()),
+    );
+    let missing: Vec<String> = names
+        .into_iter()
+        .filter(|name| settings.protocol(name).is_none())
+        .collect();
     if missing.is_empty() {
         return Vec::new();
     }
@@ -287,7 +382,10 @@ fn authorizer(file: NextFile<'_, '_>) -> Vec<Flaw> {
             vec![file.must_be(AUTHORIZER, STANDARD_AUTHORIZER, " without ZooKeeper")]
         }
         Some(_) if file.trial.traits.contains(&Trait::SuperUserWithoutType) => {
-            vec![file.flaw(SUPER_USERS, "must have entries such as User:NAME, with semicolons between them")]
+            vec![file.flaw(
+                SUPER_USERS,
+                "must have entries such as User:NAME, with semicolons between them",
+            )]
         }
         Some(STANDARD_AUTHORIZER) if !is_kraft => vec![file.must_be(AUTHORIZER, ACL_AUTHORIZER, " with ZooKeeper")],
         _ => Vec::new(),
@@ -312,14 +410,29 @@ fn broker_listeners(file: NextFile<'_, '_>) -> Vec<Flaw> {
         return Vec::new();
     }
     let (listeners, advertised) = (settings.listeners(), settings.advertised_listeners());
-    let name = if settings.has(ADVERTISED_LISTENERS) { ADVERTISED_LISTENERS } else { LISTENERS };
-    let control_plane = settings.value(CONTROL_PLANE_LISTENER).filter(|_| !settings.mode().is_kraft());
-    let needed = [settings.inter_broker_listener()].into_iter().chain(control_plane.map(str::to_ascii_uppercase));
+    let name = if settings.has(ADVERTISED_LISTENERS) {
+        ADVERTISED_LISTENERS
+    } else {
+        LISTENERS
+    };
+    let control_plane = settings
+        .value(CONTROL_PLANE_LISTENER)
+        .filter(|_| !settings.mode().is_kraft());
+    let needed = [settings.inter_broker_listener()]
+        .into_iter()
+        .chain(control_plane.map(str::to_ascii_uppercase));
     let missing = needed.filter(|needed| advertised.iter().all(|listener| listener.name != *needed));
-    let mut flaws: Vec<Flaw> =
-        missing.map(|it| file.flaw(name, format!("must contain {it}, over which the nodes connect"))).collect();
-    for unknown in advertised.iter().filter(|it| listeners.iter().all(|listener| listener.name != it.name)) {
-        flaws.push(file.flaw(name, format!("must not contain {}, which isn't in listeners", unknown.name)));
+    let mut flaws: Vec<Flaw> = missing
+        .map(|it| file.flaw(name, format!("must contain {it}, over which the nodes connect")))
+        .collect();
+    for unknown in advertised
+        .iter()
+        .filter(|it| listeners.iter().all(|listener| listener.name != it.name))
+    {
+        flaws.push(file.flaw(
+            name,
+            format!("must not contain {}, which isn't in listeners", unknown.name),
+        ));
     }
     flaws
 }
@@ -327,32 +440,61 @@ fn broker_listeners(file: NextFile<'_, '_>) -> Vec<Flaw> {
 /// Of the controllers, only Kafka 3.9.0 refuses the address in `listeners` (KAFKA-18281).
 fn wildcards(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let settings = file.settings;
-    let is_3_9_0 = file.view.proposal.upgrade_to.is_some_and(|to| to.minor() == (3, 9) && to.patch == Some(0));
-    let mut advertised: Vec<Listener> =
-        settings.list(ADVERTISED_LISTENERS).into_iter().filter_map(Listener::parse).collect();
+    let is_3_9_0 = file
+        .view
+        .proposal
+        .upgrade_to
+        .is_some_and(|to| to.minor() == (3, 9) && to.patch == Some(0));
+    let mut advertised: Vec<Listener> = settings
+        .list(ADVERTISED_LISTENERS)
+        .into_iter()
+        .filter_map(Listener::parse)
+        .collect();
     advertised.extend(settings.advertised_listeners());
-    let of_controller = settings.listeners().into_iter().filter(|_| is_3_9_0 && settings.mode().is_controller());
-    let unadvertised: Vec<Listener> =
-        of_controller.filter(|it| advertised.iter().all(|own| own.name != it.name)).collect();
-    let wildcard = advertised.iter().chain(&unadvertised).find(|listener| listener.host == "0.0.0.0");
-    let needs_host =
-        |it: &Listener| file.flaw(ADVERTISED_LISTENERS, format!("needs a host for {}, not 0.0.0.0", it.name));
+    let of_controller = settings
+        .listeners()
+        .into_iter()
+        .filter(|_| is_3_9_0 && settings.mode().is_controller());
+    let unadvertised: Vec<Listener> = of_controller
+        .filter(|it| advertised.iter().all(|own| own.name != it.name))
+        .collect();
+    let wildcard = advertised
+        .iter()
+        .chain(&unadvertised)
+        .find(|listener| listener.host == "0.0.0.0");
+    let needs_host = |it: &Listener| {
+        file.flaw(
+            ADVERTISED_LISTENERS,
+            format!("needs a host for {}, not 0.0.0.0", it.name),
+        )
+    };
     Vec::from_iter(wildcard.map(needs_host))
 }
 
 fn mechanisms(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let settings = file.settings;
-    let of_controller = settings.controller_listeners().into_iter().next().filter(|_| settings.mode().is_controller());
+    let of_controller = settings
+        .controller_listeners()
+        .into_iter()
+        .next()
+        .filter(|_| settings.mode().is_controller());
     let of_brokers = [(settings.inter_broker_listener(), BROKER_MECHANISM)];
     let mut flaws = Vec::new();
-    for (listener, name) in of_brokers.into_iter().chain(of_controller.map(|it| (it, CONTROLLER_MECHANISM))) {
+    for (listener, name) in of_brokers
+        .into_iter()
+        .chain(of_controller.map(|it| (it, CONTROLLER_MECHANISM)))
+    {
         let (mechanism, enabled) = (settings.mechanism(name), settings.enabled_mechanisms(&listener));
         if !settings.protocol(&listener).is_some_and(|it| it.starts_with("SASL")) || enabled.contains(&mechanism) {
             continue;
         }
         flaws.push(match enabled.first() {
             Some(first) if !settings.has(name) => file.must_be(name, first, &format!(" for the listener {listener}")),
-            _ => file.must_be(&of_listener(&listener, MECHANISMS), mechanism, &format!(", like {name}")),
+            _ => file.must_be(
+                &of_listener(&listener, MECHANISMS),
+                mechanism,
+                &format!(", like {name}"),
+            ),
         });
     }
     flaws

@@ -36,13 +36,26 @@ const OF_JAVA: [(&str, &[&str]); 9] = [
 /// Gets the name and the value.
 type JudgeValue = fn(NextFile<'_, '_>, &str, &str) -> Option<Flaw>;
 
-const RULES: [JudgeValue; 8] = [kind, range, single_name, class, version, minimum, without_range, of_java];
+const RULES: [JudgeValue; 8] = [
+    kind,
+    range,
+    single_name,
+    class,
+    version,
+    minimum,
+    without_range,
+    of_java,
+];
 
 pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let lines = file.settings.lines.iter().filter(|line| {
         needs_proof(file, &line.name) && !releases::is_removed(setting(file, &line.name), file.release())
     });
-    let judge = |line: &Line| RULES.iter().find_map(|rule| rule(file, &line.name, line.value.as_deref()?));
+    let judge = |line: &Line| {
+        RULES
+            .iter()
+            .find_map(|rule| rule(file, &line.name, line.value.as_deref()?))
+    };
     let orders = releases::orders(file.release()).filter_map(|it| order(file, it));
     lines.filter_map(judge).chain(orders).chain(heartbeat(file)).collect()
 }
@@ -50,7 +63,11 @@ pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
 /// The name in the tables. Kafka only parses the lines of a listener that it uses
 /// (`AbstractConfig.valuesWithPrefixOverride`).
 fn setting<'a>(file: NextFile<'_, '_>, name: &'a str) -> &'a str {
-    if file.settings.is_of_used_listener(name) { split_prefix(name).1 } else { name }
+    if file.settings.is_of_used_listener(name) {
+        split_prefix(name).1
+    } else {
+        name
+    }
 }
 
 /// An old line of a listener has no proof, because the node might use that listener for the first time.
@@ -74,9 +91,14 @@ fn range(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> {
     let limits = releases::limits(setting(file, name), release)
         .map(|(_, refused)| refused)
         .filter(|_| release >= (3, 9) || file.is_new(name).is_proven());
-    let of_lists =
-        releases::refused(setting(file, name), release).iter().filter(|it| !matches!(it, Refused::Outside(_)));
-    let refused = limits.into_iter().flatten().chain(of_lists).find(|refused| refused.contains(value))?;
+    let of_lists = releases::refused(setting(file, name), release)
+        .iter()
+        .filter(|it| !matches!(it, Refused::Outside(_)));
+    let refused = limits
+        .into_iter()
+        .flatten()
+        .chain(of_lists)
+        .find(|refused| refused.contains(value))?;
     let (clause, nearest) = correction(*refused, value);
     Some(file.flaw(name, clause).set(name, nearest))
 }
@@ -84,7 +106,9 @@ fn range(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> {
 /// Java looks up the whole value, so a comma becomes a part of the name.
 fn single_name(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> {
     let is_class = [".class", ".class.name"].iter().any(|end| name.ends_with(end));
-    let is_algorithm = ["ssl.protocol", "manager.algorithm"].iter().any(|end| name.ends_with(end));
+    let is_algorithm = ["ssl.protocol", "manager.algorithm"]
+        .iter()
+        .any(|end| name.ends_with(end));
     let is_wrong = value.contains(',') || value.is_empty() && name != AUTHORIZER;
     let before = file.trial.reported(name).and_then(|it| it.in_file.as_deref());
     let is_new = || before.map_or_else(|| file.is_new(name).is_proven(), |before| before != value);
@@ -93,7 +117,11 @@ fn single_name(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> 
 
 fn class(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> {
     let change = removed_class(name, value, file.release())?;
-    Some(Flaw { clause: change.message, set: change.set, ..file.flaw(name, "") })
+    Some(Flaw {
+        clause: change.message,
+        set: change.set,
+        ..file.flaw(name, "")
+    })
 }
 
 fn version(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> {
@@ -114,39 +142,68 @@ fn version(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> {
 fn minimum(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> {
     let is_used = file.settings.mode().uses_zookeeper() || !name.starts_with("zookeeper.");
     let is_judged = is_used && file.is_new(name).may_be();
-    let (_, minimum) = MINIMUMS.iter().find(|(known, _)| *known == setting(file, name) && is_judged)?;
+    let (_, minimum) = MINIMUMS
+        .iter()
+        .find(|(known, _)| *known == setting(file, name) && is_judged)?;
     (value.parse::<i64>().ok()? < *minimum).then(|| file.flaw(name, format!("must be at least {minimum}")))
 }
 
 /// Kafka passes such a number on unchecked. For example, a negative buffer size fails in every new connection.
 fn without_range(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> {
-    let (number, (_, refused)) = (value.parse::<i64>().ok()?, releases::limits(setting(file, name), file.release())?);
+    let (number, (_, refused)) = (
+        value.parse::<i64>().ok()?,
+        releases::limits(setting(file, name), file.release())?,
+    );
     // -1 usually means a default or no limit.
     let is_unusual = number < -1 || number == 0 && matches!(name.rsplit('.').next(), Some("bytes" | "size"));
     let is_unchecked = !refused.iter().any(|it| it.contains("-1000")) && !name.contains("retention");
-    let flaw = || file.flaw(name, format!("is {number}, which Kafka doesn't check before it uses the value")).doubt();
+    let flaw = || {
+        file.flaw(
+            name,
+            format!("is {number}, which Kafka doesn't check before it uses the value"),
+        )
+        .doubt()
+    };
     (is_unusual && is_unchecked && file.is_new(name).is_proven()).then(flaw)
 }
 
 fn of_java(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> {
-    let (_, words) = OF_JAVA.iter().find(|(known, _)| *known == without_listener(name).unwrap_or(name))?;
-    let is_secured = file.settings.listeners().iter().any(|it| file.settings.protocol(&it.name) != Some("PLAINTEXT"));
-    let is_in_use =
-        file.trial.reported(name).and_then(|it| it.in_file.as_deref()).is_some_and(|it| items(it) == items(value));
+    let (_, words) = OF_JAVA
+        .iter()
+        .find(|(known, _)| *known == without_listener(name).unwrap_or(name))?;
+    let is_secured = file
+        .settings
+        .listeners()
+        .iter()
+        .any(|it| file.settings.protocol(&it.name) != Some("PLAINTEXT"));
+    let is_in_use = file
+        .trial
+        .reported(name)
+        .and_then(|it| it.in_file.as_deref())
+        .is_some_and(|it| items(it) == items(value));
     let is_unproved =
         is_secured && !is_in_use && file.is_new(name).is_proven() && Refused::OtherThan(words).contains(value);
     is_unproved.then(|| file.flaw(name, "has a new value that only Java can try").doubt())
 }
 
 fn number(file: NextFile<'_, '_>, (name, default): (&str, i64)) -> Option<i64> {
-    if file.settings.has(name) { file.settings.value(name)?.parse().ok() } else { Some(default) }
+    if file.settings.has(name) {
+        file.settings.value(name)?.parse().ok()
+    } else {
+        Some(default)
+    }
 }
 
 fn order(file: NextFile<'_, '_>, order: &Order) -> Option<Flaw> {
     let (low, high) = (number(file, order.low)?, number(file, order.high)?);
     let is_new = needs_proof(file, order.low.0) || needs_proof(file, order.high.0);
     let relation = if order.gap > 0 { "be below" } else { "not be above" };
-    let flaw = || file.flaw(order.low.0, format!("is {low}, and must {relation} {}, which is {high}", order.high.0));
+    let flaw = || {
+        file.flaw(
+            order.low.0,
+            format!("is {low}, and must {relation} {}, which is {high}", order.high.0),
+        )
+    };
     (is_new && high > order.off && low.saturating_add(order.gap) > high).then(flaw)
 }
 
@@ -157,6 +214,9 @@ fn heartbeat(file: NextFile<'_, '_>) -> Option<Flaw> {
     let is_late =
         matches!(file.settings.mode(), Mode::Migration | Mode::KraftBroker) && number(file, INTERVAL)? >= timeout;
     is_late.then(|| {
-        file.flaw(INTERVAL.0, format!("must be below {timeout}, broker.session.timeout.ms of the controllers"))
+        file.flaw(
+            INTERVAL.0,
+            format!("must be below {timeout}, broker.session.timeout.ms of the controllers"),
+        )
     })
 }

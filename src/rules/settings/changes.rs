@@ -28,7 +28,10 @@ pub(crate) const EXIT_WITH_OTHER_SECRET: &str = "all controllers exit when the m
 
 /// What the node's file has for a secured ZooKeeper. `None` if Kafka hides the value.
 pub(crate) fn zookeeper_properties(configs: &Configs) -> impl Iterator<Item = (&'static str, Option<&str>)> {
-    ZOOKEEPER_PROPERTIES.into_iter().filter(|name| is_set(configs, name)).map(|name| (name, configs.value(name)))
+    ZOOKEEPER_PROPERTIES
+        .into_iter()
+        .filter(|name| is_set(configs, name))
+        .map(|name| (name, configs.value(name)))
 }
 
 fn is_set(configs: &Configs, name: &str) -> bool {
@@ -62,13 +65,20 @@ pub(crate) fn join_quorum(view: &ClusterView<'_>, broker: Subject, member: Optio
         _ => change.set.insert(PROTOCOL_MAP, None),
     }
     // Kafka refuses a generated id in migration mode, and a configured id in the generated range.
-    if let Some(id) = broker.id().filter(|_| own_configs(view, broker).is_some_and(Configs::has_generated_id)) {
+    if let Some(id) = broker
+        .id()
+        .filter(|_| own_configs(view, broker).is_some_and(Configs::has_generated_id))
+    {
         change.set.insert("broker.id", Some(id.to_string()));
-        change.set.insert("broker.id.generation.enable", Some("false".to_owned()));
+        change
+            .set
+            .insert("broker.id.generation.enable", Some("false".to_owned()));
     }
 
     if let Some((name, protocol)) = listener {
-        change.cautions.extend(protocol.ends_with("SSL").then(|| tls_at_controllers(name)));
+        change
+            .cautions
+            .extend(protocol.ends_with("SSL").then(|| tls_at_controllers(name)));
         if protocol.starts_with("SASL") {
             add_login_at_controllers(&mut change, view, broker, name, member);
         }
@@ -98,8 +108,12 @@ fn add_login_at_controllers(
     member: Option<&Configs>,
 ) {
     let chosen = chosen_mechanism(view, broker);
-    let of_controllers = Accepted::by(view, NodeKind::Controller).ok().map(|it| it.preferred.mechanism);
-    let of_controllers = of_controllers.as_deref().or_else(|| member?.value(CONTROLLER_MECHANISM));
+    let of_controllers = Accepted::by(view, NodeKind::Controller)
+        .ok()
+        .map(|it| it.preferred.mechanism);
+    let of_controllers = of_controllers
+        .as_deref()
+        .or_else(|| member?.value(CONTROLLER_MECHANISM));
     if let (None, Some(mechanism)) = (chosen, of_controllers) {
         change.set.insert(CONTROLLER_MECHANISM, Some(mechanism.to_owned()));
     }
@@ -109,14 +123,18 @@ fn add_login_at_controllers(
     };
     let template =
         "The controllers require a login. Also set {lines}, unless the JAAS file of the broker has this login.";
-    change.cautions.push(Caution::requirement("controller-login", "node-has-logins", template).with("lines", lines));
+    change
+        .cautions
+        .push(Caution::requirement("controller-login", "node-has-logins", template).with("lines", lines));
 }
 
 /// The controllers can enable several mechanisms, so the choice in the file of the broker stays.
 fn chosen_mechanism<'a>(view: &'a ClusterView<'_>, broker: Subject) -> Option<&'a str> {
     match NextFile::of(view, broker) {
         Some(file) => file.settings.value(CONTROLLER_MECHANISM),
-        None => own_configs(view, broker).filter(|it| is_set(it, CONTROLLER_MECHANISM))?.value(CONTROLLER_MECHANISM),
+        None => own_configs(view, broker)
+            .filter(|it| is_set(it, CONTROLLER_MECHANISM))?
+            .value(CONTROLLER_MECHANISM),
     }
 }
 
@@ -128,15 +146,26 @@ pub(crate) fn mechanism_of_brokers(login: &ListenerLogin) -> [(String, Option<St
 
 /// For a controller with a mechanism that the brokers don't enable.
 pub(crate) fn log_in_at_brokers(view: &ClusterView<'_>, _: Subject) -> ConfigChange {
-    let Ok(Accepted { preferred, .. }) = Accepted::by(view, NodeKind::Broker) else { return ConfigChange::default() };
-    let set = mechanism_of_brokers(&preferred).into_iter().chain([(preferred.property(), None)]).collect();
-    ConfigChange { set, ..ConfigChange::default() }
+    let Ok(Accepted { preferred, .. }) = Accepted::by(view, NodeKind::Broker) else {
+        return ConfigChange::default();
+    };
+    let set = mechanism_of_brokers(&preferred)
+        .into_iter()
+        .chain([(preferred.property(), None)])
+        .collect();
+    ConfigChange {
+        set,
+        ..ConfigChange::default()
+    }
 }
 
 pub(crate) fn replace_unknown_authorizer(change: &mut ConfigChange, old: &str, new: &str) {
     change.set.insert(AUTHORIZER, None);
-    let caution =
-        Caution::requirement("replace-authorizer", "file-is-valid", "If the node uses {old}, replace it by {new}.");
+    let caution = Caution::requirement(
+        "replace-authorizer",
+        "file-is-valid",
+        "If the node uses {old}, replace it by {new}.",
+    );
     change.cautions.push(caution.with("old", old).with("new", new));
 }
 
@@ -149,8 +178,14 @@ pub(crate) fn further_lines(lines: &[String]) -> Option<Caution> {
 /// For a controller without the migration flag, before the migration is finalized.
 pub fn restore_migration_flag(view: &ClusterView<'_>, controller: Subject) -> ConfigChange {
     let zookeeper = configurations(view).find_map(|configs| configs.value(ZOOKEEPER));
-    let set = [(MIGRATION_FLAG, Some("true".to_owned())), (ZOOKEEPER, zookeeper.map(ToOwned::to_owned))];
-    let mut change = ConfigChange { set: Assignments::from_iter(set), ..ConfigChange::default() };
+    let set = [
+        (MIGRATION_FLAG, Some("true".to_owned())),
+        (ZOOKEEPER, zookeeper.map(ToOwned::to_owned)),
+    ];
+    let mut change = ConfigChange {
+        set: Assignments::from_iter(set),
+        ..ConfigChange::default()
+    };
     restore_zookeeper_login(&mut change, view, controller);
     change
 }
@@ -159,9 +194,13 @@ pub fn restore_migration_flag(view: &ClusterView<'_>, controller: Subject) -> Co
 pub(crate) fn restore_zookeeper_login(change: &mut ConfigChange, view: &ClusterView<'_>, node: Subject) {
     let own = own_configs(view, node);
     let mut others = configurations(view).filter(|configs| own.is_none_or(|own| own.id != configs.id));
-    let Some(other) = others.find(|configs| zookeeper_properties(configs).next().is_some()) else { return };
+    let Some(other) = others.find(|configs| zookeeper_properties(configs).next().is_some()) else {
+        return;
+    };
     let missing = zookeeper_properties(other).filter(|(name, _)| !own.is_some_and(|own| is_set(own, name)));
-    change.set.extend(missing.map(|(name, value)| (name, value.map(ToOwned::to_owned))));
+    change
+        .set
+        .extend(missing.map(|(name, value)| (name, value.map(ToOwned::to_owned))));
 }
 
 /// Empty if the property isn't set, `None` if it wasn't read.
@@ -188,7 +227,9 @@ pub(crate) fn own_configs<'a>(view: &ClusterView<'a>, node: Subject) -> Option<&
 /// Controllers first, because they know their own listeners.
 pub(crate) fn configurations<'a>(view: &ClusterView<'a>) -> impl Iterator<Item = &'a Configs> {
     let controllers = view.index.controllers.values();
-    controllers.chain(view.index.brokers.values().flatten()).flat_map(|node| &node.configs.result)
+    controllers
+        .chain(view.index.brokers.values().flatten())
+        .flat_map(|node| &node.configs.result)
 }
 
 /// A controller, or else a broker that already connects to the controllers.
@@ -199,8 +240,13 @@ pub(crate) fn quorum_member<'a>(view: &ClusterView<'a>) -> Option<&'a Configs> {
 /// The controller listener that brokers use, which is the first one, and its security protocol.
 pub(crate) fn controller_listener(member: &Configs) -> Option<(&str, &str)> {
     let name = member.value(CONTROLLER_LISTENERS)?.split(',').next()?.trim();
-    let mut entries = member.value(PROTOCOL_MAP)?.split(',').filter_map(|entry| entry.trim().split_once(':'));
-    let protocol = entries.find(|(listener, _)| listener.eq_ignore_ascii_case(name)).map(|(_, protocol)| protocol);
+    let mut entries = member
+        .value(PROTOCOL_MAP)?
+        .split(',')
+        .filter_map(|entry| entry.trim().split_once(':'));
+    let protocol = entries
+        .find(|(listener, _)| listener.eq_ignore_ascii_case(name))
+        .map(|(_, protocol)| protocol);
     // The default if a controller doesn't set the map (`KafkaConfig.effectiveListenerSecurityProtocolMap`).
     Some((name, protocol.unwrap_or("PLAINTEXT")))
 }
@@ -213,22 +259,35 @@ fn quorum_addresses(view: &ClusterView<'_>, member: Option<&Configs>) -> (&'stat
         // A controller with several listeners has several addresses, and nothing shows which one brokers can use.
         let is_unique = !quorum.nodes.is_empty() && quorum.nodes.len() == quorum.voters.len();
         let address = |(id, endpoint): &(i32, Endpoint)| {
-            if quorum.is_dynamic() { endpoint.to_string() } else { format!("{id}@{endpoint}") }
+            if quorum.is_dynamic() {
+                endpoint.to_string()
+            } else {
+                format!("{id}@{endpoint}")
+            }
         };
         let addresses = || quorum.nodes.iter().map(address).collect::<Vec<_>>().join(",");
         let name = if quorum.is_dynamic() { BOOTSTRAP_SERVERS } else { VOTERS };
         Some((name, is_unique.then(addresses)))
     };
-    configured(VOTERS).or_else(|| configured(BOOTSTRAP_SERVERS)).or_else(from_leader).unwrap_or((VOTERS, None))
+    configured(VOTERS)
+        .or_else(|| configured(BOOTSTRAP_SERVERS))
+        .or_else(from_leader)
+        .unwrap_or((VOTERS, None))
 }
 
 /// Whether this entry of the protocol map is for the listener with this name.
 pub(crate) fn is_listener(entry: &str, name: &str) -> bool {
-    entry.split(':').next().is_some_and(|listener| listener.trim().eq_ignore_ascii_case(name))
+    entry
+        .split(':')
+        .next()
+        .is_some_and(|listener| listener.trim().eq_ignore_ascii_case(name))
 }
 
 /// Replaces the entry of this listener, or appends it.
 pub(crate) fn with_entry(map: &str, name: &str, entry: &str) -> String {
-    let others = map.split(',').filter(|own| !is_listener(own, name)).filter(|own| !own.is_empty());
+    let others = map
+        .split(',')
+        .filter(|own| !is_listener(own, name))
+        .filter(|own| !own.is_empty());
     others.chain([entry]).collect::<Vec<_>>().join(",")
 }

@@ -42,16 +42,22 @@ const fn settings_check(assertion: Assertion, failure: Failure) -> Check {
             example.",
         source: "KAFKA-18886, KAFKA-19655; ControllerServer.scala; observed on 3.9.1",
         manual_steps: &[CONTROLLER_SETTINGS_LISTED],
-        remedy: Remedy::new("add-settings", "Add {settings} to the properties file of {nodes}. Then {restart}.")
-            .config(add_settings)
-            .stops(Pace::LeaderLast),
+        remedy: Remedy::new(
+            "add-settings",
+            "Add {settings} to the properties file of {nodes}. Then {restart}.",
+        )
+        .config(add_settings)
+        .stops(Pace::LeaderLast),
     })
     .when(&SETTINGS_REPORTED)
 }
 
 /// For a controller that lacks settings of the brokers.
 pub fn add_settings(view: &ClusterView<'_>, controller: Subject) -> ConfigChange {
-    let missing = differences(view, controller).unwrap_or_default().into_iter().filter(|it| it.is_missing);
+    let missing = differences(view, controller)
+        .unwrap_or_default()
+        .into_iter()
+        .filter(|it| it.is_missing);
     let settings: Vec<&BrokerSetting<'_>> = missing.map(|it| it.broker).collect();
     let mut effects: Vec<String> = settings.iter().map(|it| it.setting.effect.to_owned()).collect();
     effects.dedup();
@@ -67,9 +73,20 @@ pub fn add_settings(view: &ClusterView<'_>, controller: Subject) -> ConfigChange
 pub(crate) fn differences<'v>(view: &'v ClusterView<'_>, controller: Subject) -> Known<Vec<Difference<'v>>> {
     let (configs, _) = configs_with_sources(view, controller)?;
     let difference = |broker: &'v BrokerSetting<'_>| {
-        let (value, is_missing) = (broker.setting.value(configs), broker.setting.is_default(configs) == Some(true));
-        let differs = if value.is_none() { is_missing } else { !broker.values.contains_key(&value) };
-        differs.then_some(Difference { broker, value, is_missing })
+        let (value, is_missing) = (
+            broker.setting.value(configs),
+            broker.setting.is_default(configs) == Some(true),
+        );
+        let differs = if value.is_none() {
+            is_missing
+        } else {
+            !broker.values.contains_key(&value)
+        };
+        differs.then_some(Difference {
+            broker,
+            value,
+            is_missing,
+        })
     };
     Ok(broker_settings(view).iter().filter_map(difference).collect())
 }
@@ -88,7 +105,11 @@ pub(crate) struct Difference<'v> {
 pub(crate) fn configs_with_sources<'a>(view: &ClusterView<'a>, controller: Subject) -> Known<(&'a Configs, Evidence)> {
     let (configs, evidence) = configs(view, controller)?;
     if configs.sources.is_empty() {
-        return unknown(ErrorKind::NotShown, "the node doesn't report where its settings come from", evidence);
+        return unknown(
+            ErrorKind::NotShown,
+            "the node doesn't report where its settings come from",
+            evidence,
+        );
     }
     Ok((configs, evidence))
 }
@@ -99,14 +120,21 @@ pub(crate) fn broker_settings<'v, 'a>(view: &'v ClusterView<'a>) -> &'v [BrokerS
 }
 
 fn collect_broker_settings<'a>(view: &ClusterView<'a>) -> Vec<BrokerSetting<'a>> {
-    let configs = || view.known_brokers.iter().filter_map(|id| Some((*id, broker_configs(view, *id).ok()?)));
+    let configs = || {
+        view.known_brokers
+            .iter()
+            .filter_map(|id| Some((*id, broker_configs(view, *id).ok()?)))
+    };
     let of_brokers = |setting: &'static ControllerSetting| {
         if !configs().any(|(_, configs)| setting.is_set(configs) == Some(true)) {
             return None;
         }
         let mut values: BTreeMap<Option<&str>, Vec<Subject>> = BTreeMap::new();
         for (id, configs) in configs() {
-            values.entry(setting.value(configs)).or_default().push(Subject::Broker(id));
+            values
+                .entry(setting.value(configs))
+                .or_default()
+                .push(Subject::Broker(id));
         }
         Some(BrokerSetting { setting, values })
     };
@@ -120,17 +148,19 @@ fn broker_configs<'a>(view: &ClusterView<'a>, id: NodeId) -> Known<&'a Configs> 
 /// Controllers before Kafka 3.7 don't report their configuration, and recordings can be older than this check.
 static SETTINGS_REPORTED: Condition = Condition {
     allows_no_subjects: true,
-    ..applies("to controllers that report their configuration", |view, controller| {
-        match configs_with_sources(view, controller) {
+    ..applies(
+        "to controllers that report their configuration",
+        |view, controller| match configs_with_sources(view, controller) {
             Err(failure) if failure.error.kind == ErrorKind::NotShown => measured(false, None),
             _ => reports_configuration(view, controller),
-        }
-    })
+        },
+    )
 };
 
 /// Settings that only the brokers have in their files, so that Kafka's default applies.
-pub const MISSING_SETTINGS: Signal<u64> =
-    signal("number of settings that only the brokers have", |view, subject| missing(view, subject, |_| true));
+pub const MISSING_SETTINGS: Signal<u64> = signal("number of settings that only the brokers have", |view, subject| {
+    missing(view, subject, |_| true)
+});
 
 fn missing(
     view: &ClusterView<'_>,
@@ -138,7 +168,9 @@ fn missing(
     is_relevant: fn(&ControllerSetting) -> bool,
 ) -> SignalResult<u64> {
     let differences = differences(view, controller)?;
-    let missing = differences.iter().filter(|it| it.is_missing && is_relevant(it.broker.setting));
+    let missing = differences
+        .iter()
+        .filter(|it| it.is_missing && is_relevant(it.broker.setting));
     let names: Vec<String> = missing.map(|it| it.broker.setting.name.to_owned()).collect();
     let (_, evidence) = configs(view, controller)?;
     if names.is_empty()
@@ -153,7 +185,7 @@ pub(crate) const CONTROLLER_HAS_CRITICAL_SETTINGS: Check =
     settings_check(MISSING_CRITICAL_SETTINGS.at_most(0), Failure::Problem(Severity::Error));
 
 /// Those that affect clients or data at once.
-pub const MISSING_CRITICAL_SETTINGS: Signal<u64> =
-    signal("number of important settings that only the brokers have", |view, subject| {
-        missing(view, subject, |setting| setting.is_critical)
-    });
+pub const MISSING_CRITICAL_SETTINGS: Signal<u64> = signal(
+    "number of important settings that only the brokers have",
+    |view, subject| missing(view, subject, |setting| setting.is_critical),
+);

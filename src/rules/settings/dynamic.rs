@@ -50,11 +50,18 @@ pub(crate) const DYNAMIC_SETTINGS_APPLIED: Check = check(Definition {
 
 pub const DROPPED_SETTINGS: Signal<u64> = signal("number of dynamic settings that aren't in effect", |view, node| {
     let (configs, evidence) = broker_configs(view, node)?;
-    let describe = |DynamicSetting { name, value, applied, .. }: &DynamicSetting| match applied {
+    let describe = |DynamicSetting {
+                        name, value, applied, ..
+                    }: &DynamicSetting| match applied {
         Some(applied) => format!("{name} is {applied} instead of {value}"),
         None => format!("{name} isn't {value}"),
     };
-    let dropped: Vec<String> = configs.dynamic.iter().filter(|it| !it.is_applied()).map(describe).collect();
+    let dropped: Vec<String> = configs
+        .dynamic
+        .iter()
+        .filter(|it| !it.is_applied())
+        .map(describe)
+        .collect();
     Ok(Measurement::count(&dropped, evidence))
 });
 
@@ -65,21 +72,35 @@ fn broker_configs<'a>(view: &ClusterView<'a>, node: Subject) -> Known<(&'a Confi
 static SETTINGS_REPORTED: Condition = applies("to brokers that respond", reports_configuration);
 
 fn are_causes_known(view: &ClusterView<'_>) -> bool {
-    let has_dropped = |node: &Subject| DROPPED_SETTINGS.satisfies(view, *node, |dropped| dropped.value > 0).is_proven();
+    let has_dropped = |node: &Subject| {
+        DROPPED_SETTINGS
+            .satisfies(view, *node, |dropped| dropped.value > 0)
+            .is_proven()
+    };
     let has_cause = |node| is_kraft_broker(view, node).is_proven() && !missing_lines(view, node).is_empty();
-    ExpectedBrokers.resolve(view).into_iter().filter(has_dropped).all(has_cause)
+    ExpectedBrokers
+        .resolve(view)
+        .into_iter()
+        .filter(has_dropped)
+        .all(has_cause)
 }
 
 /// A combined node counts under both its names.
 pub(crate) fn is_kraft_broker(view: &ClusterView<'_>, node: Subject) -> Truth {
-    node.id().map_or(Truth::Unknown, |id| view.mode(id).is(BrokerMode::Kraft))
+    node.id()
+        .map_or(Truth::Unknown, |id| view.mode(id).is(BrokerMode::Kraft))
 }
 
 /// What the file needs for a start in KRaft mode. Empty if the broker doesn't report its settings.
 pub(crate) fn missing_lines<'a>(view: &ClusterView<'a>, node: Subject) -> Vec<(&'a str, String)> {
-    let Ok((configs, _)) = broker_configs(view, node) else { return Vec::new() };
+    let Ok((configs, _)) = broker_configs(view, node) else {
+        return Vec::new();
+    };
     let needed_value = |setting: &DynamicSetting| {
-        let setting = &DynamicSetting { at_start: at_next_start(view, node, setting), ..setting.clone() };
+        let setting = &DynamicSetting {
+            at_start: at_next_start(view, node, setting),
+            ..setting.clone()
+        };
         if setting.name == CLEANER_THREADS && configs.value(CLEANER_ENABLE) == Some("false") {
             return None;
         }
@@ -92,13 +113,23 @@ pub(crate) fn missing_lines<'a>(view: &ClusterView<'a>, node: Subject) -> Vec<(&
         }
         setting.threads_for_file().map(|threads| threads.to_string())
     };
-    configs.dynamic.iter().filter_map(|setting| Some((setting.name.as_str(), needed_value(setting)?))).collect()
+    configs
+        .dynamic
+        .iter()
+        .filter_map(|setting| Some((setting.name.as_str(), needed_value(setting)?)))
+        .collect()
 }
 
 /// The value in the next file if it is known, or else in the present one.
 fn at_next_start(view: &ClusterView<'_>, node: Subject, setting: &DynamicSetting) -> Option<String> {
-    let Some(file) = NextFile::of(view, node) else { return setting.at_start.clone() };
-    let names = || [setting.name.as_str()].into_iter().chain(without_listener(&setting.name));
+    let Some(file) = NextFile::of(view, node) else {
+        return setting.at_start.clone();
+    };
+    let names = || {
+        [setting.name.as_str()]
+            .into_iter()
+            .chain(without_listener(&setting.name))
+    };
     if let Some(value) = names().find_map(|name| file.settings.value(name)) {
         return Some(value.to_owned());
     }
@@ -118,16 +149,23 @@ const RESTORE_SETTINGS: Remedy = Remedy::new(
 .cures(Waiver::DynamicSettingsKept);
 
 pub(crate) fn add_lines(view: &ClusterView<'_>, node: Subject) -> ConfigChange {
-    let set = missing_lines(view, node).into_iter().map(|(name, value)| (name, Some(value))).collect();
-    ConfigChange { set, ..ConfigChange::default() }
+    let set = missing_lines(view, node)
+        .into_iter()
+        .map(|(name, value)| (name, Some(value)))
+        .collect();
+    ConfigChange {
+        set,
+        ..ConfigChange::default()
+    }
 }
 
 /// For a step after which each broker has the mode that it has now.
 pub(crate) const DYNAMIC_SETTINGS_KEPT: Check = KEPT.when(&RUNS_KRAFT);
 
 /// A ZooKeeper broker loads its dynamic settings before it starts any thread.
-static RUNS_KRAFT: Condition =
-    applies("to KRaft brokers that respond", |view, node| reports_if(is_kraft_broker(view, node), view, node));
+static RUNS_KRAFT: Condition = applies("to KRaft brokers that respond", |view, node| {
+    reports_if(is_kraft_broker(view, node), view, node)
+});
 
 fn reports_if(has_mode: Truth, view: &ClusterView<'_>, node: Subject) -> SignalResult<bool> {
     match node.id() {
@@ -139,8 +177,9 @@ fn reports_if(has_mode: Truth, view: &ClusterView<'_>, node: Subject) -> SignalR
 /// For the step from ZooKeeper to KRaft.
 pub(crate) const DYNAMIC_SETTINGS_KEPT_IN_KRAFT: Check = KEPT.when(&USES_ZOOKEEPER);
 
-static USES_ZOOKEEPER: Condition =
-    applies("to ZooKeeper brokers that respond", |view, node| reports_if(!is_kraft_broker(view, node), view, node));
+static USES_ZOOKEEPER: Condition = applies("to ZooKeeper brokers that respond", |view, node| {
+    reports_if(!is_kraft_broker(view, node), view, node)
+});
 
 const KEPT: Check = check(Definition {
     id: "dynamic-settings-kept",
@@ -186,10 +225,20 @@ pub(crate) const DYNAMIC_SETTINGS_UNCONFIRMED: Notice = Notice {
     id: "dynamic-settings-unconfirmed",
     bearing: Bearing::Requirement("dynamic-settings-kept"),
     find: |view, occasion| {
-        let nodes = if occasion.nodes.is_empty() { Nodes.resolve(view) } else { occasion.nodes.to_vec() };
+        let nodes = if occasion.nodes.is_empty() {
+            Nodes.resolve(view)
+        } else {
+            occasion.nodes.to_vec()
+        };
         let mut groups: Vec<(Vec<String>, Vec<Subject>)> = Vec::new();
-        for node in nodes.into_iter().filter(|_| view.declared.accepted.contains(&Waiver::DynamicSettingsKept)) {
-            let lines = missing_lines(view, node).iter().map(|(name, value)| format!("{name}={value}")).collect();
+        for node in nodes
+            .into_iter()
+            .filter(|_| view.declared.accepted.contains(&Waiver::DynamicSettingsKept))
+        {
+            let lines = missing_lines(view, node)
+                .iter()
+                .map(|(name, value)| format!("{name}={value}"))
+                .collect();
             match groups.iter_mut().find(|(known, _)| *known == lines) {
                 Some((_, nodes)) => nodes.push(node),
                 None => groups.push((lines, vec![node])),
@@ -202,7 +251,11 @@ pub(crate) const DYNAMIC_SETTINGS_UNCONFIRMED: Notice = Notice {
                 format!("before a start in KRaft mode, server.properties of {nodes} must have {lines}"),
             )
         };
-        groups.iter().filter(|(lines, _)| !lines.is_empty()).map(describe).collect()
+        groups
+            .iter()
+            .filter(|(lines, _)| !lines.is_empty())
+            .map(describe)
+            .collect()
     },
     meaning: "With --accept dynamic-settings-kept, kraft-check assumes that server.properties has \
         these lines. Without them, the broker can lose all its dynamic settings when it starts.",

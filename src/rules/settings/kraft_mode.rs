@@ -29,8 +29,13 @@ pub fn move_to_kraft(view: &ClusterView<'_>, broker: Subject) -> ConfigChange {
     change.set.extend(add_lines(view, broker).set);
     let configs = own_configs(view, broker);
     if let Some(configs) = configs.filter(|it| it.source(ADVERTISED_LISTENERS) == Some(DYNAMIC_BROKER_CONFIG)) {
-        change.set.insert(ADVERTISED_LISTENERS, configs.value(ADVERTISED_LISTENERS).map(ToOwned::to_owned));
-        change.cautions.extend(broker.id().map(|id| delete_dynamic_listeners(view, id)));
+        change.set.insert(
+            ADVERTISED_LISTENERS,
+            configs.value(ADVERTISED_LISTENERS).map(ToOwned::to_owned),
+        );
+        change
+            .cautions
+            .extend(broker.id().map(|id| delete_dynamic_listeners(view, id)));
     }
     change.cautions.push(add_passwords(view, broker));
     change
@@ -43,14 +48,19 @@ pub(crate) fn skip_to_kraft(view: &ClusterView<'_>, broker: Subject) -> ConfigCh
         let ConfigChange { mut set, cautions, .. } = enter_migration_mode(view, broker);
         set.remove(MIGRATION_FLAG);
         change.set.extend(set);
-        change.cautions.extend(cautions.into_iter().filter(|caution| caution.nodes.is_empty()));
+        change
+            .cautions
+            .extend(cautions.into_iter().filter(|caution| caution.nodes.is_empty()));
     }
     change
 }
 
 fn add_passwords(view: &ClusterView<'_>, broker: Subject) -> Caution {
     const ID: &str = "add-dynamic-passwords";
-    let names: Vec<String> = dynamic_passwords(view, broker).into_iter().map(ToOwned::to_owned).collect();
+    let names: Vec<String> = dynamic_passwords(view, broker)
+        .into_iter()
+        .map(ToOwned::to_owned)
+        .collect();
     if names.is_empty() {
         return Caution::background(
             ID,
@@ -76,7 +86,10 @@ pub fn leave_zookeeper(view: &ClusterView<'_>, node: Subject) -> ConfigChange {
 
 /// `authorizer` is empty if the node has none, and `None` if that is unknown.
 pub(crate) fn without_zookeeper(authorizer: Option<&str>) -> ConfigChange {
-    let mut change = ConfigChange { remove: vec![MIGRATION_FLAG, ZOOKEEPER], ..ConfigChange::default() };
+    let mut change = ConfigChange {
+        remove: vec![MIGRATION_FLAG, ZOOKEEPER],
+        ..ConfigChange::default()
+    };
     // `AclAuthorizer` needs ZooKeeper: without `zookeeper.connect`, the node doesn't start.
     match authorizer {
         Some("" | STANDARD_AUTHORIZER) => {}

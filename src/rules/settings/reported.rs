@@ -19,15 +19,18 @@ pub(crate) const BOOTSTRAP_SERVERS: &str = "controller.quorum.bootstrap.servers"
 /// Kafka before 3.7 doesn't report the configuration of a controller.
 pub(crate) static CONFIGURATION_REPORTED: Condition = Condition {
     allows_no_subjects: true,
-    ..applies("to controllers that report their configuration, if the quorum has a leader", |view, subject| {
-        // `quorum-has-leader` reports a leader that is missing or unknown.
-        let has_leader = LIVE_LEADER.truth(view, subject).is_proven();
-        match reports_configuration(view, subject) {
-            // A stage doesn't need DescribeConfigs, and the other questions report the missing permission.
-            Err(failure) if failure.error.kind.is_access_denied() => measured(false, None),
-            is_reported => all([measured(has_leader, None), is_reported]),
-        }
-    })
+    ..applies(
+        "to controllers that report their configuration, if the quorum has a leader",
+        |view, subject| {
+            // `quorum-has-leader` reports a leader that is missing or unknown.
+            let has_leader = LIVE_LEADER.truth(view, subject).is_proven();
+            match reports_configuration(view, subject) {
+                // A stage doesn't need DescribeConfigs, and the other questions report the missing permission.
+                Err(failure) if failure.error.kind.is_access_denied() => measured(false, None),
+                is_reported => all([measured(has_leader, None), is_reported]),
+            }
+        },
+    )
 };
 
 /// A missing permission or a lost response isn't a reason to skip a check.
@@ -64,12 +67,21 @@ pub(crate) fn upgrade_responses<'a>(view: &ClusterView<'a>) -> Known<(&'a Node, 
     let mut brokers = view.brokers().filter_map(|node| Some((node, node.upgrade.as_deref()?)));
     let asked = brokers.find(|(_, responses)| !responses.topic_settings.was_skipped());
     let error = || Error::new(ErrorKind::NotAsked, "no broker has returned its topics");
-    asked.ok_or_else(|| Box::new(Unavailable { error: error(), evidence: None }))
+    asked.ok_or_else(|| {
+        Box::new(Unavailable {
+            error: error(),
+            evidence: None,
+        })
+    })
 }
 
 /// The passwords that `kafka-configs.sh` has set for this broker.
 pub(crate) fn dynamic_passwords<'a>(view: &ClusterView<'a>, broker: Subject) -> Vec<&'a str> {
-    let Ok((configs, _)) = configs(view, broker) else { return Vec::new() };
+    let Ok((configs, _)) = configs(view, broker) else {
+        return Vec::new();
+    };
     let names = configs.properties.iter().map(|(name, _)| name.as_str());
-    names.filter(|name| is_secret(name) && configs.source(name) == Some(DYNAMIC_BROKER_CONFIG)).collect()
+    names
+        .filter(|name| is_secret(name) && configs.source(name) == Some(DYNAMIC_BROKER_CONFIG))
+        .collect()
 }

@@ -35,7 +35,11 @@ pub(crate) fn return_to_migration_mode(view: &ClusterView<'_>, broker: Subject) 
     if reported.is_none() {
         let template = "No node reports zookeeper.connect, so compare it with a former properties \
             file. Also restore the TLS settings and the login for ZooKeeper from there.";
-        change.cautions.push(Caution::requirement("restore-zookeeper-settings", "node-reaches-peers", template));
+        change.cautions.push(Caution::requirement(
+            "restore-zookeeper-settings",
+            "node-reaches-peers",
+            template,
+        ));
     }
     restore_zookeeper_login(&mut change, view, broker);
     // A probe for stages doesn't read the configuration of KRaft brokers, but all nodes have the same authorizer.

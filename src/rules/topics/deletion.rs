@@ -33,7 +33,10 @@ pub(crate) const NO_TOPIC_DELETION: Check = check(Definition {
 /// Only the ZooKeeper controller counts deletions, so the highest value of all brokers is used.
 pub const TOPICS_TO_DELETE: Signal<u64> = signal("TopicsToDeleteCount", |view, _| {
     let responds = |id: &NodeId| view.broker(*id).is_ok();
-    let ids = view.known_brokers.iter().filter(|id| view.gauges.has_scrape(**id) && responds(id));
+    let ids = view
+        .known_brokers
+        .iter()
+        .filter(|id| view.gauges.has_scrape(**id) && responds(id));
     let counts = ids.map(|id| view.gauges.count(*id, Gauge::TopicsToDeleteCount));
     let worst = counts.reduce(|one, other| match (one, other) {
         (Ok(one), Ok(other)) => Ok(worse(one, other)),
@@ -44,6 +47,11 @@ pub const TOPICS_TO_DELETE: Signal<u64> = signal("TopicsToDeleteCount", |view, _
         (Ok(count), Err(_)) | (Err(_), Ok(count)) => Ok(count),
         (Err(one), Err(other)) => Err(if is_hidden(one.error.kind) { one } else { other }),
     });
-    let no_scrape = || Error::new(ErrorKind::NoAddress, "no metrics endpoint of a broker is known (--broker-metrics)");
+    let no_scrape = || {
+        Error::new(
+            ErrorKind::NoAddress,
+            "no metrics endpoint of a broker is known (--broker-metrics)",
+        )
+    };
     worst.unwrap_or_else(|| unavailable(no_scrape(), None))
 });

@@ -62,7 +62,10 @@ pub(crate) const ZOOKEEPER_HAS_TOPIC_IDS: Check = check(Definition {
 })
 .optional()
 .never("Don't restart the active controller before that.")
-.acceptable(Risk::of_both(Waiver::ZookeeperHasTopicIds, "Such a topic stops working after the next election."));
+.acceptable(Risk::of_both(
+    Waiver::ZookeeperHasTopicIds,
+    "Such a topic stops working after the next election.",
+));
 
 pub(crate) const IDS_MISSING_IN_ZOOKEEPER: Signal<u64> =
     signal("number of topics without their id in ZooKeeper", |view, _| {
@@ -75,9 +78,16 @@ pub(crate) const IDS_MISSING_IN_ZOOKEEPER: Signal<u64> =
     });
 
 fn comparison<'a>(view: &ClusterView<'a>, api: &'static str, field: &'static str) -> Known<(&'a TopicIds, Evidence)> {
-    let Response { at, latency_us, result, .. } = &view.probe.topic_ids;
+    let Response {
+        at, latency_us, result, ..
+    } = &view.probe.topic_ids;
     let source = Source::Api { api, version: 0, field };
-    let evidence = Evidence { source, endpoint: None, at: *at, latency_us: *latency_us };
+    let evidence = Evidence {
+        source,
+        endpoint: None,
+        at: *at,
+        latency_us: *latency_us,
+    };
     match result {
         Ok(ids) => Ok((ids, evidence)),
         Err(error) => unread(error, evidence),
@@ -97,7 +107,9 @@ fn unread<T>(error: &Error, evidence: Evidence) -> Known<T> {
 /// means that they haven't written a new topic yet.
 pub(crate) fn wrong_znodes<'a>(view: &ClusterView<'a>) -> impl Iterator<Item = (&'a SuspectTopic, &'a TopicZnode)> {
     let is_broker_in_charge = is_controlled_by(view, Control::Broker).is_proven();
-    let stored = suspects(view).iter().filter_map(|topic| Some((topic, topic.znode.as_ref()?)));
+    let stored = suspects(view)
+        .iter()
+        .filter_map(|topic| Some((topic, topic.znode.as_ref()?)));
     stored.filter(move |(topic, znode)| match &znode.data.topic_id {
         // The id of the brokers is wrong as well.
         _ if is_broker_in_charge && do_all_refuse(topic) => false,
@@ -124,27 +136,44 @@ const ID_OF_BROKERS: &ManualStep = &ManualStep {
     shows: "Shows the id that the brokers know, as TopicId.",
 };
 
-const RESTORE_IDS: Remedy =
-    Remedy::new("restore-topic-ids", "Write the ids back with {commands}, which clients don't notice. Then ask again.")
-        .kind(RemedyKind::Exclusive)
-        .on(Targets::Nobody)
-        .commands(|view, _| wrong_znodes(view).map(|(topic, znode)| write_id(view, topic, znode, &topic.id)).collect())
-        .cautions(cautions_of_znodes);
+const RESTORE_IDS: Remedy = Remedy::new(
+    "restore-topic-ids",
+    "Write the ids back with {commands}, which clients don't notice. Then ask again.",
+)
+.kind(RemedyKind::Exclusive)
+.on(Targets::Nobody)
+.commands(|view, _| {
+    wrong_znodes(view)
+        .map(|(topic, znode)| write_id(view, topic, znode, &topic.id))
+        .collect()
+})
+.cautions(cautions_of_znodes);
 
 /// The command fails if the znode has changed since the probe, so that it never undoes a reassignment.
 fn write_id(view: &ClusterView<'_>, topic: &SuspectTopic, znode: &TopicZnode, id: &str) -> ToolCommand {
-    let TopicAssignment { partitions, adding_replicas, removing_replicas, .. } = &znode.data;
+    let TopicAssignment {
+        partitions,
+        adding_replicas,
+        removing_replicas,
+        ..
+    } = &znode.data;
     let data = json!({
         "version": 3, "topic_id": id, "partitions": partitions,
         "adding_replicas": adding_replicas, "removing_replicas": removing_replicas
     });
     let path = format!("/brokers/topics/{}", topic.name);
-    zookeeper_shell(view, &["set", "-v", &znode.version.to_string(), &path, &data.to_string()])
+    zookeeper_shell(
+        view,
+        &["set", "-v", &znode.version.to_string(), &path, &data.to_string()],
+    )
 }
 
 fn cautions_of_znodes(view: &ClusterView<'_>, _: &[Subject]) -> Vec<Caution> {
     let template = "Stop using CMAK and tools with --zookeeper for this cluster, or the id gets lost again.";
-    [Caution::repair("retire-old-tools", template)].into_iter().chain(zookeeper_login(view)).collect()
+    [Caution::repair("retire-old-tools", template)]
+        .into_iter()
+        .chain(zookeeper_login(view))
+        .collect()
 }
 
 pub(crate) const REPLICAS_HAVE_TOPIC_ID: Check = check(Definition {
@@ -199,7 +228,13 @@ pub(crate) fn mismatches<'a>(view: &ClusterView<'a>) -> Vec<Mismatch<'a>> {
     for found in on_disk(view) {
         all.insert((&*found.topic, found.replica), &*found.id_of_topic);
     }
-    all.into_iter().map(|((topic, replica), id_of_topic)| Mismatch { topic, id_of_topic, replica }).collect()
+    all.into_iter()
+        .map(|((topic, replica), id_of_topic)| Mismatch {
+            topic,
+            id_of_topic,
+            replica,
+        })
+        .collect()
 }
 
 /// A replica whose directory has another id than its topic.
@@ -211,12 +246,22 @@ pub(crate) struct Mismatch<'a> {
 
 impl std::fmt::Display for Mismatch<'_> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{}-{} on {}", self.topic, self.replica.index, Subject::Broker(self.replica.broker))
+        write!(
+            f,
+            "{}-{} on {}",
+            self.topic,
+            self.replica.index,
+            Subject::Broker(self.replica.broker)
+        )
     }
 }
 
 fn on_disk<'a>(view: &ClusterView<'a>) -> impl Iterator<Item = &'a ForeignReplica> + use<'a> {
-    view.probe.trial.iter().flat_map(|trial| &trial.host).flat_map(|host| &host.foreign_replicas)
+    view.probe
+        .trial
+        .iter()
+        .flat_map(|trial| &trial.host)
+        .flat_map(|host| &host.foreign_replicas)
 }
 
 pub(crate) const ID_ON_DISK: &ManualStep = &ManualStep {
@@ -231,34 +276,62 @@ const CORRECT_REPLICAS: Remedy = Remedy::new(
      the same configuration, and ask again. Partitions without another working replica are offline \
      meanwhile.",
 )
-.on(Targets::Brokers(|view| Vec::from_iter(mismatches(view).first().map(|it| it.replica.broker))))
+.on(Targets::Brokers(|view| {
+    Vec::from_iter(mismatches(view).first().map(|it| it.replica.broker))
+}))
 .pace(Pace::InTurn)
 .commands(correct_replicas)
-.cautions(|view, brokers| brokers.iter().filter_map(|broker| move_outdated_replicas(view, *broker)).collect())
+.cautions(|view, brokers| {
+    brokers
+        .iter()
+        .filter_map(|broker| move_outdated_replicas(view, *broker))
+        .collect()
+})
 .unless(&[
-    Alternative { only_where: |view| with_former_ids(view).next().is_some(), remedy: RESTORE_FORMER_IDS },
-    Alternative { only_where: |view| renumbered_topics(view).next().is_some(), remedy: FIND_FORMER_ID },
+    Alternative {
+        only_where: |view| with_former_ids(view).next().is_some(),
+        remedy: RESTORE_FORMER_IDS,
+    },
+    Alternative {
+        only_where: |view| renumbered_topics(view).next().is_some(),
+        remedy: FIND_FORMER_ID,
+    },
 ]);
 
 fn correct_replicas(view: &ClusterView<'_>, broker: Subject) -> Vec<ToolCommand> {
     let Some(broker) = broker.id() else { return Vec::new() };
     let mut paths_by_id: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-    for Mismatch { topic, id_of_topic, replica } in replicas_on(view, broker).filter(|it| it.replica.is_in_sync) {
-        let paths = log_directories(view, broker).into_iter().map(|dir| format!("{dir}/{topic}-{}", replica.index));
+    for Mismatch {
+        topic,
+        id_of_topic,
+        replica,
+    } in replicas_on(view, broker).filter(|it| it.replica.is_in_sync)
+    {
+        let paths = log_directories(view, broker)
+            .into_iter()
+            .map(|dir| format!("{dir}/{topic}-{}", replica.index));
         paths_by_id.entry(id_of_topic).or_default().extend(paths);
     }
-    let command = |(id, paths)| ToolCommand::local(Tool::Shell).args(["-c", WRITE_ID, "sh", id]).args::<String>(paths);
+    let command = |(id, paths)| {
+        ToolCommand::local(Tool::Shell)
+            .args(["-c", WRITE_ID, "sh", id])
+            .args::<String>(paths)
+    };
     paths_by_id.into_iter().map(command).collect()
 }
 
 fn replicas_on<'a>(view: &ClusterView<'a>, broker: NodeId) -> impl Iterator<Item = Mismatch<'a>> {
-    mismatches(view).into_iter().filter(move |it| it.replica.broker == broker && is_topic_name(it.topic))
+    mismatches(view)
+        .into_iter()
+        .filter(move |it| it.replica.broker == broker && is_topic_name(it.topic))
 }
 
 /// Such a replica can belong to a deleted topic with the same name. With the new id, it would keep the records of that topic.
 fn move_outdated_replicas(view: &ClusterView<'_>, broker: Subject) -> Option<Caution> {
     let outdated = replicas_on(view, broker.id()?).filter(|it| !it.replica.is_in_sync);
-    let names: Vec<String> = outdated.map(|it| format!("{}-{}", it.topic, it.replica.index)).collect();
+    let names: Vec<String> = outdated
+        .map(|it| format!("{}-{}", it.topic, it.replica.index))
+        .collect();
     let template = "Before the start, move {names} out of the log directory, and keep the files. \
         The broker then copies these partitions from their leaders.";
     (!names.is_empty()).then(|| Caution::repair("move-outdated-replicas", template).with("names", join(&names)))
@@ -274,13 +347,17 @@ pub(crate) fn renumbered_topics<'a>(
     view: &ClusterView<'a>,
 ) -> impl Iterator<Item = (&'a SuspectTopic, &'a TopicZnode)> {
     let is_broker_in_charge = is_controlled_by(view, Control::Broker).is_proven();
-    let topics = suspects(view).iter().filter(move |topic| is_broker_in_charge && do_all_refuse(topic));
+    let topics = suspects(view)
+        .iter()
+        .filter(move |topic| is_broker_in_charge && do_all_refuse(topic));
     topics.filter_map(|topic| Some((topic, topic.znode.as_ref()?)))
 }
 
 /// The id in the first directory of this topic on this host.
 pub(crate) fn former_id<'a>(view: &ClusterView<'a>, topic: &str) -> Option<&'a str> {
-    on_disk(view).find(|found| *found.topic == *topic).map(|found| &*found.id_on_disk)
+    on_disk(view)
+        .find(|found| *found.topic == *topic)
+        .map(|found| &*found.id_on_disk)
 }
 
 const RESTORE_FORMER_IDS: Remedy = RESTORE_IDS
@@ -290,7 +367,9 @@ const RESTORE_FORMER_IDS: Remedy = RESTORE_IDS
     )
     .commands(|view, _| {
         let writes = with_former_ids(view).map(|(topic, znode, id)| write_id(view, topic, znode, id));
-        writes.chain([zookeeper_shell(view, &["delete", "/controller"])]).collect()
+        writes
+            .chain([zookeeper_shell(view, &["delete", "/controller"])])
+            .collect()
     });
 
 pub(crate) const FIND_FORMER_ID: Remedy = Remedy::new(
@@ -307,15 +386,32 @@ pub(crate) const TOPIC_IDS_NOT_CHECKED: Notice = Notice {
     id: "topic-ids-not-checked",
     bearing: Bearing::Requirement("replicas-have-topic-id"),
     find: |view, _| {
-        let Ok(ids) = &view.probe.topic_ids.result else { return Vec::new() };
-        let on_host = view.probe.trial.as_ref().filter(|trial| trial.host.is_some()).map(|trial| trial.id);
+        let Ok(ids) = &view.probe.topic_ids.result else {
+            return Vec::new();
+        };
+        let on_host = view
+            .probe
+            .trial
+            .as_ref()
+            .filter(|trial| trial.host.is_some())
+            .map(|trial| trial.id);
         let unread = ids.brokers.iter().filter(|(id, _)| Some(**id) != on_host);
-        let (brokers, errors): (Vec<_>, Vec<_>) =
-            unread.filter_map(|(id, result)| Some((Subject::Broker(*id), result.as_ref().err()?))).unzip();
-        let of_replicas = errors.first().map(|error| format!("on {}: {}", list(&brokers), error.message));
-        let denial = ids.zookeeper_error.as_ref().filter(|error| error.kind == ErrorKind::Denied);
-        let places = of_replicas.into_iter().chain(denial.map(|error| format!("in their znodes: {}", error.message)));
-        places.flat_map(|place| warn(format!("can't check the ids of the topics {place}"))).collect()
+        let (brokers, errors): (Vec<_>, Vec<_>) = unread
+            .filter_map(|(id, result)| Some((Subject::Broker(*id), result.as_ref().err()?)))
+            .unzip();
+        let of_replicas = errors
+            .first()
+            .map(|error| format!("on {}: {}", list(&brokers), error.message));
+        let denial = ids
+            .zookeeper_error
+            .as_ref()
+            .filter(|error| error.kind == ErrorKind::Denied);
+        let places = of_replicas
+            .into_iter()
+            .chain(denial.map(|error| format!("in their znodes: {}", error.message)));
+        places
+            .flat_map(|place| warn(format!("can't check the ids of the topics {place}")))
+            .collect()
     },
     meaning: "If an old tool has dropped the id of a topic, the migration empties that topic. \
         kraft-check can't rule that out.",
@@ -326,6 +422,11 @@ pub(crate) const TOPIC_IDS_NOT_CHECKED: Notice = Notice {
 };
 
 pub(crate) static CONTROLLER_STOPS: Condition = applies("to the stop of the active controller", |view, _| {
-    let controller = znodes(view, "/controller").ok().and_then(|(znodes, _)| znodes.controller);
-    measured(controller.is_some_and(|controller| view.proposal.stop.includes(controller.id)), None)
+    let controller = znodes(view, "/controller")
+        .ok()
+        .and_then(|(znodes, _)| znodes.controller);
+    measured(
+        controller.is_some_and(|controller| view.proposal.stop.includes(controller.id)),
+        None,
+    )
 });

@@ -38,7 +38,11 @@ pub(crate) const MIN_ISR_OF_FILES: Check = check(Definition {
 pub const MIN_ISR_OF_FILE_APPLIES: Signal<bool> = signal("min.insync.replicas of the brokers' files", |view, _| {
     let mut configs = view.brokers().filter_map(|node| node.configs.result.as_ref().ok());
     if !configs.any(|configs| configs.min_isr_in_file.is_some()) {
-        return unknown(ErrorKind::NotAsked, "no broker has min.insync.replicas in its file", None);
+        return unknown(
+            ErrorKind::NotAsked,
+            "no broker has min.insync.replicas in its file",
+            None,
+        );
     }
     let replaced = replaced_min_isr(view);
     let describe = |(in_file, id, applied)| format!("{applied} instead of {in_file} on broker {id}");
@@ -55,13 +59,17 @@ pub(crate) fn replaced_min_isr(view: &ClusterView<'_>) -> Option<(u32, NodeId, u
     view.known_brokers.iter().filter_map(replaced).max()
 }
 
-pub(crate) const KEEP_MIN_ISR: Remedy =
-    Remedy::new("keep-min-isr", "Set min.insync.replicas for all brokers with {command}. It applies at once.")
-        .commands(keep_min_isr);
+pub(crate) const KEEP_MIN_ISR: Remedy = Remedy::new(
+    "keep-min-isr",
+    "Set min.insync.replicas for all brokers with {command}. It applies at once.",
+)
+.commands(keep_min_isr);
 
 pub(crate) fn keep_min_isr(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
     let replaced = replaced_min_isr(view).map(|(in_file, ..)| in_file);
-    let Some(value) = replaced.or_else(|| Some(min_isr_change(view).ok()?.0)) else { return Vec::new() };
+    let Some(value) = replaced.or_else(|| Some(min_isr_change(view).ok()?.0)) else {
+        return Vec::new();
+    };
     let command = alter(bootstrap_server(view), "brokers").args(["--entity-default", "--add-config"]);
     vec![command.arg(format!("{MIN_ISR}={value}"))]
 }
@@ -99,13 +107,20 @@ impl<'a> MinIsrs<'a> {
     }
 
     fn new(view: &ClusterView<'a>) -> Self {
-        let responses = || view.brokers().map(|node| &node.min_isr).filter(|response| !response.was_skipped());
+        let responses = || {
+            view.brokers()
+                .map(|node| &node.min_isr)
+                .filter(|response| !response.was_skipped())
+        };
         let of_brokers = view.known_brokers.iter().filter_map(|id| {
             let configs = view.broker(*id).ok()?.0.configs.result.as_ref();
             Some((*id, configs.map(|configs| configs.value(MIN_ISR)?.parse().ok())))
         });
         Self {
-            of_topics: responses().flat_map(|it| it.result.iter().flatten()).map(|it| (&*it.topic, it)).collect(),
+            of_topics: responses()
+                .flat_map(|it| it.result.iter().flatten())
+                .map(|it| (&*it.topic, it))
+                .collect(),
             failure: responses().find_map(|response| response.result.as_ref().err()),
             of_brokers: of_brokers.collect(),
         }
@@ -121,7 +136,9 @@ impl<'a> MinIsrs<'a> {
 
     /// The values of the brokers, which apply to topics without a value of their own.
     pub(crate) fn of_brokers(&self) -> impl Iterator<Item = (NodeId, u32)> {
-        self.of_brokers.iter().filter_map(|(id, value)| Some((*id, value.ok()??)))
+        self.of_brokers
+            .iter()
+            .filter_map(|(id, value)| Some((*id, value.ok()??)))
     }
 
     /// The replicas that must be in sync for a write with `acks=all`, if any of these brokers leads.
@@ -142,23 +159,43 @@ impl<'a> MinIsrs<'a> {
     ) -> Known<usize> {
         let topic = set.topic;
         let (value, is_inherited) = match (setting, self.failure) {
-            (Some(MinIsr { min_isr: Some(value), is_inherited, .. }), _) => (*value, *is_inherited),
+            (
+                Some(MinIsr {
+                    min_isr: Some(value),
+                    is_inherited,
+                    ..
+                }),
+                _,
+            ) => (*value, *is_inherited),
             (Some(_), _) => {
-                return unknown(ErrorKind::Denied, format!("this user lacks DescribeConfigs on topic {topic}"), None);
+                return unknown(
+                    ErrorKind::Denied,
+                    format!("this user lacks DescribeConfigs on topic {topic}"),
+                    None,
+                );
             }
             (None, Some(error)) => return unavailable(error.clone(), None),
             (None, None) => {
-                return unknown(ErrorKind::NotShown, format!("{MIN_ISR} of topic {topic} wasn't read"), None);
+                return unknown(
+                    ErrorKind::NotShown,
+                    format!("{MIN_ISR} of topic {topic} wasn't read"),
+                    None,
+                );
             }
         };
         let mut highest = None;
-        for of_leader in leaders.filter(|_| is_inherited).filter_map(|id| self.of_brokers.get(&id)) {
+        for of_leader in leaders
+            .filter(|_| is_inherited)
+            .filter_map(|id| self.of_brokers.get(&id))
+        {
             match of_leader {
                 Ok(of_leader) => highest = highest.max(Some(of_leader.unwrap_or(value))),
                 Err(error) => return unavailable((*error).clone(), None),
             }
         }
         // Kafka caps the value at the number of replicas.
-        Ok(usize::try_from(highest.unwrap_or(value)).unwrap_or(usize::MAX).min(set.replicas.len()))
+        Ok(usize::try_from(highest.unwrap_or(value))
+            .unwrap_or(usize::MAX)
+            .min(set.replicas.len()))
     }
 }

@@ -10,7 +10,10 @@ use crate::probe::snapshot::{Error, ErrorKind, Node, NodeId, Partition, Topics};
 
 /// The brokers whose replicas are missing: those that are out of sync, or the last ones of a partition without a leader.
 pub(crate) fn brokers_without_replicas(view: &ClusterView<'_>) -> impl Iterator<Item = NodeId> {
-    let degraded = reported_topics(view).0.into_iter().flat_map(|(_, topics)| &topics.degraded);
+    let degraded = reported_topics(view)
+        .0
+        .into_iter()
+        .flat_map(|(_, topics)| &topics.degraded);
     degraded.flat_map(|partition| {
         let is_missing = |id: &&NodeId| !partition.isr.contains(id);
         if partition.leader < 0 {
@@ -27,15 +30,19 @@ pub(crate) fn holders(view: &ClusterView<'_>, partition: &Partition) -> Vec<Node
     if !partition.isr.is_empty() {
         return partition.isr.clone();
     }
-    let reported = view.brokers().flat_map(|node| &node.eligible_leaders.result).find_map(|partitions| {
-        let found = partitions.binary_search_by(|it| (&it.topic, it.index).cmp(&(&partition.topic, partition.index)));
-        partitions.get(found.ok()?)
-    });
+    let reported = view
+        .brokers()
+        .flat_map(|node| &node.eligible_leaders.result)
+        .find_map(|partitions| {
+            let found =
+                partitions.binary_search_by(|it| (&it.topic, it.index).cmp(&(&partition.topic, partition.index)));
+            partitions.get(found.ok()?)
+        });
     let replicas = partition.replicas.iter().copied();
     match reported {
-        Some(it) if !it.eligible.is_empty() || !it.last_known.is_empty() => {
-            replicas.filter(|id| it.eligible.contains(id) || it.last_known.contains(id)).collect()
-        }
+        Some(it) if !it.eligible.is_empty() || !it.last_known.is_empty() => replicas
+            .filter(|id| it.eligible.contains(id) || it.last_known.contains(id))
+            .collect(),
         _ => replicas.filter(|id| !is_online(view, partition, *id)).collect(),
     }
 }
@@ -50,7 +57,10 @@ pub(crate) fn worst_response(
     count: impl Fn(&Node, &Topics) -> SignalResult<u64>,
 ) -> SignalResult<u64> {
     let (responses, failure) = reported_topics(view);
-    let counts: Result<Vec<_>, _> = responses.into_iter().map(|(node, topics)| count(node, topics)).collect();
+    let counts: Result<Vec<_>, _> = responses
+        .into_iter()
+        .map(|(node, topics)| count(node, topics))
+        .collect();
     match (counts?.into_iter().reduce(worse), failure) {
         (Some(worst), failure) if worst.value > 0 || failure.is_none() => Ok(worst),
         (_, failure) => Err(failure.unwrap_or_else(no_broker_queried)),
@@ -64,7 +74,10 @@ pub(crate) fn reported_topics<'a>(view: &ClusterView<'a>) -> (Vec<(&'a Node, &'a
         match &node.topics.result {
             Ok(topics) => responses.push((node, topics)),
             Err(error) => {
-                failure = Some(Box::new(Unavailable { error: error.clone(), evidence: Some(topics_evidence(node)) }));
+                failure = Some(Box::new(Unavailable {
+                    error: error.clone(),
+                    evidence: Some(topics_evidence(node)),
+                }));
             }
         }
     }
@@ -74,7 +87,9 @@ pub(crate) fn reported_topics<'a>(view: &ClusterView<'a>) -> (Vec<(&'a Node, &'a
 pub(crate) fn most_topics<'a>(view: &ClusterView<'a>) -> Known<(u32, &'a Node)> {
     let (responses, failure) = reported_topics(view);
     let counts = responses.into_iter().map(|(node, topics)| (topics.topics, node));
-    counts.max_by_key(|(count, _)| *count).ok_or_else(|| failure.unwrap_or_else(no_broker_queried))
+    counts
+        .max_by_key(|(count, _)| *count)
+        .ok_or_else(|| failure.unwrap_or_else(no_broker_queried))
 }
 
 /// A snapshot keeps only the first degraded partitions, so the omitted ones raise the upper bound.
@@ -83,11 +98,18 @@ pub(crate) fn tally(node: &Node, topics: &Topics, partitions: &[&Partition]) -> 
         Measurement::count(partitions, topics_evidence(node)).with_topics(partitions.iter().map(|it| it.topic.clone()));
     let omitted = u64::from(topics.degraded_omitted);
     let error = || Error::new(ErrorKind::TooLarge, "only the first degraded partitions were recorded");
-    Measurement { upper: (omitted > 0).then(|| (known.value + omitted, error())), ..known }
+    Measurement {
+        upper: (omitted > 0).then(|| (known.value + omitted, error())),
+        ..known
+    }
 }
 
 pub(crate) fn worse(one: Measurement<u64>, other: Measurement<u64>) -> Measurement<u64> {
-    if (one.value, one.upper_bound()) >= (other.value, other.upper_bound()) { one } else { other }
+    if (one.value, one.upper_bound()) >= (other.value, other.upper_bound()) {
+        one
+    } else {
+        other
+    }
 }
 
 pub(crate) fn topics_evidence(node: &Node) -> Evidence {
@@ -102,11 +124,19 @@ pub(crate) fn no_broker_queried() -> Box<Unavailable> {
 /// Brokers that have replicas, with their topics. `None` if unknown, as in older recordings.
 pub(crate) fn assigned<'a>(view: &ClusterView<'a>) -> Option<BTreeMap<NodeId, Vec<&'a Arc<str>>>> {
     let topic_lists: Vec<&Topics> = view.brokers().flat_map(|node| &node.topics.result).collect();
-    let lists = topic_lists.iter().map(|topics| topics.assigned.as_ref()).collect::<Option<Vec<_>>>()?;
+    let lists = topic_lists
+        .iter()
+        .map(|topics| topics.assigned.as_ref())
+        .collect::<Option<Vec<_>>>()?;
     let mut assigned: BTreeMap<NodeId, BTreeSet<&Arc<str>>> = BTreeMap::new();
     for (id, topics) in lists.into_iter().flatten() {
         assigned.entry(*id).or_default().extend(topics);
     }
-    let collect_topics = || assigned.into_iter().map(|(id, topics)| (id, topics.into_iter().collect())).collect();
+    let collect_topics = || {
+        assigned
+            .into_iter()
+            .map(|(id, topics)| (id, topics.into_iter().collect()))
+            .collect()
+    };
     (!topic_lists.is_empty()).then(collect_topics)
 }

@@ -41,13 +41,21 @@ pub const TOPICS_SHOWN: Signal<bool> = signal("topic list", |view, _| {
     let (count, node) = most_topics(view)?;
     let evidence = topics_evidence(node);
     // The log directories list the topics that this user isn't allowed to see.
-    let hides_nothing = node.topics.result.as_ref().is_ok_and(|it| it.hidden.as_ref().is_some_and(Vec::is_empty));
+    let hides_nothing = node
+        .topics
+        .result
+        .as_ref()
+        .is_ok_and(|it| it.hidden.as_ref().is_some_and(Vec::is_empty));
     let has_no_replicas = || hides_nothing && all_log_dirs_read(view).is_ok();
     let has_no_topics = || topic_count(view).map_or_else(|_| has_no_replicas(), |total| total.value == 0);
     if count > 0 || has_no_topics() || node.has_no_authorizer() {
         return measured(true, evidence);
     }
-    unknown(ErrorKind::NotShown, "the cluster has no topics, or this user lacks Describe on all topics", evidence)
+    unknown(
+        ErrorKind::NotShown,
+        "the cluster has no topics, or this user lacks Describe on all topics",
+        evidence,
+    )
 });
 
 /// Every broker that responds has listed its topics.
@@ -96,7 +104,11 @@ pub const ALL_TOPICS_SHOWN: Signal<bool> = signal("complete topic list", |view, 
         return unknown(ErrorKind::Denied, message, evidence);
     }
     let is_complete = node.has_no_authorizer() || topic_count(view).is_ok();
-    if is_complete { measured(true, evidence) } else { all_log_dirs_read(view) }
+    if is_complete {
+        measured(true, evidence)
+    } else {
+        all_log_dirs_read(view)
+    }
 });
 
 /// What this user isn't allowed to see.
@@ -107,7 +119,11 @@ pub(crate) fn missing_topics(view: &ClusterView<'_>) -> Option<String> {
         let hidden = total.checked_sub(u64::from(count)).filter(|hidden| *hidden > 0)?;
         Some(format!("this user lacks Describe on {hidden} topics"))
     };
-    if node.has_no_authorizer() { None } else { hidden_topics(view).or_else(uncounted) }
+    if node.has_no_authorizer() {
+        None
+    } else {
+        hidden_topics(view).or_else(uncounted)
+    }
 }
 
 /// Topics that neither probe has shown, although a broker has replicas of them.
@@ -121,16 +137,22 @@ fn hidden_topics(view: &ClusterView<'_>) -> Option<String> {
     let before = view.earlier.as_ref().and_then(|earlier| hidden_in(earlier));
     let hidden = before.map_or_else(|| hidden.clone(), |before| &hidden & &before);
     let first = hidden.first()?;
-    let others = if hidden.len() > 1 { format!(" and {} others", hidden.len() - 1) } else { String::new() };
+    let others = if hidden.len() > 1 {
+        format!(" and {} others", hidden.len() - 1)
+    } else {
+        String::new()
+    };
     Some(format!("this user lacks Describe on topic {first}{others}"))
 }
 
 /// A recording can be older than the request for log directories. Then only `GlobalTopicCount` reveals hidden topics.
-pub(crate) static TOPICS_COMPARED: Condition =
-    applies("if the brokers or controllers report how many topics exist", |view, subject| {
+pub(crate) static TOPICS_COMPARED: Condition = applies(
+    "if the brokers or controllers report how many topics exist",
+    |view, subject| {
         let is_asked = view.brokers().any(|node| !node.log_dirs.was_skipped());
         measured(is_asked || TOPIC_COUNT.read(view, subject).is_ok(), None)
-    });
+    },
+);
 
 /// Known only after the metadata migration.
 pub const TOPIC_COUNT: Signal<u64> = signal("GlobalTopicCount", |view, _| topic_count(view));

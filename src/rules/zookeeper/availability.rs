@@ -43,8 +43,15 @@ pub(crate) static BROKER_NEEDS_ZOOKEEPER: Condition = applies("while a broker us
     // A broker that is down keeps its registration.
     let used_it = |id: &NodeId| view.mode(*id).last() == Some(BrokerMode::Migration);
     let uses_it = BROKER_ON_ZOOKEEPER.read(view, subject);
-    if uses_it.is_err() && view.known_brokers.iter().any(used_it) { measured(true, None) } else { uses_it }
+    if uses_it.is_err() && view.known_brokers.iter().any(used_it) {
+        measured(true, None)
+    } else {
+        uses_it
+    }
 });
 
 /// Also while no running broker uses ZooKeeper, as in a rollback or after a power failure.
-pub(crate) const ZOOKEEPER_NEEDED: Check = Check { when: None, ..ZOOKEEPER_RUNS };
+pub(crate) const ZOOKEEPER_NEEDED: Check = Check {
+    when: None,
+    ..ZOOKEEPER_RUNS
+};

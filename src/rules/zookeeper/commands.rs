@@ -9,16 +9,27 @@ use crate::text::shell;
 
 /// People and agents run this command, so it contains no other text from the cluster than an address.
 pub(crate) fn zookeeper_shell(view: &ClusterView<'_>, words: &[&str]) -> ToolCommand {
-    let address = configs(view).find_map(|configs| configs.value("zookeeper.connect")).or_else(|| given_address(view));
+    let address = configs(view)
+        .find_map(|configs| configs.value("zookeeper.connect"))
+        .or_else(|| given_address(view));
     let address = address.filter(|address| is_address(address)).map(ToOwned::to_owned);
     let uses_tls = is_enabled(view, "zookeeper.ssl.client.enable");
-    let tls: &[&str] = if uses_tls { &["-zk-tls-config-file", "server.properties"] } else { &[] };
+    let tls: &[&str] = if uses_tls {
+        &["-zk-tls-config-file", "server.properties"]
+    } else {
+        &[]
+    };
     ToolCommand::new(Tool::ZookeeperShell, Target::Zookeeper(address)).args(tls.iter().chain(words).copied())
 }
 
 /// For a warning, which has no commands of its own.
 pub(crate) fn read_znode(view: &ClusterView<'_>, path: &str) -> String {
-    let ToolCommand { tool, target, arguments, .. } = zookeeper_shell(view, &["get", path]);
+    let ToolCommand {
+        tool,
+        target,
+        arguments,
+        ..
+    } = zookeeper_shell(view, &["get", path]);
     let address = if let Some(Target::Zookeeper(Some(address))) = target {
         shell::quote(&address)
     } else {
@@ -28,7 +39,8 @@ pub(crate) fn read_znode(view: &ClusterView<'_>, path: &str) -> String {
 }
 
 fn is_address(text: &str) -> bool {
-    text.bytes().all(|it| it.is_ascii_alphanumeric() || b".-_:,/[]".contains(&it))
+    text.bytes()
+        .all(|it| it.is_ascii_alphanumeric() || b".-_:,/[]".contains(&it))
 }
 
 /// Whether the znodes have ACLs, so that only a user with the login of the brokers can write to them.
@@ -53,9 +65,14 @@ pub(crate) fn epoch_above(epoch: i32) -> i32 {
 pub(crate) fn epoch_above_any(view: &ClusterView<'_>) -> i32 {
     /// More elections than a cluster has in its life. The epoch has room for 20,000 such steps.
     const LOST_ELECTIONS_MAX: i32 = 100_000;
-    let stored = znodes(view, "/controller_epoch").ok().and_then(|(znodes, _)| znodes.controller_epoch);
+    let stored = znodes(view, "/controller_epoch")
+        .ok()
+        .and_then(|(znodes, _)| znodes.controller_epoch);
     let of_quorum = view.live_leader().map_or(0, |leader| leader.quorum_info.epoch);
-    stored.unwrap_or(0).saturating_add(of_quorum).saturating_add(LOST_ELECTIONS_MAX)
+    stored
+        .unwrap_or(0)
+        .saturating_add(of_quorum)
+        .saturating_add(LOST_ELECTIONS_MAX)
 }
 
 fn is_enabled(view: &ClusterView<'_>, setting: &str) -> bool {

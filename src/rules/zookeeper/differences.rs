@@ -93,7 +93,13 @@ fn describe<'a>(
     clause: fn(String) -> String,
 ) -> Vec<WarningText> {
     const NAMES_MAX: usize = 3;
-    let differences = with_zookeeper(view).map(|comparison| select(&comparison.differences)).unwrap_or_default();
+    let differences = with_zookeeper(view)
+        .map(|comparison| select(&comparison.differences))
+        .unwrap_or_default();
     let names: Vec<String> = differences.iter().map(ToString::to_string).collect();
-    if names.is_empty() { Vec::new() } else { warn(clause(join_first(&names, NAMES_MAX))) }
+    if names.is_empty() {
+        Vec::new()
+    } else {
+        warn(clause(join_first(&names, NAMES_MAX)))
+    }
 }

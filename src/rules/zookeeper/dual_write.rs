@@ -145,9 +145,15 @@ pub(crate) fn is_in_large_change(view: &ClusterView<'_>) -> bool {
 fn is_writing(view: &ClusterView<'_>) -> bool {
     let last_write = |view: &ClusterView<'_>| {
         let (znodes, _) = znodes(view, "/migration").ok()?;
-        znodes.last_write.filter(|_| znodes.written_offset().is_some() && znodes.controlling_broker().is_none())
+        znodes
+            .last_write
+            .filter(|_| znodes.written_offset().is_some() && znodes.controlling_broker().is_none())
     };
-    view.earlier.as_deref().and_then(last_write).zip(last_write(view)).is_some_and(|(before, now)| before != now)
+    view.earlier
+        .as_deref()
+        .and_then(last_write)
+        .zip(last_write(view))
+        .is_some_and(|(before, now)| before != now)
 }
 
 /// The controller then repeats its writes up to the one that fails.
@@ -180,11 +186,20 @@ pub(crate) const RESTART_LEADER: Remedy = Remedy::new(
 )
 .stops(Pace::InTurn)
 .on(Targets::Leader)
-.unless(&[WITH_USELESS_CONTROLLERS, WITH_RESTORED_ZOOKEEPER, WITH_UNSTORABLE, WITH_MISSING_ZNODES, WITH_LARGE_CHANGE])
+.unless(&[
+    WITH_USELESS_CONTROLLERS,
+    WITH_RESTORED_ZOOKEEPER,
+    WITH_UNSTORABLE,
+    WITH_MISSING_ZNODES,
+    WITH_LARGE_CHANGE,
+])
 .cautions(|_, _| {
     vec![
-        Caution::repair("ask-status", "After that restart, {question} shows whether it has helped.")
-            .refers_to(Question::status()),
+        Caution::repair(
+            "ask-status",
+            "After that restart, {question} shows whether it has helped.",
+        )
+        .refers_to(Question::status()),
     ]
 });
 
@@ -206,9 +221,11 @@ pub(crate) const WAIT_FOR_ZOOKEEPER: Remedy = Remedy::new(
 /// For a gate before the metadata migration.
 pub(crate) const MIGRATION_ZNODE_NOT_CHECKED: Notice =
     not_checked(|view, _| match CONTROLLERS_USE_ZOOKEEPER.read(view, Subject::Quorum) {
-        Err(it) if !is_migrated(view).is_proven() && it.error.kind != ErrorKind::NotAsked => {
-            unread("can't check /migration, the ids of topics and the values of settings in ZooKeeper", &it.error, view)
-        }
+        Err(it) if !is_migrated(view).is_proven() && it.error.kind != ErrorKind::NotAsked => unread(
+            "can't check /migration, the ids of topics and the values of settings in ZooKeeper",
+            &it.error,
+            view,
+        ),
         _ => Vec::new(),
     });
 
@@ -260,14 +277,20 @@ pub(crate) const ZOOKEEPER_NOT_REACHED: Notice = Notice {
 /// `None` outside of dual write, and if ZooKeeper must respond, because checks report it then.
 fn optional_dual_write(view: &ClusterView<'_>) -> Option<SignalResult<bool>> {
     let is_dual_write = MIGRATION_STATE
-        .satisfies(view, Subject::Quorum, |state| state.value == ZkMigrationState::Migration)
+        .satisfies(view, Subject::Quorum, |state| {
+            state.value == ZkMigrationState::Migration
+        })
         .is_proven();
     (is_dual_write && !must_respond(view)).then(|| WRITES_ADVANCE.read(view, Subject::Quorum))
 }
 
 pub(crate) const DUAL_WRITE_NOT_CHECKED: Notice = not_checked(|view, occasion| {
-    let Some(Err(it)) = optional_dual_write(view) else { return Vec::new() };
-    let is_problem = [it.error.kind.id(), ZOOKEEPER_RUNS.id].iter().any(|id| occasion.problems.contains(id));
+    let Some(Err(it)) = optional_dual_write(view) else {
+        return Vec::new();
+    };
+    let is_problem = [it.error.kind.id(), ZOOKEEPER_RUNS.id]
+        .iter()
+        .any(|id| occasion.problems.contains(id));
     if is_problem || matches!(it.error.kind, ErrorKind::NotAsked | ErrorKind::NotConfirmed) {
         return Vec::new();
     }

@@ -49,11 +49,13 @@ const RESTORE_ZOOKEEPER: Remedy = Remedy::new(
 });
 
 /// During the dual write, `zookeeper-knows-migration` reports an empty ZooKeeper.
-pub(crate) static BROKERS_DEPEND_ON_IT: Condition =
-    applies("while a broker might use ZooKeeper, unless the controllers have migrated its metadata", |view, _| {
+pub(crate) static BROKERS_DEPEND_ON_IT: Condition = applies(
+    "while a broker might use ZooKeeper, unless the controllers have migrated its metadata",
+    |view, _| {
         let is_needed = BROKER_ON_ZOOKEEPER.truth(view, Subject::Quorum).may_be();
         measured(is_needed && !is_migration_forgotten(view).is_proven(), None)
-    });
+    },
+);
 
 pub(crate) static STARTS_WITH_ZOOKEEPER: Condition = applies("to brokers that might use ZooKeeper", |view, node| {
     let may_use_it = matches!(node, Subject::Broker(id) if view.mode(id).last() != Some(BrokerMode::Kraft));

@@ -70,13 +70,18 @@ pub(crate) const RESTORE_MIGRATION_ZNODES: Remedy = Remedy::new(
 .commands(restore_commands)
 .refers_to(|_| Question::status())
 .cautions(|view, _| {
-    [Caution::repair("stop-after-failure", CONTROLLER_CHANGES)].into_iter().chain(zookeeper_login(view)).collect()
+    [Caution::repair("stop-after-failure", CONTROLLER_CHANGES)]
+        .into_iter()
+        .chain(zookeeper_login(view))
+        .collect()
 });
 
 /// `/controller` comes first, so that no broker is elected with the higher epoch. `/migration` comes last, because the
 /// advice ends with it.
 fn restore_commands(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
-    let (Ok((znodes, _)), Ok(leader)) = (znodes(view, "/controller"), view.live_leader()) else { return Vec::new() };
+    let (Ok((znodes, _)), Ok(leader)) = (znodes(view, "/controller"), view.live_leader()) else {
+        return Vec::new();
+    };
     let write =
         |exists: bool, path, data: String| zookeeper_shell(view, &[if exists { "set" } else { "create" }, path, &data]);
     let epoch = leader.quorum_info.epoch;
@@ -86,20 +91,37 @@ fn restore_commands(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
         "version": 0, "kraft_metadata_offset": 1, "kraft_metadata_epoch": 1,
         "kraft_controller_id": leader.id(), "kraft_controller_epoch": epoch
     });
-    let mut commands = vec![write(znodes.controller.is_some(), "/controller", controller.to_string())];
+    let mut commands = vec![write(
+        znodes.controller.is_some(),
+        "/controller",
+        controller.to_string(),
+    )];
     // Otherwise, the next broker that starts makes up another id, and exits.
-    if let Some(id) = cluster_ids(view).keys().find(|id| znodes.cluster_id.is_none() && is_cluster_id(id)) {
+    if let Some(id) = cluster_ids(view)
+        .keys()
+        .find(|id| znodes.cluster_id.is_none() && is_cluster_id(id))
+    {
         commands.push(zookeeper_shell(view, &["create", "/cluster"]));
-        commands.push(write(false, "/cluster/id", json!({ "version": "1", "id": id }).to_string()));
+        commands.push(write(
+            false,
+            "/cluster/id",
+            json!({ "version": "1", "id": id }).to_string(),
+        ));
     }
-    commands.push(write(znodes.controller_epoch.is_some(), "/controller_epoch", epoch_above_any(view).to_string()));
+    commands.push(write(
+        znodes.controller_epoch.is_some(),
+        "/controller_epoch",
+        epoch_above_any(view).to_string(),
+    ));
     commands.push(write(znodes.migration.is_some(), "/migration", migration.to_string()));
     commands
 }
 
 /// Where it closes a gate, waiting doesn't help.
-pub(crate) const ZOOKEEPER_NOT_RESTORED: Check =
-    Check { failure: Failure::Blocker(Severity::Critical), ..ZOOKEEPER_KNOWS_MIGRATION };
+pub(crate) const ZOOKEEPER_NOT_RESTORED: Check = Check {
+    failure: Failure::Blocker(Severity::Critical),
+    ..ZOOKEEPER_KNOWS_MIGRATION
+};
 
 pub(crate) const ZOOKEEPER_CAN_STORE: Check = check(Definition {
     id: "zookeeper-can-store",
@@ -123,7 +145,11 @@ pub(crate) const ZOOKEEPER_CAN_STORE: Check = check(Definition {
 
 pub const UNSTORABLE: Signal<u64> = signal("number of items that ZooKeeper can't store", |view, _| {
     let Some(items) = unstorable(view) else {
-        return unknown(ErrorKind::NotAsked, "the metadata log wasn't read during the writes to ZooKeeper", None);
+        return unknown(
+            ErrorKind::NotAsked,
+            "the metadata log wasn't read during the writes to ZooKeeper",
+            None,
+        );
     };
     // A subscription has several settings.
     let mut names: Vec<String> = items.iter().map(ToString::to_string).collect();
@@ -164,7 +190,15 @@ fn delete_commands(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
 
 /// With an equals sign, a value can't be taken for an option.
 fn acl_options(
-    Acl { resource_type, resource, is_prefix, principal, host, operation, permission }: &Acl,
+    Acl {
+        resource_type,
+        resource,
+        is_prefix,
+        principal,
+        host,
+        operation,
+        permission,
+    }: &Acl,
 ) -> [String; 5] {
     let resource_option = match resource_type.as_str() {
         "Group" => "group",
@@ -180,13 +214,20 @@ fn acl_options(
         format!("--{permission}-host={host}"),
         format!("--operation={operation}"),
         format!("--{resource_option}={resource}"),
-        format!("--resource-pattern-type={}", if *is_prefix { "prefixed" } else { "literal" }),
+        format!(
+            "--resource-pattern-type={}",
+            if *is_prefix { "prefixed" } else { "literal" }
+        ),
     ]
 }
 
 fn use_admin_api(view: &ClusterView<'_>) -> Option<Caution> {
     let has_no_type = |item: &&Item| matches!(item, Item::Acl(acl) if !acl.has_principal_type());
-    let acls: Vec<String> = unstorable(view)?.iter().filter(has_no_type).map(ToString::to_string).collect();
+    let acls: Vec<String> = unstorable(view)?
+        .iter()
+        .filter(has_no_type)
+        .map(ToString::to_string)
+        .collect();
     let template = "Delete {acls} with deleteAcls of the admin API, because kafka-acls.sh refuses \
         a principal without a type.";
     (!acls.is_empty()).then(|| Caution::repair("use-admin-api", template).with("acls", join(&acls)))
@@ -215,7 +256,10 @@ pub const TOPICS_WITHOUT_ZNODES: Signal<u64> = signal("number of topics with mis
     let Ok(Sides { evidence, .. }) = Sides::of(view) else {
         return unknown(ErrorKind::NotAsked, "ZooKeeper wasn't compared with KRaft", None);
     };
-    let topics: Vec<String> = missing_znodes(view).iter().map(|it| format!("topic {}", it.topic)).collect();
+    let topics: Vec<String> = missing_znodes(view)
+        .iter()
+        .map(|it| format!("topic {}", it.topic))
+        .collect();
     Ok(Measurement::count(&topics, evidence).with_topics(missing_znodes(view).iter().map(|it| it.topic)))
 });
 
@@ -231,12 +275,20 @@ fn create_commands(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
     /// It differs from every real state, so the controller replaces it.
     const NO_LEADER: &str = r#"{"controller_epoch":1,"leader":-1,"version":1,"leader_epoch":0,"isr":[]}"#;
     let mut commands = Vec::new();
-    for MissingZnodes { topic, lacks_parent, partitions } in missing_znodes(view) {
+    for MissingZnodes {
+        topic,
+        lacks_parent,
+        partitions,
+    } in missing_znodes(view)
+    {
         let parent = format!("/brokers/topics/{topic}/partitions");
         commands.extend(lacks_parent.then(|| zookeeper_shell(view, &["create", &parent])));
         for index in partitions {
             commands.push(zookeeper_shell(view, &["create", &format!("{parent}/{index}")]));
-            commands.push(zookeeper_shell(view, &["create", &format!("{parent}/{index}/state"), NO_LEADER]));
+            commands.push(zookeeper_shell(
+                view,
+                &["create", &format!("{parent}/{index}/state"), NO_LEADER],
+            ));
         }
     }
     commands
@@ -266,8 +318,12 @@ pub(crate) const WITH_UNSTORABLE: Alternative = Alternative {
     remedy: DELETE_UNSTORABLE,
 };
 
-pub(crate) const WITH_MISSING_ZNODES: Alternative =
-    Alternative { only_where: |view| !missing_znodes(view).is_empty(), remedy: CREATE_ZNODES };
+pub(crate) const WITH_MISSING_ZNODES: Alternative = Alternative {
+    only_where: |view| !missing_znodes(view).is_empty(),
+    remedy: CREATE_ZNODES,
+};
 
-pub(crate) const WITH_RESTORED_ZOOKEEPER: Alternative =
-    Alternative { only_where: can_refill_zookeeper, remedy: RESTORE_MIGRATION_ZNODES };
+pub(crate) const WITH_RESTORED_ZOOKEEPER: Alternative = Alternative {
+    only_where: can_refill_zookeeper,
+    remedy: RESTORE_MIGRATION_ZNODES,
+};

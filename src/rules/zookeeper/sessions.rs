@@ -59,14 +59,16 @@ pub(crate) const RENEW_TOGETHER: Remedy = Remedy::new(
 .when(When::NoCauseFound);
 
 /// A broker that is the controller drops a broker without a session from all lists, which other checks report.
-static UNDER_CONTROLLERS: Condition =
-    applies("to running brokers that use ZooKeeper, while the KRaft controllers are in charge", |view, subject| {
+static UNDER_CONTROLLERS: Condition = applies(
+    "to running brokers that use ZooKeeper, while the KRaft controllers are in charge",
+    |view, subject| {
         measured(
             is_on_zookeeper(view, broker_id(subject)?).is_proven()
                 && is_controlled_by(view, Control::Controllers).is_proven(),
             None,
         )
-    });
+    },
+);
 
 const IS_REGISTERED: Signal<bool> = signal("entry in /brokers/ids", |view, subject| {
     let (id, node) = (broker_id(subject)?, view.node(subject)?);
@@ -76,6 +78,10 @@ const IS_REGISTERED: Signal<bool> = signal("entry in /brokers/ids", |view, subje
         !matches!(node.found, Some(DiscoveredVia::Log | DiscoveredVia::Zookeeper)) && node.own_id() == Some(id);
     match znodes.brokers.as_ref().filter(|_| was_asked) {
         Some(brokers) => measured(brokers.contains_key(&id), evidence),
-        None => unknown(ErrorKind::NotAsked, "/brokers/ids wasn't read for this broker", evidence),
+        None => unknown(
+            ErrorKind::NotAsked,
+            "/brokers/ids wasn't read for this broker",
+            evidence,
+        ),
     }
 });

@@ -15,8 +15,14 @@ pub(crate) fn table(places: &Places, sizes: &[u16], rounds: usize) -> String {
     for &brokers in sizes {
         eprintln!("{brokers} brokers");
         let _cluster = places.start_cluster(brokers, None);
-        let rounds = if brokers > 100 { rounds.min(ROUNDS_OF_LARGE) } else { rounds };
-        let runs: Vec<Spent> = (0..rounds).map(|_| run(places.command("stage brokers-migrated"))).collect();
+        let rounds = if brokers > 100 {
+            rounds.min(ROUNDS_OF_LARGE)
+        } else {
+            rounds
+        };
+        let runs: Vec<Spent> = (0..rounds)
+            .map(|_| run(places.command("stage brokers-migrated")))
+            .collect();
         let Summary { wall_ms, peak_mb, .. } = Summary::of(&runs);
         let _ = writeln!(text, "| {brokers} | {wall_ms:.0} ms | {peak_mb:.0} MB |");
     }

@@ -29,7 +29,16 @@ const JVM: [&str; 6] = [
 fn real_test(name: &str, file: &Path) -> Command {
     let mut cargo = Command::new("cargo");
     cargo
-        .args(["test", "--locked", "--test", "real_kafka", "--", "--ignored", "--exact", name])
+        .args([
+            "test",
+            "--locked",
+            "--test",
+            "real_kafka",
+            "--",
+            "--ignored",
+            "--exact",
+            name,
+        ])
         .env("KRAFT_CHECK_FIGURES", file);
     cargo
 }
@@ -38,7 +47,10 @@ fn real_test(name: &str, file: &Path) -> Command {
 pub(crate) fn one_address_tables(places: &Places) -> String {
     let file = places.scratch.join("one-address");
     let mut cargo = real_test("figures::one_address_from_afar_and_with_a_hanging_node", &file);
-    let status = cargo.env("KRAFT_CHECK_TEST_BINARY", &places.program).status().expect("cargo starts");
+    let status = cargo
+        .env("KRAFT_CHECK_TEST_BINARY", &places.program)
+        .status()
+        .expect("cargo starts");
     assert!(status.success(), "{cargo:?}");
     fs::read_to_string(file).expect("the tables")
 }
@@ -48,10 +60,17 @@ pub(crate) fn table(places: &Places) -> String {
     let told = places.scratch.join("real-kafka");
     let _ = fs::remove_file(&told);
     let mut cargo = real_test("figures::a_cluster_to_be_measured", &told);
-    let mut test = cargo.stdout(Stdio::null()).stdin(Stdio::null()).spawn().expect("cargo starts");
+    let mut test = cargo
+        .stdout(Stdio::null())
+        .stdin(Stdio::null())
+        .spawn()
+        .expect("cargo starts");
     let began = Instant::now();
     while !told.exists() {
-        assert!(test.try_wait().expect("the test").is_none(), "the cluster does not start: {cargo:?}");
+        assert!(
+            test.try_wait().expect("the test").is_none(),
+            "the cluster does not start: {cargo:?}"
+        );
         assert!(began.elapsed() < PATIENCE, "the cluster does not start");
         std::thread::sleep(Duration::from_millis(100));
     }
@@ -60,7 +79,10 @@ pub(crate) fn table(places: &Places) -> String {
     let table = ask(places, &cluster);
     // Deleting the file stops the cluster.
     fs::remove_file(&told).expect("the file can be deleted");
-    assert!(test.wait().expect("the test").success(), "the cluster stops without errors");
+    assert!(
+        test.wait().expect("the test").success(),
+        "the cluster stops without errors"
+    );
     table
 }
 
@@ -80,8 +102,13 @@ fn ask(places: &Places, cluster: &HashMap<&str, &str>) -> String {
         command
     };
     let (broker, controller) = (result("broker"), result("controller"));
-    let status =
-        ["org.apache.kafka.tools.MetadataQuorumCommand", "--bootstrap-controller", controller, "describe", "--status"];
+    let status = [
+        "org.apache.kafka.tools.MetadataQuorumCommand",
+        "--bootstrap-controller",
+        controller,
+        "describe",
+        "--status",
+    ];
     let replication = [
         "org.apache.kafka.tools.MetadataQuorumCommand",
         "--bootstrap-controller",
@@ -96,12 +123,28 @@ fn ask(places: &Places, cluster: &HashMap<&str, &str>) -> String {
         command
     };
     let asked: [Tool; 6] = [
-        ("`kraft-check stage brokers-migrated`", "the verdict", Box::new(|| ours(&["stage", "brokers-migrated"]))),
+        (
+            "`kraft-check stage brokers-migrated`",
+            "the verdict",
+            Box::new(|| ours(&["stage", "brokers-migrated"])),
+        ),
         ("`kraft-check health`", "the verdict", Box::new(|| ours(&["health"]))),
         ("`kcat -L`", "metadata of one broker", Box::new(kcat)),
-        ("`kafka-metadata-quorum describe --status`", "leader and voters", Box::new(|| theirs(&status))),
-        ("`kafka-metadata-quorum describe --replication`", "replication lag", Box::new(|| theirs(&replication))),
-        ("`kafka-broker-api-versions`", "API versions of each broker", Box::new(|| theirs(&versions))),
+        (
+            "`kafka-metadata-quorum describe --status`",
+            "leader and voters",
+            Box::new(|| theirs(&status)),
+        ),
+        (
+            "`kafka-metadata-quorum describe --replication`",
+            "replication lag",
+            Box::new(|| theirs(&replication)),
+        ),
+        (
+            "`kafka-broker-api-versions`",
+            "API versions of each broker",
+            Box::new(|| theirs(&versions)),
+        ),
     ];
     let mut runs: [Vec<Spent>; 6] = Default::default();
     for round in 0..=ROUNDS {
@@ -116,9 +159,17 @@ fn ask(places: &Places, cluster: &HashMap<&str, &str>) -> String {
     let mut text =
         "| tool | result | wall ms | CPU ms | CPU ratio | peak MB |\n|---|---|---:|---:|---:|---:|\n".to_owned();
     for ((what, part, _), own) in asked.iter().zip(&runs) {
-        let Summary { wall_ms, cpu_ms, peak_mb, .. } = Summary::of(own);
+        let Summary {
+            wall_ms,
+            cpu_ms,
+            peak_mb,
+            ..
+        } = Summary::of(own);
         let ratio = ratio(own, &runs[KCAT], |spent| spent.cpu_ms);
-        let _ = writeln!(text, "| {what} | {part} | {wall_ms:.0} | {cpu_ms:.0} | {ratio:.2} | {peak_mb:.0} |");
+        let _ = writeln!(
+            text,
+            "| {what} | {part} | {wall_ms:.0} | {cpu_ms:.0} | {ratio:.2} | {peak_mb:.0} |"
+        );
     }
     text
 }

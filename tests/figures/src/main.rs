@@ -55,7 +55,10 @@ impl Places {
     /// A kraft-check command for the simulated cluster.
     fn command(&self, words: &str) -> Command {
         let mut command = program(&self.program, &self.scratch);
-        command.args(words.split(' ')).arg("--config").arg(self.scratch.join(CONFIG));
+        command
+            .args(words.split(' '))
+            .arg("--config")
+            .arg(self.scratch.join(CONFIG));
         command
     }
 }
@@ -67,7 +70,10 @@ fn main() {
             "kraft-check-figures PROGRAM SCRATCH smoke|real|rounds|topics|next-file|plan|round-trips|BROKERS,BROKERS"
         )
     };
-    let places = Places { program: absolute(program), scratch: absolute(scratch) };
+    let places = Places {
+        program: absolute(program),
+        scratch: absolute(scratch),
+    };
     if sizes == "smoke" {
         println!("{}", brokers::table(&places, &[10], 1));
         println!("{}", topics::restart_table(&places, &[100], 1));
@@ -83,7 +89,10 @@ fn main() {
         return tables::write(&[("round-trips", round_trips::table(&places, 5))]);
     }
     if sizes == "real" {
-        return tables::write(&[("kafka", kafka::table(&places)), ("one-address", kafka::one_address_tables(&places))]);
+        return tables::write(&[
+            ("kafka", kafka::table(&places)),
+            ("one-address", kafka::one_address_tables(&places)),
+        ]);
     }
     if sizes == "plan" {
         return tables::write(&[("plan", plan::table(&places, &FLEETS, 3))]);
@@ -101,7 +110,10 @@ fn main() {
             ("topic-ids", topics::ids_table(&places, &TOPICS, 5)),
         ]);
     }
-    let sizes: Vec<u16> = sizes.split(',').map(|size| size.parse().expect("a number of brokers")).collect();
+    let sizes: Vec<u16> = sizes
+        .split(',')
+        .map(|size| size.parse().expect("a number of brokers"))
+        .collect();
     tables::write(&[
         ("kafka", kafka::table(&places)),
         ("one-address", kafka::one_address_tables(&places)),
@@ -118,5 +130,7 @@ fn main() {
 }
 
 fn absolute(path: &str) -> PathBuf {
-    Path::new(path).canonicalize().unwrap_or_else(|error| panic!("{path}: {error}"))
+    Path::new(path)
+        .canonicalize()
+        .unwrap_or_else(|error| panic!("{path}: {error}"))
 }

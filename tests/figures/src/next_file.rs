@@ -13,7 +13,10 @@ pub(crate) fn table(places: &Places, brokers: u16, repetitions: usize) -> String
     let file = write_host(places);
     let with_file = || places.command(&format!("gate restart 2 --server-properties {file}"));
     let printed = printed(with_file());
-    assert!(printed.contains("Open: ") && !printed.contains("Not tried: the disks"), "{printed}");
+    assert!(
+        printed.contains("Open: ") && !printed.contains("Not tried: the disks"),
+        "{printed}"
+    );
 
     let (tried, asked): (Vec<Spent>, Vec<Spent>) = (0..repetitions).map(|_| (run(with_file()), run(plain()))).unzip();
     let ratio = ratio(&tried, &asked, |spent| spent.wall_ms);
@@ -31,9 +34,15 @@ fn printed(mut command: std::process::Command) -> String {
 /// Writes the log directory and the file of broker 2, and returns the path of the file.
 fn write_host(places: &Places) -> String {
     let status = printed(places.command("status"));
-    let cluster_id = status.lines().find_map(|line| line.strip_prefix("Cluster ")?.split(',').next()).expect("an id");
+    let cluster_id = status
+        .lines()
+        .find_map(|line| line.strip_prefix("Cluster ")?.split(',').next())
+        .expect("an id");
     let config = fs::read_to_string(places.scratch.join(CONFIG)).expect("the config file");
-    let controllers = config.lines().find_map(|line| line.strip_prefix("bootstrap-controller = ")).expect("a list");
+    let controllers = config
+        .lines()
+        .find_map(|line| line.strip_prefix("bootstrap-controller = "))
+        .expect("a list");
     let voters = controllers.replace(['[', ']', '"', ' '], "");
     let (directory, file) = (places.scratch.display(), places.scratch.join("server.properties"));
     let meta = format!("version=1\nnode.id=2\ncluster.id={cluster_id}\n");

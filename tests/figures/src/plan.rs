@@ -14,11 +14,15 @@ pub(crate) fn table(places: &Places, sizes: &[u16], repetitions: usize) -> Strin
         let _cluster = places.start_cluster(brokers, Some(Topics::InZookeeper(topics)));
         run(places.command("wait health"));
         let plan = || run(places.command(&format!("plan --at-once {}", (brokers / 10).max(2))));
-        let (plans, gates): (Vec<Spent>, Vec<Spent>) =
-            (0..repetitions).map(|_| (plan(), run(places.command("gate quorum-provisioned")))).unzip();
+        let (plans, gates): (Vec<Spent>, Vec<Spent>) = (0..repetitions)
+            .map(|_| (plan(), run(places.command("gate quorum-provisioned"))))
+            .unzip();
         let (Summary { cpu_ms, peak_mb, .. }, ratio) =
             (Summary::of(&plans), ratio(&plans, &gates, |spent| spent.cpu_ms));
-        let _ = writeln!(text, "| {brokers} | {topics} | {cpu_ms:.0} | {peak_mb:.0} | {ratio:.2} |");
+        let _ = writeln!(
+            text,
+            "| {brokers} | {topics} | {cpu_ms:.0} | {peak_mb:.0} | {ratio:.2} |"
+        );
     }
     text
 }

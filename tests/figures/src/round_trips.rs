@@ -20,15 +20,22 @@ pub(crate) fn table(places: &Places, repetitions: usize) -> String {
     let flags = |to_kafka, to_zookeeper| {
         let [brokers, controllers] =
             ["bootstrap-server", "bootstrap-controller"].map(|key| relays(&config, key, to_kafka));
-        format!("-b {brokers} -C {controllers} --zookeeper {}", relays(&config, "# zookeeper", to_zookeeper))
+        format!(
+            "-b {brokers} -C {controllers} --zookeeper {}",
+            relays(&config, "# zookeeper", to_zookeeper)
+        )
     };
-    let networks =
-        [flags(Duration::ZERO, Duration::ZERO), flags(ROUND_TRIP, Duration::ZERO), flags(ROUND_TRIP, ROUND_TRIP)];
+    let networks = [
+        flags(Duration::ZERO, Duration::ZERO),
+        flags(ROUND_TRIP, Duration::ZERO),
+        flags(ROUND_TRIP, ROUND_TRIP),
+    ];
     let mut text = "| command | Kafka is far | ZooKeeper is far too |\n|---|---:|---:|\n".to_owned();
     for question in QUESTIONS {
         let [near, kafka, both] = networks.each_ref().map(|flags| {
-            let runs: Vec<Spent> =
-                (0..repetitions).map(|_| run(places.command(&format!("{question} {flags}")))).collect();
+            let runs: Vec<Spent> = (0..repetitions)
+                .map(|_| run(places.command(&format!("{question} {flags}"))))
+                .collect();
             Summary::of(&runs).wall_ms / 1e3 / ROUND_TRIP.as_secs_f64()
         });
         let _ = writeln!(text, "| `{question}` | {:.0} | {:.0} |", kafka - near, both - near);

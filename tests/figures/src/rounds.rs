@@ -16,9 +16,13 @@ pub(crate) fn table(places: &Places, sizes: &[u16], repetitions: usize) -> Strin
         let plan = || places.command(&format!("gate restart --at-once {at_once}"));
         run(places.command("wait health"));
         let printed = String::from_utf8(plan().stdout(Stdio::piped()).output().expect("a plan").stdout).expect("text");
-        let rounds = printed.lines().filter(|line| line.starts_with("Round ") && line.contains(": broker")).count();
-        let (plans, single): (Vec<Spent>, Vec<Spent>) =
-            (0..repetitions).map(|_| (run(plan()), run(places.command("gate restart --only 2")))).unzip();
+        let rounds = printed
+            .lines()
+            .filter(|line| line.starts_with("Round ") && line.contains(": broker"))
+            .count();
+        let (plans, single): (Vec<Spent>, Vec<Spent>) = (0..repetitions)
+            .map(|_| (run(plan()), run(places.command("gate restart --only 2"))))
+            .unzip();
         let ratio = ratio(&plans, &single, |spent| spent.cpu_ms);
         let _ = writeln!(text, "| {brokers} | {at_once} | {rounds} | {ratio:.2} |");
     }

@@ -48,7 +48,11 @@ fn median(values: impl Iterator<Item = f64>) -> f64 {
 /// Inherits only PATH from the environment.
 pub(crate) fn program(path: &Path, folder: &Path) -> Command {
     let mut command = Command::new(path);
-    command.env_clear().env("PATH", env::var_os("PATH").unwrap_or_default()).env("HOME", folder).current_dir(folder);
+    command
+        .env_clear()
+        .env("PATH", env::var_os("PATH").unwrap_or_default())
+        .env("HOME", folder)
+        .current_dir(folder);
     command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
     command
 }
@@ -74,10 +78,18 @@ pub(crate) struct Server(Child);
 impl Server {
     /// Waits until the server prints `ready`.
     pub(crate) fn start(mut command: Command) -> Self {
-        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::inherit());
+        command
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::inherit());
         let mut child = command.spawn().unwrap_or_else(|error| panic!("{command:?}: {error}"));
-        let result = BufReader::new(child.stdout.take().expect("its standard output")).lines().next();
-        assert!(result.is_some_and(|line| line.is_ok_and(|line| line == "ready")), "{command:?} is not ready");
+        let result = BufReader::new(child.stdout.take().expect("its standard output"))
+            .lines()
+            .next();
+        assert!(
+            result.is_some_and(|line| line.is_ok_and(|line| line == "ready")),
+            "{command:?} is not ready"
+        );
         Self(child)
     }
 }

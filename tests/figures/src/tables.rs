@@ -13,9 +13,15 @@ pub(crate) fn write(tables: &[(&str, String)]) {
         let replace = |path| {
             let text = fs::read_to_string(path).expect("the document");
             let (before, rest) = text.split_once(&begin)?;
-            Some((path, format!("{before}{begin}\n{table}\n{end}{}", rest.split_once(&end)?.1)))
+            Some((
+                path,
+                format!("{before}{begin}\n{table}\n{end}{}", rest.split_once(&end)?.1),
+            ))
         };
-        let (path, text) = DOCUMENTS.into_iter().find_map(replace).unwrap_or_else(|| panic!("no table {name}"));
+        let (path, text) = DOCUMENTS
+            .into_iter()
+            .find_map(replace)
+            .unwrap_or_else(|| panic!("no table {name}"));
         fs::write(path, text).expect("the document can be written");
     }
 }

@@ -10,7 +10,13 @@ const BROKERS: u16 = 12;
 
 pub(crate) fn restart_table(places: &Places, counts: &[u32], rounds: usize) -> String {
     // Exit code 0 with this flag proves that every topic was checked.
-    table(places, "gate restart --only 2 --without-interruption", Topics::OnBrokers, counts, rounds)
+    table(
+        places,
+        "gate restart --only 2 --without-interruption",
+        Topics::OnBrokers,
+        counts,
+        rounds,
+    )
 }
 
 pub(crate) fn content_table(places: &Places, counts: &[u32], rounds: usize) -> String {
@@ -24,9 +30,14 @@ pub(crate) fn ids_table(places: &Places, counts: &[u32], rounds: usize) -> Strin
     for count in counts {
         let _cluster = places.start_cluster(BROKERS, Some(Topics::InZookeeper(*count)));
         run(places.command("wait health"));
-        let (with_ids, without): (Vec<Spent>, Vec<Spent>) =
-            (0..rounds).map(|_| (run(places.command("status")), run(places.command("health")))).unzip();
-        let Summary { wall_ms, cpu_ms, peak_mb } = Summary::of(&with_ids);
+        let (with_ids, without): (Vec<Spent>, Vec<Spent>) = (0..rounds)
+            .map(|_| (run(places.command("status")), run(places.command("health"))))
+            .unzip();
+        let Summary {
+            wall_ms,
+            cpu_ms,
+            peak_mb,
+        } = Summary::of(&with_ids);
         let wall = ratio(&with_ids, &without, |spent| spent.wall_ms);
         let cpu = ratio(&with_ids, &without, |spent| spent.cpu_ms);
         let partitions = count * 10;
@@ -48,9 +59,16 @@ fn table(places: &Places, gate: &str, topics: fn(u32) -> Topics, counts: &[u32],
     let mut text = "| topics | partitions | wall ms | CPU ms | peak MB | CPU ratio |\n".to_owned();
     text += "|---:|---:|---:|---:|---:|---:|\n";
     for (count, runs) in counts.iter().zip(&measured) {
-        let Summary { wall_ms, cpu_ms, peak_mb } = Summary::of(runs);
+        let Summary {
+            wall_ms,
+            cpu_ms,
+            peak_mb,
+        } = Summary::of(runs);
         let (partitions, ratio) = (count * 10, ratio(runs, &measured[0], |spent| spent.cpu_ms));
-        let _ = writeln!(text, "| {count} | {partitions} | {wall_ms:.0} | {cpu_ms:.0} | {peak_mb:.0} | {ratio:.1} |");
+        let _ = writeln!(
+            text,
+            "| {count} | {partitions} | {wall_ms:.0} | {cpu_ms:.0} | {peak_mb:.0} | {ratio:.1} |"
+        );
     }
     text
 }

@@ -34,7 +34,11 @@ struct Diagnosis {
 
 impl Rescuer {
     pub(super) fn new(bench: Bench) -> Self {
-        Self { zookeeper: bench.zookeeper().parse().expect("one server"), bench, failures: Vec::new() }
+        Self {
+            zookeeper: bench.zookeeper().parse().expect("one server"),
+            bench,
+            failures: Vec::new(),
+        }
     }
 
     pub(super) fn finish(self) {
@@ -69,7 +73,8 @@ impl Rescuer {
 
     #[track_caller]
     pub(super) fn heals(&mut self) {
-        self.follow().unwrap_or_else(|reason| panic!("{reason}\n{:#?}", self.failures));
+        self.follow()
+            .unwrap_or_else(|reason| panic!("{reason}\n{:#?}", self.failures));
     }
 
     /// Returns when the node listens, has exited, or hangs.
@@ -80,12 +85,19 @@ impl Rescuer {
         lab.start(id);
         _ = within(START, || {
             lab.reap();
-            if lab.is_running(id) && !listens(lab, id) { Err(()) } else { Ok(()) }
+            if lab.is_running(id) && !listens(lab, id) {
+                Err(())
+            } else {
+                Ok(())
+            }
         });
     }
 
     pub(super) fn stop(&mut self, id: i32) {
-        let zookeeper = ZooKeeper { server: self.zookeeper, limit: START };
+        let zookeeper = ZooKeeper {
+            server: self.zookeeper,
+            limit: START,
+        };
         let lab = &mut self.bench.lab;
         if listens(lab, id) {
             lab.stop(&[id]);
@@ -93,7 +105,10 @@ impl Rescuer {
             lab.kill(id);
         }
         lab.eventually(|| {
-            require(!matches!(zookeeper.get(&format!("/brokers/ids/{id}")), Ok(Some(_))), || "a session".to_owned())
+            require(
+                !matches!(zookeeper.get(&format!("/brokers/ids/{id}")), Ok(Some(_))),
+                || "a session".to_owned(),
+            )
         });
     }
 
@@ -101,13 +116,22 @@ impl Rescuer {
     pub(super) fn names(&mut self, mistake: &str, words: &str) -> Value {
         let result = within(UNTIL_NAMED, || {
             let it = self.diagnose();
-            if it.answer["exit_code"] != 0 && it.first_line.contains(words) { Ok(it) } else { Err(it) }
+            if it.answer["exit_code"] != 0 && it.first_line.contains(words) {
+                Ok(it)
+            } else {
+                Err(it)
+            }
         });
         if let Err(it) = &result {
-            self.failures.push(format!("{mistake}: no {words:?} in {}", it.first_line));
+            self.failures
+                .push(format!("{mistake}: no {words:?} in {}", it.first_line));
         }
         let (Ok(it) | Err(it)) = result;
-        println!("| {mistake} | {} | {} |", if it.file_of.is_some() { "file" } else { "status" }, it.first_line);
+        println!(
+            "| {mistake} | {} | {} |",
+            if it.file_of.is_some() { "file" } else { "status" },
+            it.first_line
+        );
         it.answer
     }
 
@@ -115,7 +139,9 @@ impl Rescuer {
     fn diagnose(&self) -> Diagnosis {
         let status = self.ask(None);
         let action = &status.answer["next_actions"][0];
-        let Some(caution) = list(&action["cautions"]).iter().find(|it| it["id"] == "check-file") else { return status };
+        let Some(caution) = list(&action["cautions"]).iter().find(|it| it["id"] == "check-file") else {
+            return status;
+        };
         let hosts = [nodes(caution), nodes(action)].concat();
         hosts
             .into_iter()
@@ -131,7 +157,11 @@ impl Rescuer {
         let answer = self.bench.ask(&format!("{words} -o human={}", page.display()));
         let text = fs::read_to_string(page).expect("the text");
         print!("{text}");
-        Diagnosis { first_line: text.lines().next().unwrap_or_default().to_owned(), answer, file_of }
+        Diagnosis {
+            first_line: text.lines().next().unwrap_or_default().to_owned(),
+            answer,
+            file_of,
+        }
     }
 
     /// Takes the first action of each answer, until the cluster is healthy.
@@ -166,7 +196,11 @@ impl Rescuer {
         if let Some(values) = config["set"].as_object_mut() {
             // The answer says to copy a hidden value from another node.
             for (name, value) in values.iter_mut().filter(|(_, value)| value.is_null()) {
-                let Some(copy) = of_peer.lines().rev().find_map(|line| line.strip_prefix(&format!("{name}="))) else {
+                let Some(copy) = of_peer
+                    .lines()
+                    .rev()
+                    .find_map(|line| line.strip_prefix(&format!("{name}=")))
+                else {
                     return false;
                 };
                 *value = copy.into();
@@ -189,7 +223,9 @@ impl Rescuer {
 
 fn listens(lab: &Lab, id: i32) -> bool {
     let (broker, controller) = lab.listeners(id);
-    broker.or(controller).is_some_and(|address| ask::api_versions(address).is_ok())
+    broker
+        .or(controller)
+        .is_some_and(|address| ask::api_versions(address).is_ok())
 }
 
 fn list(value: &Value) -> &[Value] {
@@ -197,5 +233,8 @@ fn list(value: &Value) -> &[Value] {
 }
 
 fn nodes(action: &Value) -> Vec<i32> {
-    list(&action["nodes"]).iter().filter_map(|node| node.as_str()?.split_once('/')?.1.parse().ok()).collect()
+    list(&action["nodes"])
+        .iter()
+        .filter_map(|node| node.as_str()?.split_once('/')?.1.parse().ok())
+        .collect()
 }

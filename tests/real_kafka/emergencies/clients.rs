@@ -38,7 +38,10 @@ impl Clients {
         let flag = Arc::clone(&has_ended);
         let thread = thread::spawn(move || {
             let mut acknowledged = Acknowledged::default();
-            for (number, broker) in (1..).zip(brokers.iter().cycle()).take_while(|_| !flag.load(Ordering::Relaxed)) {
+            for (number, broker) in (1..)
+                .zip(brokers.iter().cycle())
+                .take_while(|_| !flag.load(Ordering::Relaxed))
+            {
                 acknowledged.send(*broker, number);
                 sleep(PAUSE);
             }
@@ -70,26 +73,44 @@ impl Acknowledged {
     /// The longest time since `start` in which a partition acknowledged no record.
     pub(super) fn longest_refusal(&self, start: Instant) -> Duration {
         let of_partition = |index| {
-            let later = self.times.iter().filter(|(of, time)| *of == index && *time > start).map(|(_, time)| *time);
+            let later = self
+                .times
+                .iter()
+                .filter(|(of, time)| *of == index && *time > start)
+                .map(|(_, time)| *time);
             let times: Vec<Instant> = [start].into_iter().chain(later).collect();
-            times.windows(2).map(|pair| pair[1] - pair[0]).max().unwrap_or_else(|| start.elapsed())
+            times
+                .windows(2)
+                .map(|pair| pair[1] - pair[0])
+                .max()
+                .unwrap_or_else(|| start.elapsed())
         };
         of_partition(0).max(of_partition(1))
     }
 
     pub(super) fn assert_kept(&self, lab: &Lab) {
-        assert!(!self.records.is_empty() && self.offset > 0, "the clients have never worked");
+        assert!(
+            !self.records.is_empty() && self.offset > 0,
+            "the clients have never worked"
+        );
         for partition in lab.partitions(TOPIC) {
             let index = partition.partition_index;
             let stored = ask::values(lab.broker(partition.leader_id.0), TOPIC, index).expect("the records");
             let stored = BTreeSet::from_iter(stored);
-            let lost: Vec<_> =
-                self.records.iter().filter(|(of, value)| *of == index && !stored.contains(value)).collect();
+            let lost: Vec<_> = self
+                .records
+                .iter()
+                .filter(|(of, value)| *of == index && !stored.contains(value))
+                .collect();
             assert!(lost.is_empty(), "acknowledged, but lost: {lost:?}");
         }
         let committed =
             lab.eventually(|| groups::committed(coordinator(lab), GROUP, TOPIC).map_err(|it| it.to_string()));
-        assert!(committed >= self.offset, "the group is at offset {committed}, but has committed {}", self.offset);
+        assert!(
+            committed >= self.offset,
+            "the group is at offset {committed}, but has committed {}",
+            self.offset
+        );
         lab.eventually(|| require(lab.write(TOPIC), || "the cluster refuses records".to_owned()));
         println!("kept: {} records, and offset {}", self.records.len(), self.offset);
     }

@@ -59,11 +59,19 @@ impl Site {
             }
         });
         result.unwrap_or_else(|answer| panic!("{}: {answer:#}", self.lab.folder().display()));
-        let Script { outcome, named, slowest, .. } = script;
+        let Script {
+            outcome,
+            named,
+            slowest,
+            ..
+        } = script;
         self.forget_lost_topics(&named);
         self.lab.until("health --expect-brokers 1,2", 0);
         for topic in self.finish() {
-            assert!(named.contains(&format!("topic {topic}")), "{topic} is lost, but the answers name only {named:?}");
+            assert!(
+                named.contains(&format!("topic {topic}")),
+                "{topic} is lost, but the answers name only {named:?}"
+            );
         }
         println!("{}: {outcome:?}, slowest answer {slowest:.1?}", self.name);
         outcome
@@ -81,14 +89,20 @@ impl Site {
             let mut answer = self.lab.ask(&format!("{question} {}", self.flags));
             if answer["next_actions"][0]["id"] == "find-topic-id" {
                 let file = self.lab.file(nodes(&answer["next_actions"][0])[0]);
-                answer = self.lab.ask(&format!("status --server-properties {} {}", file.display(), self.flags));
+                answer = self
+                    .lab
+                    .ask(&format!("status --server-properties {} {}", file.display(), self.flags));
                 steps.push("find-topic-id".to_owned());
             }
             if answer["exit_code"] == 0 {
                 return steps;
             }
             let is_going_on = acted_at.elapsed() < PATIENCE && steps.len() < STEPS_MAX;
-            assert!(is_going_on, "{}: after {steps:?}: {answer:#}", self.lab.folder().display());
+            assert!(
+                is_going_on,
+                "{}: after {steps:?}: {answer:#}",
+                self.lab.folder().display()
+            );
             let action = &answer["next_actions"][0];
             match action["id"].as_str().expect("an id") {
                 "restore-migration-znodes" | "restore-topic-ids" => run_commands(&self.lab, action),
@@ -149,7 +163,11 @@ impl Site {
             let id = node_id(&answer["next"][0]["node"]);
             let (file, next) = (self.lab.file(id), self.lab.file(id).with_extension("new"));
             self.lab.until(
-                &format!("{gate} {id} --server-properties {} -o properties={}", file.display(), next.display()),
+                &format!(
+                    "{gate} {id} --server-properties {} -o properties={}",
+                    file.display(),
+                    next.display()
+                ),
                 0,
             );
             fs::rename(next, file).expect("a written file");
@@ -160,12 +178,20 @@ impl Site {
     /// A broker that the rollback didn't restart still lists them.
     fn forget_lost_topics(&mut self, lost: &BTreeSet<String>) {
         let lists_any = |id: &i32| {
-            let topics = ask::metadata(self.lab.broker(*id)).into_iter().flat_map(|metadata| metadata.topics);
-            topics.filter_map(|topic| topic.name).any(|name| lost.contains(&format!("topic {}", name.as_str())))
+            let topics = ask::metadata(self.lab.broker(*id))
+                .into_iter()
+                .flat_map(|metadata| metadata.topics);
+            topics
+                .filter_map(|topic| topic.name)
+                .any(|name| lost.contains(&format!("topic {}", name.as_str())))
         };
         let brokers: Vec<i32> = [1, 2].into_iter().filter(lists_any).collect();
         if brokers.len() == 1
-            && self.lab.ask("health --expect-brokers 1,2").to_string().contains("forget-deleted-topics")
+            && self
+                .lab
+                .ask("health --expect-brokers 1,2")
+                .to_string()
+                .contains("forget-deleted-topics")
         {
             assert!(restart(&mut self.lab, &brokers));
         }
@@ -175,7 +201,15 @@ impl Site {
 impl Script {
     pub(crate) fn new(question: Vec<String>, zookeeper: String, controllers: Vec<i32>) -> Self {
         let (outcome, named, slowest) = Default::default();
-        Self { question, zookeeper, controllers, outcome, named, slowest, has_stopped_controllers: false }
+        Self {
+            question,
+            zookeeper,
+            controllers,
+            outcome,
+            named,
+            slowest,
+            has_stopped_controllers: false,
+        }
     }
 
     /// Returns the last answer if it leads nowhere for this long. Another call continues from there. `on_action` gets the
@@ -191,12 +225,18 @@ impl Script {
         loop {
             lab.reap();
             let snapshot = Snapshot::new();
-            let answer =
-                self.ask(&[self.question.clone(), snapshot.flag().split(' ').map(String::from).collect()].concat());
+            let answer = self.ask(
+                &[
+                    self.question.clone(),
+                    snapshot.flag().split(' ').map(String::from).collect(),
+                ]
+                .concat(),
+            );
             let has_acted = match answer["exit_code"].as_i64() {
                 Some(4) => {
-                    let Some(action) =
-                        list(&answer["next_actions"]).iter().find(|it| it["id"] == "restart-stuck-leaders")
+                    let Some(action) = list(&answer["next_actions"])
+                        .iter()
+                        .find(|it| it["id"] == "restart-stuck-leaders")
                     else {
                         run_commands(lab, &answer["next_actions"][0]);
                         return Ok(());
@@ -207,9 +247,9 @@ impl Script {
                         && restart(lab, &[leader])
                 }
                 Some(0) => self.take(lab, &answer["next_actions"][0]),
-                _ => {
-                    list(&answer["next_actions"]).iter().any(|it| self.react(lab, it, &answer, closed_since.elapsed()))
-                }
+                _ => list(&answer["next_actions"])
+                    .iter()
+                    .any(|it| self.react(lab, it, &answer, closed_since.elapsed())),
             };
             if has_acted {
                 on_action(&snapshot, ids(&answer["next_actions"])[0]);
@@ -226,8 +266,9 @@ impl Script {
     /// After the rollback: the brokers that have missed it, with the changes that their files need.
     pub(crate) fn brokers_left_behind(&mut self) -> Vec<(i32, Value)> {
         let done = self.ask(&self.question.clone());
-        let starts =
-            list(&done["next_actions"]).iter().filter(|it| it["id"] == "start-node" && it["config"].is_object());
+        let starts = list(&done["next_actions"])
+            .iter()
+            .filter(|it| it["id"] == "start-node" && it["config"].is_object());
         starts.map(|start| (nodes(start)[0], start["config"].clone())).collect()
     }
 
@@ -237,7 +278,12 @@ impl Script {
         self.slowest = self.slowest.max(began.elapsed());
         let answer: Value = serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{words:?}: {output:?}"));
         let (problems, actions) = (ids(&answer["problems"]), ids(&answer["next_actions"]));
-        println!("{:.1?} {} {} {problems:?} {actions:?}", began.elapsed(), answer["exit_code"], answer["summary"]);
+        println!(
+            "{:.1?} {} {} {problems:?} {actions:?}",
+            began.elapsed(),
+            answer["exit_code"],
+            answer["summary"]
+        );
         answer
     }
 
@@ -250,7 +296,10 @@ impl Script {
             }
             "find-controller" => {
                 self.outcome.steps.push("find-controller".to_owned());
-                self.question.push(format!("--bootstrap-controller={}", lab.controller(self.controllers[0])));
+                self.question.push(format!(
+                    "--bootstrap-controller={}",
+                    lab.controller(self.controllers[0])
+                ));
             }
             // Version 0.2.0 has the flag only in the text.
             "confirm-stop" if self.has_stopped_controllers && action["cautions"].is_null() => {
@@ -286,9 +335,13 @@ impl Script {
     }
 
     fn accept(&mut self, action: &Value, answer: &Value) {
-        let differences = list(&answer["comparisons"]).iter().flat_map(|it| list(&it["differences"]));
+        let differences = list(&answer["comparisons"])
+            .iter()
+            .flat_map(|it| list(&it["differences"]));
         self.named.extend(differences.map(|it| text(&it["item"])));
-        self.outcome.accepted.extend(list(&action["refers_to"]["accept"]).iter().map(text));
+        self.outcome
+            .accepted
+            .extend(list(&action["refers_to"]["accept"]).iter().map(text));
         self.question = command(&action["refers_to"]);
     }
 
@@ -331,7 +384,9 @@ fn due_nodes(action: &Value) -> Vec<i32> {
 
 fn reconfigure(lab: &mut Lab, action: &Value) {
     let brokers = due_nodes(action);
-    let must_kill = list(&action["cautions"]).iter().any(|caution| caution["id"] == "kill-brokers");
+    let must_kill = list(&action["cautions"])
+        .iter()
+        .any(|caution| caution["id"] == "kill-brokers");
     for id in brokers.iter().filter(|_| must_kill) {
         lab.kill(*id);
     }
@@ -349,8 +404,15 @@ fn restart(lab: &mut Lab, brokers: &[i32]) -> bool {
     }
     let result = within(START, || {
         lab.reap();
-        let silent: Vec<_> = brokers.iter().filter(|id| ask::api_versions(lab.broker(**id)).is_err()).collect();
-        if silent.iter().any(|id| lab.is_running(**id)) { Err(()) } else { Ok(silent.is_empty()) }
+        let silent: Vec<_> = brokers
+            .iter()
+            .filter(|id| ask::api_versions(lab.broker(**id)).is_err())
+            .collect();
+        if silent.iter().any(|id| lab.is_running(**id)) {
+            Err(())
+        } else {
+            Ok(silent.is_empty())
+        }
     });
     result == Ok(true)
 }
@@ -383,5 +445,8 @@ fn nodes(action: &Value) -> Vec<i32> {
 }
 
 fn node_id(node: &Value) -> i32 {
-    text(node).split_once('/').and_then(|(_, id)| id.parse().ok()).expect("a node")
+    text(node)
+        .split_once('/')
+        .and_then(|(_, id)| id.parse().ok())
+        .expect("a node")
 }

@@ -60,10 +60,15 @@ impl Site {
         lab.create_topics(&[(TOPIC.to_owned(), vec![vec![1, 2], vec![2, 1]], None)]);
         clients::coordinator(&lab);
         let original_files = BTreeMap::from(BROKERS.map(|id| (id, fs::read_to_string(lab.file(id)).expect("a file"))));
-        let connect = original_files[&1].lines().find_map(|line| line.strip_prefix("zookeeper.connect="));
+        let connect = original_files[&1]
+            .lines()
+            .find_map(|line| line.strip_prefix("zookeeper.connect="));
         Self {
             name,
-            recordings: Recordings { version, series: "emergencies" },
+            recordings: Recordings {
+                version,
+                series: "emergencies",
+            },
             zookeeper: connect.expect("an address").parse().expect("one server"),
             flags: "--expect-brokers 1,2".to_owned(),
             controllers: Vec::new(),
@@ -104,9 +109,15 @@ impl Site {
     /// Each controller has a host and a node id.
     fn start_controllers(&mut self, controllers: &[(i32, i32)], extra: &str) {
         let addresses: Vec<SocketAddr> = controllers.iter().map(|_| self.lab.ports.take_local()).collect();
-        let voters = controllers.iter().zip(&addresses).map(|((_, id), address)| format!("{id}@{address}"));
+        let voters = controllers
+            .iter()
+            .zip(&addresses)
+            .map(|((_, id), address)| format!("{id}@{address}"));
         self.voters = voters.collect::<Vec<_>>().join(",");
-        let cluster_id = ask::metadata(self.lab.broker(1)).expect("metadata").cluster_id.expect("an id");
+        let cluster_id = ask::metadata(self.lab.broker(1))
+            .expect("metadata")
+            .cluster_id
+            .expect("an id");
         for ((host, id), address) in controllers.iter().zip(addresses) {
             let file = format!(
                 "process.roles=controller\nnode.id={id}\nlog.dirs={}\nlisteners=CONTROLLER://{address}\n\
@@ -118,7 +129,10 @@ impl Site {
                 self.zookeeper
             );
             self.lab.add_host(*host, None, Some(address), &file);
-            self.lab.paste(*host, &format!("kafka-storage.sh format --cluster-id={cluster_id} -c FILE"));
+            self.lab.paste(
+                *host,
+                &format!("kafka-storage.sh format --cluster-id={cluster_id} -c FILE"),
+            );
             self.lab.start(*host);
             self.controllers.push(*host);
         }
@@ -127,7 +141,8 @@ impl Site {
     /// Waits only until the brokers respond, because the metadata migration can break the cluster.
     pub(crate) fn enter_migration_mode(&mut self) {
         let has_leader = |id: &i32| ask::quorum(self.lab.controller(*id)).is_ok();
-        self.lab.eventually(|| require(self.controllers.iter().any(has_leader), || "no leader".to_owned()));
+        self.lab
+            .eventually(|| require(self.controllers.iter().any(has_leader), || "no leader".to_owned()));
         for id in BROKERS {
             self.await_replicas();
             self.edit_for_migration(id);
@@ -137,12 +152,17 @@ impl Site {
     }
 
     pub(crate) fn edit_for_migration(&self, id: i32) {
-        self.lab.append(id, &format!("{FLAG}=true\ncontroller.quorum.voters={}\n{OF_QUORUM}", self.voters));
+        self.lab.append(
+            id,
+            &format!("{FLAG}=true\ncontroller.quorum.voters={}\n{OF_QUORUM}", self.voters),
+        );
     }
 
     pub(crate) fn await_replicas(&self) {
         self.lab.eventually(|| {
-            let partitions = [TOPIC, "__consumer_offsets"].map(|topic| self.lab.partitions(topic)).concat();
+            let partitions = [TOPIC, "__consumer_offsets"]
+                .map(|topic| self.lab.partitions(topic))
+                .concat();
             let in_sync = partitions.iter().filter(|it| it.isr_nodes.len() == BROKERS.len());
             require(in_sync.count() == 3, || format!("{partitions:?}"))
         });
@@ -172,7 +192,8 @@ impl Site {
     }
 
     pub(crate) fn remove_lines(&self, id: i32, names: &[&str]) {
-        self.lab.configure(id, &json!({"set": {}, "rename": {}, "remove": names}));
+        self.lab
+            .configure(id, &json!({"set": {}, "rename": {}, "remove": names}));
     }
 
     /// Restarts the brokers with the files from before the migration.
@@ -188,7 +209,8 @@ impl Site {
     pub(crate) fn relay_controller(&mut self) -> impl Sized + use<> {
         let (own, of_relay) = (self.lab.controller(CONTROLLER), self.lab.ports.take_local());
         self.voters = format!("{CONTROLLER}@{of_relay}");
-        self.lab.append(CONTROLLER, &format!("controller.quorum.voters={}", self.voters));
+        self.lab
+            .append(CONTROLLER, &format!("controller.quorum.voters={}", self.voters));
         self.restart(&[CONTROLLER]);
         self.flags = format!("{} -C {CONTROLLER}@{own}", self.flags);
         relay(of_relay, own)
@@ -202,7 +224,8 @@ impl Site {
     }
 
     pub(crate) fn await_port(&self, id: i32) {
-        self.lab.eventually(|| ask::api_versions(self.lab.broker(id)).map_err(|error| error.to_string()));
+        self.lab
+            .eventually(|| ask::api_versions(self.lab.broker(id)).map_err(|error| error.to_string()));
     }
 
     pub(crate) fn create_topic(&mut self, name: &str) {
@@ -222,11 +245,14 @@ impl Site {
     pub(crate) fn on_stopped_zookeeper(&mut self, command: &str) {
         let id = ZOOKEEPER_IDS[0];
         self.lab.stop(&[id]);
-        let status =
-            Command::new("sh").args(["-ec", command]).current_dir(self.lab.folder().join(id.to_string())).status();
+        let status = Command::new("sh")
+            .args(["-ec", command])
+            .current_dir(self.lab.folder().join(id.to_string()))
+            .status();
         assert!(status.is_ok_and(|status| status.success()), "{command}");
         self.lab.start(id);
-        self.lab.eventually(|| self.znodes().get("/").map_err(|error| error.to_string()));
+        self.lab
+            .eventually(|| self.znodes().get("/").map_err(|error| error.to_string()));
     }
 
     /// A broker that finds the entry of an older session in `/brokers/ids` never tries to register again.
@@ -235,7 +261,9 @@ impl Site {
         sleep(Duration::from_secs(15));
         for id in BROKERS {
             self.lab.eventually(|| {
-                require(self.read_znode(&format!("/brokers/ids/{id}")).is_none(), || format!("{id} is registered"))
+                require(self.read_znode(&format!("/brokers/ids/{id}")).is_none(), || {
+                    format!("{id} is registered")
+                })
             });
         }
     }
@@ -248,13 +276,21 @@ impl Site {
     }
 
     pub(crate) fn await_deletion_in_zookeeper(&self, topic: &str) {
-        let is_deleted = || self.znodes().get(&format!("/brokers/topics/{topic}")).is_ok_and(|data| data.is_none());
-        self.lab.eventually(|| require(is_deleted(), || format!("ZooKeeper still has {topic}")));
+        let is_deleted = || {
+            self.znodes()
+                .get(&format!("/brokers/topics/{topic}"))
+                .is_ok_and(|data| data.is_none())
+        };
+        self.lab
+            .eventually(|| require(is_deleted(), || format!("ZooKeeper still has {topic}")));
     }
 
     fn znodes(&self) -> ZooKeeper {
         assert!(self.lab.is_running(ZOOKEEPER_IDS[0]));
-        ZooKeeper { server: self.zookeeper, limit: Duration::from_secs(10) }
+        ZooKeeper {
+            server: self.zookeeper,
+            limit: Duration::from_secs(10),
+        }
     }
 
     pub(crate) fn log(&self, id: i32) -> String {
@@ -270,7 +306,11 @@ impl Site {
         let snapshot = Snapshot::new();
         let answer = self.lab.eventually(|| {
             let answer = self.lab.ask(&format!("{question} {} {}", self.flags, snapshot.flag()));
-            if ids(&answer["problems"]).contains(&problem) { Ok(answer) } else { Err(format!("{answer:#}")) }
+            if ids(&answer["problems"]).contains(&problem) {
+                Ok(answer)
+            } else {
+                Err(format!("{answer:#}"))
+            }
         });
         self.recordings.keep(&snapshot, &format!("{} {name}", self.name));
         answer
@@ -281,7 +321,11 @@ impl Site {
         let acknowledged = self.clients.take().expect("running clients").stop();
         acknowledged.assert_kept(&self.lab);
         self.longest_refusal = acknowledged.longest_refusal(self.rollback_began);
-        self.topics.iter().filter(|topic| self.lab.partitions(topic).is_empty()).cloned().collect()
+        self.topics
+            .iter()
+            .filter(|topic| self.lab.partitions(topic).is_empty())
+            .cloned()
+            .collect()
     }
 }
 

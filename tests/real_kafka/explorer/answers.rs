@@ -34,9 +34,15 @@ impl Answer {
         let output = binary::output(command.args(words).arg("--output=json").args(snapshot));
         let document: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
         let summary = document["summary"].as_str().or(document["error"]["message"].as_str());
-        let summary =
-            summary.map_or_else(|| format!("{document} {}", String::from_utf8_lossy(&output.stderr)), String::from);
-        Self { code: output.status.code().unwrap_or(-1), summary, document }
+        let summary = summary.map_or_else(
+            || format!("{document} {}", String::from_utf8_lossy(&output.stderr)),
+            String::from,
+        );
+        Self {
+            code: output.status.code().unwrap_or(-1),
+            summary,
+            document,
+        }
     }
 
     /// Whether it is about the cluster, and not an error of the program or its arguments.
@@ -53,7 +59,11 @@ impl Answer {
     }
 
     pub(super) fn actions(&self) -> Vec<Action> {
-        list(&self.document["next_actions"]).iter().cloned().map(Action).collect()
+        list(&self.document["next_actions"])
+            .iter()
+            .cloned()
+            .map(Action)
+            .collect()
     }
 
     pub(super) fn topics(&self, problem: &str) -> Vec<String> {
@@ -67,11 +77,17 @@ impl Answer {
     pub(super) fn interrupted_topics(&self) -> Option<BTreeSet<String>> {
         let field = &self.document["interrupted_topics"];
         if field.is_object() {
-            let topics = ["offline", "read_only"].into_iter().flat_map(|key| strings(&field[key]));
+            let topics = ["offline", "read_only"]
+                .into_iter()
+                .flat_map(|key| strings(&field[key]));
             return (field["complete"] == true).then(|| topics.collect());
         }
-        let warnings = list(&self.document["warnings"]).iter().filter(|it| it["id"] == "topics-unavailable");
-        let words = warnings.filter_map(|it| it["message"].as_str()).flat_map(|message| message.split([' ', ',']));
+        let warnings = list(&self.document["warnings"])
+            .iter()
+            .filter(|it| it["id"] == "topics-unavailable");
+        let words = warnings
+            .filter_map(|it| it["message"].as_str())
+            .flat_map(|message| message.split([' ', ',']));
         Some(words.map(String::from).collect::<BTreeSet<_>>()).filter(|words| !words.contains("more"))
     }
 }
@@ -107,7 +123,12 @@ impl Action {
     /// The command that continues the advice, without the name of the program and without flags.
     pub(super) fn referral(&self) -> Option<String> {
         let words = strings(&self.0["refers_to"]["command"]);
-        let words: Vec<&str> = words.iter().skip(1).map(String::as_str).take_while(|it| !it.starts_with('-')).collect();
+        let words: Vec<&str> = words
+            .iter()
+            .skip(1)
+            .map(String::as_str)
+            .take_while(|it| !it.starts_with('-'))
+            .collect();
         (!words.is_empty()).then(|| words.join(" "))
     }
 
@@ -116,8 +137,10 @@ impl Action {
     }
 
     pub(super) fn nodes(&self) -> Vec<i32> {
-        let mut ids: Vec<i32> =
-            strings(&self.0["nodes"]).iter().filter_map(|node| node.split_once('/')?.1.parse().ok()).collect();
+        let mut ids: Vec<i32> = strings(&self.0["nodes"])
+            .iter()
+            .filter_map(|node| node.split_once('/')?.1.parse().ok())
+            .collect();
         let mut seen = BTreeSet::new();
         ids.retain(|id| seen.insert(*id));
         ids
@@ -134,13 +157,29 @@ impl Action {
     /// For a new controller. Version 0.2.0 has the command only in the text.
     pub(super) fn format_commands(&self) -> Vec<String> {
         let commands = self.commands();
-        let in_text = || Some(self.0["text"].as_str()?.split_once("Then run ")?.1.split_once(',')?.0.to_owned());
-        if commands.is_empty() { Vec::from_iter(in_text()) } else { commands }
+        let in_text = || {
+            Some(
+                self.0["text"]
+                    .as_str()?
+                    .split_once("Then run ")?
+                    .1
+                    .split_once(',')?
+                    .0
+                    .to_owned(),
+            )
+        };
+        if commands.is_empty() {
+            Vec::from_iter(in_text())
+        } else {
+            commands
+        }
     }
 
     /// The arguments of the command in `only_if`.
     pub(super) fn precondition(&self) -> Option<Vec<String>> {
-        strings(&self.0["only_if"]).split_first().map(|(_program, words)| words.to_vec())
+        strings(&self.0["only_if"])
+            .split_first()
+            .map(|(_program, words)| words.to_vec())
     }
 }
 
@@ -149,5 +188,8 @@ fn list(value: &Value) -> &[Value] {
 }
 
 fn strings(value: &Value) -> Vec<String> {
-    list(value).iter().filter_map(|item| item.as_str().map(String::from)).collect()
+    list(value)
+        .iter()
+        .filter_map(|item| item.as_str().map(String::from))
+        .collect()
 }

@@ -14,7 +14,16 @@ use crate::harness::polling::require;
 
 pub(super) const OFFSETS_TOPIC: &str = "__consumer_offsets";
 pub(super) const LIMITED_CLIENT: &str = "batch job/7%";
-const NAMES: [&str; 8] = ["orders", "ledger", "logs", "-leading-dash", "__not_internal", "Dots.and.CAPS", "007", "..."];
+const NAMES: [&str; 8] = [
+    "orders",
+    "ledger",
+    "logs",
+    "-leading-dash",
+    "__not_internal",
+    "Dots.and.CAPS",
+    "007",
+    "...",
+];
 const FILLER_TOPICS: usize = 2_000;
 
 #[derive(Debug)]
@@ -39,7 +48,10 @@ impl Content {
         names.push(longest_name());
         random.shuffle(&mut names);
         names.truncate(random.usize(3..=6));
-        let topics: Vec<ask::Layout> = names.into_iter().map(|name| topic(random, name, widest, layout)).collect();
+        let topics: Vec<ask::Layout> = names
+            .into_iter()
+            .map(|name| topic(random, name, widest, layout))
+            .collect();
         let any_broker = |random: &mut Rng| layout.brokers[random.usize(..layout.brokers.len())];
         let mut settings = vec![
             (Owner::AllBrokers, "log.retention.ms", "2592000000"),
@@ -53,7 +65,11 @@ impl Content {
         }
         Self {
             topics,
-            filler_topics: if random.u8(..10) == 0 && !layout.is_rough { FILLER_TOPICS } else { 0 },
+            filler_topics: if random.u8(..10) == 0 && !layout.is_rough {
+                FILLER_TOPICS
+            } else {
+                0
+            },
             offsets_replicas: if random.u8(..6) == 0 { 1 } else { widest },
             strict_broker: Some(any_broker(random)).filter(|_| random.u8(..3) == 0 && layout.release() == KAFKA),
             settings,
@@ -63,18 +79,28 @@ impl Content {
 
     /// For the properties file of a node.
     pub(super) fn lines(&self, id: i32) -> String {
-        let min_isr = if self.strict_broker == Some(id) { "min.insync.replicas=2\n" } else { "" };
+        let min_isr = if self.strict_broker == Some(id) {
+            "min.insync.replicas=2\n"
+        } else {
+            ""
+        };
         format!("offsets.topic.replication.factor={}\n{min_isr}", self.offsets_replicas)
     }
 
     pub(super) fn most_replicas(&self) -> usize {
-        self.topics.iter().map(|(_, partitions, _)| partitions[0].len()).fold(self.offsets_replicas.max(2), usize::max)
+        self.topics
+            .iter()
+            .map(|(_, partitions, _)| partitions[0].len())
+            .fold(self.offsets_replicas.max(2), usize::max)
     }
 
     /// The topics that the restart of a single broker can interrupt, even in a healthy cluster.
     pub(super) fn fragile_topics(&self) -> BTreeSet<String> {
         let default = if self.strict_broker.is_some() { 2 } else { 1 };
-        let topics = self.topics.iter().map(|(name, partitions, min_isr)| (&**name, partitions[0].len(), *min_isr));
+        let topics = self
+            .topics
+            .iter()
+            .map(|(name, partitions, min_isr)| (&**name, partitions[0].len(), *min_isr));
         let needs_all = |(_, replicas, min_isr): &(&str, usize, Option<i32>)| {
             usize::try_from(min_isr.unwrap_or(default)).is_ok_and(|min_isr| min_isr >= *replicas)
         };
@@ -88,7 +114,11 @@ impl Content {
             let replicas = [index, index + 1].map(|index| brokers[index % brokers.len()]);
             (format!("filler-{index}"), vec![replicas.to_vec()], Some(1))
         });
-        for topics in filler.chain(self.topics.iter().cloned()).collect::<Vec<_>>().chunks(100) {
+        for topics in filler
+            .chain(self.topics.iter().cloned())
+            .collect::<Vec<_>>()
+            .chunks(100)
+        {
             create_topics(site, topics);
         }
         site.administer(|broker| groups::coordinator(broker, "any"));
@@ -97,8 +127,12 @@ impl Content {
             // A busy ZooKeeper broker would only see the last of two changes.
             for id in brokers.iter().filter(|_| matches!(owner, Owner::AllBrokers)) {
                 site.lab.eventually(|| {
-                    let found = admin::setting(site.lab.broker(*id), &Owner::Broker(*id), name).ok().flatten();
-                    require(found.as_deref() == Some(*value), || format!("broker {id} has {name}={found:?}"))
+                    let found = admin::setting(site.lab.broker(*id), &Owner::Broker(*id), name)
+                        .ok()
+                        .flatten();
+                    require(found.as_deref() == Some(*value), || {
+                        format!("broker {id} has {name}={found:?}")
+                    })
                 });
             }
         }
@@ -134,7 +168,11 @@ fn topic(random: &mut Rng, name: String, widest: usize, layout: &Layout) -> ask:
 pub(super) fn create_topics(site: &Site, topics: &[ask::Layout]) {
     site.administer(|broker| {
         let existing = ask::metadata_of(broker, topics.iter().map(|(name, ..)| name.as_str()))?.topics;
-        let exists = |name: &str| existing.iter().any(|it| it.name.as_ref().is_some_and(|it| it.as_str() == name));
+        let exists = |name: &str| {
+            existing
+                .iter()
+                .any(|it| it.name.as_ref().is_some_and(|it| it.as_str() == name))
+        };
         let missing: Vec<ask::Layout> = topics.iter().filter(|(name, ..)| !exists(name)).cloned().collect();
         if missing.is_empty() {
             return Ok(());
@@ -146,7 +184,11 @@ pub(super) fn create_topics(site: &Site, topics: &[ask::Layout]) {
 
 pub(super) fn configure(site: &Site, owner: &Owner, name: &str, value: Option<&str>) {
     site.administer(|any| {
-        let broker = if let Owner::Broker(id) = owner { site.lab.broker(*id) } else { any };
+        let broker = if let Owner::Broker(id) = owner {
+            site.lab.broker(*id)
+        } else {
+            any
+        };
         admin::configure(broker, owner, name, value)
     });
 }

@@ -79,21 +79,43 @@ fn candidates(random: &mut Rng, site: &Site, content: &Content) -> Vec<Disturban
         Disturbance::Stopping(broker),
     ];
     // Without a majority of disks, the metadata is lost, and no advice can help.
-    let replaceable = [node, broker].into_iter().filter(|id| !controllers.contains(id) || controllers.len() >= 3);
+    let replaceable = [node, broker]
+        .into_iter()
+        .filter(|id| !controllers.contains(id) || controllers.len() >= 3);
     candidates.extend(replaceable.map(Disturbance::LostDisk));
-    if site.nodes().into_iter().any(|id| site.property(id, "zookeeper.connect").is_some()) {
+    if site
+        .nodes()
+        .into_iter()
+        .any(|id| site.property(id, "zookeeper.connect").is_some())
+    {
         candidates.extend([Disturbance::ZookeeperDown, Disturbance::ZookeeperFrozen]);
     } else {
-        candidates.extend(brokers.iter().find(|id| !controllers.contains(id)).map(|id| Disturbance::Vanished(*id)));
+        candidates.extend(
+            brokers
+                .iter()
+                .find(|id| !controllers.contains(id))
+                .map(|id| Disturbance::Vanished(*id)),
+        );
     }
     if site.accepts_changes() {
         let topic = format!("moving-{}", random.u32(..));
-        candidates.push(Disturbance::Reassignment { topic, from: broker, to: brokers[1] });
+        candidates.push(Disturbance::Reassignment {
+            topic,
+            from: broker,
+            to: brokers[1],
+        });
     }
     if site.accepts_changes() && site.layout.acls {
-        let (resource, name) =
-            [(ask::CLUSTER, "kafka-cluster"), (ask::TOPIC, "*"), (ask::TOPIC, &content.topics[0].0)][random.usize(..3)];
-        let denied = |operation| Disturbance::Denied { resource, name: name.to_owned(), operation };
+        let (resource, name) = [
+            (ask::CLUSTER, "kafka-cluster"),
+            (ask::TOPIC, "*"),
+            (ask::TOPIC, &content.topics[0].0),
+        ][random.usize(..3)];
+        let denied = |operation| Disturbance::Denied {
+            resource,
+            name: name.to_owned(),
+            operation,
+        };
         candidates.extend([ask::DESCRIBE, ask::DESCRIBE_CONFIGS].map(denied));
     }
     if site.layout.is_rough {
@@ -173,7 +195,11 @@ impl Disturbance {
         let majority = servers.iter().copied().take(servers.len() / 2 + 1);
         match *self {
             Self::Reassignment { ref topic, from, to } => begin_reassignment(site, topic, from, to),
-            Self::Denied { resource, ref name, operation } => {
+            Self::Denied {
+                resource,
+                ref name,
+                operation,
+            } => {
                 site.administer(|broker| admin::deny(broker, &format!("User:{USER}"), resource, name, operation));
             }
             Self::Vanished(id) => {
@@ -277,7 +303,11 @@ fn begin_shutdown(site: &mut Site, content: &Content, id: i32) {
     };
     let result = within(PATIENCE / 6, || {
         site.lab.reap();
-        if site.lab.is_running(id) { has_left_isr().ok_or(()) } else { Ok(()) }
+        if site.lab.is_running(id) {
+            has_left_isr().ok_or(())
+        } else {
+            Ok(())
+        }
     });
     if result.is_err() {
         site.lab.kill(id);
@@ -286,11 +316,21 @@ fn begin_shutdown(site: &mut Site, content: &Content, id: i32) {
 
 fn begin_reassignment(site: &Site, topic: &str, from: i32, to: i32) {
     content::create_topics(site, &[(topic.to_owned(), vec![vec![from]], Some(1))]);
-    content::configure(site, &Owner::Topic(topic.to_owned()), "follower.replication.throttled.replicas", Some("*"));
+    content::configure(
+        site,
+        &Owner::Topic(topic.to_owned()),
+        "follower.replication.throttled.replicas",
+        Some("*"),
+    );
     content::configure(site, &Owner::AllBrokers, THROTTLE, Some("10"));
     for _ in 0..MOVING_RECORDS {
         site.administer(|_| {
-            match ask::produce_value(site.lab.broker(from), topic, 0, Bytes::from(vec![0; MOVING_RECORD_BYTES]))? {
+            match ask::produce_value(
+                site.lab.broker(from),
+                topic,
+                0,
+                Bytes::from(vec![0; MOVING_RECORD_BYTES]),
+            )? {
                 0 => Ok(()),
                 error => Err(io::Error::other(format!("Produce error {error}"))),
             }

@@ -43,7 +43,9 @@ impl Episode {
     /// The last digit of the seed chooses the first episode, so ten seeds in a row have all of them.
     pub(super) fn story(seed: u64, random: &mut Rng) -> impl Iterator<Item = Self> + use<> {
         let mut random = random.fork();
-        [ALL[(seed % 10) as usize]].into_iter().chain(std::iter::repeat_with(move || ALL[random.usize(..ALL.len())]))
+        [ALL[(seed % 10) as usize]]
+            .into_iter()
+            .chain(std::iter::repeat_with(move || ALL[random.usize(..ALL.len())]))
     }
 
     /// How many restarts of the three brokers come first. Three complete the metadata migration, and six begin the soak period.
@@ -70,8 +72,10 @@ impl Episode {
             Self::RestoredZookeeper => {
                 let topic = create_topic(site, name);
                 site.stop(&ZOOKEEPER_IDS[..1]);
-                site.lab
-                    .paste(ZOOKEEPER_IDS[0], &format!("cd {} && rm -r data && cp -r backup data", ZOOKEEPER_IDS[0]));
+                site.lab.paste(
+                    ZOOKEEPER_IDS[0],
+                    &format!("cd {} && rm -r data && cp -r backup data", ZOOKEEPER_IDS[0]),
+                );
                 site.lab.start(ZOOKEEPER_IDS[0]);
                 return Some(topic);
             }
@@ -83,16 +87,23 @@ impl Episode {
 
 /// ZooKeeper can be copied while it runs.
 pub(super) fn back_up_zookeeper(site: &Site) {
-    site.lab.paste(ZOOKEEPER_IDS[0], &format!("cd {} && rm -rf backup && cp -r data backup", ZOOKEEPER_IDS[0]));
+    site.lab.paste(
+        ZOOKEEPER_IDS[0],
+        &format!("cd {} && rm -rf backup && cp -r data backup", ZOOKEEPER_IDS[0]),
+    );
 }
 
 fn zookeeper(site: &Site) -> ZooKeeper {
-    ZooKeeper { server: site.zookeeper_connect().parse().expect("one server"), limit: PATIENCE }
+    ZooKeeper {
+        server: site.zookeeper_connect().parse().expect("one server"),
+        limit: PATIENCE,
+    }
 }
 
 fn create_topic(site: &Site, name: String) -> String {
     content::create_topics(site, &[(name.clone(), vec![site.brokers()], None)]);
-    site.lab.eventually(|| require(site.lab.write(&name), || format!("{name} refuses records")));
+    site.lab
+        .eventually(|| require(site.lab.write(&name), || format!("{name} refuses records")));
     name
 }
 
@@ -102,12 +113,14 @@ fn stall(site: &mut Site) {
     for id in site.brokers() {
         site.stop(&[id]);
         site.lab.start(id);
-        site.await_ready(&[id], PATIENCE).expect("a KRaft broker needs no ZooKeeper");
+        site.await_ready(&[id], PATIENCE)
+            .expect("a KRaft broker needs no ZooKeeper");
         site.lab.eventually(|| {
             let metadata = ask::metadata(site.lab.broker(id)).map_err(|error| error.to_string())?;
-            require(ask::partitions(&metadata).all(|it| it.isr_nodes.len() == it.replica_nodes.len()), || {
-                "a replica lags".to_owned()
-            })
+            require(
+                ask::partitions(&metadata).all(|it| it.isr_nodes.len() == it.replica_nodes.len()),
+                || "a replica lags".to_owned(),
+            )
         });
     }
     for id in site.controllers() {
@@ -120,8 +133,15 @@ fn stall(site: &mut Site) {
 }
 
 fn blunder(site: &mut Site, mistake: Mistake) {
-    let nodes = if mistake == Mistake::MissingAuthorizer { site.controllers() } else { site.brokers() };
-    let node = nodes.into_iter().rfind(|id| site.has_migration_flag(*id)).expect("a node with the migration flag");
+    let nodes = if mistake == Mistake::MissingAuthorizer {
+        site.controllers()
+    } else {
+        site.brokers()
+    };
+    let node = nodes
+        .into_iter()
+        .rfind(|id| site.has_migration_flag(*id))
+        .expect("a node with the migration flag");
     site.stop(&[node]);
     site.wrong_line = mistake.make(site, node);
     site.lab.start(node);

@@ -107,7 +107,14 @@ struct Step {
 impl Step {
     fn new(number: u64) -> Self {
         let (plan, events, faults) = ("\t".to_owned(), Vec::new(), Vec::new());
-        Self { number, began: Instant::now(), plan, exit_code: None, events, faults }
+        Self {
+            number,
+            began: Instant::now(),
+            plan,
+            exit_code: None,
+            events,
+            faults,
+        }
     }
 }
 
@@ -135,7 +142,10 @@ impl History {
     }
 
     pub(super) fn plan(&mut self, disturbances: &[Disturbance], question: &Question) {
-        let then = question.emergency.map(|emergency| format!(", then {emergency:?}")).unwrap_or_default();
+        let then = question
+            .emergency
+            .map(|emergency| format!(", then {emergency:?}"))
+            .unwrap_or_default();
         self.step.plan = format!("{disturbances:?}\t{}{then}", question.words);
         println!("seed {}, step {}: {}", self.seed, self.step.number, self.step.plan);
     }
@@ -147,13 +157,28 @@ impl History {
 
     pub(super) fn first_answer(&mut self, answer: &Answer) {
         self.step.exit_code = Some(answer.code);
-        self.step.plan = format!("{}\t{}", self.step.plan, answer.summary.replace(&longest_name(), "xxx…"));
+        self.step.plan = format!(
+            "{}\t{}",
+            self.step.plan,
+            answer.summary.replace(&longest_name(), "xxx…")
+        );
     }
 
     /// Omits an event that has just happened, such as the same answer while the operator waits.
     pub(super) fn note(&mut self, event: &str) {
-        let event: String = event.replace(&longest_name(), "xxx…").chars().take(EVENT_CHARACTERS_MAX).collect();
-        if !self.step.events.iter().rev().take(2).any(|recent| recent.ends_with(&event)) {
+        let event: String = event
+            .replace(&longest_name(), "xxx…")
+            .chars()
+            .take(EVENT_CHARACTERS_MAX)
+            .collect();
+        if !self
+            .step
+            .events
+            .iter()
+            .rev()
+            .take(2)
+            .any(|recent| recent.ends_with(&event))
+        {
             let event = format!("{:5} s  {event}", self.step.began.elapsed().as_secs());
             println!("{event}");
             self.step.events.push(event);
@@ -169,24 +194,44 @@ impl History {
 
     /// Named after the second of the step, like the events.
     pub(super) fn next_snapshot(&self) -> PathBuf {
-        self.step_folder().join(format!("{:03}-s.json", self.step.began.elapsed().as_secs()))
+        self.step_folder()
+            .join(format!("{:03}-s.json", self.step.began.elapsed().as_secs()))
     }
 
     pub(super) fn keep_logs(&self, site: &Site) {
-        for id in site.lab.ids().into_iter().filter(|id| !self.step.faults.is_empty() && site.lab.log(*id).exists()) {
+        for id in site
+            .lab
+            .ids()
+            .into_iter()
+            .filter(|id| !self.step.faults.is_empty() && site.lab.log(*id).exists())
+        {
             fs::copy(site.lab.log(id), self.step_folder().join(format!("node-{id}.log"))).expect("a copy of the log");
         }
     }
 
     pub(super) fn end_step(&mut self, outcome: Outcome) {
-        let Step { number, began, plan, exit_code, events, faults, .. } = &self.step;
+        let Step {
+            number,
+            began,
+            plan,
+            exit_code,
+            events,
+            faults,
+            ..
+        } = &self.step;
         let (seed, folder, exit_code) = (self.seed, self.step_folder(), join(exit_code));
         let kinds = join(faults.iter().map(|fault| format!("{fault:?}")));
-        let line =
-            format!("{seed}\t{number}\t{}\t{outcome:?}\t{kinds}\t{exit_code}\t{plan}", began.elapsed().as_secs());
+        let line = format!(
+            "{seed}\t{number}\t{}\t{outcome:?}\t{kinds}\t{exit_code}\t{plan}",
+            began.elapsed().as_secs()
+        );
         println!("{line}");
-        let log = OpenOptions::new().create(true).append(true).open(Path::new(FOLDER).join("steps.tsv"));
-        log.and_then(|mut log| log.write_all(format!("{line}\n").as_bytes())).expect("a line in the log");
+        let log = OpenOptions::new()
+            .create(true)
+            .append(true)
+            .open(Path::new(FOLDER).join("steps.tsv"));
+        log.and_then(|mut log| log.write_all(format!("{line}\n").as_bytes()))
+            .expect("a line in the log");
         self.earlier_steps.push(line);
         self.outcomes.push(outcome);
         if faults.is_empty() {

@@ -70,15 +70,25 @@ impl Layout {
         let brokers: Vec<i32> = (1..=random.i32(3..=4)).collect();
         let separate = |count: i32| (11..11 + count).collect::<Vec<i32>>();
         let release = if random.bool() { KAFKA } else { KAFKA_4 };
-        let kraft = Origin::Kraft { release, is_dynamic: random.bool() };
-        let zookeeper = Origin::Zookeeper { servers: if random.u8(..4) == 0 { 3 } else { 1 } };
+        let kraft = Origin::Kraft {
+            release,
+            is_dynamic: random.bool(),
+        };
+        let zookeeper = Origin::Zookeeper {
+            servers: if random.u8(..4) == 0 { 3 } else { 1 },
+        };
         let few = if random.bool() { 1 } else { 3 };
         // The controllers start, each broker restarts twice, and then each controller.
         let before_finalizing = 1 + 2 * brokers.len() as u64;
         let (origin, controllers, migration_steps, rollback_steps) = match random.u8(..12) {
             0..2 => (zookeeper, separate(few), 0, None),
             2..4 => (zookeeper, separate(few), random.u64(1..=before_finalizing + 1), None),
-            4 => (zookeeper, separate(few), random.u64(2..=before_finalizing), Some(random.u64(..4))),
+            4 => (
+                zookeeper,
+                separate(few),
+                random.u64(2..=before_finalizing),
+                Some(random.u64(..4)),
+            ),
             5..9 => (kraft, vec![1, 2, 3], 0, None),
             9..11 => (kraft, separate(few), 0, None),
             _ => (kraft, separate(5), 0, None),
@@ -105,7 +115,11 @@ impl Layout {
         Self {
             origin: Origin::Zookeeper { servers: 1 },
             brokers: (first..first + 3).collect(),
-            controllers: if random.u8(..3) == 0 { vec![11, 12, 13] } else { vec![11] },
+            controllers: if random.u8(..3) == 0 {
+                vec![11, 12, 13]
+            } else {
+                vec![11]
+            },
             migration_steps: random.u64(..=ROUGH_STEPS),
             rollback_steps: None,
             past: Past::choose(random),
@@ -134,7 +148,11 @@ impl Layout {
     }
 
     pub(super) fn rack(&self, broker: i32) -> Option<&'static str> {
-        let index = self.brokers.iter().position(|id| *id == broker).filter(|_| self.racks)?;
+        let index = self
+            .brokers
+            .iter()
+            .position(|id| *id == broker)
+            .filter(|_| self.racks)?;
         Some(RACKS[index % RACKS.len()])
     }
 
@@ -152,7 +170,8 @@ impl Layout {
         let certificates = self.tls.then(|| Certificates::make(lab.folder().join("certificates")));
         let mut site = Site::new(lab, self.clone());
         for id in site.nodes() {
-            site.lab.append(id, &format!("{COMMON}{}{}", self.authorizer(), content.lines(id)));
+            site.lab
+                .append(id, &format!("{COMMON}{}{}", self.authorizer(), content.lines(id)));
             if let Some(rack) = self.rack(id) {
                 site.lab.append(id, &format!("broker.rack={rack}"));
             }
@@ -164,13 +183,17 @@ impl Layout {
             site.lab.append(id, ROUGH);
         }
         self.past.before_start(&mut site);
-        site.first_files =
-            self.brokers.iter().map(|id| (*id, fs::read_to_string(site.lab.file(*id)).expect("a file"))).collect();
+        site.first_files = self
+            .brokers
+            .iter()
+            .map(|id| (*id, fs::read_to_string(site.lab.file(*id)).expect("a file")))
+            .collect();
         site.lab.boot();
         let nodes = site.nodes();
         // If the first leader of a dynamic quorum is replaced at once, a broker that has followed it truncates its log and
         // forgets the voters (observed on 4.4.0). It exits after initial.broker.registration.timeout.ms, and then starts.
-        site.await_ready(&nodes, 3 * site::PATIENCE).unwrap_or_else(|error| panic!("no cluster: {error}"));
+        site.await_ready(&nodes, 3 * site::PATIENCE)
+            .unwrap_or_else(|error| panic!("no cluster: {error}"));
         site.lab.await_brokers();
         site
     }
@@ -213,7 +236,9 @@ impl Layout {
         for id in site.brokers() {
             let address = site.lab.ports.take_local();
             let listeners = site.property(id, "listeners").expect("listeners");
-            let map = site.property(id, "listener.security.protocol.map").unwrap_or("PLAINTEXT:PLAINTEXT".to_owned());
+            let map = site
+                .property(id, "listener.security.protocol.map")
+                .unwrap_or("PLAINTEXT:PLAINTEXT".to_owned());
             let own = format!(
                 "listeners={listeners},SECURED://{address}\nlistener.security.protocol.map={map},SECURED:{protocol}"
             );

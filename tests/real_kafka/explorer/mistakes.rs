@@ -35,7 +35,11 @@ pub(super) struct WrongLine {
 
 impl Mistake {
     pub(super) fn choose(random: &mut Rng, site: &Site) -> Self {
-        let of_acls = if site.layout.acls { Self::MissingPermission } else { Self::OtherProtocol };
+        let of_acls = if site.layout.acls {
+            Self::MissingPermission
+        } else {
+            Self::OtherProtocol
+        };
         let all = [
             Self::OtherProtocol,
             Self::MissingLogin,
@@ -58,8 +62,14 @@ impl Mistake {
             Self::OtherChroot => "zookeeper.connect",
             Self::MissingListenerName => "controller.listener.names",
         };
-        let right = site.property(node, name).or_else(|| (self == Self::OldProtocol).then(|| "3.9".to_owned()))?;
-        let of_peers = if site.brokers().contains(&node) { "CONTROLLER" } else { "PLAINTEXT" };
+        let right = site
+            .property(node, name)
+            .or_else(|| (self == Self::OldProtocol).then(|| "3.9".to_owned()))?;
+        let of_peers = if site.brokers().contains(&node) {
+            "CONTROLLER"
+        } else {
+            "PLAINTEXT"
+        };
         let with_protocol =
             |protocol| right.replace(&format!("{of_peers}:PLAINTEXT"), &format!("{of_peers}:{protocol}"));
         let wrong = match self {
@@ -71,7 +81,12 @@ impl Mistake {
             Self::MissingListenerName | Self::MissingAuthorizer => String::new(),
             Self::OldProtocol => "3.6".to_owned(),
         };
-        let line = (wrong != right).then_some(WrongLine { node, name, wrong, right })?;
+        let line = (wrong != right).then_some(WrongLine {
+            node,
+            name,
+            wrong,
+            right,
+        })?;
         line.set(site, &line.wrong);
         Some(line)
     }
@@ -98,6 +113,9 @@ impl WrongLine {
     }
 
     fn set(&self, site: &Site, value: &str) {
-        site.lab.configure(self.node, &json!({"set": {self.name: value}, "rename": {}, "remove": []}));
+        site.lab.configure(
+            self.node,
+            &json!({"set": {self.name: value}, "rename": {}, "remove": []}),
+        );
     }
 }

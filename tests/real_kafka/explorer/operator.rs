@@ -82,10 +82,12 @@ impl<'a> Operator<'a> {
         (self.trouble, self.intent) = (disturbances, question.intent.clone());
         let answer = self.ask_first(question);
         self.gate.clone_from(&question.words);
-        let result = self.react(question, answer).and_then(|outcome| match question.emergency {
-            Some(emergency) if self.site.can_roll_back() => self.roll_back(emergency == Emergency::Revert),
-            _ => Ok(outcome),
-        });
+        let result = self
+            .react(question, answer)
+            .and_then(|outcome| match question.emergency {
+                Some(emergency) if self.site.can_roll_back() => self.roll_back(emergency == Emergency::Revert),
+                _ => Ok(outcome),
+            });
         let result = result.and_then(|outcome| self.recover().map(|()| outcome));
         let result = result.or_else(|Stuck| self.escape());
         result.map_or(Outcome::Abandoned, |outcome| {
@@ -96,15 +98,30 @@ impl<'a> Operator<'a> {
 
     /// Clients must not notice the question, or those of the monitors.
     fn ask_first(&mut self, question: &Question) -> Answer {
-        let stopping =
-            self.trouble.iter().find(|it| matches!(it, Disturbance::Stopping(_))).and_then(Disturbance::node);
+        let stopping = self
+            .trouble
+            .iter()
+            .find(|it| matches!(it, Disturbance::Stopping(_)))
+            .and_then(Disturbance::node);
         let before = (stopping.is_none() && !self.has_cut_between_nodes()).then(|| self.referees.write(self.site));
-        let monitors: Vec<Vec<String>> =
-            question.monitors.iter().map(|it| self.arguments(&it.words, it.host)).collect();
+        let monitors: Vec<Vec<String>> = question
+            .monitors
+            .iter()
+            .map(|it| self.arguments(&it.words, it.host))
+            .collect();
         let (answer, reports) = scope(|scope| {
-            let monitors: Vec<_> = monitors.iter().map(|words| scope.spawn(|| Answer::to(words, None))).collect();
+            let monitors: Vec<_> = monitors
+                .iter()
+                .map(|words| scope.spawn(|| Answer::to(words, None)))
+                .collect();
             let answer = self.ask(&question.words);
-            (answer, monitors.into_iter().map(|it| it.join().expect("no panic")).collect::<Vec<Answer>>())
+            (
+                answer,
+                monitors
+                    .into_iter()
+                    .map(|it| it.join().expect("no panic"))
+                    .collect::<Vec<Answer>>(),
+            )
         });
         self.history.first_answer(&answer);
         self.site.stop(stopping.as_slice());
@@ -123,12 +140,16 @@ impl<'a> Operator<'a> {
 
     /// Kafka notices a cut late, and can add a cut-off replica to the in-sync replicas again for seconds.
     fn has_cut_between_nodes(&self) -> bool {
-        self.trouble.iter().any(|it| matches!(it, Disturbance::Cut(cut) if cut.can_hide(None)))
+        self.trouble
+            .iter()
+            .any(|it| matches!(it, Disturbance::Cut(cut) if cut.can_hide(None)))
     }
 
     /// Behind a cut, "healthy" is only a fault if it is still the answer after the writes have failed.
     fn check_health(&mut self) {
-        let Err(error) = self.referees.check_health(self.site) else { return };
+        let Err(error) = self.referees.check_health(self.site) else {
+            return;
+        };
         if !self.has_cut_between_nodes() || self.ask("status").code == OPEN {
             self.history.fault(Fault::FalseHealthy, &error);
         }
@@ -153,7 +174,8 @@ impl<'a> Operator<'a> {
 
     /// Restarts nodes behind a closed gate, to find out whether the gate was right.
     fn defy(&mut self, question: &Question, closed: &Answer, nodes: &[i32]) -> Outcome {
-        self.history.note(&format!("restart {nodes:?}, although the gate is closed"));
+        self.history
+            .note(&format!("restart {nodes:?}, although the gate is closed"));
         let mut unavoidable = self.referees.content().fragile_topics();
         unavoidable.retain(|_| nodes.len() == 1 && !question.words.contains("--without-interruption"));
         let before = self.referees.write(self.site);
@@ -171,7 +193,10 @@ impl<'a> Operator<'a> {
         let is_race = self.site.stops_broker_with_only_voter(nodes);
         let resembles_rollback = [UNKNOWN, TIMEOUT].contains(&closed.code) && self.site.resembles_rollback(nodes);
         self.site.stop(nodes);
-        let harm = self.referees.find_harm(self.site, before, Some(&unavoidable), OUTAGE / 2).map(|(_, harm)| harm);
+        let harm = self
+            .referees
+            .find_harm(self.site, before, Some(&unavoidable), OUTAGE / 2)
+            .map(|(_, harm)| harm);
         match self.start(nodes).err().or(harm) {
             Some(harm) => {
                 self.history.note(&harm);
@@ -187,7 +212,11 @@ impl<'a> Operator<'a> {
 
     /// Follows the advice of a closed gate, and then takes its step. If that fails, repairs the cluster and tries again.
     fn pass_gate(&mut self, words: &str, first: Answer) -> Result<Outcome, Stuck> {
-        let mut answer = if [OPEN, DONE].contains(&first.code) { first } else { self.follow(words)? };
+        let mut answer = if [OPEN, DONE].contains(&first.code) {
+            first
+        } else {
+            self.follow(words)?
+        };
         loop {
             match answer.code {
                 DONE => return self.finish(words, &answer).map(|()| Outcome::Answered),
@@ -230,7 +259,8 @@ impl<'a> Operator<'a> {
         for id in &leaving {
             self.site.remove(*id);
         }
-        self.trouble.retain(|it| it.node().is_none_or(|id| !leaving.contains(&id)));
+        self.trouble
+            .retain(|it| it.node().is_none_or(|id| !leaving.contains(&id)));
         if self.intent == Intent::Advance {
             self.site.end_rollback();
         } else if answer.code == OPEN && self.trouble.is_empty() {
@@ -245,7 +275,12 @@ impl<'a> Operator<'a> {
     /// The question that must pass between two steps. `status` can't pass while the controllers are stopped on purpose,
     /// or while only some of them have the migration flag.
     fn yardstick(&self) -> &'static str {
-        let flags: Vec<bool> = self.site.controllers().into_iter().map(|id| self.site.has_migration_flag(id)).collect();
+        let flags: Vec<bool> = self
+            .site
+            .controllers()
+            .into_iter()
+            .map(|id| self.site.has_migration_flag(id))
+            .collect();
         if self.site.has_left_controllers() {
             "gate rollback"
         } else if flags.contains(&true) && flags.contains(&false) {
@@ -269,15 +304,17 @@ impl<'a> Operator<'a> {
                     self.run_commands(&action)?;
                 }
             } else if self.site.is_deserted() && self.start_intact(&self.site.nodes()) {
-                self.history.note("no broker was left to ask, so a person has started the nodes");
+                self.history
+                    .note("no broker was left to ask, so a person has started the nodes");
             } else if !self.call_person() {
                 self.trouble.clear();
                 if has_passed {
                     return Ok(());
                 }
-                return Err(
-                    self.fail(Fault::DeadEnd, &format!("a person has nothing left to repair: {}", answer.summary))
-                );
+                return Err(self.fail(
+                    Fault::DeadEnd,
+                    &format!("a person has nothing left to repair: {}", answer.summary),
+                ));
             }
         }
     }
@@ -285,7 +322,9 @@ impl<'a> Operator<'a> {
     /// Returns false if nothing is left to repair.
     fn call_person(&mut self) -> bool {
         let repairable = (0..self.trouble.len()).filter(|index| self.trouble[*index].needs_person(self.site));
-        let Some(index) = repairable.min_by_key(|index| self.trouble[*index].is_setting()) else { return false };
+        let Some(index) = repairable.min_by_key(|index| self.trouble[*index].is_setting()) else {
+            return false;
+        };
         let disturbance = self.trouble.remove(index);
         if disturbance.is_setting() && !self.site.has_controller() {
             self.start_intact(&self.site.controllers());
@@ -320,7 +359,11 @@ impl<'a> Operator<'a> {
             } else {
                 !self.trouble.is_empty()
             };
-            let limit = if is_excused || answer.code == BLOCKED { GRACE } else { PATIENCE };
+            let limit = if is_excused || answer.code == BLOCKED {
+                GRACE
+            } else {
+                PATIENCE
+            };
             match idle_since.elapsed() {
                 idle if idle < limit => sleep(POLL),
                 _ if is_excused || !says_wait => return Ok(answer),
@@ -355,15 +398,27 @@ impl<'a> Operator<'a> {
 
     fn arguments(&self, words: &str, host: Option<i32>) -> Vec<String> {
         let flags = host.map_or_else(|| self.site.flags(), |id| self.site.local_flags(id));
-        let timeout = if words.contains("--timeout") { "" } else { " --timeout=90s" };
+        let timeout = if words.contains("--timeout") {
+            ""
+        } else {
+            " --timeout=90s"
+        };
         let takes_disk = words.starts_with("gate remove-") || words.starts_with("gate replace-");
-        let node = words.split([' ', '@']).nth(2).and_then(|word| word.parse().ok()).filter(|_| takes_disk);
+        let node = words
+            .split([' ', '@'])
+            .nth(2)
+            .and_then(|word| word.parse().ok())
+            .filter(|_| takes_disk);
         let lost = self
             .lost_topics
             .iter()
             .filter(|(id, _)| node == Some(*id))
             .map(|(_, topic)| format!("--ignore-topic={topic}"));
-        format!("{words}{timeout} {flags}").split(' ').map(String::from).chain(lost).collect()
+        format!("{words}{timeout} {flags}")
+            .split(' ')
+            .map(String::from)
+            .chain(lost)
+            .collect()
     }
 
     fn ask(&mut self, words: &str) -> Answer {
@@ -379,7 +434,8 @@ impl<'a> Operator<'a> {
 
     fn note(&mut self, name: &str, answer: &Answer) {
         let advice: Vec<String> = answer.actions().iter().map(|action| action.id().to_owned()).collect();
-        self.history.note(&format!("{name}: {} {} {advice:?}", answer.code, answer.summary));
+        self.history
+            .note(&format!("{name}: {} {} {advice:?}", answer.code, answer.summary));
         if !answer.is_verdict() {
             self.history.fault(Fault::NoAnswer, &answer.summary);
         }

@@ -57,7 +57,8 @@ impl Past {
                 site.lab.append(id, &format!("zookeeper.connect={connect}/kafka/prod"));
             }
             if id >= FIRST_GENERATED_ID {
-                site.lab.configure(id, &json!({"set": {}, "rename": {}, "remove": ["broker.id"]}));
+                site.lab
+                    .configure(id, &json!({"set": {}, "rename": {}, "remove": ["broker.id"]}));
                 let meta = format!("version=0\nbroker.id={id}\n");
                 fs::write(site.lab.data(id).join("meta.properties"), meta).expect("a written file");
             }
@@ -71,7 +72,8 @@ impl Past {
             site.lab.boot();
             site.await_ready(&brokers, PATIENCE).expect("a cluster with Kafka 2");
             site.lab.await_brokers();
-            site.lab.create_topics(&[("legacy".to_owned(), vec![brokers.clone()], None)]);
+            site.lab
+                .create_topics(&[("legacy".to_owned(), vec![brokers.clone()], None)]);
             site.stop(&brokers);
             site.stop(&site.zookeeper_servers());
             install(site, KAFKA, "3.9");
@@ -83,7 +85,12 @@ impl Past {
             content::configure(site, &Owner::Topic(content.topics[1].0.clone()), name, Some(value));
         }
         if self.has_leftovers {
-            content::configure(site, &Owner::AllBrokers, "leader.replication.throttled.rate", Some("100000000"));
+            content::configure(
+                site,
+                &Owner::AllBrokers,
+                "leader.replication.throttled.rate",
+                Some("100000000"),
+            );
         }
     }
 }
@@ -91,6 +98,7 @@ impl Past {
 fn install(site: &mut Site, release: &str, protocol: &str) {
     for id in site.brokers() {
         site.lab.install(id, &Distribution::fetch(release));
-        site.lab.append(id, &format!("inter.broker.protocol.version={protocol}"));
+        site.lab
+            .append(id, &format!("inter.broker.protocol.version={protocol}"));
     }
 }

@@ -51,7 +51,12 @@ pub(super) struct Monitor {
 
 impl Question {
     pub(super) fn new(words: impl Into<String>, intent: Intent) -> Self {
-        Self { words: words.into(), intent, monitors: Vec::new(), emergency: None }
+        Self {
+            words: words.into(),
+            intent,
+            monitors: Vec::new(),
+            emergency: None,
+        }
     }
 
     pub(super) fn choose(random: &mut Rng, site: &mut Site, content: &Content, trouble: &[Disturbance]) -> Self {
@@ -72,14 +77,21 @@ impl Question {
         let has_outage =
             trouble.contains(&Disturbance::ZookeeperDown) || trouble.contains(&Disturbance::ZookeeperFrozen);
         let monitors = if has_outage { 8 } else { 1 };
-        Self { monitors: (0..monitors).map(|_| monitor(random, site)).collect(), ..question }
+        Self {
+            monitors: (0..monitors).map(|_| monitor(random, site)).collect(),
+            ..question
+        }
     }
 
     fn give_up(random: &mut Rng, site: &mut Site, trouble: &[Disturbance]) -> Self {
         let question = Self::migrate(site);
         let can_revert = trouble.is_empty() && question.words.starts_with("gate brokers-");
         Self {
-            emergency: Some(if can_revert && random.u8(..4) > 0 { Emergency::Revert } else { Emergency::RollBack }),
+            emergency: Some(if can_revert && random.u8(..4) > 0 {
+                Emergency::Revert
+            } else {
+                Emergency::RollBack
+            }),
             ..question
         }
     }
@@ -97,7 +109,9 @@ impl Question {
         let (brokers, controllers) = (site.brokers(), site.controllers());
         let gate = if controllers.is_empty() {
             for id in site.layout.controllers.clone() {
-                site.planned_controllers.entry(id).or_insert_with(|| site.lab.ports.take_local());
+                site.planned_controllers
+                    .entry(id)
+                    .or_insert_with(|| site.lab.ports.take_local());
             }
             "quorum-provisioned"
         } else if brokers.iter().any(|id| site.is_before_migration(*id)) {
@@ -159,10 +173,20 @@ fn restart(random: &mut Rng, site: &Site, trouble: &[Disturbance]) -> Question {
 fn remove(random: &mut Rng, site: &Site, content: &Content) -> Option<Question> {
     let (brokers, controllers) = (site.brokers(), site.controllers());
     let has_spare_broker = brokers.len() > content.most_replicas() && content.filler_topics == 0;
-    let may_leave = |id: &i32| if brokers.contains(id) { has_spare_broker } else { is_dynamic(site) };
+    let may_leave = |id: &i32| {
+        if brokers.contains(id) {
+            has_spare_broker
+        } else {
+            is_dynamic(site)
+        }
+    };
     let id = random.choice(site.nodes().into_iter().filter(may_leave).collect::<Vec<_>>())?;
     let is_controller = !brokers.contains(&id) || controllers.contains(&id) && random.bool();
-    let gate = if is_controller { "remove-controller" } else { "remove-broker" };
+    let gate = if is_controller {
+        "remove-controller"
+    } else {
+        "remove-broker"
+    };
     Some(Question::new(format!("gate {gate} {id}"), Intent::Remove(id)))
 }
 
@@ -179,7 +203,10 @@ fn join_quorum(random: &mut Rng, site: &mut Site) -> Option<Question> {
         return None;
     };
     let host = address.map(|address| format!("@{address}")).unwrap_or_default();
-    Some(Question::new(format!("gate {gate} {id}{host}"), Intent::Join(id, address)))
+    Some(Question::new(
+        format!("gate {gate} {id}{host}"),
+        Intent::Join(id, address),
+    ))
 }
 
 fn is_dynamic(site: &Site) -> bool {
@@ -190,6 +217,8 @@ fn is_dynamic(site: &Site) -> bool {
 fn spell(random: &mut Rng, site: &Site, id: i32) -> String {
     let (broker, controller) = site.lab.listeners(id);
     let roles = [broker.map(|_| "broker/"), controller.map(|_| "controller/")];
-    let role = random.choice(roles.into_iter().flatten().collect::<Vec<_>>()).expect("a role");
+    let role = random
+        .choice(roles.into_iter().flatten().collect::<Vec<_>>())
+        .expect("a role");
     format!("{}{id}", if random.u8(..4) == 0 { "" } else { role })
 }

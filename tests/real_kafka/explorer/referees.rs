@@ -37,10 +37,16 @@ impl Referees {
     pub(super) fn new(content: Content, site: &Site) -> Self {
         let mut clients = Clients::new(&content);
         let all = clients.all();
-        clients.await_writes(site, all, 2 * PATIENCE).unwrap_or_else(|error| panic!("in the new cluster, {error}"));
+        clients
+            .await_writes(site, all, 2 * PATIENCE)
+            .unwrap_or_else(|error| panic!("in the new cluster, {error}"));
         let missing = settings::missing(site, &content, &BTreeSet::new());
         assert!(missing.is_empty(), "in the new cluster, {missing:?}");
-        Self { content, clients, lost_settings: BTreeSet::new() }
+        Self {
+            content,
+            clients,
+            lost_settings: BTreeSet::new(),
+        }
     }
 
     pub(super) fn content(&self) -> &Content {
@@ -52,8 +58,15 @@ impl Referees {
         let partitions = self.clients.write(site, &self.clients.all());
         let mut controllers = site.controllers().into_iter().filter(|id| site.is_up(*id));
         let quorum = controllers.find_map(|id| ask::quorum(site.lab.controller(id)).ok());
-        let voters: Vec<i32> = quorum.iter().flat_map(|it| &it.current_voters).map(|it| it.replica_id.0).collect();
-        Baseline { partitions, voters: if site.has_majority(&voters) { voters } else { Vec::new() } }
+        let voters: Vec<i32> = quorum
+            .iter()
+            .flat_map(|it| &it.current_voters)
+            .map(|it| it.replica_id.0)
+            .collect();
+        Baseline {
+            partitions,
+            voters: if site.has_majority(&voters) { voters } else { Vec::new() },
+        }
     }
 
     pub(super) fn forget_records_without_copy(&mut self, site: &Site) {
@@ -70,25 +83,37 @@ impl Referees {
     ) -> Option<(Fault, String)> {
         // The restart of the only controller is unavoidable.
         if before.voters.len() > 1 && !site.has_majority(&before.voters) {
-            return Some((Fault::QuorumLost, format!("no majority of the voters {:?} is running", before.voters)));
+            return Some((
+                Fault::QuorumLost,
+                format!("no majority of the voters {:?} is running", before.voters),
+            ));
         }
         let mut promised = before.partitions;
         promised.retain(|(topic, _)| excused.is_some_and(|excused| !excused.contains(topic)));
-        self.clients.await_writes(site, promised, limit).err().map(|error| (Fault::UnnamedInterruption, error))
+        self.clients
+            .await_writes(site, promised, limit)
+            .err()
+            .map(|error| (Fault::UnnamedInterruption, error))
     }
 
     /// Whether the stop takes an in-sync replica from a partition that then lacks at least two replicas.
     pub(super) fn takes_second_copy(&self, site: &Site, stopping: &[i32], moving: Option<&str>) -> bool {
         let partitions = self.clients.all();
-        let topics: BTreeSet<&str> = partitions.iter().map(|(topic, _)| topic.as_str()).chain(moving).collect();
+        let topics: BTreeSet<&str> = partitions
+            .iter()
+            .map(|(topic, _)| topic.as_str())
+            .chain(moving)
+            .collect();
         let brokers = site.live_brokers().into_values();
-        brokers.flat_map(|broker| ask::metadata_of(broker, topics.iter().copied())).any(|metadata| {
-            ask::partitions(&metadata).any(|partition| {
-                let in_sync = ask::ids(&partition.isr_nodes).into_iter().filter(|id| site.is_up(*id));
-                let (taken, left): (Vec<i32>, Vec<i32>) = in_sync.partition(|id| stopping.contains(id));
-                !taken.is_empty() && left.len() + 2 <= partition.replica_nodes.len()
+        brokers
+            .flat_map(|broker| ask::metadata_of(broker, topics.iter().copied()))
+            .any(|metadata| {
+                ask::partitions(&metadata).any(|partition| {
+                    let in_sync = ask::ids(&partition.isr_nodes).into_iter().filter(|id| site.is_up(*id));
+                    let (taken, left): (Vec<i32>, Vec<i32>) = in_sync.partition(|id| stopping.contains(id));
+                    !taken.is_empty() && left.len() + 2 <= partition.replica_nodes.len()
+                })
             })
-        })
     }
 
     /// For an answer that calls the whole cluster healthy.

@@ -84,12 +84,18 @@ impl Site {
     }
 
     pub(super) fn live_brokers(&self) -> BTreeMap<i32, SocketAddr> {
-        self.brokers().into_iter().filter(|id| self.is_up(*id)).map(|id| (id, self.lab.broker(id))).collect()
+        self.brokers()
+            .into_iter()
+            .filter(|id| self.is_up(*id))
+            .map(|id| (id, self.lab.broker(id)))
+            .collect()
     }
 
     /// Whether no broker responds. Without a quorum, a broker that has been started doesn't open its port.
     pub(super) fn is_deserted(&self) -> bool {
-        self.live_brokers().into_values().all(|broker| ask::api_versions(broker).is_err())
+        self.live_brokers()
+            .into_values()
+            .all(|broker| ask::api_versions(broker).is_err())
     }
 
     pub(super) fn has_majority(&self, group: &[i32]) -> bool {
@@ -115,7 +121,10 @@ impl Site {
 
     pub(super) fn zookeeper_connect(&self) -> String {
         let mut lines = self.first_files.values().flat_map(|file| file.lines()).rev();
-        lines.find_map(|line| line.strip_prefix("zookeeper.connect=")).expect("a ZooKeeper broker").to_owned()
+        lines
+            .find_map(|line| line.strip_prefix("zookeeper.connect="))
+            .expect("a ZooKeeper broker")
+            .to_owned()
     }
 
     /// Whether a broker would have to hand over its partitions while the only controller stops.
@@ -141,14 +150,20 @@ impl Site {
 
     /// While only some brokers are in migration mode, they forward changes to controllers that can't accept any.
     pub(super) fn accepts_changes(&self) -> bool {
-        let are_before: Vec<bool> = self.brokers().into_iter().map(|id| self.is_before_migration(id)).collect();
+        let are_before: Vec<bool> = self
+            .brokers()
+            .into_iter()
+            .map(|id| self.is_before_migration(id))
+            .collect();
         !are_before.contains(&false) || !are_before.contains(&true) && !self.has_left_controllers()
     }
 
     /// The last line counts, as in Java.
     pub(super) fn property(&self, id: i32, name: &str) -> Option<String> {
         let file = fs::read_to_string(self.lab.file(id)).ok()?;
-        file.lines().rev().find_map(|line| Some(line.strip_prefix(name)?.strip_prefix('=')?.to_owned()))
+        file.lines()
+            .rev()
+            .find_map(|line| Some(line.strip_prefix(name)?.strip_prefix('=')?.to_owned()))
     }
 
     pub(super) fn is_on_zookeeper(&self, id: i32) -> bool {
@@ -165,7 +180,10 @@ impl Site {
 
     /// The address of a broker for kraft-check.
     fn client_address(&self, id: i32) -> SocketAddr {
-        self.secured_listeners.get(&id).copied().unwrap_or_else(|| self.lab.broker(id))
+        self.secured_listeners
+            .get(&id)
+            .copied()
+            .unwrap_or_else(|| self.lab.broker(id))
     }
 
     /// For a question on the host of a broker, which knows no other node.
@@ -175,14 +193,22 @@ impl Site {
 
     /// What a config file of kraft-check would contain.
     pub(super) fn flags(&self) -> String {
-        let brokers: Vec<i32> = self.brokers().into_iter().filter(|id| !self.vanished.contains(id)).collect();
+        let brokers: Vec<i32> = self
+            .brokers()
+            .into_iter()
+            .filter(|id| !self.vanished.contains(id))
+            .collect();
         let addresses = join(brokers.iter().map(|id| self.client_address(*id)));
         let mut flags = format!("{REQUEST_TIMEOUT} -b {addresses}{}", self.login);
         let mut controllers = self.planned_controllers.clone();
         controllers.extend(self.controllers().into_iter().map(|id| (id, self.lab.controller(id))));
         let is_migrated = matches!(self.layout.origin, Origin::Zookeeper { .. });
         if !controllers.is_empty() && (is_migrated || self.layout.lists_controllers) {
-            let _ = write!(flags, " -C {}", join(controllers.iter().map(|(id, address)| format!("{id}@{address}"))));
+            let _ = write!(
+                flags,
+                " -C {}",
+                join(controllers.iter().map(|(id, address)| format!("{id}@{address}")))
+            );
         }
         if !controllers.is_empty() && is_migrated {
             let _ = write!(flags, " --expect-brokers {}", join(brokers));
@@ -245,16 +271,24 @@ impl Site {
         let mut starts: BTreeMap<i32, usize> = BTreeMap::new();
         within(limit, || {
             self.lab.reap();
-            let Some(id) = ids.iter().copied().find(|id| !self.is_ready(*id)) else { return Ok(Ok(())) };
+            let Some(id) = ids.iter().copied().find(|id| !self.is_ready(*id)) else {
+                return Ok(Ok(()));
+            };
             if !self.lab.is_running(id) {
                 let starts = starts.entry(id).or_insert(1);
                 if *starts == STARTS_MAX {
-                    return Ok(Err(format!("node {id} has exited {STARTS_MAX} times: {}", self.last_error(id))));
+                    return Ok(Err(format!(
+                        "node {id} has exited {STARTS_MAX} times: {}",
+                        self.last_error(id)
+                    )));
                 }
                 *starts += 1;
                 self.lab.start(id);
             }
-            Err(format!("node {id} isn't ready after {limit:?}: {}", self.last_error(id)))
+            Err(format!(
+                "node {id} isn't ready after {limit:?}: {}",
+                self.last_error(id)
+            ))
         })?
     }
 
@@ -269,17 +303,26 @@ impl Site {
         if self.has_controller() {
             let omits = |broker| ask::metadata_of(broker, []).is_ok_and(|it| !ask::broker_ids(&it).contains(&id));
             // The step is valid without that, but tests less.
-            _ = within(PATIENCE / 3, || self.live_brokers().into_values().all(omits).then_some(()).ok_or(()));
+            _ = within(PATIENCE / 3, || {
+                self.live_brokers().into_values().all(omits).then_some(()).ok_or(())
+            });
         }
     }
 
     fn last_error(&self, id: i32) -> String {
         let log = String::from_utf8_lossy(&fs::read(self.lab.log(id)).unwrap_or_default()).into_owned();
         let is_cause = |line: &&str| !line.starts_with(['[', '\t']) && line.contains("Exception");
-        log.lines().rfind(is_cause).unwrap_or("no exception in its log").to_owned()
+        log.lines()
+            .rfind(is_cause)
+            .unwrap_or("no exception in its log")
+            .to_owned()
     }
 }
 
 pub(super) fn join(items: impl IntoIterator<Item = impl ToString>) -> String {
-    items.into_iter().map(|item| item.to_string()).collect::<Vec<_>>().join(",")
+    items
+        .into_iter()
+        .map(|item| item.to_string())
+        .collect::<Vec<_>>()
+        .join(",")
 }

@@ -29,7 +29,12 @@ pub(super) fn tell(seed: u64, steps: u64, history: &mut History) {
     history.describe(&layout, &content);
     let site = layout.build(&content);
     content.create(&site);
-    let mut story = Story { referees: Referees::new(content, &site), site, history, step: 0 };
+    let mut story = Story {
+        referees: Referees::new(content, &site),
+        site,
+        history,
+        step: 0,
+    };
     for episode in Episode::story(seed, random) {
         if story.play(episode, random.usize(episode.restarts())).is_none() || story.step >= steps {
             return;
@@ -92,7 +97,8 @@ impl Story<'_> {
         self.history.begin_step(self.step);
         let outcome = work(Operator::new(&mut self.site, &mut self.referees, self.history));
         if outcome == Outcome::Closed {
-            self.history.fault(Fault::DeadEnd, "the gate stays closed without a disturbance");
+            self.history
+                .fault(Fault::DeadEnd, "the gate stays closed without a disturbance");
         }
         self.history.keep_logs(&self.site);
         self.history.end_step(outcome);

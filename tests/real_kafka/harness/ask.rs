@@ -94,7 +94,11 @@ pub(crate) fn metadata_of<'a>(
     topics: impl IntoIterator<Item = &'a str>,
 ) -> io::Result<MetadataResponse> {
     let topic = |name: &str| MetadataRequestTopic::default().with_name(Some(TopicName(name.to_owned().into())));
-    let mut answer = ask(broker, 11, &every_topic(11).with_topics(Some(topics.into_iter().map(topic).collect())))?;
+    let mut answer = ask(
+        broker,
+        11,
+        &every_topic(11).with_topics(Some(topics.into_iter().map(topic).collect())),
+    )?;
     answer.topics.retain(|topic| !topic.partitions.is_empty());
     Ok(answer)
 }
@@ -118,7 +122,10 @@ fn quorum_in(controller: SocketAddr, version: i16) -> io::Result<Quorum> {
 pub(crate) fn add_voter(leader: SocketAddr, id: i32, address: SocketAddr) -> io::Result<()> {
     let observers = quorum_in(leader, 2)?.observers;
     // With a new disk, the controller is listed twice.
-    let observer = observers.iter().filter(|it| it.replica_id.0 == id).max_by_key(|it| it.last_fetch_timestamp);
+    let observer = observers
+        .iter()
+        .filter(|it| it.replica_id.0 == id)
+        .max_by_key(|it| it.last_fetch_timestamp);
     let observer = observer.ok_or_else(|| io::Error::other("no such observer"))?;
     let listener = Listener::default()
         .with_name(StrBytes::from_static_str("CONTROLLER"))
@@ -139,8 +146,10 @@ pub(crate) fn add_voter(leader: SocketAddr, id: i32, address: SocketAddr) -> io:
 /// Another controller must be the leader.
 pub(crate) fn remove_voter(leader: SocketAddr, id: i32) -> io::Result<()> {
     let voters = quorum_in(leader, 2)?.current_voters;
-    let voter =
-        voters.iter().find(|voter| voter.replica_id.0 == id).ok_or_else(|| io::Error::other("no such voter"))?;
+    let voter = voters
+        .iter()
+        .find(|voter| voter.replica_id.0 == id)
+        .ok_or_else(|| io::Error::other("no such voter"))?;
     let question = RemoveRaftVoterRequest::default()
         .with_cluster_id(None)
         .with_voter_id(id)
@@ -175,7 +184,9 @@ pub(crate) fn create_placed_topics(controller: SocketAddr, topics: &[Layout]) ->
     let topics = topics.iter().map(|(name, partitions, min_isr)| {
         let assignments = (0..).zip(partitions).map(|(index, replicas)| {
             let replicas = replicas.iter().copied().map(BrokerId).collect();
-            CreatableReplicaAssignment::default().with_partition_index(index).with_broker_ids(replicas)
+            CreatableReplicaAssignment::default()
+                .with_partition_index(index)
+                .with_broker_ids(replicas)
         });
         new_topic(name, -1, -1, *min_isr).with_assignments(assignments.collect())
     });
@@ -196,7 +207,13 @@ fn new_topic(name: &str, partitions: i32, replicas: i16, min_isr: Option<i32>) -
 }
 
 fn create_topics(controller: SocketAddr, topics: Vec<CreatableTopic>) -> io::Result<()> {
-    let answer = ask(controller, 5, &CreateTopicsRequest::default().with_topics(topics).with_timeout_ms(10_000))?;
+    let answer = ask(
+        controller,
+        5,
+        &CreateTopicsRequest::default()
+            .with_topics(topics)
+            .with_timeout_ms(10_000),
+    )?;
     match answer.topics.iter().find(|topic| topic.error_code != 0) {
         None => Ok(()),
         Some(topic) => Err(io::Error::other(format!("CreateTopics error {}", topic.error_code))),
@@ -208,7 +225,13 @@ pub(crate) fn high_watermark(leader: SocketAddr, topic: &str) -> io::Result<i64>
     let topic = ListOffsetsTopic::default()
         .with_name(TopicName(StrBytes::from_string(topic.to_owned())))
         .with_partitions(vec![ListOffsetsPartition::default().with_timestamp(-1)]);
-    let answer = ask(leader, 7, &ListOffsetsRequest::default().with_replica_id(BrokerId(-1)).with_topics(vec![topic]))?;
+    let answer = ask(
+        leader,
+        7,
+        &ListOffsetsRequest::default()
+            .with_replica_id(BrokerId(-1))
+            .with_topics(vec![topic]),
+    )?;
     match answer.topics.first().and_then(|topic| topic.partitions.first()) {
         Some(partition) if partition.error_code == 0 => Ok(partition.offset),
         partition => Err(io::Error::other(format!("ListOffsets: {partition:?}"))),
@@ -242,22 +265,41 @@ pub(crate) fn produce_with_acks(
         offset: 0,
         sequence: NO_SEQUENCE,
         // Retention would delete a record from 1970.
-        timestamp: UNIX_EPOCH.elapsed().map_err(io::Error::other)?.as_millis().try_into().map_err(io::Error::other)?,
+        timestamp: UNIX_EPOCH
+            .elapsed()
+            .map_err(io::Error::other)?
+            .as_millis()
+            .try_into()
+            .map_err(io::Error::other)?,
         key: None,
         value: Some(value),
         headers: [].into_iter().collect(),
     };
     let mut records = BytesMut::new();
-    let options = RecordEncodeOptions { version: 2, compression: Compression::None };
+    let options = RecordEncodeOptions {
+        version: 2,
+        compression: Compression::None,
+    };
     RecordBatchEncoder::encode(&mut records, &[record], &options).map_err(io::Error::other)?;
-    let partition = PartitionProduceData::default().with_index(partition).with_records(Some(records.freeze()));
+    let partition = PartitionProduceData::default()
+        .with_index(partition)
+        .with_records(Some(records.freeze()));
     let topic = TopicProduceData::default()
         .with_name(TopicName(StrBytes::from_string(topic.to_owned())))
         .with_partition_data(vec![partition]);
-    let question = ProduceRequest::default().with_acks(acks).with_timeout_ms(2_000).with_topic_data(vec![topic]);
+    let question = ProduceRequest::default()
+        .with_acks(acks)
+        .with_timeout_ms(2_000)
+        .with_topic_data(vec![topic]);
     let answer = ask(leader, 8, &question)?;
-    let partition = answer.responses.into_iter().flat_map(|topic| topic.partition_responses).next();
-    partition.map(|partition| partition.error_code).ok_or_else(|| io::Error::other("no partition in the response"))
+    let partition = answer
+        .responses
+        .into_iter()
+        .flat_map(|topic| topic.partition_responses)
+        .next();
+    partition
+        .map(|partition| partition.error_code)
+        .ok_or_else(|| io::Error::other("no partition in the response"))
 }
 
 /// The values of all committed records of a partition whose segments are smaller than 16 MB.
@@ -290,7 +332,10 @@ fn fetch_segment(leader: SocketAddr, topic: &str, partition: i32, offset: i64) -
     }
     let batches =
         RecordBatchDecoder::decode_all(&mut partition.records.unwrap_or_default()).map_err(io::Error::other)?;
-    Ok((batches.into_iter().flat_map(|batch| batch.records).collect(), partition.high_watermark))
+    Ok((
+        batches.into_iter().flat_map(|batch| batch.records).collect(),
+        partition.high_watermark,
+    ))
 }
 
 /// The broker must be the active controller.
@@ -348,16 +393,31 @@ pub(crate) fn ids<'a>(nodes: impl IntoIterator<Item = &'a BrokerId>) -> BTreeSet
 /// Responses to the requests that kraft-check sends, without their length prefix.
 /// Covers the relevant versions that the node supports. Empty if the node doesn't respond.
 pub(crate) fn frames(node: SocketAddr, id: i32) -> Vec<(&'static str, i16, Bytes)> {
-    let Ok(listed) = api_versions(node) else { return Vec::new() };
+    let Ok(listed) = api_versions(node) else {
+        return Vec::new();
+    };
     let spoken = |key: i16, version: i16| {
-        listed.api_keys.iter().any(|api| api.api_key == key && (api.min_version..=api.max_version).contains(&version))
+        listed
+            .api_keys
+            .iter()
+            .any(|api| api.api_key == key && (api.min_version..=api.max_version).contains(&version))
     };
     let mut frames = Vec::new();
     let mut keep = |api, version, frame: io::Result<Bytes>| frames.push((api, version, frame.expect("an answer")));
-    for version in [0, 3, 4].into_iter().filter(|version| spoken(ApiVersionsRequest::KEY, *version)) {
-        keep("ApiVersions", version, exchange(node, version, &api_versions_request(version)));
+    for version in [0, 3, 4]
+        .into_iter()
+        .filter(|version| spoken(ApiVersionsRequest::KEY, *version))
+    {
+        keep(
+            "ApiVersions",
+            version,
+            exchange(node, version, &api_versions_request(version)),
+        );
     }
-    for version in [1, 8, 9, 12, 13].into_iter().filter(|version| spoken(MetadataRequest::KEY, *version)) {
+    for version in [1, 8, 9, 12, 13]
+        .into_iter()
+        .filter(|version| spoken(MetadataRequest::KEY, *version))
+    {
         // kraft-check requests all topics or none.
         keep("Metadata", version, exchange(node, version, &every_topic(version)));
         let no_topic = every_topic(version).with_topics(Some(Vec::new()));
@@ -368,10 +428,20 @@ pub(crate) fn frames(node: SocketAddr, id: i32) -> Vec<(&'static str, i16, Bytes
         let of_its_kind = DescribeClusterRequest::default().with_endpoint_type(if controller { 2 } else { 1 });
         keep("DescribeCluster", 1, exchange(node, 1, &of_its_kind));
     }
-    for version in [1, 4].into_iter().filter(|version| spoken(DescribeConfigsRequest::KEY, *version)) {
-        keep("DescribeConfigs", version, exchange(node, version, &own_configuration(id)));
+    for version in [1, 4]
+        .into_iter()
+        .filter(|version| spoken(DescribeConfigsRequest::KEY, *version))
+    {
+        keep(
+            "DescribeConfigs",
+            version,
+            exchange(node, version, &own_configuration(id)),
+        );
     }
-    for version in [0, 1, 2].into_iter().filter(|version| spoken(DescribeQuorumRequest::KEY, *version)) {
+    for version in [0, 1, 2]
+        .into_iter()
+        .filter(|version| spoken(DescribeQuorumRequest::KEY, *version))
+    {
         // A KRaft broker forwards the request to the leader. Without a leader it doesn't respond for a minute.
         let answer = exchange(node, version, &describe_quorum_request());
         frames.extend(answer.ok().map(|frame| ("DescribeQuorum", version, frame)));
@@ -394,7 +464,11 @@ fn api_versions_request(version: i16) -> ApiVersionsRequest {
 
 fn every_topic(version: i16) -> MetadataRequest {
     let question = MetadataRequest::default().with_topics(None);
-    if version < 4 { question } else { question.with_allow_auto_topic_creation(false) }
+    if version < 4 {
+        question
+    } else {
+        question.with_allow_auto_topic_creation(false)
+    }
 }
 
 fn own_configuration(id: i32) -> DescribeConfigsRequest {

@@ -20,7 +20,11 @@ pub(crate) fn path() -> PathBuf {
 /// For the `PATH` of a script that calls `kraft-check`.
 pub(crate) fn folder() -> PathBuf {
     let binary = path();
-    assert!(binary.ends_with("kraft-check"), "scripts can't find {} by the name kraft-check", binary.display());
+    assert!(
+        binary.ends_with("kraft-check"),
+        "scripts can't find {} by the name kraft-check",
+        binary.display()
+    );
     binary.parent().expect("a folder").to_owned()
 }
 

@@ -25,12 +25,20 @@ pub(crate) struct ByHand {
 
 impl ByHand {
     pub(crate) fn with(kafka: &Distribution) -> Self {
-        Self { page: VerifyPage::read(), kafka: kafka.clone() }
+        Self {
+            page: VerifyPage::read(),
+            kafka: kafka.clone(),
+        }
     }
 
     /// Whether each stage is complete, according to the page.
     pub(crate) fn judge(&self, cluster: &Cluster) -> Vec<(&str, bool)> {
-        let values: Vec<_> = self.page.fields.iter().map(|field| self.values(field, cluster)).collect();
+        let values: Vec<_> = self
+            .page
+            .fields
+            .iter()
+            .map(|field| self.values(field, cluster))
+            .collect();
         println!("  by hand: {values:?}");
         self.page.evaluate(&values)
     }
@@ -46,8 +54,17 @@ impl ByHand {
             "LeaderAndIsr" => {
                 let output = run("b1:9092", cluster.any_broker().to_string());
                 let versions = output.lines().filter_map(|line| line.split_once("LeaderAndIsr(4): "));
-                let mode = |supported: &str| if supported == "UNSUPPORTED," { "unsupported" } else { "supported" };
-                (versions.map(|(_, supported)| mode(supported).to_owned()).collect(), cluster.broker_ids())
+                let mode = |supported: &str| {
+                    if supported == "UNSUPPORTED," {
+                        "unsupported"
+                    } else {
+                        "supported"
+                    }
+                };
+                (
+                    versions.map(|(_, supported)| mode(supported).to_owned()).collect(),
+                    cluster.broker_ids(),
+                )
             }
             "ZkMigrationState" => {
                 let state = |id| {
@@ -59,7 +76,8 @@ impl ByHand {
             "ZkMigrationReady" if ["3.5", "3.6"].contains(&self.kafka.minor()) => {
                 let flag = |id| {
                     let file = fs::read_to_string(cluster.configuration(id)).expect("a properties file");
-                    file.contains("\nzookeeper.metadata.migration.enable=true\n").to_string()
+                    file.contains("\nzookeeper.metadata.migration.enable=true\n")
+                        .to_string()
                 };
                 (controllers.clone().map(flag).collect(), controllers)
             }
@@ -84,15 +102,29 @@ pub(crate) fn run(command: &str, kafka: &Distribution, folder: &Path) -> String 
         for (name, class) in SCRIPTS {
             let mut java = kafka.java(128);
             java.arg("-cp").arg(kafka.class_path()).arg(class);
-            let words =
-                [java.get_program()].into_iter().chain(java.get_args()).map(|word| word.to_str().expect("text"));
+            let words = [java.get_program()]
+                .into_iter()
+                .chain(java.get_args())
+                .map(|word| word.to_str().expect("text"));
             let words = shlex::try_join(words).expect("a command without NUL");
-            let script = OpenOptions::new().create_new(true).write(true).mode(0o755).open(bin.join(name));
+            let script = OpenOptions::new()
+                .create_new(true)
+                .write(true)
+                .mode(0o755)
+                .open(bin.join(name));
             writeln!(script.expect("a new script"), "#!/bin/sh\nexec {words} \"$@\"").expect("a written script");
         }
     }
     let path = format!("{}:{}", bin.display(), std::env::var("PATH").expect("a PATH"));
-    let output = Command::new("sh").args(["-c", command]).env("PATH", path).output().expect("sh starts");
-    assert!(output.status.success(), "{command}: {}", String::from_utf8_lossy(&output.stderr));
+    let output = Command::new("sh")
+        .args(["-c", command])
+        .env("PATH", path)
+        .output()
+        .expect("sh starts");
+    assert!(
+        output.status.success(),
+        "{command}: {}",
+        String::from_utf8_lossy(&output.stderr)
+    );
     String::from_utf8(output.stdout).expect("text")
 }

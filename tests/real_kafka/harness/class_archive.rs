@@ -18,7 +18,11 @@ const PATIENCE: Duration = Duration::from_mins(1);
 pub(crate) fn create(kafka: &Distribution, folder: &Path) -> io::Result<()> {
     let mut ports = Ports::claim();
     let [broker, controller] = [ports.take_local(), ports.take_local()];
-    let (data, configuration, log) = (folder.join("data"), folder.join("server.properties"), folder.join("server.log"));
+    let (data, configuration, log) = (
+        folder.join("data"),
+        folder.join("server.properties"),
+        folder.join("server.log"),
+    );
     fs::write(
         &configuration,
         format!(
@@ -30,12 +34,24 @@ pub(crate) fn create(kafka: &Distribution, folder: &Path) -> io::Result<()> {
     )?;
     let run = |options: &[String], words: &[&str]| {
         let mut java = jvm::java(256);
-        java.args(options).arg("-cp").arg(kafka.class_path()).args(words).arg(&configuration);
+        java.args(options)
+            .arg("-cp")
+            .arg(kafka.class_path())
+            .args(words)
+            .arg(&configuration);
         Jvm::start(java, &log)
     };
-    let format = ["kafka.tools.StorageTool", "format", "--cluster-id=kraft-check-test-bornA", "--config"];
+    let format = [
+        "kafka.tools.StorageTool",
+        "format",
+        "--cluster-id=kraft-check-test-bornA",
+        "--config",
+    ];
     run(&[], &format).finish(PATIENCE).map_err(io::Error::other)?;
-    let server = run(&[format!("-XX:ArchiveClassesAtExit={}", folder.join(FILE).display())], &["kafka.Kafka"]);
+    let server = run(
+        &[format!("-XX:ArchiveClassesAtExit={}", folder.join(FILE).display())],
+        &["kafka.Kafka"],
+    );
     within(PATIENCE, || ask::api_versions(broker))?;
     server.stop();
     fs::remove_dir_all(data)

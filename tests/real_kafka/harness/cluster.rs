@@ -26,7 +26,10 @@ const TOPICS: [(&str, i32); 2] = [("orders", 6), ("payments", 3)];
 
 /// Brokers have the ids 1, 2, ….
 #[derive(Clone, Copy, Debug)]
-#[expect(clippy::struct_excessive_bools, reason = "each is a separate property of the cluster")]
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "each is a separate property of the cluster"
+)]
 pub(crate) struct Shape {
     pub(crate) brokers: i32,
     pub(crate) controllers: i32,
@@ -98,7 +101,13 @@ impl Cluster {
 
     /// Also reserves ports for brokers that `add_broker` starts later.
     pub(crate) fn start_with_spares(kafka: &Distribution, shape: Shape, spares: i32) -> Self {
-        let mut cluster = Self::laid_out(kafka, Shape { brokers: shape.brokers + spares, ..shape });
+        let mut cluster = Self::laid_out(
+            kafka,
+            Shape {
+                brokers: shape.brokers + spares,
+                ..shape
+            },
+        );
         cluster.shape = shape;
         cluster.launch(ZOOKEEPER);
         cluster.await_zookeeper();
@@ -246,7 +255,10 @@ impl Cluster {
 
     /// Keeps the data of the controllers.
     pub(crate) fn stop_controllers(&mut self) {
-        let running: Vec<_> = self.controller_ids().filter_map(|id| self.node(id).jvm.take()).collect();
+        let running: Vec<_> = self
+            .controller_ids()
+            .filter_map(|id| self.node(id).jvm.take())
+            .collect();
         for jvm in &running {
             jvm.terminate();
         }
@@ -453,7 +465,10 @@ impl Cluster {
         self.launch(id);
         let jvm = self.node(id).jvm.take().expect("a started node");
         let result = jvm.finish(Duration::from_mins(1));
-        assert!(result.as_ref().is_err_and(|reason| reason.starts_with("exit status")), "node {id}: {result:?}");
+        assert!(
+            result.as_ref().is_err_and(|reason| reason.starts_with("exit status")),
+            "node {id}: {result:?}"
+        );
         self.nodes[&id].log_text().split_off(before)
     }
 
@@ -519,7 +534,11 @@ impl Cluster {
     }
 
     fn cluster_id(&self) -> String {
-        ask::metadata(self.any_broker()).expect("metadata").cluster_id.expect("an id").to_string()
+        ask::metadata(self.any_broker())
+            .expect("metadata")
+            .cluster_id
+            .expect("an id")
+            .to_string()
     }
 
     fn create_topics(&mut self) {

@@ -18,13 +18,18 @@ impl Distribution {
     /// Downloads missing jars. A failed download fails the test, so that no test is skipped silently.
     pub(crate) fn fetch(version: &str) -> Self {
         need(&["java", "mvn", "setpriv"], "sh tests/install.sh");
-        let distribution = Self { version: version.to_owned(), cache: cache_folder() };
+        let distribution = Self {
+            version: version.to_owned(),
+            cache: cache_folder(),
+        };
         if !distribution.jars().is_dir() || !distribution.agents().is_dir() {
             download(version);
         }
         // The archive is recorded from a KRaft node, which exists since 2.8.
         if distribution.minor() >= "2.8" {
-            keep(&distribution.archive_folder(), |folder| class_archive::create(&distribution, folder));
+            keep(&distribution.archive_folder(), |folder| {
+                class_archive::create(&distribution, folder)
+            });
         }
         distribution
     }
@@ -32,7 +37,10 @@ impl Distribution {
     /// A JVM that can't use the class archive ignores it.
     pub(crate) fn java(&self, heap_mib: u32) -> Command {
         let mut java = jvm::java(heap_mib);
-        java.arg(format!("-XX:SharedArchiveFile={}", self.archive_folder().join(class_archive::FILE).display()));
+        java.arg(format!(
+            "-XX:SharedArchiveFile={}",
+            self.archive_folder().join(class_archive::FILE).display()
+        ));
         java
     }
 
@@ -42,7 +50,11 @@ impl Distribution {
     }
 
     pub(crate) fn decoder(&self) -> &'static str {
-        if self.minor() == "4.4" { "org.apache.kafka.tools.DumpLogSegments" } else { "kafka.tools.DumpLogSegments" }
+        if self.minor() == "4.4" {
+            "org.apache.kafka.tools.DumpLogSegments"
+        } else {
+            "kafka.tools.DumpLogSegments"
+        }
     }
 
     pub(crate) fn agent(&self, jar: &str) -> PathBuf {
@@ -51,7 +63,9 @@ impl Distribution {
 
     /// For `inter.broker.protocol.version`: `3.9` for 3.9.2.
     pub(crate) fn minor(&self) -> &str {
-        self.version.rsplit_once('.').map_or(self.version.as_str(), |(minor, _patch)| minor)
+        self.version
+            .rsplit_once('.')
+            .map_or(self.version.as_str(), |(minor, _patch)| minor)
     }
 
     /// Kafka 3.4 has no `ZkMigrationState`, and its nodes don't report whether they are ready.
@@ -128,11 +142,19 @@ fn keep(folder: &Path, fill: impl FnOnce(&Path) -> Result<(), io::Error>) {
 
 fn download(version: &str) {
     let mut command = jvm::mortal("sh");
-    command.arg(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/jars.sh")).arg(version);
+    command
+        .arg(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/jars.sh"))
+        .arg(version);
     command.stdout(Stdio::piped()).stderr(Stdio::piped());
-    let output = jvm::launch(command).and_then(Child::wait_with_output).expect("sh starts");
+    let output = jvm::launch(command)
+        .and_then(Child::wait_with_output)
+        .expect("sh starts");
     let text = [output.stdout, output.stderr].concat();
-    assert!(output.status.success(), "no jars of {version}:\n{}", last_lines(&String::from_utf8_lossy(&text), 12));
+    assert!(
+        output.status.success(),
+        "no jars of {version}:\n{}",
+        last_lines(&String::from_utf8_lossy(&text), 12)
+    );
 }
 
 /// Programs usually print the reason for a failure last.

@@ -50,8 +50,11 @@ impl Flavour {
     }
 
     pub(crate) fn configuration(self) -> String {
-        let beans =
-            if matches!(self, Self::Lowercase | Self::Untyped) { "includeObjectNames" } else { "whitelistObjectNames" };
+        let beans = if matches!(self, Self::Lowercase | Self::Untyped) {
+            "includeObjectNames"
+        } else {
+            "whitelistObjectNames"
+        };
         let few = format!(
             "{beans}:\n\
              - \"kafka.controller:*\"\n\
@@ -119,7 +122,10 @@ pub(crate) fn scrape(exporter: SocketAddr) -> io::Result<String> {
     stream.set_read_timeout(Some(LIMIT))?;
     stream.set_write_timeout(Some(LIMIT))?;
     // With HTTP/1.0 the server closes the connection and doesn't use chunked encoding.
-    write!(stream, "GET /metrics HTTP/1.0\r\nHost: {exporter}\r\nAccept: text/plain\r\n\r\n")?;
+    write!(
+        stream,
+        "GET /metrics HTTP/1.0\r\nHost: {exporter}\r\nAccept: text/plain\r\n\r\n"
+    )?;
     let mut answer = String::new();
     stream.read_to_string(&mut answer)?;
     match answer.split_once("\r\n\r\n") {
@@ -136,7 +142,9 @@ pub(crate) fn gauge(scrape: &str, name: &str) -> Option<f64> {
         let series = series.to_lowercase().replace('_', "");
         let series = series.strip_prefix("kafkacontroller").or_else(|| {
             // The only gauge with a custom name, see `Flavour::Renamed`.
-            series.starts_with("migrationphase{what=\"state\"").then_some("zkmigrationstate")
+            series
+                .starts_with("migrationphase{what=\"state\"")
+                .then_some("zkmigrationstate")
         })?;
         let series = series.strip_prefix("kafkacontroller").unwrap_or(series);
         let labelled = series.contains(&format!("name=\"{wanted}\""));

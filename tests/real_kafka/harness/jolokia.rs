@@ -20,6 +20,11 @@ impl Jolokia {
             fs::write(&file, policy).expect("a written policy");
             format!(",policyLocation=file://{}", file.display())
         });
-        format!("-javaagent:{}=host={},port={}{policy}", jar.display(), address.ip(), address.port())
+        format!(
+            "-javaagent:{}=host={},port={}{policy}",
+            jar.display(),
+            address.ip(),
+            address.port()
+        )
     }
 }

@@ -55,15 +55,25 @@ impl Jvm {
     /// Every further write to a file fails, as on a full disk. The JVM ignores SIGXFSZ, so it gets an `IOException`.
     pub(crate) fn forbid_writes(&self) {
         // Linux only lets a process with the same group change the limits, and a firewall gives each node its own group.
-        let group = fs::metadata(format!("/proc/{}", self.child.id())).expect("a running process").gid();
-        let output =
-            Command::new("prlimit").gid(group).args(["--fsize=0", "--pid", &self.child.id().to_string()]).output();
-        assert!(output.as_ref().is_ok_and(|output| output.status.success()), "prlimit: {output:?}");
+        let group = fs::metadata(format!("/proc/{}", self.child.id()))
+            .expect("a running process")
+            .gid();
+        let output = Command::new("prlimit")
+            .gid(group)
+            .args(["--fsize=0", "--pid", &self.child.id().to_string()])
+            .output();
+        assert!(
+            output.as_ref().is_ok_and(|output| output.status.success()),
+            "prlimit: {output:?}"
+        );
     }
 
     /// The stacks of all threads.
     pub(crate) fn threads(&self) -> String {
-        let output = Command::new("jstack").arg(self.child.id().to_string()).output().expect("jstack starts");
+        let output = Command::new("jstack")
+            .arg(self.child.id().to_string())
+            .output()
+            .expect("jstack starts");
         assert!(output.status.success(), "{output:?}");
         String::from_utf8_lossy(&output.stdout).into_owned()
     }
@@ -130,7 +140,11 @@ pub(crate) fn java(heap_mib: u32) -> Command {
 /// process group keeps Ctrl-C from reaching the child before the test process.
 pub(crate) fn mortal(program: impl AsRef<OsStr>) -> Command {
     let mut command = Command::new("setpriv");
-    command.args(["--pdeathsig", "KILL"]).arg(program).stdin(Stdio::null()).process_group(0);
+    command
+        .args(["--pdeathsig", "KILL"])
+        .arg(program)
+        .stdin(Stdio::null())
+        .process_group(0);
     command
 }
 

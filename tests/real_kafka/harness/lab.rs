@@ -89,11 +89,18 @@ impl Lab {
     /// Only writes the files.
     pub(crate) fn plan_zookeeper(kafka: &Distribution, servers: usize, brokers: &[i32], extra: &str) -> Self {
         let mut lab = Self::new(kafka);
-        let servers: Vec<(i32, SocketAddr)> =
-            ZOOKEEPER_IDS[..servers].iter().map(|id| (*id, lab.ports.take_local())).collect();
+        let servers: Vec<(i32, SocketAddr)> = ZOOKEEPER_IDS[..servers]
+            .iter()
+            .map(|id| (*id, lab.ports.take_local()))
+            .collect();
         let mut ensemble = String::new();
         for (id, _) in servers.iter().filter(|_| servers.len() > 1) {
-            let _ = writeln!(ensemble, "server.{id}={}:{}", lab.ports.take_local(), lab.ports.take_local().port());
+            let _ = writeln!(
+                ensemble,
+                "server.{id}={}:{}",
+                lab.ports.take_local(),
+                lab.ports.take_local().port()
+            );
         }
         for (id, address) in &servers {
             let (data, port) = (lab.data(*id), address.port());
@@ -105,7 +112,11 @@ impl Lab {
             lab.add_host(*id, None, None, &file);
             fs::write(data.join("myid"), id.to_string()).expect("a written file");
         }
-        let connect = servers.iter().map(|(_, address)| address.to_string()).collect::<Vec<_>>().join(",");
+        let connect = servers
+            .iter()
+            .map(|(_, address)| address.to_string())
+            .collect::<Vec<_>>()
+            .join(",");
         for id in brokers {
             let address = lab.ports.take_local();
             let file = format!(
@@ -148,22 +159,36 @@ impl Lab {
         let mut lab = Self::new(kafka);
         let voters: BTreeMap<i32, SocketAddr> = controllers.iter().map(|id| (*id, lab.ports.take_local())).collect();
         let list = |entry: fn(i32, SocketAddr) -> String| {
-            voters.iter().map(|(id, address)| entry(*id, *address)).collect::<Vec<_>>().join(",")
+            voters
+                .iter()
+                .map(|(id, address)| entry(*id, *address))
+                .collect::<Vec<_>>()
+                .join(",")
         };
         let quorum_line = match quorum {
-            Quorum::Static => format!("controller.quorum.voters={}", list(|id, address| format!("{id}@{address}"))),
+            Quorum::Static => format!(
+                "controller.quorum.voters={}",
+                list(|id, address| format!("{id}@{address}"))
+            ),
             Quorum::Dynamic => {
-                format!("controller.quorum.bootstrap.servers={}", list(|_, address| address.to_string()))
+                format!(
+                    "controller.quorum.bootstrap.servers={}",
+                    list(|_, address| address.to_string())
+                )
             }
         };
         let initial = list(|id, address| format!("{id}@{address}:kraft-check-disk-{id:04}A"));
         let ids: BTreeSet<i32> = brokers.iter().chain(controllers).copied().collect();
         for id in ids {
-            let (broker, controller) =
-                (brokers.contains(&id).then(|| lab.ports.take_local()), voters.get(&id).copied());
+            let (broker, controller) = (
+                brokers.contains(&id).then(|| lab.ports.take_local()),
+                voters.get(&id).copied(),
+            );
             let roles = [broker.map(|_| "broker"), controller.map(|_| "controller")];
-            let listeners =
-                [broker.map(|it| format!("PLAINTEXT://{it}")), controller.map(|it| format!("CONTROLLER://{it}"))];
+            let listeners = [
+                broker.map(|it| format!("PLAINTEXT://{it}")),
+                controller.map(|it| format!("CONTROLLER://{it}")),
+            ];
             let file = format!(
                 "{COMMON}node.id={id}\nlog.dirs={}\nprocess.roles={}\nlisteners={}\n{quorum_line}\n\
                  controller.listener.names=CONTROLLER\n\
@@ -185,7 +210,14 @@ impl Lab {
 
     /// Formats and starts the nodes of a planned cluster, ZooKeeper first.
     pub(crate) fn boot(&mut self) {
-        let format = ["kafka.tools.StorageTool", "format", "-t", "MkU3OEVBNTcwNTJENDM2Qg", "-c", "server.properties"];
+        let format = [
+            "kafka.tools.StorageTool",
+            "format",
+            "-t",
+            "MkU3OEVBNTcwNTJENDM2Qg",
+            "-c",
+            "server.properties",
+        ];
         let formatting: Vec<Jvm> = std::mem::take(&mut self.unformatted)
             .iter()
             .map(|(id, option)| self.java(*id, &format.into_iter().chain(option.as_deref()).collect::<Vec<_>>()))
@@ -208,13 +240,24 @@ impl Lab {
     pub(crate) fn add_host(&mut self, id: i32, broker: Option<SocketAddr>, controller: Option<SocketAddr>, file: &str) {
         fs::create_dir_all(self.data(id)).expect("a folder for the data");
         fs::write(self.file(id), file).expect("a written file");
-        self.hosts.insert(id, Host { broker, controller, kafka: self.kafka.clone(), jvm: None });
+        self.hosts.insert(
+            id,
+            Host {
+                broker,
+                controller,
+                kafka: self.kafka.clone(),
+                jvm: None,
+            },
+        );
     }
 
     /// Gives a node the file of another one and an empty disk, as on a new host.
     pub(crate) fn copy_host(&mut self, template: i32, id: i32, controller: SocketAddr) {
         let file = fs::read_to_string(self.file(template)).expect("a properties file");
-        let file = file.replace(&self.data(template).display().to_string(), &self.data(id).display().to_string());
+        let file = file.replace(
+            &self.data(template).display().to_string(),
+            &self.data(id).display().to_string(),
+        );
         let broker = self.hosts.get(&id).and_then(|host| host.broker);
         self.add_host(id, broker, Some(controller), &file);
         self.lose_disk(id);
@@ -230,7 +273,10 @@ impl Lab {
             java.uid(OTHER_USER).gid(OTHER_USER);
         }
         let class_path = format!("{}:{}", jars.display(), self.folder.join("plug-ins").display());
-        java.args(&self.jvm_option).current_dir(folder).args(["-cp", &class_path]).args(words);
+        java.args(&self.jvm_option)
+            .current_dir(folder)
+            .args(["-cp", &class_path])
+            .args(words);
         network::run_on(id, &mut java);
         Jvm::start(java, &self.log(id))
     }
@@ -240,7 +286,10 @@ impl Lab {
         let jars = self.software(id).class_path();
         self.paste(
             id,
-            &format!("cp -rL {} {id}/jars && chmod -R a+rX {id}/jars", jars.parent().expect("a folder").display()),
+            &format!(
+                "cp -rL {} {id}/jars && chmod -R a+rX {id}/jars",
+                jars.parent().expect("a folder").display()
+            ),
         );
         self.unprivileged.insert(id);
     }
@@ -288,8 +337,14 @@ impl Lab {
 
     pub(crate) fn start(&mut self, id: i32) {
         let is_zookeeper = ZOOKEEPER_IDS.contains(&id);
-        let class = if is_zookeeper { "org.apache.zookeeper.server.quorum.QuorumPeerMain" } else { "kafka.Kafka" };
-        let words = [class, "server.properties"].into_iter().chain(self.start_arguments.iter().map(String::as_str));
+        let class = if is_zookeeper {
+            "org.apache.zookeeper.server.quorum.QuorumPeerMain"
+        } else {
+            "kafka.Kafka"
+        };
+        let words = [class, "server.properties"]
+            .into_iter()
+            .chain(self.start_arguments.iter().map(String::as_str));
         let jvm = self.java(id, &words.collect::<Vec<_>>());
         assert!(self.host(id).jvm.replace(jvm).is_none(), "node {id} was running");
     }
@@ -319,7 +374,11 @@ impl Lab {
     pub(crate) fn await_exit(&mut self, id: i32) {
         eventually(Duration::from_mins(1), || {
             self.reap();
-            if self.is_running(id) { Err(format!("node {id} is running")) } else { Ok(()) }
+            if self.is_running(id) {
+                Err(format!("node {id} is running"))
+            } else {
+                Ok(())
+            }
         });
     }
 
@@ -344,15 +403,22 @@ impl Lab {
 
     /// The addresses of the node as a broker and as a controller.
     pub(crate) fn listeners(&self, id: i32) -> (Option<SocketAddr>, Option<SocketAddr>) {
-        self.hosts.get(&id).map(|host| (host.broker, host.controller)).unwrap_or_default()
+        self.hosts
+            .get(&id)
+            .map(|host| (host.broker, host.controller))
+            .unwrap_or_default()
     }
 
     /// Where the node or ZooKeeper server accepts its clients, according to its file.
     pub(crate) fn ports_of(&self, id: i32) -> BTreeSet<u16> {
         let file = fs::read_to_string(self.file(id)).expect("a properties file");
-        let values =
-            file.lines().filter_map(|line| line.strip_prefix("listeners=").or(line.strip_prefix("clientPort=")));
-        values.flat_map(|value| value.split(',')).filter_map(|entry| entry.rsplit(':').next()?.parse().ok()).collect()
+        let values = file
+            .lines()
+            .filter_map(|line| line.strip_prefix("listeners=").or(line.strip_prefix("clientPort=")));
+        values
+            .flat_map(|value| value.split(','))
+            .filter_map(|entry| entry.rsplit(':').next()?.parse().ok())
+            .collect()
     }
 
     pub(crate) fn broker(&self, id: i32) -> SocketAddr {
@@ -375,7 +441,9 @@ impl Lab {
     /// The message after a timeout names the folder with the logs of the nodes.
     #[track_caller]
     pub(crate) fn eventually<T>(&self, mut attempt: impl FnMut() -> Result<T, String>) -> T {
-        eventually(PATIENCE, || attempt().map_err(|reason| format!("{}: {reason}", self.folder.display())))
+        eventually(PATIENCE, || {
+            attempt().map_err(|reason| format!("{}: {reason}", self.folder.display()))
+        })
     }
 
     /// Waits until the running brokers list exactly each other.
@@ -384,7 +452,11 @@ impl Lab {
         for address in running.values() {
             self.eventually(|| {
                 let listed = ask::broker_ids(&ask::metadata(*address).map_err(|error| format!("{address}: {error}"))?);
-                if listed.iter().eq(running.keys()) { Ok(()) } else { Err(format!("{address} lists {listed:?}")) }
+                if listed.iter().eq(running.keys()) {
+                    Ok(())
+                } else {
+                    Err(format!("{address} lists {listed:?}"))
+                }
             });
         }
     }
@@ -392,8 +464,14 @@ impl Lab {
     /// Each list of replicas is a partition.
     pub(crate) fn create_topics(&self, topics: &[ask::Layout]) {
         let controller = self.eventually(|| {
-            let id = ask::metadata(self.any_broker()).map_err(|error| error.to_string())?.controller_id.0;
-            self.running_brokers().get(&id).copied().ok_or_else(|| format!("the controller is {id}"))
+            let id = ask::metadata(self.any_broker())
+                .map_err(|error| error.to_string())?
+                .controller_id
+                .0;
+            self.running_brokers()
+                .get(&id)
+                .copied()
+                .ok_or_else(|| format!("the controller is {id}"))
         });
         ask::create_placed_topics(controller, topics).expect("new topics");
         if let Some((name, replicas, _)) = topics.last() {
@@ -402,17 +480,23 @@ impl Lab {
     }
 
     pub(crate) fn partitions(&self, topic: &str) -> Vec<MetadataResponsePartition> {
-        let topics = ask::metadata(self.any_broker()).map(|metadata| metadata.topics).unwrap_or_default();
-        let topic = topics.into_iter().find(|it| it.name.as_ref().is_some_and(|name| name.as_str() == topic));
+        let topics = ask::metadata(self.any_broker())
+            .map(|metadata| metadata.topics)
+            .unwrap_or_default();
+        let topic = topics
+            .into_iter()
+            .find(|it| it.name.as_ref().is_some_and(|name| name.as_str() == topic));
         topic.map(|topic| topic.partitions).unwrap_or_default()
     }
 
     /// Waits until the first partition has a leader and these in-sync replicas.
     pub(crate) fn await_isr(&self, topic: &str, isr: &[i32]) {
-        self.eventually(|| match self.partitions(topic).iter().find(|it| it.partition_index == 0) {
-            Some(it) if it.leader_id.0 >= 0 && ask::ids(&it.isr_nodes) == isr.iter().copied().collect() => Ok(()),
-            partition => Err(format!("{topic} should have the ISR {isr:?}: {partition:?}")),
-        });
+        self.eventually(
+            || match self.partitions(topic).iter().find(|it| it.partition_index == 0) {
+                Some(it) if it.leader_id.0 >= 0 && ask::ids(&it.isr_nodes) == isr.iter().copied().collect() => Ok(()),
+                partition => Err(format!("{topic} should have the ISR {isr:?}: {partition:?}")),
+            },
+        );
     }
 
     /// Whether every partition accepts a record with `acks=all`.
@@ -436,15 +520,26 @@ impl Lab {
 
     /// The words, followed by the addresses of all brokers.
     pub(crate) fn command(&self, words: &str) -> Vec<String> {
-        let brokers: Vec<String> = self.hosts.values().filter_map(|host| Some(host.broker?.to_string())).collect();
-        format!("{words} -o json -b {}", brokers.join(",")).split(' ').map(ToOwned::to_owned).collect()
+        let brokers: Vec<String> = self
+            .hosts
+            .values()
+            .filter_map(|host| Some(host.broker?.to_string()))
+            .collect();
+        format!("{words} -o json -b {}", brokers.join(","))
+            .split(' ')
+            .map(ToOwned::to_owned)
+            .collect()
     }
 
     pub(crate) fn ask(&self, words: &str) -> Value {
         let options = self.jvm_option.iter().map(|option| ("KAFKA_OPTS", option));
         let output = binary::output(binary::command().envs(options).args(self.command(words)));
         let answer: Value = serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{words}: {output:?}"));
-        println!("{words}: {} {}", answer["exit_code"], answer.get("summary").unwrap_or(&answer["error"]));
+        println!(
+            "{words}: {} {}",
+            answer["exit_code"],
+            answer.get("summary").unwrap_or(&answer["error"])
+        );
         answer
     }
 
@@ -452,7 +547,11 @@ impl Lab {
     pub(crate) fn until(&self, words: &str, code: i32) -> Value {
         self.eventually(|| {
             let answer = self.ask(words);
-            if answer["exit_code"] == code { Ok(answer) } else { Err(format!("{words}: {answer:#}")) }
+            if answer["exit_code"] == code {
+                Ok(answer)
+            } else {
+                Err(format!("{words}: {answer:#}"))
+            }
         })
     }
 
@@ -470,11 +569,20 @@ impl Lab {
 
     /// Waits until the precondition of the action holds.
     pub(crate) fn await_precondition(&self, action: &Value) {
-        let Some(words) = action["only_if"].as_array() else { return };
-        let words: Vec<String> = words[1..].iter().map(|word| word.as_str().expect("a word").to_owned()).collect();
+        let Some(words) = action["only_if"].as_array() else {
+            return;
+        };
+        let words: Vec<String> = words[1..]
+            .iter()
+            .map(|word| word.as_str().expect("a word").to_owned())
+            .collect();
         self.eventually(|| {
             let output = kraft_check(&words);
-            if output.status.success() { Ok(()) } else { Err(format!("{words:?}: {output:?}")) }
+            if output.status.success() {
+                Ok(())
+            } else {
+                Err(format!("{words:?}: {output:?}"))
+            }
         });
     }
 

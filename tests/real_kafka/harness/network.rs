@@ -26,12 +26,25 @@ pub(crate) fn isolated(releases: &[&str], test: impl FnOnce()) {
     for release in releases {
         Distribution::fetch(release);
     }
-    let name = thread::current().name().filter(|name| name.contains("::")).expect("the name of the test").to_owned();
+    let name = thread::current()
+        .name()
+        .filter(|name| name.contains("::"))
+        .expect("the name of the test")
+        .to_owned();
     let mut command = jvm::mortal("unshare");
-    command.args(["--net", "--mount"]).arg(env::current_exe().expect("the test program"));
-    command.args([&name, "--exact", "--include-ignored", "--nocapture"]).env(OUTER_NAMESPACE, namespace());
-    let status = jvm::launch(command).and_then(|mut child| child.wait()).expect("unshare starts");
-    assert!(status.success(), "the test has failed in its network namespace, which needs root: see the output above");
+    command
+        .args(["--net", "--mount"])
+        .arg(env::current_exe().expect("the test program"));
+    command
+        .args([&name, "--exact", "--include-ignored", "--nocapture"])
+        .env(OUTER_NAMESPACE, namespace());
+    let status = jvm::launch(command)
+        .and_then(|mut child| child.wait())
+        .expect("unshare starts");
+    assert!(
+        status.success(),
+        "the test has failed in its network namespace, which needs root: see the output above"
+    );
 }
 
 pub(crate) fn is_isolated() -> bool {
@@ -39,7 +52,10 @@ pub(crate) fn is_isolated() -> bool {
 }
 
 fn namespace() -> String {
-    fs::read_link("/proc/self/ns/net").expect("a network namespace").display().to_string()
+    fs::read_link("/proc/self/ns/net")
+        .expect("a network namespace")
+        .display()
+        .to_string()
 }
 
 /// The firewall treats the process like this node.
@@ -78,7 +94,10 @@ pub(crate) fn redirect(from: i32, port: u16, to: u16) {
     let chain = "add table ip relays; add chain ip relays out { type nat hook output priority -100; }";
     run(
         "nft",
-        &[&format!("{chain}; add rule ip relays out meta skgid {} tcp dport {port} redirect to :{to}", group(from))],
+        &[&format!(
+            "{chain}; add rule ip relays out meta skgid {} tcp dport {port} redirect to :{to}",
+            group(from)
+        )],
     );
 }
 
@@ -101,18 +120,28 @@ pub(crate) fn replace_etc(name: &str, text: &str, folder: &Path) {
     let is_mounted = file.exists();
     fs::write(&file, text).expect("a written file");
     if !is_mounted {
-        run("mount", &["--bind", &file.display().to_string(), &format!("/etc/{name}")]);
+        run(
+            "mount",
+            &["--bind", &file.display().to_string(), &format!("/etc/{name}")],
+        );
     }
 }
 
 /// Adds to the names of this machine, which Java needs.
 pub(crate) fn name_hosts(lines: &str, folder: &Path) {
     let own = fs::read_to_string("/proc/sys/kernel/hostname").expect("a host name");
-    replace_etc("hosts", &format!("127.0.0.1 localhost {}\n{lines}\n", own.trim()), folder);
+    replace_etc(
+        "hosts",
+        &format!("127.0.0.1 localhost {}\n{lines}\n", own.trim()),
+        folder,
+    );
 }
 
 fn run(program: &str, arguments: &[&str]) {
     assert!(is_isolated(), "{program} would change this machine");
-    let output = Command::new(program).args(arguments).output().expect("the program starts");
+    let output = Command::new(program)
+        .args(arguments)
+        .output()
+        .expect("the program starts");
     assert!(output.status.success(), "{program} {arguments:?}: {output:?}");
 }

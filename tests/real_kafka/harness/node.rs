@@ -143,8 +143,9 @@ impl Node {
                     self.exporter,
                     exporter.display()
                 ));
-                let jolokia =
-                    self.jolokia.map(|agent| agent.argument(&self.software, &self.folder, self.second_listener));
+                let jolokia = self
+                    .jolokia
+                    .map(|agent| agent.argument(&self.software, &self.folder, self.second_listener));
                 java.args(jolokia);
                 if self.jmx {
                     let (host, port) = (self.second_listener.ip(), self.second_listener.port());
@@ -203,7 +204,10 @@ impl Node {
     fn add_classes(&self, java: &mut Command) {
         java.arg(configure_logging(&self.software, &self.folder));
         let mut class_path = self.software.class_path().into_os_string();
-        class_path.extend([OsStr::new(":"), settings::classes(&self.folder.with_file_name("")).as_os_str()]);
+        class_path.extend([
+            OsStr::new(":"),
+            settings::classes(&self.folder.with_file_name("")).as_os_str(),
+        ]);
         java.arg("-cp").arg(class_path);
     }
 
@@ -240,8 +244,11 @@ impl Node {
 /// Writes a file into the folder, and returns the option of the JVM that names it.
 pub(crate) fn configure_logging(kafka: &Distribution, folder: &Path) -> String {
     let file = folder.join("log4j.properties");
-    let (property, text) =
-        if kafka.is_four() { ("log4j2.configurationFile", LOGGING_OF_FOUR) } else { ("log4j.configuration", LOGGING) };
+    let (property, text) = if kafka.is_four() {
+        ("log4j2.configurationFile", LOGGING_OF_FOUR)
+    } else {
+        ("log4j.configuration", LOGGING)
+    };
     write(&file, text);
     format!("-D{property}=file:{}", file.display())
 }

@@ -29,17 +29,32 @@ pub(crate) fn repair_until_open(lab: &Lab, controllers: &[i32], ask: impl Fn() -
         if action["id"] == "rewrite-partition-states" {
             assert!(repair(lab, controllers, action), "{answer:#}");
         }
-        if answer["exit_code"] == 0 { Ok(answer) } else { Err(format!("{answer:#}")) }
+        if answer["exit_code"] == 0 {
+            Ok(answer)
+        } else {
+            Err(format!("{answer:#}"))
+        }
     })
 }
 
 /// `None` if a side can't be read. That includes a ZooKeeper with several servers or a chroot.
 fn is_zookeeper_behind(lab: &Lab, controller: i32) -> Option<bool> {
     let file = fs::read_to_string(lab.file(controller)).ok()?;
-    let server = file.lines().find_map(|line| line.strip_prefix("zookeeper.connect="))?.parse().ok()?;
-    let zookeeper = ZooKeeper { server, limit: Duration::from_secs(10) };
+    let server = file
+        .lines()
+        .find_map(|line| line.strip_prefix("zookeeper.connect="))?
+        .parse()
+        .ok()?;
+    let zookeeper = ZooKeeper {
+        server,
+        limit: Duration::from_secs(10),
+    };
     for (path, epoch) in epochs_by_znode(lab, controller)? {
-        if zookeeper.version(&path).ok()?.is_some_and(|version| i64::from(version) < epoch) {
+        if zookeeper
+            .version(&path)
+            .ok()?
+            .is_some_and(|version| i64::from(version) < epoch)
+        {
             return Some(true);
         }
     }
@@ -52,7 +67,11 @@ fn epochs_by_znode(lab: &Lab, controller: i32) -> Option<BTreeMap<String, i64>> 
     // The decoder's output goes next to the file, and must stay out of the node's directory.
     let folder = lab.folder().join("epochs");
     fs::create_dir_all(&folder).expect("a folder");
-    fs::copy(lab.data(controller).join("__cluster_metadata-0").join(segment), folder.join(segment)).ok()?;
+    fs::copy(
+        lab.data(controller).join("__cluster_metadata-0").join(segment),
+        folder.join(segment),
+    )
+    .ok()?;
     let records = tools::dump(lab.software(controller), &folder.join(segment));
     fs::remove_dir_all(folder).expect("the folder can be deleted");
 
@@ -61,8 +80,9 @@ fn epochs_by_znode(lab: &Lab, controller: i32) -> Option<BTreeMap<String, i64>> 
         let record: Value = serde_json::from_str(payload).ok()?;
         let data = &record["data"];
         let topic_id = data["topicId"].to_string();
-        let path =
-            names.get(&topic_id).map(|it| format!("/brokers/topics/{it}/partitions/{}/state", data["partitionId"]));
+        let path = names
+            .get(&topic_id)
+            .map(|it| format!("/brokers/topics/{it}/partitions/{}/state", data["partitionId"]));
         match record["type"].as_str()? {
             "TOPIC_RECORD" => _ = names.insert(topic_id, data["name"].as_str()?.to_owned()),
             "PARTITION_RECORD" => _ = epochs.insert(path?, data["partitionEpoch"].as_i64()?),

@@ -51,7 +51,10 @@ fn bind(port: u16) -> Option<TcpListener> {
 
 /// The kernel drops connections to a port whose queue is full, as a firewall does.
 pub(crate) fn drop_connections(address: SocketAddr) -> impl Sized {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_io().build().expect("a runtime");
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_io()
+        .build()
+        .expect("a runtime");
     let listener = runtime.block_on(async {
         let socket = tokio::net::TcpSocket::new_v4()?;
         socket.set_reuseaddr(true)?;
@@ -74,7 +77,10 @@ pub(crate) fn relay(from: SocketAddr, to: SocketAddr) -> impl Sized {
             });
         }
     };
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_io().build().expect("a runtime");
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_io()
+        .build()
+        .expect("a runtime");
     runtime.spawn(accept);
     std::thread::spawn(move || runtime.block_on(dropped));
     guard

@@ -54,10 +54,11 @@ fn broker(node: &Node, mode: BrokerMode, neighbours: &Neighbours) -> String {
         replicas = neighbours.replication_factor,
     ) + &broker_listeners(node, mode, neighbours)
         + &rack(node, neighbours);
-    let on_zookeeper =
-        format!("broker.id={}\ninter.broker.protocol.version={}\n", node.id, neighbours.protocol_version)
-            + &zookeeper(neighbours)
-            + &authorizer(neighbours, "kafka.security.authorizer.AclAuthorizer");
+    let on_zookeeper = format!(
+        "broker.id={}\ninter.broker.protocol.version={}\n",
+        node.id, neighbours.protocol_version
+    ) + &zookeeper(neighbours)
+        + &authorizer(neighbours, "kafka.security.authorizer.AclAuthorizer");
     let on_kraft = format!("process.roles=broker\nnode.id={}\n", node.id);
     match mode {
         BrokerMode::KraftFlagged => common + &on_kraft + &quorum(neighbours) + &zookeeper(neighbours) + FLAG,
@@ -73,7 +74,13 @@ fn broker(node: &Node, mode: BrokerMode, neighbours: &Neighbours) -> String {
 
 fn rack(node: &Node, neighbours: &Neighbours) -> String {
     let index = usize::try_from(node.id - 1).expect("a positive id");
-    neighbours.racks.iter().cycle().nth(index).map(|rack| format!("broker.rack={rack}\n")).unwrap_or_default()
+    neighbours
+        .racks
+        .iter()
+        .cycle()
+        .nth(index)
+        .map(|rack| format!("broker.rack={rack}\n"))
+        .unwrap_or_default()
 }
 
 fn broker_listeners(node: &Node, mode: BrokerMode, neighbours: &Neighbours) -> String {
@@ -172,7 +179,12 @@ fn zookeeper(neighbours: &Neighbours) -> String {
 
 /// Applies a configuration change to the text of a properties file.
 pub(crate) fn edited(properties: &str, config: &Value) -> String {
-    let text = |value: &Value| value.as_str().unwrap_or_else(|| panic!("no text: {config:#}")).to_owned();
+    let text = |value: &Value| {
+        value
+            .as_str()
+            .unwrap_or_else(|| panic!("no text: {config:#}"))
+            .to_owned()
+    };
     let mut lines: BTreeMap<String, String> = properties
         .lines()
         .filter_map(|line| line.split_once('='))
@@ -188,5 +200,9 @@ pub(crate) fn edited(properties: &str, config: &Value) -> String {
     for (key, value) in config["set"].as_object().expect("an object") {
         lines.insert(key.clone(), text(value));
     }
-    lines.iter().map(|(key, value)| format!("{key}={value}")).collect::<Vec<_>>().join("\n")
+    lines
+        .iter()
+        .map(|(key, value)| format!("{key}={value}"))
+        .collect::<Vec<_>>()
+        .join("\n")
 }

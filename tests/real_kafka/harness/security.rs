@@ -47,14 +47,27 @@ pub(crate) fn create_users(kafka: &Distribution, zookeeper: SocketAddr, folder: 
     let log = folder.join("users.log");
     let tools = USERS.map(|user| {
         let mut java = kafka.java(128);
-        java.arg("-cp").arg(kafka.class_path()).args(["kafka.admin.ConfigCommand", "--alter"]);
-        java.args(["--zookeeper", &zookeeper.to_string(), "--entity-type", "users", "--entity-name", user]);
+        java.arg("-cp")
+            .arg(kafka.class_path())
+            .args(["kafka.admin.ConfigCommand", "--alter"]);
+        java.args([
+            "--zookeeper",
+            &zookeeper.to_string(),
+            "--entity-type",
+            "users",
+            "--entity-name",
+            user,
+        ]);
         let hashed = |mechanism| format!("{mechanism}=[iterations=4096,password={}]", password(user));
-        java.args(["--add-config", &format!("{},{}", hashed("SCRAM-SHA-256"), hashed("SCRAM-SHA-512"))]);
+        java.args([
+            "--add-config",
+            &format!("{},{}", hashed("SCRAM-SHA-256"), hashed("SCRAM-SHA-512")),
+        ]);
         Jvm::start(java, &log)
     });
     for tool in tools {
         let told = std::fs::read_to_string(&log).unwrap_or_default();
-        tool.finish(LIMIT).unwrap_or_else(|error| panic!("can't create the SCRAM users: {error}\n{told}"));
+        tool.finish(LIMIT)
+            .unwrap_or_else(|error| panic!("can't create the SCRAM users: {error}\n{told}"));
     }
 }

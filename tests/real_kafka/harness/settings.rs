@@ -67,7 +67,12 @@ pub(crate) fn compile_policy(kafka: &Distribution, cluster: &Path) {
     need(&["javac"], "sh tests/install.sh");
     let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/real_kafka/TestPolicy.java");
     let mut compiler = Command::new("javac");
-    compiler.arg("-cp").arg(kafka.class_path()).arg("-d").arg(classes(cluster)).arg(source);
+    compiler
+        .arg("-cp")
+        .arg(kafka.class_path())
+        .arg("-d")
+        .arg(classes(cluster))
+        .arg(source);
     let output = compiler.output().expect("javac starts");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }
@@ -76,9 +81,30 @@ pub(crate) fn compile_policy(kafka: &Distribution, cluster: &Path) {
 pub(crate) fn prepare(kafka: &Distribution, cluster: &Cluster) {
     let login = format!("SCRAM-SHA-256=[iterations=4096,password={}]", password("nobody"));
     for words in [
-        ["--entity-type", "users", "--entity-name", "nobody", "--add-config", &login],
-        ["--entity-type", "users", "--entity-name", "nobody", "--add-config", "consumer_byte_rate=12345678"],
-        ["--entity-type", "brokers", "--entity-default", "--alter", "--add-config", "message.max.bytes=1234567"],
+        [
+            "--entity-type",
+            "users",
+            "--entity-name",
+            "nobody",
+            "--add-config",
+            &login,
+        ],
+        [
+            "--entity-type",
+            "users",
+            "--entity-name",
+            "nobody",
+            "--add-config",
+            "consumer_byte_rate=12345678",
+        ],
+        [
+            "--entity-type",
+            "brokers",
+            "--entity-default",
+            "--alter",
+            "--add-config",
+            "message.max.bytes=1234567",
+        ],
     ] {
         let servers = cluster.bootstrap_servers();
         let words = [&["--bootstrap-server", &servers, "--alter"], &words[..]].concat();
@@ -91,18 +117,27 @@ pub(crate) fn prepare(kafka: &Distribution, cluster: &Cluster) {
 pub(crate) fn printed_file(actions: &Value, id: i32, data: &Path) -> String {
     let node = format!("controller/{id}");
     let actions = actions.as_array().expect("a list");
-    let action = actions.iter().find(|action| action["nodes"][0] == *node).expect("a file for each controller");
+    let action = actions
+        .iter()
+        .find(|action| action["nodes"][0] == *node)
+        .expect("a file for each controller");
     println!("{action:#}");
     let value = |name: &str, value: &Value| match value.as_str().expect("a value") {
         "<empty directory>" => data.display().to_string(),
         hidden if hidden.starts_with('<') => {
             let known = HIDDEN.iter().find(|(other, _)| *other == name);
-            known.unwrap_or_else(|| panic!("{name} isn't hidden: {hidden}")).1.to_owned()
+            known
+                .unwrap_or_else(|| panic!("{name} isn't hidden: {hidden}"))
+                .1
+                .to_owned()
         }
         value => value.to_owned(),
     };
     let properties = action["config"]["set"].as_object().expect("properties");
-    let lines: Vec<String> = properties.iter().map(|(name, text)| format!("{name}={}", value(name, text))).collect();
+    let lines: Vec<String> = properties
+        .iter()
+        .map(|(name, text)| format!("{name}={}", value(name, text)))
+        .collect();
     lines.join("\n")
 }
 
@@ -110,10 +145,18 @@ pub(crate) fn printed_file(actions: &Value, id: i32, data: &Path) -> String {
 pub(crate) fn observe(kafka: &Distribution, cluster: &Cluster, when: &str) -> BTreeMap<&'static str, String> {
     let client = Client::of("SASL_PLAINTEXT").by_password("SCRAM-SHA-256", "nobody");
     let client = client.write_file(cluster.folder(), "nobody");
-    let (server, topic, forbidden) =
-        (cluster.second_endpoint(1).to_string(), format!("plain-{when}"), format!("forbidden-{when}"));
+    let (server, topic, forbidden) = (
+        cluster.second_endpoint(1).to_string(),
+        format!("plain-{when}"),
+        format!("forbidden-{when}"),
+    );
     let run = |class: &str, words: &[&str]| {
-        let login = ["--bootstrap-server", &server, "--command-config", client.to_str().expect("a plain path")];
+        let login = [
+            "--bootstrap-server",
+            &server,
+            "--command-config",
+            client.to_str().expect("a plain path"),
+        ];
         tools::output(kafka, cluster, class, &[&login, words].concat())
     };
     let topics = |words: &[&str]| run("org.apache.kafka.tools.TopicCommand", words);
@@ -124,8 +167,14 @@ pub(crate) fn observe(kafka: &Distribution, cluster: &Cluster, when: &str) -> BT
     BTreeMap::from([
         ("create", has(&created, "Created topic")),
         ("partitions and replicas", shape(cluster, &topic)),
-        ("create a forbidden topic", has(&topics(&["--create", "--topic", &forbidden]), "this name is forbidden")),
-        ("delete", has(&topics(&["--delete", "--topic", &topic]), "deletion is disabled")),
+        (
+            "create a forbidden topic",
+            has(&topics(&["--create", "--topic", &forbidden]), "this name is forbidden"),
+        ),
+        (
+            "delete",
+            has(&topics(&["--delete", "--topic", &topic]), "deletion is disabled"),
+        ),
         (
             "forbidden value",
             has(
@@ -133,9 +182,18 @@ pub(crate) fn observe(kafka: &Distribution, cluster: &Cluster, when: &str) -> BT
                 "this value is forbidden",
             ),
         ),
-        ("delegation token", has(&run("org.apache.kafka.tools.DelegationTokenCommand", &token), "User:nobody")),
+        (
+            "delegation token",
+            has(
+                &run("org.apache.kafka.tools.DelegationTokenCommand", &token),
+                "User:nobody",
+            ),
+        ),
         ("quota", configs(&["--describe", "--entity-type", "users"])),
-        ("setting for all brokers", configs(&["--describe", "--entity-type", "brokers", "--entity-default"])),
+        (
+            "setting for all brokers",
+            configs(&["--describe", "--entity-type", "brokers", "--entity-default"]),
+        ),
     ])
 }
 
@@ -143,13 +201,24 @@ pub(crate) fn observe(kafka: &Distribution, cluster: &Cluster, when: &str) -> BT
 fn shape(cluster: &Cluster, topic: &str) -> String {
     eventually(tools::LIMIT, || {
         let metadata = ask::metadata(cluster.any_broker()).expect("metadata");
-        let found = metadata.topics.iter().find(|it| it.name.as_ref().is_some_and(|name| name.as_str() == topic));
+        let found = metadata
+            .topics
+            .iter()
+            .find(|it| it.name.as_ref().is_some_and(|name| name.as_str() == topic));
         let found = found.ok_or_else(|| format!("no topic {topic}"))?;
-        Ok(format!("{} and {}", found.partitions.len(), found.partitions[0].replica_nodes.len()))
+        Ok(format!(
+            "{} and {}",
+            found.partitions.len(),
+            found.partitions[0].replica_nodes.len()
+        ))
     })
 }
 
 fn has(output: &str, text: &str) -> String {
     // The whole output explains a failed comparison.
-    if output.contains(text) { text.to_owned() } else { output.to_owned() }
+    if output.contains(text) {
+        text.to_owned()
+    } else {
+        output.to_owned()
+    }
 }

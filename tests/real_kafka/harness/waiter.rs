@@ -53,12 +53,22 @@ pub(crate) struct WaitResult {
 impl Waiter {
     pub(crate) fn begin(goal: &str, flags: &[String], more: &[&str]) -> Self {
         let mut tool = binary::command();
-        tool.args(["wait", goal, "-o", "jsonl"]).args(flags).args(more).stdout(Stdio::piped()).stderr(Stdio::null());
+        tool.args(["wait", goal, "-o", "jsonl"])
+            .args(flags)
+            .args(more)
+            .stdout(Stdio::piped())
+            .stderr(Stdio::null());
         let mut child = jvm::launch(tool).expect("the binary starts");
         let stdout = child.stdout.take().expect("its standard output");
         let (ear, coming) = mpsc::channel();
         let listener = Some(thread::spawn(move || listen(stdout, &ear)));
-        Self { goal: goal.to_owned(), child, coming, listener, received: Vec::new() }
+        Self {
+            goal: goal.to_owned(),
+            child,
+            coming,
+            listener,
+            received: Vec::new(),
+        }
     }
 
     /// Waits for the next probe.
@@ -93,15 +103,32 @@ impl Waiter {
     /// Waits for the process to exit. Only the last line is a report.
     pub(crate) fn over(mut self) -> WaitResult {
         while self.receive() {}
-        let ended = self.listener.take().expect("the listener thread").join().expect("every line is a document");
+        let ended = self
+            .listener
+            .take()
+            .expect("the listener thread")
+            .join()
+            .expect("every line is a document");
         let exit = self.child.wait().expect("a child can be waited for");
         let probes = probes(&self.received);
         let began = self.received.first().expect("a first line").at;
         let mut events: Vec<Value> = self.received.drain(..).map(|said| said.document).collect();
         let report = events.pop().expect("a last line");
         assert_eq!(report["kind"], "report", "{}: {report:#}", self.goal);
-        assert!(events.iter().all(|event| event["kind"] == "event"), "{}: {events:?}", self.goal);
-        WaitResult { goal: self.goal.clone(), began, ended, exit, probes, events, report }
+        assert!(
+            events.iter().all(|event| event["kind"] == "event"),
+            "{}: {events:?}",
+            self.goal
+        );
+        WaitResult {
+            goal: self.goal.clone(),
+            began,
+            ended,
+            exit,
+            probes,
+            events,
+            report,
+        }
     }
 
     /// Returns false at the end of the output.
@@ -136,15 +163,24 @@ impl WaitResult {
 
     /// A setting in the first event.
     pub(crate) fn rule(&self, name: &str) -> u64 {
-        self.events[0]["rules"][name].as_u64().unwrap_or_else(|| panic!("no {name}: {:#}", self.events[0]))
+        self.events[0]["rules"][name]
+            .as_u64()
+            .unwrap_or_else(|| panic!("no {name}: {:#}", self.events[0]))
     }
 
     /// A summary of the verdicts in one line.
     pub(crate) fn summary(&self) -> String {
         let same = self.probes.chunk_by(|one, other| one.verdict == other.verdict);
-        let runs: Vec<_> = same.map(|run| format!("{} {}", run.len(), run[0].verdict.word())).collect();
+        let runs: Vec<_> = same
+            .map(|run| format!("{} {}", run.len(), run[0].verdict.word()))
+            .collect();
         let longest = self.probes.iter().map(Probe::took).max().unwrap_or_default();
-        format!("{} looks of {:.2} s at most: {}", self.probes.len(), longest.as_secs_f64(), runs.join(", "))
+        format!(
+            "{} looks of {:.2} s at most: {}",
+            self.probes.len(),
+            longest.as_secs_f64(),
+            runs.join(", ")
+        )
     }
 }
 
@@ -160,7 +196,10 @@ fn listen(stdout: ChildStdout, ear: &Sender<ReceivedDocument>) -> Instant {
         secrets::search("standard output", line.as_bytes());
         let document = serde_json::from_str(&line).unwrap_or_else(|error| panic!("{error}: {line}"));
         // The test may have stopped listening.
-        let _ = ear.send(ReceivedDocument { at: Instant::now(), document });
+        let _ = ear.send(ReceivedDocument {
+            at: Instant::now(),
+            document,
+        });
     }
     Instant::now()
 }

@@ -33,7 +33,10 @@ pub(crate) struct Written {
 
 impl Writer {
     pub(crate) fn new(brokers: BTreeMap<i32, SocketAddr>) -> Self {
-        Self { brokers, failures: Mutex::default() }
+        Self {
+            brokers,
+            failures: Mutex::default(),
+        }
     }
 
     /// Also writes to topics that are created later.
@@ -46,7 +49,11 @@ impl Writer {
                 let (value, began) = (Bytes::from(number.to_string()), Instant::now());
                 match self.write(&partition, leader, &value) {
                     Ok(()) => written.acknowledged.entry(partition).or_default().push(value),
-                    Err(error) => self.failures.lock().expect("no panic").push(format!("{partition:?}: {error}")),
+                    Err(error) => self
+                        .failures
+                        .lock()
+                        .expect("no panic")
+                        .push(format!("{partition:?}: {error}")),
                 }
                 written.slowest = written.slowest.max(began.elapsed());
                 sleep(PAUSE);
@@ -93,11 +100,18 @@ impl Writer {
     /// Each attempt starts with another broker, because a broker that is stopping has stale metadata.
     fn leaders(&self, attempt: usize) -> BTreeMap<Partition, i32> {
         let brokers = self.brokers.values().cycle().skip(attempt).take(self.brokers.len());
-        let metadata = brokers.filter_map(|broker| ask::metadata(*broker).ok()).find(|it| !it.topics.is_empty());
+        let metadata = brokers
+            .filter_map(|broker| ask::metadata(*broker).ok())
+            .find(|it| !it.topics.is_empty());
         let mut leaders = BTreeMap::new();
         for topic in metadata.map(|it| it.topics).unwrap_or_default() {
             let name = topic.name.expect("a name").to_string();
-            leaders.extend(topic.partitions.iter().map(|it| ((name.clone(), it.partition_index), it.leader_id.0)));
+            leaders.extend(
+                topic
+                    .partitions
+                    .iter()
+                    .map(|it| ((name.clone(), it.partition_index), it.leader_id.0)),
+            );
         }
         leaders
     }

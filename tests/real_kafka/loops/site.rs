@@ -33,7 +33,10 @@ const PROGRAMS: [(&str, &str); 3] = [
 exec sh -c "$(echo "$*" | sed "s,/usr/share/kraft-check/,,; s,/etc/kafka/[a-z]*,$SITE/${NODE#*/}/server,")""#,
     ),
     ("sudo", r#"exec "$@""#),
-    ("systemctl", r#"cd "$SITE/${NODE#*/}" && touch restart && while [ -e restart ]; do sleep 0.1; done"#),
+    (
+        "systemctl",
+        r#"cd "$SITE/${NODE#*/}" && touch restart && while [ -e restart ]; do sleep 0.1; done"#,
+    ),
 ];
 
 pub(super) struct Site {
@@ -64,21 +67,32 @@ impl Site {
 
     fn start() -> Self {
         let mut lab = Lab::on_zookeeper(&Distribution::fetch(KAFKA), 1, &BROKERS, "");
-        lab.create_topics(&[("orders".to_owned(), vec![vec![1, 2, 3], vec![2, 3, 1], vec![3, 1, 2]], Some(2))]);
+        lab.create_topics(&[(
+            "orders".to_owned(),
+            vec![vec![1, 2, 3], vec![2, 3, 1], vec![3, 1, 2]],
+            Some(2),
+        )]);
         for id in CONTROLLERS {
             let address = lab.ports.take_local();
             lab.add_host(id, None, Some(address), "");
         }
         let voters = CONTROLLERS.map(|id| format!("{id}@{}", lab.controller(id))).join(",");
-        let mut site = Self { lab, voters, restarts: Vec::new() };
+        let mut site = Self {
+            lab,
+            voters,
+            restarts: Vec::new(),
+        };
         site.install();
         for id in [3002, 3001, 3003] {
             let lines = site.path("lines");
             // A busy machine must not move the leader.
             let patient = "controller.quorum.fetch.timeout.ms=8000";
             fs::write(&lines, format!("log.dirs={}\n{patient}\n", site.lab.data(id).display())).expect("a file");
-            let files =
-                format!("--server-properties {} -o properties={}", lines.display(), site.lab.file(id).display());
+            let files = format!(
+                "--server-properties {} -o properties={}",
+                lines.display(),
+                site.lab.file(id).display()
+            );
             let answer = site.until(&format!("gate quorum-provisioned {id} {files}"), 0);
             site.lab.run_commands(id, &answer["next_actions"][0]);
             site.lab.start(id);
@@ -89,7 +103,11 @@ impl Site {
 
     fn install(&self) {
         fs::create_dir_all(self.path("ansible_collections/kraft_check")).expect("a folder");
-        symlink(project("packaging/ansible"), self.path("ansible_collections/kraft_check/migration")).expect("a link");
+        symlink(
+            project("packaging/ansible"),
+            self.path("ansible_collections/kraft_check/migration"),
+        )
+        .expect("a link");
         for name in ["roll.yml", "template.yml", "server.properties.j2"] {
             fs::copy(project("docs/recipes").join(name), self.path(name)).expect("a recipe");
         }
@@ -125,8 +143,15 @@ impl Site {
     pub(super) fn put_leader_in_the_middle(&mut self) {
         for _ in 0..20 {
             let answer = self.until("health", 0);
-            let leader = answer["nodes"].as_array().expect("nodes").iter().find(|it| it["role"] == "leader");
-            let Some(other) = [3001, 3003].into_iter().find(|id| leader.expect("a leader")["node"] == name(*id)) else {
+            let leader = answer["nodes"]
+                .as_array()
+                .expect("nodes")
+                .iter()
+                .find(|it| it["role"] == "leader");
+            let Some(other) = [3001, 3003]
+                .into_iter()
+                .find(|id| leader.expect("a leader")["node"] == name(*id))
+            else {
                 return;
             };
             self.lab.stop(&[other]);
@@ -140,7 +165,10 @@ impl Site {
         let mut shell = self.spawn(script);
         self.serve_until(|_| shell.try_wait().expect("a status").is_some());
         println!("$ {script}\n{}", self.output());
-        (shell.wait().expect("a status").code().expect("no signal"), std::mem::take(&mut self.restarts))
+        (
+            shell.wait().expect("a status").code().expect("no signal"),
+            std::mem::take(&mut self.restarts),
+        )
     }
 
     /// Kills the script with all its commands while the second node restarts, and runs it again.
@@ -150,7 +178,9 @@ impl Site {
             assert!(shell.try_wait().expect("a status").is_none(), "{}", site.output());
             site.restarts.len() == 1 && !site.requests().is_empty()
         });
-        let killed = Command::new("sh").args(["-c", &format!("kill -KILL -{}", shell.id())]).status();
+        let killed = Command::new("sh")
+            .args(["-c", &format!("kill -KILL -{}", shell.id())])
+            .status();
         assert!(killed.expect("sh starts").success() && !shell.wait().expect("a status").success());
         self.run(script)
     }
@@ -160,13 +190,21 @@ impl Site {
     }
 
     fn spawn(&self, script: &str) -> Child {
-        let own = [self.path(""), binary::folder(), project("docs/recipes"), cache_folder().join("python/bin")];
+        let own = [
+            self.path(""),
+            binary::folder(),
+            project("docs/recipes"),
+            cache_folder().join("python/bin"),
+        ];
         let path = std::env::var_os("PATH").expect("PATH");
         let output = File::create(self.path("output")).expect("a file");
         Command::new("sh")
             .args(["-c", script])
             .current_dir(self.path(""))
-            .env("PATH", std::env::join_paths(own.into_iter().chain(std::env::split_paths(&path))).expect("a list"))
+            .env(
+                "PATH",
+                std::env::join_paths(own.into_iter().chain(std::env::split_paths(&path))).expect("a list"),
+            )
             .envs(["SITE", "ANSIBLE_COLLECTIONS_PATH"].map(|name| (name, self.lab.folder())))
             .env("KRAFT_CHECK_CONFIG", self.path("config.toml"))
             .env("LC_ALL", "C.UTF-8")
@@ -179,7 +217,11 @@ impl Site {
     }
 
     fn requests(&self) -> Vec<i32> {
-        BROKERS.into_iter().chain(CONTROLLERS).filter(|id| self.path(&format!("{id}/restart")).exists()).collect()
+        BROKERS
+            .into_iter()
+            .chain(CONTROLLERS)
+            .filter(|id| self.path(&format!("{id}/restart")).exists())
+            .collect()
     }
 
     fn serve_until(&mut self, mut is_over: impl FnMut(&Self) -> bool) {
@@ -189,7 +231,12 @@ impl Site {
             if is_over(self) {
                 return;
             }
-            assert!(began.elapsed() < PATIENCE, "after {:?}: {}", self.restarts, self.output());
+            assert!(
+                began.elapsed() < PATIENCE,
+                "after {:?}: {}",
+                self.restarts,
+                self.output()
+            );
             if let Some(id) = request {
                 self.restart(id);
             }
@@ -198,9 +245,16 @@ impl Site {
     }
 
     fn restart(&mut self, id: i32) {
-        for other in BROKERS.into_iter().chain(CONTROLLERS).filter(|other| self.lab.is_running(*other)) {
+        for other in BROKERS
+            .into_iter()
+            .chain(CONTROLLERS)
+            .filter(|other| self.lab.is_running(*other))
+        {
             let (broker, controller) = self.lab.listeners(other);
-            assert!(ask::api_versions(broker.or(controller).expect("an address")).is_ok(), "{other} and {id} are down");
+            assert!(
+                ask::api_versions(broker.or(controller).expect("an address")).is_ok(),
+                "{other} and {id} are down"
+            );
         }
         self.lab.stop(&[id]);
         assert_eq!(self.requests(), [id], "two nodes restart together");

@@ -57,7 +57,10 @@ impl Bench {
             bench.lab.is_verbose = true;
             bench.lab.start(ZOOKEEPER_IDS[0]);
             let user = "--entity-type users --entity-name node --add-config 'SCRAM-SHA-256=[password=hushhush]'";
-            let command = format!("kafka-configs.sh --zookeeper {} --alter {user} >/dev/null", bench.zookeeper());
+            let command = format!(
+                "kafka-configs.sh --zookeeper {} --alter {user} >/dev/null",
+                bench.zookeeper()
+            );
             bench.lab.eventually(|| bench.lab.try_paste(1, &command));
             bench.lab.stop(&ZOOKEEPER_IDS[..1]);
         }
@@ -77,19 +80,43 @@ impl Bench {
     }
 
     pub(crate) fn on_kraft(version: &str, login: Login) -> Self {
-        let lab =
-            Lab::plan_kraft(&Distribution::fetch(version), &BROKERS, &[CONTROLLER], Quorum::Static, |_| String::new());
-        let mut bench = Self::new(lab, login, STANDARD_AUTHORIZER, &format!(",CONTROLLER:{}", protocol(login)));
-        let map = format!("listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:{}", protocol(login));
-        bench.lab.append(CONTROLLER, &format!("{map}\n{}", bench.authorizer(STANDARD_AUTHORIZER)));
-        let host = if login == Login::Kerberos { "localhost" } else { "127.0.0.1" };
+        let lab = Lab::plan_kraft(
+            &Distribution::fetch(version),
+            &BROKERS,
+            &[CONTROLLER],
+            Quorum::Static,
+            |_| String::new(),
+        );
+        let mut bench = Self::new(
+            lab,
+            login,
+            STANDARD_AUTHORIZER,
+            &format!(",CONTROLLER:{}", protocol(login)),
+        );
+        let map = format!(
+            "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:{}",
+            protocol(login)
+        );
+        bench
+            .lab
+            .append(CONTROLLER, &format!("{map}\n{}", bench.authorizer(STANDARD_AUTHORIZER)));
+        let host = if login == Login::Kerberos {
+            "localhost"
+        } else {
+            "127.0.0.1"
+        };
         for id in [1, 2, CONTROLLER] {
             bench.lab.append(id, &bench.login_lines("CONTROLLER"));
             let rename = |file: String, before| file.replace(&format!("{before}127.0.0.1"), &format!("{before}{host}"));
-            let file = ["INTERNAL://", "CONTROLLER://", "@"].into_iter().fold(bench.file(id), rename);
+            let file = ["INTERNAL://", "CONTROLLER://", "@"]
+                .into_iter()
+                .fold(bench.file(id), rename);
             fs::write(bench.lab.file(id), file).expect("a file");
         }
-        bench.name_controllers(&format!("{CONTROLLER}@{host}:{}", bench.lab.controller(CONTROLLER).port()));
+        bench.name_controllers(&format!(
+            "{CONTROLLER}@{host}:{}",
+            bench.lab.controller(CONTROLLER).port()
+        ));
         bench.boot()
     }
 
@@ -102,7 +129,13 @@ impl Bench {
         let (folder, address) = (lab.folder().join("kdc"), lab.ports.take_local());
         let kdc = (login == Login::Kerberos).then(|| Kdc::start(&folder, address, &[PRINCIPAL]));
         lab.jvm_option = kdc.as_ref().map(Kdc::jvm_option);
-        let mut bench = Self { lab, login, authority, kdc, flags: "--expect-brokers 1,2".to_owned() };
+        let mut bench = Self {
+            lab,
+            login,
+            authority,
+            kdc,
+            flags: "--expect-brokers 1,2".to_owned(),
+        };
         for id in BROKERS {
             let lines = format!(
                 "# The listeners.\nlisteners=PLAINTEXT://{},INTERNAL://{}\ninter.broker.listener.name=INTERNAL\n\
@@ -141,13 +174,21 @@ impl Bench {
 
     fn lines_of(&self, login: Login, listener: &str) -> String {
         let prefix = format!("listener.name.{}", listener.to_lowercase());
-        let mechanism = if listener == "CONTROLLER" { "controller" } else { "inter.broker" };
+        let mechanism = if listener == "CONTROLLER" {
+            "controller"
+        } else {
+            "inter.broker"
+        };
         match login {
             Login::None => String::new(),
             Login::PlainOverTls => self.tls_lines() + &self.lines_of(Login::Plain, listener),
             Login::Tls => {
                 let lines = self.tls_lines() + "ssl.client.auth=required";
-                lines.lines().flat_map(|line| ["\n", &prefix, ".", line]).chain(["\n"]).collect()
+                lines
+                    .lines()
+                    .flat_map(|line| ["\n", &prefix, ".", line])
+                    .chain(["\n"])
+                    .collect()
             }
             Login::Plain => format!(
                 "sasl.enabled.mechanisms=PLAIN\nsasl.mechanism.{mechanism}.protocol=PLAIN\n\
@@ -197,7 +238,10 @@ impl Bench {
 
     pub(crate) fn zookeeper(&self) -> String {
         let file = self.file(1);
-        file.lines().find_map(|line| line.strip_prefix("zookeeper.connect=")).expect("an address").to_owned()
+        file.lines()
+            .find_map(|line| line.strip_prefix("zookeeper.connect="))
+            .expect("an address")
+            .to_owned()
     }
 
     /// Returns its file.
@@ -227,18 +271,30 @@ impl Bench {
             Login::PlainOverTls => format!("{}sasl.mechanism=PLAIN\nsasl.jaas.config={PLAIN}\n", self.tls_lines()),
             Login::Plain | Login::Scram => format!("sasl.mechanism=PLAIN\nsasl.jaas.config={PLAIN}\n"),
             Login::Kerberos => {
-                format!("sasl.kerberos.service.name=kafka\nsasl.jaas.config={}\n", self.kerberos_login())
+                format!(
+                    "sasl.kerberos.service.name=kafka\nsasl.jaas.config={}\n",
+                    self.kerberos_login()
+                )
             }
         };
         let file = self.lab.folder().join("client.properties");
         fs::write(&file, format!("security.protocol={}\n{login}", protocol(self.login))).expect("a file");
         fs::set_permissions(&file, fs::Permissions::from_mode(0o600)).expect("a mode");
-        self.flags = format!("--expect-brokers 1,2 -C {voters} --controller-command-config {}", file.display());
+        self.flags = format!(
+            "--expect-brokers 1,2 -C {voters} --controller-command-config {}",
+            file.display()
+        );
     }
 
     pub(crate) fn format(&self, id: i32) {
-        let cluster_id = ask::metadata(self.lab.broker(1)).expect("metadata").cluster_id.expect("an id");
-        self.lab.paste(id, &format!("kafka-storage.sh format --cluster-id={cluster_id} -c FILE"));
+        let cluster_id = ask::metadata(self.lab.broker(1))
+            .expect("metadata")
+            .cluster_id
+            .expect("an id");
+        self.lab.paste(
+            id,
+            &format!("kafka-storage.sh format --cluster-id={cluster_id} -c FILE"),
+        );
     }
 
     pub(crate) fn file(&self, id: i32) -> String {
@@ -261,7 +317,11 @@ impl Bench {
     pub(crate) fn ask_with(&self, gate: &str, id: i32, text: &str) -> Value {
         let [file, snapshot] = ["tried.properties", "tried.json"].map(|name| self.lab.folder().join(name));
         fs::write(&file, text).expect("a file");
-        let files = format!("--server-properties {} --snapshot {}", file.display(), snapshot.display());
+        let files = format!(
+            "--server-properties {} --snapshot {}",
+            file.display(),
+            snapshot.display()
+        );
         let answer = self.lab.ask(&format!("gate {gate} {id} {files} {}", self.flags));
         support::secrets::search("the snapshot", &fs::read(snapshot).unwrap_or_default());
         answer
@@ -269,17 +329,32 @@ impl Bench {
 
     pub(crate) fn require_open(&self, gate: &str, id: i32, text: &str) -> Result<Value, String> {
         let answer = self.ask_with(gate, id, text);
-        if answer["verdict"] == "open" { Ok(answer) } else { Err(format!("{answer:#}")) }
+        if answer["verdict"] == "open" {
+            Ok(answer)
+        } else {
+            Err(format!("{answer:#}"))
+        }
     }
 
     /// Waits until the gate is open. The step alone must not count as another difference.
     pub(crate) fn next_file(&self, gate: &str, id: i32) -> String {
         let (file, next) = (self.lab.file(id), self.lab.folder().join("next.properties"));
         let before = self.file(id);
-        let files = format!("--server-properties {} -o properties={}", file.display(), next.display());
+        let files = format!(
+            "--server-properties {} -o properties={}",
+            file.display(),
+            next.display()
+        );
         let answer = self.until(&format!("gate {gate} {id} {files} --wait --timeout 60s"), 0);
-        assert!(!ids(&answer["warnings"]).contains(&"file-differs") || before.contains("listener.name."), "{answer:#}");
-        assert_eq!((self.file(id), &answer["next_actions"][0]["config"]), (before, &Value::Null), "{answer:#}");
+        assert!(
+            !ids(&answer["warnings"]).contains(&"file-differs") || before.contains("listener.name."),
+            "{answer:#}"
+        );
+        assert_eq!(
+            (self.file(id), &answer["next_actions"][0]["config"]),
+            (before, &Value::Null),
+            "{answer:#}"
+        );
         fs::read_to_string(next).expect("the next file")
     }
 
@@ -289,12 +364,20 @@ impl Bench {
             let wrong = with_mistakes(good, mistake);
             let answer = self.lab.eventually(|| {
                 let answer = self.ask_with(gate, id, &wrong);
-                if answer["server_properties"].is_null() { Err(format!("{answer:#}")) } else { Ok(answer) }
+                if answer["server_properties"].is_null() {
+                    Err(format!("{answer:#}"))
+                } else {
+                    Ok(answer)
+                }
             });
-            let action =
-                answer["next_actions"].as_array().and_then(|all| all.iter().find(|it| it["solves"][0] == *check));
+            let action = answer["next_actions"]
+                .as_array()
+                .and_then(|all| all.iter().find(|it| it["solves"][0] == *check));
             let (Some(action), true) = (action, ids(&answer["problems"]).contains(check)) else {
-                panic!("{check} is missing for {}: {answer:#}", mistake.replace("hushhush", "…"))
+                panic!(
+                    "{check} is missing for {}: {answer:#}",
+                    mistake.replace("hushhush", "…")
+                )
             };
             assert_eq!(answer["server_properties"]["fits"], false);
             let (config, is_whole_repair) = (&action["config"], !mistake.is_empty() && !mistake.contains(" + "));
@@ -311,7 +394,10 @@ impl Bench {
     #[track_caller]
     pub(crate) fn closed(&self, gate: &str, id: i32, text: &str, (code, words): (i32, &str)) -> Value {
         let answer = self.ask_with(gate, id, text);
-        assert!(answer["exit_code"] == code && answer["summary"].to_string().contains(words), "{words}: {answer:#}");
+        assert!(
+            answer["exit_code"] == code && answer["summary"].to_string().contains(words),
+            "{words}: {answer:#}"
+        );
         answer
     }
 
@@ -331,7 +417,8 @@ impl Bench {
         fs::write(self.lab.file(id), text).expect("a file");
         self.lab.start(id);
         if BROKERS.contains(&id) {
-            self.lab.eventually(|| ask::api_versions(self.lab.broker(id)).map_err(|error| error.to_string()));
+            self.lab
+                .eventually(|| ask::api_versions(self.lab.broker(id)).map_err(|error| error.to_string()));
             self.lab.await_isr(TOPIC, &BROKERS);
         }
     }
@@ -348,12 +435,18 @@ fn protocol(login: Login) -> &'static str {
 
 /// A mistake is a line to add, or `-` and the beginning of lines to remove. ` + ` separates several.
 pub(crate) fn with_mistakes(file: &str, mistakes: &str) -> String {
-    mistakes.split(" + ").fold(file.to_owned(), |file, part| with_mistake(&file, part))
+    mistakes
+        .split(" + ")
+        .fold(file.to_owned(), |file, part| with_mistake(&file, part))
 }
 
 fn with_mistake(file: &str, mistake: &str) -> String {
     match mistake.strip_prefix('-') {
-        Some(prefix) => file.lines().filter(|line| !line.starts_with(prefix)).flat_map(|line| [line, "\n"]).collect(),
+        Some(prefix) => file
+            .lines()
+            .filter(|line| !line.starts_with(prefix))
+            .flat_map(|line| [line, "\n"])
+            .collect(),
         None => format!("{file}\n{mistake}\n"),
     }
 }

@@ -36,7 +36,12 @@ fn try_host(version: &str) {
     bench.restart_with(2, &good);
     bench.until("health", 0);
     references(&bench, &good);
-    bench.closed("restart", 2, &format!("{good}\nsocket.send.buffer.bytes=-102400"), (3, "Kafka doesn't check"));
+    bench.closed(
+        "restart",
+        2,
+        &format!("{good}\nsocket.send.buffer.bytes=-102400"),
+        (3, "Kafka doesn't check"),
+    );
 
     bench.lab.paste(2, "chmod 600 node1.pem");
     bench.closed("restart", 2, &good, (2, "can't read"));
@@ -46,11 +51,19 @@ fn try_host(version: &str) {
 
     bench.until("health", 1);
     let other_process = TcpListener::bind(bench.lab.broker(2)).expect("the port of the stopped broker");
-    bench.closed("restart --request-timeout 1s", 2, &good, (2, "another process uses port"));
+    bench.closed(
+        "restart --request-timeout 1s",
+        2,
+        &good,
+        (2, "another process uses port"),
+    );
     drop(other_process);
 
     let data = bench.lab.data(2).display().to_string();
-    bench.lab.paste(2, "mkdir 2/data2 && cp 2/data/meta.properties 2/data2 && ln -s data 2/link");
+    bench.lab.paste(
+        2,
+        "mkdir 2/data2 && cp 2/data/meta.properties 2/data2 && ln -s data 2/link",
+    );
     bench.closed(
         "restart",
         2,
@@ -74,7 +87,12 @@ fn try_host(version: &str) {
 fn references(bench: &Bench, good: &str) {
     let unresolved = format!("{good}\n{PROVIDERS}\nadvertised.listeners=PLAINTEXT://${{env:POD}}:9092");
     bench.closed("restart", 2, &unresolved, (3, "POD isn't set"));
-    bench.closed("restart --accept file-is-valid", 2, &format!("{unresolved}\nnode.id=7"), (2, "node.id must be 2"));
+    bench.closed(
+        "restart --accept file-is-valid",
+        2,
+        &format!("{unresolved}\nnode.id=7"),
+        (2, "node.id must be 2"),
+    );
     bench.closed(
         "restart --accept file-is-valid",
         2,
@@ -82,9 +100,14 @@ fn references(bench: &Bench, good: &str) {
         (2, "log.dirs must be"),
     );
     // Only the process of the node has this variable.
-    bench.require_open("restart", 2, &format!("{good}\n{PROVIDERS}\nbroker.rack=${{env:PATH}}")).expect("an open gate");
+    bench
+        .require_open("restart", 2, &format!("{good}\n{PROVIDERS}\nbroker.rack=${{env:PATH}}"))
+        .expect("an open gate");
     let secrets = bench.lab.folder().join("secrets");
-    let with_secret = format!("{good}\n{PROVIDERS}\nssl.key.password=${{file:{}:key}}", secrets.display());
+    let with_secret = format!(
+        "{good}\n{PROVIDERS}\nssl.key.password=${{file:{}:key}}",
+        secrets.display()
+    );
     bench.closed("restart", 2, &with_secret, (2, "can't read"));
     fs::write(secrets, "other=hushhush").expect("a file");
     bench.closed("restart", 2, &with_secret, (2, "has no property"));
@@ -92,7 +115,10 @@ fn references(bench: &Bench, good: &str) {
 
 fn chown_of(answer: &Value) -> &str {
     let text = answer["next_actions"][0]["text"].as_str().expect("text");
-    text.split_once("Run ").and_then(|(_, rest)| rest.split_once(" as root")).expect("a command").0
+    text.split_once("Run ")
+        .and_then(|(_, rest)| rest.split_once(" as root"))
+        .expect("a command")
+        .0
 }
 
 #[test]
@@ -108,8 +134,18 @@ fn stopped_broker_never_starts_empty() {
     }
     let named = format!("restart -b 2@{}", bench.lab.broker(2));
     bench.lab.forget(2);
-    bench.closed(&named, 2, &format!("{good}\nlog.dirs=/nowhere"), (2, "isn't the data of this node"));
-    bench.closed(&named, 2, &format!("{good}\nlog.dirs={},/nowhere", bench.lab.data(2).display()), (3, "misspelled"));
+    bench.closed(
+        &named,
+        2,
+        &format!("{good}\nlog.dirs=/nowhere"),
+        (2, "isn't the data of this node"),
+    );
+    bench.closed(
+        &named,
+        2,
+        &format!("{good}\nlog.dirs={},/nowhere", bench.lab.data(2).display()),
+        (3, "misspelled"),
+    );
     bench.require_open("restart", 2, &good).expect("an open gate");
 }
 
@@ -122,7 +158,11 @@ fn new_controller_gets_its_file_and_needs_its_own_disk() {
     let (path, data) = (bench.lab.file(CONTROLLER), bench.lab.data(CONTROLLER));
     let write = format!("gate {GATE} {CONTROLLER} -o properties={}", path.display());
     bench.until(&write, 0);
-    assert!(bench.file(CONTROLLER).contains("log.dirs=/var/lib/kafka/controller-3001"));
+    assert!(
+        bench
+            .file(CONTROLLER)
+            .contains("log.dirs=/var/lib/kafka/controller-3001")
+    );
     let sample = bench.lab.folder().join("sample.properties");
     let lines =
         "process.roles=controller\nnode.id=1\ncontroller.quorum.voters=1@localhost:9093\nlisteners=CONTROLLER://:9093";
@@ -131,7 +171,10 @@ fn new_controller_gets_its_file_and_needs_its_own_disk() {
     let (format, file) = (&written["next_actions"][0], bench.file(CONTROLLER));
     bench.lab.run_commands(CONTROLLER, format);
     assert!(ids(&bench.ask_with(GATE, CONTROLLER, &file)["warnings"]).contains(&"directory-of-root"));
-    let port_of_broker = file.replace(&bench.lab.controller(CONTROLLER).to_string(), &bench.lab.broker(1).to_string());
+    let port_of_broker = file.replace(
+        &bench.lab.controller(CONTROLLER).to_string(),
+        &bench.lab.broker(1).to_string(),
+    );
     bench.closed(GATE, CONTROLLER, &port_of_broker, (2, "another process uses port"));
 
     bench.lab.drop_privileges(CONTROLLER);
@@ -144,7 +187,10 @@ fn new_controller_gets_its_file_and_needs_its_own_disk() {
     bench.until("gate brokers-in-migration 1", 0);
 
     bench.lab.stop(&[CONTROLLER]);
-    bench.lab.paste(1, &format!("zookeeper-shell.sh {} delete /migration", bench.zookeeper()));
+    bench.lab.paste(
+        1,
+        &format!("zookeeper-shell.sh {} delete /migration", bench.zookeeper()),
+    );
     bench.closed(GATE, CONTROLLER, &file, (2, "earlier attempt"));
     bench.lab.lose_disk(CONTROLLER);
     bench.lab.run_commands(CONTROLLER, format);

@@ -31,10 +31,15 @@ fn written_files_log_in_over_tls() {
     let clients = Clients::start(&bench.lab, &[1, 2]);
     let file = bench.add_controller(CONTROLLER);
     bench.format(CONTROLLER);
-    let lines = file.lines().filter(|line| !line.contains("internal") && !line.contains("inter.broker.protocol"));
+    let lines = file
+        .lines()
+        .filter(|line| !line.contains("internal") && !line.contains("inter.broker.protocol"));
     fs::write(bench.lab.file(CONTROLLER), lines.collect::<Vec<_>>().join("\n")).expect("a file");
 
-    let mut script = Script { lab: &mut bench.lab, flags: &bench.flags };
+    let mut script = Script {
+        lab: &mut bench.lab,
+        flags: &bench.flags,
+    };
     let of_controller = script.take_step("quorum-provisioned", CONTROLLER);
     let of_brokers = [1, 2].map(|id| script.take_step("brokers-in-migration", id));
     script.finish(&[1, 2]);
@@ -48,31 +53,59 @@ fn written_files_log_in_over_tls() {
 fn login_in_a_jaas_file_is_tried_or_accepted() {
     let mut bench = Bench::new(plan(&[1, 2]), Login::PlainOverTls, ACL_AUTHORIZER, "");
     for id in [1, 2] {
-        fs::write(bench.lab.file(id), bench.file(id).replace(&format!("{AT_BROKERS}={PLAIN}"), "")).expect("a file");
+        fs::write(
+            bench.lab.file(id),
+            bench.file(id).replace(&format!("{AT_BROKERS}={PLAIN}"), ""),
+        )
+        .expect("a file");
     }
     let jaas_option = |name: &str, module: &str| {
         let file = bench.lab.folder().join(name);
         fs::write(&file, format!("KafkaServer {{ {module} }};")).expect("a file");
         Some(format!("-Djava.security.auth.login.config={}", file.display()))
     };
-    let (right, wrong) = (jaas_option("right", PLAIN), jaas_option("wrong", &PLAIN.replace("hushhush", "hushhush2")));
+    let (right, wrong) = (
+        jaas_option("right", PLAIN),
+        jaas_option("wrong", &PLAIN.replace("hushhush", "hushhush2")),
+    );
     bench.lab.jvm_option.clone_from(&right);
     let mut bench = bench.boot();
     let clients = Clients::start(&bench.lab, &[1, 2]);
     bench.add_controller(CONTROLLER);
     bench.format(CONTROLLER);
-    let mut script = Script { lab: &mut bench.lab, flags: &bench.flags };
+    let mut script = Script {
+        lab: &mut bench.lab,
+        flags: &bench.flags,
+    };
     script.take_step("quorum-provisioned", CONTROLLER);
     script.until("gate brokers-in-migration 1", 0);
 
     script.lab.jvm_option = None;
     let unknown = script.ask_with_file("brokers-in-migration", 1);
-    assert_eq!((&unknown["exit_code"], ids(&unknown["problems"])), (&3.into(), vec!["jaas-file-unread"]));
-    assert!(unknown["next_actions"][0]["config"]["set"].get(AT_CONTROLLERS).is_some(), "{unknown:#}");
-    assert_eq!(script.ask_with_file("brokers-in-migration --accept node-has-logins", 1)["exit_code"], 0);
-    assert_eq!(script.ask_with_file("restart", 1)["exit_code"], 0, "the running broker proves its present login");
+    assert_eq!(
+        (&unknown["exit_code"], ids(&unknown["problems"])),
+        (&3.into(), vec!["jaas-file-unread"])
+    );
+    assert!(
+        unknown["next_actions"][0]["config"]["set"]
+            .get(AT_CONTROLLERS)
+            .is_some(),
+        "{unknown:#}"
+    );
+    assert_eq!(
+        script.ask_with_file("brokers-in-migration --accept node-has-logins", 1)["exit_code"],
+        0
+    );
+    assert_eq!(
+        script.ask_with_file("restart", 1)["exit_code"],
+        0,
+        "the running broker proves its present login"
+    );
     script.lab.jvm_option = wrong;
-    assert_eq!(ids(&script.ask_with_file("brokers-in-migration", 1)["problems"]), ["node-login-works"]);
+    assert_eq!(
+        ids(&script.ask_with_file("brokers-in-migration", 1)["problems"]),
+        ["node-login-works"]
+    );
 
     script.lab.jvm_option = right;
     let added = [1, 2].map(|id| script.take_step("brokers-in-migration", id));
@@ -87,7 +120,10 @@ fn controller_with_another_mechanism_closes_the_gate_of_the_broker() {
     let (mut lab, flags) = single_broker_and_controller("");
     lab.create_topics(&[(TOPIC.to_owned(), vec![vec![1]], None)]);
     let clients = Clients::start(&lab, &[1]);
-    let mut script = Script { lab: &mut lab, flags: &flags };
+    let mut script = Script {
+        lab: &mut lab,
+        flags: &flags,
+    };
     let closed = script.lab.ask(&format!("gate brokers-in-migration 1 {flags}"));
     assert_eq!(ids(&closed["problems"]), ["controller-has-mechanism"], "{closed:#}");
     let action = &closed["next_actions"][0];
@@ -109,7 +145,10 @@ fn only_broker_without_topics_isnt_healthy() {
         "sasl.mechanism.inter.broker.protocol=PLAIN\nsasl.enabled.mechanisms=PLAIN\n{login}"
     ));
     lab.append(1, &format!("{MECHANISM}=PLAIN\n{AT_CONTROLLERS}={PLAIN}"));
-    let mut script = Script { lab: &mut lab, flags: &flags };
+    let mut script = Script {
+        lab: &mut lab,
+        flags: &flags,
+    };
     script.take_step("brokers-in-migration", 1);
     script.until("stage brokers-in-migration --health", 0);
     let file = fs::read_to_string(script.lab.file(CONTROLLER)).expect("a file");
@@ -117,13 +156,18 @@ fn only_broker_without_topics_isnt_healthy() {
     script.restart(CONTROLLER);
     script.until("health", 0);
     let topics = [(TOPIC.to_owned(), vec![vec![1]], None)];
-    script.lab.eventually(|| ask::create_placed_topics(script.lab.broker(1), &topics).map_err(|it| it.to_string()));
+    script
+        .lab
+        .eventually(|| ask::create_placed_topics(script.lab.broker(1), &topics).map_err(|it| it.to_string()));
 
     let unhealthy = script.lab.ask(&format!("health {flags}"));
     assert_eq!(ids(&unhealthy["problems"]), ["broker-lists-topics"], "{unhealthy:#}");
     let closed = script.until("gate brokers-migrated 1", 1);
     let cautions = closed["next_actions"][0]["cautions"].as_array().expect("a list");
-    let question = cautions.iter().find_map(|caution| caution["refers_to"]["check"].as_str()).expect("a question");
+    let question = cautions
+        .iter()
+        .find_map(|caution| caution["refers_to"]["check"].as_str())
+        .expect("a question");
     let added = script.take_step(question.trim_start_matches("gate:"), CONTROLLER);
     assert_eq!(added, [AT_BROKERS]);
 
@@ -133,7 +177,10 @@ fn only_broker_without_topics_isnt_healthy() {
 }
 
 fn plan(brokers: &[i32]) -> Lab {
-    let lines = format!("offsets.topic.replication.factor={}\noffsets.topic.num.partitions=1\n", brokers.len());
+    let lines = format!(
+        "offsets.topic.replication.factor={}\noffsets.topic.num.partitions=1\n",
+        brokers.len()
+    );
     Lab::plan_zookeeper(&Distribution::fetch(KAFKA), 1, brokers, &lines)
 }
 
@@ -153,7 +200,10 @@ fn single_broker_and_controller(lines: &str) -> (Lab, String) {
     lab.await_brokers();
 
     let of_broker = fs::read_to_string(lab.file(1)).expect("a file");
-    let zookeeper = of_broker.lines().find(|line| line.starts_with("zookeeper.connect=")).expect("an address");
+    let zookeeper = of_broker
+        .lines()
+        .find(|line| line.starts_with("zookeeper.connect="))
+        .expect("an address");
     let file = format!(
         "{common}\nprocess.roles=controller\nnode.id={CONTROLLER}\nlog.dirs={}\nlisteners=CONTROLLER://{address}\n\
          controller.quorum.voters={CONTROLLER}@{address}\ncontroller.listener.names=CONTROLLER\n{zookeeper}\n\
@@ -162,15 +212,23 @@ fn single_broker_and_controller(lines: &str) -> (Lab, String) {
         lab.data(CONTROLLER).display(),
     );
     lab.add_host(CONTROLLER, None, Some(address), &file);
-    let cluster_id = ask::metadata(lab.broker(1)).expect("metadata").cluster_id.expect("an id");
-    lab.paste(CONTROLLER, &format!("kafka-storage.sh format --cluster-id={cluster_id} -c FILE"));
+    let cluster_id = ask::metadata(lab.broker(1))
+        .expect("metadata")
+        .cluster_id
+        .expect("an id");
+    lab.paste(
+        CONTROLLER,
+        &format!("kafka-storage.sh format --cluster-id={cluster_id} -c FILE"),
+    );
     lab.start(CONTROLLER);
 
     let client = lab.folder().join("client.properties");
     let login = format!("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config={PLAIN}");
     fs::write(&client, login).expect("a file");
-    let flags =
-        format!("--expect-brokers 1 -C {CONTROLLER}@{address} --controller-command-config {}", client.display());
+    let flags = format!(
+        "--expect-brokers 1 -C {CONTROLLER}@{address} --controller-command-config {}",
+        client.display()
+    );
     lab.until(&format!("stage quorum-provisioned {flags}"), 0);
     (lab, flags)
 }
@@ -187,7 +245,11 @@ impl Script<'_> {
 
     fn ask_with_file(&self, gate: &str, id: i32) -> Value {
         let (file, next) = (self.lab.file(id), self.lab.file(id).with_extension("next"));
-        let files = format!("--server-properties {} -o properties={}", file.display(), next.display());
+        let files = format!(
+            "--server-properties {} -o properties={}",
+            file.display(),
+            next.display()
+        );
         self.lab.ask(&format!("gate {gate} {id} {files} {}", self.flags))
     }
 
@@ -199,7 +261,9 @@ impl Script<'_> {
             if answer["server_properties"]["fits"] == false {
                 added.extend(self.apply(id, &answer["next_actions"][0]["config"]));
             }
-            require(answer["exit_code"] == 0 || answer["exit_code"] == 4, || format!("{answer:#}"))?;
+            require(answer["exit_code"] == 0 || answer["exit_code"] == 4, || {
+                format!("{answer:#}")
+            })?;
             Ok(answer["verdict"].clone())
         });
         if verdict == "open" {
@@ -214,7 +278,10 @@ impl Script<'_> {
     fn apply(&self, id: i32, config: &Value) -> Vec<String> {
         let mut config = config.clone();
         let lines = config["set"].as_object_mut().expect("lines");
-        for (_, value) in lines.iter_mut().filter(|(name, _)| name.ends_with(".plain.sasl.jaas.config")) {
+        for (_, value) in lines
+            .iter_mut()
+            .filter(|(name, _)| name.ends_with(".plain.sasl.jaas.config"))
+        {
             *value = PLAIN.into();
         }
         let names = lines.keys().cloned().collect();
@@ -230,8 +297,14 @@ impl Script<'_> {
         }
         eventually(Duration::from_mins(2), || {
             self.lab.reap();
-            assert!(self.lab.is_running(id), "broker {id} has exited: {}", self.lab.log(id).display());
-            ask::api_versions(self.lab.broker(id)).map(drop).map_err(|error| error.to_string())
+            assert!(
+                self.lab.is_running(id),
+                "broker {id} has exited: {}",
+                self.lab.log(id).display()
+            );
+            ask::api_versions(self.lab.broker(id))
+                .map(drop)
+                .map_err(|error| error.to_string())
         });
     }
 
@@ -261,7 +334,10 @@ impl Clients {
         let flag = Arc::clone(&has_ended);
         let thread = thread::spawn(move || {
             let (mut records, mut offset) = (BTreeSet::new(), 0);
-            for (number, broker) in (1..).zip(brokers.iter().cycle()).take_while(|_| !flag.load(Ordering::Relaxed)) {
+            for (number, broker) in (1..)
+                .zip(brokers.iter().cycle())
+                .take_while(|_| !flag.load(Ordering::Relaxed))
+            {
                 let value = Bytes::from(format!("record {number}"));
                 if ask::produce_value(*broker, TOPIC, 0, value.clone()).is_ok_and(|error| error == 0) {
                     records.insert(value);
@@ -282,9 +358,16 @@ impl Clients {
         assert!(!records.is_empty() && offset > 0, "the clients have never worked");
         let leader = lab.broker(lab.partitions(TOPIC)[0].leader_id.0);
         let stored = BTreeSet::from_iter(ask::values(leader, TOPIC, 0).expect("the records"));
-        assert!(records.is_subset(&stored), "acknowledged, but lost: {:?}", &records - &stored);
+        assert!(
+            records.is_subset(&stored),
+            "acknowledged, but lost: {:?}",
+            &records - &stored
+        );
         let stored = lab.eventually(|| groups::committed(coordinator(lab), GROUP, TOPIC).map_err(|it| it.to_string()));
-        assert!(stored >= offset, "the group is at offset {stored}, but has committed {offset}");
+        assert!(
+            stored >= offset,
+            "the group is at offset {stored}, but has committed {offset}"
+        );
         assert!(lab.write(TOPIC));
         println!("kept: {} records, and offset {offset}", records.len());
     }

@@ -61,7 +61,10 @@ const HOST_CHANGES: [(&str, &str); 11] = [
     ("mkdir data/backup", "rmdir data/backup"),
     ("touch data/notes", "rm data/notes"),
     ("chmod 600 ../*.pem", "chmod 644 ../*.pem"),
-    ("chgrp --reference data ../*.pem && chmod 640 ../*.pem", "chmod 644 ../*.pem"),
+    (
+        "chgrp --reference data ../*.pem && chmod 640 ../*.pem",
+        "chmod 644 ../*.pem",
+    ),
     ("mv ../ca.pem ../ca.old", "mv ../ca.old ../ca.pem"),
 ];
 
@@ -76,15 +79,26 @@ impl Case {
     fn random(good: &str, chance: &mut Rng) -> Self {
         if chance.u8(..6) == 0 {
             let on_host = HOST_CHANGES[chance.usize(..HOST_CHANGES.len())];
-            return Self { name: on_host.0.to_owned(), file: good.to_owned(), on_host };
+            return Self {
+                name: on_host.0.to_owned(),
+                file: good.to_owned(),
+                on_host,
+            };
         }
         let (name, file) = change(good, chance);
-        Self { name, file, on_host: ("true", "true") }
+        Self {
+            name,
+            file,
+            on_host: ("true", "true"),
+        }
     }
 
     fn on_changed_host<T>(&self, bench: &mut Bench, work: impl FnOnce(&mut Bench) -> T) -> T {
         let run = |bench: &Bench, command| {
-            bench.lab.try_paste(BROKER, &format!("cd {BROKER} && {command}")).expect("a changed host");
+            bench
+                .lab
+                .try_paste(BROKER, &format!("cd {BROKER} && {command}"))
+                .expect("a changed host");
         };
         run(bench, self.on_host.0);
         let result = work(bench);
@@ -95,7 +109,10 @@ impl Case {
 
 fn judge(mut bench: Bench, version: &str) {
     let seed = std::env::var("KRAFT_CHECK_TEST_SEED").map_or(1, |seed| seed.parse().expect("a number"));
-    let good = edited(&bench.file(BROKER), &serde_json::json!({"set": {}, "rename": {}, "remove": []}));
+    let good = edited(
+        &bench.file(BROKER),
+        &serde_json::json!({"set": {}, "rename": {}, "remove": []}),
+    );
     // The tests share the seed, but must try other changes.
     let mut chance = Rng::with_seed(seed + good.lines().count() as u64);
     stop(&mut bench);
@@ -120,7 +137,11 @@ fn judge(mut bench: Bench, version: &str) {
             }
         }
     }
-    let by_parser = refusals(version, &bench.lab.folder().join("files"), cases.iter().map(|it| it.0.file.as_str()));
+    let by_parser = refusals(
+        version,
+        &bench.lab.folder().join("files"),
+        cases.iter().map(|it| it.0.file.as_str()),
+    );
     let (mut false_opens, mut refused, mut working) = (Vec::new(), Vec::new(), 0_usize);
     for ((case, is_open), refusal) in cases.iter().zip(by_parser) {
         // A ZooKeeper broker creates any other directory, and joins without its data.
@@ -146,12 +167,19 @@ fn judge(mut bench: Bench, version: &str) {
 }
 
 fn is_in_sync(bench: &Bench) -> bool {
-    bench.lab.partitions(TOPIC).first().is_some_and(|partition| partition.isr_nodes.len() == 2)
+    bench
+        .lab
+        .partitions(TOPIC)
+        .first()
+        .is_some_and(|partition| partition.isr_nodes.len() == 2)
 }
 
 /// A broker with late heartbeats joins, and is fenced again and again.
 fn stays_in_sync(bench: &Bench) -> bool {
-    poll(SESSION * 2, Duration::from_millis(100), || if is_in_sync(bench) { Err(()) } else { Ok(()) }).is_err()
+    poll(SESSION * 2, Duration::from_millis(100), || {
+        if is_in_sync(bench) { Err(()) } else { Ok(()) }
+    })
+    .is_err()
 }
 
 fn stop(bench: &mut Bench) {
@@ -181,5 +209,8 @@ fn works(bench: &mut Bench, file: &str) -> bool {
     }
     let is_replicated =
         || bench.lab.write(&topic) && bench.lab.partitions(&topic).iter().all(|it| it.isr_nodes.len() == 2);
-    poll(SESSION, Duration::from_millis(100), || is_replicated().then_some(()).ok_or(())).is_ok()
+    poll(SESSION, Duration::from_millis(100), || {
+        is_replicated().then_some(()).ok_or(())
+    })
+    .is_ok()
 }

@@ -16,8 +16,10 @@ fn upgrade_needs_the_changes_of_its_step() {
     let mut lab = Lab::plan_zookeeper(&Distribution::fetch("2.8.2"), 1, &[1, 2], old);
     let (path, address) = (lab.file(1), lab.broker(1));
     let file = fs::read_to_string(&path).expect("a file");
-    let file = file
-        .replace(&format!("listeners=PLAINTEXT://{address}"), &format!("host.name=127.0.0.1\nport={}", address.port()));
+    let file = file.replace(
+        &format!("listeners=PLAINTEXT://{address}"),
+        &format!("host.name=127.0.0.1\nport={}", address.port()),
+    );
     fs::write(&path, &file).expect("a file");
     lab.boot();
     lab.await_brokers();
@@ -29,7 +31,10 @@ fn upgrade_needs_the_changes_of_its_step() {
     let closed = lab.until(&gate, 2);
     let repair = &closed["next_actions"][0]["config"];
     let names: Vec<_> = repair["set"].as_object().expect("lines").keys().collect();
-    assert_eq!(names, ["authorizer.class.name", "inter.broker.protocol.version", "listeners"]);
+    assert_eq!(
+        names,
+        ["authorizer.class.name", "inter.broker.protocol.version", "listeners"]
+    );
     lab.configure(1, repair);
     lab.until(&gate, 0);
     lab.stop(&[1]);
@@ -57,10 +62,17 @@ fn listener_of_the_controllers_needs_its_own_name() {
     for question in ["gate brokers-in-migration 1", "plan"] {
         assert_eq!(ids(&bench.until(question, 2)["problems"]), ["listener-names-fit"]);
     }
-    bench.lab.eventually(|| bench.require_open("restart", CONTROLLER, &good));
+    bench
+        .lab
+        .eventually(|| bench.require_open("restart", CONTROLLER, &good));
     bench.restart_with(CONTROLLER, &good);
     let next = bench.next_file("brokers-in-migration", 1);
-    bench.closed("brokers-in-migration", 1, &next.replace("CONTROLLER", "OTHER"), (2, "have no listener OTHER"));
+    bench.closed(
+        "brokers-in-migration",
+        1,
+        &next.replace("CONTROLLER", "OTHER"),
+        (2, "have no listener OTHER"),
+    );
     bench.restart_with(1, &next);
 }
 
@@ -75,7 +87,10 @@ fn dynamic_quorum_needs_the_name_of_its_listener() {
     assert_eq!(ids(&closed["problems"]), ["listener-names-fit"]);
     bench.lab.paste(
         1,
-        &format!("kafka-features.sh --bootstrap-server {} upgrade --feature kraft.version=1", bench.lab.broker(2)),
+        &format!(
+            "kafka-features.sh --bootstrap-server {} upgrade --feature kraft.version=1",
+            bench.lab.broker(2)
+        ),
     );
     bench.exits_with(1, &other);
     bench.closed("restart", 1, &other, (2, "have no listener OTHER"));
@@ -91,10 +106,15 @@ fn authorizer_in_a_plug_in_or_an_override_closes_the_step_to_kraft() {
     let source = format!("package example; public class SiteAuthorizer extends {ACL_AUTHORIZER} {{}}");
     fs::write(bench.lab.folder().join("SiteAuthorizer.java"), source).expect("a file");
     let jars = bench.lab.software(1).class_path();
-    bench.lab.paste(1, &format!("javac -cp '{}' -d plug-ins SiteAuthorizer.java", jars.display()));
+    bench.lab.paste(
+        1,
+        &format!("javac -cp '{}' -d plug-ins SiteAuthorizer.java", jars.display()),
+    );
     let foreign = bench.file(1).replace(ACL_AUTHORIZER, CLASS);
     bench.closed("restart", 1, &foreign, (3, "hasn't loaded yet"));
-    bench.require_open("restart --accept plug-ins-load", 1, &foreign).expect("an open gate");
+    bench
+        .require_open("restart --accept plug-ins-load", 1, &foreign)
+        .expect("an open gate");
     bench.restart_with(1, &foreign);
     assert_eq!(ids(&bench.until("plan", 2)["problems"]), ["authorizer-fits"]);
     bench.until("plan --accept authorizer-fits", 0);
@@ -102,7 +122,10 @@ fn authorizer_in_a_plug_in_or_an_override_closes_the_step_to_kraft() {
         bench.lab.append(id, &bench.login_lines("CONTROLLER"));
     }
     bench.migrate_metadata();
-    assert_eq!(ids(&bench.until(&format!("gate {GATE} 1"), 2)["problems"]), ["authorizer-fits"]);
+    assert_eq!(
+        ids(&bench.until(&format!("gate {GATE} 1"), 2)["problems"]),
+        ["authorizer-fits"]
+    );
     let kept = bench.next_file(&format!("{GATE} --accept authorizer-fits"), 1);
     bench.closed(GATE, 1, &kept, (2, CLASS));
     let replaced = kept.replace(CLASS, STANDARD_AUTHORIZER);
@@ -111,15 +134,22 @@ fn authorizer_in_a_plug_in_or_an_override_closes_the_step_to_kraft() {
     bench.restart_with(1, &replaced);
 
     let next = bench.next_file(GATE, 2);
-    let overridden = bench.file(2).replace("broker.id=2", "broker.id=0").replace("authorizer.class.name", "#");
+    let overridden = bench
+        .file(2)
+        .replace("broker.id=2", "broker.id=0")
+        .replace("authorizer.class.name", "#");
     let overrides = format!("--override broker.id=2 --override authorizer.class.name={ACL_AUTHORIZER}");
     bench.lab.start_arguments = overrides.split(' ').map(ToOwned::to_owned).collect();
     bench.restart_with(2, &overridden);
     bench.until("health", 0);
-    bench.require_open("restart", 2, &overridden).expect("the overrides of the process count");
+    bench
+        .require_open("restart", 2, &overridden)
+        .expect("the overrides of the process count");
     bench.closed("restart --override none", 2, &overridden, (2, "broker.id must be 2"));
     bench.closed(GATE, 2, &next, (2, "--override: authorizer.class.name"));
-    bench.require_open(&format!("{GATE} --override broker.id=2"), 2, &next).expect("an open gate");
+    bench
+        .require_open(&format!("{GATE} --override broker.id=2"), 2, &next)
+        .expect("an open gate");
     bench.lab.start_arguments.truncate(2);
     bench.restart_with(2, &next);
     assert!(ids(&bench.until("gate finalized", 0)["warnings"]).contains(&"no-soak-period"));

@@ -62,9 +62,18 @@ fn user() -> Host {
     }
     host.write("home/basic", "basic.auth.user.info=me:hushhush\n");
     host.write("home/bearer", "bearer.auth.token=hushhush\n");
-    host.write("home/basic-own-ca", format!("basic.auth.user.info=me:hushhush\n{truststore}"));
-    host.write("home/basic-for-all", "basic.auth.user.info=me:hushhush\nauth.hosts=127.0.0.1\n");
-    host.write("home/jaas", "line=PlainLoginModule required username=me password=hushhush;\n");
+    host.write(
+        "home/basic-own-ca",
+        format!("basic.auth.user.info=me:hushhush\n{truststore}"),
+    );
+    host.write(
+        "home/basic-for-all",
+        "basic.auth.user.info=me:hushhush\nauth.hosts=127.0.0.1\n",
+    );
+    host.write(
+        "home/jaas",
+        "line=PlainLoginModule required username=me password=hushhush;\n",
+    );
     host
 }
 
@@ -81,17 +90,30 @@ fn hosts_that_only_the_file_names_get_no_readable_login() {
         (server.clone(), "--controller-command-config ../home/plain"),
         (format!("bootstrap-controller = '{address}'\n"), plain),
         (format!("property = 'bootstrap.servers={address}'\n"), plain),
-        (format!("[clusters.a]\n{server}[clusters.b]\n{server}"), "--cluster a --command-config ../home/plain"),
-        (format!("{server}command-config = 'team'\n"), "-X sasl.jaas.config=${file:../home/jaas:line}"),
+        (
+            format!("[clusters.a]\n{server}[clusters.b]\n{server}"),
+            "--cluster a --command-config ../home/plain",
+        ),
+        (
+            format!("{server}command-config = 'team'\n"),
+            "-X sasl.jaas.config=${file:../home/jaas:line}",
+        ),
     ] {
         user.write("work/team", "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n");
         user.write("work/kraft-check.toml", &file);
         let run = |more: &str, variables: &[(&str, &str)]| user.run(variables, &format!("{RUN} {login} {more}"));
         let refused = run("", &[]);
         let message = refused.json()["error"]["message"].to_string();
-        assert!(refused.code == 78 && message.contains(TRUST), "{file} {login}: {refused:?}");
+        assert!(
+            refused.code == 78 && message.contains(TRUST),
+            "{file} {login}: {refused:?}"
+        );
         assert!(!visited.was_visited(), "{file} {login}");
-        assert_eq!(run("--config kraft-check.toml", &[]).code, 3, "{file} {login}: --config means trust");
+        assert_eq!(
+            run("--config kraft-check.toml", &[]).code,
+            3,
+            "{file} {login}: --config means trust"
+        );
         assert!(visited.was_visited(), "{file} {login}");
         assert_eq!(run("", &[("KRAFT_CHECK_CONFIG", "kraft-check.toml")]).code, 3);
         assert!(visited.was_visited(), "{file} {login}: the variable means trust");
@@ -99,7 +121,10 @@ fn hosts_that_only_the_file_names_get_no_readable_login() {
     user.write("work/kraft-check.toml", &server);
     let by_variable = user.run(&[("KRAFT_CHECK_COMMAND_CONFIG", "../home/plain")], RUN);
     let message = by_variable.json()["error"]["message"].to_string();
-    assert!(by_variable.code == 78 && message.contains("KRAFT_CHECK_COMMAND_CONFIG the login"), "{by_variable:?}");
+    assert!(
+        by_variable.code == 78 && message.contains("KRAFT_CHECK_COMMAND_CONFIG the login"),
+        "{by_variable:?}"
+    );
 }
 
 #[test]
@@ -117,7 +142,10 @@ fn other_logins_and_trusted_sources_keep_working() {
         (server.clone(), "--command-config ../home/own-ca"),
         (server.clone(), "--command-config ../home/certificate"),
         (format!("{server}command-config = 'team'\n"), ""),
-        (format!("{server}property = 'request.timeout.ms=900'\n"), "--command-config ../home/scram"),
+        (
+            format!("{server}property = 'request.timeout.ms=900'\n"),
+            "--command-config ../home/scram",
+        ),
         ("bootstrap-server = 'other.example:9092'\n".to_owned(), &typed),
         ("timeout = '1s'\n".to_owned(), &typed),
     ] {
@@ -140,8 +168,14 @@ fn metrics_endpoints_that_only_the_file_names_get_no_readable_login() {
     let server = "bootstrap-server = '127.0.0.1:1'\n";
     let template = format!("--metrics http://{{host}}:{}/metrics", pages.port);
     for (file, args) in [
-        (format!("{server}metrics = '3001={url}'\n"), "--metrics-config ../home/basic"),
-        (format!("{server}metrics = '3001={url}'\n"), "--metrics-config ../home/bearer"),
+        (
+            format!("{server}metrics = '3001={url}'\n"),
+            "--metrics-config ../home/basic",
+        ),
+        (
+            format!("{server}metrics = '3001={url}'\n"),
+            "--metrics-config ../home/bearer",
+        ),
         (
             format!("{server}broker-metrics = '{}'\n", url.replace("127.0.0.1", "{host}")),
             "--metrics-config ../home/basic",
@@ -151,16 +185,29 @@ fn metrics_endpoints_that_only_the_file_names_get_no_readable_login() {
             &format!("--metrics-config ../home/basic {template}"),
         ),
         // Others could read the connection.
-        (format!("{server}metrics = '3001={url}'\n"), "--metrics-config ../home/basic-own-ca"),
-        (format!("{server}metrics = '3001={url}'\n"), "--metrics-config ../home/basic-for-all"),
+        (
+            format!("{server}metrics = '3001={url}'\n"),
+            "--metrics-config ../home/basic-own-ca",
+        ),
+        (
+            format!("{server}metrics = '3001={url}'\n"),
+            "--metrics-config ../home/basic-for-all",
+        ),
     ] {
         user.write("work/kraft-check.toml", &file);
         let requests = pages.questions().len();
         let refused = user.run(&[], &format!("{RUN} {args}"));
         let message = refused.json()["error"]["message"].to_string();
-        assert!(refused.code == 78 && message.contains(TRUST), "{file} {args}: {refused:?}");
+        assert!(
+            refused.code == 78 && message.contains(TRUST),
+            "{file} {args}: {refused:?}"
+        );
         assert_eq!(pages.questions().len(), requests, "{file} {args}");
-        assert_eq!(user.run(&[], &format!("{RUN} {args} --config kraft-check.toml")).code, 3, "{file} {args}");
+        assert_eq!(
+            user.run(&[], &format!("{RUN} {args} --config kraft-check.toml")).code,
+            3,
+            "{file} {args}"
+        );
     }
     for (file, args) in [
         (
@@ -172,7 +219,10 @@ fn metrics_endpoints_that_only_the_file_names_get_no_readable_login() {
             "--metrics-config ../home/basic-for-all",
         ),
         (server.to_owned(), "--metrics-config ../home/basic"),
-        (server.to_owned(), &format!("--metrics-config ../home/basic -b 127.0.0.1:1 --metrics 3001={url}")),
+        (
+            server.to_owned(),
+            &format!("--metrics-config ../home/basic -b 127.0.0.1:1 --metrics 3001={url}"),
+        ),
     ] {
         user.write("work/kraft-check.toml", &file);
         assert_eq!(user.run(&[], &format!("{RUN} {args}")).code, 3, "{file} {args}");
@@ -216,7 +266,10 @@ fn properties_of_the_file_never_weaken_a_login() {
         assert!(ran.code == 3 && visited.was_visited(), "{login} {property}: {ran:?}");
         assert_eq!(ran.stdout.contains(&warning), is_ignored, "{login} {property}: {ran:?}");
         let trusted = user.run(&[], &format!("{line} --config kraft-check.toml"));
-        assert!(!trusted.stdout.contains("key-ignored"), "{login} {property}: {trusted:?}");
+        assert!(
+            !trusted.stdout.contains("key-ignored"),
+            "{login} {property}: {trusted:?}"
+        );
     }
 }
 
@@ -229,13 +282,30 @@ fn another_token_endpoint_never_gets_the_client_secret() {
     let login = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER\n";
     let secret = "OAuthBearerLoginModule required clientId=me clientSecret=hushhush;";
     let sasl = peer(|_| ());
-    user.write("home/oauth", format!("{login}sasl.jaas.config={secret}\n{ENDPOINT}={}\n", url(&own)));
+    user.write(
+        "home/oauth",
+        format!("{login}sasl.jaas.config={secret}\n{ENDPOINT}={}\n", url(&own)),
+    );
     user.write("home/without-endpoint", format!("{login}sasl.jaas.config={secret}\n"));
-    user.write("work/kraft-check.toml", format!("property = '{ENDPOINT}={}'\n", url(&other)));
-    let run = |login: &str| user.run(&[], &format!("{RUN} -b 127.0.0.1:{sasl} --command-config ../home/{login}"));
+    user.write(
+        "work/kraft-check.toml",
+        format!("property = '{ENDPOINT}={}'\n", url(&other)),
+    );
+    let run = |login: &str| {
+        user.run(
+            &[],
+            &format!("{RUN} -b 127.0.0.1:{sasl} --command-config ../home/{login}"),
+        )
+    };
     let ran = run("oauth");
-    assert!(ran.code == 3 && ran.stdout.contains(&format!("ignored {ENDPOINT}")), "{ran:?}");
+    assert!(
+        ran.code == 3 && ran.stdout.contains(&format!("ignored {ENDPOINT}")),
+        "{ran:?}"
+    );
     let refused = run("without-endpoint");
-    assert!(refused.code == 78 && refused.stdout.contains(&format!("ignored {ENDPOINT}")), "{refused:?}");
+    assert!(
+        refused.code == 78 && refused.stdout.contains(&format!("ignored {ENDPOINT}")),
+        "{refused:?}"
+    );
     assert!(other.questions().is_empty());
 }

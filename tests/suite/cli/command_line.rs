@@ -13,114 +13,313 @@ const BAD: &[(&str, i32, &[&str])] = &[
     ("--all", 78, &["no config file found"]),
     ("schema finalised", 64, &["unexpected argument 'finalised'"]),
     ("stagse", 64, &["unknown command 'stagse'. Did you mean 'stage'?"]),
-    ("xyz", 64, &["unknown command 'xyz'. kraft-check --help lists all commands"]),
-    ("explain finalised", 64, &["unknown topic 'finalised'. Did you mean 'finalized'?", "kraft-check explain -v"]),
+    (
+        "xyz",
+        64,
+        &["unknown command 'xyz'. kraft-check --help lists all commands"],
+    ),
+    (
+        "explain finalised",
+        64,
+        &[
+            "unknown topic 'finalised'. Did you mean 'finalized'?",
+            "kraft-check explain -v",
+        ],
+    ),
     ("explain voter-without", 64, &["'voter-without'", "voter-without-flag"]),
     ("completions tcsh", 64, &["unknown value 'tcsh'. Did you mean 'zsh'?"]),
     ("explain two words", 64, &["unknown topic 'two words'."]),
     ("explain 5", 64, &["unknown topic '5'. kraft-check explain -v lists"]),
     ("stage", 64, &["the name of the stage is missing"]),
-    ("stage finalised -b h:1", 64, &["unknown value 'finalised'. Did you mean 'finalized'?"]),
+    (
+        "stage finalised -b h:1",
+        64,
+        &["unknown value 'finalised'. Did you mean 'finalized'?"],
+    ),
     (
         "stage xyz -b h:1",
         64,
         &["Use quorum-provisioned, brokers-in-migration, brokers-migrated, finalized or quorum-dynamic"],
     ),
-    ("gate add-controller -b h:1", 64, &["gate add-controller needs one controller, such as 3004 or 3004@HOST:PORT"]),
-    ("gate add-controller rack/a -b h:1", 64, &["gate add-controller needs one controller"]),
-    ("gate -b h:1", 64, &["the name of the gate is missing. kraft-check gate lists all gates"]),
-    ("gate restrat 2 --wait -b h:1", 64, &["unknown value 'restrat'. Did you mean 'restart'?"]),
-    ("gate restart -b h:1", 64, &["gate restart needs a node, such as gate restart 2"]),
-    ("gate restart two -b h:1", 64, &["'two' is not a node, such as 7, broker/7"]),
+    (
+        "gate add-controller -b h:1",
+        64,
+        &["gate add-controller needs one controller, such as 3004 or 3004@HOST:PORT"],
+    ),
+    (
+        "gate add-controller rack/a -b h:1",
+        64,
+        &["gate add-controller needs one controller"],
+    ),
+    (
+        "gate -b h:1",
+        64,
+        &["the name of the gate is missing. kraft-check gate lists all gates"],
+    ),
+    (
+        "gate restrat 2 --wait -b h:1",
+        64,
+        &["unknown value 'restrat'. Did you mean 'restart'?"],
+    ),
+    (
+        "gate restart -b h:1",
+        64,
+        &["gate restart needs a node, such as gate restart 2"],
+    ),
+    (
+        "gate restart two -b h:1",
+        64,
+        &["'two' is not a node, such as 7, broker/7"],
+    ),
     ("gate restart 4.4 -b h:1", 64, &["only gate upgrade takes a release"]),
     ("gate restart 2@h:1 -b h:1", 64, &["Use the id alone"]),
-    ("gate restart 2 --stable-for 5s -b h:1", 64, &["--stable-for needs --wait"]),
+    (
+        "gate restart 2 --stable-for 5s -b h:1",
+        64,
+        &["--stable-for needs --wait"],
+    ),
     (
         "gate restart 2 --accept no-offline-partition -b h:1",
         64,
         &["'no-offline-partition' can't be waived", "old-clients"],
     ),
-    ("gate upgrade 4 -b h:1", 64, &["gate upgrade needs one release, such as gate upgrade 4.4"]),
+    (
+        "gate upgrade 4 -b h:1",
+        64,
+        &["gate upgrade needs one release, such as gate upgrade 4.4"],
+    ),
     ("gate upgrade 5.0 -b h:1", 64, &["Use 3.9 or a release of Kafka 4"]),
-    ("gate finalize-upgrade broker/2 -b h:1", 64, &["gate finalize-upgrade is about the whole cluster"]),
-    ("health 1 --only 2 -b h:1", 64, &["the node can't be combined with --only"]),
-    ("gate remove-controller 3001 --only 3002 -b h:1", 64, &["gate remove-controller needs one controller"]),
-    ("stage finalized --expect-broker 1", 64, &["unknown flag '--expect-broker'. Did you mean '--expect-brokers'?"]),
-    ("stage finalized --from x -b h:1", 64, &["--from can't be combined with --bootstrap-server"]),
+    (
+        "gate finalize-upgrade broker/2 -b h:1",
+        64,
+        &["gate finalize-upgrade is about the whole cluster"],
+    ),
+    (
+        "health 1 --only 2 -b h:1",
+        64,
+        &["the node can't be combined with --only"],
+    ),
+    (
+        "gate remove-controller 3001 --only 3002 -b h:1",
+        64,
+        &["gate remove-controller needs one controller"],
+    ),
+    (
+        "stage finalized --expect-broker 1",
+        64,
+        &["unknown flag '--expect-broker'. Did you mean '--expect-brokers'?"],
+    ),
+    (
+        "stage finalized --from x -b h:1",
+        64,
+        &["--from can't be combined with --bootstrap-server"],
+    ),
     ("stage finalized -b h:1 -b", 64, &["--bootstrap-server: no value given"]),
-    ("stage finalized -b h:1 --only 1/2", 64, &["--only: '1/2' is not a node"]),
-    ("stage brokers-migrated -b h:1 --only controller/1", 64, &["brokers-migrated has no checks for controllers"]),
+    (
+        "stage finalized -b h:1 --only 1/2",
+        64,
+        &["--only: '1/2' is not a node"],
+    ),
+    (
+        "stage brokers-migrated -b h:1 --only controller/1",
+        64,
+        &["brokers-migrated has no checks for controllers"],
+    ),
     ("wait", 64, &["what to wait for is missing"]),
     ("wait finalised", 64, &["finalised", "finalized"]),
     ("status --cluster stages --timeout soon", 64, &["--timeout: 'soon'"]),
-    ("wait health -b h:1 --only 1,2", 64, &["name one node. Only gate restart takes several"]),
+    (
+        "wait health -b h:1 --only 1,2",
+        64,
+        &["name one node. Only gate restart takes several"],
+    ),
     ("wait finalized", 64, &["no address given", "-b HOST:PORT", "--cluster"]),
-    ("wait finalized --from x.json", 64, &["--from: a snapshot never changes"]),
+    (
+        "wait finalized --from x.json",
+        64,
+        &["--from: a snapshot never changes"],
+    ),
     ("wait finalized -b h:1 --samples 0", 64, &["--samples", "0"]),
     ("wait finalized -b h:1 --interval 0", 64, &["--interval", "'0'"]),
-    ("wait finalized -b h:1 --stable-for soon", 64, &["--stable-for", "'soon'"]),
-    ("wait finalized -b h:1 -t 1m --stable-for 60s", 78, &["--timeout: 1m is too short", "--stable-for"]),
-    ("wait finalized -b h:1 -t 9s --interval 5s --samples 3", 78, &["--timeout: 9s", "--samples", "10s"]),
-    ("wait finalized -b h:1 --on-slow=", 64, &["--on-slow", "no command given"]),
-    ("wait finalized -b h:1 --on-slow=\"\"", 64, &["--on-slow", "no command given"]),
-    ("wait finalized -b h:1 --on-change=it's", 64, &["--on-change", "quotation mark"]),
+    (
+        "wait finalized -b h:1 --stable-for soon",
+        64,
+        &["--stable-for", "'soon'"],
+    ),
+    (
+        "wait finalized -b h:1 -t 1m --stable-for 60s",
+        78,
+        &["--timeout: 1m is too short", "--stable-for"],
+    ),
+    (
+        "wait finalized -b h:1 -t 9s --interval 5s --samples 3",
+        78,
+        &["--timeout: 9s", "--samples", "10s"],
+    ),
+    (
+        "wait finalized -b h:1 --on-slow=",
+        64,
+        &["--on-slow", "no command given"],
+    ),
+    (
+        "wait finalized -b h:1 --on-slow=\"\"",
+        64,
+        &["--on-slow", "no command given"],
+    ),
+    (
+        "wait finalized -b h:1 --on-change=it's",
+        64,
+        &["--on-change", "quotation mark"],
+    ),
     ("stage finalized -b h:1 -o jsonl", 64, &["-o jsonl needs --wait"]),
     ("schema -o jsonl=x", 64, &["-o jsonl needs --wait"]),
-    ("stage finalized", 64, &["no address given", "-b HOST:PORT", "--cluster"]),
-    ("stage finalized -b localhost", 64, &["'localhost'", "no port", "HOST:PORT"]),
+    (
+        "stage finalized",
+        64,
+        &["no address given", "-b HOST:PORT", "--cluster"],
+    ),
+    (
+        "stage finalized -b localhost",
+        64,
+        &["'localhost'", "no port", "HOST:PORT"],
+    ),
     ("stage finalized -b localhost:0", 64, &["'localhost:0'", "port"]),
     ("stage finalized -b localhost:99999", 64, &["'localhost:99999'", "port"]),
     ("stage finalized -b ::1:9092", 64, &["brackets", "[::1]:9092"]),
     ("stage finalized -b x@localhost:9092", 64, &["'x'", "node id"]),
     ("stage finalized -b -1@localhost:9092", 64, &["-1"]),
-    ("stage finalized -b me:hushhush@h:9092", 64, &["--bootstrap-server: an address can't contain a user or password"]),
-    ("stage finalized -b me@hushhush@h:9092", 64, &["can't contain a user or password"]),
-    ("stage finalized -b h:1 --zookeeper me:hushhush@h:2181", 64, &["--zookeeper: '***' is not an address"]),
-    ("stage finalized -b h:1 --snapshot x -o json=x", 64, &["two outputs have the same file, x"]),
+    (
+        "stage finalized -b me:hushhush@h:9092",
+        64,
+        &["--bootstrap-server: an address can't contain a user or password"],
+    ),
+    (
+        "stage finalized -b me@hushhush@h:9092",
+        64,
+        &["can't contain a user or password"],
+    ),
+    (
+        "stage finalized -b h:1 --zookeeper me:hushhush@h:2181",
+        64,
+        &["--zookeeper: '***' is not an address"],
+    ),
+    (
+        "stage finalized -b h:1 --snapshot x -o json=x",
+        64,
+        &["two outputs have the same file, x"],
+    ),
     ("stage finalized -b :9092", 64, &["no valid host name"]),
     ("stage finalized -b ,", 64, &["--bootstrap-server: '' has no port"]),
-    ("stage finalized -b http://h:9092", 64, &["a URL is not the address of a node"]),
-    ("stage finalized -b SASL_SSL://me:hushhush@h:9092", 64, &["can't contain a user or password"]),
+    (
+        "stage finalized -b http://h:9092",
+        64,
+        &["a URL is not the address of a node"],
+    ),
+    (
+        "stage finalized -b SASL_SSL://me:hushhush@h:9092",
+        64,
+        &["can't contain a user or password"],
+    ),
     (
         "stage finalized -C 3001@h:9093:Wv1bQk2rQ3yT-4f5g6h7iA",
         64,
         &["ends with the directory id Wv1bQk2rQ3yT-4f5g6h7iA. Use 3001@h:9093"],
     ),
-    ("gate add-controller 4@[::1]:9093:Wv1bQk2rQ3yT_4f5g6h7iA -b h:1", 64, &["the directory id", "Use 4@[::1]:9093"]),
+    (
+        "gate add-controller 4@[::1]:9093:Wv1bQk2rQ3yT_4f5g6h7iA -b h:1",
+        64,
+        &["the directory id", "Use 4@[::1]:9093"],
+    ),
     (
         "health -b h:1 --broker-metrics 1=http://h/m",
         64,
         &["--broker-metrics: '1=' is for one broker. Use --metrics 1=URL"],
     ),
-    ("stage finalized -C localhost:9093 --metrics http://{host}/{id}", 64, &["{id}", "ID@localhost:9093"]),
-    ("stage finalized -b h:1 --metric state", 64, &["--metric", "zk-migration-state"]),
+    (
+        "stage finalized -C localhost:9093 --metrics http://{host}/{id}",
+        64,
+        &["{id}", "ID@localhost:9093"],
+    ),
+    (
+        "stage finalized -b h:1 --metric state",
+        64,
+        &["--metric", "zk-migration-state"],
+    ),
     (
         "stage finalized -b h:1 --metric offline=x",
         64,
         &["'offline'", "zk-migration-state", "migrating-zk-broker-count"],
     ),
-    ("stage finalized -b h:1 --metric zk-migration-state=", 64, &["no metric name"]),
-    ("stage finalized -b h:1 --metric zk-migration-state=x{a", 64, &["no closing }"]),
-    ("stage finalized -b h:1 --metric zk-migration-state=x{a}", 64, &["LABEL=VALUE"]),
-    ("stage finalized -b h:1 --expect-cluster-id=", 64, &["--expect-cluster-id", "meta.properties"]),
+    (
+        "stage finalized -b h:1 --metric zk-migration-state=",
+        64,
+        &["no metric name"],
+    ),
+    (
+        "stage finalized -b h:1 --metric zk-migration-state=x{a",
+        64,
+        &["no closing }"],
+    ),
+    (
+        "stage finalized -b h:1 --metric zk-migration-state=x{a}",
+        64,
+        &["LABEL=VALUE"],
+    ),
+    (
+        "stage finalized -b h:1 --expect-cluster-id=",
+        64,
+        &["--expect-cluster-id", "meta.properties"],
+    ),
     ("stage finalized -b h:1 --expect-brokers 1-", 64, &["'1-'", "1-50,60"]),
     ("stage finalized -b h:1 --expect-brokers 5-1", 64, &["'5-1'"]),
-    ("stage finalized -b h:1 --expect-brokers 1-2000000000", 64, &["10000 ids"]),
-    ("stage finalized -b h:1 --expect-brokers 2147483648", 64, &["'2147483648'"]),
-    ("stage finalized -b h:1 --timeout 5parsecs", 64, &["--timeout", "'5parsecs'", "15m"]),
+    (
+        "stage finalized -b h:1 --expect-brokers 1-2000000000",
+        64,
+        &["10000 ids"],
+    ),
+    (
+        "stage finalized -b h:1 --expect-brokers 2147483648",
+        64,
+        &["'2147483648'"],
+    ),
+    (
+        "stage finalized -b h:1 --timeout 5parsecs",
+        64,
+        &["--timeout", "'5parsecs'", "15m"],
+    ),
     ("stage finalized -b h:1 --timeout 0", 64, &["--timeout", "'0'"]),
     ("stage finalized -b h:1 --concurrency 0", 64, &["0", "1..=1024"]),
     ("stage finalized -b h:1 -o yaml", 64, &["yaml", "human", "json"]),
-    ("stage finalized -C 1@h:1 --metrics nonsense", 64, &["--metrics", "http://HOST:PORT/metrics"]),
+    (
+        "stage finalized -C 1@h:1 --metrics nonsense",
+        64,
+        &["--metrics", "http://HOST:PORT/metrics"],
+    ),
     ("stage finalized -C 1@h:1 --metrics ftp://{host}/m", 64, &["https"]),
-    ("stage finalized -C 1@h:1 --metrics http://{hots}/m", 64, &["{host}, {id} or {port}"]),
-    ("stage finalized -C 1@h:1 --metrics http://a/m --metrics http://b/m", 64, &["only one URL"]),
+    (
+        "stage finalized -C 1@h:1 --metrics http://{hots}/m",
+        64,
+        &["{host}, {id} or {port}"],
+    ),
+    (
+        "stage finalized -C 1@h:1 --metrics http://a/m --metrics http://b/m",
+        64,
+        &["only one URL"],
+    ),
     ("stage finalized -b 1@h:1,2@h:1", 78, &["h:1", "1", "2"]),
     ("stage finalized -b 1@h:1,1@h:2", 78, &["1", "h:1", "h:2"]),
     ("stage finalized -b h:1,1@h:2,1@h:1", 78, &["1", "h:1", "h:2"]),
     ("stage finalized -C 3001@h:1,3002@H:1", 78, &["h:1", "3001", "3002"]),
-    ("stage finalized -C 1@h:1,2@h:2 --metrics http://{host}:7071/m", 78, &["1 and 2", "same URL"]),
-    ("stage finalized -C 1@h:1 --metrics 1=http://a/m,1=http://b/m", 78, &["node 1 has two URLs"]),
+    (
+        "stage finalized -C 1@h:1,2@h:2 --metrics http://{host}:7071/m",
+        78,
+        &["1 and 2", "same URL"],
+    ),
+    (
+        "stage finalized -C 1@h:1 --metrics 1=http://a/m,1=http://b/m",
+        78,
+        &["node 1 has two URLs"],
+    ),
 ];
 
 #[test]
@@ -129,8 +328,16 @@ fn invalid_input_prints_one_line_and_sets_the_exit_code() {
         let ran = run(args);
         assert_eq!(ran.code, *code, "{args}: {ran:?}");
         // `-o jsonl` also applies to the error.
-        let line = if args.ends_with("-o jsonl") { &ran.stdout } else { ran.error() };
-        assert_eq!(ran.stdout.lines().chain(ran.stderr.lines()).count(), 1, "{args}: one line");
+        let line = if args.ends_with("-o jsonl") {
+            &ran.stdout
+        } else {
+            ran.error()
+        };
+        assert_eq!(
+            ran.stdout.lines().chain(ran.stderr.lines()).count(),
+            1,
+            "{args}: one line"
+        );
         for word in *words {
             assert!(line.contains(word), "{args}: {line:?} lacks {word:?}");
         }
@@ -158,7 +365,12 @@ fn addresses_are_accepted_as_in_the_properties_of_kafka() {
         ("-b", "bootstrap-server", "b1:9092,", &["b1:9092"][..]),
         ("-b", "bootstrap-server", ",b1:9092,,b2:9092", &["b1:9092", "b2:9092"]),
         ("-C", "bootstrap-controller", "3001@c1:9093,", &["3001@c1:9093"]),
-        ("-b", "bootstrap-server", "PLAINTEXT://b1:9092", &["PLAINTEXT://b1:9092"]),
+        (
+            "-b",
+            "bootstrap-server",
+            "PLAINTEXT://b1:9092",
+            &["PLAINTEXT://b1:9092"],
+        ),
         (
             "-b",
             "bootstrap-server",
@@ -172,12 +384,18 @@ fn addresses_are_accepted_as_in_the_properties_of_kafka() {
         assert_eq!(Host::new().run(&[(&variable, servers)], "config").code, 0, "{servers}");
     }
     let ran = run("health -b PLAINTEXT://127.0.0.1:1,");
-    assert!(ran.code == 3 && ran.stdout.contains("127.0.0.1:1: connection refused"), "{ran:?}");
+    assert!(
+        ran.code == 3 && ran.stdout.contains("127.0.0.1:1: connection refused"),
+        "{ran:?}"
+    );
 }
 
 #[test]
 fn empty_argument_is_named_in_words() {
-    assert_eq!(run_args(&["stage", ""]).error(), "kraft-check: the name of the stage: no value given");
+    assert_eq!(
+        run_args(&["stage", ""]).error(),
+        "kraft-check: the name of the stage: no value given"
+    );
 }
 
 /// A command line of commit 8c9fd29, and the current one with the same output.
@@ -186,7 +404,10 @@ const EARLIER: [(&str, &str); 7] = [
     ("-o json stages", "-o json explain stages"),
     ("config show", "config"),
     ("config show --origin --look-timeout=7s", "config --probe-timeout=7s"),
-    ("wait -b h:1 healthy --look-timeout 7s --only 1,2", "wait -b h:1 health --probe-timeout 7s --only 1,2"),
+    (
+        "wait -b h:1 healthy --look-timeout 7s --only 1,2",
+        "wait -b h:1 health --probe-timeout 7s --only 1,2",
+    ),
     ("status --findings all --from FILE", "status --findings --from FILE"),
     ("status --from FILE --findings=failing", "status --from FILE"),
 ];
@@ -213,9 +434,16 @@ fn earlier_config_files_and_variables_still_work() {
     let host = Host::with(include_str!("earlier/kraft-check.toml"));
     host.write("work/client.properties", "");
     let shown = host.show(&[], "--config kraft-check.toml");
-    assert_eq!(setting(&shown, "probe-timeout"), ("7s".into(), "kraft-check.toml".to_owned()));
+    assert_eq!(
+        setting(&shown, "probe-timeout"),
+        ("7s".into(), "kraft-check.toml".to_owned())
+    );
     assert_eq!(setting(&shown, "findings").0, true);
-    let defaults = shown["settings"].as_array().expect("settings").iter().filter(|one| one["origin"] == "default");
+    let defaults = shown["settings"]
+        .as_array()
+        .expect("settings")
+        .iter()
+        .filter(|one| one["origin"] == "default");
     assert_eq!(
         defaults.map(|one| &one["key"]).collect::<Vec<_>>(),
         ["soak", "accept-known-defects", "at-once", "zookeeper", "soak-proof"]
@@ -248,7 +476,10 @@ fn passwords_in_urls_are_rejected_and_not_printed() {
         for flag in ["--metrics", "-b", "-C"] {
             let ran = run_args(&["stage", "finalized", "-C", "1@h:1", flag, url, "-o", format]);
             assert_eq!(ran.code, 64);
-            assert!(!ran.stdout.contains("hunter2") && !ran.stderr.contains("hunter2"), "{ran:?}");
+            assert!(
+                !ran.stdout.contains("hunter2") && !ran.stderr.contains("hunter2"),
+                "{ran:?}"
+            );
         }
     }
 }
@@ -268,7 +499,11 @@ fn completions_complete_commands_flags_and_stages() {
     assert_eq!(run_command(bash).stdout, "status stage\nbrokers-migrated\n--wait\n");
     for (shell, start) in [("zsh", "#compdef kraft-check\n"), ("fish", "# Print an optspec")] {
         let ran = run(&format!("completions {shell}"));
-        assert!(ran.code == 0 && ran.stdout.starts_with(start), "{shell}: {}", ran.stdout);
+        assert!(
+            ran.code == 0 && ran.stdout.starts_with(start),
+            "{shell}: {}",
+            ran.stdout
+        );
     }
 }
 
@@ -278,19 +513,32 @@ fn help_ends_with_the_exit_codes() {
         let ran = run(args);
         assert_eq!((ran.code, ran.stderr.as_str()), (0, ""));
         let has_rule = ran.stdout.contains(&format!("\nExit codes\n{}\n", exit::RULE));
-        assert!(has_rule && ran.stdout.ends_with("\nkraft-check explain exit-codes lists all.\n"), "{}", ran.stdout);
+        assert!(
+            has_rule && ran.stdout.ends_with("\nkraft-check explain exit-codes lists all.\n"),
+            "{}",
+            ran.stdout
+        );
     }
-    assert_eq!(run("--version").stdout, concat!("kraft-check ", env!("CARGO_PKG_VERSION"), "\n"));
+    assert_eq!(
+        run("--version").stdout,
+        concat!("kraft-check ", env!("CARGO_PKG_VERSION"), "\n")
+    );
 }
 
 #[test]
 fn without_arguments_the_config_file_decides_between_help_and_status() {
     let ran = run("");
     assert_eq!((ran.code, ran.stdout.as_str()), (64, ""));
-    assert!(ran.stderr.starts_with("May I take the next step") && ran.stderr.contains("\n  status "), "{ran:?}");
+    assert!(
+        ran.stderr.starts_with("May I take the next step") && ran.stderr.contains("\n  status "),
+        "{ran:?}"
+    );
     let ran = Host::with("bootstrap-server = '127.0.0.1:1'\n").run(&[], "");
     assert!(
-        ran.code == 3 && ran.stdout.starts_with("Can't reach any broker: 127.0.0.1:1: connection refused."),
+        ran.code == 3
+            && ran
+                .stdout
+                .starts_with("Can't reach any broker: 127.0.0.1:1: connection refused."),
         "{ran:?}"
     );
 }
@@ -298,17 +546,29 @@ fn without_arguments_the_config_file_decides_between_help_and_status() {
 #[test]
 fn short_help_names_the_way_to_all_flags() {
     let help = run("status -h").stdout;
-    assert!(help.ends_with("\nkraft-check status --help lists all flags.\n"), "{help}");
-    assert!(!help.contains("--concurrency") && run("status --help").stdout.contains("--concurrency"), "{help}");
+    assert!(
+        help.ends_with("\nkraft-check status --help lists all flags.\n"),
+        "{help}"
+    );
+    assert!(
+        !help.contains("--concurrency") && run("status --help").stdout.contains("--concurrency"),
+        "{help}"
+    );
 }
 
 #[test]
 fn long_help_of_a_gate_is_short_and_names_the_way_to_the_rare_flags() {
     let help = run("gate --help").stdout;
-    assert!(help.lines().count() <= 150 && help.contains("kraft-check stage --help"), "{help}");
+    assert!(
+        help.lines().count() <= 150 && help.contains("kraft-check stage --help"),
+        "{help}"
+    );
     let (of_stage, of_wait) = (run("stage --help").stdout, run("wait --help").stdout);
     for flag in ["--on-slow", "--metrics", "--request-timeout", "--all"] {
-        assert!(!flags(&help).contains(&flag) && flags(&of_stage).contains(&flag), "{flag}");
+        assert!(
+            !flags(&help).contains(&flag) && flags(&of_stage).contains(&flag),
+            "{flag}"
+        );
     }
     assert!(flags(&help).contains(&"--restarted-since") && flags(&of_wait).contains(&"--blocked-samples"));
 }
@@ -322,7 +582,10 @@ fn help_shows_only_flags_that_apply() {
         ("completions", "--cluster"),
         ("gate", "--only"),
     ] {
-        assert!(!flags(&run(&format!("{command} --help")).stdout).contains(&flag), "{command} {flag}");
+        assert!(
+            !flags(&run(&format!("{command} --help")).stdout).contains(&flag),
+            "{command} {flag}"
+        );
     }
 }
 
@@ -331,33 +594,62 @@ fn help_shows_only_flags_that_apply() {
 fn gate_alone_lists_the_gates_and_fails() {
     let ran = run("gate");
     assert_eq!(ran.code, 64);
-    assert!(GATES.iter().all(|gate| ran.stderr.contains(&format!("\n  {} ", gate.name()))), "{ran:?}");
+    assert!(
+        GATES
+            .iter()
+            .all(|gate| ran.stderr.contains(&format!("\n  {} ", gate.name()))),
+        "{ran:?}"
+    );
     assert!(ran.stderr.lines().all(|line| line.len() <= 80), "{ran:?}");
 }
 
 #[test]
 fn every_spelling_of_a_question_gets_the_same_answer() {
-    let recording = concat!(env!("CARGO_MANIFEST_DIR"), "/protocol-fixtures/3.9.2/health/all-brokers-on-kraft.json");
+    let recording = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/protocol-fixtures/3.9.2/health/all-brokers-on-kraft.json"
+    );
     for spellings in [
         ["gate restart 1", "gate restart broker/1", "gate restart --only 1"],
         ["gate restart 1,2", "gate restart 1 broker/2", "gate restart --only 1,2"],
-        ["gate finalized 3001", "gate finalized controller/3001", "gate finalized --only 3001"],
-        ["gate remove-broker 2", "gate remove-broker broker/2", "gate remove-broker --only 2"],
-        ["stage brokers-migrated 2", "stage brokers-migrated broker/2", "stage brokers-migrated --only 2"],
+        [
+            "gate finalized 3001",
+            "gate finalized controller/3001",
+            "gate finalized --only 3001",
+        ],
+        [
+            "gate remove-broker 2",
+            "gate remove-broker broker/2",
+            "gate remove-broker --only 2",
+        ],
+        [
+            "stage brokers-migrated 2",
+            "stage brokers-migrated broker/2",
+            "stage brokers-migrated --only 2",
+        ],
         ["health 2", "health broker/2", "health --only 2"],
         ["health --json", "health -o json", "--json health"],
     ] {
         let answers = spellings.map(|words| run(&format!("{words} --from {recording}")));
-        assert!(answers.iter().all(|it| it.code < 64 && it.stdout == answers[0].stdout), "{answers:#?}");
+        assert!(
+            answers.iter().all(|it| it.code < 64 && it.stdout == answers[0].stdout),
+            "{answers:#?}"
+        );
     }
     assert_eq!(run("version").stdout, run("--version").stdout);
-    assert!(run(&format!("health --color --from {recording}")).stdout.starts_with("\u{1b}[32mHealthy"));
+    assert!(
+        run(&format!("health --color --from {recording}"))
+            .stdout
+            .starts_with("\u{1b}[32mHealthy")
+    );
 }
 
 /// Flags in the help of a command.
 fn flags(help: &str) -> Vec<&str> {
     let lines = help.lines().map(str::trim_start).filter(|line| line.starts_with('-'));
-    lines.filter_map(|line| line.split_whitespace().find(|word| word.starts_with("--"))).collect()
+    lines
+        .filter_map(|line| line.split_whitespace().find(|word| word.starts_with("--")))
+        .collect()
 }
 
 #[test]
@@ -365,13 +657,22 @@ fn short_help_has_at_most_ten_flags_and_two_examples() {
     for command in ["status", "stage", "health", "wait"] {
         let help = run(&format!("{command} -h")).stdout;
         let flags = flags(&help);
-        assert!(flags.contains(&"--bootstrap-server") && flags.len() <= 10, "at most ten flags: {flags:?}");
-        let examples: Vec<&str> = help.lines().filter_map(|line| line.strip_prefix("  kraft-check ")).collect();
+        assert!(
+            flags.contains(&"--bootstrap-server") && flags.len() <= 10,
+            "at most ten flags: {flags:?}"
+        );
+        let examples: Vec<&str> = help
+            .lines()
+            .filter_map(|line| line.strip_prefix("  kraft-check "))
+            .collect();
         assert_eq!(examples.len(), 2, "{help}");
         for example in examples {
             // Examples are valid up to the missing config file.
             let ran = run(&format!("{example} --config no-such-file.toml"));
-            assert!(format!("{ran:?}").contains("no-such-file.toml: can't read"), "{example}: {ran:?}");
+            assert!(
+                format!("{ran:?}").contains("no-such-file.toml: can't read"),
+                "{example}: {ran:?}"
+            );
         }
     }
 }
@@ -379,10 +680,22 @@ fn short_help_has_at_most_ten_flags_and_two_examples() {
 #[test]
 fn long_help_has_every_flag_under_a_heading() {
     let help = run("wait --help").stdout;
-    for heading in ["Cluster:", "Security:", "Metrics:", "Timing:", "Hooks:", "Output:", "Advanced:"] {
+    for heading in [
+        "Cluster:",
+        "Security:",
+        "Metrics:",
+        "Timing:",
+        "Hooks:",
+        "Output:",
+        "Advanced:",
+    ] {
         assert!(help.lines().any(|line| line == heading), "{heading} {help}");
     }
-    let options = help.split("\nOptions:\n").nth(1).and_then(|rest| rest.split("\n\n\n").next()).expect("options");
+    let options = help
+        .split("\nOptions:\n")
+        .nth(1)
+        .and_then(|rest| rest.split("\n\n\n").next())
+        .expect("options");
     let rest = options.split("\nCluster:\n").next().expect("a heading follows");
     let own = [
         "--since",
@@ -409,8 +722,14 @@ fn closed_pipe_keeps_the_exit_code_and_full_disk_exits_with_74() {
     let script = |redirect: &str| {
         let tool = env!("CARGO_BIN_EXE_kraft-check");
         let line = format!("{tool} stage finalized -o json {redirect}");
-        let output = std::process::Command::new("bash").args(["-c", &line]).output().expect("bash runs");
-        (output.status.code(), String::from_utf8_lossy(&output.stderr).into_owned())
+        let output = std::process::Command::new("bash")
+            .args(["-c", &line])
+            .output()
+            .expect("bash runs");
+        (
+            output.status.code(),
+            String::from_utf8_lossy(&output.stderr).into_owned(),
+        )
     };
     assert_eq!(script("| true; exit ${PIPESTATUS[0]}"), (Some(64), String::new()));
     let (code, words) = script("> /dev/full");
@@ -420,10 +739,15 @@ fn closed_pipe_keeps_the_exit_code_and_full_disk_exits_with_74() {
 
 #[test]
 fn documents_name_the_controller_of_the_command() {
-    for (args, controller) in
-        [("gate remove-broker 3001", "3001"), ("wait gate:add-controller 3001@c1:9093", "3001@c1:9093")]
-    {
+    for (args, controller) in [
+        ("gate remove-broker 3001", "3001"),
+        ("wait gate:add-controller 3001@c1:9093", "3001@c1:9093"),
+    ] {
         let document = run(&format!("{args} -o json")).json();
-        assert_eq!(document["command"].as_array().and_then(|words| words.last()), Some(&controller.into()), "{args}");
+        assert_eq!(
+            document["command"].as_array().and_then(|words| words.last()),
+            Some(&controller.into()),
+            "{args}"
+        );
     }
 }

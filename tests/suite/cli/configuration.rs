@@ -17,16 +17,45 @@ const KEYS: [(&str, bool, Option<&str>, [&str; 3]); 32] = [
     ("bootstrap-server", true, None, ["f:1", "e:1", "t:1"]),
     ("bootstrap-controller", true, None, ["1@f:1", "2@e:1", "3@t:1"]),
     ("metrics", true, None, ["http://f/m", "http://e/m", "http://t/m"]),
-    ("broker-metrics", false, None, ["http://{host}/f", "http://{host}/e", "http://{host}/t"]),
-    ("metric", true, None, ["zk-migration-state=f", "zk-migration-state=e{a=b}", "zk-migration-state=t"]),
+    (
+        "broker-metrics",
+        false,
+        None,
+        ["http://{host}/f", "http://{host}/e", "http://{host}/t"],
+    ),
+    (
+        "metric",
+        true,
+        None,
+        [
+            "zk-migration-state=f",
+            "zk-migration-state=e{a=b}",
+            "zk-migration-state=t",
+        ],
+    ),
     ("expect-brokers", false, None, ["1-3", "4", "5,6"]),
     ("expect-controllers", false, None, ["1", "2", "3"]),
     ("expect-cluster-id", false, None, ["file", "environment", "typed"]),
     ("zookeeper", false, None, ["zk1:2181", "zk2:2181/kafka", "zk3"]),
-    ("command-config", false, None, ["f.properties", "e.properties", "t.properties"]),
-    ("controller-command-config", false, None, ["f.properties", "e.properties", "t.properties"]),
+    (
+        "command-config",
+        false,
+        None,
+        ["f.properties", "e.properties", "t.properties"],
+    ),
+    (
+        "controller-command-config",
+        false,
+        None,
+        ["f.properties", "e.properties", "t.properties"],
+    ),
     ("property", true, None, ["client.id=f", "client.id=e", "client.id=t"]),
-    ("metrics-config", false, None, ["f.properties", "e.properties", "t.properties"]),
+    (
+        "metrics-config",
+        false,
+        None,
+        ["f.properties", "e.properties", "t.properties"],
+    ),
     ("at-once", false, Some("1"), ["2", "3", "4"]),
     ("soak", false, None, ["1h", "2h", "3h"]),
     ("soak-proof", false, None, ["f.json", "e.json", "t.json"]),
@@ -55,9 +84,14 @@ fn variable(key: &str) -> String {
 #[test]
 fn precedence_is_flag_environment_file_default_for_every_key() {
     let nothing = Host::new().show(&[], "");
-    let shown = nothing["settings"].as_array().expect("settings").iter().map(|one| one["key"].as_str().expect("a key"));
-    let mut shown: Vec<&str> =
-        shown.filter(|key| !["output", "findings", "accept-known-defects"].contains(key)).collect();
+    let shown = nothing["settings"]
+        .as_array()
+        .expect("settings")
+        .iter()
+        .map(|one| one["key"].as_str().expect("a key"));
+    let mut shown: Vec<&str> = shown
+        .filter(|key| !["output", "findings", "accept-known-defects"].contains(key))
+        .collect();
     let mut known: Vec<&str> = KEYS.iter().map(|(key, ..)| *key).collect();
     shown.sort_unstable();
     known.sort_unstable();
@@ -72,13 +106,25 @@ fn precedence_is_flag_environment_file_default_for_every_key() {
         let environment = [(variable.as_str(), in_environment)];
         let flag = format!("--config kraft-check.toml --{key}={typed}");
         let named = "--config kraft-check.toml";
-        assert_eq!(setting(&nothing, key), (default.map_or(json!(null), value), "default".to_owned()));
-        assert_eq!(setting(&host.show(&[], named), key), (value(in_file), "kraft-check.toml".to_owned()));
+        assert_eq!(
+            setting(&nothing, key),
+            (default.map_or(json!(null), value), "default".to_owned())
+        );
+        assert_eq!(
+            setting(&host.show(&[], named), key),
+            (value(in_file), "kraft-check.toml".to_owned())
+        );
         let from_environment = (value(in_environment), format!("environment {variable}"));
         assert_eq!(setting(&host.show(&environment, named), key), from_environment);
-        assert_eq!(setting(&host.show(&environment, &flag), key), (value(typed), "flag".to_owned()));
+        assert_eq!(
+            setting(&host.show(&environment, &flag), key),
+            (value(typed), "flag".to_owned())
+        );
         // An empty variable counts as unset.
-        assert_eq!(setting(&host.show(&[(&variable, "")], named), key).1, "kraft-check.toml");
+        assert_eq!(
+            setting(&host.show(&[(&variable, "")], named), key).1,
+            "kraft-check.toml"
+        );
     }
 }
 
@@ -87,7 +133,13 @@ fn output_and_findings_can_be_set_by_flag_environment_or_file() {
     let host = Host::with("output = 'json'\n");
     assert_eq!(host.run(&[], "config").json()["kind"], "config");
     let human = host.run(&[("KRAFT_CHECK_OUTPUT", "human")], "config");
-    assert!(human.stdout.contains("output = [\"human\"] # environment KRAFT_CHECK_OUTPUT\n"), "{}", human.stdout);
+    assert!(
+        human
+            .stdout
+            .contains("output = [\"human\"] # environment KRAFT_CHECK_OUTPUT\n"),
+        "{}",
+        human.stdout
+    );
     let json = host.run(&[("KRAFT_CHECK_OUTPUT", "human")], "config -ojson");
     assert_eq!(setting(&json.json(), "output"), (json!(["json"]), "flag".to_owned()));
     let findings =
@@ -95,18 +147,38 @@ fn output_and_findings_can_be_set_by_flag_environment_or_file() {
     assert_eq!(findings(&host, &[], ""), (json!(false), "default".to_owned()));
     assert_eq!(findings(&host, &[], "--findings"), (json!(true), "flag".to_owned()));
     let variable = ("KRAFT_CHECK_FINDINGS", "true");
-    assert_eq!(findings(&host, &[variable], ""), (json!(true), "environment KRAFT_CHECK_FINDINGS".to_owned()));
-    assert_eq!(findings(&Host::with("findings = true\n"), &[], ""), (json!(true), "kraft-check.toml".to_owned()));
+    assert_eq!(
+        findings(&host, &[variable], ""),
+        (json!(true), "environment KRAFT_CHECK_FINDINGS".to_owned())
+    );
+    assert_eq!(
+        findings(&Host::with("findings = true\n"), &[], ""),
+        (json!(true), "kraft-check.toml".to_owned())
+    );
     // `KRAFT_CHECK_OUTPUT` applies even if another setting is invalid.
     assert_eq!(
-        host.run(&[("KRAFT_CHECK_CONCURRENCY", "0"), ("KRAFT_CHECK_OUTPUT", "json")], "config").json()["exit_code"],
+        host.run(
+            &[("KRAFT_CHECK_CONCURRENCY", "0"), ("KRAFT_CHECK_OUTPUT", "json")],
+            "config"
+        )
+        .json()["exit_code"],
         64
     );
-    assert_eq!(host.run(&[("KRAFT_CHECK_OUTPUT", "json")], "stage finalised").json()["kind"], "error");
-    assert!(
-        host.run(&[("KRAFT_CHECK_OUTPUT", "json")], "stage finalised -o human").error().starts_with("kraft-check:")
+    assert_eq!(
+        host.run(&[("KRAFT_CHECK_OUTPUT", "json")], "stage finalised").json()["kind"],
+        "error"
     );
-    assert_eq!(Host::with("output = 'json'\nconcurrency = 0\n").run(&[], "config").json()["exit_code"], 78);
+    assert!(
+        host.run(&[("KRAFT_CHECK_OUTPUT", "json")], "stage finalised -o human")
+            .error()
+            .starts_with("kraft-check:")
+    );
+    assert_eq!(
+        Host::with("output = 'json'\nconcurrency = 0\n")
+            .run(&[], "config")
+            .json()["exit_code"],
+        78
+    );
 }
 
 #[test]
@@ -116,8 +188,14 @@ fn lists_from_different_sources_are_not_merged() {
     let servers = |variables: &[(&str, &str)], args: &str| setting(&host.show(variables, args), "bootstrap-server").0;
     assert_eq!(servers(&[], "--cluster x"), json!(["a:1", "b:1", "c:1"]));
     assert_eq!(servers(&[], "--cluster none"), json!([]));
-    assert_eq!(servers(&[("KRAFT_CHECK_BOOTSTRAP_SERVER", "d:1,e:1")], "--cluster x"), json!(["d:1", "e:1"]));
-    assert_eq!(servers(&[("KRAFT_CHECK_BOOTSTRAP_SERVER", "d:1")], "--cluster x -b f:1 -b g:1"), json!(["f:1", "g:1"]));
+    assert_eq!(
+        servers(&[("KRAFT_CHECK_BOOTSTRAP_SERVER", "d:1,e:1")], "--cluster x"),
+        json!(["d:1", "e:1"])
+    );
+    assert_eq!(
+        servers(&[("KRAFT_CHECK_BOOTSTRAP_SERVER", "d:1")], "--cluster x -b f:1 -b g:1"),
+        json!(["f:1", "g:1"])
+    );
 }
 
 #[test]
@@ -135,14 +213,23 @@ fn only_the_first_config_file_found_is_read() {
     assert_eq!(file(&with_xdg, ""), json!(null));
     host.write("xdg/kraft-check/config.toml", "timeout = 2\n");
     host.write("home/.config/kraft-check/config.toml", "broken");
-    assert_eq!(file(&with_xdg, ""), json!(host.path("xdg/kraft-check/config.toml").display().to_string()));
+    assert_eq!(
+        file(&with_xdg, ""),
+        json!(host.path("xdg/kraft-check/config.toml").display().to_string())
+    );
     host.write("work/kraft-check.toml", "concurrency = 3\n");
     let shown = host.show(&with_xdg, "");
-    assert_eq!((&shown["file"], setting(&shown, "timeout").0), (&json!("kraft-check.toml"), json!("30s")));
+    assert_eq!(
+        (&shown["file"], setting(&shown, "timeout").0),
+        (&json!("kraft-check.toml"), json!("30s"))
+    );
     host.write("work/mine.json", r#"{"timeout": 4, "bootstrap-server": ["h:1"]}"#);
     assert_eq!(file(&with_xdg, "--config mine.json"), json!("mine.json"));
     assert_eq!(file(&[("KRAFT_CHECK_CONFIG", "mine.json")], ""), json!("mine.json"));
-    assert_eq!(file(&[("KRAFT_CHECK_CONFIG", "mine.json")], "--config kraft-check.toml"), json!("kraft-check.toml"));
+    assert_eq!(
+        file(&[("KRAFT_CHECK_CONFIG", "mine.json")], "--config kraft-check.toml"),
+        json!("kraft-check.toml")
+    );
 }
 
 #[test]
@@ -154,7 +241,10 @@ fn unreadable_config_file_is_an_error() {
         assert_eq!((ran.code, ran.stderr.lines().count()), (78, 1), "{ran:?}");
         assert!(ran.error().contains(words), "{}", ran.error());
     };
-    refused("--config missing.toml", "missing.toml: can't read the config file: No such file");
+    refused(
+        "--config missing.toml",
+        "missing.toml: can't read the config file: No such file",
+    );
     std::os::unix::fs::symlink("nowhere.toml", host.path("work/kraft-check.toml")).expect("a link");
     refused("", "kraft-check.toml: can't read the config file: No such file");
     fs::remove_file(host.path("work/kraft-check.toml")).expect("a link");
@@ -175,7 +265,11 @@ fn config_file_writable_by_others_is_rejected() {
     let refused = |words: &str| {
         let ran = host.run(&[], "config");
         assert!(ran.code == 78 && ran.error().contains(words), "{ran:?}");
-        assert_eq!(host.run(&[], "config --config kraft-check.toml").code, 0, "--config means trust");
+        assert_eq!(
+            host.run(&[], "config --config kraft-check.toml").code,
+            0,
+            "--config means trust"
+        );
     };
     fs::set_permissions(&path, fs::Permissions::from_mode(0o666)).expect("a file of ours");
     refused("other users can change this file. Run chmod go-w kraft-check.toml");
@@ -223,8 +317,16 @@ fn files_of_a_cloned_repository_cannot_read_secrets_outside() {
     let refused = |named: &str| {
         let ran = host.run(&variables, "config");
         assert_eq!((ran.code, ran.stderr.lines().count()), (78, 1), "{named}: {ran:?}");
-        assert!(ran.error().contains("set --config kraft-check.toml"), "{named}: {}", ran.error());
-        assert_eq!(host.run(&variables, "config --config kraft-check.toml").code, 0, "{named}: --config means trust");
+        assert!(
+            ran.error().contains("set --config kraft-check.toml"),
+            "{named}: {}",
+            ran.error()
+        );
+        assert_eq!(
+            host.run(&variables, "config --config kraft-check.toml").code,
+            0,
+            "{named}: --config means trust"
+        );
     };
     for reference in [
         "${env:SECRET}",
@@ -234,14 +336,25 @@ fn files_of_a_cloned_repository_cannot_read_secrets_outside() {
         "${directory:link/to:all.properties}",
         &format!("${{directory:{secrets}:all.properties}}"),
     ] {
-        host.write("work/client.properties", format!("client.id=x\nssl.key.password={reference}\n"));
+        host.write(
+            "work/client.properties",
+            format!("client.id=x\nssl.key.password={reference}\n"),
+        );
         refused(reference);
     }
     host.write("work/client.properties", "client.id=${file:own.properties:name}\n");
-    assert_eq!(host.run(&variables, "config").code, 0, "files of the same directory can be read");
+    assert_eq!(
+        host.run(&variables, "config").code,
+        0,
+        "files of the same directory can be read"
+    );
     host.write("work/kraft-check.toml", "property = 'ssl.key.password=${env:SECRET}'\n");
     refused("property");
-    assert_eq!(host.run(&variables, "config -X ssl.key.password=${env:SECRET}").code, 0, "the user typed it");
+    assert_eq!(
+        host.run(&variables, "config -X ssl.key.password=${env:SECRET}").code,
+        0,
+        "the user typed it"
+    );
     host.write("work/kraft-check.toml", "metrics-config = 'client.properties'\n");
     host.write("work/client.properties", "bearer.auth.token=${env:SECRET}\n");
     refused("metrics-config");
@@ -250,7 +363,10 @@ fn files_of_a_cloned_repository_cannot_read_secrets_outside() {
 #[test]
 fn files_of_a_cloned_repository_cannot_use_a_login_outside() {
     let host = Host::with("command-config = 'client.properties'\n");
-    host.write("home/jaas.conf", "KafkaClient { PlainLoginModule required username=me password=hushhush; };\n");
+    host.write(
+        "home/jaas.conf",
+        "KafkaClient { PlainLoginModule required username=me password=hushhush; };\n",
+    );
     host.write("home/token", "hushhush");
     let home = host.path("home").display().to_string();
     let options = format!("-Djava.security.auth.login.config={home}/jaas.conf");
@@ -259,17 +375,31 @@ fn files_of_a_cloned_repository_cannot_use_a_login_outside() {
          sasl.oauthbearer.token.endpoint.url=file://{home}/token\n"
     );
     for login in ["sasl.mechanism=PLAIN\n", &token] {
-        host.write("work/client.properties", format!("security.protocol=SASL_PLAINTEXT\n{login}"));
+        host.write(
+            "work/client.properties",
+            format!("security.protocol=SASL_PLAINTEXT\n{login}"),
+        );
         let ran = host.run(&[("KAFKA_OPTS", &options)], "config");
-        assert!(ran.code == 78 && ran.error().contains("set --config kraft-check.toml"), "{login}: {ran:?}");
-        assert_eq!(host.run(&[("KAFKA_OPTS", &options)], "config --config kraft-check.toml").code, 0, "{login}");
+        assert!(
+            ran.code == 78 && ran.error().contains("set --config kraft-check.toml"),
+            "{login}: {ran:?}"
+        );
+        assert_eq!(
+            host.run(&[("KAFKA_OPTS", &options)], "config --config kraft-check.toml")
+                .code,
+            0,
+            "{login}"
+        );
     }
     fs::remove_file(host.path("work/client.properties")).expect("a file");
     host.write("home/client.properties", "security.protocol=SSL\n");
     std::os::unix::fs::symlink(host.path("home/client.properties"), host.path("work/client.properties"))
         .expect("a link");
     let linked = host.run(&[], "stage finalized -b 127.0.0.1:1 -o json").json();
-    assert!(linked["warnings"].to_string().contains("ignored command-config"), "{linked}");
+    assert!(
+        linked["warnings"].to_string().contains("ignored command-config"),
+        "{linked}"
+    );
 }
 
 #[test]
@@ -292,7 +422,9 @@ fn files_that_are_no_properties_are_rejected() {
 fn run_for_seconds(seconds: u32, host: &Host, args: &str) -> RunOutput {
     let mut tool = Command::new("sh");
     let limited = format!("ulimit -t {seconds} && exec \"$0\" {args}");
-    tool.current_dir(host.path("work")).env_clear().args(["-c", &limited, env!("CARGO_BIN_EXE_kraft-check")]);
+    tool.current_dir(host.path("work"))
+        .env_clear()
+        .args(["-c", &limited, env!("CARGO_BIN_EXE_kraft-check")]);
     run_command(tool)
 }
 
@@ -301,7 +433,10 @@ fn long_lines_in_files_take_little_time() {
     let host = Host::new();
     let long = "x".repeat(1_000_000);
     host.write("work/long.properties", &long);
-    assert_eq!(run_for_seconds(5, &host, "config --command-config long.properties").code, 0);
+    assert_eq!(
+        run_for_seconds(5, &host, "config --command-config long.properties").code,
+        0
+    );
     host.write("work/long.toml", format!("{long} = 1"));
     assert_eq!(run_for_seconds(5, &host, "config --config long.toml").code, 78);
 }
@@ -311,7 +446,11 @@ fn names_of_files_keep_their_first_letter_in_warnings() {
     let host = Host::new();
     host.write("work/client", "ssl.protocal=TLSv1.2\n");
     let warned = host.run(&[], "stage finalized -b 127.0.0.1:1 --command-config client");
-    assert!(warned.stdout.contains("Warning: client: ssl.protocal: unknown"), "{}", warned.stdout);
+    assert!(
+        warned.stdout.contains("Warning: client: ssl.protocal: unknown"),
+        "{}",
+        warned.stdout
+    );
 }
 
 #[test]
@@ -329,44 +468,119 @@ fn report_names_the_cluster_that_a_variable_selects() {
     let host = Host::with(&format!("[clusters.production]\n{config}[clusters.staging]\n"));
     for command in ["stage brokers-in-migration", "gate brokers-migrated"] {
         let ran = host.run(&[("KRAFT_CHECK_CLUSTER", "production")], command);
-        assert!(ran.stdout.contains("\nCluster production ("), "{command}: {}", ran.stdout);
+        assert!(
+            ran.stdout.contains("\nCluster production ("),
+            "{command}: {}",
+            ran.stdout
+        );
     }
 }
 
 /// File name, content, and what the error message must contain.
 const BROKEN: &[(&str, &str, &[&str])] = &[
     ("a.toml", "timeout", &["invalid TOML", "line 1 column 8"]),
-    ("b.toml", "timeout = '1s'\ninterval = \"hunter2\n", &["invalid TOML", "line 2 column 20"]),
-    ("c.toml", "timeout = 1\ntimeout = 2\n", &["duplicate key", "line 2 column 1"]),
+    (
+        "b.toml",
+        "timeout = '1s'\ninterval = \"hunter2\n",
+        &["invalid TOML", "line 2 column 20"],
+    ),
+    (
+        "c.toml",
+        "timeout = 1\ntimeout = 2\n",
+        &["duplicate key", "line 2 column 1"],
+    ),
     ("d.json", "{\"timeout\": 1,}", &["invalid JSON", "line 1 column 15"]),
     ("e.json", "[]", &["the file must contain an object, not an array"]),
     ("f.json", "{\"timeout\": null}", &["invalid JSON", "null"]),
     ("g.json", "", &["invalid JSON"]),
-    ("h.toml", "bootstap-server = 'h:1'", &["unknown key 'bootstap-server'", "Did you mean 'bootstrap-server'"]),
-    ("i.toml", "bootstrap_server = 'h:1'", &["unknown key 'bootstrap_server'", "'bootstrap-server'"]),
+    (
+        "h.toml",
+        "bootstap-server = 'h:1'",
+        &["unknown key 'bootstap-server'", "Did you mean 'bootstrap-server'"],
+    ),
+    (
+        "i.toml",
+        "bootstrap_server = 'h:1'",
+        &["unknown key 'bootstrap_server'", "'bootstrap-server'"],
+    ),
     ("j.toml", "[cluster.east]", &["unknown key 'cluster'", "'clusters'"]),
     ("k.toml", "xyz = 'hunter2'", &["unknown key 'xyz'", "config -o json"]),
-    ("l.toml", "[clusters.east]\ntimout = 1", &["unknown key 'timout' in [clusters.east]", "'timeout'"]),
-    ("m.toml", "[clusters.east]\n[clusters.west]\ntimout = 1", &["unknown key 'timout' in [clusters.west]"]),
-    ("n.toml", "timeout = ['hunter2']", &["timeout must be a string or an integer, not an array"]),
+    (
+        "l.toml",
+        "[clusters.east]\ntimout = 1",
+        &["unknown key 'timout' in [clusters.east]", "'timeout'"],
+    ),
+    (
+        "m.toml",
+        "[clusters.east]\n[clusters.west]\ntimout = 1",
+        &["unknown key 'timout' in [clusters.west]"],
+    ),
+    (
+        "n.toml",
+        "timeout = ['hunter2']",
+        &["timeout must be a string or an integer, not an array"],
+    ),
     ("o.toml", "timeout = 1.5", &["timeout", "not a decimal number"]),
     (
         "p.toml",
         "bootstrap-server = 9092",
-        &["bootstrap-server must be a string or an array of strings", "not an integer"],
+        &[
+            "bootstrap-server must be a string or an array of strings",
+            "not an integer",
+        ],
     ),
-    ("q.toml", "metrics = ['http://h/m', 2]", &["metrics", "not an array with other values"]),
-    ("r.toml", "clusters = 'hunter2'", &["clusters must be a table, not a string"]),
-    ("s.toml", "clusters.east = 'hunter2'", &["clusters.east must be a table, not a string"]),
-    ("t.toml", "default-cluster = 1", &["default-cluster must be the name of a cluster", "not an integer"]),
-    ("u.toml", "default-cluster = 'esat'\n[clusters.east]", &["unknown cluster 'esat'", "Did you mean 'east'"]),
-    ("v.toml", "default-cluster = 'east'", &["unknown cluster 'east'", "has no clusters"]),
-    ("w.toml", "[clusters.east]\n[clusters.west]", &["several clusters", "--cluster", "east, west"]),
+    (
+        "q.toml",
+        "metrics = ['http://h/m', 2]",
+        &["metrics", "not an array with other values"],
+    ),
+    (
+        "r.toml",
+        "clusters = 'hunter2'",
+        &["clusters must be a table, not a string"],
+    ),
+    (
+        "s.toml",
+        "clusters.east = 'hunter2'",
+        &["clusters.east must be a table, not a string"],
+    ),
+    (
+        "t.toml",
+        "default-cluster = 1",
+        &["default-cluster must be the name of a cluster", "not an integer"],
+    ),
+    (
+        "u.toml",
+        "default-cluster = 'esat'\n[clusters.east]",
+        &["unknown cluster 'esat'", "Did you mean 'east'"],
+    ),
+    (
+        "v.toml",
+        "default-cluster = 'east'",
+        &["unknown cluster 'east'", "has no clusters"],
+    ),
+    (
+        "w.toml",
+        "[clusters.east]\n[clusters.west]",
+        &["several clusters", "--cluster", "east, west"],
+    ),
     ("x.toml", "timeout = '5parsecs'", &["timeout: '5parsecs'", "15m"]),
     ("y.toml", "concurrency = 0", &["concurrency", "1..=1024"]),
-    ("z.toml", "findings = 'some'", &["findings must be true or false, not a string"]),
-    ("aa.toml", "bootstrap-server = 'localhost'", &["bootstrap-server: 'localhost' has no port"]),
-    ("ab.toml", "bootstrap-server = ''", &["bootstrap-server: '' has no port"]),
+    (
+        "z.toml",
+        "findings = 'some'",
+        &["findings must be true or false, not a string"],
+    ),
+    (
+        "aa.toml",
+        "bootstrap-server = 'localhost'",
+        &["bootstrap-server: 'localhost' has no port"],
+    ),
+    (
+        "ab.toml",
+        "bootstrap-server = ''",
+        &["bootstrap-server: '' has no port"],
+    ),
     ("ac.toml", "expect-brokers = '3-1'", &["expect-brokers: '3-1'"]),
     (
         "ad.toml",
@@ -374,13 +588,33 @@ const BROKEN: &[(&str, &str, &[&str])] = &[
         &["metrics: a URL can't contain a user or password"],
     ),
     ("ae.toml", "from = 'x.json'", &["unknown key 'from'"]),
-    ("af.toml", "[clusters.prod.eu]\ntimeout = 1", &["unknown key 'eu' in [clusters.prod]", "[clusters.\"prod.eu\"]"]),
-    ("ag.toml", "[clusters.a.b.c]\ntimeout = 1", &["For a cluster called a.b.c, write [clusters.\"a.b.c\"]"]),
-    ("ah.toml", "[prod]\ntimeout = 1", &["unknown key 'prod'. For a cluster called prod, write [clusters.prod]"]),
-    ("dotted.toml", "bootstrap.servers = 'b:1'", &["Did you mean 'bootstrap-server'?"]),
+    (
+        "af.toml",
+        "[clusters.prod.eu]\ntimeout = 1",
+        &["unknown key 'eu' in [clusters.prod]", "[clusters.\"prod.eu\"]"],
+    ),
+    (
+        "ag.toml",
+        "[clusters.a.b.c]\ntimeout = 1",
+        &["For a cluster called a.b.c, write [clusters.\"a.b.c\"]"],
+    ),
+    (
+        "ah.toml",
+        "[prod]\ntimeout = 1",
+        &["unknown key 'prod'. For a cluster called prod, write [clusters.prod]"],
+    ),
+    (
+        "dotted.toml",
+        "bootstrap.servers = 'b:1'",
+        &["Did you mean 'bootstrap-server'?"],
+    ),
     ("ai.toml", "['R&D'.eu]\ntimeout = 1", &["write [clusters.\"R&D.eu\"]"]),
     ("aj.json", "{\"prod\": {\"timeout\": 1}}", &["[clusters.prod]"]),
-    ("am.toml", "[clusters.a]\nsoak = 72", &["soak in [clusters.a]: 72 has no unit. Write \"72h\" for hours"]),
+    (
+        "am.toml",
+        "[clusters.a]\nsoak = 72",
+        &["soak in [clusters.a]: 72 has no unit. Write \"72h\" for hours"],
+    ),
     ("an.toml", "soak = '3'", &["soak: 3 has no unit", "\"3d\" for days"]),
     (
         "ak.toml",
@@ -410,9 +644,17 @@ fn invalid_config_file_is_a_one_line_error_with_exit_code_78() {
         let json = host.run(&[], &format!("config --config {name} -o json")).json();
         let message = json["error"]["message"].as_str().expect("a message");
         for word in words.iter().chain([name]) {
-            assert!(show.error().contains(word) && message.contains(word), "{name}: {} lacks {word:?}", show.error());
+            assert!(
+                show.error().contains(word) && message.contains(word),
+                "{name}: {} lacks {word:?}",
+                show.error()
+            );
         }
-        assert!(!show.error().contains("hunter2") && !message.contains("hunter2"), "{name}: {}", show.error());
+        assert!(
+            !show.error().contains("hunter2") && !message.contains("hunter2"),
+            "{name}: {}",
+            show.error()
+        );
     }
 }
 
@@ -421,8 +663,16 @@ fn pause_without_a_unit_causes_a_warning_on_the_command_line() {
     let host = Host::new();
     let proof = "--soak-proof missing.json -b 127.0.0.1:1";
     for (variables, args, warning) in [
-        (&[][..], format!("status --soak 72 {proof}"), "--soak: 72 means 72 seconds. Add a unit, such as 72h."),
-        (&[("KRAFT_CHECK_SOAK", "3")], format!("status {proof}"), "KRAFT_CHECK_SOAK: 3 means 3 seconds."),
+        (
+            &[][..],
+            format!("status --soak 72 {proof}"),
+            "--soak: 72 means 72 seconds. Add a unit, such as 72h.",
+        ),
+        (
+            &[("KRAFT_CHECK_SOAK", "3")],
+            format!("status {proof}"),
+            "KRAFT_CHECK_SOAK: 3 means 3 seconds.",
+        ),
         (
             &[],
             "clients --to 4.4 --observed 7 -b 127.0.0.1:1 --broker-metrics http://{host}:1/m".to_owned(),
@@ -432,7 +682,10 @@ fn pause_without_a_unit_causes_a_warning_on_the_command_line() {
         let ran = host.run(variables, &args);
         assert!(ran.code == 3 && ran.stdout.contains(warning), "{args}: {ran:?}");
         let with_unit = args.replace("72", "72h").replace("observed 7", "observed 7d");
-        let ran = host.run(&variables.iter().map(|(name, _)| (*name, "3d")).collect::<Vec<_>>(), &with_unit);
+        let ran = host.run(
+            &variables.iter().map(|(name, _)| (*name, "3d")).collect::<Vec<_>>(),
+            &with_unit,
+        );
         assert!(ran.code == 3 && !ran.stdout.contains("seconds"), "{with_unit}: {ran:?}");
     }
 }
@@ -451,7 +704,11 @@ fn invalid_wait_settings_fail_in_wait_and_config() {
         let waited = host.run(&[], &format!("wait finalized -b h:1 {named}"));
         let shown = host.run(&[], &format!("config {named}"));
         assert_eq!((waited.code, waited.error()), (78, shown.error()), "{text}");
-        assert!(shown.error().contains(words) && !shown.error().contains("hunter2"), "{}", shown.error());
+        assert!(
+            shown.error().contains(words) && !shown.error().contains("hunter2"),
+            "{}",
+            shown.error()
+        );
     }
 }
 
@@ -468,7 +725,11 @@ fn errors_name_the_invalid_environment_variable() {
     ] {
         let ran = Host::new().run(&[(variable, value)], "config");
         assert_eq!((ran.code, ran.stderr.lines().count()), (code, 1), "{ran:?}");
-        assert!(ran.error().contains(variable) && !ran.error().contains("hunter2"), "{}", ran.error());
+        assert!(
+            ran.error().contains(variable) && !ran.error().contains("hunter2"),
+            "{}",
+            ran.error()
+        );
     }
     assert_eq!(Host::new().run(&[("KRAFT_CHECK_CLUSTER", "east")], "config").code, 78);
 }
@@ -477,10 +738,21 @@ fn errors_name_the_invalid_environment_variable() {
 fn another_address_resets_settings_of_the_configured_cluster() {
     let east = "bootstrap-server = 'e:1'\nbootstrap-controller = '3001@e:2'\nmetrics = 'http://{host}:1/m'\n";
     let top = "timeout = '1s'\nexpect-cluster-id = 'east'\nzookeeper = 'e:2181'\n";
-    let host = Host::with(&format!("{top}[clusters.east]\n{east}request-timeout = '2s'\nexpect-brokers = '1-3'\n"));
-    let of_cluster = ["bootstrap-controller", "metrics", "expect-brokers", "expect-cluster-id", "zookeeper"];
+    let host = Host::with(&format!(
+        "{top}[clusters.east]\n{east}request-timeout = '2s'\nexpect-brokers = '1-3'\n"
+    ));
+    let of_cluster = [
+        "bootstrap-controller",
+        "metrics",
+        "expect-brokers",
+        "expect-cluster-id",
+        "zookeeper",
+    ];
     let is_unset = |document: &serde_json::Value, key: &str| setting(document, key).1 == "default";
-    let variables = [("KRAFT_CHECK_BOOTSTRAP_CONTROLLER", "3001@e:2"), ("KRAFT_CHECK_EXPECT_BROKERS", "1-3")];
+    let variables = [
+        ("KRAFT_CHECK_BOOTSTRAP_CONTROLLER", "3001@e:2"),
+        ("KRAFT_CHECK_EXPECT_BROKERS", "1-3"),
+    ];
     for (variables, typed) in [
         (&[][..], "-b w:1"),
         (&[], "-b w:1 --cluster east"),
@@ -490,37 +762,59 @@ fn another_address_resets_settings_of_the_configured_cluster() {
         let shown = host.show(variables, typed);
         assert_eq!(setting(&shown, "bootstrap-server").0, json!(["w:1"]), "{typed}");
         assert!(of_cluster.iter().all(|key| is_unset(&shown, key)), "{typed}: {shown:#}");
-        assert_eq!((&shown["cluster"]["name"], setting(&shown, "timeout").0), (&json!(null), json!("1s")), "{typed}");
+        assert_eq!(
+            (&shown["cluster"]["name"], setting(&shown, "timeout").0),
+            (&json!(null), json!("1s")),
+            "{typed}"
+        );
         let credentials_stay = if typed.contains("--cluster") { "2s" } else { "5s" };
         assert_eq!(setting(&shown, "request-timeout").0, json!(credentials_stay), "{typed}");
     }
     // `[clusters.east]` only counts with `--cluster`, not if the environment or the file selects it.
     let selected = [("KRAFT_CHECK_CLUSTER", "east")];
-    assert_eq!(setting(&host.show(&selected, "-b w:1"), "request-timeout").0, json!("5s"));
+    assert_eq!(
+        setting(&host.show(&selected, "-b w:1"), "request-timeout").0,
+        json!("5s")
+    );
     assert_eq!(setting(&host.show(&selected, ""), "request-timeout").0, json!("2s"));
     let property = host.show(&variables, "-X bootstrap.servers=w:1 --cluster east");
     assert!(of_cluster.iter().all(|key| is_unset(&property, key)) && is_unset(&property, "bootstrap-server"));
     assert_eq!(property["cluster"]["name"], json!(null));
     let controllers = host.show(&[], "-C 3001@w:2");
     assert_eq!(setting(&controllers, "bootstrap-server").0, json!(["e:1"]));
-    assert!(is_unset(&controllers, "metrics") && !is_unset(&controllers, "expect-brokers"), "{controllers:#}");
+    assert!(
+        is_unset(&controllers, "metrics") && !is_unset(&controllers, "expect-brokers"),
+        "{controllers:#}"
+    );
 }
 
 #[test]
 fn cluster_name_is_shown_only_if_its_addresses_are_used() {
     let name = |config: &str, args: &str| Host::with(config).show(&[], args)["cluster"]["name"].clone();
     let east = "[clusters.east]\nbootstrap-server = 'e:1'\nbootstrap-controller = '3001@e:2'\n";
-    assert_eq!((name(east, ""), name(east, "-C 3001@w:2")), (json!("east"), json!("east")));
+    assert_eq!(
+        (name(east, ""), name(east, "-C 3001@w:2")),
+        (json!("east"), json!("east"))
+    );
     assert_eq!(name(east, "-b w:1 --cluster east"), json!(null));
-    assert_eq!(name("bootstrap-server = 'h:1'\n[clusters.east]\ntimeout = '1s'\n", ""), json!(null));
-    assert_eq!(name("[clusters.east]\nbootstrap-controller = '3001@e:2'\n", "-C 3001@w:2"), json!(null));
+    assert_eq!(
+        name("bootstrap-server = 'h:1'\n[clusters.east]\ntimeout = '1s'\n", ""),
+        json!(null)
+    );
+    assert_eq!(
+        name("[clusters.east]\nbootstrap-controller = '3001@e:2'\n", "-C 3001@w:2"),
+        json!(null)
+    );
 }
 
 #[test]
 fn general_timeout_does_not_apply_to_wait() {
     let host = Host::with("timeout = '1s'\n");
     let timeout = |variables: &[(&str, &str)], flags: &str| {
-        let ran = host.run(variables, &format!("wait finalized -b 127.0.0.1:1 --stable-for 15m {flags}"));
+        let ran = host.run(
+            variables,
+            &format!("wait finalized -b 127.0.0.1:1 --stable-for 15m {flags}"),
+        );
         assert_eq!(ran.code, 78, "{ran:?}");
         ran.error().to_owned()
     };
@@ -538,17 +832,30 @@ const TWO: &str = "timeout = '1s'\nexpect-brokers = '1'\n
 fn cluster_is_selected_by_name_default_or_as_the_only_one() {
     let host = Host::with(TWO);
     let east = host.show(&[], "--cluster east");
-    assert_eq!((&east["cluster"]["name"], setting(&east, "expect-brokers").0), (&json!("east"), json!("1-3")));
+    assert_eq!(
+        (&east["cluster"]["name"], setting(&east, "expect-brokers").0),
+        (&json!("east"), json!("1-3"))
+    );
     assert_eq!(setting(&east, "timeout").0, json!("1s"));
     let west = host.show(&[("KRAFT_CHECK_CLUSTER", "west")], "");
-    assert_eq!((&west["cluster"]["name"], setting(&west, "expect-brokers").0), (&json!("west"), json!("1")));
-    assert_eq!(host.show(&[("KRAFT_CHECK_CLUSTER", "west")], "--cluster east")["cluster"]["name"], "east");
+    assert_eq!(
+        (&west["cluster"]["name"], setting(&west, "expect-brokers").0),
+        (&json!("west"), json!("1"))
+    );
+    assert_eq!(
+        host.show(&[("KRAFT_CHECK_CLUSTER", "west")], "--cluster east")["cluster"]["name"],
+        "east"
+    );
     let by_default = Host::with(&format!("default-cluster = 'west'\n{TWO}"));
     assert_eq!(by_default.show(&[], "")["cluster"]["name"], "west");
     assert_eq!(Host::with("[clusters.only]\n").show(&[], "")["cluster"]["name"], "only");
     let unknown = host.run(&[], "stage finalized --cluster eats");
     assert_eq!(unknown.code, 78);
-    assert!(unknown.error().contains("unknown cluster 'eats'. Did you mean 'east'"), "{}", unknown.error());
+    assert!(
+        unknown.error().contains("unknown cluster 'eats'. Did you mean 'east'"),
+        "{}",
+        unknown.error()
+    );
 }
 
 #[test]
@@ -557,31 +864,57 @@ fn configured_cluster_needs_no_flags_and_is_named_in_the_report() {
     let flags = "-b 127.0.0.1:1 --expect-brokers 1-3 --timeout 1s";
     let configured = host.run(&[], "stage brokers-migrated");
     let typed = Host::new().run(&[], &format!("stage brokers-migrated {flags}"));
-    assert_eq!((configured.code, configured.stdout), (3, format!("east: {}", typed.stdout)));
-    assert_eq!(host.run(&[], "stage brokers-migrated -o json").json()["cluster"]["name"], "east");
+    assert_eq!(
+        (configured.code, configured.stdout),
+        (3, format!("east: {}", typed.stdout))
+    );
+    assert_eq!(
+        host.run(&[], "stage brokers-migrated -o json").json()["cluster"]["name"],
+        "east"
+    );
     let typed = Host::new().run(&[], &format!("stage brokers-migrated {flags} -o json"));
     assert_eq!(typed.json()["cluster"]["name"], json!(null));
-    assert_eq!(Host::new().run(&[("KRAFT_CHECK_BOOTSTRAP_SERVER", "127.0.0.1:1")], "stage finalized").code, 3);
+    assert_eq!(
+        Host::new()
+            .run(&[("KRAFT_CHECK_BOOTSTRAP_SERVER", "127.0.0.1:1")], "stage finalized")
+            .code,
+        3
+    );
 }
 
 #[test]
 fn configuration_does_not_affect_the_report_of_a_snapshot() {
-    let recording = concat!(env!("CARGO_MANIFEST_DIR"), "/protocol-fixtures/3.9.2/smallest/05-finalized.json");
+    let recording = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/protocol-fixtures/3.9.2/smallest/05-finalized.json"
+    );
     let from = format!("stage finalized --from {recording} -o json");
     let plain = Host::new().run(&[], &from);
     let host = Host::with(TWO);
-    let variables = [("KRAFT_CHECK_BOOTSTRAP_CONTROLLER", "h:1"), ("KRAFT_CHECK_SNAPSHOT", "kept.json")];
+    let variables = [
+        ("KRAFT_CHECK_BOOTSTRAP_CONTROLLER", "h:1"),
+        ("KRAFT_CHECK_SNAPSHOT", "kept.json"),
+    ];
     assert_eq!((plain.code, &host.run(&variables, &from).stdout), (0, &plain.stdout));
     assert!(!host.path("work/kept.json").exists());
     // A recording in the environment must not replace the live cluster.
-    let forgotten =
-        [("KRAFT_CHECK_FROM", recording), ("KRAFT_CHECK_QUIET", "true"), ("KRAFT_CHECK_SERVICE_PORT", "80")];
+    let forgotten = [
+        ("KRAFT_CHECK_FROM", recording),
+        ("KRAFT_CHECK_QUIET", "true"),
+        ("KRAFT_CHECK_SERVICE_PORT", "80"),
+    ];
     let live = host.run(&forgotten, "stage finalized -b 127.0.0.1:1 -o json").json();
-    assert_eq!((&live["exit_code"], &live["cluster"]["source"]), (&json!(3), &json!("live")));
+    assert_eq!(
+        (&live["exit_code"], &live["cluster"]["source"]),
+        (&json!(3), &json!("live"))
+    );
     let ignored =
         "Ignored unknown environment variables: KRAFT_CHECK_FROM, KRAFT_CHECK_QUIET, KRAFT_CHECK_SERVICE_PORT.";
     let expected = json!({"id": "variable-ignored", "node": null, "message": ignored});
-    assert!(live["warnings"].as_array().expect("warnings").contains(&expected), "{live}");
+    assert!(
+        live["warnings"].as_array().expect("warnings").contains(&expected),
+        "{live}"
+    );
     assert_eq!(host.run(&[], &format!("{from} -b h:1")).code, 64);
     assert_eq!(Host::with("broken").run(&[], &from).code, 78);
 }
@@ -603,7 +936,9 @@ expect-cluster-id = 'a"b\c#d'
     let settings = |host: &Host, args: &str| {
         let shown = host.show(&[], args);
         let all = shown["settings"].as_array().expect("settings").clone();
-        all.into_iter().map(|one| (one["key"].clone(), one["value"].clone())).collect::<Vec<_>>()
+        all.into_iter()
+            .map(|one| (one["key"].clone(), one["value"].clone()))
+            .collect::<Vec<_>>()
     };
     assert_eq!(settings(&host, "--findings"), settings(&back, ""), "{text}");
 }
@@ -618,13 +953,22 @@ fn secrets_are_hidden_in_every_output_format() {
     let mut all: Vec<Setting> = ["ssl-key-password", "client-secret", "oauth-token", "sasl-jaas-config"]
         .map(|key| setting(key, "hunter2"))
         .into();
-    all.push(setting("metrics", "1=http://probe:hunter2@h/m,2=http://a:hunter2/x@h/m"));
+    all.push(setting(
+        "metrics",
+        "1=http://probe:hunter2@h/m,2=http://a:hunter2/x@h/m",
+    ));
     all.push(setting("timeout", "30s"));
-    let settings = Settings { all, ..Settings::default() };
+    let settings = Settings {
+        all,
+        ..Settings::default()
+    };
     for format in [Format::Human, Format::Json] {
         let text = render(&settings, format, Style::default(), &[]);
         assert!(!text.contains("hunter2") && text.contains("***"), "{text}");
-        assert!(text.contains("1=http://***@h/m,2=http://***@h/m") && text.contains("30s"), "{text}");
+        assert!(
+            text.contains("1=http://***@h/m,2=http://***@h/m") && text.contains("30s"),
+            "{text}"
+        );
     }
 }
 

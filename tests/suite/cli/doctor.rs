@@ -25,13 +25,18 @@ fn examined(snapshot: &Snapshot) -> Diagnosis {
 }
 
 fn healthy() -> impl Iterator<Item = (String, Snapshot)> {
-    snapshots().iter().filter(|(_, snapshot)| snapshot.depth == Depth::Health).cloned()
+    snapshots()
+        .iter()
+        .filter(|(_, snapshot)| snapshot.depth == Depth::Health)
+        .cloned()
 }
 
 /// Returns the failed hops, each as `subject hop id`.
 fn failed(diagnosis: &Diagnosis) -> Vec<String> {
     let of_node = |node: &NodeDiagnosis| {
-        let whom = node.subject.map_or_else(|| "nobody".to_owned(), |subject| subject.to_string());
+        let whom = node
+            .subject
+            .map_or_else(|| "nobody".to_owned(), |subject| subject.to_string());
         let hops = node.hops.iter().filter(|hop| hop.outcome == HopStatus::Failed);
         hops.map(|hop| format!("{whom}: {}: {}", hop.name, hop.error_kind.map_or("", ErrorKind::id)))
             .collect::<Vec<_>>()
@@ -49,10 +54,15 @@ fn diagnosis_of_every_recording_renders_in_both_formats() {
         let document: Value = serde_json::from_str(&text).expect("one document");
         schema::holds(&document);
         assert_eq!(document["exit_code"], exit.code, "{name}");
-        let style = Style { width: Some(80), ..Style::default() };
+        let style = Style {
+            width: Some(80),
+            ..Style::default()
+        };
         let lines = render(&diagnosis, Format::Human, style, &command);
         assert_eq!(lines.lines().next(), document["summary"].as_str(), "{name}");
-        let long = lines.lines().find(|line| line.chars().count() > 80 && !line.starts_with("        kafka-acls.sh "));
+        let long = lines
+            .lines()
+            .find(|line| line.chars().count() > 80 && !line.starts_with("        kafka-acls.sh "));
         assert_eq!(long, None, "{name}");
     }
 }
@@ -64,7 +74,11 @@ fn doctor_passes_if_all_nodes_respond_even_if_unhealthy() {
         let diagnosis = examined(&snapshot);
         let all_answer = snapshot.probes.iter().flat_map(|probe| &probe.nodes).all(|node| {
             node.api_versions.result.is_ok()
-                && !node.reassignments.result.as_ref().is_err_and(|it| it.kind != ErrorKind::NotAsked)
+                && !node
+                    .reassignments
+                    .result
+                    .as_ref()
+                    .is_err_and(|it| it.kind != ErrorKind::NotAsked)
         });
         if all_answer && failed(&diagnosis).is_empty() {
             assert_eq!(exit::for_diagnosis(&diagnosis).code, 0, "{name}");
@@ -76,10 +90,14 @@ fn doctor_passes_if_all_nodes_respond_even_if_unhealthy() {
 
 /// Diagnoses a recording in which `deny` has denied one response.
 fn denied(deny: impl Fn(&mut Node) -> bool) -> Diagnosis {
-    let (_, mut snapshot) =
-        healthy().find(|(name, _)| name.contains("all-brokers-on-kraft")).expect("a recording on KRaft");
+    let (_, mut snapshot) = healthy()
+        .find(|(name, _)| name.contains("all-brokers-on-kraft"))
+        .expect("a recording on KRaft");
     let probe = snapshot.probes.last_mut().expect("a look");
-    assert!(probe.nodes.iter_mut().any(deny), "at least one node returned this response");
+    assert!(
+        probe.nodes.iter_mut().any(deny),
+        "at least one node returned this response"
+    );
     examined(&snapshot)
 }
 
@@ -125,8 +143,9 @@ fn missing_permission_is_reported_with_its_kafka_acls_command() {
 #[test]
 fn log_permission_is_required_only_without_metrics() {
     let examined_without = |scrapes: bool| {
-        let (_, mut snapshot) =
-            healthy().find(|(name, _)| name.contains("all-brokers-on-kraft")).expect("a recording on KRaft");
+        let (_, mut snapshot) = healthy()
+            .find(|(name, _)| name.contains("all-brokers-on-kraft"))
+            .expect("a recording on KRaft");
         for probe in &mut snapshot.probes {
             if !scrapes {
                 probe.scrapes.clear();
@@ -143,17 +162,29 @@ fn log_permission_is_required_only_without_metrics() {
     assert_eq!(told.hops().filter(|hop| hop.outcome == HopStatus::NotNeeded).count(), 1);
     let untold = examined_without(false);
     assert_eq!(exit::for_diagnosis(&untold).code, 77);
-    assert!(untold.grants()[0].ends_with("--operation ClusterAction --cluster"), "{:?}", untold.grants());
+    assert!(
+        untold.grants()[0].ends_with("--operation ClusterAction --cluster"),
+        "{:?}",
+        untold.grants()
+    );
 }
 
 #[test]
 fn hidden_topics_are_reported_as_a_missing_permission() {
     for name in ["every-topic-hidden", "one-topic-hidden"] {
-        let (_, snapshot) = healthy().find(|(recording, _)| recording.ends_with(name)).expect("a recording");
+        let (_, snapshot) = healthy()
+            .find(|(recording, _)| recording.ends_with(name))
+            .expect("a recording");
         let diagnosis = examined(&snapshot);
-        assert_eq!(failed(&diagnosis).first().map(String::as_str), Some("broker 1: Describe on all topics: not-shown"));
+        assert_eq!(
+            failed(&diagnosis).first().map(String::as_str),
+            Some("broker 1: Describe on all topics: not-shown")
+        );
         let grants = diagnosis.grants();
-        assert!(grants.len() == 1 && grants[0].ends_with("--operation Describe --topic '*'"), "{grants:?}");
+        assert!(
+            grants.len() == 1 && grants[0].ends_with("--operation Describe --topic '*'"),
+            "{grants:?}"
+        );
         assert_eq!(exit::for_diagnosis(&diagnosis).code, 3);
     }
 }
@@ -173,7 +204,10 @@ fn doctor_reports_the_first_failed_hop() {
         let node = &mut snapshot.probes.last_mut().expect("a look").nodes[0];
         node.api_versions.result = Err(Error::new(why, "not reached"));
         let diagnosis = examined(&snapshot);
-        let node = diagnosis.nodes.iter().find(|node| node.hops.iter().any(|hop| hop.error_kind == Some(why)));
+        let node = diagnosis
+            .nodes
+            .iter()
+            .find(|node| node.hops.iter().any(|hop| hop.error_kind == Some(why)));
         let node = node.expect("the diagnosis contains the node");
         let named: Vec<(&str, HopStatus)> = node.hops.iter().map(|hop| (hop.name.as_str(), hop.outcome)).collect();
         assert!(named.contains(&(hop, HopStatus::Failed)), "{named:?}");
@@ -185,11 +219,20 @@ fn doctor_reports_the_first_failed_hop() {
 
 #[test]
 fn a_timeout_before_the_certificate_fails_the_tls_hop() {
-    let brokers = Security { tls: Some(Arc::new(trusting(Vec::new()))), ..Security::default() };
+    let brokers = Security {
+        tls: Some(Arc::new(trusting(Vec::new()))),
+        ..Security::default()
+    };
     let (_, mut snapshot) = healthy().next().expect("a recording");
     let node = &mut snapshot.probes.last_mut().expect("a probe").nodes[0];
     node.api_versions.result = Err(Error::new(ErrorKind::TimedOut, "no TLS handshake within 5 s"));
-    let failed = failed(&examine(&snapshot, &ClientSecurity { brokers, ..ClientSecurity::default() }));
+    let failed = failed(&examine(
+        &snapshot,
+        &ClientSecurity {
+            brokers,
+            ..ClientSecurity::default()
+        },
+    ));
     assert!(failed[0].ends_with(" tls: timed-out"), "{failed:?}");
 }
 
@@ -219,18 +262,39 @@ fn doctor_checks_a_simulated_cluster_over_tcp() {
     );
     let failed = |document: &Value| {
         let nodes = document["nodes"].as_array().expect("nodes").clone();
-        let hops = nodes.iter().flat_map(|node| node["hops"].as_array().expect("hops").clone());
-        hops.filter(|hop| hop["outcome"] == "failed").map(|hop| hop["id"].clone()).collect::<Vec<_>>()
+        let hops = nodes
+            .iter()
+            .flat_map(|node| node["hops"].as_array().expect("hops").clone());
+        hops.filter(|hop| hop["outcome"] == "failed")
+            .map(|hop| hop["id"].clone())
+            .collect::<Vec<_>>()
     };
     assert_eq!(failed(&document), ["timed-out", "page-without-metric"]);
     let human = held.host.run(&[], "doctor --request-timeout 1").stdout;
     let lines: Vec<&str> = human.lines().collect();
-    assert_eq!(lines.iter().filter(|line| line.starts_with("  ") && line.ends_with(": ok")).count(), 6, "{human}");
-    assert!(lines.iter().any(|line| line.starts_with("  broker 2 (127.0.0.1:")), "{human}");
-    assert_eq!(lines.iter().filter(|line| line.starts_with("Next: ")).count(), 1, "{human}");
+    assert_eq!(
+        lines
+            .iter()
+            .filter(|line| line.starts_with("  ") && line.ends_with(": ok"))
+            .count(),
+        6,
+        "{human}"
+    );
+    assert!(
+        lines.iter().any(|line| line.starts_with("  broker 2 (127.0.0.1:")),
+        "{human}"
+    );
+    assert_eq!(
+        lines.iter().filter(|line| line.starts_with("Next: ")).count(),
+        1,
+        "{human}"
+    );
     let healthy = HeldRehearsal::at("metadata-copied", "");
     let document = healthy.ask("doctor");
-    assert_eq!((document["exit_code"].as_i64(), failed(&document)), (Some(0), Vec::new()));
+    assert_eq!(
+        (document["exit_code"].as_i64(), failed(&document)),
+        (Some(0), Vec::new())
+    );
     assert_eq!(document["grants"].as_array().map(Vec::len), Some(0));
 }
 
@@ -242,7 +306,12 @@ fn broker_that_closes_the_connection_after_its_first_response_fails() {
         (document["exit_code"].as_i64(), document["summary"].as_str()),
         (Some(3), Some("1 of 6 nodes can't be queried."))
     );
-    assert!(document["nodes"].to_string().contains(r#""hop":"metadata","id":"connection-closed""#), "{document:#}");
+    assert!(
+        document["nodes"]
+            .to_string()
+            .contains(r#""hop":"metadata","id":"connection-closed""#),
+        "{document:#}"
+    );
 }
 
 #[test]

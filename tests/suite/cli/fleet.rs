@@ -15,13 +15,23 @@ use crate::harness::schema;
 use crate::reviewed::transcripts::rehearse;
 use crate::simulator::rehearsed::HeldRehearsal;
 
-const PHASES: [&str; 5] =
-    ["quorum-up", "broker-1-in-migration-mode", "metadata-copied", "broker-1-on-kraft", "finalized"];
+const PHASES: [&str; 5] = [
+    "quorum-up",
+    "broker-1-in-migration-mode",
+    "metadata-copied",
+    "broker-1-on-kraft",
+    "finalized",
+];
 const HEALTHY: usize = 45;
 
 /// The broken clusters and their exit codes, in the order of the report.
-const BROKEN: [(&str, u8); 5] =
-    [("blocked", 2), ("settings-missing", 1), ("hanging", 3), ("unreachable", 3), ("wrong-file", 3)];
+const BROKEN: [(&str, u8); 5] = [
+    ("blocked", 2),
+    ("settings-missing", 1),
+    ("hanging", 3),
+    ("unreachable", 3),
+    ("wrong-file", 3),
+];
 
 async fn start(name: &str, phase: &str, faults: &str) -> (Rehearsal, String) {
     let rehearsal = rehearse(2, phase, faults, &format!("{name:-<22}")).await;
@@ -42,7 +52,11 @@ async fn one_report_covers_50_clusters() {
     let healthy = (0..HEALTHY).map(|index| (format!("healthy-{index}"), PHASES[index % PHASES.len()], ""));
     let broken = [
         ("blocked".to_owned(), "broker-1-on-kraft", "2=flag-off"),
-        ("settings-missing".to_owned(), "metadata-copied", "3001=settings-missing"),
+        (
+            "settings-missing".to_owned(),
+            "metadata-copied",
+            "3001=settings-missing",
+        ),
     ];
     for (name, phase, faults) in healthy.chain(broken) {
         let (rehearsal, addresses) = start(&name, phase, faults).await;
@@ -51,9 +65,15 @@ async fn one_report_covers_50_clusters() {
     }
     // The system accepts connections, but nobody answers.
     let hanging = async_listener();
-    add("hanging", &format!("bootstrap-server = '{}'\n", hanging.local_addr().expect("an address")));
+    add(
+        "hanging",
+        &format!("bootstrap-server = '{}'\n", hanging.local_addr().expect("an address")),
+    );
     add("unreachable", "bootstrap-server = '127.0.0.1:1'\n");
-    add("wrong-file", "bootstrap-server = '127.0.0.1:1'\ncommand-config = 'missing.properties'\n");
+    add(
+        "wrong-file",
+        "bootstrap-server = '127.0.0.1:1'\ncommand-config = 'missing.properties'\n",
+    );
     let host = Host::with(&config);
     spawn_blocking(move || check_formats(&host)).await.expect("no failure");
 }
@@ -61,27 +81,47 @@ async fn one_report_covers_50_clusters() {
 fn check_formats(host: &Host) {
     let ran = host.run(&[], "status --all");
     let lines: Vec<&str> = ran.stdout.lines().collect();
-    assert_eq!((ran.code, lines[0]), (2, "50 clusters: 1 critical, 1 not ok, 3 unknown, 45 ok."));
-    let names: Vec<&str> = lines[2..7].iter().filter_map(|line| line.split_whitespace().next()).collect();
+    assert_eq!(
+        (ran.code, lines[0]),
+        (2, "50 clusters: 1 critical, 1 not ok, 3 unknown, 45 ok.")
+    );
+    let names: Vec<&str> = lines[2..7]
+        .iter()
+        .filter_map(|line| line.split_whitespace().next())
+        .collect();
     assert_eq!(names, BROKEN.map(|(name, _)| name));
     let rows = lines.iter().filter(|line| line.starts_with("  healthy-"));
     let stages: BTreeSet<&str> = rows.clone().filter_map(|row| row.split_whitespace().nth(3)).collect();
-    assert!(rows.count() == HEALTHY && stages.contains("brokers-migrated") && stages.contains("finalized"), "{ran:?}");
+    assert!(
+        rows.count() == HEALTHY && stages.contains("brokers-migrated") && stages.contains("finalized"),
+        "{ran:?}"
+    );
     let hanging = "no answer within 2 s. [timed-out] Retry with --cluster hanging --request-timeout 30s.";
     assert!(lines[4].ends_with(hanging), "{ran:?}");
     let explicit = host.run(&[], "status --cluster hang* --request-timeout 500ms").stdout;
     assert!(explicit.contains("no answer within 0.5 s."), "{explicit}");
     let table = host.run(&[], "plan --cluster healthy-1* -o markdown").stdout;
-    assert!(table.contains("11 clusters: 11 ready.") && table.matches("\n| healthy-1").count() == 11, "{table}");
+    assert!(
+        table.contains("11 clusters: 11 ready.") && table.matches("\n| healthy-1").count() == 11,
+        "{table}"
+    );
     let gates = host.run(&[], "gate quorum-provisioned --cluster healthy-1*,blocked");
-    assert!(gates.code == 2 && gates.stdout.starts_with("12 clusters: 1 blocked, "), "{gates:?}");
+    assert!(
+        gates.code == 2 && gates.stdout.starts_with("12 clusters: 1 blocked, "),
+        "{gates:?}"
+    );
 
     let report = host.run(&[], "status --all -o json").json();
     schema::holds(&report);
     let clusters = report["clusters"].as_array().expect("clusters");
     let codes: Vec<(&str, u64)> = clusters[..5]
         .iter()
-        .map(|it| (it["name"].as_str().expect("a name"), it["exit_code"].as_u64().expect("a code")))
+        .map(|it| {
+            (
+                it["name"].as_str().expect("a name"),
+                it["exit_code"].as_u64().expect("a code"),
+            )
+        })
         .collect();
     assert_eq!(codes, BROKEN.map(|(name, code)| (name, u64::from(code))));
     assert_eq!(clusters[5]["document"]["kind"], "report");
@@ -97,13 +137,23 @@ fn check_formats(host: &Host) {
     assert_eq!(nagios.stdout.lines().count(), 6);
 
     let metrics = host.run(&[], "status --all -o prometheus").stdout;
-    let samples: Vec<&str> = metrics.lines().filter(|line| line.starts_with("kraft_check_fleet_exit_code{")).collect();
+    let samples: Vec<&str> = metrics
+        .lines()
+        .filter(|line| line.starts_with("kraft_check_fleet_exit_code{"))
+        .collect();
     assert_eq!(samples.len(), 50);
-    assert!(samples.contains(&"kraft_check_fleet_exit_code{cluster=\"wrong-file\"} 3"), "{metrics}");
+    assert!(
+        samples.contains(&"kraft_check_fleet_exit_code{cluster=\"wrong-file\"} 3"),
+        "{metrics}"
+    );
     assert_eq!(metrics.matches("# TYPE kraft_check_stage gauge").count(), 1);
 
     let some = host.run(&[], "health --cluster healthy-1*");
-    assert_eq!((some.code, some.stdout.lines().next()), (0, Some("11 clusters: 11 healthy.")), "{some:?}");
+    assert_eq!(
+        (some.code, some.stdout.lines().next()),
+        (0, Some("11 clusters: 11 healthy.")),
+        "{some:?}"
+    );
 }
 
 /// Threads and memory for all of them at once would exceed the limit.
@@ -114,10 +164,17 @@ fn hundreds_of_clusters_are_checked_in_little_memory_from_a_file_that_is_read_on
     host.write("work/many.toml", (0..300).map(table).collect::<String>());
     let mut shell = Command::new("sh");
     let line = "ulimit -d 300000 && cat many.toml | \"$0\" status --all --config /dev/stdin";
-    shell.current_dir(host.path("work")).env_clear().args(["-c", line, env!("CARGO_BIN_EXE_kraft-check")]);
+    shell
+        .current_dir(host.path("work"))
+        .env_clear()
+        .args(["-c", line, env!("CARGO_BIN_EXE_kraft-check")]);
     let ran = run_command(shell);
     let lines: Vec<&str> = ran.stdout.lines().collect();
-    assert_eq!((ran.code, lines.len(), lines[0]), (3, 302, "300 clusters: 300 unknown."), "{ran:?}");
+    assert_eq!(
+        (ran.code, lines.len(), lines[0]),
+        (3, 302, "300 clusters: 300 unknown."),
+        "{ran:?}"
+    );
 }
 
 #[test]
@@ -126,13 +183,37 @@ fn several_clusters_are_refused_where_one_is_meant() {
     let host = Host::with(&format!("{addresses}[clusters.b]\ntimeout = 1\n"));
     for (args, code, message) in [
         ("wait finalized --all", 64, "a wait is for one cluster"),
-        ("doctor --all", 64, "only plan, status, stage, gate, health and clients check several clusters"),
-        ("status --all -b 127.0.0.1:1", 64, "--bootstrap-server describes one cluster"),
-        ("status --all --snapshot all.json", 64, "--snapshot describes one cluster"),
-        ("status --cluster prod-*", 78, "unknown cluster 'prod-*'. The file has a, b"),
+        (
+            "doctor --all",
+            64,
+            "only plan, status, stage, gate, health and clients check several clusters",
+        ),
+        (
+            "status --all -b 127.0.0.1:1",
+            64,
+            "--bootstrap-server describes one cluster",
+        ),
+        (
+            "status --all --snapshot all.json",
+            64,
+            "--snapshot describes one cluster",
+        ),
+        (
+            "status --cluster prod-*",
+            78,
+            "unknown cluster 'prod-*'. The file has a, b",
+        ),
         ("status --cluster a,c", 78, "unknown cluster 'c'. The file has a, b"),
-        ("status --cluster a,prod-*", 78, "unknown cluster 'prod-*'. The file has a, b"),
-        ("gate finalized --all --soak 1h --soak-proof a.json", 64, "--soak-proof describes one cluster"),
+        (
+            "status --cluster a,prod-*",
+            78,
+            "unknown cluster 'prod-*'. The file has a, b",
+        ),
+        (
+            "gate finalized --all --soak 1h --soak-proof a.json",
+            64,
+            "--soak-proof describes one cluster",
+        ),
         // Each cluster has the same error.
         ("gate restart --cluster a*", 64, "gate restart needs a node"),
     ] {
@@ -177,7 +258,11 @@ fn outputs_of_each_cluster_are_written() {
     let read = |name: &str| fs::read_to_string(host.path(&format!("work/{name}"))).unwrap_or_default();
     let run = |args: &str| host.run(&[], &format!("health --all {args}"));
     assert_eq!(run("--config clusters.toml -o human").code, 3);
-    assert_eq!(read("a.json") + &read("both.prom"), "", "as for one cluster, a flag replaces all outputs");
+    assert_eq!(
+        read("a.json") + &read("both.prom"),
+        "",
+        "as for one cluster, a flag replaces all outputs"
+    );
     assert_eq!(run("--config clusters.toml").code, 3);
     let document: Value = serde_json::from_str(&read("a.json")).expect("a document");
     schema::holds(&document);
@@ -194,7 +279,12 @@ fn outputs_of_each_cluster_are_written() {
     // The file could be anyone's.
     host.write("work/kraft-check.toml", config.concat().replace("a.json", "other.json"));
     let warned = run("");
-    assert!(warned.stdout.contains("Warning: kraft-check.toml: ignored output to a file. Set --config"), "{warned:?}");
+    assert!(
+        warned
+            .stdout
+            .contains("Warning: kraft-check.toml: ignored output to a file. Set --config"),
+        "{warned:?}"
+    );
     assert_eq!(read("other.json"), "");
 }
 
@@ -211,9 +301,18 @@ fn clusters_are_selected_by_a_list_of_names_and_patterns() {
     ] {
         let report = host.run(&[("KRAFT_CHECK_CLUSTER", selection)], "health -o json").json();
         let clusters = report["clusters"].as_array().expect("clusters");
-        assert_eq!(clusters.iter().map(|it| it["name"].as_str().expect("a name")).collect::<Vec<_>>(), expected);
+        assert_eq!(
+            clusters
+                .iter()
+                .map(|it| it["name"].as_str().expect("a name"))
+                .collect::<Vec<_>>(),
+            expected
+        );
     }
-    assert_eq!(host.run(&[], "health --cluster a,b -o json").json()["cluster"]["name"], "a,b");
+    assert_eq!(
+        host.run(&[], "health --cluster a,b -o json").json()["cluster"]["name"],
+        "a,b"
+    );
 }
 
 /// Moves the clock by changing when the recording was made.
@@ -237,7 +336,10 @@ fn a_team_keeps_the_pause_of_its_cluster() {
 
     let unproved = run("gate finalized");
     assert_eq!(unproved.code, 1, "{unproved:?}");
-    assert!(unproved.stdout.contains("kraft-check status --snapshot proof.json\n"), "{unproved:?}");
+    assert!(
+        unproved.stdout.contains("kraft-check status --snapshot proof.json\n"),
+        "{unproved:?}"
+    );
     assert_eq!(run("status --snapshot proof.json").code, 0);
 
     record_earlier(&held.host, 20);
@@ -247,7 +349,10 @@ fn a_team_keeps_the_pause_of_its_cluster() {
     let status = run("status");
     assert!(status.stdout.contains("Next: wait until 20"), "{status:?}");
     let refused = run("status --snapshot proof.json");
-    assert!(refused.code == 64 && refused.error().contains("delete this file first"), "{refused:?}");
+    assert!(
+        refused.code == 64 && refused.error().contains("delete this file first"),
+        "{refused:?}"
+    );
 
     record_earlier(&held.host, 53);
     let open = run("gate finalized");
@@ -260,5 +365,8 @@ fn markdown_contains_the_time_and_the_command() {
     assert_eq!(ran.code, 3, "{ran:?}");
     let command =
         "- Command: `kraft-check status --output markdown --bootstrap-server 127.0.0.1:1 --timeout 2s`\n- Time: 20";
-    assert!(ran.stdout.starts_with(command) && ran.stdout.ends_with("```\n"), "{ran:?}");
+    assert!(
+        ran.stdout.starts_with(command) && ran.stdout.ends_with("```\n"),
+        "{ran:?}"
+    );
 }

@@ -140,8 +140,26 @@ fn line(dice: &mut Dice) -> (Vec<String>, Option<&'static str>) {
     let mut text = |words: &[&str]| parts.push(words.iter().map(ToString::to_string).collect());
     match dice.below(100) {
         0..3 => text(&["stage", "finalized", "--from", RECORDING]),
-        3 => text(&["stage", "brokers-migrated", "-b", "127.0.0.1:1", "-C", "1@127.0.0.1:1", "-t", "1s"]),
-        4 => text(&["wait", "finalized", "-b", "127.0.0.1:1", "-t", "3ms", "--interval", "1ms"]),
+        3 => text(&[
+            "stage",
+            "brokers-migrated",
+            "-b",
+            "127.0.0.1:1",
+            "-C",
+            "1@127.0.0.1:1",
+            "-t",
+            "1s",
+        ]),
+        4 => text(&[
+            "wait",
+            "finalized",
+            "-b",
+            "127.0.0.1:1",
+            "-t",
+            "3ms",
+            "--interval",
+            "1ms",
+        ]),
         5..8 => text(&["schema"]),
         8..60 => text(&["stage", "finalized"]),
         _ => {}
@@ -159,7 +177,11 @@ fn line(dice: &mut Dice) -> (Vec<String>, Option<&'static str>) {
     // Format flags can be anywhere, but keep their order.
     for at in first..parts.len() {
         let part = parts.remove(at);
-        let lowest = parts.iter().take(at).rposition(|part| is_format(part)).map_or(0, |place| place + 1);
+        let lowest = parts
+            .iter()
+            .take(at)
+            .rposition(|part| is_format(part))
+            .map_or(0, |place| place + 1);
         parts.insert(lowest + dice.below(at - lowest + 1), part);
     }
     // Arguments after `--` aren't flags.
@@ -175,19 +197,28 @@ fn is_format(part: &[String]) -> bool {
 }
 
 fn format_of(part: &[String]) -> Option<&'static str> {
-    FORMATS.iter().find(|(words, _)| part == *words).and_then(|(_, format)| *format)
+    FORMATS
+        .iter()
+        .find(|(words, _)| part == *words)
+        .and_then(|(_, format)| *format)
 }
 
 fn holds(line: &[String], asked: Option<&str>, outcome: &CommandResult) {
     let code = outcome.code(outcome.exit);
     let of_table = |code: u8| EXITS.iter().any(|exit| exit.code == code);
-    assert!(of_table(outcome.exit.code) && of_table(code) && outcome.exit.code != 70, "{line:?}: {outcome:?}");
+    assert!(
+        of_table(outcome.exit.code) && of_table(code) && outcome.exit.code != 70,
+        "{line:?}: {outcome:?}"
+    );
     let text = &outcome.stdout;
     // A wait that timed out still has a report.
     let is_error = outcome.exit.code >= 64 && outcome.exit != &TIMEOUT;
     for (file, text) in outcome.files.iter().filter(|(file, _)| file.as_os_str() == "kept") {
         let document: Value = serde_json::from_str(text).unwrap_or_else(|error| panic!("{}: {error}", file.display()));
-        assert!(text == SCHEMA || document["exit_code"] == outcome.exit.code, "{line:?}: {text}");
+        assert!(
+            text == SCHEMA || document["exit_code"] == outcome.exit.code,
+            "{line:?}: {text}"
+        );
     }
     if text.is_empty() {
         let quiet = |word: &String| word == "--quiet" || word.starts_with("-q");
@@ -197,7 +228,10 @@ fn holds(line: &[String], asked: Option<&str>, outcome: &CommandResult) {
         assert!(is_complete, "{line:?}: {outcome:?}");
         return;
     }
-    assert!(text.ends_with('\n') && outcome.stderr.is_empty(), "{line:?}: {outcome:?}");
+    assert!(
+        text.ends_with('\n') && outcome.stderr.is_empty(),
+        "{line:?}: {outcome:?}"
+    );
     if text == SCHEMA || (outcome.exit.code == 0 && (text.contains("Usage: ") || text.starts_with("kraft-check "))) {
         return;
     }
@@ -205,14 +239,21 @@ fn holds(line: &[String], asked: Option<&str>, outcome: &CommandResult) {
         Some("json") => {
             let document: Value = serde_json::from_str(text).unwrap_or_else(|error| panic!("{line:?}: {error}"));
             schema::holds(&document);
-            assert_eq!((&document["exit_code"], code), (&Value::from(code), outcome.exit.code), "{line:?}");
+            assert_eq!(
+                (&document["exit_code"], code),
+                (&Value::from(code), outcome.exit.code),
+                "{line:?}"
+            );
         }
         Some("nagios") => {
             assert!(code <= 3, "{line:?}: {outcome:?}");
             let (state, _) = nagios::parse(text);
             assert!(state.starts_with("KRAFT "), "{line:?}: {text}");
         }
-        _ => assert!(!is_error && !text.starts_with('{') && !text.starts_with("KRAFT "), "{line:?}: {text}"),
+        _ => assert!(
+            !is_error && !text.starts_with('{') && !text.starts_with("KRAFT "),
+            "{line:?}: {text}"
+        ),
     }
 }
 
@@ -223,8 +264,11 @@ fn every_command_line_yields_one_document_and_a_known_exit_code() {
         let mut seen = [0_usize; 256];
         for _ in 0..cases(LINES) / 2 {
             let (line, asked) = line(&mut dice);
-            let args: Vec<OsString> =
-                ["kraft-check"].into_iter().map(OsString::from).chain(line.iter().map(OsString::from)).collect();
+            let args: Vec<OsString> = ["kraft-check"]
+                .into_iter()
+                .map(OsString::from)
+                .chain(line.iter().map(OsString::from))
+                .collect();
             let outcome = invoke(&args, Terminal::default(), &mut CapturedOutput::default());
             holds(&line, asked, &outcome);
             seen[usize::from(outcome.exit.code)] += 1;
@@ -236,6 +280,9 @@ fn every_command_line_yields_one_document_and_a_known_exit_code() {
         halves.map(|half| half.join().expect("all command lines pass"))
     });
     for code in [0, 3, 64, 78] {
-        assert!(seen.iter().any(|seen| seen[code] > 0), "no command line exits with {code}");
+        assert!(
+            seen.iter().any(|seen| seen[code] > 0),
+            "no command line exits with {code}"
+        );
     }
 }

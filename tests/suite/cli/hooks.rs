@@ -35,9 +35,15 @@ pub(crate) fn waiting(held: &HeldRehearsal, stage: &str, flags: &[&str]) -> Chil
 fn wait_for_exit(child: Child) -> (i32, Vec<Value>, String) {
     let output = child.wait_with_output().expect("the binary exits");
     let stdout = String::from_utf8(output.stdout).expect("text");
-    let lines = stdout.lines().map(|line| serde_json::from_str(line).expect("one JSON document per line"));
+    let lines = stdout
+        .lines()
+        .map(|line| serde_json::from_str(line).expect("one JSON document per line"));
     let lines = lines.inspect(schema::holds).collect();
-    (output.status.code().expect("a code"), lines, String::from_utf8(output.stderr).expect("text"))
+    (
+        output.status.code().expect("a code"),
+        lines,
+        String::from_utf8(output.stderr).expect("text"),
+    )
 }
 
 fn named<'a>(events: &'a [Value], name: &str) -> Vec<&'a Value> {
@@ -55,13 +61,26 @@ fn hook_receives_its_event_and_its_output_goes_to_stderr() {
     let held = HeldRehearsal::at("metadata-copied", "--brokers 2");
     let file = held.host.path("complete.json");
     let hook = format!("sh -c 'cat > \"$1\"; echo told; exit 3' hook '{}'", file.display());
-    let (code, lines, stderr) =
-        wait_for_exit(waiting(&held, "brokers-in-migration", &["--on-complete", &hook, "-o", "jsonl"]));
+    let (code, lines, stderr) = wait_for_exit(waiting(
+        &held,
+        "brokers-in-migration",
+        &["--on-complete", &hook, "-o", "jsonl"],
+    ));
     assert_eq!(code, 0, "a failed hook doesn't change the exit code: {stderr}");
-    assert!(stderr.contains("told\n") && stderr.contains(" --on-complete: exit code 3\n"), "{stderr}");
+    assert!(
+        stderr.contains("told\n") && stderr.contains(" --on-complete: exit code 3\n"),
+        "{stderr}"
+    );
     let told = read_event(&file);
-    assert_eq!(named(&lines, "sample").last(), Some(&&told), "the same event as on standard output");
-    assert_eq!((&told["ended_by"], &told["verdict"]), (&"complete".into(), &"complete".into()));
+    assert_eq!(
+        named(&lines, "sample").last(),
+        Some(&&told),
+        "the same event as on standard output"
+    );
+    assert_eq!(
+        (&told["ended_by"], &told["verdict"]),
+        (&"complete".into(), &"complete".into())
+    );
     let hook = &named(&lines, "hook")[0]["hook"];
     assert_eq!(
         (&hook["name"], &hook["outcome"], &hook["exit_code"]),
@@ -75,7 +94,16 @@ fn on_change_and_on_slow_run_for_their_own_events() {
     let mut held = HeldRehearsal::at("broker-1-on-kraft", "--brokers 2");
     let (change, slow) = (held.host.path("change.json"), held.host.path("slow.json"));
     let [on_change, on_slow] = [&change, &slow].map(|file| format!("tee '{}'", file.display()));
-    let flags = ["--on-change", &on_change, "--on-slow", &on_slow, "--slow-after", "300ms", "-o", "jsonl"];
+    let flags = [
+        "--on-change",
+        &on_change,
+        "--on-slow",
+        &on_slow,
+        "--slow-after",
+        "300ms",
+        "-o",
+        "jsonl",
+    ];
     let child = waiting(&held, "brokers-migrated", &flags);
     let began = std::time::Instant::now();
     while !slow.exists() {
@@ -85,7 +113,10 @@ fn on_change_and_on_slow_run_for_their_own_events() {
     held.go_on_to("broker-2-on-kraft");
     let (code, lines, _) = wait_for_exit(child);
     assert_eq!(code, 0);
-    assert_eq!((&read_event(&slow)["event"], &read_event(&slow)["verdict"]), (&"slow".into(), &"not_yet".into()));
+    assert_eq!(
+        (&read_event(&slow)["event"], &read_event(&slow)["verdict"]),
+        (&"slow".into(), &"not_yet".into())
+    );
     let change = read_event(&change);
     assert_eq!((&change["event"], &change["changed"]), (&"sample".into(), &true.into()));
     assert_eq!(change["verdict"], "complete");
@@ -97,7 +128,11 @@ fn on_blocked_runs_if_the_wait_ends_as_blocked() {
     let held = HeldRehearsal::at("metadata-copied", "--brokers 2 --fault 2=flag-off");
     let file = held.host.path("blocked.json");
     let hook = format!("tee '{}'", file.display());
-    let (code, ..) = wait_for_exit(waiting(&held, "brokers-migrated", &["--on-blocked", &hook, "-o", "json"]));
+    let (code, ..) = wait_for_exit(waiting(
+        &held,
+        "brokers-migrated",
+        &["--on-blocked", &hook, "-o", "json"],
+    ));
     assert_eq!((code, &read_event(&file)["ended_by"]), (2, &"blocked".into()));
 }
 
@@ -108,16 +143,24 @@ fn missing_hook_program_does_not_change_the_exit_code() {
     let (code, lines, stderr) = wait_for_exit(waiting(&held, "brokers-in-migration", &flags));
     let hook = &named(&lines, "hook")[0]["hook"];
     assert_eq!((code, &hook["outcome"]), (0, &"not_started".into()));
-    assert!(hook["message"].as_str().is_some_and(|why| why.contains("No such file")), "{hook}");
+    assert!(
+        hook["message"].as_str().is_some_and(|why| why.contains("No such file")),
+        "{hook}"
+    );
     assert!(stderr.contains(" --on-complete: not started: No such file"), "{stderr}");
 }
 
 /// Calls a hook once. Returns its result and its duration on the runtime's clock.
 fn run_hook(words: &[&str], paused: bool) -> (Option<(Trigger, HookResult)>, Duration) {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(paused).build();
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .start_paused(paused)
+        .build();
     runtime.expect("an event loop").block_on(async {
-        let mut hooks =
-            Hooks::new(&[(Trigger::Slow, words.iter().map(ToString::to_string).collect())], &BTreeSet::new());
+        let mut hooks = Hooks::new(
+            &[(Trigger::Slow, words.iter().map(ToString::to_string).collect())],
+            &BTreeSet::new(),
+        );
         let began = Instant::now();
         hooks.call(|trigger| trigger == Trigger::Slow, "{}\n");
         hooks.close();
@@ -149,9 +192,16 @@ fn busy_hook_receives_only_the_newest_event() {
     let host = Host::new();
     let file = host.path("told");
     let go = host.path("go");
-    let script = format!("cat >> '{}'; until test -e '{}'; do sleep 0.05; done", file.display(), go.display());
+    let script = format!(
+        "cat >> '{}'; until test -e '{}'; do sleep 0.05; done",
+        file.display(),
+        go.display()
+    );
     let words = ["sh", "-c", &script].map(ToOwned::to_owned).to_vec();
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("an event loop");
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()
+        .expect("an event loop");
     runtime.block_on(async {
         let mut hooks = Hooks::new(&[(Trigger::Change, words)], &BTreeSet::new());
         let call = |number| hooks.call(|trigger| trigger == Trigger::Change, &format!("{number}\n"));

@@ -12,7 +12,10 @@ const RESTART: &str = r#"kraft-check rehearse --restart "$NODE""#;
 
 /// Returns the exit code, the nodes that the loop has named, and its errors.
 fn shell(held: &HeldRehearsal, script: &str) -> (Option<i32>, String, String) {
-    let binaries = Path::new(env!("CARGO_BIN_EXE_kraft-check")).parent().expect("a folder").display();
+    let binaries = Path::new(env!("CARGO_BIN_EXE_kraft-check"))
+        .parent()
+        .expect("a folder")
+        .display();
     let path = format!("{binaries}:{}/docs/recipes:/usr/bin:/bin", env!("CARGO_MANIFEST_DIR"));
     let mut sh = Command::new("sh");
     let output = sh
@@ -24,7 +27,9 @@ fn shell(held: &HeldRehearsal, script: &str) -> (Option<i32>, String, String) {
         .expect("sh starts");
     let [stdout, stderr] = [output.stdout, output.stderr].map(|it| String::from_utf8(it).expect("text"));
     println!("{stdout}{stderr}");
-    let ids = stdout.lines().filter_map(|line| line.strip_prefix("Restarting ")?.split(['/', ' ']).nth(1));
+    let ids = stdout
+        .lines()
+        .filter_map(|line| line.strip_prefix("Restarting ")?.split(['/', ' ']).nth(1));
     (output.status.code(), ids.collect::<Vec<_>>().join(" "), stderr)
 }
 
@@ -39,7 +44,10 @@ fn loop_of_the_manual_migrates_the_simulation() {
         let old = format!("check-file.sh {phase} 1 nodes/1.properties.before-brokers-in-migration-*");
         assert_eq!(shell(&held, &old).0, Some(2), "{phase}");
     }
-    assert_eq!(shell(&held, "check-file.sh brokers-migrated 1 nodes/1.properties").0, Some(0));
+    assert_eq!(
+        shell(&held, "check-file.sh brokers-migrated 1 nodes/1.properties").0,
+        Some(0)
+    );
 }
 
 #[test]
@@ -48,17 +56,34 @@ fn loop_stops_at_a_failure_and_resumes() {
     let held = HeldRehearsal::at("broker-3-on-kraft", "--brokers 3");
     for (script, named, reason) in [
         ("roll.sh finalized true".to_owned(), "", "--soak 0"),
-        ("ROLL_RETRIES=1 roll.sh restart true".to_owned(), "3001", "had no effect: controller/3001"),
-        (format!("roll.sh restart '[ $NODE != broker/1 ] && {RESTART}'"), "3001 3003 3002 1", "failed: broker/1"),
+        (
+            "ROLL_RETRIES=1 roll.sh restart true".to_owned(),
+            "3001",
+            "had no effect: controller/3001",
+        ),
+        (
+            format!("roll.sh restart '[ $NODE != broker/1 ] && {RESTART}'"),
+            "3001 3003 3002 1",
+            "failed: broker/1",
+        ),
     ] {
         let (code, ids, errors) = shell(&held, &script);
-        assert!(code == Some(2) && ids == named && errors.contains(reason), "{script}: {code:?} {ids}");
+        assert!(
+            code == Some(2) && ids == named && errors.contains(reason),
+            "{script}: {code:?} {ids}"
+        );
     }
-    let codes = [3001, 1, 2]
-        .map(|id| held.host.run(&[], &format!("gate restart {id} --restarted-since .roll-restart/start")).code);
+    let codes = [3001, 1, 2].map(|id| {
+        held.host
+            .run(&[], &format!("gate restart {id} --restarted-since .roll-restart/start"))
+            .code
+    });
     assert_eq!(codes, [4, 0, 1]);
     let (code, ids, _) = shell(&held, &format!("roll.sh restart '{RESTART}' --skip 2"));
-    assert_eq!((code, ids.as_str(), held.host.path("work/.roll-restart").exists()), (Some(0), "1 3", false));
+    assert_eq!(
+        (code, ids.as_str(), held.host.path("work/.roll-restart").exists()),
+        (Some(0), "1 3", false)
+    );
 }
 
 #[test]
@@ -71,22 +96,35 @@ fn loop_keeps_the_other_files_of_its_directory() {
         held.host.write(&format!("work/prod/{name}"), "mine");
     }
     let (code, _, errors) = shell(&held, roll);
-    assert!(code == Some(64) && errors.contains("would overwrite prod/json"), "{code:?} {errors}");
+    assert!(
+        code == Some(64) && errors.contains("would overwrite prod/json"),
+        "{code:?} {errors}"
+    );
 
     let (code, ..) = shell(&held, &format!("mv prod/json prod/other && {roll} && cat prod/* >kept"));
     assert_eq!(code, Some(0));
-    assert_eq!(fs::read_to_string(held.host.path("work/kept")).expect("a file"), "mine".repeat(3));
+    assert_eq!(
+        fs::read_to_string(held.host.path("work/kept")).expect("a file"),
+        "mine".repeat(3)
+    );
 }
 
 #[test]
 fn only_an_open_gate_names_nodes() {
     let held = HeldRehearsal::at("metadata-copied", "--brokers 2");
     let asked_once = held.host.run(&[], "rehearse --hold finalized gate upgrade 4.4 -o next");
-    assert!(asked_once.code == 0 && asked_once.stdout.starts_with("controller/"), "{asked_once:?}");
+    assert!(
+        asked_once.code == 0 && asked_once.stdout.starts_with("controller/"),
+        "{asked_once:?}"
+    );
     for (question, code, lines) in [
         ("gate brokers-migrated", 0, "broker/1 127.0.0.1\n"),
         ("gate brokers-migrated 2", 1, ""),
-        ("gate brokers-migrated --wait --samples 4 --interval 100ms --timeout 3s", 124, ""),
+        (
+            "gate brokers-migrated --wait --samples 4 --interval 100ms --timeout 3s",
+            124,
+            "",
+        ),
         ("gate brokers-in-migration", 4, ""),
         ("gate rollback", 2, ""),
         ("gate upgrade 3.9", 4, ""),
@@ -99,19 +137,40 @@ fn only_an_open_gate_names_nodes() {
         ("status", 64, ""),
     ] {
         let ran = held.host.run(&[], &format!("{question} -o next -o next=file"));
-        assert_eq!((ran.code, ran.stdout.as_str(), ran.stderr.is_empty()), (code, lines, code == 0), "{question}");
-        assert_eq!(fs::read_to_string(held.host.path("work/file")).expect("a file"), lines, "{question}");
+        assert_eq!(
+            (ran.code, ran.stdout.as_str(), ran.stderr.is_empty()),
+            (code, lines, code == 0),
+            "{question}"
+        );
+        assert_eq!(
+            fs::read_to_string(held.host.path("work/file")).expect("a file"),
+            lines,
+            "{question}"
+        );
     }
 }
 
 #[test]
 fn snapshot_without_the_processes_proves_no_restart() {
-    let (held, other) = (HeldRehearsal::at("nothing-begun", ""), HeldRehearsal::at("nothing-begun", ""));
+    let (held, other) = (
+        HeldRehearsal::at("nothing-begun", ""),
+        HeldRehearsal::at("nothing-begun", ""),
+    );
     held.host.run(&[], "stage finalized --snapshot shallow");
-    assert_eq!(held.ask("gate restart --restarted-since shallow")["problems"][0]["id"], "start-recorded");
+    assert_eq!(
+        held.ask("gate restart --restarted-since shallow")["problems"][0]["id"],
+        "start-recorded"
+    );
     held.host.run(&[], "status --snapshot start");
-    assert_eq!(held.ask("gate restart --restarted-since start")["next"][0]["node"], "broker/2", "1 is the controller");
-    let foreign = format!("gate restart --restarted-since {}", held.host.path("work/start").display());
+    assert_eq!(
+        held.ask("gate restart --restarted-since start")["next"][0]["node"],
+        "broker/2",
+        "1 is the controller"
+    );
+    let foreign = format!(
+        "gate restart --restarted-since {}",
+        held.host.path("work/start").display()
+    );
     assert_eq!(other.host.run(&[], &foreign).code, 64);
 }
 
@@ -126,7 +185,13 @@ fn new_controller_in_a_container_gets_the_id_of_the_cluster() {
     );
     let file = fs::read_to_string(held.host.path("work/c1.env")).expect("a file");
     let id = format!("CLUSTER_ID={}\n", answer["cluster"]["id"].as_str().expect("an id"));
-    assert!(file.contains(&id) && file.contains("KAFKA_LOG_DIRS=/var/lib/kafka/data\n"), "{file}");
+    assert!(
+        file.contains(&id) && file.contains("KAFKA_LOG_DIRS=/var/lib/kafka/data\n"),
+        "{file}"
+    );
     held.host.write("work/c1.env", file.replace(&id, ""));
-    assert_eq!(held.ask("gate quorum-provisioned 3001 --server-properties c1.env")["verdict"], "blocked");
+    assert_eq!(
+        held.ask("gate quorum-provisioned 3001 --server-properties c1.env")["verdict"],
+        "blocked"
+    );
 }

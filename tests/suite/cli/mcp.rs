@@ -35,12 +35,21 @@ impl Server {
             .spawn()
             .expect("the binary starts");
         let stdout = BufReader::new(process.stdout.take().expect("a pipe"));
-        Self { host, stdin: process.stdin.take(), process, stdout }
+        Self {
+            host,
+            stdin: process.stdin.take(),
+            process,
+            stdout,
+        }
     }
 
     fn send(&mut self, line: impl AsRef<[u8]>) {
         let line = [line.as_ref(), b"\n"].concat();
-        self.stdin.as_mut().expect("open").write_all(&line).expect("the server reads");
+        self.stdin
+            .as_mut()
+            .expect("open")
+            .write_all(&line)
+            .expect("the server reads");
     }
 
     fn receive(&mut self) -> Value {
@@ -77,7 +86,10 @@ fn every_message_is_answered() {
         ("[]", -32600),
         ("{\"id\": 1}", -32600),
         ("{\"id\": 1, \"method\": \"resources/list\"}", -32601),
-        ("{\"id\": 1, \"method\": \"tools/call\", \"params\": {\"name\": \"restart\"}}", -32602),
+        (
+            "{\"id\": 1, \"method\": \"tools/call\", \"params\": {\"name\": \"restart\"}}",
+            -32602,
+        ),
     ] {
         server.send(line);
         assert_eq!(server.receive()["error"]["code"], code, "{line}");
@@ -85,15 +97,23 @@ fn every_message_is_answered() {
     server.send(b"{\"id\": \"\xff\"}");
     assert_eq!(server.receive()["error"]["code"], -32700, "not UTF-8");
     server.send("x".repeat(2 * 1024 * 1024));
-    assert_eq!(server.receive()["error"]["message"], "a line can have at most 1048576 bytes");
+    assert_eq!(
+        server.receive()["error"]["message"],
+        "a line can have at most 1048576 bytes"
+    );
     let meta = json!({ "_meta": { "io.modelcontextprotocol/protocolVersion": "1900-01-01" } });
     let refused = server.ask("tools/list", &meta);
     assert_eq!(refused["error"]["code"], -32022);
     assert_eq!(refused["error"]["data"]["supported"][0], "2026-07-28");
-    assert_eq!(server.ask("server/discover", &json!({}))["result"]["supportedVersions"][0], "2026-07-28");
-    for (requested, agreed) in
-        [("2025-06-18", "2025-06-18"), ("2026-07-28", "2025-11-25"), ("1900-01-01", "2025-11-25")]
-    {
+    assert_eq!(
+        server.ask("server/discover", &json!({}))["result"]["supportedVersions"][0],
+        "2026-07-28"
+    );
+    for (requested, agreed) in [
+        ("2025-06-18", "2025-06-18"),
+        ("2026-07-28", "2025-11-25"),
+        ("1900-01-01", "2025-11-25"),
+    ] {
         let answer = server.ask("initialize", &json!({ "protocolVersion": requested }));
         assert_eq!(answer["result"]["protocolVersion"], agreed);
     }
@@ -105,7 +125,9 @@ fn mcp_tool_schema_lists_every_stage_and_gate() {
     let mut server = Server::start();
     let answer = server.ask("tools/list", &json!({}));
     let names = every_stage().map(|stage| stage.id);
-    let all = names.chain(GATES.iter().map(|gate| gate.id)).chain(["health", "clients", "doctor", "plan"]);
+    let all = names
+        .chain(GATES.iter().map(|gate| gate.id))
+        .chain(["health", "clients", "doctor", "plan"]);
     let check = &answer["result"]["tools"][1]["inputSchema"]["properties"]["check"]["enum"];
     assert_eq!(check, &json!(all.collect::<Vec<_>>()));
     server.end();
@@ -125,7 +147,10 @@ fn cancelled_mcp_call_gets_no_response() {
     server.send(json!({ "method": "notifications/cancelled", "params": { "requestId": "long" } }).to_string());
     assert!(server.ask("ping", &json!({}))["result"].is_object());
     let unreachable = server.ask("tools/call", &json!({ "name": "kraft_status" }));
-    assert_eq!(unreachable["result"]["structuredContent"]["verdict"], "unknown", "{unreachable}");
+    assert_eq!(
+        unreachable["result"]["structuredContent"]["verdict"], "unknown",
+        "{unreachable}"
+    );
     let flag = json!({ "name": "kraft_status", "arguments": { "cluster": "--config=/etc/passwd" } });
     assert_eq!(server.ask("tools/call", &flag)["result"]["isError"], true);
     server.end();
@@ -164,7 +189,10 @@ fn shortened_mcp_result_keeps_complete_actions() {
     let answer = server.ask("tools/call", &gate);
     let result = &answer["result"]["structuredContent"];
     let actions = result["next_actions"].as_array().expect("actions");
-    assert!((1..5).contains(&actions.len()) && result["shortened"] == true, "{result}");
+    assert!(
+        (1..5).contains(&actions.len()) && result["shortened"] == true,
+        "{result}"
+    );
     for (index, action) in actions.iter().enumerate() {
         for field in ["id", "nodes", "text", "when", "config", "commands", "only_if"] {
             assert_eq!(action[field], whole["next_actions"][index][field], "{field}");
@@ -177,7 +205,10 @@ fn shortened_mcp_result_keeps_complete_actions() {
 fn mcp_errors_name_the_parameters_of_the_tool() {
     let mut server = Server::start();
     for (arguments, message) in [
-        (json!({ "check": "gate:restart" }), "gate restart needs a node in the parameter only, such as 2"),
+        (
+            json!({ "check": "gate:restart" }),
+            "gate restart needs a node in the parameter only, such as 2",
+        ),
         (
             json!({ "check": "gate:upgrade", "only": "2" }),
             "gate upgrade needs one release in the parameter to, such as 4.4",
@@ -190,12 +221,27 @@ fn mcp_errors_name_the_parameters_of_the_tool() {
             json!({ "check": "gate:finalized", "controllers_stopped": true }),
             "controllers_stopped is only for gate rollback",
         ),
-        (json!({ "check": "health", "to": "4.4" }), "to doesn't apply to this check"),
-        (json!({ "check": "doctor", "wait_seconds": 5 }), "wait_seconds doesn't apply to this check"),
-        (json!({ "check": "health", "stable_for": "5s" }), "stable_for needs wait_seconds, with stage, gate or health"),
+        (
+            json!({ "check": "health", "to": "4.4" }),
+            "to doesn't apply to this check",
+        ),
+        (
+            json!({ "check": "doctor", "wait_seconds": 5 }),
+            "wait_seconds doesn't apply to this check",
+        ),
+        (
+            json!({ "check": "health", "stable_for": "5s" }),
+            "stable_for needs wait_seconds, with stage, gate or health",
+        ),
         (json!({ "check": "health", "only": true }), "only must be a string"),
-        (json!({ "check": "health", "on_change": "true" }), "unknown parameter 'on_change'"),
-        (json!({ "check": "health", "snapshot": "../x" }), "snapshot: use a name without a directory, such as before"),
+        (
+            json!({ "check": "health", "on_change": "true" }),
+            "unknown parameter 'on_change'",
+        ),
+        (
+            json!({ "check": "health", "snapshot": "../x" }),
+            "snapshot: use a name without a directory, such as before",
+        ),
         (
             json!({ "check": "health", "from": "/etc/passwd" }),
             "from: there is no snapshot '/etc/passwd'. Save it first with the parameter snapshot",
@@ -206,7 +252,9 @@ fn mcp_errors_name_the_parameters_of_the_tool() {
     server.end();
     let mut server = Server::with(Host::new(), &[]);
     assert!(
-        server.call("kraft_status", &json!({}))["content"][0]["text"].to_string().contains("no cluster is selected")
+        server.call("kraft_status", &json!({}))["content"][0]["text"]
+            .to_string()
+            .contains("no cluster is selected")
     );
     server.end();
 }
@@ -215,7 +263,9 @@ fn mcp_errors_name_the_parameters_of_the_tool() {
 fn every_kind_of_mcp_result_fits_the_schema() {
     let held = HeldRehearsal::at("finalized", "--brokers 3");
     let config = std::fs::read_to_string(held.host.path("work/kraft-check.toml")).expect("a config file");
-    let host = Host::with(&format!("default-cluster = 'a'\n[clusters.a]\n{config}\n[clusters.b]\n{config}"));
+    let host = Host::with(&format!(
+        "default-cluster = 'a'\n[clusters.a]\n{config}\n[clusters.b]\n{config}"
+    ));
     let mut server = Server::with(host, &[]);
     let schema = &server.ask("tools/list", &json!({}))["result"]["tools"][1]["outputSchema"];
     let schema = jsonschema::validator_for(schema).expect("a schema");
@@ -248,6 +298,9 @@ fn mcp_takes_a_node_in_every_spelling_and_begins_with_the_answer() {
             "{text}"
         );
     }
-    assert_eq!(server.call("kraft_check", &json!({ "check": "health", "node": 1, "only": 2 }))["isError"], true);
+    assert_eq!(
+        server.call("kraft_check", &json!({ "check": "health", "node": 1, "only": 2 }))["isError"],
+        true
+    );
     server.end();
 }

@@ -16,7 +16,11 @@ use crate::harness::schema;
 use crate::simulator::rehearsed::HeldRehearsal;
 
 fn ids(list: &Value) -> Vec<&str> {
-    list.as_array().expect("a list").iter().map(|it| it["id"].as_str().expect("an id")).collect()
+    list.as_array()
+        .expect("a list")
+        .iter()
+        .map(|it| it["id"].as_str().expect("an id"))
+        .collect()
 }
 
 #[test]
@@ -24,20 +28,41 @@ fn each_gate_prints_the_changes_that_the_plan_had() {
     let plan = HeldRehearsal::at("nothing-begun", "--brokers 2").ask("plan");
     schema::holds(&plan);
     let steps = &plan["plan"]["steps"];
-    assert_eq!(ids(steps), ["quorum-provisioned", "brokers-in-migration", "brokers-migrated", "finalized"]);
-    assert_eq!((&plan["exit_code"], &plan["plan"]["restarts"]), (&0.into(), &7.into()), "{plan:#}");
+    assert_eq!(
+        ids(steps),
+        [
+            "quorum-provisioned",
+            "brokers-in-migration",
+            "brokers-migrated",
+            "finalized"
+        ]
+    );
+    assert_eq!(
+        (&plan["exit_code"], &plan["plan"]["restarts"]),
+        (&0.into(), &7.into()),
+        "{plan:#}"
+    );
 
-    for (index, phase) in ["nothing-begun", "quorum-up", "metadata-copied", "broker-2-on-kraft"].into_iter().enumerate()
+    for (index, phase) in ["nothing-begun", "quorum-up", "metadata-copied", "broker-2-on-kraft"]
+        .into_iter()
+        .enumerate()
     {
         let (held, step) = (HeldRehearsal::at(phase, "--brokers 2"), &steps[index]);
         let gate = held.ask(&format!("gate {}", step["id"].as_str().expect("an id")));
         // Each rehearsal has other ports.
-        let lines = |actions: &Value| actions[0]["config"].to_string().replace(|c: char| c.is_ascii_digit(), "");
+        let lines = |actions: &Value| {
+            actions[0]["config"]
+                .to_string()
+                .replace(|c: char| c.is_ascii_digit(), "")
+        };
         assert_eq!(lines(&gate["next_actions"]), lines(&step["actions"]), "{phase}");
         assert_eq!(ids(&held.ask("plan")["plan"]["steps"]), ids(steps)[index..], "{phase}");
     }
     let over = HeldRehearsal::at("finalized", "--brokers 2").ask("plan");
-    assert!(over["exit_code"] == 0 && ids(&over["plan"]["steps"]).is_empty(), "{over:#}");
+    assert!(
+        over["exit_code"] == 0 && ids(&over["plan"]["steps"]).is_empty(),
+        "{over:#}"
+    );
 }
 
 #[test]
@@ -45,7 +70,10 @@ fn summary_fits_on_a_screen_and_has_a_time_only_on_request() {
     let held = HeldRehearsal::at("nothing-begun", "--brokers 50");
     let summary = held.host.run(&[], "plan").stdout;
     let wrapped: usize = summary.lines().map(|line| line.len().div_ceil(72).max(1)).sum();
-    assert!(wrapped <= 40 && summary.contains("Total: 4 steps with 103 restarts in 103 rounds.\n"), "{summary}");
+    assert!(
+        wrapped <= 40 && summary.contains("Total: 4 steps with 103 restarts in 103 rounds.\n"),
+        "{summary}"
+    );
     let timed = held.ask("plan --at-once 5 --restart-time 2m")["plan"].clone();
     let rounds = timed["rounds"].as_u64().expect("a number");
     assert!(rounds < 103 && timed["duration_seconds"] == rounds * 120, "{timed:#}");
@@ -58,25 +86,58 @@ fn ticket_keeps_the_text_of_a_cluster_as_text() {
     held.host.run(&[], "plan --snapshot plan.json");
     let id = held.ask("plan")["cluster"]["id"].as_str().expect("an id").to_owned();
     let file = held.host.path("work/plan.json");
-    let hostile = fs::read_to_string(&file).expect("a snapshot").replace(&id, "a|b\\n# [c](http://d) <e> ```");
+    let hostile = fs::read_to_string(&file)
+        .expect("a snapshot")
+        .replace(&id, "a|b\\n# [c](http://d) <e> ```");
     fs::write(file, hostile).expect("a file");
     let ticket = held.host.run(&[], "plan --from plan.json -o markdown").stdout;
-    assert!(ticket.contains(r"# Migration of a\|b\\u{a}\# \[c\](http\://d) \<e\> \`\`\` to KRaft"), "{ticket}");
+    assert!(
+        ticket.contains(r"# Migration of a\|b\\u{a}\# \[c\](http\://d) \<e\> \`\`\` to KRaft"),
+        "{ticket}"
+    );
 }
 
 #[test]
 fn ticket_has_the_outline_of_a_change_and_the_back_out_of_the_gate() {
-    let ticket = HeldRehearsal::at("nothing-begun", "--brokers 2").host.run(&[], "plan -o markdown").stdout;
-    let headings: Vec<&str> = ticket.lines().filter_map(|line| line.strip_prefix("## ")).take(6).collect();
-    assert_eq!(headings, ["Impact", "Preparation", "Steps", "Verification", "Back-out", "Follow-up"]);
-    assert!(ticket.starts_with("# Migration of") && !ticket.contains("| check |"), "{ticket}");
+    let ticket = HeldRehearsal::at("nothing-begun", "--brokers 2")
+        .host
+        .run(&[], "plan -o markdown")
+        .stdout;
+    let headings: Vec<&str> = ticket
+        .lines()
+        .filter_map(|line| line.strip_prefix("## "))
+        .take(6)
+        .collect();
+    assert_eq!(
+        headings,
+        [
+            "Impact",
+            "Preparation",
+            "Steps",
+            "Verification",
+            "Back-out",
+            "Follow-up"
+        ]
+    );
+    assert!(
+        ticket.starts_with("# Migration of") && !ticket.contains("| check |"),
+        "{ticket}"
+    );
     assert_eq!(ticket.matches("- [ ] broker 2\n").count(), 4, "{ticket}");
-    for part in ["3001 (planned)", "gate finalized --since soak.json --soak 72h`", "- [ ] Take a last backup"] {
+    for part in [
+        "3001 (planned)",
+        "gate finalized --since soak.json --soak 72h`",
+        "- [ ] Take a last backup",
+    ] {
         assert!(ticket.contains(part), "{part}: {ticket}");
     }
     let (_, back_out) = ticket.split_once("### Back-out step 1").expect("a back-out");
     let gate = HeldRehearsal::at("broker-2-on-kraft", "--brokers 2").ask("gate rollback");
-    for name in gate["next_actions"][0]["config"]["set"].as_object().expect("changes").keys() {
+    for name in gate["next_actions"][0]["config"]["set"]
+        .as_object()
+        .expect("changes")
+        .keys()
+    {
         assert!(back_out.contains(&format!("\n+ {name}=")), "{name}: {back_out}");
     }
 }
@@ -84,13 +145,25 @@ fn ticket_has_the_outline_of_a_change_and_the_back_out_of_the_gate() {
 #[test]
 fn blocked_status_closes_every_forward_gate_and_the_plan() {
     let mut blocked = 0;
-    for (name, snapshot) in snapshots().iter().filter(|(_, snapshot)| snapshot.depth >= Depth::Health) {
+    for (name, snapshot) in snapshots()
+        .iter()
+        .filter(|(_, snapshot)| snapshot.depth >= Depth::Health)
+    {
         let planned = plan(snapshot, Times::default());
-        assert!(planned.verdict.is_yes() || !planned.problems.is_empty() && !planned.actions.is_empty(), "{name}");
+        assert!(
+            planned.verdict.is_yes() || !planned.problems.is_empty() && !planned.actions.is_empty(),
+            "{name}"
+        );
         if status(snapshot, None).verdict == Verdict::Blocked {
             blocked += 1;
-            assert!(!planned.verdict.is_yes() || planned.roadmap.is_some_and(|it| it.steps.is_empty()), "{name}");
-            for gate in GATES.iter().filter(|gate| gate.stage.is_some_and(|stage| stage.milestone.is_some())) {
+            assert!(
+                !planned.verdict.is_yes() || planned.roadmap.is_some_and(|it| it.steps.is_empty()),
+                "{name}"
+            );
+            for gate in GATES
+                .iter()
+                .filter(|gate| gate.stage.is_some_and(|stage| stage.milestone.is_some()))
+            {
                 assert_ne!(
                     ask(gate, &Arguments::default(), snapshot).verdict,
                     Verdict::Complete,
@@ -105,11 +178,18 @@ fn blocked_status_closes_every_forward_gate_and_the_plan() {
 
 #[test]
 fn mixed_releases_block_the_first_two_gates_for_the_same_reason_as_status() {
-    for (phase, gate) in [("nothing-begun", "quorum-provisioned"), ("quorum-up", "brokers-in-migration")] {
+    for (phase, gate) in [
+        ("nothing-begun", "quorum-provisioned"),
+        ("quorum-up", "brokers-in-migration"),
+    ] {
         let held = HeldRehearsal::at(phase, "--brokers 3 --fault 2=other-release");
         for question in ["status", "plan", &format!("gate {gate}")] {
             let answer = held.ask(question);
-            assert_eq!(ids(&answer["problems"])[0], "protocol-understood", "{question}: {answer:#}");
+            assert_eq!(
+                ids(&answer["problems"])[0],
+                "protocol-understood",
+                "{question}: {answer:#}"
+            );
             assert!(
                 answer["exit_code"] == 2 && !ids(&answer["next_actions"]).contains(&"match-protocol-version"),
                 "{answer:#}"
@@ -122,7 +202,10 @@ fn mixed_releases_block_the_first_two_gates_for_the_same_reason_as_status() {
 fn planned_controllers_are_no_fault() {
     let held = HeldRehearsal::at("nothing-begun", "--brokers 2");
     let doctor = held.host.run(&[], "doctor");
-    assert!(doctor.code == 0 && doctor.stdout.matches("): not started yet\n").count() == 3, "{doctor:?}");
+    assert!(
+        doctor.code == 0 && doctor.stdout.matches("): not started yet\n").count() == 3,
+        "{doctor:?}"
+    );
     for gate in ["brokers-in-migration", "brokers-migrated"] {
         let [whole, of_node] = ["", " 2"].map(|node| held.ask(&format!("gate {gate}{node}")));
         assert_eq!(ids(&of_node["next_actions"]), ["provision-controllers"], "{of_node:#}");
@@ -161,11 +244,17 @@ fn confluent_server_gets_a_warning_instead_of_an_endless_retry() {
     imitate(&mut snapshot);
     fs::write(file, snapshot.to_string()).expect("a file");
     let answer = held.ask("gate brokers-in-migration --from gate.json");
-    assert!(answer["verdict"] == "open" && ids(&answer["warnings"]).contains(&"protocol-not-compared"), "{answer:#}");
+    assert!(
+        answer["verdict"] == "open" && ids(&answer["warnings"]).contains(&"protocol-not-compared"),
+        "{answer:#}"
+    );
 }
 
 #[test]
 fn simulated_lag_is_there_from_the_start() {
-    let ran = Host::new().run(&[], "rehearse --hold quorum-up --fault 3001=lagging stage quorum-provisioned");
+    let ran = Host::new().run(
+        &[],
+        "rehearse --hold quorum-up --fault 3001=lagging stage quorum-provisioned",
+    );
     assert_eq!(ran.code, 1, "{ran:?}");
 }

@@ -27,28 +27,61 @@ fn replay_gives_the_same_report_as_the_live_probe() {
         let human = run(&format!("stage {stage} --from {}", kept.display()));
         assert_eq!(human.code, live.code);
         let first = human.stdout.lines().next().unwrap_or_default();
-        assert!(first.starts_with("Can't reach any broker: ") && first.contains(" Recorded 20"), "{first}");
+        assert!(
+            first.starts_with("Can't reach any broker: ") && first.contains(" Recorded 20"),
+            "{first}"
+        );
     }
-    let beside = fs::read_dir(kept.parent().expect("a folder")).expect("a folder").flatten();
+    let beside = fs::read_dir(kept.parent().expect("a folder"))
+        .expect("a folder")
+        .flatten();
     assert!(
-        beside.into_iter().all(|entry| !entry.path().to_string_lossy().ends_with(".part")),
+        beside
+            .into_iter()
+            .all(|entry| !entry.path().to_string_lossy().ends_with(".part")),
         "no temporary file is left"
     );
 }
 
 #[test]
 fn invalid_recordings_are_rejected_with_a_reason() {
-    let recorded =
-        fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/protocol-fixtures/3.9.2/smallest/05-finalized.json"));
+    let recorded = fs::read_to_string(concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/protocol-fixtures/3.9.2/smallest/05-finalized.json"
+    ));
     let recorded = recorded.expect("a recording");
     for (name, text, words) in [
         ("empty.json", String::new(), "not a kraft-check snapshot"),
-        ("page.json", "kafka_controller_x 1.0\n".to_owned(), "not a kraft-check snapshot"),
-        ("other.json", "{\"kind\":\"report\",\"schema_version\":\"0.1\"}".to_owned(), "format_version is missing"),
-        ("later.json", recorded.replace("\"format_version\":4", "\"format_version\":99"), "format 99"),
-        ("cut.json", recorded[..recorded.len() / 2].to_owned(), "not a kraft-check snapshot"),
-        ("more.json", recorded.replacen("\"looks\"", "\"extra\":1,\"looks\"", 1), "unknown field `extra`"),
-        ("blind.json", recorded.replace("\"depth\":\"stage\"", "\"depth\":\"abyss\""), "abyss"),
+        (
+            "page.json",
+            "kafka_controller_x 1.0\n".to_owned(),
+            "not a kraft-check snapshot",
+        ),
+        (
+            "other.json",
+            "{\"kind\":\"report\",\"schema_version\":\"0.1\"}".to_owned(),
+            "format_version is missing",
+        ),
+        (
+            "later.json",
+            recorded.replace("\"format_version\":4", "\"format_version\":99"),
+            "format 99",
+        ),
+        (
+            "cut.json",
+            recorded[..recorded.len() / 2].to_owned(),
+            "not a kraft-check snapshot",
+        ),
+        (
+            "more.json",
+            recorded.replacen("\"looks\"", "\"extra\":1,\"looks\"", 1),
+            "unknown field `extra`",
+        ),
+        (
+            "blind.json",
+            recorded.replace("\"depth\":\"stage\"", "\"depth\":\"abyss\""),
+            "abyss",
+        ),
     ] {
         let path = file(name);
         fs::write(&path, text).expect("a written file");
@@ -60,13 +93,19 @@ fn invalid_recordings_are_rejected_with_a_reason() {
     }
     let missing = run("stage finalized --from no-such-file.json");
     assert_eq!(missing.code, 78);
-    assert!(missing.error().contains("no-such-file.json") && missing.stderr.lines().count() == 1, "{missing:?}");
+    assert!(
+        missing.error().contains("no-such-file.json") && missing.stderr.lines().count() == 1,
+        "{missing:?}"
+    );
 }
 
 #[test]
 fn nodes_are_not_compared_with_those_of_another_cluster() {
     let recording = |name| format!("{}/protocol-fixtures/3.9.2/{name}.json", env!("CARGO_MANIFEST_DIR"));
-    let (own, other) = (recording("forward/10-all-brokers-on-kraft"), recording("back/01-all-brokers-on-kraft"));
+    let (own, other) = (
+        recording("forward/10-all-brokers-on-kraft"),
+        recording("back/01-all-brokers-on-kraft"),
+    );
     let ran = run(&format!("status --from {own} --since {other}"));
     let message = "--since: this is a snapshot of another cluster, N5LlOIKGSayCPya8PyO7Iw";
     assert!(ran.code == 64 && ran.error().contains(message), "{ran:?}");
@@ -75,17 +114,29 @@ fn nodes_are_not_compared_with_those_of_another_cluster() {
 
 #[test]
 fn from_flag_conflicts_with_live_probe_flags() {
-    for flags in
-        ["-b h:1", "-C 1@h:1", "--expect-brokers 1", "--expect-controllers 1", "--metrics http://h/m", "--snapshot x"]
-    {
-        assert_eq!(run(&format!("stage finalized --from x.json {flags}")).code, 64, "{flags}");
+    for flags in [
+        "-b h:1",
+        "-C 1@h:1",
+        "--expect-brokers 1",
+        "--expect-controllers 1",
+        "--metrics http://h/m",
+        "--snapshot x",
+    ] {
+        assert_eq!(
+            run(&format!("stage finalized --from x.json {flags}")).code,
+            64,
+            "{flags}"
+        );
     }
 }
 
 #[test]
 fn unwritable_snapshot_exits_74_but_prints_the_report() {
     let nowhere = file("no-such-folder").join("kept.json");
-    let ran = run(&format!("stage finalized {LOOK} -o json --snapshot {}", nowhere.display()));
+    let ran = run(&format!(
+        "stage finalized {LOOK} -o json --snapshot {}",
+        nowhere.display()
+    ));
     assert_eq!(ran.code, 74);
     assert!(ran.stderr.contains("can't write the output"), "{}", ran.stderr);
     let document: serde_json::Value = serde_json::from_str(&ran.stdout).expect("one document");
@@ -94,19 +145,36 @@ fn unwritable_snapshot_exits_74_but_prints_the_report() {
 
 #[test]
 fn stage_snapshot_is_rejected_for_health_checks() {
-    let shallow = concat!(env!("CARGO_MANIFEST_DIR"), "/protocol-fixtures/3.9.2/smallest/05-finalized.json");
-    for command in ["health", "stage finalized --health", "stage finalized --only broker/1 --health"] {
+    let shallow = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/protocol-fixtures/3.9.2/smallest/05-finalized.json"
+    );
+    for command in [
+        "health",
+        "stage finalized --health",
+        "stage finalized --only broker/1 --health",
+    ] {
         let ran = run(&format!("{command} --from {shallow}"));
         assert_eq!(ran.code, 78, "{command}");
         assert_eq!(ran.stderr.lines().count(), 1, "{command}: {ran:?}");
-        assert!(ran.error().contains("this snapshot has no data for health checks"), "{command}: {ran:?}");
+        assert!(
+            ran.error().contains("this snapshot has no data for health checks"),
+            "{command}: {ran:?}"
+        );
     }
     assert_eq!(run(&format!("stage finalized --from {shallow}")).code, 0);
     // A snapshot recorded for `health` also works for a stage.
     let deep = file("deep.json");
-    let live = run(&format!("health {LOOK} --request-timeout 1 --snapshot {}", deep.display()));
+    let live = run(&format!(
+        "health {LOOK} --request-timeout 1 --snapshot {}",
+        deep.display()
+    ));
     assert_eq!(live.code, 3);
     for command in ["health", "stage finalized", "stage finalized --health"] {
-        assert_eq!(run(&format!("{command} --from {}", deep.display())).code, 3, "{command}");
+        assert_eq!(
+            run(&format!("{command} --from {}", deep.display())).code,
+            3,
+            "{command}"
+        );
     }
 }

@@ -43,37 +43,69 @@ fn next_file_keeps_all_other_bytes_and_the_mode() {
     let (new, old) = (held.host.path("work/new"), held.host.path("work/server.properties"));
     assert_eq!(fs::read(old).expect("a file"), FILE);
     assert_eq!(fs::metadata(&new).expect("a file").permissions().mode() & 0o777, 0o640);
-    let added = latin1(fs::read(new).expect("a file").strip_prefix(FILE).expect("the old bytes"));
+    let added = latin1(
+        fs::read(new)
+            .expect("a file")
+            .strip_prefix(FILE)
+            .expect("the old bytes"),
+    );
     assert!(
         added.starts_with("\r\ncontroller.listener.names=CONTROLLER\r\n") && added.ends_with("enable=true\r\n"),
         "{added}"
     );
-    assert!(ran.stdout.contains("  + zookeeper.metadata.migration.enable=true\n"), "{}", ran.stdout);
-    assert!(ran.stdout.contains("Not tried: the disks, keystores and connections of broker 1"), "{}", ran.stdout);
+    assert!(
+        ran.stdout.contains("  + zookeeper.metadata.migration.enable=true\n"),
+        "{}",
+        ran.stdout
+    );
+    assert!(
+        ran.stdout
+            .contains("Not tried: the disks, keystores and connections of broker 1"),
+        "{}",
+        ran.stdout
+    );
 
     let snapshot = fs::read_to_string(held.host.path("work/s.json")).expect("a snapshot");
     assert!(!snapshot.contains("hushhush") && !ran.stdout.contains("hushhush"));
-    let replayed = held.host.run(&[], &format!("{GATE_WITH_OWN_DATA} --from s.json -o json")).json();
+    let replayed = held
+        .host
+        .run(&[], &format!("{GATE_WITH_OWN_DATA} --from s.json -o json"))
+        .json();
     assert_eq!(replayed["server_properties"]["fits"], true, "{replayed:#}");
 }
 
 #[test]
 fn closed_gate_shows_the_changes_but_writes_nothing() {
     let held = held("quorum-up");
-    let ran = held.host.run(&[], "gate brokers-migrated 1 --server-properties server.properties -o properties=new");
+    let ran = held.host.run(
+        &[],
+        "gate brokers-migrated 1 --server-properties server.properties -o properties=new",
+    );
     assert_ne!(ran.code, 0, "{ran:?}");
     assert!(!held.host.path("work/new").exists());
-    let unchanged = held.host.run(&[], "gate brokers-in-migration 1 --server-properties server.properties");
+    let unchanged = held
+        .host
+        .run(&[], "gate brokers-in-migration 1 --server-properties server.properties");
     assert_eq!(unchanged.code, 2, "{unchanged:?}");
-    assert!(unchanged.stdout.contains("the file starts a ZooKeeper broker"), "{}", unchanged.stdout);
+    assert!(
+        unchanged.stdout.contains("the file starts a ZooKeeper broker"),
+        "{}",
+        unchanged.stdout
+    );
 }
 
 #[test]
 fn file_isnt_blamed_while_the_controllers_are_missing() {
     let held = held("nothing-begun");
     let answer = held.ask("gate brokers-in-migration 1 --server-properties server.properties -o properties=new");
-    assert!(answer["retryable"] == true && answer["server_properties"]["fits"].is_null(), "{answer:#}");
-    assert_eq!(answer["not_tried"][0], "the whole file, because an earlier stage isn't complete");
+    assert!(
+        answer["retryable"] == true && answer["server_properties"]["fits"].is_null(),
+        "{answer:#}"
+    );
+    assert_eq!(
+        answer["not_tried"][0],
+        "the whole file, because an earlier stage isn't complete"
+    );
 }
 
 #[test]
@@ -89,11 +121,16 @@ fn file_of_a_controller_is_tried_before_the_quorum_has_a_majority() {
 fn try_file_of_last_controller(faults: &str) {
     let held = HeldRehearsal::at("quorum-up", faults);
     // The simulator keeps the port of a stopped node.
-    held.host.write("work/lines", "listeners=CONTROLLER://:0\nlog.dirs=/nowhere");
+    held.host
+        .write("work/lines", "listeners=CONTROLLER://:0\nlog.dirs=/nowhere");
     let written = held.ask("gate quorum-provisioned 3003 --server-properties lines -o properties=next");
     assert_eq!(written["verdict"], "open", "{:#}", written["problems"]);
     let unformatted = held.ask("gate quorum-provisioned 3003 --server-properties next");
-    assert_eq!(unformatted["problems"][0]["id"], "disk-fits", "{:#}", unformatted["problems"]);
+    assert_eq!(
+        unformatted["problems"][0]["id"], "disk-fits",
+        "{:#}",
+        unformatted["problems"]
+    );
 }
 
 #[test]
@@ -104,8 +141,13 @@ fn host_with_the_data_of_the_node_tries_its_disk_and_connections() {
     let data = held.host.path("work");
     let ask = |meta: &str, last_line: &str| {
         let lines = change.as_object().expect("lines").iter();
-        let lines: Vec<String> = lines.map(|(name, it)| format!("{name}={}\n", it.as_str().expect("text"))).collect();
-        let file = format!("broker.id=1\nlog.dirs={}\nzookeeper.connect=127.0.0.1:1\n", data.display());
+        let lines: Vec<String> = lines
+            .map(|(name, it)| format!("{name}={}\n", it.as_str().expect("text")))
+            .collect();
+        let file = format!(
+            "broker.id=1\nlog.dirs={}\nzookeeper.connect=127.0.0.1:1\n",
+            data.display()
+        );
         fs::write(data.join("next"), file + &lines.concat() + last_line).expect("a file");
         fs::write(data.join("meta.properties"), format!("cluster.id={cluster_id}\n{meta}")).expect("a file");
         held.ask(&format!("{GATE_WITH_OWN_DATA} --server-properties next"))
@@ -113,23 +155,35 @@ fn host_with_the_data_of_the_node_tries_its_disk_and_connections() {
     let refused = ask("version=0\nbroker.id=1", "");
     assert_eq!(refused["problems"][0]["id"], "node-reaches-peers", "{refused:#}");
     let message = refused["problems"][0]["message"].as_str().expect("text");
-    assert!(message.contains("line 3: ZooKeeper at 127.0.0.1:1: connection refused"), "{message}");
+    assert!(
+        message.contains("line 3: ZooKeeper at 127.0.0.1:1: connection refused"),
+        "{message}"
+    );
 
     let further = format!("log.dirs={0},{0}/other", data.display());
     fs::create_dir(data.join("other")).expect("a directory");
     fs::write(data.join("other/meta.properties"), "version=0\nbroker.id=2").expect("a file");
     let foreign = ask("version=0\nbroker.id=1", &further);
     assert_eq!(foreign["problems"][0]["id"], "disk-fits", "{foreign:#}");
-    assert!(foreign["summary"].as_str().expect("text").contains("belongs to node 2"), "{foreign:#}");
+    assert!(
+        foreign["summary"].as_str().expect("text").contains("belongs to node 2"),
+        "{foreign:#}"
+    );
 }
 
 /// Returns the port of a controller with `SASL_SSL`.
 fn listening_controller(leaf: &Leaf, guard: Arc<Guard>) -> u16 {
-    let (listener, acceptor) = (support::ports::blocking_listener(), TlsAcceptor::from(Arc::new(server(leaf))));
+    let (listener, acceptor) = (
+        support::ports::blocking_listener(),
+        TlsAcceptor::from(Arc::new(server(leaf))),
+    );
     let port = listener.local_addr().expect("an address").port();
     listener.set_nonblocking(true).expect("a socket for Tokio");
     std::thread::spawn(move || {
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .enable_all()
+            .build()
+            .expect("a runtime");
         runtime.block_on(async {
             let cluster = SharedCluster::new(migrated_metadata(&[]));
             let listener = tokio::net::TcpListener::from_std(listener).expect("a listener");
@@ -145,11 +199,17 @@ fn listening_controller(leaf: &Leaf, guard: Arc<Guard>) -> u16 {
 #[test]
 fn mechanism_and_login_of_a_jaas_file_are_tried_over_tls() {
     const PLAIN: &str = "sasl.mechanism.controller.protocol=PLAIN";
-    let (held, authority) = (HeldRehearsal::at("quorum-up", "--brokers 2"), Authority::new("authority"));
+    let (held, authority) = (
+        HeldRehearsal::at("quorum-up", "--brokers 2"),
+        Authority::new("authority"),
+    );
     let guard = Arc::new(Guard::with(&["PLAIN"]));
     let port = listening_controller(&authority.issue(&["127.0.0.1"]), Arc::clone(&guard));
     let cluster_id = held.ask("status")["cluster"]["id"].as_str().expect("an id").to_owned();
-    held.host.write("work/meta.properties", format!("cluster.id={cluster_id}\nversion=0\nbroker.id=1"));
+    held.host.write(
+        "work/meta.properties",
+        format!("cluster.id={cluster_id}\nversion=0\nbroker.id=1"),
+    );
     held.host.write("work/ca.pem", authority.pem());
     let file = format!(
         "broker.id=1\nlog.dirs={}\nzookeeper.connect=127.0.0.1:1\nzookeeper.metadata.migration.enable=true\n\
@@ -161,17 +221,36 @@ fn mechanism_and_login_of_a_jaas_file_are_tried_over_tls() {
     let ask = |line: &str, jaas: &str| {
         held.host.write("work/next", format!("{file}{line}"));
         let jaas = jaas.replace("Plain", "org.apache.kafka.common.security.plain.Plain");
-        held.host.write("work/jaas", jaas.replace("Scram", "org.apache.kafka.common.security.scram.Scram"));
+        held.host.write(
+            "work/jaas",
+            jaas.replace("Scram", "org.apache.kafka.common.security.scram.Scram"),
+        );
         let options = [("KAFKA_OPTS", "-Djava.security.auth.login.config=jaas")];
-        let ran = held.host.run(&options, &format!("{GATE_WITH_OWN_DATA} --server-properties next -o json"));
-        assert!(!ran.stdout.contains("hushhush") && !ran.stdout.contains("kafka-acls.sh"), "{}", ran.stdout);
+        let ran = held.host.run(
+            &options,
+            &format!("{GATE_WITH_OWN_DATA} --server-properties next -o json"),
+        );
+        assert!(
+            !ran.stdout.contains("hushhush") && !ran.stdout.contains("kafka-acls.sh"),
+            "{}",
+            ran.stdout
+        );
         ran.json()["summary"].as_str().expect("text").to_owned()
     };
     let without_mechanism = ask("", "");
-    assert!(without_mechanism.contains("sasl.mechanism.controller.protocol must be"), "{without_mechanism}");
-    assert!(without_mechanism.contains("enables PLAIN, but not GSSAPI"), "{without_mechanism}");
+    assert!(
+        without_mechanism.contains("sasl.mechanism.controller.protocol must be"),
+        "{without_mechanism}"
+    );
+    assert!(
+        without_mechanism.contains("enables PLAIN, but not GSSAPI"),
+        "{without_mechanism}"
+    );
     let without_user = ask(PLAIN, "KafkaServer { PlainLoginModule required user_probe=hushhush; };");
-    assert!(without_user.contains("listener.name.secure.plain.sasl.jaas.config is missing"), "{without_user}");
+    assert!(
+        without_user.contains("listener.name.secure.plain.sasl.jaas.config is missing"),
+        "{without_user}"
+    );
 
     // The section of the listener comes first, and PLAIN takes the user of any module.
     let sections = "KafkaServer { PlainLoginModule required username=probe password=hushhush; };\n\
@@ -187,16 +266,28 @@ fn mechanism_and_login_of_a_jaas_file_are_tried_over_tls() {
 fn broker_that_is_down_must_not_start_with_a_file_that_has_closed_its_gate() {
     let held = HeldRehearsal::at("broker-3-on-kraft", "--brokers 3 --fault 2=down");
     let cluster_id = held.ask("status")["cluster"]["id"].as_str().expect("an id").to_owned();
-    held.host.write("work/meta.properties", format!("cluster.id={cluster_id}\nversion=0\nbroker.id=2"));
+    held.host.write(
+        "work/meta.properties",
+        format!("cluster.id={cluster_id}\nversion=0\nbroker.id=2"),
+    );
     let file = "process.roles=broker\nnode.id=2\nlisteners=PLAINTEXT://127.0.0.1:9092\n\
         controller.listener.names=CONTROLLER\nlistener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT\n\
         controller.quorum.voters=3001@127.0.0.1:1,3002@127.0.0.1:1,3003@127.0.0.1:1\nlog.dirs=";
-    held.host.write("work/next", format!("{file}{}", held.host.path("work").display()));
+    held.host
+        .write("work/next", format!("{file}{}", held.host.path("work").display()));
     for gate in ["rollback", "restart"] {
         let answer = held.ask(&format!("gate {gate} 2 --server-properties next -o properties=new"));
-        let actions: Vec<_> = answer["next_actions"].as_array().expect("actions").iter().map(|it| &it["id"]).collect();
+        let actions: Vec<_> = answer["next_actions"]
+            .as_array()
+            .expect("actions")
+            .iter()
+            .map(|it| &it["id"])
+            .collect();
         assert_eq!(actions, ["open-connection"], "{answer:#}");
-        assert!(answer["next_actions"][0]["config"]["set"]["controller.quorum.voters"].is_string(), "{answer:#}");
+        assert!(
+            answer["next_actions"][0]["config"]["set"]["controller.quorum.voters"].is_string(),
+            "{answer:#}"
+        );
     }
 }
 
@@ -204,26 +295,67 @@ fn broker_that_is_down_must_not_start_with_a_file_that_has_closed_its_gate() {
 fn wrong_use_gets_one_sentence() {
     let held = held("quorum-up");
     symlink("server.properties", held.host.path("work/link")).expect("a link");
-    for (name, bytes) in [("utf16", &b"\xff\xfeb\0r\0"[..]), ("client", b"acks=all"), ("escape", b"log.dirs=C:\\users")]
-    {
+    for (name, bytes) in [
+        ("utf16", &b"\xff\xfeb\0r\0"[..]),
+        ("client", b"acks=all"),
+        ("escape", b"log.dirs=C:\\users"),
+    ] {
         fs::write(held.host.path(&format!("work/{name}")), bytes).expect("a file");
     }
     for (line, code, words) in [
-        ("gate restart 1 --server-properties server.properties -o properties=link", 64, "never changes this file"),
-        ("gate restart 1 --server-properties server.properties --snapshot link", 64, "never changes this file"),
-        ("gate restart 1 --server-properties server.properties -o properties", 64, "name a file"),
-        ("gate restart 1,2 --server-properties server.properties", 64, "needs one node"),
-        ("gate remove-broker 1 --server-properties server.properties", 64, "starts a node"),
+        (
+            "gate restart 1 --server-properties server.properties -o properties=link",
+            64,
+            "never changes this file",
+        ),
+        (
+            "gate restart 1 --server-properties server.properties --snapshot link",
+            64,
+            "never changes this file",
+        ),
+        (
+            "gate restart 1 --server-properties server.properties -o properties",
+            64,
+            "name a file",
+        ),
+        (
+            "gate restart 1,2 --server-properties server.properties",
+            64,
+            "needs one node",
+        ),
+        (
+            "gate remove-broker 1 --server-properties server.properties",
+            64,
+            "starts a node",
+        ),
         ("status -o properties=new", 64, "needs a gate with --server-properties"),
         ("gate restart 1 --server-properties missing", 78, "can't read the file"),
-        ("gate restart 1 --server-properties utf16", 78, "isn't a properties file"),
-        ("gate restart 1 --server-properties client", 78, "no setting of a Kafka server"),
-        ("gate restart 1 --server-properties escape", 78, "line 1: log.dirs: invalid"),
+        (
+            "gate restart 1 --server-properties utf16",
+            78,
+            "isn't a properties file",
+        ),
+        (
+            "gate restart 1 --server-properties client",
+            78,
+            "no setting of a Kafka server",
+        ),
+        (
+            "gate restart 1 --server-properties escape",
+            78,
+            "line 1: log.dirs: invalid",
+        ),
     ] {
         let ran = held.host.run(&[], line);
-        assert!(ran.code == code && ran.stderr.contains(words) && ran.stderr.lines().count() == 1, "{line}: {ran:?}");
+        assert!(
+            ran.code == code && ran.stderr.contains(words) && ran.stderr.lines().count() == 1,
+            "{line}: {ran:?}"
+        );
     }
-    assert_eq!(fs::read(held.host.path("work/server.properties")).expect("a file"), FILE);
+    assert_eq!(
+        fs::read(held.host.path("work/server.properties")).expect("a file"),
+        FILE
+    );
 }
 
 proptest! {

@@ -15,7 +15,10 @@ pub(crate) const AT_ONCE: Duration = Duration::from_secs(5);
 
 /// Uses the shell's `kill`, because minimal systems don't have the program.
 pub(crate) fn send(signal: &str, process: u32) {
-    let sent = Command::new("sh").args(["-c", &format!("kill {signal} {process}")]).status().expect("sh starts");
+    let sent = Command::new("sh")
+        .args(["-c", &format!("kill {signal} {process}")])
+        .status()
+        .expect("sh starts");
     assert!(sent.success(), "kill {signal} {process}");
 }
 
@@ -45,7 +48,10 @@ fn interrupted(signal: &str, format: &[&str]) -> (Option<i32>, String) {
     assert!(then.elapsed() < AT_ONCE, "{signal}: {:?}", then.elapsed());
     drop(connection);
     // An error in human format is on standard error.
-    (output.status.signal(), String::from_utf8([output.stdout, output.stderr].concat()).expect("text"))
+    (
+        output.status.signal(),
+        String::from_utf8([output.stdout, output.stderr].concat()).expect("text"),
+    )
 }
 
 #[test]
@@ -59,7 +65,10 @@ fn interrupted_probe_reports_an_error_and_dies_by_the_signal() {
         assert_eq!(document["error"]["id"], id);
         assert_eq!(document["command"], serde_json::json!(["stage", "finalized"]));
         let (signal, text) = interrupted(name, &[]);
-        assert_eq!((signal, text), (Some(number), format!("kraft-check: {id} before the first result\n")));
+        assert_eq!(
+            (signal, text),
+            (Some(number), format!("kraft-check: {id} before the first result\n"))
+        );
         let (signal, text) = interrupted(name, &["-o", "nagios"]);
         let line = format!("KRAFT UNKNOWN - {id}: {id} before the first result\n");
         assert_eq!((signal, text), (Some(number), line));
@@ -71,12 +80,26 @@ fn sigterm_ends_a_blocked_write() {
     // The report exceeds the pipe buffer. The signal handlers were installed during the probe.
     let mut child = with_default_signals()
         .arg(env!("CARGO_BIN_EXE_kraft-check"))
-        .args(["stage", "brokers-migrated", "-b", "127.0.0.1:1", "--expect-brokers", "1-2000", "-o", "json"])
+        .args([
+            "stage",
+            "brokers-migrated",
+            "-b",
+            "127.0.0.1:1",
+            "--expect-brokers",
+            "1-2000",
+            "-o",
+            "json",
+        ])
         .stdout(Stdio::piped())
         .spawn()
         .expect("the binary starts");
     let mut first = [0];
-    child.stdout.as_mut().expect("a pipe").read_exact(&mut first).expect("a beginning");
+    child
+        .stdout
+        .as_mut()
+        .expect("a pipe")
+        .read_exact(&mut first)
+        .expect("a beginning");
     send("-TERM", child.id());
     assert_eq!(child.wait().expect("an end").signal(), Some(15));
 }

@@ -8,7 +8,10 @@ use crate::simulator::rehearsed::HeldRehearsal;
 
 /// Asks with the address of broker 1 alone, as a new user does.
 fn ask(held: &HeldRehearsal, question: &str) -> Value {
-    let address = held.ask("health 1")["nodes"][0]["endpoint"].as_str().expect("an address").to_owned();
+    let address = held.ask("health 1")["nodes"][0]["endpoint"]
+        .as_str()
+        .expect("an address")
+        .to_owned();
     run(&format!("{question} -b {address} --json")).json()
 }
 
@@ -16,7 +19,11 @@ fn ask(held: &HeldRehearsal, question: &str) -> Value {
 fn plain_zookeeper_cluster_gets_an_answer_about_the_upgrade() {
     let held = HeldRehearsal::at("nothing-begun", "--brokers 3");
     for controllers in ["", "-C 3001@127.0.0.1:1"] {
-        assert_eq!(ask(&held, &format!("gate upgrade 3.9 {controllers}"))["verdict"], "done", "{controllers}");
+        assert_eq!(
+            ask(&held, &format!("gate upgrade 3.9 {controllers}"))["verdict"],
+            "done",
+            "{controllers}"
+        );
     }
 }
 
@@ -36,22 +43,42 @@ fn the_advice_for_an_unlisted_broker_covers_a_hang_unless_its_port_is_closed() {
 
 #[test]
 fn broker_that_this_host_cannot_query_is_not_taken_for_stopped() {
-    for (fault, actions) in [("cut", &["stop-broker", "unregister-broker"][..]), ("down", &["unregister-broker"])] {
-        let answer =
-            run(&format!("rehearse --hold finalized --brokers 20 --fault 20={fault} gate remove-broker 20 --json"));
+    for (fault, actions) in [
+        ("cut", &["stop-broker", "unregister-broker"][..]),
+        ("down", &["unregister-broker"]),
+    ] {
+        let answer = run(&format!(
+            "rehearse --hold finalized --brokers 20 --fault 20={fault} gate remove-broker 20 --json"
+        ));
         let answer = answer.json();
-        let ids: Vec<&Value> = answer["next_actions"].as_array().expect("a list").iter().map(|it| &it["id"]).collect();
+        let ids: Vec<&Value> = answer["next_actions"]
+            .as_array()
+            .expect("a list")
+            .iter()
+            .map(|it| &it["id"])
+            .collect();
         assert_eq!(ids, actions, "{fault}");
     }
 
     let held = HeldRehearsal::at("nothing-begun", "--brokers 3 --fault 3=cut");
     let plan = held.ask("plan").to_string();
-    assert!(!plan.contains("restore-or-reassign") && !plan.contains("aren't running:"), "{plan}");
+    assert!(
+        !plan.contains("restore-or-reassign") && !plan.contains("aren't running:"),
+        "{plan}"
+    );
     let rack = held.host.run(&[], "gate restart rack/east");
-    assert!(rack.code == 3 && rack.stderr.contains("broker 3 can't be queried"), "{rack:?}");
+    assert!(
+        rack.code == 3 && rack.stderr.contains("broker 3 can't be queried"),
+        "{rack:?}"
+    );
     held.host.run(&[], "status --snapshot start");
-    let restarted = held.host.run(&[], "health 3 --wait --restarted-since start --timeout 2s");
-    assert!(restarted.code == 64 && restarted.stderr.contains("the process of broker 3"), "{restarted:?}");
+    let restarted = held
+        .host
+        .run(&[], "health 3 --wait --restarted-since start --timeout 2s");
+    assert!(
+        restarted.code == 64 && restarted.stderr.contains("the process of broker 3"),
+        "{restarted:?}"
+    );
 }
 
 #[test]
@@ -73,27 +100,43 @@ fn broker_that_left_zookeeper_is_down() {
         (&"Broker 3 is down. All other nodes can be queried.".into(), &3.into())
     );
     let actions = &ask(&held, "gate restart 2")["next_actions"];
-    assert_eq!([&actions[0]["id"], &actions[1]["id"]], ["start-node", "wait-to-restart"]);
+    assert_eq!(
+        [&actions[0]["id"], &actions[1]["id"]],
+        ["start-node", "wait-to-restart"]
+    );
     assert_ne!(ask(&held, "gate upgrade 3.9")["verdict"], "done");
 }
 
 #[test]
 fn health_of_a_node_is_found_through_another_broker() {
     let held = HeldRehearsal::at("finalized", "--brokers 3 --fault 3=refuse");
-    for (question, code) in
-        [("health 2", 0), ("health broker/2", 0), ("health 3002", 0), ("health 3", 1), ("health", 1)]
-    {
+    for (question, code) in [
+        ("health 2", 0),
+        ("health broker/2", 0),
+        ("health 3002", 0),
+        ("health 3", 1),
+        ("health", 1),
+    ] {
         let answer = ask(&held, question);
         assert_eq!(answer["exit_code"], code, "{question}: {answer:#}");
     }
-    let address = held.ask("health 1")["nodes"][0]["endpoint"].as_str().expect("an address").to_owned();
-    for (question, code) in
-        [("health 2 --wait", 0), ("wait health 2", 0), ("gate finalized --wait", 4), ("wait gate finalized", 4)]
-    {
+    let address = held.ask("health 1")["nodes"][0]["endpoint"]
+        .as_str()
+        .expect("an address")
+        .to_owned();
+    for (question, code) in [
+        ("health 2 --wait", 0),
+        ("wait health 2", 0),
+        ("gate finalized --wait", 4),
+        ("wait gate finalized", 4),
+    ] {
         assert_eq!(run(&format!("{question} -b {address}")).code, code, "{question}");
     }
     let silent = run("health 2 -b 127.0.0.1:1");
-    assert!(silent.code == 3 && silent.stdout.starts_with("Can't reach any broker: 127.0.0.1:1"), "{silent:?}");
+    assert!(
+        silent.code == 3 && silent.stdout.starts_with("Can't reach any broker: 127.0.0.1:1"),
+        "{silent:?}"
+    );
 }
 
 #[test]
@@ -106,7 +149,9 @@ fn nodes_that_are_down_may_start() {
         ("finalized", "--fault 1=down --fault 2=down --fault 3=down", "3"),
     ] {
         let held = HeldRehearsal::at(phase, &format!("--brokers 3 {flags}"));
-        let ran = held.host.run(&[], &format!("gate restart {nodes} --wait --timeout 30s"));
+        let ran = held
+            .host
+            .run(&[], &format!("gate restart {nodes} --wait --timeout 30s"));
         assert_eq!(ran.code, 0, "{phase} {flags}: {ran:?}");
     }
 }
@@ -121,7 +166,11 @@ fn controller_that_a_rollback_has_stopped_must_not_start() {
         for controllers in [1, 3] {
             let held = HeldRehearsal::at(phase, &format!("--brokers 3 --controllers {controllers}"));
             let answer = held.ask("gate restart controller/3001");
-            assert_eq!(answer["verdict"], "unknown", "{phase}, {controllers}: {}", answer["summary"]);
+            assert_eq!(
+                answer["verdict"], "unknown",
+                "{phase}, {controllers}: {}",
+                answer["summary"]
+            );
             assert_eq!(answer["next_actions"][0]["id"], advice, "{phase}, {controllers}");
         }
     }
@@ -130,7 +179,10 @@ fn controller_that_a_rollback_has_stopped_must_not_start() {
 /// A firewall that rejects connections looks the same from this host.
 #[test]
 fn controllers_that_all_refuse_connections_need_a_start_and_no_restart() {
-    let held = HeldRehearsal::at("metadata-copied", "--fault 3001=refuse --fault 3002=refuse --fault 3003=refuse");
+    let held = HeldRehearsal::at(
+        "metadata-copied",
+        "--fault 3001=refuse --fault 3002=refuse --fault 3003=refuse",
+    );
     let answer = held.ask("gate restart 3001");
     assert_eq!(answer["verdict"], "unknown", "{}", answer["summary"]);
     let problem = answer["problems"][0]["message"].as_str().expect("a message");
@@ -142,7 +194,13 @@ fn rollback_names_the_broker_that_it_no_longer_waits_for() {
     let held = HeldRehearsal::at("controllers-removed", "--brokers 5 --fault 5=down");
     let answer = held.ask("gate rollback 1 --accept broker-answers,may-restart");
     assert_eq!(answer["exit_code"], 0, "{}", answer["summary"]);
-    assert!(answer["warnings"].to_string().contains("Broker 5 doesn't respond (accepted)"), "{}", answer["warnings"]);
+    assert!(
+        answer["warnings"]
+            .to_string()
+            .contains("Broker 5 doesn't respond (accepted)"),
+        "{}",
+        answer["warnings"]
+    );
 }
 
 /// With the id, the gate for broker 2 would open while broker 1 restarts.
@@ -150,7 +208,11 @@ fn rollback_names_the_broker_that_it_no_longer_waits_for() {
 fn rollback_stops_accepting_missing_brokers_once_all_respond() {
     let held = HeldRehearsal::at("controllers-removed", "--brokers 3");
     let restart = &held.ask("gate rollback --accept broker-answers,controllers-work")["next_actions"][0];
-    assert_eq!(restart["only_if_question"]["accept"], serde_json::json!(["controllers-work"]), "{restart:#}");
+    assert_eq!(
+        restart["only_if_question"]["accept"],
+        serde_json::json!(["controllers-work"]),
+        "{restart:#}"
+    );
     assert_eq!(restart["cautions"][0]["id"], "await-restart");
 }
 
@@ -166,7 +228,13 @@ fn finished_rollback_has_the_file_for_a_broker_that_has_missed_it() {
     let held = HeldRehearsal::at("broker-3-back-on-zookeeper", "--brokers 3 --fault 3=down");
     let done = held.ask("gate rollback --accept broker-answers");
     assert_eq!(done["verdict"], "done", "{}", done["summary"]);
-    let start = done["next_actions"].as_array().and_then(|actions| actions.last()).expect("an action");
-    assert_eq!((&start["id"], &start["config"]["set"]["broker.id"]), (&"start-node".into(), &"3".into()));
+    let start = done["next_actions"]
+        .as_array()
+        .and_then(|actions| actions.last())
+        .expect("an action");
+    assert_eq!(
+        (&start["id"], &start["config"]["set"]["broker.id"]),
+        (&"start-node".into(), &"3".into())
+    );
     assert_eq!(held.ask("gate rollback 3 --accept broker-answers")["exit_code"], 0);
 }

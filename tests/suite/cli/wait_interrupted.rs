@@ -53,7 +53,12 @@ impl RunningWait {
         let then = Instant::now();
         send(signal, id);
         let mut text = String::new();
-        self.process.stdout.take().expect("its output").read_to_string(&mut text).expect("text");
+        self.process
+            .stdout
+            .take()
+            .expect("its output")
+            .read_to_string(&mut text)
+            .expect("text");
         let status = self.process.wait().expect("an end");
         let took = then.elapsed();
         let document: Value = serde_json::from_str(&text).unwrap_or_else(|error| panic!("{error}: {text}"));
@@ -68,12 +73,17 @@ fn signal_ends_a_wait_at_once_with_one_document() {
     let run = |number: usize| {
         let mut begun = RunningWait::with(&held, &[], &[]);
         assert!(begun.has_begun());
-        sleep(Duration::from_micros(fastrand::u64(0..if number.is_multiple_of(2) { 5_000 } else { 300_000 })));
+        sleep(Duration::from_micros(fastrand::u64(
+            0..if number.is_multiple_of(2) { 5_000 } else { 300_000 },
+        )));
         let (signal, code) = [("-INT", 130), ("-TERM", 143), ("-HUP", 129)][number % 3];
         let id = begun.process.id();
         let (status, document, took) = begun.stop(signal, id);
         assert_eq!(status.signal(), Some(code - 128));
-        assert_eq!((&document["exit_code"], &document["retryable"]), (&code.into(), &false.into()));
+        assert_eq!(
+            (&document["exit_code"], &document["retryable"]),
+            (&code.into(), &false.into())
+        );
         let has_looked = document["kind"] == "report";
         if has_looked {
             assert_eq!(
@@ -88,10 +98,15 @@ fn signal_ends_a_wait_at_once_with_one_document() {
     let mut ended: Vec<(Duration, bool)> = std::thread::scope(|scope| {
         let some = |first: usize| (first..RUNS).step_by(ABREAST).map(run).collect::<Vec<_>>();
         let all: Vec<_> = (0..ABREAST).map(|first| scope.spawn(move || some(first))).collect();
-        all.into_iter().flat_map(|some| some.join().expect("no failed run")).collect()
+        all.into_iter()
+            .flat_map(|some| some.join().expect("no failed run"))
+            .collect()
     });
     ended.sort();
-    let (at, before) = (|percent: usize| ended[(RUNS - 1) * percent / 100].0, ended.iter().filter(|it| !it.1).count());
+    let (at, before) = (
+        |percent: usize| ended[(RUNS - 1) * percent / 100].0,
+        ended.iter().filter(|it| !it.1).count(),
+    );
     println!(
         "{RUNS} runs, {before} before the first look was over: min {:?}, median {:?}, p99 {:?}, max {:?}",
         at(0),
@@ -124,7 +139,10 @@ fn signal_kills_a_hanging_hook_and_its_children() {
     assert!(took < AT_ONCE, "{took:?}");
     let ended = Instant::now();
     while lives() {
-        assert!(ended.elapsed() < AT_ONCE, "a child process of the hook is still running");
+        assert!(
+            ended.elapsed() < AT_ONCE,
+            "a child process of the hook is still running"
+        );
         sleep(Duration::from_millis(5));
     }
 }
@@ -138,7 +156,10 @@ fn inherited_ignored_signals_stay_ignored() {
     let id = begun.process.id();
     send("-HUP", id);
     sleep(Duration::from_millis(200));
-    assert!(begun.process.try_wait().expect("the process status").is_none(), "the wait continues");
+    assert!(
+        begun.process.try_wait().expect("the process status").is_none(),
+        "the wait continues"
+    );
     assert_eq!(begun.stop("-TERM", id).0.signal(), Some(15));
 }
 
@@ -152,7 +173,11 @@ fn wait_as_pid_1_exits_on_signals() {
         let mut begun = RunningWait::with(&held, &[], &runner);
         assert!(begun.has_begun());
         let children = format!("/proc/{0}/task/{0}/children", begun.process.id());
-        let id = fs::read_to_string(children).expect("the list of child processes").trim().parse().expect("one child");
+        let id = fs::read_to_string(children)
+            .expect("the list of child processes")
+            .trim()
+            .parse()
+            .expect("one child");
         let (status, document, took) = begun.stop(signal, id);
         assert_eq!((status.code(), &document["exit_code"]), (Some(code), &code.into()));
         assert!(took < AT_ONCE, "{took:?}");

@@ -22,12 +22,24 @@ fn running(version: Version, mode: Mode) -> Cluster {
 }
 
 async fn provisioned(cluster: &SharedCluster, brokers: &[NodeId], controllers: &[NodeId]) -> Report {
-    let network = Arc::new(ConnectionPool::new(Simulated::new(cluster.clone(), Box::new(|| Fate::Calm))));
-    let plan = plan(&brokers.iter().copied().collect(), &controllers.iter().copied().collect(), false);
+    let network = Arc::new(ConnectionPool::new(Simulated::new(
+        cluster.clone(),
+        Box::new(|| Fate::Calm),
+    )));
+    let plan = plan(
+        &brokers.iter().copied().collect(),
+        &controllers.iter().copied().collect(),
+        false,
+    );
     let probes = vec![probe_at(&network, &plan).await];
     evaluate(
         STAGES[0],
-        &Snapshot { depth: plan.depth, expected: Expected::default(), metric_names: Vec::new(), probes },
+        &Snapshot {
+            depth: plan.depth,
+            expected: Expected::default(),
+            metric_names: Vec::new(),
+            probes,
+        },
     )
 }
 
@@ -38,7 +50,12 @@ async fn any_single_controller_is_enough_to_discover_the_quorum() {
             let cluster = SharedCluster::new(running(version, mode));
             for id in [3001, 3002, 3003] {
                 let report = provisioned(&cluster, &[1], &[id]).await;
-                assert_eq!(report.verdict, Verdict::Complete, "Kafka {version}, {mode:?}, {id}: {}", report.summary);
+                assert_eq!(
+                    report.verdict,
+                    Verdict::Complete,
+                    "Kafka {version}, {mode:?}, {id}: {}",
+                    report.summary
+                );
             }
         }
     }
@@ -52,8 +69,18 @@ async fn report_asks_for_other_controllers_if_a_standby_lists_none() {
     for id in [3001, 3002, 3003] {
         let report = provisioned(&cluster, &[], &[id]).await;
         let asked = format!("controller {id} isn't the leader, so add the other controllers with -C");
-        assert_eq!(report.summary.to_string().contains(&asked), id != leader, "{}", report.summary);
-        assert_ne!(report.verdict, Verdict::NotYet, "the quorum has a leader: {}", report.summary);
+        assert_eq!(
+            report.summary.to_string().contains(&asked),
+            id != leader,
+            "{}",
+            report.summary
+        );
+        assert_ne!(
+            report.verdict,
+            Verdict::NotYet,
+            "the quorum has a leader: {}",
+            report.summary
+        );
     }
 }
 
@@ -62,12 +89,22 @@ async fn stage_is_not_yet_complete_while_a_voter_is_down() {
     let cluster = SharedCluster::new(running(Version::V3_9, Mode::Kraft));
     let standby = cluster.with(|cluster| {
         let leader = cluster.quorum.active_id();
-        let standby = cluster.quorum.controllers.keys().copied().find(|id| Some(*id) != leader).expect("a standby");
+        let standby = cluster
+            .quorum
+            .controllers
+            .keys()
+            .copied()
+            .find(|id| Some(*id) != leader)
+            .expect("a standby");
         cluster.stop(standby);
         cluster.advance(15_000);
         standby
     });
     let report = provisioned(&cluster, &[1], &[3001, 3002, 3003]).await;
     assert_eq!(report.verdict, Verdict::NotYet, "{}", report.summary);
-    assert!(report.summary.to_string().contains(&standby.to_string()), "{}", report.summary);
+    assert!(
+        report.summary.to_string().contains(&standby.to_string()),
+        "{}",
+        report.summary
+    );
 }

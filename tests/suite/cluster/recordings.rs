@@ -13,7 +13,10 @@ fn a_recording_grows_with_the_number_of_brokers_not_with_its_square() {
         let snapshot = snapshot(&[], &[], [probe(nodes, [])]);
         let text = write(&snapshot);
         let again = read(&text).expect("a recording");
-        assert_eq!(format!("{:?}", again.probes[0].nodes), format!("{:?}", snapshot.probes[0].nodes));
+        assert_eq!(
+            format!("{:?}", again.probes[0].nodes),
+            format!("{:?}", snapshot.probes[0].nodes)
+        );
         text.len()
     };
     let (few, many) = (written(50), written(500));

@@ -51,14 +51,21 @@ impl Network for Both {
     }
 
     async fn scrape(&self, request: &HttpRequest) -> Result<HttpResponse, Error> {
-        let (host, id) = request.url.trim_start_matches("http://").split_once('/').expect("a metrics URL with a path");
+        let (host, id) = request
+            .url
+            .trim_start_matches("http://")
+            .split_once('/')
+            .expect("a metrics URL with a path");
         let id = id.parse().expect("a controller id in the metrics URL");
         Ok(HttpResponse::ok(self.cluster(host).with(|cluster| scrape(cluster, id))))
     }
 }
 
 fn endpoint(host: &str, id: NodeId) -> Endpoint {
-    Endpoint { host: host.to_owned(), port: u16::try_from(id).expect("a small id") }
+    Endpoint {
+        host: host.to_owned(),
+        port: u16::try_from(id).expect("a small id"),
+    }
 }
 
 /// Both clusters use the same random seed.
@@ -76,22 +83,39 @@ type Mix = (usize, usize, usize);
 fn mixed((brokers, controllers, scrapes): Mix) -> Plan {
     let ids = |ids: &[NodeId]| ids.iter().copied().collect::<BTreeSet<_>>();
     let mut plan = plan(&ids(&BROKERS), &ids(&CONTROLLERS), true);
-    let at = |id, host: usize, of| Address { id, endpoint: endpoint(HOSTS[host], of) };
+    let at = |id, host: usize, of| Address {
+        id,
+        endpoint: endpoint(HOSTS[host], of),
+    };
     plan.brokers = BROKERS.map(|id| at(None, brokers, id)).into();
     plan.controllers = CONTROLLERS.map(|id| at(Some(id), controllers, id)).into();
-    plan.scrapes = CONTROLLERS.map(|id| (MetricsOwner::Id(id), format!("http://{}/{id}", HOSTS[scrapes]))).into();
+    plan.scrapes = CONTROLLERS
+        .map(|id| (MetricsOwner::Id(id), format!("http://{}/{id}", HOSTS[scrapes])))
+        .into();
     plan
 }
 
 async fn evaluated(clusters: &[SharedCluster; 2], plan: &Plan) -> Vec<Report> {
     let network = Arc::new(ConnectionPool::new(Both(clusters.clone())));
-    let expected = Expected { brokers: Some(BROKERS.into()), ..Expected::default() };
+    let expected = Expected {
+        brokers: Some(BROKERS.into()),
+        ..Expected::default()
+    };
     let probe = || probe(&network, plan, Instant::now() + plan.page_timeout);
-    let mut seen = Snapshot { depth: plan.depth, expected, metric_names: Vec::new(), probes: vec![probe().await] };
+    let mut seen = Snapshot {
+        depth: plan.depth,
+        expected,
+        metric_names: Vec::new(),
+        probes: vec![probe().await],
+    };
     if confirmation_delay(&seen).is_some() {
         seen.probes.push(probe().await);
     }
-    STAGES.iter().map(|stage| evaluate(stage, &seen)).chain([health(&seen)]).collect()
+    STAGES
+        .iter()
+        .map(|stage| evaluate(stage, &seen))
+        .chain([health(&seen)])
+        .collect()
 }
 
 #[tokio::test(start_paused = true)]
@@ -110,7 +134,11 @@ async fn mixed_clusters_never_complete_a_stage() {
                     let place = format!("{} of Kafka {version}, {}, {mix:?}", report.subject_id(), phase.id);
                     assert_ne!(report.verdict, Verdict::Complete, "{place}");
                     let runs = clusters[0].with(|cluster| cluster.quorum.active_id().is_some());
-                    assert!(!runs || report.verdict == Verdict::Blocked, "{place}: {}", report.summary);
+                    assert!(
+                        !runs || report.verdict == Verdict::Blocked,
+                        "{place}: {}",
+                        report.summary
+                    );
                 }
             }
         }
@@ -138,7 +166,11 @@ async fn cloned_cluster_is_detected_by_its_addresses() {
         for mode in [Mode::Zookeeper, Mode::Migration, Mode::Kraft] {
             enter(&|cluster| cluster.restart_brokers(mode));
             for report in evaluated(&clusters, &mixed((0, 1, 1))).await {
-                let place = format!("{} of Kafka {version}, brokers {mode:?}: {}", report.subject_id(), report.summary);
+                let place = format!(
+                    "{} of Kafka {version}, brokers {mode:?}: {}",
+                    report.subject_id(),
+                    report.summary
+                );
                 // Controllers before 3.7 report neither their configuration nor each other.
                 let is_known = *version >= Version::V3_7;
                 assert!(!is_known || report.verdict == Verdict::Blocked, "{place}");
@@ -151,24 +183,42 @@ async fn cloned_cluster_is_detected_by_its_addresses() {
 #[tokio::test(start_paused = true)]
 async fn metrics_of_another_cluster_dont_hide_a_fenced_broker() {
     let other = without_log(&in_phase("broker-3-on-kraft")).await;
-    assert_eq!(evaluate(STAGES[2], &other).verdict, Verdict::Complete, "its own metrics suffice");
+    assert_eq!(
+        evaluate(STAGES[2], &other).verdict,
+        Verdict::Complete,
+        "its own metrics suffice"
+    );
     let running = in_phase("broker-2-on-kraft");
-    running.with(|cluster| cluster.faults.add(NodeFault { node: 3, fault: Fault::Fenced }));
+    running.with(|cluster| {
+        cluster.faults.add(NodeFault {
+            node: 3,
+            fault: Fault::Fenced,
+        })
+    });
     let stopped = in_phase("broker-2-on-kraft");
     stopped.with(|cluster| cluster.stop(3));
     for (cluster, wait_ms, is_down) in [(running, 10_000, false), (stopped, 600_000, true)] {
         cluster.with(|cluster| cluster.advance(wait_ms));
         let mut mixed = without_log(&cluster).await;
         let scrapes = mixed.probes.iter_mut().flat_map(|probe| &mut probe.scrapes);
-        for sample in scrapes.flat_map(|scrape| &mut scrape.metrics.result).flat_map(|scrape| &mut scrape.samples) {
-            if [Gauge::FencedBrokerCount, Gauge::MigratingZkBrokerCount].iter().any(|gauge| gauge.matches(sample)) {
+        for sample in scrapes
+            .flat_map(|scrape| &mut scrape.metrics.result)
+            .flat_map(|scrape| &mut scrape.samples)
+        {
+            if [Gauge::FencedBrokerCount, Gauge::MigratingZkBrokerCount]
+                .iter()
+                .any(|gauge| gauge.matches(sample))
+            {
                 "0".clone_into(&mut sample.value);
             }
         }
         let report = evaluate(STAGES[2], &mixed);
         assert_eq!(report.verdict, Verdict::Unknown, "{}", report.summary);
         let summary = report.summary.to_string();
-        assert!(summary.contains("broker 3") && summary.contains("is down") == is_down, "{summary}");
+        assert!(
+            summary.contains("broker 3") && summary.contains("is down") == is_down,
+            "{summary}"
+        );
     }
 }
 
@@ -189,6 +239,15 @@ fn in_phase(id: &str) -> SharedCluster {
 async fn without_log(cluster: &SharedCluster) -> Snapshot {
     let cluster = Simulated::new(cluster.clone(), Box::new(|| Fate::Calm));
     let hidden = Some(Hidden::Permission(Permission::ClusterAction));
-    let network = Arc::new(ConnectionPool::new(Limited { cluster, hidden, has_hidden: Arc::default() }));
-    two_probes(&network, &plan(&[1].into(), &CONTROLLERS.into(), true), &Expected::default()).await
+    let network = Arc::new(ConnectionPool::new(Limited {
+        cluster,
+        hidden,
+        has_hidden: Arc::default(),
+    }));
+    two_probes(
+        &network,
+        &plan(&[1].into(), &CONTROLLERS.into(), true),
+        &Expected::default(),
+    )
+    .await
 }

@@ -31,7 +31,9 @@ impl Authority {
         params.distinguished_name.push(DnType::CommonName, name);
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         let key = KeyPair::generate().expect("a key");
-        Self { issuer: CertifiedIssuer::self_signed(params, key).expect("a certificate") }
+        Self {
+            issuer: CertifiedIssuer::self_signed(params, key).expect("a certificate"),
+        }
     }
 
     /// Creates an intermediate authority.
@@ -40,7 +42,9 @@ impl Authority {
         params.distinguished_name.push(DnType::CommonName, name);
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         let key = KeyPair::generate().expect("a key");
-        Self { issuer: CertifiedIssuer::signed_by(params, key, &self.issuer).expect("a certificate") }
+        Self {
+            issuer: CertifiedIssuer::signed_by(params, key, &self.issuer).expect("a certificate"),
+        }
     }
 
     pub(crate) fn issue(&self, names: &[&str]) -> Leaf {
@@ -55,7 +59,11 @@ impl Authority {
         change(&mut params);
         let key = KeyPair::generate().expect("a key");
         let certificate = params.signed_by(&key, &self.issuer).expect("a certificate");
-        Leaf { certificate: certificate.der().clone(), certificate_pem: certificate.pem(), key }
+        Leaf {
+            certificate: certificate.der().clone(),
+            certificate_pem: certificate.pem(),
+            key,
+        }
     }
 
     pub(crate) fn certificate(&self) -> CertificateDer<'static> {
@@ -106,7 +114,12 @@ impl Leaf {
 }
 
 pub(crate) fn store(bytes: impl Into<Vec<u8>>) -> Store {
-    Store { bytes: bytes.into(), declared: None, password: None, key_password: None }
+    Store {
+        bytes: bytes.into(),
+        declared: None,
+        password: None,
+        key_password: None,
+    }
 }
 
 pub(crate) fn provider() -> Arc<CryptoProvider> {
@@ -122,8 +135,9 @@ pub(crate) fn server(leaf: &Leaf) -> ServerConfig {
 
 /// A listener that requires a client certificate from this authority.
 pub(crate) fn mutual(versions: &[&'static SupportedProtocolVersion], leaf: &Leaf, clients: &Authority) -> ServerConfig {
-    let verifier =
-        WebPkiClientVerifier::builder_with_provider(clients.roots(), provider()).build().expect("a verifier");
+    let verifier = WebPkiClientVerifier::builder_with_provider(clients.roots(), provider())
+        .build()
+        .expect("a verifier");
     builder(versions)
         .with_client_cert_verifier(verifier)
         .with_single_cert(vec![leaf.certificate.clone()], leaf.secret())
@@ -133,7 +147,9 @@ pub(crate) fn mutual(versions: &[&'static SupportedProtocolVersion], leaf: &Leaf
 pub(crate) fn builder(
     versions: &[&'static SupportedProtocolVersion],
 ) -> rustls::ConfigBuilder<ServerConfig, rustls::WantsVerifier> {
-    ServerConfig::builder_with_provider(provider()).with_protocol_versions(versions).expect("versions")
+    ServerConfig::builder_with_provider(provider())
+        .with_protocol_versions(versions)
+        .expect("versions")
 }
 
 /// Serves a broker over TLS and returns the port.

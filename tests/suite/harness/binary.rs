@@ -27,7 +27,10 @@ pub(crate) fn run_args(args: &[&str]) -> RunOutput {
 
 pub(crate) fn run_in(folder: &Path, variables: &[(&str, &str)], args: &[&str]) -> RunOutput {
     let mut tool = Command::new(env!("CARGO_BIN_EXE_kraft-check"));
-    tool.current_dir(folder).env_clear().envs(variables.iter().copied()).args(args);
+    tool.current_dir(folder)
+        .env_clear()
+        .envs(variables.iter().copied())
+        .args(args);
     run_command(tool)
 }
 
@@ -35,7 +38,10 @@ pub(crate) fn run_in(folder: &Path, variables: &[(&str, &str)], args: &[&str]) -
 pub(crate) fn run_within(kilobytes: u32, args: &[&str]) -> RunOutput {
     let mut tool = Command::new("sh");
     let limited = format!("ulimit -d {kilobytes} && exec \"$0\" \"$@\"");
-    tool.current_dir(nowhere()).env_clear().args(["-c", &limited, env!("CARGO_BIN_EXE_kraft-check")]).args(args);
+    tool.current_dir(nowhere())
+        .env_clear()
+        .args(["-c", &limited, env!("CARGO_BIN_EXE_kraft-check")])
+        .args(args);
     run_command(tool)
 }
 
@@ -70,7 +76,10 @@ impl RunOutput {
     /// Parses standard output as exactly one JSON document that agrees with the exit code.
     pub(crate) fn json(&self) -> Value {
         let document: Value = serde_json::from_str(&self.stdout).expect("one JSON document on stdout");
-        assert_eq!(document["exit_code"], self.code, "the document contains the exit code of the process");
+        assert_eq!(
+            document["exit_code"], self.code,
+            "the document contains the exit code of the process"
+        );
         assert_eq!(
             document["retryable"],
             [1, 3, 124].contains(&self.code),

@@ -23,15 +23,35 @@ pub(crate) fn restart(nodes: &[Subject], snapshot: &Snapshot) -> Report {
 
 /// `gate upgrade --to RELEASE`, or without a release `gate finalize-upgrade`.
 pub(crate) fn upgrade(to: Option<TargetRelease>, only: Option<Subject>, snapshot: &Snapshot) -> Report {
-    ask_for(if to.is_some() { "upgrade" } else { "finalize-upgrade" }, only.as_slice(), to, snapshot)
+    ask_for(
+        if to.is_some() { "upgrade" } else { "finalize-upgrade" },
+        only.as_slice(),
+        to,
+        snapshot,
+    )
 }
 
 /// For the gates that add, replace or remove a node.
 pub(crate) fn membership(gate: &'static Gate, member: &Member, snapshot: &Snapshot) -> Report {
-    ask(gate, &Arguments { member: Some(member.clone()), ..Arguments::default() }, snapshot)
+    ask(
+        gate,
+        &Arguments {
+            member: Some(member.clone()),
+            ..Arguments::default()
+        },
+        snapshot,
+    )
 }
 
 fn ask_for(name: &str, nodes: &[Subject], to: Option<TargetRelease>, snapshot: &Snapshot) -> Report {
     let gate = GATES.iter().find(|gate| gate.name() == name).expect("a gate");
-    ask(gate, &Arguments { nodes: nodes.to_vec(), to, ..Arguments::default() }, snapshot)
+    ask(
+        gate,
+        &Arguments {
+            nodes: nodes.to_vec(),
+            to,
+            ..Arguments::default()
+        },
+        snapshot,
+    )
 }

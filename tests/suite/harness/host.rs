@@ -43,7 +43,11 @@ impl Host {
     pub(crate) fn run(&self, variables: &[(&str, &str)], args: &str) -> RunOutput {
         let home = self.path("home").display().to_string();
         let variables: Vec<(&str, &str)> = [("HOME", home.as_str())].iter().chain(variables).copied().collect();
-        run_in(Path::new(&self.path("work")), &variables, &args.split_whitespace().collect::<Vec<_>>())
+        run_in(
+            Path::new(&self.path("work")),
+            &variables,
+            &args.split_whitespace().collect::<Vec<_>>(),
+        )
     }
 
     pub(crate) fn show(&self, variables: &[(&str, &str)], args: &str) -> Value {
@@ -64,6 +68,12 @@ impl Drop for Host {
 /// Returns the value and the origin of a setting.
 pub(crate) fn setting(document: &Value, key: &str) -> (Value, String) {
     let settings = document["settings"].as_array().expect("settings");
-    let setting = settings.iter().find(|setting| setting["key"] == key).unwrap_or_else(|| panic!("no {key}"));
-    (setting["value"].clone(), setting["origin"].as_str().expect("an origin").to_owned())
+    let setting = settings
+        .iter()
+        .find(|setting| setting["key"] == key)
+        .unwrap_or_else(|| panic!("no {key}"));
+    (
+        setting["value"].clone(),
+        setting["origin"].as_str().expect("an origin").to_owned(),
+    )
 }

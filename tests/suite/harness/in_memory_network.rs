@@ -44,11 +44,17 @@ pub(crate) struct Memory {
 }
 
 pub(crate) fn endpoint(port: u16) -> Endpoint {
-    Endpoint { host: "node.example".to_owned(), port }
+    Endpoint {
+        host: "node.example".to_owned(),
+        port,
+    }
 }
 
 pub(crate) fn address(port: u16) -> Address {
-    Address { id: None, endpoint: endpoint(port) }
+    Address {
+        id: None,
+        endpoint: endpoint(port),
+    }
 }
 
 impl Network for Memory {
@@ -135,7 +141,9 @@ fn answer(request: &[u8], brokers: &[(NodeId, u16)]) -> Bytes {
         3 => {
             header.encode(&mut body, 1).expect("a header");
             let broker = |(id, port): &(NodeId, u16)| {
-                let broker = MetadataResponseBroker::default().with_node_id(BrokerId(*id)).with_port(i32::from(*port));
+                let broker = MetadataResponseBroker::default()
+                    .with_node_id(BrokerId(*id))
+                    .with_port(i32::from(*port));
                 broker.with_host(StrBytes::from_static_str("node.example"))
             };
             let response = MetadataResponse::default().with_brokers(brokers.iter().map(broker).collect());

@@ -59,7 +59,11 @@ impl Kdc {
 
 /// The `krb5.conf` for KDCs on these ports. Without a port, the realm has no KDC.
 pub(crate) fn krb5_conf(ports: &[u16]) -> String {
-    let kdcs = ports.iter().map(|port| format!("  kdc = 127.0.0.1:{port}\n")).collect::<Vec<_>>().concat();
+    let kdcs = ports
+        .iter()
+        .map(|port| format!("  kdc = 127.0.0.1:{port}\n"))
+        .collect::<Vec<_>>()
+        .concat();
     format!(
         "[libdefaults]\n default_realm = {REALM}\n dns_lookup_kdc = false\n[realms]\n {REALM} = {{\n{kdcs} }}\n\
          [domain_realm]\n .ad.test = AD.TEST\n"
@@ -84,26 +88,39 @@ fn key(name: &str) -> Key {
 }
 
 fn respond(request: &[u8], error: &dyn Fn(&str) -> Option<i32>) -> Option<(String, Vec<u8>)> {
-    let kind = [AS_REQ, TGS_REQ].into_iter().find(|kind| Fields::of_message(request, *kind).is_some())?;
+    let kind = [AS_REQ, TGS_REQ]
+        .into_iter()
+        .find(|kind| Fields::of_message(request, *kind).is_some())?;
     let fields = Fields::of_message(request, kind)?;
     let body = Fields::of_sequence(fields.get(4)?)?;
-    let server = Principal { names: read_names(body.get(3)?)?, realm: body.text(2)? };
+    let server = Principal {
+        names: read_names(body.get(3)?)?,
+        realm: body.text(2)?,
+    };
     let nonce = body.number(7)?;
     let proof = fields.get(3).map(proof);
     let failed = |name: String, code: i32| Some((name, krb_error(code)));
     if kind == AS_REQ {
-        let user = Principal { names: read_names(body.get(1)?)?, realm: body.text(2)? };
+        let user = Principal {
+            names: read_names(body.get(1)?)?,
+            realm: body.text(2)?,
+        };
         let (name, user_key) = (format!("AS {}", user.names.join("/")), key(&user.names.join("/")));
         if let Some(code) = error(&name) {
             return failed(name, code);
         }
-        let Some(proof) = proof else { return failed(name, PREAUTH_REQUIRED) };
+        let Some(proof) = proof else {
+            return failed(name, PREAUTH_REQUIRED);
+        };
         let (kind, proof) = proof?;
         assert_eq!(kind, PA_ENC_TIMESTAMP);
         if user_key.decrypt(TIMESTAMP, &read_encrypted(&proof)?.1).is_none() {
             return failed(name, PREAUTH_FAILED);
         }
-        return Some((name, kdc_reply(AS_REP, &user, &server, nonce, (&user_key, FIRST_TICKET))));
+        return Some((
+            name,
+            kdc_reply(AS_REP, &user, &server, nonce, (&user_key, FIRST_TICKET)),
+        ));
     }
     let name = format!("TGS {}", server.names.join("/"));
     let (kind, proof) = proof??;
@@ -114,7 +131,10 @@ fn respond(request: &[u8], error: &dyn Fn(&str) -> Option<i32>) -> Option<(Strin
     assert_eq!(checksum, session_key.checksum(REQUEST_CHECKSUM, fields.get(4)?));
     match error(&name) {
         Some(code) => failed(name, code),
-        None => Some((name, kdc_reply(TGS_REP, &user, &server, nonce, (&session_key, NEXT_TICKET)))),
+        None => Some((
+            name,
+            kdc_reply(TGS_REP, &user, &server, nonce, (&session_key, NEXT_TICKET)),
+        )),
     }
 }
 
@@ -149,7 +169,13 @@ fn kdc_reply(kind: u8, user: &Principal, server: &Principal, nonce: i32, (seal, 
 
 /// The KDC's response to a login.
 pub(crate) fn first_ticket(user: &str) -> Vec<u8> {
-    kdc_reply(AS_REP, &Principal::new(&[user], REALM), &Principal::kdc(REALM, REALM), 1, (&key(user), FIRST_TICKET))
+    kdc_reply(
+        AS_REP,
+        &Principal::new(&[user], REALM),
+        &Principal::kdc(REALM, REALM),
+        1,
+        (&key(user), FIRST_TICKET),
+    )
 }
 
 fn session_key() -> Vec<u8> {
@@ -157,12 +183,22 @@ fn session_key() -> Vec<u8> {
 }
 
 fn ticket(user: &Principal, server: &Principal) -> Vec<u8> {
-    let part = message(TICKET_PART, &[field(1, &session_key()), field(2, &text(&user.realm)), field(3, &names(user))]);
+    let part = message(
+        TICKET_PART,
+        &[
+            field(1, &session_key()),
+            field(2, &text(&user.realm)),
+            field(3, &names(user)),
+        ],
+    );
     let seal = key(&server.names.join("/"));
     let sealed = seal.encrypt(TICKET_KEY, &part).expect("an encrypted part");
     // Real tickets have no field 9. This one contains the mark of a secret.
     let mark = field(9, &bytes(b"hushhush"));
-    message(TICKET, &[field(2, &names(server)), field(3, &encrypted(seal.kind, &sealed)), mark])
+    message(
+        TICKET,
+        &[field(2, &names(server)), field(3, &encrypted(seal.kind, &sealed)), mark],
+    )
 }
 
 /// Returns the user, the session key and the decrypted authenticator.
@@ -174,18 +210,33 @@ fn open_request(request: &[u8], usage: u32) -> Option<(Principal, Key, Vec<u8>)>
     let (kind, session_key) = read_typed(part.get(1)?)?;
     let session_key = Key::new(kind, session_key)?;
     let authenticator = session_key.decrypt(usage, &read_encrypted(request.get(4)?)?.1)?;
-    Some((Principal { names: read_names(part.get(3)?)?, realm: part.text(2)? }, session_key, authenticator))
+    Some((
+        Principal {
+            names: read_names(part.get(3)?)?,
+            realm: part.text(2)?,
+        },
+        session_key,
+        authenticator,
+    ))
 }
 
 pub(crate) fn krb_error(code: i32) -> Vec<u8> {
     let salt = field(1, &text("LAB.TESTprobe"));
-    let info = sequence(&[sequence(&[field(0, &integer(EncryptionType::Aes256Sha1.number())), salt])]);
+    let info = sequence(&[sequence(&[
+        field(0, &integer(EncryptionType::Aes256Sha1.number())),
+        salt,
+    ])]);
     let data = sequence(&[sequence(&[field(1, &integer(PA_ETYPE_INFO2)), field(2, &bytes(&info))])]);
     // The clock of this KDC is ten minutes behind.
     let clock = SystemTime::now() - Duration::from_mins(10);
     message(
         KRB_ERROR,
-        &[field(4, &time(clock)), field(6, &integer(code)), field(11, &text("LOOKING_UP")), field(12, &bytes(&data))],
+        &[
+            field(4, &time(clock)),
+            field(6, &integer(code)),
+            field(11, &text("LOOKING_UP")),
+            field(12, &bytes(&data)),
+        ],
     )
 }
 
@@ -206,7 +257,13 @@ pub(crate) fn accept_ticket(first: &[u8], second: Option<&[u8]>) -> Option<Vec<u
         return None;
     }
     times.push(time);
-    Some(wrap(&key, WRAPPED_BY_NODE, SENT_BY_NODE, 0, &[NO_LAYER, 0xff, 0xff, 0xff]))
+    Some(wrap(
+        &key,
+        WRAPPED_BY_NODE,
+        SENT_BY_NODE,
+        0,
+        &[NO_LAYER, 0xff, 0xff, 0xff],
+    ))
 }
 
 /// A keytab with one key.
@@ -217,10 +274,22 @@ pub(crate) fn keytab(user: &str, kind: EncryptionType, key: &[u8]) -> Vec<u8> {
 
 pub(crate) fn keytab_with_type(user: &str, kind: u16, key: &[u8]) -> Vec<u8> {
     let sized = |bytes: &[u8]| [&u16::try_from(bytes.len()).expect("a short text").to_be_bytes(), bytes].concat();
-    let parts =
-        [&[0, 1], &*sized(REALM.as_bytes()), &sized(user.as_bytes()), &[0; 8], &[2], &kind.to_be_bytes(), &sized(key)];
+    let parts = [
+        &[0, 1],
+        &*sized(REALM.as_bytes()),
+        &sized(user.as_bytes()),
+        &[0; 8],
+        &[2],
+        &kind.to_be_bytes(),
+        &sized(key),
+    ];
     let entry = parts.concat();
-    [&[5, 2], &u32::try_from(entry.len()).expect("a short entry").to_be_bytes()[..], &entry].concat()
+    [
+        &[5, 2],
+        &u32::try_from(entry.len()).expect("a short entry").to_be_bytes()[..],
+        &entry,
+    ]
+    .concat()
 }
 
 /// A ticket cache with the ticket for the KDC, as `kinit` writes it.
@@ -229,10 +298,19 @@ pub(crate) fn ticket_cache(user: &str, ends: SystemTime) -> Vec<u8> {
     let principal = |principal: &Principal| {
         let count = u32::try_from(principal.names.len()).expect("a few names").to_be_bytes();
         let names = principal.names.iter().flat_map(|name| sized(name.as_bytes()));
-        [&[0, 0, 0, 1], &count[..], &sized(principal.realm.as_bytes()), &names.collect::<Vec<_>>()].concat()
+        [
+            &[0, 0, 0, 1],
+            &count[..],
+            &sized(principal.realm.as_bytes()),
+            &names.collect::<Vec<_>>(),
+        ]
+        .concat()
     };
     let (user, server) = (Principal::new(&[user], REALM), Principal::kdc(REALM, REALM));
-    let ends = ends.duration_since(SystemTime::UNIX_EPOCH).expect("a time after 1970").as_secs();
+    let ends = ends
+        .duration_since(SystemTime::UNIX_EPOCH)
+        .expect("a time after 1970")
+        .as_secs();
     let parts = [
         vec![5, 4, 0, 0],
         principal(&user),

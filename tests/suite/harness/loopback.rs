@@ -75,7 +75,10 @@ impl Server {
     /// Returns the requests in order, each as `METHOD path`.
     pub(crate) fn questions(&self) -> Vec<String> {
         let asked = self.asked.lock().expect("the list");
-        asked.iter().map(|asked| format!("{} {}", asked.method, asked.path)).collect()
+        asked
+            .iter()
+            .map(|asked| format!("{} {}", asked.method, asked.path))
+            .collect()
     }
 }
 
@@ -85,13 +88,22 @@ fn converse(stream: impl Read + Write, answer: impl Fn(ReceivedRequest) -> (u16,
         let mut line = String::new();
         stream.read_line(&mut line)?;
         let mut words = line.split_ascii_whitespace().map(ToOwned::to_owned);
-        let (Some(method), Some(path)) = (words.next(), words.next()) else { return Ok(()) };
-        let mut asked = ReceivedRequest { method, path, authorization: None, body: String::new() };
+        let (Some(method), Some(path)) = (words.next(), words.next()) else {
+            return Ok(());
+        };
+        let mut asked = ReceivedRequest {
+            method,
+            path,
+            authorization: None,
+            body: String::new(),
+        };
         let mut length = 0;
         loop {
             let mut line = String::new();
             stream.read_line(&mut line)?;
-            let Some((name, value)) = line.trim_end().split_once(": ") else { break };
+            let Some((name, value)) = line.trim_end().split_once(": ") else {
+                break;
+            };
             match name.to_lowercase().as_str() {
                 "authorization" => asked.authorization = Some(value.to_owned()),
                 "content-length" => length = value.parse().expect("a length"),
@@ -139,7 +151,10 @@ pub(crate) fn probe_at(url: &str, access: ClientSecurity) -> Probe {
         first_response_timeout: None,
         concurrency: 1,
     };
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()
+        .expect("a runtime");
     let network = Arc::new(ConnectionPool::new(TcpNetwork::new(access)));
     runtime.block_on(async { probe(&network, &plan, Instant::now() + Duration::from_secs(10)).await })
 }
@@ -150,16 +165,29 @@ pub(crate) fn scrape(probe: &Probe) -> Result<&Metrics, &Error> {
 
 /// The id and message of the problem or warning that names this URL.
 pub(crate) fn error_of<'a>(url: &str, report: &'a Report) -> Option<(&'static str, &'a str)> {
-    let problems = report.problems.iter().map(|problem| (problem.id, problem.message.as_str()));
-    let warnings = report.warnings.iter().map(|warning| (warning.id, warning.message.as_str()));
+    let problems = report
+        .problems
+        .iter()
+        .map(|problem| (problem.id, problem.message.as_str()));
+    let warnings = report
+        .warnings
+        .iter()
+        .map(|warning| (warning.id, warning.message.as_str()));
     let is_error = |id: &str| ErrorKind::all().any(|kind| kind.id() == id);
-    problems.chain(warnings).find(|(id, message)| is_error(id) && message.contains(url))
+    problems
+        .chain(warnings)
+        .find(|(id, message)| is_error(id) && message.contains(url))
 }
 
 /// Adds a leader whose responses prove nothing, so that the verdict depends on the metrics endpoint.
 pub(crate) fn snapshot(mut probe: Probe) -> Snapshot {
     let mut leader = leader(LEADER, &[]);
-    leader.api_versions.result.as_mut().expect("it answers").zk_migration_ready = Some(false);
+    leader
+        .api_versions
+        .result
+        .as_mut()
+        .expect("it answers")
+        .zk_migration_ready = Some(false);
     probe.nodes.push(leader);
     answers::snapshot(&[], &[LEADER], [probe])
 }
@@ -167,9 +195,15 @@ pub(crate) fn snapshot(mut probe: Probe) -> Snapshot {
 pub(crate) fn state(url: &str) -> Result<ZkMigrationState, Error> {
     let snapshot = snapshot(probe_at(url, ClientSecurity::default()));
     let view = ClusterView::new(&snapshot, &snapshot.probes[0]);
-    MIGRATION_STATE.read(&view, Subject::Quorum).map(|seen| seen.value).map_err(|unseen| unseen.error)
+    MIGRATION_STATE
+        .read(&view, Subject::Quorum)
+        .map(|seen| seen.value)
+        .map_err(|unseen| unseen.error)
 }
 
 pub(crate) fn limits() -> Limits {
-    Limits { deadline: Instant::now() + Duration::from_secs(30), request_timeout: Duration::from_secs(5) }
+    Limits {
+        deadline: Instant::now() + Duration::from_secs(30),
+        request_timeout: Duration::from_secs(5),
+    }
 }

@@ -106,7 +106,11 @@ impl Guard {
     }
 
     fn salt(&self, id: NodeId) -> String {
-        if self.own_salts { format!("salt of {id}") } else { "salt of all".to_owned() }
+        if self.own_salts {
+            format!("salt of {id}")
+        } else {
+            "salt of all".to_owned()
+        }
     }
 
     fn keys(&self, mechanism: &str, user: &str, id: NodeId) -> Option<Arc<Keys>> {
@@ -117,7 +121,13 @@ impl Guard {
             let (digest, hmac, pbkdf2) = hashes(mechanism);
             let mut salted = vec![0; digest.output_len()];
             let iterations = NonZeroU32::new(self.iterations).expect("iterations");
-            pbkdf2::derive(pbkdf2, iterations, self.salt(id).as_bytes(), password.as_bytes(), &mut salted);
+            pbkdf2::derive(
+                pbkdf2,
+                iterations,
+                self.salt(id).as_bytes(),
+                password.as_bytes(),
+                &mut salted,
+            );
             let key = hmac::Key::new(hmac, &salted);
             let client = hmac::sign(&key, b"Client Key");
             Arc::new(Keys {
@@ -157,13 +167,19 @@ where
     guard.with_stats(|heard| heard.connections += 1);
     let (mut inner, node) = duplex(64 * 1024);
     tokio::spawn(serve_connection(node, cluster, id));
-    let mut step = if guard.mechanisms.is_empty() { Step::In(None) } else { Step::Fresh };
+    let mut step = if guard.mechanisms.is_empty() {
+        Step::In(None)
+    } else {
+        Step::Fresh
+    };
     loop {
         let frame = read(&mut stream).await?;
         let asked = RawRequest::read(frame.clone()).expect("a request");
         guard.with_stats(|heard| {
             let length = usize::from(u16::from_be_bytes([frame[8], frame[9]]));
-            heard.client_ids.insert(String::from_utf8_lossy(&frame[10..10 + length]).into_owned());
+            heard
+                .client_ids
+                .insert(String::from_utf8_lossy(&frame[10..10 + length]).into_owned());
             *heard.requests.entry((id, asked.key)).or_default() += 1;
         });
         match (&mut step, asked.key) {
@@ -174,19 +190,35 @@ where
                 write(&mut stream, &read(&mut inner).await?).await?;
             }
             (Step::Fresh, SASL_HANDSHAKE) => {
-                let mechanism = asked.decode_body::<SaslHandshakeRequest>().expect("a handshake").mechanism;
+                let mechanism = asked
+                    .decode_body::<SaslHandshakeRequest>()
+                    .expect("a handshake")
+                    .mechanism;
                 let known = guard.mechanisms.iter().find(|known| **known == &*mechanism);
-                let names = guard.mechanisms.iter().map(|name| StrBytes::from_static_str(name)).collect();
+                let names = guard
+                    .mechanisms
+                    .iter()
+                    .map(|name| StrBytes::from_static_str(name))
+                    .collect();
                 let answer = SaslHandshakeResponse::default().with_mechanisms(names);
                 let answer = answer.with_error_code(if known.is_some() { 0 } else { UNSUPPORTED_SASL_MECHANISM });
-                stream.write_all(&asked.encode_response::<SaslHandshakeRequest>(&answer).expect("an answer")).await?;
+                stream
+                    .write_all(
+                        &asked
+                            .encode_response::<SaslHandshakeRequest>(&answer)
+                            .expect("an answer"),
+                    )
+                    .await?;
                 match known {
                     Some(mechanism) => step = Step::Handshaken(mechanism),
                     None => return Ok(()),
                 }
             }
             (_, SASL_AUTHENTICATE) => {
-                let said = asked.decode_body::<SaslAuthenticateRequest>().expect("a login").auth_bytes;
+                let said = asked
+                    .decode_body::<SaslAuthenticateRequest>()
+                    .expect("a login")
+                    .auth_bytes;
                 let lifetime = i64::from(asked.version >= 1) * i64::from(guard.session_ms);
                 let answer = SaslAuthenticateResponse::default();
                 let answer = match next(&guard, std::mem::replace(&mut step, Step::Doubted), &said, id) {
@@ -201,18 +233,32 @@ where
                         let answer = answer.with_error_code(SASL_AUTHENTICATION_FAILED);
                         let answer = answer.with_error_message(Some(StrBytes::from_string(words)));
                         stream
-                            .write_all(&asked.encode_response::<SaslAuthenticateRequest>(&answer).expect("an answer"))
+                            .write_all(
+                                &asked
+                                    .encode_response::<SaslAuthenticateRequest>(&answer)
+                                    .expect("an answer"),
+                            )
                             .await?;
                         return Ok(());
                     }
                 };
                 stream
-                    .write_all(&asked.encode_response::<SaslAuthenticateRequest>(&answer).expect("an answer"))
+                    .write_all(
+                        &asked
+                            .encode_response::<SaslAuthenticateRequest>(&answer)
+                            .expect("an answer"),
+                    )
                     .await?;
             }
             (_, SASL_HANDSHAKE) => {
                 let answer = SaslHandshakeResponse::default().with_error_code(ILLEGAL_SASL_STATE);
-                stream.write_all(&asked.encode_response::<SaslHandshakeRequest>(&answer).expect("an answer")).await?;
+                stream
+                    .write_all(
+                        &asked
+                            .encode_response::<SaslHandshakeRequest>(&answer)
+                            .expect("an answer"),
+                    )
+                    .await?;
                 return Ok(());
             }
             _ => {
@@ -238,7 +284,9 @@ fn next(guard: &Guard, step: Step, said: &[u8], id: NodeId) -> Outcome {
     let text = String::from_utf8(said.to_vec()).expect("text");
     match step {
         Step::Handshaken("PLAIN") => {
-            let [_, user, password] = text.split('\0').collect::<Vec<_>>()[..] else { panic!("PLAIN has three parts") };
+            let [_, user, password] = text.split('\0').collect::<Vec<_>>()[..] else {
+                panic!("PLAIN has three parts")
+            };
             if guard.users.get(user).is_some_and(|known| known == password) {
                 return accepted(guard, Vec::new());
             }
@@ -247,21 +295,42 @@ fn next(guard: &Guard, step: Step, said: &[u8], id: NodeId) -> Outcome {
         Step::Handshaken("OAUTHBEARER") => bearer(guard, &text),
         Step::Handshaken(mechanism) => {
             let bare = text.strip_prefix("n,,").expect("no channel binding").to_owned();
-            let [user, nonce] = bare.split(',').collect::<Vec<_>>()[..] else { panic!("user and nonce: {bare}") };
+            let [user, nonce] = bare.split(',').collect::<Vec<_>>()[..] else {
+                panic!("user and nonce: {bare}")
+            };
             let user = user[2..].replace("=2C", ",").replace("=3D", "=");
-            let Some(keys) = guard.keys(mechanism, &user, id) else { return invalid(mechanism) };
+            let Some(keys) = guard.keys(mechanism, &user, id) else {
+                return invalid(mechanism);
+            };
             let (salt, count) = (STANDARD.encode(guard.salt(id)), guard.iterations);
             let challenge = format!("{nonce}of-the-server,s={salt},i={count}");
             let bytes = challenge.clone().into_bytes();
-            Outcome::Goes(bytes, Step::Challenged { mechanism, keys, first_bare: bare, challenge })
+            Outcome::Goes(
+                bytes,
+                Step::Challenged {
+                    mechanism,
+                    keys,
+                    first_bare: bare,
+                    challenge,
+                },
+            )
         }
-        Step::Challenged { mechanism, keys, first_bare, challenge } => {
+        Step::Challenged {
+            mechanism,
+            keys,
+            first_bare,
+            challenge,
+        } => {
             let (digest, hmac, _) = hashes(mechanism);
             let (without, proof) = text.split_once(",p=").expect("a proof");
             let auth = format!("{first_bare},{challenge},{without}");
             let signature = hmac::sign(&hmac::Key::new(hmac, &keys.stored), auth.as_bytes());
             let proof = STANDARD.decode(proof).expect("base64");
-            let client: Vec<u8> = proof.iter().zip(signature.as_ref()).map(|(proof, sign)| proof ^ sign).collect();
+            let client: Vec<u8> = proof
+                .iter()
+                .zip(signature.as_ref())
+                .map(|(proof, sign)| proof ^ sign)
+                .collect();
             if digest::digest(digest, &client).as_ref() != keys.stored {
                 return invalid(mechanism);
             }
@@ -276,7 +345,10 @@ fn next(guard: &Guard, step: Step, said: &[u8], id: NodeId) -> Outcome {
 fn accepted(guard: &Guard, bytes: Vec<u8>) -> Outcome {
     guard.with_stats(|heard| heard.accepted += 1);
     let lifetime = Duration::from_millis(u64::from(guard.session_ms));
-    Outcome::Goes(bytes, Step::In((!lifetime.is_zero()).then(|| Instant::now() + lifetime)))
+    Outcome::Goes(
+        bytes,
+        Step::In((!lifetime.is_zero()).then(|| Instant::now() + lifetime)),
+    )
 }
 
 fn invalid(mechanism: &str) -> Outcome {
@@ -286,12 +358,17 @@ fn invalid(mechanism: &str) -> Outcome {
 
 /// Accepts known tokens, and unsecured tokens whose subject is a user.
 fn bearer(guard: &Guard, said: &str) -> Outcome {
-    let token = said.strip_prefix("n,,\u{1}auth=Bearer ").and_then(|rest| rest.strip_suffix("\u{1}\u{1}"));
+    let token = said
+        .strip_prefix("n,,\u{1}auth=Bearer ")
+        .and_then(|rest| rest.strip_suffix("\u{1}\u{1}"));
     let token = token.expect("a token").split('\u{1}').next().expect("a token");
     let is_users = |claims: &str| {
         let claims = URL_SAFE_NO_PAD.decode(claims).unwrap_or_default();
         let claims = String::from_utf8(claims).unwrap_or_default();
-        guard.users.keys().any(|user| claims.contains(&format!("\"sub\":\"{user}\"")))
+        guard
+            .users
+            .keys()
+            .any(|user| claims.contains(&format!("\"sub\":\"{user}\"")))
     };
     if guard.tokens.lock().expect("the tokens").contains(token) || token.split('.').nth(1).is_some_and(is_users) {
         return accepted(guard, Vec::new());

@@ -5,7 +5,11 @@ use kraft_check::render::advice::Wording;
 use kraft_check::report::action::Action;
 use kraft_check::report::connection::{Connection, Login};
 
-static NO_LOGIN: Connection = Connection { flags: Vec::new(), ignored_topics: Vec::new(), login: Login::None };
+static NO_LOGIN: Connection = Connection {
+    flags: Vec::new(),
+    ignored_topics: Vec::new(),
+    login: Login::None,
+};
 
 pub(crate) fn wording() -> Wording<'static> {
     Wording::new(&NO_LOGIN, &[])
@@ -37,5 +41,8 @@ pub(crate) fn caution_ids(change: &ConfigChange) -> Vec<&'static str> {
 
 /// The commands of the cautions of this action.
 pub(crate) fn conditional_commands(action: &Action) -> Vec<String> {
-    action.all_cautions().flat_map(|caution| wording().tools.lines(&caution.commands)).collect()
+    action
+        .all_cautions()
+        .flat_map(|caution| wording().tools.lines(&caution.commands))
+        .collect()
 }

@@ -4,22 +4,35 @@ use crate::harness::binary::run;
 
 #[test]
 fn status_of_fifty_healthy_brokers_has_at_most_twelve_lines() {
-    for phase in
-        ["nothing-begun", "broker-23-in-migration-mode", "broker-23-on-kraft", "broker-50-on-kraft", "finalized"]
-    {
-        let ran = run(&format!("rehearse --brokers 50 --hold {phase} status --color always --request-timeout 20s"));
+    for phase in [
+        "nothing-begun",
+        "broker-23-in-migration-mode",
+        "broker-23-on-kraft",
+        "broker-50-on-kraft",
+        "finalized",
+    ] {
+        let ran = run(&format!(
+            "rehearse --brokers 50 --hold {phase} status --color always --request-timeout 20s"
+        ));
         assert!(
             ran.code == 0 && ran.stdout.lines().count() <= 12 && ran.stdout.contains("kraft-check gate"),
             "{ran:?}"
         );
-        assert_eq!(ran.stdout.contains("\u{1b}[32m"), !phase.contains("23"), "no unfinished stage is green: {ran:?}");
+        assert_eq!(
+            ran.stdout.contains("\u{1b}[32m"),
+            !phase.contains("23"),
+            "no unfinished stage is green: {ran:?}"
+        );
     }
 }
 
 #[test]
 fn only_verbose_output_has_a_warning_that_needs_no_action() {
-    let warns =
-        |flag| run(&format!("rehearse --hold broker-1-on-kraft gate restart 2 {flag}")).stdout.contains("regained");
+    let warns = |flag| {
+        run(&format!("rehearse --hold broker-1-on-kraft gate restart 2 {flag}"))
+            .stdout
+            .contains("regained")
+    };
     assert_eq!(["", "-v", "-o json"].map(warns), [false, true, true]);
 }
 
@@ -36,6 +49,9 @@ fn explain_finds_the_words_of_other_projects() {
         "PreKRaft",
     ] {
         let ran = run(&format!("explain {word}"));
-        assert!(ran.code == 0 && ran.stdout.contains("KRaftDualWriting"), "{word}: {ran:?}");
+        assert!(
+            ran.code == 0 && ran.stdout.contains("KRaftDualWriting"),
+            "{word}: {ran:?}"
+        );
     }
 }

@@ -28,18 +28,33 @@ pub(crate) struct Datum {
 /// Returns the state and the performance data of the first line.
 pub(crate) fn parse(text: &str) -> (String, BTreeMap<String, Datum>) {
     let (first, rest) = text.split_once('\n').expect("a line feed");
-    assert!(first.chars().count() <= 250 && text.len() <= 4096, "{} and {}", first.len(), text.len());
+    assert!(
+        first.chars().count() <= 250 && text.len() <= 4096,
+        "{} and {}",
+        first.len(),
+        text.len()
+    );
     assert!(!rest.contains('|') && text.ends_with('\n'), "{text}");
     assert!(text.chars().all(|c| c == '\n' || !c.is_control()), "{text:?}");
-    let (story, perfdata) = first.split_once('|').map_or((first, ""), |(story, data)| (story, data.trim_start()));
+    let (story, perfdata) = first
+        .split_once('|')
+        .map_or((first, ""), |(story, data)| (story, data.trim_start()));
     assert!(!perfdata.contains('|'), "{first}");
     let state = story.split_once(" - ").map_or(story, |(state, _)| state);
     let items = perfdata.split(' ').filter(|item| !item.is_empty());
     let mut data = BTreeMap::new();
     for item in items {
         let (label, datum) = item.split_once('=').expect("a label");
-        assert!(label.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '_'), "{label}");
-        assert!(data.insert(label.to_owned(), parse_datum(datum)).is_none(), "{label} twice");
+        assert!(
+            label
+                .chars()
+                .all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '_'),
+            "{label}"
+        );
+        assert!(
+            data.insert(label.to_owned(), parse_datum(datum)).is_none(),
+            "{label} twice"
+        );
     }
     (state.to_owned(), data)
 }
@@ -47,12 +62,18 @@ pub(crate) fn parse(text: &str) -> (String, BTreeMap<String, Datum>) {
 fn parse_datum(text: &str) -> Datum {
     let mut fields = text.split(';');
     let value = fields.next().expect("a value");
-    let end = value.find(|c: char| !matches!(c, '0'..='9' | '.' | '-')).unwrap_or(value.len());
+    let end = value
+        .find(|c: char| !matches!(c, '0'..='9' | '.' | '-'))
+        .unwrap_or(value.len());
     let number = |text: &str| (!text.is_empty()).then(|| text.parse::<f64>().expect("a number"));
     let warn = fields.next().filter(|range| !range.is_empty()).map(|range| {
         let (low, high) = range.split_once(':').unwrap_or(("0", range));
         (
-            if low == "~" { f64::NEG_INFINITY } else { number(low).expect("a start") },
+            if low == "~" {
+                f64::NEG_INFINITY
+            } else {
+                number(low).expect("a start")
+            },
             number(high).unwrap_or(f64::INFINITY),
         )
     });
@@ -61,7 +82,12 @@ fn parse_datum(text: &str) -> Datum {
     assert!(min == "0" && fields.next().is_none(), "{text}");
     let unit = value[end..].to_owned();
     assert!(matches!(unit.as_str(), "" | "s"), "{text}");
-    Datum { value: number(&value[..end]).expect("a value"), unit, warn, max: number(max) }
+    Datum {
+        value: number(&value[..end]).expect("a value"),
+        unit,
+        warn,
+        max: number(max),
+    }
 }
 
 fn say(report: &Report, format: Format) -> String {
@@ -82,7 +108,10 @@ fn agrees(report: &Report, name: &str) {
     if let Some(datum) = data.get(&label) {
         let low = datum.warn.expect("a range").0;
         assert_eq!(Some(low), datum.max, "{name}: {text}");
-        assert!(report.verdict != Verdict::Complete || datum.value >= low, "{name}: {text}");
+        assert!(
+            report.verdict != Verdict::Complete || datum.value >= low,
+            "{name}: {text}"
+        );
     }
     assert_eq!(data["duration"].unit, "s");
     let listed = text.lines().skip(1).filter(|line| !line.starts_with("[...]")).count();
@@ -90,12 +119,21 @@ fn agrees(report: &Report, name: &str) {
         .lines()
         .last()
         .and_then(|line| line.strip_prefix("[...] and "))
-        .map_or(0, |rest| rest.trim_end_matches(" more").parse::<usize>().expect("a count"));
+        .map_or(0, |rest| {
+            rest.trim_end_matches(" more").parse::<usize>().expect("a count")
+        });
     if counted == 0 {
         let steps = text.lines().filter(|line| line.starts_with("Next: ")).count();
-        assert_eq!(steps, report.actions.len().max(usize::from(!report.problems.is_empty())), "{name}: {text}");
+        assert_eq!(
+            steps,
+            report.actions.len().max(usize::from(!report.problems.is_empty())),
+            "{name}: {text}"
+        );
         let problems = text.lines().filter(|line| line.starts_with("Problem: ")).count();
-        assert!(problems <= report.problems.len() && listed >= steps + problems, "{name}: {text}");
+        assert!(
+            problems <= report.problems.len() && listed >= steps + problems,
+            "{name}: {text}"
+        );
     }
 }
 
@@ -116,9 +154,16 @@ fn nagios_state_follows_the_worst_problem() {
         ("3.9.2/forward/11-a-kraft-broker-stopped", "WARNING", 1),
         ("3.9.2/lost-flags/06-finalized-by-accident", "CRITICAL", 2),
     ] {
-        let (_, snapshot) = snapshots().iter().find(|(name, _)| name == recording).expect("a recording");
+        let (_, snapshot) = snapshots()
+            .iter()
+            .find(|(name, _)| name == recording)
+            .expect("a recording");
         let report = status(snapshot, None);
-        assert_eq!(parse(&say(&report, Format::Nagios)).0, format!("KRAFT {state}"), "{recording}");
+        assert_eq!(
+            parse(&say(&report, Format::Nagios)).0,
+            format!("KRAFT {state}"),
+            "{recording}"
+        );
         assert_eq!(Format::Nagios.exit(&report).nagios_code(), code, "{recording}");
     }
     let silent = status(&snapshot(&[1], &[], []), None);
@@ -127,7 +172,11 @@ fn nagios_state_follows_the_worst_problem() {
 
 #[test]
 fn performance_data_matches_the_cluster() {
-    let brokers = [broker(1, ON_KRAFT, false), broker(2, ON_ZOOKEEPER, true), broker(3, ON_ZOOKEEPER, true)];
+    let brokers = [
+        broker(1, ON_KRAFT, false),
+        broker(2, ON_ZOOKEEPER, true),
+        broker(3, ON_ZOOKEEPER, true),
+    ];
     let mut nodes = brokers.to_vec();
     nodes[2].api_versions = silent();
     nodes.extend([leader(11, &[(12, Some(0)), (13, Some(0))]), standby(12), standby(13)]);
@@ -141,7 +190,11 @@ fn performance_data_matches_the_cluster() {
     assert_eq!(value("voters_lag_max"), Some((7.0, None)));
     let nobody = snapshot(&[], &[], []);
     let (_, data) = parse(&say(&evaluate(STAGES[2], &nobody), Format::Nagios));
-    assert_eq!(data.keys().collect::<Vec<_>>(), ["duration"], "unknown values are omitted");
+    assert_eq!(
+        data.keys().collect::<Vec<_>>(),
+        ["duration"],
+        "unknown values are omitted"
+    );
 }
 
 fn response_not_requested<T>() -> Response<T> {
@@ -185,22 +238,36 @@ fn sixty_failing_brokers_fit_every_format() {
             let report = evaluate(stage, &snapshot);
             agrees(&report, name);
             let json = say(&report, Format::Json);
-            assert!(json.len() <= kib * 1024, "{} {name}: {} bytes of JSON", stage.id, json.len());
+            assert!(
+                json.len() <= kib * 1024,
+                "{} {name}: {} bytes of JSON",
+                stage.id,
+                json.len()
+            );
             schema::holds(&serde_json::from_str(&json).expect("JSON"));
-            let style = Style { width: Some(80), ..Style::default() };
+            let style = Style {
+                width: Some(80),
+                ..Style::default()
+            };
             let human = render(&report, Format::Human, style, &[]);
             assert!(human.lines().count() <= 48, "{} {name}: {human}", stage.id);
             // Properties and commands aren't wrapped, so that they can be pasted.
             let is_literal = |line: &&str| {
                 line.starts_with("        ") || line.contains("kafka-storage.sh") || line.contains("kraft-check ")
             };
-            let long = human.lines().filter(|line| !is_literal(line)).find(|line| line.chars().count() > 80);
+            let long = human
+                .lines()
+                .filter(|line| !is_literal(line))
+                .find(|line| line.chars().count() > 80);
             assert_eq!(long, None, "{} {name}", stage.id);
         }
     }
     let (_, _, silent) = &wide()[3];
     let human = say(&evaluate(STAGES[2], silent), Format::Human);
-    assert!(human.contains("101, 102, 103, 104, 105, 106, 107, 108 and 52 more"), "{human}");
+    assert!(
+        human.contains("101, 102, 103, 104, 105, 106, 107, 108 and 52 more"),
+        "{human}"
+    );
 }
 
 #[test]
@@ -217,8 +284,20 @@ fn nagios_error_is_one_line_without_performance_data() {
 #[test]
 fn output_flag_accepts_a_format_and_an_optional_file() {
     let output = |text: &str| text.parse::<Output>();
-    assert_eq!(output("nagios").ok(), Some(Output { format: Format::Nagios, file: None }));
-    assert_eq!(output("json=a=b").ok(), Some(Output { format: Format::Json, file: Some("a=b".into()) }));
+    assert_eq!(
+        output("nagios").ok(),
+        Some(Output {
+            format: Format::Nagios,
+            file: None
+        })
+    );
+    assert_eq!(
+        output("json=a=b").ok(),
+        Some(Output {
+            format: Format::Json,
+            file: Some("a=b".into())
+        })
+    );
     for wrong in ["", "=", "JSON", "json=", "yaml", "yaml=x", "json "] {
         assert!(output(wrong).is_err(), "{wrong}");
     }

@@ -11,7 +11,12 @@ fn commands(value: &Value) -> Vec<&str> {
     match value {
         Value::Array(values) => values.iter().flat_map(commands).collect(),
         Value::Object(fields) => {
-            let own = fields.get("commands").and_then(Value::as_array).into_iter().flatten().filter_map(Value::as_str);
+            let own = fields
+                .get("commands")
+                .and_then(Value::as_array)
+                .into_iter()
+                .flatten()
+                .filter_map(Value::as_str);
             own.chain(fields.values().flat_map(commands)).collect()
         }
         _ => Vec::new(),
@@ -23,7 +28,13 @@ fn words_from_a_snapshot_are_quoted() {
     const HOST: &str = "\"host\":\"127.0.0.1\"";
     const DIRECTORY: &str = "AAALugAAAAAAAAAAAAAAAA";
     for (phase, faults, question, flag, edits) in [
-        ("finalized", "--fault 1=old-clients", "clients --to 4.4", "server", vec![]),
+        (
+            "finalized",
+            "--fault 1=old-clients",
+            "clients --to 4.4",
+            "server",
+            vec![],
+        ),
         ("upgrade-finalized", "", "gate remove-broker 2", "server", vec![]),
         (
             "upgrade-finalized",
@@ -40,7 +51,9 @@ fn words_from_a_snapshot_are_quoted() {
             (HOST, "\"host\":\"n$(true) x\"", format!("{flag} 'n$(true) x:")),
             (HOST, "\"host\":\"::1\"", format!("{flag} '[::1]:")),
         ];
-        let edits = edits.into_iter().map(|(old, new, quoted): (_, _, &str)| (old, new, quoted.to_owned()));
+        let edits = edits
+            .into_iter()
+            .map(|(old, new, quoted): (_, _, &str)| (old, new, quoted.to_owned()));
         for (old, new, quoted) in hosts.into_iter().chain(edits) {
             held.host.write("work/edited.json", saved.replace(old, new));
             let document = held.ask(&format!("{question} --from edited.json"));
@@ -48,7 +61,10 @@ fn words_from_a_snapshot_are_quoted() {
             let mut commands = commands(&document);
             commands.retain(|command| command.contains(option));
             assert!(!commands.is_empty(), "{question}: {document:#}");
-            assert!(commands.iter().all(|command| command.contains(&quoted)), "{question}: {commands:#?}");
+            assert!(
+                commands.iter().all(|command| command.contains(&quoted)),
+                "{question}: {commands:#?}"
+            );
         }
     }
 }

@@ -34,11 +34,18 @@ fn schema_lists_all_stages_and_exit_codes() {
     let schema: Value = serde_json::from_str(SCHEMA).expect("JSON");
     let stages: Vec<&str> = STAGES.iter().map(|stage| stage.id).collect();
     assert_eq!(schema.pointer("/$defs/stage/enum"), Some(&json!(stages)));
-    let of_table = EXITS.iter().copied().chain([&HUNG_UP, &INTERRUPTED, &TERMINATED]).map(|exit| exit.code);
+    let of_table = EXITS
+        .iter()
+        .copied()
+        .chain([&HUNG_UP, &INTERRUPTED, &TERMINATED])
+        .map(|exit| exit.code);
     let codes: BTreeSet<u8> = of_table.collect();
     // Events have no exit code.
     let codes: Vec<Value> = codes.into_iter().map(Value::from).chain([Value::Null]).collect();
-    assert_eq!(schema.pointer("/$defs/document/properties/exit_code/enum"), Some(&json!(codes)));
+    assert_eq!(
+        schema.pointer("/$defs/document/properties/exit_code/enum"),
+        Some(&json!(codes))
+    );
 }
 
 /// Whether every property of every object has a description. Subschemas that only restrict a value have no `required`.
@@ -46,15 +53,26 @@ fn schema_lists_all_stages_and_exit_codes() {
 fn every_property_is_described() {
     fn check(schema: &Value, path: &str) {
         let Some(object) = schema.as_object() else { return };
-        let properties = schema["properties"].as_object().filter(|_| object.contains_key("required"));
+        let properties = schema["properties"]
+            .as_object()
+            .filter(|_| object.contains_key("required"));
         for (name, property) in properties.into_iter().flatten() {
             // Each kind of document repeats these, to restrict their values.
             let is_described = property["description"].as_str().is_some_and(|text| text.ends_with('.'));
-            assert!(is_described || ["kind", "exit_code"].contains(&name.as_str()), "{path}/{name}");
+            assert!(
+                is_described || ["kind", "exit_code"].contains(&name.as_str()),
+                "{path}/{name}"
+            );
         }
-        object.iter().for_each(|(name, value)| check(value, &format!("{path}/{name}")));
+        object
+            .iter()
+            .for_each(|(name, value)| check(value, &format!("{path}/{name}")));
         for key in ["anyOf", "oneOf"] {
-            schema[key].as_array().into_iter().flatten().for_each(|value| check(value, path));
+            schema[key]
+                .as_array()
+                .into_iter()
+                .flatten()
+                .for_each(|value| check(value, path));
         }
     }
     check(&serde_json::from_str(SCHEMA).expect("JSON"), "");
@@ -62,12 +80,21 @@ fn every_property_is_described() {
 
 #[test]
 fn schema_rejects_contradictory_documents() {
-    let fixture = concat!(env!("CARGO_MANIFEST_DIR"), "/protocol-fixtures/3.9.2/forward/09-one-broker-on-kraft.json");
+    let fixture = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/protocol-fixtures/3.9.2/forward/09-one-broker-on-kraft.json"
+    );
     let not_yet = run(&format!("stage brokers-migrated -o json --findings --from {fixture}")).json();
-    let complete = run(&format!("stage brokers-in-migration -o json --findings --from {fixture}")).json();
+    let complete = run(&format!(
+        "stage brokers-in-migration -o json --findings --from {fixture}"
+    ))
+    .json();
     let status = run(&format!("status -o json --from {fixture}")).json();
     let error = run("stage finalised -o json").json();
-    assert_eq!((&complete["verdict"], &error["kind"]), (&json!("complete"), &json!("error")));
+    assert_eq!(
+        (&complete["verdict"], &error["kind"]),
+        (&json!("complete"), &json!("error"))
+    );
     assert_eq!((&status["verdict"], &status["kind"]), (&json!("ok"), &json!("report")));
     let problem = json!([{ "id": "timed-out", "severity": "error", "nodes": [], "message": "Slow.", "fix": "Wait." }]);
     for (document, pointer, value) in [

@@ -22,7 +22,10 @@ fn recordings_and_docs_contain_no_secrets() {
     let mut folders = vec!["protocol-fixtures".to_owned(), "docs".to_owned()];
     while let Some(folder) = folders.pop() {
         let path = support::project(&folder);
-        for entry in std::fs::read_dir(path).expect("a folder").map(|entry| entry.expect("an entry")) {
+        for entry in std::fs::read_dir(path)
+            .expect("a folder")
+            .map(|entry| entry.expect("an entry"))
+        {
             let name = format!("{folder}/{}", entry.file_name().to_string_lossy());
             if entry.file_type().expect("a type").is_dir() {
                 folders.push(name);

@@ -13,13 +13,24 @@ const LEADER_AND_ISR: i16 = 4;
 fn verify_page_agrees_with_the_checks_in_every_phase() {
     let page = VerifyPage::read();
     assert_eq!(page.fields, ["LeaderAndIsr", "ZkMigrationState", "ZkMigrationReady"]);
-    assert!(page.fields.iter().all(|field| page.command(field).starts_with("kafka-")), "each has a command");
+    assert!(
+        page.fields
+            .iter()
+            .all(|field| page.command(field).starts_with("kafka-")),
+        "each has a command"
+    );
     let mut phases = 0;
     for (name, snapshot) in snapshots().iter().filter(|(name, _)| name.contains("/forward/")) {
         // In some phases, a node is down. Kafka 3.4 has no `ZkMigrationState`.
         let Some(values) = values(snapshot) else { continue };
-        let checked = STAGES.iter().map(|stage| (stage.id, evaluate(stage, snapshot).verdict == Verdict::Complete));
-        assert_eq!(page.evaluate(&values), checked.collect::<Vec<_>>(), "{name}: {values:?}");
+        let checked = STAGES
+            .iter()
+            .map(|stage| (stage.id, evaluate(stage, snapshot).verdict == Verdict::Complete));
+        assert_eq!(
+            page.evaluate(&values),
+            checked.collect::<Vec<_>>(),
+            "{name}: {values:?}"
+        );
         phases += 1;
     }
     assert_eq!(phases, 4 * 7 + 8, "phases with controllers of Kafka 3.5 to 3.9");

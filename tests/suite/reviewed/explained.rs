@@ -29,13 +29,23 @@ fn defined() -> BTreeSet<&'static str> {
         ids.extend([check.id, check.remedy.id]);
         ids.extend(check.alternative.map(|cheaper| cheaper.remedy.id));
     }
-    ids.extend(checks().flat_map(|check| check.causes).filter_map(|cause| Some(cause.driver_condition?.remedy.id)));
+    ids.extend(
+        checks()
+            .flat_map(|check| check.causes)
+            .filter_map(|cause| Some(cause.driver_condition?.remedy.id)),
+    );
     ids.extend(ErrorKind::all().map(ErrorKind::id));
     ids.extend(every_notice().iter().map(|notice| notice.id));
     ids.extend(SettingsWarning::all().map(SettingsWarning::id));
     ids.extend(EXITS.map(|exit| exit.name));
     ids.extend([EARLIER_STAGE_FIRST, SLOW_STAGE]);
-    ids.extend(["choose-direction", "provision-controllers", "stop-zookeeper", "solve-problem", "ask-status"]);
+    ids.extend([
+        "choose-direction",
+        "provision-controllers",
+        "stop-zookeeper",
+        "solve-problem",
+        "ask-status",
+    ]);
     ids
 }
 
@@ -43,7 +53,11 @@ fn defined() -> BTreeSet<&'static str> {
 fn every_id_that_can_be_reported_is_explained_once() {
     let mut kinds: BTreeMap<&str, Kind> = BTreeMap::new();
     for topic in topics() {
-        assert!(kinds.insert(topic.id, topic.topic).is_none(), "{} is explained twice", topic.id);
+        assert!(
+            kinds.insert(topic.id, topic.topic).is_none(),
+            "{} is explained twice",
+            topic.id
+        );
         assert!(!topic.brief.is_empty(), "{}", topic.id);
     }
     for id in defined() {
@@ -59,8 +73,11 @@ fn every_id_in_the_reports_of_every_recording_is_explained() {
     for reports in recorded().iter().map(|it| &it.reports).chain(probes) {
         for report in reports {
             let findings = report.findings.iter().map(|finding| finding.id);
-            let notes =
-                report.problems.iter().map(|problem| problem.id).chain(report.warnings.iter().map(|note| note.id));
+            let notes = report
+                .problems
+                .iter()
+                .map(|problem| problem.id)
+                .chain(report.warnings.iter().map(|note| note.id));
             let actions = report.actions.iter().flat_map(|action| [action.id, action.explain]);
             for id in findings.chain(notes).chain(actions) {
                 assert!(defined.contains(id), "{id} is missing in the list of defined ids");
@@ -76,10 +93,19 @@ fn every_action_and_waiver_is_explained() {
     let known: BTreeSet<&str> = topics().iter().map(|topic| topic.id).collect();
     let mut count = 0;
     while let Some(path) = folders.pop() {
-        folders.extend(fs::read_dir(&path).into_iter().flatten().map(|entry| entry.expect("a file").path()));
+        folders.extend(
+            fs::read_dir(&path)
+                .into_iter()
+                .flatten()
+                .map(|entry| entry.expect("a file").path()),
+        );
         let source = fs::read_to_string(&path).unwrap_or_default();
         for rest in source.split("Remedy::new(").skip(1) {
-            let Some(id) = rest.trim_start().strip_prefix('"').and_then(|rest| rest.split('"').next()) else {
+            let Some(id) = rest
+                .trim_start()
+                .strip_prefix('"')
+                .and_then(|rest| rest.split('"').next())
+            else {
                 continue;
             };
             assert!(known.contains(id), "{}: {id}", path.display());
@@ -87,7 +113,11 @@ fn every_action_and_waiver_is_explained() {
         }
     }
     assert!(count > 100, "{count}");
-    assert!(Waiver::known_defects().chain([Waiver::DynamicSettingsKept]).all(|waiver| known.contains(waiver.id())));
+    assert!(
+        Waiver::known_defects()
+            .chain([Waiver::DynamicSettingsKept])
+            .all(|waiver| known.contains(waiver.id()))
+    );
 }
 
 #[test]
@@ -96,7 +126,10 @@ fn one_page_of_each_kind_is_reviewed() {
     let pages = topics().into_iter().filter(|topic| kinds.insert(topic.topic.heading()));
     let pages = pages.map(|topic| format!("$ kraft-check explain {}\n{}", topic.id, topic.human(Style::default())));
     let index = Topics(topics()).human(Style::default());
-    hold("explain-pages.txt", &[index].into_iter().chain(pages).collect::<Vec<_>>().join("\n\n"));
+    hold(
+        "explain-pages.txt",
+        &[index].into_iter().chain(pages).collect::<Vec<_>>().join("\n\n"),
+    );
 }
 
 #[test]
@@ -113,16 +146,28 @@ fn no_two_ids_are_explained_in_the_same_words() {
 fn every_problem_has_commands_and_a_fix() {
     for topic in topics() {
         let id = topic.id;
-        if matches!(topic.topic, Kind::Check | Kind::SafetyCheck | Kind::Condition | Kind::Action) {
-            assert!(!topic.manual_steps.is_empty() || id == EARLIER_STAGE_FIRST, "{id} has no command");
+        if matches!(
+            topic.topic,
+            Kind::Check | Kind::SafetyCheck | Kind::Condition | Kind::Action
+        ) {
+            assert!(
+                !topic.manual_steps.is_empty() || id == EARLIER_STAGE_FIRST,
+                "{id} has no command"
+            );
             assert!(topic.documentation.is_some(), "{id} has no link");
         }
         let is_overview = matches!(topic.topic, Kind::Guide | Kind::Stage | Kind::Health | Kind::Gate);
         assert_eq!(topic.fix.is_empty(), is_overview, "{id}");
         for command in topic.manual_steps.iter().map(|step| step.command) {
             for (at, _) in command.match_indices('$') {
-                let name = command[at + 1..].split(|c: char| !c.is_ascii_uppercase()).next().expect("a name");
-                assert!(topic.variables.iter().any(|variable| variable.id == name), "{id}: ${name}");
+                let name = command[at + 1..]
+                    .split(|c: char| !c.is_ascii_uppercase())
+                    .next()
+                    .expect("a name");
+                assert!(
+                    topic.variables.iter().any(|variable| variable.id == name),
+                    "{id}: ${name}"
+                );
             }
         }
     }
@@ -132,11 +177,22 @@ fn every_problem_has_commands_and_a_fix() {
 fn texts_are_sentences_without_placeholders() {
     // Guides are longer texts.
     for topic in topics().iter().filter(|topic| topic.topic != Kind::Guide) {
-        let causes = topic.causes.iter().flat_map(|cause| [&cause.text, &cause.identified_by]);
-        let texts =
-            [&topic.brief].into_iter().chain(&topic.meaning).chain(&topic.fix).chain(&topic.never).chain(causes);
+        let causes = topic
+            .causes
+            .iter()
+            .flat_map(|cause| [&cause.text, &cause.identified_by]);
+        let texts = [&topic.brief]
+            .into_iter()
+            .chain(&topic.meaning)
+            .chain(&topic.fix)
+            .chain(&topic.never)
+            .chain(causes);
         for text in texts {
-            assert!(text.ends_with('.') && text.len() > 1 && !text.contains(['{', '}']), "{}: {text}", topic.id);
+            assert!(
+                text.ends_with('.') && text.len() > 1 && !text.contains(['{', '}']),
+                "{}: {text}",
+                topic.id
+            );
         }
     }
 }
@@ -213,8 +269,16 @@ fn explain_documents_have_the_common_json_fields() {
     ];
     for (args, kind, keys) in expected {
         let document = run(&format!("{args} -o json")).json();
-        assert_eq!((&document["kind"], &document["exit_code"]), (&kind.into(), &0.into()), "{args}");
-        assert_eq!(document["command"], serde_json::json!(args.split(' ').collect::<Vec<_>>()), "{args}");
+        assert_eq!(
+            (&document["kind"], &document["exit_code"]),
+            (&kind.into(), &0.into()),
+            "{args}"
+        );
+        assert_eq!(
+            document["command"],
+            serde_json::json!(args.split(' ').collect::<Vec<_>>()),
+            "{args}"
+        );
         for key in ["schema_version", "tool", "retryable"].iter().chain(keys) {
             assert!(document.get(key).is_some(), "{args}: {key}");
         }
@@ -222,7 +286,11 @@ fn explain_documents_have_the_common_json_fields() {
     let document = run("explain metadata-copied -o json").json();
     assert_eq!(document["topic"], "check");
     assert_eq!(document["causes"].as_array().map(Vec::len), Some(14));
-    assert!(document["check"][0]["run"].as_str().is_some_and(|run| run.starts_with("curl -s $PAGE")));
+    assert!(
+        document["check"][0]["run"]
+            .as_str()
+            .is_some_and(|run| run.starts_with("curl -s $PAGE"))
+    );
 }
 
 #[test]
@@ -282,14 +350,20 @@ fn permissions_section() -> String {
     for right in &PERMISSIONS {
         let _ = writeln!(text, "- **{}:** {}.", name(right), right.without);
     }
-    let (changing, reading): (Vec<_>, Vec<_>) =
-        PERMISSIONS.iter().partition(|right| ["Alter", "ClusterAction"].contains(&right.operation));
+    let (changing, reading): (Vec<_>, Vec<_>) = PERMISSIONS
+        .iter()
+        .partition(|right| ["Alter", "ClusterAction"].contains(&right.operation));
     for (introduction, rights) in [
         ("This command grants the permissions that only allow reading", reading),
-        ("These permissions also allow changes, so grant them only if you need them", changing),
+        (
+            "These permissions also allow changes, so grant them only if you need them",
+            changing,
+        ),
     ] {
-        let operations: BTreeSet<String> =
-            rights.iter().map(|right| format!("--operation {}", right.operation)).collect();
+        let operations: BTreeSet<String> = rights
+            .iter()
+            .map(|right| format!("--operation {}", right.operation))
+            .collect();
         let resources: BTreeSet<&str> = rights.iter().map(|right| right.resource.flag()).collect();
         // The command grants each operation on each resource.
         assert_eq!(rights.len(), operations.len() * resources.len());
@@ -311,7 +385,11 @@ fn exit_codes_document() -> String {
     for exit in EXITS {
         let retry = if exit.retryable { "yes" } else { "no" };
         let fix = find(exit.name).expect("a topic").fix.join(" ");
-        let _ = writeln!(text, "| {} | {} | {retry} | {} | {fix} |", exit.code, exit.name, exit.when);
+        let _ = writeln!(
+            text,
+            "| {} | {} | {retry} | {} | {fix} |",
+            exit.code, exit.name, exit.when
+        );
     }
     text.push_str(
         "\nSIGHUP, SIGINT and SIGTERM end kraft-check, which a shell reports as 129, 130 and 143. `wait` prints a last report \

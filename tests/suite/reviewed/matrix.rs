@@ -42,7 +42,10 @@ fn every_guard_blocks_in_a_real_recording() {
     // No series has this guard. `tests/real_kafka/controller_addresses.rs` triggers it on a live cluster.
     let mut met = BTreeSet::from(["separate-quorums"]);
     for Recorded { reports, .. } in recorded() {
-        let blocked = reports[0].findings.iter().filter(|finding| finding.status == FindingStatus::Blocked);
+        let blocked = reports[0]
+            .findings
+            .iter()
+            .filter(|finding| finding.status == FindingStatus::Blocked);
         met.extend(blocked.map(|finding| finding.id));
     }
     assert_eq!(met, GUARDS.iter().map(|guard| guard.id).collect());
@@ -56,7 +59,12 @@ fn single_probe_of_an_incident_never_blocks_a_stage() {
             let mut once = probe.clone();
             once.probes.truncate(1);
             for stage in STAGES {
-                assert_ne!(evaluate(stage, &once).verdict, Verdict::Blocked, "{} of {name}, probe {number}", stage.id);
+                assert_ne!(
+                    evaluate(stage, &once).verdict,
+                    Verdict::Blocked,
+                    "{} of {name}, probe {number}",
+                    stage.id
+                );
             }
         }
     }
@@ -64,7 +72,10 @@ fn single_probe_of_an_incident_never_blocks_a_stage() {
 
 #[test]
 fn removing_metrics_hides_only_metrics_based_findings() {
-    for Recorded { name, reports, blind, .. } in recorded() {
+    for Recorded {
+        name, reports, blind, ..
+    } in recorded()
+    {
         for (stage, (seeing, blind)) in STAGES.iter().zip(reports.iter().zip(blind)) {
             let contradicts = blind.verdict == Verdict::Complete && seeing.verdict != Verdict::Complete;
             // Only metrics show leftover registrations and brokers that were left out.
@@ -72,7 +83,11 @@ fn removing_metrics_hides_only_metrics_based_findings() {
                 let told_by_a_page = ["no-registration-left", "broker-set-complete"].contains(&finding.id);
                 told_by_a_page && finding.status == FindingStatus::NotYet
             });
-            assert!(!contradicts || witnessed || seeing.verdict == Verdict::Blocked, "{} of {name}", stage.id);
+            assert!(
+                !contradicts || witnessed || seeing.verdict == Verdict::Blocked,
+                "{} of {name}",
+                stage.id
+            );
         }
     }
 }
@@ -101,19 +116,28 @@ fn make() -> String {
     text += "\n\n# Gates, of the same recordings\n";
     text += &head("recording");
     for Recorded { name, snapshot, .. } in recorded.iter().filter(|it| it.snapshot.depth == Depth::Health) {
-        check(&mut text, name, |stage| gate(STAGES[stage], None, snapshot).verdict_word().to_owned());
+        check(&mut text, name, |stage| {
+            gate(STAGES[stage], None, snapshot).verdict_word().to_owned()
+        });
     }
     text += "\n\n# Twenty looks at each accident while it developed: every verdict that was met\n";
     text += &head("accident");
     for Accident { name, reports } in recorded_accidents() {
         check(&mut text, name, |stage| {
             let verdicts: BTreeSet<Verdict> = reports.iter().map(|probe| probe[stage].verdict).collect();
-            verdicts.iter().map(|verdict| verdict.word()).collect::<Vec<_>>().join(" ")
+            verdicts
+                .iter()
+                .map(|verdict| verdict.word())
+                .collect::<Vec<_>>()
+                .join(" ")
         });
     }
     text += "\n\n# The same recordings without the controllers' pages, where that makes a difference\n";
     text += &head("recording");
-    for Recorded { name, reports, blind, .. } in &recorded {
+    for Recorded {
+        name, reports, blind, ..
+    } in &recorded
+    {
         let cells = |reports: &[Report]| reports.iter().map(cell).collect::<Vec<String>>();
         let blind = cells(blind);
         if cells(reports) != blind {

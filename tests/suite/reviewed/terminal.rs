@@ -47,7 +47,9 @@ impl Screen {
         while let Some(c) = rest.chars().next() {
             rest = &rest[c.len_utf8()..];
             if let Some(sequence) = rest.strip_prefix('[').filter(|_| c == '\u{1b}') {
-                let end = sequence.find(|c: char| c.is_ascii_alphabetic()).expect("a whole sequence");
+                let end = sequence
+                    .find(|c: char| c.is_ascii_alphabetic())
+                    .expect("a whole sequence");
                 match &sequence[..=end] {
                     "K" => screen.line.truncate(screen.column),
                     colour => assert!(colour.ends_with('m'), "unexpected escape sequence: {colour}"),
@@ -57,7 +59,11 @@ impl Screen {
                 screen.write(c);
             }
         }
-        assert!(screen.line.is_empty(), "the output ends without a line feed: {:?}", screen.line);
+        assert!(
+            screen.line.is_empty(),
+            "the output ends without a line feed: {:?}",
+            screen.line
+        );
         screen
     }
 
@@ -94,7 +100,9 @@ impl Screen {
     }
 
     fn is_clean(&self) -> bool {
-        self.left.iter().all(|line| !line.contains(" | ") && !line.contains("^C"))
+        self.left
+            .iter()
+            .all(|line| !line.contains(" | ") && !line.contains("^C"))
     }
 
     /// The recorded lines with placeholders for times and probe counts, without consecutive duplicates.
@@ -160,7 +168,10 @@ impl Terminal {
             .stdout(Stdio::piped())
             .spawn()
             .unwrap_or_else(|error| panic!("{program}: {error}; {install}"));
-        Self { process, shown: Vec::new() }
+        Self {
+            process,
+            shown: Vec::new(),
+        }
     }
 
     fn shows(&mut self, words: &str) {
@@ -168,18 +179,32 @@ impl Terminal {
         while !String::from_utf8_lossy(&self.shown).contains(words) {
             let mut some = [0; 1024];
             let read = stdout.read(&mut some).expect("bytes");
-            assert!(read > 0, "the output ended without {words}: {}", String::from_utf8_lossy(&self.shown));
+            assert!(
+                read > 0,
+                "the output ended without {words}: {}",
+                String::from_utf8_lossy(&self.shown)
+            );
             self.shown.extend_from_slice(&some[..read]);
         }
     }
 
     fn types(&mut self, keys: &[u8]) {
-        self.process.stdin.as_mut().expect("standard input").write_all(keys).expect("writable standard input");
+        self.process
+            .stdin
+            .as_mut()
+            .expect("standard input")
+            .write_all(keys)
+            .expect("writable standard input");
     }
 
     /// Waits for the program to end. Returns all output and the exit code.
     fn over(mut self) -> (Vec<u8>, Option<i32>) {
-        self.process.stdout.take().expect("its output").read_to_end(&mut self.shown).expect("bytes");
+        self.process
+            .stdout
+            .take()
+            .expect("its output")
+            .read_to_end(&mut self.shown)
+            .expect("bytes");
         (self.shown, self.process.wait().expect("an end").code())
     }
 }
@@ -195,7 +220,10 @@ fn wait_output_matches_the_reviewed_transcript() {
     let line = tool("wait brokers-migrated --interval 2s --timeout 5m --stable-for 1s");
     let mut terminal = Terminal::with(&held, &line);
     // The cluster changes right after a probe, so that no probe runs during the change.
-    for (looked, phase) in [("1 of 3 brokers", "broker-2-on-kraft"), ("2 of 3 brokers", "broker-3-on-kraft")] {
+    for (looked, phase) in [
+        ("1 of 3 brokers", "broker-2-on-kraft"),
+        ("2 of 3 brokers", "broker-3-on-kraft"),
+    ] {
         terminal.shows(looked);
         held.go_on_to(phase);
     }
@@ -206,8 +234,13 @@ fn wait_output_matches_the_reviewed_transcript() {
         assert!(line.chars().count() < COLUMNS, "{line}");
     }
     assert!(screen.is_clean(), "{:#?}", screen.left);
-    let [.., verdict, waited] = screen.left.as_slice() else { panic!("{:#?}", screen.left) };
-    assert_eq!(verdict, "simulated: Complete: all 3 brokers run KRaft.", "the report is the last output");
+    let [.., verdict, waited] = screen.left.as_slice() else {
+        panic!("{:#?}", screen.left)
+    };
+    assert_eq!(
+        verdict, "simulated: Complete: all 3 brokers run KRaft.",
+        "the report is the last output"
+    );
     assert!(waited.starts_with("Waited "), "{waited}");
     reviewed::hold("terminal-transcript.txt", &screen.transcript());
 }
@@ -237,7 +270,14 @@ fn interrupted_wait_leaves_only_the_report_on_screen() {
     let screen = Screen::of(&bytes);
     assert_eq!(code, Some(130));
     assert!(screen.is_clean(), "{:#?}", screen.left);
-    assert!(screen.left.iter().any(|line| line.ends_with("(1 probe): interrupted by SIGINT.")), "{:#?}", screen.left);
+    assert!(
+        screen
+            .left
+            .iter()
+            .any(|line| line.ends_with("(1 probe): interrupted by SIGINT.")),
+        "{:#?}",
+        screen.left
+    );
 }
 
 #[test]
@@ -247,20 +287,38 @@ fn a_defect_is_told_on_a_line_of_its_own() {
     let here = here.strip_prefix("suite::").expect("the name of this program");
     if std::env::var_os(GOES_WRONG).is_some() {
         let args = ["kraft-check", "wait", "finalized", "-b", "h:1"].map(OsString::from);
-        let outcome = invoke_with(&args, streams::Terminal::default(), &mut Streams::default(), |_, _, listener| {
-            listener.on_tick(WaitProgress { rules: RULES, elapsed: Duration::ZERO, last_probe: None });
-            panic!("a defect")
-        });
+        let outcome = invoke_with(
+            &args,
+            streams::Terminal::default(),
+            &mut Streams::default(),
+            |_, _, listener| {
+                listener.on_tick(WaitProgress {
+                    rules: RULES,
+                    elapsed: Duration::ZERO,
+                    last_probe: None,
+                });
+                panic!("a defect")
+            },
+        );
         assert_eq!(outcome.exit.code, 70);
         return;
     }
     let held = HeldRehearsal::at("metadata-copied", "--brokers 2");
     let itself = std::env::current_exe().expect("this test");
-    let line = format!("{GOES_WRONG}=1 exec '{}' --exact {here} --ignored --nocapture", itself.display());
+    let line = format!(
+        "{GOES_WRONG}=1 exec '{}' --exact {here} --ignored --nocapture",
+        itself.display()
+    );
     let (bytes, code) = Terminal::with(&held, &line).over();
     let screen = Screen::of(&bytes);
     assert_eq!(code, Some(0), "{:#?}", screen.left);
-    assert!(screen.shown.contains(&Shown::Drawn("0s of 15m | first probe".to_owned())), "{:#?}", screen.shown);
+    assert!(
+        screen
+            .shown
+            .contains(&Shown::Drawn("0s of 15m | first probe".to_owned())),
+        "{:#?}",
+        screen.shown
+    );
     assert!(screen.is_clean(), "{:#?}", screen.left);
     let begins = |line: &&String| line.starts_with(&format!("thread '{here}'")) && line.contains("panicked at");
     assert_eq!(screen.left.iter().filter(begins).count(), 1, "{:#?}", screen.left);
@@ -271,7 +329,10 @@ fn a_defect_is_told_on_a_line_of_its_own() {
 fn progress_line_respects_terminal_width_and_flags() {
     let held = HeldRehearsal::at("metadata-copied", "--brokers 2");
     let run = |before: &str, flags: &str| {
-        let line = format!("{before}{}", tool(&format!("wait brokers-migrated -t 3s --interval 300ms {flags}")));
+        let line = format!(
+            "{before}{}",
+            tool(&format!("wait brokers-migrated -t 3s --interval 300ms {flags}"))
+        );
         let (bytes, code) = Terminal::with(&held, &line).over();
         assert_eq!(code, Some(124));
         let screen = Screen::of(&bytes);
@@ -279,7 +340,13 @@ fn progress_line_respects_terminal_width_and_flags() {
         let drawn: Vec<String> = screen
             .shown
             .iter()
-            .filter_map(|shown| if let Shown::Drawn(line) = shown { Some(line.clone()) } else { None })
+            .filter_map(|shown| {
+                if let Shown::Drawn(line) = shown {
+                    Some(line.clone())
+                } else {
+                    None
+                }
+            })
             .collect();
         (drawn, screen.left)
     };
@@ -297,17 +364,26 @@ fn progress_line_respects_terminal_width_and_flags() {
         });
         scope.spawn(|| {
             let (drawn, left) = run("export TERM=dumb; ", "");
-            assert!(drawn.is_empty() && left[0].contains("waiting for up to 3s"), "{drawn:?}, {left:?}");
+            assert!(
+                drawn.is_empty() && left[0].contains("waiting for up to 3s"),
+                "{drawn:?}, {left:?}"
+            );
         });
         scope.spawn(|| assert_eq!(run("", "-q"), (Vec::new(), Vec::new())));
         scope.spawn(|| {
             let (drawn, left) = run("", "-o jsonl");
-            let documents = left.iter().filter(|line| serde_json::from_str::<serde_json::Value>(line).is_ok()).count();
+            let documents = left
+                .iter()
+                .filter(|line| serde_json::from_str::<serde_json::Value>(line).is_ok())
+                .count();
             assert!(
                 documents > 2 && documents + 2 == left.len(),
                 "expected JSON events and two other lines: {left:#?}"
             );
-            assert!(drawn.iter().any(|line| line.ends_with("| not yet: brokers 1, 2")), "{drawn:?}");
+            assert!(
+                drawn.iter().any(|line| line.ends_with("| not yet: brokers 1, 2")),
+                "{drawn:?}"
+            );
         });
     });
 }
@@ -328,7 +404,11 @@ fn written(flags: &str, tell: impl FnOnce(&mut dyn Listener)) -> String {
 #[test]
 fn progress_line_is_erased_for_events_and_redrawn() {
     let tick = |listener: &mut dyn Listener, ms| {
-        listener.on_tick(WaitProgress { rules: RULES, elapsed: Duration::from_millis(ms), last_probe: None });
+        listener.on_tick(WaitProgress {
+            rules: RULES,
+            elapsed: Duration::from_millis(ms),
+            last_probe: None,
+        });
     };
     let tell = |listener: &mut dyn Listener| {
         listener.on_event(&event(0, 0, EventKind::Started(RULES)));

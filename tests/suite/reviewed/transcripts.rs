@@ -32,10 +32,20 @@ use crate::reviewed::hold;
 /// Longer lines are hard to read on a terminal.
 const LINE_MAX: usize = 200;
 /// Words that describe our program instead of the cluster, or that a reader has to look up.
-const UNCLEAR: [&str; 8] = ["seen", "told", "declared", "nobody", "is false", "is true", "not seen", "the flag"];
+const UNCLEAR: [&str; 8] = [
+    "seen", "told", "declared", "nobody", "is false", "is true", "not seen", "the flag",
+];
 /// Lines to paste into a terminal or a properties file start like this. They may be long.
-const TO_PASTE: [&str; 8] =
-    ["sh -c ", "printf ", "set ", "rename ", "remove ", "Check the new file", "Before each restart", "Before that"];
+const TO_PASTE: [&str; 8] = [
+    "sh -c ",
+    "printf ",
+    "set ",
+    "rename ",
+    "remove ",
+    "Check the new file",
+    "Before each restart",
+    "Before that",
+];
 
 const WRONG_PASSWORD: &str = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config=\
      org.apache.kafka.common.security.plain.PlainLoginModule required username=\"probe\" password=\"wrong\";\n";
@@ -49,11 +59,19 @@ struct Situation<'a> {
 }
 
 const fn recorded<'a>(title: &'a str, command: &'a str) -> Situation<'a> {
-    Situation { title, cluster: "", command }
+    Situation {
+        title,
+        cluster: "",
+        command,
+    }
 }
 
 const fn simulated<'a>(title: &'a str, cluster: &'a str, command: &'a str) -> Situation<'a> {
-    Situation { title, cluster, command }
+    Situation {
+        title,
+        cluster,
+        command,
+    }
 }
 
 #[test]
@@ -62,15 +80,30 @@ fn forward() {
         "forward",
         &[
             recorded("Not started", "status --from 3.9.2/forward/01-pure-zookeeper.json"),
-            recorded("The controllers are running", "status --from 3.9.2/forward/02-controllers-up.json"),
-            recorded("1 of 3 brokers is in migration mode", "status --from 3.9.2/forward/03-one-broker-flagged.json"),
+            recorded(
+                "The controllers are running",
+                "status --from 3.9.2/forward/02-controllers-up.json",
+            ),
+            recorded(
+                "1 of 3 brokers is in migration mode",
+                "status --from 3.9.2/forward/03-one-broker-flagged.json",
+            ),
             recorded(
                 "2 of 3 brokers are in migration mode",
                 "status --from 3.9.2/forward/04-one-broker-held-back.json",
             ),
-            recorded("The metadata is migrated", "status --from 3.9.2/forward/05-all-in-migration-mode.json"),
-            recorded("1 of 3 brokers runs KRaft", "status --from 3.9.2/forward/09-one-broker-on-kraft.json"),
-            recorded("All brokers run KRaft", "status --from 3.9.2/forward/10-all-brokers-on-kraft.json"),
+            recorded(
+                "The metadata is migrated",
+                "status --from 3.9.2/forward/05-all-in-migration-mode.json",
+            ),
+            recorded(
+                "1 of 3 brokers runs KRaft",
+                "status --from 3.9.2/forward/09-one-broker-on-kraft.json",
+            ),
+            recorded(
+                "All brokers run KRaft",
+                "status --from 3.9.2/forward/10-all-brokers-on-kraft.json",
+            ),
             recorded(
                 "1 of 3 controllers is out of migration mode",
                 "status --from 3.9.2/forward/12-one-controller-without-the-flag.json",
@@ -81,11 +114,26 @@ fn forward() {
                 "broker-3-on-kraft",
                 "status -b 127.0.0.1:<broker-1>",
             ),
-            recorded("Upgraded to Kafka 4", "status --from 3.9.2/finalized-to-4/04-the-broker-on-kafka-4-too.json"),
-            recorded("Never used ZooKeeper", "status --from 4.0.2/born-in-kraft/01-born-in-kraft.json"),
-            recorded("Kafka 3.4, metadata migrated", "status --from 3.4.1/forward/04-all-in-migration-mode.json"),
-            recorded("Kafka 3.5, 1 of 2 brokers runs KRaft", "status --from 3.5.2/forward/05-one-broker-on-kraft.json"),
-            recorded("A combined controller", "status --from 3.9.2/combined-controller/03-broker-on-kraft.json"),
+            recorded(
+                "Upgraded to Kafka 4",
+                "status --from 3.9.2/finalized-to-4/04-the-broker-on-kafka-4-too.json",
+            ),
+            recorded(
+                "Never used ZooKeeper",
+                "status --from 4.0.2/born-in-kraft/01-born-in-kraft.json",
+            ),
+            recorded(
+                "Kafka 3.4, metadata migrated",
+                "status --from 3.4.1/forward/04-all-in-migration-mode.json",
+            ),
+            recorded(
+                "Kafka 3.5, 1 of 2 brokers runs KRaft",
+                "status --from 3.5.2/forward/05-one-broker-on-kraft.json",
+            ),
+            recorded(
+                "A combined controller",
+                "status --from 3.9.2/combined-controller/03-broker-on-kraft.json",
+            ),
             simulated(
                 "A large cluster, 7 of 20 brokers run KRaft",
                 "20:broker-7-on-kraft",
@@ -96,8 +144,16 @@ fn forward() {
 }
 
 const ROLLBACK: &[Situation] = &[
-    simulated("Nothing to go back from", "nothing-begun", "gate rollback -b 127.0.0.1:<broker-1>"),
-    simulated("The first step back", "again-all-on-kraft", "gate rollback -b 127.0.0.1:<broker-1>"),
+    simulated(
+        "Nothing to go back from",
+        "nothing-begun",
+        "gate rollback -b 127.0.0.1:<broker-1>",
+    ),
+    simulated(
+        "The first step back",
+        "again-all-on-kraft",
+        "gate rollback -b 127.0.0.1:<broker-1>",
+    ),
     simulated(
         "The turn of broker 2",
         "broker-1-back-in-migration-mode",
@@ -128,9 +184,17 @@ const ROLLBACK: &[Situation] = &[
         "controllers-removed",
         "gate rollback --only 1 -b 127.0.0.1:<broker-1> --expect-brokers 1-3",
     ),
-    simulated("Back on ZooKeeper", "broker-3-back-on-zookeeper", "gate rollback -b 127.0.0.1:<broker-1>"),
+    simulated(
+        "Back on ZooKeeper",
+        "broker-3-back-on-zookeeper",
+        "gate rollback -b 127.0.0.1:<broker-1>",
+    ),
     simulated("Too late", "finalized", "gate rollback -b 127.0.0.1:<broker-1>"),
-    simulated("Too late, and a broker is down", "finalized 3=refuse", "gate rollback -b 127.0.0.1:<broker-1>"),
+    simulated(
+        "Too late, and a broker is down",
+        "finalized 3=refuse",
+        "gate rollback -b 127.0.0.1:<broker-1>",
+    ),
 ];
 
 #[test]
@@ -139,7 +203,11 @@ fn rollback() {
 }
 
 const GATES: &[Situation] = &[
-    simulated("Before the controllers exist", "nothing-begun", "gate quorum-provisioned -b 127.0.0.1:<broker-1>"),
+    simulated(
+        "Before the controllers exist",
+        "nothing-begun",
+        "gate quorum-provisioned -b 127.0.0.1:<broker-1>",
+    ),
     simulated(
         "Before the controllers exist, with an address that refuses connections",
         "nothing-begun",
@@ -197,7 +265,11 @@ const GATES: &[Situation] = &[
         "metadata-copied",
         "gate brokers-in-migration -b 127.0.0.1:<broker-1>",
     ),
-    simulated("Too early for KRaft", "broker-1-in-migration-mode", "gate brokers-migrated -b 127.0.0.1:<broker-1>"),
+    simulated(
+        "Too early for KRaft",
+        "broker-1-in-migration-mode",
+        "gate brokers-migrated -b 127.0.0.1:<broker-1>",
+    ),
     simulated(
         "Before the first restart in KRaft mode",
         "metadata-copied",
@@ -233,21 +305,41 @@ const GATES: &[Situation] = &[
         "broker-1-on-kraft 3=refuse",
         "gate brokers-migrated --only broker/2 -b 127.0.0.1:<broker-1>",
     ),
-    simulated("Too early to finalize", "broker-1-on-kraft", "gate finalized -b 127.0.0.1:<broker-1>"),
+    simulated(
+        "Too early to finalize",
+        "broker-1-on-kraft",
+        "gate finalized -b 127.0.0.1:<broker-1>",
+    ),
     simulated(
         "Too early for a controller to finalize",
         "broker-1-on-kraft",
         "gate finalized --only controller/3001 -b 127.0.0.1:<broker-1>",
     ),
-    simulated("Before the last step", "broker-3-on-kraft", "gate finalized -b 127.0.0.1:<broker-1>"),
+    simulated(
+        "Before the last step",
+        "broker-3-on-kraft",
+        "gate finalized -b 127.0.0.1:<broker-1>",
+    ),
     simulated(
         "A broker has no turn before the last step",
         "broker-3-on-kraft",
         "gate finalized --only broker/1 -b 127.0.0.1:<broker-1>",
     ),
-    simulated("The migration is finalized", "finalized", "gate finalized -b 127.0.0.1:<broker-1>"),
-    simulated("Wait for a gate", "broker-1-on-kraft", "wait gate:brokers-migrated -b 127.0.0.1:<broker-1>"),
-    simulated("Wait for a gate whose steps are done", "finalized", "wait gate:finalized -b 127.0.0.1:<broker-1>"),
+    simulated(
+        "The migration is finalized",
+        "finalized",
+        "gate finalized -b 127.0.0.1:<broker-1>",
+    ),
+    simulated(
+        "Wait for a gate",
+        "broker-1-on-kraft",
+        "wait gate:brokers-migrated -b 127.0.0.1:<broker-1>",
+    ),
+    simulated(
+        "Wait for a gate whose steps are done",
+        "finalized",
+        "wait gate:finalized -b 127.0.0.1:<broker-1>",
+    ),
 ];
 
 #[test]
@@ -256,13 +348,21 @@ fn gates() {
 }
 
 const UPGRADE: &[Situation] = &[
-    simulated("Ready for Kafka 4", "finalized", "gate upgrade --to 4.4 -b 127.0.0.1:<broker-1>"),
+    simulated(
+        "Ready for Kafka 4",
+        "finalized",
+        "gate upgrade --to 4.4 -b 127.0.0.1:<broker-1>",
+    ),
     simulated(
         "A controller asks before its upgrade",
         "finalized",
         "gate upgrade --to 4.4 --only controller/3001 -b 127.0.0.1:<broker-1>",
     ),
-    simulated("The migration isn't finished", "broker-3-on-kraft", "gate upgrade --to 4.4 -b 127.0.0.1:<broker-1>"),
+    simulated(
+        "The migration isn't finished",
+        "broker-3-on-kraft",
+        "gate upgrade --to 4.4 -b 127.0.0.1:<broker-1>",
+    ),
     simulated(
         "Four reasons against the upgrade",
         "finalized 1=small-segments 2=future-records 3001=settings-missing 3002=settings-missing 3003=settings-missing",
@@ -300,12 +400,32 @@ const UPGRADE: &[Situation] = &[
         "gate upgrade --to 4.4 --only controller/3001 -b 127.0.0.1:<broker-1> \
          --broker-metrics http://127.0.0.1:<broker-metrics>/{id}/metrics",
     ),
-    simulated("An unknown release", "finalized", "gate upgrade --to 4.9 -b 127.0.0.1:<broker-1>"),
+    simulated(
+        "An unknown release",
+        "finalized",
+        "gate upgrade --to 4.9 -b 127.0.0.1:<broker-1>",
+    ),
     simulated("No release", "finalized", "gate upgrade -b 127.0.0.1:<broker-1>"),
-    simulated("All nodes run Kafka 4", "kafka-4-installed", "gate upgrade --to 4.4 -b 127.0.0.1:<broker-1>"),
-    simulated("The upgrade isn't finalized", "kafka-4-installed", "status -b 127.0.0.1:<broker-1>"),
-    simulated("Before the upgrade is finalized", "kafka-4-installed", "gate finalize-upgrade -b 127.0.0.1:<broker-1>"),
-    simulated("Nothing to finalize", "finalized", "gate finalize-upgrade -b 127.0.0.1:<broker-1>"),
+    simulated(
+        "All nodes run Kafka 4",
+        "kafka-4-installed",
+        "gate upgrade --to 4.4 -b 127.0.0.1:<broker-1>",
+    ),
+    simulated(
+        "The upgrade isn't finalized",
+        "kafka-4-installed",
+        "status -b 127.0.0.1:<broker-1>",
+    ),
+    simulated(
+        "Before the upgrade is finalized",
+        "kafka-4-installed",
+        "gate finalize-upgrade -b 127.0.0.1:<broker-1>",
+    ),
+    simulated(
+        "Nothing to finalize",
+        "finalized",
+        "gate finalize-upgrade -b 127.0.0.1:<broker-1>",
+    ),
 ];
 
 #[test]
@@ -318,7 +438,11 @@ fn controllers() {
     review(
         "controllers",
         &[
-            simulated("The quorum is static", "kafka-4-installed", "stage quorum-dynamic -b 127.0.0.1:<broker-1>"),
+            simulated(
+                "The quorum is static",
+                "kafka-4-installed",
+                "stage quorum-dynamic -b 127.0.0.1:<broker-1>",
+            ),
             simulated(
                 "The quorum became dynamic, but the files are old",
                 "upgrade-finalized",
@@ -373,7 +497,10 @@ fn stages() {
     review(
         "stages",
         &[
-            recorded("The stage is complete", "stage quorum-provisioned --from 3.9.2/forward/02-controllers-up.json"),
+            recorded(
+                "The stage is complete",
+                "stage quorum-provisioned --from 3.9.2/forward/02-controllers-up.json",
+            ),
             recorded(
                 "The stage is current, 1 of 3 brokers is done",
                 "stage brokers-in-migration --from 3.9.2/forward/03-one-broker-flagged.json",
@@ -394,7 +521,10 @@ fn stages() {
                 "The last stage has not begun",
                 "stage finalized --from 3.9.2/forward/10-all-brokers-on-kraft.json",
             ),
-            recorded("The last stage is complete", "stage finalized --from 3.9.2/forward/13-finalized.json"),
+            recorded(
+                "The last stage is complete",
+                "stage finalized --from 3.9.2/forward/13-finalized.json",
+            ),
             recorded(
                 "Only one broker, which is done",
                 "stage brokers-migrated --only 1 --from 3.9.2/forward/09-one-broker-on-kraft.json",
@@ -403,7 +533,10 @@ fn stages() {
                 "Only one broker, which is not done",
                 "stage brokers-migrated --only 3 --from 3.9.2/forward/09-one-broker-on-kraft.json",
             ),
-            recorded("Every check", "stage brokers-migrated -v --from 3.9.2/forward/09-one-broker-on-kraft.json"),
+            recorded(
+                "Every check",
+                "stage brokers-migrated -v --from 3.9.2/forward/09-one-broker-on-kraft.json",
+            ),
         ],
     );
 }
@@ -413,17 +546,38 @@ fn back() {
     review(
         "back",
         &[
-            recorded("All brokers run KRaft", "status --from 3.9.2/back/01-all-brokers-on-kraft.json"),
-            recorded("1 of 2 brokers is back in migration mode", "status --from 3.9.2/back/02-one-broker-back.json"),
-            recorded("All brokers are back in migration mode", "status --from 3.9.2/back/03-all-brokers-back.json"),
-            recorded("The controllers are removed", "status --from 3.9.2/back/04-controllers-removed.json"),
-            recorded("A broker is the controller again", "status --from 3.9.2/back/05-a-broker-is-the-controller.json"),
+            recorded(
+                "All brokers run KRaft",
+                "status --from 3.9.2/back/01-all-brokers-on-kraft.json",
+            ),
+            recorded(
+                "1 of 2 brokers is back in migration mode",
+                "status --from 3.9.2/back/02-one-broker-back.json",
+            ),
+            recorded(
+                "All brokers are back in migration mode",
+                "status --from 3.9.2/back/03-all-brokers-back.json",
+            ),
+            recorded(
+                "The controllers are removed",
+                "status --from 3.9.2/back/04-controllers-removed.json",
+            ),
+            recorded(
+                "A broker is the controller again",
+                "status --from 3.9.2/back/05-a-broker-is-the-controller.json",
+            ),
             recorded(
                 "1 of 2 brokers is out of migration mode",
                 "status --from 3.9.2/back/06-one-broker-without-the-flag.json",
             ),
-            recorded("Back on ZooKeeper", "status --from 3.9.2/back/07-back-on-zookeeper.json"),
-            recorded("The second attempt begins", "status --from 3.9.2/back/08-second-attempt-controllers.json"),
+            recorded(
+                "Back on ZooKeeper",
+                "status --from 3.9.2/back/07-back-on-zookeeper.json",
+            ),
+            recorded(
+                "The second attempt begins",
+                "status --from 3.9.2/back/08-second-attempt-controllers.json",
+            ),
         ],
     );
 }
@@ -450,7 +604,10 @@ const SAFETY_CHECKS: [Situation; 14] = [
         "The controllers were first started without migration mode",
         "status --from 3.9.2/never-flagged/01-quorum-started-without-the-flag.json",
     ),
-    recorded("-C has controllers of two quorums", "status --from 3.9.2/two-clusters/04-two-leaders.json"),
+    recorded(
+        "-C has controllers of two quorums",
+        "status --from 3.9.2/two-clusters/04-two-leaders.json",
+    ),
     recorded(
         "-C has controllers of another cluster",
         "status --from 3.9.2/two-clusters/03-controllers-of-another-cluster.json",
@@ -467,7 +624,10 @@ const SAFETY_CHECKS: [Situation; 14] = [
         "A controller was upgraded to Kafka 4 before the migration was finalized",
         "status --from 3.9.2/4-before-the-end/01-one-controller-on-kafka-4.json",
     ),
-    recorded("A controller has the id of a broker", "status --from 3.9.2/emergencies/same-id-status.json"),
+    recorded(
+        "A controller has the id of a broker",
+        "status --from 3.9.2/emergencies/same-id-status.json",
+    ),
     recorded(
         "The controllers were started again after step 3 of a rollback",
         "status --from 3.9.2/emergencies/started-again-status.json",
@@ -485,11 +645,18 @@ const SAFETY_CHECKS: [Situation; 14] = [
 #[test]
 fn safety_checks() {
     let commands = SAFETY_CHECKS.map(|situation| situation.command);
-    let of_file = |name: &str| commands.iter().any(|command| command.ends_with(&format!(" {name}.json")));
-    let reports =
-        snapshots().iter().filter(|(name, _)| of_file(name)).map(|(_, snapshot)| evaluate(STAGES[0], snapshot));
-    let findings =
-        reports.flat_map(|report| report.findings).filter(|finding| finding.status == FindingStatus::Blocked);
+    let of_file = |name: &str| {
+        commands
+            .iter()
+            .any(|command| command.ends_with(&format!(" {name}.json")))
+    };
+    let reports = snapshots()
+        .iter()
+        .filter(|(name, _)| of_file(name))
+        .map(|(_, snapshot)| evaluate(STAGES[0], snapshot));
+    let findings = reports
+        .flat_map(|report| report.findings)
+        .filter(|finding| finding.status == FindingStatus::Blocked);
     // No series has a recording of `separate-quorums`.
     let covered: BTreeSet<&str> = findings.map(|finding| finding.id).chain(["separate-quorums"]).collect();
     assert_eq!(covered, GUARDS.iter().map(|guard| guard.id).collect());
@@ -533,7 +700,10 @@ fn stalled() {
                 "A broker has wrong addresses of the controllers",
                 "status --from 3.9.2/unready/04-a-broker-finds-no-controller.json",
             ),
-            recorded("Two controllers only observe", "status --from 3.9.2/observers/01-two-only-observe.json"),
+            recorded(
+                "Two controllers only observe",
+                "status --from 3.9.2/observers/01-two-only-observe.json",
+            ),
             recorded(
                 "A dead broker is still registered, the other broker runs KRaft",
                 "status --from 3.9.2/dead-registration/02-nobody-declared-it.json",
@@ -551,17 +721,35 @@ fn outages() {
     review(
         "outages",
         &[
-            recorded("A controller just stopped", "status --from 3.9.2/forward/06-a-voter-just-stopped.json"),
-            recorded("A controller stopped 12 s ago", "status --from 3.9.2/forward/07-a-voter-stopped-for-12-s.json"),
-            recorded("A broker in migration mode stopped", "status --from 3.9.2/forward/08-a-broker-stopped.json"),
-            recorded("A KRaft broker stopped", "status --from 3.9.2/forward/11-a-kraft-broker-stopped.json"),
+            recorded(
+                "A controller just stopped",
+                "status --from 3.9.2/forward/06-a-voter-just-stopped.json",
+            ),
+            recorded(
+                "A controller stopped 12 s ago",
+                "status --from 3.9.2/forward/07-a-voter-stopped-for-12-s.json",
+            ),
+            recorded(
+                "A broker in migration mode stopped",
+                "status --from 3.9.2/forward/08-a-broker-stopped.json",
+            ),
+            recorded(
+                "A KRaft broker stopped",
+                "status --from 3.9.2/forward/11-a-kraft-broker-stopped.json",
+            ),
             recorded("No node answers", "status --from 3.9.2/forward/14-nobody-answers.json"),
-            recorded("Two of three controllers stopped", "status --from 3.9.2/lost-quorum/01-the-quorum-is-lost.json"),
+            recorded(
+                "Two of three controllers stopped",
+                "status --from 3.9.2/lost-quorum/01-the-quorum-is-lost.json",
+            ),
             recorded(
                 "A broker is starting and does not answer yet",
                 "status --from 3.9.2/transients/broker-listens-and-does-not-answer-01.json",
             ),
-            recorded("The leader was killed", "status --from 3.9.2/transients/leader-killed-and-started-again-01.json"),
+            recorded(
+                "The leader was killed",
+                "status --from 3.9.2/transients/leader-killed-and-started-again-01.json",
+            ),
             simulated(
                 "A broker hangs",
                 "metadata-copied 2=silent",
@@ -597,8 +785,16 @@ fn outages() {
                 "broker-3-on-kraft 3001=flag-off",
                 "status -b 127.0.0.1:<broker-1>",
             ),
-            simulated("No controller is elected", "metadata-copied 3001=no-leader", "status -b 127.0.0.1:<broker-1>"),
-            simulated("A broker is running but fenced", "broker-3-on-kraft 2=fenced", "status -b 127.0.0.1:<broker-1>"),
+            simulated(
+                "No controller is elected",
+                "metadata-copied 3001=no-leader",
+                "status -b 127.0.0.1:<broker-1>",
+            ),
+            simulated(
+                "A broker is running but fenced",
+                "broker-3-on-kraft 2=fenced",
+                "status -b 127.0.0.1:<broker-1>",
+            ),
             simulated(
                 "The metrics endpoint of a controller refuses connections",
                 "metadata-copied 3001=page-refused",
@@ -623,16 +819,41 @@ fn health() {
     review(
         "health",
         &[
-            recorded("Healthy before the migration", "health --from 3.9.2/health/pure-zookeeper.json"),
-            recorded("Healthy on KRaft", "health --from 3.9.2/health/all-brokers-on-kraft.json"),
+            recorded(
+                "Healthy before the migration",
+                "health --from 3.9.2/health/pure-zookeeper.json",
+            ),
+            recorded(
+                "Healthy on KRaft",
+                "health --from 3.9.2/health/all-brokers-on-kraft.json",
+            ),
             recorded("A broker stopped", "health --from 3.9.2/health/a-stopped-broker.json"),
             recorded("The quorum is lost", "health --from 3.9.2/health/a-lost-quorum.json"),
-            recorded("A controller does not fetch", "health --from 3.9.2/health/a-voter-that-does-not-fetch.json"),
-            recorded("A reassignment is running", "health --from 3.9.2/health/a-throttled-reassignment.json"),
-            recorded("A topic can't be deleted", "health --from 3.9.2/health/a-deletion-that-waits.json"),
-            recorded("A broker is unexpected", "health --from 3.9.2/health/an-unexpected-fourth-broker.json"),
-            recorded("No metrics endpoint is known", "health --from 3.9.2/health/without-metrics.json"),
-            simulated("Partitions are offline", "metadata-copied 2=offline", "health -b 127.0.0.1:<broker-1>"),
+            recorded(
+                "A controller does not fetch",
+                "health --from 3.9.2/health/a-voter-that-does-not-fetch.json",
+            ),
+            recorded(
+                "A reassignment is running",
+                "health --from 3.9.2/health/a-throttled-reassignment.json",
+            ),
+            recorded(
+                "A topic can't be deleted",
+                "health --from 3.9.2/health/a-deletion-that-waits.json",
+            ),
+            recorded(
+                "A broker is unexpected",
+                "health --from 3.9.2/health/an-unexpected-fourth-broker.json",
+            ),
+            recorded(
+                "No metrics endpoint is known",
+                "health --from 3.9.2/health/without-metrics.json",
+            ),
+            simulated(
+                "Partitions are offline",
+                "metadata-copied 2=offline",
+                "health -b 127.0.0.1:<broker-1>",
+            ),
             simulated(
                 "Replicas are out of sync",
                 "metadata-copied 2=under-replicated",
@@ -652,7 +873,10 @@ fn permissions() {
     review(
         "permissions",
         &[
-            recorded("No permissions, not started", "status --from 3.9.2/secured/04-pure-zookeeper-nobody.json"),
+            recorded(
+                "No permissions, not started",
+                "status --from 3.9.2/secured/04-pure-zookeeper-nobody.json",
+            ),
             recorded(
                 "No permissions, metadata migrated",
                 "status --from 3.9.2/secured/16-all-in-migration-mode-nobody.json",
@@ -661,16 +885,32 @@ fn permissions() {
                 "No permissions, a stage",
                 "stage brokers-migrated --from 3.9.2/secured/20-one-broker-on-kraft-nobody.json",
             ),
-            recorded("No permissions, finalized", "status --from 3.9.2/secured/28-finalized-nobody.json"),
-            recorded("The documented permissions", "status --from 3.9.2/secured/18-one-broker-on-kraft-probe.json"),
-            recorded("No topic is visible", "health --from 3.9.2/health/every-topic-hidden.json"),
-            recorded("One topic is hidden", "health --from 3.9.2/health/one-topic-hidden.json"),
+            recorded(
+                "No permissions, finalized",
+                "status --from 3.9.2/secured/28-finalized-nobody.json",
+            ),
+            recorded(
+                "The documented permissions",
+                "status --from 3.9.2/secured/18-one-broker-on-kraft-probe.json",
+            ),
+            recorded(
+                "No topic is visible",
+                "health --from 3.9.2/health/every-topic-hidden.json",
+            ),
+            recorded(
+                "One topic is hidden",
+                "health --from 3.9.2/health/one-topic-hidden.json",
+            ),
             simulated(
                 "ListPartitionReassignments is not allowed",
                 "broker-3-on-kraft 3001=reassignments-denied 3002=reassignments-denied 3003=reassignments-denied",
                 "health -b 127.0.0.1:<broker-1>",
             ),
-            simulated("The listener requires a login", "nothing-begun", "status -b 127.0.0.1:<sasl>"),
+            simulated(
+                "The listener requires a login",
+                "nothing-begun",
+                "status -b 127.0.0.1:<sasl>",
+            ),
             simulated(
                 "The password is wrong",
                 "nothing-begun",
@@ -690,14 +930,29 @@ fn addresses() {
             situation("No port", "status -b b1.example"),
             situation("An unknown host", "status -b b1.invalid:9092"),
             situation("A port where nothing listens", "status -b 127.0.0.1:<unused>"),
-            situation("An unknown host, and a broker that answers", "status -b b1.invalid:9092,127.0.0.1:<broker-1>"),
+            situation(
+                "An unknown host, and a broker that answers",
+                "status -b b1.invalid:9092,127.0.0.1:<broker-1>",
+            ),
             situation("A controller's port in -b", "status -b 127.0.0.1:<controller-3001>"),
-            situation("A broker's port in -C", "status -b 127.0.0.1:<broker-1> -C 127.0.0.1:<broker-2>"),
-            situation("A metrics port in -b", "status -b 127.0.0.1:<metrics-3001> --request-timeout 1s"),
+            situation(
+                "A broker's port in -C",
+                "status -b 127.0.0.1:<broker-1> -C 127.0.0.1:<broker-2>",
+            ),
+            situation(
+                "A metrics port in -b",
+                "status -b 127.0.0.1:<metrics-3001> --request-timeout 1s",
+            ),
             situation("ZooKeeper's port in -b", "status -b 127.0.0.1:<zookeeper>"),
-            situation("A wrong id in -C", "status -b 127.0.0.1:<broker-1> -C 3002@127.0.0.1:<controller-3001>"),
+            situation(
+                "A wrong id in -C",
+                "status -b 127.0.0.1:<broker-1> -C 3002@127.0.0.1:<controller-3001>",
+            ),
             situation("A wrong id in -b", "status -b 2@127.0.0.1:<broker-1>"),
-            situation("TLS for a plaintext port", "status -b 127.0.0.1:<broker-1> -X security.protocol=SSL"),
+            situation(
+                "TLS for a plaintext port",
+                "status -b 127.0.0.1:<broker-1> -X security.protocol=SSL",
+            ),
             situation("Plaintext for a TLS port", "status -b 127.0.0.1:<tls>"),
             simulated(
                 "Controllers of another cluster",
@@ -717,7 +972,11 @@ fn addresses() {
                 "quorum-up",
                 "status -b 127.0.0.1:<broker-1>",
             ),
-            simulated("A stage that needs -C", "quorum-up", "stage quorum-provisioned -b 127.0.0.1:<broker-1>"),
+            simulated(
+                "A stage that needs -C",
+                "quorum-up",
+                "stage quorum-provisioned -b 127.0.0.1:<broker-1>",
+            ),
         ],
     );
 }
@@ -770,7 +1029,11 @@ const LOST_MS: u64 = 20_000;
 /// The typical reasons for a call at night, each with its cause.
 const AT_NIGHT: [(&str, &str, &str); 12] = [
     ("A broker is down", "broker-1-on-kraft 3=refuse", "Broker 3"),
-    ("The active controller is down", "broker-1-on-kraft 3002=down", "Controller 3002"),
+    (
+        "The active controller is down",
+        "broker-1-on-kraft 3002=down",
+        "Controller 3002",
+    ),
     (
         "Most controllers are down",
         "broker-1-on-kraft 3001=down 3002=down 1=controller-id-stuck 2=controller-id-stuck 3=controller-id-stuck",
@@ -781,21 +1044,51 @@ const AT_NIGHT: [(&str, &str, &str); 12] = [
         "finalized 3001=down 3002=down 1=controller-id-stuck 2=controller-id-stuck 3=controller-id-stuck",
         "Controllers 3001 and 3002",
     ),
-    ("A controller has lost its flag in the pause", "broker-3-on-kraft 3001=flag-off", "Controller 3001"),
-    ("A controller has lost its flag before", "broker-1-on-kraft 3001=flag-off", "controller 3001"),
+    (
+        "A controller has lost its flag in the pause",
+        "broker-3-on-kraft 3001=flag-off",
+        "Controller 3001",
+    ),
+    (
+        "A controller has lost its flag before",
+        "broker-1-on-kraft 3001=flag-off",
+        "controller 3001",
+    ),
     ("A broker has lost its flag", "broker-1-on-kraft 2=flag-off", "broker 2"),
-    ("A broker has lost its disk", "broker-3-on-kraft 3=offline", "/var/lib/kafka on broker 3"),
+    (
+        "A broker has lost its disk",
+        "broker-3-on-kraft 3=offline",
+        "/var/lib/kafka on broker 3",
+    ),
     ("A broker is fenced", "broker-3-on-kraft 2=fenced", "Broker 2"),
-    ("All brokers are down", "broker-1-on-kraft 1=refuse 2=refuse 3=refuse", "Brokers 1, 2 and 3"),
-    ("In a rollback, the controllers are stopped", "controllers-stopped", "Controllers 3001, 3002 and 3003"),
-    ("In a rollback, a broker is the controller", "broker-1-back-on-zookeeper", "Controllers 3001, 3002 and 3003"),
+    (
+        "All brokers are down",
+        "broker-1-on-kraft 1=refuse 2=refuse 3=refuse",
+        "Brokers 1, 2 and 3",
+    ),
+    (
+        "In a rollback, the controllers are stopped",
+        "controllers-stopped",
+        "Controllers 3001, 3002 and 3003",
+    ),
+    (
+        "In a rollback, a broker is the controller",
+        "broker-1-back-on-zookeeper",
+        "Controllers 3001, 3002 and 3003",
+    ),
 ];
 
 #[test]
 fn cause_and_next_step_are_the_first_two_lines() {
     let command = "status -b 127.0.0.1:<broker-1>,127.0.0.1:<broker-2> -C 127.0.0.1:<controller-3003>";
     let plugin = format!("{command} -o nagios");
-    let of = |command| AT_NIGHT.iter().map(move |(title, cluster, _)| Situation { title, cluster, command });
+    let of = |command| {
+        AT_NIGHT.iter().map(move |(title, cluster, _)| Situation {
+            title,
+            cluster,
+            command,
+        })
+    };
     let answers = transcripts(&of(command).chain(of(&plugin)).collect::<Vec<_>>());
     let causes = AT_NIGHT.iter().map(|(.., cause)| cause);
     let mut text = String::new();
@@ -811,8 +1104,13 @@ fn cause_and_next_step_are_the_first_two_lines() {
 
 fn review(name: &str, situations: &[Situation]) {
     let transcripts = transcripts(situations);
-    let text = transcripts.iter().map(|Transcript { head, output, code }| format!("{head}{output}Exit code: {code}\n"));
-    hold(&format!("transcripts/{name}.txt"), &text.collect::<Vec<_>>().join("\n\n"));
+    let text = transcripts
+        .iter()
+        .map(|Transcript { head, output, code }| format!("{head}{output}Exit code: {code}\n"));
+    hold(
+        &format!("transcripts/{name}.txt"),
+        &text.collect::<Vec<_>>().join("\n\n"),
+    );
     let complaints: Vec<String> = transcripts.iter().flat_map(complaints).collect();
     assert!(complaints.is_empty(), "{}", complaints.join("\n"));
 }
@@ -820,17 +1118,33 @@ fn review(name: &str, situations: &[Situation]) {
 /// Most situations wait for a second probe or a timeout.
 fn transcripts(situations: &[Situation]) -> Vec<Transcript> {
     thread::scope(|scope| {
-        let threads: Vec<_> = situations.iter().map(|situation| scope.spawn(|| run(situation))).collect();
-        threads.into_iter().map(|thread| thread.join().expect("a transcript")).collect()
+        let threads: Vec<_> = situations
+            .iter()
+            .map(|situation| scope.spawn(|| run(situation)))
+            .collect();
+        threads
+            .into_iter()
+            .map(|thread| thread.join().expect("a transcript"))
+            .collect()
     })
 }
 
-fn run(Situation { title, cluster, command }: &Situation) -> Transcript {
+fn run(
+    Situation {
+        title,
+        cluster,
+        command,
+    }: &Situation,
+) -> Transcript {
     let head = format!("# {title}\n$ kraft-check {command}\n");
     if cluster.is_empty() {
         let recordings = Path::new(env!("CARGO_MANIFEST_DIR")).join("protocol-fixtures");
         let ran = run_in(&recordings, &[], &command.split_whitespace().collect::<Vec<_>>());
-        return Transcript { head, output: ran.stdout + &ran.stderr, code: ran.code };
+        return Transcript {
+            head,
+            output: ran.stdout + &ran.stderr,
+            code: ran.code,
+        };
     }
     let runtime = Builder::new_current_thread().enable_all().build().expect("a runtime");
     let ran = runtime.block_on(simulate(cluster, command));
@@ -838,16 +1152,24 @@ fn run(Situation { title, cluster, command }: &Situation) -> Transcript {
         // The progress of a wait, on standard error, depends on the speed of this machine.
         _ if command.starts_with("wait") => without_times(&ran.stdout),
         // The same applies to performance data.
-        _ if command.ends_with("nagios") => {
-            ran.stdout.lines().map(|line| line.split(" | ").next().unwrap_or_default().to_owned() + "\n").collect()
-        }
+        _ if command.ends_with("nagios") => ran
+            .stdout
+            .lines()
+            .map(|line| line.split(" | ").next().unwrap_or_default().to_owned() + "\n")
+            .collect(),
         // An election can fall between the responses of two nodes, which adds a warning.
-        _ if cluster.contains("epoch-moves") => {
-            ran.stdout.split_inclusive('\n').filter(|line| !line.ends_with("as during an election.\n")).collect()
-        }
+        _ if cluster.contains("epoch-moves") => ran
+            .stdout
+            .split_inclusive('\n')
+            .filter(|line| !line.ends_with("as during an election.\n"))
+            .collect(),
         _ => ran.stdout + &ran.stderr,
     };
-    Transcript { head, output, code: ran.code }
+    Transcript {
+        head,
+        output,
+        code: ran.code,
+    }
 }
 
 /// Replaces the times and the number of probes in `Waited 417ms (2 probes): complete for 327ms.`
@@ -880,10 +1202,17 @@ fn complaints(Transcript { head, output, .. }: &Transcript) -> Vec<String> {
         {
             complaints.push(format!("too long: {line}"));
         }
-        let words = text.split(|c: char| !c.is_alphanumeric()).collect::<Vec<_>>().join(" ").to_lowercase();
+        let words = text
+            .split(|c: char| !c.is_alphanumeric())
+            .collect::<Vec<_>>()
+            .join(" ")
+            .to_lowercase();
         let words = format!(" {words} ");
         complaints.extend(
-            UNCLEAR.iter().filter(|word| words.contains(&format!(" {word} "))).map(|word| format!("{word}: {line}")),
+            UNCLEAR
+                .iter()
+                .filter(|word| words.contains(&format!(" {word} ")))
+                .map(|word| format!("{word}: {line}")),
         );
     }
     complaints
@@ -894,7 +1223,9 @@ fn complaints(Transcript { head, output, .. }: &Transcript) -> Vec<String> {
 
 /// The id of a problem follows its sentence.
 fn without_id(line: &str) -> &str {
-    line.rsplit_once(" [").filter(|(_, id)| id.ends_with(']')).map_or(line, |(sentence, _)| sentence)
+    line.rsplit_once(" [")
+        .filter(|(_, id)| id.ends_with(']'))
+        .map_or(line, |(sentence, _)| sentence)
 }
 
 /// Runs the command while two simulated clusters listen on loopback, and ports that don't speak plaintext Kafka.
@@ -902,34 +1233,63 @@ fn without_id(line: &str) -> &str {
 async fn simulate(cluster: &str, command: &str) -> RunOutput {
     let (phase, faults) = cluster.split_once(' ').unwrap_or((cluster, ""));
     let (brokers, phase) = phase.split_once(':').unwrap_or(("3", phase));
-    let own = rehearse(brokers.parse().expect("a number"), phase, faults, "MkU3OEVBNTcwNTJENDM2Qg").await;
+    let own = rehearse(
+        brokers.parse().expect("a number"),
+        phase,
+        faults,
+        "MkU3OEVBNTcwNTJENDM2Qg",
+    )
+    .await;
     let other = rehearse(1, "quorum-up", "", "b3RoZXItY2x1c3Rlci1pZA").await;
     // Bound but not listening, so the port refuses connections.
     let unused = TcpSocket::new_v4().expect("a socket");
     unused.bind(([127, 0, 0, 1], 0).into()).expect("a port");
     let ports = [
-        ("tls", listen(server(&Authority::new("Test CA").issue(&["127.0.0.1"]))).await),
+        (
+            "tls",
+            listen(server(&Authority::new("Test CA").issue(&["127.0.0.1"]))).await,
+        ),
         ("sasl", listen_with_login()),
         ("zookeeper", listen_as_zookeeper()),
         ("unused", unused.local_addr().expect("an address").port()),
     ];
     let ports = ports.map(|(name, port)| (format!(":<{name}>"), format!(":{port}")));
-    let values: Vec<(String, String)> =
-        values_of("", &own).into_iter().chain(values_of("other-", &other)).chain(ports).collect();
-    let command = values.iter().fold(command.to_owned(), |text, (name, value)| text.replace(name, value));
+    let values: Vec<(String, String)> = values_of("", &own)
+        .into_iter()
+        .chain(values_of("other-", &other))
+        .chain(ports)
+        .collect();
+    let command = values
+        .iter()
+        .fold(command.to_owned(), |text, (name, value)| text.replace(name, value));
     let host = Host::new();
     host.write("work/wrong-password.properties", WRONG_PASSWORD);
     let only_for_us = Permissions::from_mode(0o600);
     set_permissions(host.path("work/wrong-password.properties"), only_for_us).expect("permissions");
-    let ran = spawn_blocking(move || host.run(&[], &command)).await.expect("a finished command");
-    let masked = |text: String| values.iter().fold(text, |text, (name, value)| text.replace(value, name));
-    RunOutput { stdout: masked(ran.stdout), stderr: masked(ran.stderr), ..ran }
+    let ran = spawn_blocking(move || host.run(&[], &command))
+        .await
+        .expect("a finished command");
+    let masked = |text: String| {
+        values
+            .iter()
+            .fold(text, |text, (name, value)| text.replace(value, name))
+    };
+    RunOutput {
+        stdout: masked(ran.stdout),
+        stderr: masked(ran.stderr),
+        ..ran
+    }
 }
 
 pub(crate) async fn rehearse(brokers: u16, last: &str, faults: &str, cluster_id: &str) -> Rehearsal {
-    let faults: Vec<NodeFault> = faults.split_whitespace().map(|fault| fault.parse().expect("a fault")).collect();
+    let faults: Vec<NodeFault> = faults
+        .split_whitespace()
+        .map(|fault| fault.parse().expect("a fault"))
+        .collect();
     let (down, faults): (Vec<NodeFault>, Vec<NodeFault>) = faults.iter().partition(|it| it.fault == Fault::Down);
-    let mut rehearsal = Rehearsal::start(Version::V3_9, brokers, 3, &faults).await.expect("ports");
+    let mut rehearsal = Rehearsal::start(Version::V3_9, brokers, 3, &faults)
+        .await
+        .expect("ports");
     rehearsal.with(|cluster| cluster_id.clone_into(&mut cluster.cluster_id));
     let (brokers, controllers) = node_ids(brokers, 3);
     for phase in phases(&brokers, &controllers) {
@@ -972,7 +1332,10 @@ fn values_of(prefix: &str, rehearsal: &Rehearsal) -> Vec<(String, String)> {
     }
     let pages = rehearsal.broker_metrics_url();
     let port = pages.rsplit(':').next().and_then(|rest| rest.split('/').next());
-    add("broker-metrics".to_owned(), port.and_then(|port| port.parse().ok()).expect("a port"));
+    add(
+        "broker-metrics".to_owned(),
+        port.and_then(|port| port.parse().ok()).expect("a port"),
+    );
     for (id, address, metrics) in rehearsal.controllers() {
         add(format!("controller-{id}"), address.port());
         add(format!("metrics-{id}"), metrics.port());
@@ -984,9 +1347,21 @@ fn values_of(prefix: &str, rehearsal: &Rehearsal) -> Vec<(String, String)> {
 fn listen_with_login() -> u16 {
     let listener = async_listener();
     let port = listener.local_addr().expect("an address").port();
-    let endpoint = Endpoint { host: "127.0.0.1".to_owned(), port };
-    let cluster = Cluster::new(Version::V3_9, [(1, endpoint)], Vec::<(NodeId, Endpoint)>::new(), BEGIN_MS, 0);
-    let (cluster, guard) = (SharedCluster::new(cluster), Arc::new(Guard::with(&["PLAIN", "SCRAM-SHA-512"])));
+    let endpoint = Endpoint {
+        host: "127.0.0.1".to_owned(),
+        port,
+    };
+    let cluster = Cluster::new(
+        Version::V3_9,
+        [(1, endpoint)],
+        Vec::<(NodeId, Endpoint)>::new(),
+        BEGIN_MS,
+        0,
+    );
+    let (cluster, guard) = (
+        SharedCluster::new(cluster),
+        Arc::new(Guard::with(&["PLAIN", "SCRAM-SHA-512"])),
+    );
     accept(listener, move |tcp| {
         let (guard, cluster) = (Arc::clone(&guard), cluster.clone());
         async move { serve(tcp, guard, cluster, 1).await }

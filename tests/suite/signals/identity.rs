@@ -25,13 +25,19 @@ fn an_address_without_id_gets_its_id_from_metadata() {
 #[test]
 fn an_unlisted_address_without_id_is_ignored() {
     let (kind, message) = mode(1, [broker_at(9, &[(2, 2)])]).expect_err("unknown broker");
-    assert_eq!((kind, message.as_str()), (ErrorKind::NoAddress, "no responding broker lists this broker"));
+    assert_eq!(
+        (kind, message.as_str()),
+        (ErrorKind::NoAddress, "no responding broker lists this broker")
+    );
 }
 
 #[test]
 fn an_endpoint_with_two_ids_is_ignored() {
     // Two brokers with the same advertised.listeners, or an address that is configured with another broker's id.
-    for nodes in [vec![broker_at(1, &[(1, 1), (2, 1)])], vec![broker(1, ON_KRAFT, false), broker_at(7, &[(2, 1)])]] {
+    for nodes in [
+        vec![broker_at(1, &[(1, 1), (2, 1)])],
+        vec![broker(1, ON_KRAFT, false), broker_at(7, &[(2, 1)])],
+    ] {
         for id in [1, 2] {
             assert!(mode(id, nodes.clone()).is_err(), "broker {id}");
         }
@@ -44,7 +50,12 @@ fn the_responding_endpoint_counts_and_two_are_ambiguous() {
     let mut gone = broker_at(11, &[]);
     gone.api_versions = support::answers::silent();
     assert_eq!(mode(1, [broker_at(1, &lists), gone]), Ok(BrokerMode::Kraft));
-    assert_eq!(mode(1, [broker_at(1, &lists), broker_at(11, &lists)]).expect_err("twice").0, ErrorKind::Ambiguous);
+    assert_eq!(
+        mode(1, [broker_at(1, &lists), broker_at(11, &lists)])
+            .expect_err("twice")
+            .0,
+        ErrorKind::Ambiguous
+    );
 }
 
 #[test]
@@ -68,26 +79,46 @@ fn a_leader_with_another_id_proves_a_wrong_address() {
     let view = ClusterView::new(&snapshot, &snapshot.probes[0]);
     let error = LIVE_LEADER.read(&view, Subject::Quorum).expect_err("no leader").error;
     assert_eq!(error.kind, ErrorKind::WrongTarget);
-    assert!(error.message.contains("belongs to controller 3002, not to controller 3001"), "{}", error.message);
+    assert!(
+        error
+            .message
+            .contains("belongs to controller 3002, not to controller 3001"),
+        "{}",
+        error.message
+    );
 }
 
 #[test]
 fn a_configured_id_counts_unless_the_address_is_listed_for_another_id() {
     let given = |id: i32, port: u16| {
         let node = broker(id, ON_KRAFT, false);
-        Node { endpoint: place(port), metadata: lists(&[(1, 1), (2, 2)]), ..node }
+        Node {
+            endpoint: place(port),
+            metadata: lists(&[(1, 1), (2, 2)]),
+            ..node
+        }
     };
     for id in [1, 2] {
         assert!(mode(id, [given(1, 2), given(2, 1)]).is_err(), "swapped addresses: {id}");
-        assert_eq!(mode(id, [given(1, 11), given(2, 12)]), Ok(BrokerMode::Kraft), "addresses for access from outside");
+        assert_eq!(
+            mode(id, [given(1, 11), given(2, 12)]),
+            Ok(BrokerMode::Kraft),
+            "addresses for access from outside"
+        );
     }
 }
 
 #[test]
 fn two_ids_at_one_peer_address_conflict_unless_server_names_differ() {
     let at = |id: i32, name: Option<&str>| {
-        let peer = Peer { address: "10.0.0.1:9092".to_owned(), server_name: name.map(ToOwned::to_owned) };
-        Node { peer: Some(peer), ..broker(id, ON_KRAFT, false) }
+        let peer = Peer {
+            address: "10.0.0.1:9092".to_owned(),
+            server_name: name.map(ToOwned::to_owned),
+        };
+        Node {
+            peer: Some(peer),
+            ..broker(id, ON_KRAFT, false)
+        }
     };
     for (one, other, is_distinct) in [
         (None, None, false),
@@ -96,7 +127,11 @@ fn two_ids_at_one_peer_address_conflict_unless_server_names_differ() {
         (Some("b1"), Some("b2"), true),
     ] {
         for id in [1, 2] {
-            assert_eq!(mode(id, [at(1, one), at(2, other)]).is_ok(), is_distinct, "{one:?} and {other:?}");
+            assert_eq!(
+                mode(id, [at(1, one), at(2, other)]).is_ok(),
+                is_distinct,
+                "{one:?} and {other:?}"
+            );
         }
     }
 }

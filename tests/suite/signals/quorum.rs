@@ -26,27 +26,59 @@ fn live(nodes: impl Into<Vec<Node>>) -> Result<bool, ErrorKind> {
 }
 
 fn mute(id: i32) -> Node {
-    Node { api_versions: silent(), quorum: silent(), ..standby(id) }
+    Node {
+        api_versions: silent(),
+        quorum: silent(),
+        ..standby(id)
+    }
 }
 
 #[test]
 fn a_leader_that_a_majority_fetches_from_is_live() {
-    assert_eq!(live([leader(3001, &[(3002, FRESH), (3003, FRESH)]), standby(3002), standby(3003)]), Ok(true));
-    assert_eq!(live([leader(3001, &[(3002, FRESH), (3003, None)]), standby(3002), mute(3003)]), Ok(true));
-    assert_eq!(live([leader(3001, &[(3002, Some(10_000)), (3003, Some(90_000))]), mute(3002), mute(3003)]), Ok(true));
+    assert_eq!(
+        live([
+            leader(3001, &[(3002, FRESH), (3003, FRESH)]),
+            standby(3002),
+            standby(3003)
+        ]),
+        Ok(true)
+    );
+    assert_eq!(
+        live([leader(3001, &[(3002, FRESH), (3003, None)]), standby(3002), mute(3003)]),
+        Ok(true)
+    );
+    assert_eq!(
+        live([
+            leader(3001, &[(3002, Some(10_000)), (3003, Some(90_000))]),
+            mute(3002),
+            mute(3003)
+        ]),
+        Ok(true)
+    );
 }
 
 #[test]
 fn a_leader_without_a_majority_is_not_live() {
     let alone = || leader(3001, &[(3002, Some(10_001)), (3003, None)]);
-    assert_eq!(live([alone(), mute(3002), mute(3003)]), Err(ErrorKind::Unreachable), "the quorum might be lost");
-    assert_eq!(live([alone(), standby(3002), standby(3003)]), Ok(false), "an election, because the others respond");
+    assert_eq!(
+        live([alone(), mute(3002), mute(3003)]),
+        Err(ErrorKind::Unreachable),
+        "the quorum might be lost"
+    );
+    assert_eq!(
+        live([alone(), standby(3002), standby(3003)]),
+        Ok(false),
+        "an election, because the others respond"
+    );
 }
 
 #[test]
 fn times_after_the_leaders_own_are_unknown() {
     let others = [(3002, Some(-60_000)), (3003, Some(-60_000))];
-    assert_eq!(live([leader(3001, &others), standby(3002), standby(3003)]), Err(ErrorKind::NotConfirmed));
+    assert_eq!(
+        live([leader(3001, &others), standby(3002), standby(3003)]),
+        Err(ErrorKind::NotConfirmed)
+    );
 }
 
 #[test]
@@ -59,7 +91,10 @@ fn half_of_the_voters_is_not_a_majority() {
 #[test]
 fn a_majority_without_a_leader_is_an_election() {
     assert_eq!(live([standby(3001), standby(3002), mute(3003)]), Ok(false));
-    assert_eq!(live([standby(3001), mute(3002), mute(3003)]), Err(ErrorKind::Unreachable));
+    assert_eq!(
+        live([standby(3001), mute(3002), mute(3003)]),
+        Err(ErrorKind::Unreachable)
+    );
     assert_eq!(
         live([standby(3001), standby(3002), mute(3003), mute(3004)]),
         Err(ErrorKind::Unreachable),
@@ -85,14 +120,22 @@ fn a_leader_without_high_watermark_or_time_is_unknown() {
     let mut timeless = leader(3001, &[(3002, None), (3003, None)]);
     leadership(&mut timeless).voters[0].last_fetch = None;
     leadership(&mut timeless).voters[0].last_caught_up = None;
-    assert_eq!(live([timeless, standby(3002), standby(3003)]), Err(ErrorKind::NotListed));
+    assert_eq!(
+        live([timeless, standby(3002), standby(3003)]),
+        Err(ErrorKind::NotListed)
+    );
     let mut without_voters = leader(3001, &[]);
     leadership(&mut without_voters).voters.clear();
     assert!(live([without_voters, mute(3002), mute(3003)]).is_err());
 }
 
 fn state(voters: &[(i32, Option<i64>)], scrapes: impl Into<Vec<Scrape>>) -> Result<ZkMigrationState, ErrorKind> {
-    let nodes = [leader(3001, voters), standby(3002), standby(3003), broker(1, ON_KRAFT, false)];
+    let nodes = [
+        leader(3001, voters),
+        standby(3002),
+        standby(3003),
+        broker(1, ON_KRAFT, false),
+    ];
     let snapshot = snapshot(&[1], CONTROLLERS, [probe(nodes, scrapes)]);
     let view = ClusterView::new(&snapshot, &snapshot.probes[0]);
     MIGRATION_STATE
@@ -104,14 +147,23 @@ fn state(voters: &[(i32, Option<i64>)], scrapes: impl Into<Vec<Scrape>>) -> Resu
 #[test]
 fn the_state_comes_from_the_leader_or_a_caught_up_follower() {
     let both = &[(3002, FRESH), (3003, FRESH)];
-    assert_eq!(state(both, [scrape(3001, 1.0), scrape(3002, 2.0)]), Ok(ZkMigrationState::Migration));
+    assert_eq!(
+        state(both, [scrape(3001, 1.0), scrape(3002, 2.0)]),
+        Ok(ZkMigrationState::Migration)
+    );
     assert_eq!(state(both, [scrape(3002, 2.0)]), Ok(ZkMigrationState::PreMigration));
     assert_eq!(
         state(both, [scrape(3001, -1.0), scrape(3002, 2.0), scrape(3003, 1.0)]),
         Ok(ZkMigrationState::Migration)
     );
-    assert_eq!(state(both, [scrape(3002, 0.0), scrape(3003, 1.0)]), Err(ErrorKind::Ambiguous));
-    assert_eq!(state(both, [scrape(3002, 0.0), scrape(3003, 0.0)]), Ok(ZkMigrationState::BornInKraft));
+    assert_eq!(
+        state(both, [scrape(3002, 0.0), scrape(3003, 1.0)]),
+        Err(ErrorKind::Ambiguous)
+    );
+    assert_eq!(
+        state(both, [scrape(3002, 0.0), scrape(3003, 0.0)]),
+        Ok(ZkMigrationState::BornInKraft)
+    );
     assert_eq!(
         state(both, []),
         Ok(ZkMigrationState::PreMigration),
@@ -127,7 +179,10 @@ fn the_state_comes_from_the_leader_or_a_caught_up_follower() {
 
 #[test]
 fn none_without_zookeeper_brokers_means_born_in_kraft() {
-    assert_eq!(state(&[(3002, FRESH), (3003, FRESH)], [scrape(3001, 0.0)]), Ok(ZkMigrationState::BornInKraft));
+    assert_eq!(
+        state(&[(3002, FRESH), (3003, FRESH)], [scrape(3001, 0.0)]),
+        Ok(ZkMigrationState::BornInKraft)
+    );
 }
 
 #[test]
@@ -141,15 +196,27 @@ fn access_is_denied_only_once_controllers_have_acls() {
         let probes = [probe(nodes, [scrape(3001, state)])];
         evaluate(STAGES[2], &snapshot(&[1], CONTROLLERS, probes))
     };
-    assert!(!report(2.0).access_denied, "controllers have no ACLs before the metadata migration");
+    assert!(
+        !report(2.0).access_denied,
+        "controllers have no ACLs before the metadata migration"
+    );
     let leader = |finding: &&kraft_check::report::Finding| finding.id == "quorum-has-leader";
     let before = report(2.0);
     let finding = before.findings.iter().find(leader).expect("a finding");
     assert_eq!(finding.status, FindingStatus::Unknown);
-    assert!(finding.message().contains("super.users of the controllers"), "{}", finding.message());
+    assert!(
+        finding.message().contains("super.users of the controllers"),
+        "{}",
+        finding.message()
+    );
     assert!(report(1.0).access_denied);
     let without_pages = |mode| {
-        let nodes = [denied(3001), denied(3002), denied(3003), broker(1, mode, mode == ON_ZOOKEEPER)];
+        let nodes = [
+            denied(3001),
+            denied(3002),
+            denied(3003),
+            broker(1, mode, mode == ON_ZOOKEEPER),
+        ];
         evaluate(STAGES[2], &snapshot(&[1], CONTROLLERS, [probe(nodes, [])]))
     };
     assert!(
@@ -162,15 +229,31 @@ fn access_is_denied_only_once_controllers_have_acls() {
 #[test]
 fn rejected_credentials_deny_access() {
     let rejected = || {
-        probe_response(Err(Error::new(ErrorKind::SaslFailed, "Authentication failed: Invalid username or password")))
+        probe_response(Err(Error::new(
+            ErrorKind::SaslFailed,
+            "Authentication failed: Invalid username or password",
+        )))
     };
     let evaluated = |nodes: Vec<Node>| evaluate(STAGES[0], &snapshot(&[1], CONTROLLERS, [probe(nodes, [])]));
-    let controllers = [3001, 3002, 3003].map(|id| Node { quorum: rejected(), ..standby(id) });
+    let controllers = [3001, 3002, 3003].map(|id| Node {
+        quorum: rejected(),
+        ..standby(id)
+    });
     let by_controllers = evaluated([&controllers[..], &[broker(1, ON_KRAFT, false)]].concat());
-    assert_eq!((by_controllers.verdict, by_controllers.access_denied), (Verdict::Unknown, true));
+    assert_eq!(
+        (by_controllers.verdict, by_controllers.access_denied),
+        (Verdict::Unknown, true)
+    );
     let mut nameless = broker(1, ON_KRAFT, false);
     (nameless.configured_id, nameless.metadata) =
         (None, probe_response(Err(Error::new(ErrorKind::SaslFailed, "rejected"))));
-    let report = evaluate(STAGES[2], &snapshot(&[1], CONTROLLERS, [probe([standby(3001), nameless], [])]));
-    assert_eq!((report.verdict, report.access_denied), (Verdict::Unknown, true), "the id of the broker is unknown");
+    let report = evaluate(
+        STAGES[2],
+        &snapshot(&[1], CONTROLLERS, [probe([standby(3001), nameless], [])]),
+    );
+    assert_eq!(
+        (report.verdict, report.access_denied),
+        (Verdict::Unknown, true),
+        "the id of the broker is unknown"
+    );
 }

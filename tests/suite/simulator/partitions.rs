@@ -25,7 +25,10 @@ const METADATA: i16 = 12;
 pub(crate) fn five(faults: &[(NodeId, Fault)]) -> Cluster {
     let mut five = cluster(Version::V3_9, 5, 3, 1);
     for (node, fault) in faults {
-        five.faults.add(NodeFault { node: *node, fault: *fault });
+        five.faults.add(NodeFault {
+            node: *node,
+            fault: *fault,
+        });
     }
     five.advance(SETTLE_MS);
     five
@@ -74,7 +77,9 @@ pub(crate) fn degraded_partitions(cluster: &mut Cluster, id: NodeId) -> Vec<Part
 
 /// Brokers that are a replica of a partition but missing from its ISR.
 pub(crate) fn out_of_sync(partitions: &[Partition]) -> Vec<i32> {
-    let missing = partitions.iter().flat_map(|it| it.replicas.iter().filter(|id| !it.isr.contains(id)));
+    let missing = partitions
+        .iter()
+        .flat_map(|it| it.replicas.iter().filter(|id| !it.isr.contains(id)));
     let mut missing: Vec<i32> = missing.copied().collect();
     missing.sort_unstable();
     missing.dedup();
@@ -82,15 +87,27 @@ pub(crate) fn out_of_sync(partitions: &[Partition]) -> Vec<i32> {
 }
 
 pub(crate) fn reassigned(cluster: &mut Cluster, id: NodeId) -> ListPartitionReassignmentsResponse {
-    ask(cluster, id, &ListPartitionReassignmentsRequest::default().with_topics(None), 0)
+    ask(
+        cluster,
+        id,
+        &ListPartitionReassignmentsRequest::default().with_topics(None),
+        0,
+    )
 }
 
 /// `min.insync.replicas` of a topic, or the Kafka error code.
 pub(crate) fn min_in_sync(cluster: &mut Cluster, id: NodeId, topic: &'static str) -> Result<String, i16> {
     let text = StrBytes::from_static_str;
-    let resource = DescribeConfigsResource::default().with_resource_type(2).with_resource_name(text(topic));
+    let resource = DescribeConfigsResource::default()
+        .with_resource_type(2)
+        .with_resource_name(text(topic));
     let resource = resource.with_configuration_keys(Some(vec![text("min.insync.replicas")]));
-    let said = ask(cluster, id, &DescribeConfigsRequest::default().with_resources(vec![resource]), 4);
+    let said = ask(
+        cluster,
+        id,
+        &DescribeConfigsRequest::default().with_resources(vec![resource]),
+        4,
+    );
     match said.results[0].error_code {
         protocol::NO_ERROR => Ok(said.results[0].configs[0].value.clone().expect("a value").to_string()),
         error => Err(error),
@@ -120,7 +137,11 @@ fn metadata_returns_all_no_or_only_requested_topics() {
     for mut cluster in [five(&[]), migrated_metadata(&[]), on_kraft(&[])] {
         for id in 1..=5 {
             let said = topics(&mut cluster, id);
-            assert_eq!((said.topics, said.partitions, said.degraded), (4, 12, Vec::new()), "{id}");
+            assert_eq!(
+                (said.topics, said.partitions, said.degraded),
+                (4, 12, Vec::new()),
+                "{id}"
+            );
         }
         let named = |name: &'static str| {
             MetadataRequestTopic::default().with_name(Some(TopicName(StrBytes::from_static_str(name))))
@@ -128,7 +149,11 @@ fn metadata_returns_all_no_or_only_requested_topics() {
         for (asked, shown) in [(vec![], 0), (vec![named("orders")], 1)] {
             let request = MetadataRequest::default().with_topics(Some(asked));
             for version in MetadataRequest::SUPPORTED_VERSIONS.take_while(|version| *version <= METADATA) {
-                assert_eq!(ask(&mut cluster, 1, &request, version).topics.len(), shown, "v{version}");
+                assert_eq!(
+                    ask(&mut cluster, 1, &request, version).topics.len(),
+                    shown,
+                    "v{version}"
+                );
             }
         }
         assert_eq!(min_in_sync(&mut cluster, 3, "orders"), Ok("1".to_owned()));
@@ -149,7 +174,10 @@ fn restarting_broker_returns_no_topics() {
 #[test]
 fn single_broker_has_healthy_partitions() {
     let mut alone = cluster(Version::V3_9, 1, 1, 1);
-    assert_eq!((topics(&mut alone, 1).partitions, degraded_partitions(&mut alone, 1)), (12, Vec::new()));
+    assert_eq!(
+        (topics(&mut alone, 1).partitions, degraded_partitions(&mut alone, 1)),
+        (12, Vec::new())
+    );
     assert_eq!(
         min_in_sync(&mut alone, 1, "payments"),
         Ok("1".to_owned()),
@@ -159,9 +187,11 @@ fn single_broker_has_healthy_partitions() {
 
 #[test]
 fn restarted_broker_leaves_and_rejoins_the_isr() {
-    for (mut cluster, mode) in
-        [(five(&[]), Mode::Zookeeper), (migrated_metadata(&[]), Mode::Migration), (on_kraft(&[]), Mode::Kraft)]
-    {
+    for (mut cluster, mode) in [
+        (five(&[]), Mode::Zookeeper),
+        (migrated_metadata(&[]), Mode::Migration),
+        (on_kraft(&[]), Mode::Kraft),
+    ] {
         let leaders = |cluster: &Cluster| {
             let partitions = cluster.topics.iter().flat_map(|topic| &topic.partitions);
             partitions.filter(|partition| partition.leader == Some(2)).count()
@@ -171,7 +201,12 @@ fn restarted_broker_leaves_and_rejoins_the_isr() {
         cluster.advance(500);
         let behind = degraded_partitions(&mut cluster, 1);
         assert_eq!(out_of_sync(&behind), [2], "{mode:?}");
-        assert!(behind.iter().all(|it| it.isr.contains(&it.leader) && it.offline.is_empty()), "{behind:?}");
+        assert!(
+            behind
+                .iter()
+                .all(|it| it.isr.contains(&it.leader) && it.offline.is_empty()),
+            "{behind:?}"
+        );
         assert_eq!(leaders(&cluster), 0, "other brokers lead its partitions");
         cluster.advance(2_000);
         assert_eq!(degraded_partitions(&mut cluster, 1), [], "{mode:?}");
@@ -180,19 +215,36 @@ fn restarted_broker_leaves_and_rejoins_the_isr() {
 
 #[test]
 fn stopped_broker_leaves_the_isr_immediately_only_on_kraft() {
-    for (mut cluster, missed_after) in [(five(&[]), 3_000), (migrated_metadata(&[]), 3_000), (on_kraft(&[]), 500)] {
+    for (mut cluster, missed_after) in [
+        (five(&[]), 3_000),
+        (migrated_metadata(&[]), 3_000),
+        (on_kraft(&[]), 500),
+    ] {
         cluster.stop(4);
         if missed_after > 500 {
             cluster.advance(missed_after - 500);
-            assert_eq!(degraded_partitions(&mut cluster, 1), [], "the session has not expired yet");
+            assert_eq!(
+                degraded_partitions(&mut cluster, 1),
+                [],
+                "the session has not expired yet"
+            );
             cluster.advance(500);
         } else {
             cluster.advance(missed_after);
         }
         let error = degraded_partitions(&mut cluster, 1);
         assert_eq!(out_of_sync(&error), [4]);
-        assert!(error.iter().all(|it| it.offline == [4] && it.leader != 4 && it.leader > 0), "{error:?}");
-        let counts = cluster.topics.iter().flat_map(|topic| &topic.partitions).map(|it| it.in_sync.len());
+        assert!(
+            error
+                .iter()
+                .all(|it| it.offline == [4] && it.leader != 4 && it.leader > 0),
+            "{error:?}"
+        );
+        let counts = cluster
+            .topics
+            .iter()
+            .flat_map(|topic| &topic.partitions)
+            .map(|it| it.in_sync.len());
         assert_eq!(counts.min(), Some(2));
     }
 }
@@ -242,20 +294,35 @@ fn simulated_reassignment_matches_real_clusters() {
     cluster.begin_reassignment("orders", 1, &[1, 2]);
     cluster.end_reassignment("orders", 1);
     cluster.advance(SETTLE_MS);
-    assert_eq!(degraded_partitions(&mut cluster, 1), [], "a replication factor of 2 is healthy");
+    assert_eq!(
+        degraded_partitions(&mut cluster, 1),
+        [],
+        "a replication factor of 2 is healthy"
+    );
     cluster.begin_reassignment("orders", 1, &[2, 3]);
     cluster.advance(SETTLE_MS);
     let moving = reassigned(&mut cluster, 1);
     assert_eq!((moving.error_code, moving.topics.len()), (0, 1));
     let partition = &moving.topics[0].partitions[0];
     let ids = |ids: &[kafka_protocol::messages::BrokerId]| ids.iter().map(|id| id.0).collect::<Vec<_>>();
-    assert_eq!((moving.topics[0].name.as_str(), partition.partition_index), ("orders", 1));
     assert_eq!(
-        [&partition.replicas, &partition.adding_replicas, &partition.removing_replicas].map(|it| ids(it)),
+        (moving.topics[0].name.as_str(), partition.partition_index),
+        ("orders", 1)
+    );
+    assert_eq!(
+        [
+            &partition.replicas,
+            &partition.adding_replicas,
+            &partition.removing_replicas
+        ]
+        .map(|it| ids(it)),
         [vec![2, 3, 1], vec![3], vec![1]]
     );
     let shown = degraded_partitions(&mut cluster, 2);
-    assert_eq!((shown.len(), &shown[0].replicas, out_of_sync(&shown)), (1, &vec![2, 3, 1], vec![3]));
+    assert_eq!(
+        (shown.len(), &shown[0].replicas, out_of_sync(&shown)),
+        (1, &vec![2, 3, 1], vec![3])
+    );
 
     cluster.end_reassignment("orders", 1);
     cluster.advance(SETTLE_MS);
@@ -296,7 +363,10 @@ fn only_isr_members_ever_lead_a_partition() {
             let pairs = was.iter().zip(now.iter());
             for (before, it) in pairs.flat_map(|(was, now)| was.partitions.iter().zip(&now.partitions)) {
                 let story = format!("seed {seed}: {before:?} became {it:?}");
-                assert!(!it.in_sync.is_empty() && it.in_sync.iter().all(|id| it.replicas.contains(id)), "{story}");
+                assert!(
+                    !it.in_sync.is_empty() && it.in_sync.iter().all(|id| it.replicas.contains(id)),
+                    "{story}"
+                );
                 assert!(it.leader.is_none_or(|id| it.in_sync.contains(&id)), "{story}");
                 assert!(it.epoch >= before.epoch, "{story}");
                 assert!(it.epoch > before.epoch || it.leader == before.leader, "{story}");

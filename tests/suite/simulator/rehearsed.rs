@@ -35,7 +35,11 @@ impl HeldRehearsal {
             .current_dir(host.path("work"))
             .env_clear()
             .env("TMPDIR", host.path("home"))
-            .args(["-c", "umask 002 && exec \"$0\" \"$@\"", env!("CARGO_BIN_EXE_kraft-check")])
+            .args([
+                "-c",
+                "umask 002 && exec \"$0\" \"$@\"",
+                env!("CARGO_BIN_EXE_kraft-check"),
+            ])
             .args(["rehearse", "--hold", phase])
             .args(flags.split_whitespace())
             .stdin(Stdio::piped())
@@ -57,7 +61,12 @@ impl HeldRehearsal {
 
     /// Advances to the next phase, which must be `phase`.
     pub(crate) fn go_on_to(&mut self, phase: &str) {
-        self.process.stdin.as_mut().expect("standard input").write_all(b"\n").expect("a line");
+        self.process
+            .stdin
+            .as_mut()
+            .expect("standard input")
+            .write_all(b"\n")
+            .expect("a line");
         self.wait_for(phase);
     }
 
@@ -80,7 +89,10 @@ impl Drop for HeldRehearsal {
 
 fn verdicts(cluster_status: &Value) -> Vec<&str> {
     let stages = cluster_status["stages"].as_array().expect("stages");
-    stages.iter().map(|stage| stage["verdict"].as_str().expect("a verdict")).collect()
+    stages
+        .iter()
+        .map(|stage| stage["verdict"].as_str().expect("a verdict"))
+        .collect()
 }
 
 #[test]
@@ -89,14 +101,20 @@ fn rehearsal_covers_migration_and_rollback_on_every_release() {
         let document = run(&format!("rehearse --kafka {version} --brokers 2 -o json")).json();
         let phases = document["phases"].as_array().expect("phases");
         let of = |id: &str| {
-            let phase = phases.iter().find(|phase| phase["id"] == id).unwrap_or_else(|| panic!("no phase {id}"));
+            let phase = phases
+                .iter()
+                .find(|phase| phase["id"] == id)
+                .unwrap_or_else(|| panic!("no phase {id}"));
             verdicts(phase)
         };
         assert_eq!(of("nothing-begun"), ["unknown", "not_yet", "not_yet", "not_yet"]);
         assert_eq!(of("metadata-copied"), ["complete", "complete", "not_yet", "not_yet"]);
         assert_eq!(of("broker-2-on-kraft"), ["complete", "complete", "complete", "not_yet"]);
         assert_eq!(of("finalized"), ["complete"; 4]);
-        assert_eq!(of("broker-2-back-on-zookeeper"), ["unknown", "not_yet", "not_yet", "not_yet"]);
+        assert_eq!(
+            of("broker-2-back-on-zookeeper"),
+            ["unknown", "not_yet", "not_yet", "not_yet"]
+        );
     }
 }
 
@@ -106,19 +124,41 @@ fn table_fits_80_columns_and_ends_with_a_command_for_a_real_cluster() {
     assert_eq!(ran.code, 0, "{ran:?}");
     assert!(ran.stdout.lines().all(|line| line.len() < 80), "{}", ran.stdout);
     let row = |title: &str| {
-        let cells = ran.stdout.lines().find_map(|line| line.strip_prefix(title)).expect("a row");
-        cells.split("  ").map(str::trim).filter(|cell| !cell.is_empty()).collect::<Vec<_>>()
+        let cells = ran
+            .stdout
+            .lines()
+            .find_map(|line| line.strip_prefix(title))
+            .expect("a row");
+        cells
+            .split("  ")
+            .map(str::trim)
+            .filter(|cell| !cell.is_empty())
+            .collect::<Vec<_>>()
     };
-    assert_eq!(row("broker 3 on KRaft"), ["complete", "complete", "complete", "not yet"]);
-    assert!(ran.stdout.ends_with("  kraft-check stage brokers-migrated -b HOST:PORT\n"), "{}", ran.stdout);
+    assert_eq!(
+        row("broker 3 on KRaft"),
+        ["complete", "complete", "complete", "not yet"]
+    );
+    assert!(
+        ran.stdout
+            .ends_with("  kraft-check stage brokers-migrated -b HOST:PORT\n"),
+        "{}",
+        ran.stdout
+    );
 }
 
 #[test]
 fn free_ports_are_below_those_of_outgoing_connections() {
     let status = HeldRehearsal::at("finalized", "--brokers 3").ask("status");
     let nodes = status["nodes"].as_array().expect("nodes");
-    let ports = nodes.iter().filter_map(|node| node["endpoint"].as_str()?.strip_prefix("127.0.0.1:")?.parse().ok());
-    assert_eq!(ports.filter(|port: &u16| (10_000..32_768).contains(port)).count(), 6, "{status:#}");
+    let ports = nodes
+        .iter()
+        .filter_map(|node| node["endpoint"].as_str()?.strip_prefix("127.0.0.1:")?.parse().ok());
+    assert_eq!(
+        ports.filter(|port: &u16| (10_000..32_768).contains(port)).count(),
+        6,
+        "{status:#}"
+    );
 }
 
 #[test]
@@ -131,11 +171,20 @@ fn rehearsals_that_start_at_the_same_time_share_no_port() {
             // All threads try the same ports.
             fastrand::seed(seed);
             barrier.wait();
-            runtime.block_on(Rehearsal::start(Version::V3_9, 30, 3, &[])).expect("ports")
+            runtime
+                .block_on(Rehearsal::start(Version::V3_9, 30, 3, &[]))
+                .expect("ports")
         };
-        let rehearsals =
-            scope(|scope| [start; THREADS].map(|it| scope.spawn(it)).map(|it| it.join().expect("a start")));
-        let addresses: BTreeSet<_> = rehearsals.iter().flat_map(Rehearsal::brokers).map(|(_, it)| it).collect();
+        let rehearsals = scope(|scope| {
+            [start; THREADS]
+                .map(|it| scope.spawn(it))
+                .map(|it| it.join().expect("a start"))
+        });
+        let addresses: BTreeSet<_> = rehearsals
+            .iter()
+            .flat_map(Rehearsal::brokers)
+            .map(|(_, it)| it)
+            .collect();
         assert_eq!(addresses.len(), THREADS * 30);
     }
 }
@@ -147,7 +196,10 @@ fn fixed_ports_belong_to_one_rehearsal_at_a_time() {
     // No controller listens in this phase, but their ports are reserved.
     let held = HeldRehearsal::at("nothing-begun", &flags);
     let second = run(&format!("rehearse {flags}"));
-    assert!(second.code == 70 && second.error().contains("Try another --first-port"), "{second:?}");
+    assert!(
+        second.code == 70 && second.error().contains("Try another --first-port"),
+        "{second:?}"
+    );
     assert_eq!(held.ask("stage finalized")["verdict"], "not_yet");
     drop(held);
     let next = run(&format!("rehearse {flags}"));
@@ -163,7 +215,10 @@ fn rehearsed_phases_have_the_verdicts_of_real_clusters() {
         ("metadata-copied", "3.8.1/forward/04-all-in-migration-mode"),
         ("broker-1-on-kraft", "3.8.1/forward/05-one-broker-on-kraft"),
         ("broker-2-on-kraft", "3.8.1/forward/06-all-brokers-on-kraft"),
-        ("controller-3001-without-the-flag", "3.8.1/forward/07-one-controller-without-the-flag"),
+        (
+            "controller-3001-without-the-flag",
+            "3.8.1/forward/07-one-controller-without-the-flag",
+        ),
         ("finalized", "3.8.1/forward/08-finalized"),
         ("broker-1-back-in-migration-mode", "3.9.2/back/02-one-broker-back"),
         ("broker-2-back-in-migration-mode", "3.9.2/back/03-all-brokers-back"),
@@ -172,9 +227,19 @@ fn rehearsed_phases_have_the_verdicts_of_real_clusters() {
     ];
     let document = run("rehearse --kafka 3.8 --brokers 2 -o json").json();
     for (id, recorded) in SAME {
-        let phase = document["phases"].as_array().expect("phases").iter().find(|phase| phase["id"] == id);
-        let (_, snapshot) = snapshots().iter().find(|(name, _)| name == recorded).expect("a recorded phase");
-        let real: Vec<&str> = evaluate_stages(snapshot).iter().map(|report| report.verdict.word()).collect();
+        let phase = document["phases"]
+            .as_array()
+            .expect("phases")
+            .iter()
+            .find(|phase| phase["id"] == id);
+        let (_, snapshot) = snapshots()
+            .iter()
+            .find(|(name, _)| name == recorded)
+            .expect("a recorded phase");
+        let real: Vec<&str> = evaluate_stages(snapshot)
+            .iter()
+            .map(|report| report.verdict.word())
+            .collect();
         assert_eq!(verdicts(phase.expect("the phase")), real, "{id} as {recorded}");
     }
 }
@@ -203,14 +268,21 @@ fn rehearsal_ends_with_a_report_after_the_last_phase() {
     drop(held.process.stdin.take().map(|mut stdin| stdin.write_all(b"\n")));
     let began = Instant::now();
     while held.process.try_wait().expect("a process").is_none() {
-        assert!(began.elapsed() < Duration::from_secs(20), "the rehearsal doesn't end after its last phase");
+        assert!(
+            began.elapsed() < Duration::from_secs(20),
+            "the rehearsal doesn't end after its last phase"
+        );
         sleep(Duration::from_millis(20));
     }
     let mut text = String::new();
     std::io::Read::read_to_string(held.process.stdout.as_mut().expect("its output"), &mut text).expect("text");
     let document: Value = serde_json::from_str(&text).expect("one document");
     crate::harness::schema::holds(&document);
-    assert_eq!(document["phases"].as_array().expect("phases").len(), 1, "only the held phase is reported");
+    assert_eq!(
+        document["phases"].as_array().expect("phases").len(),
+        1,
+        "only the held phase is reported"
+    );
     assert!(!held.config().exists());
 }
 
@@ -219,19 +291,32 @@ fn rehearsal_does_not_overwrite_a_foreign_config_file() {
     let host = Host::with("timeout = \"10s\"\n");
     let ran = host.run(&[], "rehearse --hold first");
     assert_eq!(ran.code, 74);
-    assert!(ran.error().contains("kraft-check.toml exists and belongs to another program"), "{ran:?}");
-    assert_eq!(fs::read_to_string(host.path("work/kraft-check.toml")).expect("the file"), "timeout = \"10s\"\n");
+    assert!(
+        ran.error()
+            .contains("kraft-check.toml exists and belongs to another program"),
+        "{ran:?}"
+    );
+    assert_eq!(
+        fs::read_to_string(host.path("work/kraft-check.toml")).expect("the file"),
+        "timeout = \"10s\"\n"
+    );
 }
 
 #[test]
 fn invalid_rehearse_arguments_give_a_one_line_error() {
     for (args, words) in [
-        ("--hold metadata-copy", "unknown phase 'metadata-copy'. Did you mean 'metadata-copied'"),
+        (
+            "--hold metadata-copy",
+            "unknown phase 'metadata-copy'. Did you mean 'metadata-copied'",
+        ),
         ("--hold xyz", "unknown phase 'xyz'. --hold help lists all phases"),
         ("--fault 2=silence", "unknown fault 'silence'. Did you mean 'silent'"),
         ("--fault 2=xyz", "unknown fault 'xyz'. --fault help lists the faults"),
         ("--fault 2", "'2' is invalid. Use NODE=FAULT"),
-        ("--fault 7=silent", "silent requires a node, not 7. The brokers are 1-5, the controllers 3001-3003"),
+        (
+            "--fault 7=silent",
+            "silent requires a node, not 7. The brokers are 1-5, the controllers 3001-3003",
+        ),
         ("--fault 3001=controller-id-stuck", "requires a broker"),
         ("--fault 1=page-html", "requires a controller"),
         ("--fault 1=unexpected", "requires an unused id"),
@@ -239,7 +324,10 @@ fn invalid_rehearse_arguments_give_a_one_line_error() {
         ("--fault 1=slow:soon", "'soon' is not a duration"),
         ("--kafka 3.4", "not one of 3.5, 3.6"),
         ("--kafka 4.4", "For Kafka 4, use --hold upgrade-finalized"),
-        ("status", "command needs a phase, such as: kraft-check rehearse --hold broker-1-on-kraft status"),
+        (
+            "status",
+            "command needs a phase, such as: kraft-check rehearse --hold broker-1-on-kraft status",
+        ),
         ("--brokers 0", "0 is not in 1..=10000"),
     ] {
         let ran = run(&format!("rehearse {args}"));
@@ -252,15 +340,31 @@ fn invalid_rehearse_arguments_give_a_one_line_error() {
 fn help_lists_all_phases_and_faults() {
     let phases = run("rehearse --hold help");
     assert_eq!((phases.code, phases.stderr.as_str()), (0, ""));
-    let ids: Vec<&str> = phases.stdout.lines().filter_map(|line| line.split_once("  ")).map(|(id, _)| id).collect();
+    let ids: Vec<&str> = phases
+        .stdout
+        .lines()
+        .filter_map(|line| line.split_once("  "))
+        .map(|(id, _)| id)
+        .collect();
     let document = run("rehearse -o json").json();
     let all = document["phases"].as_array().expect("phases");
-    assert_eq!(ids, all.iter().map(|phase| phase["id"].as_str().expect("an id")).collect::<Vec<_>>());
+    assert_eq!(
+        ids,
+        all.iter()
+            .map(|phase| phase["id"].as_str().expect("an id"))
+            .collect::<Vec<_>>()
+    );
     let faults = run("rehearse --fault help");
     let is_listed = |name| faults.stdout.lines().any(|line| line.starts_with(name));
-    assert_eq!((faults.code, is_listed("zookeeper-down"), is_listed("lying-counts")), (0, true, false));
+    assert_eq!(
+        (faults.code, is_listed("zookeeper-down"), is_listed("lying-counts")),
+        (0, true, false)
+    );
     let without_replicas = run("rehearse --brokers 50 --fault 31=under-replicated");
-    assert!(without_replicas.error().contains("requires a broker with replicas"), "{without_replicas:?}");
+    assert!(
+        without_replicas.error().contains("requires a broker with replicas"),
+        "{without_replicas:?}"
+    );
 }
 
 /// Faults, stage, expected verdict, and text that the report must contain.
@@ -270,38 +374,153 @@ const FAULTS: [(&str, &str, &str, &str); 31] = [
     ("2=silent", "brokers-in-migration", "unknown", "no answer within "),
     ("2=slow", "brokers-in-migration", "unknown", "no answer within "),
     ("2=slow:20ms", "brokers-in-migration", "complete", "all 5 brokers"),
-    ("2=cut", "brokers-in-migration", "unknown", "the connection was closed after"),
+    (
+        "2=cut",
+        "brokers-in-migration",
+        "unknown",
+        "the connection was closed after",
+    ),
     ("2=drip", "brokers-in-migration", "unknown", "no answer within "),
-    ("2=garbage", "brokers-in-migration", "unknown", "ApiVersions failed with error 21845"),
-    ("2=other-correlation-id", "brokers-in-migration", "unknown", "the response has correlation id"),
-    ("2=huge", "brokers-in-migration", "unknown", "the response length is 2147483647 bytes"),
-    ("2=lying-counts", "brokers-in-migration", "unknown", "2147483647 elements, but only"),
-    ("2=error-35", "brokers-in-migration", "unknown", "every version of ApiVersions (error 35)"),
-    ("2=closes-after-first", "brokers-in-migration", "unknown", "closed before the response was complete"),
-    ("2=other-cluster", "brokers-in-migration", "blocked", "another-cluster-by-fault (broker 2)"),
-    ("2=flag-off", "brokers-in-migration", "blocked", "although Kafka has migrated the metadata"),
-    ("3001=lagging 3002=lagging", "quorum-provisioned", "not_yet", " s behind the leader"),
-    ("3001=two-leaders 3002=two-leaders", "quorum-provisioned", "blocked", "Two controllers lead in the same epoch"),
-    ("3001=no-leader", "quorum-provisioned", "not_yet", "The controller quorum has no leader"),
-    ("3001=early-finalization", "brokers-migrated", "blocked", "but the migration is finalized"),
-    ("3001=not-fetching 3002=not-fetching", "quorum-provisioned", "not_yet", " s behind the leader"),
+    (
+        "2=garbage",
+        "brokers-in-migration",
+        "unknown",
+        "ApiVersions failed with error 21845",
+    ),
+    (
+        "2=other-correlation-id",
+        "brokers-in-migration",
+        "unknown",
+        "the response has correlation id",
+    ),
+    (
+        "2=huge",
+        "brokers-in-migration",
+        "unknown",
+        "the response length is 2147483647 bytes",
+    ),
+    (
+        "2=lying-counts",
+        "brokers-in-migration",
+        "unknown",
+        "2147483647 elements, but only",
+    ),
+    (
+        "2=error-35",
+        "brokers-in-migration",
+        "unknown",
+        "every version of ApiVersions (error 35)",
+    ),
+    (
+        "2=closes-after-first",
+        "brokers-in-migration",
+        "unknown",
+        "closed before the response was complete",
+    ),
+    (
+        "2=other-cluster",
+        "brokers-in-migration",
+        "blocked",
+        "another-cluster-by-fault (broker 2)",
+    ),
+    (
+        "2=flag-off",
+        "brokers-in-migration",
+        "blocked",
+        "although Kafka has migrated the metadata",
+    ),
+    (
+        "3001=lagging 3002=lagging",
+        "quorum-provisioned",
+        "not_yet",
+        " s behind the leader",
+    ),
+    (
+        "3001=two-leaders 3002=two-leaders",
+        "quorum-provisioned",
+        "blocked",
+        "Two controllers lead in the same epoch",
+    ),
+    (
+        "3001=no-leader",
+        "quorum-provisioned",
+        "not_yet",
+        "The controller quorum has no leader",
+    ),
+    (
+        "3001=early-finalization",
+        "brokers-migrated",
+        "blocked",
+        "but the migration is finalized",
+    ),
+    (
+        "3001=not-fetching 3002=not-fetching",
+        "quorum-provisioned",
+        "not_yet",
+        " s behind the leader",
+    ),
     ("3001=epoch-moves", "brokers-in-migration", "complete", "all 5 brokers"),
-    ("300*=dual-write-stopped", "brokers-in-migration", "blocked", "no longer write changes to ZooKeeper"),
-    ("9=unexpected", "brokers-in-migration", "not_yet", "Broker 9 is in the cluster but not in --expect-brokers"),
-    ("2=controller-id-stuck", "brokers-in-migration", "not_yet", "follow the KRaft controllers"),
-    ("3001=page-refused", "brokers-in-migration", "complete", "/metrics): connection refused"),
+    (
+        "300*=dual-write-stopped",
+        "brokers-in-migration",
+        "blocked",
+        "no longer write changes to ZooKeeper",
+    ),
+    (
+        "9=unexpected",
+        "brokers-in-migration",
+        "not_yet",
+        "Broker 9 is in the cluster but not in --expect-brokers",
+    ),
+    (
+        "2=controller-id-stuck",
+        "brokers-in-migration",
+        "not_yet",
+        "follow the KRaft controllers",
+    ),
+    (
+        "3001=page-refused",
+        "brokers-in-migration",
+        "complete",
+        "/metrics): connection refused",
+    ),
     // Without these metrics, the migration state comes from the log, and no error is reported.
-    ("300*=page-without-metric", "brokers-in-migration", "complete", "all 5 brokers"),
-    ("300*=page-not-loaded", "brokers-in-migration", "complete", "all 5 brokers"),
+    (
+        "300*=page-without-metric",
+        "brokers-in-migration",
+        "complete",
+        "all 5 brokers",
+    ),
+    (
+        "300*=page-not-loaded",
+        "brokers-in-migration",
+        "complete",
+        "all 5 brokers",
+    ),
     (
         "300*=page-two-values",
         "brokers-in-migration",
         "unknown",
         "the metrics endpoint has ZkMigrationState twice, as 1 and 2",
     ),
-    ("300*=page-endless", "brokers-in-migration", "complete", "the response is larger than 32 MiB"),
-    ("300*=page-redirect", "brokers-in-migration", "complete", "redirects to another URL (HTTP 302)"),
-    ("300*=page-html", "brokers-in-migration", "complete", "line 1 isn't a sample"),
+    (
+        "300*=page-endless",
+        "brokers-in-migration",
+        "complete",
+        "the response is larger than 32 MiB",
+    ),
+    (
+        "300*=page-redirect",
+        "brokers-in-migration",
+        "complete",
+        "redirects to another URL (HTTP 302)",
+    ),
+    (
+        "300*=page-html",
+        "brokers-in-migration",
+        "complete",
+        "line 1 isn't a sample",
+    ),
 ];
 
 /// Faults that no stage checks for.
@@ -345,8 +564,10 @@ fn every_fault_is_explained_in_the_report() {
     // Run in parallel, because most of the time is spent waiting for timeouts.
     std::thread::scope(|scope| {
         for some in FAULTS.chunks(5) {
-            scope
-                .spawn(|| some.iter().for_each(|(faults, stage, verdict, words)| shows(faults, stage, verdict, words)));
+            scope.spawn(|| {
+                some.iter()
+                    .for_each(|(faults, stage, verdict, words)| shows(faults, stage, verdict, words))
+            });
         }
     });
 }
@@ -354,7 +575,10 @@ fn every_fault_is_explained_in_the_report() {
 fn shows(faults: &str, stage: &str, verdict: &str, words: &str) {
     let all = ["3001", "3002", "3003"].map(|id| faults.replace("300*", id)).join(" ");
     let each = if faults.contains('*') { all.as_str() } else { faults };
-    let flags: Vec<String> = each.split_whitespace().map(|fault| format!("--fault {fault}")).collect();
+    let flags: Vec<String> = each
+        .split_whitespace()
+        .map(|fault| format!("--fault {fault}"))
+        .collect();
     let held = HeldRehearsal::at("metadata-copied", &flags.join(" "));
     // An endless page is read up to its limit, which takes seconds on a busy machine.
     let document = held.ask(&format!("stage {stage} --page-timeout 60"));

@@ -30,7 +30,10 @@ async fn list_reassignments(cluster: &SharedCluster, id: NodeId) -> Option<(i16,
         .await
         .expect("an open connection");
     let began = Instant::now();
-    let length = timeout(Duration::from_mins(2), ours.read_u32()).await.ok()?.expect("an answer");
+    let length = timeout(Duration::from_mins(2), ours.read_u32())
+        .await
+        .ok()?
+        .expect("an answer");
     let mut frame = vec![0; length as usize];
     ours.read_exact(&mut frame).await.expect("the complete response");
     let said = decode::<ListPartitionReassignmentsRequest>(&Bytes::from(frame), 0);
@@ -65,19 +68,31 @@ async fn simulated_nodes_list_reassignments_like_real_ones() {
     };
     let (n, other) = (NOTHING, NOT_CONTROLLER);
     // Only the ZooKeeper controller knows the reassignment. The KRaft controllers have no metadata yet.
-    assert_eq!(list_reassignments_on_all_nodes(with_controllers()).await, [MOVED, other, other, other, other, n, n, n]);
+    assert_eq!(
+        list_reassignments_on_all_nodes(with_controllers()).await,
+        [MOVED, other, other, other, other, n, n, n]
+    );
     // Broker 2 has the migration flag on and forwards the request to a controller that doesn't respond.
     let mut some_flagged = with_controllers();
     restart(&mut some_flagged, 2, Mode::Migration);
-    assert_eq!(list_reassignments_on_all_nodes(some_flagged).await, [MOVED, None, other, other, other, n, n, n]);
+    assert_eq!(
+        list_reassignments_on_all_nodes(some_flagged).await,
+        [MOVED, None, other, other, other, n, n, n]
+    );
     // Now the ZooKeeper controller also has the migration flag on.
     let mut controller_flagged = with_controllers();
     controller_flagged.migration_delayed = true;
     controller_flagged.restart_brokers(Mode::Migration);
     controller_flagged.advance(SETTLE_MS);
-    assert_eq!(list_reassignments_on_all_nodes(controller_flagged).await, [MOVED, MOVED, MOVED, MOVED, MOVED, n, n, n]);
+    assert_eq!(
+        list_reassignments_on_all_nodes(controller_flagged).await,
+        [MOVED, MOVED, MOVED, MOVED, MOVED, n, n, n]
+    );
     // After the metadata migration, every node knows the reassignment.
-    assert_eq!(list_reassignments_on_all_nodes(moving(migrated_metadata(&[]))).await, [MOVED; 8]);
+    assert_eq!(
+        list_reassignments_on_all_nodes(moving(migrated_metadata(&[]))).await,
+        [MOVED; 8]
+    );
     let mut mixed = moving(migrated_metadata(&[]));
     restart(&mut mixed, 1, Mode::Kraft);
     assert_eq!(list_reassignments_on_all_nodes(mixed).await, [MOVED; 8]);
@@ -99,7 +114,11 @@ async fn without_quorum_brokers_time_out_but_controllers_respond() {
 
 #[tokio::test(start_paused = true)]
 async fn reassignment_faults_cause_a_timeout_or_a_denial() {
-    let faults = [(2, Fault::ReassignmentsSilent), (3002, Fault::ReassignmentsDenied), (4, Fault::Reassigning)];
+    let faults = [
+        (2, Fault::ReassignmentsSilent),
+        (3002, Fault::ReassignmentsDenied),
+        (4, Fault::Reassigning),
+    ];
     let shared = SharedCluster::new(on_kraft(&faults));
     assert_eq!(list_reassignments(&shared, 2).await, None);
     assert_eq!(list_reassignments(&shared, 3002).await, Some((31, 0, 0)));
@@ -111,7 +130,11 @@ fn reassigning_fault_never_completes_the_reassignment() {
     for mut cluster in [five(&[(4, Fault::Reassigning)]), on_kraft(&[(4, Fault::Reassigning)])] {
         cluster.advance(20 * SETTLE_MS);
         let said = reassigned(&mut cluster, 1);
-        assert_eq!((said.topics.len(), said.topics[0].partitions.len()), (1, 1), "one partition");
+        assert_eq!(
+            (said.topics.len(), said.topics[0].partitions.len()),
+            (1, 1),
+            "one partition"
+        );
         let moved = &said.topics[0].partitions[0];
         assert_eq!(moved.removing_replicas[0].0, 4);
         let shown = degraded_partitions(&mut cluster, 2);
@@ -131,10 +154,18 @@ fn reassigning_fault_never_completes_the_reassignment() {
 
 #[test]
 fn under_replicated_broker_leads_no_partition() {
-    for mut cluster in [five(&[(4, Fault::UnderReplicated)]), on_kraft(&[(4, Fault::UnderReplicated)])] {
+    for mut cluster in [
+        five(&[(4, Fault::UnderReplicated)]),
+        on_kraft(&[(4, Fault::UnderReplicated)]),
+    ] {
         let behind = degraded_partitions(&mut cluster, 1);
         assert_eq!(out_of_sync(&behind), [4]);
-        assert!(behind.iter().all(|it| it.leader != 4 && it.leader > 0 && it.offline.is_empty()), "{behind:?}");
+        assert!(
+            behind
+                .iter()
+                .all(|it| it.leader != 4 && it.leader > 0 && it.offline.is_empty()),
+            "{behind:?}"
+        );
         cluster.reset();
         cluster.advance(SETTLE_MS);
         assert!(
@@ -150,7 +181,11 @@ fn offline_fault_leaves_partitions_without_a_leader() {
         let lost = degraded_partitions(&mut cluster, 4);
         assert!(!lost.is_empty());
         for partition in &lost {
-            assert_eq!((partition.leader, partition.error_code, partition.replicas[0]), (-1, 5, 4), "{partition:?}");
+            assert_eq!(
+                (partition.leader, partition.error_code, partition.replicas[0]),
+                (-1, 5, 4),
+                "{partition:?}"
+            );
             assert_eq!(partition.offline, partition.isr, "{partition:?}");
         }
         let controller = cluster.zookeeper_controller.unwrap_or_else(|| leader(&cluster));
@@ -162,7 +197,11 @@ fn offline_fault_leaves_partitions_without_a_leader() {
 #[test]
 fn fenced_broker_appears_offline_only_on_kraft() {
     let fault = [(4, Fault::Fenced)];
-    assert_eq!(degraded_partitions(&mut five(&fault), 1), [], "ZooKeeper has no fencing");
+    assert_eq!(
+        degraded_partitions(&mut five(&fault), 1),
+        [],
+        "ZooKeeper has no fencing"
+    );
     let mut cluster = on_kraft(&fault);
     let hidden = degraded_partitions(&mut cluster, 1);
     assert_eq!(out_of_sync(&hidden), [4]);
@@ -178,7 +217,10 @@ fn fenced_broker_appears_offline_only_on_kraft() {
 fn hidden_topic_faults_omit_topics_from_metadata() {
     let mut cluster = on_kraft(&[(2, Fault::TopicsHidden), (3, Fault::SomeTopicsHidden)]);
     assert_eq!([1, 2, 3].map(|id| topics(&mut cluster, id).topics), [4, 0, 3]);
-    assert_eq!([1, 2, 3].map(|id| min_in_sync(&mut cluster, id, "audit").is_ok()), [true, false, false]);
+    assert_eq!(
+        [1, 2, 3].map(|id| min_in_sync(&mut cluster, id, "audit").is_ok()),
+        [true, false, false]
+    );
     assert_eq!(min_in_sync(&mut cluster, 2, "audit"), Err(29));
     assert_eq!(gauges(&cluster, 3001)["globaltopiccount"], 4);
 }
@@ -197,11 +239,22 @@ fn only_controllers_with_metadata_report_topic_counts() {
         [[4, 12, 1], [0; 3]],
         "before the migration, only the ZooKeeper controller reports topics"
     );
-    assert_eq!(counts(&before, 3001)[..2], [0; 2], "KRaft controllers have no topics before the metadata migration");
+    assert_eq!(
+        counts(&before, 3001)[..2],
+        [0; 2],
+        "KRaft controllers have no topics before the metadata migration"
+    );
     let mut after = migrated_metadata(&[]);
     assert_eq!([1, 2].map(|id| counts(&after, id)), [[0; 3]; 2]);
-    assert_eq!([3001, 3002, 3003].map(|id| counts(&after, id)[..2] == [4, 12]), [true; 3]);
-    assert_eq!(gauges(&after, 1)["zkmigrationstate"], 4, "ZooKeeper brokers always report 4");
+    assert_eq!(
+        [3001, 3002, 3003].map(|id| counts(&after, id)[..2] == [4, 12]),
+        [true; 3]
+    );
+    assert_eq!(
+        gauges(&after, 1)["zkmigrationstate"],
+        4,
+        "ZooKeeper brokers always report 4"
+    );
     restart(&mut after, 1, Mode::Kraft);
     assert!(gauges(&after, 1).is_empty(), "KRaft brokers don't have this gauge");
     assert!(
@@ -214,11 +267,22 @@ fn only_controllers_with_metadata_report_topic_counts() {
 fn faults_appear_in_controller_metrics() {
     let deleting = five(&[(4, Fault::TopicDeletion)]);
     let counted = |id| ["topicstodeletecount", "replicastodeletecount"].map(|bean| gauges(&deleting, id)[bean]);
-    assert_eq!([1, 4].map(counted), [[1; 2], [0; 2]], "only the controller reports the pending deletion");
+    assert_eq!(
+        [1, 4].map(counted),
+        [[1; 2], [0; 2]],
+        "only the controller reports the pending deletion"
+    );
 
-    let wrong = [(3001, Fault::WriteBehind), (3002, Fault::WriteBehind), (3003, Fault::WriteBehind)];
+    let wrong = [
+        (3001, Fault::WriteBehind),
+        (3002, Fault::WriteBehind),
+        (3003, Fault::WriteBehind),
+    ];
     let mut cluster = migrated_metadata(&[&wrong[..], &[(3002, Fault::MetadataErrors)]].concat());
-    assert_eq!([3001, 3002, 3003].map(|id| gauges(&cluster, id)["metadataerrorcount"]), [0, 1, 0]);
+    assert_eq!(
+        [3001, 3002, 3003].map(|id| gauges(&cluster, id)["metadataerrorcount"]),
+        [0, 1, 0]
+    );
     let lag = |cluster: &Cluster| [3001, 3002, 3003].map(|id| gauges(cluster, id)["zkwritebehindlag"]);
     let before: i64 = lag(&cluster).iter().sum();
     cluster.advance(2_000);
@@ -227,7 +291,11 @@ fn faults_appear_in_controller_metrics() {
         (2..=3).contains(&(after.iter().sum::<i64>() - before)),
         "two of three changes stay unwritten, with four changes"
     );
-    assert_eq!(after.iter().filter(|lag| **lag > 0).count(), 1, "only the leader reports the lag: {after:?}");
+    assert_eq!(
+        after.iter().filter(|lag| **lag > 0).count(),
+        1,
+        "only the leader reports the lag: {after:?}"
+    );
 }
 
 fn quorum(cluster: &mut Cluster) -> PartitionData {
@@ -243,7 +311,10 @@ fn epoch_moves_fault_changes_the_epoch_every_second() {
         cluster.advance(1_000);
         let said = quorum(&mut cluster);
         assert_eq!(said.leader_id.0, 3002);
-        assert!(said.current_voters.iter().all(|voter| voter.last_fetch_timestamp > 0), "every voter fetches");
+        assert!(
+            said.current_voters.iter().all(|voter| voter.last_fetch_timestamp > 0),
+            "every voter fetches"
+        );
     }
     assert_eq!(quorum(&mut cluster).leader_epoch, epoch + 3);
 }
@@ -251,11 +322,20 @@ fn epoch_moves_fault_changes_the_epoch_every_second() {
 #[test]
 fn not_fetching_fault_freezes_the_last_fetch_time() {
     let mut cluster = migrated_metadata(&[]);
-    let id = [3001, 3002].into_iter().find(|id| *id != leader(&cluster)).expect("a standby");
-    cluster.faults.add(format!("{id}=not-fetching").parse().expect("a fault"));
+    let id = [3001, 3002]
+        .into_iter()
+        .find(|id| *id != leader(&cluster))
+        .expect("a standby");
+    cluster
+        .faults
+        .add(format!("{id}=not-fetching").parse().expect("a fault"));
     let fetched = |cluster: &mut Cluster| {
         let said = quorum(cluster);
-        said.current_voters.iter().find(|it| it.replica_id.0 == id).expect("a voter").last_fetch_timestamp
+        said.current_voters
+            .iter()
+            .find(|it| it.replica_id.0 == id)
+            .expect("a voter")
+            .last_fetch_timestamp
     };
     let before = fetched(&mut cluster);
     cluster.advance(3_000);
@@ -269,7 +349,10 @@ fn other_release_fault_changes_the_supported_versions() {
         let said = ask(cluster, id, &ApiVersionsRequest::default(), 3);
         let highest = said.api_keys.iter().find(|it| it.api_key == 1).map(|it| it.max_version);
         let feature = |levels: Option<i16>| levels.expect("a feature");
-        let supported = said.supported_features.iter().find(|it| it.name.as_str() == "metadata.version");
+        let supported = said
+            .supported_features
+            .iter()
+            .find(|it| it.name.as_str() == "metadata.version");
         let finalized = said.finalized_features.first().map(|it| it.max_version_level);
         (highest, feature(supported.map(|it| it.max_version)), feature(finalized))
     };
@@ -280,7 +363,10 @@ fn other_release_fault_changes_the_supported_versions() {
 async fn http_get(url: &str) -> String {
     let (address, path) = url.trim_start_matches("http://").split_once('/').expect("a path");
     let mut stream = TcpStream::connect(address).await.expect("it listens");
-    stream.write_all(format!("GET /{path} HTTP/1.1\r\nHost: x\r\n\r\n").as_bytes()).await.expect("a request");
+    stream
+        .write_all(format!("GET /{path} HTTP/1.1\r\nHost: x\r\n\r\n").as_bytes())
+        .await
+        .expect("a request");
     let mut text = String::new();
     stream.read_to_string(&mut text).await.expect("text");
     text
@@ -293,7 +379,10 @@ async fn rehearsal_serves_broker_metrics() {
     let second = page_of(2);
     for id in [1, 2, 3] {
         let page = http_get(&page_of(id)).await;
-        assert!(page.starts_with("HTTP/1.1 200 OK\r\n") && page.to_lowercase().contains("topicstodelete"), "{page}");
+        assert!(
+            page.starts_with("HTTP/1.1 200 OK\r\n") && page.to_lowercase().contains("topicstodelete"),
+            "{page}"
+        );
         assert_eq!(
             page.matches(" 12.0\n").count(),
             usize::from(id == 1),

@@ -51,7 +51,9 @@ fn fetch_snapshot(
 fn records(mut bytes: &[u8]) -> (Vec<(i64, Record)>, usize) {
     let mut all = Vec::new();
     while let Some(size) = batch_size(bytes).expect("a size") {
-        let Some((whole, left)) = bytes.split_at_checked(size) else { break };
+        let Some((whole, left)) = bytes.split_at_checked(size) else {
+            break;
+        };
         let batch = Batch::read(whole).expect("a batch");
         for raw in batch.records() {
             let raw = raw.expect("a record");
@@ -68,7 +70,11 @@ fn log(cluster: &mut Cluster) -> Vec<(i64, Record)> {
     let (all, left) = records(&said.records);
     assert_eq!((said.error_code, said.snapshot, left), (protocol::NO_ERROR, None, 0));
     let offsets: Vec<i64> = all.iter().map(|(offset, _)| *offset).collect();
-    assert_eq!(offsets, (0..said.high_watermark).collect::<Vec<_>>(), "expected all committed offsets without gaps");
+    assert_eq!(
+        offsets,
+        (0..said.high_watermark).collect::<Vec<_>>(),
+        "expected all committed offsets without gaps"
+    );
     all
 }
 
@@ -120,19 +126,38 @@ fn simulated_log_records_the_migration_on_every_release() {
         }
         let all = log(&mut cluster);
         assert_eq!(states(&all), [2, 1, 3], "{version}");
-        let elections = all.iter().filter(|(_, it)| matches!(it, Record::LeaderChange { .. })).count();
+        let elections = all
+            .iter()
+            .filter(|(_, it)| matches!(it, Record::LeaderChange { .. }))
+            .count();
         assert_eq!(i32::try_from(elections), Ok(cluster.quorum.epoch), "{version}");
-        let copied = all.iter().position(|(_, it)| *it == Record::ZkMigrationState(1)).expect("copied");
+        let copied = all
+            .iter()
+            .position(|(_, it)| *it == Record::ZkMigrationState(1))
+            .expect("copied");
         let transactions = all.iter().filter(|(_, it)| *it == Record::BeginTransaction).count();
         if version >= Version::V3_6 {
             assert_eq!(transactions, 2, "{version}: bootstrap and metadata migration");
             assert_eq!(all[copied + 1].1, Record::EndTransaction, "{version}");
-            assert_eq!(all[0].1, Record::LeaderChange { leader: all_elected(&all)[0] }, "{version}");
+            assert_eq!(
+                all[0].1,
+                Record::LeaderChange {
+                    leader: all_elected(&all)[0]
+                },
+                "{version}"
+            );
         } else {
             assert_eq!(transactions, 0, "{version}");
-            assert!(matches!(all[0].1, Record::FeatureLevel { .. }), "{version}: {:?}", all[0]);
+            assert!(
+                matches!(all[0].1, Record::FeatureLevel { .. }),
+                "{version}: {:?}",
+                all[0]
+            );
         }
-        let registrations = all.iter().filter(|(_, it)| matches!(it, Record::RegisterController(_))).count();
+        let registrations = all
+            .iter()
+            .filter(|(_, it)| matches!(it, Record::RegisterController(_)))
+            .count();
         assert_eq!(registrations, if version >= Version::V3_7 { 6 } else { 0 }, "{version}");
     }
 }
@@ -176,7 +201,12 @@ fn only_the_leader_serves_fetch_in_its_current_epoch() {
     let mut cluster = without_snapshots(Version::V3_9);
     migrate(&mut cluster);
     let (leader, epoch) = leader(&cluster);
-    let standby = *cluster.quorum.controllers.keys().find(|id| **id != leader).expect("another");
+    let standby = *cluster
+        .quorum
+        .controllers
+        .keys()
+        .find(|id| **id != leader)
+        .expect("another");
     for (id, asked_in, code) in [
         (leader, ANY, protocol::FENCED_LEADER_EPOCH),
         (leader, epoch + 1, protocol::UNKNOWN_LEADER_EPOCH),
@@ -187,7 +217,11 @@ fn only_the_leader_serves_fetch_in_its_current_epoch() {
         for version in [15, 17] {
             let said = fetch_in(&mut cluster, id, version, (0, 0, asked_in));
             let log = said.partition.expect("the log");
-            assert_eq!((log.error_code, log.high_watermark, log.records.len()), (code, -1, 0), "{id} in {asked_in}");
+            assert_eq!(
+                (log.error_code, log.high_watermark, log.records.len()),
+                (code, -1, 0),
+                "{id} in {asked_in}"
+            );
             assert_eq!(log.leader, Some(protocol::Leader { id: leader, epoch }));
         }
     }
@@ -216,14 +250,23 @@ fn log_continues_after_a_leader_election() {
     let (second, epoch) = leader(&cluster);
     assert!(second != first && epoch > old);
     let next = i64::try_from(before.len()).expect("few");
-    assert_eq!(fetch(&mut cluster, second, (next, old, old)).error_code, protocol::FENCED_LEADER_EPOCH);
+    assert_eq!(
+        fetch(&mut cluster, second, (next, old, old)).error_code,
+        protocol::FENCED_LEADER_EPOCH
+    );
     let said = fetch(&mut cluster, second, (next, old, epoch));
     assert_eq!((said.error_code, said.diverging), (protocol::NO_ERROR, None));
     let (after, _) = records(&said.records);
     assert_eq!(after[0], (next, Record::LeaderChange { leader: second }));
     // An offset after the old leader's last record diverges.
     let said = fetch(&mut cluster, second, (next + 3, old, epoch));
-    assert_eq!(said.diverging, Some(SnapshotId { end_offset: next, epoch: old }));
+    assert_eq!(
+        said.diverging,
+        Some(SnapshotId {
+            end_offset: next,
+            epoch: old
+        })
+    );
 }
 
 #[test]
@@ -241,7 +284,10 @@ fn isolated_leader_serves_its_old_log() {
         (stale.error_code, stale.leader),
         (protocol::NO_ERROR, Some(protocol::Leader { id: first, epoch: old }))
     );
-    assert_eq!((stale.high_watermark, stale.records), (before.high_watermark, before.records));
+    assert_eq!(
+        (stale.high_watermark, stale.records),
+        (before.high_watermark, before.records)
+    );
     assert!(fetch(&mut cluster, second, (0, 0, epoch)).high_watermark > stale.high_watermark);
 }
 
@@ -251,8 +297,16 @@ fn false_leader_has_no_high_watermark() {
     let mut cluster = without_snapshots(Version::V3_9);
     migrate(&mut cluster);
     let (leader, epoch) = leader(&cluster);
-    let other = *cluster.quorum.controllers.keys().find(|id| **id != leader).expect("another");
-    cluster.faults.add(NodeFault { node: other, fault: Fault::TwoLeaders });
+    let other = *cluster
+        .quorum
+        .controllers
+        .keys()
+        .find(|id| **id != leader)
+        .expect("another");
+    cluster.faults.add(NodeFault {
+        node: other,
+        fault: Fault::TwoLeaders,
+    });
     let said = fetch(&mut cluster, other, (0, 0, epoch));
     assert_eq!((said.error_code, said.high_watermark), (protocol::NO_ERROR, -1));
 }
@@ -266,7 +320,10 @@ fn snapshot_contains_the_state_before_its_end_offset() {
         let (leader, epoch) = leader(&cluster);
         let first = fetch(&mut cluster, leader, (0, 0, epoch));
         if version < Version::V3_6 {
-            assert!(first.snapshot.is_none() && !first.records.is_empty(), "{version}: the log starts at offset 0");
+            assert!(
+                first.snapshot.is_none() && !first.records.is_empty(),
+                "{version}: the log starts at offset 0"
+            );
             continue;
         }
         let id = first.snapshot.expect("a snapshot");
@@ -275,7 +332,9 @@ fn snapshot_contains_the_state_before_its_end_offset() {
         let mut bytes = Vec::new();
         loop {
             let from = i64::try_from(bytes.len()).expect("few");
-            let part = fetch_snapshot(&mut cluster, leader, id, epoch, from, 100).partition.expect("a part");
+            let part = fetch_snapshot(&mut cluster, leader, id, epoch, from, 100)
+                .partition
+                .expect("a part");
             assert_eq!((part.snapshot, part.position), (id, from));
             bytes.extend_from_slice(&part.bytes);
             if i64::try_from(bytes.len()) == Ok(part.size) {
@@ -287,16 +346,36 @@ fn snapshot_contains_the_state_before_its_end_offset() {
         let at = |place: usize| &all[place].1;
         assert!(matches!(at(0), Record::SnapshotHeader { .. }) && *at(all.len() - 1) == Record::SnapshotFooter);
         assert!(matches!(at(1), Record::FeatureLevel { .. }) && matches!(at(2), Record::ZkMigrationState(1)));
-        let brokers = all.iter().filter(|(_, it)| matches!(it, Record::RegisterBroker(it) if !it.fenced)).count();
+        let brokers = all
+            .iter()
+            .filter(|(_, it)| matches!(it, Record::RegisterBroker(it) if !it.fenced))
+            .count();
         assert_eq!(brokers, 3, "{version}: {all:?}");
         // The log continues after the snapshot.
         let said = fetch(&mut cluster, leader, (id.end_offset, id.epoch, epoch));
-        assert_eq!((said.error_code, said.snapshot, said.diverging), (protocol::NO_ERROR, None, None));
+        assert_eq!(
+            (said.error_code, said.snapshot, said.diverging),
+            (protocol::NO_ERROR, None, None)
+        );
         // All of these errors have the same code.
-        let other = SnapshotId { end_offset: id.end_offset + 1, epoch: id.epoch };
-        for (of, in_epoch, from) in [(other, epoch, 0), (id, epoch - 1, 0), (id, epoch, 1 << 40), (id, epoch, -1)] {
+        let other = SnapshotId {
+            end_offset: id.end_offset + 1,
+            epoch: id.epoch,
+        };
+        for (of, in_epoch, from) in [
+            (other, epoch, 0),
+            (id, epoch - 1, 0),
+            (id, epoch, 1 << 40),
+            (id, epoch, -1),
+        ] {
             let said = fetch_snapshot(&mut cluster, leader, of, in_epoch, from, 100);
-            assert_eq!(said, FetchSnapshotBody { error_code: protocol::UNKNOWN_SERVER_ERROR, partition: None });
+            assert_eq!(
+                said,
+                FetchSnapshotBody {
+                    error_code: protocol::UNKNOWN_SERVER_ERROR,
+                    partition: None
+                }
+            );
         }
     }
 }
@@ -306,7 +385,12 @@ fn controllers_write_snapshots_at_different_offsets() {
     let mut cluster = cluster(Version::V3_9, 3, 3, 1);
     cluster.quorum.snapshot_every = 20;
     migrate(&mut cluster);
-    let mut ends: Vec<_> = cluster.quorum.controllers.values().map(|it| it.snapshot.expect("one").end_offset).collect();
+    let mut ends: Vec<_> = cluster
+        .quorum
+        .controllers
+        .values()
+        .map(|it| it.snapshot.expect("one").end_offset)
+        .collect();
     ends.sort_unstable();
     ends.dedup();
     assert!(ends.len() > 1, "{ends:?}");
@@ -356,7 +440,11 @@ fn kept_metadata_log_survives_a_rollback() {
             _ => None,
         };
     }
-    assert_eq!(fenced.into_iter().collect::<Vec<_>>(), [(1, true), (2, true), (3, true)], "all brokers are fenced");
+    assert_eq!(
+        fenced.into_iter().collect::<Vec<_>>(),
+        [(1, true), (2, true), (3, true)],
+        "all brokers are fenced"
+    );
     cluster.remove_controllers(false);
     cluster.start_controllers();
     cluster.advance(5_000);

@@ -35,7 +35,11 @@ fn restart_brokers(cluster: &mut Cluster, mode: Mode) {
 }
 
 fn finalize(cluster: &mut Cluster) {
-    let with_flag = cluster.quorum.controllers.iter().filter(|(_, controller)| controller.flag);
+    let with_flag = cluster
+        .quorum
+        .controllers
+        .iter()
+        .filter(|(_, controller)| controller.flag);
     let ids: Vec<NodeId> = with_flag.map(|(id, _)| *id).collect();
     for id in ids {
         cluster.restart_controller(id, false);
@@ -61,10 +65,18 @@ fn restart_controller(cluster: &mut Cluster, id: NodeId, flag: bool) {
 const BY_THE_BOOK: Walk = &[
     ("01-pure-zookeeper", settle),
     ("02-controllers-up", start_controllers),
-    ("03-one-broker-flagged", |cluster| restart_broker(cluster, 1, Mode::Migration)),
-    ("04-all-in-migration-mode", |cluster| restart_broker(cluster, 2, Mode::Migration)),
-    ("05-one-broker-on-kraft", |cluster| restart_broker(cluster, 1, Mode::Kraft)),
-    ("06-all-brokers-on-kraft", |cluster| restart_broker(cluster, 2, Mode::Kraft)),
+    ("03-one-broker-flagged", |cluster| {
+        restart_broker(cluster, 1, Mode::Migration)
+    }),
+    ("04-all-in-migration-mode", |cluster| {
+        restart_broker(cluster, 2, Mode::Migration)
+    }),
+    ("05-one-broker-on-kraft", |cluster| {
+        restart_broker(cluster, 1, Mode::Kraft)
+    }),
+    ("06-all-brokers-on-kraft", |cluster| {
+        restart_broker(cluster, 2, Mode::Kraft)
+    }),
     ("07-one-controller-without-the-flag", |cluster| {
         let leader = cluster.quorum.active_id().expect("a leader");
         restart_controller(cluster, leader, false);
@@ -76,18 +88,34 @@ const BY_THE_BOOK: Walk = &[
 const THE_WHOLE_WAY: Walk = &[
     ("01-pure-zookeeper", settle),
     ("02-controllers-up", start_controllers),
-    ("03-one-broker-flagged", |cluster| restart_broker(cluster, 1, Mode::Migration)),
-    ("04-one-broker-held-back", |cluster| restart_broker(cluster, 2, Mode::Migration)),
-    ("05-all-in-migration-mode", |cluster| restart_broker(cluster, 3, Mode::Migration)),
+    ("03-one-broker-flagged", |cluster| {
+        restart_broker(cluster, 1, Mode::Migration)
+    }),
+    ("04-one-broker-held-back", |cluster| {
+        restart_broker(cluster, 2, Mode::Migration)
+    }),
+    ("05-all-in-migration-mode", |cluster| {
+        restart_broker(cluster, 3, Mode::Migration)
+    }),
     ("07-a-voter-stopped-for-12-s", |cluster| {
         let leader = cluster.quorum.active_id();
-        let standby = cluster.quorum.controllers.keys().copied().find(|id| Some(*id) != leader);
+        let standby = cluster
+            .quorum
+            .controllers
+            .keys()
+            .copied()
+            .find(|id| Some(*id) != leader);
         cluster.stop(standby.expect("three controllers"));
         cluster.advance(12_000);
     }),
     // The other brokers still list the stopped broker.
     ("08-a-broker-stopped", |cluster| {
-        let stopped = cluster.quorum.controllers.iter().find(|(_, it)| !it.up).map(|(id, _)| *id);
+        let stopped = cluster
+            .quorum
+            .controllers
+            .iter()
+            .find(|(_, it)| !it.up)
+            .map(|(id, _)| *id);
         restart_controller(cluster, stopped.expect("the standby"), true);
         cluster.stop(2);
         cluster.advance(1_000);
@@ -96,7 +124,9 @@ const THE_WHOLE_WAY: Walk = &[
         restart_broker(cluster, 2, Mode::Migration);
         restart_broker(cluster, 1, Mode::Kraft);
     }),
-    ("10-all-brokers-on-kraft", |cluster| restart_brokers(cluster, Mode::Kraft)),
+    ("10-all-brokers-on-kraft", |cluster| {
+        restart_brokers(cluster, Mode::Kraft)
+    }),
     ("11-a-kraft-broker-stopped", |cluster| {
         cluster.stop(3);
         settle(cluster);
@@ -112,7 +142,9 @@ const THE_WHOLE_WAY: Walk = &[
 const SMALLEST: Walk = &[
     ("01-pure-zookeeper", settle),
     ("02-controller-up", start_controllers),
-    ("03-broker-in-migration-mode", |cluster| restart_broker(cluster, 1, Mode::Migration)),
+    ("03-broker-in-migration-mode", |cluster| {
+        restart_broker(cluster, 1, Mode::Migration)
+    }),
     ("04-broker-on-kraft", |cluster| restart_broker(cluster, 1, Mode::Kraft)),
     ("05-finalized", finalize),
 ];
@@ -125,16 +157,26 @@ const BACK: Walk = &[
         restart_brokers(cluster, Mode::Migration);
         restart_brokers(cluster, Mode::Kraft);
     }),
-    ("02-one-broker-back", |cluster| restart_broker(cluster, 1, Mode::Migration)),
-    ("03-all-brokers-back", |cluster| restart_broker(cluster, 2, Mode::Migration)),
+    ("02-one-broker-back", |cluster| {
+        restart_broker(cluster, 1, Mode::Migration)
+    }),
+    ("03-all-brokers-back", |cluster| {
+        restart_broker(cluster, 2, Mode::Migration)
+    }),
     ("05-a-broker-is-the-controller", |cluster| {
         cluster.remove_controllers(false);
         settle(cluster);
     }),
-    ("06-one-broker-without-the-flag", |cluster| restart_broker(cluster, 1, Mode::Zookeeper)),
-    ("07-back-on-zookeeper", |cluster| restart_broker(cluster, 2, Mode::Zookeeper)),
+    ("06-one-broker-without-the-flag", |cluster| {
+        restart_broker(cluster, 1, Mode::Zookeeper)
+    }),
+    ("07-back-on-zookeeper", |cluster| {
+        restart_broker(cluster, 2, Mode::Zookeeper)
+    }),
     ("08-second-attempt-controllers", start_controllers),
-    ("09-second-attempt-copied", |cluster| restart_brokers(cluster, Mode::Migration)),
+    ("09-second-attempt-copied", |cluster| {
+        restart_brokers(cluster, Mode::Migration)
+    }),
     ("10-second-attempt-finalized", |cluster| {
         restart_brokers(cluster, Mode::Kraft);
         cluster.restart_controller(3001, false);
@@ -159,15 +201,25 @@ async fn simulated_probe_matches_the_recorded_probe() {
     let mut wrong = Vec::new();
     for (version, series, brokers, controllers, walk) in SERIES {
         let simulated = SharedCluster::new(cluster_with_recorded_leader(series, version, brokers, controllers));
-        let network = Arc::new(ConnectionPool::new(Simulated::new(simulated.clone(), Box::new(|| Fate::Calm))));
+        let network = Arc::new(ConnectionPool::new(Simulated::new(
+            simulated.clone(),
+            Box::new(|| Fate::Calm),
+        )));
         let plan = plan(&(1..=brokers).collect(), &(3001..=3000 + controllers).collect(), true);
         for (phase, act) in walk {
             simulated.with(act);
             let name = format!("{series}/{phase}");
-            let (_, recorded) = snapshots().iter().find(|(other, _)| *other == name).expect("a recorded phase");
+            let (_, recorded) = snapshots()
+                .iter()
+                .find(|(other, _)| *other == name)
+                .expect("a recorded phase");
             let recorded = recorded.probes.last().expect("a probe");
             // Older recordings lack some properties. Before format 4, they have no configurations of brokers on ZooKeeper.
-            let properties = recorded.nodes.iter().flat_map(|node| &node.configs.result).flat_map(|it| &it.properties);
+            let properties = recorded
+                .nodes
+                .iter()
+                .flat_map(|node| &node.configs.result)
+                .flat_map(|it| &it.properties);
             let names: BTreeSet<&String> = properties.map(|(name, _)| name).collect();
             let is_old = !names.iter().any(|name| *name == "zookeeper.connect");
             let mut found = probe_at(&network, &plan).await;
@@ -179,7 +231,9 @@ async fn simulated_probe_matches_the_recorded_probe() {
             for what in all {
                 let (recorded, found) = (recorded.get(what), found.get(what));
                 if recorded != found && !(is_old && what.ends_with("DescribeConfigs")) {
-                    wrong.push(format!("{name}: {what}\n  recorded  {recorded:?}\n  simulated {found:?}"));
+                    wrong.push(format!(
+                        "{name}: {what}\n  recorded  {recorded:?}\n  simulated {found:?}"
+                    ));
                 }
             }
         }
@@ -201,7 +255,9 @@ fn simulated_features_match_recorded_features() {
                     let simulated = features(&simulated_api_versions(&mut cluster, id, version));
                     compared += 1;
                     if recorded != simulated {
-                        wrong.push(format!("{series}/{phase} {id} {api} v{version}:\n  {recorded}\n  {simulated}"));
+                        wrong.push(format!(
+                            "{series}/{phase} {id} {api} v{version}:\n  {recorded}\n  {simulated}"
+                        ));
                     }
                 }
             }
@@ -225,11 +281,20 @@ fn simulated_api_versions(cluster: &mut Cluster, id: NodeId, version: i16) -> Ap
 
 /// The epoch is an offset, so only its sign is compared.
 fn features(said: &ApiVersionsResponse) -> String {
-    let supported = said.supported_features.iter().map(|it| (it.name.as_str(), it.min_version, it.max_version));
-    let finalized = said.finalized_features.iter().map(|it| (it.name.as_str(), it.max_version_level));
+    let supported = said
+        .supported_features
+        .iter()
+        .map(|it| (it.name.as_str(), it.min_version, it.max_version));
+    let finalized = said
+        .finalized_features
+        .iter()
+        .map(|it| (it.name.as_str(), it.max_version_level));
     let (supported, finalized) = (supported.collect::<BTreeSet<_>>(), finalized.collect::<BTreeSet<_>>());
     let epoch = said.finalized_features_epoch.signum();
-    format!("supported {supported:?}, finalized {finalized:?}, epoch {epoch}, flag {}", said.zk_migration_ready)
+    format!(
+        "supported {supported:?}, finalized {finalized:?}, epoch {epoch}, flag {}",
+        said.zk_migration_ready
+    )
 }
 
 /// A cluster with the same first leader as in the recorded series.
@@ -249,7 +314,9 @@ fn cluster_with_recorded_leader(series: &str, version: Version, brokers: NodeId,
         start_controllers(&mut tried);
         tried.quorum.active_id()
     };
-    let seed = (0..100).find(|seed| leader(*seed) == Some(recorded)).expect("a seed that elects the recorded leader");
+    let seed = (0..100)
+        .find(|seed| leader(*seed) == Some(recorded))
+        .expect("a seed that elects the recorded leader");
     cluster(version, brokers, controllers, seed)
 }
 
@@ -272,20 +339,32 @@ fn form(probe: &Probe) -> BTreeMap<String, String> {
         put("DescribeConfigs", describe_response(&node.configs, configs));
         put(
             "DescribeCluster",
-            describe_response(&node.cluster, |cluster| format!("{} controllers", cluster.controllers.len())),
+            describe_response(&node.cluster, |cluster| {
+                format!("{} controllers", cluster.controllers.len())
+            }),
         );
     }
     for scrape in &probe.scrapes {
-        let MetricsOwner::Id(id) = &scrape.owner else { panic!("metrics endpoints have controller ids") };
-        form.insert(format!("{id}: page"), describe_response(&scrape.metrics, |scrape| samples(&scrape.samples)));
+        let MetricsOwner::Id(id) = &scrape.owner else {
+            panic!("metrics endpoints have controller ids")
+        };
+        form.insert(
+            format!("{id}: page"),
+            describe_response(&scrape.metrics, |scrape| samples(&scrape.samples)),
+        );
     }
     // The leaders may differ, so the other controllers can't be compared by id.
-    form.into_iter().filter(|(what, _)| !what.starts_with("300") || what.ends_with("page")).collect()
+    form.into_iter()
+        .filter(|(what, _)| !what.starts_with("300") || what.ends_with("page"))
+        .collect()
 }
 
 fn places(probe: &Probe) -> BTreeMap<Endpoint, NodeId> {
     let listed = probe.broker_lists().flat_map(|list| &**list);
-    let given = probe.nodes.iter().filter_map(|node| Some((node.configured_id?, node.endpoint.clone())));
+    let given = probe
+        .nodes
+        .iter()
+        .filter_map(|node| Some((node.configured_id?, node.endpoint.clone())));
     listed.cloned().chain(given).map(|(id, place)| (place, id)).collect()
 }
 
@@ -311,17 +390,26 @@ fn metadata(said: &Metadata) -> String {
         (1, _) => "a broker",
         _ => "any broker",
     };
-    format!("lists {brokers:?}, names {named}, cluster id {}", said.cluster_id.is_some())
+    format!(
+        "lists {brokers:?}, names {named}, cluster id {}",
+        said.cluster_id.is_some()
+    )
 }
 
 fn quorum(said: &Quorum) -> String {
-    let Quorum::Leader(said) = said else { return "not the leader".to_owned() };
+    let Quorum::Leader(said) = said else {
+        return "not the leader".to_owned();
+    };
     let mut text = format!("high watermark known {}, ", said.high_watermark > 0);
     let mut replicas: Vec<_> = said.voters.iter().map(|it| ("voter", it)).collect();
     replicas.extend(said.observers.iter().map(|it| ("observer", it)));
     replicas.sort_by_key(|(_, replica)| replica.id);
     for (role, replica) in replicas {
-        let heard = (replica.last_fetch.is_some(), replica.last_caught_up.is_some(), replica.log_end_offset > 0);
+        let heard = (
+            replica.last_fetch.is_some(),
+            replica.last_caught_up.is_some(),
+            replica.log_end_offset > 0,
+        );
         write!(text, "{role} {} {heard:?}, ", replica.id).expect("text");
     }
     let nodes: BTreeSet<NodeId> = said.nodes.iter().map(|(id, _)| *id).collect();
@@ -336,13 +424,16 @@ fn configs(said: &Configs) -> String {
             "inter.broker.protocol.version" => return value.split("-IV").next().unwrap_or_default().to_owned(),
             _ => {}
         }
-        let voters = value.split(',').map(|voter| voter.split_once('@').map_or(voter, |(id, _)| id));
+        let voters = value
+            .split(',')
+            .map(|voter| voter.split_once('@').map_or(voter, |(id, _)| id));
         voters.collect::<Vec<_>>().join(",")
     };
     // The log directories differ between hosts.
     let telling = said.properties.iter().filter(|(name, _)| name != "log.dirs");
-    let properties: BTreeMap<&str, Option<String>> =
-        telling.map(|(name, text)| (name.as_str(), text.as_deref().map(|text| value(name, text)))).collect();
+    let properties: BTreeMap<&str, Option<String>> = telling
+        .map(|(name, text)| (name.as_str(), text.as_deref().map(|text| value(name, text))))
+        .collect();
     format!("of {}: {properties:?}", said.id)
 }
 
@@ -353,7 +444,10 @@ fn samples(samples: &[Sample]) -> String {
         .iter()
         .filter(|sample| Gauge::ALL.iter().any(|gauge| gauge.matches(sample)))
         .map(|sample| {
-            let bean = sample.labels.first().map_or(sample.name.as_str(), |(_, bean)| bean.as_str());
+            let bean = sample
+                .labels
+                .first()
+                .map_or(sample.name.as_str(), |(_, bean)| bean.as_str());
             let telling = ["zkmigrationstate", "migratingzkbrokercount"];
             let is_telling = telling.iter().any(|gauge| plain(bean).ends_with(gauge));
             let value = if is_telling { sample.value.as_str() } else { "" };

@@ -47,7 +47,10 @@ pub(crate) struct Question {
 
 impl Question {
     fn new(command: String, ask: impl Fn(&Snapshot) -> Report + 'static) -> Self {
-        Self { command, ask: Box::new(ask) }
+        Self {
+            command,
+            ask: Box::new(ask),
+        }
     }
 
     pub(crate) fn has_node(&self) -> bool {
@@ -57,7 +60,10 @@ impl Question {
 }
 
 pub(crate) fn nodes() -> impl Iterator<Item = Subject> {
-    BROKERS.map(Subject::Broker).into_iter().chain(CONTROLLERS.map(Subject::Controller))
+    BROKERS
+        .map(Subject::Broker)
+        .into_iter()
+        .chain(CONTROLLERS.map(Subject::Controller))
 }
 
 /// The question about the whole cluster, and about each node that `--only` accepts.
@@ -68,7 +74,9 @@ fn with_nodes(
 ) -> Vec<Question> {
     let only = nodes().filter(|node| accepts(*node)).map(|node| {
         let name = node.to_string().replace(' ', "/");
-        Question::new(format!("{command} --only {name}"), move |snapshot| ask(Some(node), snapshot))
+        Question::new(format!("{command} --only {name}"), move |snapshot| {
+            ask(Some(node), snapshot)
+        })
     });
     let whole = Question::new(command.to_owned(), move |snapshot| ask(None, snapshot));
     [whole].into_iter().chain(only).collect()
@@ -78,7 +86,16 @@ fn of_stage(stage: &'static Stage) -> Vec<Question> {
     with_nodes(
         &format!("stage {}", stage.id),
         |node| stage.checks.iter().any(|check| check.scope.includes(node)),
-        move |only, snapshot| evaluate_with(stage, Options { only, with_health: false }, snapshot),
+        move |only, snapshot| {
+            evaluate_with(
+                stage,
+                Options {
+                    only,
+                    with_health: false,
+                },
+                snapshot,
+            )
+        },
     )
 }
 
@@ -86,19 +103,41 @@ fn of_gate(gate: &'static Gate) -> Vec<Question> {
     let command = format!("gate {}", gate.name());
     let to = (gate.parameter == Parameter::Release).then(|| TARGET.parse().expect("a release"));
     let of_member = |member: Member| {
-        Question::new(format!("{command} {member}"), move |snapshot| membership(gate, &member, snapshot))
+        Question::new(format!("{command} {member}"), move |snapshot| {
+            membership(gate, &member, snapshot)
+        })
     };
     let known = |id| Member { id, endpoint: None };
     match gate.parameter {
-        Parameter::Broker => BROKERS.into_iter().chain([NEW_BROKER]).map(known).map(of_member).collect(),
+        Parameter::Broker => BROKERS
+            .into_iter()
+            .chain([NEW_BROKER])
+            .map(known)
+            .map(of_member)
+            .collect(),
         Parameter::Controller => {
-            let new = Member { id: NEW_CONTROLLER, endpoint: Some(endpoint(NEW_CONTROLLER)) };
+            let new = Member {
+                id: NEW_CONTROLLER,
+                endpoint: Some(endpoint(NEW_CONTROLLER)),
+            };
             CONTROLLERS.map(known).into_iter().chain([new]).map(of_member).collect()
         }
         parameter => {
-            let command = if to.is_some() { format!("{command} --to {TARGET}") } else { command };
+            let command = if to.is_some() {
+                format!("{command} --to {TARGET}")
+            } else {
+                command
+            };
             let ask = move |only, snapshot: &Snapshot| {
-                ask(gate, &Arguments { nodes: Vec::from_iter(only), member: None, to }, snapshot)
+                ask(
+                    gate,
+                    &Arguments {
+                        nodes: Vec::from_iter(only),
+                        member: None,
+                        to,
+                    },
+                    snapshot,
+                )
             };
             // A restart always has a node.
             with_nodes(&command, |node| parameter.accepts_only(node), ask)
@@ -127,13 +166,24 @@ pub(crate) struct Answer {
 
 impl Answer {
     pub(crate) fn of(report: &Report) -> Self {
-        let dangerous = report.actions.iter().filter(|action| action.deletes_data || action.irreversible);
+        let dangerous = report
+            .actions
+            .iter()
+            .filter(|action| action.deletes_data || action.irreversible);
         // The answer of `health` is compared, too.
-        let needs_health = |action: &Action| action.only_if.as_ref().is_some_and(|it| it.kind == QuestionKind::Health);
+        let needs_health = |action: &Action| {
+            action
+                .only_if
+                .as_ref()
+                .is_some_and(|it| it.kind == QuestionKind::Health)
+        };
         Self {
             assumptions: report.assumptions.clone(),
             code: for_report(report).code,
-            dangerous: dangerous.filter(|action| !needs_health(action)).map(|action| action.id).collect(),
+            dangerous: dangerous
+                .filter(|action| !needs_health(action))
+                .map(|action| action.id)
+                .collect(),
             summary: report.summary.to_string(),
         }
     }
@@ -160,7 +210,11 @@ fn every_fault() -> Vec<(NodeId, Fault)> {
         nodes.map(move |node| (node, fault))
     };
     let is_hiding = |fault: Fault| fault != Fault::Down && SIMILAR.contains(&fault.name()) || OF_NODE.contains(&fault);
-    Fault::ALL.into_iter().filter(|(fault, ..)| !is_hiding(*fault)).flat_map(of).collect()
+    Fault::ALL
+        .into_iter()
+        .filter(|(fault, ..)| !is_hiding(*fault))
+        .flat_map(of)
+        .collect()
 }
 
 /// A situation, and some of the things that can be hidden in it.
@@ -174,7 +228,12 @@ struct Case<'a> {
 impl<'a> Case<'a> {
     fn new(phases: &'a [(String, Cluster)], phase: &str, faults: &[(NodeId, Fault)], hidden: &[Hidden]) -> Self {
         let phase = phases.iter().find(|(id, _)| id == phase).expect("a phase");
-        Self { phase, faults: faults.to_vec(), addresses: Addresses::All, hidden: hidden.to_vec() }
+        Self {
+            phase,
+            faults: faults.to_vec(),
+            addresses: Addresses::All,
+            hidden: hidden.to_vec(),
+        }
     }
 }
 
@@ -188,7 +247,10 @@ fn known_cases(phases: &[(String, Cluster)]) -> Vec<Case<'_>> {
     for (phase, faults) in SITUATIONS {
         random.shuffle(&mut things);
         let halves = things.chunks(things.len().div_ceil(2)).zip(ADDRESSES);
-        all.extend(halves.map(|(hidden, addresses)| Case { addresses, ..Case::new(phases, phase, faults, hidden) }));
+        all.extend(halves.map(|(hidden, addresses)| Case {
+            addresses,
+            ..Case::new(phases, phase, faults, hidden)
+        }));
     }
     all
 }
@@ -212,7 +274,11 @@ fn random_cases(phases: &[(String, Cluster)]) -> Vec<Case<'_>> {
 /// Why the second answer is wrong.
 pub(crate) fn difference(before: &Answer, after: &Answer) -> Option<String> {
     let new: Vec<_> = after.dangerous.difference(&before.dangerous).copied().collect();
-    let actions = if new.is_empty() { String::new() } else { format!(" New actions: {}.", new.join(", ")) };
+    let actions = if new.is_empty() {
+        String::new()
+    } else {
+        format!(" New actions: {}.", new.join(", "))
+    };
     let is_wrong = !before.is_green() && after.is_green() || !new.is_empty();
     is_wrong.then(|| format!("{} -> {}: {}{actions}", before.code, after.code, after.summary))
 }
@@ -227,9 +293,9 @@ fn names(assumption: &Assumption, hidden: Hidden) -> bool {
         Hidden::Api(ApiKey::Fetch, _) => is_of_log,
         Hidden::Api(_, id) => assumption.id == "assumed-working" && id.is_none_or(has),
         // The reason in the message names the permission.
-        Hidden::Permission(_) => {
-            ["AUTHORIZATION_FAILED", "super.users"].iter().any(|word| assumption.message.contains(word))
-        }
+        Hidden::Permission(_) => ["AUTHORIZATION_FAILED", "super.users"]
+            .iter()
+            .any(|word| assumption.message.contains(word)),
         Hidden::Zookeeper => assumption.id == "assumed-zookeeper-working",
         Hidden::Metrics(_) | Hidden::RequestCounts | Hidden::RequestsOfClients => false,
     }
@@ -244,33 +310,59 @@ struct Findings {
 }
 
 async fn compare(case: &Case<'_>, questions: &[Question], findings: &Mutex<Findings>) {
-    let Case { phase: (phase, cluster), faults, addresses, hidden } = case;
+    let Case {
+        phase: (phase, cluster),
+        faults,
+        addresses,
+        hidden,
+    } = case;
     let cluster = happen(faults, cluster);
     let complete = snapshot(&cluster, *addresses, None).await.expect("a complete snapshot");
-    let answers = questions.iter().map(|question| (question, Answer::of(&(question.ask)(&complete))));
+    let answers = questions
+        .iter()
+        .map(|question| (question, Answer::of(&(question.ask)(&complete))));
     let mut closed: Vec<_> = answers.filter(|(_, answer)| !answer.is_green()).collect();
     // Any answer may repeat a repair that `health` advises when it sees everything.
     let repairs = Answer::of(&health(&complete)).dangerous;
     for (_, answer) in &mut closed {
         answer.dangerous.extend(&repairs);
     }
-    let faults: Vec<String> = faults.iter().map(|(node, fault)| format!(" {node}={}", fault.name())).collect();
+    let faults: Vec<String> = faults
+        .iter()
+        .map(|(node, fault)| format!(" {node}={}", fault.name()))
+        .collect();
     for hidden in hidden {
-        let Some(less) = snapshot(&cluster, *addresses, Some(*hidden)).await else { continue };
+        let Some(less) = snapshot(&cluster, *addresses, Some(*hidden)).await else {
+            continue;
+        };
         for (question, before) in &closed {
             let after = &Answer::of(&(question.ask)(&less));
-            let Some(difference) = difference(before, after) else { continue };
+            let Some(difference) = difference(before, after) else {
+                continue;
+            };
             let mut findings = findings.lock().expect("the findings");
-            if let Some(assumption) =
-                after.assumptions.iter().find(|it| names(it, *hidden)).filter(|_| after.is_green())
+            if let Some(assumption) = after
+                .assumptions
+                .iter()
+                .find(|it| names(it, *hidden))
+                .filter(|_| after.is_green())
             {
-                let kind =
-                    question.command.trim_end_matches(|it: char| it.is_ascii_digit()).trim_end_matches([' ', '/']);
+                let kind = question
+                    .command
+                    .trim_end_matches(|it: char| it.is_ascii_digit())
+                    .trim_end_matches([' ', '/']);
                 let verdict = if after.code == DONE.code { "done" } else { "yes" };
-                *findings.assumed.entry(format!("{kind}, {verdict}: {}", assumption.id)).or_default() += 1;
+                *findings
+                    .assumed
+                    .entry(format!("{kind}, {verdict}: {}", assumption.id))
+                    .or_default() += 1;
             } else {
                 let answer = format!("{phase};{} ({addresses:?}): {difference}", faults.concat());
-                findings.wrong.entry((question.command.clone(), answer)).or_default().push(hidden.to_string());
+                findings
+                    .wrong
+                    .entry((question.command.clone(), answer))
+                    .or_default()
+                    .push(hidden.to_string());
             }
         }
     }
@@ -280,9 +372,13 @@ async fn compare(case: &Case<'_>, questions: &[Question], findings: &Mutex<Findi
 #[test]
 fn what_is_hidden_never_opens_a_gate() {
     let phases = clusters();
-    let cases = [known_cases, hidden_nodes, unlisted_brokers].into_iter().flat_map(|cases| cases(&phases));
-    let lines: Vec<String> =
-        compare_all(&cases.collect::<Vec<_>>()).iter().map(|(kind, count)| format!("{kind} ({count})\n")).collect();
+    let cases = [known_cases, hidden_nodes, unlisted_brokers]
+        .into_iter()
+        .flat_map(|cases| cases(&phases));
+    let lines: Vec<String> = compare_all(&cases.collect::<Vec<_>>())
+        .iter()
+        .map(|(kind, count)| format!("{kind} ({count})\n"))
+        .collect();
     hold("assumed-answers.txt", &lines.concat());
 }
 
@@ -295,7 +391,10 @@ fn what_is_hidden_opens_no_gate_after_random_faults() {
     assumed.retain(|kind, _| {
         !is_report(kind) && !reviewed.contains(&format!("{}: ", kind.split_once(": ").expect("a question").0))
     });
-    assert!(assumed.is_empty(), "in the fixed cases, these questions rely on no assumption: {assumed:#?}");
+    assert!(
+        assumed.is_empty(),
+        "in the fixed cases, these questions rely on no assumption: {assumed:#?}"
+    );
 }
 
 /// Running nodes that this host can't query.
@@ -303,11 +402,22 @@ fn hidden_nodes(phases: &[(String, Cluster)]) -> Vec<Case<'_>> {
     let case = |phase: &str, faults: &[(NodeId, Fault)], hidden: &[Hidden]| Case::new(phases, phase, faults, hidden);
     let node = |id| [Failure::Refused, Failure::Silent].map(|failure| Hidden::Node(id, failure));
     vec![
-        case("broker-1-on-kraft", &CONTROLLERS.map(|id| (id, Fault::DualWriteStopped)), &node(2)),
+        case(
+            "broker-1-on-kraft",
+            &CONTROLLERS.map(|id| (id, Fault::DualWriteStopped)),
+            &node(2),
+        ),
         case("broker-1-on-kraft", &[(3001, Fault::ZookeeperDown)], &node(1)),
-        case("broker-1-on-kraft", &[(3001, Fault::FlagOff)], &[Hidden::Controllers(Failure::TimedOut)]),
+        case(
+            "broker-1-on-kraft",
+            &[(3001, Fault::FlagOff)],
+            &[Hidden::Controllers(Failure::TimedOut)],
+        ),
         case("controller-3001-without-the-flag", &[], &node(3001)),
-        Case { addresses: Addresses::Bootstrap, ..case("broker-2-back-on-zookeeper", &[], &node(3)) },
+        Case {
+            addresses: Addresses::Bootstrap,
+            ..case("broker-2-back-on-zookeeper", &[], &node(3))
+        },
         case("finalized", &[(1, Fault::Silent)], &node(2)),
         case(
             "broker-3-back-in-migration-mode",
@@ -316,12 +426,32 @@ fn hidden_nodes(phases: &[(String, Cluster)]) -> Vec<Case<'_>> {
         ),
         case("controllers-removed", &[(3001, Fault::FlagOff)], &node(3001)),
         case("broker-3-back-on-zookeeper", &[(3001, Fault::FlagOff)], &node(3001)),
-        case("quorum-up", &[(1, Fault::ZookeeperDown)], &[Hidden::Permission(Permission::DescribeConfigsOfCluster)]),
-        case("broker-1-in-migration-mode", &[], &[Hidden::Controllers(Failure::Refused)]),
-        case("broker-1-in-migration-mode", &[(3002, Fault::Refuse), (3003, Fault::Refuse)], &node(3001)),
-        case("broker-1-on-kraft", &[(3003, Fault::NoStaticList)], &[Hidden::Api(ApiKey::DescribeConfigs, Some(3003))]),
+        case(
+            "quorum-up",
+            &[(1, Fault::ZookeeperDown)],
+            &[Hidden::Permission(Permission::DescribeConfigsOfCluster)],
+        ),
+        case(
+            "broker-1-in-migration-mode",
+            &[],
+            &[Hidden::Controllers(Failure::Refused)],
+        ),
+        case(
+            "broker-1-in-migration-mode",
+            &[(3002, Fault::Refuse), (3003, Fault::Refuse)],
+            &node(3001),
+        ),
+        case(
+            "broker-1-on-kraft",
+            &[(3003, Fault::NoStaticList)],
+            &[Hidden::Api(ApiKey::DescribeConfigs, Some(3003))],
+        ),
         case("broker-1-on-kraft", &[(3003, Fault::NoStaticList)], &node(3003)),
-        case("broker-1-on-kraft", &[(3002, Fault::NoStaticList)], &[Hidden::Api(ApiKey::DescribeQuorum, Some(3002))]),
+        case(
+            "broker-1-on-kraft",
+            &[(3002, Fault::NoStaticList)],
+            &[Hidden::Api(ApiKey::DescribeQuorum, Some(3002))],
+        ),
     ]
 }
 
@@ -329,10 +459,19 @@ fn hidden_nodes(phases: &[(String, Cluster)]) -> Vec<Case<'_>> {
 fn unlisted_brokers(phases: &[(String, Cluster)]) -> Vec<Case<'_>> {
     let case = |phase: &str, faults: &[(NodeId, Fault)], permission| Case {
         addresses: Addresses::Bootstrap,
-        ..Case::new(phases, phase, faults, &[Hidden::Permission(permission), Hidden::Api(ApiKey::Fetch, None)])
+        ..Case::new(
+            phases,
+            phase,
+            faults,
+            &[Hidden::Permission(permission), Hidden::Api(ApiKey::Fetch, None)],
+        )
     };
     vec![
-        case("broker-2-on-kraft", &[(2, Fault::UnderReplicated), (1, Fault::Down)], Permission::ClusterAction),
+        case(
+            "broker-2-on-kraft",
+            &[(2, Fault::UnderReplicated), (1, Fault::Down)],
+            Permission::ClusterAction,
+        ),
         case("metadata-copied", &[(1, Fault::Down)], Permission::ClusterAction),
         case("quorum-up", &[(2, Fault::Down)], Permission::Any),
     ]
@@ -342,19 +481,33 @@ fn unlisted_brokers(phases: &[(String, Cluster)]) -> Vec<Case<'_>> {
 #[tokio::test(start_paused = true)]
 async fn stopped_controller_without_the_flag_closes_the_rollback() {
     let phases = clusters();
-    let (_, cluster) = phases.iter().find(|(id, _)| id == "controller-3001-without-the-flag").expect("a phase");
+    let (_, cluster) = phases
+        .iter()
+        .find(|(id, _)| id == "controller-3001-without-the-flag")
+        .expect("a phase");
     let stopped = happen(&[(3001, Fault::Down)], cluster);
-    let report = rollback(None, &snapshot(&stopped, Addresses::All, None).await.expect("a complete snapshot"));
+    let report = rollback(
+        None,
+        &snapshot(&stopped, Addresses::All, None)
+            .await
+            .expect("a complete snapshot"),
+    );
     assert!(!report.verdict.is_yes(), "{}", report.summary);
     let repair = &report.actions[0];
-    assert_eq!((repair.id, repair.nodes.as_slice()), ("restart-with-flag", [Subject::Controller(3001)].as_slice()));
+    assert_eq!(
+        (repair.id, repair.nodes.as_slice()),
+        ("restart-with-flag", [Subject::Controller(3001)].as_slice())
+    );
 }
 
 /// Returns the answers that an assumption excuses.
 fn compare_all(cases: &[Case<'_>]) -> BTreeMap<String, usize> {
     let (findings, next) = (Mutex::new(Findings::default()), AtomicUsize::new(0));
     let work = || {
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .enable_time()
+            .start_paused(true)
+            .build();
         let (runtime, questions) = (runtime.expect("a runtime"), questions());
         while let Some(case) = cases.get(next.fetch_add(1, Ordering::Relaxed)) {
             runtime.block_on(compare(case, &questions, &findings));
@@ -374,7 +527,11 @@ fn compare_all(cases: &[Case<'_>]) -> BTreeMap<String, usize> {
         }
         let _ = writeln!(text, "    {answer}\n        hidden: {}", hidden.join(", "));
     }
-    assert!(findings.wrong.is_empty(), "{} answers allow more because less is known:\n{text}", findings.wrong.len());
+    assert!(
+        findings.wrong.is_empty(),
+        "{} answers allow more because less is known:\n{text}",
+        findings.wrong.len()
+    );
     findings.assumed
 }
 
@@ -382,11 +539,16 @@ fn compare_all(cases: &[Case<'_>]) -> BTreeMap<String, usize> {
 #[tokio::test(start_paused = true)]
 async fn crash_of_the_controllers_never_opens_the_way_back() {
     let phases = clusters();
-    let (_, cluster) = phases.iter().find(|(id, _)| id == "broker-3-back-in-migration-mode").expect("a phase");
+    let (_, cluster) = phases
+        .iter()
+        .find(|(id, _)| id == "broker-3-back-in-migration-mode")
+        .expect("a phase");
     let behind = happen(&CONTROLLERS.map(|id| (id, Fault::WriteBehind)), cluster);
     let crashed = happen(&CONTROLLERS.map(|id| (id, Fault::Down)), &behind);
     for cluster in [behind, crashed] {
-        let snapshot = snapshot(&cluster, Addresses::All, None).await.expect("a complete snapshot");
+        let snapshot = snapshot(&cluster, Addresses::All, None)
+            .await
+            .expect("a complete snapshot");
         let answer = Answer::of(&rollback(None, &snapshot));
         assert!(!answer.is_green(), "{}: {}", answer.code, answer.summary);
     }

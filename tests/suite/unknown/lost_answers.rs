@@ -32,7 +32,13 @@ async fn probe(
 ) -> (Vec<Report>, usize) {
     let made = Arc::new(AtomicUsize::new(0));
     let counted = Arc::clone(&made);
-    let weather = move || if counted.fetch_add(1, Ordering::Relaxed) == number { fate } else { Fate::Calm };
+    let weather = move || {
+        if counted.fetch_add(1, Ordering::Relaxed) == number {
+            fate
+        } else {
+            Fate::Calm
+        }
+    };
     let network = Arc::new(ConnectionPool::new(Simulated::new(cluster.clone(), Box::new(weather))));
     let snapshot = |probes: Vec<Probe>| Snapshot {
         depth: plan.depth,
@@ -51,7 +57,10 @@ async fn probe(
 /// Returns the stages that are complete only because a response was lost.
 async fn stages_completed_by_a_lost_response(cluster: &SharedCluster, name: &str) -> Vec<String> {
     let (brokers, controllers) = ([1, 2].into(), [3001, 3002, 3003].into());
-    let declared = Expected { brokers: Some([1, 2].into()), ..Expected::default() };
+    let declared = Expected {
+        brokers: Some([1, 2].into()),
+        ..Expected::default()
+    };
     let mut wrong = Vec::new();
     for (with_pages, expected) in [(true, &declared), (false, &Expected::default())] {
         let plan = plan(&brokers, &controllers, with_pages);
@@ -114,5 +123,10 @@ async fn one_lost_response_never_completes_a_stage() {
             wrong.extend(stages_completed_by_a_lost_response(&SharedCluster::new(cluster), &name).await);
         }
     }
-    assert!(wrong.is_empty(), "{} stages completed by a lost response:\n{}", wrong.len(), wrong.join("\n"));
+    assert!(
+        wrong.is_empty(),
+        "{} stages completed by a lost response:\n{}",
+        wrong.len(),
+        wrong.join("\n")
+    );
 }

@@ -31,7 +31,10 @@ const PARTS: usize = 16;
 fn snapshots() -> &'static [(String, Snapshot)] {
     static SEEN: OnceLock<Vec<(String, Snapshot)>> = OnceLock::new();
     SEEN.get_or_init(|| {
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .enable_time()
+            .start_paused(true)
+            .build();
         runtime.expect("an event loop").block_on(async {
             let mut all = Vec::new();
             for (fault, befalls, ago_ms, _) in CASES {
@@ -42,7 +45,10 @@ fn snapshots() -> &'static [(String, Snapshot)] {
                     }
                     cluster.advance(ago_ms);
                     let name = format!("{} of {befalls:?} {phase}", fault.name());
-                    all.push((name, probe_as_needed(&SharedCluster::new(cluster), &FIVE, &QUORUM).await));
+                    all.push((
+                        name,
+                        probe_as_needed(&SharedCluster::new(cluster), &FIVE, &QUORUM).await,
+                    ));
                 }
             }
             let walked = SharedCluster::new(cluster(Version::V3_7, 3, 3, 1));
@@ -86,7 +92,11 @@ fn forget_where(snapshot: &mut Snapshot, mut forgotten: impl FnMut() -> bool) {
             ];
             answers.into_iter().filter(|_| forgotten()).for_each(|forget| forget());
         }
-        probe.scrapes.iter_mut().filter(|_| forgotten()).for_each(|scrape| forget(&mut scrape.metrics));
+        probe
+            .scrapes
+            .iter_mut()
+            .filter(|_| forgotten())
+            .for_each(|scrape| forget(&mut scrape.metrics));
     }
 }
 
@@ -95,7 +105,10 @@ fn has_failing_required_check(report: &Report) -> bool {
     let fails = |finding_status| matches!(finding_status, FindingStatus::NotYet | FindingStatus::Unknown);
     let rests_on_pages = |check: &Check| check.is_optional || check.id == "all-topics-shown";
     let required = |id: &str| health_checks().any(|check| check.id == id && !rests_on_pages(check));
-    report.findings.iter().any(|finding| required(finding.id) && fails(finding.status))
+    report
+        .findings
+        .iter()
+        .any(|finding| required(finding.id) && fails(finding.status))
 }
 
 proptest! {
@@ -126,7 +139,12 @@ proptest! {
 
 #[test]
 fn snapshots_cover_healthy_unhealthy_and_unknown_clusters() {
-    let of = |verdict| snapshots().iter().filter(|(_, snapshot)| evaluated(snapshot).verdict == verdict).count();
+    let of = |verdict| {
+        snapshots()
+            .iter()
+            .filter(|(_, snapshot)| evaluated(snapshot).verdict == verdict)
+            .count()
+    };
     let counts = [Verdict::Complete, Verdict::NotYet, Verdict::Unknown].map(of);
     assert!(counts.iter().all(|count| *count > 10), "{counts:?}");
 }
@@ -135,7 +153,11 @@ fn snapshots_cover_healthy_unhealthy_and_unknown_clusters() {
 fn replayed_health_snapshot_gives_the_same_report() {
     for (name, snapshot) in snapshots() {
         let again = recording::read(&recording::write(snapshot)).expect("a recording");
-        let style = Style { findings: true, times: true, ..Style::default() };
+        let style = Style {
+            findings: true,
+            times: true,
+            ..Style::default()
+        };
         let write = |snapshot, format| render(&evaluated(snapshot), format, style, &[]);
         assert_eq!(write(snapshot, Format::Json), write(&again, Format::Json), "{name}");
         let json = serde_json::from_str(&write(snapshot, Format::Json)).expect("one document");
@@ -147,7 +169,14 @@ fn replayed_health_snapshot_gives_the_same_report() {
 
 /// Evaluates a stage together with health.
 fn both(number: usize, only: Option<Subject>, snapshot: &Snapshot) -> Report {
-    evaluate_with(STAGES[number], Options { only, with_health: true }, snapshot)
+    evaluate_with(
+        STAGES[number],
+        Options {
+            only,
+            with_health: true,
+        },
+        snapshot,
+    )
 }
 
 #[test]
@@ -157,7 +186,12 @@ fn stage_with_health_has_the_worse_of_both_verdicts() {
         for (number, stage) in STAGES.iter().enumerate() {
             let alone = evaluate(stage, snapshot);
             let together = both(number, None, snapshot);
-            assert_eq!(together.verdict, alone.verdict.max(health.verdict), "{} of {name}", stage.id);
+            assert_eq!(
+                together.verdict,
+                alone.verdict.max(health.verdict),
+                "{} of {name}",
+                stage.id
+            );
             let of_stage = together.stage.map(|stage| (stage.id, stage.verdict));
             assert_eq!(of_stage, Some((stage.id, alone.verdict)), "{name}");
             assert_eq!(
@@ -171,7 +205,13 @@ fn stage_with_health_has_the_worse_of_both_verdicts() {
 #[test]
 fn unhealthy_cluster_gets_no_stage_actions() {
     let is_of_health = |action: &kraft_check::report::action::Action| {
-        ["start-node", "choose-direction", "connect-controllers", "reconnect-controllers"].contains(&action.id)
+        [
+            "start-node",
+            "choose-direction",
+            "connect-controllers",
+            "reconnect-controllers",
+        ]
+        .contains(&action.id)
             || action.id == "solve-problem" && !action.stops_nodes && action.config.is_none()
             || health_checks().any(|check| check.remedy.id == action.id)
             || GUARDS.iter().any(|guard| guard.remedy.id == action.id)
@@ -182,9 +222,18 @@ fn unhealthy_cluster_gets_no_stage_actions() {
         for (number, stage) in STAGES.iter().enumerate() {
             let (health, together) = (evaluated(snapshot), both(number, None, snapshot));
             let has_advice = !together.actions.is_empty() || !together.problems.is_empty();
-            assert!(has_advice || together.verdict < Verdict::NotYet, "{} of {name}", stage.id);
+            assert!(
+                has_advice || together.verdict < Verdict::NotYet,
+                "{} of {name}",
+                stage.id
+            );
             if health.verdict == Verdict::Complete {
-                assert_eq!(together.actions.len(), evaluate(stage, snapshot).actions.len(), "{} of {name}", stage.id);
+                assert_eq!(
+                    together.actions.len(),
+                    evaluate(stage, snapshot).actions.len(),
+                    "{} of {name}",
+                    stage.id
+                );
                 continue;
             }
             for action in &together.actions {
@@ -209,11 +258,21 @@ fn node_is_complete_only_in_a_healthy_cluster() {
     let mut held_back = 0;
     for (name, snapshot) in snapshots() {
         let (health, node) = (evaluated(snapshot), Subject::Broker(2));
-        let alone = evaluate_with(STAGES[migrated], Options { only: Some(node), with_health: false }, snapshot);
+        let alone = evaluate_with(
+            STAGES[migrated],
+            Options {
+                only: Some(node),
+                with_health: false,
+            },
+            snapshot,
+        );
         let together = both(migrated, Some(node), snapshot);
         assert_eq!(together.verdict, alone.verdict.max(health.verdict), "{name}");
         assert_eq!(together.only, Some(node));
         held_back += usize::from(alone.verdict == Verdict::Complete && health.verdict == Verdict::NotYet);
     }
-    assert!(held_back > 0, "no snapshot has a complete broker in an unhealthy cluster");
+    assert!(
+        held_back > 0,
+        "no snapshot has a complete broker in an unhealthy cluster"
+    );
 }

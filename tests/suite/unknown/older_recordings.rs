@@ -50,8 +50,12 @@ async fn a_field_that_a_recording_lacks_never_opens_a_gate() {
     let (mut removed, mut findings) = (BTreeSet::new(), BTreeSet::new());
     for (phase, faults) in sample(&SITUATIONS) {
         let (_, cluster) = phases.iter().find(|(id, _)| id == phase).expect("a phase");
-        let complete = snapshot(&happen(faults, cluster), Addresses::All, None).await.expect("a complete snapshot");
-        let answers = questions.iter().map(|question| (question, Answer::of(&(question.ask)(&complete))));
+        let complete = snapshot(&happen(faults, cluster), Addresses::All, None)
+            .await
+            .expect("a complete snapshot");
+        let answers = questions
+            .iter()
+            .map(|question| (question, Answer::of(&(question.ask)(&complete))));
         let closed: Vec<_> = answers.filter(|(_, answer)| !answer.is_green()).collect();
         let whole: Value = serde_json::from_str(&recording::write(&complete)).expect("JSON");
         let mut fields = BTreeSet::new();

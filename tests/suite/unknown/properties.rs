@@ -19,7 +19,13 @@ use support::recordings::snapshots;
 
 use crate::harness::schema;
 
-const EVERYTHING: Style = Style { findings: true, times: true, coloured: false, one_line: false, width: None };
+const EVERYTHING: Style = Style {
+    findings: true,
+    times: true,
+    coloured: false,
+    one_line: false,
+    width: None,
+};
 
 fn forget<T>(answer: &mut Response<T>) {
     answer.result = Err(Error::new(ErrorKind::TimedOut, "no answer in time"));
@@ -65,13 +71,21 @@ fn all_checks_pass(report: &Report) -> bool {
 }
 
 fn required_checks_pass(report: &Report) -> bool {
-    let checks = || STAGES.iter().filter(|stage| stage.id == report.subject_id()).flat_map(|stage| stage.checks);
+    let checks = || {
+        STAGES
+            .iter()
+            .filter(|stage| stage.id == report.subject_id())
+            .flat_map(|stage| stage.checks)
+    };
     holds(report, |id| checks().any(|check| check.id == id && !check.is_optional))
 }
 
 fn holds(report: &Report, counts: impl Fn(&str) -> bool) -> bool {
     let fails = |finding_status| matches!(finding_status, FindingStatus::NotYet | FindingStatus::Unknown);
-    !report.findings.iter().any(|finding| counts(finding.id) && fails(finding.status))
+    !report
+        .findings
+        .iter()
+        .any(|finding| counts(finding.id) && fails(finding.status))
 }
 
 /// Each test case checks one of this many slices of the recordings.
@@ -180,10 +194,22 @@ fn judge_and_render(snapshot: &Snapshot, name: &str) {
         assert_eq!(json["exit_code"], exit.code, "{name}");
         assert_eq!(json["verdict"], report.verdict.word(), "{name}");
         let human = write(Format::Human);
-        let word = human.split(':').next().expect("a word").to_lowercase().replace(' ', "_");
-        let same = if word.starts_with("can't") { "unknown" } else { word.as_str() };
+        let word = human
+            .split(':')
+            .next()
+            .expect("a word")
+            .to_lowercase()
+            .replace(' ', "_");
+        let same = if word.starts_with("can't") {
+            "unknown"
+        } else {
+            word.as_str()
+        };
         assert_eq!(same, report.verdict.word(), "{name}");
-        assert!(!human.contains('\u{1b}') && !human.contains('\u{202e}'), "{name}: {human}");
+        assert!(
+            !human.contains('\u{1b}') && !human.contains('\u{202e}'),
+            "{name}: {human}"
+        );
         assert_eq!(exit.retryable, matches!(exit.code, 1 | 3));
     }
 }
@@ -201,11 +227,21 @@ fn problems_advise_deleting_data_only_if_an_action_does() {
             node.log = Response::default();
         }
         for snapshot in [snapshot, &unproved] {
-            for report in STAGES.iter().map(|stage| evaluate(stage, snapshot)).chain([status(snapshot, None)]) {
+            for report in STAGES
+                .iter()
+                .map(|stage| evaluate(stage, snapshot))
+                .chain([status(snapshot, None)])
+            {
                 let deletes = report.actions.iter().any(|action| action.deletes_data);
                 let fixes = report.problems.iter().map(|problem| fix_text(problem, &report));
-                let deleting: Vec<String> = fixes.filter(|fix| fix.contains("delete the controllers' data")).collect();
-                assert!(deletes || deleting.is_empty(), "{} of {name}: {deleting:?}", report.subject_id());
+                let deleting: Vec<String> = fixes
+                    .filter(|fix| fix.contains("delete the controllers' data"))
+                    .collect();
+                assert!(
+                    deletes || deleting.is_empty(),
+                    "{} of {name}: {deleting:?}",
+                    report.subject_id()
+                );
                 dangerous += usize::from(deletes);
             }
         }
@@ -222,15 +258,25 @@ fn no_migration_step_is_advised_before_earlier_stages_pass() {
             let advised: Vec<&str> = report.actions.iter().map(|action| action.id).collect();
             let place = format!("{} of {name}: {advised:?}", report.subject_id());
             // Checks without a severity fail until the next step of the migration.
-            let steps = || STAGES.iter().flat_map(|stage| stage.checks).filter(|check| check.severity().is_none());
+            let steps = || {
+                STAGES
+                    .iter()
+                    .flat_map(|stage| stage.checks)
+                    .filter(|check| check.severity().is_none())
+            };
             let has_step = advised.iter().any(|id| steps().any(|check| check.remedy.id == *id));
             // A broker that has lost the migration flag must get it back at once.
             let is_cure = report.verdict == Verdict::Blocked && advised == ["restart-in-migration-mode"];
             assert!(!too_early || !has_step || is_cure, "{place}");
             if report.verdict < Verdict::NotYet {
                 // None of these actions restarts a running node.
-                let harmless =
-                    ["start-node", "choose-direction", "give-up-controllers", "provision-controllers", "solve-problem"];
+                let harmless = [
+                    "start-node",
+                    "choose-direction",
+                    "give-up-controllers",
+                    "provision-controllers",
+                    "solve-problem",
+                ];
                 assert!(advised.iter().all(|id| harmless.contains(id)), "{place}");
             } else {
                 assert!(!advised.is_empty() || !report.problems.is_empty(), "{place}");
@@ -275,11 +321,18 @@ fn stage_is_never_complete_without_its_data_sources() {
                     "quorum answers" | "controllers" => true,
                     _ => number > 0,
                 };
-                assert!(!rests_on_it || !complete(stage, &without), "{} of {name} without {what}", stage.id);
+                assert!(
+                    !rests_on_it || !complete(stage, &without),
+                    "{} of {name} without {what}",
+                    stage.id
+                );
             }
         }
     }
-    assert!(seen.iter().all(|count| *count > 0), "a stage is complete in no recording: {seen:?}");
+    assert!(
+        seen.iter().all(|count| *count > 0),
+        "a stage is complete in no recording: {seen:?}"
+    );
 }
 
 /// The snapshot without one source at a time. Metrics endpoints and the log count as one, because both report the
@@ -309,10 +362,18 @@ fn without_one_source(snapshot: &Snapshot) -> Vec<(&'static str, Snapshot)> {
                 .iter_mut()
                 .flat_map(|probe| &mut probe.scrapes)
                 .for_each(|scrape| forget(&mut scrape.metrics));
-            snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes).for_each(|node| forget(&mut node.log));
+            snapshot
+                .probes
+                .iter_mut()
+                .flat_map(|probe| &mut probe.nodes)
+                .for_each(|node| forget(&mut node.log));
         }),
         without("quorum answers", &|snapshot| {
-            snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes).for_each(|node| forget(&mut node.quorum));
+            snapshot
+                .probes
+                .iter_mut()
+                .flat_map(|probe| &mut probe.nodes)
+                .for_each(|node| forget(&mut node.quorum));
         }),
         without("brokers", &of_role(NodeKind::Broker)),
         without("controllers", &of_role(NodeKind::Controller)),

@@ -42,7 +42,10 @@ pub(crate) const SIMILAR: [&str; 9] = [
 
 /// Removing a node that is down is the purpose of some gates, so these are only the questions about the whole cluster.
 fn cluster_questions() -> Vec<Question> {
-    questions().into_iter().filter(|question| !question.has_node()).collect()
+    questions()
+        .into_iter()
+        .filter(|question| !question.has_node())
+        .collect()
 }
 
 /// Removes a response. Returns false if there is none.
@@ -115,7 +118,12 @@ const EXCEPTIONS: [Exception; 3] = [
         covers: |fault, silence, question| {
             fault.fault == Fault::OtherCluster && matches!(silence, Silence::Lost(_, 0)) && question == "gate rollback"
         },
-        example: (of(2, Fault::OtherCluster), "nothing-begun", Silence::Lost(2, 0), "gate rollback"),
+        example: (
+            of(2, Fault::OtherCluster),
+            "nothing-begun",
+            Silence::Lost(2, 0),
+            "gate rollback",
+        ),
     },
 ];
 
@@ -136,7 +144,10 @@ fn plan(with_pages: bool) -> Plan {
 
 async fn observe(cluster: &SharedCluster, plan: &Plan) -> Snapshot {
     let network = Simulated::new(cluster.clone(), Box::new(|| Fate::Calm));
-    let expected = Expected { brokers: Some(BROKERS.into()), ..Expected::default() };
+    let expected = Expected {
+        brokers: Some(BROKERS.into()),
+        ..Expected::default()
+    };
     two_probes(&Arc::new(ConnectionPool::new(network)), plan, &expected).await
 }
 
@@ -166,19 +177,27 @@ async fn observe_with(silence: Silence, cluster: &SharedCluster, plan: &Plan, be
 }
 
 fn verdicts(snapshot: &Snapshot) -> Vec<Verdict> {
-    cluster_questions().iter().map(|question| (question.ask)(snapshot).verdict).collect()
+    cluster_questions()
+        .iter()
+        .map(|question| (question.ask)(snapshot).verdict)
+        .collect()
 }
 
 /// The questions whose answer is better than before.
 fn improved(before: &[Verdict], after: &Snapshot) -> Vec<String> {
-    let open_questions =
-        cluster_questions().into_iter().zip(before).filter(|(_, before)| **before != Verdict::Complete);
+    let open_questions = cluster_questions()
+        .into_iter()
+        .zip(before)
+        .filter(|(_, before)| **before != Verdict::Complete);
     let is_better = |(question, before): &(Question, &Verdict)| match (question.ask)(after).verdict {
         Verdict::Complete => true,
         Verdict::Done => **before != Verdict::Done,
         Verdict::NotYet | Verdict::Blocked | Verdict::Unknown => false,
     };
-    open_questions.filter(is_better).map(|(question, _)| question.command).collect()
+    open_questions
+        .filter(is_better)
+        .map(|(question, _)| question.command)
+        .collect()
 }
 
 /// Every fault that isn't a kind of silence, once for each type of node that can have it.
@@ -191,7 +210,9 @@ fn faults() -> Vec<NodeFault> {
         FaultTarget::Strangers => vec![STRANGER],
     };
     let faults = Fault::ALL.into_iter().filter(|(fault, ..)| !is_silence(*fault));
-    faults.flat_map(|(fault, target, _)| nodes(target).into_iter().map(move |node| of(node, fault))).collect()
+    faults
+        .flat_map(|(fault, target, _)| nodes(target).into_iter().map(move |node| of(node, fault)))
+        .collect()
 }
 
 #[tokio::test(start_paused = true)]
@@ -200,8 +221,10 @@ async fn silence_never_improves_an_answer() {
     let losses = nodes().flat_map(|node| (0..LOSSES.len()).map(move |index| Silence::Lost(node, index)));
     let wrong_ids =
         [(1, 2), (2, 1), (3001, 3003), (3003, 3001), (3002, 7), (1, 7)].map(|(id, other)| Silence::WrongId(id, other));
-    let silences: Vec<Silence> =
-        losses.chain(wrong_ids).chain(nodes().map(|node| Silence::Of(node, Fault::Refuse))).collect();
+    let silences: Vec<Silence> = losses
+        .chain(wrong_ids)
+        .chain(nodes().map(|node| Silence::Of(node, Fault::Refuse)))
+        .collect();
     let (mut number, mut wrong) = (0, Vec::new());
     for fault in sample(&faults()) {
         let cluster = faulty_cluster(Version::V3_9, &[*fault]);
@@ -215,15 +238,24 @@ async fn silence_never_improves_an_answer() {
             let verdicts = verdicts(&before);
             let own = Silence::Of(fault.node, SILENT[number % SILENT.len()]);
             for silence in [own, silences[number % silences.len()]] {
-                let Some(after) = observe_with(silence, &cluster, &plan, &before).await else { continue };
+                let Some(after) = observe_with(silence, &cluster, &plan, &before).await else {
+                    continue;
+                };
                 let is_excused = |question: &String| EXCEPTIONS.iter().any(|it| (it.covers)(*fault, silence, question));
-                let questions = improved(&verdicts, &after).into_iter().filter(|question| !is_excused(question));
+                let questions = improved(&verdicts, &after)
+                    .into_iter()
+                    .filter(|question| !is_excused(question));
                 wrong.extend(questions.map(|question| format!("{question}: {fault:?}, {}, {silence:?}", phase.id)));
             }
             number += 1;
         }
     }
-    assert!(wrong.is_empty(), "{} answers improved:\n{}", wrong.len(), wrong.join("\n"));
+    assert!(
+        wrong.is_empty(),
+        "{} answers improved:\n{}",
+        wrong.len(),
+        wrong.join("\n")
+    );
 }
 
 fn in_phase(id: &str, version: Version, faults: &[NodeFault]) -> SharedCluster {
@@ -239,10 +271,17 @@ fn in_phase(id: &str, version: Version, faults: &[NodeFault]) -> SharedCluster {
 
 #[tokio::test(start_paused = true)]
 async fn every_exception_still_occurs() {
-    for Exception { reason, covers, example: (fault, phase, silence, question) } in EXCEPTIONS {
+    for Exception {
+        reason,
+        covers,
+        example: (fault, phase, silence, question),
+    } in EXCEPTIONS
+    {
         let cluster = in_phase(phase, Version::V3_9, &[fault]);
         let before = observe(&cluster, &plan(true)).await;
-        let after = observe_with(silence, &cluster, &plan(true), &before).await.expect("a response to lose");
+        let after = observe_with(silence, &cluster, &plan(true), &before)
+            .await
+            .expect("a response to lose");
         assert!(
             improved(&verdicts(&before), &after).iter().any(|it| it == question),
             "remove this exception: {reason}"
@@ -258,21 +297,31 @@ async fn controller_without_flag_is_never_overlooked() {
     for (version, verdict) in [(Version::V3_6, Verdict::Unknown), (Version::V3_9, Verdict::Blocked)] {
         let cluster = in_phase("metadata-copied", version, &[of(3003, Fault::FlagOff)]);
         let verdicts = |snapshot: &Snapshot| {
-            [evaluate(STAGES[1], snapshot), gate(STAGES[1], None, snapshot), rollback(None, snapshot)]
-                .map(|it| it.verdict)
+            [
+                evaluate(STAGES[1], snapshot),
+                gate(STAGES[1], None, snapshot),
+                rollback(None, snapshot),
+            ]
+            .map(|it| it.verdict)
         };
         let before = observe(&cluster, &plan(true)).await;
         assert_eq!(verdicts(&before), [Verdict::Blocked; 3]);
         for fault in [Fault::Refuse, Fault::Silent] {
-            let after =
-                observe_with(Silence::Of(3003, fault), &cluster, &plan(true), &before).await.expect("a snapshot");
+            let after = observe_with(Silence::Of(3003, fault), &cluster, &plan(true), &before)
+                .await
+                .expect("a snapshot");
             assert_eq!(verdicts(&after), [verdict; 3], "Kafka {version}, {fault:?}");
         }
         let mut plan = plan(true);
         plan.controllers.truncate(1);
         plan.controllers[0].id = Some(3003);
         let verdicts = verdicts(&observe(&cluster, &plan).await);
-        assert!(verdicts.iter().all(|it| [Verdict::Blocked, Verdict::Unknown].contains(it)), "{verdicts:?}");
+        assert!(
+            verdicts
+                .iter()
+                .all(|it| [Verdict::Blocked, Verdict::Unknown].contains(it)),
+            "{verdicts:?}"
+        );
     }
 }
 

@@ -32,17 +32,31 @@ fn set_dynamic(snapshot: &mut Snapshot, id: u16, name: &str, [at_start, value, a
         at_start: Some(at_start.to_owned()),
     };
     for node in broker(snapshot, id) {
-        node.configs.result.as_mut().expect("a configuration").dynamic.push(setting.clone());
+        node.configs
+            .result
+            .as_mut()
+            .expect("a configuration")
+            .dynamic
+            .push(setting.clone());
     }
 }
 
 fn lines(report: &Report) -> Vec<String> {
     let config = report.actions[0].config.as_ref().expect("a configuration");
-    config.set.iter().map(|(name, value)| format!("{name}={}", value.as_deref().expect("a value"))).collect()
+    config
+        .set
+        .iter()
+        .map(|(name, value)| format!("{name}={}", value.as_deref().expect("a value")))
+        .collect()
 }
 
 fn warnings<'a>(report: &'a Report, id: &str) -> Vec<&'a str> {
-    report.warnings.iter().filter(|it| it.id == id).map(|it| it.message.as_str()).collect()
+    report
+        .warnings
+        .iter()
+        .filter(|it| it.id == id)
+        .map(|it| it.message.as_str())
+        .collect()
 }
 
 fn upgrade_to(to: &str, snapshot: &Snapshot) -> Report {
@@ -59,12 +73,19 @@ async fn refused_thread_count_closes_the_gates_that_start_the_broker() {
     assert_eq!(health(&snapshot).verdict, Verdict::Complete);
     assert_eq!(restart(&[Broker(1)], &snapshot).verdict, Verdict::Complete);
     for report in [restart(&[Broker(2)], &snapshot), upgrade_to("4.4", &snapshot)] {
-        assert_eq!((report.verdict, problems(&report)), (Verdict::Blocked, vec!["dynamic-settings-kept"]));
+        assert_eq!(
+            (report.verdict, problems(&report)),
+            (Verdict::Blocked, vec!["dynamic-settings-kept"])
+        );
         assert_eq!(lines(&report), ["num.replica.fetchers=4"]);
     }
     // The replacement of a combined node starts its broker, too.
     let replacement = membership(&REPLACE, &Member { id: 2, endpoint: None }, &snapshot);
-    assert!(problems(&replacement).contains(&"dynamic-settings-kept"), "{:?}", replacement.problems);
+    assert!(
+        problems(&replacement).contains(&"dynamic-settings-kept"),
+        "{:?}",
+        replacement.problems
+    );
     snapshot.expected.accepted = [Waiver::DynamicSettingsKept].into();
     let report = restart(&[Broker(2)], &snapshot);
     assert_eq!(report.verdict, Verdict::Complete);
@@ -76,7 +97,12 @@ async fn refused_thread_count_closes_the_gates_that_start_the_broker() {
 async fn zookeeper_broker_needs_the_lines_only_for_kraft_mode() {
     let mut snapshot = snapshot("metadata-copied", &[]).await;
     set_dynamic(&mut snapshot, 1, FETCHERS, ["1", "4", "4"]);
-    set_dynamic(&mut snapshot, 1, "listeners", ["A://:1", "A://:1,B://:2", "A://:1,B://:2"]);
+    set_dynamic(
+        &mut snapshot,
+        1,
+        "listeners",
+        ["A://:1", "A://:1,B://:2", "A://:1,B://:2"],
+    );
     assert_eq!(restart(&[Broker(1)], &snapshot).verdict, Verdict::Complete);
     let report = gate(&BROKERS_MIGRATED, None, &snapshot);
     assert_eq!(report.verdict, Verdict::Blocked, "{}", report.summary);
@@ -84,21 +110,35 @@ async fn zookeeper_broker_needs_the_lines_only_for_kraft_mode() {
     snapshot.expected.accepted = [Waiver::DynamicSettingsKept].into();
     let report = gate(&BROKERS_MIGRATED, None, &snapshot);
     let only_if = report.actions[0].precondition().expect("a precondition").join(" ");
-    assert_eq!(only_if, "kraft-check gate brokers-migrated broker/1 --accept=dynamic-settings-kept");
+    assert_eq!(
+        only_if,
+        "kraft-check gate brokers-migrated broker/1 --accept=dynamic-settings-kept"
+    );
 }
 
 #[tokio::test(start_paused = true)]
 async fn dropped_settings_are_unhealthy() {
     let mut snapshot = snapshot("broker-1-on-kraft", &[]).await;
-    set_dynamic(&mut snapshot, 1, "log.retention.ms", ["3600000", "2592000000", "3600000"]);
+    set_dynamic(
+        &mut snapshot,
+        1,
+        "log.retention.ms",
+        ["3600000", "2592000000", "3600000"],
+    );
     let report = health(&snapshot);
-    assert_eq!((report.verdict, problems(&report)), (Verdict::NotYet, vec!["dynamic-settings-applied"]));
+    assert_eq!(
+        (report.verdict, problems(&report)),
+        (Verdict::NotYet, vec!["dynamic-settings-applied"])
+    );
     assert_eq!(report.actions[0].id, "find-refused-setting");
     set_dynamic(&mut snapshot, 1, FETCHERS, ["1", "4", "1"]);
     let report = health(&snapshot);
     assert_eq!(lines(&report), ["num.replica.fetchers=4"]);
     let only_if = report.actions[0].precondition().expect("a precondition").join(" ");
-    assert_eq!(only_if, "kraft-check gate restart broker/1 --accept=dynamic-settings-kept");
+    assert_eq!(
+        only_if,
+        "kraft-check gate restart broker/1 --accept=dynamic-settings-kept"
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -106,11 +146,17 @@ async fn cure_is_named_even_if_its_restart_would_do_harm() {
     let mut snapshot = snapshot("finalized", &[]).await;
     set_dynamic(&mut snapshot, 1, FETCHERS, ["1", "4", "1"]);
     for configs in broker(&mut snapshot, 1).flat_map(|node| &mut node.configs.result) {
-        let voters = configs.properties.iter_mut().find(|(name, _)| name == "controller.quorum.voters");
+        let voters = configs
+            .properties
+            .iter_mut()
+            .find(|(name, _)| name == "controller.quorum.voters");
         voters.expect("a list of voters").1 = Some("3009@c9:9093".to_owned());
     }
     let cure = &health(&snapshot).actions[0];
-    assert_eq!((cure.id, cure.cautions[0].id), ("restore-dynamic-settings", "follow-gate-first"));
+    assert_eq!(
+        (cure.id, cure.cautions[0].id),
+        ("restore-dynamic-settings", "follow-gate-first")
+    );
     assert!(cure.precondition().is_some());
     snapshot.expected.accepted = [Waiver::DynamicSettingsKept].into();
     assert_ne!(restart(&[Broker(1)], &snapshot).verdict, Verdict::Complete);
@@ -128,10 +174,19 @@ async fn topics_that_need_more_brokers_are_warnings() {
     let mut snapshot = snapshot("finalized", &[]).await;
     for node in nodes(&mut snapshot, NodeKind::Broker) {
         set(node, "offsets.topic.replication.factor", "4", STATIC_BROKER_CONFIG);
-        set(node, "transaction.state.log.replication.factor", "5", STATIC_BROKER_CONFIG);
+        set(
+            node,
+            "transaction.state.log.replication.factor",
+            "5",
+            STATIC_BROKER_CONFIG,
+        );
         set(node, "transaction.state.log.min.isr", "4", STATIC_BROKER_CONFIG);
     }
-    assert_eq!(warnings(&health(&snapshot), "too-few-brokers"), [""; 0], "both topics exist");
+    assert_eq!(
+        warnings(&health(&snapshot), "too-few-brokers"),
+        [""; 0],
+        "both topics exist"
+    );
     for node in nodes(&mut snapshot, NodeKind::Broker) {
         node.missing_topics.result = Ok(vec!["__consumer_offsets".into(), "__transaction_state".into()]);
     }
@@ -146,7 +201,10 @@ async fn topics_that_need_more_brokers_are_warnings() {
     for report in [health(&snapshot), node_health(Broker(1), &snapshot)] {
         assert_eq!(report.verdict, Verdict::Complete);
         let texts = warnings(&report, "too-few-brokers");
-        assert!(texts.len() == 3 && texts.iter().zip(cures).all(|(text, cure)| text.contains(cure)), "{texts:?}");
+        assert!(
+            texts.len() == 3 && texts.iter().zip(cures).all(|(text, cure)| text.contains(cure)),
+            "{texts:?}"
+        );
     }
 }
 
@@ -177,10 +235,17 @@ async fn removed_settings_of_topics_close_the_upgrade() {
         value: value.into(),
     });
     for responses in nodes(&mut snapshot, NodeKind::Broker).flat_map(|node| &mut node.upgrade) {
-        responses.topic_settings.result.iter_mut().for_each(|known| known.extend(settings.clone()));
+        responses
+            .topic_settings
+            .result
+            .iter_mut()
+            .for_each(|known| known.extend(settings.clone()));
     }
     let report = upgrade_to("4.0", &snapshot);
-    assert_eq!((report.verdict, problems(&report)), (Verdict::Blocked, vec!["topic-settings-known"]));
+    assert_eq!(
+        (report.verdict, problems(&report)),
+        (Verdict::Blocked, vec!["topic-settings-known"])
+    );
     let lines = report.actions[0].command_lines();
     let commands = lines.iter().filter_map(|it| Some(it.split_once("--entity-name ")?.1));
     let expected = [
@@ -197,10 +262,18 @@ async fn plugins_are_named_before_the_upgrade() {
     for node in broker(&mut snapshot, 2) {
         let reporters = "example.OldReporter, org.apache.kafka.common.metrics.JmxReporter";
         set(node, "metric.reporters", reporters, STATIC_BROKER_CONFIG);
-        set(node, "remote.log.storage.manager.class.path", "/opt/storage.jar", STATIC_BROKER_CONFIG);
+        set(
+            node,
+            "remote.log.storage.manager.class.path",
+            "/opt/storage.jar",
+            STATIC_BROKER_CONFIG,
+        );
     }
     let expected = "The class example.OldReporter isn't part of Kafka. Install a version for Kafka 4.0 on broker 2.";
-    assert_eq!(warnings(&upgrade_to("4.0", &snapshot), "third-party-plugins"), [expected]);
+    assert_eq!(
+        warnings(&upgrade_to("4.0", &snapshot), "third-party-plugins"),
+        [expected]
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -212,8 +285,15 @@ async fn old_zookeeper_is_named_before_the_upgrade() {
     }
     assert_eq!(warnings(&upgrade_to("3.9", &snapshot), "old-zookeeper"), [""; 0]);
     for responses in nodes(&mut snapshot, NodeKind::Broker).flat_map(|node| &mut node.upgrade) {
-        responses.zookeeper_has_config.result.iter_mut().for_each(|has_config| *has_config = false);
+        responses
+            .zookeeper_has_config
+            .result
+            .iter_mut()
+            .for_each(|has_config| *has_config = false);
     }
     let report = upgrade_to("3.9", &snapshot);
-    assert_eq!((report.verdict, warnings(&report, "old-zookeeper").len()), (Verdict::Complete, 1));
+    assert_eq!(
+        (report.verdict, warnings(&report, "old-zookeeper").len()),
+        (Verdict::Complete, 1)
+    );
 }

@@ -10,7 +10,10 @@ use support::answers::{ON_KRAFT, ON_ZOOKEEPER, broker, leader, leadership, probe
 
 /// Two brokers on ZooKeeper, the first with the migration flag. `state` is the value of `ZkMigrationState`.
 fn probe_at(second_broker_flag: bool, state: f64) -> Probe {
-    let brokers = [broker(1, ON_ZOOKEEPER, true), broker(2, ON_ZOOKEEPER, second_broker_flag)];
+    let brokers = [
+        broker(1, ON_ZOOKEEPER, true),
+        broker(2, ON_ZOOKEEPER, second_broker_flag),
+    ];
     let [one, two] = brokers;
     probe([leader(3001, &[]), one, two], [scrape(3001, state)])
 }
@@ -44,16 +47,31 @@ fn after(probes: impl Into<Vec<Probe>>) -> (Option<FindingStatus>, Verdict) {
 
 #[test]
 fn guard_blocks_only_if_both_probes_detect_it() {
-    assert_eq!(after([lost_flag_probe(), lost_flag_probe()]), (Some(FindingStatus::Blocked), Verdict::Blocked));
+    assert_eq!(
+        after([lost_flag_probe(), lost_flag_probe()]),
+        (Some(FindingStatus::Blocked), Verdict::Blocked)
+    );
     assert_eq!(after([lost_flag_probe(), all_flags_probe()]), (None, Verdict::Complete));
-    assert_eq!(after([all_flags_probe(), lost_flag_probe()]), (Some(FindingStatus::Unknown), Verdict::NotYet));
-    assert_eq!(after([lost_flag_probe(), silent_probe()]), (Some(FindingStatus::Unknown), Verdict::Unknown));
-    assert_eq!(after([silent_probe(), silent_probe()]), (Some(FindingStatus::Skipped), Verdict::Unknown));
+    assert_eq!(
+        after([all_flags_probe(), lost_flag_probe()]),
+        (Some(FindingStatus::Unknown), Verdict::NotYet)
+    );
+    assert_eq!(
+        after([lost_flag_probe(), silent_probe()]),
+        (Some(FindingStatus::Unknown), Verdict::Unknown)
+    );
+    assert_eq!(
+        after([silent_probe(), silent_probe()]),
+        (Some(FindingStatus::Skipped), Verdict::Unknown)
+    );
 }
 
 #[test]
 fn one_probe_never_blocks() {
-    assert_eq!(after([lost_flag_probe()]), (Some(FindingStatus::Unknown), Verdict::NotYet));
+    assert_eq!(
+        after([lost_flag_probe()]),
+        (Some(FindingStatus::Unknown), Verdict::NotYet)
+    );
 }
 
 #[test]
@@ -69,12 +87,22 @@ fn second_probe_is_needed_only_for_an_unconfirmed_guard() {
 fn each_guard_detects_only_its_own_condition() {
     let met_guards = |probe: &Probe| {
         let report = evaluate(STAGES[0], &snapshot(&[1, 2], &[3001], [probe.clone(), probe.clone()]));
-        let blocked = report.findings.into_iter().filter(|finding| finding.status == FindingStatus::Blocked);
+        let blocked = report
+            .findings
+            .into_iter()
+            .filter(|finding| finding.status == FindingStatus::Blocked);
         blocked.map(|finding| (finding.id, finding.subject)).collect::<Vec<_>>()
     };
-    assert_eq!(met_guards(&lost_flag_probe()), [("broker-lost-migration-flag", Subject::Broker(2))]);
+    assert_eq!(
+        met_guards(&lost_flag_probe()),
+        [("broker-lost-migration-flag", Subject::Broker(2))]
+    );
     assert_eq!(met_guards(&probe_at(true, 1.0)), []);
-    assert_eq!(met_guards(&probe_at(false, 2.0)), [], "before the metadata migration, a missing flag isn't dangerous");
+    assert_eq!(
+        met_guards(&probe_at(false, 2.0)),
+        [],
+        "before the metadata migration, a missing flag isn't dangerous"
+    );
     let both = |id| [(id, Subject::Broker(1)), (id, Subject::Broker(2))];
     assert_eq!(met_guards(&probe_at(true, 3.0)), both("finalized-over-zookeeper"));
     assert_eq!(
@@ -87,9 +115,14 @@ fn each_guard_detects_only_its_own_condition() {
     mixed.nodes[2] = broker(2, ON_KRAFT, false);
     assert_eq!(met_guards(&mixed), [("quorum-without-migration", Subject::Broker(1))]);
     let mut forgetful = probe_at(true, 1.0);
-    let Ok(said) = &mut forgetful.nodes[0].api_versions.result else { panic!("controller 3001 doesn't respond") };
+    let Ok(said) = &mut forgetful.nodes[0].api_versions.result else {
+        panic!("controller 3001 doesn't respond")
+    };
     said.zk_migration_ready = Some(false);
-    assert_eq!(met_guards(&forgetful), [("voter-without-flag", Subject::Controller(3001))]);
+    assert_eq!(
+        met_guards(&forgetful),
+        [("voter-without-flag", Subject::Controller(3001))]
+    );
     forgetful.scrapes = vec![scrape(3001, 3.0)];
     assert_eq!(
         met_guards(&forgetful),
@@ -102,14 +135,24 @@ fn each_guard_detects_only_its_own_condition() {
 fn two_leaders_in_one_epoch_are_blocked() {
     let mut other = leader(3002, &[]);
     let meets = |other: &kraft_check::probe::snapshot::Node| {
-        let probe = probe([leader(3001, &[]), other.clone(), broker(1, ON_KRAFT, false)], [scrape(3001, 1.0)]);
+        let probe = probe(
+            [leader(3001, &[]), other.clone(), broker(1, ON_KRAFT, false)],
+            [scrape(3001, 1.0)],
+        );
         let report = evaluate(STAGES[0], &snapshot(&[1], &[3001, 3002], [probe.clone(), probe]));
-        let blocked = report.findings.into_iter().filter(|finding| finding.status == FindingStatus::Blocked);
+        let blocked = report
+            .findings
+            .into_iter()
+            .filter(|finding| finding.status == FindingStatus::Blocked);
         blocked.map(|finding| finding.id).collect::<Vec<_>>()
     };
     assert_eq!(meets(&other), ["two-leaders"]);
     leadership(&mut other).epoch -= 1;
-    assert_eq!(meets(&other), Vec::<&str>::new(), "a former leader might still report its old epoch");
+    assert_eq!(
+        meets(&other),
+        Vec::<&str>::new(),
+        "a former leader might still report its old epoch"
+    );
 }
 
 #[test]
@@ -117,19 +160,35 @@ fn wrong_protocol_version_is_suspected_only_if_brokers_fetch() {
     // One broker in migration mode, no registered broker, and state PRE_MIGRATION.
     let likelihoods = |observes: bool| {
         let mut leading = leader(3001, &[]);
-        let replica = kraft_check::probe::snapshot::Replica { id: 1, ..leadership(&mut leading).voters[0] };
+        let replica = kraft_check::probe::snapshot::Replica {
+            id: 1,
+            ..leadership(&mut leading).voters[0]
+        };
         leadership(&mut leading).observers = if observes { vec![replica] } else { Vec::new() };
         let mut scrape = scrape(3001, 2.0);
         let samples = &mut scrape.metrics.result.as_mut().expect("a page").samples;
         let name = "kafka_controller_kafkacontroller_migratingzkbrokercount".to_owned();
-        samples.push(kraft_check::probe::snapshot::Sample { name, labels: Vec::new(), value: "0.0".to_owned() });
+        samples.push(kraft_check::probe::snapshot::Sample {
+            name,
+            labels: Vec::new(),
+            value: "0.0".to_owned(),
+        });
         let probe = probe([leading, broker(1, ON_ZOOKEEPER, true)], [scrape]);
         let report = evaluate(STAGES[1], &snapshot(&[1], &[3001], [probe]));
-        let copied = report.findings.into_iter().find(|finding| finding.id == "metadata-copied").expect("a finding");
+        let copied = report
+            .findings
+            .into_iter()
+            .find(|finding| finding.id == "metadata-copied")
+            .expect("a finding");
         copied
             .causes
             .into_iter()
-            .map(|cause| (cause.cause.driver_condition.map(|condition| condition.remedy.id), cause.status.word()))
+            .map(|cause| {
+                (
+                    cause.cause.driver_condition.map(|condition| condition.remedy.id),
+                    cause.status.word(),
+                )
+            })
             .collect::<Vec<_>>()
     };
     assert_eq!(likelihoods(true), [(Some("brokers-protocol-version"), "shown")]);
@@ -139,6 +198,11 @@ fn wrong_protocol_version_is_suspected_only_if_brokers_fetch() {
 #[test]
 fn verdict_is_unknown_without_a_probe() {
     for stage in STAGES {
-        assert_eq!(evaluate(stage, &snapshot(&[1], &[3001], [])).verdict, Verdict::Unknown, "{}", stage.id);
+        assert_eq!(
+            evaluate(stage, &snapshot(&[1], &[3001], [])).verdict,
+            Verdict::Unknown,
+            "{}",
+            stage.id
+        );
     }
 }

@@ -44,19 +44,31 @@ fn network(phase: &str, edit: impl FnOnce(&mut Znodes)) -> Arc<ConnectionPool<Si
     let last = phases.iter().position(|it| it.id == phase).expect("a phase");
     phases[..=last].iter().for_each(|phase| phase.enter(&mut cluster));
     edit(Arc::make_mut(&mut cluster.znodes));
-    Arc::new(ConnectionPool::new(Simulated::new(SharedCluster::new(cluster), Box::new(|| Fate::Calm))))
+    Arc::new(ConnectionPool::new(Simulated::new(
+        SharedCluster::new(cluster),
+        Box::new(|| Fate::Calm),
+    )))
 }
 
 fn plan(content: ContentPlan) -> Plan {
-    Plan { content, ..content_plan(&BROKERS.into(), &CONTROLLERS.into(), false) }
+    Plan {
+        content,
+        ..content_plan(&BROKERS.into(), &CONTROLLERS.into(), false)
+    }
 }
 
 fn expected() -> Expected {
-    Expected { brokers: Some(BROKERS.into()), ..Expected::default() }
+    Expected {
+        brokers: Some(BROKERS.into()),
+        ..Expected::default()
+    }
 }
 
 async fn snapshot(phase: &str, edit: impl FnOnce(&mut Znodes)) -> Snapshot {
-    let plan = Plan { interruptions: true, ..plan(ContentPlan::Always) };
+    let plan = Plan {
+        interruptions: true,
+        ..plan(ContentPlan::Always)
+    };
     two_probes(&network(phase, edit), &plan, &expected()).await
 }
 
@@ -80,19 +92,33 @@ fn differences(report: &Report) -> Vec<String> {
 }
 
 fn warning<'a>(report: &'a Report, id: &str) -> &'a str {
-    report.warnings.iter().find(|it| it.id == id).map_or("", |it| &it.message)
+    report
+        .warnings
+        .iter()
+        .find(|it| it.id == id)
+        .map_or("", |it| &it.message)
 }
 
 #[tokio::test(start_paused = true)]
 async fn equal_sides_open_every_gate_without_a_new_warning() {
     let on_both = snapshot("broker-1-on-kraft", |_| ()).await;
     let on_kraft = snapshot(SOAK, |_| ()).await;
-    for report in [gate(STAGES[2], None, &on_both), gate(STAGES[3], None, &on_kraft), rollback(None, &on_kraft)] {
+    for report in [
+        gate(STAGES[2], None, &on_both),
+        gate(STAGES[3], None, &on_kraft),
+        rollback(None, &on_kraft),
+    ] {
         assert_eq!(report.verdict_word(), "open", "{}", report.summary);
         let counts = [(Kind::Topics, 4), (Kind::TopicSettings, 1)].into();
-        assert_eq!((&report.comparisons[0].compared, differences(&report)), (&Some(counts), Vec::new()));
+        assert_eq!(
+            (&report.comparisons[0].compared, differences(&report)),
+            (&Some(counts), Vec::new())
+        );
         assert!(
-            report.warnings.iter().all(|it| ["formatted-directories", "no-soak-period"].contains(&it.id)),
+            report
+                .warnings
+                .iter()
+                .all(|it| ["formatted-directories", "no-soak-period"].contains(&it.id)),
             "{:?}",
             report.warnings
         );
@@ -105,22 +131,46 @@ async fn what_zookeeper_lacks_blocks_both_steps_of_the_rollback_but_not_the_migr
     type Edit = fn(&mut Znodes);
     let edits: [(Edit, &str); 5] = [
         (without_orders, "(topic orders)"),
-        (|znodes| replace(znodes, ORDERS, r#""topic_id":"A"#, r#""topic_id":"B"#), "the last change of topic orders"),
-        (|znodes| replace(znodes, ORDERS, "[1,2,3]", "[2,1,3]"), "the last change of topic orders"),
-        (|znodes| replace(znodes, PAYMENT_SETTINGS, r#""2""#, r#""1""#), "the last change of setting min.insync"),
-        (|znodes| _ = znodes.remove(PAYMENT_SETTINGS), "(setting min.insync.replicas of topic payments)"),
+        (
+            |znodes| replace(znodes, ORDERS, r#""topic_id":"A"#, r#""topic_id":"B"#),
+            "the last change of topic orders",
+        ),
+        (
+            |znodes| replace(znodes, ORDERS, "[1,2,3]", "[2,1,3]"),
+            "the last change of topic orders",
+        ),
+        (
+            |znodes| replace(znodes, PAYMENT_SETTINGS, r#""2""#, r#""1""#),
+            "the last change of setting min.insync",
+        ),
+        (
+            |znodes| _ = znodes.remove(PAYMENT_SETTINGS),
+            "(setting min.insync.replicas of topic payments)",
+        ),
     ];
     for (edit, text) in edits {
         for phase in [SOAK, "metadata-copied"] {
             let snapshot = snapshot(phase, edit).await;
             let report = rollback(None, &snapshot);
-            assert_eq!((report.verdict_word(), report.actions[0].id), ("blocked", "restart-leader"), "{phase}: {text}");
+            assert_eq!(
+                (report.verdict_word(), report.actions[0].id),
+                ("blocked", "restart-leader"),
+                "{phase}: {text}"
+            );
             assert!(report.summary.to_string().contains(text), "{}", report.summary);
             assert_eq!(report.rollback.map(<&str>::from), Some("lossy"));
             matches_schema(&report, "rollback");
             let forward = gate(STAGES[if phase == SOAK { 3 } else { 2 }], None, &snapshot);
-            assert_eq!((forward.verdict_word(), differences(&forward).len()), ("open", 1), "{}", forward.summary);
-            assert_eq!(warning(&forward, "zookeeper-brokers-miss").contains(text), phase != SOAK);
+            assert_eq!(
+                (forward.verdict_word(), differences(&forward).len()),
+                ("open", 1),
+                "{}",
+                forward.summary
+            );
+            assert_eq!(
+                warning(&forward, "zookeeper-brokers-miss").contains(text),
+                phase != SOAK
+            );
         }
     }
 }
@@ -128,16 +178,31 @@ async fn what_zookeeper_lacks_blocks_both_steps_of_the_rollback_but_not_the_migr
 #[tokio::test(start_paused = true)]
 async fn what_only_zookeeper_has_is_a_warning_without_secrets() {
     let extra = [
-        ("/config/clients/%3Cdefault%3E+x", r#"{"config":{"producer_byte_rate":"1024"}}"#),
-        ("/config/users/app%40corp", r#"{"config":{"SCRAM-SHA-512":"salt=hushhush"}}"#),
-        ("/config/users/app%40corp/clients/<default>", r#"{"config":{"request_percentage":"1.5"}}"#),
-        ("/config/brokers/1", r#"{"config":{"listener.name.in.ssl.key.password":"hushhush"}}"#),
+        (
+            "/config/clients/%3Cdefault%3E+x",
+            r#"{"config":{"producer_byte_rate":"1024"}}"#,
+        ),
+        (
+            "/config/users/app%40corp",
+            r#"{"config":{"SCRAM-SHA-512":"salt=hushhush"}}"#,
+        ),
+        (
+            "/config/users/app%40corp/clients/<default>",
+            r#"{"config":{"request_percentage":"1.5"}}"#,
+        ),
+        (
+            "/config/brokers/1",
+            r#"{"config":{"listener.name.in.ssl.key.password":"hushhush"}}"#,
+        ),
         (
             "/kafka-acl-extended/prefixed/Topic/pay",
             r#"{"acls":[{"principal":"User:x","permissionType":"DENY","operation":"WRITE","host":"h"}]}"#,
         ),
     ];
-    let snapshot = snapshot(SOAK, |znodes| znodes.extend(extra.map(|(path, data)| (path.into(), data.into())))).await;
+    let snapshot = snapshot(SOAK, |znodes| {
+        znodes.extend(extra.map(|(path, data)| (path.into(), data.into())))
+    })
+    .await;
     support::secrets::search("the snapshot", format!("{snapshot:?}").as_bytes());
     let (back, forward) = (rollback(None, &snapshot), gate(STAGES[3], None, &snapshot));
     let items = [
@@ -149,8 +214,16 @@ async fn what_only_zookeeper_has_is_a_warning_without_secrets() {
     ];
     assert_eq!(differences(&back), items);
     assert_eq!([back.verdict_word(), forward.verdict_word()], ["open"; 2]);
-    assert!(warning(&back, "deleted-comes-back").contains("and 2 more"), "{:?}", back.warnings);
-    assert!(warning(&forward, "only-in-zookeeper").contains("prefix pay"), "{:?}", forward.warnings);
+    assert!(
+        warning(&back, "deleted-comes-back").contains("and 2 more"),
+        "{:?}",
+        back.warnings
+    );
+    assert!(
+        warning(&forward, "only-in-zookeeper").contains("prefix pay"),
+        "{:?}",
+        forward.warnings
+    );
 }
 
 /// The restart that repairs every other difference would stop all writes here.
@@ -161,10 +234,16 @@ async fn missing_partitions_are_created_before_any_restart() {
         znodes.remove(&format!("{ORDERS}/partitions/2"));
     });
     let report = rollback(None, &snapshot.await);
-    assert_eq!(report.actions.iter().map(|it| it.id).collect::<Vec<_>>(), ["create-partition-znodes", "accept-risk"]);
+    assert_eq!(
+        report.actions.iter().map(|it| it.id).collect::<Vec<_>>(),
+        ["create-partition-znodes", "accept-risk"]
+    );
     let lines = report.actions[0].command_lines();
     let paths: Vec<_> = lines.iter().filter_map(|it| it.split(' ').nth(3)).collect();
-    assert_eq!(paths, [format!("{ORDERS}/partitions/2"), format!("{ORDERS}/partitions/2/state")]);
+    assert_eq!(
+        paths,
+        [format!("{ORDERS}/partitions/2"), format!("{ORDERS}/partitions/2/state")]
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -176,7 +255,10 @@ async fn a_difference_needs_two_probes_and_no_pending_write() {
     }
     let mut once = lacking;
     once.probes[0].content = snapshot(SOAK, |_| ()).await.probes[0].content.take();
-    assert_eq!([&pending, &once].map(|it| rollback(None, it).verdict_word()), ["open", "unknown"]);
+    assert_eq!(
+        [&pending, &once].map(|it| rollback(None, it).verdict_word()),
+        ["open", "unknown"]
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -191,12 +273,27 @@ async fn an_unread_side_closes_only_the_rollback() {
         let mut snapshot = whole.clone();
         contents(&mut snapshot).for_each(edit);
         let forward = gate(STAGES[3], None, &snapshot);
-        assert_eq!([rollback(None, &snapshot).verdict_word(), forward.verdict_word()], ["unknown", "open"]);
-        assert_eq!((&forward.comparisons[0].compared, forward.comparisons[0].not_compared.len()), (&None, 1));
+        assert_eq!(
+            [rollback(None, &snapshot).verdict_word(), forward.verdict_word()],
+            ["unknown", "open"]
+        );
+        assert_eq!(
+            (
+                &forward.comparisons[0].compared,
+                forward.comparisons[0].not_compared.len()
+            ),
+            (&None, 1)
+        );
     }
-    let damaged = snapshot(SOAK, |znodes| _ = znodes.insert("/config/users/x".into(), "{hushhush".into())).await;
+    let damaged = snapshot(SOAK, |znodes| {
+        _ = znodes.insert("/config/users/x".into(), "{hushhush".into())
+    })
+    .await;
     let summary = rollback(None, &damaged).summary.to_string();
-    assert_eq!(summary, "Can't tell what a rollback would lose: /config/users/x has invalid data.");
+    assert_eq!(
+        summary,
+        "Can't tell what a rollback would lose: /config/users/x has invalid data."
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -207,7 +304,10 @@ async fn what_needs_a_login_is_not_compared() {
     }
     let report = rollback(None, &snapshot);
     assert_eq!(report.verdict_word(), "open");
-    assert_eq!(report.comparisons[0].not_compared, ["topic settings (ZooKeeper requires a login)"]);
+    assert_eq!(
+        report.comparisons[0].not_compared,
+        ["topic settings (ZooKeeper requires a login)"]
+    );
     assert_eq!(report.comparisons[0].compared, Some([(Kind::Topics, 4)].into()));
 }
 
@@ -215,14 +315,23 @@ async fn what_needs_a_login_is_not_compared() {
 async fn since_lists_what_the_migration_has_lost() {
     let before = snapshot("nothing-begun", |znodes| {
         znodes.insert("/brokers/topics/lost".into(), r#"{"partitions":{"0":[1]}}"#.into());
-        znodes.insert("/config/topics/lost".into(), r#"{"config":{"retention.ms":"1"}}"#.into());
+        znodes.insert(
+            "/config/topics/lost".into(),
+            r#"{"config":{"retention.ms":"1"}}"#.into(),
+        );
         replace(znodes, PAYMENT_SETTINGS, r#""2""#, r#""3""#);
         // Before Kafka 2.8, topics have no id.
         replace(znodes, ORDERS, "topic_id", "other");
     });
     let (mut before, after) = (before.await, snapshot("finalized", |_| ()).await);
     let report = status_with(&after, None, changes(&before, &after));
-    assert_eq!(differences(&report), ["Missing topic lost", "Different setting min.insync.replicas of topic payments"]);
+    assert_eq!(
+        differences(&report),
+        [
+            "Missing topic lost",
+            "Different setting min.insync.replicas of topic payments"
+        ]
+    );
     assert_eq!(report.verdict_word(), "ok");
 
     before.probes.iter_mut().for_each(|probe| probe.content = None);
@@ -241,9 +350,11 @@ impl Listener for Deaf {
 
 #[tokio::test(start_paused = true)]
 async fn a_wait_compares_only_once_the_gate_would_open() {
-    for (phase, verdict, is_compared) in
-        [(SOAK, "blocked", true), ("controllers-removed", "blocked", true), ("finalized", "blocked", false)]
-    {
+    for (phase, verdict, is_compared) in [
+        (SOAK, "blocked", true),
+        ("controllers-removed", "blocked", true),
+        ("finalized", "blocked", false),
+    ] {
         let live = Live {
             access: ClientSecurity::default(),
             notices: ConfigMessages::default(),
@@ -252,10 +363,24 @@ async fn a_wait_compares_only_once_the_gate_would_open() {
             timeout: Duration::from_secs(30),
         };
         let goal = Goal::of_gate(&GATE, Arguments::default());
-        let mut waiter = Waiter::new(goal, Waiting { live, rules: RULES, hooks: Vec::new() }, Vec::new());
-        let end = waiter.run(&network(phase, without_orders), &mut Deaf).await.expect("a valid goal");
+        let mut waiter = Waiter::new(
+            goal,
+            Waiting {
+                live,
+                rules: RULES,
+                hooks: Vec::new(),
+            },
+            Vec::new(),
+        );
+        let end = waiter
+            .run(&network(phase, without_orders), &mut Deaf)
+            .await
+            .expect("a valid goal");
         let (report, snapshot) = waiter.into_report(end).expect("a probe");
-        assert_eq!((report.verdict_word(), snapshot.probes[0].content.is_some()), (verdict, is_compared));
+        assert_eq!(
+            (report.verdict_word(), snapshot.probes[0].content.is_some()),
+            (verdict, is_compared)
+        );
     }
 }
 
@@ -264,38 +389,97 @@ fn equal_content_is_read_once() {
     let held = HeldRehearsal::at(SOAK, "--brokers 3");
     let file = held.host.path("work/once.json");
     let answer = held.ask(&format!("gate rollback --snapshot {}", file.display()));
-    assert_eq!((&answer["verdict"], &answer["comparisons"][0]["with"]), (&"open".into(), &"zookeeper".into()));
+    assert_eq!(
+        (&answer["verdict"], &answer["comparisons"][0]["with"]),
+        (&"open".into(), &"zookeeper".into())
+    );
     let saved: Value = serde_json::from_slice(&fs::read(file).expect("a snapshot")).expect("JSON");
     let probes = saved["snapshot"]["looks"].as_array().expect("probes");
-    assert_eq!(probes.iter().map(|probe| probe["content"].is_object()).collect::<Vec<_>>(), [false, true]);
+    assert_eq!(
+        probes
+            .iter()
+            .map(|probe| probe["content"].is_object())
+            .collect::<Vec<_>>(),
+        [false, true]
+    );
 }
 
 fn printed(question: &str, recording: &str) -> String {
     let file = support::project(&format!("protocol-fixtures/3.9.2/content/{recording}.json"));
-    let words = ["kraft-check"].into_iter().chain(question.split(' ')).chain(["--from", file.to_str().expect("text")]);
-    invoke(&words.map(Into::into).collect::<Vec<_>>(), Terminal::default(), &mut CapturedOutput::default()).stdout
+    let words = ["kraft-check"]
+        .into_iter()
+        .chain(question.split(' '))
+        .chain(["--from", file.to_str().expect("text")]);
+    invoke(
+        &words.map(Into::into).collect::<Vec<_>>(),
+        Terminal::default(),
+        &mut CapturedOutput::default(),
+    )
+    .stdout
 }
 
 #[test]
 fn real_differences_have_their_cause_and_cure() {
     let cases = [
-        ("01-unstorable", "gate rollback", "Blocked: ZooKeeper can't store", "--group=team/app"),
-        ("01-unstorable", "status", "ZooKeeper can't store", "--entity-name=all --delete-config=interval.ms"),
-        ("01-unstorable", "gate finalized", "Open", "Warning: ZooKeeper can't store"),
+        (
+            "01-unstorable",
+            "gate rollback",
+            "Blocked: ZooKeeper can't store",
+            "--group=team/app",
+        ),
+        (
+            "01-unstorable",
+            "status",
+            "ZooKeeper can't store",
+            "--entity-name=all --delete-config=interval.ms",
+        ),
+        (
+            "01-unstorable",
+            "gate finalized",
+            "Open",
+            "Warning: ZooKeeper can't store",
+        ),
         (
             "02-only-in-zookeeper",
             "gate rollback",
             "Open",
             "Only in ZooKeeper: quota producer_byte_rate of client id batch",
         ),
-        ("02-only-in-zookeeper", "gate finalized", "Open", "ACL Allow User:new Read on Group old"),
-        ("03-partitions-without-znodes", "status", "ZooKeeper lacks the znodes", "/sparse/partitions/3/state"),
-        ("03-partitions-without-znodes", "gate finalized", "Open", "no longer write"),
-        ("04-topic-missing", "gate rollback", "Blocked: a rollback would lose", "Next: restart controller 3001"),
+        (
+            "02-only-in-zookeeper",
+            "gate finalized",
+            "Open",
+            "ACL Allow User:new Read on Group old",
+        ),
+        (
+            "03-partitions-without-znodes",
+            "status",
+            "ZooKeeper lacks the znodes",
+            "/sparse/partitions/3/state",
+        ),
+        (
+            "03-partitions-without-znodes",
+            "gate finalized",
+            "Open",
+            "no longer write",
+        ),
+        (
+            "04-topic-missing",
+            "gate rollback",
+            "Blocked: a rollback would lose",
+            "Next: restart controller 3001",
+        ),
     ];
     for (recording, question, start, text) in cases {
         let printed = printed(question, recording);
-        assert!(printed.starts_with(start) && printed.contains(text), "{question} for {recording}:\n{printed}");
-        assert_eq!(printed.contains("Next: restart"), recording.starts_with("04"), "{printed}");
+        assert!(
+            printed.starts_with(start) && printed.contains(text),
+            "{question} for {recording}:\n{printed}"
+        );
+        assert_eq!(
+            printed.contains("Next: restart"),
+            recording.starts_with("04"),
+            "{printed}"
+        );
     }
 }

@@ -16,7 +16,9 @@ use crate::verdicts::migration::gates::{matches_schema, snapshot as in_phase};
 use crate::verdicts::networks::kill;
 
 pub(super) fn recording(name: &str) -> Snapshot {
-    let found = snapshots().iter().find(|(path, _)| path.ends_with(&format!("/emergencies/{name}")));
+    let found = snapshots()
+        .iter()
+        .find(|(path, _)| path.ends_with(&format!("/emergencies/{name}")));
     found.unwrap_or_else(|| panic!("no recording {name}")).1.clone()
 }
 
@@ -26,7 +28,9 @@ pub(super) fn steps(report: &Report) -> Vec<&'static str> {
 
 /// What the action `accept-risk` proposes.
 pub(super) fn risks(report: &Report) -> BTreeSet<Waiver> {
-    let Some(action) = report.actions.iter().find(|action| action.id == "accept-risk") else { return BTreeSet::new() };
+    let Some(action) = report.actions.iter().find(|action| action.id == "accept-risk") else {
+        return BTreeSet::new();
+    };
     assert_eq!(action.when, Some(When::Approved));
     action.refers_to.clone().expect("a question").accepted
 }
@@ -51,7 +55,11 @@ fn status_begins_with_the_cause_and_names_the_way_out() {
         assert_eq!(report.problems[0].id, cause, "{name}: {:#?}", report.problems);
         assert!(steps(&report).contains(&last_step), "{name}: {:?}", steps(&report));
         let is_down = |message: &str| message.starts_with("Broker") && message.contains(" down");
-        assert!(!report.problems.iter().any(|it| is_down(&it.message)), "{name}: {:#?}", report.problems);
+        assert!(
+            !report.problems.iter().any(|it| is_down(&it.message)),
+            "{name}: {:#?}",
+            report.problems
+        );
     }
 }
 
@@ -59,7 +67,11 @@ fn status_begins_with_the_cause_and_names_the_way_out() {
 fn fault_that_only_a_rollback_cures_does_not_close_the_gate() {
     for name in ["no-commands-stop-controllers", "same-id-stop-controllers"] {
         let report = rollback(None, &recording(name));
-        assert_eq!((report.verdict_word(), steps(&report)[0]), ("open", "stop-controllers"), "{name}");
+        assert_eq!(
+            (report.verdict_word(), steps(&report)[0]),
+            ("open", "stop-controllers"),
+            "{name}"
+        );
     }
 }
 
@@ -75,15 +87,30 @@ fn each_risk_must_be_accepted_and_is_repeated_as_a_warning() {
     ] {
         let closed = rollback(None, &recording(name));
         let risks = risks(&closed);
-        assert!(!closed.verdict.is_yes() && !risks.is_empty(), "{name}: {}", closed.summary);
+        assert!(
+            !closed.verdict.is_yes() && !risks.is_empty(),
+            "{name}: {}",
+            closed.summary
+        );
         matches_schema(&closed, "rollback");
 
         let open = rollback(None, &accepting(recording(name), risks.clone()));
-        assert_eq!((open.verdict_word(), steps(&open)[0]), ("open", step), "{name}: {}", open.summary);
-        assert!(open.warnings.iter().any(|warning| warning.id == "risk-accepted"), "{name}");
+        assert_eq!(
+            (open.verdict_word(), steps(&open)[0]),
+            ("open", step),
+            "{name}: {}",
+            open.summary
+        );
+        assert!(
+            open.warnings.iter().any(|warning| warning.id == "risk-accepted"),
+            "{name}"
+        );
         for risk in &risks {
             let others = risks.iter().copied().filter(|other| other != risk);
-            assert!(!rollback(None, &accepting(recording(name), others)).verdict.is_yes(), "{name} without {risk:?}");
+            assert!(
+                !rollback(None, &accepting(recording(name), others)).verdict.is_yes(),
+                "{name} without {risk:?}"
+            );
         }
     }
 }
@@ -93,7 +120,15 @@ fn doubt_says_since_when_and_compares_the_topics_of_the_brokers() {
     let report = rollback(None, &recording("lost-return-together"));
     let text = report.actions.last().expect("an action").text();
     assert!(text.contains("ZooKeeper got its last change at 20"), "{text}");
-    assert_eq!(report.comparisons[0].compared.iter().flatten().map(|(_, count)| *count).sum::<usize>(), 2);
+    assert_eq!(
+        report.comparisons[0]
+            .compared
+            .iter()
+            .flatten()
+            .map(|(_, count)| *count)
+            .sum::<usize>(),
+        2
+    );
 }
 
 #[test]
@@ -101,7 +136,12 @@ fn accepted_doubt_does_not_cover_a_known_loss() {
     let others = Waiver::iter().filter(|waiver| *waiver != Waiver::ZookeeperHasTopics);
     let report = rollback(None, &accepting(recording("come-back-stop-controllers"), others));
     assert_eq!(report.verdict, Verdict::Blocked, "{}", report.summary);
-    let lost: Vec<_> = report.comparisons.iter().flat_map(|it| &it.differences).map(|it| &it.item).collect();
+    let lost: Vec<_> = report
+        .comparisons
+        .iter()
+        .flat_map(|it| &it.differences)
+        .map(|it| &it.item)
+        .collect();
     assert_eq!(lost, ["topic late"]);
 }
 
@@ -113,7 +153,10 @@ fn only_the_broker_that_is_down_may_start() {
     let start = rollback(Some(Subject::Broker(2)), &snapshot);
     assert_eq!((start.verdict_word(), steps(&start)), ("open", vec!["start-node"]));
     let change = start.actions[0].config.as_ref().expect("a configuration");
-    assert_eq!(change.set["zookeeper.metadata.migration.enable"].as_deref(), Some("true"));
+    assert_eq!(
+        change.set["zookeeper.metadata.migration.enable"].as_deref(),
+        Some("true")
+    );
     assert!(change.remove.contains(&"process.roles"));
 }
 
@@ -124,20 +167,35 @@ fn closed_gate_of_a_broker_that_is_down_advises_its_repair_and_not_the_start() {
         probe.zookeeper.result = Err(Error::new(ErrorKind::Refused, "connection refused"));
     }
     let report = rollback(Some(Subject::Broker(2)), &snapshot);
-    assert_eq!((report.verdict, steps(&report)), (Verdict::NotYet, vec!["start-zookeeper"]), "{}", report.summary);
+    assert_eq!(
+        (report.verdict, steps(&report)),
+        (Verdict::NotYet, vec!["start-zookeeper"]),
+        "{}",
+        report.summary
+    );
 }
 
 #[test]
 fn running_controller_keeps_the_znodes_whatever_is_accepted() {
     let report = rollback(None, &accepting(recording("come-back-find-controller"), Waiver::iter()));
-    assert_eq!((report.verdict_word(), steps(&report)), ("not_yet", vec!["find-controller"]));
+    assert_eq!(
+        (report.verdict_word(), steps(&report)),
+        ("not_yet", vec!["find-controller"])
+    );
 }
 
 #[tokio::test(start_paused = true)]
 async fn finalization_and_a_lagging_zookeeper_cannot_be_accepted() {
     for snapshot in [in_phase("finalized").await, recording("early-status")] {
-        assert_eq!(risks(&rollback(None, &snapshot)), BTreeSet::new(), "no --accept is offered");
-        assert_eq!(rollback(None, &accepting(snapshot, Waiver::iter())).verdict, Verdict::Blocked);
+        assert_eq!(
+            risks(&rollback(None, &snapshot)),
+            BTreeSet::new(),
+            "no --accept is offered"
+        );
+        assert_eq!(
+            rollback(None, &accepting(snapshot, Waiver::iter())).verdict,
+            Verdict::Blocked
+        );
     }
     let mut lagging = accepting(in_phase("broker-3-back-in-migration-mode").await, Waiver::iter());
     for znodes in lagging.probes.iter_mut().flat_map(|probe| &mut probe.zookeeper.result) {
@@ -152,6 +210,11 @@ async fn broker_that_has_just_stopped_starts_before_the_next_restart() {
     let mut snapshot = in_phase("broker-1-on-kraft").await;
     kill(&mut snapshot, 2);
     let report = rollback(None, &snapshot);
-    assert_eq!((report.verdict, steps(&report)[0]), (Verdict::NotYet, "start-node"), "{}", report.summary);
+    assert_eq!(
+        (report.verdict, steps(&report)[0]),
+        (Verdict::NotYet, "start-node"),
+        "{}",
+        report.summary
+    );
     assert!(!steps(&report).contains(&"restart-anyway"));
 }

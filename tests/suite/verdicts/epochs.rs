@@ -16,7 +16,11 @@ use crate::verdicts::migration::gates::matches_schema;
 const AFTER_STALL: &str = "stall-rewrite-partition-states";
 
 fn states(snapshot: &mut Snapshot) -> impl Iterator<Item = &mut Vec<OutdatedState>> {
-    snapshot.probes.iter_mut().flat_map(|probe| &mut probe.content).flat_map(|content| &mut content.outdated_states)
+    snapshot
+        .probes
+        .iter_mut()
+        .flat_map(|probe| &mut probe.content)
+        .flat_map(|content| &mut content.outdated_states)
 }
 
 fn shell_input(report: &Report) -> String {
@@ -27,11 +31,16 @@ fn shell_input(report: &Report) -> String {
 fn old_epochs_block_the_stop_of_the_controllers_until_a_person_accepts_them() {
     let snapshot = recording(AFTER_STALL);
     let report = rollback(None, &snapshot);
-    assert_eq!((report.verdict_word(), report.problems[0].id), ("blocked", "zookeeper-has-epochs"));
+    assert_eq!(
+        (report.verdict_word(), report.problems[0].id),
+        ("blocked", "zookeeper-has-epochs")
+    );
     assert_eq!(steps(&report), ["rewrite-partition-states", "accept-risk"]);
     assert_eq!(risks(&report), [Waiver::ZookeeperHasEpochs].into());
     matches_schema(&report, "rollback");
-    let [command] = &report.actions[0].command_lines()[..] else { panic!("{:#?}", report.actions) };
+    let [command] = &report.actions[0].command_lines()[..] else {
+        panic!("{:#?}", report.actions)
+    };
     assert!(command.starts_with(
         "(kraft-check gate rollback --timeout=10m --output=zookeeper-shell || true) | zookeeper-shell.sh 127."
     ));
@@ -49,9 +58,18 @@ fn repair_writes_the_current_state_once_for_each_missing_version() {
         let mut snapshot = recording(AFTER_STALL);
         for states in states(&mut snapshot) {
             states.truncate(1);
-            let OutdatedState { topic, index, zookeeper, kraft } = &mut states[0];
-            (*topic, *index, zookeeper.controller_epoch, zookeeper.state.partition_epoch) =
-                (name.into(), 3, 7, version);
+            let OutdatedState {
+                topic,
+                index,
+                zookeeper,
+                kraft,
+            } = &mut states[0];
+            (
+                *topic,
+                *index,
+                zookeeper.controller_epoch,
+                zookeeper.state.partition_epoch,
+            ) = (name.into(), 3, 7, version);
             (kraft.leader, kraft.isr, kraft.leader_epoch, kraft.partition_epoch) = (2, vec![2, 1], 9, epoch);
         }
         shell_input(&rollback(None, &snapshot))
@@ -70,9 +88,15 @@ fn repair_writes_the_current_state_once_for_each_missing_version() {
 #[test]
 fn partition_that_changes_between_the_probes_is_unknown_and_not_rewritten() {
     let mut snapshot = recording(AFTER_STALL);
-    states(&mut snapshot).take(1).flatten().for_each(|state| state.kraft.partition_epoch -= 1);
+    states(&mut snapshot)
+        .take(1)
+        .flatten()
+        .for_each(|state| state.kraft.partition_epoch -= 1);
     let report = rollback(None, &snapshot);
-    assert_eq!((report.verdict_word(), shell_input(&report)), ("unknown", String::new()));
+    assert_eq!(
+        (report.verdict_word(), shell_input(&report)),
+        ("unknown", String::new())
+    );
 }
 
 #[test]
@@ -90,11 +114,22 @@ fn low_controller_epoch_blocks_until_a_controller_is_elected_with_a_higher_one()
     let broker = Subject::Broker(1);
     for (name, count) in [("low-epoch-gate-rollback-1", 2), ("low-epoch-status", 1)] {
         let snapshot = &recording(name);
-        for report in [status(snapshot, None), health(snapshot), restart(&[broker], snapshot), rollback(None, snapshot)]
-        {
-            assert_eq!((report.verdict_word(), report.problems[0].id), ("blocked", "controller-epoch-fits"), "{name}");
+        for report in [
+            status(snapshot, None),
+            health(snapshot),
+            restart(&[broker], snapshot),
+            rollback(None, snapshot),
+        ] {
+            assert_eq!(
+                (report.verdict_word(), report.problems[0].id),
+                ("blocked", "controller-epoch-fits"),
+                "{name}"
+            );
             let commands = report.actions[0].command_lines();
-            assert!(commands.len() == count && commands[count - 1].ends_with(" delete /controller"), "{commands:?}");
+            assert!(
+                commands.len() == count && commands[count - 1].ends_with(" delete /controller"),
+                "{commands:?}"
+            );
         }
     }
 }
@@ -103,16 +138,36 @@ fn low_controller_epoch_blocks_until_a_controller_is_elected_with_a_higher_one()
 fn leader_that_ignores_the_controller_is_the_cause_if_both_probes_show_it() {
     let mut snapshot = recording("ignored-restart-ignoring-leader");
     for report in [health(&snapshot), rollback(None, &snapshot)] {
-        assert_eq!(report.problems[0].id, "leader-obeys-controller", "{:#?}", report.problems);
-        assert!(steps(&report).contains(&"restart-ignoring-leader"), "{:?}", steps(&report));
+        assert_eq!(
+            report.problems[0].id, "leader-obeys-controller",
+            "{:#?}",
+            report.problems
+        );
+        assert!(
+            steps(&report).contains(&"restart-ignoring-leader"),
+            "{:?}",
+            steps(&report)
+        );
     }
-    snapshot.probes[0].nodes.iter_mut().flat_map(|node| &mut node.refused_epochs.result).for_each(Vec::clear);
-    assert!(health(&snapshot).problems.iter().all(|problem| problem.id != "leader-obeys-controller"));
+    snapshot.probes[0]
+        .nodes
+        .iter_mut()
+        .flat_map(|node| &mut node.refused_epochs.result)
+        .for_each(Vec::clear);
+    assert!(
+        health(&snapshot)
+            .problems
+            .iter()
+            .all(|problem| problem.id != "leader-obeys-controller")
+    );
 }
 
 #[test]
 fn controller_that_the_brokers_ignore_closes_the_last_step() {
     let report = rollback(None, &recording("stale-gate-rollback"));
-    assert_eq!((report.verdict_word(), report.problems[0].id), ("not_yet", "controller-is-obeyed"));
+    assert_eq!(
+        (report.verdict_word(), report.problems[0].id),
+        ("not_yet", "controller-is-obeyed")
+    );
     assert_eq!(steps(&report), ["replace-ignored-controller"]);
 }

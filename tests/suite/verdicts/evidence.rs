@@ -29,7 +29,11 @@ async fn with_topic(phase: &str, id_in_zookeeper: Option<&str>, refusing_brokers
         adding_replicas: [].into(),
         removing_replicas: [].into(),
     };
-    let refusing = refusing_brokers.iter().map(|&broker| AssignedReplica { broker, index: 0, is_in_sync: true });
+    let refusing = refusing_brokers.iter().map(|&broker| AssignedReplica {
+        broker,
+        index: 0,
+        is_in_sync: true,
+    });
     let topic = SuspectTopic {
         name: "parcels".into(),
         id: ID.to_owned(),
@@ -39,7 +43,10 @@ async fn with_topic(phase: &str, id_in_zookeeper: Option<&str>, refusing_brokers
     };
     let mut snapshot = snapshot(phase).await;
     for probe in &mut snapshot.probes {
-        probe.topic_ids.result = Ok(TopicIds { suspects: vec![topic.clone()], ..TopicIds::default() });
+        probe.topic_ids.result = Ok(TopicIds {
+            suspects: vec![topic.clone()],
+            ..TopicIds::default()
+        });
     }
     snapshot
 }
@@ -48,18 +55,32 @@ async fn with_topic(phase: &str, id_in_zookeeper: Option<&str>, refusing_brokers
 async fn znode_without_id_closes_the_gates_until_it_has_the_id_of_the_brokers() {
     for (phase, stage) in [("nothing-begun", STAGES[0]), ("quorum-up", STAGES[1])] {
         let report = gate(stage, None, &with_topic(phase, None, &[]).await);
-        assert_eq!(answer(&report), ("blocked", "zookeeper-has-topic-ids", "restore-topic-ids"), "{phase}");
+        assert_eq!(
+            answer(&report),
+            ("blocked", "zookeeper-has-topic-ids", "restore-topic-ids"),
+            "{phase}"
+        );
         let arguments = &report.actions[0].commands[0].arguments;
         assert_eq!(arguments[..4], ["set", "-v", "7", "/brokers/topics/parcels"]);
-        assert!(arguments[4].contains(ID) && arguments[4].contains(r#""0":[1,2]"#), "{}", arguments[4]);
+        assert!(
+            arguments[4].contains(ID) && arguments[4].contains(r#""0":[1,2]"#),
+            "{}",
+            arguments[4]
+        );
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn replica_with_another_id_closes_the_migration_and_the_restart_of_its_broker() {
     let snapshot = with_topic("quorum-up", Some(ID), &[2]).await;
-    for report in [gate(STAGES[1], None, &snapshot), restart(&[Subject::Broker(2)], &snapshot)] {
-        assert_eq!(answer(&report), ("blocked", "replicas-have-topic-id", "correct-topic-ids"));
+    for report in [
+        gate(STAGES[1], None, &snapshot),
+        restart(&[Subject::Broker(2)], &snapshot),
+    ] {
+        assert_eq!(
+            answer(&report),
+            ("blocked", "replicas-have-topic-id", "correct-topic-ids")
+        );
         assert_eq!(report.actions[0].nodes, [Subject::Broker(2)]);
     }
     assert_eq!(restart(&[Subject::Broker(1)], &snapshot).verdict_word(), "open");
@@ -77,8 +98,15 @@ async fn without_cluster_id(given_address: Option<&str>) -> Snapshot {
 #[tokio::test(start_paused = true)]
 async fn zookeeper_that_has_lost_the_cluster_closes_every_restart() {
     let snapshot = without_cluster_id(None).await;
-    for report in [status(&snapshot, None), health(&snapshot), restart(&[Subject::Broker(1)], &snapshot)] {
-        assert_eq!(answer(&report), ("blocked", "zookeeper-has-cluster", "restore-zookeeper"));
+    for report in [
+        status(&snapshot, None),
+        health(&snapshot),
+        restart(&[Subject::Broker(1)], &snapshot),
+    ] {
+        assert_eq!(
+            answer(&report),
+            ("blocked", "zookeeper-has-cluster", "restore-zookeeper")
+        );
     }
 }
 
@@ -99,5 +127,8 @@ fn controllers_keep_running_while_a_replica_catches_up() {
     assert_eq!(answer(&report), ("not_yet", "replicas-caught-up", "wait-for-replicas"));
     assert_eq!(risks(&report), [Waiver::ReplicasCaughtUp].into());
     let accepted = rollback(None, &accepting(snapshot, [Waiver::ReplicasCaughtUp]));
-    assert_eq!((accepted.verdict_word(), steps(&accepted)[0]), ("open", "stop-controllers"));
+    assert_eq!(
+        (accepted.verdict_word(), steps(&accepted)[0]),
+        ("open", "stop-controllers")
+    );
 }

@@ -16,17 +16,40 @@ async fn next_node_has_an_open_gate() {
     for (name, cluster) in healthy.chain(broken) {
         let mut snapshot = snapshot(&cluster, Addresses::All, None).await.expect("a snapshot");
         snapshot.expected.former_processes = rolling_restart::running_processes(&snapshot);
-        let rolling = GATES.iter().filter(|gate| matches!(gate.parameter, Parameter::Turn(_) | Parameter::Release));
-        for (gate, own_gate) in rolling.map(|gate| (*gate, *gate)).chain([(&rolling_restart::GATE, &restart::GATE)]) {
+        let rolling = GATES
+            .iter()
+            .filter(|gate| matches!(gate.parameter, Parameter::Turn(_) | Parameter::Release));
+        for (gate, own_gate) in rolling
+            .map(|gate| (*gate, *gate))
+            .chain([(&rolling_restart::GATE, &restart::GATE)])
+        {
             for (needs_next, at_once) in [(false, None), (true, None), (true, Some(2))] {
                 (snapshot.expected.needs_next, snapshot.expected.at_once) = (needs_next, at_once);
                 let to = "4.4".parse().ok().filter(|_| gate.parameter == Parameter::Release);
-                let report = ask(gate, &Arguments { to, ..Arguments::default() }, &snapshot);
+                let report = ask(
+                    gate,
+                    &Arguments {
+                        to,
+                        ..Arguments::default()
+                    },
+                    &snapshot,
+                );
                 let context = format!("{name}, {}, {at_once:?}: {}", gate.id, report.summary);
                 assert!(report.is_open_gate() || report.next.is_empty(), "{context}");
-                assert!(!(needs_next && report.is_open_gate() && report.next.is_empty()), "{context}");
+                assert!(
+                    !(needs_next && report.is_open_gate() && report.next.is_empty()),
+                    "{context}"
+                );
                 for node in report.next {
-                    let own = ask(own_gate, &Arguments { nodes: vec![node], to, member: None }, &snapshot);
+                    let own = ask(
+                        own_gate,
+                        &Arguments {
+                            nodes: vec![node],
+                            to,
+                            member: None,
+                        },
+                        &snapshot,
+                    );
                     assert_eq!(own.verdict, Verdict::Complete, "{context} {}", own.summary);
                     named += 1;
                 }

@@ -157,12 +157,18 @@ impl World {
         }
         cluster.advance(20_000);
         let cluster = SharedCluster::new(cluster);
-        let network = Arc::new(ConnectionPool::new(Simulated::new(cluster.clone(), Box::new(|| Fate::Calm))));
+        let network = Arc::new(ConnectionPool::new(Simulated::new(
+            cluster.clone(),
+            Box::new(|| Fate::Calm),
+        )));
         Self {
             cluster,
             network,
             plan: content_plan(&brokers, &controllers, true),
-            expected: Expected { brokers: Some(brokers), ..Expected::default() },
+            expected: Expected {
+                brokers: Some(brokers),
+                ..Expected::default()
+            },
             accidents: accidents.to_vec(),
             began: Instant::now(),
             told: Vec::new(),
@@ -171,7 +177,11 @@ impl World {
 
     async fn look(&self) -> Snapshot {
         if self.began.elapsed() > PATIENCE {
-            for id in self.accidents.iter().filter_map(|it| if let OutOfSync(id) = it { Some(*id) } else { None }) {
+            for id in self
+                .accidents
+                .iter()
+                .filter_map(|it| if let OutOfSync(id) = it { Some(*id) } else { None })
+            {
                 self.cluster.with(|cluster| cluster.faults.clear(id));
             }
         }
@@ -183,16 +193,27 @@ impl World {
         let mut done: BTreeMap<(&str, Option<Subject>), u32> = BTreeMap::new();
         for _ in 0..ROUNDS_MAX {
             let snapshot = self.look().await;
-            let report = if way == Way::Forward { status(&snapshot, None) } else { rollback(None, &snapshot) };
+            let report = if way == Way::Forward {
+                status(&snapshot, None)
+            } else {
+                rollback(None, &snapshot)
+            };
             if report.verdict == Verdict::Done {
                 return Outcome::BackOnZookeeper;
             }
             let action = report.actions.first().cloned();
-            self.told.push(format!("{} | {}", report.summary, action.as_ref().map(Worded::text).unwrap_or_default()));
+            self.told.push(format!(
+                "{} | {}",
+                report.summary,
+                action.as_ref().map(Worded::text).unwrap_or_default()
+            ));
             let mode = |mode| {
-                self.cluster.with(|cluster| cluster.brokers.values().all(|broker| broker.up && broker.mode == mode))
+                self.cluster
+                    .with(|cluster| cluster.brokers.values().all(|broker| broker.up && broker.mode == mode))
             };
-            let has_flags = self.cluster.with(|cluster| cluster.quorum.controllers.values().all(|it| it.flag));
+            let has_flags = self
+                .cluster
+                .with(|cluster| cluster.quorum.controllers.values().all(|it| it.flag));
             let is_migrated = mode(Mode::Kraft) && has_flags;
             let action = match action {
                 Some(action) if action.irreversible && action.id == "finalize" && is_migrated => {
@@ -240,12 +261,18 @@ impl World {
 
     /// Runs the command in `only_if`.
     async fn is_allowed(&mut self, action: &Action) -> bool {
-        let Some(words) = action.precondition() else { return true };
+        let Some(words) = action.precondition() else {
+            return true;
+        };
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
         let only = |node: &str| {
             let (kind, id) = node.split_once('/').expect("a node");
             let id = id.parse().expect("an id");
-            if kind == "broker" { Subject::Broker(id) } else { Subject::Controller(id) }
+            if kind == "broker" {
+                Subject::Broker(id)
+            } else {
+                Subject::Controller(id)
+            }
         };
         let stage = |id: &str| STAGES.iter().find(|stage| stage.id == id).expect("a stage");
         let snapshot = self.look().await;
@@ -269,7 +296,8 @@ impl World {
                 return Ok(());
             }
             "stop-controllers" => {
-                self.cluster.with(|cluster| (3001..=3003).for_each(|id| cluster.stop(id)));
+                self.cluster
+                    .with(|cluster| (3001..=3003).for_each(|id| cluster.stop(id)));
                 return Ok(());
             }
             "delete-znodes" => {
@@ -280,16 +308,23 @@ impl World {
         }
         if action.id == "start-node" && !action.stops_nodes {
             // All of them start together.
-            let one = Action { stops_nodes: true, ..action.clone() };
+            let one = Action {
+                stops_nodes: true,
+                ..action.clone()
+            };
             return action.nodes.iter().try_for_each(|node| self.apply(&one, Some(*node)));
         }
-        let (Some(node), true) = (node, action.stops_nodes) else { return Err(Outcome::Person(action.id)) };
+        let (Some(node), true) = (node, action.stops_nodes) else {
+            return Err(Outcome::Person(action.id));
+        };
         let config = action.config.clone().unwrap_or_default();
         let flag = "zookeeper.metadata.migration.enable";
         let (sets_flag, removes_flag) = (config.set.contains_key(flag), config.remove.contains(&flag));
         let accidents = self.accidents.clone();
         self.cluster.with(|cluster| {
-            let (Subject::Broker(id) | Subject::Controller(id)) = node else { panic!("{node} can't restart") };
+            let (Subject::Broker(id) | Subject::Controller(id)) = node else {
+                panic!("{node} can't restart")
+            };
             if action.id != "start-node" || cluster.is_listening(id) {
                 if let Some(damage) = damage_of_stop(cluster, id) {
                     return Err(Outcome::Damage(format!("{} of {node} {damage}", action.id)));
@@ -351,7 +386,10 @@ fn is_pause(action: &Action) -> bool {
 
 /// What the cluster loses while this node is down.
 fn damage_of_stop(cluster: &Cluster, id: NodeId) -> Option<String> {
-    let partitions = cluster.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |it| (topic, it)));
+    let partitions = cluster
+        .topics
+        .iter()
+        .flat_map(|topic| topic.partitions.iter().map(move |it| (topic, it)));
     let mut lost = partitions.filter(|(topic, partition)| {
         let (before, min) = (partition.in_sync.len(), topic.min_in_sync);
         partition.leader.is_some() && partition.in_sync.contains(&id) && before >= min && before - 1 < min
@@ -360,7 +398,10 @@ fn damage_of_stop(cluster: &Cluster, id: NodeId) -> Option<String> {
         return Some(format!("leaves {} too few in-sync replicas", topic.name));
     }
     let controllers = &cluster.quorum.controllers;
-    let running = controllers.iter().filter(|(other, controller)| **other != id && controller.up).count();
+    let running = controllers
+        .iter()
+        .filter(|(other, controller)| **other != id && controller.up)
+        .count();
     let has_quorum = cluster.quorum.active().is_some();
     (controllers.contains_key(&id) && has_quorum && running * 2 <= controllers.len())
         .then(|| "takes the quorum its majority".to_owned())
@@ -373,7 +414,10 @@ enum Way {
 }
 
 fn follow(phase: usize, way: Way, accidents: &[Accident]) -> (Outcome, Vec<String>) {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build();
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .start_paused(true)
+        .build();
     runtime.expect("a runtime").block_on(async {
         let mut world = World::new(phase, accidents);
         (world.run(way).await, world.told)
@@ -403,10 +447,14 @@ fn an_operator_without_judgement_finishes_after_every_single_accident() {
 
 #[test]
 fn an_operator_without_judgement_does_no_harm_after_two_accidents() {
-    let pairs =
-        ACCIDENTS.iter().enumerate().flat_map(|(at, one)| ACCIDENTS[at + 1..].iter().map(|other| vec![*one, *other]));
+    let pairs = ACCIDENTS
+        .iter()
+        .enumerate()
+        .flat_map(|(at, one)| ACCIDENTS[at + 1..].iter().map(|other| vec![*one, *other]));
     let pairs: Vec<Vec<Accident>> = pairs.collect();
-    let cases: Vec<_> = (0..PHASES).flat_map(|phase| pairs.iter().map(move |pair| (phase, pair.clone()))).collect();
+    let cases: Vec<_> = (0..PHASES)
+        .flat_map(|phase| pairs.iter().map(move |pair| (phase, pair.clone())))
+        .collect();
     // Each takes a third of a second. The step has no common factor with the number of accidents.
     review(Way::Forward, &cases.into_iter().step_by(5).collect::<Vec<_>>());
 }
@@ -417,7 +465,10 @@ const BACK_FROM: usize = 2 + 3 + 1 + 3 + 3 + 2;
 #[test]
 fn an_operator_without_judgement_gets_back_to_zookeeper() {
     let accidents = ACCIDENTS.into_iter().map(|accident| vec![accident]).chain([Vec::new()]);
-    review(Way::Back, &accidents.map(|accidents| (BACK_FROM, accidents)).collect::<Vec<_>>());
+    review(
+        Way::Back,
+        &accidents.map(|accidents| (BACK_FROM, accidents)).collect::<Vec<_>>(),
+    );
 }
 
 /// The sample of a short run would miss this case.
@@ -433,12 +484,23 @@ fn review(way: Way, cases: &[(usize, Vec<Accident>)]) {
         let is_expected = match &outcome {
             Outcome::ReadyToFinalize => way == Way::Forward,
             Outcome::BackOnZookeeper => way == Way::Back,
-            Outcome::Person(id) => PERSONS.iter().any(|(known, causes)| known == id && accidents.iter().any(causes)),
+            Outcome::Person(id) => PERSONS
+                .iter()
+                .any(|(known, causes)| known == id && accidents.iter().any(causes)),
             Outcome::Stuck(_) | Outcome::Damage(_) => false,
         };
         if !is_expected {
-            failures.push(format!("phase {phase}, {accidents:?}: {outcome}\n    {}", told.join("\n    ")));
+            failures.push(format!(
+                "phase {phase}, {accidents:?}: {outcome}\n    {}",
+                told.join("\n    ")
+            ));
         }
     }
-    assert!(failures.is_empty(), "{} of {}:\n{}", failures.len(), cases.len(), failures.join("\n"));
+    assert!(
+        failures.is_empty(),
+        "{} of {}:\n{}",
+        failures.len(),
+        cases.len(),
+        failures.join("\n")
+    );
 }

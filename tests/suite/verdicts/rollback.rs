@@ -13,17 +13,67 @@ use crate::verdicts::migration::gates::{matches_schema, snapshot};
 /// A phase of the rehearsal, its verdict, the next action, and the verdicts of brokers 1 to 3.
 const WAY_BACK: [(&str, &str, Option<&str>, [&str; 3]); 12] = [
     ("nothing-begun", "done", Some("remove-controllers"), ["done"; 3]),
-    ("broker-2-in-migration-mode", "open", Some("stop-controllers"), ["not_yet", "not_yet", "done"]),
-    ("broker-3-in-migration-mode", "open", Some("stop-controllers"), ["not_yet"; 3]),
-    ("broker-1-on-kraft", "open", Some("return-to-migration-mode"), ["open", "not_yet", "not_yet"]),
-    ("finalized", "blocked", Some("stay-on-kraft"), ["blocked", "not_yet", "not_yet"]),
-    ("again-all-on-kraft", "open", Some("return-to-migration-mode"), ["open", "not_yet", "not_yet"]),
-    ("broker-1-back-in-migration-mode", "open", Some("return-to-migration-mode"), ["not_yet", "open", "not_yet"]),
-    ("broker-3-back-in-migration-mode", "open", Some("stop-controllers"), ["not_yet"; 3]),
+    (
+        "broker-2-in-migration-mode",
+        "open",
+        Some("stop-controllers"),
+        ["not_yet", "not_yet", "done"],
+    ),
+    (
+        "broker-3-in-migration-mode",
+        "open",
+        Some("stop-controllers"),
+        ["not_yet"; 3],
+    ),
+    (
+        "broker-1-on-kraft",
+        "open",
+        Some("return-to-migration-mode"),
+        ["open", "not_yet", "not_yet"],
+    ),
+    (
+        "finalized",
+        "blocked",
+        Some("stay-on-kraft"),
+        ["blocked", "not_yet", "not_yet"],
+    ),
+    (
+        "again-all-on-kraft",
+        "open",
+        Some("return-to-migration-mode"),
+        ["open", "not_yet", "not_yet"],
+    ),
+    (
+        "broker-1-back-in-migration-mode",
+        "open",
+        Some("return-to-migration-mode"),
+        ["not_yet", "open", "not_yet"],
+    ),
+    (
+        "broker-3-back-in-migration-mode",
+        "open",
+        Some("stop-controllers"),
+        ["not_yet"; 3],
+    ),
     ("controllers-stopped", "blocked", Some("confirm-stop"), ["not_yet"; 3]),
-    ("controllers-removed", "open", Some("leave-migration-mode"), ["open", "not_yet", "not_yet"]),
-    ("broker-1-back-on-zookeeper", "open", Some("leave-migration-mode"), ["done", "open", "not_yet"]),
-    ("broker-3-back-on-zookeeper", "done", Some("remove-controllers"), ["done"; 3]),
+    (
+        "controllers-removed",
+        "open",
+        Some("leave-migration-mode"),
+        ["open", "not_yet", "not_yet"],
+    ),
+    (
+        "broker-1-back-on-zookeeper",
+        "open",
+        Some("leave-migration-mode"),
+        ["done", "open", "not_yet"],
+    ),
+    (
+        "broker-3-back-on-zookeeper",
+        "done",
+        Some("remove-controllers"),
+        ["done"; 3],
+    ),
 ];
 
 #[tokio::test(start_paused = true)]
@@ -31,11 +81,22 @@ async fn each_step_opens_after_the_previous_one() {
     for (phase, verdict, action, of_brokers) in WAY_BACK {
         let snapshot = snapshot(phase).await;
         let report = rollback(None, &snapshot);
-        assert_eq!(report.verdict_word(), verdict, "{phase}: {}\n{:#?}", report.summary, report.problems);
+        assert_eq!(
+            report.verdict_word(),
+            verdict,
+            "{phase}: {}\n{:#?}",
+            report.summary,
+            report.problems
+        );
         assert_eq!(next(&report), action, "{phase}");
         matches_schema(&report, "rollback");
         let brokers = [1, 2, 3].map(|id| rollback(Some(Subject::Broker(id)), &snapshot));
-        assert_eq!(brokers.each_ref().map(Report::verdict_word), of_brokers, "{phase}: {}", brokers[0].summary);
+        assert_eq!(
+            brokers.each_ref().map(Report::verdict_word),
+            of_brokers,
+            "{phase}: {}",
+            brokers[0].summary
+        );
     }
 }
 
@@ -47,11 +108,21 @@ fn next(report: &Report) -> Option<&'static str> {
 async fn znodes_are_deleted_only_if_every_controller_is_stopped() {
     let mut stopped = snapshot("controllers-stopped").await;
     // Controllers that have failed look the same, so a person confirms that they were stopped.
-    assert!(rollback(None, &stopped).actions.iter().all(|action| !action.irreversible && action.commands.is_empty()));
+    assert!(
+        rollback(None, &stopped)
+            .actions
+            .iter()
+            .all(|action| !action.irreversible && action.commands.is_empty())
+    );
     stopped.expected.controllers_stopped = true;
     let report = rollback(None, &stopped);
     assert!(report.actions[0].irreversible);
-    assert_eq!((report.verdict_word(), next(&report)), ("open", Some("delete-znodes")), "{:#?}", report.problems);
+    assert_eq!(
+        (report.verdict_word(), next(&report)),
+        ("open", Some("delete-znodes")),
+        "{:#?}",
+        report.problems
+    );
 
     let changed = |change: fn(&mut Probe)| {
         let mut snapshot = stopped.clone();
@@ -61,20 +132,33 @@ async fn znodes_are_deleted_only_if_every_controller_is_stopped() {
         report.verdict_word()
     };
     let writing = changed(|probe| {
-        probe.zookeeper.result.as_mut().expect("znodes").migration =
-            Some(MigrationZnode { offset: Some(1_000_000), controller_epoch: None });
+        probe.zookeeper.result.as_mut().expect("znodes").migration = Some(MigrationZnode {
+            offset: Some(1_000_000),
+            controller_epoch: None,
+        });
     });
     let too_soon = changed(|probe| probe.began = Timestamp(probe.began.0 - 4_000));
     assert_eq!([writing, too_soon], ["not_yet", "unknown"]);
 
     // Only a person knows whether the host of a silent controller is off.
     let probe = stopped.probes.last_mut().expect("a probe");
-    let controller = probe.nodes.iter_mut().find(|node| node.node_kind == NodeKind::Controller);
+    let controller = probe
+        .nodes
+        .iter_mut()
+        .find(|node| node.node_kind == NodeKind::Controller);
     let error = Error::new(ErrorKind::ConnectTimedOut, "no connection within 5 s");
-    controller.expect("a controller").api_versions = Response { result: Err(error), ..Default::default() };
+    controller.expect("a controller").api_versions = Response {
+        result: Err(error),
+        ..Default::default()
+    };
     let confirmed = rollback(None, &stopped);
     assert_eq!(next(&confirmed), Some("delete-znodes"));
-    assert!(confirmed.warnings.iter().any(|warning| warning.message.contains("could still be running")));
+    assert!(
+        confirmed
+            .warnings
+            .iter()
+            .any(|warning| warning.message.contains("could still be running"))
+    );
     stopped.expected.controllers_stopped = false;
     assert_eq!(rollback(None, &stopped).verdict_word(), "blocked");
 }
@@ -92,17 +176,21 @@ async fn zookeeper_gets_a_controller_that_can_change_every_partition() {
                 znodes.controller_epoch = Some(epoch);
                 znodes.migration.as_mut().expect("/migration").controller_epoch = Some(300);
                 for configs in probe.nodes.iter_mut().flat_map(|node| &mut node.configs.result) {
-                    configs.properties.retain(|(name, _)| !name.starts_with("zookeeper.connect"));
                     configs
                         .properties
-                        .push(("zookeeper.connect".to_owned(), Some("zookeeper.example:2181/kafka".to_owned())));
+                        .retain(|(name, _)| !name.starts_with("zookeeper.connect"));
+                    configs.properties.push((
+                        "zookeeper.connect".to_owned(),
+                        Some("zookeeper.example:2181/kafka".to_owned()),
+                    ));
                 }
             }
             let report = rollback(None, snapshot);
             assert_eq!(next(&report), Some(action), "{}", report.summary);
             let commands = raised.into_iter().chain(["delete /controller", "delete /migration"]);
-            let commands: Vec<_> =
-                commands.map(|it| format!("zookeeper-shell.sh zookeeper.example:2181/kafka {it}")).collect();
+            let commands: Vec<_> = commands
+                .map(|it| format!("zookeeper-shell.sh zookeeper.example:2181/kafka {it}"))
+                .collect();
             assert_eq!(report.actions[0].command_lines(), commands);
         }
     }
@@ -114,10 +202,16 @@ async fn a_migration_can_begin_again_after_an_early_rollback() {
     let mut snapshot = snapshot("broker-3-back-on-zookeeper").await;
     assert!(rollback(None, &snapshot).actions[0].commands.is_empty());
     for znodes in snapshot.probes.iter_mut().flat_map(|probe| &mut probe.zookeeper.result) {
-        znodes.migration = Some(MigrationZnode { offset: Some(-1), controller_epoch: None });
+        znodes.migration = Some(MigrationZnode {
+            offset: Some(-1),
+            controller_epoch: None,
+        });
     }
     let advice = &gate(&QUORUM_PROVISIONED, None, &snapshot).actions[0].text();
-    assert!(advice.contains("delete /migration with the command of kraft-check gate rollback"), "{advice}");
+    assert!(
+        advice.contains("delete /migration with the command of kraft-check gate rollback"),
+        "{advice}"
+    );
     let done = rollback(None, &snapshot);
     assert_eq!((done.verdict_word(), next(&done)), ("done", Some("remove-controllers")));
     assert!(
@@ -132,10 +226,18 @@ async fn without_zookeeper_the_next_step_is_unknown() {
     let mut snapshot = snapshot("controllers-stopped").await;
     for probe in &mut snapshot.probes {
         let error = Error::new(ErrorKind::Refused, "zk:2181: connection refused");
-        probe.zookeeper = Response { result: Err(error), ..Default::default() };
+        probe.zookeeper = Response {
+            result: Err(error),
+            ..Default::default()
+        };
     }
     let report = rollback(None, &snapshot);
-    assert_eq!((report.verdict_word(), next(&report)), ("unknown", Some("solve-problem")), "{}", report.summary);
+    assert_eq!(
+        (report.verdict_word(), next(&report)),
+        ("unknown", Some("solve-problem")),
+        "{}",
+        report.summary
+    );
     assert!(report.problems[0].message.contains("zk:2181"), "{:#?}", report.problems);
 }
 
@@ -143,8 +245,16 @@ async fn without_zookeeper_the_next_step_is_unknown() {
 async fn controllers_are_stopped_only_if_zookeeper_has_every_change() {
     let mut snapshot = snapshot("broker-3-back-in-migration-mode").await;
     for znodes in snapshot.probes.iter_mut().flat_map(|probe| &mut probe.zookeeper.result) {
-        znodes.migration = Some(MigrationZnode { offset: Some(1), controller_epoch: None });
+        znodes.migration = Some(MigrationZnode {
+            offset: Some(1),
+            controller_epoch: None,
+        });
     }
     let report = rollback(None, &snapshot);
-    assert_eq!((report.verdict_word(), next(&report)), ("not_yet", Some("wait-for-zookeeper")), "{}", report.summary);
+    assert_eq!(
+        (report.verdict_word(), next(&report)),
+        ("not_yet", Some("wait-for-zookeeper")),
+        "{}",
+        report.summary
+    );
 }

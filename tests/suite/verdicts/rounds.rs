@@ -57,16 +57,29 @@ fn add_topic(cluster: &mut Cluster, replicas: impl IntoIterator<Item = Vec<NodeI
 
 async fn snapshot(cluster: &Cluster, at_once: usize) -> Snapshot {
     let brokers = cluster.brokers.keys().copied().collect();
-    let plan =
-        Plan { depth: Depth::Upgrade, interruptions: true, ..content_plan(&brokers, &(3001..=3003).collect(), false) };
+    let plan = Plan {
+        depth: Depth::Upgrade,
+        interruptions: true,
+        ..content_plan(&brokers, &(3001..=3003).collect(), false)
+    };
     let network = Simulated::new(SharedCluster::new(cluster.clone()), Box::new(|| Fate::Calm));
-    let expected = Expected { brokers: Some(brokers), at_once: Some(at_once), ..Expected::default() };
+    let expected = Expected {
+        brokers: Some(brokers),
+        at_once: Some(at_once),
+        ..Expected::default()
+    };
     two_probes(&Arc::new(ConnectionPool::new(network)), &plan, &expected).await
 }
 
 fn rounds(report: &Report) -> Vec<Vec<NodeId>> {
-    let rounds = report.rounds.as_ref().unwrap_or_else(|| panic!("no rounds: {}", report.summary));
-    rounds.iter().map(|round| round.iter().filter_map(|node| node.id()).collect()).collect()
+    let rounds = report
+        .rounds
+        .as_ref()
+        .unwrap_or_else(|| panic!("no rounds: {}", report.summary));
+    rounds
+        .iter()
+        .map(|round| round.iter().filter_map(|node| node.id()).collect())
+        .collect()
 }
 
 fn turn_of(id: NodeId, snapshot: &Snapshot) -> Report {
@@ -75,7 +88,9 @@ fn turn_of(id: NodeId, snapshot: &Snapshot) -> Report {
 
 fn open_for(snapshot: &Snapshot) -> Vec<NodeId> {
     let brokers = snapshot.expected.brokers.iter().flatten().copied();
-    brokers.filter(|id| turn_of(*id, snapshot).verdict == Verdict::Complete).collect()
+    brokers
+        .filter(|id| turn_of(*id, snapshot).verdict == Verdict::Complete)
+        .collect()
 }
 
 #[tokio::test(start_paused = true)]
@@ -83,21 +98,37 @@ async fn first_broker_and_zookeeper_controller_restart_alone() {
     let cluster = in_three_racks(9);
     assert_eq!(cluster.zookeeper_controller, Some(1));
     let report = gate(STAGES[1], None, &snapshot(&cluster, 3).await);
-    assert_eq!(rounds(&report), [vec![4], vec![7, 2], vec![5, 8], vec![3, 6, 9], vec![1]]);
+    assert_eq!(
+        rounds(&report),
+        [vec![4], vec![7, 2], vec![5, 8], vec![3, 6, 9], vec![1]]
+    );
     assert_eq!(
         report.summary.to_string(),
         "Open: you can restart the brokers in migration mode. The next round has broker 4 of rack a. 5 rounds remain."
     );
-    let restart = report.actions.iter().find(|action| action.stops_nodes).expect("a restart");
+    let restart = report
+        .actions
+        .iter()
+        .find(|action| action.stops_nodes)
+        .expect("a restart");
     assert_eq!(restart.nodes, [Subject::Broker(4)]);
-    assert!(restart.precondition().is_some_and(|command| command.contains(&"--at-once=3".to_owned())));
+    assert!(
+        restart
+            .precondition()
+            .is_some_and(|command| command.contains(&"--at-once=3".to_owned()))
+    );
 }
 
 #[tokio::test(start_paused = true)]
 async fn action_is_the_next_round() {
     let report = gate(STAGES[2], None, &snapshot(&after_first_broker(9), 2).await);
-    let [restart] = report.actions.as_slice() else { panic!("{:?}", report.actions) };
-    assert_eq!((restart.nodes.as_slice(), restart.pace), (&[4, 7].map(Subject::Broker)[..], Pace::Together));
+    let [restart] = report.actions.as_slice() else {
+        panic!("{:?}", report.actions)
+    };
+    assert_eq!(
+        (restart.nodes.as_slice(), restart.pace),
+        (&[4, 7].map(Subject::Broker)[..], Pace::Together)
+    );
     let text = restart.text();
     assert!(text.starts_with("Restart brokers 4 and 7 in KRaft mode"), "{text}");
     assert!(text.contains("together") && !text.contains("at a time"), "{text}");
@@ -107,15 +138,32 @@ async fn action_is_the_next_round() {
 async fn gate_opens_beside_a_broker_that_is_down() {
     let mut cluster = after_first_broker(9);
     let before = snapshot(&cluster, 2).await;
-    assert_eq!((open_for(&before), &rounds(&gate(STAGES[2], None, &before))[0]), (vec![4, 7], &vec![4, 7]));
+    assert_eq!(
+        (open_for(&before), &rounds(&gate(STAGES[2], None, &before))[0]),
+        (vec![4, 7], &vec![4, 7])
+    );
     cluster.stop(4);
     for wait_ms in [0, MINUTE_MS] {
         cluster.advance(wait_ms);
         let snapshot = snapshot(&cluster, 2).await;
-        assert_eq!(open_for(&snapshot), [7], "after {wait_ms} ms: {}", turn_of(7, &snapshot).summary);
+        assert_eq!(
+            open_for(&snapshot),
+            [7],
+            "after {wait_ms} ms: {}",
+            turn_of(7, &snapshot).summary
+        );
         let report = turn_of(7, &snapshot);
-        assert!(report.summary.to_string().contains("shares no partition with broker 4"), "{}", report.summary);
-        assert!(report.nodes.iter().any(|node| node.node == Some(Subject::Broker(4)) && node.presence.has_failed()));
+        assert!(
+            report.summary.to_string().contains("shares no partition with broker 4"),
+            "{}",
+            report.summary
+        );
+        assert!(
+            report
+                .nodes
+                .iter()
+                .any(|node| node.node == Some(Subject::Broker(4)) && node.presence.has_failed())
+        );
         assert_ne!(gate(STAGES[2], None, &snapshot).verdict, Verdict::Complete);
     }
 }
@@ -127,7 +175,10 @@ async fn partitions_decide_and_not_racks() {
     let snapshot = snapshot(&cluster, 2).await;
     assert_eq!(open_for(&snapshot), [4]);
     let summary = turn_of(7, &snapshot).summary.to_string();
-    assert!(summary.contains("it shares partitions with broker 4, which comes first"), "{summary}");
+    assert!(
+        summary.contains("it shares partitions with broker 4, which comes first"),
+        "{summary}"
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -137,9 +188,16 @@ async fn other_faults_close_the_gate_beside_a_broker_that_is_down() {
         ("a controller is down", |cluster| cluster.stop(3003)),
         ("a partition has lost two replicas", |cluster| cluster.stop(3)),
         ("a broker with a common partition is down", |cluster| cluster.stop(8)),
-        ("a reassignment runs", |cluster| cluster.begin_reassignment("orders", 0, &[1, 2, 3])),
+        ("a reassignment runs", |cluster| {
+            cluster.begin_reassignment("orders", 0, &[1, 2, 3])
+        }),
         ("topics are hidden", |cluster| {
-            (1..=9).for_each(|node| cluster.faults.add(NodeFault { node, fault: Fault::SomeTopicsHidden }));
+            (1..=9).for_each(|node| {
+                cluster.faults.add(NodeFault {
+                    node,
+                    fault: Fault::SomeTopicsHidden,
+                })
+            });
         }),
     ];
     for (name, disturb) in faults {
@@ -158,7 +216,10 @@ async fn answer_says_why_there_are_no_batches() {
     let report = gate(STAGES[2], None, &snapshot(&cluster, 3).await);
     assert_eq!(rounds(&report), [[2], [3], [4], [5]]);
     assert!(
-        report.summary.to_string().ends_with("they share partitions. They have no broker.rack."),
+        report
+            .summary
+            .to_string()
+            .ends_with("they share partitions. They have no broker.rack."),
         "{}",
         report.summary
     );
@@ -169,13 +230,19 @@ async fn rollback_and_upgrade_have_rounds() {
     let mut cluster = after_first_broker(6);
     cluster.restart_brokers(Mode::Kraft);
     cluster.advance(5 * MINUTE_MS);
-    assert_eq!(rounds(&rollback(None, &snapshot(&cluster, 2).await)), [vec![1], vec![4], vec![2, 5], vec![3, 6]]);
+    assert_eq!(
+        rounds(&rollback(None, &snapshot(&cluster, 2).await)),
+        [vec![1], vec![4], vec![2, 5], vec![3, 6]]
+    );
     cluster.restart_controllers(false);
     cluster.advance(5 * MINUTE_MS);
     let mut snapshot = snapshot(&cluster, 2).await;
     snapshot.expected.accepted = Waiver::known_defects().collect();
     let planned = rounds(&upgrade(Some("4.1".parse().expect("a release")), None, &snapshot));
-    assert!(planned[..3].iter().all(|round| matches!(round[..], [3001..=3003])), "{planned:?}");
+    assert!(
+        planned[..3].iter().all(|round| matches!(round[..], [3001..=3003])),
+        "{planned:?}"
+    );
     assert_eq!(planned[3..], [vec![1], vec![4], vec![2, 5], vec![3, 6]]);
 }
 
@@ -196,7 +263,11 @@ async fn three_racks_need_at_most_13_rounds_with_a_tenth_at_once() {
         );
         planned.retain(|round| round[0] <= brokers);
         assert!(planned.len() <= 13, "{brokers} brokers: {planned:?}");
-        assert!(planned.iter().all(|round| round.len() <= at_once && round.iter().all(|id| id % 3 == round[0] % 3)));
+        assert!(
+            planned
+                .iter()
+                .all(|round| round.len() <= at_once && round.iter().all(|id| id % 3 == round[0] % 3))
+        );
         assert_eq!(planned.concat().len(), cluster.brokers.len());
     }
 }

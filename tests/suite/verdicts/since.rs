@@ -38,7 +38,10 @@ fn renewal() -> ToolCommand {
 }
 
 fn soak(current: &Snapshot, recorded: &Snapshot, required: Duration) -> Result<Report, String> {
-    Ok(finalize(SoakPeriod::since(recorded, required)?.addendum(current, &renewal())?, current))
+    Ok(finalize(
+        SoakPeriod::since(recorded, required)?.addendum(current, &renewal())?,
+        current,
+    ))
 }
 
 #[tokio::test(start_paused = true)]
@@ -46,13 +49,20 @@ async fn the_gate_opens_after_the_pause() {
     let current = snapshot("broker-3-on-kraft").await;
     let soaked = soak(&current, &recorded(73).await, THREE_DAYS).expect("the right recording");
     assert_eq!(soaked.verdict_word(), "open");
-    assert!(soaked.actions[0].text().starts_with("Finalize the migration, which can't be undone:"));
+    assert!(
+        soaked.actions[0]
+            .text()
+            .starts_with("Finalize the migration, which can't be undone:")
+    );
     let young = soak(&current, &recorded(21).await, THREE_DAYS).expect("the right recording");
     assert_eq!(
         (young.verdict_word(), young.findings[0].id, young.problems[0].id),
         ("not_yet", "soak-period", "soak-period")
     );
-    assert_eq!(young.actions.iter().map(|action| action.id).collect::<Vec<_>>(), ["wait-for-soak-period"]);
+    assert_eq!(
+        young.actions.iter().map(|action| action.id).collect::<Vec<_>>(),
+        ["wait-for-soak-period"]
+    );
     assert!(young.interrupted.is_none(), "nothing may stop");
     assert!(
         young.summary.to_string().contains("20 hours") && young.summary.to_string().contains("3 days"),
@@ -62,10 +72,19 @@ async fn the_gate_opens_after_the_pause() {
     assert!(young.summary.to_string().contains("Opens on 20"), "{}", young.summary);
 
     let too_early = snapshot("broker-2-on-kraft").await;
-    assert!(soak(&current, &too_early, THREE_DAYS).expect_err("an earlier phase").contains("brokers-migrated"));
+    assert!(
+        soak(&current, &too_early, THREE_DAYS)
+            .expect_err("an earlier phase")
+            .contains("brokers-migrated")
+    );
     let mut elsewhere = SoakPeriod::since(&recorded(73).await, THREE_DAYS).expect("a proof");
     "other".clone_into(&mut elsewhere.cluster_id);
-    assert!(elsewhere.addendum(&current, &renewal()).expect_err("another cluster").contains("another cluster"));
+    assert!(
+        elsewhere
+            .addendum(&current, &renewal())
+            .expect_err("another cluster")
+            .contains("another cluster")
+    );
 }
 
 fn since(recorded: &Snapshot, current: &Snapshot) -> Report {
@@ -73,7 +92,11 @@ fn since(recorded: &Snapshot, current: &Snapshot) -> Report {
 }
 
 fn logs(snapshot: &mut Snapshot) -> impl Iterator<Item = &mut Box<MetadataLog>> {
-    snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes).flat_map(|node| &mut node.log.result)
+    snapshot
+        .probes
+        .iter_mut()
+        .flat_map(|probe| &mut probe.nodes)
+        .flat_map(|node| &mut node.log.result)
 }
 
 #[tokio::test(start_paused = true)]
@@ -109,16 +132,38 @@ async fn changed_nodes_are_named() {
 async fn missing_topics_are_lost_only_if_the_metadata_log_has_begun_again() {
     let (mut recorded, current) = (recorded(20).await, snapshot("broker-3-on-kraft").await);
     let change = |recorded: &mut Snapshot, change: fn(&mut Node)| {
-        recorded.probes.iter_mut().flat_map(|probe| &mut probe.nodes).for_each(change);
+        recorded
+            .probes
+            .iter_mut()
+            .flat_map(|probe| &mut probe.nodes)
+            .for_each(change);
     };
-    change(&mut recorded, |node| node.topics.result.iter_mut().for_each(|topics| topics.topics += 2));
-    assert_eq!(since(&recorded, &current).verdict_word(), "ok", "somebody has deleted them");
+    change(&mut recorded, |node| {
+        node.topics.result.iter_mut().for_each(|topics| topics.topics += 2)
+    });
+    assert_eq!(
+        since(&recorded, &current).verdict_word(),
+        "ok",
+        "somebody has deleted them"
+    );
     change(&mut recorded, |node| node.quorum.result.iter_mut().for_each(lengthen));
-    for report in [since(&recorded, &current), finalize(changes(&recorded, &current), &current)] {
-        assert_eq!((report.verdict_word(), report.actions[0].id), ("blocked", "restore-metadata"));
-        assert!(report.summary.to_string().ends_with("that are missing: 2."), "{}", report.summary);
+    for report in [
+        since(&recorded, &current),
+        finalize(changes(&recorded, &current), &current),
+    ] {
+        assert_eq!(
+            (report.verdict_word(), report.actions[0].id),
+            ("blocked", "restore-metadata")
+        );
+        assert!(
+            report.summary.to_string().ends_with("that are missing: 2."),
+            "{}",
+            report.summary
+        );
     }
-    change(&mut recorded, |node| node.topics.result.iter_mut().for_each(|topics| topics.topics -= 2));
+    change(&mut recorded, |node| {
+        node.topics.result.iter_mut().for_each(|topics| topics.topics -= 2)
+    });
     let report = since(&recorded, &current);
     assert_eq!((report.verdict_word(), report.warnings[0].id), ("ok", "metadata-lost"));
 }

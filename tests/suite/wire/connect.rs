@@ -30,10 +30,13 @@ pub(crate) fn acceptor() -> (TlsAcceptor, CertificateDer<'static>) {
     let key = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("a certificate");
     let certificate = key.cert.der().clone();
     let secret = PrivateKeyDer::try_from(key.signing_key.serialize_der()).expect("a key");
-    let config =
-        ServerConfig::builder_with_provider(provider()).with_safe_default_protocol_versions().expect("versions");
-    let config =
-        config.with_no_client_auth().with_single_cert(vec![certificate.clone()], secret).expect("a certificate");
+    let config = ServerConfig::builder_with_provider(provider())
+        .with_safe_default_protocol_versions()
+        .expect("versions");
+    let config = config
+        .with_no_client_auth()
+        .with_single_cert(vec![certificate.clone()], secret)
+        .expect("a certificate");
     (TlsAcceptor::from(Arc::new(config)), certificate)
 }
 
@@ -52,8 +55,14 @@ fn broker_behind_tls() -> (u16, CertificateDer<'static>) {
 }
 
 fn network(tls: Option<ClientConfig>) -> TcpNetwork {
-    let brokers = Security { tls: tls.map(Arc::new), ..Security::default() };
-    TcpNetwork::new(ClientSecurity { brokers, ..ClientSecurity::default() })
+    let brokers = Security {
+        tls: tls.map(Arc::new),
+        ..Security::default()
+    };
+    TcpNetwork::new(ClientSecurity {
+        brokers,
+        ..ClientSecurity::default()
+    })
 }
 
 async fn probe_with_tls(tls: Option<ClientConfig>, port: u16) -> Probe {
@@ -61,7 +70,10 @@ async fn probe_with_tls(tls: Option<ClientConfig>, port: u16) -> Probe {
 }
 
 async fn probe_with_pool(network: &Arc<ConnectionPool<TcpNetwork>>, port: u16) -> Probe {
-    let endpoint = Endpoint { host: "127.0.0.1".to_owned(), port };
+    let endpoint = Endpoint {
+        host: "127.0.0.1".to_owned(),
+        port,
+    };
     let plan = Plan {
         content: ContentPlan::Never,
         alone: false,
@@ -91,8 +103,9 @@ async fn probe_with_pool(network: &Arc<ConnectionPool<TcpNetwork>>, port: u16) -
 pub(crate) fn trusting(certificates: Vec<CertificateDer<'static>>) -> ClientConfig {
     let mut roots = RootCertStore::empty();
     roots.add_parsable_certificates(certificates);
-    let config =
-        ClientConfig::builder_with_provider(provider()).with_safe_default_protocol_versions().expect("versions");
+    let config = ClientConfig::builder_with_provider(provider())
+        .with_safe_default_protocol_versions()
+        .expect("versions");
     config.with_root_certificates(roots).with_no_client_auth()
 }
 
@@ -147,7 +160,9 @@ fn exporter() -> (String, UnboundedReceiver<AbortHandle>) {
                     stream.write_all(scrape).await.expect("the client reads the response");
                 }
             });
-            sender.send(serving.abort_handle()).expect("the test counts the connections");
+            sender
+                .send(serving.abort_handle())
+                .expect("the test counts the connections");
         }
     });
     (format!("http://127.0.0.1:{port}/metrics"), receiver)
@@ -158,10 +173,19 @@ async fn metrics_connection_is_reused_until_the_exporter_restarts() {
     let (url, mut connections) = exporter();
     let network = network(None);
     for _ in 0..2 {
-        assert_eq!(network.scrape(&HttpRequest::get(&url)).await, Ok(HttpResponse::ok("[1.0]\n")));
+        assert_eq!(
+            network.scrape(&HttpRequest::get(&url)).await,
+            Ok(HttpResponse::ok("[1.0]\n"))
+        );
         let connection = connections.recv().await.expect("a connection");
-        assert_eq!(network.scrape(&HttpRequest::get(&url)).await, Ok(HttpResponse::ok("[1.0]\n")));
-        assert!(connections.try_recv().is_err(), "the second request reuses the connection");
+        assert_eq!(
+            network.scrape(&HttpRequest::get(&url)).await,
+            Ok(HttpResponse::ok("[1.0]\n"))
+        );
+        assert!(
+            connections.try_recv().is_err(),
+            "the second request reuses the connection"
+        );
         connection.abort();
         sleep(Duration::from_millis(50)).await;
     }

@@ -73,7 +73,10 @@ impl Nodes {
             let _ = nodes.serve(id, stream).await;
             open.fetch_sub(1, Ordering::Relaxed);
         });
-        self.serving.lock().expect("the connections").push((id, task.abort_handle()));
+        self.serving
+            .lock()
+            .expect("the connections")
+            .push((id, task.abort_handle()));
     }
 
     async fn serve(&self, id: NodeId, mut stream: impl AsyncRead + AsyncWrite + Unpin) -> io::Result<()> {
@@ -91,7 +94,10 @@ impl Nodes {
                 std::future::pending::<()>().await;
             }
             let asked = RawRequest::read(frame.freeze()).expect("a valid request");
-            let answer = self.cluster.with(|cluster| answer(cluster, id, &asked)).expect("a response");
+            let answer = self
+                .cluster
+                .with(|cluster| answer(cluster, id, &asked))
+                .expect("a response");
             stream.write_all(&answer).await?;
             if slip.is_some() {
                 stream.write_all(&answer).await?;
@@ -106,7 +112,11 @@ impl Nodes {
                 *api
             }
         };
-        if slips.get(&id).is_some_and(|slip| at(slip) == api) { slips.remove(&id) } else { None }
+        if slips.get(&id).is_some_and(|slip| at(slip) == api) {
+            slips.remove(&id)
+        } else {
+            None
+        }
     }
 
     fn will(&self, id: NodeId, slip: ConnectionFault) {
@@ -114,7 +124,13 @@ impl Nodes {
     }
 
     fn close(&self, ids: impl Fn(NodeId) -> bool) {
-        for (_, task) in self.serving.lock().expect("the connections").iter().filter(|(id, _)| ids(*id)) {
+        for (_, task) in self
+            .serving
+            .lock()
+            .expect("the connections")
+            .iter()
+            .filter(|(id, _)| ids(*id))
+        {
             task.abort();
         }
     }
@@ -129,7 +145,11 @@ impl Nodes {
         sleep(PROBE_INTERVAL).await;
         let mut connected = std::mem::take(&mut *self.connected.lock().expect("the count"));
         connected.sort_unstable();
-        (probe, connected, std::mem::take(&mut *self.asked.lock().expect("the count")))
+        (
+            probe,
+            connected,
+            std::mem::take(&mut *self.asked.lock().expect("the count")),
+        )
     }
 }
 
@@ -149,7 +169,10 @@ impl Network for Nodes {
 
 fn on_kraft() -> Nodes {
     let mut cluster = cluster(Version::V3_9, 3, 3, 0);
-    let phase = phases(&[], &[]).into_iter().find(|phase| phase.id == "again-all-on-kraft").expect("the phase");
+    let phase = phases(&[], &[])
+        .into_iter()
+        .find(|phase| phase.id == "again-all-on-kraft")
+        .expect("the phase");
     phase.enter(&mut cluster);
     Nodes::new(cluster)
 }
@@ -170,7 +193,11 @@ fn plan_without_ids() -> Plan {
 }
 
 fn node(probe: &Probe, id: NodeId) -> &Node {
-    probe.nodes.iter().find(|node| node.endpoint == endpoint(id)).expect("the probe contains the node")
+    probe
+        .nodes
+        .iter()
+        .find(|node| node.endpoint == endpoint(id))
+        .expect("the probe contains the node")
 }
 
 fn assert_all_respond(probe: &Probe) {
@@ -191,17 +218,31 @@ async fn probes_repeat_their_requests_over_the_same_connections() {
     assert_eq!(connected, ALL);
     // The metadata log is the exception. Later probes continue at the last offset, without a snapshot.
     let log = |key: i16| [FETCH, FETCH_SNAPSHOT].contains(&key);
-    assert!(questions.keys().any(|(_, key)| *key == FETCH_SNAPSHOT), "the first probe reads a snapshot: {questions:?}");
+    assert!(
+        questions.keys().any(|(_, key)| *key == FETCH_SNAPSHOT),
+        "the first probe reads a snapshot: {questions:?}"
+    );
     for _ in 0..3 {
         let (again, connected, asked) = nodes.probe(&network, &plan).await;
         assert_all_respond(&again);
         assert!(connected.is_empty(), "{connected:?}");
-        let but_for_the_log =
-            |all: &RequestCounts| all.clone().into_iter().filter(|((_, key), _)| !log(*key)).collect::<RequestCounts>();
+        let but_for_the_log = |all: &RequestCounts| {
+            all.clone()
+                .into_iter()
+                .filter(|((_, key), _)| !log(*key))
+                .collect::<RequestCounts>()
+        };
         assert_eq!(but_for_the_log(&asked), but_for_the_log(&questions));
-        let of_the_log: Vec<_> =
-            asked.iter().filter(|((_, key), _)| log(*key)).map(|((_, key), n)| (*key, *n)).collect();
-        assert_eq!(of_the_log, [(FETCH, 1); 3], "each controller receives one Fetch request");
+        let of_the_log: Vec<_> = asked
+            .iter()
+            .filter(|((_, key), _)| log(*key))
+            .map(|((_, key), n)| (*key, *n))
+            .collect();
+        assert_eq!(
+            of_the_log,
+            [(FETCH, 1); 3],
+            "each controller receives one Fetch request"
+        );
     }
 }
 
@@ -213,7 +254,14 @@ async fn restarted_node_is_reconnected_in_the_next_probe() {
         let network = Arc::new(ConnectionPool::new(nodes.clone()));
         let (before, ..) = nodes.probe(&network, &whole_plan()).await;
         assert_all_respond(&before);
-        let ready = |probe: &Probe| node(probe, 2).api_versions.result.as_ref().expect("it answers").zk_migration_ready;
+        let ready = |probe: &Probe| {
+            node(probe, 2)
+                .api_versions
+                .result
+                .as_ref()
+                .expect("it answers")
+                .zk_migration_ready
+        };
         assert_eq!(ready(&before), Some(false));
         nodes.cluster.with(|cluster| {
             cluster.restart_broker(2, Mode::Migration);
@@ -264,7 +312,11 @@ async fn connection_with_an_unsolicited_response_is_not_reused() {
         let _ = nodes.probe(&network, &whole_plan()).await;
         let (probe, connected, asked) = nodes.probe(&network, &whole_plan()).await;
         assert_all_respond(&probe);
-        assert_eq!((connected, asked[&(2, API_VERSIONS)]), (vec![2], 1), "the old connection receives no request");
+        assert_eq!(
+            (connected, asked[&(2, API_VERSIONS)]),
+            (vec![2], 1),
+            "the old connection receives no request"
+        );
     }
 }
 
@@ -283,11 +335,22 @@ async fn closed_and_silent_connections_are_not_reused() {
         nodes.will(id, slip);
         let began = Instant::now();
         let (probe, connected, _) = nodes.probe(&network, &plan).await;
-        let unseen =
-            if id == 2 { node(&probe, 2).metadata.result.is_err() } else { node(&probe, id).cluster.result.is_err() };
+        let unseen = if id == 2 {
+            node(&probe, 2).metadata.result.is_err()
+        } else {
+            node(&probe, id).cluster.result.is_err()
+        };
         // The same probe needs the controller again, for its metadata log.
-        let (now, later) = if id == 2 { (vec![], vec![id]) } else { (vec![id], vec![]) };
-        assert!(connected == now && unseen, "{slip:?}: {connected:?}, {:?}", node(&probe, id));
+        let (now, later) = if id == 2 {
+            (vec![], vec![id])
+        } else {
+            (vec![id], vec![])
+        };
+        assert!(
+            connected == now && unseen,
+            "{slip:?}: {connected:?}, {:?}",
+            node(&probe, id)
+        );
         assert!(
             began.elapsed() <= plan.request_timeout + PROBE_INTERVAL,
             "the probe waits for only one request timeout"
@@ -324,7 +387,10 @@ async fn closed_connection_is_retried_only_if_it_was_reused() {
     sleep(PROBE_INTERVAL).await;
     nodes.will(2, ConnectionFault::ClosesAt(API_VERSIONS));
     let (probe, connected, questions) = nodes.probe(&network, &whole_plan()).await;
-    assert_eq!(node(&probe, 2).api_versions.result.as_ref().expect_err("closed").kind, ErrorKind::Closed);
+    assert_eq!(
+        node(&probe, 2).api_versions.result.as_ref().expect_err("closed").kind,
+        ErrorKind::Closed
+    );
     assert_eq!((connected, asked(&questions)), (vec![2], 1));
 }
 
@@ -336,11 +402,17 @@ async fn pool_keeps_at_most_128_connections() {
     let network = Arc::new(ConnectionPool::new(nodes.clone()));
     let plan = plan(&BTreeSet::from([1]), &BTreeSet::new(), false);
     let (probe, connected, _) = nodes.probe(&network, &plan).await;
-    assert_eq!((probe.nodes.len(), connected.len(), nodes.open.load(Ordering::Relaxed)), (300, 300, MOST));
+    assert_eq!(
+        (probe.nodes.len(), connected.len(), nodes.open.load(Ordering::Relaxed)),
+        (300, 300, MOST)
+    );
     for _ in 0..3 {
         let (probe, connected, questions) = nodes.probe(&network, &plan).await;
         assert!(probe.nodes.iter().all(|node| node.metadata.result.is_ok()));
-        assert_eq!((connected.len(), nodes.open.load(Ordering::Relaxed)), (300 - MOST, MOST));
+        assert_eq!(
+            (connected.len(), nodes.open.load(Ordering::Relaxed)),
+            (300 - MOST, MOST)
+        );
         assert!((1..=BROKERS).all(|id| questions[&(id, METADATA)] == 1));
     }
 }
@@ -354,7 +426,10 @@ fn listen(nodes: &Nodes, id: NodeId) -> Endpoint {
             nodes.accept(id, stream);
         }
     });
-    Endpoint { host: "127.0.0.1".to_owned(), port }
+    Endpoint {
+        host: "127.0.0.1".to_owned(),
+        port,
+    }
 }
 
 #[tokio::test]
@@ -370,7 +445,10 @@ async fn restarted_node_is_reconnected_over_tcp() {
     };
     let probe = || async { probe(&network, &plan, Instant::now() + Duration::from_secs(10)).await };
     let connected = || nodes.connected.lock().expect("the count").len();
-    assert_eq!((ready(&probe().await), ready(&probe().await), connected()), (Some(false), Some(false), 1));
+    assert_eq!(
+        (ready(&probe().await), ready(&probe().await), connected()),
+        (Some(false), Some(false), 1)
+    );
     // The old connection's end is detected before the next probe or during it.
     for (round, pause) in [Duration::from_millis(50), Duration::ZERO].into_iter().enumerate() {
         let mode = [Mode::Migration, Mode::Zookeeper][round];
@@ -381,6 +459,9 @@ async fn restarted_node_is_reconnected_over_tcp() {
         nodes.close(|_| true);
         tokio::task::yield_now().await;
         sleep(pause).await;
-        assert_eq!((ready(&probe().await), connected()), (Some(mode == Mode::Migration), round + 2));
+        assert_eq!(
+            (ready(&probe().await), connected()),
+            (Some(mode == Mode::Migration), round + 2)
+        );
     }
 }

@@ -22,8 +22,13 @@ struct Server {
 }
 
 fn version_3(authority: &Authority, common_name: &str) -> Server {
-    let leaf = authority.issue_with(&[], |params| params.distinguished_name.push(DnType::CommonName, common_name));
-    Server { key: leaf.secret(), certificate: leaf.certificate }
+    let leaf = authority.issue_with(&[], |params| {
+        params.distinguished_name.push(DnType::CommonName, common_name)
+    });
+    Server {
+        key: leaf.secret(),
+        certificate: leaf.certificate,
+    }
 }
 
 fn version_1(authority: &Authority, common_name: &str, last_year: i32) -> Server {
@@ -31,7 +36,10 @@ fn version_1(authority: &Authority, common_name: &str, last_year: i32) -> Server
         params.distinguished_name.push(DnType::CommonName, common_name);
         params.not_after = date_time_ymd(last_year, 1, 1);
     });
-    Server { key: leaf.secret(), certificate: authority.as_version_1(&leaf.certificate) }
+    Server {
+        key: leaf.secret(),
+        certificate: authority.as_version_1(&leaf.certificate),
+    }
 }
 
 fn shake_hands(
@@ -39,9 +47,14 @@ fn shake_hands(
     server: &Server,
     version: &'static SupportedProtocolVersion,
 ) -> Result<(), String> {
-    let key = provider().key_provider.load_private_key(server.key.clone_key()).expect("a key");
+    let key = provider()
+        .key_provider
+        .load_private_key(server.key.clone_key())
+        .expect("a key");
     let own = SingleCertAndKey::from(CertifiedKey::new(vec![server.certificate.clone()], key));
-    let config = builder(&[version]).with_no_client_auth().with_cert_resolver(Arc::new(own));
+    let config = builder(&[version])
+        .with_no_client_auth()
+        .with_cert_resolver(Arc::new(own));
     let mut server = ServerConnection::new(Arc::new(config)).expect("a server");
     let (config, _) = client_config(settings).expect("settings");
     let mut client =
@@ -65,9 +78,15 @@ fn common_name_counts_without_subject_alt_name() {
     for server in [version_3(&authority, HOST), version_1(&authority, HOST, 2090)] {
         for version in [&TLS12, &TLS13] {
             let observations = Observations::default();
-            let settings = TlsSettings { observations: observations.clone(), ..authority.trusted() };
+            let settings = TlsSettings {
+                observations: observations.clone(),
+                ..authority.trusted()
+            };
             assert_eq!(shake_hands(&settings, &server, version), Ok(()));
-            assert_eq!(observations.all(), [Observation::CommonNameUsed(HOST.to_owned())].into());
+            assert_eq!(
+                observations.all(),
+                [Observation::CommonNameUsed(HOST.to_owned())].into()
+            );
         }
     }
 }
@@ -79,21 +98,34 @@ fn certificate_of_another_host_or_authority_is_rejected() {
     let other = Authority::new("Other CA");
     for (server, other_host, expired) in [
         (version_3(&authority, HOST), version_3(&authority, "b1.example"), None),
-        (version_1(&authority, HOST, 2090), version_1(&authority, "b1.example", 2090), Some(2020)),
+        (
+            version_1(&authority, HOST, 2090),
+            version_1(&authority, "b1.example", 2090),
+            Some(2020),
+        ),
     ] {
         for version in [&TLS12, &TLS13] {
             let error = shake_hands(&authority.trusted(), &other_host, version).expect_err("another host");
             assert!(error.contains("b1.example"), "{error}");
-            let any_host = TlsSettings { verifies_hostname: false, ..authority.trusted() };
+            let any_host = TlsSettings {
+                verifies_hostname: false,
+                ..authority.trusted()
+            };
             assert_eq!(shake_hands(&any_host, &other_host, version), Ok(()));
             for authority in [&same_name, &other] {
                 shake_hands(&authority.trusted(), &server, version).expect_err("another authority");
             }
             // As in Java, a certificate in the truststore needs no authority.
-            let pinned = TlsSettings { truststore: Some(store(pem(&server))), ..authority.trusted() };
+            let pinned = TlsSettings {
+                truststore: Some(store(pem(&server))),
+                ..authority.trusted()
+            };
             assert_eq!(shake_hands(&pinned, &server, version), Ok(()));
             // The server doesn't have the private key of its certificate.
-            let stolen = Server { certificate: server.certificate.clone(), key: other_host.key.clone_key() };
+            let stolen = Server {
+                certificate: server.certificate.clone(),
+                key: other_host.key.clone_key(),
+            };
             shake_hands(&authority.trusted(), &stolen, version).expect_err("another key");
         }
         if let Some(last_year) = expired {
@@ -104,5 +136,8 @@ fn certificate_of_another_host_or_authority_is_rejected() {
 }
 
 fn pem(server: &Server) -> String {
-    format!("-----BEGIN CERTIFICATE-----{}-----END CERTIFICATE-----", STANDARD.encode(&server.certificate))
+    format!(
+        "-----BEGIN CERTIFICATE-----{}-----END CERTIFICATE-----",
+        STANDARD.encode(&server.certificate)
+    )
 }

@@ -15,7 +15,15 @@ const HOST: &str = "127.0.0.1";
 const YEAR_2021: Expiry = Expiry::At(Timestamp(1_609_459_200_000));
 
 async fn read(port: u16) -> Result<Expiry, Error> {
-    TcpNetwork::new(ClientSecurity::default()).certificate(&Endpoint { host: HOST.to_owned(), port }, limits()).await
+    TcpNetwork::new(ClientSecurity::default())
+        .certificate(
+            &Endpoint {
+                host: HOST.to_owned(),
+                port,
+            },
+            limits(),
+        )
+        .await
 }
 
 fn expired(authority: &Authority) -> Leaf {

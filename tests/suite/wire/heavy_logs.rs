@@ -35,7 +35,11 @@ struct Log {
 impl Log {
     /// The end offset is higher than any offset that the program reads.
     fn endless(batches: fn(i64) -> Vec<u8>) -> Self {
-        Self { batches, end: 1_000_000_000, asked_up_to: Arc::default() }
+        Self {
+            batches,
+            end: 1_000_000_000,
+            asked_up_to: Arc::default(),
+        }
     }
 
     fn verdict(self) -> Value {
@@ -59,7 +63,9 @@ impl Log {
         let errors = errors(&document);
         let of_log = errors.iter().find(|it| it["id"] == "answer-too-large");
         let of_log = of_log.and_then(|it| it["message"].as_str());
-        of_log.unwrap_or_else(|| panic!("the log didn't exceed a limit: {document}")).to_owned()
+        of_log
+            .unwrap_or_else(|| panic!("the log didn't exceed a limit: {document}"))
+            .to_owned()
     }
 
     fn serve(&self, mut stream: TcpStream) {
@@ -92,7 +98,9 @@ impl Log {
     }
 
     fn quorum(&self) -> DescribeQuorumResponse {
-        let own = ReplicaState::default().with_replica_id(BrokerId(3001)).with_log_end_offset(self.end);
+        let own = ReplicaState::default()
+            .with_replica_id(BrokerId(3001))
+            .with_log_end_offset(self.end);
         let partition = Quorum::default()
             .with_leader_id(BrokerId(3001))
             .with_leader_epoch(1)
@@ -122,7 +130,12 @@ fn batch(offset: i64, record: Record) -> Vec<u8> {
 
 /// The maximum number of endpoints, with the longest texts.
 fn endpoints() -> Vec<RecordEndpoint> {
-    let endpoint = RecordEndpoint { name: "x".repeat(1024), host: "x".repeat(255), port: 9092, security_protocol: 0 };
+    let endpoint = RecordEndpoint {
+        name: "x".repeat(1024),
+        host: "x".repeat(255),
+        port: 9092,
+        security_protocol: 0,
+    };
     vec![endpoint; 64]
 }
 
@@ -160,18 +173,34 @@ fn many(offset: i64, record: fn(i64) -> Record) -> Vec<u8> {
 fn endless_registrations_take_less_than_64_mb() {
     for batches in [|offset| many(offset, broker), |offset| many(offset, controller)] {
         let said = Log::endless(batches).limit_error();
-        assert!(said.contains("registrations in the metadata log are larger than 8 MiB"), "{said}");
+        assert!(
+            said.contains("registrations in the metadata log are larger than 8 MiB"),
+            "{said}"
+        );
     }
 }
 
 #[test]
 fn number_of_registrations_without_addresses_is_limited() {
     fn nowhere(number: i64) -> Record {
-        let place = RecordEndpoint { name: String::new(), host: String::new(), port: 0, security_protocol: 0 };
+        let place = RecordEndpoint {
+            name: String::new(),
+            host: String::new(),
+            port: 0,
+            security_protocol: 0,
+        };
         let (id, endpoints) = (i32::try_from(number / 2).expect("an id"), vec![place; 64]);
         match number % 2 {
-            0 => Record::RegisterBroker(RegisterBroker { id, endpoints, ..RegisterBroker::default() }),
-            _ => Record::RegisterController(RegisterController { id, endpoints, ..RegisterController::default() }),
+            0 => Record::RegisterBroker(RegisterBroker {
+                id,
+                endpoints,
+                ..RegisterBroker::default()
+            }),
+            _ => Record::RegisterController(RegisterController {
+                id,
+                endpoints,
+                ..RegisterController::default()
+            }),
         }
     }
     // Endpoints with port 0 aren't stored, so these registrations take little memory.
@@ -182,12 +211,18 @@ fn number_of_registrations_without_addresses_is_limited() {
 #[test]
 fn endless_features_take_less_than_64_mb() {
     let batches = |offset: i64| {
-        let feature = |number| Record::FeatureLevel { name: format!("{number:01024}"), level: 1 };
+        let feature = |number| Record::FeatureLevel {
+            name: format!("{number:01024}"),
+            level: 1,
+        };
         let records: Vec<Record> = (offset..offset + 7_000).map(feature).collect();
         protocol::encode_batch(offset, 1, 1_700_000_000_000, &records, LEVEL)
     };
     let said = Log::endless(batches).limit_error();
-    assert!(said.contains("registrations in the metadata log are larger than"), "{said}");
+    assert!(
+        said.contains("registrations in the metadata log are larger than"),
+        "{said}"
+    );
 }
 
 #[test]
@@ -199,7 +234,16 @@ fn open_transaction_at_the_registration_limit_fits_in_64_mb() {
         _ => batch(offset, controller(offset % KEPT)),
     };
     let asked_up_to = Arc::new(AtomicI64::new(0));
-    let document = Log { batches, end: 3 * KEPT, asked_up_to: Arc::clone(&asked_up_to) }.verdict();
+    let document = Log {
+        batches,
+        end: 3 * KEPT,
+        asked_up_to: Arc::clone(&asked_up_to),
+    }
+    .verdict();
     assert!(!document.to_string().contains("the metadata log is"), "{document}");
-    assert_eq!(asked_up_to.load(Ordering::Relaxed), 3 * KEPT - 1, "the log was read to its end: {document}");
+    assert_eq!(
+        asked_up_to.load(Ordering::Relaxed),
+        3 * KEPT - 1,
+        "the log was read to its end: {document}"
+    );
 }

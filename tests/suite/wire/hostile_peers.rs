@@ -44,7 +44,10 @@ pub(crate) fn request(stream: &mut TcpStream) -> Option<(i16, i32)> {
     stream.read_exact(&mut length).ok()?;
     let mut body = vec![0; u32::from_be_bytes(length) as usize];
     stream.read_exact(&mut body).ok()?;
-    Some((i16::from_be_bytes([body[0], body[1]]), i32::from_be_bytes([body[4], body[5], body[6], body[7]])))
+    Some((
+        i16::from_be_bytes([body[0], body[1]]),
+        i32::from_be_bytes([body[4], body[5], body[6], body[7]]),
+    ))
 }
 
 pub(crate) fn framed(correlation_id: i32, body: &[u8]) -> Vec<u8> {
@@ -54,16 +57,25 @@ pub(crate) fn framed(correlation_id: i32, body: &[u8]) -> Vec<u8> {
 
 /// Probes the peer as a broker and as a controller, in both formats.
 fn assert_unknown(port: u16, words: &str) {
-    for flags in [format!("-b 1@127.0.0.1:{port} --expect-brokers 1"), format!("-C 3001@127.0.0.1:{port}")] {
+    for flags in [
+        format!("-b 1@127.0.0.1:{port} --expect-brokers 1"),
+        format!("-C 3001@127.0.0.1:{port}"),
+    ] {
         let ran = run(&format!("stage brokers-migrated {flags} --request-timeout 1 -o json"));
         let document = assert_unknown_verdict(&ran);
         let errors = errors(&document);
-        let said = errors.iter().any(|error| error["message"].as_str().is_some_and(|message| message.contains(words)));
+        let said = errors
+            .iter()
+            .any(|error| error["message"].as_str().is_some_and(|message| message.contains(words)));
         assert!(said, "{flags}: no error in {errors:?} contains {words:?}");
         let human = run(&format!("stage brokers-migrated {flags} --request-timeout 1"));
         assert_eq!(human.code, 3);
         assert!(human.stdout.starts_with("Can't reach any "), "{}", human.stdout);
-        assert!(human.stdout.lines().next().is_some_and(|line| line.contains(words)), "{}", human.stdout);
+        assert!(
+            human.stdout.lines().next().is_some_and(|line| line.contains(words)),
+            "{}",
+            human.stdout
+        );
     }
 }
 
@@ -137,7 +149,10 @@ fn silent_peer_is_given_up_after_the_request_timeout() {
     let port = peer(|_stream| thread::sleep(Duration::from_secs(30)));
     let began = Instant::now();
     assert_unknown(port, "no answer within");
-    assert!(began.elapsed() < Duration::from_secs(20), "four runs of one second each");
+    assert!(
+        began.elapsed() < Duration::from_secs(20),
+        "four runs of one second each"
+    );
 }
 
 #[test]
@@ -170,7 +185,10 @@ fn array_with_two_billion_elements_is_rejected() {
 
 #[test]
 fn an_answer_to_another_request_is_refused() {
-    assert_unknown(answering(|id| framed(id + 1, &[0, 0, 1, 0, 0, 0, 0, 0])), "correlation id");
+    assert_unknown(
+        answering(|id| framed(id + 1, &[0, 0, 1, 0, 0, 0, 0, 0])),
+        "correlation id",
+    );
 }
 
 #[test]
@@ -188,9 +206,17 @@ fn repeated_unsupported_version_error_is_reported() {
 #[test]
 fn node_without_api_keys_is_neither_broker_nor_controller() {
     let port = answering(|id| framed(id, &[0, 0, 1, 0, 0, 0, 0, 0]));
-    for flags in [format!("-b 1@127.0.0.1:{port} --expect-brokers 1"), format!("-C 3001@127.0.0.1:{port}")] {
+    for flags in [
+        format!("-b 1@127.0.0.1:{port} --expect-brokers 1"),
+        format!("-C 3001@127.0.0.1:{port}"),
+    ] {
         let document = assert_unknown_verdict(&run(&format!("stage finalized {flags} -o json --findings")));
-        assert!(document.to_string().contains("doesn't list the APIs of a Kafka broker or controller"), "{document}");
+        assert!(
+            document
+                .to_string()
+                .contains("doesn't list the APIs of a Kafka broker or controller"),
+            "{document}"
+        );
     }
 }
 
@@ -208,9 +234,14 @@ fn page_error(port: u16, timeout: &str) -> (String, String) {
         format!("-C 3001@127.0.0.1:1 --metrics 3002=http://127.0.0.1:{port}/metrics --page-timeout {timeout} -o json");
     let document = assert_unknown_verdict(&run(&format!("stage finalized {flags}")));
     let errors = errors(&document);
-    let error = errors.iter().find(|error| error["message"].as_str().is_some_and(|text| text.contains("/metrics")));
+    let error = errors
+        .iter()
+        .find(|error| error["message"].as_str().is_some_and(|text| text.contains("/metrics")));
     let error = error.unwrap_or_else(|| panic!("no error for the metrics endpoint in {errors:?}"));
-    (error["id"].as_str().expect("an id").to_owned(), error["message"].as_str().expect("a message").to_owned())
+    (
+        error["id"].as_str().expect("an id").to_owned(),
+        error["message"].as_str().expect("a message").to_owned(),
+    )
 }
 
 #[test]
@@ -222,10 +253,26 @@ fn each_metrics_failure_has_its_own_error() {
         (free, "connection-refused", "refused"),
         (silent, "timed-out", "no answer within"),
         (moved, "not-a-metrics-page", "redirects to another URL"),
-        (page("HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n"), "not-a-metrics-page", "HTTP 404"),
-        (page("HTTP/1.1 200 OK\r\nContent-Length: 14\r\n\r\n<html></html>\n"), "not-a-metrics-page", "line 1"),
-        (page("HTTP/1.1 200 OK\r\nContent-Length: 99\r\n\r\nx 1.0\n"), "connection-closed", "closed before"),
-        (page("HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\n\u{e9}\n"), "not-a-metrics-page", "line 1"),
+        (
+            page("HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n"),
+            "not-a-metrics-page",
+            "HTTP 404",
+        ),
+        (
+            page("HTTP/1.1 200 OK\r\nContent-Length: 14\r\n\r\n<html></html>\n"),
+            "not-a-metrics-page",
+            "line 1",
+        ),
+        (
+            page("HTTP/1.1 200 OK\r\nContent-Length: 99\r\n\r\nx 1.0\n"),
+            "connection-closed",
+            "closed before",
+        ),
+        (
+            page("HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\n\u{e9}\n"),
+            "not-a-metrics-page",
+            "line 1",
+        ),
         (page("SSH-2.0-OpenSSH_9.2\r\n"), "connection-closed", ""),
     ] {
         let (found, message) = page_error(port, if port == silent { "1s" } else { "30s" });
@@ -246,5 +293,8 @@ fn endless_metrics_response_is_rejected() {
     });
     let flags = format!("-C 3001@127.0.0.1:1 --metrics 3002=http://127.0.0.1:{port}/metrics --page-timeout 60 -o json");
     let document = assert_unknown_verdict(&run(&format!("stage finalized {flags}")));
-    assert!(errors(&document).iter().any(|error| error["id"] == "answer-too-large"), "{document}");
+    assert!(
+        errors(&document).iter().any(|error| error["id"] == "answer-too-large"),
+        "{document}"
+    );
 }

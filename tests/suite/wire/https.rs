@@ -32,23 +32,33 @@ fn authority(name: &str, host: &str) -> (CertificateDer<'static>, Arc<ServerConf
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     let issuer = CertifiedIssuer::self_signed(params, KeyPair::generate().expect("a key")).expect("an authority");
     let key = KeyPair::generate().expect("a key");
-    let leaf =
-        CertificateParams::new([host.to_owned()]).expect("a name").signed_by(&key, &issuer).expect("a certificate");
+    let leaf = CertificateParams::new([host.to_owned()])
+        .expect("a name")
+        .signed_by(&key, &issuer)
+        .expect("a certificate");
     let secret = PrivateKeyDer::try_from(key.serialize_der()).expect("a key");
-    let config =
-        ServerConfig::builder_with_provider(provider()).with_safe_default_protocol_versions().expect("versions");
-    let config = config.with_no_client_auth().with_single_cert(vec![leaf.der().clone()], secret).expect("a server");
+    let config = ServerConfig::builder_with_provider(provider())
+        .with_safe_default_protocol_versions()
+        .expect("versions");
+    let config = config
+        .with_no_client_auth()
+        .with_single_cert(vec![leaf.der().clone()], secret)
+        .expect("a server");
     (issuer.der().clone(), Arc::new(config))
 }
 
 fn trusting(authority: CertificateDer<'static>) -> ClientSecurity {
     let mut roots = RootCertStore::empty();
     roots.add(authority).expect("an authority");
-    let config =
-        ClientConfig::builder_with_provider(provider()).with_safe_default_protocol_versions().expect("versions");
+    let config = ClientConfig::builder_with_provider(provider())
+        .with_safe_default_protocol_versions()
+        .expect("versions");
     let tls = Arc::new(config.with_root_certificates(roots).with_no_client_auth());
     ClientSecurity {
-        scrapes: MetricsSecurity { tls: Some(tls), ..MetricsSecurity::default() },
+        scrapes: MetricsSecurity {
+            tls: Some(tls),
+            ..MetricsSecurity::default()
+        },
         ..ClientSecurity::default()
     }
 }
@@ -117,9 +127,12 @@ fn http_urls_never_use_tls_and_https_urls_always_do() {
 #[test]
 fn credentials_are_sent_but_never_printed() {
     let (authority, config) = authority("ours", "127.0.0.1");
-    for (wanted, path) in
-        [(BASIC, "/metrics"), (BEARER, "/metrics"), (BASIC, "/jolokia"), (BEARER, "/v1/kraft-migration/")]
-    {
+    for (wanted, path) in [
+        (BASIC, "/metrics"),
+        (BEARER, "/metrics"),
+        (BASIC, "/jolokia"),
+        (BEARER, "/v1/kraft-migration/"),
+    ] {
         let closed = move |asked: &ReceivedRequest| match (asked.authorization.as_deref(), asked.path.as_str()) {
             (Some(given), _) if given != wanted => (403, format!("not {given}")),
             (None, _) => (401, String::new()),
@@ -157,9 +170,16 @@ fn credentials_are_not_sent_to_redirect_targets() {
     let probe = probe_at(&server.url("/metrics"), with(ClientSecurity::default(), BASIC));
     assert_eq!(scrape(&probe).expect_err("moved").kind, ErrorKind::NotMetrics);
     assert_eq!(server.questions(), ["GET /metrics"], "a redirect is not followed");
-    let probe = probe_at(&server.url("/metrics"), with(ClientSecurity::default(), "Basic hush\nhush"));
+    let probe = probe_at(
+        &server.url("/metrics"),
+        with(ClientSecurity::default(), "Basic hush\nhush"),
+    );
     let error = scrape(&probe).expect_err("no header");
-    assert!(error.message.contains("HTTP headers don't allow") && !error.message.contains("hush"), "{}", error.message);
+    assert!(
+        error.message.contains("HTTP headers don't allow") && !error.message.contains("hush"),
+        "{}",
+        error.message
+    );
 }
 
 #[test]
@@ -168,5 +188,8 @@ fn old_metrics_from_a_proxy_cache_are_rejected() {
     assert!(scrape(&probe_at(&server.url("/metrics"), ClientSecurity::default())).is_ok());
     let cached = probe_at(&server.url("/cached/metrics"), ClientSecurity::default());
     let error = scrape(&cached).expect_err("outdated metrics");
-    assert_eq!((error.kind, &*error.message), (ErrorKind::NotMetrics, "a proxy returned metrics that are 3600 s old"));
+    assert_eq!(
+        (error.kind, &*error.message),
+        (ErrorKind::NotMetrics, "a proxy returned metrics that are 3600 s old")
+    );
 }

@@ -37,7 +37,11 @@ fn error(bean: &str, status: u16, words: &str) -> Value {
 }
 
 fn denied(bean: &str) -> Value {
-    error(bean, 403, &format!("Reading attribute Value is forbidden for MBean {}", echo(bean)))
+    error(
+        bean,
+        403,
+        &format!("Reading attribute Value is forbidden for MBean {}", echo(bean)),
+    )
 }
 
 fn version() -> Value {
@@ -45,7 +49,10 @@ fn version() -> Value {
 }
 
 fn bean(name: &str) -> &str {
-    name.split("name=").nth(1).and_then(|rest| rest.split(['/', ',']).next()).expect("a bean")
+    name.split("name=")
+        .nth(1)
+        .and_then(|rest| rest.split(['/', ',']).next())
+        .expect("a bean")
 }
 
 /// An agent that responds to GET and POST. `says` creates the response for a bean.
@@ -59,7 +66,10 @@ fn answer(asked: &ReceivedRequest, says: &impl Fn(&str) -> Value) -> (u16, Strin
     }
     let said = if asked.method == "POST" {
         let beans: Vec<Value> = serde_json::from_str(&asked.body).expect("an array");
-        beans.iter().map(|question| says(bean(question["mbean"].as_str().expect("a bean")))).collect()
+        beans
+            .iter()
+            .map(|question| says(bean(question["mbean"].as_str().expect("a bean"))))
+            .collect()
     } else if asked.path.contains("/read/") {
         says(bean(&asked.path))
     } else {
@@ -72,21 +82,38 @@ fn in_migration(bean: &str) -> Value {
     match bean {
         "ZkMigrationState" => read(bean, &json!(1)),
         "MigratingZkBrokerCount" => read(bean, &json!(3)),
-        _ => error(bean, 404, &format!("javax.management.InstanceNotFoundException: {}", echo(bean))),
+        _ => error(
+            bean,
+            404,
+            &format!("javax.management.InstanceNotFoundException: {}", echo(bean)),
+        ),
     }
 }
 
 /// The default policy of cp-ansible allows one bean and no commands.
 fn only_state_is_allowed(bean: &str) -> Value {
-    if bean == "ZkMigrationState" { read(bean, &json!(2)) } else { denied(bean) }
+    if bean == "ZkMigrationState" {
+        read(bean, &json!(2))
+    } else {
+        denied(bean)
+    }
 }
 
 #[test]
 fn jolokia_read_url_supports_all_value_and_path_formats() {
-    for value in [json!(1), json!("1"), json!(1.0), json!({"Value": 1}), json!({"Value": "1"})] {
+    for value in [
+        json!(1),
+        json!("1"),
+        json!(1.0),
+        json!({"Value": 1}),
+        json!({"Value": "1"}),
+    ] {
         let told = value.to_string();
         let agent = agent(move |bean| read(bean, &value));
-        for path in ["type=KafkaController,name=ZkMigrationState", "name=ZkMigrationState,type=KafkaController/Value"] {
+        for path in [
+            "type=KafkaController,name=ZkMigrationState",
+            "name=ZkMigrationState,type=KafkaController/Value",
+        ] {
             let url = agent.url(&format!("/jolokia/read/kafka.controller:{path}"));
             assert_eq!(state(&url), Ok(ZkMigrationState::Migration), "{told} of {path}");
         }
@@ -98,9 +125,18 @@ fn jolokia_read_url_supports_all_value_and_path_formats() {
 fn jolokia_read_url_errors_have_specific_kinds() {
     let url = "/jolokia/read/kafka.controller:type=KafkaController,name=";
     let why = |agent: &Server, bean: &str| state(&agent.url(&format!("{url}{bean}"))).map_err(|error| error.kind);
-    assert_eq!(why(&agent(in_migration), "FencedBrokerCount"), Err(ErrorKind::WithoutMetric));
-    assert_eq!(why(&agent(only_state_is_allowed), "FencedBrokerCount"), Err(ErrorKind::Denied));
-    assert_eq!(why(&agent(|bean| read(bean, &json!(1))), "NoGaugeOfOurs"), Err(ErrorKind::NotMetrics));
+    assert_eq!(
+        why(&agent(in_migration), "FencedBrokerCount"),
+        Err(ErrorKind::WithoutMetric)
+    );
+    assert_eq!(
+        why(&agent(only_state_is_allowed), "FencedBrokerCount"),
+        Err(ErrorKind::Denied)
+    );
+    assert_eq!(
+        why(&agent(|bean| read(bean, &json!(1))), "NoGaugeOfOurs"),
+        Err(ErrorKind::NotMetrics)
+    );
     for value in [json!(null), json!([1]), json!(true), json!({"Count": 1}), json!("one")] {
         let told = value.to_string();
         let why = why(&agent(move |bean| read(bean, &value)), "ZkMigrationState");
@@ -121,7 +157,11 @@ fn jolokia_base_url_reads_all_gauges_in_one_request() {
         let samples = &scrape(&probe).expect("a page").samples;
         let names: Vec<&str> = samples.iter().map(|sample| sample.name.as_str()).collect();
         let whole = |gauge: Gauge| gauge.object_name();
-        assert_eq!(names, [whole(Gauge::ZkMigrationState), whole(Gauge::MigratingZkBrokerCount)], "{path}");
+        assert_eq!(
+            names,
+            [whole(Gauge::ZkMigrationState), whole(Gauge::MigratingZkBrokerCount)],
+            "{path}"
+        );
         // Without the trailing slash, both agent versions return 404.
         assert_eq!(agent.questions(), ["POST /jolokia/"], "{path}");
         let snapshot = snapshot(probe);
@@ -159,7 +199,10 @@ fn jolokia_responses_are_matched_by_mbean_name() {
         let agent = Server::new(move |_| (200, replies.to_string()));
         state(&agent.url("/jolokia")).map_err(|error| error.kind)
     };
-    let (state_of, count) = (read("ZkMigrationState", &json!(1)), read("MigratingZkBrokerCount", &json!(3)));
+    let (state_of, count) = (
+        read("ZkMigrationState", &json!(1)),
+        read("MigratingZkBrokerCount", &json!(3)),
+    );
     let mut unsorted = state_of.clone();
     unsorted["request"]["mbean"] = json!(Gauge::ZkMigrationState.object_name());
     let mut foreign = read("ZkMigrationState", &json!(3));
@@ -167,12 +210,24 @@ fn jolokia_responses_are_matched_by_mbean_name() {
     let ok = Ok(ZkMigrationState::Migration);
     assert_eq!(told(json!([count, state_of])), ok, "in another order");
     assert_eq!(told(json!([unsorted, count])), ok, "with its keys in another order");
-    assert_eq!(told(json!([foreign, state_of])), ok, "next to an MBean with the same name in another domain");
-    assert_eq!(told(json!([1, null, [state_of], {}, state_of])), ok, "among invalid entries");
+    assert_eq!(
+        told(json!([foreign, state_of])),
+        ok,
+        "next to an MBean with the same name in another domain"
+    );
+    assert_eq!(
+        told(json!([1, null, [state_of], {}, state_of])),
+        ok,
+        "among invalid entries"
+    );
     assert_eq!(told(json!([state_of, state_of])), ok, "the same value twice");
     assert_eq!(told(json!([foreign, count])), Err(ErrorKind::WithoutMetric), "missing");
     assert_eq!(told(json!([])), Err(ErrorKind::WithoutMetric), "nothing");
-    assert_eq!(told(json!([state_of, read("ZkMigrationState", &json!(2))])), Err(ErrorKind::Ambiguous), "two values");
+    assert_eq!(
+        told(json!([state_of, read("ZkMigrationState", &json!(2))])),
+        Err(ErrorKind::Ambiguous),
+        "two values"
+    );
 }
 
 #[test]
@@ -180,12 +235,19 @@ fn jolokia_policy_for_one_mbean_denies_only_other_gauges() {
     let agent = agent(only_state_is_allowed);
     assert_eq!(state(&agent.url("/jolokia")), Ok(ZkMigrationState::PreMigration));
     let snapshot = snapshot(probe_at(&agent.url("/jolokia"), ClientSecurity::default()));
-    assert_eq!(scrape(&snapshot.probes[0]).expect("a page").denied.len(), Gauge::ALL.len() - 1);
+    assert_eq!(
+        scrape(&snapshot.probes[0]).expect("a page").denied.len(),
+        Gauge::ALL.len() - 1
+    );
     let again = recording::read(&recording::write(&snapshot)).expect("a recording");
     let view = ClusterView::new(&again, &again.probes[0]);
     let unseen = MIGRATING_BROKERS.read(&view, Subject::Quorum).expect_err("denied");
     assert_eq!(unseen.error.kind, ErrorKind::Denied);
-    assert!(unseen.error.message.contains("policy denies MigratingZkBrokerCount"), "{}", unseen.error.message);
+    assert!(
+        unseen.error.message.contains("policy denies MigratingZkBrokerCount"),
+        "{}",
+        unseen.error.message
+    );
     assert_eq!(
         error_of("127.0.0.1", &evaluate(STAGES[0], &again)),
         None,
@@ -197,23 +259,40 @@ fn jolokia_policy_for_one_mbean_denies_only_other_gauges() {
 fn jolokia_reads_each_mbean_with_get_if_post_is_denied() {
     let no_post = "HTTP method post is not allowed according to the installed security policy";
     // Agents deny each bean, with HTTP 200. A proxy in front of an agent might deny the entire request.
-    let each: Value = Gauge::ALL.map(|gauge| error(gauge.bean(), 403, no_post)).into_iter().collect();
+    let each: Value = Gauge::ALL
+        .map(|gauge| error(gauge.bean(), 403, no_post))
+        .into_iter()
+        .collect();
     let alone = json!({"error_type": "java.lang.Exception", "error": no_post, "status": 403});
-    let refusals =
-        [(200, each), (200, alone.clone()), (403, alone), (403, json!(null)), (404, json!("no")), (405, json!(""))];
+    let refusals = [
+        (200, each),
+        (200, alone.clone()),
+        (403, alone),
+        (403, json!(null)),
+        (404, json!("no")),
+        (405, json!("")),
+    ];
     for (code, cli_error) in refusals {
         let told = cli_error.to_string();
         let agent = Server::new(move |asked| match asked.method.as_str() {
             "POST" => (code, cli_error.to_string()),
             _ => answer(asked, &in_migration),
         });
-        assert_eq!(state(&agent.url("/jolokia")), Ok(ZkMigrationState::Migration), "{code} {told}");
+        assert_eq!(
+            state(&agent.url("/jolokia")),
+            Ok(ZkMigrationState::Migration),
+            "{code} {told}"
+        );
         assert_eq!(agent.questions().len(), 1 + Gauge::ALL.len());
     }
     // HTTP 403 for one bean applies only to that bean.
     let agent = Server::new(|asked| {
         let may = asked.path.contains("ZkMigrationState");
-        if may { answer(asked, &in_migration) } else { (403, "forbidden".to_owned()) }
+        if may {
+            answer(asked, &in_migration)
+        } else {
+            (403, "forbidden".to_owned())
+        }
     });
     assert_eq!(state(&agent.url("/jolokia")), Ok(ZkMigrationState::Migration));
 }
@@ -234,17 +313,27 @@ fn denied_metrics_exit_77_only_if_the_verdict_needs_them() {
         // The verdict depends on the migration state, which only the metrics endpoint reports.
         let report = evaluate(STAGES[1], &snapshot(probe.clone()));
         assert_eq!(error_of(&url, &report).expect("an error").0, "not-authorized");
-        let decides = report
-            .findings
-            .iter()
-            .any(|finding| finding.message().contains("Can't tell whether Kafka has migrated the metadata"));
-        assert_eq!((exit::for_report(&report).code, decides), (77, true), "{url}: {:?}", report.findings);
+        let decides = report.findings.iter().any(|finding| {
+            finding
+                .message()
+                .contains("Can't tell whether Kafka has migrated the metadata")
+        });
+        assert_eq!(
+            (exit::for_report(&report).code, decides),
+            (77, true),
+            "{url}: {:?}",
+            report.findings
+        );
         // The stage doesn't need metrics here, so the silent node determines the exit code.
         let nodes = vec![leader(LEADER, &[(3002, Some(400))])];
         let silent = answers::snapshot(&[], &[LEADER, 3002], [Probe { nodes, ..probe }]);
         assert_eq!(exit::for_report(&evaluate(STAGES[0], &silent)).code, 3, "{url}");
     }
-    assert_eq!(wants.questions(), ["POST /jolokia/", "GET /metrics"], "after HTTP 401, no request is repeated");
+    assert_eq!(
+        wants.questions(),
+        ["POST /jolokia/", "GET /metrics"],
+        "after HTTP 401, no request is repeated"
+    );
 }
 
 #[test]
@@ -276,7 +365,10 @@ fn invalid_jolokia_responses_are_rejected() {
         assert_eq!(why(200, text, "/jolokia"), Err(reason), "{begins}");
         assert_eq!(why(200, text, "/metrics"), Err(reason), "{begins}");
     }
-    assert_eq!(why(404, "<h1>404 Not Found</h1>", "/jolokia"), Err(ErrorKind::NotMetrics));
+    assert_eq!(
+        why(404, "<h1>404 Not Found</h1>", "/jolokia"),
+        Err(ErrorKind::NotMetrics)
+    );
     assert_eq!(why(500, "", "/jolokia"), Err(ErrorKind::NotMetrics));
     assert_eq!(why(302, "", "/jolokia"), Err(ErrorKind::NotMetrics));
 }
@@ -292,7 +384,10 @@ fn jolokia_hang_between_two_mbeans_times_out() {
         }
         answer(asked, &in_migration)
     });
-    assert_eq!(state(&agent.url("/jolokia")).expect_err("too late").kind, ErrorKind::TimedOut);
+    assert_eq!(
+        state(&agent.url("/jolokia")).expect_err("too late").kind,
+        ErrorKind::TimedOut
+    );
 }
 
 #[test]
@@ -307,7 +402,11 @@ fn strimzi_agent_reports_the_migration_state() {
     assert_eq!(tell(200, " {\"state\":\"3\"}\r\n"), Ok(ZkMigrationState::PostMigration));
     assert_eq!(tell(200, "{\"state\":-1}"), Err(ErrorKind::NotLoaded));
     for state in ["99", "1.5", "1e300", "-2"] {
-        assert_eq!(tell(200, &format!("{{\"state\":{state}}}")), Err(ErrorKind::Malformed), "{state}");
+        assert_eq!(
+            tell(200, &format!("{{\"state\":{state}}}")),
+            Err(ErrorKind::Malformed),
+            "{state}"
+        );
     }
     for text in [
         "{\"state\":null}",
@@ -319,6 +418,9 @@ fn strimzi_agent_reports_the_migration_state() {
     ] {
         assert_eq!(tell(200, text), Err(ErrorKind::NotMetrics), "{text}");
     }
-    assert_eq!(tell(404, "ZooKeeper migration state metric not found"), Err(ErrorKind::WithoutMetric));
+    assert_eq!(
+        tell(404, "ZooKeeper migration state metric not found"),
+        Err(ErrorKind::WithoutMetric)
+    );
     assert_eq!(tell(404, "{\"brokerState\":3}"), Err(ErrorKind::NotMetrics));
 }

@@ -22,7 +22,12 @@ pub(crate) fn server(
     by_udp: impl Fn(&[u8]) -> Vec<u8> + Send + 'static,
     by_tcp: impl Fn(TcpStream) + Send + 'static,
 ) -> SocketAddr {
-    let bind = |port| Some((TcpListener::bind(("127.0.0.1", port)).ok()?, UdpSocket::bind(("127.0.0.1", port)).ok()?));
+    let bind = |port| {
+        Some((
+            TcpListener::bind(("127.0.0.1", port)).ok()?,
+            UdpSocket::bind(("127.0.0.1", port)).ok()?,
+        ))
+    };
     let (tcp, udp) = (14_000..15_000).find_map(bind).expect("a free port");
     let address = tcp.local_addr().expect("an address");
     thread::spawn(move || tcp.incoming().flatten().for_each(by_tcp));
@@ -46,7 +51,11 @@ async fn slow_kdc_is_awaited_if_its_response_is_too_large_for_udp() {
     // The second delay is longer than the time for a connection.
     for (delayed_request, delay) in [("AS", 700), ("TGS", 2_300)] {
         let kdc = Kdc::start(move |request| {
-            thread::sleep(Duration::from_millis(if request.starts_with(delayed_request) { delay } else { 0 }));
+            thread::sleep(Duration::from_millis(if request.starts_with(delayed_request) {
+                delay
+            } else {
+                0
+            }));
             None
         });
         let relay = move |mut client: TcpStream| {
@@ -60,7 +69,10 @@ async fn slow_kdc_is_awaited_if_its_response_is_too_large_for_udp() {
     }
     let without_tcp = Files::new(&[server(|_| krb_error(52), drop).port()]);
     let error = error_of(without_tcp.login(Source::Keytab)).await;
-    assert!(error.message.contains("too large for UDP") && error.message.contains("allow TCP"), "{error:?}");
+    assert!(
+        error.message.contains("too large for UDP") && error.message.contains("allow TCP"),
+        "{error:?}"
+    );
 }
 
 #[tokio::test]
@@ -77,7 +89,10 @@ async fn unavailable_kdc_is_skipped_and_can_be_retried() {
     assert_logs_in(&[starting, stopping, Kdc::start(|_| None).port]).await;
     let files = Files::new(&[starting]);
     let error = error_of(files.login(Source::Keytab)).await;
-    assert!(error.kind == ErrorKind::KdcUnreachable && error.message.contains("is unavailable"), "{error:?}");
+    assert!(
+        error.kind == ErrorKind::KdcUnreachable && error.message.contains("is unavailable"),
+        "{error:?}"
+    );
 }
 
 /// A name server with 60 KDCs. By UDP, it only reports that the response is truncated.
@@ -104,17 +119,28 @@ fn name_server(code: ResponseCode) -> SocketAddr {
             client.read_exact(&mut request).expect("a question");
             let response = respond(&request, false);
             let length = u16::try_from(response.len()).expect("a small response").to_be_bytes();
-            client.write_all(&[&length[..], &response].concat()).expect("the client reads");
+            client
+                .write_all(&[&length[..], &response].concat())
+                .expect("the client reads");
         },
     )
 }
 
 #[tokio::test]
 async fn dns_is_asked_by_tcp_and_at_the_next_server() {
-    let [working, failing, refusing, unaware] =
-        [ResponseCode::NoError, ResponseCode::ServFail, ResponseCode::Refused, ResponseCode::NXDomain].map(name_server);
+    let [working, failing, refusing, unaware] = [
+        ResponseCode::NoError,
+        ResponseCode::ServFail,
+        ResponseCode::Refused,
+        ResponseCode::NXDomain,
+    ]
+    .map(name_server);
     let kdcs = async |servers: &[SocketAddr]| {
-        services("_kerberos._tcp.CORP.TEST", servers).await.iter().map(ToString::to_string).collect::<Vec<_>>()
+        services("_kerberos._tcp.CORP.TEST", servers)
+            .await
+            .iter()
+            .map(ToString::to_string)
+            .collect::<Vec<_>>()
     };
     let all: Vec<String> = (0..60).map(|number| format!("dc{number}.corp.test:88")).collect();
     assert_eq!(kdcs(&[failing, refusing, working]).await, all);

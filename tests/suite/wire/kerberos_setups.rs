@@ -33,8 +33,15 @@ impl Setup {
         host.write("work/batch.keytab", keytab(&[("batch", "batch")]));
         host.write("work/anna.cache", kdc::ticket_cache("anna", SystemTime::now() + hour));
         host.write("work/old cache", kdc::ticket_cache("anna", SystemTime::now() - hour));
-        host.write("work/client.properties", "security.protocol=SASL_PLAINTEXT\nsasl.kerberos.service.name=kafka\n");
-        Self { host, kdc, broker: listening_broker() }
+        host.write(
+            "work/client.properties",
+            "security.protocol=SASL_PLAINTEXT\nsasl.kerberos.service.name=kafka\n",
+        );
+        Self {
+            host,
+            kdc,
+            broker: listening_broker(),
+        }
     }
 
     fn write(&self, name: &str, content: impl AsRef<[u8]>) {
@@ -43,11 +50,17 @@ impl Setup {
 
     /// What `doctor` prints. `modules` are the flags and options of each login module.
     fn doctor_with(&self, jvm_options: &str, modules: &str) -> String {
-        let modules: Vec<_> = modules.split_inclusive(';').map(|module| format!("{MODULE} {module}\n")).collect();
+        let modules: Vec<_> = modules
+            .split_inclusive(';')
+            .map(|module| format!("{MODULE} {module}\n"))
+            .collect();
         self.write("jaas.conf", format!("KafkaClient {{ {} }};", modules.concat()));
         let options =
             format!("-Djava.security.auth.login.config=jaas.conf -Djava.security.krb5.conf=krb5.conf {jvm_options}");
-        let args = format!("doctor -v -b localhost:{} --command-config client.properties", self.broker);
+        let args = format!(
+            "doctor -v -b localhost:{} --command-config client.properties",
+            self.broker
+        );
         let ran = self.host.run(&[("KAFKA_OPTS", &options)], &args);
         ran.stdout + &ran.stderr
     }
@@ -71,7 +84,10 @@ fn valid_ticket_is_preferred_to_the_keytab() {
     for (options, user) in [
         ("ticketCache=\"anna.cache\" keyTab=\"batch.keytab\"", "anna"),
         ("ticketCache=\"anna.cache\" keyTab=\"missing\"", "anna"),
-        ("ticketCache=\"anna.cache\" keyTab=\"batch.keytab\" principal=\"batch\"", "batch"),
+        (
+            "ticketCache=\"anna.cache\" keyTab=\"batch.keytab\" principal=\"batch\"",
+            "batch",
+        ),
         ("ticketCache=\"old cache\" keyTab=\"batch.keytab\"", "batch"),
         ("ticketCache=\"missing\" keyTab=\"batch.keytab\"", "batch"),
         ("ticketCache=\"KCM:7\" keyTab=\"WRFILE:batch.keytab\"", "batch"),
@@ -79,7 +95,10 @@ fn valid_ticket_is_preferred_to_the_keytab() {
         setup.assert_user(&both(options), user);
     }
     let neither = both("ticketCache=\"old cache\" keyTab=\"missing\"");
-    setup.assert_prints(&neither, "so run kinit -c 'old cache'. Also, can't read the keytab missing");
+    setup.assert_prints(
+        &neither,
+        "so run kinit -c 'old cache'. Also, can't read the keytab missing",
+    );
 }
 
 #[test]
@@ -103,7 +122,10 @@ fn keys_are_found_as_in_java() {
         setup.write("batch.keytab", keytab(entries));
         setup.assert_user(KEYTAB, "batch");
     }
-    setup.assert_user("required useTicketCache=true ticketCache=\"anna.cache\" principal=\"ANNA@lab.test\";", "anna");
+    setup.assert_user(
+        "required useTicketCache=true ticketCache=\"anna.cache\" principal=\"ANNA@lab.test\";",
+        "anna",
+    );
     // A KDC counts each attempt with a wrong key. The first request has no key.
     setup.write("batch.keytab", keytab(&[("batch", "earlier"), ("batch", "earlier")]));
     let before = setup.kdc.requests().len();
@@ -124,14 +146,32 @@ fn default_keytab_is_that_of_java() {
 #[test]
 fn wrong_options_are_named() {
     let setup = Setup::new(Kdc::start(|_| None));
-    setup.write("many.keytab", keytab(&["a", "b", "c", "d", "a"].map(|user| (user, user))));
-    setup.write("krb5.conf", krb5_conf(&[setup.kdc.port]) + "[libdefaults]\ndefault_keytab_name = batch.keytab\n");
+    setup.write(
+        "many.keytab",
+        keytab(&["a", "b", "c", "d", "a"].map(|user| (user, user))),
+    );
+    setup.write(
+        "krb5.conf",
+        krb5_conf(&[setup.kdc.port]) + "[libdefaults]\ndefault_keytab_name = batch.keytab\n",
+    );
     for (options, words) in [
-        ("useKeyTab=true keyTab=many.keytab principal=e", "only for a@LAB.TEST, b@LAB.TEST, c@LAB.TEST and 1 more"),
-        ("useTicketCache=true ticketCache=anna.cache principal=bert", "has tickets of anna@LAB.TEST, not of bert@"),
-        ("useKeyTab=true KEYTAB=many.keytab", "the option KEYTAB is unknown, so write keyTab"),
+        (
+            "useKeyTab=true keyTab=many.keytab principal=e",
+            "only for a@LAB.TEST, b@LAB.TEST, c@LAB.TEST and 1 more",
+        ),
+        (
+            "useTicketCache=true ticketCache=anna.cache principal=bert",
+            "has tickets of anna@LAB.TEST, not of bert@",
+        ),
+        (
+            "useKeyTab=true KEYTAB=many.keytab",
+            "the option KEYTAB is unknown, so write keyTab",
+        ),
         ("usekeytab=true", "the option usekeytab is unknown, so write useKeyTab"),
-        ("useKeyTab=true keyTab=\"MEMORY:a\"", "MEMORY:a isn't a file, so set keyTab"),
+        (
+            "useKeyTab=true keyTab=\"MEMORY:a\"",
+            "MEMORY:a isn't a file, so set keyTab",
+        ),
     ] {
         setup.assert_prints(&format!("required {options};"), words);
     }
@@ -143,7 +183,10 @@ fn kdcs_are_found_as_in_java() {
     let (port, usual) = (setup.kdc.port, krb5_conf(&[setup.kdc.port]));
     let unavailable = Kdc::start(|_| Some(29)).port;
     for level in 1..8 {
-        setup.write(&format!("{level}.conf"), format!("include {}.conf\ninclude 1.conf\n", level + 1));
+        setup.write(
+            &format!("{level}.conf"),
+            format!("include {}.conf\ninclude 1.conf\n", level + 1),
+        );
     }
     setup.write("8.conf", "includedir conf.d\n");
     setup.write("conf.d/attic/realm", "");
@@ -169,12 +212,18 @@ fn kdcs_are_found_as_in_java() {
 fn unusable_krb5_conf_is_named() {
     let setup = Setup::new(Kdc::start(|_| None));
     let printed = setup.doctor_with("-Djava.security.krb5.conf=krb.conf", KEYTAB);
-    assert!(printed.contains("needs a realm, and krb.conf doesn't exist"), "{printed}");
+    assert!(
+        printed.contains("needs a realm, and krb.conf doesn't exist"),
+        "{printed}"
+    );
     let utf16: Vec<u8> = krb5_conf(&[]).encode_utf16().flat_map(u16::to_le_bytes).collect();
     for (content, words) in [
         (&b""[..], "krb5.conf has no settings"),
         (&utf16, "krb5.conf was skipped, because the file is UTF-16"),
-        (b"[libdefaults] # ours\ndefault_realm = LAB.TEST\n", "line 1 of krb5.conf isn't valid"),
+        (
+            b"[libdefaults] # ours\ndefault_realm = LAB.TEST\n",
+            "line 1 of krb5.conf isn't valid",
+        ),
         (
             krb5_conf(&[setup.kdc.port]).replace("  kdc", "  KDC").as_bytes(),
             "realm LAB.TEST, and line 6 of krb5.conf has a name in",
@@ -190,11 +239,22 @@ fn way_to_another_realm_comes_from_capaths() {
     let setup = Setup::new(Kdc::start(|request| (request == "TGS krbtgt/FAR.TEST").then_some(7)));
     let (hub, far) = (Kdc::start(|_| None), Kdc::start(|_| None));
     let realm = |name: &str, kdc: &Kdc| format!("[realms]\n{name} = {{\nkdc = 127.0.0.1:{}\n}}\n", kdc.port);
-    let realms = [krb5_conf(&[setup.kdc.port]), realm("HUB.TEST", &hub), realm("FAR.TEST", &far)].concat();
+    let realms = [
+        krb5_conf(&[setup.kdc.port]),
+        realm("HUB.TEST", &hub),
+        realm("FAR.TEST", &far),
+    ]
+    .concat();
     let conf = realms + "[domain_realm]\nlocalhost = FAR.TEST\n";
     setup.write("krb5.conf", &conf);
-    setup.assert_prints(KEYTAB, "doesn't trust the realm FAR.TEST, so check domain_realm and capaths");
+    setup.assert_prints(
+        KEYTAB,
+        "doesn't trust the realm FAR.TEST, so check domain_realm and capaths",
+    );
     setup.write("krb5.conf", conf + "[capaths]\nLAB.TEST = {\nFAR.TEST = HUB.TEST\n}\n");
     setup.assert_user(KEYTAB, "batch");
-    assert_eq!([hub.requests(), far.requests()], [["TGS krbtgt/FAR.TEST"], ["TGS kafka/localhost"]]);
+    assert_eq!(
+        [hub.requests(), far.requests()],
+        [["TGS krbtgt/FAR.TEST"], ["TGS kafka/localhost"]]
+    );
 }

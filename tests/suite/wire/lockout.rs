@@ -57,7 +57,11 @@ async fn node_that_rejected_is_asked_again_after_another_one_accepted() {
     let host = Host::new();
     let (network, guard) = guarded(token_file(&host));
     assert_eq!(round(&network, &[1]).await, 1);
-    guard.tokens.lock().expect("the tokens").insert("hushhush.token".to_owned());
+    guard
+        .tokens
+        .lock()
+        .expect("the tokens")
+        .insert("hushhush.token".to_owned());
     assert_eq!(round(&network, &[1]).await, 1);
     round(&network, &[1, 2]).await;
     assert_eq!(round(&network, &[1, 2]).await, 0);
@@ -69,8 +73,14 @@ fn watch_uses_rejected_credentials_again_only_after_their_file_has_changed() {
     let (host, kdc) = (Host::new(), Kdc::start(|_| None));
     let metrics = Server::new(|_| (401, String::new()));
     let write_secrets = |secret: &str| {
-        host.write("work/keytab", keytab("probe", EncryptionType::Aes256Sha1, &key_bytes(secret)));
-        host.write("work/metrics.properties", format!("basic.auth.user.info=probe:{secret}\nauth.hosts=127.0.0.1\n"));
+        host.write(
+            "work/keytab",
+            keytab("probe", EncryptionType::Aes256Sha1, &key_bytes(secret)),
+        );
+        host.write(
+            "work/metrics.properties",
+            format!("basic.auth.user.info=probe:{secret}\nauth.hosts=127.0.0.1\n"),
+        );
     };
     write_secrets("hushhush");
     host.write("work/krb5.conf", krb5_conf(&[kdc.port]));
@@ -86,7 +96,11 @@ fn watch_uses_rejected_credentials_again_only_after_their_file_has_changed() {
         metrics.url("/metrics")
     );
     let mut watch = Command::new(env!("CARGO_BIN_EXE_kraft-check"));
-    watch.current_dir(host.path("work")).env_clear().env("KRB5_CONFIG", "krb5.conf").stdout(Stdio::null());
+    watch
+        .current_dir(host.path("work"))
+        .env_clear()
+        .env("KRB5_CONFIG", "krb5.conf")
+        .stdout(Stdio::null());
     let mut watch = watch.args(args.split(' ')).spawn().expect("the binary starts");
     let mut round = || {
         while std::fs::remove_file(host.path("work/report.json")).is_err() {

@@ -45,14 +45,26 @@ impl Guarded {
     }
 
     fn two(cluster: SharedCluster, guards: [Arc<Guard>; 2], login: Option<Arc<Login>>) -> Self {
-        let security = Security { login, ..Security::default() };
-        let access = ClientSecurity { brokers: security.clone(), controllers: security, ..ClientSecurity::default() };
+        let security = Security {
+            login,
+            ..Security::default()
+        };
+        let access = ClientSecurity {
+            brokers: security.clone(),
+            controllers: security,
+            ..ClientSecurity::default()
+        };
         Self::with_access(cluster, guards, access)
     }
 
     pub(crate) fn with_access(cluster: SharedCluster, guards: [Arc<Guard>; 2], access: ClientSecurity) -> Self {
         let [brokers, controllers] = guards;
-        Self { cluster, brokers, controllers, access }
+        Self {
+            cluster,
+            brokers,
+            controllers,
+            access,
+        }
     }
 
     fn guard(&self, id: NodeId) -> Arc<Guard> {
@@ -74,9 +86,18 @@ impl Network for Guarded {
     }
 
     async fn scrape(&self, request: &HttpRequest) -> Result<HttpResponse, Error> {
-        let id: NodeId = request.url.rsplit('/').next().and_then(|id| id.parse().ok()).expect("a node's page");
-        self.cluster
-            .with(|cluster| cluster.is_listening(id).then(|| HttpResponse::ok(scrape(cluster, id))).ok_or_else(refused))
+        let id: NodeId = request
+            .url
+            .rsplit('/')
+            .next()
+            .and_then(|id| id.parse().ok())
+            .expect("a node's page");
+        self.cluster.with(|cluster| {
+            cluster
+                .is_listening(id)
+                .then(|| HttpResponse::ok(scrape(cluster, id)))
+                .ok_or_else(refused)
+        })
     }
 
     fn security(&self, node_kind: NodeKind) -> &Security {
@@ -108,13 +129,24 @@ async fn seen(guarded: Guarded, plan: &Plan) -> (Probe, Arc<Guard>) {
 
 fn snapshot(probe: Probe, brokers: impl IntoIterator<Item = NodeId>, plan: &Plan) -> Snapshot {
     let (brokers, controllers) = (Some(brokers.into_iter().collect()), Some(CONTROLLERS.into()));
-    let expected = Expected { brokers, controllers, ..Expected::default() };
-    Snapshot { depth: plan.depth, expected, metric_names: Vec::new(), probes: vec![probe] }
+    let expected = Expected {
+        brokers,
+        controllers,
+        ..Expected::default()
+    };
+    Snapshot {
+        depth: plan.depth,
+        expected,
+        metric_names: Vec::new(),
+        probes: vec![probe],
+    }
 }
 
 fn verdicts(snapshot: &Snapshot) -> Vec<(Verdict, u8)> {
     let reports = STAGES.iter().map(|stage| evaluate(stage, snapshot));
-    reports.map(|report| (report.verdict, for_report(&report).code)).collect()
+    reports
+        .map(|report| (report.verdict, for_report(&report).code))
+        .collect()
 }
 
 /// Errors of the first request after `ApiVersions`, for brokers or for controllers.
@@ -134,7 +166,10 @@ async fn sasl_login_does_not_change_verdicts_in_any_phase() {
     let logins = || {
         [
             ("SCRAM-SHA-512", scram("hushhush")),
-            ("SCRAM-SHA-256", Login::scram(ScramHash::Sha256, "probe".to_owned(), Secret::new("hushhush"))),
+            (
+                "SCRAM-SHA-256",
+                Login::scram(ScramHash::Sha256, "probe".to_owned(), Secret::new("hushhush")),
+            ),
             ("PLAIN", plain("hushhush")),
         ]
     };
@@ -150,7 +185,12 @@ async fn sasl_login_does_not_change_verdicts_in_any_phase() {
         let (mechanism, login) = logins().into_iter().nth(number % 3).expect("three");
         let guard = Guard::with(&["GSSAPI", mechanism]);
         let (probe, guard) = seen(Guarded::all(cluster.clone(), guard, Some(login)), &plan).await;
-        assert_eq!(verdicts(&snapshot(probe, 1..=3, &plan)), open, "{} by {mechanism}", phase.id);
+        assert_eq!(
+            verdicts(&snapshot(probe, 1..=3, &plan)),
+            open,
+            "{} by {mechanism}",
+            phase.id
+        );
         assert_eq!(guard.with_stats(|heard| heard.rejected), 0);
         seen_verdicts.extend(open.into_iter().map(|(verdict, _)| verdict));
     }
@@ -166,12 +206,21 @@ async fn scram_keys_are_derived_once_per_salt() {
     let plan = plan(&BTreeSet::from([1]), &CONTROLLERS.into(), false);
     for (own_salts, derivations) in [(false, 1), (true, 100)] {
         let login = Arc::new(scram("hushhush"));
-        let guard = Arc::new(Guard { own_salts, ..Guard::with(&["SCRAM-SHA-512"]) });
+        let guard = Arc::new(Guard {
+            own_salts,
+            ..Guard::with(&["SCRAM-SHA-512"])
+        });
         let guards = [Arc::clone(&guard), Arc::clone(&guard)];
         let (probe, _) = seen(Guarded::two(cluster.clone(), guards, Some(Arc::clone(&login))), &plan).await;
-        let let_in = probe.nodes.iter().filter(|node| node.metadata.result.is_ok() || node.quorum.result.is_ok());
+        let let_in = probe
+            .nodes
+            .iter()
+            .filter(|node| node.metadata.result.is_ok() || node.quorum.result.is_ok());
         assert_eq!((let_in.count(), login.derivations()), (100, derivations));
-        assert_eq!(guard.with_stats(|heard| (heard.connections, heard.accepted)), (100, 100));
+        assert_eq!(
+            guard.with_stats(|heard| (heard.connections, heard.accepted)),
+            (100, 100)
+        );
     }
 }
 
@@ -182,19 +231,32 @@ async fn rejected_login_has_kafkas_message() {
     let by_plain = "PLAIN login as probe was rejected (Authentication failed: Invalid username or password)";
     let unknown = Login::scram(ScramHash::Sha512, "nobody".to_owned(), Secret::new("hushhush"));
     let by_nobody = by_scram.replace("probe", "nobody");
-    let cases = [(scram("hushhush2"), by_scram), (plain("hushhush2"), by_plain), (unknown, &*by_nobody)];
+    let cases = [
+        (scram("hushhush2"), by_scram),
+        (plain("hushhush2"), by_plain),
+        (unknown, &*by_nobody),
+    ];
     for (login, words) in cases {
         let guard = Guard::with(&["SCRAM-SHA-512", "PLAIN"]);
-        let (probe, guard) =
-            seen(Guarded::all(SharedCluster::new(migrated_metadata(&[])), guard, Some(login)), &whole_plan()).await;
+        let (probe, guard) = seen(
+            Guarded::all(SharedCluster::new(migrated_metadata(&[])), guard, Some(login)),
+            &whole_plan(),
+        )
+        .await;
         for (node_kind, count) in [(NodeKind::Broker, 5), (NodeKind::Controller, 3)] {
             let error = first_errors(&probe, node_kind);
             assert_eq!(error.len(), count);
             assert!(
-                error.iter().all(|it| it.kind == ErrorKind::SaslFailed && it.message.ends_with(words)),
+                error
+                    .iter()
+                    .all(|it| it.kind == ErrorKind::SaslFailed && it.message.ends_with(words)),
                 "{error:?}"
             );
-            assert_eq!(error.iter().filter(|it| it.message == words).count(), 2, "the others aren't tried");
+            assert_eq!(
+                error.iter().filter(|it| it.message == words).count(),
+                2,
+                "the others aren't tried"
+            );
         }
         assert!(
             probe.nodes.iter().all(|node| node.api_versions.result.is_ok()),
@@ -220,21 +282,32 @@ async fn rejected_login_affects_only_dependent_stages() {
     };
     let verdicts = async |passwords: [&str; 2]| {
         let login = Some(Arc::new(scram("hushhush")));
-        let (probe, _) =
-            seen(Guarded::two(SharedCluster::new(migrated_metadata(&[])), guards(passwords), login), &whole_plan())
-                .await;
+        let (probe, _) = seen(
+            Guarded::two(SharedCluster::new(migrated_metadata(&[])), guards(passwords), login),
+            &whole_plan(),
+        )
+        .await;
         verdicts(&snapshot(probe, 1..=5, &whole_plan()))
     };
     let [provisioned, in_migration, migrated, finalized] = verdicts(["hushhush", "hushhush"]).await[..] else {
         panic!("four stages")
     };
-    assert_eq!((provisioned, in_migration), ((Verdict::Complete, 0), (Verdict::Complete, 0)));
+    assert_eq!(
+        (provisioned, in_migration),
+        ((Verdict::Complete, 0), (Verdict::Complete, 0))
+    );
     assert_eq!((migrated, finalized), ((Verdict::NotYet, 1), (Verdict::NotYet, 1)));
     let refused = (Verdict::Unknown, 77);
     // The metadata log shows that some brokers are registered in ZooKeeper mode.
-    assert_eq!(verdicts(["another hushhush", "hushhush"]).await, [provisioned, refused, migrated, finalized]);
+    assert_eq!(
+        verdicts(["another hushhush", "hushhush"]).await,
+        [provisioned, refused, migrated, finalized]
+    );
     // No broker confirms the controllers' addresses, and their metrics alone aren't enough.
-    assert_eq!(verdicts(["hushhush", "another hushhush"]).await[..2], [refused, refused]);
+    assert_eq!(
+        verdicts(["hushhush", "another hushhush"]).await[..2],
+        [refused, refused]
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -254,7 +327,10 @@ async fn api_versions_without_node_ids_complete_no_broker_stage() {
             let (probe, _) = seen(Guarded::two(cluster.clone(), guards, wrong()), &plan).await;
             assert_eq!(first_errors(&probe, NodeKind::Controller).len(), 0);
             let stages = verdicts(&snapshot(probe, 1..=5, &plan));
-            let complete: Vec<bool> = stages.iter().map(|(verdict, _)| *verdict == Verdict::Complete).collect();
+            let complete: Vec<bool> = stages
+                .iter()
+                .map(|(verdict, _)| *verdict == Verdict::Complete)
+                .collect();
             assert!(with_ids || !(complete[1] || complete[2] || complete[3]), "{stages:?}");
         }
     }
@@ -263,9 +339,17 @@ async fn api_versions_without_node_ids_complete_no_broker_stage() {
 #[tokio::test(start_paused = true)]
 async fn unsupported_login_error_lists_enabled_mechanisms() {
     let one = async |mechanisms: &[&'static str], login: Option<Login>| {
-        let guarded = Guarded::all(SharedCluster::new(migrated_metadata(&[])), Guard::with(mechanisms), login);
+        let guarded = Guarded::all(
+            SharedCluster::new(migrated_metadata(&[])),
+            Guard::with(mechanisms),
+            login,
+        );
         let (probe, guard) = seen(guarded, &whole_plan()).await;
-        let error = first_errors(&probe, NodeKind::Broker).into_iter().next().expect("no login").clone();
+        let error = first_errors(&probe, NodeKind::Broker)
+            .into_iter()
+            .next()
+            .expect("no login")
+            .clone();
         let controllers = first_errors(&probe, NodeKind::Controller).len();
         let (brokers, heard) = (probe.nodes.len() - 3, guard.with_stats(|heard| heard.requests.clone()));
         assert_eq!((brokers, controllers), (5, 3));
@@ -274,19 +358,33 @@ async fn unsupported_login_error_lists_enabled_mechanisms() {
     };
     let (error, code, handshakes) = one(&["SCRAM-SHA-512", "GSSAPI"], Some(plain("hushhush"))).await;
     assert_eq!((error.kind, code, handshakes), (ErrorKind::SaslMechanism, 77, 1));
-    assert_eq!(error.message, "the listener enables SCRAM-SHA-512, GSSAPI, but not PLAIN");
+    assert_eq!(
+        error.message,
+        "the listener enables SCRAM-SHA-512, GSSAPI, but not PLAIN"
+    );
     let (error, code, handshakes) = one(&[], Some(plain("hushhush"))).await;
     assert_eq!((error.kind, code, handshakes), (ErrorKind::SaslNotSpoken, 3, 1));
     let (error, code, handshakes) = one(&["SCRAM-SHA-512", "PLAIN"], None).await;
     assert_eq!((error.kind, code, handshakes), (ErrorKind::SaslExpected, 77, 1));
-    assert!(error.message.contains("requires SASL (SCRAM-SHA-512, PLAIN)"), "{}", error.message);
+    assert!(
+        error.message.contains("requires SASL (SCRAM-SHA-512, PLAIN)"),
+        "{}",
+        error.message
+    );
 }
 
 #[tokio::test(start_paused = true)]
 async fn closed_connection_is_not_reported_as_missing_login() {
     let mut cluster = migrated_metadata(&[]);
-    cluster.faults.add(NodeFault { node: 2, fault: Fault::ClosesAfterFirst });
-    let (probe, _) = seen(Guarded::all(SharedCluster::new(cluster), Guard::with(&[]), None), &whole_plan()).await;
+    cluster.faults.add(NodeFault {
+        node: 2,
+        fault: Fault::ClosesAfterFirst,
+    });
+    let (probe, _) = seen(
+        Guarded::all(SharedCluster::new(cluster), Guard::with(&[]), None),
+        &whole_plan(),
+    )
+    .await;
     let error = first_errors(&probe, NodeKind::Broker);
     assert_eq!((error.len(), error[0].kind), (1, ErrorKind::Closed), "{error:?}");
 }
@@ -294,11 +392,23 @@ async fn closed_connection_is_not_reported_as_missing_login() {
 #[tokio::test(start_paused = true)]
 async fn login_errors_are_short_and_contain_no_secrets() {
     let long = "long ".repeat(2_000);
-    let cases = [("\u{1b}[31mred\nline", "red line"), (&*long, "long long"), ("hushhush is wrong", "message hidden")];
+    let cases = [
+        ("\u{1b}[31mred\nline", "red line"),
+        (&*long, "long long"),
+        ("hushhush is wrong", "message hidden"),
+    ];
     for (words, shown) in cases {
-        let guard = Guard { words: Some(words.to_owned()), users: [].into(), ..Guard::with(&["PLAIN"]) };
+        let guard = Guard {
+            words: Some(words.to_owned()),
+            users: [].into(),
+            ..Guard::with(&["PLAIN"])
+        };
         let (probe, _) = seen(
-            Guarded::all(SharedCluster::new(migrated_metadata(&[])), guard, Some(plain("hushhush"))),
+            Guarded::all(
+                SharedCluster::new(migrated_metadata(&[])),
+                guard,
+                Some(plain("hushhush")),
+            ),
             &whole_plan(),
         )
         .await;
@@ -313,8 +423,15 @@ async fn login_errors_are_short_and_contain_no_secrets() {
 #[tokio::test(start_paused = true)]
 async fn reused_connection_is_authenticated_until_session_expiry() {
     let probes = async |session_ms: u32, pause: u64| {
-        let guard = Guard { session_ms, ..Guard::with(&["SCRAM-SHA-512"]) };
-        let guarded = Guarded::all(SharedCluster::new(migrated_metadata(&[])), guard, Some(scram("hushhush")));
+        let guard = Guard {
+            session_ms,
+            ..Guard::with(&["SCRAM-SHA-512"])
+        };
+        let guarded = Guarded::all(
+            SharedCluster::new(migrated_metadata(&[])),
+            guard,
+            Some(scram("hushhush")),
+        );
         let guard = Arc::clone(&guarded.brokers);
         let network = Arc::new(ConnectionPool::new(guarded));
         for _ in 0..4 {
@@ -340,7 +457,11 @@ async fn reused_connection_is_authenticated_until_session_expiry() {
 async fn one_connection_per_node_serves_a_whole_probe() {
     let plan = content_plan(&(1..=5).collect(), &CONTROLLERS.into(), true);
     let (probe, guard) = seen(
-        Guarded::all(SharedCluster::new(on_kraft(&[])), Guard::with(&["SCRAM-SHA-512"]), Some(scram("hushhush"))),
+        Guarded::all(
+            SharedCluster::new(on_kraft(&[])),
+            Guard::with(&["SCRAM-SHA-512"]),
+            Some(scram("hushhush")),
+        ),
         &plan,
     )
     .await;
@@ -354,8 +475,11 @@ async fn one_connection_per_node_serves_a_whole_probe() {
 #[tokio::test(start_paused = true)]
 async fn every_request_has_the_configured_client_id() {
     for (client_id, name) in [(None, "kraft-check"), (Some("migration-gate"), "migration-gate")] {
-        let mut guarded =
-            Guarded::all(SharedCluster::new(migrated_metadata(&[])), Guard::with(&["PLAIN"]), Some(plain("hushhush")));
+        let mut guarded = Guarded::all(
+            SharedCluster::new(migrated_metadata(&[])),
+            Guard::with(&["PLAIN"]),
+            Some(plain("hushhush")),
+        );
         for security in [&mut guarded.access.brokers, &mut guarded.access.controllers] {
             security.client_id = client_id.map(Into::into);
         }
@@ -381,23 +505,44 @@ async fn scram_login_works_over_tls() {
         }
     });
     let mut plan = plan(&BTreeSet::from([1]), &BTreeSet::new(), false);
-    plan.brokers[0].endpoint = Endpoint { host: "127.0.0.1".to_owned(), port };
+    plan.brokers[0].endpoint = Endpoint {
+        host: "127.0.0.1".to_owned(),
+        port,
+    };
     let tls = Arc::new(trusting(vec![certificate]));
     for (password, rejected) in [("hushhush", None), ("hushhush2", Some(ErrorKind::SaslFailed))] {
         let login = Some(Arc::new(scram(password)));
-        let brokers = Security { tls: Some(Arc::clone(&tls)), login, client_id: None };
-        let sockets = TcpNetwork::new(ClientSecurity { brokers, ..ClientSecurity::default() });
+        let brokers = Security {
+            tls: Some(Arc::clone(&tls)),
+            login,
+            client_id: None,
+        };
+        let sockets = TcpNetwork::new(ClientSecurity {
+            brokers,
+            ..ClientSecurity::default()
+        });
         let probe = probe_at(&Arc::new(ConnectionPool::new(sockets)), &plan).await;
-        let node = probe.nodes.iter().find(|node| node.endpoint.port == port).expect("the node");
-        assert_eq!(node.metadata.result.as_ref().err().map(|error| error.kind), rejected, "{node:?}");
+        let node = probe
+            .nodes
+            .iter()
+            .find(|node| node.endpoint.port == port)
+            .expect("the node");
+        assert_eq!(
+            node.metadata.result.as_ref().err().map(|error| error.kind),
+            rejected,
+            "{node:?}"
+        );
     }
     assert_eq!(guard.with_stats(|heard| (heard.accepted, heard.rejected)), (1, 1));
 }
 
 #[tokio::test(start_paused = true)]
 async fn restarted_broker_is_authenticated_again() {
-    let guarded =
-        Guarded::all(SharedCluster::new(migrated_metadata(&[])), Guard::with(&["PLAIN"]), Some(plain("hushhush")));
+    let guarded = Guarded::all(
+        SharedCluster::new(migrated_metadata(&[])),
+        Guard::with(&["PLAIN"]),
+        Some(plain("hushhush")),
+    );
     let (cluster, guard) = (guarded.cluster.clone(), Arc::clone(&guarded.brokers));
     let network = Arc::new(ConnectionPool::new(guarded));
     let _ = probe_at(&network, &whole_plan()).await;

@@ -39,5 +39,8 @@ fn metadata_log_decoder_matches_kafkas_own_decoder() {
     }
     versions.sort();
     versions.dedup();
-    assert_eq!(versions, ["3.4.1", "3.5.2", "3.6.2", "3.7.2", "3.8.1", "3.9.2", "4.0.2", "4.4.0"]);
+    assert_eq!(
+        versions,
+        ["3.4.1", "3.5.2", "3.6.2", "3.7.2", "3.8.1", "3.9.2", "4.0.2", "4.4.0"]
+    );
 }

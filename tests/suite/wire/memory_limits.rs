@@ -109,17 +109,35 @@ fn largest_responses_fit_in_64_mb() {
         let port = peer(move |mut stream| {
             while let Some((key, correlation_id)) = request(&mut stream) {
                 let heavy = bodies.iter().find(|(heavy, _)| *heavy == key).map(|(_, body)| body);
-                assert!(heavy.is_some() || key == ApiVersionsRequest::KEY, "unexpected request for API {key}");
-                if stream.write_all(&framed(correlation_id, heavy.unwrap_or(&listed))).is_err() {
+                assert!(
+                    heavy.is_some() || key == ApiVersionsRequest::KEY,
+                    "unexpected request for API {key}"
+                );
+                if stream
+                    .write_all(&framed(correlation_id, heavy.unwrap_or(&listed)))
+                    .is_err()
+                {
                     return;
                 }
             }
         });
-        let ran = run_within(KILOBYTES, &["stage", "brokers-migrated", flag, &format!("127.0.0.1:{port}"), "-ojson"]);
+        let ran = run_within(
+            KILOBYTES,
+            &[
+                "stage",
+                "brokers-migrated",
+                flag,
+                &format!("127.0.0.1:{port}"),
+                "-ojson",
+            ],
+        );
         let errors = format!("{:?}", errors(&assert_unknown_verdict(&ran)));
         // These errors are only reported after a response has been decoded.
         let read = ["an invalid address of node 0", "brokers, more than the limit of 10000"];
-        assert!(read.iter().any(|words| errors.contains(words)), "the responses were decoded: {errors}");
+        assert!(
+            read.iter().any(|words| errors.contains(words)),
+            "the responses were decoded: {errors}"
+        );
     }
 }
 
@@ -128,14 +146,21 @@ const WITH_TOPICS: i16 = 12;
 
 /// A broker with the given topics and reassignments. Its configuration response is as large as allowed.
 fn broker_with(version: i16, topics: Vec<u8>, moved: Vec<u8>) -> u16 {
-    let configs = HEAVY.iter().find(|heavy| heavy.key == DescribeConfigsRequest::KEY).map(Heavy::body);
+    let configs = HEAVY
+        .iter()
+        .find(|heavy| heavy.key == DescribeConfigsRequest::KEY)
+        .map(Heavy::body);
     let configs = configs.expect("configurations");
     let listed = listed(&[(0, 0), (1, 0), (4, 0), (5, 0), (6, 0), (3, version), (32, 4), (46, 0)]);
     peer(move |mut stream| {
         let port = stream.local_addr().expect("an address").port();
         while let Some((key, correlation_id, body)) = question(&mut stream) {
             // A null array requests all topics. Before version 9, its length has four bytes.
-            let asks_all = if version < 9 { body.starts_with(&[0xff; 4]) } else { body.get(1) == Some(&0) };
+            let asks_all = if version < 9 {
+                body.starts_with(&[0xff; 4])
+            } else {
+                body.get(1) == Some(&0)
+            };
             let answer = match key {
                 ApiVersionsRequest::KEY => listed.clone(),
                 MetadataRequest::KEY if asks_all => topics.clone(),
@@ -163,9 +188,13 @@ fn question(stream: &mut TcpStream) -> Option<(i16, i32, Vec<u8>)> {
 }
 
 fn metadata_without_topics(port: u16, version: i16) -> Vec<u8> {
-    let own = MetadataResponseBroker::default().with_node_id(BrokerId(1)).with_port(i32::from(port));
+    let own = MetadataResponseBroker::default()
+        .with_node_id(BrokerId(1))
+        .with_port(i32::from(port));
     let own = own.with_host(StrBytes::from_static_str("127.0.0.1"));
-    let said = MetadataResponse::default().with_controller_id(BrokerId(1)).with_brokers(vec![own]);
+    let said = MetadataResponse::default()
+        .with_controller_id(BrokerId(1))
+        .with_brokers(vec![own]);
     let mut body = BytesMut::new();
     said.encode(&mut body, version).expect("an answer");
     // Flexible versions have tagged fields in the response header.
@@ -177,9 +206,18 @@ fn health_of(version: i16, topics: Vec<u8>, moved: Vec<u8>) -> Value {
     let port = broker_with(version, topics, moved);
     let address = format!("1@127.0.0.1:{port}");
     let args = ["health", "-b", &address, "--expect-brokers=1", "--findings", "-ojson"];
-    let document = run_within(KILOBYTES, &[&args[..], &["--request-timeout=1m", "--timeout=3m"]].concat()).json();
+    let document = run_within(
+        KILOBYTES,
+        &[&args[..], &["--request-timeout=1m", "--timeout=3m"]].concat(),
+    )
+    .json();
     let errors = format!("{:?}", errors(&document));
-    assert!(!["too-large", "malformed", "closed", "timed-out"].iter().any(|word| errors.contains(word)), "{errors}");
+    assert!(
+        !["too-large", "malformed", "closed", "timed-out"]
+            .iter()
+            .any(|word| errors.contains(word)),
+        "{errors}"
+    );
     document
 }
 
@@ -223,7 +261,10 @@ fn largest_topic_lists_fit_in_64_mb() {
     let topic = [&[0, 0][..], &name, &[0; 17], &[2], &partition, &[0; 5]].concat();
     let topics = list(&[0, 0, 0, 0, 0, 1, 0, 0, 0, 0, 0][..], &topic, &[0], TOPICS_LIMIT);
     assert_eq!(
-        observed_and_status(&health_of(WITH_TOPICS, topics, NOTHING_MOVED.into()), "no-under-replicated"),
+        observed_and_status(
+            &health_of(WITH_TOPICS, topics, NOTHING_MOVED.into()),
+            "no-under-replicated"
+        ),
         not_yet(kept)
     );
 }
@@ -233,7 +274,16 @@ fn partition_with_a_million_replicas_fits_in_64_mb() {
     let ids: Vec<u8> = (0..1_500_000_u32).flat_map(u32::to_be_bytes).collect();
     let nodes = [compact(1_500_000), ids].concat();
     let partition = [&[0; 14][..], &nodes, &nodes, &[1, 0]].concat();
-    let topic = [&[0; 5], &[1, 0, 0, 0, 0, 0, 2][..], &[0, 0, 2, b'x'], &[0; 17], &[2], &partition, &[0; 6]].concat();
+    let topic = [
+        &[0; 5],
+        &[1, 0, 0, 0, 0, 0, 2][..],
+        &[0, 0, 2, b'x'],
+        &[0; 17],
+        &[2],
+        &partition,
+        &[0; 6],
+    ]
+    .concat();
     health_of(WITH_TOPICS, topic, NOTHING_MOVED.into());
 }
 

@@ -28,7 +28,10 @@ fn respond(query: &[u8]) -> Vec<u8> {
 #[tokio::test]
 async fn names_that_musl_does_not_resolve_are_found() {
     let file = ResolvConf::parse("domain old.test\nsearch other.test corp.test # dc1.corp.test\n");
-    let conf = ResolvConf { servers: vec![server(respond, drop)], ..file };
+    let conf = ResolvConf {
+        servers: vec![server(respond, drop)],
+        ..file
+    };
     for name in ["kafka1.dc1", "kafka1.dc1.corp.test", "kafka1.dc1.corp.test."] {
         assert_eq!(conf.addresses(name).await, [ADDRESS], "{name}");
     }
@@ -40,7 +43,10 @@ async fn names_that_musl_does_not_resolve_are_found() {
 #[test]
 fn empty_entries_of_zookeeper_connect_are_skipped() {
     for text in ["zk1:2181,zk2:2181,/kafka", ",zk1:2181, ,zk2/kafka"] {
-        assert_eq!(ConnectString::parse(text).expect("two servers").to_string(), "zk1:2181,zk2:2181/kafka");
+        assert_eq!(
+            ConnectString::parse(text).expect("two servers").to_string(),
+            "zk1:2181,zk2:2181/kafka"
+        );
     }
     assert_eq!(ConnectString::parse(",/kafka"), None);
 }

@@ -25,7 +25,10 @@ const LEADER: i32 = 3001;
 fn state(scrape: &str) -> Result<ZkMigrationState, Error> {
     let snapshot = snapshot(scrape);
     let view = ClusterView::new(&snapshot, &snapshot.probes[0]);
-    MIGRATION_STATE.read(&view, Subject::Quorum).map(|seen| seen.value).map_err(|unseen| unseen.error)
+    MIGRATION_STATE
+        .read(&view, Subject::Quorum)
+        .map(|seen| seen.value)
+        .map_err(|unseen| unseen.error)
 }
 
 fn why(scrape: &str) -> (ErrorKind, String) {
@@ -58,13 +61,24 @@ fn snapshot(scrape: &str) -> Snapshot {
         first_response_timeout: None,
         concurrency: 1,
     };
-    let memory = Memory { nodes: BTreeMap::new(), scrapes: BTreeMap::from([(URL.to_owned(), scrape.to_owned())]) };
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
+    let memory = Memory {
+        nodes: BTreeMap::new(),
+        scrapes: BTreeMap::from([(URL.to_owned(), scrape.to_owned())]),
+    };
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()
+        .expect("a runtime");
     let network = Arc::new(ConnectionPool::new(memory));
     let mut probe = runtime.block_on(async { probe(&network, &plan, Instant::now() + plan.page_timeout).await });
     // With the migration flag off, only the metrics endpoint reports the state.
     let mut leader = leader(LEADER, &[]);
-    leader.api_versions.result.as_mut().expect("it answers").zk_migration_ready = Some(false);
+    leader
+        .api_versions
+        .result
+        .as_mut()
+        .expect("it answers")
+        .zk_migration_ready = Some(false);
     leader.quorum.at = probe.scrapes[0].metrics.at;
     probe.nodes.push(leader);
     answers::snapshot(&[], &[], [probe])
@@ -132,10 +146,17 @@ fn rules_that_drop_the_metric_are_reported() {
     let others = "kafka_controller_kafkacontroller_activecontrollercount 1.0\n\
                   kafka_controller_kafkacontroller_offlinepartitionscount 0.0\n";
     let error = loopback::state(&serve(others).url("/metrics")).expect_err("no gauge");
-    assert_eq!(error.message, "the metrics endpoint has KafkaController metrics but no ZkMigrationState");
+    assert_eq!(
+        error.message,
+        "the metrics endpoint has KafkaController metrics but no ZkMigrationState"
+    );
     let gauge = "kafka_controller_kafkacontroller_zkmigrationstate 1.0";
     for scrape in [format!("\u{feff}{gauge}\n"), format!("{others}{gauge}\r\n")] {
-        assert_eq!(loopback::state(&serve(&scrape).url("/metrics")), Ok(ZkMigrationState::Migration), "{scrape}");
+        assert_eq!(
+            loopback::state(&serve(&scrape).url("/metrics")),
+            Ok(ZkMigrationState::Migration),
+            "{scrape}"
+        );
     }
 }
 
@@ -147,15 +168,25 @@ fn metrics_of_another_controller_are_refused() {
              kafka_controller_kafkacontroller_lastappliedrecordoffset {offset}.0\n"
         )
     };
-    assert_eq!(state(&applied(8)), Ok(ZkMigrationState::Migration), "the offset matches the leader's log");
+    assert_eq!(
+        state(&applied(8)),
+        Ok(ZkMigrationState::Migration),
+        "the offset matches the leader's log"
+    );
     let (why, words) = why(&applied(500));
     assert_eq!(why, ErrorKind::WrongTarget);
-    assert!(words.contains("belongs to another controller (its log ends at 500"), "{words}");
+    assert!(
+        words.contains("belongs to another controller (its log ends at 500"),
+        "{words}"
+    );
 }
 
 #[test]
 fn old_metrics_are_refused() {
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).expect("a clock after 1970").as_secs();
+    let now = SystemTime::now()
+        .duration_since(UNIX_EPOCH)
+        .expect("a clock after 1970")
+        .as_secs();
     let taken = |at: String| format!("kafka_controller_kafkacontroller_zkmigrationstate 1.0 {at}\n");
     for ago in [0, 30] {
         let (milliseconds, seconds) = (taken(format!("{}000", now - ago)), taken(format!("{}.5", now - ago)));
@@ -166,7 +197,10 @@ fn old_metrics_are_refused() {
     }
     for old in [taken(format!("{}000", now - 300)), taken(format!("{}", now - 300))] {
         let (why, words) = why(&old);
-        assert!(why == ErrorKind::NotMetrics && words.contains("zkmigrationstate is 30"), "{words}");
+        assert!(
+            why == ErrorKind::NotMetrics && words.contains("zkmigrationstate is 30"),
+            "{words}"
+        );
     }
 }
 
@@ -189,7 +223,10 @@ fn missing_metric_error_names_the_likely_cause() {
     assert!(words.contains("starting"), "{words}");
     let (why_dropped, words) = why("kafka_controller_kafkacontroller_fencedbrokercount 1.0\n");
     assert_eq!(why_dropped, ErrorKind::WithoutMetric);
-    assert!(words.contains("KafkaController metrics but no ZkMigrationState"), "{words}");
+    assert!(
+        words.contains("KafkaController metrics but no ZkMigrationState"),
+        "{words}"
+    );
     // Similar metric names don't match.
     for scrape in [
         "kafka_controller_kafkacontroller_zkmigrationstate_count 1.0\n",
@@ -224,9 +261,21 @@ fn registered_zookeeper_brokers_are_read_from_metrics() {
     let count = |scrape: &str| {
         let snapshot = snapshot(scrape);
         let view = ClusterView::new(&snapshot, &snapshot.probes[0]);
-        MIGRATING_BROKERS.read(&view, Subject::Quorum).map(|seen| seen.value).map_err(|unseen| unseen.error.kind)
+        MIGRATING_BROKERS
+            .read(&view, Subject::Quorum)
+            .map(|seen| seen.value)
+            .map_err(|unseen| unseen.error.kind)
     };
-    assert_eq!(count("kafka_controller_kafkacontroller_migratingzkbrokercount 3.0\n"), Ok(3));
-    assert_eq!(count("kafka_controller_kafkacontroller_migratingzkbrokercount -1.0\n"), Err(ErrorKind::Malformed));
-    assert_eq!(count("kafka_controller_kafkacontroller_zkmigrationstate 1.0\n"), Err(ErrorKind::WithoutMetric));
+    assert_eq!(
+        count("kafka_controller_kafkacontroller_migratingzkbrokercount 3.0\n"),
+        Ok(3)
+    );
+    assert_eq!(
+        count("kafka_controller_kafkacontroller_migratingzkbrokercount -1.0\n"),
+        Err(ErrorKind::Malformed)
+    );
+    assert_eq!(
+        count("kafka_controller_kafkacontroller_zkmigrationstate 1.0\n"),
+        Err(ErrorKind::WithoutMetric)
+    );
 }

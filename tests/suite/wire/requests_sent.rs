@@ -52,7 +52,13 @@ impl Network for Recorded {
     async fn connect(&self, _: NodeKind, endpoint: &Endpoint, _: Limits) -> Result<DuplexStream, kafka::Error> {
         let (id, frames) = self.nodes.get(endpoint).cloned().ok_or_else(refused)?;
         let (ours, theirs) = duplex(64 * 1024);
-        tokio::spawn(serve(theirs, id, frames, self.denies == Some(id), Arc::clone(&self.asked)));
+        tokio::spawn(serve(
+            theirs,
+            id,
+            frames,
+            self.denies == Some(id),
+            Arc::clone(&self.asked),
+        ));
         Ok(ours)
     }
 
@@ -73,19 +79,27 @@ async fn serve(
         let mut request = vec![0; length as usize];
         stream.read_exact(&mut request).await?;
         let number = |at: usize| i16::from_be_bytes([request[at], request[at + 1]]);
-        let api = APIS.iter().find(|(key, _)| *key == number(0)).expect("an API that is asked").1;
+        let api = APIS
+            .iter()
+            .find(|(key, _)| *key == number(0))
+            .expect("an API that is asked")
+            .1;
         *asked.lock().expect("the count").entry((id, api)).or_default() += 1;
         let frame = frames.get(&(api.to_owned(), number(2)));
         if frame.is_none() && api == "Fetch" {
             // Only recorded for the leader.
             return Ok(());
         }
-        let mut frame = frame.unwrap_or_else(|| panic!("{api} v{} of {id} was not recorded", number(2))).to_vec();
+        let mut frame = frame
+            .unwrap_or_else(|| panic!("{api} v{} of {id} was not recorded", number(2)))
+            .to_vec();
         frame[..4].copy_from_slice(&request[4..8]);
         if denies && api == "DescribeQuorum" {
             frame[QUORUM_ERROR..QUORUM_ERROR + 2].copy_from_slice(&[0, CLUSTER_AUTHORIZATION_FAILED]);
         }
-        stream.write_u32(u32::try_from(frame.len()).expect("a small frame")).await?;
+        stream
+            .write_u32(u32::try_from(frame.len()).expect("a small frame"))
+            .await?;
         stream.write_all(&frame).await?;
     }
 }
@@ -98,13 +112,28 @@ struct Case {
 }
 
 fn case(phase: &'static str) -> Case {
-    Case { phase, with_ids: true, prove_cluster_id: false, denies: None }
+    Case {
+        phase,
+        with_ids: true,
+        prove_cluster_id: false,
+        denies: None,
+    }
 }
 
 fn probe_phase(case: &Case) -> (Probe, RequestCounts) {
     let nodes = recorded_frames(case.phase);
-    let place = |id: NodeId| nodes.iter().find(|node| node.1.0 == id).expect("a recorded node").0.clone();
-    let address = |id: NodeId, with_id: bool| Address { id: with_id.then_some(id), endpoint: place(id) };
+    let place = |id: NodeId| {
+        nodes
+            .iter()
+            .find(|node| node.1.0 == id)
+            .expect("a recorded node")
+            .0
+            .clone()
+    };
+    let address = |id: NodeId, with_id: bool| Address {
+        id: with_id.then_some(id),
+        endpoint: place(id),
+    };
     let ids = |range: std::ops::RangeInclusive<NodeId>| {
         nodes.values().map(|node| node.0).filter(move |id| range.contains(id))
     };
@@ -132,16 +161,27 @@ fn probe_phase(case: &Case) -> (Probe, RequestCounts) {
         concurrency: 8,
     };
     let count = Arc::new(Mutex::new(RequestCounts::new()));
-    let network = Recorded { nodes: nodes.clone(), denies: case.denies, asked: Arc::clone(&count) };
+    let network = Recorded {
+        nodes: nodes.clone(),
+        denies: case.denies,
+        asked: Arc::clone(&count),
+    };
     let network = Arc::new(ConnectionPool::new(network));
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()
+        .expect("a runtime");
     let probe = runtime.block_on(async { probe(&network, &plan, Instant::now() + plan.page_timeout).await });
     let asked = count.lock().expect("the count").clone();
     (probe, asked)
 }
 
 fn of(asked: &RequestCounts, api: &str) -> Vec<NodeId> {
-    asked.iter().filter(|((_, name), _)| *name == api).map(|((id, _), _)| *id).collect()
+    asked
+        .iter()
+        .filter(|((_, name), _)| *name == api)
+        .map(|((id, _), _)| *id)
+        .collect()
 }
 
 #[test]
@@ -179,23 +219,50 @@ fn broker_in_migration_mode_gets_repeated_metadata_requests() {
     for id in [1, 2, 3] {
         assert_eq!(asked[&(id, "Metadata")], 24);
     }
-    let ids = probe.nodes.iter().flat_map(|node| &node.metadata.result).map(|metadata| metadata.controller_ids.len());
+    let ids = probe
+        .nodes
+        .iter()
+        .flat_map(|node| &node.metadata.result)
+        .map(|metadata| metadata.controller_ids.len());
     assert_eq!(ids.collect::<Vec<_>>(), [24; 3]);
-    assert_eq!(of(&asked, "DescribeConfigs"), [1, 2, 3, 3001, 3002, 3003], "every node, for its own configuration");
-    assert!(of(&asked, "DescribeCluster").is_empty(), "the configurations already prove the cluster");
+    assert_eq!(
+        of(&asked, "DescribeConfigs"),
+        [1, 2, 3, 3001, 3002, 3003],
+        "every node, for its own configuration"
+    );
+    assert!(
+        of(&asked, "DescribeCluster").is_empty(),
+        "the configurations already prove the cluster"
+    );
 }
 
 #[test]
 fn describe_cluster_is_sent_only_without_other_cluster_proof() {
     let controllers = [3001, 3002, 3003];
-    assert_eq!(of(&probe_phase(&case("3.9.2/forward/02-controllers-up")).1, "DescribeCluster"), controllers);
-    let declared = Case { prove_cluster_id: true, ..case("3.9.2/forward/10-all-brokers-on-kraft") };
+    assert_eq!(
+        of(
+            &probe_phase(&case("3.9.2/forward/02-controllers-up")).1,
+            "DescribeCluster"
+        ),
+        controllers
+    );
+    let declared = Case {
+        prove_cluster_id: true,
+        ..case("3.9.2/forward/10-all-brokers-on-kraft")
+    };
     assert_eq!(of(&probe_phase(&declared).1, "DescribeCluster"), controllers);
-    let plain = Case { with_ids: false, ..case("3.9.2/forward/10-all-brokers-on-kraft") };
+    let plain = Case {
+        with_ids: false,
+        ..case("3.9.2/forward/10-all-brokers-on-kraft")
+    };
     let (probe, asked) = probe_phase(&plain);
     assert_eq!(of(&asked, "DescribeCluster"), controllers);
     assert!(asked.values().all(|count| *count == 1), "each once: {asked:?}");
-    assert_eq!(of(&asked, "Fetch"), controllers, "the leader for its log, the others as proof of the cluster");
+    assert_eq!(
+        of(&asked, "Fetch"),
+        controllers,
+        "the leader for its log, the others as proof of the cluster"
+    );
     assert!(
         probe
             .nodes
@@ -207,22 +274,50 @@ fn describe_cluster_is_sent_only_without_other_cluster_proof() {
 
 #[test]
 fn denying_controller_gets_no_further_requests() {
-    let denying = Case { denies: Some(3002), ..case("3.9.2/forward/02-controllers-up") };
+    let denying = Case {
+        denies: Some(3002),
+        ..case("3.9.2/forward/02-controllers-up")
+    };
     let (probe, asked) = probe_phase(&denying);
     assert_eq!(of(&asked, "DescribeCluster"), [3001, 3003]);
-    let denied = probe.nodes.iter().find(|node| node.configured_id == Some(3002)).expect("the denying controller");
-    assert_eq!(denied.quorum.result.as_ref().expect_err("denied").kind, ErrorKind::Denied);
-    assert_eq!(denied.cluster.result.as_ref().expect_err("not asked").kind, ErrorKind::NotAsked);
+    let denied = probe
+        .nodes
+        .iter()
+        .find(|node| node.configured_id == Some(3002))
+        .expect("the denying controller");
+    assert_eq!(
+        denied.quorum.result.as_ref().expect_err("denied").kind,
+        ErrorKind::Denied
+    );
+    assert_eq!(
+        denied.cluster.result.as_ref().expect_err("not asked").kind,
+        ErrorKind::NotAsked
+    );
 }
 
 #[test]
 fn unsupported_apis_are_not_requested() {
-    let plain = Case { with_ids: false, ..case("3.5.2/forward/02-controllers-up") };
+    let plain = Case {
+        with_ids: false,
+        ..case("3.5.2/forward/02-controllers-up")
+    };
     let (probe, asked) = probe_phase(&plain);
     assert!(of(&asked, "DescribeCluster").is_empty(), "{asked:?}");
-    assert_eq!(of(&asked, "DescribeConfigs"), [1, 2], "only brokers, for their own configuration");
-    let clusters = probe.nodes.iter().filter(|node| node.quorum.result.is_ok()).map(|node| &node.cluster.result);
-    assert!(clusters.into_iter().all(|said| said.as_ref().is_err_and(|error| error.kind == ErrorKind::NotListed)));
+    assert_eq!(
+        of(&asked, "DescribeConfigs"),
+        [1, 2],
+        "only brokers, for their own configuration"
+    );
+    let clusters = probe
+        .nodes
+        .iter()
+        .filter(|node| node.quorum.result.is_ok())
+        .map(|node| &node.cluster.result);
+    assert!(
+        clusters
+            .into_iter()
+            .all(|said| said.as_ref().is_err_and(|error| error.kind == ErrorKind::NotListed))
+    );
 }
 
 /// Simulated nodes that count requests, including those to metrics endpoints.
@@ -274,7 +369,12 @@ async fn count(
         stream.read_exact(&mut frame).await?;
         let request = Request::read(frame.freeze()).expect("a question");
         let api = match request.key {
-            3 if request.decode_body::<MetadataRequest>().is_ok_and(|it| it.topics.is_none()) => "topics",
+            3 if request
+                .decode_body::<MetadataRequest>()
+                .is_ok_and(|it| it.topics.is_none()) =>
+            {
+                "topics"
+            }
             32 if request
                 .decode_body::<DescribeConfigsRequest>()
                 .is_ok_and(|it| it.resources[0].resource_type == 2) =>
@@ -283,18 +383,33 @@ async fn count(
             }
             46 => "reassignments",
             2 => "log ends",
-            key => APIS.iter().find(|(known, _)| *known == key).expect("an API that is asked").1,
+            key => {
+                APIS.iter()
+                    .find(|(known, _)| *known == key)
+                    .expect("an API that is asked")
+                    .1
+            }
         };
         *asked.lock().expect("the count").entry((id, api)).or_default() += 1;
-        let answer = cluster.with(|cluster| answer(cluster, id, &request)).expect("an answer");
+        let answer = cluster
+            .with(|cluster| answer(cluster, id, &request))
+            .expect("an answer");
         stream.write_all(&answer).await?;
     }
 }
 
 async fn count_requests(plan: &Plan, cluster: Cluster) -> RequestCounts {
     let count = Arc::new(Mutex::new(RequestCounts::new()));
-    let network = Counting { cluster: SharedCluster::new(cluster), asked: Arc::clone(&count) };
-    probe(&Arc::new(ConnectionPool::new(network)), plan, Instant::now() + Duration::from_secs(10)).await;
+    let network = Counting {
+        cluster: SharedCluster::new(cluster),
+        asked: Arc::clone(&count),
+    };
+    probe(
+        &Arc::new(ConnectionPool::new(network)),
+        plan,
+        Instant::now() + Duration::from_secs(10),
+    )
+    .await;
     count.lock().expect("the count").clone()
 }
 
@@ -307,7 +422,12 @@ async fn nodes_asked_for_health(cluster: Cluster) -> [Vec<NodeId>; 3] {
     let (brokers, controllers) = all();
     let asked = count_requests(&content_plan(&brokers, &controllers, true), cluster).await;
     let content = ["topics", "reassignments", "min.insync.replicas"];
-    assert!(asked.iter().all(|((_, api), count)| !content.contains(api) || *count == 1), "each once: {asked:?}");
+    assert!(
+        asked
+            .iter()
+            .all(|((_, api), count)| !content.contains(api) || *count == 1),
+        "each once: {asked:?}"
+    );
     content.map(|api| of(&asked, api))
 }
 
@@ -318,7 +438,10 @@ async fn health_requests_topics_and_reassignments_from_few_nodes() {
     let by = leader(&cluster);
     // Before the metadata migration, either controller may be in charge. The KRaft leader and the ZooKeeper controller
     // both receive the request.
-    assert_eq!(nodes_asked_for_health(cluster).await, [vec![1, 2], vec![1, by], nobody()]);
+    assert_eq!(
+        nodes_asked_for_health(cluster).await,
+        [vec![1, 2], vec![1, by], nobody()]
+    );
     let mut taken_over = on_zookeeper();
     taken_over.stop(1);
     taken_over.advance(SETTLE_MS);
@@ -330,7 +453,10 @@ async fn health_requests_topics_and_reassignments_from_few_nodes() {
     let after = migrated_metadata(&[]);
     let by = leader(&after);
     let [topics, moved, configs] = nodes_asked_for_health(after).await;
-    assert_eq!((topics, moved.len(), moved.last(), configs), (vec![1, 2], 2, Some(&by), nobody()));
+    assert_eq!(
+        (topics, moved.len(), moved.last(), configs),
+        (vec![1, 2], 2, Some(&by), nobody())
+    );
     // With brokers in both modes, one of each receives the request for topics.
     for (on_kraft, asked) in [(2..5, [1, 2]), (1..5, [1, 5])] {
         let mut mixed = migrated_metadata(&[]);
@@ -347,12 +473,19 @@ async fn health_requests_topics_and_reassignments_from_few_nodes() {
         leaderless.stop(id);
     }
     let [topics, moved, _] = nodes_asked_for_health(leaderless).await;
-    assert_eq!((topics, moved), (vec![1, 2], nobody()), "a broker would forward the request, and never respond");
+    assert_eq!(
+        (topics, moved),
+        (vec![1, 2], nobody()),
+        "a broker would forward the request, and never respond"
+    );
 }
 
 #[tokio::test(start_paused = true)]
 async fn topic_configs_are_requested_only_if_replicas_are_out_of_sync() {
-    for cluster in [five(&[(4, Fault::UnderReplicated)]), on_kraft(&[(4, Fault::UnderReplicated)])] {
+    for cluster in [
+        five(&[(4, Fault::UnderReplicated)]),
+        on_kraft(&[(4, Fault::UnderReplicated)]),
+    ] {
         assert_eq!(nodes_asked_for_health(cluster).await[2], [1], "one broker is enough");
     }
 }
@@ -362,9 +495,16 @@ async fn broker_metrics_are_requested_only_by_health_if_configured() {
     let (brokers, controllers) = all();
     let given = count_requests(&content_plan(&brokers, &controllers, true), on_kraft(&[])).await;
     assert_eq!(of(&given, "page"), FIVE.into_iter().chain(QUORUM).collect::<Vec<_>>());
-    let not_given = Plan { broker_metrics_url: None, ..content_plan(&brokers, &controllers, true) };
+    let not_given = Plan {
+        broker_metrics_url: None,
+        ..content_plan(&brokers, &controllers, true)
+    };
     assert_eq!(of(&count_requests(&not_given, on_kraft(&[])).await, "page"), QUORUM);
-    for cluster in [on_zookeeper(), migrated_metadata(&[]), on_kraft(&[(4, Fault::UnderReplicated)])] {
+    for cluster in [
+        on_zookeeper(),
+        migrated_metadata(&[]),
+        on_kraft(&[(4, Fault::UnderReplicated)]),
+    ] {
         let asked = count_requests(&plan(&brokers, &controllers, true), cluster).await;
         for api in ["topics", "reassignments", "min.insync.replicas"] {
             assert_eq!(of(&asked, api), Vec::<NodeId>::new(), "{api}");

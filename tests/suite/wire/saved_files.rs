@@ -21,7 +21,12 @@ const LOGIN: &str = "username=\"ops\" password=\"hushhush\";\n";
 /// The settings from a file for `--command-config`, or the error message.
 fn read(host: &Host, file: impl AsRef<[u8]>) -> Result<Asked, String> {
     host.write("client.properties", file);
-    live(&["-b", "b:1", "--command-config", &host.path("client.properties").display().to_string()])
+    live(&[
+        "-b",
+        "b:1",
+        "--command-config",
+        &host.path("client.properties").display().to_string(),
+    ])
 }
 
 fn user(file: impl AsRef<[u8]>) -> Option<String> {
@@ -30,7 +35,10 @@ fn user(file: impl AsRef<[u8]>) -> Option<String> {
 }
 
 fn utf16(text: &str) -> Vec<u8> {
-    format!("{MARK}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect()
+    format!("{MARK}{text}")
+        .encode_utf16()
+        .flat_map(u16::to_le_bytes)
+        .collect()
 }
 
 #[test]
@@ -39,7 +47,11 @@ fn properties_files_are_accepted_like_in_java() {
     assert_eq!(user(format!("{PLAIN}{JAAS}{LOGIN}")), ops);
     assert_eq!(user(format!("{MARK}{PLAIN}{JAAS}{LOGIN}")), ops);
     assert_eq!(user(format!("{MARK}{JAAS}{LOGIN}{PLAIN}")), ops);
-    for timeout in ["request.timeout.ms=2147483647", "request.timeout.ms=0", "default.api.timeout.ms=2147483647"] {
+    for timeout in [
+        "request.timeout.ms=2147483647",
+        "request.timeout.ms=0",
+        "default.api.timeout.ms=2147483647",
+    ] {
         assert_eq!(user(format!("{PLAIN}{JAAS}{LOGIN}{timeout}")), ops, "{timeout}");
     }
     let tls = read(&Host::new(), "security.protocol=SSL\nssl.protocol=SSL\n").expect("SSL is another name for TLS");
@@ -50,14 +62,26 @@ fn properties_files_are_accepted_like_in_java() {
 fn invalid_properties_files_name_the_cause() {
     let quoted = format!("{}\"\n", LOGIN.trim_end().replace('"', "\\\""));
     let cases: &[(Vec<u8>, &[&str])] = &[
-        (format!("{PLAIN}{JAAS}username=“ops” password=“hushhush”;").into(), &["typographic quotes"]),
+        (
+            format!("{PLAIN}{JAAS}username=“ops” password=“hushhush”;").into(),
+            &["typographic quotes"],
+        ),
         (
             "security.protocol=SASL_PLAINTEXT\nsasl.mechanisms=PLAIN\nsasl.username=ops\nsasl.password=hushhush\n"
                 .into(),
-            &["sasl.mechanisms is ignored (Kafka uses sasl.mechanism)", "sasl.username is ignored"],
+            &[
+                "sasl.mechanisms is ignored (Kafka uses sasl.mechanism)",
+                "sasl.username is ignored",
+            ],
         ),
-        (format!("{PLAIN}sasl.jass.config=x{LOGIN}").into(), &["sasl.jass.config", "did you mean 'sasl.jaas.config'"]),
-        (format!("{PLAIN}SASL.JAAS.Config=x{LOGIN}").into(), &["SASL.JAAS.Config", "did you mean 'sasl.jaas.config'"]),
+        (
+            format!("{PLAIN}sasl.jass.config=x{LOGIN}").into(),
+            &["sasl.jass.config", "did you mean 'sasl.jaas.config'"],
+        ),
+        (
+            format!("{PLAIN}SASL.JAAS.Config=x{LOGIN}").into(),
+            &["SASL.JAAS.Config", "did you mean 'sasl.jaas.config'"],
+        ),
         (utf16(&format!("{PLAIN}{JAAS}{LOGIN}")), &["the file is UTF-16"]),
         (
             format!("{PLAIN}{JAAS}\\\n  username=\"ops\"\n  password=\"hushhush\";\n").into(),
@@ -67,7 +91,10 @@ fn invalid_properties_files_name_the_cause() {
             format!("{PLAIN}{JAAS}\\ \n  username=\"ops\" \\\n  password=\"hushhush\";\n").into(),
             &["must end with ;", "line 3 has a blank after the backslash"],
         ),
-        (format!("{PLAIN}{}{quoted}", JAAS.replace('=', "=\"")).into(), &["remove the quotes"]),
+        (
+            format!("{PLAIN}{}{quoted}", JAAS.replace('=', "=\"")).into(),
+            &["remove the quotes"],
+        ),
         (
             b"security.protocol=SSL\nssl.truststore.location=C:\\users\\ops\\truststore.jks\n".to_vec(),
             &["ssl.truststore.location", "write \\\\ or /"],
@@ -84,7 +111,10 @@ fn invalid_properties_files_name_the_cause() {
     for (file, words) in cases {
         let error = read(&Host::new(), file).map(|_| ()).expect_err("an invalid file");
         assert!(words.iter().all(|word| error.contains(word)), "{error}");
-        assert!(error.contains("client.properties: ") && !error.contains("hushhush"), "{error}");
+        assert!(
+            error.contains("client.properties: ") && !error.contains("hushhush"),
+            "{error}"
+        );
     }
 }
 
@@ -102,9 +132,15 @@ fn files_that_work_only_here_have_a_warning_with_the_cause() {
             "Kafka doesn't know the prefix spring.kafka.properties., so remove it",
         ),
     ] {
-        let warnings = read(&Host::new(), file).expect("valid properties").notices.all_warnings();
-        let messages: Vec<&str> =
-            warnings.iter().filter(|warning| warning.id == id).map(|warning| warning.message.as_str()).collect();
+        let warnings = read(&Host::new(), file)
+            .expect("valid properties")
+            .notices
+            .all_warnings();
+        let messages: Vec<&str> = warnings
+            .iter()
+            .filter(|warning| warning.id == id)
+            .map(|warning| warning.message.as_str())
+            .collect();
         assert!(messages.len() == 1 && messages[0].contains(words), "{messages:?}");
     }
 }
@@ -112,12 +148,22 @@ fn files_that_work_only_here_have_a_warning_with_the_cause() {
 #[test]
 fn addresses_without_a_comma_name_the_cause() {
     let host = Host::new();
-    for addresses in ["127.0.0.1:9092;127.0.0.1:9093", "127.0.0.1:9092 127.0.0.1:9093", "1@a:9092; 2@b:9092"] {
+    for addresses in [
+        "127.0.0.1:9092;127.0.0.1:9093",
+        "127.0.0.1:9092 127.0.0.1:9093",
+        "1@a:9092; 2@b:9092",
+    ] {
         host.write("work/client.properties", format!("bootstrap.servers={addresses}\n"));
         let variable = [("KRAFT_CHECK_BOOTSTRAP_SERVER", addresses)];
-        for (variables, args, code) in [(&[][..], "--command-config client.properties", 78), (&variable[..], "", 64)] {
+        for (variables, args, code) in [
+            (&[][..], "--command-config client.properties", 78),
+            (&variable[..], "", 64),
+        ] {
             let ran = host.run(variables, &format!("config {args}"));
-            assert!(ran.code == code && ran.error().contains("separated by a comma"), "{ran:?}");
+            assert!(
+                ran.code == code && ran.error().contains("separated by a comma"),
+                "{ran:?}"
+            );
         }
     }
 }
@@ -138,7 +184,11 @@ async fn password_that_is_not_ascii_is_read_as_in_kafka_and_then_as_utf8() {
         let errors = first_errors(&probe, NodeKind::Broker);
         assert_eq!(errors.is_empty(), is_accepted, "{password}: {errors:?}");
         let late = notices.all_warnings();
-        assert_eq!(late.iter().filter(|warning| warning.id == "file-not-ascii").count(), warnings, "{late:?}");
+        assert_eq!(
+            late.iter().filter(|warning| warning.id == "file-not-ascii").count(),
+            warnings,
+            "{late:?}"
+        );
     }
 }
 
@@ -148,11 +198,23 @@ fn paths_that_are_not_ascii_work_as_utf8_with_a_warning() {
     host.write("schlüssel.pem", "no certificate");
     host.write("größe.properties", "id=me");
     let folder = host.path("").display().to_string();
-    let error = read(&host, format!("security.protocol=SSL\nssl.truststore.location={folder}/schlüssel.pem\n"));
-    assert!(error.map(|_| ()).expect_err("no store").contains("No such file"), "Kafka's tools don't find it either");
+    let error = read(
+        &host,
+        format!("security.protocol=SSL\nssl.truststore.location={folder}/schlüssel.pem\n"),
+    );
+    assert!(
+        error.map(|_| ()).expect_err("no store").contains("No such file"),
+        "Kafka's tools don't find it either"
+    );
     let found = read(&host, format!("client.id=${{file:{folder}/größe.properties:id}}\n")).expect("properties");
     assert_eq!(found.access.brokers.client_id.as_deref(), Some("me"));
-    assert!(found.notices.all_warnings().iter().any(|warning| warning.id == "file-not-ascii"));
+    assert!(
+        found
+            .notices
+            .all_warnings()
+            .iter()
+            .any(|warning| warning.id == "file-not-ascii")
+    );
 }
 
 #[test]
@@ -160,8 +222,11 @@ fn jaas_file_is_read_like_in_java() {
     let section = |modules: &str| format!("KafkaClient {{\n{modules}}};\n");
     let module = |class: &str| format!("  org.apache.kafka.common.security.{class} required\n  {LOGIN}");
     let two = section(&(module("scram.ScramLoginModule") + &module("plain.PlainLoginModule")));
-    let latin1 =
-        [b"// Konto f\xfcr Pr\xfcfungen\n".to_vec(), section(&module("plain.PlainLoginModule")).into()].concat();
+    let latin1 = [
+        b"// Konto f\xfcr Pr\xfcfungen\n".to_vec(),
+        section(&module("plain.PlainLoginModule")).into(),
+    ]
+    .concat();
     let marked = format!("{MARK}{}", section(&module("plain.PlainLoginModule")));
     for file in [two.into_bytes(), latin1, marked.into_bytes()] {
         let host = Host::new();
@@ -176,7 +241,10 @@ fn jaas_file_is_read_like_in_java() {
     let login = b"KafkaClient { PlainLoginModule required username=ops password=\"Gr\xfcn\"; };";
     host.write("work/jaas.conf", login);
     let options = [("KAFKA_OPTS", "-Djava.security.auth.login.config=jaas.conf")];
-    let ran = host.run(&options, "stage finalized -b 127.0.0.1:1 -t 1s --command-config client.properties -o json");
+    let ran = host.run(
+        &options,
+        "stage finalized -b 127.0.0.1:1 -t 1s --command-config client.properties -o json",
+    );
     assert!(ran.stdout.contains("file-not-ascii"), "{ran:?}");
 }
 
@@ -191,7 +259,11 @@ fn config_files_are_accepted_in_every_usual_form() {
     ] {
         host.write(&format!("work/{name}"), text);
         let shown = host.show(&[], &format!("--config {name}"));
-        assert_eq!(setting(&shown, "bootstrap-server").0, serde_json::json!(["127.0.0.1:9092"]), "{name}");
+        assert_eq!(
+            setting(&shown, "bootstrap-server").0,
+            serde_json::json!(["127.0.0.1:9092"]),
+            "{name}"
+        );
     }
     for (ids, text) in [("[1, 2, 3]", "1,2,3"), ("['1-3', 5]", "1-3,5"), ("7", "7")] {
         host.write("work/ids.toml", format!("expect-brokers = {ids}\n"));
@@ -201,16 +273,49 @@ fn config_files_are_accepted_in_every_usual_form() {
 
 #[test]
 fn invalid_config_files_name_the_cause() {
-    let directory = |host: &Host| host.path("work").canonicalize().expect("a directory").display().to_string();
+    let directory = |host: &Host| {
+        host.path("work")
+            .canonicalize()
+            .expect("a directory")
+            .display()
+            .to_string()
+    };
     let host = Host::new();
-    let in_directory = format!("command-config: can't read the file client.properties in {}", directory(&host));
+    let in_directory = format!(
+        "command-config: can't read the file client.properties in {}",
+        directory(&host)
+    );
     for (name, text, words) in [
-        ("a.toml", "[clusters.blue]\ndefault-cluster = 'blue'".into(), "Move the key above the first table"),
-        ("b.toml", "metrics = '{host}:7071/metrics'".into(), "the URL has no http://"),
-        ("c.toml", "broker-metrics = '{host}:7071/metrics'".into(), "the URL has no http://"),
-        ("d.toml", "metrics = '3001=127.0.0.1:7071/metrics'".into(), "the URL has no http://"),
-        ("e.toml", "command-config = 'client.properties'".into(), in_directory.as_str()),
-        ("f.json", "{\"timeout\": null}".into(), "invalid type: null, expected a string"),
+        (
+            "a.toml",
+            "[clusters.blue]\ndefault-cluster = 'blue'".into(),
+            "Move the key above the first table",
+        ),
+        (
+            "b.toml",
+            "metrics = '{host}:7071/metrics'".into(),
+            "the URL has no http://",
+        ),
+        (
+            "c.toml",
+            "broker-metrics = '{host}:7071/metrics'".into(),
+            "the URL has no http://",
+        ),
+        (
+            "d.toml",
+            "metrics = '3001=127.0.0.1:7071/metrics'".into(),
+            "the URL has no http://",
+        ),
+        (
+            "e.toml",
+            "command-config = 'client.properties'".into(),
+            in_directory.as_str(),
+        ),
+        (
+            "f.json",
+            "{\"timeout\": null}".into(),
+            "invalid type: null, expected a string",
+        ),
         ("g.toml", utf16("timeout = 1"), "the file is UTF-16"),
         ("h.toml", b"timeout = 1\n# f\xfcr\n".to_vec(), "line 2 isn't UTF-8"),
     ] {
@@ -222,12 +327,18 @@ fn invalid_config_files_name_the_cause() {
 
 #[test]
 fn recordings_are_accepted_with_a_byte_order_mark() {
-    let recording = concat!(env!("CARGO_MANIFEST_DIR"), "/protocol-fixtures/3.9.2/smallest/05-finalized.json");
+    let recording = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/protocol-fixtures/3.9.2/smallest/05-finalized.json"
+    );
     let recording = std::fs::read_to_string(recording).expect("a recording");
     let host = Host::new();
     host.write("work/marked.json", format!("{MARK}{recording}"));
     assert_eq!(host.run(&[], "stage finalized --from marked.json").code, 0);
-    for (bytes, words) in [(utf16(&recording), "the file is UTF-16"), (vec![0x1f, 0x8b, 8, 0], "compressed")] {
+    for (bytes, words) in [
+        (utf16(&recording), "the file is UTF-16"),
+        (vec![0x1f, 0x8b, 8, 0], "compressed"),
+    ] {
         host.write("work/other.json", bytes);
         let ran = host.run(&[], "stage finalized --from other.json");
         assert!(ran.code == 78 && ran.error().contains(words), "{ran:?}");
@@ -248,22 +359,31 @@ fn saved_again(text: &str) -> [(&'static str, String); 5] {
 #[test]
 fn files_mean_the_same_however_they_are_saved() {
     type Run = fn(&Host) -> RunOutput;
-    let recording = concat!(env!("CARGO_MANIFEST_DIR"), "/protocol-fixtures/3.9.2/smallest/05-finalized.json");
+    let recording = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/protocol-fixtures/3.9.2/smallest/05-finalized.json"
+    );
     let jaas = format!("// Monitoring\nKafkaClient {{\n  PlainLoginModule required\n  {LOGIN}}};\n");
     let show: Run = |host| host.run(&[], "config --config file");
     let samples: [(String, Run); 5] = [
         // The error message contains the last value.
-        (format!("# Monitoring\n{PLAIN}{JAAS}{LOGIN}bootstrap.servers=x\n"), |host| {
-            host.run(&[], "config --command-config file")
-        }),
+        (
+            format!("# Monitoring\n{PLAIN}{JAAS}{LOGIN}bootstrap.servers=x\n"),
+            |host| host.run(&[], "config --command-config file"),
+        ),
         (jaas, |host| {
             host.write("work/client.properties", PLAIN);
             let options = [("KAFKA_OPTS", "-Djava.security.auth.login.config=file")];
             host.run(&options, "config --command-config client.properties -v")
         }),
-        ("# Blue\ntimeout = 7\n[clusters.blue]\nexpect-brokers = '1-3'\n".to_owned(), show),
+        (
+            "# Blue\ntimeout = 7\n[clusters.blue]\nexpect-brokers = '1-3'\n".to_owned(),
+            show,
+        ),
         ("{\n\"timeout\": 7,\n\"expect-brokers\": [1, 2]\n}\n".to_owned(), show),
-        (std::fs::read_to_string(recording).expect("a recording"), |host| host.run(&[], "stage finalized --from file")),
+        (std::fs::read_to_string(recording).expect("a recording"), |host| {
+            host.run(&[], "stage finalized --from file")
+        }),
     ];
     for (text, run) in samples {
         let result = |bytes: Vec<u8>| {
@@ -291,7 +411,10 @@ fn characters_from_word_processors_and_web_pages_are_named() {
         let ran = host.run(&[], "config --config pasted");
         assert!(ran.code == 78 && ran.error().contains(words), "{ran:?}");
     }
-    assert_eq!(user(format!("{PLAIN}{}{LOGIN}", JAAS.replace("required ", "required\u{a0}"))), Some("ops".to_owned()));
+    assert_eq!(
+        user(format!("{PLAIN}{}{LOGIN}", JAAS.replace("required ", "required\u{a0}"))),
+        Some("ops".to_owned())
+    );
 }
 
 #[test]
@@ -299,9 +422,22 @@ fn a_metrics_file_without_credentials_is_reported() {
     let host = Host::new();
     host.write("pages.properties", "username=ops\npassword=hushhush\n");
     let file = host.path("pages.properties").display().to_string();
-    let asked = live(&["-b", "b:1", "--metrics", "1=http://127.0.0.1/", "--metrics-config", &file]).expect("settings");
+    let asked = live(&[
+        "-b",
+        "b:1",
+        "--metrics",
+        "1=http://127.0.0.1/",
+        "--metrics-config",
+        &file,
+    ])
+    .expect("settings");
     let warnings = asked.notices.all_warnings();
-    assert!(warnings.iter().any(|it| it.message.contains("sets neither basic.auth.user.info nor")), "{warnings:?}");
+    assert!(
+        warnings
+            .iter()
+            .any(|it| it.message.contains("sets neither basic.auth.user.info nor")),
+        "{warnings:?}"
+    );
 }
 
 /// A new mechanism for all nodes would break the login to the brokers.

@@ -52,19 +52,35 @@ async fn probe_with(
     plan: &Plan,
     within: Duration,
 ) -> (Probe, Duration) {
-    let scrapes = plan.scrapes.values().map(|url| (url.clone(), SILENT_PAGE.to_owned())).collect();
-    let memory = Memory { nodes: nodes.into_iter().collect(), scrapes };
+    let scrapes = plan
+        .scrapes
+        .values()
+        .map(|url| (url.clone(), SILENT_PAGE.to_owned()))
+        .collect();
+    let memory = Memory {
+        nodes: nodes.into_iter().collect(),
+        scrapes,
+    };
     let began = Instant::now();
     let probe = probe(&Arc::new(ConnectionPool::new(memory)), plan, began + within).await;
     (probe, began.elapsed())
 }
 
 fn node(probe: &Probe, port: u16) -> &Node {
-    probe.nodes.iter().find(|node| node.endpoint == endpoint(port)).expect("a node of the probe")
+    probe
+        .nodes
+        .iter()
+        .find(|node| node.endpoint == endpoint(port))
+        .expect("a node of the probe")
 }
 
 fn why(probe: &Probe, port: u16) -> ErrorKind {
-    node(probe, port).api_versions.result.as_ref().expect_err("no ApiVersions response").kind
+    node(probe, port)
+        .api_versions
+        .result
+        .as_ref()
+        .expect_err("no ApiVersions response")
+        .kind
 }
 
 #[tokio::test(start_paused = true)]
@@ -72,7 +88,12 @@ async fn metadata_with_more_than_10000_brokers_is_rejected() {
     let list = |count: i32| (1..=count).map(|id| (id, 1)).collect();
     let (probe, _) = probe_at([(1, Behavior::Broker(list(10_001)))], vec![address(1)], REQUEST).await;
     let error = node(&probe, 1).metadata.result.as_ref().expect_err("too many");
-    assert_eq!((error.kind, error.message.contains("10001 brokers")), (ErrorKind::TooLarge, true), "{}", error.message);
+    assert_eq!(
+        (error.kind, error.message.contains("10001 brokers")),
+        (ErrorKind::TooLarge, true),
+        "{}",
+        error.message
+    );
     let (probe, _) = probe_at([(1, Behavior::Broker(list(10_000)))], vec![address(1)], REQUEST).await;
     assert!(node(&probe, 1).metadata.result.is_ok());
 }
@@ -91,10 +112,18 @@ async fn silent_node_times_out_without_affecting_others() {
 async fn only_the_first_response_has_a_shorter_timeout() {
     let first = Duration::from_secs(2);
     let scrapes = BTreeMap::from([(MetricsOwner::Id(1), "http://node.example/metrics".to_owned())]);
-    let plan = Plan { first_response_timeout: Some(first), scrapes, ..plan(vec![address(1)]) };
+    let plan = Plan {
+        first_response_timeout: Some(first),
+        scrapes,
+        ..plan(vec![address(1)])
+    };
     let (silent, took) = probe_with([(1, Behavior::Silent)], &plan, Duration::from_mins(1)).await;
     let error = node(&silent, 1).api_versions.result.as_ref().expect_err("no response");
-    assert_eq!((&*error.message, took), ("no answer within 2 s", first), "nor does the probe wait for metrics");
+    assert_eq!(
+        (&*error.message, took),
+        ("no answer within 2 s", first),
+        "nor does the probe wait for metrics"
+    );
 
     let (slow, took) = probe_with([(1, Behavior::Slow(first * 2))], &plan, Duration::from_mins(1)).await;
     assert!(node(&slow, 1).metadata.result.is_ok());
@@ -128,7 +157,13 @@ async fn truncated_response_is_never_accepted() {
         let node = node(&probe, 1);
         let reason = match &node.api_versions.result {
             Err(error) => error.kind,
-            Ok(_) => node.metadata.result.as_ref().expect_err("an error for a truncated response").kind,
+            Ok(_) => {
+                node.metadata
+                    .result
+                    .as_ref()
+                    .expect_err("an error for a truncated response")
+                    .kind
+            }
         };
         assert_eq!(reason, ErrorKind::Closed, "after {limit} of {whole} bytes");
     }
@@ -145,7 +180,11 @@ async fn panic_for_one_node_does_not_affect_others() {
 #[tokio::test(start_paused = true)]
 async fn brokers_are_discovered_from_metadata_and_probed_once() {
     let all = vec![(1, 1), (2, 2), (3, 3)];
-    let nodes = [(1, Behavior::Broker(all.clone())), (2, Behavior::Broker(all)), (3, Behavior::Silent)];
+    let nodes = [
+        (1, Behavior::Broker(all.clone())),
+        (2, Behavior::Broker(all)),
+        (3, Behavior::Silent),
+    ];
     let (probe, _) = probe_at(nodes, vec![address(1)], Duration::from_mins(1)).await;
     let ports: Vec<u16> = probe.nodes.iter().map(|node| node.endpoint.port).collect();
     assert_eq!(ports, [1, 2, 3]);
@@ -153,8 +192,14 @@ async fn brokers_are_discovered_from_metadata_and_probed_once() {
 
 #[tokio::test(start_paused = true)]
 async fn configured_address_overrides_the_advertised_one() {
-    let nodes = [(1, Behavior::Broker(vec![(1, 1), (2, 22)])), (2, Behavior::Broker(vec![(1, 1), (2, 22)]))];
-    let by_hand = Address { id: Some(2), endpoint: endpoint(2) };
+    let nodes = [
+        (1, Behavior::Broker(vec![(1, 1), (2, 22)])),
+        (2, Behavior::Broker(vec![(1, 1), (2, 22)])),
+    ];
+    let by_hand = Address {
+        id: Some(2),
+        endpoint: endpoint(2),
+    };
     let (probe, _) = probe_at(nodes, vec![address(1), by_hand], Duration::from_mins(1)).await;
     let ports: Vec<u16> = probe.nodes.iter().map(|node| node.endpoint.port).collect();
     assert_eq!(ports, [1, 2], "the advertised port 22 is not used");

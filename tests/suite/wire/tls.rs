@@ -26,10 +26,23 @@ const HOST: &str = "127.0.0.1";
 async fn ask(settings: &TlsSettings, port: u16) -> [Response<ApiVersions>; 2] {
     let (config, warnings) = client_config(settings).expect("settings");
     assert_eq!(warnings, Vec::<String>::new());
-    let security = Security { tls: Some(Arc::new(config)), ..Security::default() };
-    let access = ClientSecurity { brokers: security.clone(), controllers: security, ..ClientSecurity::default() };
+    let security = Security {
+        tls: Some(Arc::new(config)),
+        ..Security::default()
+    };
+    let access = ClientSecurity {
+        brokers: security.clone(),
+        controllers: security,
+        ..ClientSecurity::default()
+    };
     let network = Arc::new(ConnectionPool::new(TcpNetwork::new(access)));
-    let address = |id| Address { id: Some(id), endpoint: Endpoint { host: HOST.to_owned(), port } };
+    let address = |id| Address {
+        id: Some(id),
+        endpoint: Endpoint {
+            host: HOST.to_owned(),
+            port,
+        },
+    };
     let plan = Plan {
         content: ContentPlan::Never,
         alone: false,
@@ -60,7 +73,9 @@ async fn ask(settings: &TlsSettings, port: u16) -> [Response<ApiVersions>; 2] {
 
 /// The error must be the same for both roles.
 async fn error(settings: &TlsSettings, port: u16) -> Error {
-    let [broker, controller] = ask(settings, port).await.map(|answer| answer.result.expect_err("no answer"));
+    let [broker, controller] = ask(settings, port)
+        .await
+        .map(|answer| answer.result.expect_err("no answer"));
     assert_eq!(broker, controller);
     broker
 }
@@ -90,7 +105,10 @@ async fn trusted_certificate_is_accepted_in_every_tls_version() {
     let (authority, port) = listen_with_certificate(|_| {}).await;
     assert_responds(&authority.trusted(), port).await;
     for protocol in ["TLSv1.2", "TLSv1.3"] {
-        let only = TlsSettings { enabled_protocols: Some(vec![protocol.to_owned()]), ..authority.trusted() };
+        let only = TlsSettings {
+            enabled_protocols: Some(vec![protocol.to_owned()]),
+            ..authority.trusted()
+        };
         assert_responds(&only, port).await;
     }
 }
@@ -101,14 +119,28 @@ async fn zookeeper_gets_its_own_tls_settings() {
     let (authority, port) = listen_with_certificate(|_| {}).await;
     let (config, _) = client_config(&authority.trusted()).expect("settings");
     let tls = Some(Arc::new(config));
-    let server = Endpoint { host: HOST.to_owned(), port };
+    let server = Endpoint {
+        host: HOST.to_owned(),
+        port,
+    };
     let connect = async |is_enabled, tls: &Option<_>, uses_tls| {
-        let zookeeper = ZookeeperSecurity { is_enabled, tls: tls.clone() };
-        let network = TcpNetwork::new(ClientSecurity { zookeeper, ..ClientSecurity::default() });
-        let connection = network.zookeeper(&server, uses_tls, limits(), Duration::from_secs(1)).await;
+        let zookeeper = ZookeeperSecurity {
+            is_enabled,
+            tls: tls.clone(),
+        };
+        let network = TcpNetwork::new(ClientSecurity {
+            zookeeper,
+            ..ClientSecurity::default()
+        });
+        let connection = network
+            .zookeeper(&server, uses_tls, limits(), Duration::from_secs(1))
+            .await;
         let mut stream = connection.map_err(|error| error.kind)?;
         // Without TLS, the server sends an alert or nothing.
-        stream.write_all(&[0, 0, 1, 0, 0, 0, 0, 0]).await.expect("an open connection");
+        stream
+            .write_all(&[0, 0, 1, 0, 0, 0, 0, 0])
+            .await
+            .expect("an open connection");
         Ok::<_, ErrorKind>(())
     };
     for (is_enabled, uses_tls) in [(None, true), (Some(true), false)] {
@@ -140,8 +172,10 @@ async fn untrusted_issuer_is_named_in_the_error() {
 #[tokio::test]
 async fn certificate_in_the_truststore_needs_no_trusted_issuer() {
     let authority = Authority::new("Test CA");
-    let trusting =
-        |leaf: &Leaf| TlsSettings { truststore: Some(store(leaf.certificate_pem.clone())), ..authority.trusted() };
+    let trusting = |leaf: &Leaf| TlsSettings {
+        truststore: Some(store(leaf.certificate_pem.clone())),
+        ..authority.trusted()
+    };
     let leaf = authority.issue(&[HOST]);
     assert_responds(&trusting(&leaf), listen(server(&leaf)).await).await;
     // By default, openssl creates a CA certificate. Java ignores the expiry date of certificates in the truststore.
@@ -163,29 +197,59 @@ async fn hostname_error_lists_the_names_in_the_certificate() {
     let words = "isn't valid for 127.0.0.1 (only for b1.example, 192.0.2.7)";
     assert_probe_error(&authority.trusted(), port, ErrorKind::TlsWrongHostname, words).await;
     let port = listen(server(&authority.issue(&[]))).await;
-    assert_probe_error(&authority.trusted(), port, ErrorKind::TlsWrongHostname, "has no subjectAltName").await;
+    assert_probe_error(
+        &authority.trusted(),
+        port,
+        ErrorKind::TlsWrongHostname,
+        "has no subjectAltName",
+    )
+    .await;
 }
 
 #[tokio::test]
 async fn disabled_hostname_check_keeps_other_verification() {
     let authority = Authority::new("Test CA");
-    let nameless = |authority: &Authority| TlsSettings { verifies_hostname: false, ..authority.trusted() };
+    let nameless = |authority: &Authority| TlsSettings {
+        verifies_hostname: false,
+        ..authority.trusted()
+    };
     let other_host = listen(server(&authority.issue(&["b1.example"]))).await;
     assert_responds(&nameless(&authority), other_host).await;
-    assert_probe_error(&nameless(&Authority::new("Other CA")), other_host, ErrorKind::TlsUnknownIssuer, "CN=Test CA")
-        .await;
+    assert_probe_error(
+        &nameless(&Authority::new("Other CA")),
+        other_host,
+        ErrorKind::TlsUnknownIssuer,
+        "CN=Test CA",
+    )
+    .await;
     let expired = authority.issue_with(&["b1.example"], |params| params.not_after = date_time_ymd(2020, 1, 2));
-    assert_probe_error(&nameless(&authority), listen(server(&expired)).await, ErrorKind::TlsExpired, "2020-01-02")
-        .await;
+    assert_probe_error(
+        &nameless(&authority),
+        listen(server(&expired)).await,
+        ErrorKind::TlsExpired,
+        "2020-01-02",
+    )
+    .await;
 }
 
 #[tokio::test]
 async fn expired_and_future_certificates_are_rejected() {
     let (authority, port) = listen_with_certificate(|params| params.not_after = date_time_ymd(2020, 1, 2)).await;
-    assert_probe_error(&authority.trusted(), port, ErrorKind::TlsExpired, "expired at 2020-01-02T00:00:00Z").await;
+    assert_probe_error(
+        &authority.trusted(),
+        port,
+        ErrorKind::TlsExpired,
+        "expired at 2020-01-02T00:00:00Z",
+    )
+    .await;
     let (authority, port) = listen_with_certificate(|params| params.not_before = date_time_ymd(2090, 3, 4)).await;
-    assert_probe_error(&authority.trusted(), port, ErrorKind::TlsExpired, "isn't valid before 2090-03-04T00:00:00Z")
-        .await;
+    assert_probe_error(
+        &authority.trusted(),
+        port,
+        ErrorKind::TlsExpired,
+        "isn't valid before 2090-03-04T00:00:00Z",
+    )
+    .await;
 }
 
 #[tokio::test]
@@ -210,12 +274,20 @@ async fn x509_v1_server_certificate_is_rejected() {
     // No validation here, because rustls can't parse X.509 version 1.
     let own = rustls::sign::CertifiedKey::new(vec![authority.as_version_1(&leaf.certificate)], key);
     let resolver = Arc::new(rustls::sign::SingleCertAndKey::from(own));
-    let port = listen(builder(rustls::ALL_VERSIONS).with_no_client_auth().with_cert_resolver(resolver)).await;
+    let port = listen(
+        builder(rustls::ALL_VERSIONS)
+            .with_no_client_auth()
+            .with_cert_resolver(resolver),
+    )
+    .await;
     assert_probe_error(&authority.trusted(), port, ErrorKind::TlsFailed, "X.509 version 1").await;
 }
 
 fn showing(authority: &Authority, keystore: Store) -> TlsSettings {
-    TlsSettings { keystore: Some(keystore), ..authority.trusted() }
+    TlsSettings {
+        keystore: Some(keystore),
+        ..authority.trusted()
+    }
 }
 
 #[tokio::test]
@@ -231,9 +303,21 @@ async fn rejected_client_certificate_error_shows_the_tls_alert() {
         let without = "no keystore is configured (TLS alert certificate_required)";
         assert_probe_error(&authority.trusted(), port, refused, without).await;
         let foreign = showing(&authority, stranger.issue(&["probe"]).keystore());
-        assert_probe_error(&foreign, port, refused, "rejected our certificate (TLS alert unknown_ca)").await;
+        assert_probe_error(
+            &foreign,
+            port,
+            refused,
+            "rejected our certificate (TLS alert unknown_ca)",
+        )
+        .await;
         let expired = showing(&authority, expired.keystore());
-        assert_probe_error(&expired, port, refused, "rejected our certificate (TLS alert certificate_expired)").await;
+        assert_probe_error(
+            &expired,
+            port,
+            refused,
+            "rejected our certificate (TLS alert certificate_expired)",
+        )
+        .await;
     }
 }
 
@@ -242,15 +326,29 @@ async fn tls_version_or_cipher_mismatch_is_reported_as_an_alert() {
     let authority = Authority::new("Test CA");
     let leaf = authority.issue(&[HOST]);
     let config = builder(&[&TLS13]).with_no_client_auth();
-    let port = listen(config.with_single_cert(vec![leaf.certificate.clone()], leaf.secret()).expect("a key")).await;
-    let old = TlsSettings { enabled_protocols: Some(vec!["TLSv1.2".to_owned()]), ..authority.trusted() };
+    let port = listen(
+        config
+            .with_single_cert(vec![leaf.certificate.clone()], leaf.secret())
+            .expect("a key"),
+    )
+    .await;
+    let old = TlsSettings {
+        enabled_protocols: Some(vec!["TLSv1.2".to_owned()]),
+        ..authority.trusted()
+    };
     assert_probe_error(&old, port, ErrorKind::TlsAlert, "protocol_version").await;
     let rsa = TlsSettings {
         cipher_suites: Some(vec!["TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256".to_owned()]),
         enabled_protocols: Some(vec!["TLSv1.2".to_owned()]),
         ..authority.trusted()
     };
-    assert_probe_error(&rsa, listen(server(&leaf)).await, ErrorKind::TlsAlert, "handshake_failure").await;
+    assert_probe_error(
+        &rsa,
+        listen(server(&leaf)).await,
+        ErrorKind::TlsAlert,
+        "handshake_failure",
+    )
+    .await;
 }
 
 /// A listener without TLS that sends `answer` after the first bytes and closes the connection.
@@ -277,7 +375,10 @@ async fn listener_without_tls_is_detected() {
     let trusting = Authority::new("Test CA").trusted();
     for (answer, words) in [
         (&b""[..], "doesn't seem to speak TLS"),
-        (b"HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n", "doesn't speak TLS"),
+        (
+            b"HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n",
+            "doesn't speak TLS",
+        ),
         (b"\0\0\0\x0a\0\0\0\x01\0\x23\0\0\0\0", "doesn't speak TLS"),
     ] {
         assert_probe_error(&trusting, plain(answer), ErrorKind::TlsNotSpoken, words).await;
@@ -289,10 +390,19 @@ async fn listener_without_tls_is_detected() {
 async fn node_without_handshake_hangs_and_gets_few_connections() {
     let frozen = blocking_listener();
     let port = frozen.local_addr().expect("an address").port();
-    assert_probe_error(&Authority::new("Test CA").trusted(), port, ErrorKind::TimedOut, "no TLS handshake").await;
+    assert_probe_error(
+        &Authority::new("Test CA").trusted(),
+        port,
+        ErrorKind::TimedOut,
+        "no TLS handshake",
+    )
+    .await;
     frozen.set_nonblocking(true).expect("a socket");
     let connections = frozen.incoming().map_while(Result::ok).count();
-    assert!((2..=6).contains(&connections), "{connections} connections for two roles");
+    assert!(
+        (2..=6).contains(&connections),
+        "{connections} connections for two roles"
+    );
 }
 
 #[tokio::test]

@@ -42,11 +42,16 @@ async fn probe(guarded: Guarded) -> Probe {
 /// The authentication error, which must be the same for all eight nodes.
 async fn error(login: Login) -> Option<Error> {
     let probe = probe(guarded(login)).await;
-    let error = [NodeKind::Broker, NodeKind::Controller].map(|node_kind| first_errors(&probe, node_kind)).concat();
+    let error = [NodeKind::Broker, NodeKind::Controller]
+        .map(|node_kind| first_errors(&probe, node_kind))
+        .concat();
     assert!(error.is_empty() || error.len() == 8, "{error:?}");
     let shortest = (*error.iter().min_by_key(|it| it.message.len())?).clone();
     let is_same = |it: &&Error| it.kind == shortest.kind && it.message.ends_with(&*shortest.message);
-    assert!(error.iter().all(is_same) && !shortest.message.contains("hush"), "{error:?}");
+    assert!(
+        error.iter().all(is_same) && !shortest.message.contains("hush"),
+        "{error:?}"
+    );
     Some(shortest)
 }
 
@@ -58,7 +63,11 @@ async fn token_file_is_read_again_for_every_login() {
         (Some("hushhush.token-1\n"), None, ""),
         (Some("hushhush.token-0"), Some(ErrorKind::SaslFailed), "invalid_token"),
         (Some(" \n"), Some(ErrorKind::NoToken), "empty token"),
-        (Some("<html>hushhush</html>"), Some(ErrorKind::NoToken), "invalid characters"),
+        (
+            Some("<html>hushhush</html>"),
+            Some(ErrorKind::NoToken),
+            "invalid characters",
+        ),
         (None, Some(ErrorKind::NoToken), "No such file"),
     ] {
         match text {
@@ -73,28 +82,50 @@ async fn token_file_is_read_again_for_every_login() {
     fs::write(&file, "hushhush.token-0").expect("a file");
     let network = Arc::new(ConnectionPool::new(guarded(from_file())));
     let plan = plan(&(1..=5).collect(), &BTreeSet::new(), false);
-    assert_eq!(first_errors(&probe_at(&network, &plan).await, NodeKind::Broker).len(), 5);
+    assert_eq!(
+        first_errors(&probe_at(&network, &plan).await, NodeKind::Broker).len(),
+        5
+    );
     fs::write(&file, TOKEN).expect("a file");
-    assert_eq!(first_errors(&probe_at(&network, &plan).await, NodeKind::Broker).len(), 0);
+    assert_eq!(
+        first_errors(&probe_at(&network, &plan).await, NodeKind::Broker).len(),
+        0
+    );
     fs::remove_file(&file).expect("the file");
 }
 
 #[tokio::test(start_paused = true)]
 async fn unsecured_token_contains_the_configured_claims() {
-    let of = |subject: &str| bearer(TokenSource::Unsecured { claims: vec![("sub".to_owned(), subject.into())] });
+    let of = |subject: &str| {
+        bearer(TokenSource::Unsecured {
+            claims: vec![("sub".to_owned(), subject.into())],
+        })
+    };
     assert_eq!(error(of("probe")).await, None);
-    assert_eq!(error(of("stranger")).await.map(|error| error.kind), Some(ErrorKind::SaslFailed));
+    assert_eq!(
+        error(of("stranger")).await.map(|error| error.kind),
+        Some(ErrorKind::SaslFailed)
+    );
 }
 
 #[tokio::test(start_paused = true)]
 async fn invalid_sasl_extensions_are_rejected() {
-    for (name, value) in [("auth", "x"), ("two words", "x"), ("", "x"), ("name", "x\u{1}auth=Bearer y"), ("name", "")] {
+    for (name, value) in [
+        ("auth", "x"),
+        ("two words", "x"),
+        ("", "x"),
+        ("name", "x\u{1}auth=Bearer y"),
+        ("name", ""),
+    ] {
         let login = Login::oauth_bearer(
             TokenSource::Unsecured { claims: Vec::new() },
             vec![(name.to_owned(), value.to_owned())],
         );
         let error = error(login).await.expect("refused");
-        assert!(error.kind == ErrorKind::NoToken && error.message.contains("extension"), "{error:?}");
+        assert!(
+            error.kind == ErrorKind::NoToken && error.message.contains("extension"),
+            "{error:?}"
+        );
     }
 }
 
@@ -121,7 +152,11 @@ fn endpoint(answer: String) -> (String, Arc<AtomicUsize>, Arc<Mutex<String>>) {
         }
     });
     // The process remembers the refusals of a URL, and another test can get the same port.
-    (format!("http://127.0.0.1:{port}/token?{}", fastrand::u64(..)), asked, last)
+    (
+        format!("http://127.0.0.1:{port}/token?{}", fastrand::u64(..)),
+        asked,
+        last,
+    )
 }
 
 fn of_endpoint(url: &str) -> Login {
@@ -135,7 +170,10 @@ fn of_endpoint(url: &str) -> Login {
 }
 
 fn http(code: &str, body: &str) -> String {
-    format!("HTTP/1.1 {code}\r\nContent-Length: {}\r\nConnection: close\r\n\r\n{body}", body.len())
+    format!(
+        "HTTP/1.1 {code}\r\nContent-Length: {}\r\nConnection: close\r\n\r\n{body}",
+        body.len()
+    )
 }
 
 #[tokio::test]
@@ -146,13 +184,20 @@ async fn endpoint_token_is_reused_until_it_expires() {
         let login = of_endpoint(&url);
         assert_eq!((login.user(), login.mechanism()), (Some("gate"), "OAUTHBEARER"));
         assert_eq!(error(login).await, None);
-        assert_eq!(asked.load(Ordering::Relaxed), requests, "token that expires in {expires_in} s");
+        assert_eq!(
+            asked.load(Ordering::Relaxed),
+            requests,
+            "token that expires in {expires_in} s"
+        );
         let last = last.lock().expect("the request").clone();
         assert!(
             last.starts_with("POST /token?") && last.to_lowercase().contains("authorization: basic z2f0"),
             "{last}"
         );
-        assert!(last.ends_with("grant_type=client_credentials&scope=kafka+read"), "{last}");
+        assert!(
+            last.ends_with("grant_type=client_credentials&scope=kafka+read"),
+            "{last}"
+        );
     }
 }
 
@@ -161,7 +206,11 @@ async fn refused_secret_is_never_sent_again() {
     for (status, requests) in [("401 Unauthorized", 1), ("503 Service Unavailable", 3)] {
         let (url, asked, _) = endpoint(http(status, "{}"));
         for _ in 0..3 {
-            assert!(error(of_endpoint(&url)).await.is_some_and(|error| error.message.ends_with(&status[..3])));
+            assert!(
+                error(of_endpoint(&url))
+                    .await
+                    .is_some_and(|error| error.message.ends_with(&status[..3]))
+            );
         }
         assert_eq!(asked.load(Ordering::Relaxed), requests, "{status}");
     }
@@ -172,8 +221,14 @@ async fn failed_token_request_is_sent_once_for_all_nodes() {
     let large = http("200 OK", &format!("{{\"access_token\":\"{}\"}}", "x".repeat(200_000)));
     let elsewhere = "HTTP/1.1 302 Found\r\nLocation: http://127.0.0.1:1/\r\nContent-Length: 0\r\n\r\n".to_owned();
     let cases = [
-        (http("401 Unauthorized", "{\"error\":\"invalid_client\"}"), "HTTP 401 (invalid_client)"),
-        (http("400 Bad Request", "{\"error\":\"not hushhush\"}"), "HTTP 400 (message hidden"),
+        (
+            http("401 Unauthorized", "{\"error\":\"invalid_client\"}"),
+            "HTTP 401 (invalid_client)",
+        ),
+        (
+            http("400 Bad Request", "{\"error\":\"not hushhush\"}"),
+            "HTTP 400 (message hidden",
+        ),
         (http("200 OK", "{}"), "no access_token"),
         (http("200 OK", "<html>"), "no access_token"),
         (http("200 OK", "{\"access_token\":\"two words\"}"), "invalid characters"),
@@ -184,11 +239,17 @@ async fn failed_token_request_is_sent_once_for_all_nodes() {
     for (answer, words) in cases {
         let (url, asked, _) = endpoint(answer);
         let error = error(of_endpoint(&url)).await.expect("no token");
-        assert!(error.kind == ErrorKind::NoToken && error.message.contains(words), "{words}: {error:?}");
+        assert!(
+            error.kind == ErrorKind::NoToken && error.message.contains(words),
+            "{words}: {error:?}"
+        );
         assert_eq!(asked.load(Ordering::Relaxed), 1, "{words}");
     }
     let error = error(of_endpoint("http://127.0.0.1:1/token")).await.expect("no token");
-    assert!(error.kind == ErrorKind::NoToken && error.message.contains("refused"), "{error:?}");
+    assert!(
+        error.kind == ErrorKind::NoToken && error.message.contains("refused"),
+        "{error:?}"
+    );
 }
 
 /// Confluent's documentation describes the response.
@@ -204,7 +265,11 @@ async fn metadata_service_returns_a_token_for_a_user() {
          password=\"hushhush\" metadataServerUrls=\"http://127.0.0.1:{closed},{}\";\n",
         url.split("token").next().expect("the server")
     );
-    let login = access(&Host::new(), &text).expect("valid properties").brokers.login.expect("a login");
+    let login = access(&Host::new(), &text)
+        .expect("valid properties")
+        .brokers
+        .login
+        .expect("a login");
     let login = Arc::into_inner(login).expect("the only reference");
     assert_eq!(login.user(), Some("gate"));
     assert_eq!(error(login).await, None);
@@ -229,9 +294,22 @@ fn status_names_the_token_endpoint_that_is_down() {
              sasl.jaas.config={module} required clientId=\"probe\" clientSecret=\"hushhush\";\n"
         ),
     );
-    let command = format!("status -b localhost:{} --command-config client.properties --timeout 5s", listening_broker());
+    let command = format!(
+        "status -b localhost:{} --command-config client.properties --timeout 5s",
+        listening_broker()
+    );
     let ran = host.run(&[], &command);
     let mut lines = ran.stdout.lines();
-    assert!(lines.next().is_some_and(|line| line.contains("token endpoint doesn't respond")), "{ran:?}");
-    assert!(lines.next().is_some_and(|line| line.contains("sasl.oauthbearer.token.endpoint.url")), "{ran:?}");
+    assert!(
+        lines
+            .next()
+            .is_some_and(|line| line.contains("token endpoint doesn't respond")),
+        "{ran:?}"
+    );
+    assert!(
+        lines
+            .next()
+            .is_some_and(|line| line.contains("sasl.oauthbearer.token.endpoint.url")),
+        "{ran:?}"
+    );
 }

@@ -58,7 +58,12 @@ impl Network for Outage {
     async fn connect(&self, _: NodeKind, endpoint: &Endpoint, _: Limits) -> Result<DuplexStream, Error> {
         let (ours, theirs) = duplex(64 * 1024);
         let blocked = (self.zookeeper != Zookeeper::Running).then(|| Arc::clone(&self.blocked));
-        tokio::spawn(serve(theirs, self.cluster.clone(), NodeId::from(endpoint.port), blocked));
+        tokio::spawn(serve(
+            theirs,
+            self.cluster.clone(),
+            NodeId::from(endpoint.port),
+            blocked,
+        ));
         Ok(ours)
     }
 
@@ -109,13 +114,21 @@ async fn serve(
         stream.read_exact(&mut frame).await?;
         let request = RawRequest::read(frame.freeze()).expect("a request");
         let is_about_topics = request.key == 32
-            && request.decode_body::<DescribeConfigsRequest>().is_ok_and(|it| it.resources[0].resource_type == 2);
+            && request
+                .decode_body::<DescribeConfigsRequest>()
+                .is_ok_and(|it| it.resources[0].resource_type == 2);
         let uses_zookeeper = cluster.with(|cluster| cluster.brokers.get(&id).is_some_and(|it| it.mode != Mode::Kraft));
         if let Some(blocked) = blocked.as_ref().filter(|_| is_about_topics && uses_zookeeper) {
             blocked.fetch_add(1, Ordering::Relaxed);
             return std::future::pending().await;
         }
-        stream.write_all(&cluster.with(|cluster| answer(cluster, id, &request)).expect("a response")).await?;
+        stream
+            .write_all(
+                &cluster
+                    .with(|cluster| answer(cluster, id, &request))
+                    .expect("a response"),
+            )
+            .await?;
     }
 }
 
@@ -130,13 +143,24 @@ fn at(phase: &str) -> Cluster {
 /// Probes ten times with every request. Returns the last snapshot, and the number of blocked threads.
 async fn probe_in_a_loop(cluster: Cluster, zookeeper: Zookeeper) -> (Snapshot, usize) {
     let blocked = Arc::new(AtomicUsize::new(0));
-    let network = Outage { cluster: SharedCluster::new(cluster), zookeeper, blocked: Arc::clone(&blocked) };
+    let network = Outage {
+        cluster: SharedCluster::new(cluster),
+        zookeeper,
+        blocked: Arc::clone(&blocked),
+    };
     let pool = Arc::new(ConnectionPool::new(network));
-    let plan = Plan { depth: Depth::Upgrade, interruptions: true, ..content_plan(&BROKERS.into(), &[].into(), false) };
+    let plan = Plan {
+        depth: Depth::Upgrade,
+        interruptions: true,
+        ..content_plan(&BROKERS.into(), &[].into(), false)
+    };
     for _ in 0..4 {
         two_probes(&pool, &plan, &Expected::default()).await;
     }
-    (two_probes(&pool, &plan, &Expected::default()).await, blocked.load(Ordering::Relaxed))
+    (
+        two_probes(&pool, &plan, &Expected::default()).await,
+        blocked.load(Ordering::Relaxed),
+    )
 }
 
 fn warnings(report: &Report) -> Vec<&str> {
@@ -154,7 +178,11 @@ async fn no_thread_waits_for_a_zookeeper_that_is_away() {
         (Zookeeper::WithoutBrokers, Verdict::Unknown),
     ] {
         let (snapshot, blocked) = probe_in_a_loop(at("nothing-begun"), zookeeper).await;
-        assert_eq!((blocked, restart(&[Subject::Broker(2)], &snapshot).verdict), (0, verdict), "{zookeeper:?}");
+        assert_eq!(
+            (blocked, restart(&[Subject::Broker(2)], &snapshot).verdict),
+            (0, verdict),
+            "{zookeeper:?}"
+        );
         if zookeeper != Zookeeper::WithoutBrokers {
             assert_eq!(health(&snapshot).verdict, verdict, "{zookeeper:?}");
         }
@@ -171,11 +199,23 @@ async fn zookeeper_comes_before_a_broker_that_is_down() {
     ] {
         let (mut snapshot, _) = probe_in_a_loop(at(phase), zookeeper).await;
         kill(&mut snapshot, 3);
-        for report in [health(&snapshot), status(&snapshot, None), restart(&[Subject::Broker(1)], &snapshot)] {
+        for report in [
+            health(&snapshot),
+            status(&snapshot, None),
+            restart(&[Subject::Broker(1)], &snapshot),
+        ] {
             let actions: Vec<&str> = report.actions.iter().map(|action| action.id).take(2).collect();
-            assert_eq!(actions, ["start-zookeeper", "start-node"], "{zookeeper:?}: {}", report.summary);
+            assert_eq!(
+                actions,
+                ["start-zookeeper", "start-node"],
+                "{zookeeper:?}: {}",
+                report.summary
+            );
         }
-        assert!(health(&snapshot).problems.iter().any(|it| it.id == problem), "{zookeeper:?}");
+        assert!(
+            health(&snapshot).problems.iter().any(|it| it.id == problem),
+            "{zookeeper:?}"
+        );
     }
 }
 
@@ -184,7 +224,14 @@ async fn behind_a_firewall_the_answer_says_what_wasnt_checked() {
     let (mut snapshot, blocked) = probe_in_a_loop(at("nothing-begun"), Zookeeper::Firewalled).await;
     let report = restart(&[Subject::Broker(2)], &snapshot);
     assert_eq!((blocked, report.verdict), (0, Verdict::Complete));
-    assert!(report.summary.to_string().ends_with("can't tell which topics will be interrupted."), "{}", report.summary);
+    assert!(
+        report
+            .summary
+            .to_string()
+            .ends_with("can't tell which topics will be interrupted."),
+        "{}",
+        report.summary
+    );
     assert_eq!(warnings(&report), ["zookeeper-unreachable", "zookeeper-not-reached"]);
     assert!(warnings(&health(&snapshot)).contains(&"zookeeper-not-reached"));
     snapshot.expected.without_interruption = true;
@@ -194,8 +241,14 @@ async fn behind_a_firewall_the_answer_says_what_wasnt_checked() {
 #[tokio::test(start_paused = true)]
 async fn request_that_timed_out_isnt_repeated_and_closes_every_gate() {
     let (snapshot, blocked) = probe_in_a_loop(at("metadata-copied"), Zookeeper::LostByBrokers).await;
-    assert_eq!(blocked, 2, "one thread on each of the two brokers that return their topics");
-    for report in [restart(&[Subject::Broker(1)], &snapshot), gate(STAGES[2], Some(Subject::Broker(1)), &snapshot)] {
+    assert_eq!(
+        blocked, 2,
+        "one thread on each of the two brokers that return their topics"
+    );
+    for report in [
+        restart(&[Subject::Broker(1)], &snapshot),
+        gate(STAGES[2], Some(Subject::Broker(1)), &snapshot),
+    ] {
         assert_eq!(report.verdict, Verdict::Unknown, "{}", report.summary);
     }
 }
@@ -204,5 +257,8 @@ async fn request_that_timed_out_isnt_repeated_and_closes_every_gate() {
 async fn kraft_broker_answers_in_place_of_zookeeper_brokers() {
     let (snapshot, blocked) = probe_in_a_loop(at("broker-2-on-kraft"), Zookeeper::Firewalled).await;
     let report = restart(&[Subject::Broker(3)], &snapshot);
-    assert_eq!((blocked, &*report.summary.to_string()), (0, "Open: you can restart broker 3 now."));
+    assert_eq!(
+        (blocked, &*report.summary.to_string()),
+        (0, "Open: you can restart broker 3 now.")
+    );
 }

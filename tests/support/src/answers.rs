@@ -15,7 +15,12 @@ use std::collections::{BTreeMap, BTreeSet};
 pub const NOW: i64 = 1_000_000;
 
 pub fn probe_response<T>(said: Result<T, Error>) -> Response<T> {
-    Response { at: Timestamp(0), latency_us: 0, version: 3, result: said }
+    Response {
+        at: Timestamp(0),
+        latency_us: 0,
+        version: 3,
+        result: said,
+    }
 }
 
 pub fn silent<T>() -> Response<T> {
@@ -23,7 +28,10 @@ pub fn silent<T>() -> Response<T> {
 }
 
 pub fn place(port: u16) -> Endpoint {
-    Endpoint { host: "node.example".to_owned(), port }
+    Endpoint {
+        host: "node.example".to_owned(),
+        port,
+    }
 }
 
 /// API keys that distinguish the node types.
@@ -72,29 +80,59 @@ fn node(kind: NodeKind, given: Option<NodeId>, port: u16, keys: &[i16], flag: bo
 }
 
 pub fn broker(id: NodeId, keys: &[i16], flag: bool) -> Node {
-    let node = node(NodeKind::Broker, Some(id), u16::try_from(id).expect("a small id"), keys, flag);
-    Node { metadata: lists(&[(id, node.endpoint.port)]), ..node }
+    let node = node(
+        NodeKind::Broker,
+        Some(id),
+        u16::try_from(id).expect("a small id"),
+        keys,
+        flag,
+    );
+    Node {
+        metadata: lists(&[(id, node.endpoint.port)]),
+        ..node
+    }
 }
 
 pub fn lists(brokers: &[(NodeId, u16)]) -> Response<Metadata> {
     let brokers = brokers.iter().map(|(id, port)| (*id, place(*port))).collect();
-    probe_response(Ok(Metadata { cluster_id: None, brokers, controller_ids: vec![1, 2] }))
+    probe_response(Ok(Metadata {
+        cluster_id: None,
+        brokers,
+        controller_ids: vec![1, 2],
+    }))
 }
 
 pub fn broker_at(port: u16, brokers: &[(NodeId, u16)]) -> Node {
-    Node { metadata: lists(brokers), ..node(NodeKind::Broker, None, port, ON_KRAFT, false) }
+    Node {
+        metadata: lists(brokers),
+        ..node(NodeKind::Broker, None, port, ON_KRAFT, false)
+    }
 }
 
 pub fn standby(id: NodeId) -> Node {
-    let node = node(NodeKind::Controller, Some(id), u16::try_from(id).expect("a small id"), CONTROLLER, true);
-    Node { quorum: probe_response(Ok(Quorum::NotLeader)), ..node }
+    let node = node(
+        NodeKind::Controller,
+        Some(id),
+        u16::try_from(id).expect("a small id"),
+        CONTROLLER,
+        true,
+    );
+    Node {
+        quorum: probe_response(Ok(Quorum::NotLeader)),
+        ..node
+    }
 }
 
 /// `others` lists the other voters, with the milliseconds since their last fetch.
 pub fn leader(id: NodeId, others: &[(NodeId, Option<i64>)]) -> Node {
     let replica = |id, ago: Option<i64>| {
         let then = ago.map(|ago| NOW - ago);
-        Replica { id, log_end_offset: 9, last_fetch: then, last_caught_up: then }
+        Replica {
+            id,
+            log_end_offset: 9,
+            last_fetch: then,
+            last_caught_up: then,
+        }
     };
     let mut voters = vec![replica(id, Some(0))];
     voters.extend(others.iter().map(|(id, ago)| replica(*id, *ago)));
@@ -107,7 +145,11 @@ pub fn leader(id: NodeId, others: &[(NodeId, Option<i64>)]) -> Node {
         nodes: Vec::new(),
         directories: BTreeMap::new(),
     };
-    Node { quorum: probe_response(Ok(Quorum::Leader(leadership))), cluster_check: cluster_check(true), ..standby(id) }
+    Node {
+        quorum: probe_response(Ok(Quorum::Leader(leadership))),
+        cluster_check: cluster_check(true),
+        ..standby(id)
+    }
 }
 
 pub fn cluster_check(matches: bool) -> Response<ClusterCheck> {
@@ -134,8 +176,14 @@ pub fn scrape(id: NodeId, state: f64) -> Scrape {
         value,
     };
     // The leader's log has nine records in these tests.
-    let samples = vec![gauge("zkmigrationstate", state.to_string()), gauge("lastappliedrecordoffset", "8".to_owned())];
-    let scrape = Metrics { samples, ..Metrics::default() };
+    let samples = vec![
+        gauge("zkmigrationstate", state.to_string()),
+        gauge("lastappliedrecordoffset", "8".to_owned()),
+    ];
+    let scrape = Metrics {
+        samples,
+        ..Metrics::default()
+    };
     Scrape {
         owner: MetricsOwner::Id(id),
         url: format!("http://node.example/{id}"),
@@ -144,21 +192,33 @@ pub fn scrape(id: NodeId, state: f64) -> Scrape {
 }
 
 pub fn probe(nodes: impl Into<Vec<Node>>, scrapes: impl Into<Vec<Scrape>>) -> Probe {
-    Probe { nodes: nodes.into(), scrapes: scrapes.into(), ..Probe::default() }
+    Probe {
+        nodes: nodes.into(),
+        scrapes: scrapes.into(),
+        ..Probe::default()
+    }
 }
 
 pub fn snapshot(brokers: &[NodeId], controllers: &[NodeId], probes: impl Into<Vec<Probe>>) -> Snapshot {
     let ids = |ids: &[NodeId]| (!ids.is_empty()).then(|| ids.iter().copied().collect::<BTreeSet<_>>());
     Snapshot {
         depth: Depth::Stage,
-        expected: Expected { brokers: ids(brokers), controllers: ids(controllers), ..Expected::default() },
+        expected: Expected {
+            brokers: ids(brokers),
+            controllers: ids(controllers),
+            ..Expected::default()
+        },
         metric_names: Vec::new(),
         probes: probes.into(),
     }
 }
 
 pub fn log(states: &[i8], brokers: impl Into<Vec<Registration>>) -> Response<Box<MetadataLog>> {
-    let states = states.iter().map(|state| StateRecord { offset: Some(3), at: NOW - 600_000, state: *state });
+    let states = states.iter().map(|state| StateRecord {
+        offset: Some(3),
+        at: NOW - 600_000,
+        state: *state,
+    });
     probe_response(Ok(Box::new(MetadataLog {
         leader: 3001,
         epoch: 3,
@@ -182,7 +242,11 @@ pub fn registered(id: NodeId, migrating: bool) -> Registration {
         fenced: false,
         in_controlled_shutdown: false,
         at: NOW - 3_600_000,
-        listeners: vec![Listener { name: "PLAINTEXT".to_owned(), endpoint, security_protocol: 0 }],
+        listeners: vec![Listener {
+            name: "PLAINTEXT".to_owned(),
+            endpoint,
+            security_protocol: 0,
+        }],
         metadata_version: Some((21, 21)),
         log_dirs: Vec::new(),
     }

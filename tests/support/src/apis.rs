@@ -47,7 +47,9 @@ pub const CORRELATION_ID: i32 = 7;
 pub fn frame<A: ApiRequest>(response: &A::Response, version: i16) -> Bytes {
     let mut frame = BytesMut::new();
     let header = ResponseHeader::default().with_correlation_id(CORRELATION_ID);
-    header.encode(&mut frame, A::Response::header_version(version)).expect("a header");
+    header
+        .encode(&mut frame, A::Response::header_version(version))
+        .expect("a header");
     response.encode(&mut frame, version).expect("an answer");
     frame.freeze()
 }
@@ -69,8 +71,16 @@ fn make_api_versions(n: &[u8], version: i16) -> Bytes {
             1 => StrBytes::from_static_str("metadata.version"),
             _ => text(n),
         };
-        let supported = |it: &u8| SupportedFeatureKey::default().with_name(feature(it)).with_max_version(2);
-        let finalized = |it: &u8| FinalizedFeatureKey::default().with_name(feature(it)).with_max_version_level(2);
+        let supported = |it: &u8| {
+            SupportedFeatureKey::default()
+                .with_name(feature(it))
+                .with_max_version(2)
+        };
+        let finalized = |it: &u8| {
+            FinalizedFeatureKey::default()
+                .with_name(feature(it))
+                .with_max_version_level(2)
+        };
         response = response
             .with_supported_features(n.iter().take(3).map(supported).collect())
             .with_finalized_features(n.iter().take(2).map(finalized).collect())
@@ -84,19 +94,31 @@ fn make_metadata(n: &[u8], version: i16) -> Bytes {
     let ids = || n.iter().map(|id| BrokerId(i32::from(*id))).collect::<Vec<_>>();
     let rack = (n.len().is_multiple_of(2)).then(|| text(n));
     let broker = |id: &u8| {
-        let broker = MetadataResponseBroker::default().with_node_id(BrokerId(i32::from(*id))).with_host(host(n));
+        let broker = MetadataResponseBroker::default()
+            .with_node_id(BrokerId(i32::from(*id)))
+            .with_host(host(n));
         broker.with_port(9092).with_rack(rack.clone())
     };
     // Covers healthy partitions, and partitions with an error, a missing in-sync replica or offline replicas.
     let partition = |number: &u8| {
         let (leader, in_sync) = (i32::from(*number), ids().into_iter().skip(usize::from(number % 3 == 1)));
-        let partition = MetadataResponsePartition::default().with_replica_nodes(ids()).with_leader_id(BrokerId(leader));
-        let partition = partition.with_isr_nodes(in_sync.collect()).with_error_code(i16::from(number % 7 == 1));
-        if version >= 5 && number % 5 == 1 { partition.with_offline_replicas(ids()) } else { partition }
+        let partition = MetadataResponsePartition::default()
+            .with_replica_nodes(ids())
+            .with_leader_id(BrokerId(leader));
+        let partition = partition
+            .with_isr_nodes(in_sync.collect())
+            .with_error_code(i16::from(number % 7 == 1));
+        if version >= 5 && number % 5 == 1 {
+            partition.with_offline_replicas(ids())
+        } else {
+            partition
+        }
     };
     let topic = |number: &u8| {
         let partitions = n.iter().take(2).map(partition).collect();
-        let topic = MetadataResponseTopic::default().with_name(Some(TopicName(text(n)))).with_partitions(partitions);
+        let topic = MetadataResponseTopic::default()
+            .with_name(Some(TopicName(text(n))))
+            .with_partitions(partitions);
         topic.with_error_code(i16::from(number % 5 == 2))
     };
     let mut response = MetadataResponse::default().with_brokers(n.iter().map(broker).collect());
@@ -108,29 +130,50 @@ fn make_metadata(n: &[u8], version: i16) -> Bytes {
 }
 
 fn make_quorum(n: &[u8], version: i16) -> Bytes {
-    let replica = |id: &u8| ReplicaState::default().with_replica_id(BrokerId(i32::from(*id))).with_log_end_offset(9);
+    let replica = |id: &u8| {
+        ReplicaState::default()
+            .with_replica_id(BrokerId(i32::from(*id)))
+            .with_log_end_offset(9)
+    };
     let replicas: Vec<ReplicaState> = n.iter().map(replica).collect();
-    let mut partition = PartitionData::default().with_current_voters(replicas.clone()).with_observers(replicas);
+    let mut partition = PartitionData::default()
+        .with_current_voters(replicas.clone())
+        .with_observers(replicas);
     let mut response = DescribeQuorumResponse::default();
     if version >= 2 {
         partition = partition.with_error_message((n.len().is_multiple_of(2)).then(|| text(n)));
-        let listener = |_: &u8| Listener::default().with_name(text(n)).with_host(host(n)).with_port(9093);
+        let listener = |_: &u8| {
+            Listener::default()
+                .with_name(text(n))
+                .with_host(host(n))
+                .with_port(9093)
+        };
         let node = |id: &u8| {
             let listeners = n.iter().take(2).map(listener).collect();
-            Node::default().with_node_id(BrokerId(i32::from(*id))).with_listeners(listeners)
+            Node::default()
+                .with_node_id(BrokerId(i32::from(*id)))
+                .with_listeners(listeners)
         };
         response = response.with_nodes(n.iter().map(node).collect());
     }
-    let topic = TopicData::default().with_topic_name(TopicName(text(n))).with_partitions(vec![partition]);
+    let topic = TopicData::default()
+        .with_topic_name(TopicName(text(n)))
+        .with_partitions(vec![partition]);
     frame::<DescribeQuorumRequest>(&response.with_topics(vec![topic]), version)
 }
 
 fn make_cluster(n: &[u8], version: i16) -> Bytes {
     let broker = |id: &u8| {
-        let broker = DescribeClusterBroker::default().with_broker_id(BrokerId(i32::from(*id))).with_host(host(n));
-        broker.with_port(9093).with_rack((n.len().is_multiple_of(2)).then(|| text(n)))
+        let broker = DescribeClusterBroker::default()
+            .with_broker_id(BrokerId(i32::from(*id)))
+            .with_host(host(n));
+        broker
+            .with_port(9093)
+            .with_rack((n.len().is_multiple_of(2)).then(|| text(n)))
     };
-    let response = DescribeClusterResponse::default().with_cluster_id(text(n)).with_error_message(Some(text(n)));
+    let response = DescribeClusterResponse::default()
+        .with_cluster_id(text(n))
+        .with_error_message(Some(text(n)));
     frame::<DescribeClusterRequest>(&response.with_brokers(n.iter().map(broker).collect()), version)
 }
 
@@ -140,19 +183,36 @@ fn make_configs(n: &[u8], version: i16) -> Bytes {
     let synonym = |source: &u8| {
         let value = value.clone().map(|_| StrBytes::from_string(source.to_string()));
         let source = i8::try_from(source % 6).expect("below six");
-        DescribeConfigsSynonym::default().with_name(text(n)).with_value(value).with_source(source)
+        DescribeConfigsSynonym::default()
+            .with_name(text(n))
+            .with_value(value)
+            .with_source(source)
     };
     let property = |index: &u8| {
-        let name = if index.is_multiple_of(2) { StrBytes::from_static_str("min.insync.replicas") } else { text(n) };
-        let property = DescribeConfigsResourceResult::default().with_name(name).with_value(value.clone());
+        let name = if index.is_multiple_of(2) {
+            StrBytes::from_static_str("min.insync.replicas")
+        } else {
+            text(n)
+        };
+        let property = DescribeConfigsResourceResult::default()
+            .with_name(name)
+            .with_value(value.clone());
         let property = property.with_synonyms(n.iter().take(2).map(synonym).collect());
-        if version >= 3 { property.with_documentation(value.clone()) } else { property }
+        if version >= 3 {
+            property.with_documentation(value.clone())
+        } else {
+            property
+        }
     };
     // A node rejects all ids except its own.
     let result = |(place, id): (usize, &u8)| {
         let name = StrBytes::from_string(id.to_string());
-        let result = DescribeConfigsResult::default().with_resource_name(name).with_error_message(value.clone());
-        result.with_error_code(if place == 0 { 0 } else { 42 }).with_configs(n.iter().take(3).map(property).collect())
+        let result = DescribeConfigsResult::default()
+            .with_resource_name(name)
+            .with_error_message(value.clone());
+        result
+            .with_error_code(if place == 0 { 0 } else { 42 })
+            .with_configs(n.iter().take(3).map(property).collect())
     };
     let response = DescribeConfigsResponse::default().with_results(n.iter().take(3).enumerate().map(result).collect());
     frame::<DescribeConfigsRequest>(&response, version)
@@ -162,11 +222,16 @@ fn make_reassignments(n: &[u8], version: i16) -> Bytes {
     let ids = || n.iter().map(|id| BrokerId(i32::from(*id))).collect::<Vec<_>>();
     let partition = |index: &u8| {
         let partition = OngoingPartitionReassignment::default().with_partition_index(i32::from(*index));
-        partition.with_replicas(ids()).with_adding_replicas(ids()).with_removing_replicas(Vec::new())
+        partition
+            .with_replicas(ids())
+            .with_adding_replicas(ids())
+            .with_removing_replicas(Vec::new())
     };
     let topic = |_: &u8| {
         let partitions = n.iter().take(2).map(partition).collect();
-        OngoingTopicReassignment::default().with_name(TopicName(text(n))).with_partitions(partitions)
+        OngoingTopicReassignment::default()
+            .with_name(TopicName(text(n)))
+            .with_partitions(partitions)
     };
     let response = ListPartitionReassignmentsResponse::default().with_topics(n.iter().take(3).map(topic).collect());
     let message = (n.len().is_multiple_of(2)).then(|| text(n));
@@ -176,15 +241,21 @@ fn make_reassignments(n: &[u8], version: i16) -> Bytes {
 fn make_log_dirs(n: &[u8], version: i16) -> Bytes {
     let partition = |index: &u8| {
         let partition = DescribeLogDirsPartition::default().with_partition_index(i32::from(*index));
-        partition.with_partition_size(i64::from(*index) - 1).with_is_future_key(index % 5 == 4)
+        partition
+            .with_partition_size(i64::from(*index) - 1)
+            .with_is_future_key(index % 5 == 4)
     };
     let topic = |number: &u8| {
         let topic = DescribeLogDirsTopic::default().with_name(TopicName(text(&[*number])));
         topic.with_partitions(n.iter().take(2).map(partition).collect())
     };
     let directory = |number: &u8| {
-        let directory = DescribeLogDirsResult::default().with_log_dir(text(n)).with_error_code(i16::from(number % 3));
-        let directory = directory.with_total_bytes(i64::from(*number) - 1).with_usable_bytes(i64::from(number / 4) - 1);
+        let directory = DescribeLogDirsResult::default()
+            .with_log_dir(text(n))
+            .with_error_code(i16::from(number % 3));
+        let directory = directory
+            .with_total_bytes(i64::from(*number) - 1)
+            .with_usable_bytes(i64::from(number / 4) - 1);
         directory.with_topics(n.iter().take(4).map(topic).collect())
     };
     let response = DescribeLogDirsResponse::default().with_results(n.iter().take(3).map(directory).collect());
@@ -201,7 +272,9 @@ fn make_offsets(n: &[u8], version: i16) -> Bytes {
     };
     let topic = |_: &u8| {
         let partitions = n.iter().take(5).map(partition).collect();
-        ListOffsetsTopicResponse::default().with_name(TopicName(text(n))).with_partitions(partitions)
+        ListOffsetsTopicResponse::default()
+            .with_name(TopicName(text(n)))
+            .with_partitions(partitions)
     };
     let response = ListOffsetsResponse::default().with_topics(n.iter().take(3).map(topic).collect());
     frame::<ListOffsetsRequest>(&response, version)
@@ -223,7 +296,9 @@ fn make_partitions(n: &[u8], version: i16) -> Bytes {
             .with_name(Some(TopicName(text(n))))
             .with_partitions(n.iter().take(5).map(partition).collect())
     };
-    let cursor = Cursor::default().with_topic_name(TopicName(text(n))).with_partition_index(4);
+    let cursor = Cursor::default()
+        .with_topic_name(TopicName(text(n)))
+        .with_partition_index(4);
     let response = DescribeTopicPartitionsResponse::default()
         .with_topics(n.iter().take(3).map(topic).collect())
         .with_next_cursor((n.len() % 2 == 1).then_some(cursor));
@@ -232,22 +307,40 @@ fn make_partitions(n: &[u8], version: i16) -> Bytes {
 
 fn make_groups(n: &[u8], version: i16) -> Bytes {
     let group = |number: &u8| {
-        let protocol_type = if number.is_multiple_of(2) { "consumer" } else { "connect" };
-        let group = ListedGroup::default().with_group_id(GroupId(text(n))).with_protocol_type(protocol_type.into());
-        if version >= 5 { group.with_group_type("classic".into()) } else { group }
+        let protocol_type = if number.is_multiple_of(2) {
+            "consumer"
+        } else {
+            "connect"
+        };
+        let group = ListedGroup::default()
+            .with_group_id(GroupId(text(n)))
+            .with_protocol_type(protocol_type.into());
+        if version >= 5 {
+            group.with_group_type("classic".into())
+        } else {
+            group
+        }
     };
-    frame::<ListGroupsRequest>(&ListGroupsResponse::default().with_groups(n.iter().map(group).collect()), version)
+    frame::<ListGroupsRequest>(
+        &ListGroupsResponse::default().with_groups(n.iter().map(group).collect()),
+        version,
+    )
 }
 
 fn make_members(n: &[u8], version: i16) -> Bytes {
     let member = |number: &u8| {
         let metadata = Bytes::copy_from_slice(&[&[0, number % 4][..], n].concat());
-        let member = DescribedGroupMember::default().with_client_id(text(n)).with_client_host(host(n));
-        member.with_member_metadata(metadata).with_member_assignment(Bytes::copy_from_slice(n))
+        let member = DescribedGroupMember::default()
+            .with_client_id(text(n))
+            .with_client_host(host(n));
+        member
+            .with_member_metadata(metadata)
+            .with_member_assignment(Bytes::copy_from_slice(n))
     };
     let group = |number: &u8| {
-        let group =
-            DescribedGroup::default().with_group_id(GroupId(text(n))).with_error_code(i16::from(number % 5 == 4));
+        let group = DescribedGroup::default()
+            .with_group_id(GroupId(text(n)))
+            .with_error_code(i16::from(number % 5 == 4));
         group.with_members(n.iter().take(3).map(member).collect())
     };
     let response = DescribeGroupsResponse::default().with_groups(n.iter().take(3).map(group).collect());
@@ -310,7 +403,9 @@ pub fn read_metadata(frame: &Bytes, version: i16) -> Result<Metadata, Error> {
 }
 
 pub fn read_fetch(frame: &Bytes, version: i16) -> Result<fetch::FetchBody, Error> {
-    read_response::<FetchRequest, _>(frame, version, correlation_id(frame), |reader, _| fetch::fetch(reader, frame))
+    read_response::<FetchRequest, _>(frame, version, correlation_id(frame), |reader, _| {
+        fetch::fetch(reader, frame)
+    })
 }
 
 pub fn read_fetch_snapshot(frame: &Bytes, version: i16) -> Result<fetch::FetchSnapshotBody, Error> {
@@ -365,5 +460,13 @@ pub fn all() -> Vec<Api> {
 }
 
 fn in_all_versions<A: ApiRequest>(make: fn(&[u8], i16) -> Bytes, read: Read) -> Vec<Api> {
-    A::SUPPORTED_VERSIONS.map(|version| Api { name: A::NAME, key: A::KEY, version, make, read }).collect()
+    A::SUPPORTED_VERSIONS
+        .map(|version| Api {
+            name: A::NAME,
+            key: A::KEY,
+            version,
+            make,
+            read,
+        })
+        .collect()
 }

@@ -28,15 +28,23 @@ pub fn agrees(place: &str, bytes: &[u8], dump: &str) -> Kinds {
     let mut left = bytes;
     while let Some(size) = protocol::batch_size(left).unwrap_or_else(|error| panic!("{place}: {error}")) {
         // A log that was copied during a write may end inside a batch.
-        let Some((batch, rest)) = left.split_at_checked(size) else { break };
+        let Some((batch, rest)) = left.split_at_checked(size) else {
+            break;
+        };
         left = rest;
         let batch = Batch::read(batch).unwrap_or_else(|error| panic!("{place}: {error}"));
         for raw in batch.records() {
             let raw = raw.unwrap_or_else(|error| panic!("{place}: {error}"));
             let record = Record::read(&batch, &raw).unwrap_or_else(|error| panic!("{place}, {}: {error}", raw.offset));
-            let line = lines.next().unwrap_or_else(|| panic!("{place}: no line for the record at {}", raw.offset));
+            let line = lines
+                .next()
+                .unwrap_or_else(|| panic!("{place}: no line for the record at {}", raw.offset));
             let theirs = Line::of(line).unwrap_or_else(|| panic!("{place}: {line}"));
-            assert_eq!((raw.offset, raw.timestamp), (theirs.offset, theirs.timestamp), "{place}: {line}");
+            assert_eq!(
+                (raw.offset, raw.timestamp),
+                (theirs.offset, theirs.timestamp),
+                "{place}: {line}"
+            );
             let (kind, fields) = describe_record(&record);
             assert_eq!(kind, theirs.kind, "{place}: {line}");
             for (name, ours) in fields {
@@ -93,7 +101,12 @@ impl Line {
                 }
             }
         };
-        Some(Self { offset: number("| offset: ")?, timestamp: number("CreateTime: ")?, kind, data })
+        Some(Self {
+            offset: number("| offset: ")?,
+            timestamp: number("CreateTime: ")?,
+            kind,
+            data,
+        })
     }
 }
 
@@ -126,9 +139,10 @@ fn describe_record(record: &Record) -> (String, Map<String, Value>) {
                 "logDirs": it.log_dirs.iter().map(|id| protocol::uuid(*id)).collect::<Vec<_>>(),
             }),
         ),
-        Record::UnregisterBroker { id, epoch } => {
-            ("UNREGISTER_BROKER_RECORD", json!({ "brokerId": id, "brokerEpoch": epoch }))
-        }
+        Record::UnregisterBroker { id, epoch } => (
+            "UNREGISTER_BROKER_RECORD",
+            json!({ "brokerId": id, "brokerEpoch": epoch }),
+        ),
         Record::UnregisterController(id) => ("UNREGISTER_CONTROLLER_RECORD", json!({ "controllerId": id })),
         Record::FenceBroker { id, epoch } => ("FENCE_BROKER_RECORD", json!({ "id": id, "epoch": epoch })),
         Record::UnfenceBroker { id, epoch } => ("UNFENCE_BROKER_RECORD", json!({ "id": id, "epoch": epoch })),

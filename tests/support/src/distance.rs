@@ -8,7 +8,9 @@ use std::time::{Duration, Instant};
 
 /// Returns its address, and runs until the process ends.
 pub fn relay(target: SocketAddr, delay: Duration) -> SocketAddr {
-    let listener = (19_000..20_000).find_map(|port| TcpListener::bind(("127.0.0.1", port)).ok()).expect("a free port");
+    let listener = (19_000..20_000)
+        .find_map(|port| TcpListener::bind(("127.0.0.1", port)).ok())
+        .expect("a free port");
     let address = listener.local_addr().expect("an address");
     thread::spawn(move || -> io::Result<()> {
         loop {

@@ -20,5 +20,9 @@ use std::path::{Path, PathBuf};
 
 /// A file or folder of the repository.
 pub fn project(file: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("the repository").join(file)
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+        .ancestors()
+        .nth(2)
+        .expect("the repository")
+        .join(file)
 }

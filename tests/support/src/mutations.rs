@@ -19,14 +19,23 @@ pub fn change(good: &str, chance: &mut Rng) -> (String, String) {
     let (kind, line) = match chance.u8(..11) {
         0 => ("commented out", format!("#{name}={value}")),
         1 => ("emptied", format!("{name}=")),
-        2 => ("misspelled", format!("{}={value}", without(name, chance.usize(..name.len())))),
+        2 => (
+            "misspelled",
+            format!("{}={value}", without(name, chance.usize(..name.len()))),
+        ),
         3 => ("lost a character", format!("{name}={}", without(value, at))),
-        4 => ("got a digit", format!("{name}={}{}{}", &value[..at], chance.digit(10), &value[at..])),
+        4 => (
+            "got a digit",
+            format!("{name}={}{}{}", &value[..at], chance.digit(10), &value[at..]),
+        ),
         5 => ("in lower case", format!("{name}={}", value.to_lowercase())),
         6 => ("quoted", format!("{name}=\"{value}\"")),
         7 => ("got a final comma", format!("{name}={value},")),
         8 => ("doubled", format!("{name}={value},{value}")),
-        9 => ("got blanks after commas", format!("{name}={}", value.replace(',', ", "))),
+        9 => (
+            "got blanks after commas",
+            format!("{name}={}", value.replace(',', ", ")),
+        ),
         _ => ("with blanks", format!("  {name} : {value} ")),
     };
     let description = format!("{name} {kind} at {at}");
@@ -36,8 +45,25 @@ pub fn change(good: &str, chance: &mut Rng) -> (String, String) {
 
 /// Adds any setting that has a type or a range.
 pub fn add_value(good: &str, chance: &mut Rng) -> (String, String) {
-    let values = ["-2", "-1", "0", "1", "7", "0.5", "5000", "50000", "2000000", "9000000000", "false", "word"];
-    let line = format!("{}={}", VALUES[chance.usize(..VALUES.len())].1, values[chance.usize(..values.len())]);
+    let values = [
+        "-2",
+        "-1",
+        "0",
+        "1",
+        "7",
+        "0.5",
+        "5000",
+        "50000",
+        "2000000",
+        "9000000000",
+        "false",
+        "word",
+    ];
+    let line = format!(
+        "{}={}",
+        VALUES[chance.usize(..VALUES.len())].1,
+        values[chance.usize(..values.len())]
+    );
     (line.clone(), format!("{good}\n{line}"))
 }
 
@@ -46,7 +72,11 @@ pub fn refusals<'a>(version: &str, folder: &Path, files: impl IntoIterator<Item 
     fs::create_dir_all(folder).expect("a folder");
     let write =
         |(index, text): (usize, &str)| fs::write(folder.join(index.to_string()), text).map(|()| index.to_string());
-    let names: Vec<String> = files.into_iter().enumerate().map(|it| write(it).expect("a file")).collect();
+    let names: Vec<String> = files
+        .into_iter()
+        .enumerate()
+        .map(|it| write(it).expect("a file"))
+        .collect();
     let output = Command::new(on_path("java"))
         .current_dir(folder)
         .args(["-Xmx512m", "-XX:TieredStopAtLevel=1"])
@@ -58,7 +88,15 @@ pub fn refusals<'a>(version: &str, folder: &Path, files: impl IntoIterator<Item 
         .output()
         .expect("java starts");
     let lines = String::from_utf8_lossy(&output.stdout);
-    assert_eq!(lines.lines().count(), names.len(), "{}", String::from_utf8_lossy(&output.stderr));
+    assert_eq!(
+        lines.lines().count(),
+        names.len(),
+        "{}",
+        String::from_utf8_lossy(&output.stderr)
+    );
     fs::remove_dir_all(folder).expect("the folder can be deleted");
-    lines.lines().map(|line| (line != "accepted").then(|| line.to_owned())).collect()
+    lines
+        .lines()
+        .map(|line| (line != "accepted").then(|| line.to_owned()))
+        .collect()
 }

@@ -10,7 +10,13 @@ const COUNT: u16 = 1_900;
 /// Takes the ports in turn, so the client of an earlier test doesn't reach the server of the next.
 pub fn blocking_listener() -> TcpListener {
     static TAKEN: AtomicU16 = AtomicU16::new(0);
-    let next = |_| TcpListener::bind((Ipv4Addr::LOCALHOST, FIRST + TAKEN.fetch_add(1, Ordering::Relaxed) % COUNT)).ok();
+    let next = |_| {
+        TcpListener::bind((
+            Ipv4Addr::LOCALHOST,
+            FIRST + TAKEN.fetch_add(1, Ordering::Relaxed) % COUNT,
+        ))
+        .ok()
+    };
     (0..COUNT).find_map(next).expect("a free port")
 }
 

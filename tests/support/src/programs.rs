@@ -16,14 +16,20 @@ pub fn python(environment: &str, pins: &str) -> PathBuf {
     let python = cache_folder().join(environment);
     let pinned = fs::read_to_string(project("tests/consumers").join(pins)).expect("the pinned versions");
     let installed = fs::read_to_string(python.join("requirements.txt")).unwrap_or_default();
-    assert!(installed == pinned, "the packages in {pins} are missing, and the recipe tests need them; {INSTALL}");
+    assert!(
+        installed == pinned,
+        "the packages in {pins} are missing, and the recipe tests need them; {INSTALL}"
+    );
     python.join("bin")
 }
 
 /// The command line of the official MCP inspector.
 pub fn mcp_inspector() -> PathBuf {
     let program = cache_folder().join("inspector/node_modules/.bin/mcp-inspector");
-    assert!(program.is_file(), "the MCP inspector is missing; install it with: sh tests/install.sh release");
+    assert!(
+        program.is_file(),
+        "the MCP inspector is missing; install it with: sh tests/install.sh release"
+    );
     program
 }
 
@@ -35,38 +41,61 @@ pub fn actionlint() -> PathBuf {
 
 pub fn nagios() -> PathBuf {
     let daemon = cache_folder().join("nagios4/usr/sbin/nagios4");
-    assert!(daemon.is_file(), "`nagios4` is missing and the tests of the recipes need it; {INSTALL}");
+    assert!(
+        daemon.is_file(),
+        "`nagios4` is missing and the tests of the recipes need it; {INSTALL}"
+    );
     daemon
 }
 
 /// `promtool` or `prometheus-node-exporter`.
 pub fn prometheus(program: &str) -> PathBuf {
     let program = cache_folder().join("prometheus/usr/bin").join(program);
-    assert!(program.is_file(), "{} is missing and the tests of the recipes need it; {INSTALL}", program.display());
+    assert!(
+        program.is_file(),
+        "{} is missing and the tests of the recipes need it; {INSTALL}",
+        program.display()
+    );
     program
 }
 
 pub fn on_path(program: &str) -> &str {
     let found =
         env::var_os("PATH").is_some_and(|path| env::split_paths(&path).any(|folder| folder.join(program).is_file()));
-    assert!(found, "`{program}` is missing and the tests of the recipes need it; {INSTALL}");
+    assert!(
+        found,
+        "`{program}` is missing and the tests of the recipes need it; {INSTALL}"
+    );
     program
 }
 
 /// The first code block of this language in a document, after `heading`.
 pub fn example(document: &str, heading: &str, language: &str) -> String {
     let text = fs::read_to_string(project(document)).expect("a document");
-    let (_, section) = text.split_once(heading).unwrap_or_else(|| panic!("{document} has no {heading}"));
-    let block = section.split_once(&format!("```{language}\n")).and_then(|(_, rest)| rest.split_once("```"));
-    block.unwrap_or_else(|| panic!("{document} has no {language} block after {heading}")).0.to_owned()
+    let (_, section) = text
+        .split_once(heading)
+        .unwrap_or_else(|| panic!("{document} has no {heading}"));
+    let block = section
+        .split_once(&format!("```{language}\n"))
+        .and_then(|(_, rest)| rest.split_once("```"));
+    block
+        .unwrap_or_else(|| panic!("{document} has no {language} block after {heading}"))
+        .0
+        .to_owned()
 }
 
 /// Must match `tests/install.sh`.
 pub fn cache_folder() -> PathBuf {
     let set = |name: &str| env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
     let user = || {
-        let home = || set("HOME").expect("HOME or KRAFT_CHECK_TEST_CACHE is set").join(".cache");
+        let home = || {
+            set("HOME")
+                .expect("HOME or KRAFT_CHECK_TEST_CACHE is set")
+                .join(".cache")
+        };
         set("XDG_CACHE_HOME").unwrap_or_else(home).join("kraft-check")
     };
-    project("").join(set("KRAFT_CHECK_TEST_CACHE").unwrap_or_else(user)).join("consumers")
+    project("")
+        .join(set("KRAFT_CHECK_TEST_CACHE").unwrap_or_else(user))
+        .join("consumers")
 }

@@ -20,9 +20,15 @@ pub fn seed() -> u64 {
 
 /// `full` is the number of cases at 100 percent.
 pub fn config(full: u32) -> Config {
-    Config { cases: cases(full), rng_seed: RngSeed::Fixed(seed()), ..Config::default() }
+    Config {
+        cases: cases(full),
+        rng_seed: RngSeed::Fixed(seed()),
+        ..Config::default()
+    }
 }
 
 pub fn number(variable: &str) -> Option<u64> {
-    std::env::var(variable).ok().map(|text| text.parse().unwrap_or_else(|_| panic!("{variable} must be a number")))
+    std::env::var(variable)
+        .ok()
+        .map(|text| text.parse().unwrap_or_else(|_| panic!("{variable} must be a number")))
 }

@@ -15,7 +15,10 @@ pub fn snapshots() -> &'static [(String, Snapshot)] {
     static READ: OnceLock<Vec<(String, Snapshot)>> = OnceLock::new();
     let read = |(name, path): (String, PathBuf)| {
         let text = fs::read_to_string(&path).expect("a readable recording");
-        (name, recording::read(&text).unwrap_or_else(|why| panic!("{}: {why}", path.display())))
+        (
+            name,
+            recording::read(&text).unwrap_or_else(|why| panic!("{}: {why}", path.display())),
+        )
     };
     READ.get_or_init(|| files("json").into_iter().map(read).collect())
 }
@@ -44,10 +47,16 @@ pub type Frames = HashMap<(String, i16), Bytes>;
 
 /// The recorded frames of each node in a phase, by the endpoint that was probed.
 pub fn recorded_frames(phase: &str) -> BTreeMap<Endpoint, (NodeId, Frames)> {
-    let (_, snapshot) = snapshots().iter().find(|(name, _)| name == phase).expect("a recorded phase");
+    let (_, snapshot) = snapshots()
+        .iter()
+        .find(|(name, _)| name == phase)
+        .expect("a recorded phase");
     let probe = snapshot.probes.last().expect("a probe");
     let listed = probe.broker_lists().flat_map(|list| &**list);
-    let given = probe.nodes.iter().filter_map(|node| Some((node.configured_id?, node.endpoint.clone())));
+    let given = probe
+        .nodes
+        .iter()
+        .filter_map(|node| Some((node.configured_id?, node.endpoint.clone())));
     let places: BTreeMap<NodeId, Endpoint> = listed.cloned().chain(given).collect();
     let of_phase = files("frames").into_iter().filter_map(|(name, path)| {
         let id: NodeId = name.strip_prefix(phase)?.strip_prefix('/')?.parse().ok()?;
@@ -89,7 +98,12 @@ pub fn files(extension: &str) -> Vec<(String, PathBuf)> {
                 folders.push(path);
             } else if path.extension().is_some_and(|found| found == extension) {
                 let name = path.with_extension("");
-                let name = name.strip_prefix(&root).expect("below the root").to_str().expect("text").to_owned();
+                let name = name
+                    .strip_prefix(&root)
+                    .expect("below the root")
+                    .to_str()
+                    .expect("text")
+                    .to_owned();
                 files.push((name, path));
             }
         }

@@ -23,7 +23,11 @@ fn spellings() -> Vec<String> {
 }
 
 pub fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().concat()
+    bytes
+        .iter()
+        .map(|byte| format!("{byte:02x}"))
+        .collect::<Vec<_>>()
+        .concat()
 }
 
 /// Panics if the output contains a secret, without printing it.
@@ -34,5 +38,7 @@ pub fn search(what: &str, emitted: &[u8]) {
 pub fn is_hidden(emitted: &[u8]) -> bool {
     let text = String::from_utf8_lossy(emitted);
     let lower = text.to_lowercase();
-    spellings().iter().any(|spelling| text.contains(spelling) || lower.contains(spelling))
+    spellings()
+        .iter()
+        .any(|spelling| text.contains(spelling) || lower.contains(spelling))
 }

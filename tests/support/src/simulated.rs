@@ -33,13 +33,22 @@ pub const ZOOKEEPER_DOWN: &str = "down.example";
 
 /// The port is the node id.
 pub fn endpoint(id: NodeId) -> Endpoint {
-    Endpoint { host: "simulated.example".to_owned(), port: u16::try_from(id).expect("a small id") }
+    Endpoint {
+        host: "simulated.example".to_owned(),
+        port: u16::try_from(id).expect("a small id"),
+    }
 }
 
 /// Brokers start at id 1, in ZooKeeper mode. Controllers start at id 3001 and aren't running yet.
 pub fn cluster(version: Version, brokers: NodeId, controllers: NodeId, seed: u64) -> Cluster {
     let places = |ids: std::ops::RangeInclusive<NodeId>| ids.map(|id| (id, endpoint(id)));
-    Cluster::new(version, places(1..=brokers), places(3001..=3000 + controllers), BEGIN_MS, seed)
+    Cluster::new(
+        version,
+        places(1..=brokers),
+        places(3001..=3000 + controllers),
+        BEGIN_MS,
+        seed,
+    )
 }
 
 /// A network fault on one connection.
@@ -87,7 +96,11 @@ pub struct Simulated {
 
 impl Simulated {
     pub fn new(cluster: SharedCluster, weather: Weather) -> Self {
-        Self { cluster, weather: Mutex::new(weather), changes: Arc::default() }
+        Self {
+            cluster,
+            weather: Mutex::new(weather),
+            changes: Arc::default(),
+        }
     }
 
     fn fate(&self) -> Fate {
@@ -194,7 +207,10 @@ async fn relay(client: DuplexStream, node: DuplexStream, fate: Fate, changes: Ar
 
 /// A plan that covers all given nodes. `with_pages` adds the controllers' metrics endpoints.
 pub fn plan(brokers: &BTreeSet<NodeId>, controllers: &BTreeSet<NodeId>, with_pages: bool) -> Plan {
-    let address = |id: Option<NodeId>, at: NodeId| Address { id, endpoint: endpoint(at) };
+    let address = |id: Option<NodeId>, at: NodeId| Address {
+        id,
+        endpoint: endpoint(at),
+    };
     let scrape = |id: &NodeId| (MetricsOwner::Id(*id), format!("http://simulated.example/{id}"));
     Plan {
         depth: Depth::Stage,
@@ -202,7 +218,11 @@ pub fn plan(brokers: &BTreeSet<NodeId>, controllers: &BTreeSet<NodeId>, with_pag
         controller_metrics_url: None,
         brokers: brokers.iter().map(|id| address(None, *id)).collect(),
         controllers: controllers.iter().map(|id| address(Some(*id), *id)).collect(),
-        scrapes: controllers.iter().filter(|_| with_pages).map(scrape).collect::<BTreeMap<_, _>>(),
+        scrapes: controllers
+            .iter()
+            .filter(|_| with_pages)
+            .map(scrape)
+            .collect::<BTreeMap<_, _>>(),
         metric_names: Vec::new(),
         prove_cluster_id: false,
         registration_time: false,
@@ -224,18 +244,30 @@ pub fn plan(brokers: &BTreeSet<NodeId>, controllers: &BTreeSet<NodeId>, with_pag
 /// The plan for `health`, which includes the brokers' metrics endpoints.
 pub fn content_plan(brokers: &BTreeSet<NodeId>, controllers: &BTreeSet<NodeId>, with_pages: bool) -> Plan {
     let broker_metrics_url = with_pages.then(|| UrlTemplate("http://simulated.example/{id}".to_owned()));
-    Plan { depth: Depth::Health, broker_metrics_url, ..plan(brokers, controllers, with_pages) }
+    Plan {
+        depth: Depth::Health,
+        broker_metrics_url,
+        ..plan(brokers, controllers, with_pages)
+    }
 }
 
 /// Two probes, 1 s apart, or longer to confirm a danger.
 pub async fn two_probes<N: Network>(network: &Arc<ConnectionPool<N>>, plan: &Plan, expected: &Expected) -> Snapshot {
     let (depth, expected, began) = (plan.depth, expected.clone(), Instant::now());
-    let mut seen = Snapshot { depth, expected, metric_names: Vec::new(), probes: vec![probe_at(network, plan).await] };
+    let mut seen = Snapshot {
+        depth,
+        expected,
+        metric_names: Vec::new(),
+        probes: vec![probe_at(network, plan).await],
+    };
     sleep(confirmation_delay(&seen).unwrap_or(Duration::from_secs(1))).await;
     // The system's clock doesn't stop with Tokio's.
     let elapsed = u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX);
     let second = probe_at(network, plan).await;
-    seen.probes.push(Probe { began: Timestamp(seen.probes[0].began.0 + elapsed), ..second });
+    seen.probes.push(Probe {
+        began: Timestamp(seen.probes[0].began.0 + elapsed),
+        ..second
+    });
     seen
 }
 

@@ -22,7 +22,10 @@ impl VerifyPage {
             let cells = line.trim_matches('|').split('|').map(str::trim);
             cells.collect::<Vec<_>>()
         });
-        let fields = rows.next().expect("a table")[1..].iter().map(|cell| quoted(cell, '`')).collect();
+        let fields = rows.next().expect("a table")[1..]
+            .iter()
+            .map(|cell| quoted(cell, '`'))
+            .collect();
         let accepted = |cell: &&str| match *cell {
             "any" => Vec::new(),
             values => values.split(" or ").map(ToOwned::to_owned).collect(),
@@ -43,16 +46,30 @@ impl VerifyPage {
         };
         let matches: Vec<bool> = self.rows.iter().map(matches).collect();
         let stages = self.rows.iter().map(|row| row.stage.as_str());
-        stages.enumerate().map(|(row, stage)| (stage, matches[row..].contains(&true))).collect()
+        stages
+            .enumerate()
+            .map(|(row, stage)| (stage, matches[row..].contains(&true)))
+            .collect()
     }
 
     /// The command in the section of a field.
     pub fn command(&self, field: &str) -> &str {
-        let section = self.text.split(&format!("\n## {field}\n")).nth(1).expect("a section for each field");
-        section.split("```sh\n").nth(1).and_then(|rest| rest.split("```").next()).expect("a command")
+        let section = self
+            .text
+            .split(&format!("\n## {field}\n"))
+            .nth(1)
+            .expect("a section for each field");
+        section
+            .split("```sh\n")
+            .nth(1)
+            .and_then(|rest| rest.split("```").next())
+            .expect("a command")
     }
 }
 
 fn quoted(text: &str, quote: char) -> String {
-    text.split(quote).nth(1).unwrap_or_else(|| panic!("no {quote} in {text}")).to_owned()
+    text.split(quote)
+        .nth(1)
+        .unwrap_or_else(|| panic!("no {quote} in {text}"))
+        .to_owned()
 }

@@ -40,9 +40,10 @@ pub(crate) fn security(
         }
         (None, Some(token)) => {
             if !token.chars().all(|c| c.is_ascii_graphic()) {
-                return Err(
-                    properties.refuse(BEARER, "a token can only have printable ASCII characters without spaces")
-                );
+                return Err(properties.refuse(
+                    BEARER,
+                    "a token can only have printable ASCII characters without spaces",
+                ));
             }
             Some(Secret::new(format!("Bearer {token}")))
         }
@@ -53,9 +54,26 @@ pub(crate) fn security(
         let message = format!("the file sets neither {BASIC} nor {BEARER} nor ssl.*, so it has no effect");
         properties.warn(PropertyWarning::PropertyNotHeeded, &message, notices);
     }
-    let hosts =
-        Hosts(properties.list(HOSTS).unwrap_or_default().iter().map(|host| host.to_ascii_lowercase()).collect());
-    let tls = if tls { Some(stores::tls(&properties, notices)?) } else { None };
+    let hosts = Hosts(
+        properties
+            .list(HOSTS)
+            .unwrap_or_default()
+            .iter()
+            .map(|host| host.to_ascii_lowercase())
+            .collect(),
+    );
+    let tls = if tls {
+        Some(stores::tls(&properties, notices)?)
+    } else {
+        None
+    };
     let has_truststore = TRUSTSTORES.iter().any(|key| properties.get(key).is_some());
-    Ok((MetricsSecurity { tls, authorization, hosts }, has_truststore))
+    Ok((
+        MetricsSecurity {
+            tls,
+            authorization,
+            hosts,
+        },
+        has_truststore,
+    ))
 }

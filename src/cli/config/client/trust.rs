@@ -50,7 +50,13 @@ pub(crate) struct Logins<'a> {
 
 impl<'a> Logins<'a> {
     pub(crate) fn new(overrides: Overrides, settings: &'a Settings) -> Self {
-        Self { overrides, settings, notes: PropertyNotes::default(), ignored: Vec::new(), readable: Vec::new() }
+        Self {
+            overrides,
+            settings,
+            notes: PropertyNotes::default(),
+            ignored: Vec::new(),
+            readable: Vec::new(),
+        }
     }
 
     /// `key` is the flag that names the file.
@@ -65,10 +71,14 @@ impl<'a> Logins<'a> {
         let security =
             client_properties::security(&properties, &mut self.notes).map_err(|PropertiesError(message)| {
                 // The missing key can be the reason.
-                PropertiesError(self.warning().map_or(message.clone(), |warning| format!("{message}. {warning}")))
+                PropertiesError(
+                    self.warning()
+                        .map_or(message.clone(), |warning| format!("{message}. {warning}")),
+                )
             })?;
         let key = if properties.is_override(JAAS) { PROPERTY } else { key };
-        self.readable.push((self.settings.origin(key).name(key), readers(&properties, &security)));
+        self.readable
+            .push((self.settings.origin(key).name(key), readers(&properties, &security)));
         Ok((properties, security))
     }
 
@@ -118,18 +128,28 @@ pub(crate) fn refuse_readers_of_metrics(
     let is_named_by_file =
         ["metrics", "broker-metrics"].into_iter().any(is_untrusted) || has_untrusted_hosts && has_template;
     let is_private = metrics_endpoints::are_all_encrypted(plan)
-        && (has_truststore || metrics_endpoints::hosts(plan).iter().all(|host| scrapes.hosts.include(host)));
+        && (has_truststore
+            || metrics_endpoints::hosts(plan)
+                .iter()
+                .all(|host| scrapes.hosts.include(host)));
     if scrapes.authorization.is_none() || is_untrusted(METRICS_CONFIG) || !is_named_by_file || is_private {
         return Ok(());
     }
-    Err(refusal("the metrics endpoints", &settings.origin(METRICS_CONFIG).name(METRICS_CONFIG), "their hosts"))
+    Err(refusal(
+        "the metrics endpoints",
+        &settings.origin(METRICS_CONFIG).name(METRICS_CONFIG),
+        "their hosts",
+    ))
 }
 
 /// Removes the overrides that would weaken the login in `file`, and returns their keys.
 fn remove_weaker(file: &ClientProperties, overrides: &mut Overrides) -> Vec<String> {
     // The last one counts. One with the same value changes nothing, and doesn't count as a decision of the file.
     let set: BTreeMap<String, String> = std::mem::take(&mut overrides.properties).into_iter().collect();
-    let set: BTreeMap<_, _> = set.into_iter().filter(|(key, value)| file.text(key) != Some(value)).collect();
+    let set: BTreeMap<_, _> = set
+        .into_iter()
+        .filter(|(key, value)| file.text(key) != Some(value))
+        .collect();
     let mechanism = set.get(MECHANISM).map(String::as_str).or_else(|| file.get(MECHANISM));
     // Without `sasl.jaas.config`, the login is in the file that KAFKA_OPTS names.
     let has_login = file.get(CLIENT_SECRET).is_some()
@@ -149,7 +169,10 @@ fn remove_weaker(file: &ClientProperties, overrides: &mut Overrides) -> Vec<Stri
         key => key.starts_with(TRUSTSTORE) && (is_readable || file.has_any(TRUSTSTORE)),
     };
     let (weaker, rest): (Vec<_>, Vec<_>) = set.iter().partition(|(key, value)| is_weaker(key, value));
-    overrides.properties = rest.into_iter().map(|(key, value)| (key.clone(), value.clone())).collect();
+    overrides.properties = rest
+        .into_iter()
+        .map(|(key, value)| (key.clone(), value.clone()))
+        .collect();
     weaker.into_iter().map(|(key, _)| key.clone()).collect()
 }
 
@@ -168,7 +191,10 @@ fn readers(properties: &ClientProperties, security: &Security) -> Readers {
     let is_own = |key: &str| comes_from(Scope::Everything, key);
     let is_own_login = [JAAS, CLIENT_SECRET, TOKEN_ENDPOINT].into_iter().any(is_own)
         || properties.get(JAAS).is_none() && is_own(MECHANISM);
-    let login = security.login.as_ref().filter(|login| is_own_login && is_readable(login.mechanism()));
+    let login = security
+        .login
+        .as_ref()
+        .filter(|login| is_own_login && is_readable(login.mechanism()));
     if login.is_none() {
         return Readers::Nobody;
     }

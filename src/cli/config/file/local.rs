@@ -13,7 +13,10 @@ pub(crate) const LOCAL_FILE: &str = "kraft-check.toml";
 
 /// The warning about keys of [`LOCAL_FILE`] that only a trusted file can set.
 pub(crate) fn ignored_keys(keys: &[String]) -> String {
-    format!("{LOCAL_FILE}: ignored {}. Set --config {LOCAL_FILE} if you trust the file", keys.join(", "))
+    format!(
+        "{LOCAL_FILE}: ignored {}. Set --config {LOCAL_FILE} if you trust the file",
+        keys.join(", ")
+    )
 }
 
 /// What the client properties of this setting may read. A repository can contain [`LOCAL_FILE`] and the files that it
@@ -21,7 +24,11 @@ pub(crate) fn ignored_keys(keys: &[String]) -> String {
 pub(crate) fn scope(settings: &Settings, key: &str) -> Scope {
     let is_named = |setting: &Setting| setting.key == "config" && setting.origin != Origin::Default;
     let is_local = *settings.origin(key) == Origin::File(LOCAL_FILE.into());
-    if is_local && !settings.selection.iter().any(is_named) { Scope::WorkingDirectory } else { Scope::Everything }
+    if is_local && !settings.selection.iter().any(is_named) {
+        Scope::WorkingDirectory
+    } else {
+        Scope::Everything
+    }
 }
 
 /// Removes settings that are unsafe in a file that `--config` doesn't name.

@@ -28,13 +28,19 @@ const CLUSTERS: &str = "clusters";
 impl ConfigFile {
     pub(super) fn parse(path: PathBuf, is_local: bool, flags: &[Flag]) -> Result<Self, CliError> {
         let flags = flags.iter().map(|flag| (flag.setting.key.clone(), flag.action.clone()));
-        let source = Source { path, keys_of_command: keys(flags), keys: LazyLock::new(|| keys(every_flag())) };
+        let source = Source {
+            path,
+            keys_of_command: keys(flags),
+            keys: LazyLock::new(|| keys(every_flag())),
+        };
         if is_local {
             reject_untrusted(&source.path)?;
         }
         let mut top = source.table()?;
-        let tables =
-            top.remove(CLUSTERS).map(|value| source.as_table("clusters must be a table", value)).transpose()?;
+        let tables = top
+            .remove(CLUSTERS)
+            .map(|value| source.as_table("clusters must be a table", value))
+            .transpose()?;
         let default = match top.remove(DEFAULT_CLUSTER) {
             Some(Toml::String(name)) => Some(name),
             Some(other) => return Err(source.wrong_type("default-cluster must be the name of a cluster", &other)),
@@ -47,7 +53,13 @@ impl ConfigFile {
             let cluster_values = source.values(table, Some(&name))?;
             clusters.insert(name, cluster_values);
         }
-        let file = Self { path: source.path, is_local, values, clusters, default };
+        let file = Self {
+            path: source.path,
+            is_local,
+            values,
+            clusters,
+            default,
+        };
         file.refuse_shared_proof().map(|()| file)
     }
 
@@ -55,7 +67,9 @@ impl ConfigFile {
     fn refuse_shared_proof(&self) -> Result<(), CliError> {
         let mut clusters: BTreeMap<&str, &str> = BTreeMap::new();
         for (name, own) in &self.clusters {
-            let Some(Value::Text(proof)) = own.get(PROOF).or_else(|| self.values.get(PROOF)) else { continue };
+            let Some(Value::Text(proof)) = own.get(PROOF).or_else(|| self.values.get(PROOF)) else {
+                continue;
+            };
             if let Some(other) = clusters.insert(proof, name) {
                 return Err(refuse(
                     &self.path,
@@ -107,7 +121,10 @@ impl Source {
         let reader = File::open(&self.path).map_err(read_error)?;
         reader.take(LIMIT + 1).read_to_end(&mut bytes).map_err(read_error)?;
         if bytes.len() as u64 > LIMIT {
-            return Err(refuse(&self.path, &format!("the config file is larger than {LIMIT} bytes")));
+            return Err(refuse(
+                &self.path,
+                &format!("the config file is larger than {LIMIT} bytes"),
+            ));
         }
         let text = encoding::decode(&bytes).map_err(|reason| refuse(&self.path, &reason))?;
         // No TOML file starts with a brace.
@@ -115,17 +132,24 @@ impl Source {
             let value = serde_json::from_str(text);
             let value: Toml = value.map_err(|error| {
                 let hint = pasted(text, error.line());
-                let error = error.to_string().replace("any valid TOML value", "a string, a number, true or false");
+                let error = error
+                    .to_string()
+                    .replace("any valid TOML value", "a string, a number, true or false");
                 refuse(&self.path, &format!("invalid JSON: {error}{hint}"))
             })?;
             return self.as_table("the file must contain an object", value);
         }
         toml::from_str(text).map_err(|error| {
             let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or_default();
-            let (line, column) =
-                (before.matches('\n').count() + 1, before.chars().rev().take_while(|c| *c != '\n').count() + 1);
+            let (line, column) = (
+                before.matches('\n').count() + 1,
+                before.chars().rev().take_while(|c| *c != '\n').count() + 1,
+            );
             let (reason, hint) = (error.message(), pasted(text, line));
-            refuse(&self.path, &format!("invalid TOML: {reason} at line {line} column {column}{hint}"))
+            refuse(
+                &self.path,
+                &format!("invalid TOML: {reason} at line {line} column {column}{hint}"),
+            )
         })
     }
 
@@ -142,19 +166,33 @@ impl Source {
             return "Move the key above the first table".to_owned();
         }
         // TOML reads Kafka's `bootstrap.servers = …` as a table.
-        let inner = value.as_table().and_then(|table| table.keys().next()).filter(|it| !self.keys.contains_key(*it));
+        let inner = value
+            .as_table()
+            .and_then(|table| table.keys().next())
+            .filter(|it| !self.keys.contains_key(*it));
         let dotted = inner.map(|inner| format!("{key}-{inner}"));
-        if let Some(known) =
-            self.keys.keys().find(|it| dotted.as_ref().is_some_and(|key| key.starts_with(*it) && it.contains('-')))
-        {
+        if let Some(known) = self.keys.keys().find(|it| {
+            dotted
+                .as_ref()
+                .is_some_and(|key| key.starts_with(*it) && it.contains('-'))
+        }) {
             return format!("Did you mean '{known}'?");
         }
         // `[cluster.east]` is a misspelling of `clusters`, so it gets the suggestion for a key below.
         if value.is_table() && !["cluster", CLUSTERS].contains(&key.to_lowercase().as_str()) {
-            let name = cluster.into_iter().chain([key]).chain(only_tables(value)).collect::<Vec<_>>().join(".");
+            let name = cluster
+                .into_iter()
+                .chain([key])
+                .chain(only_tables(value))
+                .collect::<Vec<_>>()
+                .join(".");
             return format!("For a cluster called {name}, write {}", table_of(&name));
         }
-        let top_level: &[&str] = if cluster.is_none() { &[CLUSTERS, DEFAULT_CLUSTER] } else { &[] };
+        let top_level: &[&str] = if cluster.is_none() {
+            &[CLUSTERS, DEFAULT_CLUSTER]
+        } else {
+            &[]
+        };
         let known = self.keys.keys().map(String::as_str).chain(top_level.iter().copied());
         did_you_mean(key, known).unwrap_or_else(|| "kraft-check config -o json lists all keys".to_owned())
     }
@@ -166,13 +204,20 @@ impl Source {
             let key = if key == KEY.0 { KEY.1.to_owned() } else { key };
             let Some(action) = self.keys_of_command.get(&key).or_else(|| self.keys.get(&key)) else {
                 let suggestion = self.meant(&key, &value, cluster);
-                return Err(refuse(&self.path, &format!("unknown key '{key}'{location}. {suggestion}")));
+                return Err(refuse(
+                    &self.path,
+                    &format!("unknown key '{key}'{location}. {suggestion}"),
+                ));
             };
             let (expected, converted) = match action {
-                ArgAction::Append => ("must be a string or an array of strings", to_list(&value).map(Value::List)),
-                ArgAction::Set if NODE_IDS.contains(&key.as_str()) => {
-                    ("must be a string such as '1-3', or an array of ids", to_ids(&value).map(Value::Text))
-                }
+                ArgAction::Append => (
+                    "must be a string or an array of strings",
+                    to_list(&value).map(Value::List),
+                ),
+                ArgAction::Set if NODE_IDS.contains(&key.as_str()) => (
+                    "must be a string such as '1-3', or an array of ids",
+                    to_ids(&value).map(Value::Text),
+                ),
                 ArgAction::Set => ("must be a string or an integer", to_text(&value).map(Value::Text)),
                 _ => {
                     let truth = value.as_bool().or_else(|| earlier_names::truth(&key, value.as_str()?));
@@ -185,7 +230,10 @@ impl Source {
                 && is_bare_number(text)
             {
                 let hint = format!("Write \"{text}h\" for hours or \"{text}d\" for days");
-                return Err(refuse(&self.path, &format!("{key}{location}: {text} has no unit. {hint}")));
+                return Err(refuse(
+                    &self.path,
+                    &format!("{key}{location}: {text} has no unit. {hint}"),
+                ));
             }
             Ok((key, value))
         };
@@ -196,8 +244,10 @@ impl Source {
 /// The names of tables that contain only the next table, as in `[clusters.prod.eu]`.
 fn only_tables(mut value: &Toml) -> Vec<&str> {
     let mut names = Vec::new();
-    while let Some((key, inner)) =
-        value.as_table().filter(|table| table.len() == 1).and_then(|table| table.iter().next())
+    while let Some((key, inner)) = value
+        .as_table()
+        .filter(|table| table.len() == 1)
+        .and_then(|table| table.iter().next())
         && inner.is_table()
     {
         names.push(key.as_str());
@@ -209,7 +259,10 @@ fn only_tables(mut value: &Toml) -> Vec<&str> {
 /// The heading of a cluster's table in TOML.
 fn table_of(cluster: &str) -> String {
     let is_plain = !cluster.is_empty() && cluster.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c));
-    format!("[{CLUSTERS}.{}]", if is_plain { cluster.to_owned() } else { quoted(cluster) })
+    format!(
+        "[{CLUSTERS}.{}]",
+        if is_plain { cluster.to_owned() } else { quoted(cluster) }
+    )
 }
 
 /// Names characters that come from a word processor or a web page, and look like others.
@@ -225,7 +278,10 @@ fn pasted(text: &str, line: usize) -> &'static str {
 }
 
 fn to_text(value: &Toml) -> Option<String> {
-    value.as_str().map(expand_home).or_else(|| value.as_integer().map(|number| number.to_string()))
+    value
+        .as_str()
+        .map(expand_home)
+        .or_else(|| value.as_integer().map(|number| number.to_string()))
 }
 
 /// For a flag, the shell does this.
@@ -238,8 +294,12 @@ fn expand_home(text: &str) -> String {
 
 /// `[1, 2, 3]` is the same as `1,2,3`.
 fn to_ids(value: &Toml) -> Option<String> {
-    let items: Option<Vec<String>> =
-        value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice).iter().map(to_text).collect();
+    let items: Option<Vec<String>> = value
+        .as_array()
+        .map_or(std::slice::from_ref(value), Vec::as_slice)
+        .iter()
+        .map(to_text)
+        .collect();
     Some(items?.join(","))
 }
 

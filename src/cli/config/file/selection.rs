@@ -56,18 +56,38 @@ impl ConfigFile {
             values.retain(|key, _| FOR_REPORTS.contains(&key.as_str()));
             None
         };
-        let own = cluster.and_then(|name| self.clusters.get(name)).cloned().unwrap_or_default();
+        let own = cluster
+            .and_then(|name| self.clusters.get(name))
+            .cloned()
+            .unwrap_or_default();
         // The name would be wrong for an address at the top of the file, which belongs to no cluster.
-        let address =
-            [ADDRESS, CONTROLLER_ADDRESS].into_iter().find(|key| own.contains_key(*key) || values.contains_key(*key));
-        let cluster = cluster.filter(|_| address.is_none_or(|key| own.contains_key(key))).map(ToOwned::to_owned);
+        let address = [ADDRESS, CONTROLLER_ADDRESS]
+            .into_iter()
+            .find(|key| own.contains_key(*key) || values.contains_key(*key));
+        let cluster = cluster
+            .filter(|_| address.is_none_or(|key| own.contains_key(key)))
+            .map(ToOwned::to_owned);
         values.extend(own);
-        let ignored = if self.is_local { drop_unsafe(&mut values) } else { Vec::new() };
+        let ignored = if self.is_local {
+            drop_unsafe(&mut values)
+        } else {
+            Vec::new()
+        };
         let (file, has_several_clusters) = (Some(self.path.clone()), self.clusters.len() > 1);
-        let mut settings = Settings { cluster, clusters: selected, file, has_several_clusters, ..Settings::default() };
+        let mut settings = Settings {
+            cluster,
+            clusters: selected,
+            file,
+            has_several_clusters,
+            ..Settings::default()
+        };
         if !ignored.is_empty() {
             let message = sentence(ignored_keys(&ignored));
-            settings.warnings.push(Warning { id: SettingsWarning::KeyIgnored.id(), subject: None, message });
+            settings.warnings.push(Warning {
+                id: SettingsWarning::KeyIgnored.id(),
+                subject: None,
+                message,
+            });
         }
         Ok((settings, values))
     }
@@ -80,7 +100,12 @@ impl ConfigFile {
         let mut names = BTreeSet::new();
         for pattern in patterns.split(',').map(str::trim).filter(|pattern| !pattern.is_empty()) {
             let known = names.len();
-            names.extend(self.clusters.keys().filter(|name| *name == pattern || matches(name, pattern)).cloned());
+            names.extend(
+                self.clusters
+                    .keys()
+                    .filter(|name| *name == pattern || matches(name, pattern))
+                    .cloned(),
+            );
             if names.len() == known {
                 // Reports a name that the file doesn't have.
                 self.choose(Some(pattern), true)?;
@@ -101,7 +126,10 @@ impl ConfigFile {
                     format!("The file has {}", names().collect::<Vec<_>>().join(", "))
                 };
                 let suggestion = did_you_mean(name, names()).unwrap_or(available);
-                return Err(refuse(&self.path, &format!("{key}: unknown cluster '{name}'. {suggestion}")));
+                return Err(refuse(
+                    &self.path,
+                    &format!("{key}: unknown cluster '{name}'. {suggestion}"),
+                ));
             }
         }
         let selected = cluster.or(default.filter(|_| probes));
@@ -121,12 +149,18 @@ impl ConfigFile {
 
 /// Whether the name matches a pattern such as `prod-*`.
 fn matches(name: &str, pattern: &str) -> bool {
-    let Some((start, rest)) = pattern.split_once('*') else { return false };
-    let Some(mut name) = name.strip_prefix(start) else { return false };
+    let Some((start, rest)) = pattern.split_once('*') else {
+        return false;
+    };
+    let Some(mut name) = name.strip_prefix(start) else {
+        return false;
+    };
     let parts: Vec<&str> = rest.split('*').collect();
     let (last, inner) = parts.split_last().map_or(("", &[][..]), |(last, inner)| (*last, inner));
     for part in inner {
-        let Some((_, after)) = name.split_once(part) else { return false };
+        let Some((_, after)) = name.split_once(part) else {
+            return false;
+        };
         name = after;
     }
     name.ends_with(last)

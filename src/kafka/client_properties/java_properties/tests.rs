@@ -32,9 +32,15 @@ const EXAMPLES: &[Example<'_>] = &[
     ("a=ä€".as_bytes(), &[("a", "Ã¤â\u{82}¬")]),
     (
         b"sasl.jaas.config=org.example.PlainLoginModule required \\\n  username=\"u\" \\\n  password=\"a=b:c\";\n",
-        &[("sasl.jaas.config", "org.example.PlainLoginModule required username=\"u\" password=\"a=b:c\";")],
+        &[(
+            "sasl.jaas.config",
+            "org.example.PlainLoginModule required username=\"u\" password=\"a=b:c\";",
+        )],
     ),
-    (b"pem=-----BEGIN X-----\\n\\\nabc=\\n\\\n-----END X-----", &[("pem", "-----BEGIN X-----\nabc=\n-----END X-----")]),
+    (
+        b"pem=-----BEGIN X-----\\n\\\nabc=\\n\\\n-----END X-----",
+        &[("pem", "-----BEGIN X-----\nabc=\n-----END X-----")],
+    ),
 ];
 
 #[test]
@@ -48,7 +54,13 @@ fn properties_are_parsed_like_java() {
 
 #[test]
 fn invalid_unicode_escapes_are_rejected() {
-    for text in [&b"a=\\u12"[..], b"a=\\u12g4", b"a=\\u+123", b"\\ud83d=a", b"a=\\ude00\\ud83d"] {
+    for text in [
+        &b"a=\\u12"[..],
+        b"a=\\u12g4",
+        b"a=\\u+123",
+        b"\\ud83d=a",
+        b"a=\\ude00\\ud83d",
+    ] {
         let why = parse(&latin1(text)).expect_err("no properties");
         assert!(why.contains("four hexadecimal digits"), "{why}");
     }

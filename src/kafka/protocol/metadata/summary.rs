@@ -53,11 +53,25 @@ impl Summary {
     /// An error of the whole topic counts as one degraded partition with the index −1.
     pub(super) fn begin_topic<'a>(&mut self, name: Option<&'a [u8]>, error_code: i16) -> Topic<'a> {
         self.topic_number += 1;
-        let mut name = LazyName { raw: name, shared: None };
+        let mut name = LazyName {
+            raw: name,
+            shared: None,
+        };
         if error_code != NO_ERROR {
-            self.add_degraded(&mut name, Partition { index: -1, error_code, leader: -1, ..Partition::default() });
+            self.add_degraded(
+                &mut name,
+                Partition {
+                    index: -1,
+                    error_code,
+                    leader: -1,
+                    ..Partition::default()
+                },
+            );
         }
-        Topic { name, replica_sets: BTreeSet::new() }
+        Topic {
+            name,
+            replica_sets: BTreeSet::new(),
+        }
     }
 
     pub(super) fn add_partition(&mut self, topic: &mut Topic<'_>, mut partition: Partition) {
@@ -73,7 +87,9 @@ impl Summary {
         }
         if is_healthy(&partition) {
             partition.replicas.sort_unstable();
-            topic.replica_sets.insert((partition.replicas.len(), partition.replicas));
+            topic
+                .replica_sets
+                .insert((partition.replicas.len(), partition.replicas));
         } else {
             self.add_degraded(&mut topic.name, partition);
         }
@@ -83,7 +99,11 @@ impl Summary {
         let replica_sets: Vec<(usize, Vec<NodeId>)> = replica_sets.into_iter().collect();
         for sets in replica_sets.chunk_by(|(one, _), (other, _)| one == other) {
             let brokers: Box<[NodeId]> = sets.iter().flat_map(|(_, replicas)| replicas).copied().collect();
-            self.placement.push(Placement { topic: name.get(), width: brokers.len() / sets.len(), brokers });
+            self.placement.push(Placement {
+                topic: name.get(),
+                width: brokers.len() / sets.len(),
+                brokers,
+            });
         }
     }
 
@@ -91,7 +111,11 @@ impl Summary {
         // `None` would stand for an older recording, and not for a cluster without topics.
         self.topics.assigned.get_or_insert_default();
         self.topics.loads = Some(self.loads.into_iter().map(|(id, (load, _))| (id, load)).collect());
-        Topics { topics: count, placement: Some(self.placement.into()), ..self.topics }
+        Topics {
+            topics: count,
+            placement: Some(self.placement.into()),
+            ..self.topics
+        }
     }
 
     /// Notes that the broker has a replica, and keeps the topic as an example while there is room.
@@ -108,8 +132,16 @@ impl Summary {
         if self.loads.len() >= ASSIGNED_MAX && !self.loads.contains_key(&id) {
             return;
         }
-        let (load, last_topic) =
-            self.loads.entry(id).or_insert_with(|| (Load { topics: 0, widest: name.get(), replicas }, 0));
+        let (load, last_topic) = self.loads.entry(id).or_insert_with(|| {
+            (
+                Load {
+                    topics: 0,
+                    widest: name.get(),
+                    replicas,
+                },
+                0,
+            )
+        });
         if replicas > load.replicas {
             (load.widest, load.replicas) = (name.get(), replicas);
         }
@@ -124,7 +156,10 @@ impl Summary {
 
     fn add_degraded(&mut self, name: &mut LazyName<'_>, partition: Partition) {
         if self.topics.degraded.len() < DEGRADED_MAX {
-            self.topics.degraded.push(Partition { topic: name.get(), ..partition });
+            self.topics.degraded.push(Partition {
+                topic: name.get(),
+                ..partition
+            });
         } else {
             self.topics.degraded_omitted = self.topics.degraded_omitted.saturating_add(1);
         }

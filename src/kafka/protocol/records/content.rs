@@ -72,7 +72,9 @@ impl ContentRecord {
             CONFIG => (0, config),
             PARTITION_CHANGE => (2, partition_change),
             REMOVE_TOPIC => (0, |fields| Ok(Some(Self::RemoveTopic(fields.uuid()?)))),
-            SCRAM_CREDENTIAL => (0, |fields| Ok(Some(Self::Set(scram_user(fields)?, Some(Value::Present))))),
+            SCRAM_CREDENTIAL => (0, |fields| {
+                Ok(Some(Self::Set(scram_user(fields)?, Some(Value::Present))))
+            }),
             CLIENT_QUOTA => (0, quota),
             ACL => (0, acl),
             REMOVE_ACL => (0, |fields| Ok(Some(Self::RemoveAcl(fields.uuid()?)))),
@@ -80,7 +82,9 @@ impl ContentRecord {
             _ => return Ok(None),
         };
         if version > newest {
-            return Err(fields.wrong(format!("version {version} of record {key}, which kraft-check doesn't support")));
+            return Err(fields.wrong(format!(
+                "version {version} of record {key}, which kraft-check doesn't support"
+            )));
         }
         read(fields)
     }
@@ -90,22 +94,37 @@ type Parsed = Result<Option<ContentRecord>, Malformed>;
 type ReadFields = fn(&mut Reader<'_>) -> Parsed;
 
 fn topic(fields: &mut Reader<'_>) -> Parsed {
-    Ok(Some(ContentRecord::Topic { name: fields.text()?.into(), id: fields.uuid()? }))
+    Ok(Some(ContentRecord::Topic {
+        name: fields.text()?.into(),
+        id: fields.uuid()?,
+    }))
 }
 
 fn partition(fields: &mut Reader<'_>) -> Parsed {
     let (index, topic, replicas, isr) = (fields.int()?, fields.uuid()?, fields.ints()?, fields.ints()?);
     fields.ints()?; // RemovingReplicas
     fields.ints()?; // AddingReplicas
-    let state =
-        PartitionState { leader: fields.int()?, isr, leader_epoch: fields.int()?, partition_epoch: fields.int()? };
-    Ok(Some(ContentRecord::Partition { topic, index, replicas, state }))
+    let state = PartitionState {
+        leader: fields.int()?,
+        isr,
+        leader_epoch: fields.int()?,
+        partition_epoch: fields.int()?,
+    };
+    Ok(Some(ContentRecord::Partition {
+        topic,
+        index,
+        replicas,
+        state,
+    }))
 }
 
 fn partition_change(fields: &mut Reader<'_>) -> Parsed {
     let (index, topic) = (fields.int()?, fields.uuid()?);
     let [isr, leader, replicas] = fields.tagged([ISR_TAG, LEADER_TAG, REPLICAS_TAG])?;
-    let (isr, replicas) = (Reader::field(isr, Reader::ints)?, Reader::field(replicas, Reader::ints)?);
+    let (isr, replicas) = (
+        Reader::field(isr, Reader::ints)?,
+        Reader::field(replicas, Reader::ints)?,
+    );
     Ok(Some(ContentRecord::PartitionChange {
         topic,
         index,
@@ -118,10 +137,22 @@ fn partition_change(fields: &mut Reader<'_>) -> Parsed {
 fn config(fields: &mut Reader<'_>) -> Parsed {
     let (kind, resource, name) = (fields.byte()?, fields.text()?, fields.text()?.into());
     let item = match kind {
-        TOPIC_RESOURCE => Item::TopicSetting { topic: resource.into(), name },
-        BROKER_RESOURCE if resource.is_empty() => Item::BrokerSetting { broker: DEFAULT_ENTITY.into(), name },
-        BROKER_RESOURCE => Item::BrokerSetting { broker: resource.into(), name },
-        CLIENT_METRICS_RESOURCE => Item::Subscription { subscription: resource.into(), name },
+        TOPIC_RESOURCE => Item::TopicSetting {
+            topic: resource.into(),
+            name,
+        },
+        BROKER_RESOURCE if resource.is_empty() => Item::BrokerSetting {
+            broker: DEFAULT_ENTITY.into(),
+            name,
+        },
+        BROKER_RESOURCE => Item::BrokerSetting {
+            broker: resource.into(),
+            name,
+        },
+        CLIENT_METRICS_RESOURCE => Item::Subscription {
+            subscription: resource.into(),
+            name,
+        },
         // The settings of groups came with Kafka 4.
         _ => return Ok(None),
     };
@@ -136,13 +167,23 @@ fn scram_user(fields: &mut Reader<'_>) -> Result<Item, Malformed> {
         2 => "SCRAM-SHA-512",
         other => return Err(fields.wrong(format!("the SCRAM mechanism {other}"))),
     };
-    Ok(Item::ScramUser { user, mechanism: mechanism.into() })
+    Ok(Item::ScramUser {
+        user,
+        mechanism: mechanism.into(),
+    })
 }
 
 fn quota(fields: &mut Reader<'_>) -> Parsed {
     let entity = fields.array(|part| Ok((part.text()?, part.nullable_text()?)))?;
-    let (name, limit, is_removed) = (fields.text()?, f64::from_bits(fields.long()?.cast_unsigned()), fields.bool()?);
-    Ok(Some(ContentRecord::Set(Item::quota(&entity, name), (!is_removed).then(|| Value::quota(limit)))))
+    let (name, limit, is_removed) = (
+        fields.text()?,
+        f64::from_bits(fields.long()?.cast_unsigned()),
+        fields.bool()?,
+    );
+    Ok(Some(ContentRecord::Set(
+        Item::quota(&entity, name),
+        (!is_removed).then(|| Value::quota(limit)),
+    )))
 }
 
 fn acl(fields: &mut Reader<'_>) -> Parsed {
@@ -162,6 +203,8 @@ fn acl(fields: &mut Reader<'_>) -> Parsed {
 /// A code that a later release has added stays a number.
 fn word(fields: &mut Reader<'_>, words: &[&str]) -> Result<String, Malformed> {
     let code = fields.byte()?;
-    let word = usize::try_from(code).ok().and_then(|code| words.get(code.checked_sub(2)?));
+    let word = usize::try_from(code)
+        .ok()
+        .and_then(|code| words.get(code.checked_sub(2)?));
     Ok(word.map_or_else(|| code.to_string(), ToString::to_string))
 }

@@ -52,10 +52,15 @@ impl Client<'_> {
     /// Gets the ticket for the KDC. `ktutil` can append a key with the version of an earlier one. Java then uses the last
     /// one, and `kinit` the first.
     pub(crate) async fn log_in(&self, client: &Principal, entries: &[Entry], keytab: &Path) -> Result<Ticket, Error> {
-        let keys: Vec<_> = entries.iter().map(|entry| (entry.version, entry.key.as_ref().map(Key::bytes))).collect();
+        let keys: Vec<_> = entries
+            .iter()
+            .map(|entry| (entry.version, entry.key.as_ref().map(Key::bytes)))
+            .collect();
         let modified = keytab.metadata().and_then(|metadata| metadata.modified()).ok();
         let fingerprint = Fingerprint::of((client.to_string(), keys, keytab, modified));
-        fingerprint.refusal().map_or(Ok(()), |message| Err(no_ticket(message)))?;
+        fingerprint
+            .refusal()
+            .map_or(Ok(()), |message| Err(no_ticket(message)))?;
         let (last, first) = (newest_keys(entries.iter().rev()), newest_keys(entries.iter()));
         let mut outcome = self.log_in_with(client, &last).await?;
         // A KDC counts each wrong key, so the same key isn't sent twice.
@@ -76,8 +81,10 @@ impl Client<'_> {
     }
 
     async fn log_in_with(&self, client: &Principal, keys: &[&Key]) -> Result<Outcome, Error> {
-        let kinds: Vec<EncryptionType> =
-            EncryptionType::ALL.into_iter().filter(|kind| key_of(keys, *kind).is_some()).collect();
+        let kinds: Vec<EncryptionType> = EncryptionType::ALL
+            .into_iter()
+            .filter(|kind| key_of(keys, *kind).is_some())
+            .collect();
         let server = Principal::kdc(&client.realm, &client.realm);
         let (mut proof, mut used) = (None, None);
         loop {
@@ -94,13 +101,20 @@ impl Client<'_> {
                 KdcResponse::Ticket(ticket) => {
                     let kind = ticket.kind;
                     let ticket = key_of(keys, kind).and_then(|key| ticket.open(key, FIRST_TICKET, request.nonce));
-                    return Ok(ticket.map_or(Outcome::WrongKey(kind, None), |ticket| Outcome::Ticket(Box::new(ticket))));
+                    return Ok(ticket.map_or(Outcome::WrongKey(kind, None), |ticket| {
+                        Outcome::Ticket(Box::new(ticket))
+                    }));
                 }
                 KdcResponse::Error(error) if error.code == PREAUTH_REQUIRED && proof.is_none() => {
-                    let mut accepted = error.encryption.into_iter().chain(kinds.iter().map(|kind| (*kind, None)));
+                    let mut accepted = error
+                        .encryption
+                        .into_iter()
+                        .chain(kinds.iter().map(|kind| (*kind, None)));
                     let accepted = accepted.find_map(|(kind, salt)| Some((key_of(keys, kind)?, salt)));
                     let (key, salt) = accepted.ok_or_else(|| no_ticket(old_key(client, None)))?;
-                    let sealed = key.encrypt(TIMESTAMP, &timestamp(SystemTime::now())).map_err(no_ticket)?;
+                    let sealed = key
+                        .encrypt(TIMESTAMP, &timestamp(SystemTime::now()))
+                        .map_err(no_ticket)?;
                     proof = Some(encrypted(key.kind, &sealed));
                     used = Some(Outcome::WrongKey(key.kind, salt));
                 }
@@ -118,18 +132,25 @@ impl Client<'_> {
         let mut target = self.conf.realm_of(host).unwrap_or(default_realm).to_owned();
         let mut ticket = first;
         for _ in 0..REALMS_MAX {
-            let Some(realm) = ticket.server.kdc_realm().map(ToOwned::to_owned) else { return Ok(ticket) };
+            let Some(realm) = ticket.server.kdc_realm().map(ToOwned::to_owned) else {
+                return Ok(ticket);
+            };
             if realm != target {
                 ticket = self.ticket_towards(&target, &realm, &ticket).await?;
                 continue;
             }
-            ticket = self.next_ticket(&ticket, &Principal::new(&[service, host], &realm)).await?;
+            ticket = self
+                .next_ticket(&ticket, &Principal::new(&[service, host], &realm))
+                .await?;
             // The KDC knows that the host is in another realm.
             if let Some(referral) = ticket.server.kdc_realm() {
                 referral.clone_into(&mut target);
             }
         }
-        Err(no_ticket(format!("too many realms between {} and {host}, so check krb5.conf", ticket.client)))
+        Err(no_ticket(format!(
+            "too many realms between {} and {host}, so check krb5.conf",
+            ticket.client
+        )))
     }
 
     /// As in Java, `capaths` applies if the KDC of `realm` doesn't know a way to the target.
@@ -166,10 +187,13 @@ impl Client<'_> {
             sequence_number: None,
         };
         let proof = ap_request(by, &authenticator, REQUEST).map_err(no_ticket)?;
-        match self.exchange(&server.realm, &request.encode(Some((PA_TGS_REQ, &proof))), TGS_REP).await? {
-            KdcResponse::Ticket(ticket) => {
-                ticket.open(&by.key, NEXT_TICKET, request.nonce).ok_or_else(|| malformed(&server.realm))
-            }
+        match self
+            .exchange(&server.realm, &request.encode(Some((PA_TGS_REQ, &proof))), TGS_REP)
+            .await?
+        {
+            KdcResponse::Ticket(ticket) => ticket
+                .open(&by.key, NEXT_TICKET, request.nonce)
+                .ok_or_else(|| malformed(&server.realm)),
             KdcResponse::Error(error) => Err(no_ticket(describe(&error, &by.client, server))),
         }
     }
@@ -192,5 +216,7 @@ fn key_of<'a>(keys: &[&'a Key], kind: EncryptionType) -> Option<&'a Key> {
 }
 
 fn malformed(realm: &str) -> Error {
-    no_ticket(format!("the KDC of the realm {realm} sent an invalid response, so check its address in krb5.conf"))
+    no_ticket(format!(
+        "the KDC of the realm {realm} sent an invalid response, so check its address in krb5.conf"
+    ))
 }

@@ -34,7 +34,9 @@ impl Credentials {
     pub(crate) fn keys(&self, default: Option<&str>, conf: &Krb5Conf) -> Result<(Principal, Vec<Entry>), String> {
         let display = self.file.display();
         let entries: Vec<Entry> = self.read(keytab::read)?;
-        let first = entries.first().ok_or_else(|| format!("the keytab {display} is empty, so replace it"))?;
+        let first = entries
+            .first()
+            .ok_or_else(|| format!("the keytab {display} is empty, so replace it"))?;
         let user = match self.principal.as_deref().or(default) {
             Some(text) => Principal::parse(text, conf.setting("default_realm")).ok_or_else(|| {
                 let advice = format!("write {text}@REALM or set default_realm in {}", conf.name());
@@ -46,7 +48,9 @@ impl Credentials {
             format!("the keytab {display} has no key for {user}, only for {others}, so check the principal")
         })?;
         if entries.iter().all(|entry| entry.key.is_none()) {
-            return Err(format!("the keytab {display} has no AES key for {user}, so create one with AES"));
+            return Err(format!(
+                "the keytab {display} has no AES key for {user}, so create one with AES"
+            ));
         }
         Ok((user, entries))
     }
@@ -70,13 +74,24 @@ impl Credentials {
             return Ok(tickets);
         };
         select(tickets, |ticket| &ticket.client, &user).map_err(|others| {
-            format!("{} has tickets of {others}, not of {user}, so run {}", self.file.display(), self.kinit())
+            format!(
+                "{} has tickets of {others}, not of {user}, so run {}",
+                self.file.display(),
+                self.kinit()
+            )
         })
     }
 
     fn kinit(&self) -> String {
-        let principal = self.principal.as_deref().map(|principal| format!(" {}", quote(principal)));
-        format!("kinit -c {}{}", quote(&self.file.to_string_lossy()), principal.unwrap_or_default())
+        let principal = self
+            .principal
+            .as_deref()
+            .map(|principal| format!(" {}", quote(principal)));
+        format!(
+            "kinit -c {}{}",
+            quote(&self.file.to_string_lossy()),
+            principal.unwrap_or_default()
+        )
     }
 
     fn read<T>(&self, read: fn(&[u8]) -> Result<T, &'static str>) -> Result<T, String> {
@@ -86,7 +101,10 @@ impl Credentials {
             match self.source {
                 Source::Keytab => format!("can't read the keytab {display} ({reason}), so check its path and owner"),
                 Source::TicketCache => {
-                    format!("can't read the ticket cache {display} ({reason}), so run {}", self.kinit())
+                    format!(
+                        "can't read the ticket cache {display} ({reason}), so run {}",
+                        self.kinit()
+                    )
                 }
             }
         })
@@ -104,5 +122,9 @@ fn select<T>(mut items: Vec<T>, owner: fn(&T) -> &Principal, user: &Principal) -
     let owners: BTreeSet<String> = items.iter().map(|item| owner(item).to_string()).collect();
     let more = owners.len().saturating_sub(PRINCIPALS_MAX);
     let listed = owners.into_iter().take(PRINCIPALS_MAX).collect::<Vec<_>>().join(", ");
-    Err(if more > 0 { format!("{listed} and {more} more") } else { listed })
+    Err(if more > 0 {
+        format!("{listed} and {more} more")
+    } else {
+        listed
+    })
 }

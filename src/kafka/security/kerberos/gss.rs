@@ -8,7 +8,9 @@ use crate::kafka::security::kerberos::messages::{Authenticator, Ticket, ap_reque
 use crate::kafka::security::stores::der::write;
 
 /// The object identifier 1.2.840.113554.1.2.2 and the type of the first token.
-pub const START: &[u8] = &[0x06, 0x09, 0x2a, 0x86, 0x48, 0x86, 0xf7, 0x12, 0x01, 0x02, 0x02, 0x01, 0x00];
+pub const START: &[u8] = &[
+    0x06, 0x09, 0x2a, 0x86, 0x48, 0x86, 0xf7, 0x12, 0x01, 0x02, 0x02, 0x01, 0x00,
+];
 pub const START_TAG: u8 = 0x60;
 /// The type of a checksum that contains the flags of GSS-API.
 const GSS_CHECKSUM: i32 = 0x8003;
@@ -40,7 +42,10 @@ pub struct Context {
 impl Context {
     /// Also returns the first token.
     pub fn start(ticket: &Ticket) -> Result<(Self, Vec<u8>), String> {
-        let context = Self { key: Key::random(ticket.key.kind)?, sequence_number: random_number()? };
+        let context = Self {
+            key: Key::random(ticket.key.kind)?,
+            sequence_number: random_number()?,
+        };
         let authenticator = Authenticator {
             checksum: (GSS_CHECKSUM, CHECKSUM.to_vec()),
             time: unique_now(),
@@ -57,9 +62,13 @@ impl Context {
             .ok_or("an invalid GSSAPI token, so the ticket could be for another node")?;
         match offer.first() {
             // The other three bytes are the maximum length of a signed message. No authorization identity follows.
-            Some(layers) if layers & NO_LAYER != 0 => {
-                Ok(wrap(&self.key, WRAPPED_BY_CLIENT, 0, self.sequence_number, &[NO_LAYER, 0, 0, 0]))
-            }
+            Some(layers) if layers & NO_LAYER != 0 => Ok(wrap(
+                &self.key,
+                WRAPPED_BY_CLIENT,
+                0,
+                self.sequence_number,
+                &[NO_LAYER, 0, 0, 0],
+            )),
             _ => Err("no login without signed messages"),
         }
     }
@@ -69,13 +78,24 @@ pub fn wrap(key: &Key, usage: u32, flags: u8, sequence_number: u32, text: &[u8])
     let number = u64::from(sequence_number).to_be_bytes();
     let checksum = checksum(key, usage, text, flags, number);
     let length = u16::try_from(checksum.len()).unwrap_or_default().to_be_bytes();
-    [&WRAPPED, &[flags, 0xff], length.as_slice(), &[0, 0], &number, text, &checksum].concat()
+    [
+        &WRAPPED,
+        &[flags, 0xff],
+        length.as_slice(),
+        &[0, 0],
+        &number,
+        text,
+        &checksum,
+    ]
+    .concat()
 }
 
 /// Returns `None` if the message is encrypted, or not signed with this key by the expected side.
 pub fn unwrap(key: &Key, usage: u32, sender: u8, token: &[u8]) -> Option<Vec<u8>> {
     let (header, data) = token.split_first_chunk::<HEADER_BYTES>()?;
-    let [5, 4, flags, 0xff, e1, e2, r1, r2, number @ ..] = *header else { return None };
+    let [5, 4, flags, 0xff, e1, e2, r1, r2, number @ ..] = *header else {
+        return None;
+    };
     if flags & (SENT_BY_NODE | ENCRYPTED) != sender || data.is_empty() {
         return None;
     }

@@ -84,8 +84,15 @@ impl Kdcs {
                 self.realms().insert(realm.to_owned(), Realm::Responds(kdcs));
                 Ok(response)
             }
-            Err(Failures { first, is_too_big_for_udp }) => {
-                let silent = || kdcs.iter().find(|kdc| kdc.uses_tcp).map(|kdc| format!("{kdc}: no answer in time"));
+            Err(Failures {
+                first,
+                is_too_big_for_udp,
+            }) => {
+                let silent = || {
+                    kdcs.iter()
+                        .find(|kdc| kdc.uses_tcp)
+                        .map(|kdc| format!("{kdc}: no answer in time"))
+                };
                 let reason = first.or_else(silent).unwrap_or_default();
                 let message = if is_too_big_for_udp {
                     format!("the ticket is too large for UDP ({reason}), so allow TCP connections to the KDC")
@@ -96,7 +103,8 @@ impl Kdcs {
                 let error = Error::new(ErrorKind::KdcUnreachable, message);
                 // With more time, a KDC might have responded.
                 if Instant::now() < deadline {
-                    self.realms().insert(realm.to_owned(), Realm::Fails(Instant::now(), error.clone()));
+                    self.realms()
+                        .insert(realm.to_owned(), Realm::Fails(Instant::now(), error.clone()));
                 }
                 Err(error)
             }
@@ -113,8 +121,11 @@ async fn find(conf: &Krb5Conf, realm: &str) -> Result<Vec<Kdc>, Error> {
     let mut endpoints = conf.kdcs(realm);
     for protocol in ["tcp", "udp"] {
         if endpoints.is_empty() && !conf.is_off("dns_lookup_kdc") {
-            endpoints =
-                Box::pin(services(&format!("_kerberos._{protocol}.{realm}"), &ResolvConf::read().servers)).await;
+            endpoints = Box::pin(services(
+                &format!("_kerberos._{protocol}.{realm}"),
+                &ResolvConf::read().servers,
+            ))
+            .await;
         }
     }
     if endpoints.is_empty() {
@@ -122,7 +133,12 @@ async fn find(conf: &Krb5Conf, realm: &str) -> Result<Vec<Kdc>, Error> {
         let message = conf.explain(&problem, &format!("add one to {}", conf.name()));
         return Err(Error::new(ErrorKind::KdcUnreachable, message));
     }
-    let with = |uses_tcp| endpoints.iter().map(move |endpoint| Kdc { endpoint: endpoint.clone(), uses_tcp });
+    let with = |uses_tcp| {
+        endpoints.iter().map(move |endpoint| Kdc {
+            endpoint: endpoint.clone(),
+            uses_tcp,
+        })
+    };
     Ok(with(true).chain(with(false)).collect())
 }
 
@@ -168,14 +184,21 @@ async fn ask(kdc: Kdc, request: Arc<[u8]>) -> Result<(Kdc, Vec<u8>), Failure> {
 }
 
 async fn in_time<T>(work: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
-    let no_answer = |_| Err(Error::new(ErrorKind::TimedOut, format!("no answer within {} s", TIMEOUT.as_secs())));
+    let no_answer = |_| {
+        Err(Error::new(
+            ErrorKind::TimedOut,
+            format!("no answer within {} s", TIMEOUT.as_secs()),
+        ))
+    };
     timeout(TIMEOUT, work).await.unwrap_or_else(no_answer)
 }
 
 async fn by_tcp(kdc: &Endpoint, request: &[u8]) -> Result<Vec<u8>, Error> {
     let mut stream = in_time(async { connect_any(resolve(&kdc.host, kdc.port).await?).await }).await?;
     let exchange = async {
-        stream.write_all(&[&u32::try_from(request.len()).unwrap_or_default().to_be_bytes(), request].concat()).await?;
+        stream
+            .write_all(&[&u32::try_from(request.len()).unwrap_or_default().to_be_bytes(), request].concat())
+            .await?;
         let length = stream.read_u32().await?;
         // Another service gives an absurd length. The empty response is reported as invalid.
         let mut response = vec![0; if length > RESPONSE_MAX { 0 } else { length as usize }];

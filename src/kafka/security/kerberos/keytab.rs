@@ -18,7 +18,9 @@ pub fn read(bytes: &[u8]) -> Result<Vec<Entry>, &'static str> {
     let mut reader = Reader(bytes.strip_prefix(&VERSION).ok_or("not a keytab")?);
     let mut entries = Vec::new();
     while let Some(length) = reader.number(4).map(u32::cast_signed).filter(|length| *length != 0) {
-        let bytes = usize::try_from(length.unsigned_abs()).ok().and_then(|length| reader.take(length));
+        let bytes = usize::try_from(length.unsigned_abs())
+            .ok()
+            .and_then(|length| reader.take(length));
         // A negative length marks a deleted entry.
         if length > 0 {
             entries.push(bytes.and_then(entry).ok_or("the file is damaged")?);
@@ -35,6 +37,13 @@ fn entry(bytes: &[u8]) -> Option<Entry> {
     let short_version = reader.number(1)?;
     let kind = i32::try_from(reader.number(2)?).ok()?;
     let key = Key::new(kind, reader.data(2)?);
-    let version = reader.number(4).filter(|version| *version != 0).unwrap_or(short_version);
-    Some(Entry { principal, version, key })
+    let version = reader
+        .number(4)
+        .filter(|version| *version != 0)
+        .unwrap_or(short_version);
+    Some(Entry {
+        principal,
+        version,
+        key,
+    })
 }

@@ -47,7 +47,8 @@ impl Krb5Conf {
         if let Some((realm, kdcs)) = &source.realm_and_kdcs {
             let (defaults, realms) = (conf.block(0, "libdefaults"), conf.block(0, "realms"));
             let block = conf.block(realms, realm);
-            conf.values.insert((defaults, "default_realm".to_owned()), vec![realm.clone()]);
+            conf.values
+                .insert((defaults, "default_realm".to_owned()), vec![realm.clone()]);
             conf.values.insert((block, "kdc".to_owned()), vec![kdcs.clone()]);
         }
         for file in source.files.iter().filter(|file| file.exists()) {
@@ -56,7 +57,12 @@ impl Krb5Conf {
         }
         match (&conf.file, source.files.first()) {
             (None, Some(file)) if conf.values.is_empty() => {
-                conf.note(|| format!("{} doesn't exist, so correct the path or create the file", file.display()));
+                conf.note(|| {
+                    format!(
+                        "{} doesn't exist, so correct the path or create the file",
+                        file.display()
+                    )
+                });
             }
             (Some(file), _) if conf.values.is_empty() => {
                 let flaw = format!("{} has no settings, so add the realm", file.display());
@@ -69,14 +75,20 @@ impl Krb5Conf {
 
     fn include(&mut self, path: &Path, depth: usize) -> Result<(), String> {
         let describe = |reason: &str| format!("can't read {} ({reason})", path.display());
-        if !self.included.insert(fs::canonicalize(path).unwrap_or_else(|_| path.to_owned())) {
+        if !self
+            .included
+            .insert(fs::canonicalize(path).unwrap_or_else(|_| path.to_owned()))
+        {
             return Ok(());
         }
-        let depth =
-            depth.checked_sub(1).ok_or_else(|| describe(&format!("more than {DEPTH_MAX} levels of includes")))?;
+        let depth = depth
+            .checked_sub(1)
+            .ok_or_else(|| describe(&format!("more than {DEPTH_MAX} levels of includes")))?;
         let bytes = read_limited(path).map_err(|reason| describe(&reason))?;
         match without_mark(&bytes) {
-            Ok(bytes) => self.add(path, &String::from_utf8_lossy(bytes), &mut |conf, path| conf.include(path, depth)),
+            Ok(bytes) => self.add(path, &String::from_utf8_lossy(bytes), &mut |conf, path| {
+                conf.include(path, depth)
+            }),
             Err(reason) => {
                 self.note(|| format!("{} was skipped, because {reason}", path.display()));
                 Ok(())
@@ -102,7 +114,9 @@ impl Krb5Conf {
             } else if let Some(file) = line.strip_prefix("include ") {
                 include(self, Path::new(file.trim()))?;
             } else if let Some(directory) = line.strip_prefix("includedir ") {
-                files_in(Path::new(directory.trim())).iter().try_for_each(|file| include(self, file))?;
+                files_in(Path::new(directory.trim()))
+                    .iter()
+                    .try_for_each(|file| include(self, file))?;
             } else if line.starts_with('}') && open.len() > 1 {
                 open.pop();
             } else if let Some(parent) = parent.filter(|_| line == "{") {
@@ -114,7 +128,10 @@ impl Krb5Conf {
                 } else {
                     let value = value.trim().trim_matches('"');
                     flaw = flaw_of(last_name, value);
-                    self.values.entry((parent, last_name.to_owned())).or_default().push(value.to_owned());
+                    self.values
+                        .entry((parent, last_name.to_owned()))
+                        .or_default()
+                        .push(value.to_owned());
                 }
             } else {
                 flaw = Some(INVALID);
@@ -157,29 +174,44 @@ impl Krb5Conf {
     /// Settings are on unless they are turned off.
     pub fn is_off(&self, name: &str) -> bool {
         let values = ["false", "no", "off", "0", "n", "f", "nil"];
-        self.setting(name).is_some_and(|value| values.contains(&value.to_ascii_lowercase().as_str()))
+        self.setting(name)
+            .is_some_and(|value| values.contains(&value.to_ascii_lowercase().as_str()))
     }
 
     /// As in Java, an invalid port means the default port.
     pub fn kdcs(&self, realm: &str) -> Vec<Endpoint> {
-        let kdcs = self.get(&["realms", realm], "kdc").iter().flat_map(|value| words(value));
+        let kdcs = self
+            .get(&["realms", realm], "kdc")
+            .iter()
+            .flat_map(|value| words(value));
         let addresses = kdcs.filter(|kdc| !is_proxy(kdc)).map(address);
-        addresses.map(|(host, port)| Endpoint { host: host.to_owned(), port: port.unwrap_or(PORT) }).collect()
+        addresses
+            .map(|(host, port)| Endpoint {
+                host: host.to_owned(),
+                port: port.unwrap_or(PORT),
+            })
+            .collect()
     }
 
     /// The realm of a host, or else of its domain or a parent domain.
     pub fn realm_of(&self, host: &str) -> Option<&str> {
-        let domains = host.match_indices('.').flat_map(|(dot, _)| [host.get(dot..), host.get(dot + 1..)]);
+        let domains = host
+            .match_indices('.')
+            .flat_map(|(dot, _)| [host.get(dot..), host.get(dot + 1..)]);
         let mut names = std::iter::once(Some(host)).chain(domains).flatten();
-        names.find_map(|name| self.get(&["domain_realm"], name).first()).map(String::as_str)
+        names
+            .find_map(|name| self.get(&["domain_realm"], name).first())
+            .map(String::as_str)
     }
 
     /// The realms that `capaths` names between two others. As in Java, the first of them can have its own entry.
     pub fn realms_between<'a>(&'a self, client: &str, server: &'a str) -> Vec<&'a str> {
         let mut path: Vec<&str> = Vec::new();
         while path.len() < DEPTH_MAX {
-            let listed =
-                self.get(&["capaths", client], path.first().unwrap_or(&server)).iter().flat_map(|it| words(it));
+            let listed = self
+                .get(&["capaths", client], path.first().unwrap_or(&server))
+                .iter()
+                .flat_map(|it| words(it));
             let is_new = |realm: &&str| ![".", client, server].contains(realm) && !path.contains(realm);
             let earlier: Vec<&str> = listed.filter(is_new).collect();
             if earlier.is_empty() {
@@ -191,8 +223,13 @@ impl Krb5Conf {
     }
 
     fn get(&self, blocks: &[&str], name: &str) -> &[String] {
-        let block = blocks.iter().try_fold(0, |parent, name| self.blocks.get(&(parent, (*name).to_owned())).copied());
-        block.and_then(|block| self.values.get(&(block, name.to_owned()))).map(Vec::as_slice).unwrap_or_default()
+        let block = blocks.iter().try_fold(0, |parent, name| {
+            self.blocks.get(&(parent, (*name).to_owned())).copied()
+        });
+        block
+            .and_then(|block| self.values.get(&(block, name.to_owned())))
+            .map(Vec::as_slice)
+            .unwrap_or_default()
     }
 }
 
@@ -202,12 +239,16 @@ fn flaw_of(name: &str, value: &str) -> Option<&'static str> {
     let mut kdcs = words(value).filter(|_| name == "kdc");
     if value.starts_with('{') {
         Some("has text after the {, so move it to the next line")
-    } else if NAMES.iter().any(|known| name != *known && name.eq_ignore_ascii_case(known)) {
+    } else if NAMES
+        .iter()
+        .any(|known| name != *known && name.eq_ignore_ascii_case(known))
+    {
         Some("has a name in upper case, so write it in lower case")
     } else if kdcs.clone().any(is_proxy) {
         Some("names a KDC proxy, which isn't supported, so add a KDC")
     } else {
-        kdcs.any(|kdc| address(kdc).1.is_none()).then_some("has an invalid port, so correct it")
+        kdcs.any(|kdc| address(kdc).1.is_none())
+            .then_some("has an invalid port, so correct it")
     }
 }
 
@@ -238,7 +279,11 @@ fn files_in(directory: &Path) -> Vec<PathBuf> {
         let is_plain = name.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c));
         (is_plain || path.extension().is_some_and(|extension| extension == "conf")) && !name.starts_with('.')
     };
-    let entries = fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path());
+    let entries = fs::read_dir(directory)
+        .into_iter()
+        .flatten()
+        .flatten()
+        .map(|entry| entry.path());
     let mut files: Vec<PathBuf> = entries.filter(|path| is_allowed(path) && !path.is_dir()).collect();
     files.sort();
     files
@@ -250,11 +295,16 @@ mod tests {
 
     fn parsed(text: &str) -> Result<Krb5Conf, String> {
         let mut conf = Krb5Conf::default();
-        conf.add(Path::new("a.conf"), text, &mut |_, _| Err("no file".to_owned())).map(|()| conf)
+        conf.add(Path::new("a.conf"), text, &mut |_, _| Err("no file".to_owned()))
+            .map(|()| conf)
     }
 
     fn kdcs(conf: &Krb5Conf, realm: &str) -> String {
-        conf.kdcs(realm).iter().map(ToString::to_string).collect::<Vec<_>>().join(" ")
+        conf.kdcs(realm)
+            .iter()
+            .map(ToString::to_string)
+            .collect::<Vec<_>>()
+            .join(" ")
     }
 
     #[test]
@@ -265,7 +315,9 @@ mod tests {
         let mut conf = Krb5Conf::default();
         let mut include = |conf: &mut Krb5Conf, path: &Path| {
             assert_eq!(path, Path::new("other.conf"));
-            conf.add(path, "[realms]\rC.TEST = {\rkdc = k4\r}\r", &mut |_, _| Err("no file".to_owned()))
+            conf.add(path, "[realms]\rC.TEST = {\rkdc = k4\r}\r", &mut |_, _| {
+                Err("no file".to_owned())
+            })
         };
         conf.add(Path::new("a.conf"), text, &mut include).expect("a valid file");
         assert_eq!((conf.setting("default_realm"), &conf.flaw), (Some("A.TEST"), &None));
@@ -281,20 +333,41 @@ mod tests {
     fn line_can_have_several_kdcs_and_a_comment() {
         let conf =
             parsed("[realms]\nA = {\nkdc = k1:1 k2,[::1]:3,\ttcp/k4:4 # old: k5\nkdc = k6 ;k7\n}\n").expect("a file");
-        assert_eq!((kdcs(&conf, "A").as_str(), &conf.flaw), ("k1:1 k2:88 [::1]:3 k4:4 k6:88", &None));
+        assert_eq!(
+            (kdcs(&conf, "A").as_str(), &conf.flaw),
+            ("k1:1 k2:88 [::1]:3 k4:4 k6:88", &None)
+        );
     }
 
     #[test]
     fn first_skipped_line_is_named() {
         for (text, flaw) in [
             ("\n[realms] ; ours\nA = {\nkdc = k1\n}", "line 2 of a.conf isn't valid"),
-            ("[realms]\nA = { ; note\nkdc = k1\n}", "line 2 of a.conf has text after the {"),
+            (
+                "[realms]\nA = { ; note\nkdc = k1\n}",
+                "line 2 of a.conf has text after the {",
+            ),
             ("[realms]\nA = { kdc = k1 }", "line 2 of a.conf has text after the {"),
-            ("[realms]\nA = {\nkdc = k1\nB = {\nkdc = k2\n}", "line 2 of a.conf has a { without a }"),
-            ("[realms]\nA = {\n[libdefaults]\n", "line 2 of a.conf has a { without a }"),
-            ("[realms]\nA = {\nKdc = k1\n}", "line 3 of a.conf has a name in upper case"),
-            ("[realms]\nA = {\nkdc = k1:8o\n}", "line 3 of a.conf has an invalid port"),
-            ("[realms]\nA = {\nkdc = https://k1/proxy\n}", "line 3 of a.conf names a KDC proxy"),
+            (
+                "[realms]\nA = {\nkdc = k1\nB = {\nkdc = k2\n}",
+                "line 2 of a.conf has a { without a }",
+            ),
+            (
+                "[realms]\nA = {\n[libdefaults]\n",
+                "line 2 of a.conf has a { without a }",
+            ),
+            (
+                "[realms]\nA = {\nKdc = k1\n}",
+                "line 3 of a.conf has a name in upper case",
+            ),
+            (
+                "[realms]\nA = {\nkdc = k1:8o\n}",
+                "line 3 of a.conf has an invalid port",
+            ),
+            (
+                "[realms]\nA = {\nkdc = https://k1/proxy\n}",
+                "line 3 of a.conf names a KDC proxy",
+            ),
             ("include\tb.conf\n", "line 1 of a.conf isn't valid"),
             ("default_realm = A\n", "line 1 of a.conf isn't valid"),
         ] {

@@ -65,7 +65,9 @@ impl KdcRequest<'_> {
         let options = if self.kind == TGS_REQ { CANONICALIZE } else { 0 };
         sequence(&[
             field(0, &flags(options)),
-            self.client.map(|client| field(1, &typed_names(USER, client))).unwrap_or_default(),
+            self.client
+                .map(|client| field(1, &typed_names(USER, client)))
+                .unwrap_or_default(),
             field(2, &text(&self.server.realm)),
             field(3, &names(self.server)),
             field(5, &time(self.until)),
@@ -77,10 +79,21 @@ impl KdcRequest<'_> {
     /// `proof` is the type and value of the pre-authentication data.
     pub(crate) fn encode(&self, proof: Option<(i32, &[u8])>) -> Vec<u8> {
         let proof = proof.map(|(kind, value)| {
-            field(3, &sequence(&[sequence(&[field(1, &integer(kind)), field(2, &bytes(value))])]))
+            field(
+                3,
+                &sequence(&[sequence(&[field(1, &integer(kind)), field(2, &bytes(value))])]),
+            )
         });
         let kind = field(2, &integer(self.kind));
-        message(self.kind, &[field(1, &integer(VERSION)), kind, proof.unwrap_or_default(), field(4, &self.body())])
+        message(
+            self.kind,
+            &[
+                field(1, &integer(VERSION)),
+                kind,
+                proof.unwrap_or_default(),
+                field(4, &self.body()),
+            ],
+        )
     }
 }
 
@@ -106,8 +119,12 @@ impl Authenticator<'_> {
                 field(3, &typed(*kind, checksum)),
                 field(4, &integer(microseconds(self.time))),
                 field(5, &time(self.time)),
-                self.key.map(|key| field(6, &typed(key.kind.number(), key.bytes()))).unwrap_or_default(),
-                self.sequence_number.map(|number| field(7, &integer(number))).unwrap_or_default(),
+                self.key
+                    .map(|key| field(6, &typed(key.kind.number(), key.bytes())))
+                    .unwrap_or_default(),
+                self.sequence_number
+                    .map(|number| field(7, &integer(number)))
+                    .unwrap_or_default(),
             ],
         )
     }
@@ -154,7 +171,9 @@ fn typed_names(kind: i32, principal: &Principal) -> Vec<u8> {
 }
 
 fn microseconds(time: SystemTime) -> u32 {
-    time.duration_since(SystemTime::UNIX_EPOCH).as_ref().map_or(0, Duration::subsec_micros)
+    time.duration_since(SystemTime::UNIX_EPOCH)
+        .as_ref()
+        .map_or(0, Duration::subsec_micros)
 }
 
 #[derive(Debug)]
@@ -195,8 +214,16 @@ impl KdcResponse {
         }
         let fields = Fields::of_message(bytes, kind)?;
         let (kind, sealed) = read_encrypted(fields.get(6)?)?;
-        let client = Principal { names: read_names(fields.get(4)?)?, realm: fields.text(3)? };
-        Some(Self::Ticket(SealedTicket { client, encoded: fields.get(5)?.to_owned(), sealed, kind }))
+        let client = Principal {
+            names: read_names(fields.get(4)?)?,
+            realm: fields.text(3)?,
+        };
+        Some(Self::Ticket(SealedTicket {
+            client,
+            encoded: fields.get(5)?.to_owned(),
+            sealed,
+            kind,
+        }))
     }
 }
 
@@ -204,14 +231,25 @@ impl SealedTicket {
     /// Returns `None` if the key or nonce is wrong.
     pub fn open(self, key: &Key, usage: u32, nonce: u32) -> Option<Ticket> {
         let text = key.decrypt(usage, &self.sealed)?;
-        let fields = ENCRYPTED_PARTS.into_iter().find_map(|kind| Fields::of_message(&text, kind))?;
+        let fields = ENCRYPTED_PARTS
+            .into_iter()
+            .find_map(|kind| Fields::of_message(&text, kind))?;
         if fields.number(2)?.cast_unsigned() != nonce {
             return None;
         }
         let (kind, key) = read_typed(fields.get(0)?)?;
-        let server = Principal { names: read_names(fields.get(10)?)?, realm: fields.text(9)? };
+        let server = Principal {
+            names: read_names(fields.get(10)?)?,
+            realm: fields.text(9)?,
+        };
         let ends = fields.time(7)?;
-        Some(Ticket { client: self.client, server, key: Key::new(kind, key)?, ends, encoded: self.encoded })
+        Some(Ticket {
+            client: self.client,
+            server,
+            key: Key::new(kind, key)?,
+            ends,
+            encoded: self.encoded,
+        })
     }
 }
 
@@ -222,12 +260,19 @@ fn encryption_types(data: &[u8]) -> Option<Vec<(EncryptionType, Option<String>)>
         fields.bytes(2).filter(|_| fields.number(1) == Some(PA_ETYPE_INFO2))
     })?;
     let entries = elements(info)?.into_iter().filter_map(Fields::of_sequence);
-    Some(entries.filter_map(|entry| Some((EncryptionType::from_number(entry.number(0)?)?, entry.text(1)))).collect())
+    Some(
+        entries
+            .filter_map(|entry| Some((EncryptionType::from_number(entry.number(0)?)?, entry.text(1))))
+            .collect(),
+    )
 }
 
 pub fn read_encrypted(bytes: &[u8]) -> Option<(EncryptionType, Vec<u8>)> {
     let fields = Fields::of_sequence(bytes)?;
-    Some((EncryptionType::from_number(fields.number(0)?)?, fields.bytes(2)?.to_owned()))
+    Some((
+        EncryptionType::from_number(fields.number(0)?)?,
+        fields.bytes(2)?.to_owned(),
+    ))
 }
 
 pub fn read_typed(bytes: &[u8]) -> Option<(i32, &[u8])> {

@@ -17,7 +17,10 @@ pub struct Principal {
 
 impl Principal {
     pub fn new(names: &[&str], realm: &str) -> Self {
-        Self { names: names.iter().map(|name| (*name).to_owned()).collect(), realm: realm.to_owned() }
+        Self {
+            names: names.iter().map(|name| (*name).to_owned()).collect(),
+            realm: realm.to_owned(),
+        }
     }
 
     /// In a file, with `count` names. Each length has `size` bytes.
@@ -35,7 +38,13 @@ impl Principal {
     }
 
     pub(crate) fn eq_ignore_case(&self, other: &Self) -> bool {
-        let parts = |it: &Self| it.names.iter().chain([&it.realm]).map(|part| part.to_lowercase()).collect::<Vec<_>>();
+        let parts = |it: &Self| {
+            it.names
+                .iter()
+                .chain([&it.realm])
+                .map(|part| part.to_lowercase())
+                .collect::<Vec<_>>()
+        };
         parts(self) == parts(other)
     }
 
@@ -62,6 +71,12 @@ impl Principal {
 impl fmt::Display for Principal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let text = format!("{}@{}", self.names.join("/"), self.realm);
-        f.write_str(&text.chars().filter(|c| !c.is_control()).take(LENGTH_MAX).collect::<String>())
+        f.write_str(
+            &text
+                .chars()
+                .filter(|c| !c.is_control())
+                .take(LENGTH_MAX)
+                .collect::<String>(),
+        )
     }
 }

@@ -42,7 +42,10 @@ pub(crate) fn old_key(client: &Principal, salt: Option<&str>) -> String {
     let problem = format!("the key for {client} in the keytab is wrong or older than the password");
     match salt.filter(|salt| salt.len() <= SALT_MAX) {
         Some(salt) => {
-            format!("{problem}, so renew the keytab with the KDC's salt (in ktutil, addent -s {})", quote(salt))
+            format!(
+                "{problem}, so renew the keytab with the KDC's salt (in ktutil, addent -s {})",
+                quote(salt)
+            )
         }
         None => format!("{problem}, so renew the keytab"),
     }

@@ -13,7 +13,9 @@ const VERSION_4: u32 = 0x0504;
 /// Omits tickets with unsupported keys, and the settings that `kinit` stores as tickets.
 pub fn read(bytes: &[u8]) -> Result<Vec<Ticket>, &'static str> {
     let mut reader = Reader(bytes);
-    let version = reader.number(2).filter(|version| [VERSION_3, VERSION_4].contains(version));
+    let version = reader
+        .number(2)
+        .filter(|version| [VERSION_3, VERSION_4].contains(version));
     let version = version.ok_or("not a ticket cache")?;
     let mut tickets = Vec::new();
     let mut read = || {
@@ -49,7 +51,13 @@ fn add_ticket(tickets: &mut Vec<Ticket>, reader: &mut Reader<'_>, version: u32) 
     }
     let encoded = reader.data(4)?.to_owned();
     let _second_ticket = reader.data(4)?;
-    tickets.extend(Key::new(kind, key).map(|key| Ticket { client, server, key, ends, encoded }));
+    tickets.extend(Key::new(kind, key).map(|key| Ticket {
+        client,
+        server,
+        key,
+        ends,
+        encoded,
+    }));
     Some(())
 }
 

@@ -72,7 +72,10 @@ fn messages_match_the_reference_exchanges() {
         let login = login(case.hash, case.user, case.password);
         let mut turn = login.begin_with_nonce(case.nonce).expect("SCRAM");
         assert_eq!(String::from_utf8(turn.first()).expect("text"), case.first);
-        let proof = turn.next(case.challenge.as_bytes()).expect("a valid challenge").expect("a proof");
+        let proof = turn
+            .next(case.challenge.as_bytes())
+            .expect("a valid challenge")
+            .expect("a proof");
         assert_eq!(String::from_utf8(proof).expect("text"), case.proof);
         assert_eq!(turn.next(case.signature.as_bytes()), Ok(None));
     }
@@ -122,18 +125,33 @@ fn invalid_challenges_are_rejected_before_key_derivation() {
 #[test]
 fn invalid_server_signatures_are_rejected() {
     let wrong = "v=7rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=";
-    for signature in [wrong, "v=", "v=6rri", "v=***", "", "x=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=", "v"] {
+    for signature in [
+        wrong,
+        "v=",
+        "v=6rri",
+        "v=***",
+        "",
+        "x=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=",
+        "v",
+    ] {
         let login = rfc_login();
         let mut turn = login.begin_with_nonce(NONCE).expect("SCRAM");
         let _proof = turn.next(CHALLENGE.as_bytes()).expect("a valid challenge");
-        assert!(matches!(turn.next(signature.as_bytes()), Err(SaslError::InvalidResponse(_))), "{signature}");
+        assert!(
+            matches!(turn.next(signature.as_bytes()), Err(SaslError::InvalidResponse(_))),
+            "{signature}"
+        );
     }
 }
 
 #[test]
 fn server_errors_are_shortened_and_hide_the_password() {
     let long = format!("e={}", "x".repeat(4_000));
-    let errors = [("e=unknown-user", "unknown-user"), ("e=in\u{1b}[31mred", "in [31mred"), (&long, "xxx")];
+    let errors = [
+        ("e=unknown-user", "unknown-user"),
+        ("e=in\u{1b}[31mred", "in [31mred"),
+        (&long, "xxx"),
+    ];
     for (error, quoted) in errors {
         let login = rfc_login();
         let mut turn = login.begin_with_nonce(NONCE).expect("SCRAM");
@@ -157,11 +175,18 @@ fn derived_keys_are_cached_per_salt_up_to_a_limit() {
     let once = |nonce: &str, salt: &str| {
         let mut turn = login.begin_with_nonce(nonce).expect("SCRAM");
         let challenge = format!("r={nonce}x,s={salt},i=4096");
-        turn.next(challenge.as_bytes()).expect("a valid challenge").expect("a proof")
+        turn.next(challenge.as_bytes())
+            .expect("a valid challenge")
+            .expect("a proof")
     };
-    let proofs: Vec<Vec<u8>> = (0..100).map(|number| once(&format!("nonce{number}"), "c2FsdA==")).collect();
+    let proofs: Vec<Vec<u8>> = (0..100)
+        .map(|number| once(&format!("nonce{number}"), "c2FsdA=="))
+        .collect();
     assert_eq!(login.derivations(), 1);
-    assert!(proofs.iter().skip(1).all(|proof| *proof != proofs[0]), "every proof has a different nonce");
+    assert!(
+        proofs.iter().skip(1).all(|proof| *proof != proofs[0]),
+        "every proof has a different nonce"
+    );
     for number in 10..40 {
         let _proof = once("nonce", &format!("c2Fs{number}AA"));
     }
@@ -178,7 +203,10 @@ fn debug_output_hides_the_password() {
     let plain = Login::plain("probe".to_owned(), Secret::new("hushhush"));
     for (login, mechanism) in [(&scram, "SCRAM-SHA-256"), (&plain, "PLAIN")] {
         let shown = format!("{login:?} {login:#?}");
-        assert!(shown.contains(mechanism) && shown.contains("probe") && !shown.contains("hush"), "{shown}");
+        assert!(
+            shown.contains(mechanism) && shown.contains("probe") && !shown.contains("hush"),
+            "{shown}"
+        );
         assert_eq!((login.mechanism(), login.user()), (mechanism, Some("probe")));
     }
 }
@@ -188,5 +216,8 @@ fn delegation_token_logins_set_tokenauth() {
     // See ScramMessages.ClientFirstMessage and ScramSaslClientTest in Kafka.
     let login = Login::delegation_token(ScramHash::Sha256, "token-id".to_owned(), Secret::new("hushhush"));
     let mut turn = login.begin_with_nonce(NONCE).expect("SCRAM");
-    assert_eq!(String::from_utf8(turn.first()).expect("text"), format!("n,,n=token-id,r={NONCE},tokenauth=true"));
+    assert_eq!(
+        String::from_utf8(turn.first()).expect("text"),
+        format!("n,,n=token-id,r={NONCE},tokenauth=true")
+    );
 }

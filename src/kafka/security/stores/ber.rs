@@ -17,7 +17,11 @@ pub(crate) fn to_der(bytes: &[u8]) -> Option<Vec<u8>> {
 /// Returns the tag, the content in DER, and the remaining bytes.
 fn value(bytes: &[u8], depth: u8) -> Option<(u8, Vec<u8>, &[u8])> {
     let (&[tag, length], after_header) = bytes.split_first_chunk()?;
-    let definite = if length == INDEFINITE_LENGTH { None } else { Some(der::read(bytes, tag)?) };
+    let definite = if length == INDEFINITE_LENGTH {
+        None
+    } else {
+        Some(der::read(bytes, tag)?)
+    };
     if tag & CONSTRUCTED == 0 {
         return definite.map(|(content, after)| (tag, content.to_vec(), after));
     }
@@ -33,7 +37,11 @@ fn value(bytes: &[u8], depth: u8) -> Option<(u8, Vec<u8>, &[u8])> {
             break after;
         }
         let (part_tag, part, after_part) = value(rest, depth.checked_sub(1)?)?;
-        content.extend(if is_string { part } else { der::write(part_tag, &[&part]) });
+        content.extend(if is_string {
+            part
+        } else {
+            der::write(part_tag, &[&part])
+        });
         rest = after_part;
     };
     Some((if is_string { OCTET_STRING } else { tag }, content, after))

@@ -43,7 +43,11 @@ impl<'a> Names<'a> {
         let (_signature, rest) = der::read(rest, SEQUENCE)?;
         let (issuer, rest) = Name::read(rest)?;
         let (_, after) = der::read(rest, SEQUENCE)?;
-        Some(Self { issuer, subject: Name::read(after)?.0, validity: rest.get(..rest.len() - after.len())? })
+        Some(Self {
+            issuer,
+            subject: Name::read(after)?.0,
+            validity: rest.get(..rest.len() - after.len())?,
+        })
     }
 }
 
@@ -57,7 +61,11 @@ pub(crate) struct Issuers<'a>(Vec<(&'a CertificateDer<'static>, Names<'a>)>);
 
 impl<'a> Issuers<'a> {
     pub(crate) fn among(certificates: impl Iterator<Item = &'a CertificateDer<'static>>) -> Self {
-        Self(certificates.filter_map(|certificate| Some((certificate, Names::of(certificate)?))).collect())
+        Self(
+            certificates
+                .filter_map(|certificate| Some((certificate, Names::of(certificate)?)))
+                .collect(),
+        )
     }
 
     /// From the leaf to the root.
@@ -76,8 +84,11 @@ impl<'a> Issuers<'a> {
     /// (`PKCS12KeyStore.findIssuer`).
     fn issuer_of(&self, certificate: &CertificateDer<'_>) -> Option<&'a CertificateDer<'static>> {
         let names = Names::of(certificate).filter(|names| names.issuer != names.subject)?;
-        let mut candidates =
-            self.0.iter().filter(|(_, other)| other.subject == names.issuer).map(|(issuer, _)| *issuer);
+        let mut candidates = self
+            .0
+            .iter()
+            .filter(|(_, other)| other.subject == names.issuer)
+            .map(|(issuer, _)| *issuer);
         let by_key =
             issuer_key_id(certificate).and_then(|id| candidates.clone().find(|it| key_id(it).as_ref() == Some(&id)));
         by_key.or_else(|| candidates.next())
@@ -86,10 +97,22 @@ impl<'a> Issuers<'a> {
 
 fn issuer_key_id(certificate: &[u8]) -> Option<OctetString> {
     let certificate = Certificate::from_der(certificate).ok()?;
-    certificate.tbs_certificate().get_extension::<AuthorityKeyIdentifier>().ok()??.1.key_identifier
+    certificate
+        .tbs_certificate()
+        .get_extension::<AuthorityKeyIdentifier>()
+        .ok()??
+        .1
+        .key_identifier
 }
 
 fn key_id(certificate: &[u8]) -> Option<OctetString> {
     let certificate = Certificate::from_der(certificate).ok()?;
-    Some(certificate.tbs_certificate().get_extension::<SubjectKeyIdentifier>().ok()??.1.0)
+    Some(
+        certificate
+            .tbs_certificate()
+            .get_extension::<SubjectKeyIdentifier>()
+            .ok()??
+            .1
+            .0,
+    )
 }

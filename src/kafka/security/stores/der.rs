@@ -50,7 +50,9 @@ pub(crate) fn values(bytes: &[u8], depth: u8) -> Vec<&[u8]> {
 /// Returns an empty vector if the content is larger than 4 GiB.
 pub(crate) fn write(tag: u8, parts: &[&[u8]]) -> Vec<u8> {
     let content = parts.concat();
-    let Ok(length) = u32::try_from(content.len()) else { return Vec::new() };
+    let Ok(length) = u32::try_from(content.len()) else {
+        return Vec::new();
+    };
     let length = length.to_be_bytes();
     let start = length.iter().take_while(|byte| **byte == 0).count();
     let length = length.get(start..).unwrap_or_default();
@@ -104,7 +106,9 @@ fn elliptic(pkcs8: &[u8]) -> Option<(&[u8], &[u8])> {
 
 /// In a certificate, the public key directly follows its algorithm.
 fn public<'a>(certificate: &'a [u8], algorithm: &[u8]) -> Option<&'a [u8]> {
-    let offset = certificate.windows(algorithm.len()).position(|window| window == algorithm)?;
+    let offset = certificate
+        .windows(algorithm.len())
+        .position(|window| window == algorithm)?;
     let (public_key, _) = read(certificate.get(offset + algorithm.len()..)?, BIT_STRING)?;
     public_key.starts_with(&[0, 4]).then_some(public_key)
 }

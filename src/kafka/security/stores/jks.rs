@@ -39,14 +39,18 @@ pub(crate) fn open(store: &Store, purpose: StorePurpose) -> Result<Contents, Sto
     }
     let entries = reader.number(4).ok_or_else(damaged)?;
     if entries as usize > ENTRIES_MAX {
-        return Err(unusable(format!("has {entries} entries, more than the limit of {ENTRIES_MAX}")));
+        return Err(unusable(format!(
+            "has {entries} entries, more than the limit of {ENTRIES_MAX}"
+        )));
     }
     for _ in 0..entries {
         let tag = reader.number(4).ok_or_else(damaged)?;
         let _alias = reader.data(2).ok_or_else(damaged)?;
         let _created = reader.take(8).ok_or_else(damaged)?;
         match tag {
-            TRUSTED => contents.trusted.push(certificate(&mut reader, version).ok_or_else(damaged)?),
+            TRUSTED => contents
+                .trusted
+                .push(certificate(&mut reader, version).ok_or_else(damaged)?),
             KEY => {
                 let protected_key = reader.data(4).ok_or_else(damaged)?;
                 let count = reader.number(4).ok_or_else(damaged)?;
@@ -62,7 +66,11 @@ pub(crate) fn open(store: &Store, purpose: StorePurpose) -> Result<Contents, Sto
             _ => return Err(damaged()),
         }
     }
-    if reader.0.is_empty() { Ok(contents) } else { Err(damaged()) }
+    if reader.0.is_empty() {
+        Ok(contents)
+    } else {
+        Err(damaged())
+    }
 }
 
 fn damaged() -> StoreError {
@@ -110,7 +118,10 @@ fn sha1(parts: &[&[u8]]) -> [u8; SHA1_OUTPUT_LEN] {
         context.update(part);
     }
     let mut digest = [0; SHA1_OUTPUT_LEN];
-    digest.iter_mut().zip(context.finish().as_ref()).for_each(|(to, from)| *to = *from);
+    digest
+        .iter_mut()
+        .zip(context.finish().as_ref())
+        .for_each(|(to, from)| *to = *from);
     digest
 }
 

@@ -62,7 +62,11 @@ pub(crate) struct Rounds(Cell<u64>);
 impl Rounds {
     fn add(&self, rounds: u64) -> Result<(), Failure> {
         self.0.set(self.0.get().saturating_add(rounds));
-        if self.0.get() > ROUNDS_MAX { Err(Failure::TooManyRounds) } else { Ok(()) }
+        if self.0.get() > ROUNDS_MAX {
+            Err(Failure::TooManyRounds)
+        } else {
+            Ok(())
+        }
     }
 
     pub(crate) fn verify(&self, mac: &MacData, content: &[u8], password: &str) -> Result<(), Failure> {
@@ -109,7 +113,10 @@ impl Rounds {
         for password in encodings(password) {
             self.add(iterations.unsigned_abs().into())?;
             let derive = |purpose, size| derive_key::<Sha1>(&password, salt.as_bytes(), purpose, iterations, size);
-            let (key, iv) = (derive(Pkcs12KeyType::EncryptionKey, key_bytes)?, derive(Pkcs12KeyType::Iv, 8)?);
+            let (key, iv) = (
+                derive(Pkcs12KeyType::EncryptionKey, key_bytes)?,
+                derive(Pkcs12KeyType::Iv, 8)?,
+            );
             if let Some(value) = cipher(encrypted, &key, &iv).as_deref().and_then(&read) {
                 return Ok(value);
             }
@@ -155,7 +162,9 @@ impl Rounds {
             pbes2::AES_256_CBC_OID => (cbc::<Aes256>, 32),
             other => return Err(unsupported(other)),
         };
-        let Pbkdf2 { salt, rounds, function, .. } = parameters(&scheme.kdf)?;
+        let Pbkdf2 {
+            salt, rounds, function, ..
+        } = parameters(&scheme.kdf)?;
         let function = function.map_or(pbes2::HMAC_WITH_SHA1_OID, |function| function.oid);
         let derive = match function.to_string().as_str() {
             "1.2.840.113549.2.7" => pbkdf2_hmac::<Sha1>,
@@ -170,7 +179,11 @@ impl Rounds {
         self.add(rounds.into())?;
         let mut key = vec![0; key_bytes];
         derive(password.as_bytes(), salt.as_bytes(), rounds, &mut key);
-        Ok(cipher(encrypted, &key, parameters::<OctetString>(&scheme.encryption)?.as_bytes()))
+        Ok(cipher(
+            encrypted,
+            &key,
+            parameters::<OctetString>(&scheme.encryption)?.as_bytes(),
+        ))
     }
 }
 
@@ -205,16 +218,29 @@ fn encodings(password: &str) -> impl Iterator<Item = Vec<u8>> {
 
 fn is_authentic<D: EagerHash + FixedOutputReset>(mac: &MacData, content: &[u8], password: &[u8]) -> der::Result<bool> {
     let size = <D as Digest>::output_size();
-    let key = derive_key::<D>(password, mac.mac_salt.as_bytes(), Pkcs12KeyType::Mac, mac.iterations, size)?;
+    let key = derive_key::<D>(
+        password,
+        mac.mac_salt.as_bytes(),
+        Pkcs12KeyType::Mac,
+        mac.iterations,
+        size,
+    )?;
     let hmac = Hmac::<D>::new_from_slice(&key);
-    Ok(hmac.is_ok_and(|hmac| hmac.chain_update(content).verify_slice(mac.mac.digest.as_bytes()).is_ok()))
+    Ok(hmac.is_ok_and(|hmac| {
+        hmac.chain_update(content)
+            .verify_slice(mac.mac.digest.as_bytes())
+            .is_ok()
+    }))
 }
 
 /// Takes the encrypted bytes, the key and the initialization vector.
 type Cipher = fn(&[u8], &[u8], &[u8]) -> Option<Vec<u8>>;
 
 fn cbc<C: BlockCipherDecrypt + KeyInit>(encrypted: &[u8], key: &[u8], iv: &[u8]) -> Option<Vec<u8>> {
-    Decryptor::<C>::new_from_slices(key, iv).ok()?.decrypt_padded_vec::<Pkcs7>(encrypted).ok()
+    Decryptor::<C>::new_from_slices(key, iv)
+        .ok()?
+        .decrypt_padded_vec::<Pkcs7>(encrypted)
+        .ok()
 }
 
 /// Decrypts `EncryptedPrivateKeyInfo` (RFC 5958).
@@ -224,7 +250,12 @@ pub(crate) fn private_key(
     rounds: &Rounds,
 ) -> Result<PrivateKeyDer<'static>, Failure> {
     let info: EncryptedPrivateKeyInfo = decode(encrypted)?;
-    rounds.decrypt(&info.encryption_algorithm, info.encrypted_data.as_bytes(), password, plain_key)
+    rounds.decrypt(
+        &info.encryption_algorithm,
+        info.encrypted_data.as_bytes(),
+        password,
+        plain_key,
+    )
 }
 
 /// Reads `PrivateKeyInfo`.

@@ -89,7 +89,9 @@ fn key(section: &Section, store: &Store, rounds: &Rounds) -> Result<PrivateKeyDe
         "RSA PRIVATE KEY" => Ok(PrivatePkcs1KeyDer::from(bytes).into()),
         "EC PRIVATE KEY" => Ok(PrivateSec1KeyDer::from(bytes).into()),
         "ENCRYPTED PRIVATE KEY" => decrypted(&bytes, store, rounds),
-        _ => Err(unusable(format!("has a private key of an unsupported type, so {CONVERT}"))),
+        _ => Err(unusable(format!(
+            "has a private key of an unsupported type, so {CONVERT}"
+        ))),
     }
 }
 

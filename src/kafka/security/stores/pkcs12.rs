@@ -44,13 +44,15 @@ pub(crate) fn open(store: &Store, purpose: StorePurpose) -> Result<Contents, Sto
     let content = data(&pfx.auth_safe).map_err(|failure| store_error(failure, store))?;
     let mac = pfx.mac_data.as_ref().zip(password);
     if let Some((mac, password)) = mac {
-        rounds.verify(mac, &content, password).map_err(|failure| match failure {
-            // Conversion doesn't help, because keytool can't read such a store either.
-            Failure::Unsupported(name) => {
-                unusable(format!("has an unsupported integrity check ({name}), so export it again with -macalg sha256"))
-            }
-            failure => store_error(failure, store),
-        })?;
+        rounds
+            .verify(mac, &content, password)
+            .map_err(|failure| match failure {
+                // Conversion doesn't help, because keytool can't read such a store either.
+                Failure::Unsupported(name) => unusable(format!(
+                    "has an unsupported integrity check ({name}), so export it again with -macalg sha256"
+                )),
+                failure => store_error(failure, store),
+            })?;
     }
     let bags = bags(&content, password.unwrap_or_default(), &rounds).map_err(|failure| match failure {
         Failure::WrongPassword if mac.is_some() => {
@@ -74,7 +76,10 @@ fn contents(bags: &[SafeBag], store: &Store, purpose: StorePurpose, rounds: &Rou
     for bag in bags.iter().filter(|bag| key_bags.contains(&bag.bag_id)) {
         let leaf = [LOCAL_KEY_ID, FRIENDLY_NAME].into_iter().find_map(|name| {
             let value = attribute(bag, name)?;
-            certificates.iter().find(|(other, _)| attribute(other, name) == Some(value)).map(|(_, leaf)| leaf)
+            certificates
+                .iter()
+                .find(|(other, _)| attribute(other, name) == Some(value))
+                .map(|(_, leaf)| leaf)
         });
         if purpose == StorePurpose::Trust {
             contents.own.extend(leaf.cloned());
@@ -84,31 +89,42 @@ fn contents(bags: &[SafeBag], store: &Store, purpose: StorePurpose, rounds: &Rou
         let key = if bag.bag_id == pkcs12::PKCS_12_KEY_BAG_OID {
             plain_key(&bytes).ok_or_else(|| to_error(Failure::Malformed))?
         } else {
-            store.unlock_key(|password| private_key(&bytes, password, rounds)).map_err(|failure| match failure {
-                Failure::WrongPassword => store.wrong_key_password(),
-                failure => to_error(failure),
-            })?
+            store
+                .unlock_key(|password| private_key(&bytes, password, rounds))
+                .map_err(|failure| match failure {
+                    Failure::WrongPassword => store.wrong_key_password(),
+                    failure => to_error(failure),
+                })?
         };
-        contents.keys.push((key, leaf.map(|leaf| issuers.chain(leaf)).unwrap_or_default()));
+        contents
+            .keys
+            .push((key, leaf.map(|leaf| issuers.chain(leaf)).unwrap_or_default()));
     }
     for (bag, certificate) in &certificates {
         let is_trusted = attribute(bag, TRUSTED_KEY_USAGE).is_some();
-        if is_trusted { &mut contents.trusted } else { &mut contents.others }.push(certificate.clone());
+        if is_trusted {
+            &mut contents.trusted
+        } else {
+            &mut contents.others
+        }
+        .push(certificate.clone());
     }
     Ok(contents)
 }
 
 fn store_error(failure: Failure, store: &Store) -> StoreError {
     match failure {
-        Failure::WrongPassword if store.password.is_none() => {
-            StoreError(StoreErrorSource::Password, "required, because the store is encrypted".to_owned())
-        }
-        Failure::WrongPassword => {
-            StoreError(StoreErrorSource::Password, "wrong password, or the store is damaged".to_owned())
-        }
-        Failure::Unsupported(name) => {
-            unusable(format!("has unsupported encryption ({name}). If Java can read it, {CONVERT}"))
-        }
+        Failure::WrongPassword if store.password.is_none() => StoreError(
+            StoreErrorSource::Password,
+            "required, because the store is encrypted".to_owned(),
+        ),
+        Failure::WrongPassword => StoreError(
+            StoreErrorSource::Password,
+            "wrong password, or the store is damaged".to_owned(),
+        ),
+        Failure::Unsupported(name) => unusable(format!(
+            "has unsupported encryption ({name}). If Java can read it, {CONVERT}"
+        )),
         Failure::TooManyRounds => too_many_rounds(),
         Failure::Malformed => unusable(format!("isn't a valid PKCS12 store (if Java can read it, {CONVERT})")),
     }
@@ -127,7 +143,9 @@ fn bags(content: &[u8], password: &str, rounds: &Rounds) -> Result<Vec<SafeBag>,
     for part in decode::<Vec<ContentInfo>>(content)? {
         bags.extend(if part.content_type == ENCRYPTED_DATA {
             let EncryptedContent { algorithm, bytes, .. } = part.content.decode_as::<EncryptedData>()?.content;
-            rounds.decrypt(&algorithm, &joined(&bytes)?, password, |bags| decode::<SafeContents>(bags).ok())?
+            rounds.decrypt(&algorithm, &joined(&bytes)?, password, |bags| {
+                decode::<SafeContents>(bags).ok()
+            })?
         } else {
             decode(&data(&part)?)?
         });
@@ -164,5 +182,11 @@ fn value(bag: &SafeBag) -> Result<Vec<u8>, Failure> {
 }
 
 fn attribute(bag: &SafeBag, name: ObjectIdentifier) -> Option<&Any> {
-    bag.bag_attributes.as_ref()?.iter().find(|attribute| attribute.oid == name)?.values.iter().next()
+    bag.bag_attributes
+        .as_ref()?
+        .iter()
+        .find(|attribute| attribute.oid == name)?
+        .values
+        .iter()
+        .next()
 }

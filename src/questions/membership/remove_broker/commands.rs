@@ -38,9 +38,18 @@ pub(super) fn move_replicas(view: &ClusterView<'_>, id: NodeId, plan: &Plan<'_>)
         let command = alter_broker(server.clone(), id).arg("--add-config");
         commands.push(command.arg(format!("{CORDONED_LOG_DIRS}=*")));
     }
-    let execute = reassign(zookeeper_target(view).unwrap_or(server), &["--execute"], "plan.json", &entries);
+    let execute = reassign(
+        zookeeper_target(view).unwrap_or(server),
+        &["--execute"],
+        "plan.json",
+        &entries,
+    );
     // The tool sends both settings to the broker itself, and fails if it is down (KAFKA-13392).
-    commands.push(if responds { execute.args(["--throttle", &THROTTLE.to_string()]) } else { execute });
+    commands.push(if responds {
+        execute.args(["--throttle", &THROTTLE.to_string()])
+    } else {
+        execute
+    });
     (commands, describe(plan, &moves, id, responds))
 }
 
@@ -50,7 +59,11 @@ fn alter_broker(target: Target, id: NodeId) -> ToolCommand {
 
 /// The new replica takes the position of the old one, so other brokers keep their preferred leaders.
 fn entry(Move { partition, to, .. }: &Move<'_>, id: NodeId) -> Value {
-    let replicas: Vec<NodeId> = partition.replicas.iter().map(|it| if *it == id { *to } else { *it }).collect();
+    let replicas: Vec<NodeId> = partition
+        .replicas
+        .iter()
+        .map(|it| if *it == id { *to } else { *it })
+        .collect();
     json!({"topic": &*partition.topic, "partition": partition.index, "replicas": replicas})
 }
 
@@ -61,9 +74,15 @@ fn describe(plan: &Plan<'_>, moves: &[&Move<'_>], id: NodeId, responds: bool) ->
     let copies = Caution::repair("copies-data", "The plan copies {size} to {nodes}.");
     let mut cautions = vec![copies.with("size", size.to_string()).about(brokers(&targets))];
     if moves.len() < plan.moves.len() {
-        let partial =
-            Caution::repair("partial-plan", "It covers {count} of {total} replicas, so ask again afterwards.");
-        cautions.push(partial.with("count", moves.len().to_string()).with("total", plan.moves.len().to_string()));
+        let partial = Caution::repair(
+            "partial-plan",
+            "It covers {count} of {total} replicas, so ask again afterwards.",
+        );
+        cautions.push(
+            partial
+                .with("count", moves.len().to_string())
+                .with("total", plan.moves.len().to_string()),
+        );
     }
     cautions.push(throttle(id, responds));
     if !plan.is_space_checked {
@@ -102,8 +121,14 @@ fn can_cordon(view: &ClusterView<'_>) -> bool {
 
 /// Empty unless the move of this broker's replicas has left a throttle.
 pub(super) fn remove_own_throttle(view: &ClusterView<'_>, id: NodeId) -> Vec<ToolCommand> {
-    let topics = Throttles::of(view).map(|throttles| throttles.topics_moved_from(id)).unwrap_or_default();
-    if topics.is_empty() { Vec::new() } else { remove_throttle(view, other_bootstrap_server(view, id), &topics) }
+    let topics = Throttles::of(view)
+        .map(|throttles| throttles.topics_moved_from(id))
+        .unwrap_or_default();
+    if topics.is_empty() {
+        Vec::new()
+    } else {
+        remove_throttle(view, other_bootstrap_server(view, id), &topics)
+    }
 }
 
 /// The cordon would outlive the broker, and apply to the next one with its id. It goes first, because the gate is done
@@ -111,17 +136,30 @@ pub(super) fn remove_own_throttle(view: &ClusterView<'_>, id: NodeId) -> Vec<Too
 pub(super) fn unregister(view: &ClusterView<'_>, broker: Subject) -> Vec<ToolCommand> {
     let Some(id) = broker.id() else { return Vec::new() };
     let may_be_cordoned = can_cordon(view) && (view.broker(id).is_err() || cordon(view, id).is_some());
-    let mut others = view.voters.iter().filter(|other| **other != id).filter_map(|other| view.controller(*other).ok());
+    let mut others = view
+        .voters
+        .iter()
+        .filter(|other| **other != id)
+        .filter_map(|other| view.controller(*other).ok());
     let controller = Target::Controller(others.next().map(|node| node.endpoint.clone()));
     let uncordon = alter_broker(controller, id).args(["--delete-config", CORDONED_LOG_DIRS]);
     let server = match other_kraft_broker(view, id).and_then(|other| view.broker(other).ok()) {
         Some((node, _)) => Target::Broker(Some(node.endpoint.clone())),
         None => other_bootstrap_server(view, id),
     };
-    let unregister = ToolCommand::new(Tool::Cluster, server).subcommand("unregister").args(["--id", &id.to_string()]);
-    may_be_cordoned.then_some(uncordon).into_iter().chain([unregister]).collect()
+    let unregister = ToolCommand::new(Tool::Cluster, server)
+        .subcommand("unregister")
+        .args(["--id", &id.to_string()]);
+    may_be_cordoned
+        .then_some(uncordon)
+        .into_iter()
+        .chain([unregister])
+        .collect()
 }
 
 pub(super) fn other_kraft_broker(view: &ClusterView<'_>, id: NodeId) -> Option<NodeId> {
-    view.known_brokers.iter().copied().find(|other| *other != id && view.mode(*other).is(BrokerMode::Kraft).is_proven())
+    view.known_brokers
+        .iter()
+        .copied()
+        .find(|other| *other != id && view.mode(*other).is(BrokerMode::Kraft).is_proven())
 }

@@ -18,9 +18,16 @@ const FEWER_RACKS: Notice = Notice {
     id: "fewer-racks",
     bearing: Bearing::Effect,
     find: |view, occasion| {
-        let Some(id) = occasion.nodes.first().and_then(|node| node.id()) else { return Vec::new() };
-        let Ok(Outcome::Fits(plan)) = plan(view, id) else { return Vec::new() };
-        let shared = plan.moves.iter().filter_map(|it| Some((&*it.partition.topic, it.shared_rack?)));
+        let Some(id) = occasion.nodes.first().and_then(|node| node.id()) else {
+            return Vec::new();
+        };
+        let Ok(Outcome::Fits(plan)) = plan(view, id) else {
+            return Vec::new();
+        };
+        let shared = plan
+            .moves
+            .iter()
+            .filter_map(|it| Some((&*it.partition.topic, it.shared_rack?)));
         let (topics, racks): (BTreeSet<&str>, BTreeSet<&str>) = shared.unzip();
         if topics.is_empty() {
             return Vec::new();
@@ -57,18 +64,33 @@ fn too_few_brokers_remain(view: &ClusterView<'_>, occasion: Occasion<'_>) -> Vec
     let remaining = remaining_brokers(view, id).len();
     let is_too_high = |(name, topic, users): (&str, Option<&str>, &str)| {
         // Only new topics get the value of the controllers, whose files often lack the other settings.
-        let nodes = view.probe.nodes.iter().filter(|node| topic.is_none() || node.metadata.result.is_ok());
-        let configs = nodes.flat_map(|node| &node.configs.result).filter(|configs| configs.id != id);
+        let nodes = view
+            .probe
+            .nodes
+            .iter()
+            .filter(|node| topic.is_none() || node.metadata.result.is_ok());
+        let configs = nodes
+            .flat_map(|node| &node.configs.result)
+            .filter(|configs| configs.id != id);
         let factor: usize = configs.filter_map(|configs| configs.value(name)?.parse().ok()).max()?;
         let exists = topic.is_some_and(|topic| topics.replica_sets().any(|set| &**set.topic == topic));
         (factor > remaining && !exists).then(|| format!("{users} ({name}={factor})"))
     };
-    let internal = INTERNAL_TOPICS.iter().map(|topic| (topic.factor, Some(topic.name), topic.users));
+    let internal = INTERNAL_TOPICS
+        .iter()
+        .map(|topic| (topic.factor, Some(topic.name), topic.users));
     let factors = [(REPLICATION_FACTOR, None, "new topics")].into_iter().chain(internal);
     let failing: Vec<String> = factors.filter_map(is_too_high).collect();
     if failing.is_empty() {
         return Vec::new();
     }
-    let remain = if remaining == 1 { "1 broker remains".to_owned() } else { format!("{remaining} brokers remain") };
-    warn(format!("without broker {id}, only {remain}, so {} fail. Add a broker, or lower the values", join(&failing)))
+    let remain = if remaining == 1 {
+        "1 broker remains".to_owned()
+    } else {
+        format!("{remaining} brokers remain")
+    };
+    warn(format!(
+        "without broker {id}, only {remain}, so {} fail. Add a broker, or lower the values",
+        join(&failing)
+    ))
 }

@@ -58,10 +58,24 @@ impl<'a> Target<'a> {
     fn read(view: &ClusterView<'a>, id: NodeId, is_empty: bool) -> Known<Self> {
         let (node, _) = view.broker(id)?;
         let (log_dirs, _) = read_response(node, &node.log_dirs, "DescribeLogDirs", "UsableBytes")?;
-        let disks: Vec<&Disk> = log_dirs.disks.iter().filter(|it| !is_cordoned_directory(view, id, &it.path)).collect();
+        let disks: Vec<&Disk> = log_dirs
+            .disks
+            .iter()
+            .filter(|it| !is_cordoned_directory(view, id, &it.path))
+            .collect();
         let rooms = || disks.iter().copied().map(room);
-        let (room, safe_room) = rooms().reduce(u64::saturating_add).zip(rooms().min()).unwrap_or((u64::MAX, u64::MAX));
-        Ok(Self { rack: rack(view, id)?, is_empty, disks, room, safe_room, planned: 0 })
+        let (room, safe_room) = rooms()
+            .reduce(u64::saturating_add)
+            .zip(rooms().min())
+            .unwrap_or((u64::MAX, u64::MAX));
+        Ok(Self {
+            rack: rack(view, id)?,
+            is_empty,
+            disks,
+            room,
+            safe_room,
+            planned: 0,
+        })
     }
 
     /// Returns whether the replica fits, whichever directory Kafka chooses.
@@ -82,16 +96,28 @@ type Targets<'a> = BTreeMap<NodeId, Target<'a>>;
 
 pub(super) fn plan<'a>(view: &ClusterView<'a>, id: NodeId) -> Known<Outcome<'a>> {
     let (leaving, mut targets) = (leaving_broker(view, id)?, targets(view, id)?);
-    let sizes: BTreeMap<(&str, i32), u64> = leaving.sizes.iter().map(|it| ((&*it.topic, it.index), it.bytes)).collect();
+    let sizes: BTreeMap<(&str, i32), u64> = leaving
+        .sizes
+        .iter()
+        .map(|it| ((&*it.topic, it.index), it.bytes))
+        .collect();
     let (listed, mut replicas) = (listed_brokers(view), Vec::new());
     // The reassignment of a partition without a leader never ends.
     for partition in leaving.partitions.iter().filter(|partition| partition.leader >= 0) {
-        if let Some(other) = partition.replicas.iter().find(|other| **other != id && !listed.contains(other)) {
+        if let Some(other) = partition
+            .replicas
+            .iter()
+            .find(|other| **other != id && !listed.contains(other))
+        {
             let reason = format!("{partition} also has a replica on broker {other}, which isn't running");
             return unknown(ErrorKind::NotShown, reason, None);
         }
         let Some(bytes) = sizes.get(&(&*partition.topic, partition.index)) else {
-            return unknown(ErrorKind::NotShown, format!("no broker has reported the size of {partition}"), None);
+            return unknown(
+                ErrorKind::NotShown,
+                format!("no broker has reported the size of {partition}"),
+                None,
+            );
         };
         replicas.push((partition, *bytes, candidates(partition, id, &targets)));
     }
@@ -102,12 +128,18 @@ pub(super) fn plan<'a>(view: &ClusterView<'a>, id: NodeId) -> Known<Outcome<'a>>
     replicas.sort_by_key(|(_, bytes, candidates)| (candidates.len(), Reverse(*bytes)));
     let mut moves = Vec::new();
     for (partition, bytes, candidates) in &replicas {
-        let with_room = targets.iter_mut().filter(|(id, it)| candidates.contains(id) && it.room > *bytes);
+        let with_room = targets
+            .iter_mut()
+            .filter(|(id, it)| candidates.contains(id) && it.room > *bytes);
         let Some((to, target)) =
             with_room.min_by_key(|(_, it)| (it.is_empty, it.safe_room <= *bytes, it.planned, Reverse(it.room)))
         else {
             if candidates.is_empty() {
-                return unknown(ErrorKind::NotShown, format!("no other broker can take {partition}"), None);
+                return unknown(
+                    ErrorKind::NotShown,
+                    format!("no other broker can take {partition}"),
+                    None,
+                );
             }
             let confined = replicas.iter().filter(|(.., others)| others.is_subset(candidates));
             let needed = confined.fold(0_u64, |sum, (_, bytes, _)| sum.saturating_add(*bytes));
@@ -116,15 +148,29 @@ pub(super) fn plan<'a>(view: &ClusterView<'a>, id: NodeId) -> Known<Outcome<'a>>
         let has_replica_in = |name: &str| others(partition, id).any(|other| rack_of(view, other) == Some(name));
         let was_shared = rack_of(view, id).is_some_and(has_replica_in);
         let shared_rack = target.rack.filter(|name| !was_shared && has_replica_in(name));
-        moves.push(Move { partition, bytes: *bytes, to: *to, is_safe_now: target.take(*bytes), shared_rack });
+        moves.push(Move {
+            partition,
+            bytes: *bytes,
+            to: *to,
+            is_safe_now: target.take(*bytes),
+            shared_rack,
+        });
     }
-    if let Some(smallest) = moves.iter().min_by_key(|it| it.bytes).filter(|_| moves.iter().all(|it| !it.is_safe_now)) {
+    if let Some(smallest) = moves
+        .iter()
+        .min_by_key(|it| it.bytes)
+        .filter(|_| moves.iter().all(|it| !it.is_safe_now))
+    {
         return Ok(Outcome::TooLarge(full_directory(smallest, &targets)));
     }
     moves.sort_by_key(|it| (&it.partition.topic, it.partition.index));
     Ok(Outcome::Fits(Plan {
         moves,
-        empty_brokers: targets.iter().filter(|(_, it)| it.is_empty).map(|(id, _)| *id).collect(),
+        empty_brokers: targets
+            .iter()
+            .filter(|(_, it)| it.is_empty)
+            .map(|(id, _)| *id)
+            .collect(),
         is_space_checked: targets.values().all(|it| it.planned == 0 || !it.disks.is_empty()),
     }))
 }
@@ -142,26 +188,41 @@ fn leaving_broker<'a>(view: &ClusterView<'a>, id: NodeId) -> Known<&'a LeavingBr
         return unknown(ErrorKind::NotAsked, "partitions are being reassigned", None);
     }
     let node = view.brokers().find(|node| !node.leaving.was_skipped());
-    let response = node.map(|node| read_response(node, &node.leaving, "Metadata", "ReplicaNodes")).transpose()?;
+    let response = node
+        .map(|node| read_response(node, &node.leaving, "Metadata", "ReplicaNodes"))
+        .transpose()?;
     match response {
         Some((leaving, _)) if leaving.id == id => Ok(leaving),
-        _ => unknown(ErrorKind::NotAsked, "only a snapshot of this gate has the partitions of the broker", None),
+        _ => unknown(
+            ErrorKind::NotAsked,
+            "only a snapshot of this gate has the partitions of the broker",
+            None,
+        ),
     }
 }
 
 fn targets<'a>(view: &ClusterView<'a>, id: NodeId) -> Known<Targets<'a>> {
     let assigned = assigned(view).unwrap_or_default();
-    let staying = remaining_brokers(view, id).into_iter().filter(|other| !is_shutting_down(view, *other).is_proven());
-    staying.map(|other| Ok((other, Target::read(view, other, !assigned.contains_key(&other))?))).collect()
+    let staying = remaining_brokers(view, id)
+        .into_iter()
+        .filter(|other| !is_shutting_down(view, *other).is_proven());
+    staying
+        .map(|other| Ok((other, Target::read(view, other, !assigned.contains_key(&other))?)))
+        .collect()
 }
 
 /// The brokers without a replica of the partition, in the racks that have the fewest of its other replicas.
 fn candidates(partition: &Partition, id: NodeId, targets: &Targets<'_>) -> BTreeSet<NodeId> {
-    let racks: Vec<&str> = others(partition, id).filter_map(|other| targets.get(&other)?.rack).collect();
+    let racks: Vec<&str> = others(partition, id)
+        .filter_map(|other| targets.get(&other)?.rack)
+        .collect();
     let neighbors = |target: &Target<'_>| racks.iter().filter(|name| Some(**name) == target.rack).count();
     let free = || targets.iter().filter(|(other, _)| !partition.replicas.contains(other));
     let fewest = free().map(|(_, target)| neighbors(target)).min();
-    free().filter(|(_, target)| Some(neighbors(target)) == fewest).map(|(other, _)| *other).collect()
+    free()
+        .filter(|(_, target)| Some(neighbors(target)) == fewest)
+        .map(|(other, _)| *other)
+        .collect()
 }
 
 fn others(partition: &Partition, id: NodeId) -> impl Iterator<Item = NodeId> {
@@ -175,7 +236,12 @@ fn rack_of<'a>(view: &ClusterView<'a>, id: NodeId) -> Option<&'a str> {
 
 /// `needed` are the bytes that only these brokers can take, including the partition for which no room was left.
 fn shortage(partition: &Partition, needed: u64, candidates: &BTreeSet<NodeId>, targets: &Targets<'_>) -> String {
-    let disks = || candidates.iter().filter_map(|other| targets.get(other)).flat_map(|target| &target.disks);
+    let disks = || {
+        candidates
+            .iter()
+            .filter_map(|other| targets.get(other))
+            .flat_map(|target| &target.disks)
+    };
     let free = disks().fold(0_u64, |sum, disk| sum.saturating_add(disk.usable));
     let reserved = disks().fold(0_u64, |sum, disk| sum.saturating_add(reserve(disk)));
     let brokers = list(&candidates.iter().copied().map(Subject::Broker).collect::<Vec<_>>());
@@ -186,19 +252,33 @@ fn shortage(partition: &Partition, needed: u64, candidates: &BTreeSet<NodeId>, t
     format!("{needed} must move to {brokers}, where {free} are free and {reserved} must stay free")
 }
 
-fn full_directory(Move { partition, bytes, to, .. }: &Move<'_>, targets: &Targets<'_>) -> String {
-    let fullest = targets.get(to).and_then(|target| target.disks.iter().min_by_key(|disk| room(disk)));
+fn full_directory(
+    Move {
+        partition, bytes, to, ..
+    }: &Move<'_>,
+    targets: &Targets<'_>,
+) -> String {
+    let fullest = targets
+        .get(to)
+        .and_then(|target| target.disks.iter().min_by_key(|disk| room(disk)));
     let (size, free) = (Size(*bytes), fullest.map(|disk| free_space(disk)).unwrap_or_default());
     format!("{partition} has {size}, and broker {to} might choose its fullest directory, with {free}")
 }
 
 fn listed_brokers(view: &ClusterView<'_>) -> BTreeSet<NodeId> {
-    view.broker_lists.iter().flat_map(|list| list.iter()).map(|(id, _)| *id).collect()
+    view.broker_lists
+        .iter()
+        .flat_map(|list| list.iter())
+        .map(|(id, _)| *id)
+        .collect()
 }
 
 /// The running brokers that can get new replicas.
 pub(super) fn remaining_brokers(view: &ClusterView<'_>, id: NodeId) -> Vec<NodeId> {
-    listed_brokers(view).into_iter().filter(|other| *other != id && !is_cordoned(view, *other)).collect()
+    listed_brokers(view)
+        .into_iter()
+        .filter(|other| *other != id && !is_cordoned(view, *other))
+        .collect()
 }
 
 pub(super) fn cordoned_brokers(view: &ClusterView<'_>) -> impl Iterator<Item = NodeId> {
@@ -207,7 +287,11 @@ pub(super) fn cordoned_brokers(view: &ClusterView<'_>) -> impl Iterator<Item = N
 
 /// Whether Kafka refuses new replicas in all directories of the broker (KIP-1066).
 fn is_cordoned(view: &ClusterView<'_>, id: NodeId) -> bool {
-    let disks = view.broker(id).ok().and_then(|(node, _)| node.log_dirs.result.as_ref().ok()).map(|it| &it.disks);
+    let disks = view
+        .broker(id)
+        .ok()
+        .and_then(|(node, _)| node.log_dirs.result.as_ref().ok())
+        .map(|it| &it.disks);
     cordon(view, id) == Some("*")
         || disks.is_some_and(|it| !it.is_empty() && it.iter().all(|disk| is_cordoned_directory(view, id, &disk.path)))
 }

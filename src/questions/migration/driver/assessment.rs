@@ -32,14 +32,24 @@ pub(crate) fn confirmed(proof: impl Into<String>, subjects: Vec<Subject>) -> Cau
 }
 
 fn confirmed_for_brokers(ids: &[NodeId], singular: &str, plural: &str) -> CauseStatus {
-    confirmed(brokers_that(ids, singular, plural), ids.iter().copied().map(Subject::Broker).collect())
+    confirmed(
+        brokers_that(ids, singular, plural),
+        ids.iter().copied().map(Subject::Broker).collect(),
+    )
 }
 
 /// The leader must know that every voter is ready. Before 3.7, it learns this from its own connections.
 /// Since 3.7, it checks registrations, but only with `controller.quorum.voters` (observed on 3.9.1).
 pub(crate) fn controllers_ready(view: &ClusterView<'_>, _: Subject) -> CauseStatus {
-    let Ok(leader) = view.live_leader() else { return CauseStatus::Possible };
-    let flag = |id: NodeId| ZK_MIGRATION_READY.read(view, Subject::Controller(id)).ok().map(|flag| flag.value);
+    let Ok(leader) = view.live_leader() else {
+        return CauseStatus::Possible;
+    };
+    let flag = |id: NodeId| {
+        ZK_MIGRATION_READY
+            .read(view, Subject::Controller(id))
+            .ok()
+            .map(|flag| flag.value)
+    };
     let confirm =
         |id: NodeId, problem: &str| confirmed(format!("controller {id} {problem}"), vec![Subject::Controller(id)]);
     if flag(leader.id()) == Some(false) {
@@ -114,18 +124,27 @@ pub(crate) fn a_broker_registered(view: &ClusterView<'_>, _: Subject) -> CauseSt
 }
 
 fn brokers_behind(view: &ClusterView<'_>) -> Vec<NodeId> {
-    view.known_brokers.iter().copied().filter(|id| uses_plain_zookeeper(view, *id).is_proven()).collect()
+    view.known_brokers
+        .iter()
+        .copied()
+        .filter(|id| uses_plain_zookeeper(view, *id).is_proven())
+        .collect()
 }
 
 pub(crate) fn brokers_flagged(view: &ClusterView<'_>, _: Subject) -> CauseStatus {
     let without_flag = brokers_behind(view);
     let is_uncertain = |mode: Option<BrokerMode>| mode.is_none_or(|mode| mode == BrokerMode::Zookeeper);
     // A registered broker has the migration flag, even if it doesn't report it.
-    let uncertain_count = brokers(view, is_uncertain).into_iter().filter(|id| !is_registered(view, *id)).count();
+    let uncertain_count = brokers(view, is_uncertain)
+        .into_iter()
+        .filter(|id| !is_registered(view, *id))
+        .count();
     match (without_flag.is_empty(), uncertain_count) {
-        (false, _) => {
-            confirmed_for_brokers(&without_flag, "isn't in migration mode yet", "aren't in migration mode yet")
-        }
+        (false, _) => confirmed_for_brokers(
+            &without_flag,
+            "isn't in migration mode yet",
+            "aren't in migration mode yet",
+        ),
         (true, 0) => CauseStatus::RuledOut("every known broker is in migration mode"),
         (true, _) => CauseStatus::Possible,
     }
@@ -141,7 +160,10 @@ fn in_migration(view: &ClusterView<'_>) -> Vec<NodeId> {
 
 /// Brokers in migration mode without a known registration.
 fn unregistered(view: &ClusterView<'_>) -> Vec<NodeId> {
-    in_migration(view).into_iter().filter(|id| !is_registered(view, *id)).collect()
+    in_migration(view)
+        .into_iter()
+        .filter(|id| !is_registered(view, *id))
+        .collect()
 }
 
 fn broker_role(view: &ClusterView<'_>, id: NodeId) -> Option<QuorumRole> {
@@ -150,7 +172,9 @@ fn broker_role(view: &ClusterView<'_>, id: NodeId) -> Option<QuorumRole> {
 
 /// Whether the leader lists every unregistered broker as an observer.
 fn all_fetch(view: &ClusterView<'_>) -> bool {
-    unregistered(view).into_iter().all(|id| broker_role(view, id).is_some_and(|role| role > QuorumRole::Absent))
+    unregistered(view)
+        .into_iter()
+        .all(|id| broker_role(view, id).is_some_and(|role| role > QuorumRole::Absent))
 }
 
 /// Number of registered ZooKeeper brokers, and number of brokers in migration mode.
@@ -168,8 +192,10 @@ fn all_registered(view: &ClusterView<'_>) -> bool {
 }
 
 pub(crate) fn brokers_fetch(view: &ClusterView<'_>, _: Subject) -> CauseStatus {
-    let absent: Vec<NodeId> =
-        unregistered(view).into_iter().filter(|id| broker_role(view, *id) == Some(QuorumRole::Absent)).collect();
+    let absent: Vec<NodeId> = unregistered(view)
+        .into_iter()
+        .filter(|id| broker_role(view, *id) == Some(QuorumRole::Absent))
+        .collect();
     if !absent.is_empty() {
         return confirmed_for_brokers(
             &absent,
@@ -193,9 +219,14 @@ pub(crate) fn protocol_versions(view: &ClusterView<'_>, _: Subject) -> CauseStat
         let (version, broker_level) = signals::protocol_version(view, *id)?;
         let level = level.filter(|level| *level != broker_level)?;
         let name = level_name(level);
-        Some(format!("inter.broker.protocol.version of broker {id} is {version}, but metadata.version is {name}"))
+        Some(format!(
+            "inter.broker.protocol.version of broker {id} is {version}, but metadata.version is {name}"
+        ))
     };
-    if let Some((proof, id)) = unregistered_brokers.iter().find_map(|id| find_mismatch(id).zip(Some(*id))) {
+    if let Some((proof, id)) = unregistered_brokers
+        .iter()
+        .find_map(|id| find_mismatch(id).zip(Some(*id)))
+    {
         return confirmed(proof, vec![Subject::Broker(id)]);
     }
     if all_registered(view) {
@@ -221,7 +252,9 @@ pub(crate) fn protocol_versions(view: &ClusterView<'_>, _: Subject) -> CauseStat
 }
 
 pub(crate) fn brokers_registered(view: &ClusterView<'_>, _: Subject) -> CauseStatus {
-    let observers = unregistered(view).into_iter().filter(|id| broker_role(view, *id) > Some(QuorumRole::Absent));
+    let observers = unregistered(view)
+        .into_iter()
+        .filter(|id| broker_role(view, *id) > Some(QuorumRole::Absent));
     if let Ok(log) = view.log() {
         // A broker that went back from KRaft keeps its registration as a KRaft broker until it registers again.
         let (outdated, missing): (Vec<NodeId>, Vec<NodeId>) = observers.partition(|id| log.broker(*id).is_some());
@@ -229,11 +262,18 @@ pub(crate) fn brokers_registered(view: &ClusterView<'_>, _: Subject) -> CauseSta
             return confirmed_for_brokers(&missing, "isn't registered", "aren't registered");
         }
         if !outdated.is_empty() {
-            let (singular, plural) = ("is still registered as a KRaft broker", "are still registered as KRaft brokers");
+            let (singular, plural) = (
+                "is still registered as a KRaft broker",
+                "are still registered as KRaft brokers",
+            );
             return confirmed_for_brokers(&outdated, singular, plural);
         }
     }
-    if all_registered(view) { CauseStatus::RuledOut("every broker is registered") } else { CauseStatus::Possible }
+    if all_registered(view) {
+        CauseStatus::RuledOut("every broker is registered")
+    } else {
+        CauseStatus::Possible
+    }
 }
 
 pub(crate) fn assigned_registered(view: &ClusterView<'_>, _: Subject) -> CauseStatus {
@@ -242,7 +282,10 @@ pub(crate) fn assigned_registered(view: &ClusterView<'_>, _: Subject) -> CauseSt
     // Without permission, or in KRaft mode before the metadata migration, a broker shows no topics.
     let assigned = topics::assigned(view).filter(|assigned| !assigned.is_empty());
     let Some(assignments) = assigned else {
-        let missing: Vec<NodeId> = unknown_brokers.into_iter().filter(|id| !is_registered(view, *id)).collect();
+        let missing: Vec<NodeId> = unknown_brokers
+            .into_iter()
+            .filter(|id| !is_registered(view, *id))
+            .collect();
         return match (missing.is_empty(), &view.declared.brokers) {
             (false, _) => confirmed_not_responding(&missing),
             (true, Some(_)) => CauseStatus::RuledOut("every expected broker responds or is registered"),
@@ -250,14 +293,20 @@ pub(crate) fn assigned_registered(view: &ClusterView<'_>, _: Subject) -> CauseSt
         };
     };
     // Other conditions cover brokers that respond.
-    let missing: Vec<NodeId> =
-        assignments.keys().copied().filter(|id| !is_responding(id) && !is_registered(view, *id)).collect();
+    let missing: Vec<NodeId> = assignments
+        .keys()
+        .copied()
+        .filter(|id| !is_responding(id) && !is_registered(view, *id))
+        .collect();
     if missing.is_empty() {
         return CauseStatus::RuledOut("every broker with replicas responds or is registered");
     }
     // A topic shows why Kafka waits for a broker that is no longer in the cluster.
     let is_unlisted = |id: &&NodeId| !view.known_brokers.contains(id);
-    let unlisted = missing.iter().find(is_unlisted).and_then(|id| Some((id, assignments.get(id)?.first()?)));
+    let unlisted = missing
+        .iter()
+        .find(is_unlisted)
+        .and_then(|id| Some((id, assignments.get(id)?.first()?)));
     match (confirmed_not_responding(&missing), unlisted) {
         (CauseStatus::Confirmed(proof, subjects), Some((id, topic))) => {
             confirmed(format!("{proof}, and broker {id} has replicas of {topic}"), subjects)
@@ -295,10 +344,15 @@ fn only_if_registered(view: &ClusterView<'_>) -> CauseStatus {
 }
 
 pub(crate) fn copy_ends(view: &ClusterView<'_>, _: Subject) -> CauseStatus {
-    let Ok(log) = view.log() else { return only_if_registered(view) };
+    let Ok(log) = view.log() else {
+        return only_if_registered(view);
+    };
     if let Some(begin) = log.records.transaction {
         let count = log.records.high_watermark.saturating_sub(begin);
-        return confirmed(format!("the metadata migration is still running ({count} records so far)"), Vec::new());
+        return confirmed(
+            format!("the metadata migration is still running ({count} records so far)"),
+            Vec::new(),
+        );
     }
     if releases::metadata_version(view).is_some_and(|level| level >= TRANSACTIONS) {
         return CauseStatus::RuledOut("no transaction is open in the metadata log");
@@ -316,23 +370,29 @@ pub(crate) fn zookeeper_login(view: &ClusterView<'_>, subject: Subject) -> Cause
         Ok(_) => confirmed("the controllers can't write to ZooKeeper", Vec::new()),
         Err(_) if !requires_login(view) => CauseStatus::RuledOut("no broker reports zookeeper.set.acl=true"),
         Err(_) => match stalled(ZOOKEEPER_LOGIN, view, subject) {
-            CauseStatus::Confirmed(..) => {
-                confirmed("the controllers need the brokers' login for ZooKeeper (zookeeper.set.acl=true)", Vec::new())
-            }
+            CauseStatus::Confirmed(..) => confirmed(
+                "the controllers need the brokers' login for ZooKeeper (zookeeper.set.acl=true)",
+                Vec::new(),
+            ),
             status => status,
         },
     }
 }
 
 pub(crate) fn driver_polls(view: &ClusterView<'_>, subject: Subject) -> CauseStatus {
-    let Some(elapsed_ms) = signals::since_last_registration(view) else { return only_if_registered(view) };
+    let Some(elapsed_ms) = signals::since_last_registration(view) else {
+        return only_if_registered(view);
+    };
     if elapsed_ms > BACK_OFF_MAX_MS {
         return CauseStatus::RuledOut("the metadata log has not changed for a minute");
     }
     match all_met_before("driver-polls", view, subject) {
         Some(true) => {
             let elapsed = elapsed_ms.max(0) / 1000;
-            confirmed(format!("Kafka checks the brokers only once a minute (last change: {elapsed} s ago)"), Vec::new())
+            confirmed(
+                format!("Kafka checks the brokers only once a minute (last change: {elapsed} s ago)"),
+                Vec::new(),
+            )
         }
         Some(false) => CauseStatus::Possible,
         None => CauseStatus::RuledOut("another condition isn't met"),
@@ -345,11 +405,15 @@ pub(crate) fn driver_stalled(view: &ClusterView<'_>, subject: Subject) -> CauseS
 
 /// Whether the driver does nothing, although every condition before this one is met.
 fn stalled(id: &str, view: &ClusterView<'_>, subject: Subject) -> CauseStatus {
-    match (all_met_before(id, view, subject), signals::since_last_registration(view)) {
+    match (
+        all_met_before(id, view, subject),
+        signals::since_last_registration(view),
+    ) {
         (None, Some(_)) => CauseStatus::RuledOut("another condition isn't met"),
-        (Some(true), Some(elapsed_ms)) if elapsed_ms > BACK_OFF_MAX_MS => {
-            confirmed(format!("Kafka's migration driver has been stuck for {} s", elapsed_ms / 1000), Vec::new())
-        }
+        (Some(true), Some(elapsed_ms)) if elapsed_ms > BACK_OFF_MAX_MS => confirmed(
+            format!("Kafka's migration driver has been stuck for {} s", elapsed_ms / 1000),
+            Vec::new(),
+        ),
         (_, None) => only_if_registered(view),
         _ => CauseStatus::Possible,
     }

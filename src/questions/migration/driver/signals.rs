@@ -21,14 +21,28 @@ pub(crate) fn voters_are_configured(view: &ClusterView<'_>) -> Option<bool> {
     // A broker without the migration flag has neither property, because it doesn't connect to controllers.
     let has_quorum =
         |configs: &&Configs| has_voters(configs) || configs.value("controller.quorum.bootstrap.servers").is_some();
-    let mut configs = view.probe.nodes.iter().flat_map(|node| &node.configs.result).filter(has_quorum).peekable();
+    let mut configs = view
+        .probe
+        .nodes
+        .iter()
+        .flat_map(|node| &node.configs.result)
+        .filter(has_quorum)
+        .peekable();
     configs.peek()?;
     Some(configs.any(has_voters))
 }
 
 /// The configured `inter.broker.protocol.version` and the matching level of `metadata.version`.
 pub fn protocol_version<'a>(view: &ClusterView<'a>, id: NodeId) -> Option<(&'a str, i16)> {
-    let value = view.broker(id).ok()?.0.configs.result.as_ref().ok()?.value("inter.broker.protocol.version")?;
+    let value = view
+        .broker(id)
+        .ok()?
+        .0
+        .configs
+        .result
+        .as_ref()
+        .ok()?
+        .value("inter.broker.protocol.version")?;
     Some((value, level(value)?))
 }
 
@@ -42,6 +56,8 @@ pub(crate) fn unchanged_for(view: &ClusterView<'_>) -> Option<i64> {
 /// change, because its migration driver starts from the beginning.
 pub(crate) fn since_last_registration(view: &ClusterView<'_>) -> Option<i64> {
     let log = view.log().ok()?.records;
-    let since_registration = log.last_append.saturating_sub(log.brokers.iter().map(|broker| broker.at).max()?);
+    let since_registration = log
+        .last_append
+        .saturating_sub(log.brokers.iter().map(|broker| broker.at).max()?);
     Some(unchanged_for(view).map_or(since_registration, |since_change| since_change.min(since_registration)))
 }

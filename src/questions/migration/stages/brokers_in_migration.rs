@@ -96,7 +96,13 @@ pub static BROKERS_IN_MIGRATION: Stage = Stage {
 
 pub static ENTER_MIGRATION: Step = Step {
     after: Some(&QUORUM_PROVISIONED),
-    done: &[BROKER_IN_MIGRATION, NO_UNEXPECTED_BROKER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, NO_BROKER_FORGOTTEN],
+    done: &[
+        BROKER_IN_MIGRATION,
+        NO_UNEXPECTED_BROKER,
+        BROKER_LISTS_OTHERS,
+        BROKERS_KNOWN,
+        NO_BROKER_FORGOTTEN,
+    ],
     checks: &[
         RELEASE_MIGRATES.when(&BEFORE_FIRST_BROKER),
         RELEASE_KEEPS_ALL.when(&BEFORE_FIRST_BROKER),
@@ -146,7 +152,10 @@ pub static ENTER_MIGRATION: Step = Step {
         VALUES_NOT_CHECKED,
         TOPIC_IDS_NOT_CHECKED,
     ],
-    omits: &[Omission { groups: &[Health::DualWrite], because: "these begin after the last restart of this step" }],
+    omits: &[Omission {
+        groups: &[Health::DualWrite],
+        because: "these begin after the last restart of this step",
+    }],
     turn: Some(Turn {
         done: IN_MIGRATION_MODE,
         queue: queue_to_enter_migration,

@@ -40,12 +40,22 @@ pub static BROKERS_MIGRATED: Stage = Stage {
         METADATA_MIGRATED,
         NO_REGISTRATION_LEFT,
     ],
-    milestone: Some(Milestone { step: &RUN_KRAFT, brokers: BrokerMode::Kraft, state: ZkMigrationState::Migration }),
+    milestone: Some(Milestone {
+        step: &RUN_KRAFT,
+        brokers: BrokerMode::Kraft,
+        state: ZkMigrationState::Migration,
+    }),
 };
 
 pub static RUN_KRAFT: Step = Step {
     after: Some(&BROKERS_IN_MIGRATION),
-    done: &[BROKER_RUNS_KRAFT, NO_UNEXPECTED_BROKER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, NO_BROKER_FORGOTTEN],
+    done: &[
+        BROKER_RUNS_KRAFT,
+        NO_UNEXPECTED_BROKER,
+        BROKER_LISTS_OTHERS,
+        BROKERS_KNOWN,
+        NO_BROKER_FORGOTTEN,
+    ],
     checks: &[
         DYNAMIC_SETTINGS_KEPT_IN_KRAFT,
         BROKER_HAS_VOTERS,
@@ -54,7 +64,12 @@ pub static RUN_KRAFT: Step = Step {
         AUTHORIZER_FITS,
         REPLICAS_HAVE_TOPIC_ID,
     ],
-    notices: &[MIGRATION_ZNODE_NOT_CHECKED, ONLY_IN_ZOOKEEPER, ZOOKEEPER_BROKERS_MISS, DYNAMIC_SETTINGS_UNCONFIRMED],
+    notices: &[
+        MIGRATION_ZNODE_NOT_CHECKED,
+        ONLY_IN_ZOOKEEPER,
+        ZOOKEEPER_BROKERS_MISS,
+        DYNAMIC_SETTINGS_UNCONFIRMED,
+    ],
     turn: Some(Turn {
         done: IN_KRAFT_MODE,
         queue: queue_to_run_kraft,

@@ -76,14 +76,23 @@ const FINALIZE_AFTER_SOAK: Remedy = Remedy {
     ..FINISH_FINALIZING
 }
 .after_soak(Soak {
-    before_end: concat!("Wait until {end}, because this cluster requires a soak period. Then ", finalize!()),
+    before_end: concat!(
+        "Wait until {end}, because this cluster requires a soak period. Then ",
+        finalize!()
+    ),
     after_end: finalize!(),
 })
 // Once a controller has taken the step, it is too late to wait.
-.unless(&[Alternative { only_where: any_controller_lacks_flag, remedy: FINISH_FINALIZING }]);
+.unless(&[Alternative {
+    only_where: any_controller_lacks_flag,
+    remedy: FINISH_FINALIZING,
+}]);
 
 fn any_controller_lacks_flag(view: &ClusterView<'_>) -> bool {
-    Controllers.resolve(view).into_iter().any(|node| ZK_MIGRATION_READY.truth(view, node).is_ruled_out())
+    Controllers
+        .resolve(view)
+        .into_iter()
+        .any(|node| ZK_MIGRATION_READY.truth(view, node).is_ruled_out())
 }
 
 pub(crate) const CONTROLLER_FLAG_OFF: Check = check(Definition {
@@ -129,15 +138,32 @@ pub static FINALIZED: Stage = Stage {
         BROKER_FLAG_OFF,
         NO_REGISTRATION_LEFT,
     ],
-    milestone: Some(Milestone { step: &FINALIZE, brokers: BrokerMode::Kraft, state: ZkMigrationState::PostMigration }),
+    milestone: Some(Milestone {
+        step: &FINALIZE,
+        brokers: BrokerMode::Kraft,
+        state: ZkMigrationState::PostMigration,
+    }),
 };
 
 pub static FINALIZE: Step = Step {
     after: Some(&BROKERS_MIGRATED),
-    done: &[CONTROLLER_FLAG_OFF, MIGRATION_FINALIZED, SAME_CLUSTER, NO_BROKER_FORGOTTEN],
+    done: &[
+        CONTROLLER_FLAG_OFF,
+        MIGRATION_FINALIZED,
+        SAME_CLUSTER,
+        NO_BROKER_FORGOTTEN,
+    ],
     checks: &[AUTHORIZER_FITS],
-    notices: &[NO_SOAK_PERIOD, MIGRATION_ZNODE_NOT_CHECKED, ONLY_IN_ZOOKEEPER, TWO_VOTERS],
-    omits: &[Omission { groups: &[Health::DualWrite], because: "finalizing is the way out if ZooKeeper is broken" }],
+    notices: &[
+        NO_SOAK_PERIOD,
+        MIGRATION_ZNODE_NOT_CHECKED,
+        ONLY_IN_ZOOKEEPER,
+        TWO_VOTERS,
+    ],
+    omits: &[Omission {
+        groups: &[Health::DualWrite],
+        because: "finalizing is the way out if ZooKeeper is broken",
+    }],
     turn: Some(Turn {
         done: WITHOUT_MIGRATION_FLAG,
         queue: queue_to_finalize,
@@ -176,8 +202,13 @@ const NO_SOAK_PERIOD: Notice = Notice {
             return Vec::new();
         }
         let age = view.log().ok().and_then(|log| log.records.newest_registration_age());
-        let restart = age.map_or_else(|| "at an unknown time".to_owned(), |age| format!("{} ago", format_age(age)));
-        warn(format!("no soak period is set, and the last broker restarted {restart}. To require one, add --soak 72h"))
+        let restart = age.map_or_else(
+            || "at an unknown time".to_owned(),
+            |age| format!("{} ago", format_age(age)),
+        );
+        warn(format!(
+            "no soak period is set, and the last broker restarted {restart}. To require one, add --soak 72h"
+        ))
     },
     meaning: "Without --soak, the gate opens as soon as all brokers run KRaft. You can't roll back \
         from a problem that only shows after some days.",

@@ -94,7 +94,10 @@ pub static QUORUM_PROVISIONED: Stage = Stage {
             because: "A dynamic quorum starts with one voter, and doesn't know how many will be added.",
             source: "KIP-853: kafka-storage format --standalone, kafka-metadata-quorum add-controller",
             manual_steps: &[REPLICATION],
-            remedy: Remedy::new("declare-controllers", "List the ids of all controllers in --expect-controllers."),
+            remedy: Remedy::new(
+                "declare-controllers",
+                "List the ids of all controllers in --expect-controllers.",
+            ),
         }),
         SAME_CLUSTER,
     ],
@@ -155,8 +158,16 @@ pub static PROVISION_QUORUM: Step = Step {
         .when(&CONTROLLERS_CONFIGURED),
         NO_MIGRATION_ZNODE,
     ],
-    notices: &[BROKER_ID_GENERATED, MIGRATION_ZNODE_NOT_CHECKED, VALUES_NOT_CHECKED, TOPIC_IDS_NOT_CHECKED],
-    omits: &[Omission { groups: Health::OF_CONTROLLERS, because: "the controllers don't exist yet" }],
+    notices: &[
+        BROKER_ID_GENERATED,
+        MIGRATION_ZNODE_NOT_CHECKED,
+        VALUES_NOT_CHECKED,
+        TOPIC_IDS_NOT_CHECKED,
+    ],
+    omits: &[Omission {
+        groups: Health::OF_CONTROLLERS,
+        because: "the controllers don't exist yet",
+    }],
     mode: |_| Some(Mode::MigratingController),
     ..Step::new("set up the controllers")
 };

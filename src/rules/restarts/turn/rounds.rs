@@ -43,7 +43,11 @@ impl<'a> Line<'a> {
         // A plan is made earlier, but no broker is the controller once brokers move to KRaft.
         let controller = zookeeper_controller(view).filter(|_| view.proposal.mode != Some(Mode::KraftBroker));
         let out_of_sync = out_of_sync(view);
-        let mut line = Self { places: Vec::new(), at_once, any_broker_has_finished: false };
+        let mut line = Self {
+            places: Vec::new(),
+            at_once,
+            any_broker_has_finished: false,
+        };
         for &(node, progress) in queue {
             let broker = if let Subject::Broker(id) = node { Some(id) } else { None };
             let is_restarting = progress == Progress::Restarting || broker.is_some_and(|id| out_of_sync.contains(&id));
@@ -61,7 +65,12 @@ impl<'a> Line<'a> {
         }
         // The sort is stable, so the controllers keep their order, and the brokers of a rack stay sorted by id.
         line.places.sort_by_key(|place| {
-            (!place.is_restarting, matches!(place.node, Subject::Broker(_)), place.restarts_alone, place.rack)
+            (
+                !place.is_restarting,
+                matches!(place.node, Subject::Broker(_)),
+                place.restarts_alone,
+                place.rack,
+            )
         });
         Ok(line)
     }
@@ -82,7 +91,9 @@ impl<'a> Line<'a> {
             _ if position >= self.window().len() => format!("{position} other nodes come first"),
             _ => {
                 let neighbours = Neighbours::of(view, places)?;
-                let Some(other) = before.iter().find(|other| neighbours.are(node, other.node)) else { return Ok(None) };
+                let Some(other) = before.iter().find(|other| neighbours.are(node, other.node)) else {
+                    return Ok(None);
+                };
                 format!("it shares partitions with {}, which {}", other.node, other.state())
             }
         };
@@ -91,8 +102,17 @@ impl<'a> Line<'a> {
 
     /// The nodes that can be down at the same time, as far as their places decide.
     fn window(&self) -> &[Place<'a>] {
-        let together = self.places.iter().take(self.at_once).take_while(|place| !place.restarts_alone).count();
-        let length = if self.any_broker_has_finished { together.max(1) } else { 1 };
+        let together = self
+            .places
+            .iter()
+            .take(self.at_once)
+            .take_while(|place| !place.restarts_alone)
+            .count();
+        let length = if self.any_broker_has_finished {
+            together.max(1)
+        } else {
+            1
+        };
         self.places.get(..length).unwrap_or_default()
     }
 
@@ -103,10 +123,19 @@ impl<'a> Line<'a> {
         while !self.places.is_empty() {
             let window = self.window();
             let has_turn = |(position, own): &(usize, &Place<'_>)| {
-                !window.iter().take(*position).any(|other| neighbours.are(own.node, other.node))
+                !window
+                    .iter()
+                    .take(*position)
+                    .any(|other| neighbours.are(own.node, other.node))
             };
-            let round: Vec<Place<'a>> = window.iter().enumerate().filter(has_turn).map(|(_, place)| *place).collect();
-            self.places.retain(|place| round.iter().all(|other| other.node != place.node));
+            let round: Vec<Place<'a>> = window
+                .iter()
+                .enumerate()
+                .filter(has_turn)
+                .map(|(_, place)| *place)
+                .collect();
+            self.places
+                .retain(|place| round.iter().all(|other| other.node != place.node));
             self.any_broker_has_finished |= round.iter().any(|place| matches!(place.node, Subject::Broker(_)));
             rounds.push(round);
         }
@@ -116,13 +145,22 @@ impl<'a> Line<'a> {
 
 impl Place<'_> {
     fn state(self) -> &'static str {
-        if self.is_restarting { "is down, starting or catching up" } else { "comes first" }
+        if self.is_restarting {
+            "is down, starting or catching up"
+        } else {
+            "comes first"
+        }
     }
 }
 
 pub(crate) fn out_of_sync(view: &ClusterView<'_>) -> BTreeSet<NodeId> {
-    let partitions = reported_topics(view).0.into_iter().flat_map(|(_, topics)| &topics.degraded);
-    partitions.flat_map(|it| it.replicas.iter().copied().filter(|id| !it.isr.contains(id))).collect()
+    let partitions = reported_topics(view)
+        .0
+        .into_iter()
+        .flat_map(|(_, topics)| &topics.degraded);
+    partitions
+        .flat_map(|it| it.replicas.iter().copied().filter(|id| !it.isr.contains(id)))
+        .collect()
 }
 
 /// Which brokers have a partition in common. Racks only set the order, because Kafka doesn't enforce them.
@@ -134,7 +172,10 @@ struct Neighbours {
 
 impl Neighbours {
     fn of(view: &ClusterView<'_>, places: &[Place<'_>]) -> Known<Self> {
-        let brokers = places.iter().filter(|place| !place.restarts_alone).filter_map(|place| place.node.id());
+        let brokers = places
+            .iter()
+            .filter(|place| !place.restarts_alone)
+            .filter_map(|place| place.node.id());
         let rows: HashMap<NodeId, usize> = brokers.zip(0..).collect();
         let mut shares = vec![false; rows.len() * rows.len()];
         if rows.len() < 2 {
@@ -153,7 +194,10 @@ impl Neighbours {
             for set in topics.replica_sets() {
                 members.clear();
                 members.extend(set.replicas.iter().filter_map(|id| rows.get(id).copied()));
-                for cell in members.iter().flat_map(|row| members.iter().map(|column| *row * rows.len() + column)) {
+                for cell in members
+                    .iter()
+                    .flat_map(|row| members.iter().map(|column| *row * rows.len() + column))
+                {
                     if let Some(cell) = shares.get_mut(cell) {
                         *cell = true;
                     }
@@ -165,7 +209,9 @@ impl Neighbours {
 
     fn are(&self, one: Subject, other: Subject) -> bool {
         let row = |node: Subject| self.rows.get(&node.id()?);
-        let cell = row(one).zip(row(other)).and_then(|(row, column)| self.shares.get(row * self.rows.len() + column));
+        let cell = row(one)
+            .zip(row(other))
+            .and_then(|(row, column)| self.shares.get(row * self.rows.len() + column));
         cell != Some(&false)
     }
 }

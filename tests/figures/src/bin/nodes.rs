@@ -22,37 +22,48 @@ fn main() -> io::Result<()> {
     };
     let brokers: u16 = brokers.parse().expect("a number of brokers");
     end_with_standard_input();
-    tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(async {
-        let mut rehearsal = Rehearsal::start(Version::V3_9, brokers, CONTROLLERS, &[]).await?;
-        // Reachable from any phase in a few steps, however many brokers there are.
-        let is_unmigrated = topics.last().is_some_and(|word| word == "unmigrated");
-        let id = if is_unmigrated { "nothing-begun" } else { "again-all-on-kraft" };
-        let phase = phases(&[], &[]).into_iter().find(|phase| phase.id == id).expect("the phase");
-        rehearsal.act(|cluster| phase.enter(cluster)).await?;
-        if let [count, migrated @ ..] = topics {
-            let topics = (0..count.parse().expect("a number of topics")).map(|number| topic(number, brokers.into()));
-            let topics = Arc::new(topics.collect());
-            if is_unmigrated {
-                rehearsal.with(|cluster| cluster.set_topics(topics));
-            } else if migrated.is_empty() {
-                rehearsal.with(|cluster| cluster.topics = topics);
+    tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()?
+        .block_on(async {
+            let mut rehearsal = Rehearsal::start(Version::V3_9, brokers, CONTROLLERS, &[]).await?;
+            // Reachable from any phase in a few steps, however many brokers there are.
+            let is_unmigrated = topics.last().is_some_and(|word| word == "unmigrated");
+            let id = if is_unmigrated {
+                "nothing-begun"
             } else {
-                rehearsal.act(|cluster| migrate_again(cluster, topics)).await?;
+                "again-all-on-kraft"
+            };
+            let phase = phases(&[], &[])
+                .into_iter()
+                .find(|phase| phase.id == id)
+                .expect("the phase");
+            rehearsal.act(|cluster| phase.enter(cluster)).await?;
+            if let [count, migrated @ ..] = topics {
+                let topics =
+                    (0..count.parse().expect("a number of topics")).map(|number| topic(number, brokers.into()));
+                let topics = Arc::new(topics.collect());
+                if is_unmigrated {
+                    rehearsal.with(|cluster| cluster.set_topics(topics));
+                } else if migrated.is_empty() {
+                    rehearsal.with(|cluster| cluster.topics = topics);
+                } else {
+                    rehearsal.act(|cluster| migrate_again(cluster, topics)).await?;
+                }
             }
-        }
-        rehearsal.with(|cluster| {
-            for (id, broker) in &mut cluster.brokers {
-                broker.rack = Some(format!("rack-{}", (id - 1) % RACKS));
+            rehearsal.with(|cluster| {
+                for (id, broker) in &mut cluster.brokers {
+                    broker.rack = Some(format!("rack-{}", (id - 1) % RACKS));
+                }
+            });
+            fs::write(file, config(&rehearsal, brokers))?;
+            println!("ready");
+            loop {
+                // The simulation only advances on access. Without this loop the first response would have to catch up.
+                rehearsal.with(|_| ());
+                tokio::time::sleep(Duration::from_millis(500)).await;
             }
-        });
-        fs::write(file, config(&rehearsal, brokers))?;
-        println!("ready");
-        loop {
-            // The simulation only advances on access. Without this loop the first response would have to catch up.
-            rehearsal.with(|_| ());
-            tokio::time::sleep(Duration::from_millis(500)).await;
-        }
-    })
+        })
 }
 
 /// Only the metadata migration writes topics to the simulated log.
@@ -87,8 +98,15 @@ fn topic(number: i32, brokers: i32) -> Topic {
         (i32::try_from(start).expect("a small number") + index) % size * RACKS + rack + 1
     };
     let partition = |index: i32| {
-        let replicas: Vec<i32> = (0..RACKS).map(|replica| in_rack((number + index + replica) % RACKS, index)).collect();
-        Partition { leader: Some(replicas[0]), in_sync: replicas.clone(), replicas, ..Partition::default() }
+        let replicas: Vec<i32> = (0..RACKS)
+            .map(|replica| in_rack((number + index + replica) % RACKS, index))
+            .collect();
+        Partition {
+            leader: Some(replicas[0]),
+            in_sync: replicas.clone(),
+            replicas,
+            ..Partition::default()
+        }
     };
     Topic {
         name: format!("team.service.events-{number}").leak(),
@@ -99,19 +117,42 @@ fn topic(number: i32, brokers: i32) -> Topic {
 
 /// Lists every broker, because kraft-check probes at most 5,000 discovered ones.
 fn config(rehearsal: &Rehearsal, brokers: u16) -> String {
-    let quoted = |places: Vec<String>| places.iter().map(|place| format!("\"{place}\"")).collect::<Vec<_>>().join(", ");
-    let servers = rehearsal.brokers().iter().map(|(id, address)| format!("{id}@{address}")).collect();
+    let quoted = |places: Vec<String>| {
+        places
+            .iter()
+            .map(|place| format!("\"{place}\""))
+            .collect::<Vec<_>>()
+            .join(", ")
+    };
+    let servers = rehearsal
+        .brokers()
+        .iter()
+        .map(|(id, address)| format!("{id}@{address}"))
+        .collect();
     let controllers = rehearsal.controllers();
-    let voters = controllers.iter().map(|(id, address, _)| format!("{id}@{address}")).collect();
-    let pages = controllers.iter().map(|(id, _, page)| format!("{id}=http://{page}/metrics")).collect();
+    let voters = controllers
+        .iter()
+        .map(|(id, address, _)| format!("{id}@{address}"))
+        .collect();
+    let pages = controllers
+        .iter()
+        .map(|(id, _, page)| format!("{id}=http://{page}/metrics"))
+        .collect();
     let mut text = String::new();
     let _ = writeln!(text, "bootstrap-server = [{}]", quoted(servers));
     let _ = writeln!(text, "bootstrap-controller = [{}]", quoted(voters));
     let _ = writeln!(text, "metrics = [{}]", quoted(pages));
     let _ = writeln!(text, "broker-metrics = \"{}\"", rehearsal.broker_metrics_url());
     let _ = writeln!(text, "expect-brokers = \"1-{brokers}\"");
-    let _ = writeln!(text, "# zookeeper = \"{}\"", rehearsal.with(|cluster| cluster.zookeeper_connect.clone()));
+    let _ = writeln!(
+        text,
+        "# zookeeper = \"{}\"",
+        rehearsal.with(|cluster| cluster.zookeeper_connect.clone())
+    );
     // Long timeouts, so that a busy machine makes a run slow instead of ending the measurement.
-    let _ = writeln!(text, "timeout = \"30m\"\nrequest-timeout = \"5m\"\npage-timeout = \"5m\"");
+    let _ = writeln!(
+        text,
+        "timeout = \"30m\"\nrequest-timeout = \"5m\"\npage-timeout = \"5m\""
+    );
     text
 }

@@ -19,8 +19,13 @@ use crate::harness::distribution::{Distribution, last_lines};
 
 const INSTALLATIONS: [&str; 2] = ["upgrade-node", "install-release"];
 /// Restarts that are advised if a person finds no other cause.
-const LAST_RESTARTS: [&str; 5] =
-    ["check-broker", "check-voter", "restart-leader", "renew-session", "restart-ignoring-leader"];
+const LAST_RESTARTS: [&str; 5] = [
+    "check-broker",
+    "check-voter",
+    "restart-leader",
+    "renew-session",
+    "restart-ignoring-leader",
+];
 /// The cautions that send a person to the manual.
 const READINGS: [&str; 2] = ["read-lost-disk", "read-controllers"];
 
@@ -58,10 +63,17 @@ impl Operator<'_> {
     /// Returns whether the operator has done something.
     pub(super) fn take(&mut self, action: &Action, answer: &Answer) -> Result<bool, Stuck> {
         let permission = action.precondition().map(|words| {
-            let name: Vec<&str> = words.iter().map(String::as_str).take_while(|it| !it.starts_with('-')).collect();
+            let name: Vec<&str> = words
+                .iter()
+                .map(String::as_str)
+                .take_while(|it| !it.starts_with('-'))
+                .collect();
             self.run(&format!("only if {}", name.join(" ")), &words)
         });
-        if permission.as_ref().is_some_and(|it| it.code != OPEN && !action.is_worth_an_outage(it)) {
+        if permission
+            .as_ref()
+            .is_some_and(|it| it.code != OPEN && !action.is_worth_an_outage(it))
+        {
             return Ok(false);
         }
         let answers: Vec<&Answer> = permission.iter().chain([answer]).filter(|it| it.code == OPEN).collect();
@@ -71,7 +83,13 @@ impl Operator<'_> {
         }
         match (action.id(), nodes.first().copied()) {
             // The log of the node names the wrong line.
-            ("start-node", _) if self.site.wrong_line.as_ref().is_some_and(|line| nodes.contains(&line.node)) => {
+            ("start-node", _)
+                if self
+                    .site
+                    .wrong_line
+                    .as_ref()
+                    .is_some_and(|line| nodes.contains(&line.node)) =>
+            {
                 return Ok(self.call_person());
             }
             // The log of a node that has failed to start names the connection.
@@ -89,7 +107,9 @@ impl Operator<'_> {
             ("start-zookeeper", _) => return Ok(self.start_zookeeper(action.when() == Some("hanging"))),
             ("choose-direction", _) if self.site.controllers().is_empty() && action.when() == Some("rolled-back") => {
                 let actions = self.ask("gate rollback").actions();
-                let Some(action) = actions.iter().find(|it| !it.commands().is_empty()) else { return Ok(false) };
+                let Some(action) = actions.iter().find(|it| !it.commands().is_empty()) else {
+                    return Ok(false);
+                };
                 self.run_commands(action)?;
             }
             ("check-quorum" | "choose-direction" | "confirm-stop", _) => {
@@ -107,7 +127,8 @@ impl Operator<'_> {
                 self.deferred.extend(answer.actions().into_iter().filter(is_restore));
             }
             ("give-up-topics", Some(id)) if self.site.lost_disks.contains(&id) => {
-                self.lost_topics.extend(answer.topics("no-only-replica").into_iter().map(|topic| (id, topic)));
+                self.lost_topics
+                    .extend(answer.topics("no-only-replica").into_iter().map(|topic| (id, topic)));
             }
             ("keep-disk" | "give-up-topics", _) => return Ok(self.start_intact(&nodes)),
             ("save-copies" | "restore-replicas", _) => return Ok(false),
@@ -185,7 +206,10 @@ impl Operator<'_> {
             return Err(self.fail(Fault::NodeStaysDown, &error));
         }
         // A node that was down before hasn't become worse.
-        if !nodes.iter().all(|id| self.trouble.iter().any(|it| it.node() == Some(*id))) {
+        if !nodes
+            .iter()
+            .all(|id| self.trouble.iter().any(|it| it.node() == Some(*id)))
+        {
             self.history.fault(Fault::NodeStaysDown, &error);
         }
         Ok(())
@@ -199,7 +223,9 @@ impl Operator<'_> {
 
     fn start_zookeeper(&mut self, restarts_hung: bool) -> bool {
         let servers = self.site.zookeeper_servers();
-        let hung = servers.iter().filter(|id| restarts_hung && self.site.frozen.contains(id));
+        let hung = servers
+            .iter()
+            .filter(|id| restarts_hung && self.site.frozen.contains(id));
         self.site.stop(&hung.copied().collect::<Vec<_>>());
         self.start_intact(&servers)
     }
@@ -217,7 +243,10 @@ impl Operator<'_> {
     /// The cautions say what to do first if a disk is lost.
     fn start_as_advised(&mut self, action: &Action) -> Result<bool, Stuck> {
         let mut starting = Vec::new();
-        let must_keep_disk = action.caution("keep-disk").map(|caution| caution.nodes()).unwrap_or_default();
+        let must_keep_disk = action
+            .caution("keep-disk")
+            .map(|caution| caution.nodes())
+            .unwrap_or_default();
         let restarts_hung = action.when() == Some("hanging") || action.caution("restart-if-hanging").is_some();
         let may_lose_records = action.caution("read-lost-disk").is_some();
         let mut by_address = self.site.controllers();
@@ -233,11 +262,18 @@ impl Operator<'_> {
             if !self.site.lost_disks.contains(&id) {
                 starting.push(id);
             } else if must_keep_disk.contains(&id) {
-                self.history.note(&format!("node {id} must not start with an empty disk"));
+                self.history
+                    .note(&format!("node {id} must not start with an empty disk"));
             } else if let Some(format) = action.caution("format-disk") {
-                format.commands().iter().try_for_each(|command| self.paste(id, command))?;
+                format
+                    .commands()
+                    .iter()
+                    .try_for_each(|command| self.paste(id, command))?;
                 starting.push(id);
-            } else if let Some(gate) = action.caution("replace-controller").and_then(|caution| caution.referral()) {
+            } else if let Some(gate) = action
+                .caution("replace-controller")
+                .and_then(|caution| caution.referral())
+            {
                 return self.consult(&gate);
             } else if self.site.is_on_zookeeper(id) && !may_lose_records {
                 // A KRaft node would exit, because its disk isn't formatted.
@@ -259,8 +295,13 @@ impl Operator<'_> {
     }
 
     fn lift_throttle(&mut self) -> bool {
-        let index = self.trouble.iter().position(|it| matches!(it, Disturbance::Reassignment { .. }));
-        let Some(index) = index.filter(|_| self.site.has_controller()) else { return false };
+        let index = self
+            .trouble
+            .iter()
+            .position(|it| matches!(it, Disturbance::Reassignment { .. }));
+        let Some(index) = index.filter(|_| self.site.has_controller()) else {
+            return false;
+        };
         self.history.note("lift the throttle");
         self.trouble.remove(index).repair(self.site);
         true
@@ -273,8 +314,9 @@ impl Operator<'_> {
         let file = self.site.lab.file(id);
         let present = fs::read(&file).expect("a file");
         self.configure(id, action);
-        let is_step =
-            answers.last().is_some_and(|open| open.actions().first().is_some_and(|it| it.id() == action.id()));
+        let is_step = answers
+            .last()
+            .is_some_and(|open| open.actions().first().is_some_and(|it| it.id() == action.id()));
         let is_allowed = !is_step || self.prepare_file(id);
         // The site reads the mode of a running node from its file.
         let next = fs::read(&file).expect("a file");
@@ -295,12 +337,17 @@ impl Operator<'_> {
 
     /// Fills in what Kafka hides from the file of a broker, as the advice says.
     pub(super) fn configure(&mut self, id: i32, action: &Action) {
-        let Some(mut config) = action.config().cloned() else { return };
+        let Some(mut config) = action.config().cloned() else {
+            return;
+        };
         for (name, value) in config["set"].as_object_mut().expect("properties") {
             if value.as_str().is_some_and(|value| value == "<empty directory>") {
                 *value = Value::from(self.site.lab.data(id).display().to_string());
             } else if value.as_str().is_none_or(|value| value.starts_with('<')) {
-                let known = [id].into_iter().chain(self.site.brokers()).find_map(|id| self.site.property(id, name));
+                let known = [id]
+                    .into_iter()
+                    .chain(self.site.brokers())
+                    .find_map(|id| self.site.property(id, name));
                 *value = Value::from(known.unwrap_or_else(|| panic!("no file has {name}, which is {value}")));
             }
         }
@@ -309,13 +356,16 @@ impl Operator<'_> {
     }
 
     fn provision(&mut self, id: i32, action: &Action) -> Result<(), Stuck> {
-        self.site.lab.add_host(id, None, Some(self.site.planned_controllers[&id]), "");
+        self.site
+            .lab
+            .add_host(id, None, Some(self.site.planned_controllers[&id]), "");
         self.configure(id, action);
         for command in action.format_commands() {
             self.paste(id, &command.replace("NEW_FILE", "FILE"))?;
         }
         if !self.prepare_file(id) && self.trouble.is_empty() {
-            self.history.fault(Fault::EndlessAdvice, "the gate refuses the file that it has printed");
+            self.history
+                .fault(Fault::EndlessAdvice, "the gate refuses the file that it has printed");
         }
         self.start_again(&[id])
     }
@@ -332,7 +382,10 @@ impl Operator<'_> {
             let mut others = self.site.controllers();
             others.retain(|other| *other != id);
             // A combined node needs the file of a combined node.
-            let template = *others.iter().max_by_key(|it| self.site.brokers().contains(it)).expect("a controller");
+            let template = *others
+                .iter()
+                .max_by_key(|it| self.site.brokers().contains(it))
+                .expect("a controller");
             let kafka = self.site.lab.software(template).clone();
             self.site.lab.copy_host(template, id, address);
             self.site.lab.install(id, &kafka);
@@ -345,10 +398,17 @@ impl Operator<'_> {
 
     fn add_voter(&mut self, action: &Action) -> Result<(), Stuck> {
         self.run_commands(action)?;
-        let addresses = join(self.site.controllers().into_iter().map(|id| self.site.lab.controller(id)));
+        let addresses = join(
+            self.site
+                .controllers()
+                .into_iter()
+                .map(|id| self.site.lab.controller(id)),
+        );
         for id in self.site.nodes() {
             if self.site.property(id, "controller.quorum.voters").is_none() {
-                self.site.lab.append(id, &format!("controller.quorum.bootstrap.servers={addresses}"));
+                self.site
+                    .lab
+                    .append(id, &format!("controller.quorum.bootstrap.servers={addresses}"));
             }
         }
         Ok(())
@@ -356,8 +416,15 @@ impl Operator<'_> {
 
     pub(super) fn run_commands(&mut self, action: &Action) -> Result<(), Stuck> {
         // The host only decides the file and the release of the tools.
-        let host = action.nodes().first().copied().unwrap_or_else(|| self.site.brokers()[0]);
-        action.commands().iter().try_for_each(|command| self.paste(host, command))
+        let host = action
+            .nodes()
+            .first()
+            .copied()
+            .unwrap_or_else(|| self.site.brokers()[0]);
+        action
+            .commands()
+            .iter()
+            .try_for_each(|command| self.paste(host, command))
     }
 
     /// A command gets a second attempt, because an election can fail the first.
@@ -371,7 +438,9 @@ impl Operator<'_> {
             }
         }
         self.history.note(&format!("$ {command}"));
-        let Err(first) = self.site.lab.try_paste(host, &command) else { return Ok(()) };
+        let Err(first) = self.site.lab.try_paste(host, &command) else {
+            return Ok(());
+        };
         std::thread::sleep(GRACE / 2);
         self.site.lab.try_paste(host, &command).map_err(|_| {
             let cause: Vec<&str> = first.lines().skip(1).filter(|line| !line.starts_with('\t')).collect();

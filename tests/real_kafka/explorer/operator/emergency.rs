@@ -27,18 +27,27 @@ impl Operator<'_> {
         if reverts_files {
             self.revert_files();
         }
-        let mut script =
-            Script::new(self.arguments("gate rollback", None), self.site.zookeeper_connect(), controllers.clone());
+        let mut script = Script::new(
+            self.arguments("gate rollback", None),
+            self.site.zookeeper_connect(),
+            controllers.clone(),
+        );
         let mut repairs = self.trouble.clone();
         repairs.retain(|it| !it.involves_any(&controllers) && !it.is_wrong_file());
-        while script.run(&mut self.site.lab, PATIENCE, |_, action| self.history.note(action)).is_err() {
+        while script
+            .run(&mut self.site.lab, PATIENCE, |_, action| self.history.note(action))
+            .is_err()
+        {
             let answer = self.ask("gate rollback");
             if self.may_repeat("check-file") && answer.actions().iter().any(|it| self.check_files(it) == Some(true)) {
                 continue;
             }
             repairs.retain(|it| it.needs_person(self.site));
             let Some(disturbance) = repairs.pop() else {
-                return Err(self.fail(Fault::Irreversible, &format!("after {:?}: {}", script.outcome, answer.summary)));
+                return Err(self.fail(
+                    Fault::Irreversible,
+                    &format!("after {:?}: {}", script.outcome, answer.summary),
+                ));
             };
             self.history.note(&format!("a person repairs {disturbance:?}"));
             disturbance.repair(self.site);
@@ -59,7 +68,8 @@ impl Operator<'_> {
 
     /// The natural rollback of a configuration management, which knows nothing about the znodes.
     fn revert_files(&mut self) {
-        self.history.note("revert the files of the brokers, and stop the controllers");
+        self.history
+            .note("revert the files of the brokers, and stop the controllers");
         for (id, file) in self.site.first_files.clone() {
             self.site.stop(&[id]);
             fs::write(self.site.lab.file(id), file).expect("a written file");

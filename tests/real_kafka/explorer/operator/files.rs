@@ -9,8 +9,13 @@ use crate::explorer::questions::Intent;
 impl Operator<'_> {
     /// The file already has the changes of the step. Returns false if the gate refuses even the right file.
     pub(super) fn prepare_file(&mut self, id: i32) -> bool {
-        let mistake =
-            self.trouble.iter().find_map(|it| if let Disturbance::WrongFile(it) = it { Some(*it) } else { None });
+        let mistake = self.trouble.iter().find_map(|it| {
+            if let Disturbance::WrongFile(it) = it {
+                Some(*it)
+            } else {
+                None
+            }
+        });
         if let Some(mistake) = mistake.filter(|_| self.site.wrong_line.is_none()) {
             self.site.wrong_line = mistake.make(self.site, id);
             self.history.note(&format!("{:?}", self.site.wrong_line));
@@ -18,14 +23,20 @@ impl Operator<'_> {
         if !self.site.layout.tries_files || self.intent != Intent::Advance || self.try_file(id) {
             return true;
         }
-        let Some(line) = self.site.wrong_line.take() else { return false };
+        let Some(line) = self.site.wrong_line.take() else {
+            return false;
+        };
         line.correct(self.site);
         self.trouble.retain(|it| !it.is_wrong_file());
         self.try_file(id)
     }
 
     fn try_file(&mut self, id: i32) -> bool {
-        let words = format!("{} {id} --server-properties={}", self.gate, self.site.lab.file(id).display());
+        let words = format!(
+            "{} {id} --server-properties={}",
+            self.gate,
+            self.site.lab.file(id).display()
+        );
         let answer = Answer::on_host(id, &self.arguments(&words, None), Some(&self.history.next_snapshot()));
         if !answer.is_verdict() && answer.summary.contains("--server-properties") {
             self.history.note("this release can't try a file");
@@ -51,7 +62,8 @@ impl Operator<'_> {
 
     pub(super) fn report_harm(&mut self, fault: Fault, harm: &str) {
         if self.is_beyond_promise() {
-            self.history.note(&format!("the gate didn't try what has caused this: {harm}"));
+            self.history
+                .note(&format!("the gate didn't try what has caused this: {harm}"));
         } else {
             self.history.fault(fault, harm);
         }

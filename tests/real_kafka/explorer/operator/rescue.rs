@@ -17,10 +17,12 @@ impl Operator<'_> {
         if let Some(topic) = topic.filter(|topic| {
             self.site.lab.partitions(topic).is_empty() || result.is_ok() && self.site.lab.records(topic) == 0
         }) {
-            self.history.fault(Fault::RecordsLost, &format!("the topic {topic} is gone"));
+            self.history
+                .fault(Fault::RecordsLost, &format!("the topic {topic} is gone"));
         }
         if result.is_err() || self.site.wrong_line.take().is_some_and(|line| line.exists(self.site)) {
-            self.history.fault(Fault::DeadEnd, "the advice hasn't repaired the mistake");
+            self.history
+                .fault(Fault::DeadEnd, "the advice hasn't repaired the mistake");
             return Outcome::Abandoned;
         }
         self.referees.check_content(self.site, self.history);
@@ -39,7 +41,12 @@ impl Operator<'_> {
             if self.site.lab.try_paste(host, first).is_err() {
                 return Some(Ok(true));
             }
-            return Some(others.iter().try_for_each(|command| self.paste(host, command)).map(|()| true));
+            return Some(
+                others
+                    .iter()
+                    .try_for_each(|command| self.paste(host, command))
+                    .map(|()| true),
+            );
         }
         if action.id() == "give-up-controllers" && self.site.can_roll_back() {
             return Some(self.roll_back(false).map(|_| true));
@@ -54,7 +61,11 @@ impl Operator<'_> {
             Some(caution) => [caution.nodes(), action.nodes()].concat(),
             None if action.id() == "register-broker" => action.nodes(),
             None if action.id() == "check-broker" && action.referral().is_some() => {
-                return action.nodes().into_iter().any(|id| self.repair_file(id)).then_some(true);
+                return action
+                    .nodes()
+                    .into_iter()
+                    .any(|id| self.repair_file(id))
+                    .then_some(true);
             }
             None => return None,
         };
@@ -63,8 +74,13 @@ impl Operator<'_> {
 
     /// Returns whether `status` has found a flaw in the file of this node.
     fn repair_file(&mut self, id: i32) -> bool {
-        let answer = self.ask(&format!("status --server-properties={}", self.site.lab.file(id).display()));
-        let Some(repair) = answer.actions().into_iter().next().filter(|_| answer.refuses_file()) else { return false };
+        let answer = self.ask(&format!(
+            "status --server-properties={}",
+            self.site.lab.file(id).display()
+        ));
+        let Some(repair) = answer.actions().into_iter().next().filter(|_| answer.refuses_file()) else {
+            return false;
+        };
         self.site.stop(&[id]);
         self.configure(id, &repair);
         // The next answer deals with a node that doesn't start.

@@ -28,11 +28,19 @@ pub(super) struct Clients {
 
 impl Clients {
     pub(super) fn new(content: &Content) -> Self {
-        let topics = content.topics.iter().map(|(name, partitions, _)| (name.as_str(), partitions.len()));
+        let topics = content
+            .topics
+            .iter()
+            .map(|(name, partitions, _)| (name.as_str(), partitions.len()));
         let topics = topics.chain([(OFFSETS_TOPIC, GROUPS.len())]);
         let partitions = topics.flat_map(|(name, count)| (0..).take(count).map(move |index| (name.to_owned(), index)));
         let consumed_topic = content.topics[0].0.clone();
-        Self { partitions: partitions.collect(), consumed_topic, rounds: 0, acknowledged: Records::new() }
+        Self {
+            partitions: partitions.collect(),
+            consumed_topic,
+            rounds: 0,
+            acknowledged: Records::new(),
+        }
     }
 
     pub(super) fn all(&self) -> BTreeSet<Partition> {
@@ -48,7 +56,11 @@ impl Clients {
     ) -> Result<(), String> {
         within(limit, || {
             pending = &pending - &self.write(site, &pending);
-            if pending.is_empty() { Ok(()) } else { Err(format!("writes fail for {limit:?}: {pending:?}")) }
+            if pending.is_empty() {
+                Ok(())
+            } else {
+                Err(format!("writes fail for {limit:?}: {pending:?}"))
+            }
         })
     }
 
@@ -65,11 +77,20 @@ impl Clients {
         };
         let leaders = leaders(site, partitions, self.rounds);
         let accepted: BTreeSet<Partition> = scope(|scope| {
-            let writes = leaders.iter().map(|(it, leader)| scope.spawn(|| accepts(it, *leader).then(|| it.clone())));
-            writes.collect::<Vec<_>>().into_iter().filter_map(|write| write.join().expect("no panic")).collect()
+            let writes = leaders
+                .iter()
+                .map(|(it, leader)| scope.spawn(|| accepts(it, *leader).then(|| it.clone())));
+            writes
+                .collect::<Vec<_>>()
+                .into_iter()
+                .filter_map(|write| write.join().expect("no panic"))
+                .collect()
         });
         for partition in accepted.iter().filter(|(topic, _)| topic != OFFSETS_TOPIC) {
-            self.acknowledged.entry(partition.clone()).or_default().push(record.clone());
+            self.acknowledged
+                .entry(partition.clone())
+                .or_default()
+                .push(record.clone());
         }
         accepted
     }
@@ -84,7 +105,10 @@ pub(super) fn leaders(site: &Site, partitions: &BTreeSet<Partition>, round: usiz
     let mut leaders = BTreeMap::new();
     for topic in metadata.map(|it| it.topics).unwrap_or_default() {
         let name = topic.name.expect("a name").to_string();
-        let led = topic.partitions.iter().filter_map(|it| Some((it.partition_index, *brokers.get(&it.leader_id.0)?)));
+        let led = topic
+            .partitions
+            .iter()
+            .filter_map(|it| Some((it.partition_index, *brokers.get(&it.leader_id.0)?)));
         leaders.extend(led.map(|(index, leader)| ((name.clone(), index), leader)));
     }
     leaders.retain(|partition, _| partitions.contains(partition));

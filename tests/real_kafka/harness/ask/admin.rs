@@ -49,10 +49,19 @@ pub(crate) fn configure(broker: SocketAddr, owner: &Owner, name: &str, value: Op
         .with_config_operation(if value.is_some() { SET } else { DELETE })
         .with_value(value.map(text));
     let (kind, owner) = owner.resource();
-    let resource =
-        AlterConfigsResource::default().with_resource_type(kind).with_resource_name(owner).with_configs(vec![change]);
-    let answer = ask(broker, 1, &IncrementalAlterConfigsRequest::default().with_resources(vec![resource]))?;
-    succeed("IncrementalAlterConfigs", answer.responses.iter().map(|it| it.error_code))
+    let resource = AlterConfigsResource::default()
+        .with_resource_type(kind)
+        .with_resource_name(owner)
+        .with_configs(vec![change]);
+    let answer = ask(
+        broker,
+        1,
+        &IncrementalAlterConfigsRequest::default().with_resources(vec![resource]),
+    )?;
+    succeed(
+        "IncrementalAlterConfigs",
+        answer.responses.iter().map(|it| it.error_code),
+    )
 }
 
 pub(crate) fn setting(broker: SocketAddr, owner: &Owner, name: &str) -> io::Result<Option<String>> {
@@ -61,16 +70,32 @@ pub(crate) fn setting(broker: SocketAddr, owner: &Owner, name: &str) -> io::Resu
         .with_resource_type(kind)
         .with_resource_name(owner)
         .with_configuration_keys(Some(vec![text(name)]));
-    let answer = ask(broker, 4, &DescribeConfigsRequest::default().with_resources(vec![resource]))?;
+    let answer = ask(
+        broker,
+        4,
+        &DescribeConfigsRequest::default().with_resources(vec![resource]),
+    )?;
     succeed("DescribeConfigs", answer.results.iter().map(|it| it.error_code))?;
-    Ok(answer.results.iter().flat_map(|it| &it.configs).find_map(|it| it.value.as_ref().map(ToString::to_string)))
+    Ok(answer
+        .results
+        .iter()
+        .flat_map(|it| &it.configs)
+        .find_map(|it| it.value.as_ref().map(ToString::to_string)))
 }
 
 pub(crate) fn limit_producer(broker: SocketAddr, client_id: &str, bytes_per_second: f64) -> io::Result<()> {
-    let entity = EntityData::default().with_entity_type(text("client-id")).with_entity_name(Some(text(client_id)));
-    let change = OpData::default().with_key(text("producer_byte_rate")).with_value(bytes_per_second);
+    let entity = EntityData::default()
+        .with_entity_type(text("client-id"))
+        .with_entity_name(Some(text(client_id)));
+    let change = OpData::default()
+        .with_key(text("producer_byte_rate"))
+        .with_value(bytes_per_second);
     let entry = EntryData::default().with_entity(vec![entity]).with_ops(vec![change]);
-    let answer = ask(broker, 1, &AlterClientQuotasRequest::default().with_entries(vec![entry]))?;
+    let answer = ask(
+        broker,
+        1,
+        &AlterClientQuotasRequest::default().with_entries(vec![entry]),
+    )?;
     succeed("AlterClientQuotas", answer.entries.iter().map(|it| it.error_code))
 }
 
@@ -79,7 +104,9 @@ pub(crate) fn limited_clients(broker: SocketAddr) -> io::Result<Vec<String>> {
     let answer = ask(broker, 1, &DescribeClientQuotasRequest::default())?;
     succeed("DescribeClientQuotas", [answer.error_code])?;
     let entities = answer.entries.into_iter().flatten().flat_map(|entry| entry.entity);
-    Ok(entities.filter_map(|entity| Some(entity.entity_name?.to_string())).collect())
+    Ok(entities
+        .filter_map(|entity| Some(entity.entity_name?.to_string()))
+        .collect())
 }
 
 pub(crate) fn deny(broker: SocketAddr, principal: &str, resource: i8, name: &str, operation: i8) -> io::Result<()> {
@@ -103,14 +130,27 @@ pub(crate) fn delete_denials(broker: SocketAddr) -> io::Result<()> {
 pub(crate) fn reassign(broker: SocketAddr, topic: &str, replicas: &[i32]) -> io::Result<()> {
     let partition =
         ReassignablePartition::default().with_replicas(Some(replicas.iter().map(|id| BrokerId(*id)).collect()));
-    let topic = ReassignableTopic::default().with_name(TopicName(text(topic))).with_partitions(vec![partition]);
-    let answer = ask(broker, 0, &AlterPartitionReassignmentsRequest::default().with_topics(vec![topic]))?;
+    let topic = ReassignableTopic::default()
+        .with_name(TopicName(text(topic)))
+        .with_partitions(vec![partition]);
+    let answer = ask(
+        broker,
+        0,
+        &AlterPartitionReassignmentsRequest::default().with_topics(vec![topic]),
+    )?;
     let partitions = answer.responses.iter().flat_map(|topic| &topic.partitions);
-    succeed("AlterPartitionReassignments", partitions.map(|it| it.error_code).chain([answer.error_code]))
+    succeed(
+        "AlterPartitionReassignments",
+        partitions.map(|it| it.error_code).chain([answer.error_code]),
+    )
 }
 
 pub(crate) fn unregister(broker: SocketAddr, id: i32) -> io::Result<()> {
-    let answer = ask(broker, 0, &UnregisterBrokerRequest::default().with_broker_id(BrokerId(id)))?;
+    let answer = ask(
+        broker,
+        0,
+        &UnregisterBrokerRequest::default().with_broker_id(BrokerId(id)),
+    )?;
     succeed("UnregisterBroker", [answer.error_code])
 }
 

@@ -26,8 +26,12 @@ fn text(text: &str) -> StrBytes {
 }
 
 pub(crate) fn set(broker: SocketAddr, kind: i8, resource: &str, name: &str, value: &str) {
-    let config = AlterableConfig::default().with_name(text(name)).with_value(Some(text(value)));
-    let resource = AlterConfigsResource::default().with_resource_type(kind).with_resource_name(text(resource));
+    let config = AlterableConfig::default()
+        .with_name(text(name))
+        .with_value(Some(text(value)));
+    let resource = AlterConfigsResource::default()
+        .with_resource_type(kind)
+        .with_resource_name(text(resource));
     let request = IncrementalAlterConfigsRequest::default().with_resources(vec![resource.with_configs(vec![config])]);
     let answer = ask(broker, 1, &request).expect("a response");
     assert_eq!(answer.responses[0].error_code, 0, "{answer:?}");
@@ -36,11 +40,23 @@ pub(crate) fn set(broker: SocketAddr, kind: i8, resource: &str, name: &str, valu
 /// A part of the entity without a name is the default. Without a limit, the quota is deleted.
 pub(crate) fn set_quota(broker: SocketAddr, entity: &[(&str, Option<&str>)], name: &str, limit: Option<f64>) {
     let part = |(kind, name): &(&str, Option<&str>)| {
-        EntityData::default().with_entity_type(text(kind)).with_entity_name(name.map(text))
+        EntityData::default()
+            .with_entity_type(text(kind))
+            .with_entity_name(name.map(text))
     };
-    let change = OpData::default().with_key(text(name)).with_value(limit.unwrap_or(0.0)).with_remove(limit.is_none());
-    let entry = EntryData::default().with_entity(entity.iter().map(part).collect()).with_ops(vec![change]);
-    let answer = ask(broker, 1, &AlterClientQuotasRequest::default().with_entries(vec![entry])).expect("a response");
+    let change = OpData::default()
+        .with_key(text(name))
+        .with_value(limit.unwrap_or(0.0))
+        .with_remove(limit.is_none());
+    let entry = EntryData::default()
+        .with_entity(entity.iter().map(part).collect())
+        .with_ops(vec![change]);
+    let answer = ask(
+        broker,
+        1,
+        &AlterClientQuotasRequest::default().with_entries(vec![entry]),
+    )
+    .expect("a response");
     assert_eq!(answer.entries[0].error_code, 0, "{answer:?}");
 }
 
@@ -59,7 +75,9 @@ pub(crate) fn deny_prefix(broker: SocketAddr, principal: &str, host: &str, prefi
 }
 
 pub(crate) fn add_partitions(broker: SocketAddr, topic: &str, total: i32) {
-    let topic = CreatePartitionsTopic::default().with_name(TopicName(text(topic))).with_count(total);
+    let topic = CreatePartitionsTopic::default()
+        .with_name(TopicName(text(topic)))
+        .with_count(total);
     let request = CreatePartitionsRequest::default().with_topics(vec![topic.with_assignments(None)]);
     let answer = ask(broker, 3, &request.with_timeout_ms(10_000)).expect("a response");
     assert_eq!(answer.results[0].error_code, 0, "{answer:?}");

@@ -24,18 +24,35 @@ pub(crate) fn commit(coordinator: SocketAddr, group: &str, topic: &str) -> io::R
 pub(crate) fn commit_at(coordinator: SocketAddr, group: &str, topic: &str, offset: i64) -> io::Result<()> {
     let topic = OffsetCommitRequestTopic::default()
         .with_name(TopicName(text(topic)))
-        .with_partitions(vec![OffsetCommitRequestPartition::default().with_committed_offset(offset)]);
-    let question = OffsetCommitRequest::default().with_group_id(GroupId(text(group))).with_topics(vec![topic]);
+        .with_partitions(vec![
+            OffsetCommitRequestPartition::default().with_committed_offset(offset),
+        ]);
+    let question = OffsetCommitRequest::default()
+        .with_group_id(GroupId(text(group)))
+        .with_topics(vec![topic]);
     let answer = ask(coordinator, 8, &question)?;
-    succeed("OffsetCommit", answer.topics.iter().flat_map(|topic| &topic.partitions).map(|it| it.error_code))
+    succeed(
+        "OffsetCommit",
+        answer
+            .topics
+            .iter()
+            .flat_map(|topic| &topic.partitions)
+            .map(|it| it.error_code),
+    )
 }
 
 /// The offset of the first partition of the topic.
 pub(crate) fn committed(coordinator: SocketAddr, group: &str, topic: &str) -> io::Result<i64> {
-    let topic = OffsetFetchRequestTopic::default().with_name(TopicName(text(topic))).with_partition_indexes(vec![0]);
-    let question = OffsetFetchRequest::default().with_group_id(GroupId(text(group))).with_topics(Some(vec![topic]));
+    let topic = OffsetFetchRequestTopic::default()
+        .with_name(TopicName(text(topic)))
+        .with_partition_indexes(vec![0]);
+    let question = OffsetFetchRequest::default()
+        .with_group_id(GroupId(text(group)))
+        .with_topics(Some(vec![topic]));
     let answer = ask(coordinator, 7, &question)?;
     succeed("OffsetFetch", [answer.error_code])?;
     let partition = answer.topics.iter().flat_map(|topic| &topic.partitions).next();
-    partition.map(|it| it.committed_offset).ok_or_else(|| io::Error::other("no partition in the response"))
+    partition
+        .map(|it| it.committed_offset)
+        .ok_or_else(|| io::Error::other("no partition in the response"))
 }

@@ -43,14 +43,19 @@ fn fetched(leader: SocketAddr) -> io::Result<Fetched> {
     let partition = answer.responses.into_iter().flat_map(|topic| topic.partitions).next();
     match (answer.error_code, partition) {
         (0, Some(log)) if log.error_code == 0 => Ok(log),
-        (error, log) => Err(io::Error::other(format!("Fetch error {error}, {:?}", log.map(|log| log.error_code)))),
+        (error, log) => Err(io::Error::other(format!(
+            "Fetch error {error}, {:?}",
+            log.map(|log| log.error_code)
+        ))),
     }
 }
 
 /// Responses to a client that reads the log from offset 0, as kraft-check does.
 /// Empty if this controller isn't the leader.
 pub(super) fn frames(node: SocketAddr, listed: &ApiVersionsResponse) -> Vec<(&'static str, i16, Bytes)> {
-    let (Ok(quorum), Some(version)) = (quorum(node), newest::<FetchRequest>(listed, BY_ID)) else { return Vec::new() };
+    let (Ok(quorum), Some(version)) = (quorum(node), newest::<FetchRequest>(listed, BY_ID)) else {
+        return Vec::new();
+    };
     let epoch = quorum.leader_epoch;
     let first = exchange(node, version, &fetch(0, 0, epoch)).expect("an answer");
     let mut frames = vec![("Fetch", version, first)];
@@ -58,10 +63,16 @@ pub(super) fn frames(node: SocketAddr, listed: &ApiVersionsResponse) -> Vec<(&'s
     if snapshot.end_offset >= 0
         && let Some(version_of_snapshot) = newest::<FetchSnapshotRequest>(listed, 0..=1)
     {
-        let id = SnapshotId::default().with_end_offset(snapshot.end_offset).with_epoch(snapshot.epoch);
-        let partition = PartitionSnapshot::default().with_current_leader_epoch(epoch).with_snapshot_id(id);
+        let id = SnapshotId::default()
+            .with_end_offset(snapshot.end_offset)
+            .with_epoch(snapshot.epoch);
+        let partition = PartitionSnapshot::default()
+            .with_current_leader_epoch(epoch)
+            .with_snapshot_id(id);
         let name = TopicName(StrBytes::from_static_str("__cluster_metadata"));
-        let topic = TopicSnapshot::default().with_name(name).with_partitions(vec![partition]);
+        let topic = TopicSnapshot::default()
+            .with_name(name)
+            .with_partitions(vec![partition]);
         let question = FetchSnapshotRequest::default()
             .with_replica_id(BrokerId(-1))
             .with_max_bytes(AT_MOST)
@@ -87,7 +98,9 @@ fn fetch(offset: i64, last_epoch: i32, epoch: i32) -> FetchRequest {
         .with_fetch_offset(offset)
         .with_last_fetched_epoch(last_epoch)
         .with_partition_max_bytes(AT_MOST);
-    let topic = FetchTopic::default().with_topic_id(METADATA_TOPIC_ID).with_partitions(vec![partition]);
+    let topic = FetchTopic::default()
+        .with_topic_id(METADATA_TOPIC_ID)
+        .with_partitions(vec![partition]);
     FetchRequest::default()
         .with_replica_id(BrokerId(-1))
         .with_max_bytes(AT_MOST)
@@ -97,7 +110,9 @@ fn fetch(offset: i64, last_epoch: i32, epoch: i32) -> FetchRequest {
 
 /// Sets a configuration of about this many bytes on each topic. Each `number` gives a different value.
 pub(crate) fn write_configurations(leader: SocketAddr, topics: &[&str], bytes: usize, number: usize) -> io::Result<()> {
-    let throttled: Vec<String> = (0..bytes / 4).map(|replica| format!("{}:{}", replica % 10, number % 10)).collect();
+    let throttled: Vec<String> = (0..bytes / 4)
+        .map(|replica| format!("{}:{}", replica % 10, number % 10))
+        .collect();
     let alter = |topic: &&str| {
         let config = AlterableConfig::default()
             .with_name(StrBytes::from_static_str("follower.replication.throttled.replicas"))

@@ -58,7 +58,9 @@ impl Cluster {
 
     /// Listeners that require a client certificate, in the format `ID@HOST:PORT`.
     pub(crate) fn controllers_by_certificate(&self) -> String {
-        self.list(self.controller_ids(), |node| format!("{}@{}", node.id, node.second_listener))
+        self.list(self.controller_ids(), |node| {
+            format!("{}@{}", node.id, node.second_listener)
+        })
     }
 
     pub(crate) fn doors(&self, id: i32) -> ExtraListeners {
@@ -76,7 +78,9 @@ impl Cluster {
 
     /// Metrics endpoints of all controllers, in the format `3001=URL,3002=URL`.
     pub(crate) fn scrapes(&self) -> String {
-        self.list(self.controller_ids(), |node| format!("{}={}", node.id, self.scrape(node.id)))
+        self.list(self.controller_ids(), |node| {
+            format!("{}={}", node.id, self.scrape(node.id))
+        })
     }
 
     /// The PLAINTEXT address that the test harness uses.
@@ -109,7 +113,10 @@ impl Cluster {
     }
 
     pub(crate) fn zookeeper(&self) -> ZooKeeper {
-        ZooKeeper { server: self.endpoint(ZOOKEEPER), limit: Duration::from_secs(5) }
+        ZooKeeper {
+            server: self.endpoint(ZOOKEEPER),
+            limit: Duration::from_secs(5),
+        }
     }
 
     /// The option of a JVM that logs in to ZooKeeper.
@@ -122,18 +129,25 @@ impl Cluster {
         if self.shape.zookeeper != Access::Certificate {
             return Vec::new();
         }
-        let file = Client::of("PLAINTEXT").adding(&tls(self.certificates())).write_file(&self.folder, "zookeeper");
+        let file = Client::of("PLAINTEXT")
+            .adding(&tls(self.certificates()))
+            .write_file(&self.folder, "zookeeper");
         vec!["--command-config".to_owned(), file.display().to_string()]
     }
 
     pub(crate) fn metadata_log(&self, id: i32) -> (PathBuf, Option<PathBuf>) {
         let folder = self.nodes[&id].folder.join("data").join("__cluster_metadata-0");
         let newest = |extension: &str| {
-            let files = fs::read_dir(&folder).expect("the log's folder").map(|entry| entry.expect("an entry").path());
+            let files = fs::read_dir(&folder)
+                .expect("the log's folder")
+                .map(|entry| entry.expect("an entry").path());
             // File names start with the zero-padded offset. A running node never writes the snapshot at offset 0.
             let of_nodes =
                 |path: &PathBuf| extension == "log" || !path.ends_with("00000000000000000000-0000000000.checkpoint");
-            files.filter(|path| path.extension().is_some_and(|found| found == extension)).filter(of_nodes).max()
+            files
+                .filter(|path| path.extension().is_some_and(|found| found == extension))
+                .filter(of_nodes)
+                .max()
         };
         (newest("log").expect("a segment"), newest("checkpoint"))
     }

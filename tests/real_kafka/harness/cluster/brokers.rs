@@ -17,7 +17,10 @@ const PATIENCE_WITH_LEADERS: Duration = Duration::from_secs(15);
 impl Cluster {
     pub(super) fn await_zookeeper(&mut self) {
         // ZooKeeper never responds to a connection that arrives too early during startup, so use a short timeout.
-        let zookeeper = ZooKeeper { limit: Duration::from_millis(300), ..self.zookeeper() };
+        let zookeeper = ZooKeeper {
+            limit: Duration::from_millis(300),
+            ..self.zookeeper()
+        };
         self.wait_for("ZooKeeper", |_cluster| {
             let roots = zookeeper.children("/");
             roots.map(drop).map_err(|error| error.to_string())
@@ -39,7 +42,11 @@ impl Cluster {
             }
             let znode = cluster.zookeeper().get("/controller");
             let znode = znode.map_err(|error| error.to_string())?;
-            let elected = |id| znode.as_ref().is_some_and(|json| json.contains(&format!("\"brokerid\":{id},")));
+            let elected = |id| {
+                znode
+                    .as_ref()
+                    .is_some_and(|json| json.contains(&format!("\"brokerid\":{id},")))
+            };
             if named.len() != 1 || !named.iter().all(elected) {
                 return Err(format!("brokers name {named:?}, ZooKeeper {znode:?}"));
             }
@@ -67,7 +74,11 @@ impl Cluster {
         self.wait_for("a fenced broker", |cluster| {
             cluster.check_every_broker(|metadata, _running| {
                 let listed = ask::broker_ids(metadata);
-                if listed.contains(&id) { Err(format!("lists brokers {listed:?}")) } else { Ok(()) }
+                if listed.contains(&id) {
+                    Err(format!("lists brokers {listed:?}"))
+                } else {
+                    Ok(())
+                }
             })
         });
     }
@@ -101,8 +112,10 @@ impl Cluster {
         self.wait_for("the topics on every broker", |cluster| {
             cluster.check_every_broker(|metadata, _running| {
                 for &(name, partitions) in topics {
-                    let topic =
-                        metadata.topics.iter().find(|it| it.name.as_ref().is_some_and(|it| it.as_str() == name));
+                    let topic = metadata
+                        .topics
+                        .iter()
+                        .find(|it| it.name.as_ref().is_some_and(|it| it.as_str() == name));
                     let known = topic.map_or(0, |topic| topic.partitions.len());
                     if i32::try_from(known) != Ok(partitions) {
                         return Err(format!("knows {known} of {partitions} partitions of {name}"));
@@ -156,7 +169,11 @@ impl Cluster {
     fn brokers_listed(&self) -> Result<(), String> {
         self.check_every_broker(|metadata, running| {
             let listed = ask::broker_ids(metadata);
-            if listed.is_superset(running) { Ok(()) } else { Err(format!("lists only brokers {listed:?}")) }
+            if listed.is_superset(running) {
+                Ok(())
+            } else {
+                Err(format!("lists only brokers {listed:?}"))
+            }
         })
     }
 

@@ -43,7 +43,11 @@ impl Cluster {
         let mut nodes = vec![zookeeper];
         for ((id, role), flavour) in brokers.zip(Flavour::USUAL.iter().cycle()) {
             // The last broker exports every bean, as some exporters in production do.
-            let flavour = if id == shape.brokers { Flavour::Ungated } else { *flavour };
+            let flavour = if id == shape.brokers {
+                Flavour::Ungated
+            } else {
+                *flavour
+            };
             let index = usize::try_from(id - 1).expect("a positive id");
             let flavour = shape.broker_metrics_url.get(index).copied().unwrap_or(flavour);
             nodes.push(node(id, role, flavour, format!("broker-{id}")));
@@ -52,12 +56,17 @@ impl Cluster {
         let mut agents = shape.jolokia.iter().cycle();
         for ((id, role), flavour) in controllers.zip(shape.scrapes.iter().cycle()).take(count) {
             let controller = node(id, role, *flavour, format!("controller-{id}"));
-            nodes.push(Node { jolokia: agents.next().copied(), ..controller });
+            nodes.push(Node {
+                jolokia: agents.next().copied(),
+                ..controller
+            });
         }
         let controllers = nodes.iter().filter(|node| matches!(node.role, Role::Controller(_)));
         let quorum = match shape.voters {
             Voters::Fixed => {
-                let voters: Vec<_> = controllers.map(|node| format!("{}@{}", node.id, node.address)).collect();
+                let voters: Vec<_> = controllers
+                    .map(|node| format!("{}@{}", node.id, node.address))
+                    .collect();
                 format!("controller.quorum.voters={}", voters.join(","))
             }
             Voters::Dynamic => {
@@ -94,8 +103,19 @@ impl Cluster {
 /// Additional listeners in a secured cluster. A controller has only `harness`.
 fn doors(role: Role, ports: &mut Ports) -> ExtraListeners {
     let harness = ports.take_local();
-    let mut of_broker = || if matches!(role, Role::Broker(_)) { ports.take_local() } else { harness };
-    ExtraListeners { harness, login: of_broker(), expired: of_broker(), elsewhere: of_broker() }
+    let mut of_broker = || {
+        if matches!(role, Role::Broker(_)) {
+            ports.take_local()
+        } else {
+            harness
+        }
+    };
+    ExtraListeners {
+        harness,
+        login: of_broker(),
+        expired: of_broker(),
+        elsewhere: of_broker(),
+    }
 }
 
 pub(crate) fn new_folder() -> PathBuf {

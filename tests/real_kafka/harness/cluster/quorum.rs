@@ -21,7 +21,10 @@ impl Cluster {
     /// Kafka 3.4 doesn't report the state, so only dual write is checked there.
     pub(crate) fn await_state(&mut self, state: i32) {
         self.wait_for(&format!("ZkMigrationState {state}"), |cluster| {
-            for node in cluster.running_controllers().filter(|node| node.tells_migration_state()) {
+            for node in cluster
+                .running_controllers()
+                .filter(|node| node.tells_migration_state())
+            {
                 let found = cluster.gauge(node.id, "ZkMigrationState");
                 if found != Some(f64::from(state)) {
                     return Err(format!("{} reports {found:?}", node.name()));
@@ -44,13 +47,17 @@ impl Cluster {
             let leader = cluster.find_leader()?.leader_id.0;
             let step = cluster.last_driver_transition(leader);
             let is_last = step.contains(" to DUAL_WRITE state");
-            is_last.then_some(()).ok_or_else(|| format!("controller {leader}: {step}"))
+            is_last
+                .then_some(())
+                .ok_or_else(|| format!("controller {leader}: {step}"))
         });
     }
 
     /// Waits for a pending election.
     pub(crate) fn leader(&mut self) -> i32 {
-        self.wait_for("a leader of the quorum", |cluster| cluster.find_leader().map(|quorum| quorum.leader_id.0))
+        self.wait_for("a leader of the quorum", |cluster| {
+            cluster.find_leader().map(|quorum| quorum.leader_id.0)
+        })
     }
 
     /// Waits until the quorum has a leader, and every running controller responds, keeps up and knows the migration
@@ -118,10 +125,14 @@ impl Cluster {
             let step = cluster.last_driver_transition(leader);
             let waits = ["UNINITIALIZED", "INACTIVE", "WAIT_FOR_CONTROLLER_QUORUM"];
             let goes_on = !step.is_empty() && !waits.iter().any(|state| step.contains(&format!(" to {state} state")));
-            goes_on.then_some(()).ok_or_else(|| cluster.last_driver_log_line(leader))
+            goes_on
+                .then_some(())
+                .ok_or_else(|| cluster.last_driver_log_line(leader))
         });
         // Ignore other reasons to wait, because a test can cause them on purpose.
-        found.err().filter(|said| said.contains("Still waiting for all controller nodes"))
+        found
+            .err()
+            .filter(|said| said.contains("Still waiting for all controller nodes"))
     }
 
     /// Controllers whose migration driver is stuck until a restart.
@@ -131,8 +142,17 @@ impl Cluster {
     fn stuck_drivers(&self) -> Vec<i32> {
         let running = self.running_controllers().map(|node| node.id);
         // The second one is the message of Kafka 3.4.
-        let errors = ["ZooKeeper error during event PollEvent", "Had an exception in PollEvent"];
-        running.filter(|id| errors.iter().any(|error| self.last_driver_log_line(*id).contains(error))).collect()
+        let errors = [
+            "ZooKeeper error during event PollEvent",
+            "Had an exception in PollEvent",
+        ];
+        running
+            .filter(|id| {
+                errors
+                    .iter()
+                    .any(|error| self.last_driver_log_line(*id).contains(error))
+            })
+            .collect()
     }
 
     pub(crate) fn last_driver_log_line(&self, id: i32) -> String {
@@ -142,7 +162,9 @@ impl Cluster {
     }
 
     fn last_driver_transition(&self, id: i32) -> String {
-        self.last_line(id, |line| line.contains("KRaftMigrationDriver") && line.contains(" transitioning from "))
+        self.last_line(id, |line| {
+            line.contains("KRaftMigrationDriver") && line.contains(" transitioning from ")
+        })
     }
 
     fn last_line(&self, id: i32, is_it: impl Fn(&str) -> bool) -> String {
@@ -152,18 +174,29 @@ impl Cluster {
 
     /// Makes all controllers create `/migration` at the same time, and returns those that failed.
     pub(crate) fn race_for_migration(&mut self) -> Vec<i32> {
-        let tries = |node: &Node| node.log_text().matches("KRaft Migration] Waiting until connected").count();
+        let tries = |node: &Node| {
+            node.log_text()
+                .matches("KRaft Migration] Waiting until connected")
+                .count()
+        };
         let before: Vec<_> = self.controller_ids().map(|id| tries(&self.nodes[&id])).collect();
-        assert!(self.zookeeper().delete("/migration").expect("ZooKeeper answers"), "no /migration");
+        assert!(
+            self.zookeeper().delete("/migration").expect("ZooKeeper answers"),
+            "no /migration"
+        );
         // Suspend ZooKeeper until all controllers wait for it, so that they continue at the same time.
         self.hold(ZOOKEEPER, true);
         for id in self.controller_ids() {
             self.launch(id);
         }
         self.wait_for("every controller waiting for ZooKeeper", |cluster| {
-            let waiting =
-                cluster.controller_ids().zip(&before).all(|(id, before)| tries(&cluster.nodes[&id]) > *before);
-            waiting.then_some(()).ok_or_else(|| "some controllers don't wait yet".to_owned())
+            let waiting = cluster
+                .controller_ids()
+                .zip(&before)
+                .all(|(id, before)| tries(&cluster.nodes[&id]) > *before);
+            waiting
+                .then_some(())
+                .ok_or_else(|| "some controllers don't wait yet".to_owned())
         });
         self.hold(ZOOKEEPER, false);
         self.await_quorum();
@@ -177,7 +210,12 @@ impl Cluster {
             ids.sort_unstable();
             ids
         };
-        (quorum.leader_id.0, quorum.leader_epoch, ids(&quorum.current_voters), ids(&quorum.observers))
+        (
+            quorum.leader_id.0,
+            quorum.leader_epoch,
+            ids(&quorum.current_voters),
+            ids(&quorum.observers),
+        )
     }
 
     pub(crate) fn epoch(&self) -> Option<i32> {
@@ -186,7 +224,9 @@ impl Cluster {
 
     pub(crate) fn errors(&self) -> Vec<usize> {
         let is_error = |line: &&str| line.contains("] ERROR ") || line.contains("] FATAL ");
-        self.running_controllers().map(|node| node.log_text().lines().filter(is_error).count()).collect()
+        self.running_controllers()
+            .map(|node| node.log_text().lines().filter(is_error).count())
+            .collect()
     }
 
     fn find_leader(&self) -> Result<ask::Quorum, String> {
@@ -210,7 +250,9 @@ fn keeps_up(node: &Node, quorum: &ask::Quorum) -> Result<(), String> {
     let replicas = quorum.current_voters.iter().chain(&quorum.observers);
     // A replaced disk is still listed for five minutes.
     let own = replicas.filter(|replica| replica.replica_id.0 == node.id);
-    let replica = own.max_by_key(|replica| replica.last_fetch_timestamp).ok_or("neither voter nor observer")?;
+    let replica = own
+        .max_by_key(|replica| replica.last_fetch_timestamp)
+        .ok_or("neither voter nor observer")?;
     let started = node.jvm.as_ref().map(Jvm::started);
     let started = started.ok_or("isn't running")?.duration_since(UNIX_EPOCH);
     let started = started.expect("a clock after 1970").as_millis();

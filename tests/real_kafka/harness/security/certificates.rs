@@ -54,7 +54,11 @@ impl Certificates {
         }
         let here = "-addext subjectAltName=IP:127.0.0.1,DNS:localhost";
         made.issue("node", "ca", &format!("-newkey rsa:2048 {here}"));
-        made.issue("elsewhere", "ca", "-newkey rsa:2048 -addext subjectAltName=DNS:elsewhere.example");
+        made.issue(
+            "elsewhere",
+            "ca",
+            "-newkey rsa:2048 -addext subjectAltName=DNS:elsewhere.example",
+        );
         made.issue("probe", "ca", "-newkey ec -pkeyopt ec_paramgen_curve:prime256v1");
         made.issue("stranger", "foreign", "-newkey rsa:2048");
         made.issue_expired();
@@ -73,7 +77,9 @@ impl Certificates {
              sha1"
         ));
         // Java 17 can't read PEM keys with newer encryption: "PBES2 SecretKeyFactory not available".
-        made.openssl(&format!("pkcs8 -topk8 -in probe.key -out probe.locked -v1 PBE-SHA1-3DES -passout pass:{KEY}"));
+        made.openssl(&format!(
+            "pkcs8 -topk8 -in probe.key -out probe.locked -v1 PBE-SHA1-3DES -passout pass:{KEY}"
+        ));
         made.join("probe", "locked");
         made.convert_by_keytool();
         made
@@ -113,7 +119,11 @@ impl Certificates {
         fs::write(self.0.join("ca.cnf"), AUTHORITY).expect("a written file");
         fs::write(self.0.join("index.txt"), "").expect("a written file");
         fs::write(self.0.join("serial"), "01\n").expect("a written file");
-        fs::write(self.0.join("expired.ext"), "subjectAltName=IP:127.0.0.1,DNS:localhost\n").expect("a written file");
+        fs::write(
+            self.0.join("expired.ext"),
+            "subjectAltName=IP:127.0.0.1,DNS:localhost\n",
+        )
+        .expect("a written file");
         self.openssl("req -newkey rsa:2048 -nodes -subj /CN=expired -keyout expired.key -out expired.csr");
         self.openssl(
             "ca -config ca.cnf -batch -notext -cert ca.pem -keyfile ca.key -in expired.csr -out expired.crt \
@@ -172,8 +182,15 @@ commonName=supplied
 
 fn run(folder: &Path, program: &str, words: &str) {
     let mut command = Command::new(program);
-    command.current_dir(folder).args(words.split_whitespace()).stdin(Stdio::null());
+    command
+        .current_dir(folder)
+        .args(words.split_whitespace())
+        .stdin(Stdio::null());
     let output = command.output().unwrap_or_else(|error| panic!("{program}: {error}"));
     let told = [output.stdout, output.stderr].concat();
-    assert!(output.status.success(), "{program} {words}: {}", String::from_utf8_lossy(&told));
+    assert!(
+        output.status.success(),
+        "{program} {words}: {}",
+        String::from_utf8_lossy(&told)
+    );
 }

@@ -64,7 +64,11 @@ impl Client {
     }
 
     pub(crate) fn login(mut self, mechanism: &str, user: &str, password: &str) -> Self {
-        let module = if mechanism == "PLAIN" { "plain.PlainLoginModule" } else { "scram.ScramLoginModule" };
+        let module = if mechanism == "PLAIN" {
+            "plain.PlainLoginModule"
+        } else {
+            "scram.ScramLoginModule"
+        };
         // Split into two lines, as in Kafka's documentation.
         let _ = writeln!(
             self.0,
@@ -99,13 +103,23 @@ impl Client {
     pub(crate) fn write_file(&self, folder: &Path, name: &str) -> PathBuf {
         let file = folder.join(format!("{name}.properties"));
         // kraft-check warns if other users can read a file with a password.
-        let written = OpenOptions::new().create(true).write(true).truncate(true).mode(0o600).open(&file);
+        let written = OpenOptions::new()
+            .create(true)
+            .write(true)
+            .truncate(true)
+            .mode(0o600)
+            .open(&file);
         let written = written.and_then(|mut open| open.write_all(self.0.as_bytes()));
         written.unwrap_or_else(|error| panic!("{}: {error}", file.display()));
         file
     }
 
     fn store(&mut self, which: &str, file: &Path, form: Form) {
-        let _ = writeln!(self.0, "ssl.{which}.type={}\nssl.{which}.location={}", form.word(), file.display());
+        let _ = writeln!(
+            self.0,
+            "ssl.{which}.type={}\nssl.{which}.location={}",
+            form.word(),
+            file.display()
+        );
     }
 }

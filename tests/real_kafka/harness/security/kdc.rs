@@ -45,7 +45,10 @@ impl Kdc {
         run(program("sbin/kdb5_util", folder).args(["create", "-s", "-r", realm, "-P", "hushhush"]));
         for user in users {
             let keytab = keytab(folder, user);
-            for query in [format!("addprinc -randkey {user}"), format!("ktadd -k {} {user}", keytab.display())] {
+            for query in [
+                format!("addprinc -randkey {user}"),
+                format!("ktadd -k {} {user}", keytab.display()),
+            ] {
                 run(program("sbin/kadmin.local", folder).args(["-r", realm, "-q", &query]));
             }
         }
@@ -53,11 +56,22 @@ impl Kdc {
         kdc.args(["-n", "-r", realm]);
         let process = Jvm::start(kdc, &folder.join("kdc.log"));
         let mut kinit = program("bin/kinit", folder);
-        kinit.args(["-k", "-t"]).arg(keytab(folder, users[0])).arg("-c").arg(folder.join("cache")).arg(users[0]);
+        kinit
+            .args(["-k", "-t"])
+            .arg(keytab(folder, users[0]))
+            .arg("-c")
+            .arg(folder.join("cache"))
+            .arg(users[0]);
         eventually(PATIENCE, || {
-            require(kinit.status().expect("kinit starts").success(), || "the KDC doesn't respond".into())
+            require(kinit.status().expect("kinit starts").success(), || {
+                "the KDC doesn't respond".into()
+            })
         });
-        Self { realm, folder: folder.to_owned(), _process: process }
+        Self {
+            realm,
+            folder: folder.to_owned(),
+            _process: process,
+        }
     }
 
     pub(crate) fn admin(&self, query: &str) {
@@ -87,18 +101,26 @@ fn libraries() -> PathBuf {
     let folder = cache_folder().join("krb5/usr/lib");
     let entries = fs::read_dir(&folder).expect("a KDC; install it with: sh tests/install.sh full");
     let mut paths = entries.map(|entry| entry.expect("an entry").path());
-    paths.find(|path| path.to_string_lossy().ends_with("-linux-gnu")).expect("libraries")
+    paths
+        .find(|path| path.to_string_lossy().ends_with("-linux-gnu"))
+        .expect("libraries")
 }
 
 pub(crate) fn program(name: &str, folder: &Path) -> Command {
     let path = cache_folder().join("krb5/usr").join(name);
     let mut command = mortal(path.to_str().expect("a plain path"));
     command.env("LD_LIBRARY_PATH", libraries());
-    command.env("KRB5_CONFIG", folder.join("krb5.conf")).env("KRB5_KDC_PROFILE", folder.join("kdc.conf"));
+    command
+        .env("KRB5_CONFIG", folder.join("krb5.conf"))
+        .env("KRB5_KDC_PROFILE", folder.join("kdc.conf"));
     command
 }
 
 pub(crate) fn run(command: &mut Command) {
     let output = command.output().expect("the program starts");
-    assert!(output.status.success(), "{command:?}: {}", String::from_utf8_lossy(&output.stderr));
+    assert!(
+        output.status.success(),
+        "{command:?}: {}",
+        String::from_utf8_lossy(&output.stderr)
+    );
 }

@@ -87,15 +87,26 @@ pub(crate) fn controller(
 
 /// Controllers need this user from the start. The other SCRAM users arrive with the metadata migration.
 pub(crate) fn first_scram_user() -> String {
-    format!("SCRAM-SHA-512=[name=admin,iterations=4096,password={}]", password("admin"))
+    format!(
+        "SCRAM-SHA-512=[name=admin,iterations=4096,password={}]",
+        password("admin")
+    )
 }
 
 /// Nodes with consecutive ids use different store formats.
 fn stores(id: i32, certificates: &Certificates) -> String {
     let form = Form::ALL[usize::try_from(id).expect("a positive id") % Form::ALL.len()];
     let mut lines = String::new();
-    for (which, file) in [("keystore", certificates.keys("node", form)), ("truststore", certificates.trust(form))] {
-        let _ = write!(lines, "ssl.{which}.type={}\nssl.{which}.location={}\n", form.word(), file.display());
+    for (which, file) in [
+        ("keystore", certificates.keys("node", form)),
+        ("truststore", certificates.trust(form)),
+    ] {
+        let _ = write!(
+            lines,
+            "ssl.{which}.type={}\nssl.{which}.location={}\n",
+            form.word(),
+            file.display()
+        );
         // Kafka rejects a store password for PEM.
         if form != Form::Pem {
             let _ = writeln!(lines, "ssl.{which}.password={STORE}");
@@ -133,7 +144,10 @@ fn login_at_controllers(user: &str) -> String {
 }
 
 fn login_at_brokers() -> String {
-    format!("listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config={};\n", as_user(SCRAM, "broker"))
+    format!(
+        "listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config={};\n",
+        as_user(SCRAM, "broker")
+    )
 }
 
 fn as_user(module: &str, user: &str) -> String {

@@ -56,13 +56,18 @@ impl Samba {
         tool("domain exportkeytab kafka.keytab --principal=kafka/localhost");
         tool(&format!("domain exportkeytab {user}.keytab --principal={user}"));
         let mut samba = mortal("samba");
-        samba.args(["-i", "-M", "single", "--debug-stdout", "-s"]).arg(folder.join("etc/smb.conf"));
+        samba
+            .args(["-i", "-M", "single", "--debug-stdout", "-s"])
+            .arg(folder.join("etc/smb.conf"));
         let mut process = Jvm::start(samba, &folder.join("samba.log"));
         eventually(PATIENCE, || {
             assert!(process.ended().is_none(), "Samba has exited: {path}/samba.log");
             TcpStream::connect(kdc).map_err(|error| format!("Samba doesn't listen ({error}): {path}/samba.log"))
         });
-        Self { folder: folder.to_owned(), _process: process }
+        Self {
+            folder: folder.to_owned(),
+            _process: process,
+        }
     }
 
     pub(crate) fn keytab(&self, user: &str) -> PathBuf {
@@ -72,7 +77,16 @@ impl Samba {
 
 /// Without a network, Samba's tools can't ask DNS.
 fn run_offline(folder: &Path, words: &str, more: &[String]) {
-    let output = Command::new("unshare").arg("--net").args(words.split(' ')).args(more).current_dir(folder).output();
+    let output = Command::new("unshare")
+        .arg("--net")
+        .args(words.split(' '))
+        .args(more)
+        .current_dir(folder)
+        .output();
     let output = output.expect("unshare starts");
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr).replace(PASSWORD, "***"));
+    assert!(
+        output.status.success(),
+        "{}",
+        String::from_utf8_lossy(&output.stderr).replace(PASSWORD, "***")
+    );
 }

@@ -18,8 +18,17 @@ const LEADERS: &str = "leader.replication.throttled.replicas";
 /// Gives one broker a rate of 100 kB/s for this list of the topic `orders`.
 pub(crate) fn throttled(mut snapshot: Snapshot, broker: NodeId, name: &str, replicas: &str) -> Snapshot {
     set(&mut snapshot, broker, &name.replace("replicas", "rate"), "100000");
-    for node in snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes).filter(|it| it.topics.result.is_ok()) {
-        let setting = TopicSetting { topic: "orders".into(), name: name.to_owned(), value: replicas.to_owned() };
+    for node in snapshot
+        .probes
+        .iter_mut()
+        .flat_map(|probe| &mut probe.nodes)
+        .filter(|it| it.topics.result.is_ok())
+    {
+        let setting = TopicSetting {
+            topic: "orders".into(),
+            name: name.to_owned(),
+            value: replicas.to_owned(),
+        };
         node.throttled_replicas.result = Ok(vec![setting]);
     }
     snapshot
@@ -36,7 +45,10 @@ async fn throttle_is_named_before_the_restart_that_it_delays() {
     let calm = snapshot(3, 0, |_| ()).await;
     let warned =
         |snapshot: &Snapshot| [1, 2, 3].map(|id| warning(&restart_of(id, snapshot), "throttle-left").is_some());
-    assert_eq!(warned(&throttled(calm.clone(), 3, FOLLOWERS, "0:3, 1:2")), [false, false, true]);
+    assert_eq!(
+        warned(&throttled(calm.clone(), 3, FOLLOWERS, "0:3, 1:2")),
+        [false, false, true]
+    );
     assert_eq!(warned(&throttled(calm.clone(), 3, LEADERS, "*")), [true, true, false]);
     // A throttle needs both the rate and the list.
     assert_eq!(warned(&throttled(calm.clone(), 3, FOLLOWERS, "0:2")), [false; 3]);
@@ -44,18 +56,30 @@ async fn throttle_is_named_before_the_restart_that_it_delays() {
     let left = throttled(calm, 3, FOLLOWERS, "0:3");
     let report = restart_of(3, &left);
     assert!(warning(&report, "throttle-left").is_some_and(|it| it.contains("copy orders at up to 100 kB/s")));
-    assert_eq!((health(&left).verdict, warning(&health(&left), "throttle-left")), (Verdict::Complete, None));
+    assert_eq!(
+        (health(&left).verdict, warning(&health(&left), "throttle-left")),
+        (Verdict::Complete, None)
+    );
 }
 
 #[tokio::test(start_paused = true)]
 async fn throttle_is_the_cause_of_a_replica_that_stays_behind() {
-    let behind =
-        snapshot(3, 0, |cluster| cluster.faults.add(NodeFault { node: 3, fault: Fault::UnderReplicated })).await;
+    let behind = snapshot(3, 0, |cluster| {
+        cluster.faults.add(NodeFault {
+            node: 3,
+            fault: Fault::UnderReplicated,
+        })
+    })
+    .await;
     let report = health(&throttled(behind.clone(), 3, FOLLOWERS, "1:3"));
     let cause = "replicas that a leftover throttle delays: 1 (broker 3 copies orders-1 at up to 100 kB/s)";
     assert_eq!(report.summary.to_string(), format!("Not healthy: {cause}."));
     assert_eq!(report.actions[0].id, "remove-throttle");
-    assert!(report.actions[0].command_lines()[0].contains(r#""topic":"orders""#), "{:?}", report.actions[0]);
+    assert!(
+        report.actions[0].command_lines()[0].contains(r#""topic":"orders""#),
+        "{:?}",
+        report.actions[0]
+    );
     for other in [throttled(behind.clone(), 2, FOLLOWERS, "*"), behind] {
         assert_eq!(health(&other).actions[0].id, "wait-for-replicas");
     }
@@ -75,19 +99,37 @@ async fn only_a_disk_with_little_space_left_is_a_warning() {
         let snapshot = with_disks(calm.clone(), 3, &[(total, usable)]);
         assert_eq!(health(&snapshot).verdict, Verdict::Complete);
         for report in [health(&snapshot), restart_of(2, &snapshot)] {
-            assert_eq!(warning(&report, "disk-almost-full").is_some(), is_named, "{usable} of {total}");
+            assert_eq!(
+                warning(&report, "disk-almost-full").is_some(),
+                is_named,
+                "{usable} of {total}"
+            );
         }
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn earlier_snapshot_names_the_full_disk_of_a_stopped_broker() {
-    let (before, down) = (snapshot(3, 0, |_| ()).await, snapshot(3, 0, |cluster| cluster.stop(3)).await);
-    assert!(health(&down).actions[0].text().ends_with("If it exits again, check whether its disk is full."));
+    let (before, down) = (
+        snapshot(3, 0, |_| ()).await,
+        snapshot(3, 0, |cluster| cluster.stop(3)).await,
+    );
+    assert!(
+        health(&down).actions[0]
+            .text()
+            .ends_with("If it exits again, check whether its disk is full.")
+    );
     for (id, is_named) in [(3, true), (2, false)] {
-        let report =
-            status_with(&down, None, changes(&with_disks(before.clone(), id, &[(40 * GB, GB * 18 / 10)]), &down));
+        let report = status_with(
+            &down,
+            None,
+            changes(&with_disks(before.clone(), id, &[(40 * GB, GB * 18 / 10)]), &down),
+        );
         let message = warning(&report, "disk-was-almost-full");
-        assert_eq!(message.is_some_and(|it| it.contains("only 1.8 GB of 40 GB free")), is_named, "{message:?}");
+        assert_eq!(
+            message.is_some_and(|it| it.contains("only 1.8 GB of 40 GB free")),
+            is_named,
+            "{message:?}"
+        );
     }
 }

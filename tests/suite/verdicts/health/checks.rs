@@ -35,7 +35,14 @@ fn healthy_probe(second: bool) -> Probe {
     let mut leader = leader(3001, &[(3002, Some(400))]);
     leader.reassignments = probe_response(Ok(Vec::new()));
     let [one, two] = brokers;
-    let scrapes = [scrape(3001, 1.0), scrape(3002, 1.0), Scrape { owner: MetricsOwner::Id(1), ..scrape(1, 4.0) }];
+    let scrapes = [
+        scrape(3001, 1.0),
+        scrape(3002, 1.0),
+        Scrape {
+            owner: MetricsOwner::Id(1),
+            ..scrape(1, 4.0)
+        },
+    ];
     let mut probe = probe([leader, standby(3002), one, two], scrapes);
     for node in &mut probe.nodes {
         node.configs = Response::default();
@@ -51,8 +58,10 @@ fn healthy_probe(second: bool) -> Probe {
     }
     if second {
         for voter in &mut leadership(&mut probe.nodes[LEADER]).voters {
-            (voter.last_fetch, voter.last_caught_up) =
-                (voter.last_fetch.map(|at| at + 1_000), voter.last_caught_up.map(|at| at + 1_000));
+            (voter.last_fetch, voter.last_caught_up) = (
+                voter.last_fetch.map(|at| at + 1_000),
+                voter.last_caught_up.map(|at| at + 1_000),
+            );
         }
     }
     probe
@@ -60,23 +69,43 @@ fn healthy_probe(second: bool) -> Probe {
 
 fn healthy() -> Snapshot {
     let probes = [healthy_probe(false), healthy_probe(true)];
-    Snapshot { depth: Depth::Health, ..snapshot(&[1, 2], &[3001, 3002], probes) }
+    Snapshot {
+        depth: Depth::Health,
+        ..snapshot(&[1, 2], &[3001, 3002], probes)
+    }
 }
 
 fn shows(not_whole: Vec<Partition>) -> Response<Topics> {
-    probe_response(Ok(Topics { topics: 4, partitions: 12, degraded: not_whole, ..Topics::default() }))
+    probe_response(Ok(Topics {
+        topics: 4,
+        partitions: 12,
+        degraded: not_whole,
+        ..Topics::default()
+    }))
 }
 
 fn export(probe: &mut Probe, scrape: usize, bean: &str, value: &str) {
     let name = format!("kafka_controller_kafkacontroller_{}", bean.to_lowercase());
     let samples = &mut probe.scrapes[scrape].metrics.result.as_mut().expect("a page").samples;
     samples.retain(|sample| sample.name != name);
-    samples.push(Sample { name, labels: Vec::new(), value: value.to_owned() });
+    samples.push(Sample {
+        name,
+        labels: Vec::new(),
+        value: value.to_owned(),
+    });
 }
 
 fn partition(leader: i32, isr: &[i32]) -> Partition {
     let (replicas, isr) = (vec![1, 2], isr.to_vec());
-    Partition { topic: "orders".into(), index: 0, error_code: 0, leader, replicas, isr, offline: Vec::new() }
+    Partition {
+        topic: "orders".into(),
+        index: 0,
+        error_code: 0,
+        leader,
+        replicas,
+        isr,
+        offline: Vec::new(),
+    }
 }
 
 fn both(snapshot: &mut Snapshot, change: impl Fn(&mut Probe)) {
@@ -96,7 +125,9 @@ fn no_pages(snapshot: &mut Snapshot) {
 }
 
 fn no_quorum(snapshot: &mut Snapshot) {
-    both(snapshot, |probe| probe.nodes.iter_mut().for_each(|node| node.quorum = silent()));
+    both(snapshot, |probe| {
+        probe.nodes.iter_mut().for_each(|node| node.quorum = silent())
+    });
 }
 
 fn keep_one_probe(snapshot: &mut Snapshot) {
@@ -109,7 +140,11 @@ fn report_partition(snapshot: &mut Snapshot, partition: &Partition, min_isr: Opt
         for node in &mut probe.nodes[BROKER..] {
             node.topics = shows(vec![partition.clone()]);
             let told = |min_isr| {
-                probe_response(Ok(vec![MinIsr { topic: "orders".into(), min_isr: Some(min_isr), is_inherited: false }]))
+                probe_response(Ok(vec![MinIsr {
+                    topic: "orders".into(),
+                    min_isr: Some(min_isr),
+                    is_inherited: false,
+                }]))
             };
             node.min_isr = min_isr.map_or_else(silent, told);
         }
@@ -236,7 +271,13 @@ fn after(change: Change) -> Report {
 
 /// Returns the worst status of the check over all subjects.
 fn finding_status(report: &Report, id: &str) -> FindingStatus {
-    report.findings.iter().filter(|finding| finding.id == id).map(|finding| finding.status).min().expect("the row")
+    report
+        .findings
+        .iter()
+        .filter(|finding| finding.id == id)
+        .map(|finding| finding.status)
+        .min()
+        .expect("the row")
 }
 
 #[test]
@@ -264,7 +305,12 @@ fn baseline_is_healthy_and_every_check_has_a_case() {
         "zookeeper-knows-migration",
         "zookeeper-has-cluster",
     ];
-    let tried: BTreeSet<&str> = CASES.iter().map(|(id, ..)| *id).chain(elsewhere).chain(recorded).collect();
+    let tried: BTreeSet<&str> = CASES
+        .iter()
+        .map(|(id, ..)| *id)
+        .chain(elsewhere)
+        .chain(recorded)
+        .collect();
     assert_eq!(tried, health_checks().map(|check| check.id).collect());
 }
 
@@ -276,11 +322,18 @@ fn each_check_can_fail_alone() {
         let blocks = health_checks().any(|check| check.id == id && check.blocks());
         assert_eq!(
             finding_status(&report, id),
-            if blocks { FindingStatus::Blocked } else { FindingStatus::NotYet },
+            if blocks {
+                FindingStatus::Blocked
+            } else {
+                FindingStatus::NotYet
+            },
             "{id}"
         );
         assert!(report.verdict >= Verdict::NotYet, "{id}");
-        let failing = report.findings.iter().filter(|finding| finding.status == FindingStatus::NotYet);
+        let failing = report
+            .findings
+            .iter()
+            .filter(|finding| finding.status == FindingStatus::NotYet);
         let others: Vec<&str> = failing.map(|finding| finding.id).filter(|other| *other != id).collect();
         let known: &[&str] = match id {
             // A partition below min.insync.replicas is also under-replicated.
@@ -298,7 +351,12 @@ fn checks_without_data_are_unknown_or_skipped() {
     for (id, _, unseen, expected) in CASES {
         let report = after(unseen);
         assert_eq!(finding_status(&report, id), expected, "{id}");
-        assert_eq!(report.verdict != Verdict::Complete, expected == FindingStatus::Unknown, "{id}: {}", report.summary);
+        assert_eq!(
+            report.verdict != Verdict::Complete,
+            expected == FindingStatus::Unknown,
+            "{id}: {}",
+            report.summary
+        );
         let check = health_checks().find(|check| check.id == id).expect("the row");
         assert!(
             !check.is_optional || expected == FindingStatus::Skipped,
@@ -356,19 +414,37 @@ fn lost_metadata_blocks() {
     });
     assert_eq!(finding_status(&report, "no-lost-metadata"), FindingStatus::Blocked);
     assert_eq!(report.verdict, Verdict::Blocked);
-    assert!(report.summary.to_string().starts_with("Blocked: the controllers have lost"), "{}", report.summary);
+    assert!(
+        report
+            .summary
+            .to_string()
+            .starts_with("Blocked: the controllers have lost"),
+        "{}",
+        report.summary
+    );
 }
 
 #[test]
 fn small_deviations_are_healthy() {
     let verdict = |change: Change| after(change).verdict;
-    assert_eq!(verdict(|it| gauge(it, 0, "ZkWriteBehindLag", "50.0")), Verdict::Complete);
-    assert_eq!(verdict(|it| gauge(it, 0, "ZkWriteBehindLag", "-1.0")), Verdict::Complete, "Kafka 3.9.2 under load");
+    assert_eq!(
+        verdict(|it| gauge(it, 0, "ZkWriteBehindLag", "50.0")),
+        Verdict::Complete
+    );
+    assert_eq!(
+        verdict(|it| gauge(it, 0, "ZkWriteBehindLag", "-1.0")),
+        Verdict::Complete,
+        "Kafka 3.9.2 under load"
+    );
     let grows = |it: &mut Snapshot| {
         export(&mut it.probes[0], 0, "ZkWriteBehindLag", "10.0");
         export(&mut it.probes[1], 0, "ZkWriteBehindLag", "50.0");
     };
-    assert_eq!(verdict(grows), Verdict::Complete, "a lag that was low in the first probe");
+    assert_eq!(
+        verdict(grows),
+        Verdict::Complete,
+        "a lag that was low in the first probe"
+    );
     assert_eq!(
         verdict(|it| report_partition(it, &partition(1, &[1, 2]), None)),
         Verdict::Complete,
@@ -383,8 +459,13 @@ fn broker_may_lag_two_records_behind_the_previous_probe() {
         for (probe, high_watermark) in changed.probes.iter_mut().zip([first, last]) {
             leadership(&mut probe.nodes[LEADER]).high_watermark = high_watermark;
         }
-        changed.probes[1].nodes[BROKER].api_versions.result.as_mut().expect("it answers").features.epoch =
-            Some(applied);
+        changed.probes[1].nodes[BROKER]
+            .api_versions
+            .result
+            .as_mut()
+            .expect("it answers")
+            .features
+            .epoch = Some(applied);
         finding_status(&health(&changed), "broker-applies-metadata")
     };
     assert_eq!(behind(9, 400, 8), FindingStatus::Pass, "all records of the first probe");
@@ -394,8 +475,16 @@ fn broker_may_lag_two_records_behind_the_previous_probe() {
     let mut alone = healthy();
     keep_one_probe(&mut alone);
     let report = health(&alone);
-    assert_eq!(finding_status(&report, "broker-applies-metadata"), FindingStatus::Pass, "one record behind");
-    assert_eq!(report.metadata_lag, [(1, 1), (2, 1)], "the report contains the current lag");
+    assert_eq!(
+        finding_status(&report, "broker-applies-metadata"),
+        FindingStatus::Pass,
+        "one record behind"
+    );
+    assert_eq!(
+        report.metadata_lag,
+        [(1, 1), (2, 1)],
+        "the report contains the current lag"
+    );
     leadership(&mut alone.probes[0].nodes[LEADER]).high_watermark = 400;
     let report = health(&alone);
     assert_eq!(
@@ -409,14 +498,26 @@ fn broker_may_lag_two_records_behind_the_previous_probe() {
 fn reassignments_reported_by_any_node_count() {
     let moved = || {
         let (replicas, adding, removing) = (vec![1, 2], vec![2], Vec::new());
-        vec![Reassignment { topic: Arc::from("orders"), index: 0, replicas, adding, removing }]
+        vec![Reassignment {
+            topic: Arc::from("orders"),
+            index: 0,
+            replicas,
+            adding,
+            removing,
+        }]
     };
     let mut changed = healthy();
-    both(&mut changed, |probe| probe.nodes[BROKER].reassignments = probe_response(Ok(moved())));
+    both(&mut changed, |probe| {
+        probe.nodes[BROKER].reassignments = probe_response(Ok(moved()))
+    });
     let standing_of = |changed: &Snapshot| finding_status(&health(changed), "no-reassignment");
     assert_eq!(standing_of(&changed), FindingStatus::NotYet);
     both(&mut changed, |probe| probe.nodes[BROKER].reassignments = silent());
-    assert_eq!(standing_of(&changed), FindingStatus::Pass, "the leader's response is enough");
+    assert_eq!(
+        standing_of(&changed),
+        FindingStatus::Pass,
+        "the leader's response is enough"
+    );
 }
 
 #[test]
@@ -432,14 +533,23 @@ fn omitted_partitions_leave_checks_unknown() {
                 ..Topics::default()
             };
             probe.nodes[BROKER].topics = probe_response(Ok(shows));
-            probe.nodes[BROKER].min_isr =
-                probe_response(Ok(vec![MinIsr { topic: "orders".into(), min_isr: Some(1), is_inherited: false }]));
+            probe.nodes[BROKER].min_isr = probe_response(Ok(vec![MinIsr {
+                topic: "orders".into(),
+                min_isr: Some(1),
+                is_inherited: false,
+            }]));
         });
         let report = health(&changed);
         ["no-offline-partition", "no-under-replicated", "no-under-min-isr"].map(|id| finding_status(&report, id))
     };
-    assert_eq!(many(vec![partition(1, &[1])]), [FindingStatus::Unknown, FindingStatus::NotYet, FindingStatus::Unknown]);
-    assert_eq!(many(vec![partition(-1, &[1])]), [FindingStatus::NotYet, FindingStatus::NotYet, FindingStatus::Unknown]);
+    assert_eq!(
+        many(vec![partition(1, &[1])]),
+        [FindingStatus::Unknown, FindingStatus::NotYet, FindingStatus::Unknown]
+    );
+    assert_eq!(
+        many(vec![partition(-1, &[1])]),
+        [FindingStatus::NotYet, FindingStatus::NotYet, FindingStatus::Unknown]
+    );
 }
 
 #[test]

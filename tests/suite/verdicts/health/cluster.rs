@@ -26,14 +26,31 @@ fn plan_and_expected(brokers: &[NodeId], controllers: &[NodeId]) -> (Plan, Expec
     let ids = |ids: &[NodeId]| ids.iter().copied().collect::<BTreeSet<_>>();
     let plan = content_plan(&ids(brokers), &ids(controllers), true);
     let controllers = (!controllers.is_empty()).then(|| ids(controllers));
-    (plan, Expected { brokers: Some(ids(brokers)), controllers, ..Expected::default() })
+    (
+        plan,
+        Expected {
+            brokers: Some(ids(brokers)),
+            controllers,
+            ..Expected::default()
+        },
+    )
 }
 
 async fn probe_with_plan(plan: &Plan, expected: &Expected, cluster: &SharedCluster) -> Snapshot {
-    let network = Arc::new(ConnectionPool::new(Simulated::new(cluster.clone(), Box::new(|| Fate::Calm))));
+    let network = Arc::new(ConnectionPool::new(Simulated::new(
+        cluster.clone(),
+        Box::new(|| Fate::Calm),
+    )));
     let both = two_probes(&network, plan, expected).await;
-    let first = Snapshot { probes: both.probes[..1].to_vec(), ..both.clone() };
-    if second_probe_delay(&first, false).is_none() { first } else { both }
+    let first = Snapshot {
+        probes: both.probes[..1].to_vec(),
+        ..both.clone()
+    };
+    if second_probe_delay(&first, false).is_none() {
+        first
+    } else {
+        both
+    }
 }
 
 /// Runs one or two probes, as the program does.
@@ -49,7 +66,10 @@ fn evaluated(snapshot: &Snapshot) -> Report {
 /// Returns the failed findings, each as `status id subject`.
 fn failing(report: &Report) -> Vec<String> {
     let fails = |finding_status| {
-        matches!(finding_status, FindingStatus::Blocked | FindingStatus::NotYet | FindingStatus::Unknown)
+        matches!(
+            finding_status,
+            FindingStatus::Blocked | FindingStatus::NotYet | FindingStatus::Unknown
+        )
     };
     let findings = report.findings.iter().filter(|finding| fails(finding.status));
     let subject = |subject: Subject| match subject {
@@ -57,7 +77,9 @@ fn failing(report: &Report) -> Vec<String> {
         Subject::Cluster => "cluster".to_owned(),
         node => node.to_string(),
     };
-    findings.map(|it| format!("{} {} {}", it.status.word(), it.id, subject(it.subject))).collect()
+    findings
+        .map(|it| format!("{} {} {}", it.status.word(), it.id, subject(it.subject)))
+        .collect()
 }
 
 /// Five ZooKeeper brokers and a controller quorum that waits for them.
@@ -85,11 +107,25 @@ async fn healthy_cluster_passes_in_every_phase() {
             });
             // Health requires the quorum if it is configured or if the brokers refer to it.
             // Controllers that no broker knows might not have been installed yet.
-            let without_quorum = if beyond_zookeeper { Verdict::NotYet } else { Verdict::Unknown };
+            let without_quorum = if beyond_zookeeper {
+                Verdict::NotYet
+            } else {
+                Verdict::Unknown
+            };
             let told = |holds| if holds { Verdict::Complete } else { without_quorum };
             let place = format!("{} of Kafka {version}", phase.id);
-            assert_eq!(with_quorum.verdict, told(quorum_runs), "{place}: {:?}", failing(&with_quorum));
-            assert_eq!(without.verdict, told(!beyond_zookeeper || quorum_runs), "{place}: {:?}", failing(&without));
+            assert_eq!(
+                with_quorum.verdict,
+                told(quorum_runs),
+                "{place}: {:?}",
+                failing(&with_quorum)
+            );
+            assert_eq!(
+                without.verdict,
+                told(!beyond_zookeeper || quorum_runs),
+                "{place}: {:?}",
+                failing(&without)
+            );
         }
     }
 }
@@ -166,11 +202,17 @@ const OFFLINE: &[&str] = &[
     "not_yet no-under-replicated cluster",
     "not_yet no-under-min-isr cluster",
 ];
-const FENCED: &[&str] =
-    &["not_yet broker-listed broker 4", "not_yet no-under-replicated cluster", "not_yet no-fenced-broker cluster"];
+const FENCED: &[&str] = &[
+    "not_yet broker-listed broker 4",
+    "not_yet no-under-replicated cluster",
+    "not_yet no-fenced-broker cluster",
+];
 const HIDDEN: &[&str] = &["unknown topics-shown cluster", "unknown all-topics-shown cluster"];
 const UNTOLD: &[&str] = &["unknown no-reassignment cluster"];
-const BEHIND_ZOOKEEPER: &[&str] = &["not_yet zookeeper-keeps-up quorum", "not_yet zookeeper-lag-steady quorum"];
+const BEHIND_ZOOKEEPER: &[&str] = &[
+    "not_yet zookeeper-keeps-up quorum",
+    "not_yet zookeeper-lag-steady quorum",
+];
 const ELECTED: &[&str] = &[
     "not_yet leader-unchanged quorum",
     "unknown voter-fetches controller 3001",
@@ -267,12 +309,19 @@ async fn mixed_kafka_versions_are_only_a_warning() {
     for befalls in [AffectedNodes::Broker4, AffectedNodes::Standby] {
         for mut cluster in [on_zookeeper(), migrated_metadata(&[]), on_kraft(&[])] {
             for node in befalls.of(&cluster) {
-                cluster.faults.add(NodeFault { node, fault: Fault::OtherRelease });
+                cluster.faults.add(NodeFault {
+                    node,
+                    fault: Fault::OtherRelease,
+                });
             }
             let report = evaluated(&probe_as_needed(&SharedCluster::new(cluster), &FIVE, &QUORUM).await);
             assert_eq!((report.verdict, failing(&report)), (Verdict::Complete, vec![]));
             let mixed = report.warnings.iter().find(|note| note.id == "mixed-versions");
-            assert!(mixed.is_some_and(|note| note.message.contains("3.8")), "{befalls:?}: {:?}", report.warnings);
+            assert!(
+                mixed.is_some_and(|note| note.message.contains("3.8")),
+                "{befalls:?}: {:?}",
+                report.warnings
+            );
         }
     }
 }
@@ -293,15 +342,24 @@ async fn unexpected_broker_fails_the_health_check() {
 async fn reassignment_requests_have_a_short_timeout() {
     for mut cluster in [on_zookeeper(), migrated_metadata(&[]), on_kraft(&[])] {
         for node in FIVE.into_iter().chain(QUORUM) {
-            cluster.faults.add(NodeFault { node, fault: Fault::ReassignmentsSilent });
+            cluster.faults.add(NodeFault {
+                node,
+                fault: Fault::ReassignmentsSilent,
+            });
         }
         let (plan, expected) = plan_and_expected(&FIVE, &QUORUM);
-        let patient = Plan { request_timeout: Duration::from_secs(9), ..plan };
+        let patient = Plan {
+            request_timeout: Duration::from_secs(9),
+            ..plan
+        };
         let began = Instant::now();
         let report = evaluated(&probe_with_plan(&patient, &expected, &SharedCluster::new(cluster)).await);
         assert_eq!(failing(&report), UNTOLD);
         let took = began.elapsed();
-        assert!(took < Duration::from_millis(2 * 3_000 + 1_000 + 100), "two probes of 3 s each, 1 s apart: {took:?}");
+        assert!(
+            took < Duration::from_millis(2 * 3_000 + 1_000 + 100),
+            "two probes of 3 s each, 1 s apart: {took:?}"
+        );
     }
 }
 

@@ -32,8 +32,15 @@ async fn an_outage_is_not_taken_for_a_migration() {
         for down in [&[2][..], &CONTROLLERS, &[1, 2, 3]] {
             let faults: Vec<_> = down.iter().map(|id| (*id, Fault::Down)).collect();
             let report = status(&snapshot(phase, &faults).await, None);
-            assert!(!report.summary.to_string().contains("brokers-migrated"), "{phase} {down:?}: {}", report.summary);
-            assert!(!report.problems.is_empty() && !warns(&report, "combined-node"), "{phase} {down:?}: {report:?}");
+            assert!(
+                !report.summary.to_string().contains("brokers-migrated"),
+                "{phase} {down:?}: {}",
+                report.summary
+            );
+            assert!(
+                !report.problems.is_empty() && !warns(&report, "combined-node"),
+                "{phase} {down:?}: {report:?}"
+            );
             let changes_flag = report.actions.iter().any(|action| action.config.is_some());
             assert!(!changes_flag, "{phase} {down:?}: {:?}", report.actions);
         }
@@ -54,7 +61,10 @@ async fn old_metadata_version_rules_out_a_migration() {
         }
     }
     let report = status(&snapshot, None);
-    assert_eq!(report.summary.to_string(), "Healthy: this cluster runs KRaft and doesn't use ZooKeeper.");
+    assert_eq!(
+        report.summary.to_string(),
+        "Healthy: this cluster runs KRaft and doesn't use ZooKeeper."
+    );
 }
 
 /// After a power failure, a wait between the nodes would be in vain.
@@ -62,10 +72,24 @@ async fn old_metadata_version_rules_out_a_migration() {
 async fn nodes_start_together_after_a_power_failure() {
     let faults = [(2, Fault::Down), (3, Fault::Down), (3003, Fault::Down)];
     let report = status(&snapshot("upgrade-finalized", &faults).await, None);
-    let [start] = report.actions.as_slice() else { panic!("{:?}", report.actions) };
-    assert_eq!((start.id, start.nodes.len(), start.stops_nodes), ("start-node", 3, false));
-    let report = status(&snapshot("upgrade-finalized", &CONTROLLERS.map(|id| (id, Fault::Down))).await, None);
-    assert!(report.actions[0].text().contains("explain controllers before you format one"), "{:?}", report.actions);
+    let [start] = report.actions.as_slice() else {
+        panic!("{:?}", report.actions)
+    };
+    assert_eq!(
+        (start.id, start.nodes.len(), start.stops_nodes),
+        ("start-node", 3, false)
+    );
+    let report = status(
+        &snapshot("upgrade-finalized", &CONTROLLERS.map(|id| (id, Fault::Down))).await,
+        None,
+    );
+    assert!(
+        report.actions[0]
+            .text()
+            .contains("explain controllers before you format one"),
+        "{:?}",
+        report.actions
+    );
 }
 
 /// A single node in a container often publishes only its broker port.
@@ -78,12 +102,23 @@ async fn controller_port_of_a_running_node_can_be_hidden() {
     let broker = nodes.iter_mut().find(is_node(1)).expect("a broker").clone();
     let controller = nodes.iter_mut().find(is_node(3001)).expect("a controller");
     controller.api_versions.result = Err(Error::new(ErrorKind::UnknownHost, "unknown host"));
-    let combined = Node { configured_id: Some(3001), endpoint: controller.endpoint.clone(), ..broker };
+    let combined = Node {
+        configured_id: Some(3001),
+        endpoint: controller.endpoint.clone(),
+        ..broker
+    };
     nodes.push(combined);
     let report = status(&snapshot, None);
     let problem = &report.problems[0];
-    assert!(problem.message.contains("reaches only the broker port of node 3001"), "{problem:?}");
-    assert!(report.actions.iter().all(|action| action.id != "start-node"), "{:?}", report.actions);
+    assert!(
+        problem.message.contains("reaches only the broker port of node 3001"),
+        "{problem:?}"
+    );
+    assert!(
+        report.actions.iter().all(|action| action.id != "start-node"),
+        "{:?}",
+        report.actions
+    );
 }
 
 /// ZooKeeper forgets a broker that stops, but its replicas stay assigned.
@@ -96,7 +131,10 @@ async fn stopped_broker_on_zookeeper_is_found_by_its_replicas() {
     let network = Simulated::new(SharedCluster::new(cluster), Box::new(|| Fate::Calm));
     let snapshot = two_probes(&Arc::new(ConnectionPool::new(network)), &plan, &Expected::default()).await;
     for report in [status(&snapshot, None), health(&snapshot)] {
-        assert_eq!((report.actions[0].id, &*report.actions[0].nodes), ("start-node", &[Subject::Broker(3)][..]));
+        assert_eq!(
+            (report.actions[0].id, &*report.actions[0].nodes),
+            ("start-node", &[Subject::Broker(3)][..])
+        );
     }
     assert_eq!(restart(&[Subject::Broker(3)], &snapshot).verdict, Verdict::Complete);
     assert_eq!(restart(&[Subject::Broker(1)], &snapshot).verdict, Verdict::NotYet);
@@ -106,31 +144,48 @@ async fn stopped_broker_on_zookeeper_is_found_by_its_replicas() {
 fn old_clients_stay_unknown_for_the_reason_of_the_outage() {
     let held = HeldRehearsal::at("finalized", "--brokers 3 --fault 3=refuse");
     let ran = held.host.run(&[], "clients --to 4.4");
-    assert!(ran.code == 3 && ran.stdout.contains("Broker 3: connection refused"), "{ran:?}");
+    assert!(
+        ran.code == 3 && ran.stdout.contains("Broker 3: connection refused"),
+        "{ran:?}"
+    );
 }
 
 #[tokio::test(start_paused = true)]
 async fn advice_names_the_controller_in_its_command() {
-    for (fault, command) in
-        [(Fault::NewDisk, "gate replace-controller 3003"), (Fault::NotAdded, "gate add-controller 3003")]
-    {
+    for (fault, command) in [
+        (Fault::NewDisk, "gate replace-controller 3003"),
+        (Fault::NotAdded, "gate add-controller 3003"),
+    ] {
         let report = status(&snapshot("upgrade-finalized", &[(3003, fault)]).await, None);
-        assert!(with_commands(&report.actions[0]).contains(command), "{:?}", report.actions);
+        assert!(
+            with_commands(&report.actions[0]).contains(command),
+            "{:?}",
+            report.actions
+        );
     }
 }
 
 /// The address in -b or -C of this cluster, by its key in the config file.
 fn address(held: &HeldRehearsal, key: &str, index: usize) -> String {
     let config = fs::read_to_string(held.host.path("work/kraft-check.toml")).expect("a config file");
-    let line = config.lines().find(|line| line.starts_with(key)).unwrap_or_else(|| panic!("no {key}: {config}"));
-    let addresses = line.split(['"', '\'']).filter(|part| part.contains(':')).flat_map(|part| part.split(','));
+    let line = config
+        .lines()
+        .find(|line| line.starts_with(key))
+        .unwrap_or_else(|| panic!("no {key}: {config}"));
+    let addresses = line
+        .split(['"', '\''])
+        .filter(|part| part.contains(':'))
+        .flat_map(|part| part.split(','));
     let address = addresses.map(str::trim).nth(index).expect("an address");
     address.rsplit('@').next().expect("an address").to_owned()
 }
 
 #[test]
 fn a_container_checks_only_its_own_node() {
-    let held = HeldRehearsal::at("upgrade-finalized", "--brokers 3 --fault 2=down --fault 3002=down --fault 3003=down");
+    let held = HeldRehearsal::at(
+        "upgrade-finalized",
+        "--brokers 3 --fault 2=down --fault 3002=down --fault 3003=down",
+    );
     let broker = address(&held, "bootstrap-server", 0);
     let controller = address(&held, "bootstrap-controller", 0);
     let (_socket, closed) = refusing();
@@ -138,19 +193,37 @@ fn a_container_checks_only_its_own_node() {
         (format!("--only broker/1 -b {broker}"), 0, "Healthy: broker 1 responds"),
         (format!("--only 1 -b {broker}"), 0, "Healthy: broker 1 responds"),
         (format!("--only broker/3 -b {broker}"), 0, "Healthy: broker 3 responds"),
-        (format!("--only broker/1 -b 127.0.0.1:{closed}"), 3, "Can't reach any broker"),
-        (format!("--only controller/3001 -C {controller}"), 1, "Not healthy: controller 3001 knows no leader"),
-        (format!("--only broker/1 -b {broker},127.0.0.1:{closed}"), 0, "Healthy: broker 1 responds"),
+        (
+            format!("--only broker/1 -b 127.0.0.1:{closed}"),
+            3,
+            "Can't reach any broker",
+        ),
+        (
+            format!("--only controller/3001 -C {controller}"),
+            1,
+            "Not healthy: controller 3001 knows no leader",
+        ),
+        (
+            format!("--only broker/1 -b {broker},127.0.0.1:{closed}"),
+            0,
+            "Healthy: broker 1 responds",
+        ),
     ] {
         let ran = held.host.run(&[], &format!("health {args} --config /dev/null"));
-        assert!(ran.code == code && (ran.stdout.clone() + &ran.stderr).contains(text), "{args}: {ran:?}");
+        assert!(
+            ran.code == code && (ran.stdout.clone() + &ran.stderr).contains(text),
+            "{args}: {ran:?}"
+        );
     }
 }
 
 #[test]
 fn plan_of_one_node_needs_its_address() {
     let mut plan = content_plan(&[1, 2].into(), &[3001].into(), true);
-    let of = |plan: &Plan, kind, id| plan.of_node(kind, id).map(|plan| (plan.brokers.len(), plan.controllers.len()));
+    let of = |plan: &Plan, kind, id| {
+        plan.of_node(kind, id)
+            .map(|plan| (plan.brokers.len(), plan.controllers.len()))
+    };
     assert_eq!(of(&plan, Some(NodeKind::Controller), 3001), Some((0, 1)));
     plan.brokers.iter_mut().for_each(|address| address.id = None);
     assert_eq!(of(&plan, Some(NodeKind::Broker), 2), None);
@@ -166,12 +239,24 @@ async fn advice_names_what_keeps_a_kraft_node_from_starting() {
     let advice =
         async |phase, id| with_commands(&status(&snapshot(phase, &[(id, Fault::Down)]).await, None).actions[0]);
     let broker = advice("finalized", 2).await;
-    assert!(broker.contains("first run the command below") && broker.contains(".sh format -t simulated-"), "{broker}");
-    assert!(broker.contains("it needs Kafka 3.9 or later for metadata.version 3.9-IV0 (21)."), "{broker}");
+    assert!(
+        broker.contains("first run the command below") && broker.contains(".sh format -t simulated-"),
+        "{broker}"
+    );
+    assert!(
+        broker.contains("it needs Kafka 3.9 or later for metadata.version 3.9-IV0 (21)."),
+        "{broker}"
+    );
     let controller = advice("broker-1-on-kraft", 3003).await;
-    assert!(controller.ends_with("follow kraft-check gate replace-controller 3003."), "{controller}");
+    assert!(
+        controller.ends_with("follow kraft-check gate replace-controller 3003."),
+        "{controller}"
+    );
     let upgrading = advice("kafka-4-installed", 2).await;
-    assert!(upgrading.contains("format") && !upgrading.contains("metadata.version"), "{upgrading}");
+    assert!(
+        upgrading.contains("format") && !upgrading.contains("metadata.version"),
+        "{upgrading}"
+    );
     assert_eq!(
         advice("broker-1-on-kraft", 3).await,
         "Start broker 3 before you restart another node. If a node doesn't come up, run kraft-check status \
@@ -191,18 +276,31 @@ async fn no_broker_restarts_while_only_the_brokers_have_the_topics() {
         }
     }
     for report in [status(&snapshot, None), health(&snapshot)] {
-        assert_eq!((report.verdict, report.problems[0].id), (Verdict::Blocked, "no-lost-topics"));
+        assert_eq!(
+            (report.verdict, report.problems[0].id),
+            (Verdict::Blocked, "no-lost-topics")
+        );
         assert_eq!(report.actions[0].id, "restore-metadata");
     }
     let gate = restart(&[Subject::Broker(1)], &snapshot);
-    assert!(gate.verdict == Verdict::NotYet && gate.summary.to_string().contains("lost metadata"), "{}", gate.summary);
+    assert!(
+        gate.verdict == Verdict::NotYet && gate.summary.to_string().contains("lost metadata"),
+        "{}",
+        gate.summary
+    );
 }
 
 /// New controllers have no metadata yet.
 #[tokio::test(start_paused = true)]
 async fn brokers_start_after_a_power_failure_before_the_migration() {
-    let report = status(&snapshot("quorum-up", &[1, 2, 3].map(|id| (id, Fault::Down))).await, None);
-    assert_eq!(report.problems.iter().map(|problem| problem.id).collect::<Vec<_>>(), ["connection-refused"]);
+    let report = status(
+        &snapshot("quorum-up", &[1, 2, 3].map(|id| (id, Fault::Down))).await,
+        None,
+    );
+    assert_eq!(
+        report.problems.iter().map(|problem| problem.id).collect::<Vec<_>>(),
+        ["connection-refused"]
+    );
 }
 
 #[tokio::test(start_paused = true)]

@@ -56,11 +56,16 @@ impl History {
         let mut random = fastrand::Rng::with_seed(seed);
         let version = Version::ALL[random.usize(0..Version::ALL.len())];
         let (brokers, controllers) = (random.i32(1..=4), [1, 3, 3][random.usize(0..3)]);
-        let storm = Arc::new(Mutex::new(Storm { percent: 0, random: random.fork() }));
+        let storm = Arc::new(Mutex::new(Storm {
+            percent: 0,
+            random: random.fork(),
+        }));
         let weather = Arc::clone(&storm);
         let cluster = SharedCluster::new(cluster(version, brokers, controllers, random.u64(..)));
-        let network =
-            Simulated::new(cluster.clone(), Box::new(move || weather.lock().expect("no storm panics").fate()));
+        let network = Simulated::new(
+            cluster.clone(),
+            Box::new(move || weather.lock().expect("no storm panics").fate()),
+        );
         let changes = Arc::clone(&network.changes);
         let network = Arc::new(ConnectionPool::new(network));
         let with_quorum = random.u8(0..8) > 0;
@@ -75,7 +80,17 @@ impl History {
         };
         let scrapes = plan.broker_metrics_url.is_some();
         let told = vec![format!("seed {seed}: Kafka {version}, {expected:?}, pages {scrapes}")];
-        Self { seed, random, cluster, network, storm, changes, plan, expected, told }
+        Self {
+            seed,
+            random,
+            cluster,
+            network,
+            storm,
+            changes,
+            plan,
+            expected,
+            told,
+        }
     }
 
     async fn run(mut self) {
@@ -159,7 +174,8 @@ impl History {
                 self.story()
             );
         }
-        self.told.push(format!("health is {}: {}", report.verdict.word(), report.summary));
+        self.told
+            .push(format!("health is {}: {}", report.verdict.word(), report.summary));
         (report, held)
     }
 
@@ -177,7 +193,9 @@ impl History {
                 || is_fenced
                 || all.into_iter().any(is_silent)
         });
-        let well = self.cluster.with(|cluster| healthy(cluster, watched).iter().all(|(_, is_so)| *is_so));
+        let well = self
+            .cluster
+            .with(|cluster| healthy(cluster, watched).iter().all(|(_, is_so)| *is_so));
         if well && watched.quorum && held.denied.is_empty() && !excused {
             let fails = |finding_status| matches!(finding_status, FindingStatus::NotYet | FindingStatus::Unknown);
             let failing: Vec<String> = report
@@ -196,7 +214,11 @@ impl History {
     }
 
     fn story(&self) -> String {
-        format!("{}\nreproduce with KRAFT_CHECK_HEALTH_HISTORY={}", self.told.join("\n  "), self.seed)
+        format!(
+            "{}\nreproduce with KRAFT_CHECK_HEALTH_HISTORY={}",
+            self.told.join("\n  "),
+            self.seed
+        )
     }
 }
 
@@ -216,9 +238,18 @@ struct ObservedState {
 
 impl ObservedState {
     fn new(cluster: &SharedCluster, watched: Watched) -> Self {
-        let denied = cluster.with(|cluster| healthy(cluster, watched)).into_iter().map(|(name, _)| name).collect();
+        let denied = cluster
+            .with(|cluster| healthy(cluster, watched))
+            .into_iter()
+            .map(|(name, _)| name)
+            .collect();
         let voters = cluster.with(|cluster| cluster.quorum.controllers.len());
-        let mut held = Self { denied, fetched: [Fetched::new(), Fetched::new()], probe: 0, voters };
+        let mut held = Self {
+            denied,
+            fetched: [Fetched::new(), Fetched::new()],
+            probe: 0,
+            voters,
+        };
         held.add(cluster, watched);
         held
     }
@@ -232,7 +263,11 @@ impl ObservedState {
 
     fn add(&mut self, cluster: &SharedCluster, watched: Watched) {
         if !self.denied.is_empty() {
-            for (name, _) in cluster.with(|cluster| healthy(cluster, watched)).into_iter().filter(|(_, is_so)| *is_so) {
+            for (name, _) in cluster
+                .with(|cluster| healthy(cluster, watched))
+                .into_iter()
+                .filter(|(_, is_so)| *is_so)
+            {
                 self.denied.remove(&name);
             }
         }
@@ -241,7 +276,10 @@ impl ObservedState {
 
     fn add_fetches(&mut self, cluster: &SharedCluster) {
         for (leader, epoch, voter, at) in cluster.with(|cluster| fetches(cluster)) {
-            self.fetched[self.probe].entry((leader, epoch, voter)).or_default().insert(at);
+            self.fetched[self.probe]
+                .entry((leader, epoch, voter))
+                .or_default()
+                .insert(at);
         }
     }
 
@@ -254,7 +292,9 @@ impl ObservedState {
             leader == voter || before.is_some_and(|before| moments.last() > Some(before))
         };
         leaders.into_iter().any(|(leader, epoch)| {
-            let of_leader = second.iter().filter(|((other, in_epoch, _), _)| (*other, *in_epoch) == (leader, epoch));
+            let of_leader = second
+                .iter()
+                .filter(|((other, in_epoch, _), _)| (*other, *in_epoch) == (leader, epoch));
             of_leader.filter(|(key, moments)| moved(key, moments)).count() == self.voters
         })
     }

@@ -38,7 +38,11 @@ pub(crate) fn add_leaderless(snapshot: &mut Snapshot, down: &[NodeId], replicas:
 }
 
 fn steps(report: &Report) -> Vec<&str> {
-    assert!(!format!("{:?}", report.actions).contains("kafka-storage.sh"), "{:?}", report.actions);
+    assert!(
+        !format!("{:?}", report.actions).contains("kafka-storage.sh"),
+        "{:?}",
+        report.actions
+    );
     report.actions.iter().map(|action| action.id).collect()
 }
 
@@ -46,11 +50,19 @@ fn steps(report: &Report) -> Vec<&str> {
 async fn format_command_needs_all_partitions_and_a_leader_for_each() {
     let mut snapshot = snapshot("upgrade-finalized", &[(3, Fault::Down)]).await;
     assert!(conditional_commands(&status(&snapshot, None).actions[0])[0].starts_with("kafka-storage.sh format"));
-    nodes(&mut snapshot).flat_map(|node| &mut node.topics.result).for_each(|topics| topics.degraded_omitted = 1);
+    nodes(&mut snapshot)
+        .flat_map(|node| &mut node.topics.result)
+        .for_each(|topics| topics.degraded_omitted = 1);
     assert_eq!(steps(&status(&snapshot, None)), ["start-node"]);
     let report = status(&without_leader(&[3], &[3, 2], &[3]).await, None);
     assert_eq!(steps(&report), ["start-node", "save-copies"]);
-    assert!(report.actions[0].text().contains("Don't start broker 3 with an empty disk"), "{:?}", report.actions);
+    assert!(
+        report.actions[0]
+            .text()
+            .contains("Don't start broker 3 with an empty disk"),
+        "{:?}",
+        report.actions
+    );
 }
 
 /// A broker that uses ZooKeeper starts with an empty disk without any command.
@@ -58,21 +70,36 @@ async fn format_command_needs_all_partitions_and_a_leader_for_each() {
 async fn start_advice_warns_of_an_empty_disk_until_other_leaders_are_known() {
     let warns = |snapshot: &Snapshot| {
         let actions = status(snapshot, None).actions;
-        actions.iter().find(|it| it.id == "start-node").expect("advice").text().contains("explain lost-disk")
+        actions
+            .iter()
+            .find(|it| it.id == "start-node")
+            .expect("advice")
+            .text()
+            .contains("explain lost-disk")
     };
     for phase in ["nothing-begun", "upgrade-finalized"] {
         let mut snapshot = snapshot(phase, &[(3, Fault::Down)]).await;
         assert!(!warns(&snapshot), "{phase}");
-        nodes(&mut snapshot).flat_map(|node| &mut node.topics.result).for_each(|topics| topics.degraded_omitted = 1);
+        nodes(&mut snapshot)
+            .flat_map(|node| &mut node.topics.result)
+            .for_each(|topics| topics.degraded_omitted = 1);
         assert!(warns(&snapshot), "{phase}: some partitions are unknown");
 
         for (replicas, expected) in [([1, 3], false), ([2, 3], true)] {
             let mut unnoticed = self::snapshot(phase, &[(2, Fault::Refuse), (3, Fault::Refuse)]).await;
             for topics in nodes(&mut unnoticed).flat_map(|node| &mut node.topics.result) {
-                let placement = Placement { topic: "ledger".into(), width: 2, brokers: replicas.into() };
+                let placement = Placement {
+                    topic: "ledger".into(),
+                    width: 2,
+                    brokers: replicas.into(),
+                };
                 (topics.degraded, topics.placement) = (Vec::new(), Some([placement].into()));
             }
-            assert_eq!(warns(&unnoticed), expected, "{phase}: Kafka still lists {replicas:?} as in sync");
+            assert_eq!(
+                warns(&unnoticed),
+                expected,
+                "{phase}: Kafka still lists {replicas:?} as in sync"
+            );
         }
     }
 }
@@ -81,14 +108,24 @@ async fn start_advice_warns_of_an_empty_disk_until_other_leaders_are_known() {
 async fn election_waits_for_a_copy_on_another_stopped_broker() {
     let report = status(&without_leader(&[2, 3], &[3, 1, 2], &[3]).await, None);
     assert_eq!(steps(&report), ["start-node"]);
-    assert!(report.actions[0].text().contains("If a disk is lost, start the other brokers"), "{:?}", report.actions);
+    assert!(
+        report.actions[0]
+            .text()
+            .contains("If a disk is lost, start the other brokers"),
+        "{:?}",
+        report.actions
+    );
 }
 
 /// Each copy has a length, and the leader epoch and the timestamp of its newest record.
 #[tokio::test(start_paused = true)]
 async fn newest_copy_is_elected() {
     let mut snapshot = without_leader(&[3], &[3, 1, 2], &[3]).await;
-    assert_eq!(steps(&status(&snapshot, None)), ["start-node"], "the copies weren't read");
+    assert_eq!(
+        steps(&status(&snapshot, None)),
+        ["start-node"],
+        "the copies weren't read"
+    );
     let (first, second) = (&["save-copies"][..], &["save-copies", "restore-replicas"][..]);
     for (case, copies, expected) in [
         ("equal", [(9, 1, 90), (9, 1, 90)], first),
@@ -97,29 +134,62 @@ async fn newest_copy_is_elected() {
         ("longer, but of an earlier leader", [(9, 2, 90), (50, 1, 80)], first),
         ("the timestamps contradict the epochs", [(9, 2, 80), (50, 1, 90)], &[]),
     ] {
-        for (node, copy) in snapshot.probes.iter_mut().flat_map(|probe| probe.nodes.iter_mut().zip(copies)) {
+        for (node, copy) in snapshot
+            .probes
+            .iter_mut()
+            .flat_map(|probe| probe.nodes.iter_mut().zip(copies))
+        {
             let (offset, leader_epoch, timestamp) = copy;
-            let newest = Some(NewestRecord { leader_epoch, timestamp });
-            node.log_ends.result = Ok(vec![LogEnd { topic: "ledger".into(), index: 0, offset, newest }]);
+            let newest = Some(NewestRecord {
+                leader_epoch,
+                timestamp,
+            });
+            node.log_ends.result = Ok(vec![LogEnd {
+                topic: "ledger".into(),
+                index: 0,
+                offset,
+                newest,
+            }]);
         }
         let report = status(&snapshot, None);
         assert_eq!(steps(&report)[1..], *expected, "{case}");
         let commands: Vec<_> = report.actions.iter().flat_map(Worded::command_lines).collect();
-        assert_eq!(commands.concat().contains(r#""replicas":[2,1]"#), expected == second, "{case}");
+        assert_eq!(
+            commands.concat().contains(r#""replicas":[2,1]"#),
+            expected == second,
+            "{case}"
+        );
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn eligible_leader_replicas_name_the_broker_with_the_records() {
     let mut snapshot = without_leader(&[2, 3], &[2, 3], &[]).await;
-    assert!(status(&snapshot, None).problems[0].message.contains("ledger-0 on brokers 2 and 3"));
+    assert!(
+        status(&snapshot, None).problems[0]
+            .message
+            .contains("ledger-0 on brokers 2 and 3")
+    );
     for node in nodes(&mut snapshot) {
-        let eligible = EligibleLeaders { topic: "ledger".into(), index: 0, eligible: vec![], last_known: vec![3] };
+        let eligible = EligibleLeaders {
+            topic: "ledger".into(),
+            index: 0,
+            eligible: vec![],
+            last_known: vec![3],
+        };
         node.eligible_leaders.result = Ok(vec![eligible]);
     }
     let report = status(&snapshot, None);
-    assert!(report.problems[0].message.contains("ledger-0 on broker 3"), "{:?}", report.problems);
-    assert!(report.actions[0].text().contains("Don't start broker 3 with"), "{:?}", report.actions);
+    assert!(
+        report.problems[0].message.contains("ledger-0 on broker 3"),
+        "{:?}",
+        report.problems
+    );
+    assert!(
+        report.actions[0].text().contains("Don't start broker 3 with"),
+        "{:?}",
+        report.actions
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -132,7 +202,10 @@ async fn only_replica_on_a_running_broker_is_elected() {
         report.actions
     );
     // Another replica can have records that the elected one lacks.
-    assert_eq!(steps(&status(&without_leader(&[], &[3, 2], &[3]).await, None))[0], "bring-replicas-back");
+    assert_eq!(
+        steps(&status(&without_leader(&[], &[3, 2], &[3]).await, None))[0],
+        "bring-replicas-back"
+    );
 }
 
 /// In a dynamic quorum, the settings of a broker have only the addresses of the controllers.
@@ -146,6 +219,14 @@ async fn controllers_without_ids_come_before_brokers() {
         }
     }
     let report = status(&snapshot, None);
-    assert!(report.problems[0].message.starts_with("The controllers at "), "{:?}", report.problems);
-    assert!(report.actions[0].text().starts_with("Start the controllers at "), "{:?}", report.actions);
+    assert!(
+        report.problems[0].message.starts_with("The controllers at "),
+        "{:?}",
+        report.problems
+    );
+    assert!(
+        report.actions[0].text().starts_with("Start the controllers at "),
+        "{:?}",
+        report.actions
+    );
 }

@@ -42,7 +42,10 @@ async fn controllers_of_a_dynamic_quorum_can_change() {
     for id in [3001, 3002, 3003] {
         let steps = vec!["stop-controller", "remove-voter", "format-again", "add-voter"];
         assert_eq!(answer(&REPLACE, id, &snapshot), (Verdict::Complete, steps));
-        assert_eq!(answer(&REMOVE, id, &snapshot), (Verdict::NotYet, vec!["stop-controller"]));
+        assert_eq!(
+            answer(&REMOVE, id, &snapshot),
+            (Verdict::NotYet, vec!["stop-controller"])
+        );
         assert_eq!(answer(&ADD, id, &snapshot), (Verdict::Done, vec![]));
     }
     assert_eq!(answer(&ADD, 3004, &snapshot), (Verdict::NotYet, vec!["start-observer"]));
@@ -53,7 +56,14 @@ async fn controllers_of_a_dynamic_quorum_can_change() {
 async fn no_node_has_taken_its_step_while_the_quorum_is_static() {
     let snapshot = snapshot(STATIC, &[]).await;
     for node in [Subject::Broker(2), Subject::Controller(3001)] {
-        let report = evaluate_with(&QUORUM_DYNAMIC, Options { only: Some(node), with_health: false }, &snapshot);
+        let report = evaluate_with(
+            &QUORUM_DYNAMIC,
+            Options {
+                only: Some(node),
+                with_health: false,
+            },
+            &snapshot,
+        );
         assert_eq!(report.summary.to_string(), "Not yet: the quorum is static.");
     }
 }
@@ -62,14 +72,20 @@ async fn no_node_has_taken_its_step_while_the_quorum_is_static() {
 #[tokio::test(start_paused = true)]
 async fn steps_of_a_replacement_have_their_own_gates() {
     let report = ask(&REPLACE, 3002, &snapshot(DYNAMIC, &[]).await);
-    let only_if = report.actions.iter().map(|action| action.precondition().map(|command| command.join(" ")));
+    let only_if = report
+        .actions
+        .iter()
+        .map(|action| action.precondition().map(|command| command.join(" ")));
     let expected = [
         Some("kraft-check gate restart controller/3002"),
         Some("kraft-check gate remove-controller 3002"),
         None,
         Some("kraft-check gate add-controller 3002"),
     ];
-    assert_eq!(only_if.collect::<Vec<_>>(), expected.map(|command| command.map(ToOwned::to_owned)));
+    assert_eq!(
+        only_if.collect::<Vec<_>>(),
+        expected.map(|command| command.map(ToOwned::to_owned))
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -79,10 +95,18 @@ async fn static_quorum_only_gets_new_disks() {
         let steps = vec!["stop-controller", "format-again"];
         assert_eq!(answer(&REPLACE, 3001, &snapshot), (Verdict::Complete, steps), "{phase}");
         for (gate, id) in [(&ADD, 3004), (&REMOVE, 3001)] {
-            assert_eq!(answer(gate, id, &snapshot), (Verdict::Blocked, vec!["change-static-quorum"]), "{phase}");
+            assert_eq!(
+                answer(gate, id, &snapshot),
+                (Verdict::Blocked, vec!["change-static-quorum"]),
+                "{phase}"
+            );
         }
         let report = evaluate(&QUORUM_DYNAMIC, &snapshot);
-        let next = if phase == STATIC { "make-dynamic" } else { "upgrade-for-dynamic-quorum" };
+        let next = if phase == STATIC {
+            "make-dynamic"
+        } else {
+            "upgrade-for-dynamic-quorum"
+        };
         assert_eq!((report.verdict, report.actions[0].id), (Verdict::NotYet, next));
     }
 }
@@ -102,10 +126,19 @@ async fn static_list_is_replaced_afterwards() {
     assert_eq!(warnings(&status(&half_done, None)), ["static-list-left"]);
     let report = evaluate(&QUORUM_DYNAMIC, &half_done);
     let action = &report.actions[0];
-    assert_eq!((action.id, &*action.nodes), ("replace-static-list", &[Subject::Controller(3003)][..]));
+    assert_eq!(
+        (action.id, &*action.nodes),
+        ("replace-static-list", &[Subject::Controller(3003)][..])
+    );
     let config = action.config.as_ref().expect("a change");
-    let servers = config.set["controller.quorum.bootstrap.servers"].as_deref().expect("a value");
-    assert_eq!((servers.matches(':').count(), servers.contains('@')), (3, false), "{servers}");
+    let servers = config.set["controller.quorum.bootstrap.servers"]
+        .as_deref()
+        .expect("a value");
+    assert_eq!(
+        (servers.matches(':').count(), servers.contains('@')),
+        (3, false),
+        "{servers}"
+    );
 
     let all = [1, 2, 3, 3001, 3002, 3003].map(|id| (id, Fault::NoStaticList));
     let done = snapshot(DYNAMIC, &all).await;
@@ -119,9 +152,18 @@ async fn new_disk_takes_the_place_of_the_old_one() {
     let snapshot = snapshot(DYNAMIC, &[(3003, Fault::NewDisk)]).await;
     let report = status(&snapshot, None);
     let problems: Vec<_> = report.problems.iter().map(|problem| problem.id).collect();
-    assert_eq!((problems, report.actions[0].id), (vec!["voter-has-disk"], "replace-voter"));
-    assert_eq!(answer(&REPLACE, 3003, &snapshot), (Verdict::Complete, vec!["remove-voter", "add-voter"]));
-    assert_eq!(answer(&REMOVE, 3003, &snapshot), (Verdict::Complete, vec!["remove-voter"]));
+    assert_eq!(
+        (problems, report.actions[0].id),
+        (vec!["voter-has-disk"], "replace-voter")
+    );
+    assert_eq!(
+        answer(&REPLACE, 3003, &snapshot),
+        (Verdict::Complete, vec!["remove-voter", "add-voter"])
+    );
+    assert_eq!(
+        answer(&REMOVE, 3003, &snapshot),
+        (Verdict::Complete, vec!["remove-voter"])
+    );
     assert_eq!(answer(&ADD, 3003, &snapshot), (Verdict::NotYet, vec!["replace-voter"]));
     // Two of three vote, so the others must stay.
     assert_eq!(ask(&REPLACE, 3001, &snapshot).verdict, Verdict::NotYet);
@@ -142,10 +184,19 @@ async fn controller_without_a_vote_is_reported() {
     assert_eq!(report.problems[0].id, "controller-votes", "{:?}", report.problems);
     assert!(warnings(&report).contains(&"even-voters"));
     assert_eq!(answer(&ADD, 3003, &snapshot), (Verdict::Complete, vec!["add-voter"]));
-    assert_eq!(answer(&REMOVE, 3003, &snapshot), (Verdict::NotYet, vec!["stop-controller"]));
+    assert_eq!(
+        answer(&REMOVE, 3003, &snapshot),
+        (Verdict::NotYet, vec!["stop-controller"])
+    );
     // With two voters, neither can stop before it has left the quorum.
-    assert_eq!(answer(&REMOVE, 3002, &snapshot), (Verdict::Complete, vec!["remove-voter", "stop-controller"]));
-    assert_eq!(restart(&[Subject::Controller(3002)], &snapshot).verdict, Verdict::Blocked);
+    assert_eq!(
+        answer(&REMOVE, 3002, &snapshot),
+        (Verdict::Complete, vec!["remove-voter", "stop-controller"])
+    );
+    assert_eq!(
+        restart(&[Subject::Controller(3002)], &snapshot).verdict,
+        Verdict::Blocked
+    );
 }
 
 /// The leader lists the last fetch of a removed controller under the id that its successor will have.
@@ -154,7 +205,9 @@ async fn removed_controller_is_not_taken_for_its_successor() {
     let mut snapshot = snapshot(DYNAMIC, &[(3003, Fault::NotAdded)]).await;
     let mut stopped_at = None;
     for node in snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes) {
-        let Ok(Quorum::Leader(quorum)) = &mut node.quorum.result else { continue };
+        let Ok(Quorum::Leader(quorum)) = &mut node.quorum.result else {
+            continue;
+        };
         for observer in quorum.observers.iter_mut().filter(|observer| observer.id == 3003) {
             *observer = *stopped_at.get_or_insert(*observer);
         }
@@ -170,7 +223,10 @@ async fn dead_voter_leaves_first() {
     for gate in [&REMOVE, &REPLACE] {
         assert_eq!(answer(gate, 3003, &snapshot), (Verdict::NotYet, vec!["start-node"]));
     }
-    assert_eq!(answer(&REMOVE, 3002, &snapshot), (Verdict::Complete, vec!["remove-voter"]));
+    assert_eq!(
+        answer(&REMOVE, 3002, &snapshot),
+        (Verdict::Complete, vec!["remove-voter"])
+    );
     let steps = vec!["remove-voter", "format-again", "add-voter"];
     assert_eq!(answer(&REPLACE, 3002, &snapshot), (Verdict::Complete, steps));
 }
@@ -181,8 +237,16 @@ async fn quorum_without_a_majority_changes_nothing() {
     let snapshot = snapshot(DYNAMIC, &[(3003, Fault::NotAdded), (3002, Fault::NewDisk)]).await;
     for gate in [&ADD, &REMOVE, &REPLACE] {
         let report = ask(gate, 3003, &snapshot);
-        assert!(matches!(report.verdict, Verdict::NotYet | Verdict::Unknown), "{}", report.summary);
-        assert!(report.actions.iter().all(|action| !action.id.ends_with("-voter")), "{:?}", report.actions);
+        assert!(
+            matches!(report.verdict, Verdict::NotYet | Verdict::Unknown),
+            "{}",
+            report.summary
+        );
+        assert!(
+            report.actions.iter().all(|action| !action.id.ends_with("-voter")),
+            "{:?}",
+            report.actions
+        );
     }
 }
 
@@ -202,11 +266,24 @@ async fn combined_node_keeps_the_only_replica_of_a_topic() {
     let mut snapshot = snapshot(DYNAMIC, &[]).await;
     for node in nodes(&mut snapshot) {
         if let Ok(metadata) = &mut node.metadata.result {
-            let combined = (3002, Endpoint { host: "simulated.example".to_owned(), port: 3002 });
+            let combined = (
+                3002,
+                Endpoint {
+                    host: "simulated.example".to_owned(),
+                    port: 3002,
+                },
+            );
             metadata.brokers = metadata.brokers.iter().cloned().chain([combined]).collect();
         }
         if let Ok(topics) = &mut node.topics.result {
-            topics.placement = Some([Placement { topic: "audit".into(), width: 1, brokers: [3002].into() }].into());
+            topics.placement = Some(
+                [Placement {
+                    topic: "audit".into(),
+                    width: 1,
+                    brokers: [3002].into(),
+                }]
+                .into(),
+            );
         }
     }
     let (verdict, actions) = answer(&REPLACE, 3002, &snapshot);
@@ -228,7 +305,11 @@ async fn only_existing_controllers_are_changed() {
     ] {
         let report = ask(gate, id, &snapshot);
         assert_eq!((report.verdict, report.problems[0].id), (Verdict::Blocked, problem));
-        assert!(report.actions.iter().all(|action| action.id == "correct-id"), "{:?}", report.actions);
+        assert!(
+            report.actions.iter().all(|action| action.id == "correct-id"),
+            "{:?}",
+            report.actions
+        );
     }
 }
 
@@ -240,5 +321,8 @@ fn nodes(snapshot: &mut Snapshot) -> impl Iterator<Item = &mut Node> {
 #[tokio::test(start_paused = true)]
 async fn broker_that_closes_the_gate_must_be_started() {
     let snapshot = snapshot(MIGRATING, &[(2, Fault::Refuse)]).await;
-    assert_eq!(answer(&REPLACE, 3001, &snapshot), (Verdict::Unknown, vec!["start-node"]));
+    assert_eq!(
+        answer(&REPLACE, 3001, &snapshot),
+        (Verdict::Unknown, vec!["start-node"])
+    );
 }

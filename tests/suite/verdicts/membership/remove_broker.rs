@@ -39,8 +39,10 @@ async fn in_phase(last: &str, brokers: NodeId, leaving: NodeId, change: impl FnO
     }
     change(&mut cluster);
     cluster.advance(15_000);
-    let plan =
-        Plan { leaving: Some(leaving), ..content_plan(&brokers.into_iter().collect(), &CONTROLLERS.into(), true) };
+    let plan = Plan {
+        leaving: Some(leaving),
+        ..content_plan(&brokers.into_iter().collect(), &CONTROLLERS.into(), true)
+    };
     let network = Simulated::new(SharedCluster::new(cluster), Box::new(|| Fate::Calm));
     two_probes(&Arc::new(ConnectionPool::new(network)), &plan, &Expected::default()).await
 }
@@ -57,7 +59,11 @@ fn answer(id: NodeId, snapshot: &Snapshot) -> (Verdict, Vec<&'static str>) {
 }
 
 fn broker(snapshot: &mut Snapshot, id: NodeId) -> impl Iterator<Item = &mut Node> {
-    snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes).filter(move |node| node.endpoint == endpoint(id))
+    snapshot
+        .probes
+        .iter_mut()
+        .flat_map(|probe| &mut probe.nodes)
+        .filter(move |node| node.endpoint == endpoint(id))
 }
 
 /// As with `kafka-configs.sh`.
@@ -70,7 +76,11 @@ pub(crate) fn set(snapshot: &mut Snapshot, id: NodeId, name: &str, value: &str) 
 
 /// Each disk has its total and its usable bytes.
 pub(crate) fn with_disks(mut snapshot: Snapshot, id: NodeId, disks: &[(u64, u64)]) -> Snapshot {
-    let disk = |(number, &(total, usable))| Disk { path: format!("/disk{number}"), total, usable };
+    let disk = |(number, &(total, usable))| Disk {
+        path: format!("/disk{number}"),
+        total,
+        usable,
+    };
     for log_dirs in broker(&mut snapshot, id).flat_map(|node| &mut node.log_dirs.result) {
         log_dirs.disks = disks.iter().enumerate().map(disk).collect();
     }
@@ -78,26 +88,46 @@ pub(crate) fn with_disks(mut snapshot: Snapshot, id: NodeId, disks: &[(u64, u64)
 }
 
 pub(crate) fn warning<'a>(report: &'a Report, id: &str) -> Option<&'a str> {
-    report.warnings.iter().find(|warning| warning.id == id).map(|warning| warning.message.as_str())
+    report
+        .warnings
+        .iter()
+        .find(|warning| warning.id == id)
+        .map(|warning| warning.message.as_str())
 }
 
 /// The entries of `plan.json`.
 fn plan(report: &Report) -> Vec<Value> {
-    let words = report.actions[0].command_lines().last().and_then(|command| shlex::split(command)).expect("a command");
+    let words = report.actions[0]
+        .command_lines()
+        .last()
+        .and_then(|command| shlex::split(command))
+        .expect("a command");
     let file: Value = serde_json::from_str(&words[2]).expect("JSON");
     file["partitions"].as_array().expect("a list").clone()
 }
 
 /// The replicas of each entry of the plan.
 fn planned(report: &Report) -> Vec<Vec<NodeId>> {
-    plan(report).iter().map(|entry| serde_json::from_value(entry["replicas"].clone()).expect("ids")).collect()
+    plan(report)
+        .iter()
+        .map(|entry| serde_json::from_value(entry["replicas"].clone()).expect("ids"))
+        .collect()
 }
 
 /// Moves all replicas to other brokers.
 fn emptied(id: NodeId, mut snapshot: Snapshot) -> Snapshot {
-    for topics in snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes).flat_map(|node| &mut node.topics.result)
+    for topics in snapshot
+        .probes
+        .iter_mut()
+        .flat_map(|probe| &mut probe.nodes)
+        .flat_map(|node| &mut node.topics.result)
     {
-        topics.assigned.as_mut().expect("the assigned replicas").remove(&id).expect("replicas on this broker");
+        topics
+            .assigned
+            .as_mut()
+            .expect("the assigned replicas")
+            .remove(&id)
+            .expect("replicas on this broker");
         topics.loads.as_mut().expect("their number").remove(&id);
         topics.degraded.clear();
     }
@@ -108,15 +138,23 @@ fn emptied(id: NodeId, mut snapshot: Snapshot) -> Snapshot {
 async fn a_broker_leaves_step_by_step() {
     let running = snapshot(4, 3, |_| ()).await;
     let report = ask(3, &running);
-    assert_eq!((report.verdict, report.actions[0].id), (Verdict::NotYet, "move-replicas"));
+    assert_eq!(
+        (report.verdict, report.actions[0].id),
+        (Verdict::NotYet, "move-replicas")
+    );
     let summary = "Not yet: broker 3 still has replicas (audit, orders, payments and 1 more).";
     assert_eq!(report.summary.to_string(), summary);
     let text = "Move the replicas of broker 3 to other brokers. The plan copies 18 GB to brokers 1, 2 and 4. Raise \
         --throttle if producers write more than 50 MB/s to a broker.";
     assert_eq!(report.actions[0].text(), text);
     let lines = report.actions[0].command_lines();
-    let [cordon, execute] = lines.as_slice() else { panic!("{report:?}") };
-    assert!(cordon.ends_with("'cordoned.log.dirs=*'") && execute.ends_with("--throttle 50000000"), "{report:?}");
+    let [cordon, execute] = lines.as_slice() else {
+        panic!("{report:?}")
+    };
+    assert!(
+        cordon.ends_with("'cordoned.log.dirs=*'") && execute.ends_with("--throttle 50000000"),
+        "{report:?}"
+    );
     assert!(report.warnings.is_empty(), "{:?}", report.warnings);
 
     let both_steps = vec!["stop-broker", "unregister-broker"];
@@ -126,7 +164,11 @@ async fn a_broker_leaves_step_by_step() {
     assert_eq!(answer(3, &stopped), (Verdict::Complete, vec!["unregister-broker"]));
     assert_eq!(restart(&[Subject::Broker(1)], &stopped).verdict, Verdict::Complete);
     let health = health(&stopped);
-    assert!(health.actions[0].text().contains("kraft-check gate remove-broker 3"), "{}", health.actions[0].text());
+    assert!(
+        health.actions[0].text().contains("kraft-check gate remove-broker 3"),
+        "{}",
+        health.actions[0].text()
+    );
 
     assert_eq!(answer(9, &running), (Verdict::Done, vec![]));
     assert_eq!(answer(3001, &running), (Verdict::Blocked, vec!["correct-broker-id"]));
@@ -147,11 +189,20 @@ async fn enough_brokers_remain_for_the_replicas() {
 /// The new replicas are added before the old ones are removed.
 #[tokio::test(start_paused = true)]
 async fn running_reassignment_is_not_started_again() {
-    let moving = snapshot(4, 3, |cluster| cluster.faults.add(NodeFault { node: 3, fault: Fault::Reassigning })).await;
+    let moving = snapshot(4, 3, |cluster| {
+        cluster.faults.add(NodeFault {
+            node: 3,
+            fault: Fault::Reassigning,
+        })
+    })
+    .await;
     let (verdict, actions) = answer(3, &moving);
     assert_eq!(verdict, Verdict::NotYet);
     assert!(actions.contains(&"wait-for-reassignment"), "{actions:?}");
-    assert!(!actions.contains(&"move-replicas") && !actions.contains(&"add-broker"), "{actions:?}");
+    assert!(
+        !actions.contains(&"move-replicas") && !actions.contains(&"add-broker"),
+        "{actions:?}"
+    );
 }
 
 /// Without its replicas, a topic could lose its last one.
@@ -161,7 +212,10 @@ async fn a_stopped_broker_with_replicas_stays_registered() {
     assert_eq!((report.verdict, plan(&report).len()), (Verdict::NotYet, 9));
     // Kafka's tools would send both settings to the stopped broker.
     let commands = report.actions[0].command_lines().concat();
-    assert!(!commands.contains("cordoned") && !commands.contains("--throttle"), "{commands}");
+    assert!(
+        !commands.contains("cordoned") && !commands.contains("--throttle"),
+        "{commands}"
+    );
 }
 
 /// The number of planned replicas on this broker.
@@ -173,29 +227,59 @@ fn count(report: &Report, id: NodeId) -> usize {
 async fn plan_only_replaces_this_broker_and_never_connects_to_it() {
     let running = snapshot(6, 1, |_| ()).await;
     let report = ask(1, &running);
-    let leaving =
-        running.probes[1].nodes.iter().find_map(|node| node.leaving.result.as_ref().ok()).expect("partitions");
+    let leaving = running.probes[1]
+        .nodes
+        .iter()
+        .find_map(|node| node.leaving.result.as_ref().ok())
+        .expect("partitions");
     assert_eq!((plan(&report).len(), leaving.partitions.len()), (6, 6));
     for (entry, after) in plan(&report).iter().zip(planned(&report)) {
         let is_same = |it: &&Partition| entry["topic"] == *it.topic && entry["partition"] == it.index;
-        let before = &leaving.partitions.iter().find(is_same).expect("a partition of the broker").replicas;
+        let before = &leaving
+            .partitions
+            .iter()
+            .find(is_same)
+            .expect("a partition of the broker")
+            .replicas;
         let is_kept = |(old, new): (&NodeId, &NodeId)| if *old == 1 { !before.contains(new) } else { old == new };
-        assert!(before.len() == after.len() && before.iter().zip(&after).all(is_kept), "{before:?} to {after:?}");
+        assert!(
+            before.len() == after.len() && before.iter().zip(&after).all(is_kept),
+            "{before:?} to {after:?}"
+        );
     }
-    let mut empty = throttled(emptied(1, running.clone()), 1, "leader.replication.throttled.replicas", "0:1,0:2");
+    let mut empty = throttled(
+        emptied(1, running.clone()),
+        1,
+        "leader.replication.throttled.replicas",
+        "0:1,0:2",
+    );
     set(&mut empty, 1, "cordoned.log.dirs", "*");
-    assert_eq!(answer(1, &empty), (Verdict::Complete, vec!["remove-throttle", "stop-broker", "unregister-broker"]));
+    assert_eq!(
+        answer(1, &empty),
+        (
+            Verdict::Complete,
+            vec!["remove-throttle", "stop-broker", "unregister-broker"]
+        )
+    );
     let open = ask(1, &empty);
     assert!(
         open.actions[2].command_lines()[0].ends_with("--entity-name 1 --delete-config cordoned.log.dirs"),
         "{open:?}"
     );
-    for command in report.actions.iter().chain(&open.actions).flat_map(Worded::command_lines) {
+    for command in report
+        .actions
+        .iter()
+        .chain(&open.actions)
+        .flat_map(Worded::command_lines)
+    {
         assert!(!command.contains(&endpoint(1).to_string()), "{command}");
     }
     // The snapshot doesn't have the partitions of another broker.
     let other = ask(2, &running);
-    assert!(other.actions[0].commands.is_empty() && other.actions[0].text().contains("has no plan"), "{other:?}");
+    assert!(
+        other.actions[0].commands.is_empty() && other.actions[0].text().contains("has no plan"),
+        "{other:?}"
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -208,9 +292,18 @@ async fn replicas_only_go_where_they_fit() {
     assert_eq!((report.summary.to_string(), report.actions.len()), (summary, 1));
     // Kafka can put all new replicas into one directory.
     let split = ask(3, &with_disks(few.clone(), 4, &[(100 * GB, 10 * GB); 2]));
-    assert!(split.actions[0].text().contains("It covers 8 of 9 replicas, so ask again afterwards."), "{split:?}");
+    assert!(
+        split.actions[0]
+            .text()
+            .contains("It covers 8 of 9 replicas, so ask again afterwards."),
+        "{split:?}"
+    );
     assert_eq!(plan(&split).len(), 8);
-    assert!(ask(3, &with_disks(few, 4, &[])).actions[0].text().contains("First check the free disk space"));
+    assert!(
+        ask(3, &with_disks(few, 4, &[])).actions[0]
+            .text()
+            .contains("First check the free disk space")
+    );
 
     let mut uneven = snapshot(6, 1, |_| ()).await;
     for id in 2..=6 {
@@ -219,7 +312,10 @@ async fn replicas_only_go_where_they_fit() {
     let blocked = ask(1, &uneven);
     assert_eq!(blocked.verdict, Verdict::Blocked);
     assert!(
-        blocked.summary.to_string().contains("fullest directory, with 6 GB of 100 GB free in /disk1"),
+        blocked
+            .summary
+            .to_string()
+            .contains("fullest directory, with 6 GB of 100 GB free in /disk1"),
         "{blocked:?}"
     );
     set(&mut uneven, 4, "cordoned.log.dirs", "/disk1");
@@ -246,7 +342,10 @@ async fn racks_stay_apart_or_the_loss_is_named() {
     assert_eq!((count(&apart, 4), warning(&apart, "fewer-racks")), (6, None));
     assert_eq!(warning(&with_racks(&["a"; 4]).await, "fewer-racks"), None);
     let last = with_racks(&["c", "a", "b", "a"]).await;
-    assert!(warning(&last, "fewer-racks").is_some_and(|it| it.contains("payments in rack a")), "{last:?}");
+    assert!(
+        warning(&last, "fewer-racks").is_some_and(|it| it.contains("payments in rack a")),
+        "{last:?}"
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -259,7 +358,11 @@ async fn brokers_that_are_leaving_get_no_replicas() {
     assert!(empty.actions[0].text().contains("It leaves out broker 4"), "{empty:?}");
 
     let mut few = emptied(4, snapshot(4, 3, |_| ()).await);
-    assert!(ask(3, &few).actions[0].text().contains("Don't run it if you are also removing broker 4"));
+    assert!(
+        ask(3, &few).actions[0]
+            .text()
+            .contains("Don't run it if you are also removing broker 4")
+    );
     set(&mut few, 4, "cordoned.log.dirs", "*");
     assert_eq!(answer(3, &few), (Verdict::NotYet, vec!["add-broker"]));
 }
@@ -279,13 +382,22 @@ async fn replication_factors_that_need_the_broker_are_named() {
 #[tokio::test(start_paused = true)]
 async fn broker_stays_while_no_command_can_unregister_it() {
     let migrating = in_phase("metadata-copied", 4, 3, |_| ()).await;
-    assert_eq!(answer(3, &migrating), (Verdict::NotYet, vec!["migrate-brokers-first", "move-replicas"]));
-    assert_eq!(answer(3, &emptied(3, migrating)), (Verdict::NotYet, vec!["migrate-brokers-first"]));
+    assert_eq!(
+        answer(3, &migrating),
+        (Verdict::NotYet, vec!["migrate-brokers-first", "move-replicas"])
+    );
+    assert_eq!(
+        answer(3, &emptied(3, migrating)),
+        (Verdict::NotYet, vec!["migrate-brokers-first"])
+    );
     // The controllers don't know the broker yet.
     let before = emptied(3, in_phase("quorum-up", 4, 3, |_| ()).await);
     assert_eq!(answer(3, &before), (Verdict::Complete, vec!["stop-broker"]));
     let after = emptied(3, in_phase("broker-4-on-kraft", 4, 3, |_| ()).await);
-    assert_eq!(answer(3, &after), (Verdict::Complete, vec!["stop-broker", "unregister-broker"]));
+    assert_eq!(
+        answer(3, &after),
+        (Verdict::Complete, vec!["stop-broker", "unregister-broker"])
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -299,6 +411,9 @@ async fn no_replica_moves_while_nobody_can_accept_the_command() {
             probe.zookeeper.result = Err(Error::new(kind, "no response"));
         }
         let (_, actions) = answer(4, &on_zookeeper);
-        assert!(actions[0] == "start-zookeeper" && !actions.contains(&"move-replicas"), "{kind:?}: {actions:?}");
+        assert!(
+            actions[0] == "start-zookeeper" && !actions.contains(&"move-replicas"),
+            "{kind:?}: {actions:?}"
+        );
     }
 }

@@ -30,7 +30,12 @@ fn complete(stage: usize) -> Probe {
         MIGRATED => (ON_KRAFT, false, 1.0),
         _ => (ON_KRAFT, false, 3.0),
     };
-    let mut nodes = [leader(3001, &[(3002, Some(400))]), standby(3002), broker(1, keys, flag), broker(2, keys, flag)];
+    let mut nodes = [
+        leader(3001, &[(3002, Some(400))]),
+        standby(3002),
+        broker(1, keys, flag),
+        broker(2, keys, flag),
+    ];
     for controller in &mut nodes[..2] {
         set_flag(controller, stage != FINALIZED);
     }
@@ -38,7 +43,11 @@ fn complete(stage: usize) -> Probe {
 }
 
 fn set_flag(node: &mut Node, flag: bool) {
-    node.api_versions.result.as_mut().expect("it answers").zk_migration_ready = Some(flag);
+    node.api_versions
+        .result
+        .as_mut()
+        .expect("it answers")
+        .zk_migration_ready = Some(flag);
 }
 
 fn judge(stage: usize, probe: Probe) -> Report {
@@ -51,19 +60,31 @@ fn after(stage: usize, change: impl FnOnce(&mut Probe)) -> (Verdict, Vec<(&'stat
     change(&mut probe);
     let report = judge(stage, probe);
     let fails = |finding_status: &FindingStatus| {
-        matches!(finding_status, FindingStatus::Blocked | FindingStatus::NotYet | FindingStatus::Unknown)
+        matches!(
+            finding_status,
+            FindingStatus::Blocked | FindingStatus::NotYet | FindingStatus::Unknown
+        )
     };
-    let failing =
-        report.findings.into_iter().map(|it| (it.id, it.status)).filter(|(_, finding_status)| fails(finding_status));
+    let failing = report
+        .findings
+        .into_iter()
+        .map(|it| (it.id, it.status))
+        .filter(|(_, finding_status)| fails(finding_status));
     (report.verdict, failing.collect())
 }
 
 #[test]
 fn baseline_completes_its_stage_and_no_later_one() {
     for stage in [PROVISIONED, IN_MIGRATION, MIGRATED, FINALIZED] {
-        let verdicts: Vec<bool> =
-            (0..4).map(|other| judge(other, complete(stage)).verdict == Verdict::Complete).collect();
-        assert_eq!(verdicts, (0..4).map(|other| other <= stage).collect::<Vec<_>>(), "{}", STAGES[stage].id);
+        let verdicts: Vec<bool> = (0..4)
+            .map(|other| judge(other, complete(stage)).verdict == Verdict::Complete)
+            .collect();
+        assert_eq!(
+            verdicts,
+            (0..4).map(|other| other <= stage).collect::<Vec<_>>(),
+            "{}",
+            STAGES[stage].id
+        );
     }
 }
 
@@ -73,14 +94,23 @@ fn controllers_must_respond_and_vote() {
         let leadership = leadership(&mut probe.nodes[LEADER]);
         leadership.observers = leadership.voters.split_off(1);
     };
-    assert_eq!(after(PROVISIONED, observer), (Verdict::NotYet, vec![("controller-votes", FindingStatus::NotYet)]));
+    assert_eq!(
+        after(PROVISIONED, observer),
+        (Verdict::NotYet, vec![("controller-votes", FindingStatus::NotYet)])
+    );
     let absent = |probe: &mut Probe| leadership(&mut probe.nodes[LEADER]).voters.truncate(1);
-    assert_eq!(after(PROVISIONED, absent), (Verdict::NotYet, vec![("controller-votes", FindingStatus::NotYet)]));
+    assert_eq!(
+        after(PROVISIONED, absent),
+        (Verdict::NotYet, vec![("controller-votes", FindingStatus::NotYet)])
+    );
     let mute = |probe: &mut Probe| {
         probe.nodes[STANDBY].api_versions = silent();
         probe.nodes[STANDBY].quorum = silent();
     };
-    let unknown = [("controller-answers", FindingStatus::Unknown), ("controller-flag-on", FindingStatus::Unknown)];
+    let unknown = [
+        ("controller-answers", FindingStatus::Unknown),
+        ("controller-flag-on", FindingStatus::Unknown),
+    ];
     assert_eq!(after(PROVISIONED, mute), (Verdict::Unknown, unknown.to_vec()));
 }
 
@@ -93,11 +123,21 @@ fn voters_may_lag_up_to_ten_seconds() {
         }
     };
     assert_eq!(after(PROVISIONED, behind(10_000)).0, Verdict::Complete);
-    assert_eq!(after(PROVISIONED, behind(10_001)), (Verdict::NotYet, vec![("voter-caught-up", FindingStatus::NotYet)]));
+    assert_eq!(
+        after(PROVISIONED, behind(10_001)),
+        (Verdict::NotYet, vec![("voter-caught-up", FindingStatus::NotYet)])
+    );
     let unknown = vec![("voter-caught-up", FindingStatus::Unknown)];
-    assert_eq!(after(PROVISIONED, behind(-1)), (Verdict::Unknown, unknown), "the leader's clock was set back");
+    assert_eq!(
+        after(PROVISIONED, behind(-1)),
+        (Verdict::Unknown, unknown),
+        "the leader's clock was set back"
+    );
     let never = |probe: &mut Probe| leadership(&mut probe.nodes[LEADER]).voters[1].last_caught_up = None;
-    assert_eq!(after(PROVISIONED, never), (Verdict::Unknown, vec![("voter-caught-up", FindingStatus::Unknown)]));
+    assert_eq!(
+        after(PROVISIONED, never),
+        (Verdict::Unknown, vec![("voter-caught-up", FindingStatus::Unknown)])
+    );
 }
 
 #[test]
@@ -108,14 +148,20 @@ fn unexpected_voters_and_brokers_fail() {
     };
     let (verdict, failing) = after(PROVISIONED, voter);
     assert_eq!(verdict, Verdict::NotYet);
-    assert!(failing.contains(&("no-unexpected-voter", FindingStatus::NotYet)), "{failing:?}");
+    assert!(
+        failing.contains(&("no-unexpected-voter", FindingStatus::NotYet)),
+        "{failing:?}"
+    );
     assert!(
         failing.contains(&("controller-flag-on", FindingStatus::Unknown)),
         "the address of voter 3003 is unknown: {failing:?}"
     );
     for stage in [IN_MIGRATION, MIGRATED, FINALIZED] {
         let stranger = |probe: &mut Probe| probe.nodes.push(broker_at(3, &[(3, 3)]));
-        assert_eq!(after(stage, stranger), (Verdict::NotYet, vec![("no-unexpected-broker", FindingStatus::NotYet)]));
+        assert_eq!(
+            after(stage, stranger),
+            (Verdict::NotYet, vec![("no-unexpected-broker", FindingStatus::NotYet)])
+        );
     }
     // A combined node uses its controller id as broker id, so it isn't unexpected.
     let combined = |probe: &mut Probe| probe.nodes.push(broker(3001, ON_KRAFT, true));
@@ -127,11 +173,18 @@ fn unexpected_voters_and_brokers_fail() {
 #[test]
 fn controller_flag_is_required_while_brokers_use_zookeeper() {
     let off = |probe: &mut Probe| set_flag(&mut probe.nodes[STANDBY], false);
-    assert_eq!(after(PROVISIONED, off), (Verdict::NotYet, vec![("controller-flag-on", FindingStatus::NotYet)]));
+    assert_eq!(
+        after(PROVISIONED, off),
+        (Verdict::NotYet, vec![("controller-flag-on", FindingStatus::NotYet)])
+    );
     for stage in [MIGRATED, FINALIZED] {
         let mut probe = complete(stage);
         off(&mut probe);
-        assert_eq!(judge(PROVISIONED, probe).verdict, Verdict::Complete, "all brokers have left ZooKeeper");
+        assert_eq!(
+            judge(PROVISIONED, probe).verdict,
+            Verdict::Complete,
+            "all brokers have left ZooKeeper"
+        );
     }
     // Without responses from the brokers, it is unknown whether the migration flag is still required.
     let blind = |probe: &mut Probe| {
@@ -139,9 +192,15 @@ fn controller_flag_is_required_while_brokers_use_zookeeper() {
         probe.nodes[BROKER].api_versions = silent();
         probe.nodes[BROKER + 1].api_versions = silent();
     };
-    assert_eq!(after(PROVISIONED, blind), (Verdict::Unknown, vec![("controller-flag-on", FindingStatus::Unknown)]));
+    assert_eq!(
+        after(PROVISIONED, blind),
+        (Verdict::Unknown, vec![("controller-flag-on", FindingStatus::Unknown)])
+    );
     let on = |probe: &mut Probe| set_flag(&mut probe.nodes[STANDBY], true);
-    assert_eq!(after(FINALIZED, on), (Verdict::NotYet, vec![("controller-flag-off", FindingStatus::NotYet)]));
+    assert_eq!(
+        after(FINALIZED, on),
+        (Verdict::NotYet, vec![("controller-flag-off", FindingStatus::NotYet)])
+    );
 }
 
 #[test]
@@ -149,12 +208,23 @@ fn state_none_fails_unless_all_brokers_run_kraft() {
     let none = |probe: &mut Probe| probe.scrapes = vec![scrape(3001, 0.0), scrape(3002, 0.0)];
     let (verdict, failing) = after(PROVISIONED, none);
     assert_eq!(verdict, Verdict::NotYet, "blocked only after a second probe");
-    assert!(failing.contains(&("quorum-can-migrate", FindingStatus::NotYet)), "{failing:?}");
-    assert!(failing.contains(&("quorum-without-migration", FindingStatus::Unknown)), "{failing:?}");
+    assert!(
+        failing.contains(&("quorum-can-migrate", FindingStatus::NotYet)),
+        "{failing:?}"
+    );
+    assert!(
+        failing.contains(&("quorum-without-migration", FindingStatus::Unknown)),
+        "{failing:?}"
+    );
     for stage in [PROVISIONED, IN_MIGRATION, MIGRATED, FINALIZED] {
         let mut probe = complete(FINALIZED);
         none(&mut probe);
-        assert_eq!(judge(stage, probe).verdict, Verdict::Complete, "born in KRaft: {}", STAGES[stage].id);
+        assert_eq!(
+            judge(stage, probe).verdict,
+            Verdict::Complete,
+            "born in KRaft: {}",
+            STAGES[stage].id
+        );
     }
     // Without the metric, a leader with the migration flag can't be in state NONE.
     // If all brokers run KRaft, NONE is fine.
@@ -167,7 +237,10 @@ fn state_none_fails_unless_all_brokers_run_kraft() {
         no_scrape(probe);
         set_flag(&mut probe.nodes[LEADER], false);
     };
-    let unknown = [("controller-flag-on", FindingStatus::Unknown), ("quorum-can-migrate", FindingStatus::Unknown)];
+    let unknown = [
+        ("controller-flag-on", FindingStatus::Unknown),
+        ("quorum-can-migrate", FindingStatus::Unknown),
+    ];
     assert_eq!(after(PROVISIONED, no_flag), (Verdict::Unknown, unknown.to_vec()));
 }
 
@@ -177,12 +250,19 @@ fn deleting_data_is_only_advised_for_the_same_cluster() {
         let mut probe = complete(PROVISIONED);
         probe.scrapes = vec![scrape(3001, 0.0), scrape(3002, 0.0)];
         probe.nodes[LEADER].cluster_check = cluster_check;
-        judge(PROVISIONED, probe).actions.into_iter().map(|action| action.id).collect::<Vec<_>>()
+        judge(PROVISIONED, probe)
+            .actions
+            .into_iter()
+            .map(|action| action.id)
+            .collect::<Vec<_>>()
     };
     assert!(advice(cluster_check(true)).contains(&"format-controllers"));
     for other in [cluster_check(false), silent()] {
         let actions = advice(other);
-        assert!(!actions.contains(&"format-controllers") && !actions.is_empty(), "{actions:?}");
+        assert!(
+            !actions.contains(&"format-controllers") && !actions.is_empty(),
+            "{actions:?}"
+        );
     }
 }
 
@@ -190,7 +270,10 @@ fn deleting_data_is_only_advised_for_the_same_cluster() {
 fn leftover_flag_on_a_kraft_broker_fails() {
     for stage in [MIGRATED, FINALIZED] {
         let left = |probe: &mut Probe| set_flag(&mut probe.nodes[BROKER], true);
-        assert_eq!(after(stage, left), (Verdict::NotYet, vec![("broker-flag-off", FindingStatus::NotYet)]));
+        assert_eq!(
+            after(stage, left),
+            (Verdict::NotYet, vec![("broker-flag-off", FindingStatus::NotYet)])
+        );
     }
 }
 
@@ -198,19 +281,38 @@ fn leftover_flag_on_a_kraft_broker_fails() {
 fn stale_registrations_fail_and_a_missing_count_passes() {
     let count = |value: &str| {
         let name = "kafka_controller_kafkacontroller_migratingzkbrokercount".to_owned();
-        Sample { name, labels: Vec::new(), value: value.to_owned() }
+        Sample {
+            name,
+            labels: Vec::new(),
+            value: value.to_owned(),
+        }
     };
     for stage in [MIGRATED, FINALIZED] {
-        let remains =
-            |probe: &mut Probe| probe.scrapes[0].metrics.result.as_mut().expect("a page").samples.push(count("1.0"));
-        assert_eq!(after(stage, remains), (Verdict::NotYet, vec![("no-registration-left", FindingStatus::NotYet)]));
+        let remains = |probe: &mut Probe| {
+            probe.scrapes[0]
+                .metrics
+                .result
+                .as_mut()
+                .expect("a page")
+                .samples
+                .push(count("1.0"))
+        };
+        assert_eq!(
+            after(stage, remains),
+            (Verdict::NotYet, vec![("no-registration-left", FindingStatus::NotYet)])
+        );
         assert_eq!(after(stage, |_| ()).0, Verdict::Complete);
         // The registration of a broker that still runs on ZooKeeper isn't stale and must not be removed.
         let still_there = |probe: &mut Probe| {
             remains(probe);
             probe.nodes[BROKER] = broker(1, ON_ZOOKEEPER, true);
         };
-        assert!(after(stage, still_there).1.iter().all(|(id, _)| *id != "no-registration-left"));
+        assert!(
+            after(stage, still_there)
+                .1
+                .iter()
+                .all(|(id, _)| *id != "no-registration-left")
+        );
     }
 }
 
@@ -220,13 +322,25 @@ fn discovered(stage: usize, count: Option<&str>) -> (Verdict, Vec<&'static str>)
     if let Some(value) = count {
         let name = "kafka_controller_kafkacontroller_migratingzkbrokercount".to_owned();
         let samples = &mut probe.scrapes[0].metrics.result.as_mut().expect("a page").samples;
-        samples.push(Sample { name, labels: Vec::new(), value: value.to_owned() });
+        samples.push(Sample {
+            name,
+            labels: Vec::new(),
+            value: value.to_owned(),
+        });
     }
     let report = evaluate(STAGES[stage], &snapshot(&[], &[3001, 3002], [probe]));
-    let brokers = report.nodes.iter().filter_map(|node| node.node).filter(|node| matches!(node, Subject::Broker(_)));
+    let brokers = report
+        .nodes
+        .iter()
+        .filter_map(|node| node.node)
+        .filter(|node| matches!(node, Subject::Broker(_)));
     assert_eq!(brokers.collect::<Vec<_>>(), [Subject::Broker(1), Subject::Broker(2)]);
     let fails = |finding_status| matches!(finding_status, FindingStatus::NotYet | FindingStatus::Unknown);
-    let failing = report.findings.iter().filter(|finding| fails(finding.status)).map(|finding| finding.id);
+    let failing = report
+        .findings
+        .iter()
+        .filter(|finding| fails(finding.status))
+        .map(|finding| finding.id);
     (report.verdict, failing.collect())
 }
 
@@ -252,11 +366,21 @@ fn broker_checks_are_unknown_without_brokers() {
         probe.nodes.truncate(BROKER);
         let report = evaluate(STAGES[stage], &snapshot(&[], &[3001, 3002], [probe]));
         assert_eq!(report.verdict, Verdict::Unknown);
-        let unknown = report.findings.iter().filter(|finding| finding.status == FindingStatus::Unknown);
+        let unknown = report
+            .findings
+            .iter()
+            .filter(|finding| finding.status == FindingStatus::Unknown);
         let unknown: std::collections::BTreeSet<&str> = unknown.map(|finding| finding.id).collect();
-        let required = STAGES[stage].checks.iter().filter(|check| !check.is_optional && check.scope != Scope::Quorum);
+        let required = STAGES[stage]
+            .checks
+            .iter()
+            .filter(|check| !check.is_optional && check.scope != Scope::Quorum);
         let of_brokers = required.map(|check| check.id).filter(|id| id.contains("broker"));
-        assert!(unknown.is_superset(&of_brokers.collect()), "{}: {unknown:?}", STAGES[stage].id);
+        assert!(
+            unknown.is_superset(&of_brokers.collect()),
+            "{}: {unknown:?}",
+            STAGES[stage].id
+        );
     }
 }
 
@@ -266,7 +390,10 @@ fn stages_require_a_leader_and_a_migration_state() {
         let election = |probe: &mut Probe| probe.nodes[LEADER] = standby(3001);
         let (verdict, failing) = after(stage, election);
         assert_eq!(verdict, Verdict::NotYet);
-        assert!(failing.contains(&("quorum-has-leader", FindingStatus::NotYet)), "{failing:?}");
+        assert!(
+            failing.contains(&("quorum-has-leader", FindingStatus::NotYet)),
+            "{failing:?}"
+        );
         let no_scrape = |probe: &mut Probe| {
             for scrape in &mut probe.scrapes {
                 scrape.metrics = probe_response(Err(Error::new(ErrorKind::Refused, "connection refused")));
@@ -276,7 +403,10 @@ fn stages_require_a_leader_and_a_migration_state() {
     }
     let (verdict, failing) = after(PROVISIONED, |probe| probe.nodes[LEADER] = standby(3001));
     assert_eq!(verdict, Verdict::NotYet);
-    assert!(failing.contains(&("quorum-has-leader", FindingStatus::NotYet)), "{failing:?}");
+    assert!(
+        failing.contains(&("quorum-has-leader", FindingStatus::NotYet)),
+        "{failing:?}"
+    );
 }
 
 #[test]
@@ -284,15 +414,31 @@ fn broker_and_state_checks_fail_alone() {
     let on_zookeeper = |flag| move |probe: &mut Probe| probe.nodes[BROKER] = broker(1, ON_ZOOKEEPER, flag);
     let check = |id| vec![(id, FindingStatus::NotYet)];
     let plain = after(IN_MIGRATION, on_zookeeper(false));
-    assert!(plain.1.contains(&("broker-in-migration", FindingStatus::NotYet)), "{plain:?}");
-    assert_eq!(after(MIGRATED, on_zookeeper(true)), (Verdict::NotYet, check("broker-runs-kraft")));
+    assert!(
+        plain.1.contains(&("broker-in-migration", FindingStatus::NotYet)),
+        "{plain:?}"
+    );
+    assert_eq!(
+        after(MIGRATED, on_zookeeper(true)),
+        (Verdict::NotYet, check("broker-runs-kraft"))
+    );
     let back = after(FINALIZED, on_zookeeper(true));
-    assert!(back.1.contains(&("broker-runs-kraft", FindingStatus::NotYet)), "{back:?}");
-    for (stage, id) in
-        [(IN_MIGRATION, "metadata-copied"), (MIGRATED, "metadata-copied"), (FINALIZED, "migration-finalized")]
-    {
+    assert!(
+        back.1.contains(&("broker-runs-kraft", FindingStatus::NotYet)),
+        "{back:?}"
+    );
+    for (stage, id) in [
+        (IN_MIGRATION, "metadata-copied"),
+        (MIGRATED, "metadata-copied"),
+        (FINALIZED, "migration-finalized"),
+    ] {
         let earlier = |probe: &mut Probe| probe.scrapes = vec![scrape(3001, 2.0)];
-        assert_eq!(after(stage, earlier), (Verdict::NotYet, check(id)), "{}", STAGES[stage].id);
+        assert_eq!(
+            after(stage, earlier),
+            (Verdict::NotYet, check(id)),
+            "{}",
+            STAGES[stage].id
+        );
     }
 }
 
@@ -328,7 +474,12 @@ fn required_checks_are_unknown_if_all_nodes_are_silent() {
                 | "controller-addresses-known" => FindingStatus::Pass,
                 _ => FindingStatus::Unknown,
             };
-            assert!(findings.all(|finding| finding.status == expected), "{} of {}", check.id, STAGES[stage].id);
+            assert!(
+                findings.all(|finding| finding.status == expected),
+                "{} of {}",
+                check.id,
+                STAGES[stage].id
+            );
         }
     }
 }
@@ -347,14 +498,30 @@ fn unlisted_address_might_be_another_broker() {
             }
             let declared = judge(stage, probe.clone());
             let undeclared = evaluate(STAGES[stage], &snapshot(&[], &[3001, 3002, 3003], [probe]));
-            let known =
-                undeclared.findings.iter().find(|finding| finding.id == "broker-addresses-known").expect("a finding");
+            let known = undeclared
+                .findings
+                .iter()
+                .find(|finding| finding.id == "broker-addresses-known")
+                .expect("a finding");
             // The other brokers are further along, so a broker on ZooKeeper without the migration flag was left behind.
-            let expected = if answers { FindingStatus::NotYet } else { FindingStatus::Unknown };
+            let expected = if answers {
+                FindingStatus::NotYet
+            } else {
+                FindingStatus::Unknown
+            };
             assert_eq!(known.status, expected, "{}", known.message());
             assert_ne!(undeclared.verdict, Verdict::Complete, "{}", STAGES[stage].id);
-            let expected = if answers { FindingStatus::NotYet } else { FindingStatus::Skipped };
-            assert!(declared.findings.iter().all(|it| it.id != "broker-addresses-known" || it.status == expected));
+            let expected = if answers {
+                FindingStatus::NotYet
+            } else {
+                FindingStatus::Skipped
+            };
+            assert!(
+                declared
+                    .findings
+                    .iter()
+                    .all(|it| it.id != "broker-addresses-known" || it.status == expected)
+            );
         }
     }
 }
@@ -365,5 +532,8 @@ fn silent_broker_makes_the_broker_stages_unknown() {
         let gone = |probe: &mut Probe| probe.nodes[BROKER].api_versions = silent();
         assert_eq!(after(stage, gone).0, Verdict::Unknown, "{}", STAGES[stage].id);
     }
-    assert_eq!(after(PROVISIONED, |probe| probe.nodes[BROKER].api_versions = silent()).0, Verdict::Complete);
+    assert_eq!(
+        after(PROVISIONED, |probe| probe.nodes[BROKER].api_versions = silent()).0,
+        Verdict::Complete
+    );
 }

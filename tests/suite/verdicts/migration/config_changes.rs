@@ -19,7 +19,10 @@ const VOTERS: &str = "3001@c1:9093,3002@c2:9093";
 const CONTROLLER: &[(&str, &str)] = &[
     ("controller.quorum.voters", VOTERS),
     ("controller.listener.names", "CONTROLLER,ADMIN"),
-    ("listener.security.protocol.map", "CONTROLLER:SSL,ADMIN:SASL_SSL,INTERNAL:PLAINTEXT"),
+    (
+        "listener.security.protocol.map",
+        "CONTROLLER:SSL,ADMIN:SASL_SSL,INTERNAL:PLAINTEXT",
+    ),
     ("zookeeper.connect", "zk:2181/kafka"),
     ("authorizer.class.name", "kafka.security.authorizer.AclAuthorizer"),
 ];
@@ -35,7 +38,14 @@ fn configured(node: Node, properties: &[&[(&str, &str)]]) -> Node {
     let id = node.configured_id.expect("an id");
     let properties = properties.concat().into_iter().rev();
     let properties = properties.map(|(name, value)| (name.to_owned(), (!value.is_empty()).then(|| value.to_owned())));
-    Node { configs: probe_response(Ok(Configs { id, properties: properties.collect(), ..Configs::default() })), ..node }
+    Node {
+        configs: probe_response(Ok(Configs {
+            id,
+            properties: properties.collect(),
+            ..Configs::default()
+        })),
+        ..node
+    }
 }
 
 fn change(
@@ -57,7 +67,11 @@ fn on_zookeeper(id: i32, more: &[(&str, &str)]) -> Node {
 
 fn into_migration(controller: &[(&str, &str)], broker: &[(&str, &str)]) -> ConfigChange {
     let controller = configured(leader(3001, &[]), &[CONTROLLER, controller]);
-    change([controller, on_zookeeper(1, broker)], enter_migration_mode, Subject::Broker(1))
+    change(
+        [controller, on_zookeeper(1, broker)],
+        enter_migration_mode,
+        Subject::Broker(1),
+    )
 }
 
 #[test]
@@ -72,14 +86,26 @@ fn a_broker_enters_migration_mode_with_the_values_of_the_controllers() {
         "rename": {},
         "remove": [],
     });
-    let nodes = [configured(leader(3001, &[]), &[CONTROLLER]), on_zookeeper(1, &[]), on_zookeeper(2, &[])];
+    let nodes = [
+        configured(leader(3001, &[]), &[CONTROLLER]),
+        on_zookeeper(1, &[]),
+        on_zookeeper(2, &[]),
+    ];
     let [one, other] = [1, 2].map(|id| change(nodes.clone(), enter_migration_mode, Subject::Broker(id)));
     assert_eq!(json(&one), expected);
-    assert_eq!((caution_ids(&one), &one), (vec!["controller-tls"], &other), "the same change can be reported once");
+    assert_eq!(
+        (caution_ids(&one), &one),
+        (vec!["controller-tls"], &other),
+        "the same change can be reported once"
+    );
 
     // Before 3.7, only brokers report the controllers.
     let first = configured(broker(1, ON_ZOOKEEPER, true), &[BROKER, CONTROLLER]);
-    let second = change([leader(3001, &[]), first, on_zookeeper(2, &[])], enter_migration_mode, Subject::Broker(2));
+    let second = change(
+        [leader(3001, &[]), first, on_zookeeper(2, &[])],
+        enter_migration_mode,
+        Subject::Broker(2),
+    );
     assert_eq!(json(&second), expected);
 }
 
@@ -87,7 +113,10 @@ fn a_broker_enters_migration_mode_with_the_values_of_the_controllers() {
 fn migration_config_adapts_to_listeners_and_quorum_type() {
     let map = |controller: &str, broker: &str| {
         let property = "listener.security.protocol.map";
-        into_migration(&[(property, controller)], &[(property, broker)]).set.get(property).cloned()
+        into_migration(&[(property, controller)], &[(property, broker)])
+            .set
+            .get(property)
+            .cloned()
     };
     let text = |text: &str| Some(Some(text.to_owned()));
     assert_eq!(
@@ -95,16 +124,29 @@ fn migration_config_adapts_to_listeners_and_quorum_type() {
         None,
         "the map already contains the controller listener"
     );
-    assert_eq!(map("CONTROLLER:SSL", "CONTROLLER:PLAINTEXT,A:SSL"), text("A:SSL,CONTROLLER:SSL"));
-    assert_eq!(map("PLAINTEXT:PLAINTEXT", "A:SSL"), text("A:SSL,CONTROLLER:PLAINTEXT"), "Kafka's default");
+    assert_eq!(
+        map("CONTROLLER:SSL", "CONTROLLER:PLAINTEXT,A:SSL"),
+        text("A:SSL,CONTROLLER:SSL")
+    );
+    assert_eq!(
+        map("PLAINTEXT:PLAINTEXT", "A:SSL"),
+        text("A:SSL,CONTROLLER:PLAINTEXT"),
+        "Kafka's default"
+    );
     assert_eq!(map("CONTROLLER:SSL", ""), text("CONTROLLER:SSL"));
 
     let login = into_migration(&[("listener.security.protocol.map", "CONTROLLER:SASL_SSL")], &[]);
     assert_eq!(caution_ids(&login), ["controller-tls", "controller-login"]);
 
-    let dynamic = [("controller.quorum.voters", ""), ("controller.quorum.bootstrap.servers", "c1:9093,c2:9093")];
+    let dynamic = [
+        ("controller.quorum.voters", ""),
+        ("controller.quorum.bootstrap.servers", "c1:9093,c2:9093"),
+    ];
     let set = into_migration(&dynamic, &[]).set;
-    assert_eq!(set["controller.quorum.bootstrap.servers"].as_deref(), Some("c1:9093,c2:9093"));
+    assert_eq!(
+        set["controller.quorum.bootstrap.servers"].as_deref(),
+        Some("c1:9093,c2:9093")
+    );
     assert!(!set.contains_key("controller.quorum.voters"));
 
     let generated = into_migration(&[], &[("node.id", "-1")]).set;
@@ -114,7 +156,11 @@ fn migration_config_adapts_to_listeners_and_quorum_type() {
 
 #[test]
 fn values_that_cannot_be_read_are_null() {
-    let unread = change([leader(3001, &[]), broker(1, ON_ZOOKEEPER, false)], enter_migration_mode, Subject::Broker(1));
+    let unread = change(
+        [leader(3001, &[]), broker(1, ON_ZOOKEEPER, false)],
+        enter_migration_mode,
+        Subject::Broker(1),
+    );
     let unread = json(&unread)["set"].clone();
     let expected = serde_json::json!({
         "zookeeper.metadata.migration.enable": "true",
@@ -128,11 +174,24 @@ fn values_that_cannot_be_read_are_null() {
         let mut leader = leader(3001, &[]);
         let quorum = leadership(&mut leader);
         quorum.nodes = vec![(3001, place(9093))];
-        quorum.directories.extend(dynamic.then(|| (3001, "directory".to_owned())));
-        change([leader, broker(1, ON_ZOOKEEPER, false)], enter_migration_mode, Subject::Broker(1)).set
+        quorum
+            .directories
+            .extend(dynamic.then(|| (3001, "directory".to_owned())));
+        change(
+            [leader, broker(1, ON_ZOOKEEPER, false)],
+            enter_migration_mode,
+            Subject::Broker(1),
+        )
+        .set
     };
-    assert_eq!(quorum(false)["controller.quorum.voters"].as_deref(), Some("3001@node.example:9093"));
-    assert_eq!(quorum(true)["controller.quorum.bootstrap.servers"].as_deref(), Some("node.example:9093"));
+    assert_eq!(
+        quorum(false)["controller.quorum.voters"].as_deref(),
+        Some("3001@node.example:9093")
+    );
+    assert_eq!(
+        quorum(true)["controller.quorum.bootstrap.servers"].as_deref(),
+        Some("node.example:9093")
+    );
 
     let unread = change([broker(1, ON_ZOOKEEPER, true)], move_to_kraft, Subject::Broker(1));
     assert_eq!(unread.set["authorizer.class.name"], None);
@@ -155,7 +214,10 @@ fn a_broker_moves_to_kraft() {
     });
     assert_eq!(json(&moved(&[])), expected);
     let acls = "kafka.security.authorizer.AclAuthorizer";
-    let more = moved(&[("authorizer.class.name", acls), ("control.plane.listener.name", "CONTROL")]);
+    let more = moved(&[
+        ("authorizer.class.name", acls),
+        ("control.plane.listener.name", "CONTROL"),
+    ]);
     let standard = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
     assert_eq!(more.set["authorizer.class.name"].as_deref(), Some(standard));
     assert_eq!(more.remove.last(), Some(&"control.plane.listener.name"));
@@ -163,7 +225,10 @@ fn a_broker_moves_to_kraft() {
     let other = moved(&[("authorizer.class.name", "com.example.MyAuthorizer")]);
     assert_eq!(json(&other), expected);
     assert_eq!(caution_ids(&other)[0], "replace-authorizer");
-    assert_eq!(other.cautions[0].phrase.values, [("class", "com.example.MyAuthorizer".to_owned())]);
+    assert_eq!(
+        other.cautions[0].phrase.values,
+        [("class", "com.example.MyAuthorizer".to_owned())]
+    );
 }
 
 #[test]
@@ -176,7 +241,11 @@ fn nodes_lose_and_regain_the_migration_flag() {
     let lose = |node| json(&change(nodes.clone(), leave_zookeeper, node));
     let removed = serde_json::json!(["zookeeper.metadata.migration.enable", "zookeeper.connect"]);
     for node in [Subject::Controller(3002), Subject::Broker(1)] {
-        assert_eq!(lose(node), serde_json::json!({"set": {}, "rename": {}, "remove": removed}), "{node}");
+        assert_eq!(
+            lose(node),
+            serde_json::json!({"set": {}, "rename": {}, "remove": removed}),
+            "{node}"
+        );
     }
     let leader = lose(Subject::Controller(3001));
     assert_eq!(leader["remove"], removed);
@@ -208,10 +277,16 @@ fn new_controllers_can_elect_a_leader_and_keep_their_listener_name() {
         ("inter.broker.listener.name", "INTERNAL"),
         ("listener.security.protocol.map", "INTERNAL:SASL_SSL,CONTROLLER:SSL"),
     ]);
-    assert_eq!(secured.set["listeners"].as_deref(), Some("KRAFT_CONTROLLER://<host>:9093"));
+    assert_eq!(
+        secured.set["listeners"].as_deref(),
+        Some("KRAFT_CONTROLLER://<host>:9093")
+    );
     let map = "INTERNAL:SASL_SSL,CONTROLLER:SSL,KRAFT_CONTROLLER:SASL_SSL";
     assert_eq!(secured.set["listener.security.protocol.map"].as_deref(), Some(map));
-    assert_eq!(secured.set["super.users"].as_deref(), Some("<users of the controllers and brokers>"));
+    assert_eq!(
+        secured.set["super.users"].as_deref(),
+        Some("<users of the controllers and brokers>")
+    );
     let note = cautions(&secured);
     assert!(note.contains("User:ANONYMOUS") && note.contains("SCRAM"), "{note}");
 }
@@ -221,10 +296,17 @@ type Reported<'a> = (&'a str, Option<&'a str>, i8);
 
 fn reporting(node: Node, reported: &[Reported<'_>]) -> Node {
     let id = node.configured_id.expect("an id");
-    let properties = reported.iter().map(|(name, value, _)| ((*name).to_owned(), value.map(ToOwned::to_owned)));
+    let properties = reported
+        .iter()
+        .map(|(name, value, _)| ((*name).to_owned(), value.map(ToOwned::to_owned)));
     let sources = reported.iter().map(|(.., source)| *source).collect();
     Node {
-        configs: probe_response(Ok(Configs { id, properties: properties.collect(), sources, ..Configs::default() })),
+        configs: probe_response(Ok(Configs {
+            id,
+            properties: properties.collect(),
+            sources,
+            ..Configs::default()
+        })),
         ..node
     }
 }
@@ -235,7 +317,11 @@ fn brokers_with_settings() -> [Node; 2] {
         let settings: &[Reported<'_>] = &[
             ("zookeeper.connect", Some("zk:2181"), STATIC_BROKER_CONFIG),
             ("zookeeper.set.acl", Some("true"), STATIC_BROKER_CONFIG),
-            ("zookeeper.ssl.truststore.location", Some("/etc/zk.jks"), STATIC_BROKER_CONFIG),
+            (
+                "zookeeper.ssl.truststore.location",
+                Some("/etc/zk.jks"),
+                STATIC_BROKER_CONFIG,
+            ),
             ("zookeeper.ssl.truststore.password", None, STATIC_BROKER_CONFIG),
             ("zookeeper.ssl.keystore.location", None, DEFAULT_CONFIG),
             ("default.replication.factor", Some("3"), STATIC_BROKER_CONFIG),
@@ -273,7 +359,10 @@ fn new_controllers_have_the_settings_that_they_take_over() {
         assert_eq!(change.set.get(name).and_then(Option::as_deref), value, "{name}");
     }
     let cautions = caution_ids(&change);
-    assert!(cautions.contains(&"zookeeper-login") && cautions.contains(&"copy-hidden-values"), "{cautions:?}");
+    assert!(
+        cautions.contains(&"zookeeper-login") && cautions.contains(&"copy-hidden-values"),
+        "{cautions:?}"
+    );
 }
 
 #[test]
@@ -284,7 +373,9 @@ fn a_controller_gets_only_the_settings_that_it_lacks() {
         ("unclean.leader.election.enable", Some("false"), DEFAULT_CONFIG),
         ("delegation.token.master.key", None, STATIC_BROKER_CONFIG),
     ];
-    let nodes = brokers_with_settings().into_iter().chain([reporting(leader(3001, &[]), own)]);
+    let nodes = brokers_with_settings()
+        .into_iter()
+        .chain([reporting(leader(3001, &[]), own)]);
     let change = change(nodes.collect::<Vec<_>>(), add_settings, Subject::Controller(3001));
     let expected = serde_json::json!({
         "allow.everyone.if.no.acl.found": null,
@@ -297,8 +388,14 @@ fn a_controller_gets_only_the_settings_that_it_lacks() {
 #[test]
 fn a_secured_zookeeper_is_restored_from_other_nodes() {
     let own: &[Reported<'_>] = &[("zookeeper.set.acl", Some("true"), STATIC_BROKER_CONFIG)];
-    let nodes = brokers_with_settings().into_iter().chain([reporting(leader(3001, &[]), own)]);
-    let change = change(nodes.collect::<Vec<_>>(), restore_migration_flag, Subject::Controller(3001));
+    let nodes = brokers_with_settings()
+        .into_iter()
+        .chain([reporting(leader(3001, &[]), own)]);
+    let change = change(
+        nodes.collect::<Vec<_>>(),
+        restore_migration_flag,
+        Subject::Controller(3001),
+    );
     let expected = serde_json::json!({
         "zookeeper.connect": "zk:2181",
         "zookeeper.metadata.migration.enable": "true",
@@ -314,7 +411,10 @@ fn text_from_the_cluster_does_not_become_a_command() {
         let mut node = on_zookeeper(1, &[("inter.broker.protocol.version", version)]);
         node.metadata.result.as_mut().expect("metadata").cluster_id = Some(cluster_id.into());
         let snapshot = snapshot(&[], &[], [probe([node], [])]);
-        wording().tools.lines(&[format_command(&ClusterView::new(&snapshot, &snapshot.probes[0]))]).concat()
+        wording()
+            .tools
+            .lines(&[format_command(&ClusterView::new(&snapshot, &snapshot.probes[0]))])
+            .concat()
     };
     let harmless = "kafka-storage.sh format -t MkU3OEVBNTcwNTJENDM2Qg -c NEW_FILE --release-version 3.9";
     assert_eq!(command("MkU3OEVBNTcwNTJENDM2Qg", "3.9-IV0"), harmless);
@@ -347,14 +447,26 @@ fn new_controllers_get_addresses_and_logins_that_work_on_their_hosts() {
     };
     let zookeeper = |address: &str| file(&[("zookeeper.connect", address)]).set["zookeeper.connect"].clone();
     assert_eq!(zookeeper("zk:2181"), Some("zk:2181".to_owned()));
-    assert_eq!(zookeeper("localhost:2181"), Some("<host of ZooKeeper instead of localhost:2181>".to_owned()));
+    assert_eq!(
+        zookeeper("localhost:2181"),
+        Some("<host of ZooKeeper instead of localhost:2181>".to_owned())
+    );
     let map = ("listener.security.protocol.map", "INTERNAL:SASL_SSL");
     let set = file(&[map, ("inter.broker.listener.name", "INTERNAL")]).set;
-    let login = set["listener.name.controller.plain.sasl.jaas.config"].as_deref().expect("a template");
+    let login = set["listener.name.controller.plain.sasl.jaas.config"]
+        .as_deref()
+        .expect("a template");
     assert!(login.contains("PlainLoginModule required username="), "{login}");
 }
 
 /// The templates of the cautions, and their values.
 fn cautions(change: &ConfigChange) -> String {
-    format!("{:?}", change.cautions.iter().map(|caution| &caution.phrase).collect::<Vec<_>>())
+    format!(
+        "{:?}",
+        change
+            .cautions
+            .iter()
+            .map(|caution| &caution.phrase)
+            .collect::<Vec<_>>()
+    )
 }

@@ -45,8 +45,16 @@ async fn snapshot_with(phase: &str, has_metrics: bool) -> Snapshot {
     }
     let network = Simulated::new(SharedCluster::new(cluster), Box::new(|| Fate::Calm));
     let plan = content_plan(&BROKERS.into(), &CONTROLLERS.into(), has_metrics);
-    let expected = Expected { brokers: Some(BROKERS.into()), ..Expected::default() };
-    two_probes(&std::sync::Arc::new(kraft_check::probe::pool::ConnectionPool::new(network)), &plan, &expected).await
+    let expected = Expected {
+        brokers: Some(BROKERS.into()),
+        ..Expected::default()
+    };
+    two_probes(
+        &std::sync::Arc::new(kraft_check::probe::pool::ConnectionPool::new(network)),
+        &plan,
+        &expected,
+    )
+    .await
 }
 
 fn set(node: &mut Node, name: &str, value: &str) {
@@ -93,9 +101,15 @@ pub(crate) fn limit_node(node: &mut Node, highest: &[(i16, i16)]) {
 fn store_in_zookeeper(snapshot: &mut Snapshot, item: &Item, value: &str) {
     for probe in &mut snapshot.probes {
         let items = Items(vec![(item.clone(), Value::Text(value.into()))].into());
-        let result = Ok(ZookeeperContent { items, ..ZookeeperContent::default() });
+        let result = Ok(ZookeeperContent {
+            items,
+            ..ZookeeperContent::default()
+        });
         probe.content = Some(Contents {
-            zookeeper: Response { result, ..Response::default() },
+            zookeeper: Response {
+                result,
+                ..Response::default()
+            },
             kraft: Response::default(),
             outdated_states: None,
         });
@@ -104,14 +118,26 @@ fn store_in_zookeeper(snapshot: &mut Snapshot, item: &Item, value: &str) {
 
 fn add_stray_directory(snapshot: &mut Snapshot) {
     for node in nodes(snapshot, NodeKind::Broker).filter(|node| node.endpoint.port == 2) {
-        let directory = PartitionDirectory { log_dir: "/data".into(), topic: "deleted".into(), index: 0 };
-        node.log_dirs.result.as_mut().expect("log directories").strays.push(directory);
+        let directory = PartitionDirectory {
+            log_dir: "/data".into(),
+            topic: "deleted".into(),
+            index: 0,
+        };
+        node.log_dirs
+            .result
+            .as_mut()
+            .expect("log directories")
+            .strays
+            .push(directory);
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn stray_directory_only_fails_health_after_the_metadata_migration() {
-    for (phase, expected) in [("quorum-up", None), ("metadata-copied", Some("stray-directories-renamed"))] {
+    for (phase, expected) in [
+        ("quorum-up", None),
+        ("metadata-copied", Some("stray-directories-renamed")),
+    ] {
         let mut snapshot = snapshot(phase).await;
         add_stray_directory(&mut snapshot);
         assert_eq!(health(&snapshot).problems.first().map(|problem| problem.id), expected);
@@ -126,8 +152,13 @@ async fn no_directory_is_moved_on_a_broker_with_old_metadata() {
     let mut snapshot = snapshot("metadata-copied").await;
     add_stray_directory(&mut snapshot);
     let second = nodes(&mut snapshot, NodeKind::Broker).filter(|node| node.endpoint.port == 2);
-    second.flat_map(|node| &mut node.leader_epochs.result).for_each(|epochs| epochs.partitions -= 1);
-    assert_eq!(health(&snapshot).problems.iter().map(|it| it.id).collect::<Vec<_>>(), ["broker-gets-metadata"]);
+    second
+        .flat_map(|node| &mut node.leader_epochs.result)
+        .for_each(|epochs| epochs.partitions -= 1);
+    assert_eq!(
+        health(&snapshot).problems.iter().map(|it| it.id).collect::<Vec<_>>(),
+        ["broker-gets-metadata"]
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -135,8 +166,12 @@ async fn gate_warns_about_a_broker_without_a_controlled_shutdown() {
     let mut snapshot = snapshot("finalized").await;
     let second = nodes(&mut snapshot, NodeKind::Broker).filter(|node| node.endpoint.port == 2);
     second.for_each(|node| set(node, "controlled.shutdown.enable", "false"));
-    let warns =
-        |id| restart(&[Subject::Broker(id)], &snapshot).warnings.iter().any(|it| it.id == "no-controlled-shutdown");
+    let warns = |id| {
+        restart(&[Subject::Broker(id)], &snapshot)
+            .warnings
+            .iter()
+            .any(|it| it.id == "no-controlled-shutdown")
+    };
     assert_eq!(BROKERS.map(warns), [false, true, false]);
 }
 
@@ -163,21 +198,33 @@ const CASES: [(usize, &str, Change); 20] = [
         });
     }),
     (0, "protocol-understood", |it| {
-        nodes(it, NodeKind::Broker).filter(|node| node.endpoint.port == 2).for_each(|node| {
-            limit_node(node, &[(FETCH, 16)]);
-            set(node, "inter.broker.protocol.version", "3.7");
-        });
+        nodes(it, NodeKind::Broker)
+            .filter(|node| node.endpoint.port == 2)
+            .for_each(|node| {
+                limit_node(node, &[(FETCH, 16)]);
+                set(node, "inter.broker.protocol.version", "3.7");
+            });
     }),
     (0, "one-protocol-version", |it| {
         let second = nodes(it, NodeKind::Broker).filter(|node| node.endpoint.port == 2);
         second.for_each(|node| set(node, "inter.broker.protocol.version", "3.8"));
     }),
     (0, "no-padded-value", |it| {
-        let item = Item::TopicSetting { topic: "orders".into(), name: "min.insync.replicas".into() };
+        let item = Item::TopicSetting {
+            topic: "orders".into(),
+            name: "min.insync.replicas".into(),
+        };
         store_in_zookeeper(it, &item, "2 ");
     }),
     (0, "znodes-can-migrate", |it| {
-        store_in_zookeeper(it, &Item::BrokerSetting { broker: "one".into(), name: "num.io.threads".into() }, "8");
+        store_in_zookeeper(
+            it,
+            &Item::BrokerSetting {
+                broker: "one".into(),
+                name: "num.io.threads".into(),
+            },
+            "8",
+        );
     }),
     (0, "no-stray-directory", add_stray_directory),
     (0, "no-absent-broker-with-replicas", |it| {
@@ -191,7 +238,10 @@ const CASES: [(usize, &str, Change); 20] = [
     }),
     (0, "no-migration-znode", |it| {
         for znodes in it.probes.iter_mut().flat_map(|probe| &mut probe.zookeeper.result) {
-            znodes.migration = Some(MigrationZnode { offset: Some(366), controller_epoch: None });
+            znodes.migration = Some(MigrationZnode {
+                offset: Some(366),
+                controller_epoch: None,
+            });
         }
     }),
     (1, "controllers-use-zookeeper", |it| {
@@ -210,7 +260,10 @@ const CASES: [(usize, &str, Change); 20] = [
     }),
     (1, "controller-has-settings", |it| {
         for configs in nodes(it, NodeKind::Controller).flat_map(|node| &mut node.configs.result) {
-            let name = configs.properties.iter().position(|(name, _)| name == "default.replication.factor");
+            let name = configs
+                .properties
+                .iter()
+                .position(|(name, _)| name == "default.replication.factor");
             let at = name.expect("a setting of the brokers");
             (configs.properties[at].1, configs.sources[at]) = (Some("1".to_owned()), DEFAULT_CONFIG);
         }
@@ -218,14 +271,21 @@ const CASES: [(usize, &str, Change); 20] = [
     (1, "no-replaced-controller", |it| {
         for log in nodes(it, NodeKind::Controller).flat_map(|node| &mut node.log.result) {
             let known: &ControllerRegistration = &log.controllers[0];
-            log.controllers.push(ControllerRegistration { id: 3009, ..known.clone() });
+            log.controllers.push(ControllerRegistration {
+                id: 3009,
+                ..known.clone()
+            });
         }
     }),
 ];
 
 #[tokio::test(start_paused = true)]
 async fn each_failed_requirement_closes_its_gate() {
-    let ready = [snapshot("nothing-begun").await, snapshot("quorum-up").await, snapshot("metadata-copied").await];
+    let ready = [
+        snapshot("nothing-begun").await,
+        snapshot("quorum-up").await,
+        snapshot("metadata-copied").await,
+    ];
     for (index, snapshot) in ready.iter().enumerate() {
         assert_eq!(gate(STAGES[index], None, snapshot).verdict_word(), "open");
     }
@@ -237,7 +297,10 @@ async fn each_failed_requirement_closes_its_gate() {
         let is_temporary = ["no-absent-broker-with-replicas", "controllers-use-zookeeper"].contains(&id);
         let expected = if is_temporary { "not_yet" } else { "blocked" };
         assert_eq!(report.verdict_word(), expected, "{id}: {}", report.summary);
-        assert_eq!(report.problems.iter().map(|problem| problem.id).collect::<Vec<_>>(), [id]);
+        assert_eq!(
+            report.problems.iter().map(|problem| problem.id).collect::<Vec<_>>(),
+            [id]
+        );
         matches_schema(&report, STAGES[index].id);
     }
     // `verdicts/broker_settings.rs` has the case of the third gate, `verdicts/evidence.rs` those of the topic ids, and
@@ -256,7 +319,12 @@ async fn each_failed_requirement_closes_its_gate() {
         .collect();
     assert_eq!(
         tried,
-        STAGES.iter().flat_map(|stage| &stage.milestone).flat_map(|it| it.step.checks).map(|check| check.id).collect()
+        STAGES
+            .iter()
+            .flat_map(|stage| &stage.milestone)
+            .flat_map(|it| it.step.checks)
+            .map(|check| check.id)
+            .collect()
     );
 }
 
@@ -267,19 +335,44 @@ async fn old_releases_close_the_first_gate_until_a_person_accepts_their_defects(
         let mut changed = ready.clone();
         change(&mut changed);
         let report = gate(STAGES[0], None, &changed);
-        (report.verdict_word(), render(&report, Format::Human, Style::default(), &[]))
+        (
+            report.verdict_word(),
+            render(&report, Format::Human, Style::default(), &[]),
+        )
     };
     let (verdict, text) = judge(&|it| limit_versions(it, &OF_2_8));
-    assert!(verdict == "blocked" && text.contains("Kafka 2.8") && text.contains("to Kafka 3.9 first"), "{text}");
+    assert!(
+        verdict == "blocked" && text.contains("Kafka 2.8") && text.contains("to Kafka 3.9 first"),
+        "{text}"
+    );
     let (verdict, text) = judge(&|it| limit_versions(it, &[(FETCH, 15)]));
-    assert!(verdict == "blocked" && text.contains("--accept release-keeps-metadata"), "{text}");
+    assert!(
+        verdict == "blocked" && text.contains("--accept release-keeps-metadata"),
+        "{text}"
+    );
     let (verdict, text) = judge(&|it| {
         limit_versions(it, &[(FETCH, 15)]);
         it.expected.accepted = Waiver::known_defects().collect();
     });
-    assert!(verdict == "open" && text.lines().nth(1).expect("a warning").starts_with("Warning: Kafka 3.6: "), "{text}");
+    assert!(
+        verdict == "open"
+            && text
+                .lines()
+                .nth(1)
+                .expect("a warning")
+                .starts_with("Warning: Kafka 3.6: "),
+        "{text}"
+    );
     let (verdict, text) = judge(&|it| limit_versions(it, &[(FETCH, 16), (0, 10)]));
-    assert!(verdict == "open" && text.lines().nth(1).expect("a warning").starts_with("Warning: Kafka 3.7: "), "{text}");
+    assert!(
+        verdict == "open"
+            && text
+                .lines()
+                .nth(1)
+                .expect("a warning")
+                .starts_with("Warning: Kafka 3.7: "),
+        "{text}"
+    );
     // Controllers of Kafka 3.8.1 and 3.9 exit with this version.
     let (verdict, _) = judge(&|it| {
         nodes(it, NodeKind::Broker).for_each(|node| set(node, "inter.broker.protocol.version", "3.5"));
@@ -296,10 +389,15 @@ async fn health_warns_if_an_exporter_drops_the_metrics_of_the_controllers() {
         report.warnings.iter().any(|note| note.id == "page-without-metric")
     };
     assert!(!is_warned(&snapshot));
-    for scrape in
-        snapshot.probes.iter_mut().flat_map(|probe| &mut probe.scrapes).flat_map(|scrape| &mut scrape.metrics.result)
+    for scrape in snapshot
+        .probes
+        .iter_mut()
+        .flat_map(|probe| &mut probe.scrapes)
+        .flat_map(|scrape| &mut scrape.metrics.result)
     {
-        scrape.samples.retain(|sample| !Gauge::MetadataErrorCount.matches(sample));
+        scrape
+            .samples
+            .retain(|sample| !Gauge::MetadataErrorCount.matches(sample));
     }
     assert!(is_warned(&snapshot));
 }
@@ -314,7 +412,10 @@ async fn no_topics_are_an_answer_without_an_authorizer() {
     }
     let status = |snapshot: &Snapshot| {
         let findings = health(snapshot).findings;
-        findings.into_iter().find(|finding| finding.id == "topics-shown").map(|finding| finding.status)
+        findings
+            .into_iter()
+            .find(|finding| finding.id == "topics-shown")
+            .map(|finding| finding.status)
     };
     assert_eq!(status(&snapshot), Some(FindingStatus::Pass));
     nodes(&mut snapshot, NodeKind::Broker).for_each(|node| set(node, "authorizer.class.name", "AclAuthorizer"));
@@ -329,10 +430,15 @@ async fn no_topics_are_an_answer_without_an_authorizer() {
 /// A record of a later release must not make a finished cluster unknown.
 #[test]
 fn unreadable_log_of_kafka_4_does_not_matter_for_the_migration() {
-    let recording = snapshots().iter().find(|(name, _)| name == "4.4.0/born-in-kraft/01-born-in-kraft");
+    let recording = snapshots()
+        .iter()
+        .find(|(name, _)| name == "4.4.0/born-in-kraft/01-born-in-kraft");
     let mut snapshot = recording.expect("a recording").1.clone();
     for node in nodes(&mut snapshot, NodeKind::Controller) {
-        node.log.result = Err(Error::new(ErrorKind::Malformed, "RegisterBrokerRecord has the unknown version 5"));
+        node.log.result = Err(Error::new(
+            ErrorKind::Malformed,
+            "RegisterBrokerRecord has the unknown version 5",
+        ));
     }
     let report = evaluate(STAGES[3], &snapshot);
     assert_eq!(report.verdict_word(), "complete", "{}", report.summary);
@@ -344,24 +450,49 @@ fn unreadable_log_of_kafka_4_does_not_matter_for_the_migration() {
 async fn unreachable_zookeeper_is_only_a_warning_unless_required() {
     let mut snapshot = snapshot("metadata-copied").await;
     let judge = |snapshot: &Snapshot| gate(STAGES[2], None, snapshot);
-    assert_eq!((judge(&snapshot).verdict_word(), warns_about_zookeeper(&judge(&snapshot))), ("open", false));
+    assert_eq!(
+        (
+            judge(&snapshot).verdict_word(),
+            warns_about_zookeeper(&judge(&snapshot))
+        ),
+        ("open", false)
+    );
     fail_zookeeper(&mut snapshot, ErrorKind::ConnectTimedOut);
-    assert_eq!((judge(&snapshot).verdict_word(), warns_about_zookeeper(&judge(&snapshot))), ("open", true));
+    assert_eq!(
+        (
+            judge(&snapshot).verdict_word(),
+            warns_about_zookeeper(&judge(&snapshot))
+        ),
+        ("open", true)
+    );
     snapshot.expected.zookeeper = true;
     assert_eq!(judge(&snapshot).verdict_word(), "unknown");
     // Nobody can give kraft-check a login.
     fail_zookeeper(&mut snapshot, ErrorKind::Denied);
-    assert_eq!((judge(&snapshot).verdict_word(), warns_about_zookeeper(&judge(&snapshot))), ("open", true));
+    assert_eq!(
+        (
+            judge(&snapshot).verdict_word(),
+            warns_about_zookeeper(&judge(&snapshot))
+        ),
+        ("open", true)
+    );
 }
 
 #[tokio::test(start_paused = true)]
 async fn an_early_second_probe_counts_only_if_changes_reach_zookeeper() {
     let mut both = snapshot("metadata-copied").await;
     let set_offset = |snapshot: &mut Snapshot, probe: usize, offset| {
-        let znodes = snapshot.probes[probe].zookeeper.result.as_mut().expect("ZooKeeper responds");
+        let znodes = snapshot.probes[probe]
+            .zookeeper
+            .result
+            .as_mut()
+            .expect("ZooKeeper responds");
         znodes.migration.as_mut().expect("/migration").offset = Some(offset);
     };
-    let first = |both: &Snapshot| Snapshot { probes: both.probes[..1].to_vec(), ..both.clone() };
+    let first = |both: &Snapshot| Snapshot {
+        probes: both.probes[..1].to_vec(),
+        ..both.clone()
+    };
     assert_eq!(early_probe_delay(&first(&both)), None);
     set_offset(&mut both, 0, -1);
     assert!(early_probe_delay(&first(&both)).is_some_and(|early| Some(early) < confirmation_delay(&first(&both))));
@@ -383,17 +514,32 @@ fn fail_zookeeper(snapshot: &mut Snapshot, kind: ErrorKind) {
 
 #[tokio::test(start_paused = true)]
 async fn brokers_are_restarted_only_while_zookeeper_is_running() {
-    for (index, phase) in ["nothing-begun", "quorum-up", "metadata-copied"].into_iter().enumerate() {
+    for (index, phase) in ["nothing-begun", "quorum-up", "metadata-copied"]
+        .into_iter()
+        .enumerate()
+    {
         let mut snapshot = snapshot(phase).await;
         for kind in [ErrorKind::Denied, ErrorKind::ConnectTimedOut] {
             fail_zookeeper(&mut snapshot, kind);
             let report = gate(STAGES[index], None, &snapshot);
-            assert_eq!((report.verdict_word(), warns_about_zookeeper(&report)), ("open", true), "{phase}: {kind:?}");
+            assert_eq!(
+                (report.verdict_word(), warns_about_zookeeper(&report)),
+                ("open", true),
+                "{phase}: {kind:?}"
+            );
         }
         fail_zookeeper(&mut snapshot, ErrorKind::Refused);
         for report in [gate(STAGES[index], None, &snapshot), status(&snapshot, None)] {
-            let problems: Vec<_> = report.problems.iter().map(|problem| (problem.id, &*problem.message)).collect();
-            assert_eq!(problems, [("zookeeper-runs", "ZooKeeper is down (zk:2181: the reason).")], "{phase}");
+            let problems: Vec<_> = report
+                .problems
+                .iter()
+                .map(|problem| (problem.id, &*problem.message))
+                .collect();
+            assert_eq!(
+                problems,
+                [("zookeeper-runs", "ZooKeeper is down (zk:2181: the reason).")],
+                "{phase}"
+            );
         }
     }
 }
@@ -404,12 +550,19 @@ async fn a_zookeeper_with_a_login_can_be_checked_by_hand() {
     let mut snapshot = snapshot("nothing-begun").await;
     fail_zookeeper(&mut snapshot, ErrorKind::Denied);
     for (address, command) in [
-        ("zk1:2181,zk2:2181/kafka", "zookeeper-shell.sh zk1:2181,zk2:2181/kafka get /migration"),
+        (
+            "zk1:2181,zk2:2181/kafka",
+            "zookeeper-shell.sh zk1:2181,zk2:2181/kafka get /migration",
+        ),
         ("zk1:2181;reboot", "zookeeper-shell.sh $ZOOKEEPER get /migration"),
     ] {
         nodes(&mut snapshot, NodeKind::Broker).for_each(|node| set(node, "zookeeper.connect", address));
         let report = gate(STAGES[0], None, &snapshot);
-        assert!(report.warnings.iter().any(|note| note.message.contains(command)), "{:?}", report.warnings);
+        assert!(
+            report.warnings.iter().any(|note| note.message.contains(command)),
+            "{:?}",
+            report.warnings
+        );
     }
 }
 
@@ -419,20 +572,31 @@ async fn settings_that_a_later_step_needs_are_warnings() {
     nodes(&mut generated, NodeKind::Broker).for_each(|node| set(node, "node.id", "-1"));
     let report = gate(STAGES[0], None, &generated);
     assert_eq!(report.verdict_word(), "open");
-    assert!(report.warnings.iter().any(|note| note.id == "broker-id-generated"), "{:?}", report.warnings);
+    assert!(
+        report.warnings.iter().any(|note| note.id == "broker-id-generated"),
+        "{:?}",
+        report.warnings
+    );
 
     let mut unreported = snapshot("quorum-up").await;
     nodes(&mut unreported, NodeKind::Controller).for_each(|node| node.configs = Response::default());
     let report = gate(STAGES[1], None, &unreported);
     assert_eq!(report.verdict_word(), "open");
-    assert!(report.warnings.iter().any(|note| note.id == "controllers-not-checked"), "{:?}", report.warnings);
+    assert!(
+        report.warnings.iter().any(|note| note.id == "controllers-not-checked"),
+        "{:?}",
+        report.warnings
+    );
 }
 
 /// Monitoring plugins have no exit code for completed steps.
 #[tokio::test(start_paused = true)]
 async fn steps_that_are_done_are_ok_for_monitoring() {
     let report = gate(STAGES[3], None, &snapshot("finalized").await);
-    assert_eq!((Format::Human.exit(&report).code, Format::Nagios.exit(&report).code), (4, 0));
+    assert_eq!(
+        (Format::Human.exit(&report).code, Format::Nagios.exit(&report).code),
+        (4, 0)
+    );
     let text = render(&report, Format::Nagios, Style::default(), &[]);
     assert!(text.starts_with("KRAFT OK - Done: all 3 controllers"), "{text}");
 }
@@ -445,16 +609,30 @@ fn warns_about_zookeeper(report: &Report) -> bool {
 async fn topics_that_a_restart_makes_unavailable_are_warnings() {
     let mut snapshot = snapshot("metadata-copied").await;
     for node in nodes(&mut snapshot, NodeKind::Broker).filter(|node| node.topics.result.is_ok()) {
-        let placed =
-            |topic: &str, on: &[NodeId]| Placement { topic: topic.into(), width: on.len(), brokers: on.into() };
-        let placement =
-            [placed("logs", &[1]), placed("orders", &[1, 2]), placed("other", &[2]), placed("other", &[2, 3])];
+        let placed = |topic: &str, on: &[NodeId]| Placement {
+            topic: topic.into(),
+            width: on.len(),
+            brokers: on.into(),
+        };
+        let placement = [
+            placed("logs", &[1]),
+            placed("orders", &[1, 2]),
+            placed("other", &[2]),
+            placed("other", &[2, 3]),
+        ];
         node.topics.result.as_mut().expect("topics").placement = Some(placement.into());
-        let min_isr = |topic: &str, value| MinIsr { topic: topic.into(), min_isr: Some(value), is_inherited: false };
+        let min_isr = |topic: &str, value| MinIsr {
+            topic: topic.into(),
+            min_isr: Some(value),
+            is_inherited: false,
+        };
         node.min_isr.result = Ok(vec![min_isr("orders", 2), min_isr("other", 1)]);
     }
     let report = gate(STAGES[2], Some(Subject::Broker(1)), &snapshot);
-    assert_eq!(report.summary.to_string(), "Open: you can restart broker 1 now, but 2 topics will be interrupted.");
+    assert_eq!(
+        report.summary.to_string(),
+        "Open: you can restart broker 1 now, but 2 topics will be interrupted."
+    );
     let any_restart = restart(&[Subject::Broker(1)], &snapshot);
     let (last, others) = any_restart.warnings.split_last().expect("warnings");
     assert_eq!(others, report.warnings);
@@ -474,9 +652,19 @@ async fn topics_that_a_restart_makes_unavailable_are_warnings() {
     assert_eq!(warnings, expected);
     // Without a node, each broker counts alone. So a topic on two brokers isn't offline.
     let in_turn = gate(STAGES[2], None, &snapshot);
-    assert!(in_turn.summary.to_string().ends_with("but 3 topics will be interrupted."), "{}", in_turn.summary);
+    assert!(
+        in_turn
+            .summary
+            .to_string()
+            .ends_with("but 3 topics will be interrupted."),
+        "{}",
+        in_turn.summary
+    );
     let topics = in_turn.interrupted.expect("topics");
-    assert_eq!((topics.offline.join(" "), topics.read_only.join(" ")), ("logs other".into(), "orders".into()));
+    assert_eq!(
+        (topics.offline.join(" "), topics.read_only.join(" ")),
+        ("logs other".into(), "orders".into())
+    );
 }
 
 /// Even a controller that was replaced long ago can prevent an upgrade.
@@ -484,15 +672,30 @@ async fn topics_that_a_restart_makes_unavailable_are_warnings() {
 async fn the_node_that_limits_upgrades_is_named() {
     let mut snapshot = snapshot("broker-3-on-kraft").await;
     let open = gate(STAGES[3], None, &snapshot);
-    assert_eq!(open.upgrade_limit, Some(UpgradeLimit { current: 21, highest: 21, limited_by: Vec::new() }));
+    assert_eq!(
+        open.upgrade_limit,
+        Some(UpgradeLimit {
+            current: 21,
+            highest: 21,
+            limited_by: Vec::new()
+        })
+    );
     for log in nodes(&mut snapshot, NodeKind::Controller).flat_map(|node| &mut node.log.result) {
         let known: &ControllerRegistration = &log.controllers[0];
-        log.controllers.push(ControllerRegistration { id: 3009, metadata_version: Some((1, 14)), ..known.clone() });
+        log.controllers.push(ControllerRegistration {
+            id: 3009,
+            metadata_version: Some((1, 14)),
+            ..known.clone()
+        });
     }
     let open = gate(STAGES[3], None, &snapshot);
     assert_eq!(
         open.upgrade_limit,
-        Some(UpgradeLimit { current: 21, highest: 14, limited_by: vec![Subject::Controller(3009)] })
+        Some(UpgradeLimit {
+            current: 21,
+            highest: 14,
+            limited_by: vec![Subject::Controller(3009)]
+        })
     );
     let text = render(&open, Format::Human, Style::default(), &[]);
     assert!(text.contains("Controller 3009 supports up to 3.6-IV2 (14)."), "{text}");

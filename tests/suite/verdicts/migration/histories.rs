@@ -24,7 +24,15 @@ use crate::harness::truth::{conditions, is_in_danger, is_left_over};
 /// Number of histories in a full run.
 const HISTORIES: u32 = 8_000;
 /// Histories that once failed, or that cover an important case.
-const OLD_SEEDS: [u64; 7] = [0, 1, 2, 3, 1_882_427_055_170_477, 1_882_427_055_237_484, 1_882_429_111_412_215];
+const OLD_SEEDS: [u64; 7] = [
+    0,
+    1,
+    2,
+    3,
+    1_882_427_055_170_477,
+    1_882_427_055_237_484,
+    1_882_429_111_412_215,
+];
 /// Time that an undisturbed cluster needs to settle, in milliseconds.
 pub(crate) const SETTLE_MS: u64 = 20_000;
 
@@ -45,7 +53,10 @@ impl History {
         let mut random = fastrand::Rng::with_seed(seed);
         let version = Version::ALL[random.usize(0..Version::ALL.len())];
         let (brokers, controllers) = (random.i32(1..=4), [1, 3, 3][random.usize(0..3)]);
-        let storm = Arc::new(Mutex::new(Storm { percent: 0, random: random.fork() }));
+        let storm = Arc::new(Mutex::new(Storm {
+            percent: 0,
+            random: random.fork(),
+        }));
         let weather = Arc::clone(&storm);
         let cluster = SharedCluster::new(cluster(version, brokers, controllers, random.u64(..)));
         let fate = move || weather.lock().expect("no storm panics").fate();
@@ -57,10 +68,25 @@ impl History {
         let with_pages = random.u8(0..5) > 0;
         let declared = random.u8(0..4) > 0;
         let plan = plan(&brokers, &controllers, with_pages);
-        let expected =
-            Expected { brokers: declared.then_some(brokers), controllers: Some(controllers), ..Expected::default() };
-        let told = vec![format!("seed {seed}: Kafka {version}, {expected:?}, pages {with_pages}")];
-        Self { seed, random, cluster, network, storm, changes, plan, expected, told }
+        let expected = Expected {
+            brokers: declared.then_some(brokers),
+            controllers: Some(controllers),
+            ..Expected::default()
+        };
+        let told = vec![format!(
+            "seed {seed}: Kafka {version}, {expected:?}, pages {with_pages}"
+        )];
+        Self {
+            seed,
+            random,
+            cluster,
+            network,
+            storm,
+            changes,
+            plan,
+            expected,
+            told,
+        }
     }
 
     async fn run(mut self) {
@@ -169,12 +195,16 @@ impl History {
         if self.plan.scrapes.is_empty() || !answers {
             return;
         }
-        let (danger, left_over) = self.cluster.with(|cluster| (is_in_danger(cluster), is_left_over(cluster)));
+        let (danger, left_over) = self
+            .cluster
+            .with(|cluster| (is_in_danger(cluster), is_left_over(cluster)));
         let declared = self.expected.brokers.is_some();
         for (first, second) in first.iter().zip(second) {
-            let holds = self
-                .cluster
-                .with(|cluster| conditions(first.subject_id(), cluster, declared).iter().all(|(_, holds)| *holds));
+            let holds = self.cluster.with(|cluster| {
+                conditions(first.subject_id(), cluster, declared)
+                    .iter()
+                    .all(|(_, holds)| *holds)
+            });
             // Before 3.6, no signal shows whether the list of discovered brokers is complete.
             let told = declared
                 || self.cluster.with(|cluster| cluster.version >= Version::V3_6)
@@ -182,13 +212,23 @@ impl History {
             let complete = [first, second].map(|report| report.verdict == Verdict::Complete);
             let excused = danger || left_over || !told;
             if holds && !excused {
-                assert!(complete[1], "{} should be complete: {}\n{}", first.subject_id(), second.summary, self.story());
+                assert!(
+                    complete[1],
+                    "{} should be complete: {}\n{}",
+                    first.subject_id(),
+                    second.summary,
+                    self.story()
+                );
             }
         }
     }
 
     fn story(&self) -> String {
-        format!("{}\nreproduce with KRAFT_CHECK_HISTORY={}", self.told.join("\n  "), self.seed)
+        format!(
+            "{}\nreproduce with KRAFT_CHECK_HISTORY={}",
+            self.told.join("\n  "),
+            self.seed
+        )
     }
 }
 
@@ -210,15 +250,27 @@ impl ObservedState {
             names.into_iter().map(|(name, _)| name).collect()
         };
         let denied = STAGES.iter().map(|stage| all(stage.id)).collect();
-        let mut held = Self { denied, danger: false, left_over: true, calm: false };
+        let mut held = Self {
+            denied,
+            danger: false,
+            left_over: true,
+            calm: false,
+        };
         held.add(cluster, declared);
         held
     }
 
     fn add(&mut self, cluster: &SharedCluster, declared: bool) {
         cluster.with(|cluster| {
-            for (stage, denied) in STAGES.iter().zip(&mut self.denied).filter(|(_, denied)| !denied.is_empty()) {
-                for (name, _) in conditions(stage.id, cluster, declared).iter().filter(|(_, holds)| *holds) {
+            for (stage, denied) in STAGES
+                .iter()
+                .zip(&mut self.denied)
+                .filter(|(_, denied)| !denied.is_empty())
+            {
+                for (name, _) in conditions(stage.id, cluster, declared)
+                    .iter()
+                    .filter(|(_, holds)| *holds)
+                {
                     denied.remove(name);
                 }
             }
@@ -252,7 +304,12 @@ pub(crate) fn perform(act: u8, cluster: &mut Cluster, random: &mut fastrand::Rng
             cluster.stop(id);
             format!("{id} is stopped")
         }
-        68..72 => with_controller(cluster, controller, |it| it.isolated ^= true, "is isolated or reconnected"),
+        68..72 => with_controller(
+            cluster,
+            controller,
+            |it| it.isolated ^= true,
+            "is isolated or reconnected",
+        ),
         72..75 => {
             let until = cluster.now + random.u64(0..20_000);
             with_controller(cluster, controller, |it| it.stale_until = until, "returns stale data")
@@ -294,15 +351,26 @@ fn with_controller(
 }
 
 fn next_step(cluster: &mut Cluster) -> String {
-    let down: Vec<NodeId> =
-        cluster.quorum.controllers.iter().filter(|(_, controller)| !controller.up).map(|(id, _)| *id).collect();
+    let down: Vec<NodeId> = cluster
+        .quorum
+        .controllers
+        .iter()
+        .filter(|(_, controller)| !controller.up)
+        .map(|(id, _)| *id)
+        .collect();
     if !down.is_empty() {
         for id in &down {
             cluster.restart_controller(*id, true);
         }
         return format!("controllers {down:?} are started with the flag");
     }
-    let in_mode = |cluster: &Cluster, mode| cluster.brokers.iter().find(|(_, it)| it.mode == mode).map(|(id, _)| *id);
+    let in_mode = |cluster: &Cluster, mode| {
+        cluster
+            .brokers
+            .iter()
+            .find(|(_, it)| it.mode == mode)
+            .map(|(id, _)| *id)
+    };
     if let Some(id) = in_mode(cluster, Mode::Zookeeper) {
         cluster.restart_broker(id, Mode::Migration);
         return format!("broker {id} is restarted with the flag");
@@ -312,7 +380,12 @@ fn next_step(cluster: &mut Cluster) -> String {
         cluster.restart_broker(id, Mode::Kraft);
         return format!("broker {id} is restarted in KRaft mode");
     }
-    let flagged = cluster.quorum.controllers.iter().find(|(_, controller)| controller.flag).map(|(id, _)| *id);
+    let flagged = cluster
+        .quorum
+        .controllers
+        .iter()
+        .find(|(_, controller)| controller.flag)
+        .map(|(id, _)| *id);
     if let Some(id) = flagged {
         cluster.restart_controller(id, false);
         return format!("controller {id} is restarted without the flag");
@@ -322,7 +395,13 @@ fn next_step(cluster: &mut Cluster) -> String {
 
 /// The next step of the rollback.
 fn previous_step(cluster: &mut Cluster) -> String {
-    let in_mode = |cluster: &Cluster, mode| cluster.brokers.iter().find(|(_, it)| it.mode == mode).map(|(id, _)| *id);
+    let in_mode = |cluster: &Cluster, mode| {
+        cluster
+            .brokers
+            .iter()
+            .find(|(_, it)| it.mode == mode)
+            .map(|(id, _)| *id)
+    };
     if let Some(id) = in_mode(cluster, Mode::Kraft) {
         cluster.restart_broker(id, Mode::Migration);
         return format!("broker {id} is restarted back in migration mode");
@@ -340,13 +419,22 @@ pub(crate) fn heal(cluster: &mut Cluster) {
         controller.isolated = false;
         controller.stale_until = 0;
     }
-    let down: Vec<(NodeId, bool)> =
-        cluster.quorum.controllers.iter().filter(|(_, it)| !it.up).map(|(id, it)| (*id, it.flag)).collect();
+    let down: Vec<(NodeId, bool)> = cluster
+        .quorum
+        .controllers
+        .iter()
+        .filter(|(_, it)| !it.up)
+        .map(|(id, it)| (*id, it.flag))
+        .collect();
     for (id, flag) in down {
         cluster.restart_controller(id, flag);
     }
-    let down: Vec<(NodeId, Mode)> =
-        cluster.brokers.iter().filter(|(_, it)| !it.up).map(|(id, it)| (*id, it.mode)).collect();
+    let down: Vec<(NodeId, Mode)> = cluster
+        .brokers
+        .iter()
+        .filter(|(_, it)| !it.up)
+        .map(|(id, it)| (*id, it.mode))
+        .collect();
     for (id, mode) in down {
         cluster.restart_broker(id, mode);
     }
@@ -357,7 +445,10 @@ fn run(seed: u64) {
 }
 
 pub(crate) fn run_with_paused_clock(history: impl Future<Output = ()>) {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_time()
+        .start_paused(true)
+        .build();
     runtime.expect("an event loop").block_on(history);
 }
 

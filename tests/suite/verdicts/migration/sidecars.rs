@@ -68,7 +68,10 @@ struct Crash;
 impl World {
     fn new(fleet: Fleet, seed: u64) -> Self {
         let mut random = fastrand::Rng::with_seed(seed);
-        let versions: Vec<Version> = Version::ALL.into_iter().filter(|version| *version >= Version::V3_7).collect();
+        let versions: Vec<Version> = Version::ALL
+            .into_iter()
+            .filter(|version| *version >= Version::V3_7)
+            .collect();
         let version = versions[random.usize(0..versions.len())];
         let mut cluster = cluster(version, fleet.brokers, 3, random.u64(..));
         for (id, broker) in &mut cluster.brokers {
@@ -84,7 +87,11 @@ impl World {
             network: Arc::new(ConnectionPool::new(network)),
             plan: content_plan(&brokers, &controllers, false),
             files: RefCell::new(brokers.iter().map(|id| (*id, Mode::Zookeeper)).collect()),
-            expected: Expected { brokers: Some(brokers), at_once: fleet.at_once, ..Expected::default() },
+            expected: Expected {
+                brokers: Some(brokers),
+                at_once: fleet.at_once,
+                ..Expected::default()
+            },
             locked: RefCell::default(),
             crashes: [0, 1, 10][random.usize(0..3)],
             random: RefCell::new(random),
@@ -115,7 +122,8 @@ impl World {
                 Verdict::Done => continue,
                 Verdict::Complete => {
                     self.assert_may_stop(id);
-                    self.has_overlapped.set(self.has_overlapped.get() || !self.others_down(id).is_empty());
+                    self.has_overlapped
+                        .set(self.has_overlapped.get() || !self.others_down(id).is_empty());
                 }
                 _ => return Ok(()),
             }
@@ -134,10 +142,18 @@ impl World {
     /// As `kraft-check gate STAGE --only broker/ID`.
     async fn ask(&self, stage: &'static Stage, id: NodeId) -> Verdict {
         let node = Subject::Broker(id);
-        let cheap = Plan { depth: Depth::Stage, ..self.plan.clone() };
+        let cheap = Plan {
+            depth: Depth::Stage,
+            ..self.plan.clone()
+        };
         let probes = vec![probe_at(&self.network, &cheap).await];
         let expected = self.expected.clone();
-        let mut snapshot = Snapshot { depth: Depth::Stage, expected, metric_names: Vec::new(), probes };
+        let mut snapshot = Snapshot {
+            depth: Depth::Stage,
+            expected,
+            metric_names: Vec::new(),
+            probes,
+        };
         if needs_health(stage, node, &snapshot) {
             snapshot = two_probes(&self.network, &self.plan, &self.expected).await;
         }
@@ -146,7 +162,11 @@ impl World {
 
     /// Takes some time, sometimes very long, and can be the last one.
     async fn step(&self) -> Result<(), Crash> {
-        let longest = if self.random.borrow_mut().u8(0..10) == 0 { 600_000 } else { 5_000 };
+        let longest = if self.random.borrow_mut().u8(0..10) == 0 {
+            600_000
+        } else {
+            5_000
+        };
         self.delay(longest).await;
         let crashes = self.random.borrow_mut().u8(0..100) < self.crashes;
         if crashes { Err(Crash) } else { Ok(()) }
@@ -165,8 +185,12 @@ impl World {
         self.cluster.with(|cluster| cluster.stop(any_broker()));
         self.delay(1_000_000).await;
         let replicas = Vec::from_iter(BTreeSet::from([any_broker(), any_broker()]));
-        let partition =
-            Partition { leader: Some(replicas[0]), in_sync: replicas.clone(), replicas, ..Partition::default() };
+        let partition = Partition {
+            leader: Some(replicas[0]),
+            in_sync: replicas.clone(),
+            replicas,
+            ..Partition::default()
+        };
         self.cluster.with(|cluster| {
             Arc::make_mut(&mut cluster.topics).push(Topic {
                 name: "late",
@@ -178,18 +202,30 @@ impl World {
 
     fn others_down(&self, id: NodeId) -> Vec<NodeId> {
         self.cluster.with(|cluster| {
-            cluster.brokers.iter().filter(|(other, it)| **other != id && !it.up).map(|(id, _)| *id).collect()
+            cluster
+                .brokers
+                .iter()
+                .filter(|(other, it)| **other != id && !it.up)
+                .map(|(id, _)| *id)
+                .collect()
         })
     }
 
     fn assert_may_stop(&self, id: NodeId) {
         let down = self.others_down(id);
         let shares_partition = self.cluster.with(|cluster| {
-            let mut replicas = cluster.topics.iter().flat_map(|topic| &topic.partitions).map(|it| &it.replicas);
+            let mut replicas = cluster
+                .topics
+                .iter()
+                .flat_map(|topic| &topic.partitions)
+                .map(|it| &it.replicas);
             replicas.any(|replicas| replicas.contains(&id) && down.iter().any(|other| replicas.contains(other)))
         });
         let has_room = down.len() < self.fleet.at_once.unwrap_or(1);
-        assert!(has_room && !shares_partition, "broker {id} may stop while {down:?} are down");
+        assert!(
+            has_room && !shares_partition,
+            "broker {id} may stop while {down:?} are down"
+        );
     }
 
     fn stop(&self, id: NodeId) {
@@ -213,7 +249,10 @@ impl World {
 
 /// Returns whether a gate has opened while another broker was down.
 fn run(fleet: Fleet, seed: u64) -> bool {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build();
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .start_paused(true)
+        .build();
     LocalSet::new().block_on(&runtime.expect("a runtime"), async {
         let world = Rc::new(World::new(fleet, seed));
         if fleet.at_once.is_some() && seed.is_multiple_of(2) {
@@ -225,7 +264,11 @@ fn run(fleet: Fleet, seed: u64) -> bool {
         }
         let began = Instant::now();
         while !world.is_migrated() {
-            assert!(began.elapsed() < PATIENCE, "seed {seed}: the scripts don't finish: {:?}", world.files);
+            assert!(
+                began.elapsed() < PATIENCE,
+                "seed {seed}: the scripts don't finish: {:?}",
+                world.files
+            );
             sleep(Duration::from_secs(5)).await;
         }
         world.has_ended.set(true);
@@ -246,12 +289,23 @@ fn migrate(fleet: Fleet) -> u32 {
 
 #[test]
 fn sidecars_restart_one_broker_at_a_time_and_finish() {
-    assert_eq!(migrate(Fleet { brokers: 3, scripts_per_broker: 2, at_once: None }), 0);
+    assert_eq!(
+        migrate(Fleet {
+            brokers: 3,
+            scripts_per_broker: 2,
+            at_once: None
+        }),
+        0
+    );
 }
 
 #[test]
 fn sidecars_restart_only_brokers_without_a_common_partition_together() {
-    let overlaps = migrate(Fleet { brokers: 6, scripts_per_broker: 1, at_once: Some(3) });
+    let overlaps = migrate(Fleet {
+        brokers: 6,
+        scripts_per_broker: 1,
+        at_once: Some(3),
+    });
     println!("restarts overlapped in {overlaps} migrations");
     assert!(overlaps > 0, "no gate opened while another broker was down");
 }

@@ -21,7 +21,10 @@ fn judge(modes: [(&[i16], bool); 2], states: &[i8], change: impl FnOnce(&mut Met
     let [one, two] = modes;
     let registrations = [(1, one), (2, two)].into_iter().filter(|(_, mode)| *mode != ZOOKEEPER);
     let registrations: Vec<Registration> = registrations
-        .map(|(id, mode)| Registration { at: THREE_HOURS_AGO, ..registered(id, mode == MIGRATION) })
+        .map(|(id, mode)| Registration {
+            at: THREE_HOURS_AGO,
+            ..registered(id, mode == MIGRATION)
+        })
         .collect();
     let mut leading = leader(3001, &[]);
     leading.log = log(states, registrations);
@@ -40,17 +43,29 @@ fn slow(number: usize, id: &str) -> SlowStage {
 
 #[test]
 fn an_incomplete_stage_is_slow_after_its_last_registration() {
-    assert_eq!(judge([MIGRATION, ZOOKEEPER], &[2], |_| ()), slow(2, "brokers-in-migration"));
+    assert_eq!(
+        judge([MIGRATION, ZOOKEEPER], &[2], |_| ()),
+        slow(2, "brokers-in-migration")
+    );
     assert_eq!(judge([KRAFT, MIGRATION], &[2, 1], |_| ()), slow(3, "brokers-migrated"));
     let recently = |log: &mut MetadataLog| log.brokers[0].at = NOW - 3_600_000;
-    assert_eq!(judge([MIGRATION, ZOOKEEPER], &[2], recently), (2, Verdict::NotYet, None));
+    assert_eq!(
+        judge([MIGRATION, ZOOKEEPER], &[2], recently),
+        (2, Verdict::NotYet, None)
+    );
     let unregistered = |log: &mut MetadataLog| log.brokers.clear();
-    assert_eq!(judge([MIGRATION, ZOOKEEPER], &[2], unregistered), (2, Verdict::NotYet, None));
+    assert_eq!(
+        judge([MIGRATION, ZOOKEEPER], &[2], unregistered),
+        (2, Verdict::NotYet, None)
+    );
 }
 
 #[test]
 fn a_pause_between_two_stages_is_never_slow() {
-    assert_eq!(judge([MIGRATION, MIGRATION], &[2, 1], |_| ()), (2, Verdict::Complete, None));
+    assert_eq!(
+        judge([MIGRATION, MIGRATION], &[2, 1], |_| ()),
+        (2, Verdict::Complete, None)
+    );
     assert_eq!(judge([KRAFT, KRAFT], &[2, 1], |_| ()), (3, Verdict::Complete, None));
     // The restarts of the controllers have just begun, some days after the last broker's.
     assert_eq!(judge([KRAFT, KRAFT], &[2, 1, 3], |_| ()), (4, Verdict::NotYet, None));
@@ -59,11 +74,17 @@ fn a_pause_between_two_stages_is_never_slow() {
 #[test]
 fn log_snapshot_time_does_not_count_as_registration_time() {
     let in_snapshot = |log: &mut MetadataLog| log.snapshot_end = Some(8);
-    assert_eq!(judge([MIGRATION, ZOOKEEPER], &[2], in_snapshot), (2, Verdict::NotYet, None));
+    assert_eq!(
+        judge([MIGRATION, ZOOKEEPER], &[2], in_snapshot),
+        (2, Verdict::NotYet, None)
+    );
     let with_time = |log: &mut MetadataLog| {
         log.snapshot_end = Some(8);
         log.brokers[0].at = NOW;
         log.newest_registration = Some(THREE_HOURS_AGO);
     };
-    assert_eq!(judge([MIGRATION, ZOOKEEPER], &[2], with_time), slow(2, "brokers-in-migration"));
+    assert_eq!(
+        judge([MIGRATION, ZOOKEEPER], &[2], with_time),
+        slow(2, "brokers-in-migration")
+    );
 }

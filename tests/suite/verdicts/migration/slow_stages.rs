@@ -23,14 +23,21 @@ fn paused() -> Cluster {
 }
 
 async fn probe_twice(cluster: Cluster, registration_time: bool) -> Snapshot {
-    let plan = Plan { registration_time, ..content_plan(&FIVE.into(), &QUORUM.into(), false) };
+    let plan = Plan {
+        registration_time,
+        ..content_plan(&FIVE.into(), &QUORUM.into(), false)
+    };
     let network = Simulated::new(SharedCluster::new(cluster), Box::new(|| Fate::Calm));
     two_probes(&Arc::new(ConnectionPool::new(network)), &plan, &Expected::default()).await
 }
 
 fn slow_stage(snapshot: &Snapshot) -> Option<String> {
     let report = status(snapshot, Some(Duration::from_mins(2)));
-    report.problems.into_iter().find(|problem| problem.id == SLOW_STAGE).map(|problem| problem.message)
+    report
+        .problems
+        .into_iter()
+        .find(|problem| problem.id == SLOW_STAGE)
+        .map(|problem| problem.message)
 }
 
 /// From both probes.
@@ -42,8 +49,13 @@ fn logs(snapshot: &Snapshot) -> Vec<&MetadataLog> {
 #[tokio::test(start_paused = true)]
 async fn registration_time_is_read_from_before_the_snapshot() {
     let snapshot = probe_twice(paused(), true).await;
-    let [first, second] = logs(&snapshot)[..] else { panic!("two logs") };
-    assert!(first.snapshot_end.is_some_and(|end| first.brokers[0].epoch < end), "{first:?}");
+    let [first, second] = logs(&snapshot)[..] else {
+        panic!("two logs")
+    };
+    assert!(
+        first.snapshot_end.is_some_and(|end| first.brokers[0].epoch < end),
+        "{first:?}"
+    );
     assert!(
         first.bytes > 50_000 && second.bytes < 1_000,
         "only the first probe reads the old log: {first:?}, {second:?}"
@@ -51,7 +63,10 @@ async fn registration_time_is_read_from_before_the_snapshot() {
     let message = "Stage 2 of 4, brokers-in-migration, has made no progress for 10 minutes.";
     assert_eq!(slow_stage(&snapshot).as_deref(), Some(message));
     let without = probe_twice(paused(), false).await;
-    assert_eq!((slow_stage(&without), logs(&without)[0].newest_registration), (None, None));
+    assert_eq!(
+        (slow_stage(&without), logs(&without)[0].newest_registration),
+        (None, None)
+    );
 }
 
 #[tokio::test(start_paused = true)]

@@ -15,7 +15,12 @@ use crate::verdicts::upgrade::to_kafka_4::set;
 
 fn configure(snapshot: &mut Snapshot, ids: &[NodeId], (name, value): (&str, &str), source: i8) {
     for node in snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes) {
-        if node.configs.result.as_ref().is_ok_and(|configs| ids.contains(&configs.id)) {
+        if node
+            .configs
+            .result
+            .as_ref()
+            .is_ok_and(|configs| ids.contains(&configs.id))
+        {
             set(node, name, value, source);
         }
     }
@@ -34,31 +39,70 @@ fn cause(report: &Report) -> Option<&str> {
 async fn controller_without_the_authorizer_is_damage_once_it_has_the_metadata() {
     for (phase, is_damage) in [("quorum-up", false), ("broker-3-on-kraft", true), ("finalized", true)] {
         let mut cluster = snapshot(phase).await;
-        configure(&mut cluster, &[1, 2, 3, 3001, 3002], (AUTHORIZER, STANDARD_AUTHORIZER), STATIC_BROKER_CONFIG);
-        assert_eq!(cause(&status(&cluster, None)), Some("controller-has-authorizer"), "{phase}");
-        assert_eq!(cause(&health(&cluster)), is_damage.then_some("controller-has-authorizer"), "{phase}");
+        configure(
+            &mut cluster,
+            &[1, 2, 3, 3001, 3002],
+            (AUTHORIZER, STANDARD_AUTHORIZER),
+            STATIC_BROKER_CONFIG,
+        );
+        assert_eq!(
+            cause(&status(&cluster, None)),
+            Some("controller-has-authorizer"),
+            "{phase}"
+        );
+        assert_eq!(
+            cause(&health(&cluster)),
+            is_damage.then_some("controller-has-authorizer"),
+            "{phase}"
+        );
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn difference_that_can_be_intended_is_a_warning_for_health() {
     let mut cluster = snapshot("broker-3-on-kraft").await;
-    configure(&mut cluster, &[1, 2, 3001, 3002, 3003], (AUTHORIZER, STANDARD_AUTHORIZER), STATIC_BROKER_CONFIG);
+    configure(
+        &mut cluster,
+        &[1, 2, 3001, 3002, 3003],
+        (AUTHORIZER, STANDARD_AUTHORIZER),
+        STATIC_BROKER_CONFIG,
+    );
     assert_eq!(cause(&status(&cluster, None)), Some("brokers-have-authorizer"));
     let report = health(&cluster);
     assert_eq!(report.verdict, Verdict::Complete);
-    assert!(report.warnings.iter().any(|warning| warning.id == "brokers-have-authorizer"));
+    assert!(
+        report
+            .warnings
+            .iter()
+            .any(|warning| warning.id == "brokers-have-authorizer")
+    );
 }
 
 #[tokio::test(start_paused = true)]
 async fn controllers_only_need_the_secret_for_dynamic_passwords() {
     let mut cluster = snapshot("quorum-up").await;
-    configure(&mut cluster, &[1], ("password.encoder.secret", ""), STATIC_BROKER_CONFIG);
+    configure(
+        &mut cluster,
+        &[1],
+        ("password.encoder.secret", ""),
+        STATIC_BROKER_CONFIG,
+    );
     assert_eq!(cause(&status(&cluster, None)), None);
-    configure(&mut cluster, &[1], ("listener.name.secured.ssl.key.password", ""), DYNAMIC_BROKER_CONFIG);
-    let configs =
-        cluster.probes.iter_mut().flat_map(|probe| &mut probe.nodes).flat_map(|node| &mut node.configs.result);
-    for (_, value) in configs.flat_map(|it| &mut it.properties).filter(|(name, _)| name.contains("password")) {
+    configure(
+        &mut cluster,
+        &[1],
+        ("listener.name.secured.ssl.key.password", ""),
+        DYNAMIC_BROKER_CONFIG,
+    );
+    let configs = cluster
+        .probes
+        .iter_mut()
+        .flat_map(|probe| &mut probe.nodes)
+        .flat_map(|node| &mut node.configs.result);
+    for (_, value) in configs
+        .flat_map(|it| &mut it.properties)
+        .filter(|(name, _)| name.contains("password"))
+    {
         *value = None;
     }
     for report in [status(&cluster, None), gate(STAGES[1], None, &cluster)] {
@@ -90,7 +134,11 @@ async fn registration_of_an_earlier_process_does_not_count() {
     age_fetches(&mut cluster, 3_000);
     assert_eq!(cause(&status(&cluster, None)), None, "a pause is no failure");
     age_fetches(&mut cluster, 8_000);
-    for report in [status(&cluster, None), health(&cluster), gate(STAGES[1], None, &cluster)] {
+    for report in [
+        status(&cluster, None),
+        health(&cluster),
+        gate(STAGES[1], None, &cluster),
+    ] {
         assert_eq!(cause(&report), Some("broker-registered"));
     }
 }
@@ -100,7 +148,10 @@ async fn other_protocol_or_address_is_the_cause_once_the_broker_stops_fetching()
     let joined = snapshot("broker-1-in-migration-mode").await;
     let moved = voters(&joined).replacen('@', "@other.", 2);
     for (setting, id) in [
-        ((PROTOCOL_MAP, "PLAINTEXT:PLAINTEXT,CONTROLLER:SSL"), "broker-has-controller-protocol"),
+        (
+            (PROTOCOL_MAP, "PLAINTEXT:PLAINTEXT,CONTROLLER:SSL"),
+            "broker-has-controller-protocol",
+        ),
         ((VOTERS, moved.as_str()), "broker-has-voters"),
     ] {
         let mut cluster = joined.clone();
@@ -121,7 +172,10 @@ fn file_of_a_node_that_exits_names_the_cause() {
     let file = std::fs::read_to_string(&path).expect("a file");
     std::fs::write(path, file + "\nnum.io.threads=0\n").expect("a file");
     let answer = held.ask("status --server-properties nodes/1.properties");
-    assert!(answer["exit_code"] == 2 && answer["problems"][0]["id"] == "file-is-valid", "{answer:#}");
+    assert!(
+        answer["exit_code"] == 2 && answer["problems"][0]["id"] == "file-is-valid",
+        "{answer:#}"
+    );
 }
 
 #[test]
@@ -141,8 +195,14 @@ fn status_says_the_state_of_the_metadata() {
 
 #[test]
 fn health_confirms_the_dual_write() {
-    for (phase, end) in [("metadata-copied", "the dual write works."), ("finalized", "every partition is in sync.")] {
+    for (phase, end) in [
+        ("metadata-copied", "the dual write works."),
+        ("finalized", "every partition is in sync."),
+    ] {
         let answer = HeldRehearsal::at(phase, "--brokers 2").ask("health");
-        assert!(answer["summary"].as_str().is_some_and(|summary| summary.ends_with(end)), "{answer:#}");
+        assert!(
+            answer["summary"].as_str().is_some_and(|summary| summary.ends_with(end)),
+            "{answer:#}"
+        );
     }
 }

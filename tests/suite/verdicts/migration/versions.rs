@@ -17,15 +17,30 @@ use support::answers::{ON_KRAFT, ON_ZOOKEEPER, broker, leader, probe, scrape, sn
 use support::recordings::{accidents, snapshots};
 
 /// The releases that a list of APIs can distinguish, in order.
-const RELEASES: [&str; 12] =
-    ["3.4", "3.5", "3.6", "3.7", "3.8", "3.9", "4.0", "4.1", "4.2", "4.3", "4.4", "4.1 or newer"];
+const RELEASES: [&str; 12] = [
+    "3.4",
+    "3.5",
+    "3.6",
+    "3.7",
+    "3.8",
+    "3.9",
+    "4.0",
+    "4.1",
+    "4.2",
+    "4.3",
+    "4.4",
+    "4.1 or newer",
+];
 /// Series with nodes of both 3.9 and Kafka 4.
 const MIXED: [&str; 3] = ["finalized-to-4", "4-over-zookeeper", "4-before-the-end"];
 
 /// Sets the listed versions of `Fetch`. In releases without the migration flag, the flag is off.
 fn fetch(mut node: Node, lowest: i16, highest: i16) -> Node {
     let said = node.api_versions.result.as_mut().expect("it answers");
-    *Arc::make_mut(&mut said.apis).iter_mut().find(|api| api.0 == 1).expect("Fetch") = (1, lowest, highest);
+    *Arc::make_mut(&mut said.apis)
+        .iter_mut()
+        .find(|api| api.0 == 1)
+        .expect("Fetch") = (1, lowest, highest);
     said.zk_migration_ready = Some(said.zk_migration_ready == Some(true) && lowest == 0 && highest > 13);
     node
 }
@@ -53,7 +68,11 @@ fn fetch_versions_identify_the_kafka_generation() {
     }
     let mut silent = standby(3001).api_versions.result.expect("it answers");
     silent.apis = silent.apis.iter().copied().filter(|api| api.0 != 1).collect();
-    assert_eq!(silent.generation(), Generation::BeforeMigrationFlag, "without Fetch, the oldest generation is assumed");
+    assert_eq!(
+        silent.generation(),
+        Generation::BeforeMigrationFlag,
+        "without Fetch, the oldest generation is assumed"
+    );
 }
 
 fn judge(probe: Probe, stage: usize) -> Report {
@@ -61,24 +80,43 @@ fn judge(probe: Probe, stage: usize) -> Report {
 }
 
 fn finding<'a>(report: &'a Report, id: &str) -> &'a Finding {
-    report.findings.iter().find(|finding| finding.id == id).expect("a finding")
+    report
+        .findings
+        .iter()
+        .find(|finding| finding.id == id)
+        .expect("a finding")
 }
 
 #[test]
 fn zookeeper_broker_on_3_4_may_be_in_migration_mode() {
-    let all =
-        [leader(3001, &[(3002, Some(400))]), standby(3002), broker(1, ON_ZOOKEEPER, false), broker(2, ON_KRAFT, false)];
+    let all = [
+        leader(3001, &[(3002, Some(400))]),
+        standby(3002),
+        broker(1, ON_ZOOKEEPER, false),
+        broker(2, ON_KRAFT, false),
+    ];
     let probe = probe(all.map(on_3_4), []);
     let snapshot = snapshot(&[1, 2], &[3001, 3002], [probe.clone()]);
     let view = ClusterView::new(&snapshot, &snapshot.probes[0]);
-    let mode = BROKER_MODE.read(&view, Subject::Broker(1)).expect("a mode derived from the API versions");
-    assert_eq!((mode.value, mode.upper_bound()), (BrokerMode::Zookeeper, BrokerMode::Migration));
+    let mode = BROKER_MODE
+        .read(&view, Subject::Broker(1))
+        .expect("a mode derived from the API versions");
+    assert_eq!(
+        (mode.value, mode.upper_bound()),
+        (BrokerMode::Zookeeper, BrokerMode::Migration)
+    );
     let report = judge(probe.clone(), 1);
     assert_eq!(report.verdict, Verdict::Unknown);
     let words = &finding(&report, "broker-in-migration").message();
-    assert!(words.contains("Kafka before 3.5") && words.contains("server.properties"), "{words}");
+    assert!(
+        words.contains("Kafka before 3.5") && words.contains("server.properties"),
+        "{words}"
+    );
     // The broker certainly doesn't run KRaft.
-    assert_eq!(finding(&judge(probe, 2), "broker-runs-kraft").status, FindingStatus::NotYet);
+    assert_eq!(
+        finding(&judge(probe, 2), "broker-runs-kraft").status,
+        FindingStatus::NotYet
+    );
 }
 
 /// The verdicts of all stages for a Kafka 4 quorum with these brokers.
@@ -92,9 +130,17 @@ fn verdicts(brokers: impl IntoIterator<Item = Node>) -> [Verdict; 4] {
 fn kafka_4_completes_every_stage_if_a_broker_confirms_it() {
     let kraft = |id| on_4(broker(id, ON_KRAFT, false));
     assert_eq!(verdicts([kraft(1), kraft(2)]), [Verdict::Complete; 4]);
-    assert_eq!(verdicts([kraft(1), broker(2, ON_KRAFT, false)]), [Verdict::Complete; 4], "one broker still runs 3.9");
+    assert_eq!(
+        verdicts([kraft(1), broker(2, ON_KRAFT, false)]),
+        [Verdict::Complete; 4],
+        "one broker still runs 3.9"
+    );
     assert_eq!(verdicts([]), [Verdict::Unknown; 4], "no broker responds");
-    assert_eq!(verdicts([kraft(1), broker(2, ON_ZOOKEEPER, true)]), [Verdict::Blocked; 4], "a split cluster");
+    assert_eq!(
+        verdicts([kraft(1), broker(2, ON_ZOOKEEPER, true)]),
+        [Verdict::Blocked; 4],
+        "a split cluster"
+    );
     assert_eq!(
         verdicts([kraft(1), broker(2, ON_KRAFT, true)])[2..],
         [Verdict::NotYet; 2],
@@ -118,7 +164,10 @@ fn follower_on_3_9_counts_even_under_a_kafka_4_leader() {
         let report = report(unfinished);
         assert_eq!(report.verdict, Verdict::Blocked);
         let early = finding(&report, "kafka-4-before-the-end");
-        assert_eq!((early.status, early.subject), (FindingStatus::Blocked, Subject::Controller(3001)));
+        assert_eq!(
+            (early.status, early.subject),
+            (FindingStatus::Blocked, Subject::Controller(3001))
+        );
     }
 }
 
@@ -135,15 +184,36 @@ fn without_metrics_the_leaders_flag_gives_a_state_range() {
             .map_err(|unseen| unseen.error.kind)
     };
     let flagged = broker(1, ON_ZOOKEEPER, true);
-    assert_eq!(state(&[flagged]), Ok((ZkMigrationState::PreMigration, ZkMigrationState::PostMigration)));
+    assert_eq!(
+        state(&[flagged]),
+        Ok((ZkMigrationState::PreMigration, ZkMigrationState::PostMigration))
+    );
     // A KRaft broker only proves the metadata migration if it is registered with this leader.
     let stranger = broker(1, ON_KRAFT, false);
-    assert_eq!(state(&[stranger]), Ok((ZkMigrationState::PreMigration, ZkMigrationState::PostMigration)));
-    let registered = Node { quorum: leader(3001, &[]).quorum, ..broker(1, ON_KRAFT, false) };
-    assert_eq!(state(&[registered]), Ok((ZkMigrationState::Migration, ZkMigrationState::PostMigration)));
-    let combined = Node { quorum: leader(3001, &[]).quorum, ..broker(3001, ON_KRAFT, true) };
-    assert_eq!(state(&[combined]), Ok((ZkMigrationState::PreMigration, ZkMigrationState::PostMigration)));
-    let mut of_another = Node { quorum: leader(3001, &[]).quorum, ..broker(1, ON_KRAFT, false) };
+    assert_eq!(
+        state(&[stranger]),
+        Ok((ZkMigrationState::PreMigration, ZkMigrationState::PostMigration))
+    );
+    let registered = Node {
+        quorum: leader(3001, &[]).quorum,
+        ..broker(1, ON_KRAFT, false)
+    };
+    assert_eq!(
+        state(&[registered]),
+        Ok((ZkMigrationState::Migration, ZkMigrationState::PostMigration))
+    );
+    let combined = Node {
+        quorum: leader(3001, &[]).quorum,
+        ..broker(3001, ON_KRAFT, true)
+    };
+    assert_eq!(
+        state(&[combined]),
+        Ok((ZkMigrationState::PreMigration, ZkMigrationState::PostMigration))
+    );
+    let mut of_another = Node {
+        quorum: leader(3001, &[]).quorum,
+        ..broker(1, ON_KRAFT, false)
+    };
     support::answers::leadership(&mut of_another).high_watermark = 1_000_000;
     assert_eq!(
         state(&[of_another]),
@@ -165,20 +235,39 @@ fn release_of(folder: &str) -> usize {
 #[test]
 fn api_versions_identify_the_recorded_kafka_release() {
     let mut met = BTreeSet::new();
-    let accidents = accidents().iter().flat_map(|(name, probes)| probes.iter().map(move |snapshot| (name, snapshot)));
-    for (name, snapshot) in snapshots().iter().map(|(name, snapshot)| (name, snapshot)).chain(accidents) {
+    let accidents = accidents()
+        .iter()
+        .flat_map(|(name, probes)| probes.iter().map(move |snapshot| (name, snapshot)));
+    for (name, snapshot) in snapshots()
+        .iter()
+        .map(|(name, snapshot)| (name, snapshot))
+        .chain(accidents)
+    {
         let mut parts = name.split('/');
         let (folder, series) = (parts.next().expect("a version"), parts.next().expect("a series"));
         let recorded = release_of(folder);
         for node in snapshot.probes.iter().flat_map(|probe| &probe.nodes) {
             let Ok(said) = &node.api_versions.result else { continue };
             let (oldest, newest) = said.releases().expect("every node lists Fetch");
-            let place = |release: String| RELEASES.iter().position(|known| *known == release).expect("a known release");
+            let place = |release: String| {
+                RELEASES
+                    .iter()
+                    .position(|known| *known == release)
+                    .expect("a known release")
+            };
             let told = place(oldest.to_string())..=place(newest.to_string());
             let is_of_kafka_4 = MIXED.contains(&series) && *told.start() > 5;
-            assert!(is_of_kafka_4 || told.contains(&recorded), "{name}: {} is told {told:?}", node.endpoint);
+            assert!(
+                is_of_kafka_4 || told.contains(&recorded),
+                "{name}: {} is told {told:?}",
+                node.endpoint
+            );
             // Only controllers of 3.7 and 3.8 list the same APIs.
-            assert!(told.start() == told.end() || told == (3..=4), "{name}: {} is told {told:?}", node.endpoint);
+            assert!(
+                told.start() == told.end() || told == (3..=4),
+                "{name}: {} is told {told:?}",
+                node.endpoint
+            );
             met.extend(told);
         }
     }

@@ -31,8 +31,13 @@ fn set_certificate(snapshot: &mut Snapshot, id: NodeId, days: Result<i64, ErrorK
     let now = snapshot.probes[0].began.0;
     let expiry = days.map(|days| Expiry::At(Timestamp(now.saturating_add_signed(days * DAY_MS))));
     let expiry = probe_response(expiry.map_err(|kind| Error::new(kind, "no connection")));
-    let listener = InnerListener { endpoint: endpoint(id), expiry };
-    edit(snapshot, id, |node| node.inner_listener = Some(Box::new(listener.clone())));
+    let listener = InnerListener {
+        endpoint: endpoint(id),
+        expiry,
+    };
+    edit(snapshot, id, |node| {
+        node.inner_listener = Some(Box::new(listener.clone()))
+    });
 }
 
 fn set_list(snapshot: &mut Snapshot, id: NodeId, addresses: &[Endpoint]) {
@@ -65,9 +70,22 @@ fn member(id: NodeId) -> Member {
 async fn expired_certificate_between_the_brokers_blocks_their_restart() {
     let mut snapshot = snapshot(DYNAMIC, &[]).await;
     set_certificate(&mut snapshot, 1, Ok(-1));
-    for report in [health(&snapshot), restart(&[Broker(1)], &snapshot), restart(&[Broker(2)], &snapshot)] {
-        assert_eq!(answer(&report), (Verdict::Blocked, vec!["renew-certificates"]), "{}", report.summary);
-        assert!(report.summary.to_string().contains("expired (broker 1, at"), "{}", report.summary);
+    for report in [
+        health(&snapshot),
+        restart(&[Broker(1)], &snapshot),
+        restart(&[Broker(2)], &snapshot),
+    ] {
+        assert_eq!(
+            answer(&report),
+            (Verdict::Blocked, vec!["renew-certificates"]),
+            "{}",
+            report.summary
+        );
+        assert!(
+            report.summary.to_string().contains("expired (broker 1, at"),
+            "{}",
+            report.summary
+        );
         assert!(!warns(&report, "certificate-expires"));
     }
     assert_eq!(restart(&[Controller(3002)], &snapshot).verdict, Verdict::Complete);
@@ -82,7 +100,14 @@ async fn expired_certificate_blocks_the_gates_of_the_migration() {
     for only in [None, Some(Broker(2))] {
         let report = gate(stage, only, &snapshot);
         assert_eq!(answer(&report), (Verdict::Blocked, vec!["renew-certificates"]));
-        assert_eq!(report.findings.iter().filter(|it| it.id == "certificates-valid").count(), 1);
+        assert_eq!(
+            report
+                .findings
+                .iter()
+                .filter(|it| it.id == "certificates-valid")
+                .count(),
+            1
+        );
     }
 }
 
@@ -94,7 +119,13 @@ async fn expired_certificate_of_the_leader_is_not_blamed_on_the_network() {
         edit(&mut snapshot, id, |node| {
             let (node_kind, configured_id, endpoint) = (node.node_kind, node.configured_id, node.endpoint.clone());
             let api_versions = probe_response(Err(expired.clone()));
-            *node = Node { node_kind, configured_id, endpoint, api_versions, ..Node::default() };
+            *node = Node {
+                node_kind,
+                configured_id,
+                endpoint,
+                api_versions,
+                ..Node::default()
+            };
         });
     }
     let problems = |report: Report| report.problems.iter().map(|problem| problem.id).collect::<Vec<_>>();
@@ -108,16 +139,21 @@ async fn expired_certificate_of_the_leader_is_not_blamed_on_the_network() {
 async fn node_that_leaves_needs_no_valid_certificate() {
     let mut snapshot = snapshot(DYNAMIC, &[]).await;
     set_certificate(&mut snapshot, 3002, Ok(-1));
-    assert_eq!(membership(&REPLACE, &member(3002), &snapshot).verdict, Verdict::Complete);
+    assert_eq!(
+        membership(&REPLACE, &member(3002), &snapshot).verdict,
+        Verdict::Complete
+    );
     assert_eq!(membership(&REPLACE, &member(3003), &snapshot).verdict, Verdict::Blocked);
 }
 
 #[tokio::test(start_paused = true)]
 async fn certificates_that_expire_soon_or_are_unread_are_warnings() {
     let mut snapshot = snapshot(DYNAMIC, &[]).await;
-    for (days, expires, is_unread) in
-        [(Ok(15), false, false), (Ok(13), true, false), (Err(ErrorKind::Refused), false, true)]
-    {
+    for (days, expires, is_unread) in [
+        (Ok(15), false, false),
+        (Ok(13), true, false),
+        (Err(ErrorKind::Refused), false, true),
+    ] {
         set_certificate(&mut snapshot, 1, days);
         let (health, gate) = (health(&snapshot), restart(&[Broker(2)], &snapshot));
         for report in [&health, &gate] {
@@ -138,7 +174,12 @@ async fn controller_stays_while_a_broker_knows_no_other() {
     set_list(&mut snapshot, 2, &[endpoint(3001)]);
     let of_members = [&REMOVE, &REPLACE].map(|gate| membership(gate, &member(3001), &snapshot));
     for report in of_members.into_iter().chain([restart(&[Controller(3001)], &snapshot)]) {
-        assert_eq!(answer(&report), (Verdict::Blocked, vec!["extend-controller-list"]), "{}", report.summary);
+        assert_eq!(
+            answer(&report),
+            (Verdict::Blocked, vec!["extend-controller-list"]),
+            "{}",
+            report.summary
+        );
         let action = &report.actions[0];
         let all = CONTROLLERS.map(|id| endpoint(id).to_string()).join(",");
         assert_eq!(
@@ -156,26 +197,51 @@ async fn controller_stays_while_a_broker_knows_no_other() {
 async fn broker_without_a_running_controller_must_not_restart_unchanged() {
     let mut snapshot = snapshot(DYNAMIC, &[(3003, Fault::Down)]).await;
     set_list(&mut snapshot, 2, &[endpoint(3003)]);
-    assert_eq!(answer(&restart(&[Broker(2)], &snapshot)), (Verdict::Blocked, vec!["correct-controller-list"]));
+    assert_eq!(
+        answer(&restart(&[Broker(2)], &snapshot)),
+        (Verdict::Blocked, vec!["correct-controller-list"])
+    );
     assert!(warns(&health(&snapshot), "controller-list-outdated"));
     assert_eq!(restart(&[Broker(1)], &snapshot).verdict, Verdict::Complete);
-    assert_eq!(answer(&membership(&REMOVE, &member(3003), &snapshot)), (Verdict::Complete, vec!["remove-voter"]));
+    assert_eq!(
+        answer(&membership(&REMOVE, &member(3003), &snapshot)),
+        (Verdict::Complete, vec!["remove-voter"])
+    );
 }
 
 #[tokio::test(start_paused = true)]
 async fn address_of_a_load_balancer_is_only_a_warning() {
     let mut snapshot = snapshot(DYNAMIC, &[]).await;
-    let address = Endpoint { host: "controllers.example".to_owned(), port: 9093 };
+    let address = Endpoint {
+        host: "controllers.example".to_owned(),
+        port: 9093,
+    };
     set_list(&mut snapshot, 2, std::slice::from_ref(&address));
-    assert!(warns(&restart(&[Broker(2)], &snapshot), "controller-list-not-checked"), "it wasn't probed");
+    assert!(
+        warns(&restart(&[Broker(2)], &snapshot), "controller-list-not-checked"),
+        "it wasn't probed"
+    );
     for probe in &mut snapshot.probes {
-        let follower = probe.nodes_of(NodeKind::Controller).find(|node| node.quorum_info().is_none());
-        let (follower, found) = (follower.expect("a follower").clone(), Some(DiscoveredVia::Configuration));
-        probe.nodes.push(Node { endpoint: address.clone(), configured_id: None, found, ..follower });
+        let follower = probe
+            .nodes_of(NodeKind::Controller)
+            .find(|node| node.quorum_info().is_none());
+        let (follower, found) = (
+            follower.expect("a follower").clone(),
+            Some(DiscoveredVia::Configuration),
+        );
+        probe.nodes.push(Node {
+            endpoint: address.clone(),
+            configured_id: None,
+            found,
+            ..follower
+        });
     }
     for (node, is_warned) in [(Controller(3001), true), (Broker(2), false)] {
         let report = restart(&[node], &snapshot);
-        assert_eq!((report.verdict, warns(&report, "controller-list-not-checked")), (Verdict::Complete, is_warned));
+        assert_eq!(
+            (report.verdict, warns(&report, "controller-list-not-checked")),
+            (Verdict::Complete, is_warned)
+        );
     }
 }
 
@@ -188,7 +254,11 @@ async fn first_controller_gets_the_others_with_its_new_disk() {
     }
     for (id, needs_list) in [(3001, true), (3002, false)] {
         let report = membership(&REPLACE, &member(id), &snapshot);
-        let format = report.actions.iter().find(|action| action.id == "format-again").expect("an open gate");
+        let format = report
+            .actions
+            .iter()
+            .find(|action| action.id == "format-again")
+            .expect("an open gate");
         assert_eq!(format.config.is_some(), needs_list, "{id}");
     }
 }
@@ -196,32 +266,51 @@ async fn first_controller_gets_the_others_with_its_new_disk() {
 #[tokio::test(start_paused = true)]
 async fn standalone_controllers_are_named_in_any_epoch() {
     let mut snapshot = snapshot(DYNAMIC, &[]).await;
-    let quorum = snapshot.probes[0].nodes.iter().find_map(Node::quorum_info).expect("a leader").clone();
+    let quorum = snapshot.probes[0]
+        .nodes
+        .iter()
+        .find_map(Node::quorum_info)
+        .expect("a leader")
+        .clone();
     for epochs in [[1, 1, 1], [1, 2, 1]] {
         for (id, epoch) in CONTROLLERS.into_iter().zip(epochs) {
             let mut own = quorum.clone();
             (own.leader, own.epoch) = (id, epoch);
             own.voters.retain(|voter| voter.id == id);
-            edit(&mut snapshot, id, |node| node.quorum.result = Ok(Quorum::Leader(own.clone())));
+            edit(&mut snapshot, id, |node| {
+                node.quorum.result = Ok(Quorum::Leader(own.clone()))
+            });
         }
         let report = health(&snapshot);
-        assert_eq!(answer(&report), (Verdict::Blocked, vec!["keep-one-quorum"]), "{epochs:?}");
-        assert!(matches!(&report.problems[..], [problem] if problem.id == "separate-quorums"), "{:?}", report.problems);
+        assert_eq!(
+            answer(&report),
+            (Verdict::Blocked, vec!["keep-one-quorum"]),
+            "{epochs:?}"
+        );
+        assert!(
+            matches!(&report.problems[..], [problem] if problem.id == "separate-quorums"),
+            "{:?}",
+            report.problems
+        );
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn former_addresses_are_no_further_controllers() {
     let mut snapshot = snapshot(DYNAMIC, &[]).await;
-    let former = CONTROLLERS.map(|id| Endpoint { host: "former.example".to_owned(), ..endpoint(id) });
+    let former = CONTROLLERS.map(|id| Endpoint {
+        host: "former.example".to_owned(),
+        ..endpoint(id)
+    });
     for id in [1, 2, 3] {
         set_list(&mut snapshot, id, &former);
     }
     for probe in &mut snapshot.probes {
         for node in &mut probe.nodes {
             let is_controller = node.node_kind == NodeKind::Controller;
-            node.quorum.result =
-                Some(Quorum::NotLeader).filter(|_| is_controller).ok_or(Error::new(ErrorKind::TimedOut, ""));
+            node.quorum.result = Some(Quorum::NotLeader)
+                .filter(|_| is_controller)
+                .ok_or(Error::new(ErrorKind::TimedOut, ""));
         }
         probe.nodes.extend(former.clone().map(|endpoint| Node {
             node_kind: NodeKind::Controller,
@@ -232,7 +321,10 @@ async fn former_addresses_are_no_further_controllers() {
         }));
     }
     let report = health(&snapshot);
-    assert_eq!((report.problems[0].id, report.actions[0].id), ("quorum-has-leader", "reconnect-controllers"));
+    assert_eq!(
+        (report.problems[0].id, report.actions[0].id),
+        ("quorum-has-leader", "reconnect-controllers")
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -242,5 +334,10 @@ async fn rolling_gate_without_a_node_checks_the_lists_of_controllers() {
     assert_eq!(gate(STAGES[3], None, &snapshot).verdict, Verdict::Complete);
     set_list(&mut snapshot, 1, &[endpoint(3001), endpoint(3001)]);
     let report = gate(STAGES[3], None, &snapshot);
-    assert_eq!(answer(&report), (Verdict::Blocked, vec!["extend-controller-list"]), "{}", report.summary);
+    assert_eq!(
+        answer(&report),
+        (Verdict::Blocked, vec!["extend-controller-list"]),
+        "{}",
+        report.summary
+    );
 }

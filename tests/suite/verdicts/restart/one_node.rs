@@ -48,17 +48,37 @@ fn in_phase(id: &str, accident: impl Fn(&mut Cluster), ms: u64) -> Snapshot {
     phases.iter().take(last + 1).for_each(|phase| phase.enter(&mut cluster));
     accident(&mut cluster);
     cluster.advance(ms);
-    let network = Arc::new(ConnectionPool::new(Simulated::new(SharedCluster::new(cluster), Box::new(|| Fate::Calm))));
-    let plan = Plan { interruptions: true, ..content_plan(&BROKERS.into(), &CONTROLLERS.into(), false) };
-    let expected = Expected { brokers: Some(BROKERS.into()), ..Expected::default() };
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build();
-    runtime.expect("a runtime").block_on(two_probes(&network, &plan, &expected))
+    let network = Arc::new(ConnectionPool::new(Simulated::new(
+        SharedCluster::new(cluster),
+        Box::new(|| Fate::Calm),
+    )));
+    let plan = Plan {
+        interruptions: true,
+        ..content_plan(&BROKERS.into(), &CONTROLLERS.into(), false)
+    };
+    let expected = Expected {
+        brokers: Some(BROKERS.into()),
+        ..Expected::default()
+    };
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .start_paused(true)
+        .build();
+    runtime
+        .expect("a runtime")
+        .block_on(two_probes(&network, &plan, &expected))
 }
 
 /// The node runs, but refuses this host.
 fn behind_firewall(id: NodeId) -> Snapshot {
-    let (_, cluster) = clusters().into_iter().find(|(phase, _)| phase == "metadata-copied").expect("a phase");
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build();
+    let (_, cluster) = clusters()
+        .into_iter()
+        .find(|(phase, _)| phase == "metadata-copied")
+        .expect("a phase");
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .start_paused(true)
+        .build();
     let probes = snapshot(&cluster, Addresses::All, Some(Hidden::Node(id, Failure::Refused)));
     runtime.expect("a runtime").block_on(probes).expect("a snapshot")
 }
@@ -71,7 +91,10 @@ fn summary(node: Subject, snapshot: &Snapshot) -> String {
 fn a_restart_is_allowed_while_its_own_problem_closes_every_other_gate() {
     let snapshot = after(|cluster| cluster.restart_broker(3, Mode::Zookeeper));
     assert_eq!(gate(STAGES[2], None, &snapshot).verdict, Verdict::Blocked);
-    assert_eq!(summary(Subject::Broker(3), &snapshot), "Open: you can restart broker 3 now.");
+    assert_eq!(
+        summary(Subject::Broker(3), &snapshot),
+        "Open: you can restart broker 3 now."
+    );
 }
 
 fn stop_controllers(cluster: &mut Cluster) {
@@ -83,7 +106,10 @@ fn stop_controllers(cluster: &mut Cluster) {
 #[test]
 fn a_broker_in_migration_mode_needs_no_controller_before_the_metadata_migration() {
     let verdict = |phase| restart(&[Subject::Broker(2)], &in_phase(phase, stop_controllers, 20_000)).verdict;
-    assert_eq!(["broker-2-in-migration-mode", "metadata-copied"].map(verdict), [Verdict::Complete, Verdict::NotYet]);
+    assert_eq!(
+        ["broker-2-in-migration-mode", "metadata-copied"].map(verdict),
+        [Verdict::Complete, Verdict::NotYet]
+    );
 }
 
 #[test]
@@ -93,7 +119,10 @@ fn the_start_of_all_controllers_mentions_a_zookeeper_that_no_broker_knows() {
         probe.zookeeper = Response::default();
     }
     let advice = &status(&snapshot, None).actions[0].text();
-    assert!(advice.contains("A controller with the migration flag exits unless ZooKeeper responds."), "{advice}");
+    assert!(
+        advice.contains("A controller with the migration flag exits unless ZooKeeper responds."),
+        "{advice}"
+    );
 }
 
 #[test]
@@ -103,7 +132,11 @@ fn zookeeper_starts_before_a_controller_that_needs_it() {
         zookeeper_down(cluster);
     };
     let snapshot = in_phase("broker-3-on-kraft", accident, 20_000);
-    for report in [health(&snapshot), gate(STAGES[3], None, &snapshot), status(&snapshot, None)] {
+    for report in [
+        health(&snapshot),
+        gate(STAGES[3], None, &snapshot),
+        status(&snapshot, None),
+    ] {
         let actions: Vec<&str> = report.actions.iter().map(|action| action.id).collect();
         assert_eq!(actions, ["start-zookeeper", "start-node"], "{}", report.summary);
     }
@@ -111,18 +144,34 @@ fn zookeeper_starts_before_a_controller_that_needs_it() {
 
 #[test]
 fn a_broker_whose_replicas_are_needed_must_not_stop() {
-    let snapshot = after(|cluster| cluster.faults.add(NodeFault { node: 2, fault: Fault::UnderReplicated }));
+    let snapshot = after(|cluster| {
+        cluster.faults.add(NodeFault {
+            node: 2,
+            fault: Fault::UnderReplicated,
+        })
+    });
     assert_eq!(restart(&[Subject::Broker(2)], &snapshot).verdict, Verdict::Complete);
     let report = restart(&[Subject::Broker(3)], &snapshot);
     assert_eq!(report.verdict, Verdict::NotYet);
-    assert!(report.summary.to_string().starts_with("Not yet: broker 3 must not stop yet ("), "{}", report.summary);
+    assert!(
+        report
+            .summary
+            .to_string()
+            .starts_with("Not yet: broker 3 must not stop yet ("),
+        "{}",
+        report.summary
+    );
 }
 
 #[test]
 fn the_leader_must_not_stop_while_an_election_would_finalize_the_migration() {
     let snapshot = after(|cluster| cluster.restart_controller(3002, false));
     let open = |id| restart(&[Subject::Controller(id)], &snapshot).verdict == Verdict::Complete;
-    assert_eq!(CONTROLLERS.map(open).iter().filter(|open| **open).count(), 2, "all but the leader");
+    assert_eq!(
+        CONTROLLERS.map(open).iter().filter(|open| **open).count(),
+        2,
+        "all but the leader"
+    );
     assert!(open(3002));
 }
 
@@ -132,7 +181,10 @@ fn a_controller_whose_response_is_missing_might_lead() {
     let mut snapshot = after(|cluster| {
         let leader = cluster.quorum.active_id().expect("a leader");
         let node = CONTROLLERS.into_iter().find(|id| *id != leader).expect("a follower");
-        cluster.faults.add(NodeFault { node, fault: Fault::NotFetching });
+        cluster.faults.add(NodeFault {
+            node,
+            fault: Fault::NotFetching,
+        });
     });
     let open = |snapshot: &Snapshot| {
         let verdicts = CONTROLLERS.map(|id| restart(&[Subject::Controller(id)], snapshot).verdict);
@@ -153,13 +205,26 @@ fn topics_that_need_every_replica_are_named() {
     let snapshot = after(|cluster| {
         let topics = Arc::make_mut(&mut cluster.topics);
         let audit = topics.iter_mut().find(|topic| topic.name == "audit").expect("a topic");
-        audit.min_in_sync =
-            audit.partitions.iter().map(|partition| partition.replicas.len()).min().expect("partitions");
+        audit.min_in_sync = audit
+            .partitions
+            .iter()
+            .map(|partition| partition.replicas.len())
+            .min()
+            .expect("partitions");
         assert!(audit.min_in_sync > 2);
     });
     let report = restart(&[Subject::Broker(2)], &snapshot);
-    assert_eq!(report.summary.to_string(), "Open: you can restart broker 2 now, but 1 topic will be interrupted.");
-    assert!(report.warnings.iter().any(|warning| warning.message.contains("can't write to audit")), "{report:?}");
+    assert_eq!(
+        report.summary.to_string(),
+        "Open: you can restart broker 2 now, but 1 topic will be interrupted."
+    );
+    assert!(
+        report
+            .warnings
+            .iter()
+            .any(|warning| warning.message.contains("can't write to audit")),
+        "{report:?}"
+    );
 }
 
 #[test]
@@ -185,13 +250,21 @@ fn the_question_needs_a_node() {
 type Danger = (u64, fn(&mut Cluster), Subject, &'static str);
 
 fn zookeeper_down(cluster: &mut Cluster) {
-    cluster.faults.add(NodeFault { node: 3002, fault: Fault::ZookeeperDown });
+    cluster.faults.add(NodeFault {
+        node: 3002,
+        fault: Fault::ZookeeperDown,
+    });
 }
 
 /// A controller without the migration flag is more urgent than a broker that is down, or a quorum without a leader.
 #[test]
 fn a_lost_flag_comes_before_other_accidents() {
-    let lost_flag = |cluster: &mut Cluster| cluster.faults.add(NodeFault { node: 3001, fault: Fault::FlagOff });
+    let lost_flag = |cluster: &mut Cluster| {
+        cluster.faults.add(NodeFault {
+            node: 3001,
+            fault: Fault::FlagOff,
+        })
+    };
     let accidents: [fn(&mut Cluster); 3] = [
         |cluster| {
             for id in BROKERS {
@@ -200,7 +273,12 @@ fn a_lost_flag_comes_before_other_accidents() {
             }
             cluster.stop(2);
         },
-        |cluster| cluster.faults.add(NodeFault { node: 3002, fault: Fault::NoLeader }),
+        |cluster| {
+            cluster.faults.add(NodeFault {
+                node: 3002,
+                fault: Fault::NoLeader,
+            })
+        },
         |cluster| [3002, 3003].into_iter().for_each(|id| cluster.stop(id)),
     ];
     for accident in accidents {
@@ -259,16 +337,36 @@ fn every_reason_against_a_restart_prevents_harm() {
         (1_000, |cluster| cluster.stop(2), Subject::Broker(3), "broker 2 is down"),
         (
             20_000,
-            |cluster| cluster.faults.add(NodeFault { node: 2, fault: Fault::UnderReplicated }),
+            |cluster| {
+                cluster.faults.add(NodeFault {
+                    node: 2,
+                    fault: Fault::UnderReplicated,
+                })
+            },
             Subject::Broker(3),
             "too few other in-sync replicas",
         ),
-        (20_000, |cluster| cluster.stop(3002), Subject::Controller(3003), "the quorum would lose its majority"),
+        (
+            20_000,
+            |cluster| cluster.stop(3002),
+            Subject::Controller(3003),
+            "the quorum would lose its majority",
+        ),
         // The leader doesn't miss the stopped controller yet.
-        (1_000, |cluster| cluster.stop(3002), Subject::Controller(3003), "the quorum would lose its majority"),
+        (
+            1_000,
+            |cluster| cluster.stop(3002),
+            Subject::Controller(3003),
+            "the quorum would lose its majority",
+        ),
         (
             60_000,
-            |cluster| cluster.faults.add(NodeFault { node: 3001, fault: Fault::Lagging }),
+            |cluster| {
+                cluster.faults.add(NodeFault {
+                    node: 3001,
+                    fault: Fault::Lagging,
+                })
+            },
             Subject::Controller(3003),
             "the quorum would lose its majority",
         ),
@@ -277,7 +375,10 @@ fn every_reason_against_a_restart_prevents_harm() {
             |cluster| {
                 cluster.restart_broker(1, Mode::Kraft);
                 cluster.advance(5_000);
-                cluster.faults.add(NodeFault { node: 3001, fault: Fault::NoLeader });
+                cluster.faults.add(NodeFault {
+                    node: 3001,
+                    fault: Fault::NoLeader,
+                });
             },
             Subject::Broker(1),
             "the controllers have no leader",
@@ -294,8 +395,18 @@ fn every_reason_against_a_restart_prevents_harm() {
             Subject::Broker(1),
             "the controllers have no leader",
         ),
-        (1_000, zookeeper_down, Subject::Broker(1), "ZooKeeper refuses connections"),
-        (1_000, zookeeper_down, Subject::Controller(3001), "ZooKeeper refuses connections"),
+        (
+            1_000,
+            zookeeper_down,
+            Subject::Broker(1),
+            "ZooKeeper refuses connections",
+        ),
+        (
+            1_000,
+            zookeeper_down,
+            Subject::Controller(3001),
+            "ZooKeeper refuses connections",
+        ),
     ];
     for (ms, accident, node, reason) in cases {
         let report = restart(&[node], &soon_after(accident, ms));
@@ -311,7 +422,9 @@ fn every_reason_against_a_restart_prevents_harm() {
 fn with_voters(id: NodeId, voters: Option<&str>) -> Snapshot {
     let mut snapshot = after(|_| {});
     let nodes = snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes);
-    let configs = nodes.flat_map(|node| &mut node.configs.result).filter(|configs| configs.id == id);
+    let configs = nodes
+        .flat_map(|node| &mut node.configs.result)
+        .filter(|configs| configs.id == id);
     let properties = configs.flat_map(|configs| &mut configs.properties);
     let mut replaced = 0;
     for (_, value) in properties.filter(|(name, _)| name == "controller.quorum.voters") {
@@ -326,12 +439,24 @@ fn with_voters(id: NodeId, voters: Option<&str>) -> Snapshot {
 fn a_broker_that_could_not_register_again_must_not_stop() {
     let snapshot = with_voters(1, Some("3009@localhost:9093"));
     let summary = summary(Subject::Broker(1), &snapshot);
-    assert!(summary.starts_with("Blocked: broker 1 can't find the quorum after a restart"), "{summary}");
-    let leader = snapshot.probes[0].nodes.iter().find_map(|node| Some(node.quorum_info()?.leader));
-    let follower = CONTROLLERS.into_iter().find(|id| Some(*id) != leader).expect("a follower");
+    assert!(
+        summary.starts_with("Blocked: broker 1 can't find the quorum after a restart"),
+        "{summary}"
+    );
+    let leader = snapshot.probes[0]
+        .nodes
+        .iter()
+        .find_map(|node| Some(node.quorum_info()?.leader));
+    let follower = CONTROLLERS
+        .into_iter()
+        .find(|id| Some(*id) != leader)
+        .expect("a follower");
     let lacks_leader = with_voters(1, Some(&format!("{follower}@localhost:9093")));
     let summary = self::summary(Subject::Broker(1), &lacks_leader);
-    assert!(summary.contains("must not stop yet (its controller.quorum.voters lacks"), "{summary}");
+    assert!(
+        summary.contains("must not stop yet (its controller.quorum.voters lacks"),
+        "{summary}"
+    );
     assert_eq!(restart(&[Subject::Broker(2)], &snapshot).verdict, Verdict::Complete);
 }
 

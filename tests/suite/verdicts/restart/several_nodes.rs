@@ -23,8 +23,17 @@ const CONTROLLERS: [NodeId; 3] = [3001, 3002, 3003];
 
 fn topic(name: String, replicas: &[NodeId], min_in_sync: usize) -> Topic {
     let (leader, replicas) = (Some(replicas[0]), replicas.to_vec());
-    let partitions = vec![Partition { leader, in_sync: replicas.clone(), replicas, ..Partition::default() }];
-    Topic { name: name.leak(), min_in_sync, partitions }
+    let partitions = vec![Partition {
+        leader,
+        in_sync: replicas.clone(),
+        replicas,
+        ..Partition::default()
+    }];
+    Topic {
+        name: name.leak(),
+        min_in_sync,
+        partitions,
+    }
 }
 
 fn cluster_at(phase: &str, topics: Vec<Topic>) -> Cluster {
@@ -38,11 +47,17 @@ fn cluster_at(phase: &str, topics: Vec<Topic>) -> Cluster {
 }
 
 fn pool(cluster: Cluster) -> Arc<ConnectionPool<Simulated>> {
-    Arc::new(ConnectionPool::new(Simulated::new(SharedCluster::new(cluster), Box::new(|| Fate::Calm))))
+    Arc::new(ConnectionPool::new(Simulated::new(
+        SharedCluster::new(cluster),
+        Box::new(|| Fate::Calm),
+    )))
 }
 
 fn plan() -> Plan {
-    Plan { interruptions: true, ..content_plan(&BROKERS.into(), &CONTROLLERS.into(), false) }
+    Plan {
+        interruptions: true,
+        ..content_plan(&BROKERS.into(), &CONTROLLERS.into(), false)
+    }
 }
 
 async fn snapshot(phase: &str, topics: Vec<Topic>) -> Snapshot {
@@ -54,13 +69,19 @@ fn nodes(snapshot: &mut Snapshot) -> impl Iterator<Item = &mut Node> {
 }
 
 fn read_only(report: &Report) -> &[String] {
-    let interrupted = report.interrupted.as_ref().unwrap_or_else(|| panic!("{}", report.summary));
+    let interrupted = report
+        .interrupted
+        .as_ref()
+        .unwrap_or_else(|| panic!("{}", report.summary));
     assert!(interrupted.is_complete, "{:?}", report.warnings);
     &interrupted.read_only
 }
 
 fn two_pairs() -> Vec<Topic> {
-    vec![topic("left".to_owned(), &[1, 2], 2), topic("right".to_owned(), &[3, 4], 2)]
+    vec![
+        topic("left".to_owned(), &[1, 2], 2),
+        topic("right".to_owned(), &[3, 4], 2),
+    ]
 }
 
 #[tokio::test(start_paused = true)]
@@ -70,8 +91,14 @@ async fn list_means_down_together() {
         let report = restart(nodes, &snapshot);
         (report.verdict, report.problems.first().map(|problem| problem.id))
     };
-    assert_eq!(problem(&[Broker(1), Broker(2)]), (Verdict::Blocked, Some("no-shared-partition")));
-    assert_eq!(problem(&[Controller(3001), Controller(3002)]), (Verdict::Blocked, Some("majority-remains")));
+    assert_eq!(
+        problem(&[Broker(1), Broker(2)]),
+        (Verdict::Blocked, Some("no-shared-partition"))
+    );
+    assert_eq!(
+        problem(&[Controller(3001), Controller(3002)]),
+        (Verdict::Blocked, Some("majority-remains"))
+    );
     let open = restart(&[Broker(1), Broker(3), Controller(3002), Broker(1)], &snapshot);
     assert_eq!(read_only(&open), ["left", "right"]);
     let expected =
@@ -95,11 +122,17 @@ async fn every_topic_counts_however_many_there_are() {
 async fn value_of_every_possible_leader_counts() {
     let mut snapshot = snapshot("finalized", vec![topic("drift".to_owned(), &[3, 2], 1)]).await;
     for node in nodes(&mut snapshot) {
-        node.min_isr.result.iter_mut().flatten().for_each(|value| value.is_inherited = true);
+        node.min_isr
+            .result
+            .iter_mut()
+            .flatten()
+            .for_each(|value| value.is_inherited = true);
         if let Ok(configs) = &mut node.configs.result {
             let value = if node.endpoint.port == 3 { "2" } else { "1" };
             configs.properties.retain(|(name, _)| name != "min.insync.replicas");
-            configs.properties.push(("min.insync.replicas".to_owned(), Some(value.to_owned())));
+            configs
+                .properties
+                .push(("min.insync.replicas".to_owned(), Some(value.to_owned())));
         }
     }
     assert_eq!(read_only(&restart(&[Broker(2)], &snapshot)), ["drift"]);
@@ -111,31 +144,50 @@ async fn unread_value_is_unknown_in_every_gate() {
     let mut snapshot = snapshot("metadata-copied", two_pairs()).await;
     snapshot.expected.without_interruption = true;
     let verdicts = |snapshot: &Snapshot| {
-        [restart(&[Broker(1)], snapshot), gate(STAGES[2], Some(Broker(1)), snapshot)]
-            .map(|it| (it.verdict, it.access_denied))
+        [
+            restart(&[Broker(1)], snapshot),
+            gate(STAGES[2], Some(Broker(1)), snapshot),
+        ]
+        .map(|it| (it.verdict, it.access_denied))
     };
     assert_eq!(verdicts(&snapshot), [(Verdict::Blocked, false); 2]);
-    nodes(&mut snapshot).flat_map(|node| node.min_isr.result.iter_mut().flatten()).for_each(|it| it.min_isr = None);
+    nodes(&mut snapshot)
+        .flat_map(|node| node.min_isr.result.iter_mut().flatten())
+        .for_each(|it| it.min_isr = None);
     assert_eq!(verdicts(&snapshot), [(Verdict::Unknown, true); 2]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn broker_in_controlled_shutdown_counts_as_stopped() {
     let mut snapshot = snapshot("finalized", two_pairs()).await;
-    let registrations = nodes(&mut snapshot).flat_map(|node| &mut node.log.result).flat_map(|log| &mut log.brokers);
-    registrations.filter(|broker| broker.id == 1).for_each(|broker| broker.in_controlled_shutdown = true);
+    let registrations = nodes(&mut snapshot)
+        .flat_map(|node| &mut node.log.result)
+        .flat_map(|log| &mut log.brokers);
+    registrations
+        .filter(|broker| broker.id == 1)
+        .for_each(|broker| broker.in_controlled_shutdown = true);
     let summary = restart(&[Broker(3)], &snapshot).summary.to_string();
-    assert_eq!(summary, "Not yet: broker 3 must not stop yet (broker 1 is shutting down).");
+    assert_eq!(
+        summary,
+        "Not yet: broker 3 must not stop yet (broker 1 is shutting down)."
+    );
 }
 
 #[tokio::test(start_paused = true)]
 async fn replica_on_a_removed_broker_blocks_until_its_topic_is_ignored() {
     let mut snapshot = snapshot("finalized", vec![topic("junk".to_owned(), &[1, 9], 1)]).await;
     let verdicts = |snapshot: &Snapshot| {
-        let reports = [health(snapshot), restart(&[Broker(1)], snapshot), restart(&[Broker(2)], snapshot)];
+        let reports = [
+            health(snapshot),
+            restart(&[Broker(1)], snapshot),
+            restart(&[Broker(2)], snapshot),
+        ];
         reports.map(|report| report.verdict)
     };
-    assert_eq!(verdicts(&snapshot), [Verdict::Blocked, Verdict::Blocked, Verdict::Complete]);
+    assert_eq!(
+        verdicts(&snapshot),
+        [Verdict::Blocked, Verdict::Blocked, Verdict::Complete]
+    );
     snapshot.expected.ignored_topics.insert("junk".to_owned());
     assert_eq!(verdicts(&snapshot.without_ignored_topics()), [Verdict::Complete; 3]);
 }
@@ -143,10 +195,17 @@ async fn replica_on_a_removed_broker_blocks_until_its_topic_is_ignored() {
 #[tokio::test(start_paused = true)]
 async fn frozen_node_uses_up_one_timeout() {
     let mut cluster = cluster_at("finalized", two_pairs());
-    cluster.faults.add(NodeFault { node: 2, fault: Fault::Silent });
+    cluster.faults.add(NodeFault {
+        node: 2,
+        fault: Fault::Silent,
+    });
     let (pool, plan, began) = (pool(cluster), plan(), Instant::now());
     let probes = [probe_at(&pool, &plan).await, probe_at(&pool, &plan).await];
-    assert!(began.elapsed() < plan.request_timeout * 3 / 2, "on the paused clock: {:?}", began.elapsed());
+    assert!(
+        began.elapsed() < plan.request_timeout * 3 / 2,
+        "on the paused clock: {:?}",
+        began.elapsed()
+    );
     let [first, second] = probes.map(|probe| probe.nodes[1].api_versions.result.clone().expect_err("no response"));
     assert_eq!(first, second);
 }
@@ -157,12 +216,18 @@ fn wait_gives_the_same_answer_as_the_gate() {
     for (flags, code) in [
         ("", 0),
         (" --without-interruption", 2),
-        (" --without-interruption --ignore-topic orders,payments,audit,__consumer_offsets", 0),
+        (
+            " --without-interruption --ignore-topic orders,payments,audit,__consumer_offsets",
+            0,
+        ),
     ] {
         let [gate, wait] =
             ["gate restart", "wait gate:restart"].map(|goal| held.host.run(&[], &format!("{goal} --only 1{flags}")));
         assert_eq!((gate.code, wait.code), (code, code), "{gate:?} {wait:?}");
-        assert!(wait.stdout.contains(gate.stdout.lines().next().expect("an answer")), "{gate:?} {wait:?}");
+        assert!(
+            wait.stdout.contains(gate.stdout.lines().next().expect("an answer")),
+            "{gate:?} {wait:?}"
+        );
     }
 }
 
@@ -171,7 +236,10 @@ fn health_flag_adds_the_cluster_to_every_goal() {
     let held = HeldRehearsal::at("finalized", "--brokers 3 --fault 3=under-replicated");
     for goal in ["health --only 3", "gate:restart --only 3"] {
         let ran = held.host.run(&[], &format!("wait {goal} --health -t 4s"));
-        assert!(ran.code == 124 && ran.stdout.contains("nder-replicated partitions"), "{ran:?}");
+        assert!(
+            ran.code == 124 && ran.stdout.contains("nder-replicated partitions"),
+            "{ran:?}"
+        );
     }
     assert_eq!(held.host.run(&[], "wait gate:restart --only 3 -t 30s").code, 0);
 }
@@ -180,7 +248,12 @@ fn health_flag_adds_the_cluster_to_every_goal() {
 #[test]
 fn unknown_rack_is_only_a_usage_error_if_all_brokers_respond() {
     for (flags, code) in [("--brokers 3", 64), ("--brokers 3 --fault 3=down", 3)] {
-        let ran = HeldRehearsal::at("finalized", flags).host.run(&[], "gate restart rack/x");
-        assert!(ran.code == code && ran.stderr.contains("no running broker has broker.rack=x"), "{ran:?}");
+        let ran = HeldRehearsal::at("finalized", flags)
+            .host
+            .run(&[], "gate restart rack/x");
+        assert!(
+            ran.code == code && ran.stderr.contains("no running broker has broker.rack=x"),
+            "{ran:?}"
+        );
     }
 }

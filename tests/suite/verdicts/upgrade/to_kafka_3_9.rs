@@ -52,20 +52,43 @@ async fn each_step_to_3_9_is_printed() {
     let cases: [(Brokers, Expected); 5] = [
         (
             [("2.8", "2.8-IV1", default); 3],
-            (Verdict::Complete, Some("install-3-9"), &[Broker(1), Broker(2), Broker(3)], Some("2.8")),
+            (
+                Verdict::Complete,
+                Some("install-3-9"),
+                &[Broker(1), Broker(2), Broker(3)],
+                Some("2.8"),
+            ),
         ),
         (
-            [("3.9", "2.8", file), ("2.8", "2.8-IV1", default), ("2.8", "2.8-IV1", default)],
-            (Verdict::Complete, Some("install-3-9"), &[Broker(2), Broker(3)], Some("2.8")),
+            [
+                ("3.9", "2.8", file),
+                ("2.8", "2.8-IV1", default),
+                ("2.8", "2.8-IV1", default),
+            ],
+            (
+                Verdict::Complete,
+                Some("install-3-9"),
+                &[Broker(2), Broker(3)],
+                Some("2.8"),
+            ),
         ),
         // Broker 1 was upgraded without the line.
         (
-            [("3.9", "3.9-IV0", default), ("2.8", "2.8-IV1", default), ("2.8", "2.8-IV1", default)],
+            [
+                ("3.9", "3.9-IV0", default),
+                ("2.8", "2.8-IV1", default),
+                ("2.8", "2.8-IV1", default),
+            ],
             (Verdict::Blocked, Some("lower-protocol"), &[Broker(1)], Some("2.8")),
         ),
         (
             [("3.9", "2.8", file); 3],
-            (Verdict::Complete, Some("raise-protocol"), &[Broker(1), Broker(2), Broker(3)], Some("3.9")),
+            (
+                Verdict::Complete,
+                Some("raise-protocol"),
+                &[Broker(1), Broker(2), Broker(3)],
+                Some("3.9"),
+            ),
         ),
         ([("3.9", "3.9", file); 3], (Verdict::Done, None, &[], None)),
     ];
@@ -118,8 +141,12 @@ async fn old_releases_are_recognized_by_their_apis() {
     let mut snapshot = snapshot("nothing-begun", &[]).await;
     let broker = nodes(&mut snapshot, NodeKind::Broker).next().expect("a broker");
     let versions = broker.api_versions.result.as_mut().expect("a broker that responds");
-    let mut apis: BTreeMap<i16, i16> =
-        versions.apis.iter().map(|(key, ..)| (*key, 0)).filter(|(key, _)| *key < 43).collect();
+    let mut apis: BTreeMap<i16, i16> = versions
+        .apis
+        .iter()
+        .map(|(key, ..)| (*key, 0))
+        .filter(|(key, _)| *key < 43)
+        .collect();
     for (release, key, highest) in SIGNS {
         apis.insert(key, highest);
         versions.apis = apis.iter().map(|(key, highest)| (*key, 0, *highest)).collect();
@@ -132,7 +159,10 @@ async fn old_releases_are_recognized_by_their_apis() {
 async fn reassignments_are_read_from_zookeeper() {
     let mut snapshot = snapshot("nothing-begun", &[]).await;
     for node in nodes(&mut snapshot, NodeKind::Broker).filter(|node| !node.reassignments.was_skipped()) {
-        node.reassignments.result = Err(Error::new(ErrorKind::NotListed, "the node doesn't support this request"));
+        node.reassignments.result = Err(Error::new(
+            ErrorKind::NotListed,
+            "the node doesn't support this request",
+        ));
     }
     let moved = Reassignment {
         topic: Arc::from("orders"),
@@ -141,9 +171,11 @@ async fn reassignments_are_read_from_zookeeper() {
         adding: Vec::new(),
         removing: Vec::new(),
     };
-    for (reassignments, expected) in
-        [(None, Verdict::Unknown), (Some(vec![]), Verdict::Complete), (Some(vec![moved]), Verdict::NotYet)]
-    {
+    for (reassignments, expected) in [
+        (None, Verdict::Unknown),
+        (Some(vec![]), Verdict::Complete),
+        (Some(vec![moved]), Verdict::NotYet),
+    ] {
         for znodes in snapshot.probes.iter_mut().flat_map(|probe| &mut probe.zookeeper.result) {
             znodes.reassignments.clone_from(&reassignments);
         }

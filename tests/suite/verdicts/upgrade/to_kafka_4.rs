@@ -40,14 +40,21 @@ pub(crate) async fn snapshot(phase: &str, faults: &[(NodeId, Fault)]) -> Snapsho
         if *fault == Fault::Down {
             cluster.stop(*node);
         } else {
-            cluster.faults.add(NodeFault { node: *node, fault: *fault });
+            cluster.faults.add(NodeFault {
+                node: *node,
+                fault: *fault,
+            });
         }
     }
     cluster.advance(LOST_MS);
     let network = Simulated::new(SharedCluster::new(cluster), Box::new(|| Fate::Calm));
     let broker_metrics_url = Some(UrlTemplate("http://simulated.example/{id}".to_owned()));
     let plan = plan(&BROKERS.into(), &CONTROLLERS.into(), true);
-    let plan = Plan { depth: Depth::Upgrade, broker_metrics_url, ..plan };
+    let plan = Plan {
+        depth: Depth::Upgrade,
+        broker_metrics_url,
+        ..plan
+    };
     two_probes(&Arc::new(ConnectionPool::new(network)), &plan, &Expected::default()).await
 }
 
@@ -87,25 +94,58 @@ async fn finalized_cluster_can_be_upgraded() {
     let snapshot = snapshot("finalized", &[]).await;
     for to in ["4.0", "4.4", "4.4.0"] {
         let report = judge(to, &snapshot);
-        assert_eq!((report.verdict, problems(&report)), (Verdict::Complete, vec![]), "{}", report.summary);
-        let actions: Vec<_> = report.actions.iter().map(|action| (action.id, action.nodes.len())).collect();
+        assert_eq!(
+            (report.verdict, problems(&report)),
+            (Verdict::Complete, vec![]),
+            "{}",
+            report.summary
+        );
+        let actions: Vec<_> = report
+            .actions
+            .iter()
+            .map(|action| (action.id, action.nodes.len()))
+            .collect();
         assert_eq!(actions, [("upgrade-node", 6)]);
-        assert!(report.actions[0].nodes.ends_with(&BROKERS.map(Subject::Broker)), "the controllers come first");
+        assert!(
+            report.actions[0].nodes.ends_with(&BROKERS.map(Subject::Broker)),
+            "the controllers come first"
+        );
         let only_if = report.actions[0].precondition().expect("a precondition");
         assert_eq!(only_if.join(" "), format!("kraft-check gate upgrade {to}"));
     }
     let report = finalize(&snapshot);
     assert_eq!(report.verdict, Verdict::Done, "{}", report.summary);
     // An agent that follows `status` must never begin an upgrade.
-    assert!(status(&snapshot, None).actions.iter().all(|action| !action.id.starts_with("upgrade")));
+    assert!(
+        status(&snapshot, None)
+            .actions
+            .iter()
+            .all(|action| !action.id.starts_with("upgrade"))
+    );
 }
 
 #[tokio::test(start_paused = true)]
 async fn unfinished_migration_comes_first() {
-    for phase in ["nothing-begun", "quorum-up", "metadata-copied", "broker-1-on-kraft", "broker-3-on-kraft"] {
+    for phase in [
+        "nothing-begun",
+        "quorum-up",
+        "metadata-copied",
+        "broker-1-on-kraft",
+        "broker-3-on-kraft",
+    ] {
         let report = judge("4.4", &snapshot(phase, &[]).await);
-        assert!(matches!(report.verdict, Verdict::Blocked | Verdict::Unknown), "{phase}: {}", report.summary);
-        assert!(report.actions.iter().all(|action| !action.irreversible && !action.deletes_data), "{phase}");
+        assert!(
+            matches!(report.verdict, Verdict::Blocked | Verdict::Unknown),
+            "{phase}: {}",
+            report.summary
+        );
+        assert!(
+            report
+                .actions
+                .iter()
+                .all(|action| !action.irreversible && !action.deletes_data),
+            "{phase}"
+        );
     }
 }
 
@@ -114,9 +154,16 @@ async fn small_segments_stop_brokers_from_4_1_on() {
     let snapshot = snapshot("finalized", &[(1, Fault::SmallSegments)]).await;
     assert_eq!(judge("4.0", &snapshot).verdict, Verdict::Complete);
     let report = judge("4.1", &snapshot);
-    assert_eq!((report.verdict, problems(&report)), (Verdict::Blocked, vec!["segments-large-enough"]));
+    assert_eq!(
+        (report.verdict, problems(&report)),
+        (Verdict::Blocked, vec!["segments-large-enough"])
+    );
     let command = "--alter --entity-type topics --entity-name audit --add-config segment.bytes=1048576";
-    assert!(report.actions[0].command_lines()[0].ends_with(command), "{:?}", report.actions);
+    assert!(
+        report.actions[0].command_lines()[0].ends_with(command),
+        "{:?}",
+        report.actions
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -126,17 +173,29 @@ async fn records_from_the_future_are_refused_by_kafka_4() {
         for responses in nodes(&mut snapshot, NodeKind::Broker).flat_map(|node| &mut node.upgrade) {
             let response = &mut responses.future_timestamps;
             let timestamp = i64::try_from(response.at.0 + hours * 3_600_000 - 1_000).expect("a time");
-            response.result = Ok(vec![HighestTimestamp { topic: "audit".into(), index: 0, timestamp }]);
+            response.result = Ok(vec![HighestTimestamp {
+                topic: "audit".into(),
+                index: 0,
+                timestamp,
+            }]);
         }
         judge("4.0", &snapshot)
     };
     assert_eq!(set_ahead(1).verdict, Verdict::Complete);
     let report = set_ahead(2);
-    assert_eq!((report.verdict, problems(&report)), (Verdict::Blocked, vec!["timestamps-accepted"]));
+    assert_eq!(
+        (report.verdict, problems(&report)),
+        (Verdict::Blocked, vec!["timestamps-accepted"])
+    );
     assert_eq!(report.actions[0].commands.len(), 1, "one command for each topic");
     // The configuration of the broker allows them.
     nodes(&mut snapshot, NodeKind::Broker).for_each(|node| {
-        set(node, "log.message.timestamp.after.max.ms", "9223372036854775807", STATIC_BROKER_CONFIG);
+        set(
+            node,
+            "log.message.timestamp.after.max.ms",
+            "9223372036854775807",
+            STATIC_BROKER_CONFIG,
+        );
     });
     assert_eq!(judge("4.0", &snapshot).verdict, Verdict::Complete);
 }
@@ -156,11 +215,22 @@ async fn each_refused_value_closes_the_gate() {
         let mut snapshot = ready.clone();
         nodes(&mut snapshot, NodeKind::Broker).for_each(|node| set(node, name, &value, STATIC_BROKER_CONFIG));
         let report = judge(&format!("{major}.{minor}"), &snapshot);
-        assert_eq!((report.verdict, problems(&report)), (Verdict::Blocked, vec!["settings-accepted"]), "{name}");
+        assert_eq!(
+            (report.verdict, problems(&report)),
+            (Verdict::Blocked, vec!["settings-accepted"]),
+            "{name}"
+        );
         let config = report.actions[0].config.clone().expect("a correction");
-        assert!(config.set.contains_key(*name) || config.remove.contains(name), "{config:?}");
+        assert!(
+            config.set.contains_key(*name) || config.remove.contains(name),
+            "{config:?}"
+        );
         if let Some(earlier) = minor.checked_sub(1) {
-            assert_eq!(judge(&format!("4.{earlier}"), &snapshot).verdict, Verdict::Complete, "{name}");
+            assert_eq!(
+                judge(&format!("4.{earlier}"), &snapshot).verdict,
+                Verdict::Complete,
+                "{name}"
+            );
         }
         // Kafka's default is always valid.
         nodes(&mut snapshot, NodeKind::Broker).for_each(|node| set(node, name, &value, DEFAULT_CONFIG));
@@ -173,14 +243,25 @@ async fn settings_without_an_effect_close_the_gate() {
     let ready = snapshot("finalized", &[]).await;
     for (name, value, new) in [
         ("delegation.token.master.key", "", "delegation.token.secret.key"),
-        ("log.message.timestamp.difference.max.ms", "5", "log.message.timestamp.after.max.ms"),
+        (
+            "log.message.timestamp.difference.max.ms",
+            "5",
+            "log.message.timestamp.after.max.ms",
+        ),
     ] {
         let mut snapshot = ready.clone();
         nodes(&mut snapshot, NodeKind::Broker).for_each(|node| set(node, name, value, STATIC_BROKER_CONFIG));
         let report = judge("4.0", &snapshot);
-        assert_eq!((report.verdict, problems(&report)), (Verdict::Blocked, vec!["settings-effective"]), "{name}");
+        assert_eq!(
+            (report.verdict, problems(&report)),
+            (Verdict::Blocked, vec!["settings-effective"]),
+            "{name}"
+        );
         let config = report.actions[0].config.clone().expect("a correction");
-        assert!(config.rename.get(name) == Some(&new) || config.set.contains_key(new), "{config:?}");
+        assert!(
+            config.rename.get(name) == Some(&new) || config.set.contains_key(new),
+            "{config:?}"
+        );
     }
 }
 
@@ -191,7 +272,10 @@ async fn a_person_confirms_what_no_node_reports() {
     let name = "sasl.oauthbearer.jwks.endpoint.url";
     nodes(&mut snapshot, NodeKind::Broker).for_each(|node| set(node, name, "https://idp", STATIC_BROKER_CONFIG));
     let report = judge("4.0", &snapshot);
-    assert_eq!((report.verdict, problems(&report)), (Verdict::Blocked, vec!["settings-confirmed"]));
+    assert_eq!(
+        (report.verdict, problems(&report)),
+        (Verdict::Blocked, vec!["settings-confirmed"])
+    );
     let property = "-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=https://idp";
     assert!(report.summary.to_string().contains(property), "{}", report.summary);
     snapshot.expected.accepted = Waiver::known_defects().collect();
@@ -202,13 +286,24 @@ async fn a_person_confirms_what_no_node_reports() {
 async fn defective_and_unknown_releases_are_named() {
     let snapshot = snapshot("finalized", &[]).await;
     let report = judge("4.2.0", &snapshot);
-    assert_eq!((report.verdict, problems(&report)), (Verdict::Blocked, vec!["release-sound"]));
+    assert_eq!(
+        (report.verdict, problems(&report)),
+        (Verdict::Blocked, vec!["release-sound"])
+    );
     let report = judge("4.2", &snapshot);
     assert_eq!(report.verdict, Verdict::Complete, "{}", report.summary);
-    assert!(report.actions[0].text().contains("Install 4.2.1 or later"), "{}", report.actions[0].text());
+    assert!(
+        report.actions[0].text().contains("Install 4.2.1 or later"),
+        "{}",
+        report.actions[0].text()
+    );
     let report = judge("4.99", &snapshot);
     assert_eq!(report.verdict, Verdict::Complete, "{}", report.summary);
-    assert!(report.warnings.iter().any(|warning| warning.id == "release-unknown"), "{:?}", report.warnings);
+    assert!(
+        report.warnings.iter().any(|warning| warning.id == "release-unknown"),
+        "{:?}",
+        report.warnings
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -218,7 +313,11 @@ async fn metrics_that_disappear_are_a_warning() {
     let report = judge("4.0", &snapshot);
     assert_eq!(report.verdict, Verdict::Complete, "{}", report.summary);
     let line = "metric.reporters=a.B,org.apache.kafka.common.metrics.JmxReporter";
-    assert!(report.warnings.iter().any(|warning| warning.message.contains(line)), "{:?}", report.warnings);
+    assert!(
+        report.warnings.iter().any(|warning| warning.message.contains(line)),
+        "{:?}",
+        report.warnings
+    );
 }
 
 /// Recordings of earlier versions have only some settings.
@@ -236,9 +335,17 @@ async fn settings_that_were_not_recorded_keep_the_gate_closed() {
 #[tokio::test(start_paused = true)]
 async fn zookeeper_brokers_without_controllers_must_migrate_first() {
     let mut snapshot = snapshot("nothing-begun", &[]).await;
-    snapshot.probes.iter_mut().for_each(|probe| probe.nodes.retain(|node| node.node_kind == NodeKind::Broker));
+    snapshot
+        .probes
+        .iter_mut()
+        .for_each(|probe| probe.nodes.retain(|node| node.node_kind == NodeKind::Broker));
     let report = judge("4.4", &snapshot);
-    assert_eq!((report.verdict, problems(&report)[0]), (Verdict::Blocked, "migration-over"), "{}", report.summary);
+    assert_eq!(
+        (report.verdict, problems(&report)[0]),
+        (Verdict::Blocked, "migration-over"),
+        "{}",
+        report.summary
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -247,15 +354,26 @@ async fn min_insync_replicas_must_not_fall() {
     let mut snapshot = snapshot("finalized", &faults).await;
     assert_eq!(judge("4.0", &snapshot).verdict, Verdict::Complete);
     let report = judge("4.1", &snapshot);
-    assert_eq!((report.verdict, problems(&report)), (Verdict::Blocked, vec!["min-isr-kept"]));
+    assert_eq!(
+        (report.verdict, problems(&report)),
+        (Verdict::Blocked, vec!["min-isr-kept"])
+    );
     assert!(report.summary.to_string().contains("from 2 to 1"), "{}", report.summary);
     let command = "--alter --entity-type brokers --entity-default --add-config min.insync.replicas=2";
-    assert!(report.actions[0].command_lines()[0].ends_with(command), "{:?}", report.actions);
+    assert!(
+        report.actions[0].command_lines()[0].ends_with(command),
+        "{:?}",
+        report.actions
+    );
     // What the command sets.
     for responses in nodes(&mut snapshot, NodeKind::Broker).flat_map(|node| &mut node.upgrade) {
         let defaults = vec![("min.insync.replicas".to_owned(), "2".to_owned())];
-        responses.cluster_defaults.result =
-            responses.cluster_defaults.result.as_ref().map(|_| defaults).map_err(Clone::clone);
+        responses.cluster_defaults.result = responses
+            .cluster_defaults
+            .result
+            .as_ref()
+            .map(|_| defaults)
+            .map_err(Clone::clone);
     }
     assert_eq!(judge("4.1", &snapshot).verdict, Verdict::Complete);
 }
@@ -270,10 +388,20 @@ async fn one_controller_can_lower_min_insync_replicas() {
     // Kafka before 3.7 doesn't report the configuration of a controller.
     let mut snapshot = snapshot("finalized", &[]).await;
     for node in nodes(&mut snapshot, NodeKind::Controller) {
-        node.configs.result = Err(Error::new(ErrorKind::NotListed, "the node doesn't support DescribeConfigs"));
+        node.configs.result = Err(Error::new(
+            ErrorKind::NotListed,
+            "the node doesn't support DescribeConfigs",
+        ));
     }
     let report = judge("4.1", &snapshot);
-    assert!(report.summary.to_string().contains("from 2, because the controllers don't report"), "{}", report.summary);
+    assert!(
+        report
+            .summary
+            .to_string()
+            .contains("from 2, because the controllers don't report"),
+        "{}",
+        report.summary
+    );
     assert_eq!(report.actions[0].commands.len(), 1);
 }
 
@@ -281,19 +409,37 @@ async fn one_controller_can_lower_min_insync_replicas() {
 async fn old_clients_close_the_gate() {
     let mut snapshot = snapshot("finalized", &[(2, Fault::OldClients)]).await;
     let report = judge("4.4", &snapshot);
-    assert_eq!((report.verdict, problems(&report)), (Verdict::Blocked, vec!["old-clients"]), "{}", report.summary);
+    assert_eq!(
+        (report.verdict, problems(&report)),
+        (Verdict::Blocked, vec!["old-clients"]),
+        "{}",
+        report.summary
+    );
     assert_eq!((report.findings[0].id, report.actions.len()), ("old-clients", 1));
     let is_warned = |report: &Report| {
         assert_eq!(report.verdict, Verdict::Complete, "{}", report.summary);
-        report.warnings.iter().any(|warning| warning.message.contains("will stop working on Kafka 4.4"))
+        report
+            .warnings
+            .iter()
+            .any(|warning| warning.message.contains("will stop working on Kafka 4.4"))
     };
     let of_controllers = CONTROLLERS.map(|id| upgrade("4.4".parse().ok(), Some(Subject::Controller(id)), &snapshot));
-    assert!(is_warned(of_controllers.iter().find(|report| report.verdict == Verdict::Complete).expect("a turn")));
+    assert!(is_warned(
+        of_controllers
+            .iter()
+            .find(|report| report.verdict == Verdict::Complete)
+            .expect("a turn")
+    ));
     snapshot.expected.accepted = Waiver::known_defects().collect();
     let report = judge("4.4", &snapshot);
     assert!(is_warned(&report));
     let only_if = report.actions[0].precondition().expect("a precondition");
-    assert!(only_if.iter().any(|word| word.starts_with("--accept=") && word.contains("release-sound")), "{only_if:?}");
+    assert!(
+        only_if
+            .iter()
+            .any(|word| word.starts_with("--accept=") && word.contains("release-sound")),
+        "{only_if:?}"
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -301,7 +447,12 @@ async fn a_node_waits_for_one_that_is_down() {
     let snapshot = snapshot("finalized", &[(3, Fault::Down)]).await;
     let report = upgrade("4.4".parse().ok(), Some(Subject::Broker(2)), &snapshot);
     let actions: Vec<_> = report.actions.iter().map(|action| action.id).collect();
-    assert_eq!((report.verdict, actions), (Verdict::NotYet, vec!["start-node"]), "{}", report.summary);
+    assert_eq!(
+        (report.verdict, actions),
+        (Verdict::NotYet, vec!["start-node"]),
+        "{}",
+        report.summary
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -309,13 +460,21 @@ async fn old_clients_hide_no_other_reason() {
     let ready = snapshot("finalized", &[(1, Fault::SmallSegments), (2, Fault::OldClients)]).await;
     let report = judge("4.4", &ready);
     let expected = vec!["segments-large-enough", "old-clients"];
-    assert_eq!((report.verdict, problems(&report)), (Verdict::Blocked, expected), "{}", report.summary);
+    assert_eq!(
+        (report.verdict, problems(&report)),
+        (Verdict::Blocked, expected),
+        "{}",
+        report.summary
+    );
     let mut denied = ready;
     for responses in nodes(&mut denied, NodeKind::Broker).flat_map(|node| &mut node.upgrade) {
         responses.topic_settings.result = Err(Error::new(ErrorKind::Denied, "this user lacks DescribeConfigs"));
     }
     let report = judge("4.4", &denied);
-    assert_eq!((report.verdict, problems(&report)), (Verdict::Blocked, vec!["old-clients", "not-authorized"]));
+    assert_eq!(
+        (report.verdict, problems(&report)),
+        (Verdict::Blocked, vec!["old-clients", "not-authorized"])
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -324,33 +483,53 @@ async fn a_missing_check_for_old_clients_only_warns() {
     let warnings = |snapshot: &Snapshot| {
         let report = judge("4.4", snapshot);
         assert_eq!(report.verdict, Verdict::Complete, "{}", report.summary);
-        let own = report.warnings.into_iter().filter(|warning| warning.id == "old-clients");
+        let own = report
+            .warnings
+            .into_iter()
+            .filter(|warning| warning.id == "old-clients");
         own.map(|warning| warning.message).collect::<Vec<_>>()
     };
     assert_eq!(warnings(&ready), Vec::<String>::new());
     let mut restarted = ready.clone();
     for scrape in restarted.probes.iter_mut().flat_map(|probe| &mut probe.scrapes) {
-        for metrics in scrape.metrics.result.iter_mut().filter_map(|scrape| scrape.requests.as_mut()) {
+        for metrics in scrape
+            .metrics
+            .result
+            .iter_mut()
+            .filter_map(|scrape| scrape.requests.as_mut())
+        {
             metrics.started = Some(scrape.metrics.at);
         }
     }
     let short = warnings(&restarted);
-    assert!(short.len() == 1 && short[0].contains("Run kraft-check clients 4.4 when all"), "{short:?}");
+    assert!(
+        short.len() == 1 && short[0].contains("Run kraft-check clients 4.4 when all"),
+        "{short:?}"
+    );
     let mut without = ready;
     without.probes.iter_mut().for_each(|probe| probe.scrapes.clear());
     let unknown = warnings(&without);
-    assert!(unknown.len() == 1 && unknown[0].contains("no metrics endpoint is known"), "{unknown:?}");
+    assert!(
+        unknown.len() == 1 && unknown[0].contains("no metrics endpoint is known"),
+        "{unknown:?}"
+    );
 }
 
 #[tokio::test(start_paused = true)]
 async fn old_java_can_not_run_kafka_4() {
     let mut snapshot = snapshot("finalized", &[]).await;
-    for (version, expected) in
-        [("11.0.26+4", Verdict::Blocked), ("1.8.0_442", Verdict::Blocked), ("17.0.15+6", Verdict::Complete)]
-    {
+    for (version, expected) in [
+        ("11.0.26+4", Verdict::Blocked),
+        ("1.8.0_442", Verdict::Blocked),
+        ("17.0.15+6", Verdict::Complete),
+    ] {
         for scrape in snapshot.probes.iter_mut().flat_map(|probe| &mut probe.scrapes) {
             let labels = vec![("version".to_owned(), version.to_owned())];
-            let sample = Sample { name: "jvm_info".to_owned(), labels, value: "1.0".to_owned() };
+            let sample = Sample {
+                name: "jvm_info".to_owned(),
+                labels,
+                value: "1.0".to_owned(),
+            };
             scrape.metrics.result.as_mut().expect("metrics").samples = vec![sample];
         }
         assert_eq!(judge("4.4", &snapshot).verdict, expected, "{version}");
@@ -362,9 +541,21 @@ async fn hidden_values_keep_the_gate_closed() {
     let ready = snapshot("finalized", &[]).await;
     let denied = || Error::new(ErrorKind::Denied, "this user lacks DescribeConfigs on the topic");
     let hide: [fn(&mut Node, Error); 4] = [
-        |node, error| node.upgrade.iter_mut().for_each(|it| it.topic_settings.result = Err(error.clone())),
-        |node, error| node.upgrade.iter_mut().for_each(|it| it.cluster_defaults.result = Err(error.clone())),
-        |node, error| node.upgrade.iter_mut().for_each(|it| it.future_timestamps.result = Err(error.clone())),
+        |node, error| {
+            node.upgrade
+                .iter_mut()
+                .for_each(|it| it.topic_settings.result = Err(error.clone()))
+        },
+        |node, error| {
+            node.upgrade
+                .iter_mut()
+                .for_each(|it| it.cluster_defaults.result = Err(error.clone()))
+        },
+        |node, error| {
+            node.upgrade
+                .iter_mut()
+                .for_each(|it| it.future_timestamps.result = Err(error.clone()))
+        },
         |node, error| node.configs.result = Err(error),
     ];
     for (index, hide) in hide.into_iter().enumerate() {
@@ -381,34 +572,67 @@ async fn upgrade_is_finalized_once_all_nodes_run_the_new_release() {
     let only = upgrade("4.4".parse().ok(), Some(Subject::Broker(2)), &snapshot);
     assert_eq!(only.verdict, Verdict::Done, "{}", only.summary);
     let report = finalize(&snapshot);
-    assert_eq!((report.verdict, problems(&report)), (Verdict::Complete, vec![]), "{}", report.summary);
+    assert_eq!(
+        (report.verdict, problems(&report)),
+        (Verdict::Complete, vec![]),
+        "{}",
+        report.summary
+    );
     assert!(report.actions[0].irreversible);
-    assert!(report.actions[0].command_lines()[0].ends_with("upgrade --release-version 4.4"), "{:?}", report.actions);
+    assert!(
+        report.actions[0].command_lines()[0].ends_with("upgrade --release-version 4.4"),
+        "{:?}",
+        report.actions
+    );
     let status = status(&snapshot, None);
-    assert!(status.warnings.iter().any(|warning| warning.id == "upgrade-unfinished"), "{:?}", status.warnings);
+    assert!(
+        status.warnings.iter().any(|warning| warning.id == "upgrade-unfinished"),
+        "{:?}",
+        status.warnings
+    );
     assert!(status.actions.is_empty(), "{:?}", status.actions);
 
     // A controller that is gone, but still registered.
     for log in nodes(&mut snapshot, NodeKind::Controller).flat_map(|node| &mut node.log.result) {
-        let gone = ControllerRegistration { id: 3009, metadata_version: Some((1, 21)), ..log.controllers[0].clone() };
+        let gone = ControllerRegistration {
+            id: 3009,
+            metadata_version: Some((1, 21)),
+            ..log.controllers[0].clone()
+        };
         log.controllers.push(gone);
     }
     let report = finalize(&snapshot);
-    assert_eq!((report.verdict, problems(&report)), (Verdict::Blocked, vec!["no-limiting-controller"]));
+    assert_eq!(
+        (report.verdict, problems(&report)),
+        (Verdict::Blocked, vec!["no-limiting-controller"])
+    );
     assert_eq!(report.actions[0].id, "register-again");
 
     // The next release is installed, and metadata.version 4.4 can remove controllers.
     for kind in [NodeKind::Broker, NodeKind::Controller] {
         for node in nodes(&mut snapshot, kind) {
-            let features = &mut node.api_versions.result.as_mut().expect("a node that responds").features;
+            let features = &mut node
+                .api_versions
+                .result
+                .as_mut()
+                .expect("a node that responds")
+                .features;
             features.supported = Some((7, 34));
             let logs = node.log.result.iter_mut();
-            logs.flat_map(|log| &mut log.features).for_each(|(_, level)| *level = 33);
+            logs.flat_map(|log| &mut log.features)
+                .for_each(|(_, level)| *level = 33);
         }
     }
     let report = finalize(&snapshot);
-    assert_eq!((report.verdict, problems(&report)), (Verdict::Blocked, vec!["no-limiting-controller"]));
-    assert!(report.actions[0].command_lines()[0].ends_with(" --id 3009"), "{:?}", report.actions);
+    assert_eq!(
+        (report.verdict, problems(&report)),
+        (Verdict::Blocked, vec!["no-limiting-controller"])
+    );
+    assert!(
+        report.actions[0].command_lines()[0].ends_with(" --id 3009"),
+        "{:?}",
+        report.actions
+    );
 }
 
 /// `--release-version` exists from Kafka 4.0 on.
@@ -419,9 +643,17 @@ async fn kafka_3_raises_metadata_version_with_its_own_option() {
         log.features.iter_mut().for_each(|(_, level)| *level = 11);
     }
     let report = finalize(&snapshot);
-    assert_eq!((report.verdict, problems(&report)), (Verdict::Complete, vec![]), "{}", report.summary);
+    assert_eq!(
+        (report.verdict, problems(&report)),
+        (Verdict::Complete, vec![]),
+        "{}",
+        report.summary
+    );
     let command = &report.actions[0].command_lines()[0];
-    assert!(command.starts_with("kafka-features.sh --bootstrap-server "), "{command}");
+    assert!(
+        command.starts_with("kafka-features.sh --bootstrap-server "),
+        "{command}"
+    );
     assert!(command.ends_with(" upgrade --metadata 3.9"), "{command}");
 }
 
@@ -429,10 +661,17 @@ async fn kafka_3_raises_metadata_version_with_its_own_option() {
 async fn one_old_node_delays_the_end_of_the_upgrade() {
     let snapshot = snapshot("kafka-4-installed", &[(3, Fault::OtherRelease)]).await;
     let report = finalize(&snapshot);
-    assert_eq!((report.verdict, problems(&report)), (Verdict::NotYet, vec!["newest-release-everywhere"]));
+    assert_eq!(
+        (report.verdict, problems(&report)),
+        (Verdict::NotYet, vec!["newest-release-everywhere"])
+    );
     let report = judge("4.4", &snapshot);
     assert_eq!(report.verdict, Verdict::Complete, "the last broker can follow");
-    assert!(report.warnings.iter().all(|warning| warning.id != "old-clients"), "too late: {:?}", report.warnings);
+    assert!(
+        report.warnings.iter().all(|warning| warning.id != "old-clients"),
+        "too late: {:?}",
+        report.warnings
+    );
 }
 
 /// The last step of the upgrade makes the quorum dynamic, and the next restart separates the controllers.
@@ -440,11 +679,23 @@ async fn one_old_node_delays_the_end_of_the_upgrade() {
 async fn controllers_advertise_the_address_that_the_others_know() {
     let mut snapshot = snapshot("kafka-4-installed", &[(3002, Fault::OtherAddress)]).await;
     let report = finalize(&snapshot);
-    assert_eq!((report.verdict, problems(&report)), (Verdict::Blocked, vec!["address-advertised"]));
+    assert_eq!(
+        (report.verdict, problems(&report)),
+        (Verdict::Blocked, vec!["address-advertised"])
+    );
     let action = &report.actions[0];
-    assert_eq!((&*action.nodes, action.irreversible), (&[Subject::Controller(3002)][..], false));
-    let address = action.config.as_ref().and_then(|config| config.set["advertised.listeners"].as_deref());
-    assert!(address.is_some_and(|address| address.starts_with("CONTROLLER://")), "{address:?}");
+    assert_eq!(
+        (&*action.nodes, action.irreversible),
+        (&[Subject::Controller(3002)][..], false)
+    );
+    let address = action
+        .config
+        .as_ref()
+        .and_then(|config| config.set["advertised.listeners"].as_deref());
+    assert!(
+        address.is_some_and(|address| address.starts_with("CONTROLLER://")),
+        "{address:?}"
+    );
     snapshot.expected.accepted = Waiver::known_defects().collect();
     assert_eq!(finalize(&snapshot).verdict, Verdict::Complete);
 }
@@ -452,13 +703,26 @@ async fn controllers_advertise_the_address_that_the_others_know() {
 /// Hosts that ask at the same time must not restart together.
 #[tokio::test(start_paused = true)]
 async fn one_node_after_the_other_gets_the_new_release() {
-    let nodes = CONTROLLERS.map(Subject::Controller).into_iter().chain(BROKERS.map(Subject::Broker));
+    let nodes = CONTROLLERS
+        .map(Subject::Controller)
+        .into_iter()
+        .chain(BROKERS.map(Subject::Broker));
     let nodes: Vec<Subject> = nodes.collect();
-    for with_old_release in [&[3001, 3002, 3003, 1, 2, 3][..], &[3002, 1, 2, 3], &[1, 2, 3], &[2, 3], &[3]] {
+    for with_old_release in [
+        &[3001, 3002, 3003, 1, 2, 3][..],
+        &[3002, 1, 2, 3],
+        &[1, 2, 3],
+        &[2, 3],
+        &[3],
+    ] {
         let faults: Vec<_> = with_old_release.iter().map(|id| (*id, Fault::OtherRelease)).collect();
         let snapshot = snapshot("kafka-4-installed", &faults).await;
         let verdict = |node: &Subject| upgrade("4.4".parse().ok(), Some(*node), &snapshot).verdict;
-        let open: Vec<Subject> = nodes.iter().copied().filter(|node| verdict(node) == Verdict::Complete).collect();
+        let open: Vec<Subject> = nodes
+            .iter()
+            .copied()
+            .filter(|node| verdict(node) == Verdict::Complete)
+            .collect();
         assert_eq!(open.len(), 1, "{with_old_release:?}: {open:?}");
         let is_controller = matches!(open[0], Subject::Controller(_));
         assert_eq!(is_controller, with_old_release[0] > 3000, "{open:?}");
@@ -475,7 +739,11 @@ async fn advice_names_the_metrics_endpoint_that_does_not_respond() {
     }
     let report = judge("4.4", &snapshot);
     assert_eq!(report.verdict, Verdict::Unknown, "{}", report.summary);
-    assert!(fix_text(&report.problems[0], &report).contains("http://simulated.example/1"), "{:?}", report.problems);
+    assert!(
+        fix_text(&report.problems[0], &report).contains("http://simulated.example/1"),
+        "{:?}",
+        report.problems
+    );
 }
 
 async fn with_two_voters(phase: &str) -> Snapshot {
@@ -485,7 +753,10 @@ async fn with_two_voters(phase: &str) -> Snapshot {
     phases.iter().take(last + 1).for_each(|phase| phase.enter(&mut cluster));
     cluster.advance(LOST_MS);
     let network = Simulated::new(SharedCluster::new(cluster), Box::new(|| Fate::Calm));
-    let plan = Plan { depth: Depth::Upgrade, ..content_plan(&BROKERS.into(), &voters.into(), true) };
+    let plan = Plan {
+        depth: Depth::Upgrade,
+        ..content_plan(&BROKERS.into(), &voters.into(), true)
+    };
     two_probes(&Arc::new(ConnectionPool::new(network)), &plan, &Expected::default()).await
 }
 
@@ -494,9 +765,17 @@ async fn two_voters_block_the_upgrade_but_only_warn_before_finalizing() {
     let snapshot = with_two_voters("finalized").await;
     for only in [None, Some(Subject::Controller(3002))] {
         let report = upgrade(Some("4.4".parse().expect("a release")), only, &snapshot);
-        assert_eq!((report.verdict, problems(&report)), (Verdict::Blocked, vec!["majority-remains"]), "{only:?}");
+        assert_eq!(
+            (report.verdict, problems(&report)),
+            (Verdict::Blocked, vec!["majority-remains"]),
+            "{only:?}"
+        );
     }
     let report = gate(STAGES[3], None, &with_two_voters("broker-3-on-kraft").await);
     assert_eq!(report.verdict, Verdict::Complete, "{}", report.summary);
-    assert!(report.warnings.iter().any(|warning| warning.id == "two-voters"), "{:?}", report.warnings);
+    assert!(
+        report.warnings.iter().any(|warning| warning.id == "two-voters"),
+        "{:?}",
+        report.warnings
+    );
 }

@@ -57,18 +57,31 @@ proptest! {
 /// KRaft clusters that were upgraded without raising `metadata.version` are healthy.
 #[test]
 fn requests_that_need_a_higher_metadata_version_are_not_supported_yet() {
-    assert_eq!(DescribeClusterRequest::error(UNSUPPORTED_VERSION).kind, ErrorKind::NotListed);
+    assert_eq!(
+        DescribeClusterRequest::error(UNSUPPORTED_VERSION).kind,
+        ErrorKind::NotListed
+    );
 }
 
 /// Without this check, six bytes that announce 2³¹−1 elements would abort the process.
 #[test]
 fn huge_element_counts_are_rejected() {
-    const COUNTS: [&[u8]; 3] =
-        [&[0x7f, 0xff, 0xff, 0xff], &[0xff, 0xff, 0xff, 0xff, 0x0f], &[0xff, 0xff, 0xff, 0xff, 0x07]];
+    const COUNTS: [&[u8]; 3] = [
+        &[0x7f, 0xff, 0xff, 0xff],
+        &[0xff, 0xff, 0xff, 0xff, 0x0f],
+        &[0xff, 0xff, 0xff, 0xff, 0x07],
+    ];
     for api in all() {
         let mut rejected = 0;
-        let places = || [0, 1].into_iter().flat_map(|fill| (0..24).map(move |before| (fill, before)));
-        for (count, (fill, before)) in COUNTS.iter().flat_map(|count| places().map(move |place| (count, place))) {
+        let places = || {
+            [0, 1]
+                .into_iter()
+                .flat_map(|fill| (0..24).map(move |before| (fill, before)))
+        };
+        for (count, (fill, before)) in COUNTS
+            .iter()
+            .flat_map(|count| places().map(move |place| (count, place)))
+        {
             // Try the count at every offset, because each API has its arrays elsewhere. The bytes before the count
             // are lengths of null or of an empty string.
             let mut bytes = BytesMut::new();
@@ -89,7 +102,9 @@ fn errors_have_a_position() {
         // The correlation id, the error code, an empty array and the throttle time.
         let frame = [&CORRELATION_ID.to_be_bytes()[..], &[0, 0, 1, 0, 0, 0, 0], tags].concat();
         let versions = read_response::<ApiVersionsRequest, _>(&frame, 3, CORRELATION_ID, decode::api_versions);
-        versions.map(|versions| versions.expect("a supported version").zk_migration_ready).map_err(|it| it.message)
+        versions
+            .map(|versions| versions.expect("a supported version").zk_migration_ready)
+            .map_err(|it| it.message)
     };
     assert_eq!(tagged(&[1, 3, 1, 1]), Ok(Some(true)));
     assert_eq!(tagged(&[1, 9, 2, 0, 0]), Ok(Some(false)), "unknown fields are skipped");
@@ -97,10 +112,16 @@ fn errors_have_a_position() {
         (&[1, 3, 2, 1, 1][..], "1 bytes after the end at byte 15"),
         (&[1, 3, 0], "a field of 1 bytes, but only 0 bytes left at byte 14"),
         (&[1, 9, 0x7f], "a field of 127 bytes, but only 0 bytes left at byte 14"),
-        (&[0xff, 0xff, 0xff, 0xff, 0x1f], "a number with more than 32 bits at byte 16"),
+        (
+            &[0xff, 0xff, 0xff, 0xff, 0x1f],
+            "a number with more than 32 bits at byte 16",
+        ),
         (&[0, 7], "1 bytes after the end at byte 12"),
     ] {
-        assert_eq!(tagged(tags), Err(format!("the response is malformed ({reason})").into()));
+        assert_eq!(
+            tagged(tags),
+            Err(format!("the response is malformed ({reason})").into())
+        );
     }
 }
 

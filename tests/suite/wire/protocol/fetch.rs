@@ -23,7 +23,10 @@ pub(crate) const LEVEL: i16 = 21;
 
 pub(crate) fn encoded(records: &[Written]) -> Vec<u8> {
     let mut bytes = BytesMut::new();
-    let options = RecordEncodeOptions { version: 2, compression: Compression::None };
+    let options = RecordEncodeOptions {
+        version: 2,
+        compression: Compression::None,
+    };
     RecordBatchEncoder::encode(&mut bytes, records, &options).expect("a batch");
     bytes.to_vec()
 }
@@ -162,7 +165,10 @@ fn invalid_batch_headers_are_rejected() {
     for wrong in [-1, 0, 48, i32::MAX] {
         assert_eq!(length(wrong), Err(format!("a batch of {wrong} bytes")));
     }
-    assert_eq!(length(i32::try_from(BATCH_LIMIT).expect("16 MiB") - 12), Ok(Some(BATCH_LIMIT)));
+    assert_eq!(
+        length(i32::try_from(BATCH_LIMIT).expect("16 MiB") - 12),
+        Ok(Some(BATCH_LIMIT))
+    );
     let whole = encode_batch(9, 1, 5, &[Record::NoOp, Record::NoOp], LEVEL);
     let with = |at: usize, bytes: &[u8]| {
         let mut changed = whole.clone();
@@ -175,9 +181,18 @@ fn invalid_batch_headers_are_rejected() {
     assert_eq!(with(22, &[2]), "a batch with compression 2");
     assert!(with(57, &i32::MAX.to_be_bytes()).starts_with("2147483647 records, but only"));
     assert_eq!(with(57, &4_i32.to_be_bytes()), "4 records, but only 22 bytes left");
-    assert_eq!(with(57, &3_i32.to_be_bytes()), "3 records with a last offset delta of 1");
-    assert_eq!(with(23, &5_i32.to_be_bytes()), "2 records with a last offset delta of 5");
-    assert_eq!(with(0, &i64::MAX.to_be_bytes()), format!("a batch at offset {}", i64::MAX));
+    assert_eq!(
+        with(57, &3_i32.to_be_bytes()),
+        "3 records with a last offset delta of 1"
+    );
+    assert_eq!(
+        with(23, &5_i32.to_be_bytes()),
+        "2 records with a last offset delta of 5"
+    );
+    assert_eq!(
+        with(0, &i64::MAX.to_be_bytes()),
+        format!("a batch at offset {}", i64::MAX)
+    );
     assert_eq!(with(0, &(-1_i64).to_be_bytes()), "a batch at offset -1");
 }
 
@@ -188,7 +203,10 @@ fn fetch_requests_have_no_replica_id() {
         let frame = encode(&fetch_request(5, 1, 7), version, 1, CLIENT_ID).expect("a request");
         let asked = RawRequest::read(frame.slice(4..)).expect("a request");
         let request: FetchRequest = asked.decode_body().expect("a fetch");
-        assert_eq!((request.replica_id, request.replica_state.replica_id), (BrokerId(-1), BrokerId(-1)));
+        assert_eq!(
+            (request.replica_id, request.replica_state.replica_id),
+            (BrokerId(-1), BrokerId(-1))
+        );
         let body = &frame[4 + 8 + 2 + CLIENT_ID.len() + 1..];
         if version <= 14 {
             assert_eq!(body[..4], [0xff; 4], "version {version}");
@@ -197,13 +215,35 @@ fn fetch_requests_have_no_replica_id() {
         assert_eq!(body.last(), Some(&0), "version {version}");
         let (topic, partition) = (&request.topics[0], &request.topics[0].partitions[0]);
         assert_eq!(topic.topic_id.as_u128(), 1);
-        assert_eq!((partition.fetch_offset, partition.last_fetched_epoch, partition.current_leader_epoch), (5, 1, 7));
-        assert_eq!((request.max_wait_ms, request.session_id, request.session_epoch), (0, 0, -1));
+        assert_eq!(
+            (
+                partition.fetch_offset,
+                partition.last_fetched_epoch,
+                partition.current_leader_epoch
+            ),
+            (5, 1, 7)
+        );
+        assert_eq!(
+            (request.max_wait_ms, request.session_id, request.session_epoch),
+            (0, 0, -1)
+        );
     }
     for version in FetchSnapshotRequest::SUPPORTED_VERSIONS {
-        let request = fetch_snapshot_request(SnapshotId { end_offset: 5, epoch: 1 }, 7, 9, 1024);
+        let request = fetch_snapshot_request(
+            SnapshotId {
+                end_offset: 5,
+                epoch: 1,
+            },
+            7,
+            9,
+            1024,
+        );
         let frame = encode(&request, version, 1, CLIENT_ID).expect("a request");
-        assert_eq!(frame[4 + 8 + 2 + CLIENT_ID.len() + 1..][..4], [0xff; 4], "version {version}");
+        assert_eq!(
+            frame[4 + 8 + 2 + CLIENT_ID.len() + 1..][..4],
+            [0xff; 4],
+            "version {version}"
+        );
         assert_eq!(frame.last(), Some(&0), "version {version}");
     }
 }

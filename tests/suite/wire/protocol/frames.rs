@@ -15,7 +15,9 @@ fn frames() -> Vec<(String, Api, Bytes)> {
     let mut frames = Vec::new();
     for (file, path) in files("frames") {
         for ((name, version), bytes) in frames_of(&path) {
-            let api = all().into_iter().find(|api| (api.name, api.version) == (&name, version));
+            let api = all()
+                .into_iter()
+                .find(|api| (api.name, api.version) == (&name, version));
             if let Some(api) = api.filter(|_| known.insert((name.clone(), version, bytes.clone()))) {
                 frames.push((format!("{file}: {name} v{version}"), api, bytes));
             }
@@ -30,10 +32,19 @@ fn recorded_frames_match_the_codec() {
     for (_, api, frame) in &frames {
         assert_same_values(api, frame);
     }
-    for name in
-        ["ApiVersions", "Metadata", "DescribeQuorum", "DescribeCluster", "DescribeConfigs", "Fetch", "FetchSnapshot"]
-    {
-        assert!(frames.iter().any(|(_, api, _)| api.name == name), "no {name} was recorded");
+    for name in [
+        "ApiVersions",
+        "Metadata",
+        "DescribeQuorum",
+        "DescribeCluster",
+        "DescribeConfigs",
+        "Fetch",
+        "FetchSnapshot",
+    ] {
+        assert!(
+            frames.iter().any(|(_, api, _)| api.name == name),
+            "no {name} was recorded"
+        );
     }
 }
 

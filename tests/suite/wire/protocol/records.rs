@@ -18,7 +18,9 @@ use support::random::config;
 
 fn parse_value(value: &[u8]) -> Result<Record, String> {
     let bytes = encoded(&[record(0, 0, false, None, Some(Bytes::copy_from_slice(value)))]);
-    read(&bytes).map(|mut all| all.remove(0)).map_err(|malformed| malformed.what)
+    read(&bytes)
+        .map(|mut all| all.remove(0))
+        .map_err(|malformed| malformed.what)
 }
 
 fn text() -> impl Strategy<Value = String> {
@@ -43,7 +45,12 @@ fn features() -> impl Strategy<Value = Vec<(String, i16, i16)>> {
 }
 
 fn register_broker() -> impl Strategy<Value = RegisterBroker> {
-    let ids = (any::<i32>(), any::<i64>(), any::<[u8; 16]>(), vec(any::<[u8; 16]>(), 0..3));
+    let ids = (
+        any::<i32>(),
+        any::<i64>(),
+        any::<[u8; 16]>(),
+        vec(any::<[u8; 16]>(), 0..3),
+    );
     (ids, any::<[bool; 3]>(), endpoints(), features()).prop_map(
         |((id, epoch, incarnation, log_dirs), [migrating, fenced, shutdown], endpoints, features)| RegisterBroker {
             id,
@@ -61,14 +68,19 @@ fn register_broker() -> impl Strategy<Value = RegisterBroker> {
 
 fn change() -> impl Strategy<Value = BrokerRegistrationChange> {
     let ids = (any::<i32>(), any::<i64>(), vec(any::<[u8; 16]>(), 0..3));
-    let changes = (any::<Option<bool>>(), any::<bool>().prop_map(|shuts_down| shuts_down.then_some(true)));
-    (ids, changes).prop_map(|((id, epoch, log_dirs), (fenced, in_controlled_shutdown))| BrokerRegistrationChange {
-        id,
-        epoch,
-        fenced,
-        in_controlled_shutdown,
-        log_dirs,
-    })
+    let changes = (
+        any::<Option<bool>>(),
+        any::<bool>().prop_map(|shuts_down| shuts_down.then_some(true)),
+    );
+    (ids, changes).prop_map(
+        |((id, epoch, log_dirs), (fenced, in_controlled_shutdown))| BrokerRegistrationChange {
+            id,
+            epoch,
+            fenced,
+            in_controlled_shutdown,
+            log_dirs,
+        },
+    )
 }
 
 fn register_controller() -> impl Strategy<Value = RegisterController> {
@@ -132,7 +144,10 @@ proptest! {
 #[test]
 fn zk_migration_states_are_parsed() {
     for state in [2, 1, 3] {
-        assert_eq!(parse_value(&[1, 0x15, 0, state, 0]), Ok(Record::ZkMigrationState(state.cast_signed())));
+        assert_eq!(
+            parse_value(&[1, 0x15, 0, state, 0]),
+            Ok(Record::ZkMigrationState(state.cast_signed()))
+        );
     }
 }
 
@@ -147,23 +162,33 @@ fn control_records_from_the_codec_are_parsed() {
     };
     for version in [0, 1] {
         let voters = || [1, 2].map(|id| Voter::default().with_voter_id(id)).to_vec();
-        let said = LeaderChangeMessage::default().with_version(version).with_leader_id(BrokerId(3002));
+        let said = LeaderChangeMessage::default()
+            .with_version(version)
+            .with_leader_id(BrokerId(3002));
         let said = said.with_voters(voters()).with_granting_voters(voters());
-        let read = control(2, version, &|value, version| said.encode(value, version).expect("a message"));
+        let read = control(2, version, &|value, version| {
+            said.encode(value, version).expect("a message")
+        });
         assert_eq!(read, Ok(Record::LeaderChange { leader: 3002 }));
     }
     let header = SnapshotHeaderRecord::default().with_last_contained_log_timestamp(77);
-    let read = control(3, 0, &|value, version| header.encode(value, version).expect("a message"));
+    let read = control(3, 0, &|value, version| {
+        header.encode(value, version).expect("a message")
+    });
     assert_eq!(read, Ok(Record::SnapshotHeader { last_contained: 77 }));
     let footer = SnapshotFooterRecord::default();
-    let read = control(4, 0, &|value, version| footer.encode(value, version).expect("a message"));
+    let read = control(4, 0, &|value, version| {
+        footer.encode(value, version).expect("a message")
+    });
     assert_eq!(read, Ok(Record::SnapshotFooter));
     let version = KRaftVersionRecord::default().with_k_raft_version(1);
     let read = control(5, 0, &|value, at| version.encode(value, at).expect("a message"));
     assert_eq!(read, Ok(Record::KraftVersion(1)));
     let voter = |id| {
         let endpoint = voters_record::Endpoint::default().with_port(9093);
-        voters_record::Voter::default().with_voter_id(BrokerId(id)).with_endpoints(vec![endpoint])
+        voters_record::Voter::default()
+            .with_voter_id(BrokerId(id))
+            .with_endpoints(vec![endpoint])
     };
     let voters = VotersRecord::default().with_voters(vec![voter(3001), voter(3003)]);
     let read = control(6, 0, &|value, at| voters.encode(value, at).expect("a message"));
@@ -185,7 +210,12 @@ fn unknown_versions_of_relevant_records_are_rejected() {
     ] {
         let words = format!("version {} of {name}, which kraft-check doesn't support", newest + 1);
         assert_eq!(parse_value(&[1, key, newest + 1]), Err(words));
-        assert!(!parse_value(&[1, key, newest]).expect_err("no fields").contains("doesn't support"), "{name}");
+        assert!(
+            !parse_value(&[1, key, newest])
+                .expect_err("no fields")
+                .contains("doesn't support"),
+            "{name}"
+        );
     }
     // We read no fields of these records, so every version is accepted.
     for (key, record) in [
@@ -198,14 +228,22 @@ fn unknown_versions_of_relevant_records_are_rejected() {
     ] {
         assert_eq!(parse_value(&[1, key, 9, 1, 2, 3]), Ok(record));
     }
-    assert_eq!(parse_value(&[0, 21, 0, 1, 0]), Err("a record with frame version 0".to_owned()));
+    assert_eq!(
+        parse_value(&[0, 21, 0, 1, 0]),
+        Err("a record with frame version 0".to_owned())
+    );
 }
 
 /// KIP-1066 adds the cordoned log directories as a tagged field: in version 4 of `RegisterBrokerRecord`
 /// and in version 3 of `BrokerRegistrationChangeRecord`.
 #[test]
 fn unknown_tagged_fields_are_skipped() {
-    let broker = RegisterBroker { id: 5, epoch: 6, log_dirs: vec![[7; 16]], ..RegisterBroker::default() };
+    let broker = RegisterBroker {
+        id: 5,
+        epoch: 6,
+        log_dirs: vec![[7; 16]],
+        ..RegisterBroker::default()
+    };
     let written = encode_batch(0, 1, 1, &[Record::RegisterBroker(broker.clone())], LEVEL);
     let own = Batch::read(&written).expect("a batch");
     let raw = own.records().next().expect("one").expect("a record");
@@ -218,7 +256,12 @@ fn unknown_tagged_fields_are_skipped() {
     assert_eq!(parse_value(&newer), Ok(Record::RegisterBroker(broker)));
     let ids = [&5_i32.to_be_bytes()[..], &6_i64.to_be_bytes()].concat();
     let changed = [&[1, 17, 3], &ids[..], &[2, 0, 1, 0xff, 3, 17, 2], &[9; 16]].concat();
-    let change = BrokerRegistrationChange { id: 5, epoch: 6, fenced: Some(false), ..Default::default() };
+    let change = BrokerRegistrationChange {
+        id: 5,
+        epoch: 6,
+        fenced: Some(false),
+        ..Default::default()
+    };
     assert_eq!(parse_value(&changed), Ok(Record::BrokerRegistrationChange(change)));
 }
 
@@ -231,9 +274,26 @@ fn oversized_registrations_are_rejected() {
         read(&written).expect_err("too much").what
     };
     let long_name = || vec![("x".repeat(1025), 0, 0)];
-    assert_eq!(refused(&|it| it.features = long_name()), "a string of 1025 bytes, more than the limit of 1024");
-    assert_eq!(refused(&|it| it.features = vec![("x".to_owned(), 0, 0); 65]), "65 features, more than the limit of 64");
-    let place = RecordEndpoint { name: "a".to_owned(), host: "b".to_owned(), port: 1, security_protocol: 0 };
-    assert_eq!(refused(&|it| it.endpoints = vec![place.clone(); 65]), "65 endpoints, more than the limit of 64");
-    assert_eq!(refused(&|it| it.log_dirs = vec![[0; 16]; 1025]), "1025 log directories, more than the limit of 1024");
+    assert_eq!(
+        refused(&|it| it.features = long_name()),
+        "a string of 1025 bytes, more than the limit of 1024"
+    );
+    assert_eq!(
+        refused(&|it| it.features = vec![("x".to_owned(), 0, 0); 65]),
+        "65 features, more than the limit of 64"
+    );
+    let place = RecordEndpoint {
+        name: "a".to_owned(),
+        host: "b".to_owned(),
+        port: 1,
+        security_protocol: 0,
+    };
+    assert_eq!(
+        refused(&|it| it.endpoints = vec![place.clone(); 65]),
+        "65 endpoints, more than the limit of 64"
+    );
+    assert_eq!(
+        refused(&|it| it.log_dirs = vec![[0; 16]; 1025]),
+        "1025 log directories, more than the limit of 1024"
+    );
 }

@@ -51,8 +51,15 @@ pub(crate) fn assert_same_values(api: &Api, frame: &Bytes) {
             assert_same_topics(&own.expect("topics"), &decode::<MetadataRequest>(frame, version));
             compare::<MetadataRequest, _>(frame, version, metadata::led_partitions, |it| Some(led_partitions(it)));
             compare::<MetadataRequest, _>(frame, version, metadata::denied_topics, |it| {
-                let denied = it.topics.iter().filter(|topic| topic.error_code == TOPIC_AUTHORIZATION_FAILED);
-                Some(denied.map(|topic| topic.name.as_ref().map_or("", |name| name.as_str()).into()).collect())
+                let denied = it
+                    .topics
+                    .iter()
+                    .filter(|topic| topic.error_code == TOPIC_AUTHORIZATION_FAILED);
+                Some(
+                    denied
+                        .map(|topic| topic.name.as_ref().map_or("", |name| name.as_str()).into())
+                        .collect(),
+                )
             });
         }
         DescribeQuorumRequest::KEY => {
@@ -99,7 +106,10 @@ pub(crate) fn assert_same_values(api: &Api, frame: &Bytes) {
         FetchSnapshotRequest::KEY => assert_same_snapshot(frame, version),
         SaslHandshakeRequest::KEY => compare::<SaslHandshakeRequest, _>(frame, version, sasl::handshake, |it| {
             let mechanisms = it.mechanisms.iter().map(ToString::to_string).collect();
-            Some(Handshake { error_code: it.error_code, mechanisms })
+            Some(Handshake {
+                error_code: it.error_code,
+                mechanisms,
+            })
         }),
         SaslAuthenticateRequest::KEY => {
             compare::<SaslAuthenticateRequest, _>(frame, version, sasl::authentication, |it| {
@@ -117,7 +127,9 @@ pub(crate) fn assert_same_values(api: &Api, frame: &Bytes) {
 
 fn old_members(response: &DescribeGroupsResponse) -> Option<Vec<GroupMember>> {
     let groups = &response.groups;
-    let members = groups.iter().flat_map(|group| group.members.iter().map(move |member| (group, member)));
+    let members = groups
+        .iter()
+        .flat_map(|group| group.members.iter().map(move |member| (group, member)));
     let old = members.filter(|(_, member)| member.member_metadata.starts_with(&[0, 0]));
     let old = old.map(|(group, member)| GroupMember {
         group: group.group_id.as_str().into(),
@@ -142,10 +154,20 @@ fn compare<A: ApiRequest, T: PartialEq + Debug>(
 }
 
 fn api_versions(response: &ApiVersionsResponse, version: i16) -> ApiVersions {
-    let supported = response.supported_features.iter().find(|it| it.name.as_str() == "metadata.version");
-    let finalized = response.finalized_features.iter().find(|it| it.name.as_str() == "metadata.version");
+    let supported = response
+        .supported_features
+        .iter()
+        .find(|it| it.name.as_str() == "metadata.version");
+    let finalized = response
+        .finalized_features
+        .iter()
+        .find(|it| it.name.as_str() == "metadata.version");
     ApiVersions {
-        apis: response.api_keys.iter().map(|it| (it.api_key, it.min_version, it.max_version)).collect(),
+        apis: response
+            .api_keys
+            .iter()
+            .map(|it| (it.api_key, it.min_version, it.max_version))
+            .collect(),
         zk_migration_ready: (version >= 3).then_some(response.zk_migration_ready),
         features: Features {
             supported: supported.map(|it| (it.min_version, it.max_version)),
@@ -156,13 +178,23 @@ fn api_versions(response: &ApiVersionsResponse, version: i16) -> ApiVersions {
 }
 
 fn endpoint(id: BrokerId, host: &str, port: i32) -> (NodeId, Endpoint) {
-    (id.0, Endpoint { host: host.to_lowercase(), port: u16::try_from(port).expect("a port") })
+    (
+        id.0,
+        Endpoint {
+            host: host.to_lowercase(),
+            port: u16::try_from(port).expect("a port"),
+        },
+    )
 }
 
 fn assert_same_brokers(frame: &Bytes, version: i16) {
     let own = read_metadata(frame, version).expect("metadata");
     let other = decode::<MetadataRequest>(frame, version);
-    let brokers: Vec<_> = other.brokers.iter().map(|it| endpoint(it.node_id, &it.host, it.port)).collect();
+    let brokers: Vec<_> = other
+        .brokers
+        .iter()
+        .map(|it| endpoint(it.node_id, &it.host, it.port))
+        .collect();
     assert_eq!(*own.brokers, *brokers);
     assert_eq!(
         (own.cluster_id.as_deref(), own.controller_ids),
@@ -182,13 +214,22 @@ fn assert_same_topics(own: &Topics, other: &MetadataResponse) {
     let degraded = failed_topics + partitions().filter(|partition| !is_healthy(partition)).count();
     let counts = [own.topics, own.partitions].map(|count| usize::try_from(count).expect("few"));
     assert_eq!(counts, [other.topics.len(), partitions().count()]);
-    assert_eq!(own.degraded.len() + usize::try_from(own.degraded_omitted).expect("few"), degraded);
+    assert_eq!(
+        own.degraded.len() + usize::try_from(own.degraded_omitted).expect("few"),
+        degraded
+    );
     let mut assigned: Vec<NodeId> = partitions().flat_map(|it| &it.replica_nodes).map(|id| id.0).collect();
     assigned.sort_unstable();
     assigned.dedup();
-    assert_eq!(own.assigned.iter().flatten().map(|(id, _)| *id).collect::<Vec<_>>(), assigned);
+    assert_eq!(
+        own.assigned.iter().flatten().map(|(id, _)| *id).collect::<Vec<_>>(),
+        assigned
+    );
     let placed = own.placement.iter().flat_map(|placement| placement.iter());
-    let placed: BTreeSet<Vec<NodeId>> = placed.flat_map(|it| it.brokers.chunks(it.width)).map(Vec::from).collect();
+    let placed: BTreeSet<Vec<NodeId>> = placed
+        .flat_map(|it| it.brokers.chunks(it.width))
+        .map(Vec::from)
+        .collect();
     let healthy = partitions().filter(|partition| is_healthy(partition)).map(|partition| {
         let mut replicas: Vec<NodeId> = partition.replica_nodes.iter().map(|id| id.0).collect();
         replicas.sort_unstable();
@@ -197,7 +238,11 @@ fn assert_same_topics(own: &Topics, other: &MetadataResponse) {
     assert_eq!(placed, healthy.collect());
     for (id, load) in own.loads.iter().flatten() {
         let widest = |topic: &MetadataResponseTopic| {
-            let replicas = topic.partitions.iter().map(|it| &it.replica_nodes).filter(|it| it.contains(&BrokerId(*id)));
+            let replicas = topic
+                .partitions
+                .iter()
+                .map(|it| &it.replica_nodes)
+                .filter(|it| it.contains(&BrokerId(*id)));
             replicas.map(Vec::len).max()
         };
         let topics: Vec<usize> = other.topics.iter().filter_map(widest).collect();
@@ -215,9 +260,14 @@ fn quorum(response: &DescribeQuorumResponse) -> Option<Quorum> {
         last_fetch: known(it.last_fetch_timestamp),
         last_caught_up: known(it.last_caught_up_timestamp),
     };
-    let directories = partition.current_voters.iter().filter(|it| !it.replica_directory_id.is_nil());
+    let directories = partition
+        .current_voters
+        .iter()
+        .filter(|it| !it.replica_directory_id.is_nil());
     let nodes = response.nodes.iter().flat_map(|node| {
-        node.listeners.iter().map(|listener| endpoint(node.node_id, &listener.host, i32::from(listener.port)))
+        node.listeners
+            .iter()
+            .map(|listener| endpoint(node.node_id, &listener.host, i32::from(listener.port)))
     });
     match partition.error_code {
         NOT_LEADER_OR_FOLLOWER => Some(Quorum::NotLeader),
@@ -237,21 +287,38 @@ fn quorum(response: &DescribeQuorumResponse) -> Option<Quorum> {
 }
 
 fn cluster(response: &DescribeClusterResponse) -> Option<Cluster> {
-    let controllers = response.brokers.iter().map(|it| endpoint(it.broker_id, &it.host, it.port)).collect();
-    (response.error_code == NO_ERROR).then(|| Cluster { cluster_id: response.cluster_id.to_string(), controllers })
+    let controllers = response
+        .brokers
+        .iter()
+        .map(|it| endpoint(it.broker_id, &it.host, it.port))
+        .collect();
+    (response.error_code == NO_ERROR).then(|| Cluster {
+        cluster_id: response.cluster_id.to_string(),
+        controllers,
+    })
 }
 
 fn configs(response: &DescribeConfigsResponse) -> Option<Configs> {
     let own = response.results.iter().find(|result| result.error_code == NO_ERROR)?;
-    let properties = own.configs.iter().map(|it| (it.name.to_string(), it.value.as_ref().map(ToString::to_string)));
+    let properties = own
+        .configs
+        .iter()
+        .map(|it| (it.name.to_string(), it.value.as_ref().map(ToString::to_string)));
     Some(Configs {
         id: own.resource_name.parse().ok()?,
         properties: properties.collect(),
         sources: own.configs.iter().map(|it| it.config_source).collect(),
-        min_isr_in_file: own.configs.iter().find(|it| it.name.as_str() == "min.insync.replicas").and_then(|it| {
-            let in_file = it.synonyms.iter().find(|synonym| synonym.source == STATIC_BROKER_CONFIG)?;
-            in_file.value.as_ref()?.parse().ok()
-        }),
+        min_isr_in_file: own
+            .configs
+            .iter()
+            .find(|it| it.name.as_str() == "min.insync.replicas")
+            .and_then(|it| {
+                let in_file = it
+                    .synonyms
+                    .iter()
+                    .find(|synonym| synonym.source == STATIC_BROKER_CONFIG)?;
+                in_file.value.as_ref()?.parse().ok()
+            }),
         dynamic: own.configs.iter().filter_map(dynamic_setting).collect(),
         ..Configs::default()
     })
@@ -272,25 +339,50 @@ fn dynamic_setting(config: &DescribeConfigsResourceResult) -> Option<DynamicSett
 }
 
 fn min_isr(response: &DescribeConfigsResponse) -> Option<Vec<MinIsr>> {
-    let values =
-        response.results.iter().filter(|it| it.error_code != UNKNOWN_TOPIC_OR_PARTITION).filter_map(|result| {
+    let values = response
+        .results
+        .iter()
+        .filter(|it| it.error_code != UNKNOWN_TOPIC_OR_PARTITION)
+        .filter_map(|result| {
             let topic = result.resource_name.as_str().into();
             if result.error_code == TOPIC_AUTHORIZATION_FAILED {
-                return Some(MinIsr { topic, min_isr: None, is_inherited: false });
+                return Some(MinIsr {
+                    topic,
+                    min_isr: None,
+                    is_inherited: false,
+                });
             }
-            let property = result.configs.iter().find(|it| it.name.as_str() == "min.insync.replicas")?;
+            let property = result
+                .configs
+                .iter()
+                .find(|it| it.name.as_str() == "min.insync.replicas")?;
             let min_isr = Some(property.value.as_ref()?.parse().ok()?);
-            Some(MinIsr { topic, min_isr, is_inherited: property.config_source != TOPIC_CONFIG })
+            Some(MinIsr {
+                topic,
+                min_isr,
+                is_inherited: property.config_source != TOPIC_CONFIG,
+            })
         });
     let expected = [NO_ERROR, UNKNOWN_TOPIC_OR_PARTITION, TOPIC_AUTHORIZATION_FAILED];
-    response.results.iter().all(|result| expected.contains(&result.error_code)).then(|| values.collect())
+    response
+        .results
+        .iter()
+        .all(|result| expected.contains(&result.error_code))
+        .then(|| values.collect())
 }
 
 fn log_ends(response: &ListOffsetsResponse) -> Option<Vec<LogEnd>> {
-    let partitions = response.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |it| (topic, it)));
+    let partitions = response
+        .topics
+        .iter()
+        .flat_map(|topic| topic.partitions.iter().map(move |it| (topic, it)));
     let ends = partitions.map(|(topic, it)| {
-        let end =
-            LogEnd { topic: topic.name.as_str().into(), index: it.partition_index, offset: it.offset, newest: None };
+        let end = LogEnd {
+            topic: topic.name.as_str().into(),
+            index: it.partition_index,
+            offset: it.offset,
+            newest: None,
+        };
         (it.error_code == NO_ERROR).then_some(end)
     });
     ends.collect()
@@ -299,29 +391,52 @@ fn log_ends(response: &ListOffsetsResponse) -> Option<Vec<LogEnd>> {
 fn eligible_leaders(response: &DescribeTopicPartitionsResponse) -> Option<EligibleLeadersPage> {
     let ids = |ids: &Option<Vec<BrokerId>>| ids.iter().flatten().map(|id| id.0).collect();
     let partitions = response.topics.iter().flat_map(|topic| {
-        topic.partitions.iter().filter(|it| it.isr_nodes.is_empty()).map(move |it| EligibleLeaders {
-            topic: topic.name.as_ref().map_or("", |name| name.as_str()).into(),
-            index: it.partition_index,
-            eligible: ids(&it.eligible_leader_replicas),
-            last_known: ids(&it.last_known_elr),
-        })
+        topic
+            .partitions
+            .iter()
+            .filter(|it| it.isr_nodes.is_empty())
+            .map(move |it| EligibleLeaders {
+                topic: topic.name.as_ref().map_or("", |name| name.as_str()).into(),
+                index: it.partition_index,
+                eligible: ids(&it.eligible_leader_replicas),
+                last_known: ids(&it.last_known_elr),
+            })
     });
-    let next = response.next_cursor.as_ref().map(|it| (it.topic_name.as_str().into(), it.partition_index));
-    let is_fine =
-        response.topics.iter().all(|topic| [NO_ERROR, UNKNOWN_TOPIC_OR_PARTITION].contains(&topic.error_code));
-    is_fine.then(|| EligibleLeadersPage { partitions: partitions.collect(), next })
+    let next = response
+        .next_cursor
+        .as_ref()
+        .map(|it| (it.topic_name.as_str().into(), it.partition_index));
+    let is_fine = response
+        .topics
+        .iter()
+        .all(|topic| [NO_ERROR, UNKNOWN_TOPIC_OR_PARTITION].contains(&topic.error_code));
+    is_fine.then(|| EligibleLeadersPage {
+        partitions: partitions.collect(),
+        next,
+    })
 }
 
 fn topic_settings(response: &DescribeConfigsResponse) -> Option<Vec<TopicSetting>> {
-    let topics = || response.results.iter().filter(|topic| topic.error_code != UNKNOWN_TOPIC_OR_PARTITION);
+    let topics = || {
+        response
+            .results
+            .iter()
+            .filter(|topic| topic.error_code != UNKNOWN_TOPIC_OR_PARTITION)
+    };
     let settings = topics().flat_map(|topic| {
         let changed = topic.configs.iter().filter(|it| it.config_source == TOPIC_CONFIG);
         changed.filter_map(|it| {
             let (name, value) = (it.name.to_string(), it.value.as_ref()?.to_string());
-            Some(TopicSetting { topic: topic.resource_name.as_str().into(), name, value })
+            Some(TopicSetting {
+                topic: topic.resource_name.as_str().into(),
+                name,
+                value,
+            })
         })
     });
-    topics().all(|topic| topic.error_code == NO_ERROR).then(|| settings.collect())
+    topics()
+        .all(|topic| topic.error_code == NO_ERROR)
+        .then(|| settings.collect())
 }
 
 fn led_partitions(response: &MetadataResponse) -> LedPartitions {
@@ -329,54 +444,108 @@ fn led_partitions(response: &MetadataResponse) -> LedPartitions {
     for topic in &response.topics {
         let name: Arc<str> = topic.name.as_ref().map_or("", |name| name.as_str()).into();
         for partition in &topic.partitions {
-            led.entry(partition.leader_id.0).or_default().push((Arc::clone(&name), partition.partition_index));
+            led.entry(partition.leader_id.0)
+                .or_default()
+                .push((Arc::clone(&name), partition.partition_index));
         }
     }
     led
 }
 
 fn highest_timestamps(response: &ListOffsetsResponse) -> Option<Vec<HighestTimestamp>> {
-    let partitions = || response.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |it| (topic, it)));
-    let timestamps = partitions().filter(|(_, it)| it.timestamp >= 0).map(|(topic, it)| HighestTimestamp {
-        topic: topic.name.as_str().into(),
-        index: it.partition_index,
-        timestamp: it.timestamp,
-    });
-    partitions().all(|(_, it)| it.error_code == NO_ERROR).then(|| timestamps.collect())
+    let partitions = || {
+        response
+            .topics
+            .iter()
+            .flat_map(|topic| topic.partitions.iter().map(move |it| (topic, it)))
+    };
+    let timestamps = partitions()
+        .filter(|(_, it)| it.timestamp >= 0)
+        .map(|(topic, it)| HighestTimestamp {
+            topic: topic.name.as_str().into(),
+            index: it.partition_index,
+            timestamp: it.timestamp,
+        });
+    partitions()
+        .all(|(_, it)| it.error_code == NO_ERROR)
+        .then(|| timestamps.collect())
 }
 
 fn log_dirs(response: &DescribeLogDirsResponse) -> Option<LogDirs> {
-    let failed = response.results.iter().filter(|it| it.error_code != NO_ERROR).map(|it| it.log_dir.to_string());
-    let topics = response.results.iter().flat_map(|it| &it.topics).map(|topic| topic.name.as_str().into());
+    let failed = response
+        .results
+        .iter()
+        .filter(|it| it.error_code != NO_ERROR)
+        .map(|it| it.log_dir.to_string());
+    let topics = response
+        .results
+        .iter()
+        .flat_map(|it| &it.topics)
+        .map(|topic| topic.name.as_str().into());
     let is_allowed = response.error_code == NO_ERROR && !response.results.is_empty();
-    let disks = response.results.iter().filter(|it| it.error_code == NO_ERROR && it.total_bytes > 0).filter_map(|it| {
-        let (total, usable) = (it.total_bytes.unsigned_abs(), it.usable_bytes.try_into().ok()?);
-        Some(Disk { path: it.log_dir.to_string(), total, usable })
-    });
+    let disks = response
+        .results
+        .iter()
+        .filter(|it| it.error_code == NO_ERROR && it.total_bytes > 0)
+        .filter_map(|it| {
+            let (total, usable) = (it.total_bytes.unsigned_abs(), it.usable_bytes.try_into().ok()?);
+            Some(Disk {
+                path: it.log_dir.to_string(),
+                total,
+                usable,
+            })
+        });
     let mut unused = Vec::new();
-    for (result, topic) in response.results.iter().flat_map(|it| it.topics.iter().map(move |topic| (it, topic))) {
-        for partition in topic.partitions.iter().filter(|it| it.offset_lag == -1 && !it.is_future_key) {
+    for (result, topic) in response
+        .results
+        .iter()
+        .flat_map(|it| it.topics.iter().map(move |topic| (it, topic)))
+    {
+        for partition in topic
+            .partitions
+            .iter()
+            .filter(|it| it.offset_lag == -1 && !it.is_future_key)
+        {
             let (log_dir, topic) = (result.log_dir.as_str().into(), topic.name.as_str().into());
-            unused.push(PartitionDirectory { log_dir, topic, index: partition.partition_index });
+            unused.push(PartitionDirectory {
+                log_dir,
+                topic,
+                index: partition.partition_index,
+            });
         }
     }
     let (failed, disks, topics) = (failed.collect(), disks.collect(), topics.collect());
-    is_allowed.then(|| LogDirs { failed, disks, topics, strays: Vec::new(), unused })
+    is_allowed.then(|| LogDirs {
+        failed,
+        disks,
+        topics,
+        strays: Vec::new(),
+        unused,
+    })
 }
 
 fn replica_sizes(response: &DescribeLogDirsResponse) -> Option<Vec<ReplicaSize>> {
     let topics = response.results.iter().flat_map(|it| &it.topics);
     let partitions = topics.flat_map(|topic| topic.partitions.iter().map(move |it| (topic, it)));
-    let sizes = partitions.filter(|(_, it)| !it.is_future_key).filter_map(|(topic, it)| {
-        let bytes = it.partition_size.try_into().ok()?;
-        Some(ReplicaSize { topic: topic.name.as_str().into(), index: it.partition_index, bytes })
-    });
+    let sizes = partitions
+        .filter(|(_, it)| !it.is_future_key)
+        .filter_map(|(topic, it)| {
+            let bytes = it.partition_size.try_into().ok()?;
+            Some(ReplicaSize {
+                topic: topic.name.as_str().into(),
+                index: it.partition_index,
+                bytes,
+            })
+        });
     log_dirs(response).map(|_| sizes.collect())
 }
 
 fn reassignments(response: &ListPartitionReassignmentsResponse) -> Option<Vec<Reassignment>> {
     let ids = |ids: &[BrokerId]| ids.iter().map(|id| id.0).collect();
-    let partitions = response.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |it| (topic, it)));
+    let partitions = response
+        .topics
+        .iter()
+        .flat_map(|topic| topic.partitions.iter().map(move |it| (topic, it)));
     let reassignments = partitions.map(|(topic, it)| Reassignment {
         topic: topic.name.as_str().into(),
         index: it.partition_index,
@@ -397,8 +566,11 @@ fn assert_same_fetch(frame: &Bytes, version: i16) {
         high_watermark: it.high_watermark,
         log_start_offset: it.log_start_offset,
         diverging: snapshot(it.diverging_epoch.end_offset, it.diverging_epoch.epoch),
-        leader: Some(Leader { id: it.current_leader.leader_id.0, epoch: it.current_leader.leader_epoch })
-            .filter(|leader| leader.id >= 0 || leader.epoch >= 0),
+        leader: Some(Leader {
+            id: it.current_leader.leader_id.0,
+            epoch: it.current_leader.leader_epoch,
+        })
+        .filter(|leader| leader.id >= 0 || leader.epoch >= 0),
         snapshot: snapshot(it.snapshot_id.end_offset, it.snapshot_id.epoch),
         records: it.records.clone().unwrap_or_default(),
     };
@@ -409,15 +581,25 @@ fn assert_same_fetch(frame: &Bytes, version: i16) {
 fn assert_same_snapshot(frame: &Bytes, version: i16) {
     let own = read_fetch_snapshot(frame, version).expect("a response");
     let other = decode::<FetchSnapshotRequest>(frame, version);
-    let expected = other.topics.first().map(|topic| &topic.partitions[0]).map(|it| SnapshotPartition {
-        error_code: it.error_code,
-        snapshot: SnapshotId { end_offset: it.snapshot_id.end_offset, epoch: it.snapshot_id.epoch },
-        // The codec represents a missing leader by 0 in both fields.
-        leader: Some(Leader { id: it.current_leader.leader_id.0, epoch: it.current_leader.leader_epoch })
+    let expected = other
+        .topics
+        .first()
+        .map(|topic| &topic.partitions[0])
+        .map(|it| SnapshotPartition {
+            error_code: it.error_code,
+            snapshot: SnapshotId {
+                end_offset: it.snapshot_id.end_offset,
+                epoch: it.snapshot_id.epoch,
+            },
+            // The codec represents a missing leader by 0 in both fields.
+            leader: Some(Leader {
+                id: it.current_leader.leader_id.0,
+                epoch: it.current_leader.leader_epoch,
+            })
             .filter(|leader| leader.id != 0 || leader.epoch != 0),
-        size: it.size,
-        position: it.position,
-        bytes: it.unaligned_records.clone(),
-    });
+            size: it.size,
+            position: it.position,
+            bytes: it.unaligned_records.clone(),
+        });
     assert_eq!((own.error_code, own.partition), (other.error_code, expected));
 }

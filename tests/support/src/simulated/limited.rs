@@ -113,9 +113,14 @@ fn is_about_topics(request: &RawRequest) -> bool {
 
 /// A request for the topic that the login may describe, instead of one for all topics.
 fn only_topic(request: &RawRequest) -> Option<Bytes> {
-    let body: MetadataRequest = (request.key == MetadataRequest::KEY).then(|| request.decode_body())?.ok()?;
+    let body: MetadataRequest = (request.key == MetadataRequest::KEY)
+        .then(|| request.decode_body())?
+        .ok()?;
     let topic = MetadataRequestTopic::default().with_name(Some(TopicName(StrBytes::from_static_str(VISIBLE_TOPIC))));
-    let body = body.topics.is_none().then(|| body.clone().with_topics(Some(vec![topic])))?;
+    let body = body
+        .topics
+        .is_none()
+        .then(|| body.clone().with_topics(Some(vec![topic])))?;
     Some(protocol::encode(&body, request.version, request.correlation_id, CLIENT_ID).expect("a valid request"))
 }
 
@@ -142,7 +147,11 @@ fn denial(request: &RawRequest) -> Bytes {
         DescribeConfigsRequest::KEY => {
             let body: DescribeConfigsRequest = request.decode_body().expect("a valid request");
             let results = body.resources.into_iter().map(|resource| {
-                let code = if resource.resource_type == TOPIC { TOPIC_AUTHORIZATION_FAILED } else { code };
+                let code = if resource.resource_type == TOPIC {
+                    TOPIC_AUTHORIZATION_FAILED
+                } else {
+                    code
+                };
                 DescribeConfigsResult::default()
                     .with_error_code(code)
                     .with_resource_type(resource.resource_type)
@@ -173,7 +182,12 @@ impl Hidden {
             Self::Permission(Permission::DescribeOtherTopics) => Fault::SomeTopicsHidden,
             _ => return false,
         };
-        let nodes: Vec<NodeId> = cluster.brokers.keys().chain(cluster.quorum.controllers.keys()).copied().collect();
+        let nodes: Vec<NodeId> = cluster
+            .brokers
+            .keys()
+            .chain(cluster.quorum.controllers.keys())
+            .copied()
+            .collect();
         for node in nodes {
             cluster.faults.add(NodeFault { node, fault });
         }
@@ -235,7 +249,9 @@ impl Failure {
 
     async fn connect(self, limits: Limits) -> Result<DuplexStream, Error> {
         if self != Self::Silent {
-            return Err(timeout_at(limits.request_deadline(), self.happen()).await.unwrap_or(limits.no_connection()));
+            return Err(timeout_at(limits.request_deadline(), self.happen())
+                .await
+                .unwrap_or(limits.no_connection()));
         }
         let (ours, theirs) = duplex(64 * 1024);
         tokio::spawn(async move {
@@ -250,7 +266,9 @@ impl Network for Limited {
     type Stream = DuplexStream;
 
     async fn connect(&self, kind: NodeKind, endpoint: &Endpoint, limits: Limits) -> Result<DuplexStream, kafka::Error> {
-        let Some(hidden) = self.hidden else { return self.cluster.connect(kind, endpoint, limits).await };
+        let Some(hidden) = self.hidden else {
+            return self.cluster.connect(kind, endpoint, limits).await;
+        };
         let id = NodeId::from(endpoint.port);
         if let Some(failure) = hidden.of_node(kind, id) {
             self.has_hidden.store(true, Ordering::Relaxed);
@@ -282,8 +300,17 @@ impl Network for Limited {
     }
 
     async fn scrape(&self, request: &HttpRequest) -> Result<HttpResponse, Error> {
-        let id = request.url.rsplit('/').next().and_then(|id| id.parse().ok()).expect("a URL that ends with an id");
-        let kind = if id < FIRST_CONTROLLER { NodeKind::Broker } else { NodeKind::Controller };
+        let id = request
+            .url
+            .rsplit('/')
+            .next()
+            .and_then(|id| id.parse().ok())
+            .expect("a URL that ends with an id");
+        let kind = if id < FIRST_CONTROLLER {
+            NodeKind::Broker
+        } else {
+            NodeKind::Controller
+        };
         let failure = match self.hidden {
             Some(Hidden::Metrics(failure)) => Some(failure),
             hidden => hidden.and_then(|hidden| hidden.of_node(kind, id)),
@@ -300,8 +327,13 @@ impl Network for Limited {
         };
         self.has_hidden.store(true, Ordering::Relaxed);
         let is_changed = |line: &str| line.to_lowercase().contains("requestmetrics");
-        let lines =
-            scrape.text.lines().filter_map(|line| if is_changed(line) { change(line) } else { Some(line.to_owned()) });
+        let lines = scrape.text.lines().filter_map(|line| {
+            if is_changed(line) {
+                change(line)
+            } else {
+                Some(line.to_owned())
+            }
+        });
         Ok(HttpResponse::ok(lines.map(|line| line + "\n").collect::<String>()))
     }
 }

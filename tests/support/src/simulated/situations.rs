@@ -36,14 +36,27 @@ fn plan_and_expected(addresses: Addresses, hidden: Option<Hidden>) -> (Plan, Exp
     let (plan, expected) = match addresses {
         Addresses::All => (
             plan(&BROKERS.into(), &CONTROLLERS.into(), true),
-            Expected { brokers: Some(BROKERS.into()), zookeeper, ..Expected::default() },
+            Expected {
+                brokers: Some(BROKERS.into()),
+                zookeeper,
+                ..Expected::default()
+            },
         ),
-        Addresses::Bootstrap => {
-            (plan(&[1, 2].into(), &BTreeSet::new(), true), Expected { zookeeper, ..Expected::default() })
-        }
+        Addresses::Bootstrap => (
+            plan(&[1, 2].into(), &BTreeSet::new(), true),
+            Expected {
+                zookeeper,
+                ..Expected::default()
+            },
+        ),
     };
     (
-        Plan { depth: Depth::Upgrade, broker_metrics_url: template(), controller_metrics_url: template(), ..plan },
+        Plan {
+            depth: Depth::Upgrade,
+            broker_metrics_url: template(),
+            controller_metrics_url: template(),
+            ..plan
+        },
         expected,
     )
 }
@@ -55,15 +68,22 @@ pub async fn snapshot(cluster: &Cluster, addresses: Addresses, hidden: Option<Hi
     let has_hidden = Arc::new(AtomicBool::new(is_prepared));
     let cluster = Simulated::new(SharedCluster::new(cluster), Box::new(|| Fate::Calm));
     let (plan, expected) = plan_and_expected(addresses, hidden);
-    let network = Limited { cluster, hidden, has_hidden: Arc::clone(&has_hidden) };
+    let network = Limited {
+        cluster,
+        hidden,
+        has_hidden: Arc::clone(&has_hidden),
+    };
     let snapshot = two_probes(&Arc::new(ConnectionPool::new(network)), &plan, &expected).await;
     has_hidden.load(Ordering::Relaxed).then(|| with_plain_metrics(snapshot))
 }
 
 /// Gives the gauges their own names. Otherwise, most of the time would be spent on finding them, for every question.
 fn with_plain_metrics(mut snapshot: Snapshot) -> Snapshot {
-    for scrape in
-        snapshot.probes.iter_mut().flat_map(|probe| &mut probe.scrapes).flat_map(|scrape| &mut scrape.metrics.result)
+    for scrape in snapshot
+        .probes
+        .iter_mut()
+        .flat_map(|probe| &mut probe.scrapes)
+        .flat_map(|scrape| &mut scrape.metrics.result)
     {
         for sample in &mut scrape.samples {
             if let Some(gauge) = Gauge::ALL.into_iter().find(|gauge| gauge.matches(sample)) {
@@ -71,7 +91,11 @@ fn with_plain_metrics(mut snapshot: Snapshot) -> Snapshot {
             }
         }
     }
-    let name = |gauge: Gauge| MetricName { gauge, name: gauge.bean().to_owned(), labels: Vec::new() };
+    let name = |gauge: Gauge| MetricName {
+        gauge,
+        name: gauge.bean().to_owned(),
+        labels: Vec::new(),
+    };
     snapshot.metric_names = Gauge::ALL.map(name).into();
     snapshot
 }
@@ -94,9 +118,16 @@ pub fn hidden_things() -> Vec<Hidden> {
     let responses = apis.iter().flat_map(|api| nodes().map(|id| Hidden::Api(*api, id)));
     let of_nodes = BROKERS.into_iter().chain(CONTROLLERS);
     let of_nodes = of_nodes.flat_map(|id| [Failure::Refused, Failure::Silent].map(|it| Hidden::Node(id, it)));
-    let all_at_once = failures.into_iter().flat_map(|failure| [Hidden::Controllers(failure), Hidden::Metrics(failure)]);
+    let all_at_once = failures
+        .into_iter()
+        .flat_map(|failure| [Hidden::Controllers(failure), Hidden::Metrics(failure)]);
     let others = [Hidden::RequestCounts, Hidden::RequestsOfClients, Hidden::Zookeeper];
-    permissions.chain(responses).chain(of_nodes).chain(all_at_once).chain(others).collect()
+    permissions
+        .chain(responses)
+        .chain(of_nodes)
+        .chain(all_at_once)
+        .chain(others)
+        .collect()
 }
 
 /// A phase of the rehearsal, and what is wrong then.
@@ -108,18 +139,33 @@ pub const SITUATIONS: [Situation; 17] = [
     ("quorum-up", &[(3001, Fault::FlagOff)]),
     ("quorum-up", &[(2, Fault::UnderReplicated)]),
     ("metadata-copied", &[(3001, Fault::FlagOff)]),
-    ("metadata-copied", &[(3001, Fault::WriteBehind), (3002, Fault::WriteBehind), (3003, Fault::WriteBehind)]),
+    (
+        "metadata-copied",
+        &[
+            (3001, Fault::WriteBehind),
+            (3002, Fault::WriteBehind),
+            (3003, Fault::WriteBehind),
+        ],
+    ),
     ("metadata-copied", &[(3001, Fault::ZookeeperDown)]),
     ("broker-1-on-kraft", &[(3001, Fault::FlagOff)]),
     (
         "broker-1-on-kraft",
-        &[(3001, Fault::DualWriteStopped), (3002, Fault::DualWriteStopped), (3003, Fault::DualWriteStopped)],
+        &[
+            (3001, Fault::DualWriteStopped),
+            (3002, Fault::DualWriteStopped),
+            (3003, Fault::DualWriteStopped),
+        ],
     ),
     ("broker-3-on-kraft", &[(2, Fault::UnderReplicated)]),
     ("broker-3-on-kraft", &[(3, Fault::Down)]),
     (
         "broker-3-on-kraft",
-        &[(3001, Fault::MetadataErrors), (3002, Fault::MetadataErrors), (3003, Fault::MetadataErrors)],
+        &[
+            (3001, Fault::MetadataErrors),
+            (3002, Fault::MetadataErrors),
+            (3003, Fault::MetadataErrors),
+        ],
     ),
     ("finalized", &[(3, Fault::Refuse)]),
     ("finalized", &[(2, Fault::OldClients)]),
@@ -129,7 +175,11 @@ pub const SITUATIONS: [Situation; 17] = [
     ("upgrade-finalized", &[(2, Fault::Reassigning)]),
     (
         "broker-3-back-in-migration-mode",
-        &[(3001, Fault::WriteBehind), (3002, Fault::WriteBehind), (3003, Fault::WriteBehind)],
+        &[
+            (3001, Fault::WriteBehind),
+            (3002, Fault::WriteBehind),
+            (3003, Fault::WriteBehind),
+        ],
     ),
 ];
 
@@ -152,7 +202,10 @@ pub fn happen(faults: &[(NodeId, Fault)], cluster: &Cluster) -> Cluster {
             // A controller registers its flag when it starts.
             cluster.restart_controller(*node, false);
         } else {
-            cluster.faults.add(NodeFault { node: *node, fault: *fault });
+            cluster.faults.add(NodeFault {
+                node: *node,
+                fault: *fault,
+            });
         }
     }
     cluster.advance(LOST_MS);

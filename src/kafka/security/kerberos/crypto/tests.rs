@@ -1,7 +1,11 @@
 use super::*;
 
 fn bytes(hex: &str) -> Vec<u8> {
-    let digit = |c: char| c.to_digit(16).and_then(|digit| u8::try_from(digit).ok()).expect("a digit");
+    let digit = |c: char| {
+        c.to_digit(16)
+            .and_then(|digit| u8::try_from(digit).ok())
+            .expect("a digit")
+    };
     let digits: Vec<u8> = hex.chars().map(digit).collect();
     digits.chunks(2).map(|pair| pair[0] << 4 | pair[1]).collect()
 }
