@@ -11,7 +11,9 @@ pub(crate) fn table(places: &Places, brokers: u16, repetitions: usize) -> String
     run(places.command("wait health"));
     let plain = || places.command("gate restart 2");
     let file = write_host(places);
-    let with_file = || places.command(&format!("gate restart 2 --server-properties {file}"));
+    // The simulated broker reports another log directory than the one on this host.
+    let question = format!("gate restart 2 --server-properties {file} --accept directories-moved");
+    let with_file = || places.command(&question);
     let printed = printed(with_file());
     assert!(
         printed.contains("Open: ") && !printed.contains("Not tried: the disks"),
