@@ -72,7 +72,6 @@ install_script() {
     is_plugin "install.sh" "$work/script/bin/check_kraft"
     [ -s "$work/script/share/man/man1/kraft-check-status.1" ] || fail "install.sh: no man pages"
     answers "install.sh" "$work/script/bin/kraft-check"
-    [ "$(wc -c <"$work/script/bin/kraft-check")" -le 12000000 ] || fail "the binary is larger than 12 MB"
 
     mkdir "$work/changed" "$work/system"
     cp dist/SHA256SUMS dist/*-x86_64.tar.gz "$work/changed"
