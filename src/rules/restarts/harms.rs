@@ -1,4 +1,14 @@
-//! Whether a node may stop now, judged as if it had already stopped. So two failed nodes don't wait for each other.
+//! Whether a node may stop now.
+//!
+//! [`MAY_STOP`] asks each rule in [`BROKER_HARMS`] and [`CONTROLLER_HARMS`] whether the restart would do harm. A
+//! combined node must pass both lists. The results are combined in three-valued logic:
+//!
+//! - If a rule finds a harm, the node must not stop. The first such rule gives the reason, so the order matters.
+//! - Otherwise, if a rule can't rule out its harm, the answer is unknown.
+//! - The node may stop only if every rule has ruled out its harm.
+//!
+//! The rules judge the cluster as if the node had already stopped. The restart of a node that has failed often takes
+//! nothing away, so two failed nodes don't wait for each other.
 
 use crate::facts::brokers::BROKER_ON_ZOOKEEPER;
 use crate::facts::cluster::CLUSTER_MATCH;
@@ -39,7 +49,7 @@ pub const MAY_STOP: Signal<bool> = signal("no harm by a restart", |view, subject
         Subject::Controller(id) => (id, view.known_brokers.contains(&id), true),
         Subject::Quorum | Subject::Cluster => return unknown(ErrorKind::NotAsked, "only a node can restart", None),
     };
-    // A combined node stops in both roles.
+    // A combined node stops in both roles. No harm of a broker applies if clients can't use that broker anyway.
     let of_broker = BROKER_HARMS
         .iter()
         .filter(|_| is_broker && !is_useless(view, id).is_proven());
@@ -78,8 +88,8 @@ fn harmful_if(fact: SignalResult<bool>, reason: &str) -> SignalResult<bool> {
     }
 }
 
-/// Brokers that hang don't wait for each other. The controllers remove a fenced broker from all in-sync replicas, so its
-/// restart can only help.
+/// Brokers that hang don't wait for each other. The controllers remove a fenced broker from all in-sync replicas, so
+/// its restart can only help.
 fn other_broker_is_down(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
     if is_fenced(view, id).is_proven() {
         return measured(false, None);
@@ -89,24 +99,32 @@ fn other_broker_is_down(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool
         .iter()
         .copied()
         .filter(|other| *other != id && !(hangs(id) && hangs(*other)));
-    any(others.map(|other| match view.broker(other) {
+    any(others.map(|other| must_wait_for(view, id, other)))
+}
+
+/// Whether the broker `id` must keep running because of the state of the broker `other`.
+fn must_wait_for(view: &ClusterView<'_>, id: NodeId, other: NodeId) -> SignalResult<bool> {
+    match view.broker(other) {
         Ok(_) if is_shutting_down(view, other).is_proven() && !is_shutting_down(view, id).is_proven() => {
             harmful(format!("broker {other} is shutting down"))
         }
         Ok(_) => measured(false, None),
         Err(failure) if failure.error.kind.is_access_denied() => Err(failure),
-        // A person has given it up.
+        // The operator has accepted that a broker doesn't respond.
         Err(_) if view.declared.accepts(Waiver::BrokerAnswers) => measured(false, None),
-        // It has been emptied to be removed.
+        // A broker without replicas has been emptied for its removal.
         Err(_) if HAS_REPLICAS.truth(view, Subject::Broker(other)).is_ruled_out() => measured(false, None),
-        Err(_) if hangs(other) => harmful(format!("broker {other} isn't responding")),
+        Err(_) if view.life(Subject::Broker(other)) == Life::Hangs => {
+            harmful(format!("broker {other} isn't responding"))
+        }
         Err(_) => {
             require_reached(view, Subject::Broker(other)).and_then(|()| harmful(format!("broker {other} is down")))
         }
-    }))
+    }
 }
 
-/// The restart of such a broker can be the cure. A fenced broker takes over nothing.
+/// A broker with old metadata must not take over partitions. If this broker has old metadata itself, its restart can be
+/// the cure. A fenced broker hands over nothing and takes over nothing.
 fn successor_has_old_metadata(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
     if is_fenced(view, id).is_proven() || has_old_metadata(view, id).is_ok_and(|is_old| is_old) {
         return measured(false, None);
@@ -158,9 +176,12 @@ fn broker_cant_register(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool
     let uses_quorum = BROKER_MODE
         .satisfies(view, broker, |mode| mode.upper_bound() >= BrokerMode::Migration)
         .is_proven();
-    let (Ok(leader), true) = (view.live_leader(), uses_quorum) else {
+    let Ok(leader) = view.live_leader() else {
         return measured(false, None);
     };
+    if !uses_quorum {
+        return measured(false, None);
+    }
     if CLUSTER_MATCH
         .is(ClusterMatch::Other)
         .truth(view, Subject::Quorum)
@@ -209,7 +230,7 @@ fn metadata_is_lost(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
     )
 }
 
-/// Up to Kafka 3.6, a broker deletes them after a minute. Later releases only rename them (KAFKA-14616).
+/// Up to Kafka 3.6, a broker deletes stray replicas after a minute. Later releases only rename them (KAFKA-14616).
 fn fate_of_stray_replicas(view: &ClusterView<'_>, id: NodeId) -> &'static str {
     match view.broker(id).ok().and_then(|(node, _)| node.versions()?.releases()) {
         Some((oldest, _)) if oldest.minor() >= (3, 7) => "rename its partition directories to *-stray",
@@ -241,26 +262,32 @@ fn voters_are_missing(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> 
     if !view.live_leader().is_ok_and(|leader| !leader.quorum_info.is_dynamic()) {
         return measured(false, None);
     }
-    // A voter that hangs, but still fetches, has to stand in for one that stops. A closed port doesn't show a fault.
-    let stands_in = |other: NodeId| {
-        let other = Subject::Controller(other);
-        view.life(other) == Life::Hangs
-            && VOTER_FETCHES.truth(view, other).is_proven()
-            && !view.life(Subject::Controller(id)).seems_failed()
-    };
-    let counts = |other: &NodeId| *other != id && (view.controller(*other).is_ok() || stands_in(*other));
-    let others = view.known_controllers.iter().copied().filter(counts);
-    any(
-        others.map(|other| match KNOWS_VOTERS.read(view, Subject::Controller(other)) {
-            Ok(knows) if !knows.value => harmful(format!(
-                "controller {other} has lost {VOTERS}, so correct the files of all controllers first"
-            )),
-            Err(failure) if is_hidden(failure.error.kind) => Err(failure),
-            // After a lost response, a node gets no further request.
-            Err(_) if let Some(error) = view.controller(other).ok().and_then(node_error) => unavailable(error, None),
-            _ => measured(false, None),
-        }),
-    )
+    let others = view
+        .known_controllers
+        .iter()
+        .copied()
+        .filter(|other| *other != id && (view.controller(*other).is_ok() || stands_in_for(view, *other, id)));
+    any(others.map(|other| has_lost_voters(view, other)))
+}
+
+/// A voter that hangs, but still fetches, has to stand in for one that stops. A closed port doesn't show a fault.
+fn stands_in_for(view: &ClusterView<'_>, voter: NodeId, stopping: NodeId) -> bool {
+    let voter = Subject::Controller(voter);
+    view.life(voter) == Life::Hangs
+        && VOTER_FETCHES.truth(view, voter).is_proven()
+        && !view.life(Subject::Controller(stopping)).seems_failed()
+}
+
+fn has_lost_voters(view: &ClusterView<'_>, other: NodeId) -> SignalResult<bool> {
+    match KNOWS_VOTERS.read(view, Subject::Controller(other)) {
+        Ok(knows) if !knows.value => harmful(format!(
+            "controller {other} has lost {VOTERS}, so correct the files of all controllers first"
+        )),
+        Err(failure) if is_hidden(failure.error.kind) => Err(failure),
+        // After a lost response, a node gets no further request.
+        Err(_) if let Some(error) = view.controller(other).ok().and_then(node_error) => unavailable(error, None),
+        _ => measured(false, None),
+    }
 }
 
 const WITHOUT_LEADER: &str = "the controllers have no leader";
@@ -352,7 +379,9 @@ fn election_finalizes(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> 
     if without_flag.contains(&id) || !can_cause_election(view, id) {
         return measured(false, None);
     }
-    if let Some(other) = without_flag.first().filter(|_| may_be_in_dual_write(view)) {
+    if let Some(other) = without_flag.first()
+        && may_be_in_dual_write(view)
+    {
         return harmful(format!(
             "the election of controller {other} would finalize the migration"
         ));
@@ -377,9 +406,12 @@ fn may_be_elected(view: &ClusterView<'_>, id: NodeId) -> bool {
 
 /// Brokers that use ZooKeeper get no new partition leaders from a controller that can't write to ZooKeeper.
 fn election_stops_writes(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
-    let Some([item, ..]) = unstorable(view).filter(|_| can_cause_election(view, id)) else {
+    let Some([item, ..]) = unstorable(view) else {
         return measured(false, None);
     };
+    if !can_cause_election(view, id) {
+        return measured(false, None);
+    }
     let reason = format!("the next active controller would write nothing to ZooKeeper, which can't store {item}");
     harmful_if(BROKER_ON_ZOOKEEPER.read(view, Subject::Quorum), &reason)
 }
@@ -399,8 +431,8 @@ fn may_be_in_dual_write(view: &ClusterView<'_>) -> bool {
     })
 }
 
-/// Controllers that lack the migration flag, although others have it or a broker uses ZooKeeper. Until the migration is
-/// finalized, their election would do that.
+/// The controllers that lack the migration flag, although others have it or a broker uses ZooKeeper. The election of
+/// such a controller would finalize the migration. Empty once the migration is finalized.
 pub(crate) fn controllers_without_flag(view: &ClusterView<'_>) -> Vec<NodeId> {
     let is_finalized = POST_MIGRATION_OBSERVED.truth(view, Subject::Quorum).is_proven();
     let flag = |id: &NodeId| {
@@ -412,9 +444,12 @@ pub(crate) fn controllers_without_flag(view: &ClusterView<'_>) -> Vec<NodeId> {
     let needs_flag = !is_finalized
         && (BROKER_ON_ZOOKEEPER.truth(view, Subject::Quorum).is_proven()
             || view.known_controllers.iter().any(|id| flag(id) == Some(true)));
+    if !needs_flag {
+        return Vec::new();
+    }
     view.known_controllers
         .iter()
         .copied()
-        .filter(|id| needs_flag && flag(id) == Some(false))
+        .filter(|id| flag(id) == Some(false))
         .collect()
 }

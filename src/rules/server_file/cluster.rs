@@ -1,4 +1,10 @@
 //! Whether a valid file fits what the other nodes report.
+//!
+//! Each of the [`RULES`] compares one topic with the running cluster: ids, voters, ZooKeeper, listeners, logins,
+//! versions, or the settings that a new mode needs. The order of the rules is the order of the flaws.
+//!
+//! A comparison finds no flaw if no node reports the value. Two values can't be compared at all, so their rules return
+//! a doubt: the protocol version of Confluent Server, and `password.encoder.secret`.
 
 use std::collections::BTreeSet;
 
@@ -51,14 +57,13 @@ pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
 
 /// The id with which the image of a KRaft node must format an empty disk. `None` for any other file.
 pub(crate) fn id_for_image<'a>(file: NextFile<'_, 'a>, mode: Mode) -> Option<&'a str> {
-    cluster_ids(file.view)
-        .keys()
-        .next()
-        .copied()
-        .filter(|_| file.is_of_container() && mode.is_kraft())
+    if !file.is_of_container() || !mode.is_kraft() {
+        return None;
+    }
+    cluster_ids(file.view).keys().next().copied()
 }
 
-/// Without the variable, an image exits or invents an id. A node that already runs KRaft needs no proof.
+/// Without `CLUSTER_ID`, an image exits or invents an id. A node that already runs KRaft may omit the variable.
 fn id_of_cluster(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let own = file.settings.value(CLUSTER_ID);
     let needs_proof = own.is_some() || !running_mode(file.view, file.node).is_some_and(Mode::is_kraft);
@@ -91,11 +96,15 @@ fn voters(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let is_swapped = own
         .iter()
         .any(|(id, own)| running.iter().any(|(other, it)| it == own && Some(*other) != *id));
+    if !is_swapped && ids == file.view.voters {
+        return Vec::new();
+    }
     let flaw = file.flaw(VOTERS, "must list the same controllers as the running quorum");
-    Vec::from_iter((is_swapped || ids != file.view.voters).then(|| flaw.set(VOTERS, of_controllers(file, VOTERS))))
+    vec![flaw.set(VOTERS, of_controllers(file, VOTERS))]
 }
 
-/// With another host, the address can be forwarded to any port.
+/// A voter must listen on the port in its own entry. If the entry has another host than the listeners, that address can
+/// be forwarded to any port.
 fn own_port(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let mut voters = file.settings.list(VOTERS).into_iter().filter_map(controller);
     let Some((_, own)) = voters.find(|(id, _)| *id == Some(file.id())) else {
@@ -107,10 +116,10 @@ fn own_port(file: NextFile<'_, '_>) -> Vec<Flaw> {
 }
 
 fn zookeeper_path(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let own = file
-        .settings
-        .value(ZOOKEEPER)
-        .filter(|_| file.settings.mode().uses_zookeeper());
+    if !file.settings.mode().uses_zookeeper() {
+        return Vec::new();
+    }
+    let own = file.settings.value(ZOOKEEPER);
     let Some((own, running)) = own.and_then(ConnectString::parse).zip(of_other_nodes(file, ZOOKEEPER)) else {
         return Vec::new();
     };
@@ -118,42 +127,43 @@ fn zookeeper_path(file: NextFile<'_, '_>) -> Vec<Flaw> {
     Vec::from_iter(differs.then(|| file.must_be(ZOOKEEPER, running, ", because the cluster has this path")))
 }
 
-/// If the nodes use that ZooKeeper too, it has lost the cluster, and the file is right.
+/// The ZooKeeper in the file must have this cluster. If the running nodes use the same ZooKeeper, it has lost the
+/// cluster, and the file is right.
 fn zookeeper_cluster(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let is_lost = matches!(file.view.zookeeper_identity(), ZookeeperIdentity::Lost(_));
-    let Some(refusal) = file
-        .trial
-        .wrong_zookeeper()
-        .filter(|_| !is_lost && zookeeper_path(file).is_empty())
-    else {
+    let Some(refusal) = file.trial.wrong_zookeeper() else {
         return Vec::new();
     };
+    if is_lost || !zookeeper_path(file).is_empty() {
+        return Vec::new();
+    }
     let flaw = file.flaw(ZOOKEEPER, format!("names a ZooKeeper that {}", refusal.message));
     vec![flaw.set(ZOOKEEPER, of_other_nodes(file, ZOOKEEPER))]
 }
 
 fn inter_broker(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let own = file.settings.inter_broker_listener();
-    let lacks_listener = |node: &Node| {
-        let configs = node
-            .configs
-            .result
-            .as_ref()
-            .ok()
-            .filter(|it| it.id != file.id() && it.value(LISTENERS).is_some())?;
-        address(node, configs, &own)
-            .is_none()
-            .then(|| inter_broker_listener(configs).to_owned())
-    };
     let needed = match file.settings.mode() {
         Mode::MigratingController => broker_configs(file.view)
             .ok()
             .map(|it| inter_broker_listener(it).to_owned()),
         Mode::Controller => None,
-        _ => file.view.brokers().find_map(lacks_listener),
+        _ => file
+            .view
+            .brokers()
+            .find_map(|broker| listener_instead_of(file, broker, &own)),
     };
     let needed = needed.filter(|needed| !needed.eq_ignore_ascii_case(&own));
     Vec::from_iter(needed.map(|needed| file.must_be(INTER_BROKER_LISTENER, needed, ", as on the running brokers")))
+}
+
+/// The inter-broker listener of another broker, if that broker has no address for the listener `own`.
+fn listener_instead_of(file: NextFile<'_, '_>, broker: &Node, own: &str) -> Option<String> {
+    let configs = broker.configs.result.as_ref().ok()?;
+    if configs.id == file.id() || configs.value(LISTENERS).is_none() || address(broker, configs, own).is_some() {
+        return None;
+    }
+    Some(inter_broker_listener(configs).to_owned())
 }
 
 fn protocols(file: NextFile<'_, '_>) -> Vec<Flaw> {
@@ -192,12 +202,11 @@ fn mechanism(file: NextFile<'_, '_>) -> Vec<Flaw> {
     else {
         return Vec::new();
     };
+    if !accepted.excludes(&own) {
+        return Vec::new();
+    }
     let reason = format!(", because the {peers} don't enable {}", own.mechanism);
-    Vec::from_iter(
-        accepted
-            .excludes(&own)
-            .then(|| file.must_be(property(kind), accepted.preferred.mechanism, &reason)),
-    )
+    vec![file.must_be(property(kind), accepted.preferred.mechanism, &reason)]
 }
 
 /// The controllers get the SCRAM users with the metadata migration, which needs their logins first.
@@ -210,34 +219,39 @@ fn controller_login(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let is_scram = protocol.is_some_and(|it| it.starts_with("SASL"))
         && settings.mechanism(CONTROLLER_MECHANISM).starts_with("SCRAM");
     let is_new = settings.mode() == Mode::MigratingController && file.view.live_leader().is_err();
-    let flaw = || {
-        file.flaw(
-            CONTROLLER_MECHANISM,
-            "must not be SCRAM, because new controllers have no SCRAM users",
-        )
-    };
-    Vec::from_iter((is_scram && is_new).then(flaw))
+    if !is_scram || !is_new {
+        return Vec::new();
+    }
+    vec![file.flaw(
+        CONTROLLER_MECHANISM,
+        "must not be SCRAM, because new controllers have no SCRAM users",
+    )]
 }
 
 fn protocol_version(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    if file.settings.mode() != Mode::Migration {
+        return Vec::new();
+    }
     let default = || file.trial.reported(PROTOCOL_VERSION)?.default.as_deref();
-    let own = file
-        .settings
-        .value(PROTOCOL_VERSION)
-        .or_else(default)
-        .filter(|_| file.settings.mode() == Mode::Migration);
+    let own = file.settings.value(PROTOCOL_VERSION).or_else(default);
     let Some((own, finalized)) = own.zip(metadata_version(file.view)) else {
         return Vec::new();
     };
-    let needed = name(finalized).filter(|_| level(own) != Some(finalized));
-    Vec::from_iter(needed.map(|it| file.must_be(PROTOCOL_VERSION, it, ", like metadata.version of the controllers")))
+    if level(own) == Some(finalized) {
+        return Vec::new();
+    }
+    let reason = ", like metadata.version of the controllers";
+    Vec::from_iter(name(finalized).map(|needed| file.must_be(PROTOCOL_VERSION, needed, reason)))
 }
 
-/// From the metadata migration on, the files of the controllers decide.
+/// A controller needs these settings of the brokers, because its file decides from the metadata migration on.
 fn settings_of_brokers(file: NextFile<'_, '_>) -> Vec<Flaw> {
     const OF_ZOOKEEPER: [&str; 2] = ["password.encoder.secret", "zookeeper.set.acl"];
     let is_due = file.settings.mode() == Mode::MigratingController && !file.view.phase().is_without_zookeeper();
-    let Some(broker) = broker_configs(file.view).ok().filter(|_| is_due) else {
+    if !is_due {
+        return Vec::new();
+    }
+    let Ok(broker) = broker_configs(file.view) else {
         return Vec::new();
     };
     let is_set =
@@ -247,11 +261,9 @@ fn settings_of_brokers(file: NextFile<'_, '_>) -> Vec<Flaw> {
         .filter(is_set)
         .map(|name| (name, broker.value(name).map(ToOwned::to_owned)))
         .collect();
-    needed.extend(
-        broker
-            .value(AUTHORIZER)
-            .map(|_| (AUTHORIZER, Some(STANDARD_AUTHORIZER.to_owned()))),
-    );
+    if broker.value(AUTHORIZER).is_some() {
+        needed.push((AUTHORIZER, Some(STANDARD_AUTHORIZER.to_owned())));
+    }
     let critical = broker_settings(file.view).iter().filter(|it| it.setting.is_critical);
     needed.extend(critical.map(|it| (it.setting.name, it.known_value())));
     let missing = needed.into_iter().filter(|(name, _)| !file.settings.has(name));
@@ -264,9 +276,11 @@ fn settings_of_brokers(file: NextFile<'_, '_>) -> Vec<Flaw> {
 fn passwords(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let is_due =
         file.settings.mode().is_kraft() && running_mode(file.view, file.node).is_some_and(|mode| !mode.is_kraft());
-    let is_missing = |name: &&str| {
-        is_due && !file.settings.has(name) && without_listener(name).is_some_and(|name| !file.settings.has(name))
-    };
+    if !is_due {
+        return Vec::new();
+    }
+    let is_missing =
+        |name: &&str| !file.settings.has(name) && without_listener(name).is_some_and(|name| !file.settings.has(name));
     let missing = dynamic_passwords(file.view, file.node).into_iter().filter(is_missing);
     missing
         .map(|name| {
@@ -279,14 +293,11 @@ fn passwords(file: NextFile<'_, '_>) -> Vec<Flaw> {
 /// Confluent Server has its own levels, so only a broker that has joined proves the version.
 fn vendor_protocol(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let is_first = file.settings.mode() == Mode::Migration && all_running_without_flag(file.view).is_proven();
-    let flaw = || {
-        file.flaw(
-            PROTOCOL_VERSION,
-            "must be the release for which the controllers were formatted",
-        )
-        .doubt()
-    };
-    Vec::from_iter((is_first && has_confluent_level(file.view).is_proven()).then(flaw))
+    if !is_first || !has_confluent_level(file.view).is_proven() {
+        return Vec::new();
+    }
+    let clause = "must be the release for which the controllers were formatted";
+    vec![file.flaw(PROTOCOL_VERSION, clause).doubt()]
 }
 
 /// The controllers only need the secret if ZooKeeper has encrypted passwords.
@@ -294,12 +305,9 @@ fn encoder_secret(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let has_passwords = |id: &NodeId| !dynamic_passwords(file.view, Subject::Broker(*id)).is_empty();
     let is_needed =
         file.is_new_controller() && file.is_provisioning() && file.view.known_brokers.iter().any(has_passwords);
-    let flaw = || {
-        file.flaw(
-            "password.encoder.secret",
-            "must be that of the brokers, which Kafka hides",
-        )
-        .doubt()
-    };
-    Vec::from_iter(is_needed.then(flaw))
+    if !is_needed {
+        return Vec::new();
+    }
+    let clause = "must be that of the brokers, which Kafka hides";
+    vec![file.flaw("password.encoder.secret", clause).doubt()]
 }

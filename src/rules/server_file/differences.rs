@@ -11,10 +11,10 @@ use crate::probe::snapshot::trial::Trait;
 use crate::rules::server_file::NextFile;
 use crate::rules::server_file::access::other_values;
 
-/// Kafka reports both, whichever the file has.
+/// Kafka reports both of these settings, whichever of them the file has.
 const SYNONYMS: [&str; 2] = [NODE_ID, BROKER_ID];
 
-/// Empty if the node hasn't reported its file.
+/// The settings in the file of the running node. Empty if the node hasn't reported its file.
 fn running<'a>(file: NextFile<'a, '_>) -> Vec<&'a ReportedSetting> {
     let reported = file.trial.reported.result.iter().flatten();
     reported
@@ -22,37 +22,18 @@ fn running<'a>(file: NextFile<'a, '_>) -> Vec<&'a ReportedSetting> {
         .collect()
 }
 
-/// Each text is a clause.
+/// Describes each difference in one clause.
 pub(crate) fn differences(file: NextFile<'_, '_>) -> Vec<String> {
     let running = running(file);
     if running.is_empty() {
         return other_values(file, false).iter().map(ToString::to_string).collect();
     }
-    let describe = |Line {
-                        number, name, value, ..
-                    }: &Line| {
-        let before = running
-            .iter()
-            .find(|setting| setting.name == *name)
-            .map(|setting| setting.in_file.as_deref());
-        let place = place(*number);
-        match (before, value.as_deref()) {
-            _ if name.is_empty() => None,
-            (None, Some(value)) => Some(format!("{place} adds {name}={value}")),
-            (None, None) => Some(format!("{place} adds {name}")),
-            (Some(Some(before)), Some(value)) if items(before) != items(value) => {
-                Some(format!("{place} changes {name} from {before} to {value}"))
-            }
-            (Some(None), _) | (_, None) if file.is_new(name).is_proven() => Some(format!("{place} changes {name}")),
-            (Some(_), _) => None,
-        }
-    };
     let changed = file
         .settings
         .lines
         .iter()
         .filter(|line| !is_of_step(file, &line.name))
-        .filter_map(describe);
+        .filter_map(|line| describe_change(file, &running, line));
     let removed = running
         .iter()
         .filter(|it| !file.settings.has(&it.name) && !is_of_step(file, &it.name));
@@ -68,7 +49,30 @@ pub(crate) fn differences(file: NextFile<'_, '_>) -> Vec<String> {
         .collect()
 }
 
-/// Only the operator can write the login at the controllers, so no edit has it.
+/// `None` if the running node has the same line, or if no change is known.
+fn describe_change(file: NextFile<'_, '_>, running: &[&ReportedSetting], line: &Line) -> Option<String> {
+    let Line {
+        number, name, value, ..
+    } = line;
+    let before = running
+        .iter()
+        .find(|setting| setting.name == *name)
+        .map(|setting| setting.in_file.as_deref());
+    let place = place(*number);
+    match (before, value.as_deref()) {
+        _ if name.is_empty() => None,
+        (None, Some(value)) => Some(format!("{place} adds {name}={value}")),
+        (None, None) => Some(format!("{place} adds {name}")),
+        (Some(Some(before)), Some(value)) if items(before) != items(value) => {
+            Some(format!("{place} changes {name} from {before} to {value}"))
+        }
+        (Some(None), _) | (_, None) if file.is_new(name).is_proven() => Some(format!("{place} changes {name}")),
+        (Some(_), _) => None,
+    }
+}
+
+/// Whether the step explains a change of this setting. That includes the login at the controllers, which no edit has
+/// because only the operator can write it.
 fn is_of_step(file: NextFile<'_, '_>, name: &str) -> bool {
     let is_to_controllers = |listener: &String| name.starts_with(&of_listener(listener, ""));
     let joins_quorum = running_mode(file.view, file.node) == Some(Mode::Zookeeper);
@@ -80,7 +84,7 @@ fn is_of_step(file: NextFile<'_, '_>, name: &str) -> bool {
         || name.starts_with("zookeeper.") && !file.settings.mode().uses_zookeeper()
 }
 
-/// What no comparison covers. The text follows `Not tried:`.
+/// Describes what couldn't be compared. The text follows `Not tried:`.
 pub(crate) fn not_compared(file: NextFile<'_, '_>) -> Option<String> {
     let running = running(file);
     if running.is_empty() {

@@ -1,4 +1,14 @@
 //! Whether the node finds its data in its log directories, and can use them.
+//!
+//! The rules run in three rounds. The first round that finds a flaw is the last, because the later rules say nothing
+//! useful about wrong directories.
+//!
+//! 1. [`lost_directories`]: the file keeps each directory that the running node reports. Any host can check this.
+//! 2. [`identities`]: the `meta.properties` in each directory belongs to this cluster, this node and this mode.
+//! 3. The node can use the directories: permissions, free space, duplicates, and the place of the metadata log.
+//!
+//! The last two rounds need the host of the node. An empty directory is expected in two cases: a new controller that
+//! is still to be formatted ([`awaits_format`]), and a move that the operator has accepted ([`is_move_accepted`]).
 
 use std::path::Path;
 
@@ -15,7 +25,6 @@ use crate::rules::server_file::{Cure, DIRECTORIES, Flaw, NextFile};
 /// A node needs some blocks for its checkpoints and the first records.
 const FREE_BYTES_MIN: u64 = 1024 * 1024;
 
-/// Wrong directories make the other rules pointless.
 pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
     for rule in [lost_directories, identities] {
         let wrong = file.apply(&[(rule, &[DIRECTORIES])]);
@@ -38,7 +47,7 @@ fn directories<'a>(file: NextFile<'a, '_>) -> impl Iterator<Item = &'a Directory
     file.trial.host.iter().flat_map(|host| &host.directories)
 }
 
-/// `rest` follows the path.
+/// A flaw in the setting that names this directory. In the message, `rest` follows the path.
 fn flaw(file: NextFile<'_, '_>, directory: &Directory, rest: &str) -> Flaw {
     let is_of_logs = file.settings.log_directories().contains(&directory.path.as_str());
     let name = if is_of_logs {
@@ -64,8 +73,8 @@ pub(crate) fn awaits_format(file: NextFile<'_, '_>) -> bool {
         && directories(file).all(is_empty)
 }
 
-/// The node must keep each directory that it uses now. It reports them, so any host can check this. Kafka's own check doesn't
-/// protect a container, because the image formats an empty directory.
+/// The node must keep each directory that it uses now. It reports them, so any host can check this. Kafka's own check
+/// doesn't protect a container, because the image formats an empty directory.
 fn lost_directories(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let Some(running) = running_directories(file).filter(|_| !is_move_accepted(file)) else {
         return Vec::from_iter(unknown_default_of_image(file));
@@ -221,8 +230,10 @@ pub(crate) fn needs_old_format(file: NextFile<'_, '_>) -> bool {
 pub(crate) fn formatted_directories<'a>(file: NextFile<'a, '_>) -> Vec<&'a str> {
     let can_return = matches!(file.settings.mode(), Mode::Migration | Mode::KraftBroker)
         && !file.view.phase().is_without_zookeeper();
-    let directories = directories(file).filter(|_| can_return);
-    directories
+    if !can_return {
+        return Vec::new();
+    }
+    directories(file)
         .filter(|it| it.meta().is_some_and(|meta| meta.version > 0))
         .map(|it| it.path.as_str())
         .collect()
@@ -235,64 +246,77 @@ fn usage(file: NextFile<'_, '_>) -> Vec<Flaw> {
         .as_ref()
         .and_then(|host| host.user.clone())
         .unwrap_or_else(|| "root".to_owned());
-    let judge = |directory: &Directory| {
-        let DiskUsage {
-            denied,
-            free_bytes,
-            foreign,
-            ..
-        } = &directory.usage;
-        if let Some(path) = denied {
-            let cure = if path.starts_with(&directory.path) {
-                Cure::GiveDirectory {
-                    user: user.clone(),
-                    path: directory.path.clone(),
-                }
-            } else {
-                Cure::AllowReading {
-                    user: user.clone(),
-                    path: path.clone(),
-                }
-            };
-            return Some(flaw(file, directory, &format!("but the user {user} can't use {path}")).cure(cure));
-        }
-        if free_bytes.is_some_and(|bytes| bytes < FREE_BYTES_MIN) {
-            return Some(flaw(file, directory, "whose disk is full").cure(Cure::FreeSpace));
-        }
-        let has_partitions =
-            file.settings.mode().is_broker() && file.settings.log_directories().contains(&directory.path.as_str());
-        let name = foreign.as_ref().filter(|_| has_partitions)?;
-        Some(flaw(file, directory, &format!("whose subdirectory {name} isn't a partition")).cure(Cure::MoveDirectory))
-    };
-    directories(file).filter_map(judge).collect()
+    directories(file)
+        .filter_map(|directory| unusable_directory(file, directory, &user))
+        .collect()
+}
+
+fn unusable_directory(file: NextFile<'_, '_>, directory: &Directory, user: &str) -> Option<Flaw> {
+    let DiskUsage {
+        denied,
+        free_bytes,
+        foreign,
+        ..
+    } = &directory.usage;
+    if let Some(path) = denied {
+        let cure = if path.starts_with(&directory.path) {
+            Cure::GiveDirectory {
+                user: user.to_owned(),
+                path: directory.path.clone(),
+            }
+        } else {
+            Cure::AllowReading {
+                user: user.to_owned(),
+                path: path.clone(),
+            }
+        };
+        return Some(flaw(file, directory, &format!("but the user {user} can't use {path}")).cure(cure));
+    }
+    if free_bytes.is_some_and(|bytes| bytes < FREE_BYTES_MIN) {
+        return Some(flaw(file, directory, "whose disk is full").cure(Cure::FreeSpace));
+    }
+    let has_partitions =
+        file.settings.mode().is_broker() && file.settings.log_directories().contains(&directory.path.as_str());
+    if !has_partitions {
+        return None;
+    }
+    let name = foreign.as_ref()?;
+    Some(flaw(file, directory, &format!("whose subdirectory {name} isn't a partition")).cure(Cure::MoveDirectory))
 }
 
 fn duplicates(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let id = |directory: &Directory| directory.meta()?.directory_id.clone();
-    let compare = |later: &Directory, earlier: &Directory| {
-        if later.usage.real_path.is_some() && later.usage.real_path == earlier.usage.real_path {
-            let is_same_name = Path::new(&later.path) == Path::new(&earlier.path);
-            return (!is_same_name)
-                .then(|| flaw(file, later, &format!("which is the same directory as {}", earlier.path)));
+    let mut flaws = Vec::new();
+    for (index, later) in directories(file).enumerate() {
+        let mut before = directories(file).take(index);
+        flaws.extend(before.find_map(|earlier| duplicate(file, later, earlier)));
+    }
+    flaws
+}
+
+/// Finds a second name for the same directory, or a copied `meta.properties`.
+fn duplicate(file: NextFile<'_, '_>, later: &Directory, earlier: &Directory) -> Option<Flaw> {
+    if later.usage.real_path.is_some() && later.usage.real_path == earlier.usage.real_path {
+        if Path::new(&later.path) == Path::new(&earlier.path) {
+            return None;
         }
-        let copy = || {
-            flaw(file, later, &format!("which has the directory.id of {}", earlier.path)).cure(Cure::RemoveDirectoryId)
-        };
-        (id(later).is_some() && id(later) == id(earlier)).then(copy)
-    };
-    directories(file)
-        .enumerate()
-        .filter_map(|(index, later)| directories(file).take(index).find_map(|it| compare(later, it)))
-        .collect()
+        return Some(flaw(
+            file,
+            later,
+            &format!("which is the same directory as {}", earlier.path),
+        ));
+    }
+    if later.meta()?.directory_id.as_ref()? != earlier.meta()?.directory_id.as_ref()? {
+        return None;
+    }
+    Some(flaw(file, later, &format!("which has the directory.id of {}", earlier.path)).cure(Cure::RemoveDirectoryId))
 }
 
 /// `KafkaRaftServer.initializeLogDirs` refuses the log in any other directory.
 fn metadata_log(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let Some(place) = file
-        .settings
-        .metadata_directory()
-        .filter(|_| file.settings.mode().is_kraft())
-    else {
+    if !file.settings.mode().is_kraft() {
+        return Vec::new();
+    }
+    let Some(place) = file.settings.metadata_directory() else {
         return Vec::new();
     };
     let (right, wrong): (Vec<_>, Vec<_>) = directories(file)
@@ -308,27 +332,37 @@ fn metadata_log(file: NextFile<'_, '_>) -> Vec<Flaw> {
     wrong.into_iter().map(describe).collect()
 }
 
-/// A controller of the present attempt has registered, or has left `/migration` for its former leader.
+/// A new controller must not start with the metadata log of an earlier attempt to migrate.
 fn earlier_attempt(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let is_stranger = match file.view.log() {
-        Ok(log) => !log.records.controllers.is_empty() && log.controller(file.id()).is_none(),
-        Err(_) => {
-            file.view.live_leader().is_err()
-                && znodes(file.view, "/migration").map_or(!file.view.any_responds(NodeKind::Controller), |(it, _)| {
-                    it.migration.is_none()
-                })
-        }
-    };
     let is_due = file.is_new_controller()
         && file.is_provisioning()
-        && is_stranger
+        && is_outside_present_attempt(file)
         && all_running_without_flag(file.view).is_proven();
-    let used = directories(file).filter(|it| is_due && it.usage.metadata_bytes.is_some_and(|bytes| bytes > 0));
-    used.map(|it| flaw(file, it, "which has the metadata of an earlier attempt").cure(Cure::FormatAgain))
+    if !is_due {
+        return Vec::new();
+    }
+    directories(file)
+        .filter(|directory| directory.usage.metadata_bytes.is_some_and(|bytes| bytes > 0))
+        .map(|directory| flaw(file, directory, "which has the metadata of an earlier attempt").cure(Cure::FormatAgain))
         .collect()
 }
 
-/// A directory that the running node uses needs no proof.
+/// A controller of the present attempt has registered in the metadata log. Without a leader, the znode `/migration`
+/// shows that an attempt has begun. If ZooKeeper wasn't read either, any controller that responds shows it.
+fn is_outside_present_attempt(file: NextFile<'_, '_>) -> bool {
+    if let Ok(log) = file.view.log() {
+        return !log.records.controllers.is_empty() && log.controller(file.id()).is_none();
+    }
+    if file.view.live_leader().is_ok() {
+        return false;
+    }
+    match znodes(file.view, "/migration") {
+        Ok((znodes, _)) => znodes.migration.is_none(),
+        Err(_) => !file.view.any_responds(NodeKind::Controller),
+    }
+}
+
+/// Reports the directories that kraft-check couldn't read, unless the running node already uses the same ones.
 fn unread(file: NextFile<'_, '_>) -> Vec<Flaw> {
     if file.trial.is_host_unknown && !awaits_format(file) {
         let clause = format!(
@@ -363,20 +397,14 @@ fn missing_data(file: NextFile<'_, '_>) -> Vec<Flaw> {
         .ok()
         .and_then(|log| Some(log.broker(file.id())?.log_dirs.len()))
         .unwrap_or_default();
-    let fewer = || {
-        file.flaw(
-            file.settings.directories_name(),
-            format!("has fewer than the {registered} directories of the last start"),
-        )
-    };
-    let empty = directories(file)
-        .find(|it| is_empty(it))
-        .map(|it| flaw(file, it, "which has no data, so it is new or misspelled"));
-    Vec::from_iter(
-        empty
-            .or_else(|| (file.settings.log_directories().len() < registered).then(fewer))
-            .map(Flaw::doubt),
-    )
+    if let Some(empty) = directories(file).find(|directory| is_empty(directory)) {
+        return vec![flaw(file, empty, "which has no data, so it is new or misspelled").doubt()];
+    }
+    if file.settings.log_directories().len() < registered {
+        let clause = format!("has fewer than the {registered} directories of the last start");
+        return vec![file.flaw(file.settings.directories_name(), clause).doubt()];
+    }
+    Vec::new()
 }
 
 /// The directory of a new controller that only root can use, as after `sudo kafka-storage.sh format`.
@@ -387,17 +415,13 @@ pub(crate) fn formatted_by_root<'a>(file: NextFile<'a, '_>) -> Option<&'a Direct
 
 fn owner(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let user = file.trial.host.as_ref().and_then(|host| host.likely_user.clone());
-    let describe = |(directory, user): (&Directory, String)| {
-        let flaw = flaw(
-            file,
-            directory,
-            &format!("which belongs to root, but Kafka might start as {user}"),
-        )
-        .doubt();
-        flaw.cure(Cure::GiveDirectory {
-            user,
-            path: directory.path.clone(),
-        })
+    let Some((directory, user)) = formatted_by_root(file).zip(user) else {
+        return Vec::new();
     };
-    Vec::from_iter(formatted_by_root(file).zip(user).map(describe))
+    let clause = format!("which belongs to root, but Kafka might start as {user}");
+    let cure = Cure::GiveDirectory {
+        user,
+        path: directory.path.clone(),
+    };
+    vec![flaw(file, directory, &clause).doubt().cure(cure)]
 }

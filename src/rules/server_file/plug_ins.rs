@@ -1,4 +1,5 @@
-//! The classes that a node newly loads, or loads in a new mode. Only a running node can prove a class that isn't Kafka's.
+//! The classes that a node newly loads, or loads in a new mode. Only a running node can prove a class that isn't
+//! Kafka's.
 
 use crate::facts::mode::running_mode;
 use crate::facts::truth::Truth;
@@ -15,22 +16,21 @@ use crate::rules::server_file::{Flaw, NextFile};
 use crate::rules::settings::reported::configs;
 
 pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let judge = |line: &Line| {
-        let class = classes(&line.name, line.value.as_deref()?)
-            .into_iter()
-            .find(|it| !is_proved(file, &line.name, it))?;
-        Some(
-            file.flaw(&line.name, format!("names {class}, which the node hasn't loaded yet"))
-                .doubt(),
-        )
-    };
     file.settings
         .lines
         .iter()
-        .filter_map(judge)
+        .filter_map(|line| unproved_class(file, line))
         .chain(return_to_zookeeper(file))
         .chain(start_without_zookeeper(file))
         .collect()
+}
+
+fn unproved_class(file: NextFile<'_, '_>, line: &Line) -> Option<Flaw> {
+    let class = classes(&line.name, line.value.as_deref()?)
+        .into_iter()
+        .find(|class| !is_proved(file, &line.name, class))?;
+    let clause = format!("names {class}, which the node hasn't loaded yet");
+    Some(file.flaw(&line.name, clause).doubt())
 }
 
 fn is_proved(file: NextFile<'_, '_>, name: &str, class: &str) -> bool {
@@ -58,7 +58,8 @@ fn return_to_zookeeper(file: NextFile<'_, '_>) -> Option<Flaw> {
     })
 }
 
-/// `authorizer-fits` covers a node that still runs.
+/// Doubts a custom authorizer that a stopped node would load without ZooKeeper. `authorizer-fits` covers a running
+/// node.
 fn start_without_zookeeper(file: NextFile<'_, '_>) -> Option<Flaw> {
     let class = foreign_authorizer(file.settings.value(AUTHORIZER))?;
     let leaves_zookeeper =

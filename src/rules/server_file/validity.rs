@@ -1,4 +1,13 @@
 //! What Kafka refuses in a file, whatever the cluster is (`KafkaConfig.validateValues`, Kafka 3.9 to 4.4).
+//!
+//! [`references`] first reports the values that kraft-check couldn't resolve. The other rules run in three [`GROUPS`]:
+//!
+//! 1. Each value has a form that Kafka can parse.
+//! 2. The file has the settings that its mode needs, and none that the mode forbids.
+//! 3. The listeners agree with each other and with their SASL mechanisms.
+//!
+//! A group relies on what the earlier groups check, so it only runs if no certain flaw has been found. A doubt doesn't
+//! stop it. Each rule is listed with the settings that it needs, and is skipped if one of them is unresolved.
 
 use std::collections::BTreeSet;
 
@@ -22,7 +31,6 @@ use crate::rules::server_file::{ADDRESSES, Cure, DIRECTORIES, Flaw, IDS, NAMES, 
 
 type IsValid = fn(&str) -> bool;
 
-/// A later group needs what the earlier ones check.
 const GROUPS: [&[Rule]; 3] = [
     &[
         (values::flaws, &[]),
@@ -59,47 +67,53 @@ pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
     flaws
 }
 
-/// A line that the running node has resolved needs no proof, unless a rule needs its value and it might have changed.
+/// Reports the lines whose values kraft-check couldn't resolve.
 fn references(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let judge = |line: &Line| {
-        let (is_new, is_missed) = (file.is_new(&line.name), is_needed(&line.name) && line.value.is_none());
-        let flaw = match file.trial.unresolved.get(&line.name) {
-            Some(Obstacle::Fault(reason)) if file.trial.host.is_some() => return Some(Flaw::new(reason)),
-            Some(Obstacle::Fault(reason) | Obstacle::NotTried(reason)) => Flaw::new(reason).cure(Cure::AskOnHost),
-            None if is_missed => file.flaw(&line.name, "has a value that can't be read"),
-            None => return None,
-        };
-        (is_new.is_proven() || is_missed && is_new.may_be()).then(|| flaw.doubt())
+    let lines = file.settings.lines.iter();
+    lines.filter_map(|line| unresolved_reference(file, line)).collect()
+}
+
+/// A line that the running node has resolved needs no proof, unless a rule needs its value and it might have changed.
+fn unresolved_reference(file: NextFile<'_, '_>, line: &Line) -> Option<Flaw> {
+    let is_new = file.is_new(&line.name);
+    let lacks_needed_value = is_needed(&line.name) && line.value.is_none();
+    let flaw = match file.trial.unresolved.get(&line.name) {
+        Some(Obstacle::Fault(reason)) if file.trial.host.is_some() => return Some(Flaw::new(reason)),
+        Some(Obstacle::Fault(reason) | Obstacle::NotTried(reason)) => Flaw::new(reason).cure(Cure::AskOnHost),
+        None if lacks_needed_value => file.flaw(&line.name, "has a value that can't be read"),
+        None => return None,
     };
-    file.settings.lines.iter().filter_map(judge).collect()
+    let needs_proof = is_new.is_proven() || (lacks_needed_value && is_new.may_be());
+    needs_proof.then(|| flaw.doubt())
 }
 
 fn empty_values(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let settings = file.settings;
-    let names = [CONTROL_PLANE_LISTENER, INTER_BROKER_LISTENER, PROTOCOL_VERSION]
+    let mut names = vec![CONTROL_PLANE_LISTENER, INTER_BROKER_LISTENER, PROTOCOL_VERSION];
+    if settings.mode().uses_quorum() {
+        names.push(METADATA_DIR);
+    }
+    if settings.uses_sasl(&settings.inter_broker_listener()) {
+        names.push(BROKER_MECHANISM);
+    }
+    if settings
+        .controller_listeners()
+        .iter()
+        .any(|name| settings.uses_sasl(name))
+    {
+        names.push(CONTROLLER_MECHANISM);
+    }
+    names
         .into_iter()
-        .chain(settings.mode().uses_quorum().then_some(METADATA_DIR))
-        .chain(
-            settings
-                .uses_sasl(&settings.inter_broker_listener())
-                .then_some(BROKER_MECHANISM),
-        )
-        .chain(
-            settings
-                .controller_listeners()
-                .iter()
-                .any(|it| settings.uses_sasl(it))
-                .then_some(CONTROLLER_MECHANISM),
-        );
-    let is_empty = |name: &&str| {
-        file.settings
-            .line(name)
-            .is_some_and(|line| line.value.as_deref() == Some(""))
-    };
-    let refused = names.filter(is_empty).filter(|name| !is_removed(name, file.release()));
-    refused
+        .filter(|name| has_empty_value(file, name) && !is_removed(name, file.release()))
         .map(|name| file.must_go(name, ", because an empty value isn't the default"))
         .collect()
+}
+
+fn has_empty_value(file: NextFile<'_, '_>, name: &str) -> bool {
+    file.settings
+        .line(name)
+        .is_some_and(|line| line.value.as_deref() == Some(""))
 }
 
 /// Kafka reads these lists more strictly than the others.
@@ -159,35 +173,24 @@ fn roles(file: NextFile<'_, '_>) -> Vec<Flaw> {
         roles[..],
         [] | ["broker" | "controller"] | ["broker", "controller"] | ["controller", "broker"]
     );
-    Vec::from_iter((!is_valid).then(|| file.flaw(ROLES, "must be broker, controller or broker,controller")))
+    if is_valid {
+        return Vec::new();
+    }
+    vec![file.flaw(ROLES, "must be broker, controller or broker,controller")]
 }
 
 fn lists(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let is_protocol = |entry: &str| {
-        entry
-            .rsplit_once(':')
-            .is_some_and(|(_, name)| PROTOCOLS.iter().any(|it| it.eq_ignore_ascii_case(name.trim())))
-    };
-    let is_listener = |entry: &str| Listener::parse(entry).is_some();
     let forms: [(&str, &str, IsValid); 6] = [
-        ("max.connections.per.ip.overrides", "HOST:NUMBER", |entry| {
-            entry
-                .rsplit_once(':')
-                .is_some_and(|(_, count)| count.trim().parse::<i32>().is_ok())
-        }),
+        ("max.connections.per.ip.overrides", "HOST:NUMBER", is_connection_limit),
         (LISTENERS, "NAME://HOST:PORT", is_listener),
         (ADVERTISED_LISTENERS, "NAME://HOST:PORT", is_listener),
         (
             PROTOCOL_MAP,
             "NAME:PLAINTEXT, NAME:SSL, NAME:SASL_PLAINTEXT or NAME:SASL_SSL",
-            is_protocol,
+            is_protocol_entry,
         ),
-        (VOTERS, "ID@HOST:PORT", |entry| {
-            matches!(controller(entry), Some((Some(_), _)))
-        }),
-        (BOOTSTRAP_SERVERS, "HOST:PORT", |entry| {
-            matches!(controller(entry), Some((None, _)))
-        }),
+        (VOTERS, "ID@HOST:PORT", is_voter),
+        (BOOTSTRAP_SERVERS, "HOST:PORT", is_bootstrap_server),
     ];
     let mut flaws = Vec::new();
     for (name, form, is_valid) in forms {
@@ -207,6 +210,34 @@ fn lists(file: NextFile<'_, '_>) -> Vec<Flaw> {
         flaws.push(file.flaw(LISTENERS, "must have another name and another port for each listener"));
     }
     flaws
+}
+
+fn is_connection_limit(entry: &str) -> bool {
+    entry
+        .rsplit_once(':')
+        .is_some_and(|(_, count)| count.trim().parse::<i32>().is_ok())
+}
+
+fn is_listener(entry: &str) -> bool {
+    Listener::parse(entry).is_some()
+}
+
+fn is_protocol_entry(entry: &str) -> bool {
+    entry
+        .rsplit_once(':')
+        .is_some_and(|(_, name)| PROTOCOLS.iter().any(|known| known.eq_ignore_ascii_case(name.trim())))
+}
+
+fn is_voter(entry: &str) -> bool {
+    matches!(controller(entry), Some((Some(_), _)))
+}
+
+fn is_bootstrap_server(entry: &str) -> bool {
+    matches!(controller(entry), Some((None, _)))
+}
+
+fn has_listener(listeners: &[Listener], name: &str) -> bool {
+    listeners.iter().any(|listener| listener.name == name)
 }
 
 /// From Kafka 4.2 on, a list ignores an entry that it already has (KIP-1161).
@@ -253,8 +284,10 @@ fn ids(file: NextFile<'_, '_>) -> Vec<Flaw> {
 
 fn zookeeper(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let mode = file.settings.mode();
+    if file.release() >= (4, 0) {
+        return Vec::new();
+    }
     let flaw = match file.settings.value(ZOOKEEPER) {
-        _ if file.release() >= (4, 0) => None,
         None if mode.uses_zookeeper() => Some(
             file.flaw(ZOOKEEPER, "is missing")
                 .set(ZOOKEEPER, of_other_nodes(file, ZOOKEEPER)),
@@ -269,46 +302,54 @@ fn zookeeper(file: NextFile<'_, '_>) -> Vec<Flaw> {
 }
 
 fn quorum(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let (settings, mode) = (file.settings, file.settings.mode());
-    let voters: Vec<NodeId> = settings
-        .list(VOTERS)
-        .into_iter()
-        .filter_map(|entry| controller(entry)?.0)
-        .collect();
-    let flaw = if !mode.uses_quorum() {
-        None
-    } else if settings.value(settings.quorum_name()).is_none() {
+    let settings = file.settings;
+    if !settings.mode().uses_quorum() {
+        return Vec::new();
+    }
+    if settings.value(settings.quorum_name()).is_none() {
         let name = if of_controllers(file, BOOTSTRAP_SERVERS).is_some() {
             BOOTSTRAP_SERVERS
         } else {
             VOTERS
         };
-        Some(file.flaw(name, "is missing").set(name, of_controllers(file, name)))
-    } else if !mode.is_controller() && voters.contains(&file.id()) {
+        return vec![file.flaw(name, "is missing").set(name, of_controllers(file, name))];
+    }
+    Vec::from_iter(own_id_in_voters(file))
+}
+
+/// A list of voters must contain the id of the node if the node is a controller, and only then.
+fn own_id_in_voters(file: NextFile<'_, '_>) -> Option<Flaw> {
+    let voters: Vec<NodeId> = file
+        .settings
+        .list(VOTERS)
+        .into_iter()
+        .filter_map(|entry| controller(entry)?.0)
+        .collect();
+    let is_controller = file.settings.mode().is_controller();
+    let is_voter = voters.contains(&file.id());
+    if !is_controller && is_voter {
         let flaw = file.flaw(
             VOTERS,
             format!("must not contain {}, which is the id of this broker", file.id()),
         );
-        Some(if file.view.known_controllers.contains(&file.id()) {
-            flaw
-        } else {
-            flaw.set(VOTERS, of_controllers(file, VOTERS))
-        })
-    } else if mode.is_controller() && !voters.is_empty() && !voters.contains(&file.id()) {
-        Some(file.flaw(
+        // If a controller has the same id, the list of the controllers is no repair.
+        if file.view.known_controllers.contains(&file.id()) {
+            return Some(flaw);
+        }
+        return Some(flaw.set(VOTERS, of_controllers(file, VOTERS)));
+    }
+    if is_controller && !voters.is_empty() && !is_voter {
+        return Some(file.flaw(
             VOTERS,
             format!("must contain {}, which is the id of this controller", file.id()),
-        ))
-    } else {
-        None
-    };
-    Vec::from_iter(flaw)
+        ));
+    }
+    None
 }
 
 fn controller_listeners(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let (settings, mode) = (file.settings, file.settings.mode());
     let (names, listeners) = (settings.controller_listeners(), settings.listeners());
-    let is_own = |name: &String| listeners.iter().any(|listener| listener.name == *name);
     let mut flaws = Vec::new();
     if mode.is_kraft() && settings.has(CONTROL_PLANE_LISTENER) && file.release() < (4, 0) {
         flaws.push(file.must_go(CONTROL_PLANE_LISTENER, ", because KRaft refuses it"));
@@ -323,15 +364,15 @@ fn controller_listeners(file: NextFile<'_, '_>) -> Vec<Flaw> {
         flaws.push(file.must_go(CONTROLLER_LISTENERS, " together with the migration flag"));
     } else if mode == Mode::KraftBroker {
         flaws.extend(clash(file));
-    } else if let Some(name) = names.iter().find(|name| !is_own(name)).filter(|_| mode.is_controller()) {
+    } else if mode.is_controller()
+        && let Some(name) = names.iter().find(|name| !has_listener(&listeners, name))
+    {
         flaws.push(file.flaw(
             LISTENERS,
             format!("must contain {name}, which is in {CONTROLLER_LISTENERS}"),
         ));
-    } else if let Some(other) = listeners
-        .iter()
-        .find(|it| !names.contains(&it.name))
-        .filter(|_| !mode.is_broker())
+    } else if !mode.is_broker()
+        && let Some(other) = listeners.iter().find(|listener| !names.contains(&listener.name))
     {
         flaws.push(file.flaw(
             LISTENERS,
@@ -355,11 +396,9 @@ fn protocols(file: NextFile<'_, '_>) -> Vec<Flaw> {
             .into_iter()
             .take(if settings.mode().is_kraft() { usize::MAX } else { 1 }),
     );
-    names.extend(
-        settings
-            .has(INTER_BROKER_LISTENER)
-            .then(|| settings.inter_broker_listener()),
-    );
+    if settings.has(INTER_BROKER_LISTENER) {
+        names.insert(settings.inter_broker_listener());
+    }
     let missing: Vec<String> = names
         .into_iter()
         .filter(|name| settings.protocol(name).is_none())
@@ -395,9 +434,10 @@ fn authorizer(file: NextFile<'_, '_>) -> Vec<Flaw> {
 fn directories(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let directories = distinct(file, file.settings.log_directories());
     let is_valid = !directories.is_empty() && !has_duplicate(directories.iter().map(|it| it.trim_end_matches('/')));
-    Vec::from_iter(
-        (!is_valid).then(|| file.flaw(file.settings.directories_name(), "must name each log directory once")),
-    )
+    if is_valid {
+        return Vec::new();
+    }
+    vec![file.flaw(file.settings.directories_name(), "must name each log directory once")]
 }
 
 fn broker_listeners(file: NextFile<'_, '_>) -> Vec<Flaw> {
@@ -415,19 +455,17 @@ fn broker_listeners(file: NextFile<'_, '_>) -> Vec<Flaw> {
     } else {
         LISTENERS
     };
-    let control_plane = settings
-        .value(CONTROL_PLANE_LISTENER)
-        .filter(|_| !settings.mode().is_kraft());
-    let needed = [settings.inter_broker_listener()]
-        .into_iter()
-        .chain(control_plane.map(str::to_ascii_uppercase));
-    let missing = needed.filter(|needed| advertised.iter().all(|listener| listener.name != *needed));
-    let mut flaws: Vec<Flaw> = missing
-        .map(|it| file.flaw(name, format!("must contain {it}, over which the nodes connect")))
-        .collect();
+    let mut needed = vec![settings.inter_broker_listener()];
+    if !settings.mode().is_kraft() {
+        needed.extend(settings.value(CONTROL_PLANE_LISTENER).map(str::to_ascii_uppercase));
+    }
+    let mut flaws = Vec::new();
+    for missing in needed.iter().filter(|name| !has_listener(&advertised, name)) {
+        flaws.push(file.flaw(name, format!("must contain {missing}, over which the nodes connect")));
+    }
     for unknown in advertised
         .iter()
-        .filter(|it| listeners.iter().all(|listener| listener.name != it.name))
+        .filter(|listener| !has_listener(&listeners, &listener.name))
     {
         flaws.push(file.flaw(
             name,
@@ -437,7 +475,8 @@ fn broker_listeners(file: NextFile<'_, '_>) -> Vec<Flaw> {
     flaws
 }
 
-/// Of the controllers, only Kafka 3.9.0 refuses the address in `listeners` (KAFKA-18281).
+/// A node must not advertise 0.0.0.0. On a controller, only Kafka 3.9.0 also refuses this address for a listener that
+/// is only in `listeners` (KAFKA-18281).
 fn wildcards(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let settings = file.settings;
     let is_3_9_0 = file
@@ -451,39 +490,32 @@ fn wildcards(file: NextFile<'_, '_>) -> Vec<Flaw> {
         .filter_map(Listener::parse)
         .collect();
     advertised.extend(settings.advertised_listeners());
-    let of_controller = settings
-        .listeners()
-        .into_iter()
-        .filter(|_| is_3_9_0 && settings.mode().is_controller());
-    let unadvertised: Vec<Listener> = of_controller
-        .filter(|it| advertised.iter().all(|own| own.name != it.name))
-        .collect();
-    let wildcard = advertised
-        .iter()
-        .chain(&unadvertised)
-        .find(|listener| listener.host == "0.0.0.0");
-    let needs_host = |it: &Listener| {
-        file.flaw(
-            ADVERTISED_LISTENERS,
-            format!("needs a host for {}, not 0.0.0.0", it.name),
-        )
+    let mut unadvertised = Vec::new();
+    if is_3_9_0 && settings.mode().is_controller() {
+        unadvertised = settings.listeners();
+        unadvertised.retain(|listener| !has_listener(&advertised, &listener.name));
+    }
+    let mut listeners = advertised.iter().chain(&unadvertised);
+    let Some(wildcard) = listeners.find(|listener| listener.host == "0.0.0.0") else {
+        return Vec::new();
     };
-    Vec::from_iter(wildcard.map(needs_host))
+    vec![file.flaw(
+        ADVERTISED_LISTENERS,
+        format!("needs a host for {}, not 0.0.0.0", wildcard.name),
+    )]
 }
 
+/// A SASL listener between the nodes must enable the mechanism with which this node logs in there.
 fn mechanisms(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let settings = file.settings;
-    let of_controller = settings
-        .controller_listeners()
-        .into_iter()
-        .next()
-        .filter(|_| settings.mode().is_controller());
-    let of_brokers = [(settings.inter_broker_listener(), BROKER_MECHANISM)];
-    let mut flaws = Vec::new();
-    for (listener, name) in of_brokers
-        .into_iter()
-        .chain(of_controller.map(|it| (it, CONTROLLER_MECHANISM)))
+    let mut logins = vec![(settings.inter_broker_listener(), BROKER_MECHANISM)];
+    if settings.mode().is_controller()
+        && let Some(listener) = settings.controller_listeners().into_iter().next()
     {
+        logins.push((listener, CONTROLLER_MECHANISM));
+    }
+    let mut flaws = Vec::new();
+    for (listener, name) in logins {
         let (mechanism, enabled) = (settings.mechanism(name), settings.enabled_mechanisms(&listener));
         if !settings.protocol(&listener).is_some_and(|it| it.starts_with("SASL")) || enabled.contains(&mechanism) {
             continue;
