@@ -24,7 +24,8 @@ use crate::probe::snapshot::NodeId;
 pub(crate) const START_NODE: Remedy =
     Remedy::new("start-node", "Bring {nodes} back before you restart another node.").kind(RemedyKind::Start);
 
-/// The node, and the others that the question stops at the same time. For the cluster, those that restart in turn.
+/// The ids of this node and of the nodes that the question stops at the same time. If the subject is the cluster, the
+/// ids of the nodes that restart in turn.
 pub(crate) fn stopping(view: &ClusterView<'_>, node: Subject) -> BTreeSet<NodeId> {
     match (&view.proposal.stop, node.id()) {
         (Stop::InTurn(ids), None) => ids.clone(),

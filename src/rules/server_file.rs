@@ -1,4 +1,4 @@
-//! What is wrong with the next `server.properties` of a node, and what couldn't be tried.
+//! Rules about the next `server.properties` of a node: what is wrong with it, and what couldn't be tried.
 
 pub mod access;
 pub mod checks;
@@ -47,10 +47,10 @@ pub(crate) struct NextFile<'v, 'a> {
 pub(crate) struct Flaw {
     line: Option<usize>,
     clause: String,
-    /// `None` if only the operator knows the value.
+    /// The settings to write. A value is `None` if only the operator knows it.
     pub(crate) set: Vec<(String, Option<String>)>,
     pub(crate) remove: Vec<&'static str>,
-    /// What no line can express.
+    /// A repair that isn't a change of a line.
     pub(crate) cure: Option<Cure>,
     /// Whether the node only might fail, because something new can't be tried.
     pub(crate) is_doubt: bool,
@@ -122,7 +122,7 @@ impl<'v, 'a> NextFile<'v, 'a> {
         self.trial.id
     }
 
-    /// Skips the rules that need a value which only the node can resolve. `validity` reports such a value.
+    /// Runs the rules, except those that need a value which only the node can resolve. `validity` reports such a value.
     fn apply(self, rules: &[Rule]) -> Vec<Flaw> {
         let is_unresolved = |name: &&str| {
             self.settings
@@ -135,7 +135,7 @@ impl<'v, 'a> NextFile<'v, 'a> {
         applicable.flat_map(|(rule, _)| rule(self)).collect()
     }
 
-    /// Whether this host is known to be another one than that of the node.
+    /// Whether kraft-check is known to run on another host than the node.
     pub(crate) fn is_elsewhere(self) -> bool {
         self.trial.host.is_none() && !self.trial.is_host_unknown
     }
@@ -192,7 +192,7 @@ impl<'v, 'a> NextFile<'v, 'a> {
         }
     }
 
-    /// Includes the settings that are gone.
+    /// Whether a relevant setting is known to be added, changed or gone.
     fn has_new(self, is_relevant: impl Fn(&str) -> bool) -> bool {
         let reported = self.trial.reported.result.iter().flatten().map(|it| &it.name);
         let mut names = self.settings.lines.iter().map(|line| &line.name).chain(reported);
@@ -213,7 +213,7 @@ impl<'v, 'a> NextFile<'v, 'a> {
             .unwrap_or((3, 9))
     }
 
-    /// `rest` follows the name of the property.
+    /// A flaw at the line of this setting. In the message, `rest` follows the name of the setting.
     fn flaw(self, name: &str, rest: impl fmt::Display) -> Flaw {
         let line = self.settings.line(name).map(|line| line.number);
         let cure = (line == Some(OVERRIDE)).then_some(Cure::ChangeOverride);
@@ -224,7 +224,7 @@ impl<'v, 'a> NextFile<'v, 'a> {
         }
     }
 
-    /// `reason` follows the value.
+    /// A flaw whose repair is this value. In the message, `reason` follows the value.
     fn must_be(self, name: &str, value: impl fmt::Display, reason: &str) -> Flaw {
         self.flaw(name, format!("must be {value}{reason}"))
             .set(name, Some(value.to_string()))
@@ -283,7 +283,7 @@ pub(crate) fn flaws(view: &ClusterView<'_>, node: Subject, find: FindFlaws) -> V
     }
 }
 
-/// The first flaw is the example. The advice lists the others.
+/// Counts the flaws, with the first one as the example. The advice lists the others. A doubt makes the count unknown.
 pub(crate) fn count_flaws(view: &ClusterView<'_>, node: Subject, find: FindFlaws) -> SignalResult<u64> {
     if NextFile::of(view, node).is_none() {
         return unknown(ErrorKind::NotAsked, "--server-properties isn't set", None);

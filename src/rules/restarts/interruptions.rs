@@ -50,7 +50,8 @@ pub(crate) const NO_SHARED_PARTITION: Check = check(Definition {
     .pace(Pace::InTurn),
 });
 
-/// Topics with a partition that has several replicas on the nodes. Racks don't matter, because Kafka doesn't enforce them.
+/// Counts the topics with a partition that has several replicas on the stopping nodes. Racks don't matter, because
+/// Kafka doesn't enforce them.
 pub const SHARED_TOPICS: Signal<u64> = signal("topics with several replicas on these nodes", |view, subject| {
     let stopping = stopping(view, subject);
     let brokers: Vec<_> = stopping.iter().filter(|id| view.knows_broker(**id)).collect();
@@ -81,7 +82,7 @@ pub(crate) const WITHOUT_PLACEMENT: Error = Error {
     message: Cow::Borrowed("the snapshot doesn't have the replicas of all topics"),
 };
 
-/// Only with `--without-interruption`.
+/// A gate only has this check with `--without-interruption`.
 pub(crate) const NO_TOPIC_INTERRUPTED: Check = check(Definition {
     id: "no-topic-interrupted",
     scope: Nodes,
@@ -101,7 +102,7 @@ pub(crate) const NO_TOPIC_INTERRUPTED: Check = check(Definition {
     ),
 });
 
-/// A lower bound if something wasn't read.
+/// The count is a lower bound if something wasn't read.
 pub const INTERRUPTED_TOPICS: Signal<u64> = signal("topics that need these nodes", |view, subject| {
     let interruptions = Interruptions::of(view, subject);
     let evidence = view
@@ -116,12 +117,12 @@ pub const INTERRUPTED_TOPICS: Signal<u64> = signal("topics that need these nodes
     })
 });
 
-/// Each set contains names of topics.
+/// The names of the topics that a stop interrupts.
 #[derive(Debug, Default)]
 pub(crate) struct Interruptions<'a> {
-    /// A partition has no other in-sync replica.
+    /// Topics with a partition that has no other in-sync replica.
     pub(crate) offline: BTreeSet<&'a str>,
-    /// A partition falls below `min.insync.replicas`.
+    /// Topics with a partition that falls below `min.insync.replicas`.
     pub(crate) read_only: BTreeSet<&'a str>,
     /// Why further topics might be interrupted.
     pub(crate) unread: Option<Error>,
@@ -217,7 +218,8 @@ pub(crate) const INTERRUPTIONS_CHECKED: Check = check(Definition {
     ),
 });
 
-/// Never false. Unknown if the request was lost, which a missing permission or a firewall doesn't explain.
+/// This signal is never false. It is unknown if the request was lost, which a missing permission or a firewall doesn't
+/// explain.
 pub const MIN_ISR_ARRIVED: Signal<bool> = signal("min.insync.replicas of the topics", |view, _| {
     match MinIsrs::of(view).failure() {
         // A broker without a session isn't asked, and only its restart gives it one.

@@ -74,7 +74,8 @@ pub(crate) fn majority_is_lost(view: &ClusterView<'_>, id: NodeId) -> SignalResu
     }
 }
 
-/// The stop does harm if it would even with every voter whose state is unknown. It is unknown if these voters decide.
+/// The stop does harm if the majority is lost even when every voter in an unknown state is running. The result is
+/// unknown if the majority depends on these voters.
 fn with_leader(
     view: &ClusterView<'_>,
     leader: &Leader<'_>,
@@ -104,7 +105,7 @@ fn with_leader(
     }
 }
 
-/// `asked` is the controller that the question is about.
+/// Whether this voter is running, and isn't about to stop. `asked` is the controller that the question is about.
 fn keeps_running(view: &ClusterView<'_>, leader: &Leader<'_>, voter: &Replica, asked: NodeId) -> SignalResult<bool> {
     if !leader.fetched_recently(voter) || is_shutting_down(view, voter.id).is_proven() {
         return measured(false, None);
@@ -134,8 +135,8 @@ fn is_needed(leader: &Leader<'_>, running: &BTreeSet<NodeId>, id: NodeId, stoppi
     loses_leader || stops_commits
 }
 
-/// The restart can be what the others need to elect a leader. But they need a majority for that, and must confirm that
-/// there is none.
+/// Without a leader, the restart can be what the other controllers need to elect one. But they need a majority for
+/// that, and must confirm that there is no leader.
 fn without_leader(view: &ClusterView<'_>, id: NodeId, stopping: &BTreeSet<NodeId>) -> SignalResult<bool> {
     let all = &view.known_controllers;
     let running: BTreeSet<NodeId> = all.iter().copied().filter(|id| view.controller(*id).is_ok()).collect();
@@ -177,7 +178,7 @@ fn is_only_voter_of_brokers(view: &ClusterView<'_>, id: NodeId) -> bool {
     view.known_controllers.len() == 1 && !lists.is_empty() && voters.all(|voter| is_entry_of(id, voter))
 }
 
-/// For an entry of `controller.quorum.voters`.
+/// Whether this entry of `controller.quorum.voters` has the id.
 pub(crate) fn is_entry_of(id: NodeId, voter: &str) -> bool {
     voter
         .split_once('@')
@@ -188,7 +189,8 @@ fn has_failed(view: &ClusterView<'_>, controller: NodeId) -> bool {
     view.life(Subject::Controller(controller)).seems_failed()
 }
 
-/// Behind a firewall, a quorum that works can look as if it had failed. So another node must be the witness.
+/// Whether the quorum is known to have no majority. Behind a firewall, a quorum that works can look as if it had
+/// failed, so another node must be the witness.
 pub(crate) fn has_no_majority_to_lose(view: &ClusterView<'_>, id: NodeId) -> bool {
     match view.leadership() {
         Leadership::NoMajority(witness) => witness.is_some() || is_only_voter_of_brokers(view, id),

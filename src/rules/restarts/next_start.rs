@@ -25,7 +25,8 @@ use crate::rules::server_file::{FindFlaws, Flaw, NextFile};
 use crate::rules::settings::changes::enter_migration_mode;
 use crate::rules::settings::reported::reports_configuration;
 
-/// The checks of the file replace these rules, because the file can already have the repair.
+/// Applies the rule to the running settings. If the next file is known, its checks replace the rule, because the file
+/// can already have the repair.
 fn name_flaws(view: &ClusterView<'_>, node: Subject, rule: FindFlaws) -> Known<(Vec<Flaw>, Evidence)> {
     let joins = view.proposal.upgrade_to.is_none() && running_mode(view, node) == Some(Mode::Zookeeper);
     let edits = if joins {
@@ -67,7 +68,8 @@ const CORRECT_NAME: Remedy = Remedy::new(
     "Correct the name of the controllers' listener, and restart each changed node after gate restart allows it.",
 );
 
-/// For the steps of the migration. One clash closes the first step for all brokers, while the repair is still easy.
+/// The steps of the migration have this check. One clash closes the first step for all brokers, while the repair is
+/// still easy.
 pub(crate) const LISTENER_NAMES_FIT: Check = check(Definition {
     id: "listener-names-fit",
     scope: Scope::ExpectedBrokers,
@@ -91,7 +93,7 @@ pub(crate) const LISTENER_NAMES_FIT: Check = check(Definition {
     "Unless its next file corrects the name, the broker loses a listener or exits.",
 ));
 
-/// For a quorum that becomes dynamic.
+/// Before a quorum becomes dynamic, each broker must name a listener that the controllers have.
 pub(crate) const CONTROLLERS_HAVE_NAME: Check = Check {
     assertion: UNKNOWN_NAMES.at_most(0),
     remedy: CORRECT_NAME.config(|view, node| repair(view, node, unknown_name)),

@@ -23,7 +23,7 @@ pub(crate) const START_OR_REMOVE: Remedy = START_NODE
     .worded("Start {nodes}, or finish its removal with {question}. It has no replicas.")
     .refers_to(|node| Question::gate("remove-broker").about_id(node));
 
-/// The list shows that the broker is meant to be gone.
+/// The remedy for a broker that is meant to be gone, because `--expect-brokers` omits it.
 pub(crate) const FINISH_REMOVAL: Remedy = Remedy::new(
     "finish-removal",
     "Finish the removal of {nodes} with {question}. It has no replicas, and isn't in --expect-brokers.",
@@ -40,7 +40,7 @@ pub(crate) const RESTART_HANGING_NODE: Remedy = START_NODE
     .when(When::Hanging)
     .stops(Pace::InTurn);
 
-/// For controllers whose ids are unknown.
+/// Names a controller by its address, because its id is unknown.
 pub(crate) const START_ADDRESS: Remedy =
     START_NODE.worded("Start the controller at {addresses} before any other node.");
 
@@ -67,7 +67,7 @@ pub(crate) const SEPARATE_ADDRESSES: Remedy = Remedy::fix(
      load balancer has no id.",
 );
 
-/// For a tunnel, or the port mapping of a container.
+/// The remedy for a broker behind a tunnel, or behind the port mapping of a container.
 pub(crate) const NAME_BROKER_ADDRESSES: Remedy = Remedy::fix(
     "Pass each broker with its id and an address that works here, such as -b {example}. That \
      broker is running, but advertises another address. If clients connect from here, correct \
@@ -77,7 +77,8 @@ pub(crate) const NAME_BROKER_ADDRESSES: Remedy = Remedy::fix(
 pub(crate) const CHECK_METRICS_ENDPOINT: Remedy =
     Remedy::fix("Make sure that {url} returns metrics within --page-timeout.");
 
-/// If kraft-check can't read ZooKeeper, and no broker is known to follow the KRaft controllers.
+/// Replaces [`CHOOSE_DIRECTION`] if kraft-check can't read ZooKeeper, and no broker is known to follow the KRaft
+/// controllers.
 pub(crate) const DIRECTION_WITHOUT_ZNODES: Remedy = Remedy {
     advice: "Leave the controllers stopped if you are rolling back to ZooKeeper ({question}).",
     ..CHOOSE_DIRECTION.cautions(|view, _| {
@@ -107,7 +108,7 @@ fn start_controllers(template: &'static str) -> Caution {
     Caution::repair("start-controllers", template).when(When::Otherwise)
 }
 
-/// If a rollback may have ended, and the controllers may have been removed.
+/// Replaces [`CHOOSE_DIRECTION`] if a rollback might have ended, and the controllers might have been removed.
 pub(crate) const DIRECTION_AFTER_ROLLBACK: Remedy = Remedy {
     advice: "If you have rolled back to ZooKeeper, leave the controllers stopped, and delete \
         /migration with the command of {question}.",

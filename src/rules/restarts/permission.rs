@@ -1,4 +1,4 @@
-//! Whether a node may stop now. `harms.rs` finds the reasons against it.
+//! The checks and remedies about whether a node may stop now. `harms.rs` finds the reasons against a stop.
 
 use crate::facts::subject::Subject;
 use crate::framework::check::{Check, Definition, Failure, check};
@@ -13,7 +13,7 @@ use crate::rules::manual_steps::{REPLICATION, TOPICS};
 use crate::rules::replicas::placement::REPLACE_REMOVED_REPLICA;
 use crate::rules::restarts::harms::{MAY_STOP, NEEDED_FOR_GOOD};
 
-/// Also checked for controllers.
+/// Although its scope is the brokers, this check also applies to a controller that stops.
 pub(crate) const MAY_RESTART: Check = check(Definition {
     id: "may-restart",
     scope: KnownBrokers,
@@ -43,8 +43,8 @@ pub(crate) const ASK_AGAIN: Remedy = Remedy {
     ..MAY_RESTART.remedy.worded("Ask again before you restart {nodes}.")
 };
 
-/// The question to ask before a restart. It names only the first node, because a list would ask whether all these nodes may
-/// be down together.
+/// The question to ask before a restart. It names only the first node, because a list would ask whether all these nodes
+/// may be down together.
 pub(crate) fn gate_restart(nodes: &[Subject]) -> Question {
     Question::gate("restart").about(nodes.get(..1).unwrap_or_default())
 }

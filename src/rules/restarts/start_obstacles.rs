@@ -21,7 +21,7 @@ const READ_LOST_DISK: &str = "read-lost-disk";
 
 /// What to beware of when these nodes start. `mode` is `None` if they keep their mode.
 pub(crate) fn obstacles(nodes: &[Subject], mode: Option<Mode>, view: &ClusterView<'_>) -> Vec<Caution> {
-    // Several nodes at once have another cause, such as a power failure.
+    // If several nodes are down at once, they have a common cause, such as a power failure.
     let single = nodes
         .first()
         .and_then(|node| node.id())
@@ -29,7 +29,8 @@ pub(crate) fn obstacles(nodes: &[Subject], mode: Option<Mode>, view: &ClusterVie
     let mut cautions = disk_obstacles(nodes, single, view);
     let may_be_full = !cautions.is_empty() && single.is_some_and(|id| view.knows_broker(id));
     if mode.is_some_and(|mode| !mode.is_kraft()) {
-        // Such a broker starts with an empty directory, and one formatted for KRaft would break the end of a rollback.
+        // A ZooKeeper broker can start with an empty directory. A directory that is formatted for KRaft would break the
+        // end of a rollback.
         cautions.retain(|caution| caution.commands.is_empty());
     }
     cautions.extend(single.and_then(|_| older_release(view)));
@@ -40,7 +41,7 @@ pub(crate) fn obstacles(nodes: &[Subject], mode: Option<Mode>, view: &ClusterVie
     cautions
 }
 
-/// A node that exits looks like one that was stopped. Only its host can tell them apart.
+/// A node that exits looks like one that was stopped. Only its host shows the difference.
 pub(crate) fn if_start_fails(nodes: &[Subject], view: &ClusterView<'_>) -> Caution {
     let caution = if nodes.iter().all(|node| NextFile::of(view, *node).is_some()) {
         Caution::repair(
@@ -85,7 +86,8 @@ fn disk_obstacles(nodes: &[Subject], single: Option<NodeId>, view: &ClusterView<
     cautions
 }
 
-/// For the start of all controllers. Only they know the address of ZooKeeper once every broker runs KRaft.
+/// The cautions for the start of all controllers. Only the controllers know the address of ZooKeeper once every broker
+/// runs KRaft.
 pub(crate) fn without_controllers(view: &ClusterView<'_>) -> Vec<Caution> {
     // With formatted controllers, the brokers drop all their replicas.
     let lost = "If the disks of all controllers are lost, read kraft-check explain controllers before you format one.";
@@ -100,7 +102,8 @@ pub(crate) fn without_controllers(view: &ClusterView<'_>) -> Vec<Caution> {
     cautions
 }
 
-/// Also for a broker that uses ZooKeeper, which starts with an empty disk without any command.
+/// The cautions for nodes that have the last copy of a partition. They also apply to a broker that uses ZooKeeper,
+/// which starts with an empty disk without any command.
 fn last_replicas(nodes: &[Subject], copies: &[LastCopy<'_>]) -> Vec<Caution> {
     let is_starting = |id: &NodeId| nodes.iter().any(|node| node.id() == Some(*id));
     let copies: Vec<_> = copies
@@ -124,7 +127,7 @@ fn last_replicas(nodes: &[Subject], copies: &[LastCopy<'_>]) -> Vec<Caution> {
     [Some(keep_disk), after_loss(&copies)].into_iter().flatten().collect()
 }
 
-/// `None` if a separate action rescues the partitions.
+/// What to do if the disk with a last copy is lost. `None` if a separate action rescues the partitions.
 fn after_loss(copies: &[&LastCopy<'_>]) -> Option<Caution> {
     if copies.iter().any(|copy| matches!(copy.rescue, Rescue::Elect(_))) {
         return None;
@@ -159,7 +162,7 @@ fn unknown_replicas(nodes: &[Subject], copies: &[LastCopy<'_>], view: &ClusterVi
     is_unknown.then(|| caution.when(When::DiskLost))
 }
 
-/// A broker that uses ZooKeeper needs no formatted disk.
+/// What to do if the disk of the node was replaced. A broker that uses ZooKeeper needs no formatted disk.
 fn new_disk(id: NodeId, view: &ClusterView<'_>) -> Option<Caution> {
     if view.known_controllers.contains(&id) {
         let question = Question::gate("replace-controller").about_id(Some(Subject::Controller(id)));
@@ -185,7 +188,7 @@ fn new_disk(id: NodeId, view: &ClusterView<'_>) -> Option<Caution> {
     (is_only_broker || held_by(view, id).is_ok()).then_some(format)
 }
 
-/// During an upgrade, the former release still works.
+/// Warns against a release that is too old for `metadata.version`. During an upgrade, the former release still works.
 fn older_release(view: &ClusterView<'_>) -> Option<Caution> {
     let may_have_upgraded = matches!(view.phase(), Phase::Finalized | Phase::OnKraft | Phase::Unknown)
         && NEWEST_LEVEL_FINALIZED.truth(view, Subject::Quorum).is_proven();

@@ -30,7 +30,8 @@ use crate::rules::restarts::turn::rounds::Line;
 
 const NOTHING_DUE: &str = "no restart is due";
 
-/// Only evaluated for `-o next`, if no node is due. Exit code 4 would tell a loop that the whole rollback is done.
+/// This check is only evaluated for `-o next`, if no node is due. Exit code 4 would make a loop assume that the whole
+/// rollback is done.
 pub(crate) const STEP_RESTARTS: Check = check(Definition {
     id: "step-restarts-nodes",
     scope: Scope::Cluster,
@@ -84,7 +85,8 @@ fn if_node_stays_down(view: &ClusterView<'_>) -> Option<Caution> {
         .then(|| caution.refers_to(Question::status()))
 }
 
-/// The controllers before the brokers. The leader is the last of the controllers, so that there is a single election.
+/// All nodes in the order of their restarts: the controllers, and then the brokers. The leader is the last of the
+/// controllers, so that there is a single election.
 pub(crate) fn all_nodes(view: &ClusterView<'_>) -> Vec<Subject> {
     let leader = view.live_leader().ok().map(Leader::id);
     // Before the migration, the addresses in `-C` can belong to controllers that don't exist yet.
@@ -130,7 +132,7 @@ pub(crate) fn registered_brokers(view: &ClusterView<'_>) -> Known<Vec<Subject>> 
     Ok(brokers.into_iter().map(Subject::Broker).collect())
 }
 
-/// If it isn't the turn of the node, the reason is the example.
+/// Whether it is the turn of this node. If it isn't, the example of the result is the reason.
 pub(crate) fn turn(view: &ClusterView<'_>, subject: Subject, queue: &Queue) -> SignalResult<bool> {
     if queue.iter().all(|(node, _)| *node != subject) {
         return unknown(
@@ -147,7 +149,8 @@ pub(crate) fn turn(view: &ClusterView<'_>, subject: Subject, queue: &Queue) -> S
     Ok(Measurement::new(obstacle.is_none(), None).with_examples(obstacle))
 }
 
-/// `progress` only gets the nodes that respond. [`turn`] tells the others from nodes that only this host misses.
+/// Pairs each node with its progress. A node that doesn't respond counts as restarting, without a call of `progress`.
+/// [`turn`] distinguishes such a node from one that only this host can't reach.
 pub(crate) fn queue(
     view: &ClusterView<'_>,
     nodes: impl IntoIterator<Item = Subject>,

@@ -1,4 +1,4 @@
-//! The ACLs of the cluster are still enforced after the migration.
+//! Whether the ACLs of the cluster are still enforced after the migration.
 
 use crate::facts::period::{Period, possible_periods};
 use crate::facts::subject::Subject;
@@ -52,7 +52,7 @@ pub const HAS_AUTHORIZER_OF_BROKERS: Signal<bool> =
         )
     });
 
-/// Among the brokers that report their settings. Unknown if none does.
+/// Only the brokers that report their settings count. The result is unknown if none does.
 pub(crate) fn any_broker_has_authorizer(view: &ClusterView<'_>) -> Known<bool> {
     let responses = || view.responding(NodeKind::Broker).map(|node| &node.configs.result);
     if responses().any(Result::is_ok) {
@@ -75,7 +75,7 @@ fn add_authorizer(view: &ClusterView<'_>, controller: Subject) -> ConfigChange {
     }
 }
 
-/// For health. Before the metadata migration, the brokers still enforce all ACLs.
+/// Health only checks the controllers from the metadata migration on. Before it, the brokers still enforce all ACLs.
 pub(crate) static ACLS_ENFORCED: &[Check] = &[CONTROLLER_HAS_AUTHORIZER.outside_gate().when(&CONTROLLERS_DECIDE)];
 
 static CONTROLLERS_DECIDE: Condition = Condition {

@@ -1,4 +1,5 @@
-//! The certificates that nodes show each other. Open connections outlive them, so only a restart reveals their end.
+//! The certificates that nodes present to each other. Open connections outlive a certificate, so only a restart reveals
+//! that it has expired.
 
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -21,7 +22,7 @@ use crate::probe::snapshot::{ErrorKind, InnerListener, Node, NodeId, Timestamp};
 use crate::rules::documentation;
 use crate::rules::manual_steps::CERTIFICATE_DATES;
 
-/// Part of health. Every gate that stops a node also checks it for this node.
+/// This check is part of health. Every gate that stops a node also has it for that node.
 pub(crate) const CERTIFICATES_VALID: Check = check(Definition {
     id: "certificates-valid",
     scope: Scope::Cluster,
@@ -51,7 +52,7 @@ pub(crate) const CERTIFICATES_VALID: Check = check(Definition {
 .optional()
 .never("Don't restart a node before it has its new certificate.");
 
-/// For the cluster, all certificates count. For a node, those that matter if the nodes in the question stop.
+/// For the cluster, all certificates count. For a node, only the certificates of [`needed_listeners`] count.
 pub const CERTIFICATE_EXPIRED: Signal<bool> = signal("expired certificate between the nodes", |view, subject| {
     let listeners = if subject.id().is_some() {
         needed_listeners(view)
@@ -78,7 +79,8 @@ pub const CERTIFICATE_EXPIRED: Signal<bool> = signal("expired certificate betwee
     Ok(Measurement::new(true, None).with_examples([format!("{}, {place} {}{since}", list(&nodes), first.endpoint)]))
 });
 
-/// A stop moves leaders, so the other nodes also open new connections. A node that leaves needs no valid certificate.
+/// The listeners that get new connections after the stop. A stop moves leaders, so the other nodes also open new
+/// connections. A node that leaves needs no valid certificate.
 pub(crate) fn needed_listeners<'a>(view: &ClusterView<'a>) -> Vec<Listener<'a>> {
     let any_stopping = |is_match: &dyn Fn(NodeId) -> bool| view.proposal.stop.ids().into_iter().any(is_match);
     // During the migration, the controllers connect to the brokers.
@@ -117,7 +119,8 @@ fn end(view: &ClusterView<'_>, listener: &InnerListener) -> Option<Timestamp> {
     listener.expiry.result.as_ref().ok()?.within(0, view.probe.ended)
 }
 
-/// Such as `2026-03-01T12:00:00Z`. A certificate can't end after the year 9999, but an edited snapshot can say so.
+/// Formats a time like `2026-03-01T12:00:00Z`. A certificate can't expire after the year 9999, but an edited snapshot
+/// can say so.
 pub(crate) fn date(at: Timestamp) -> String {
     const LAST_MS: u64 = 253_402_300_799_000;
     humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_millis(at.0.min(LAST_MS))).to_string()
@@ -177,7 +180,7 @@ pub(crate) fn expiring(view: &ClusterView<'_>) -> Vec<(Timestamp, Subject)> {
     ends
 }
 
-/// Most clusters close these ports to other hosts, so the gate stays open.
+/// Most clusters close the listeners between their nodes to other hosts, so an unread certificate is only a warning.
 pub(crate) static CERTIFICATE_NOT_CHECKED: Notice = Notice {
     id: "certificate-not-checked",
     bearing: Bearing::Requirement("listeners-open"),

@@ -1,4 +1,4 @@
-//! The controllers log in at the brokers with a SASL mechanism that the brokers enable.
+//! Whether the controllers log in at the brokers with a SASL mechanism that the brokers enable.
 
 use crate::facts::mode::ZK_MIGRATION_READY;
 use crate::facts::values::Phase;

@@ -1,4 +1,4 @@
-//! The passwords in the dynamic settings of the brokers survive the migration.
+//! Whether the passwords in the dynamic settings of the brokers survive the migration.
 
 use crate::facts::migration_state::is_migrated;
 use crate::facts::mode::ZK_MIGRATION_READY;

@@ -10,7 +10,7 @@ use crate::probe::snapshot::{ErrorKind, Mechanisms, NodeKind};
 /// What the nodes of one kind accept from other nodes.
 pub(crate) struct Accepted<'a> {
     mechanisms: &'a Mechanisms,
-    /// With the mechanism that these nodes use between them.
+    /// The login with the mechanism that these nodes use between them.
     pub(crate) preferred: ListenerLogin,
 }
 
@@ -36,7 +36,7 @@ impl<'a> Accepted<'a> {
         Ok(Self { mechanisms, preferred })
     }
 
-    /// False for another listener, whose mechanisms are unknown.
+    /// Whether the nodes are known to refuse this login. False for another listener, whose mechanisms are unknown.
     pub(crate) fn excludes(&self, login: &ListenerLogin) -> bool {
         login.listener == self.mechanisms.listener && !self.mechanisms.enabled.contains(&login.mechanism)
     }

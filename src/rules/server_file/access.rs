@@ -153,7 +153,7 @@ fn rights(file: NextFile<'_, '_>) -> Vec<Flaw> {
     })
 }
 
-/// What `controller-has-settings` and `controller-has-authorizer` would report after the start.
+/// Finds what `controller-has-settings` and `controller-has-authorizer` would report after the start.
 fn lost_settings(file: NextFile<'_, '_>) -> Vec<Flaw> {
     if file.settings.mode().is_broker() {
         return Vec::new();

@@ -1,4 +1,4 @@
-//! The node will work with the file in `--server-properties`.
+//! The checks and warnings about whether a node will work with the file in `--server-properties`.
 
 use crate::facts::subject::{Subject, join_first};
 use crate::facts::view::ClusterView;
@@ -25,7 +25,7 @@ use crate::rules::server_file::{
     FindFlaws, NextFile, access, cluster, count_flaws, disks, flaws, host, logins, mode, plug_ins, validity,
 };
 
-/// A later group means nothing while an earlier one fails.
+/// The checks in the order of their groups. A later group means nothing while an earlier one fails.
 pub(crate) static GROUPS: [&[Check]; 6] = [
     &[FITS_STEP],
     &[IS_VALID],
@@ -35,7 +35,7 @@ pub(crate) static GROUPS: [&[Check]; 6] = [
     &[PLUG_INS_LOAD, CLIENTS_KEEP_ACCESS],
 ];
 
-/// The rules whose doubts another host can name.
+/// The rules that judge the lines of the file. Their doubts can also be listed on another host than that of the node.
 pub(crate) const RULES_OF_LINES: [FindFlaws; 5] = [
     mode::flaws,
     validity::flaws,
@@ -46,7 +46,7 @@ pub(crate) const RULES_OF_LINES: [FindFlaws; 5] = [
 
 const MIGHT_FAIL: &str = "If that part of the file is wrong, the node doesn't start or doesn't join.";
 
-/// A macro, because a constant signal or remedy can't capture the function that finds the flaws.
+/// This is a macro, because a constant signal or remedy can't capture the function that finds the flaws.
 macro_rules! rule {
     ($find:path, $label:literal, $remedy:expr) => {{
         const COUNT: Signal<u64> = signal($label, |view, node| count_flaws(view, node, $find));
@@ -212,7 +212,8 @@ const CLUSTER_ACLS: &ManualStep = &ManualStep {
     shows: "The user of each node needs ClusterAction, unless it is in super.users.",
 };
 
-/// It comes after the connections, because the name of the line depends on a mechanism that the other nodes enable.
+/// This check comes after the connections, because the name of the login's setting depends on a mechanism that the
+/// other nodes enable.
 pub(crate) const HAS_LOGINS: Check = check(Definition {
     passed: "{node} lacks no login that it newly needs",
     failed: "the file of {node} lacks a login{examples}",

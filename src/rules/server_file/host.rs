@@ -1,4 +1,5 @@
-//! What the host of the node shows: its listeners and its connections.
+//! Judges what was tried on the host of the node: reading its files, opening its listeners, and connecting to its
+//! peers.
 
 use crate::facts::mode::running_mode;
 use crate::facts::subject::Subject;
@@ -15,10 +16,10 @@ use crate::rules::server_file::{Cure, Flaw, NAMES, NextFile, SASL};
 /// What became of a connection.
 enum Result {
     Works,
-    /// Waiting can change it.
+    /// The peer wasn't reached, which waiting can change.
     Unreached(Flaw),
     Refused(Flaw),
-    /// The text follows `Not tried:`.
+    /// The connection, or a part of it, wasn't tried. The text follows `Not tried:`.
     NotTried(String),
 }
 
@@ -253,7 +254,8 @@ fn untried(file: NextFile<'_, '_>, attempt: &Attempt, part: String) -> Result {
 
 const ZOOKEEPER_LOGIN: &str = "the login at ZooKeeper, which is in a JAAS file of the JVM";
 
-/// A node that is down says nothing about the file. Of a list without ids, one address is enough.
+/// Whether a peer that doesn't respond is a flaw of the file. A node that is down says nothing about the file. In a
+/// list without ids, one address that responds is enough.
 fn must_respond(file: NextFile<'_, '_>, attempt: &Attempt) -> bool {
     let is_alternative = |it: &Attempt| {
         it.peer == attempt.peer
@@ -275,7 +277,7 @@ fn must_respond(file: NextFile<'_, '_>, attempt: &Attempt) -> bool {
     }
 }
 
-/// What the node already does. Each text follows `Not tried:`.
+/// Lists the directories, listeners and connections that couldn't be tried. Each text follows `Not tried:`.
 pub(crate) fn not_tried(file: NextFile<'_, '_>) -> Vec<String> {
     let Some(host) = &file.trial.host else {
         return Vec::new();

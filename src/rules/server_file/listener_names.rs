@@ -37,7 +37,8 @@ pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
     }
 }
 
-/// A static quorum ignores the name. With a dynamic one, the broker exits.
+/// Finds a name in `controller.listener.names` that the controllers don't have. With a static quorum, Kafka ignores the
+/// name. With a dynamic quorum, the broker exits.
 pub(crate) fn unknown_name(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let of_controllers = of_controllers(file, CONTROLLER_LISTENERS)
         .unwrap_or_default()
@@ -61,7 +62,8 @@ pub(crate) fn unknown_name(file: NextFile<'_, '_>) -> Vec<Flaw> {
     })]
 }
 
-/// In migration mode, Kafka silently omits such a listener (`KafkaConfig.dataPlaneListeners`). In KRaft mode, it exits.
+/// Finds a listener of a broker that has the name of the controllers' listener. In migration mode, Kafka silently omits
+/// such a listener (`KafkaConfig.dataPlaneListeners`). In KRaft mode, the broker exits.
 pub(crate) fn clash(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let names = file.settings.controller_listeners();
     let own = file

@@ -10,7 +10,7 @@ use crate::probe::snapshot::ErrorKind;
 use crate::probe::snapshot::trial::Trait;
 use crate::rules::server_file::{Flaw, NAMES, NextFile, SASL, count_flaws};
 
-/// Unknown if the node has a JAAS file that kraft-check hasn't read.
+/// The number of missing logins is unknown if the node has a JAAS file that kraft-check hasn't read.
 pub(crate) const MISSING_LOGINS: Signal<u64> = signal("number of missing logins", |view, node| {
     let count = count_flaws(view, node, flaws)?;
     let Some(file) =
@@ -61,7 +61,8 @@ fn missing(file: NextFile<'_, '_>) -> Vec<ListenerLogin> {
     logins
 }
 
-/// The logins that the node already takes from a JAAS file. If it doesn't report its present file, the next one counts.
+/// The logins that the node already takes from a JAAS file. If the node doesn't report its present file, the next file
+/// stands in for it.
 fn in_use(file: NextFile<'_, '_>) -> Vec<ListenerLogin> {
     if file.is_new_controller() || file.trial.traits.contains(&Trait::JaasFileOfNode) {
         return Vec::new();
@@ -93,7 +94,7 @@ fn awaits_migration(file: NextFile<'_, '_>) -> bool {
     file.view.live_leader().is_ok() && !is_migrated(file.view).is_proven()
 }
 
-/// The text follows `Not tried:`.
+/// Names the assumption that the node starts with the JAAS file that was read. The text follows `Not tried:`.
 pub(crate) fn not_tried(file: NextFile<'_, '_>) -> Option<String> {
     let is_assumed = !file.trial.in_jaas_file.is_empty() && !file.trial.traits.contains(&Trait::JaasFileOfNode);
     is_assumed.then(|| format!("whether {} starts with the JAAS file in KAFKA_OPTS", file.node))

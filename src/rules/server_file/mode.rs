@@ -38,7 +38,8 @@ fn step(file: NextFile<'_, '_>) -> Vec<Flaw> {
     }
 }
 
-/// Any new value counts for an edit. A line that Kafka ignores can stay.
+/// Reports an edit of the step that the file lacks. Any new value counts as the edit, and a line that Kafka ignores can
+/// stay.
 fn due(file: NextFile<'_, '_>, edit: &Edit) -> Option<Flaw> {
     match edit {
         Edit::Set { name, value } => {

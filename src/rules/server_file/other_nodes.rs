@@ -1,11 +1,11 @@
-//! What the running nodes report about their listeners, for the comparison with a file.
+//! The settings that the running nodes report, for the comparison with a file.
 
 use crate::kafka::server_properties::settings::{LISTENERS, PROTOCOL_MAP};
 use crate::probe::certificates::entry;
 use crate::probe::snapshot::{Configs, NodeKind};
 use crate::rules::server_file::NextFile;
 
-/// Includes the running node itself.
+/// The configurations of all nodes of this kind. They include that of the file's own node, if it is running.
 pub(crate) fn configurations<'a>(file: NextFile<'_, 'a>, kind: NodeKind) -> impl Iterator<Item = &'a Configs> {
     file.view.probe.nodes_of(kind).flat_map(|node| &node.configs.result)
 }

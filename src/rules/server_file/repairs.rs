@@ -5,7 +5,7 @@ use crate::framework::config_change::ConfigChange;
 use crate::rules::server_file::{Cure, Flaw};
 use crate::text::shell::quote;
 
-/// The finding names the first flaw, and the cautions the others.
+/// Combines the repairs of all flaws. The finding only names the first flaw, so each further flaw becomes a caution.
 pub(crate) fn repair_of(flaws: Vec<Flaw>) -> ConfigChange {
     let mut change = ConfigChange::default();
     for (index, flaw) in flaws.into_iter().enumerate() {

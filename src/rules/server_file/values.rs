@@ -9,7 +9,7 @@ use crate::kafka::server_properties::settings::{
 use crate::rules::server_file::other_nodes::of_controllers;
 use crate::rules::server_file::{Flaw, NextFile};
 
-/// The tables allow less, but the node then doesn't start or loses its connections (observed on 3.9.2).
+/// Kafka's tables allow lower values, but the node then doesn't start or loses its connections (observed on 3.9.2).
 const MINIMUMS: [(&str, i64); 7] = [
     ("zookeeper.session.timeout.ms", 100),
     ("zookeeper.connection.timeout.ms", 100),
@@ -20,7 +20,7 @@ const MINIMUMS: [(&str, i64); 7] = [
     ("offsets.commit.required.acks", -1),
 ];
 
-/// Only Java parses these, when a listener opens. The words are values that every JVM has.
+/// The settings that only Java parses, when a listener opens. Each has a list of the values that every JVM supports.
 const OF_JAVA: [(&str, &[&str]); 9] = [
     ("ssl.protocol", &["TLS", "TLSv1.2", "TLSv1.3"]),
     ("ssl.enabled.protocols", &["TLSv1.2", "TLSv1.3"]),
@@ -33,7 +33,7 @@ const OF_JAVA: [(&str, &[&str]); 9] = [
     ("sasl.kerberos.principal.to.local.rules", &["DEFAULT"]),
 ];
 
-/// Gets the name and the value.
+/// A rule for one line. It gets the name and the value of the setting.
 type JudgeValue = fn(NextFile<'_, '_>, &str, &str) -> Option<Flaw>;
 
 const RULES: [JudgeValue; 8] = [
@@ -60,7 +60,7 @@ pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
     lines.filter_map(judge).chain(orders).chain(heartbeat(file)).collect()
 }
 
-/// The name in the tables. Kafka only parses the lines of a listener that it uses
+/// The name of the setting in the tables of the release. Kafka only parses the lines of a listener that it uses
 /// (`AbstractConfig.valuesWithPrefixOverride`).
 fn setting<'a>(file: NextFile<'_, '_>, name: &'a str) -> &'a str {
     if file.settings.is_of_used_listener(name) {
@@ -70,7 +70,8 @@ fn setting<'a>(file: NextFile<'_, '_>, name: &'a str) -> &'a str {
     }
 }
 
-/// An old line of a listener has no proof, because the node might use that listener for the first time.
+/// Whether the running node doesn't prove that this line works. That includes an unchanged line of a listener, because
+/// the node might use that listener for the first time.
 fn needs_proof(file: NextFile<'_, '_>, name: &str) -> bool {
     file.is_new(name).may_be()
         || file.settings.is_of_used_listener(name)
@@ -78,7 +79,7 @@ fn needs_proof(file: NextFile<'_, '_>, name: &str) -> bool {
         || file.trial.since_start.is_none()
 }
 
-/// A node also reports the types of its vendor's settings.
+/// Checks the type of the value. For a setting that the tables lack, such as a vendor's, the node reports the type.
 fn kind(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> {
     let known = releases::limits(setting(file, name), file.release()).map(|(kind, _)| kind);
     let needed = releases::needed_type(known.or_else(|| Some(file.trial.reported(name)?.kind))?, value)?;
@@ -148,7 +149,7 @@ fn minimum(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> {
     (value.parse::<i64>().ok()? < *minimum).then(|| file.flaw(name, format!("must be at least {minimum}")))
 }
 
-/// Kafka passes such a number on unchecked. For example, a negative buffer size fails in every new connection.
+/// Kafka uses a number without a range unchecked. For example, a negative buffer size fails in every new connection.
 fn without_range(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> {
     let (number, (_, refused)) = (
         value.parse::<i64>().ok()?,

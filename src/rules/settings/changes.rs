@@ -18,7 +18,7 @@ use crate::rules::security::sasl::Accepted;
 use crate::rules::server_file::NextFile;
 use crate::rules::settings::reported::{BOOTSTRAP_SERVERS, VOTERS};
 
-/// As in Kafka's documentation.
+/// The name that Kafka's documentation gives to the listener of the controllers.
 pub(crate) const CONTROLLER_LISTENER: &str = "CONTROLLER";
 
 /// Kafka never shows this value. The brokers' passwords in ZooKeeper are encrypted with it.
@@ -38,7 +38,7 @@ fn is_set(configs: &Configs, name: &str) -> bool {
     configs.source(name).is_some_and(|source| source != DEFAULT_CONFIG)
 }
 
-/// For a ZooKeeper broker that enters migration mode.
+/// The changes with which a ZooKeeper broker enters migration mode.
 pub fn enter_migration_mode(view: &ClusterView<'_>, broker: Subject) -> ConfigChange {
     join_quorum(view, broker, quorum_member(view))
 }
@@ -138,13 +138,14 @@ fn chosen_mechanism<'a>(view: &'a ClusterView<'_>, broker: Subject) -> Option<&'
     }
 }
 
-/// For a controller. Kafka requires that its file also enables the mechanism, although it has no such listener.
+/// The lines with which a controller chooses its mechanism at the brokers. Kafka requires that its file also enables
+/// the mechanism, although the controller has no such listener.
 pub(crate) fn mechanism_of_brokers(login: &ListenerLogin) -> [(String, Option<String>); 2] {
     [BROKER_MECHANISM.to_owned(), of_listener(&login.listener, MECHANISMS)]
         .map(|it| (it, Some(login.mechanism.clone())))
 }
 
-/// For a controller with a mechanism that the brokers don't enable.
+/// Repairs a controller that logs in with a mechanism that the brokers don't enable.
 pub(crate) fn log_in_at_brokers(view: &ClusterView<'_>, _: Subject) -> ConfigChange {
     let Ok(Accepted { preferred, .. }) = Accepted::by(view, NodeKind::Broker) else {
         return ConfigChange::default();
@@ -169,13 +170,13 @@ pub(crate) fn replace_unknown_authorizer(change: &mut ConfigChange, old: &str, n
     change.cautions.push(caution.with("old", old).with("new", new));
 }
 
-/// For properties whose names depend on the cluster. `lines` are such as `name=value`.
+/// A caution that lists properties whose names depend on the cluster. Each line has the form `name=value`.
 pub(crate) fn further_lines(lines: &[String]) -> Option<Caution> {
     let caution = Caution::requirement("set-further-properties", "file-is-valid", "Also set {lines}.");
     (!lines.is_empty()).then(|| caution.with("lines", join_first(lines, usize::MAX)))
 }
 
-/// For a controller without the migration flag, before the migration is finalized.
+/// Repairs a controller that has lost the migration flag before the migration is finalized.
 pub fn restore_migration_flag(view: &ClusterView<'_>, controller: Subject) -> ConfigChange {
     let zookeeper = configurations(view).find_map(|configs| configs.value(ZOOKEEPER));
     let set = [
@@ -203,12 +204,13 @@ pub(crate) fn restore_zookeeper_login(change: &mut ConfigChange, view: &ClusterV
         .extend(missing.map(|(name, value)| (name, value.map(ToOwned::to_owned))));
 }
 
-/// Empty if the property isn't set, `None` if it wasn't read.
+/// The value that the node reports. It is empty if the property isn't set, and `None` if it wasn't read.
 pub(crate) fn own_value<'a>(view: &ClusterView<'a>, node: Subject, name: &str) -> Option<&'a str> {
     own_configs(view, node)?.reported(name)
 }
 
-/// The next file can have further entries, which a change must keep.
+/// The protocol map of the node. The next file comes first, because it can have further entries that a change must
+/// keep.
 pub(crate) fn protocol_map<'a>(view: &'a ClusterView<'_>, node: Subject) -> Option<&'a str> {
     NextFile::of(view, node)
         .and_then(|file| file.settings.value(PROTOCOL_MAP))
@@ -224,7 +226,7 @@ pub(crate) fn own_configs<'a>(view: &ClusterView<'a>, node: Subject) -> Option<&
     node.configs.result.as_ref().ok()
 }
 
-/// Controllers first, because they know their own listeners.
+/// The configurations of all nodes. The controllers come first, because they know their own listeners.
 pub(crate) fn configurations<'a>(view: &ClusterView<'a>) -> impl Iterator<Item = &'a Configs> {
     let controllers = view.index.controllers.values();
     controllers
@@ -232,7 +234,7 @@ pub(crate) fn configurations<'a>(view: &ClusterView<'a>) -> impl Iterator<Item =
         .flat_map(|node| &node.configs.result)
 }
 
-/// A controller, or else a broker that already connects to the controllers.
+/// The configuration of a controller, or else of a broker that already connects to the controllers.
 pub(crate) fn quorum_member<'a>(view: &ClusterView<'a>) -> Option<&'a Configs> {
     configurations(view).find(|configs| configs.value(CONTROLLER_LISTENERS).is_some())
 }
@@ -247,7 +249,8 @@ pub(crate) fn controller_listener(member: &Configs) -> Option<(&str, &str)> {
     let protocol = entries
         .find(|(listener, _)| listener.eq_ignore_ascii_case(name))
         .map(|(_, protocol)| protocol);
-    // The default if a controller doesn't set the map (`KafkaConfig.effectiveListenerSecurityProtocolMap`).
+    // PLAINTEXT is the default if a controller doesn't set the map
+    // (`KafkaConfig.effectiveListenerSecurityProtocolMap`).
     Some((name, protocol.unwrap_or("PLAINTEXT")))
 }
 

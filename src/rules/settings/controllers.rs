@@ -22,7 +22,7 @@ use crate::probe::snapshot::{Configs, ErrorKind, NodeId};
 use crate::rules::manual_steps::CONTROLLER_SETTINGS_LISTED;
 use crate::rules::settings::reported::{configs, reports_configuration};
 
-/// Closes the gate, because no topic suffers before the metadata migration.
+/// This check closes the gate, because no topic is affected yet before the metadata migration.
 pub(crate) const CONTROLLER_HAS_SETTINGS: Check =
     settings_check(MISSING_SETTINGS.at_most(0), Failure::Blocker(Severity::Error));
 
@@ -52,7 +52,7 @@ const fn settings_check(assertion: Assertion, failure: Failure) -> Check {
     .when(&SETTINGS_REPORTED)
 }
 
-/// For a controller that lacks settings of the brokers.
+/// The changes that give a controller the settings of the brokers that it lacks.
 pub fn add_settings(view: &ClusterView<'_>, controller: Subject) -> ConfigChange {
     let missing = differences(view, controller)
         .unwrap_or_default()
@@ -69,7 +69,7 @@ pub fn add_settings(view: &ClusterView<'_>, controller: Subject) -> ConfigChange
     }
 }
 
-/// Compares with all brokers that responded.
+/// Compares the settings of the controller with those of all brokers that responded.
 pub(crate) fn differences<'v>(view: &'v ClusterView<'_>, controller: Subject) -> Known<Vec<Difference<'v>>> {
     let (configs, _) = configs_with_sources(view, controller)?;
     let difference = |broker: &'v BrokerSetting<'_>| {
@@ -114,7 +114,8 @@ pub(crate) fn configs_with_sources<'a>(view: &ClusterView<'a>, controller: Subje
     Ok((configs, evidence))
 }
 
-/// In the order of [`CONTROLLER_SETTINGS`]. Empty if no broker reports where its settings come from.
+/// The values of the brokers, in the order of [`CONTROLLER_SETTINGS`]. Empty if no broker reports where its settings
+/// come from.
 pub(crate) fn broker_settings<'v, 'a>(view: &'v ClusterView<'a>) -> &'v [BrokerSetting<'a>] {
     view.once.broker_settings.get_or_init(|| collect_broker_settings(view))
 }
@@ -184,7 +185,7 @@ fn missing(
 pub(crate) const CONTROLLER_HAS_CRITICAL_SETTINGS: Check =
     settings_check(MISSING_CRITICAL_SETTINGS.at_most(0), Failure::Problem(Severity::Error));
 
-/// Those that affect clients or data at once.
+/// Counts only the missing settings that affect clients or data at once.
 pub const MISSING_CRITICAL_SETTINGS: Signal<u64> = signal(
     "number of important settings that only the brokers have",
     |view, subject| missing(view, subject, |setting| setting.is_critical),

@@ -1,4 +1,4 @@
-//! The brokers use the settings from `kafka-configs.sh`, and come back with them.
+//! Whether the brokers use the dynamic settings from `kafka-configs.sh`, and still have them after a restart.
 
 use crate::facts::evidence::Evidence;
 use crate::facts::subject::{Subject, join, list};
@@ -85,7 +85,7 @@ fn are_causes_known(view: &ClusterView<'_>) -> bool {
         .all(has_cause)
 }
 
-/// A combined node counts under both its names.
+/// Only the id matters, so a combined node counts both as a broker and as a controller.
 pub(crate) fn is_kraft_broker(view: &ClusterView<'_>, node: Subject) -> Truth {
     node.id()
         .map_or(Truth::Unknown, |id| view.mode(id).is(BrokerMode::Kraft))
@@ -159,7 +159,7 @@ pub(crate) fn add_lines(view: &ClusterView<'_>, node: Subject) -> ConfigChange {
     }
 }
 
-/// For a step after which each broker has the mode that it has now.
+/// The variant of the check for a step that doesn't change the mode of a broker.
 pub(crate) const DYNAMIC_SETTINGS_KEPT: Check = KEPT.when(&RUNS_KRAFT);
 
 /// A ZooKeeper broker loads its dynamic settings before it starts any thread.
@@ -174,7 +174,7 @@ fn reports_if(has_mode: Truth, view: &ClusterView<'_>, node: Subject) -> SignalR
     }
 }
 
-/// For the step from ZooKeeper to KRaft.
+/// The variant of the check for the step from ZooKeeper to KRaft.
 pub(crate) const DYNAMIC_SETTINGS_KEPT_IN_KRAFT: Check = KEPT.when(&USES_ZOOKEEPER);
 
 static USES_ZOOKEEPER: Condition = applies("to ZooKeeper brokers that respond", |view, node| {
@@ -206,8 +206,8 @@ const KEPT: Check = check(Definition {
     .config(add_lines),
 });
 
-/// Zero with `--accept`, because a running broker doesn't report changes of its file. With the next file of one node,
-/// only this node counts.
+/// The count is zero with `--accept`, because a running broker doesn't report changes of its file. If the next file of
+/// one node is given, only that node counts.
 pub const MISSING_LINES: Signal<u64> = signal("number of dynamic settings that the file needs", |view, node| {
     let (_, evidence) = broker_configs(view, node)?;
     let is_other_node = view.proposal.file_of.is_some_and(|own| own.id() != node.id());
@@ -220,7 +220,7 @@ pub const MISSING_LINES: Signal<u64> = signal("number of dynamic settings that t
     Ok(Measurement::count(&lines, evidence))
 });
 
-/// The person who accepted might have changed the files of only some brokers.
+/// The person who passed `--accept` might have changed the files of only some brokers.
 pub(crate) const DYNAMIC_SETTINGS_UNCONFIRMED: Notice = Notice {
     id: "dynamic-settings-unconfirmed",
     bearing: Bearing::Requirement("dynamic-settings-kept"),

@@ -16,7 +16,7 @@ use crate::rules::settings::changes::{enter_migration_mode, own_configs, own_val
 use crate::rules::settings::dynamic::add_lines;
 use crate::rules::settings::reported::dynamic_passwords;
 
-/// For a broker in migration mode that moves to KRaft.
+/// The changes with which a broker in migration mode moves to KRaft.
 pub fn move_to_kraft(view: &ClusterView<'_>, broker: Subject) -> ConfigChange {
     let mut change = leave_zookeeper(view, broker);
     change.set.insert("process.roles", Some("broker".to_owned()));
@@ -41,7 +41,8 @@ pub fn move_to_kraft(view: &ClusterView<'_>, broker: Subject) -> ConfigChange {
     change
 }
 
-/// After the finalization, also for a broker that has its file from before the migration.
+/// The changes with which a broker moves to KRaft after the finalization, even if its file is from before the
+/// migration.
 pub(crate) fn skip_to_kraft(view: &ClusterView<'_>, broker: Subject) -> ConfigChange {
     let mut change = move_to_kraft(view, broker);
     if running_mode(view, broker) == Some(Mode::Zookeeper) {
@@ -79,7 +80,7 @@ fn delete_dynamic_listeners(view: &ClusterView<'_>, id: NodeId) -> Caution {
         .command(command.args(["--delete-config", ADVERTISED_LISTENERS]))
 }
 
-/// For a KRaft broker or a controller that still has the migration flag.
+/// The changes that remove ZooKeeper from a KRaft broker, or from a controller that still has the migration flag.
 pub fn leave_zookeeper(view: &ClusterView<'_>, node: Subject) -> ConfigChange {
     without_zookeeper(own_value(view, node, AUTHORIZER))
 }

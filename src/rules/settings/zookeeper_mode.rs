@@ -15,7 +15,7 @@ use crate::kafka::server_properties::settings::{
 use crate::rules::settings::changes::{configurations, own_value, replace_unknown_authorizer, restore_zookeeper_login};
 use crate::rules::settings::reported::broker_configs;
 
-/// For a KRaft broker in the rollback.
+/// The changes with which a KRaft broker returns to migration mode in a rollback.
 pub(crate) fn return_to_migration_mode(view: &ClusterView<'_>, broker: Subject) -> ConfigChange {
     let reported = configurations(view).find_map(|configs| configs.value(ZOOKEEPER));
     let zookeeper = reported.or_else(|| given_address(view)).map(ToOwned::to_owned);

@@ -1,9 +1,9 @@
 //! Which brokers may restart at the same time (`--at-once N`).
 //!
-//! The unfinished nodes form a line: those that are restarting, and then the others by rack and id. A broker has its turn
-//! if it is among the first N, and shares no partition with one before it. Of two brokers with a common partition, the
-//! later one therefore waits until the earlier one has finished, however late that one acts on its answer. Filling a
-//! round with brokers from further back would need a lock.
+//! The unfinished nodes form a line: those that are restarting, and then the others by rack and id. A broker has its
+//! turn if it is among the first N, and shares no partition with one before it. Of two brokers with a common partition,
+//! the later one therefore waits until the earlier one has finished, however late that one acts on its answer. Filling
+//! a round with brokers from further back would need a lock.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -24,7 +24,7 @@ use crate::rules::topics::visibility::ALL_TOPICS_SHOWN;
 pub(crate) struct Line<'a> {
     pub(crate) places: Vec<Place<'a>>,
     at_once: usize,
-    /// Until then, a broker restarts alone, because a wrong file is the most frequent failure.
+    /// Until one broker has finished, each broker restarts alone, because a wrong file is the most frequent failure.
     any_broker_has_finished: bool,
 }
 
@@ -32,15 +32,15 @@ pub(crate) struct Line<'a> {
 pub(crate) struct Place<'a> {
     pub(crate) node: Subject,
     pub(crate) rack: Option<&'a str>,
-    /// Stopping, down, starting, or not in sync yet.
+    /// Whether the node is stopping, down, starting, or not in sync yet.
     pub(crate) is_restarting: bool,
-    /// A controller of KRaft or of ZooKeeper.
+    /// True for a KRaft controller, and for the broker that is the controller in ZooKeeper mode.
     pub(crate) restarts_alone: bool,
 }
 
 impl<'a> Line<'a> {
     pub(crate) fn new(view: &ClusterView<'a>, queue: &Queue, at_once: usize) -> Known<Self> {
-        // A plan is made earlier, but no broker is the controller once brokers move to KRaft.
+        // No broker is the controller once brokers move to KRaft, even if one still is when the plan is made.
         let controller = zookeeper_controller(view).filter(|_| view.proposal.mode != Some(Mode::KraftBroker));
         let out_of_sync = out_of_sync(view);
         let mut line = Self {
@@ -166,7 +166,7 @@ pub(crate) fn out_of_sync(view: &ClusterView<'_>) -> BTreeSet<NodeId> {
 /// Which brokers have a partition in common. Racks only set the order, because Kafka doesn't enforce them.
 struct Neighbours {
     rows: HashMap<NodeId, usize>,
-    /// A square with one row and one column for each broker.
+    /// A square matrix with one row and one column for each broker.
     shares: Vec<bool>,
 }
 
