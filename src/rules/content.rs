@@ -1,4 +1,15 @@
-//! Compares two sets of topics, settings, ACLs, quotas and users: ZooKeeper with KRaft, or a cluster with its snapshot.
+//! Compares the content of two sides: their topics, settings, ACLs, quotas and users.
+//!
+//! One side is the reference. Each item of the other side is missing, different, extra or equal. The comparisons are:
+//!
+//! - [`with_zookeeper`] compares ZooKeeper with KRaft, which is the reference. The active controller writes each change
+//!   to ZooKeeper a moment later. So a difference only counts if both probes show it, and if no write is pending for
+//!   it. Once the writes have stopped, pending items count too.
+//! - [`with_recording`] compares a cluster with its earlier snapshot, which is the reference.
+//! - [`served_topics`] compares only the names of the brokers' topics with ZooKeeper, and needs no metadata log.
+//! - [`missing_znodes`] finds the partitions that KRaft has, but that have no znode.
+//!
+//! Items of a kind that ZooKeeper doesn't return without a login never count as differences.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -50,30 +61,31 @@ pub(crate) struct Comparison<'a> {
     pub(crate) reference: &'a Items,
     /// The kinds that ZooKeeper didn't return without a login.
     pub(crate) denied: BTreeSet<Kind>,
-    /// Sorted.
+    /// The confirmed differences, sorted.
     pub(crate) differences: Vec<Difference<'a>>,
     /// Differences that only the last probe shows.
     pub(crate) unconfirmed: Vec<Difference<'a>>,
 }
 
-/// What ZooKeeper doesn't have, or has in an older version.
+/// The items of the reference that the other side doesn't have, or has with another value.
 pub(crate) fn lacking<'a>(differences: &[Difference<'a>]) -> Vec<Difference<'a>> {
     differences
         .iter()
-        .filter(|it| it.state != State::Extra)
+        .filter(|difference| difference.state != State::Extra)
         .copied()
         .collect()
 }
 
+/// The items that the reference doesn't have.
 pub(crate) fn extra<'a>(differences: &[Difference<'a>]) -> Vec<Difference<'a>> {
     differences
         .iter()
-        .filter(|it| it.state == State::Extra)
+        .filter(|difference| difference.state == State::Extra)
         .copied()
         .collect()
 }
 
-/// Leaves out what ZooKeeper can't store, because [`UNSTORABLE`] counts that.
+/// The count leaves out what ZooKeeper can't store, because `zookeeper-can-store` reports that.
 pub const LACKING_IN_ZOOKEEPER: Signal<u64> = signal("number of items that ZooKeeper lacks", |view, _| {
     let Comparison {
         differences,
@@ -82,18 +94,21 @@ pub const LACKING_IN_ZOOKEEPER: Signal<u64> = signal("number of items that ZooKe
     } = with_zookeeper(view)?;
     let evidence = Sides::of(view)?.evidence;
     let mut lacking_items = lacking(&differences);
-    lacking_items.retain(|it| it.item.fits_in_zookeeper());
-    match lacking(&unconfirmed).first() {
-        Some(first) if lacking_items.is_empty() => unknown(
+    lacking_items.retain(|difference| difference.item.fits_in_zookeeper());
+    if let Some(first) = lacking(&unconfirmed).first()
+        && lacking_items.is_empty()
+    {
+        return unknown(
             ErrorKind::NotConfirmed,
             format!("only one probe shows that ZooKeeper lacks {first}"),
             evidence,
-        ),
-        _ => Ok(Measurement::count(&lacking_items, evidence)
-            .with_topics(lacking_items.iter().filter_map(|it| it.item.topic()))),
+        );
     }
+    let topics = lacking_items.iter().filter_map(|difference| difference.item.topic());
+    Ok(Measurement::count(&lacking_items, evidence).with_topics(topics))
 });
 
+/// The items in the metadata log that ZooKeeper can't store. `None` if unknown.
 pub(crate) fn unstorable<'a>(view: &ClusterView<'a>) -> Option<&'a [Item]> {
     view.log().ok()?.records.unstorable.as_deref()
 }
@@ -106,38 +121,62 @@ pub(crate) struct MissingZnodes<'a> {
     pub(crate) partitions: Vec<u32>,
 }
 
-/// A new active controller only updates the partitions of a topic that ZooKeeper knows, and never creates their znodes
-/// (KAFKA-21142).
+/// The topics that ZooKeeper knows, but without a znode for each partition. A new active controller only updates the
+/// partitions of such a topic, and never creates their znodes (KAFKA-21142).
 pub(crate) fn missing_znodes<'a>(view: &ClusterView<'a>) -> Vec<MissingZnodes<'a>> {
-    /// More than Kafka allows, so that a damaged snapshot can't take all memory.
-    const PARTITIONS_MAX: u32 = 1_000_000;
     let Ok(sides) = Sides::of(view) else { return Vec::new() };
-    let (zookeeper, has_stopped) = (sides.zookeeper, have_writes_stopped(view).is_proven());
-    let missing = |(item, value): &'a (Item, Value)| {
-        let (Item::Topic(topic), Value::Topic { id, partitions, .. }) = (item, value) else {
-            return None;
+    let has_stopped = have_writes_stopped(view).is_proven();
+    let mut topics = Vec::new();
+    for (item, value) in sides.kraft.items.0.iter() {
+        let Some(missing) = missing_znodes_of_topic(sides.zookeeper, item, value) else {
+            continue;
         };
-        let Value::Topic {
-            id: stored_id,
-            partitions: assigned,
-            ..
-        } = zookeeper.items.get(item)?
-        else {
-            return None;
-        };
-        let unusual = zookeeper.partition_znodes.get(topic);
-        let has_znode = |index: &u32| unusual.map_or(index < assigned, |it| it.iter().any(|all| all.contains(index)));
-        let partitions: Vec<u32> = (0..PARTITIONS_MAX.min(*partitions))
-            .filter(|index| !has_znode(index))
-            .collect();
-        let is_missing = id == stored_id && !partitions.is_empty() && (has_stopped || !sides.is_pending(item));
-        is_missing.then(|| MissingZnodes {
-            topic,
-            lacks_parent: matches!(unusual, Some(None)),
-            partitions,
-        })
+        if has_stopped || !sides.is_pending(item) {
+            topics.push(missing);
+        }
+    }
+    topics
+}
+
+/// `None` unless this item of KRaft is a topic that ZooKeeper has with the same id, and a partition lacks its znode.
+fn missing_znodes_of_topic<'a>(
+    zookeeper: &ZookeeperContent,
+    item: &'a Item,
+    value: &Value,
+) -> Option<MissingZnodes<'a>> {
+    /// The limit is higher than Kafka allows. It keeps a damaged snapshot from taking all memory.
+    const PARTITIONS_MAX: u32 = 1_000_000;
+    let (Item::Topic(topic), Value::Topic { id, partitions, .. }) = (item, value) else {
+        return None;
     };
-    sides.kraft.items.0.iter().filter_map(missing).collect()
+    let Value::Topic {
+        id: stored_id,
+        partitions: assigned,
+        ..
+    } = zookeeper.items.get(item)?
+    else {
+        return None;
+    };
+    if id != stored_id {
+        return None;
+    }
+    let indexes = 0..PARTITIONS_MAX.min(*partitions);
+    let znodes = zookeeper.partition_znodes.get(topic);
+    let missing: Vec<u32> = match znodes {
+        // In the usual case, exactly the partitions that ZooKeeper has assigned have a znode.
+        None => indexes.filter(|index| index >= assigned).collect(),
+        Some(Some(existing)) => indexes.filter(|index| !existing.contains(index)).collect(),
+        // The parent of the znodes is missing.
+        Some(None) => indexes.collect(),
+    };
+    if missing.is_empty() {
+        return None;
+    }
+    Some(MissingZnodes {
+        topic,
+        lacks_parent: matches!(znodes, Some(None)),
+        partitions: missing,
+    })
 }
 
 pub(crate) fn have_writes_stopped(view: &ClusterView<'_>) -> Truth {
@@ -146,7 +185,8 @@ pub(crate) fn have_writes_stopped(view: &ClusterView<'_>) -> Truth {
 
 /// KRaft is the reference. A difference counts if both probes show it, and if no write to ZooKeeper is pending for it.
 pub(crate) fn with_zookeeper<'a>(view: &ClusterView<'a>) -> Known<Comparison<'a>> {
-    let (sides, has_stopped) = (Sides::of(view)?, have_writes_stopped(view).is_proven());
+    let sides = Sides::of(view)?;
+    let has_stopped = have_writes_stopped(view).is_proven();
     let previous = earlier(view)
         .and_then(Sides::of)
         .map(|sides| sides.differences(has_stopped))
@@ -154,7 +194,7 @@ pub(crate) fn with_zookeeper<'a>(view: &ClusterView<'a>) -> Known<Comparison<'a>
     let (differences, unconfirmed) = sides
         .differences(has_stopped)
         .into_iter()
-        .partition(|it| previous.binary_search(it).is_ok());
+        .partition(|difference| previous.binary_search(difference).is_ok());
     Ok(Comparison {
         reference: &sides.kraft.items,
         denied: sides.zookeeper.denied.clone(),
@@ -163,56 +203,61 @@ pub(crate) fn with_zookeeper<'a>(view: &ClusterView<'a>) -> Known<Comparison<'a>
     })
 }
 
-/// The topics of the brokers, next to those in ZooKeeper.
+/// The topics that the brokers list, compared with those in ZooKeeper.
 pub(crate) struct ServedTopics<'a> {
     pub(crate) count: usize,
-    /// Sorted. Both probes show that ZooKeeper lacks them.
+    /// The topics that ZooKeeper lacks, sorted.
     pub(crate) lacking: Vec<&'a Arc<str>>,
 }
 
-/// For topics that the metadata log can't reveal: it can't be read, or the brokers have left the controllers.
+/// Finds the topics that ZooKeeper lacks where the metadata log can't reveal them: it can't be read, or the brokers
+/// have left the controllers. If both probes can be compared, a topic must be lacking in both.
 pub(crate) fn served_topics<'a>(view: &ClusterView<'a>) -> Known<ServedTopics<'a>> {
     let has_log = stable_log(view).is_ok() && with_zookeeper(view).is_ok();
-    let unknown_to_zookeeper = |view: &ClusterView<'a>| -> Known<(usize, BTreeSet<&'a Arc<str>>)> {
-        let is_asked = |node: &Node| {
-            !has_log
-                || node
-                    .own_id()
-                    .is_some_and(|id| uses_plain_zookeeper(view, id).is_proven())
-        };
-        let responses = reported_topics(view).0.into_iter().filter(|(node, _)| is_asked(node));
-        let mut names: BTreeSet<_> = responses
-            .flat_map(|(_, topics)| topics.replica_sets())
-            .map(|it| it.topic)
-            .collect();
-        if names.is_empty() {
-            return unknown(
-                ErrorKind::NotAsked,
-                "no broker lists topics that could be compared",
-                None,
-            );
-        }
-        let (count, (zookeeper, _)) = (names.len(), zookeeper_content(view)?);
-        if zookeeper.denied.contains(&Kind::Topics) {
-            return unknown(
-                ErrorKind::ZookeeperLogin,
-                "ZooKeeper requires a login for the topics",
-                None,
-            );
-        }
-        names.retain(|name| zookeeper.items.get(&Item::Topic(Arc::clone(name))).is_none());
-        Ok((count, names))
-    };
-    let (count, names) = unknown_to_zookeeper(view)?;
-    // The first probe can have passed its content on to the second one.
-    let before = earlier(view).and_then(unknown_to_zookeeper).ok();
+    let mut topics = served_topics_of_probe(view, has_log)?;
+    // The first probe can have passed its content on to the second one. Then the second probe decides alone.
+    if let Ok(before) = earlier(view).and_then(|earlier| served_topics_of_probe(earlier, has_log)) {
+        topics.lacking.retain(|name| before.lacking.binary_search(name).is_ok());
+    }
+    Ok(topics)
+}
+
+/// With a usable metadata log, only the brokers that have left the controllers count, because the log covers the rest.
+fn served_topics_of_probe<'a>(view: &ClusterView<'a>, has_log: bool) -> Known<ServedTopics<'a>> {
+    let (responses, _) = reported_topics(view);
+    let names: BTreeSet<&'a Arc<str>> = responses
+        .into_iter()
+        .filter(|(node, _)| !has_log || has_left_controllers(view, node))
+        .flat_map(|(_, topics)| topics.replica_sets())
+        .map(|set| set.topic)
+        .collect();
+    if names.is_empty() {
+        return unknown(
+            ErrorKind::NotAsked,
+            "no broker lists topics that could be compared",
+            None,
+        );
+    }
+    let (zookeeper, _) = zookeeper_content(view)?;
+    if zookeeper.denied.contains(&Kind::Topics) {
+        return unknown(
+            ErrorKind::ZookeeperLogin,
+            "ZooKeeper requires a login for the topics",
+            None,
+        );
+    }
+    let count = names.len();
     let lacking = names
         .into_iter()
-        .filter(|name| before.as_ref().is_none_or(|(_, before)| before.contains(name)));
-    Ok(ServedTopics {
-        count,
-        lacking: lacking.collect(),
-    })
+        .filter(|name| zookeeper.items.get(&Item::Topic(Arc::clone(name))).is_none())
+        .collect();
+    Ok(ServedTopics { count, lacking })
+}
+
+fn has_left_controllers(view: &ClusterView<'_>, broker: &Node) -> bool {
+    broker
+        .own_id()
+        .is_some_and(|id| uses_plain_zookeeper(view, id).is_proven())
 }
 
 pub const TOPICS_LACKING_IN_ZOOKEEPER: Signal<u64> =
@@ -228,7 +273,7 @@ pub(crate) fn with_recording<'a>(recorded: &ClusterView<'a>, current: &ClusterVi
     let (items, denied_now) = served(current)?;
     denied.extend(denied_now);
     let mut differences = lacking(&differences(reference, items));
-    differences.retain(|it| !denied.contains(&it.item.kind()));
+    differences.retain(|difference| !denied.contains(&difference.item.kind()));
     Ok(Comparison {
         reference,
         denied,
@@ -237,7 +282,8 @@ pub(crate) fn with_recording<'a>(recorded: &ClusterView<'a>, current: &ClusterVi
     })
 }
 
-/// The content of KRaft from the metadata migration on, and otherwise that of ZooKeeper.
+/// The content that is in effect, and the kinds that couldn't be read. It comes from KRaft after the metadata
+/// migration, and from ZooKeeper before it.
 fn served<'a>(view: &ClusterView<'a>) -> Known<(&'a Items, BTreeSet<Kind>)> {
     match &view.probe.content {
         Some(content) if !content.kraft.was_skipped() => Ok((&kraft_content(view)?.items, BTreeSet::new())),
@@ -250,7 +296,7 @@ fn served<'a>(view: &ClusterView<'a>) -> Known<(&'a Items, BTreeSet<Kind>)> {
     }
 }
 
-/// Both contents of one probe.
+/// The content of KRaft and the content of ZooKeeper, from the same probe.
 pub(crate) struct Sides<'a> {
     kraft: &'a KraftContent,
     zookeeper: &'a ZookeeperContent,
@@ -269,12 +315,13 @@ impl<'a> Sides<'a> {
 
     fn differences(&self, with_pending: bool) -> Vec<Difference<'a>> {
         let mut differences = differences(&self.kraft.items, &self.zookeeper.items);
-        differences.retain(|it| !self.zookeeper.denied.contains(&it.item.kind()));
-        differences.retain(|it| with_pending || !self.is_pending(it.item));
+        differences.retain(|difference| !self.zookeeper.denied.contains(&difference.item.kind()));
+        differences.retain(|difference| with_pending || !self.is_pending(difference.item));
         differences
     }
 
-    /// The deletion of a topic also deletes its settings.
+    /// Whether the controller has yet to write this item to ZooKeeper. A setting is also pending if its topic is,
+    /// because the deletion of a topic deletes its settings.
     fn is_pending(&self, item: &Item) -> bool {
         let pending = &self.kraft.pending;
         pending.contains(item) || topic_of_setting(item).is_some_and(|topic| pending.contains(&topic))
@@ -320,53 +367,51 @@ fn kraft_content<'a>(view: &ClusterView<'a>) -> Known<&'a KraftContent> {
         .or_else(|error| unavailable(error.clone(), None))
 }
 
-/// Sorted. A topic that only one side has stands for its settings.
+/// All differences, sorted. If only one side has a topic, the settings of that topic aren't listed separately.
 fn differences<'a>(reference: &'a Items, other: &'a Items) -> Vec<Difference<'a>> {
     if Arc::ptr_eq(&reference.0, &other.0) {
         return Vec::new();
     }
-    let of_reference = reference.0.iter().filter_map(|(item, value)| match other.get(item) {
-        None => Some(Difference {
-            item,
-            state: State::Missing,
-        }),
-        Some(other) => (!is_same(value, other)).then_some(Difference {
-            item,
-            state: State::Different,
-        }),
-    });
-    let extra = other.0.iter().filter(|(item, _)| reference.get(item).is_none());
-    let extra = extra.map(|(item, _)| Difference {
-        item,
-        state: State::Extra,
-    });
-    let is_on_both_sides = |topic: Item| reference.get(&topic).is_some() && other.get(&topic).is_some();
-    let mut differences: Vec<_> = of_reference
-        .chain(extra)
-        .filter(|it| topic_of_setting(it.item).is_none_or(is_on_both_sides))
-        .collect();
+    let mut differences = Vec::new();
+    for (item, value) in reference.0.iter() {
+        let state = match other.get(item) {
+            None => State::Missing,
+            Some(other_value) if is_same(value, other_value) => continue,
+            Some(_) => State::Different,
+        };
+        differences.push(Difference { item, state });
+    }
+    for (item, _) in other.0.iter() {
+        if reference.get(item).is_none() {
+            let state = State::Extra;
+            differences.push(Difference { item, state });
+        }
+    }
+    differences.retain(|difference| !is_setting_of_unshared_topic(difference.item, reference, other));
     differences.sort();
     differences
 }
 
-/// A topic gets its id when the cluster is upgraded to Kafka 2.8.
+/// Whether the item is a setting of a topic that at least one side lacks.
+fn is_setting_of_unshared_topic(item: &Item, reference: &Items, other: &Items) -> bool {
+    topic_of_setting(item).is_some_and(|topic| reference.get(&topic).is_none() || other.get(&topic).is_none())
+}
+
+/// A topic gets its id when the cluster is upgraded to Kafka 2.8. So the id is ignored if the reference has none.
 fn is_same(reference: &Value, other: &Value) -> bool {
-    match (reference, other) {
-        (
-            Value::Topic { id: None, .. },
-            Value::Topic {
-                partitions, replicas, ..
-            },
-        ) => {
-            *reference
-                == Value::Topic {
-                    id: None,
-                    partitions: *partitions,
-                    replicas: *replicas,
-                }
-        }
-        _ => reference == other,
+    if let Value::Topic { id: None, .. } = reference
+        && let Value::Topic {
+            partitions, replicas, ..
+        } = other
+    {
+        let other_without_id = Value::Topic {
+            id: None,
+            partitions: *partitions,
+            replicas: *replicas,
+        };
+        return *reference == other_without_id;
     }
+    reference == other
 }
 
 fn topic_of_setting(item: &Item) -> Option<Item> {

@@ -1,6 +1,20 @@
-//! A broker finds the active controller only through the controllers in its own list: at its start, and after each election.
+//! Every broker has a controller in its list that keeps running. Every gate that stops a node checks this.
 //!
-//! So every broker needs a controller in that list that keeps running. Every gate that stops a node checks this.
+//! The list is `controller.quorum.bootstrap.servers`, or else `controller.quorum.voters`. A broker finds the active
+//! controller only through this list: at its start, and after each election.
+//!
+//! [`controller_list`] judges a list in three steps:
+//!
+//! 1. Find the controller behind each entry: by its id in a static quorum, and otherwise by its address.
+//! 2. Rate the entry as an [`Entry`], from `Gone` to `Running`.
+//! 3. Keep the best rating, because one working entry is enough for the broker.
+//!
+//! The best rating decides what is reported:
+//!
+//! - `Gone` fails `knows-running-controller`, and causes the warning `controller-list-outdated`.
+//! - `Stopping` fails `knows-other-controller`.
+//! - `Unconfirmed` and `Unidentified` prove nothing, so they can only cause the warning `controller-list-not-checked`.
+//! - `Running` needs no action.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +28,7 @@ use crate::framework::bearing::Bearing;
 use crate::framework::caution::When;
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::config_change::{Assignments, ConfigChange};
-use crate::framework::notice::{Notice, warn};
+use crate::framework::notice::{Notice, WarningText, warn};
 use crate::framework::question::Question;
 use crate::framework::remedy::{Pace, Remedy};
 use crate::framework::scope::Scope::KnownBrokers;
@@ -51,12 +65,12 @@ pub(crate) const KNOWS_OTHER_CONTROLLER: Check = check(Definition {
     .refers_to(|node| Question::gate("restart").about_id(node)),
 });
 
-/// The example names the entries.
+/// Whether the question stops the last running controller in the list of the node. The example names the entries.
 pub const LISTS_ONLY_STOPPING: Signal<bool> = signal("list with only controllers that stop", |view, node| {
-    has_best(view, node, Entry::Stopping)
+    has_best_entry(view, node, Entry::Stopping)
 });
 
-fn has_best(view: &ClusterView<'_>, node: Subject, best: Entry) -> Known<Measurement<bool>> {
+fn has_best_entry(view: &ClusterView<'_>, node: Subject, best: Entry) -> Known<Measurement<bool>> {
     match controller_list(view, node)? {
         Some(list) if list.best == best => Ok(Measurement::new(true, None).with_examples([list.names])),
         _ => measured(false, None),
@@ -77,7 +91,7 @@ pub(crate) enum Entry {
     Running,
 }
 
-/// `None` if the node has no list, or while the quorum has no leader, which other checks report.
+/// Rates the list of this node. `None` if it has no list, or while the quorum has no leader, which other checks report.
 pub(crate) fn controller_list(view: &ClusterView<'_>, node: Subject) -> Known<Option<ControllerList>> {
     let Ok(leader) = view.live_leader() else {
         return Ok(None);
@@ -86,35 +100,50 @@ pub(crate) fn controller_list(view: &ClusterView<'_>, node: Subject) -> Known<Op
         return Ok(None);
     }
     let configs = match configs(view, node) {
-        Err(failure) if !is_hidden(failure.error.kind) => return Ok(None),
-        configs => configs?.0,
+        Ok((configs, _)) => configs,
+        Err(failure) if is_hidden(failure.error.kind) => return Err(failure),
+        Err(_) => return Ok(None),
     };
-    let (mut best, mut stopping, mut names) = (None, None, Vec::new());
-    for (id, address) in entries(configs) {
-        // A dynamic quorum ignores the ids in the list.
-        let id = id
-            .filter(|_| !leader.quorum_info.is_dynamic())
-            .or_else(|| advertised_by(view, leader, &address));
-        let contact = id.map_or_else(|| of_address(view, leader, &address), |id| of_id(view, leader, id));
-        let take_turns = view.proposal.stop.is_in_turn()
-            && contact == Entry::Stopping
-            && stopping.replace(id).is_some_and(|it| it != id);
-        best = best.max(Some(if take_turns { Entry::Running } else { contact }));
-        if best == Some(Entry::Running) {
-            break;
-        }
-        names.push(id.map_or_else(|| address.to_string(), |id| Subject::Controller(id).to_string()));
-    }
-    Ok(best.map(|best| ControllerList {
-        best,
-        names: join(&names),
-    }))
+    Ok(rate_list(view, leader, configs))
 }
 
-/// The list of a node.
+/// `None` if the list is empty.
+fn rate_list(view: &ClusterView<'_>, leader: &Leader<'_>, configs: &Configs) -> Option<ControllerList> {
+    let mut best = None;
+    let mut last_stopping = None;
+    let mut names = Vec::new();
+    for (listed_id, address) in entries(configs) {
+        let id = controller_behind(view, leader, listed_id, &address);
+        let mut entry = match id {
+            Some(id) => rate_controller(view, leader, id),
+            None => rate_address(view, leader, &address),
+        };
+        if view.proposal.stop.is_in_turn() && entry == Entry::Stopping {
+            // If two controllers of the list stop one after the other, one of them is always running.
+            if last_stopping.is_some_and(|other| other != id) {
+                entry = Entry::Running;
+            }
+            last_stopping = Some(id);
+        }
+        best = best.max(Some(entry));
+        if entry == Entry::Running {
+            break;
+        }
+        names.push(match id {
+            Some(id) => Subject::Controller(id).to_string(),
+            None => address.to_string(),
+        });
+    }
+    Some(ControllerList {
+        best: best?,
+        names: join(&names),
+    })
+}
+
+/// The rating of a node's list of controllers.
 pub(crate) struct ControllerList {
     pub(crate) best: Entry,
-    /// Such as `controller 3001 and c4:9093`.
+    /// The entries before the first running one, such as `controller 3001 and c4:9093`.
     pub(crate) names: String,
 }
 
@@ -124,11 +153,27 @@ fn entries(configs: &Configs) -> impl Iterator<Item = (Option<NodeId>, Endpoint)
     configs.controllers().filter(move |(id, _)| id.is_none() == has_servers)
 }
 
-/// Voters come first, because a registration outlives its controller.
+/// The id of the controller that an entry leads to. A dynamic quorum ignores the ids in the list.
+fn controller_behind(
+    view: &ClusterView<'_>,
+    leader: &Leader<'_>,
+    listed_id: Option<NodeId>,
+    address: &Endpoint,
+) -> Option<NodeId> {
+    match listed_id {
+        Some(id) if !leader.quorum_info.is_dynamic() => Some(id),
+        _ => advertised_by(view, leader, address),
+    }
+}
+
+/// The controller that advertises this address. Voters come first, because a registration outlives its controller.
 fn advertised_by(view: &ClusterView<'_>, leader: &Leader<'_>, address: &Endpoint) -> Option<NodeId> {
     let voters = leader.quorum_info.nodes.iter().map(|(id, endpoint)| (*id, endpoint));
     let registrations = view.log().into_iter().flat_map(|log| &log.records.controllers);
-    let registered = registrations.flat_map(|it| it.listeners.iter().map(|listener| (it.id, &listener.endpoint)));
+    let registered = registrations.flat_map(|controller| {
+        let listeners = controller.listeners.iter();
+        listeners.map(|listener| (controller.id, &listener.endpoint))
+    });
     let is_same = |other: &Endpoint| other.port == address.port && is_one_name(&other.host, &address.host);
     voters
         .chain(registered)
@@ -136,8 +181,9 @@ fn advertised_by(view: &ClusterView<'_>, leader: &Leader<'_>, address: &Endpoint
         .map(|(id, _)| id)
 }
 
-/// A refused connection only proves something if this host reaches the leader at the address that the nodes use.
-fn of_address(view: &ClusterView<'_>, leader: &Leader<'_>, address: &Endpoint) -> Entry {
+/// Rates an address that no controller advertises. A refused connection only proves something if this host reaches the
+/// leader at the address that the nodes use.
+fn rate_address(view: &ClusterView<'_>, leader: &Leader<'_>, address: &Endpoint) -> Entry {
     let is_in_same_network = !view.is_leader_hidden() && advertised_by(view, leader, &leader.node.endpoint).is_some();
     let node = view
         .probe
@@ -150,8 +196,8 @@ fn of_address(view: &ClusterView<'_>, leader: &Leader<'_>, address: &Endpoint) -
     }
 }
 
-/// A controller that doesn't vote also names the leader.
-fn of_id(view: &ClusterView<'_>, leader: &Leader<'_>, id: NodeId) -> Entry {
+/// Rates a known controller. An observer is as good as a voter, because it also names the leader to a broker.
+fn rate_controller(view: &ClusterView<'_>, leader: &Leader<'_>, id: NodeId) -> Entry {
     let is_down = view.life(Subject::Controller(id)).seems_stopped();
     let votes = view.standing(Subject::Controller(id)).is_member.is_proven() && !leader.has_new_disk(id);
     let observes = leader.is_live_observer(id) && view.known_controllers.contains(&id) && !is_down;
@@ -164,6 +210,7 @@ fn of_id(view: &ClusterView<'_>, leader: &Leader<'_>, id: NodeId) -> Entry {
     }
 }
 
+/// The change that puts all voters into the list of this node.
 pub(crate) fn list_all_voters(view: &ClusterView<'_>, node: Subject) -> ConfigChange {
     let (property, value) = complete_list(view);
     let has_static_list = own_value(view, node, VOTERS).is_some_and(|voters| !voters.is_empty());
@@ -179,21 +226,32 @@ pub(crate) fn list_all_voters(view: &ClusterView<'_>, node: Subject) -> ConfigCh
     }
 }
 
-/// The property for the list of a node, and a value with all voters.
+/// The property in which a node lists the controllers, and a value with all voters. The value is `None` if unknown.
 pub(crate) fn complete_list(view: &ClusterView<'_>) -> (&'static str, Option<String>) {
     let Ok(leader) = view.live_leader() else {
         return (BOOTSTRAP_SERVERS, None);
     };
-    if !leader.quorum_info.is_dynamic() {
-        let of_leader = configs(view, Subject::Controller(leader.id())).ok();
-        return (
-            VOTERS,
-            of_leader.and_then(|(configs, _)| Some(configs.value(VOTERS)?.to_owned())),
-        );
+    if leader.quorum_info.is_dynamic() {
+        (BOOTSTRAP_SERVERS, voter_addresses(view, leader))
+    } else {
+        (VOTERS, static_voters(view, leader))
     }
-    let address = |voter: &NodeId| leader.quorum_info.nodes.iter().find(|(id, _)| id == voter);
-    let addresses: Option<Vec<String>> = view.voters.iter().map(|id| Some(address(id)?.1.to_string())).collect();
-    (BOOTSTRAP_SERVERS, addresses.map(|addresses| addresses.join(",")))
+}
+
+/// The value of `controller.quorum.voters` on the leader.
+fn static_voters(view: &ClusterView<'_>, leader: &Leader<'_>) -> Option<String> {
+    let (configs, _) = configs(view, Subject::Controller(leader.id())).ok()?;
+    configs.value(VOTERS).map(ToOwned::to_owned)
+}
+
+/// The addresses of all voters, separated by commas. `None` if the leader doesn't report one of them.
+fn voter_addresses(view: &ClusterView<'_>, leader: &Leader<'_>) -> Option<String> {
+    let mut addresses = Vec::new();
+    for voter in &view.voters {
+        let (_, address) = leader.quorum_info.nodes.iter().find(|(id, _)| id == voter)?;
+        addresses.push(address.to_string());
+    }
+    Some(addresses.join(","))
 }
 
 /// The restart with a corrected file is the repair. So the remedy has no precondition, which would never be met.
@@ -223,22 +281,13 @@ pub(crate) const KNOWS_RUNNING_CONTROLLER: Check = check(Definition {
 });
 
 pub const LISTS_ONLY_GONE: Signal<bool> = signal("list without a running controller", |view, node| {
-    has_best(view, node, Entry::Gone)
+    has_best_entry(view, node, Entry::Gone)
 });
 
 pub(crate) static CONTROLLER_LIST_NOT_CHECKED: Notice = Notice {
     id: "controller-list-not-checked",
     bearing: Bearing::Requirement("node-reaches-peers"),
-    find: |view, _| {
-        let unidentified = stops_controller(view).then_some(Entry::Unidentified);
-        let doubtful: Vec<Entry> = unidentified.into_iter().chain([Entry::Unconfirmed]).collect();
-        let Some((brokers, names)) = with_best(view, dependent_brokers(view), &doubtful) else {
-            return Vec::new();
-        };
-        warn(format!(
-            "make sure that {brokers} can reach a controller that keeps running through {names}"
-        ))
-    },
+    find: |view, _| warn_of_unchecked_lists(view),
     meaning: "No controller advertises this address in the list of a broker. It can be a load balancer, or outdated.",
     manual_steps: &[CONTROLLER_LIST, STATUS],
     advice: "Make sure that the address leads to all voters. Or list each voter in \
@@ -246,34 +295,69 @@ pub(crate) static CONTROLLER_LIST_NOT_CHECKED: Notice = Notice {
     documentation: documentation::KRAFT_TOOLS,
 };
 
+fn warn_of_unchecked_lists(view: &ClusterView<'_>) -> Vec<WarningText> {
+    // An unidentified address responds now. It is only doubtful if it might lead to a controller that stops.
+    let doubtful: &[Entry] = if stops_controller(view) {
+        &[Entry::Unidentified, Entry::Unconfirmed]
+    } else {
+        &[Entry::Unconfirmed]
+    };
+    let Some(Affected { brokers, names }) = with_best_entry(view, dependent_brokers(view), doubtful) else {
+        return Vec::new();
+    };
+    warn(format!(
+        "make sure that {brokers} can reach a controller that keeps running through {names}"
+    ))
+}
+
+/// Whether the question stops a running controller. The only voter doesn't count, because no list helps a broker then.
 pub(crate) fn stops_controller(view: &ClusterView<'_>) -> bool {
     let Ok(leader) = view.live_leader() else { return false };
     let stopping = view.proposal.stop.ids();
     let is_only_voter = view.voters.len() == 1 && view.voters.is_subset(&stopping);
-    !is_only_voter && stopping.iter().any(|id| of_id(view, leader, *id) == Entry::Stopping)
+    !is_only_voter
+        && stopping
+            .iter()
+            .any(|id| rate_controller(view, leader, *id) == Entry::Stopping)
 }
 
-/// The brokers whose best entry is one of these, and the entries of the first.
-fn with_best(view: &ClusterView<'_>, brokers: Vec<Subject>, best: &[Entry]) -> Option<(String, String)> {
-    let lists = brokers
-        .into_iter()
-        .filter_map(|broker| Some((broker, controller_list(view, broker).ok()??)));
-    let (brokers, names): (Vec<_>, Vec<_>) = lists
-        .filter(|(_, list)| best.contains(&list.best))
-        .map(|(broker, list)| (broker, list.names))
-        .unzip();
-    Some((list(&brokers), names.into_iter().next()?))
+/// The parts of a warning about the lists of some brokers.
+struct Affected {
+    /// The brokers, such as `brokers 1 and 2`.
+    brokers: String,
+    /// The entries in the list of the first broker.
+    names: String,
 }
 
-/// The brokers whose list matters for the question: all if a running controller stops, or else those that restart.
-/// Nothing helps a broker while the only voter restarts.
+/// Describes the candidates whose best entry has one of these ratings. `None` if there is no such broker.
+fn with_best_entry(view: &ClusterView<'_>, candidates: Vec<Subject>, ratings: &[Entry]) -> Option<Affected> {
+    let mut brokers = Vec::new();
+    let mut first_names = None;
+    for broker in candidates {
+        let Ok(Some(ControllerList { best, names })) = controller_list(view, broker) else {
+            continue;
+        };
+        if ratings.contains(&best) {
+            brokers.push(broker);
+            first_names.get_or_insert(names);
+        }
+    }
+    Some(Affected {
+        brokers: list(&brokers),
+        names: first_names?,
+    })
+}
+
+/// The brokers whose list matters for the question: those that restart and, if a running controller stops, all that
+/// stay in the cluster. Brokers that are also voters are left out.
 pub(crate) fn dependent_brokers(view: &ClusterView<'_>) -> Vec<Subject> {
     let stops_controller = stops_controller(view);
     let stop = &view.proposal.stop;
-    let brokers = view.known_brokers.iter().filter(|id| !view.voters.contains(id));
-    brokers
-        .filter(|id| stop.restarts(**id) || stops_controller && !stop.removes(**id))
+    view.known_brokers
+        .iter()
         .copied()
+        .filter(|id| !view.voters.contains(id))
+        .filter(|id| stop.restarts(*id) || (stops_controller && !stop.removes(*id)))
         .map(Subject::Broker)
         .collect()
 }
@@ -281,25 +365,39 @@ pub(crate) fn dependent_brokers(view: &ClusterView<'_>) -> Vec<Subject> {
 pub(crate) const CONTROLLER_LIST_OUTDATED: Notice = Notice {
     id: "controller-list-outdated",
     bearing: Bearing::Effect,
-    find: |view, _| {
-        // Nearly all brokers have the same list.
-        let mut outdated = BTreeMap::new();
-        let mut brokers = KnownBrokers.resolve(view);
-        brokers.retain(|broker| {
-            let is_voter = broker.id().is_some_and(|id| view.voters.contains(&id));
-            let key = [VOTERS, BOOTSTRAP_SERVERS].map(|name| own_value(view, *broker, name));
-            let is_outdated = || LISTS_ONLY_GONE.truth(view, *broker).is_proven();
-            !is_voter && *outdated.entry(key).or_insert_with(is_outdated)
-        });
-        let Some((brokers, names)) = with_best(view, brokers, &[Entry::Gone]) else {
-            return Vec::new();
-        };
-        warn(format!(
-            "{brokers} can't find a new leader of the quorum, because no listed controller runs ({names})"
-        ))
-    },
+    find: |view, _| warn_of_outdated_lists(view),
     meaning: "No controller in the list of this broker is running. The broker is fenced after the next election.",
     manual_steps: &[CONTROLLER_LIST, STATUS],
     advice: "Start a listed controller, or correct the list. kraft-check gate restart ID prints the value.",
     documentation: documentation::KRAFT_TOOLS,
 };
+
+fn warn_of_outdated_lists(view: &ClusterView<'_>) -> Vec<WarningText> {
+    let outdated = brokers_with_outdated_list(view);
+    let Some(Affected { brokers, names }) = with_best_entry(view, outdated, &[Entry::Gone]) else {
+        return Vec::new();
+    };
+    warn(format!(
+        "{brokers} can't find a new leader of the quorum, because no listed controller runs ({names})"
+    ))
+}
+
+/// The brokers whose list has no running controller. Brokers that are also voters are left out.
+fn brokers_with_outdated_list(view: &ClusterView<'_>) -> Vec<Subject> {
+    // Nearly all brokers have the same list, so each distinct list is rated only once.
+    let mut is_outdated_by_list = BTreeMap::new();
+    let mut outdated = Vec::new();
+    for broker in KnownBrokers.resolve(view) {
+        if broker.id().is_some_and(|id| view.voters.contains(&id)) {
+            continue;
+        }
+        let own_list = [VOTERS, BOOTSTRAP_SERVERS].map(|name| own_value(view, broker, name));
+        let is_outdated = *is_outdated_by_list
+            .entry(own_list)
+            .or_insert_with(|| LISTS_ONLY_GONE.truth(view, broker).is_proven());
+        if is_outdated {
+            outdated.push(broker);
+        }
+    }
+    outdated
+}

@@ -66,13 +66,13 @@ pub(crate) const NO_FENCED_BROKER: Check = check(Definition {
 .when(&CONTROLLERS_EXPECTED)
 .symptom_of(&[PROTOCOL_ACCEPTED]);
 
-/// Read from the metadata log, or else from the live leader's gauge (Kafka 3.3 and later).
+/// The count comes from the metadata log, or else from the live leader's gauge (Kafka 3.3 and later).
 pub const FENCED_BROKERS: Signal<u64> = signal("FencedBrokerCount", |view, _| match view.log() {
     Ok(log) => Ok(log.fenced_brokers(|id| uses_plain_zookeeper(view, id).is_proven())),
     Err(_) => view.leader_gauge(Gauge::FencedBrokerCount),
 });
 
-/// For a broker that is still registered.
+/// Refers to `gate remove-broker`, for a broker that was removed but is still registered.
 pub(crate) fn finish_removal(template: &'static str) -> Caution {
     let question = Question::gate("remove-broker").about_id(None);
     Caution::repair("finish-removal", template)
@@ -115,7 +115,7 @@ pub(crate) static BROKER_LIST_INCOMPLETE: Condition = applies(
     },
 );
 
-/// For steps that count as taken.
+/// A step only counts as done with this check, because the step could have missed a broker that is down.
 pub(crate) const NO_BROKER_FORGOTTEN: Check = check(Definition {
     id: "every-broker-found",
     scope: Quorum,
@@ -209,7 +209,7 @@ pub const IS_REGISTERED: Signal<bool> = signal("registration of the broker", |vi
     match view.broker(id) {
         Ok(_) => return measured(true, None),
         Err(_) if is_listed => return measured(true, None),
-        // Its address is in `-b`, or its id in `--expect-brokers`.
+        // The broker might still exist, for example if its address is in `-b`, or its id in `--expect-brokers`.
         Err(failure)
             if view.phase() == Phase::OnZookeeper
                 && (view.known_brokers.contains(&id) || view.broker_lists.is_empty()) =>
@@ -237,7 +237,9 @@ pub const ABSENT_BROKERS_WITH_REPLICAS: Signal<u64> =
         };
         let (absent, unreached): (Vec<_>, Vec<_>) =
             absent.partition(|(id, _)| !view.life(Subject::Broker(*id)).is_out_of_reach());
-        if let (true, Some((id, _))) = (absent.is_empty(), unreached.first()) {
+        if absent.is_empty()
+            && let Some((id, _)) = unreached.first()
+        {
             require_reached(view, Subject::Broker(*id))?;
         }
         let absent: Vec<String> = absent.into_iter().map(describe).collect();

@@ -39,42 +39,52 @@ pub const REASSIGNMENTS: Signal<u64> = signal("number of partitions being reassi
 /// Before the metadata migration, only the ZooKeeper controller knows the reassignments. Afterwards the KRaft
 /// controllers know them, and brokers forward the request. If the state is unknown, both must respond.
 fn reassignments(view: &ClusterView<'_>) -> SignalResult<u64> {
-    let read_leader = || count_reassignments(view.live_leader()?.node);
-    let read_brokers = || {
-        let mut result = unknown(
-            ErrorKind::NotAsked,
-            "no responding broker is the active controller",
-            None,
-        );
-        for node in view.brokers().filter(|node| !node.reassignments.was_skipped()) {
-            result = count_reassignments(node);
-            if result.is_ok() {
-                return result;
-            }
+    match migration_state(view) {
+        Ok(state) if state.value >= ZkMigrationState::Migration => read_either(view),
+        Ok(state) if state.upper_bound() < ZkMigrationState::Migration => read_brokers(view),
+        Err(_) if !view.has_controllers() || all_without_flag(view).is_proven() => read_brokers(view),
+        _ if has_no_zookeeper_broker(view) => read_either(view),
+        _ => Ok(worse(read_leader(view)?, read_brokers(view)?)),
+    }
+}
+
+fn has_no_zookeeper_broker(view: &ClusterView<'_>) -> bool {
+    any_on_zookeeper(view).is_ok_and(|observed| !observed.value)
+}
+
+fn read_leader(view: &ClusterView<'_>) -> SignalResult<u64> {
+    count_reassignments(view.live_leader()?.node)
+}
+
+/// The count of the first broker that returns its reassignments, or else the count in ZooKeeper.
+fn read_brokers(view: &ClusterView<'_>) -> SignalResult<u64> {
+    let mut result = unknown(
+        ErrorKind::NotAsked,
+        "no responding broker is the active controller",
+        None,
+    );
+    for node in view.brokers().filter(|node| !node.reassignments.was_skipped()) {
+        result = count_reassignments(node);
+        if result.is_ok() {
+            return result;
         }
-        let in_zookeeper = || {
-            let (znodes, evidence) = znodes(view, "/admin/reassign_partitions").ok()?;
-            Some(tally_reassignments(znodes.reassignments.as_ref()?, evidence))
-        };
-        in_zookeeper().map_or(result, Ok)
-    };
-    // The worse result counts, because a quorum left over from an earlier attempt reports no reassignments.
-    let read_either = || match (read_leader(), read_brokers()) {
+    }
+    read_zookeeper(view).map_or(result, Ok)
+}
+
+fn read_zookeeper(view: &ClusterView<'_>) -> Option<Measurement<u64>> {
+    let (znodes, evidence) = znodes(view, "/admin/reassign_partitions").ok()?;
+    Some(tally_reassignments(znodes.reassignments.as_ref()?, evidence))
+}
+
+/// One response is enough. If there are two, the worse one counts, because a quorum left over from an earlier attempt
+/// reports no reassignments.
+fn read_either(view: &ClusterView<'_>) -> SignalResult<u64> {
+    match (read_leader(view), read_brokers(view)) {
         (Ok(leader), Ok(broker)) => Ok(worse(leader, broker)),
         (Ok(measurement), Err(_)) | (Err(_), Ok(measurement)) => Ok(measurement),
-        (Err(leader), Err(broker)) => Err(if broker.error.kind == ErrorKind::NotAsked {
-            leader
-        } else {
-            broker
-        }),
-    };
-    let has_no_zookeeper_broker = || any_on_zookeeper(view).is_ok_and(|observed| !observed.value);
-    match migration_state(view) {
-        Ok(state) if state.value >= ZkMigrationState::Migration => read_either(),
-        Ok(state) if state.upper_bound() < ZkMigrationState::Migration => read_brokers(),
-        Err(_) if !view.has_controllers() || all_without_flag(view).is_proven() => read_brokers(),
-        _ if has_no_zookeeper_broker() => read_either(),
-        _ => Ok(worse(read_leader()?, read_brokers()?)),
+        (Err(leader), Err(broker)) if broker.error.kind == ErrorKind::NotAsked => Err(leader),
+        (Err(_), Err(broker)) => Err(broker),
     }
 }
 

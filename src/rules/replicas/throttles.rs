@@ -1,6 +1,16 @@
 //! A throttle that is left over from a reassignment keeps a broker from catching up after a restart.
 //!
-//! Replicas only feel a throttle while they are out of sync, so a healthy cluster doesn't show it.
+//! A throttle (KIP-73) has two sides: the leader that sends, and the follower that fetches. Each side has two settings:
+//!
+//! - a rate, which is a setting of a broker, and
+//! - a list of throttled replicas, which is a setting of a topic: `PARTITION:BROKER,...`, or `*` for all replicas.
+//!
+//! A side limits a replica only if the list includes that replica and its broker has a rate. If both sides limit the
+//! transfer, the lower rate counts.
+//!
+//! A throttle only applies while a replica is out of sync, so a healthy cluster doesn't show it. That is why there are
+//! two rules: the check `no-throttled-replica` finds the replicas that are slow now, and the notice `throttle-left`
+//! warns of those that would be slow after a restart.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -21,7 +31,7 @@ use crate::framework::severity::Severity;
 use crate::framework::span::Span;
 use crate::framework::tool_command::{Target, ToolCommand};
 use crate::kafka::protocol::REPLICAS_MAX;
-use crate::probe::snapshot::{ErrorKind, NodeId, Partition, TopicSetting};
+use crate::probe::snapshot::{ErrorKind, NodeId, Partition, ReplicaSet, TopicSetting};
 use crate::probe::throttles::{FOLLOWER, LEADER, Side, has_rate};
 use crate::rules::commands::{alter, bootstrap_server, reassign};
 use crate::rules::documentation;
@@ -46,13 +56,12 @@ pub(crate) const NO_THROTTLED_REPLICA: Check = check(Definition {
 .optional();
 
 pub const THROTTLED_REPLICAS: Signal<u64> = signal("number of throttled replicas that are out of sync", |view, _| {
-    if !view
-        .topics()?
-        .1
+    let (_, topics) = view.topics()?;
+    let is_any_catching_up = topics
         .degraded
         .iter()
-        .any(|partition| catching_up(view, partition).next().is_some())
-    {
+        .any(|partition| catching_up(view, partition).next().is_some());
+    if !is_any_catching_up {
         return unknown(ErrorKind::NotAsked, "no replica is catching up", None);
     }
     let slowed = Throttles::of(view)?.slowed_replicas();
@@ -63,20 +72,22 @@ pub const THROTTLED_REPLICAS: Signal<u64> = signal("number of throttled replicas
     Ok(Measurement::count(&texts, None).with_topics(slowed.iter().map(|(partition, ..)| partition.topic.clone())))
 });
 
+/// The running brokers whose replica of this partition is out of sync, but not offline.
 fn catching_up(view: &ClusterView<'_>, partition: &Partition) -> impl Iterator<Item = NodeId> {
-    let is_missing = |id: &NodeId| !partition.isr.contains(id) && !partition.offline.contains(id);
     partition
         .replicas
         .iter()
         .copied()
         .take(REPLICAS_MAX)
-        .filter(move |id| view.broker(*id).is_ok() && is_missing(id))
+        .filter(move |id| view.broker(*id).is_ok())
+        .filter(move |id| !partition.isr.contains(id) && !partition.offline.contains(id))
 }
 
+/// The lists of throttled replicas of all topics.
 pub(crate) struct Throttles<'v, 'a> {
     view: &'v ClusterView<'a>,
-    /// By topic and name of the setting. `None` stands for `*`.
-    lists: BTreeMap<(&'a str, &'a str), Option<Replicas>>,
+    /// The key is the topic and the name of the setting.
+    lists: BTreeMap<(&'a str, &'a str), ThrottledReplicas>,
 }
 
 impl<'v, 'a> Throttles<'v, 'a> {
@@ -86,47 +97,47 @@ impl<'v, 'a> Throttles<'v, 'a> {
             return unknown(ErrorKind::NotAsked, "the throttled replicas weren't read", None);
         };
         let (settings, _) = read_response(node, &node.throttled_replicas, "DescribeConfigs", "Configs")?;
-        let list = |TopicSetting { topic, name, value }: &'a TopicSetting| {
-            let replicas = (value.trim() != "*").then(|| value.split(',').filter_map(replica).collect());
-            ((&**topic, name.as_str()), replicas)
-        };
-        Ok(Self {
-            view,
-            lists: settings.iter().map(list).collect(),
-        })
+        let lists = settings
+            .iter()
+            .map(|TopicSetting { topic, name, value }| ((&**topic, name.as_str()), ThrottledReplicas::parse(value)))
+            .collect();
+        Ok(Self { view, lists })
     }
 
-    /// The topics whose replicas on this broker would catch up slowly after a restart, with the lowest rate.
+    /// The topics whose replicas on this broker would catch up slowly after a restart, and the lowest of their rates.
+    /// `None` if there is no such topic.
     pub(crate) fn after_restart(&self, broker: NodeId) -> Option<(BTreeSet<&'a str>, Rate)> {
-        let sets = self
-            .view
-            .topics()
-            .ok()?
-            .1
-            .replica_sets()
-            .filter(|set| set.replicas.contains(&broker));
-        let (mut topics, mut rates) = (BTreeSet::new(), BTreeSet::new());
-        for set in sets.filter(|set| set.replicas.len() > 1) {
-            let side = |id: NodeId| if id == broker { FOLLOWER } else { LEADER };
-            if let Some(rate) = set
-                .replicas
-                .iter()
-                .filter_map(|id| self.rate(side(*id), *id, set.topic, None))
-                .min()
-            {
+        let (_, reported) = self.view.topics().ok()?;
+        let mut topics = BTreeSet::new();
+        let mut rates = BTreeSet::new();
+        for set in reported.replica_sets() {
+            let has_to_catch_up = set.replicas.contains(&broker) && set.replicas.len() > 1;
+            if !has_to_catch_up {
+                continue;
+            }
+            if let Some(rate) = self.rate_after_restart(broker, set) {
                 topics.insert(&**set.topic);
                 rates.insert(rate);
             }
         }
-        Some((topics, *rates.first()?))
+        let lowest = *rates.first()?;
+        Some((topics, lowest))
+    }
+
+    /// After its restart, the broker is a follower, and any other replica of the set can be the leader.
+    fn rate_after_restart(&self, broker: NodeId, set: ReplicaSet<'a>) -> Option<Rate> {
+        let rates = set.replicas.iter().filter_map(|&id| {
+            let side = if id == broker { FOLLOWER } else { LEADER };
+            self.rate(side, id, set.topic, None)
+        });
+        rates.min()
     }
 
     /// The topics whose reassignment has copied from this broker.
     pub(crate) fn topics_moved_from(&self, broker: NodeId) -> BTreeSet<&'a str> {
-        let names_broker = |replicas: &Replicas| replicas.iter().any(|(id, _)| *id == broker);
-        let lists = self.lists.iter().filter(|((_, name), _)| *name == LEADER.replicas);
-        lists
-            .filter(|(_, replicas)| replicas.as_ref().is_some_and(names_broker))
+        self.lists
+            .iter()
+            .filter(|((_, name), replicas)| *name == LEADER.replicas && replicas.names_broker(broker))
             .map(|((topic, _), _)| *topic)
             .collect()
     }
@@ -136,40 +147,78 @@ impl<'v, 'a> Throttles<'v, 'a> {
         let mut slowed = Vec::new();
         let degraded = self.view.topics().into_iter().flat_map(|(_, topics)| &topics.degraded);
         for partition in degraded.filter(|partition| partition.leader >= 0) {
-            for id in catching_up(self.view, partition) {
-                let rate = |(side, broker)| self.rate(side, broker, &partition.topic, Some(partition.index));
-                let lowest = [(FOLLOWER, id), (LEADER, partition.leader)]
-                    .into_iter()
-                    .filter_map(rate)
-                    .min();
-                slowed.extend(lowest.map(|rate| (partition, id, rate)));
+            for follower in catching_up(self.view, partition) {
+                if let Some(rate) = self.current_rate(partition, follower) {
+                    slowed.push((partition, follower, rate));
+                }
             }
         }
         slowed
     }
 
-    /// Without an index, any partition of the topic counts.
+    /// The lower one of the limits on this follower and on the leader of the partition.
+    fn current_rate(&self, partition: &'a Partition, follower: NodeId) -> Option<Rate> {
+        let index = Some(partition.index);
+        let follower_rate = self.rate(FOLLOWER, follower, &partition.topic, index);
+        let leader_rate = self.rate(LEADER, partition.leader, &partition.topic, index);
+        follower_rate.into_iter().chain(leader_rate).min()
+    }
+
+    /// The limit that one side puts on the replica of this broker, if any. Without an index, any partition of the topic
+    /// counts.
     fn rate(&self, side: Side, broker: NodeId, topic: &'a str, index: Option<i32>) -> Option<Rate> {
-        let range = (broker, index.unwrap_or(0))..=(broker, index.unwrap_or(i32::MAX));
         let replicas = self.lists.get(&(topic, side.replicas))?;
-        if replicas
-            .as_ref()
-            .is_some_and(|replicas| replicas.range(range).next().is_none())
-        {
+        if !replicas.includes(broker, index) {
             return None;
         }
         let (configs, _) = configs(self.view, Subject::Broker(broker)).ok()?;
-        side.is_limited(configs).then(|| Rate(side.limit(configs)))
+        if !side.is_limited(configs) {
+            return None;
+        }
+        Some(Rate(side.limit(configs)))
+    }
+}
+
+/// The value of `leader.replication.throttled.replicas` or `follower.replication.throttled.replicas`.
+enum ThrottledReplicas {
+    /// The value is `*`.
+    All,
+    /// Each entry is a broker and the index of a partition.
+    Listed(BTreeSet<(NodeId, i32)>),
+}
+
+impl ThrottledReplicas {
+    fn parse(value: &str) -> Self {
+        if value.trim() == "*" {
+            Self::All
+        } else {
+            Self::Listed(value.split(',').filter_map(parse_replica).collect())
+        }
+    }
+
+    /// Whether the list includes the replica of this broker. Without an index, any partition counts.
+    fn includes(&self, broker: NodeId, index: Option<i32>) -> bool {
+        let Self::Listed(replicas) = self else { return true };
+        match index {
+            Some(index) => replicas.contains(&(broker, index)),
+            None => replicas.range((broker, 0)..=(broker, i32::MAX)).next().is_some(),
+        }
+    }
+
+    /// Whether an entry has the id of this broker. `*` names no broker.
+    fn names_broker(&self, broker: NodeId) -> bool {
+        let Self::Listed(replicas) = self else { return false };
+        replicas.iter().any(|(id, _)| *id == broker)
     }
 }
 
 /// Parses `PARTITION:BROKER`.
-fn replica(entry: &str) -> Option<(NodeId, i32)> {
+fn parse_replica(entry: &str) -> Option<(NodeId, i32)> {
     let (index, broker) = entry.trim().split_once(':')?;
     Some((broker.parse().ok()?, index.parse().ok()?))
 }
 
-/// In bytes per second. `None` if the broker hides the value.
+/// The limit of a throttle, in bytes per second. `None` if the broker hides the value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Rate(Option<u64>);
 
@@ -181,9 +230,6 @@ impl fmt::Display for Rate {
         }
     }
 }
-
-/// Each is a broker and the index of a partition.
-type Replicas = BTreeSet<(NodeId, i32)>;
 
 const THROTTLES: &ManualStep = &ManualStep {
     command: "kafka-configs.sh --bootstrap-server $BROKER --describe \\\n  --entity-type topics | grep -e '^Dynamic' -e throttled",
@@ -198,16 +244,15 @@ pub(crate) const REMOVE_THROTTLE: Remedy = Remedy::new(
     let slowed = Throttles::of(view)
         .map(|throttles| throttles.slowed_replicas())
         .unwrap_or_default();
-    remove_throttle(
-        view,
-        bootstrap_server(view),
-        &slowed.iter().map(|(it, ..)| &*it.topic).collect(),
-    )
+    let topics = slowed.iter().map(|(partition, ..)| &*partition.topic).collect();
+    remove_throttle(view, bootstrap_server(view), &topics)
 })
 .when(When::Unintended);
 
-/// `--verify` removes the rates of all brokers and the lists of the topics in its file, unless a reassignment is running.
-/// The file has no replicas, so `--execute` would refuse it.
+/// The commands that remove the throttle of these topics.
+///
+/// `kafka-reassign-partitions.sh --verify` removes the rates of all brokers and the lists of the topics in its file,
+/// unless a reassignment is running. The file has no replicas, so `--execute` would refuse it.
 pub(crate) fn remove_throttle(view: &ClusterView<'_>, server: Target, topics: &BTreeSet<&str>) -> Vec<ToolCommand> {
     if let Some(zookeeper) = zookeeper_target(view) {
         let lists = format!("{},{}", LEADER.replicas, FOLLOWER.replicas);
@@ -226,10 +271,13 @@ pub(crate) fn remove_throttle(view: &ClusterView<'_>, server: Target, topics: &B
 
 /// Before Kafka 2.6, the tools for reassignments and for the settings of topics write to ZooKeeper (KIP-455).
 pub(crate) fn zookeeper_target(view: &ClusterView<'_>) -> Option<Target> {
-    let mut releases = view
+    let has_old_broker = view
         .brokers()
-        .filter_map(|node| node.versions()?.release_before_migration());
-    releases.find(|release| release.minor() < (2, 6))?;
+        .filter_map(|node| node.versions()?.release_before_migration())
+        .any(|release| release.minor() < (2, 6));
+    if !has_old_broker {
+        return None;
+    }
     let address = broker_configs(view)
         .ok()
         .and_then(|configs| configs.value("zookeeper.connect"));
@@ -267,16 +315,20 @@ fn throttles_before_stop(view: &ClusterView<'_>, occasion: Occasion<'_>) -> Vec<
             ));
         }
     };
-    let describe = |id: NodeId| {
-        let (topics, rate) = throttles.after_restart(id)?;
-        let topics = join(&topics.into_iter().map(ToOwned::to_owned).collect::<Vec<_>>());
-        let clause = format!(
-            "a throttle is left over, so broker {id} would copy {topics} at {rate} after a restart \
-             (kraft-check explain throttle-left)"
-        );
-        Some(WarningText::new(Some(Subject::Broker(id)), clause))
-    };
-    brokers.into_iter().filter_map(describe).collect()
+    brokers
+        .into_iter()
+        .filter_map(|id| slow_restart_warning(&throttles, id))
+        .collect()
+}
+
+fn slow_restart_warning(throttles: &Throttles<'_, '_>, id: NodeId) -> Option<WarningText> {
+    let (topics, rate) = throttles.after_restart(id)?;
+    let topics = join(&topics.into_iter().map(ToOwned::to_owned).collect::<Vec<_>>());
+    let clause = format!(
+        "a throttle is left over, so broker {id} would copy {topics} at {rate} after a restart \
+         (kraft-check explain throttle-left)"
+    );
+    Some(WarningText::new(Some(Subject::Broker(id)), clause))
 }
 
 pub(crate) fn brokers_with_rate(view: &ClusterView<'_>) -> Vec<Subject> {

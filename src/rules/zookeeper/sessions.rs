@@ -48,7 +48,8 @@ fn check_connection() -> Caution {
     Caution::repair("check-connections", template)
 }
 
-/// The first broker with a session would take the others for dead, while they still lead their partitions.
+/// The brokers restart together, because the first one with a session would take the others for dead, while they still
+/// lead their partitions.
 pub(crate) const RENEW_TOGETHER: Remedy = Remedy::new(
     "renew-sessions-together",
     "If that lasts for a minute, stop {nodes}. Then start all of them with the same configuration. \
@@ -76,9 +77,9 @@ const IS_REGISTERED: Signal<bool> = signal("entry in /brokers/ids", |view, subje
     // ZooKeeper was read before the metadata log revealed the address of such a broker.
     let was_asked =
         !matches!(node.found, Some(DiscoveredVia::Log | DiscoveredVia::Zookeeper)) && node.own_id() == Some(id);
-    match znodes.brokers.as_ref().filter(|_| was_asked) {
-        Some(brokers) => measured(brokers.contains_key(&id), evidence),
-        None => unknown(
+    match &znodes.brokers {
+        Some(brokers) if was_asked => measured(brokers.contains_key(&id), evidence),
+        _ => unknown(
             ErrorKind::NotAsked,
             "/brokers/ids wasn't read for this broker",
             evidence,
