@@ -1,7 +1,7 @@
-//! What kraft-check knows about Kafka, with a folder for each subject.
+//! What kraft-check knows about Kafka, with a folder for each area.
 //!
-//! A rule has its check, its signal and its remedy in one file. `health.rs`, `guards.rs`, `lasting.rs` and `notices.rs` list
-//! the rules that questions get without asking for them.
+//! A rule has its check, its signal and its remedy in one file. `health.rs`, `guards.rs`, `lasting.rs` and `notices.rs`
+//! list the rules that questions get without asking for them.
 
 pub mod brokers;
 pub mod cluster_id;

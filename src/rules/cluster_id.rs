@@ -18,7 +18,7 @@ use crate::framework::span::Span;
 use crate::kafka::server_properties::settings::Mode;
 use crate::rules::manual_steps::{CLUSTER_ID_OF_BROKERS, CLUSTER_ID_OF_CONTROLLERS, CLUSTER_ID_ON_DISK};
 
-/// Outweighs every other finding, because these mix the facts of two clusters.
+/// This guard outweighs every other finding, because those findings mix the facts of two clusters.
 pub(crate) const OTHER_CLUSTER: Check = guard(Danger {
     id: "other-cluster",
     scope: Quorum,

@@ -1,4 +1,4 @@
-//! Commands for Kafka's own tools that remedies of several subjects print.
+//! Commands for Kafka's own tools that remedies of several areas print.
 
 use serde_json::{Value, json};
 
@@ -13,14 +13,14 @@ pub(crate) fn bootstrap_server(view: &ClusterView<'_>) -> Target {
     first_responding(view.index.brokers.values().flatten().copied())
 }
 
-/// For a command about what only KRaft has. Any broker, if none runs KRaft.
+/// A KRaft broker, for a command about something that only KRaft has. Falls back to any broker that responds.
 pub(crate) fn kraft_bootstrap_server(view: &ClusterView<'_>) -> Target {
     let brokers = view.index.brokers.values().flatten().copied();
     let on_kraft = brokers.clone().filter(|node| reports_kraft(node).is_proven());
     first_responding(on_kraft.chain(brokers))
 }
 
-/// For a command that runs after this node has stopped.
+/// A broker other than `leaving`, for a command that runs after that node has stopped.
 pub(crate) fn other_bootstrap_server(view: &ClusterView<'_>, leaving: NodeId) -> Target {
     let others = view.index.brokers.iter().filter(|(id, _)| **id != leaving);
     first_responding(others.flat_map(|(_, nodes)| nodes).copied())
@@ -36,14 +36,15 @@ pub(crate) fn alter(target: Target, entity_type: &'static str) -> ToolCommand {
     ToolCommand::new(Tool::Configs, target).args(["--alter", "--entity-type", entity_type])
 }
 
-/// `mode` is such as `--execute`.
+/// A call of `kafka-reassign-partitions.sh` with a JSON file of these partitions. `mode` has options such as
+/// `--execute`.
 pub(crate) fn reassign(target: Target, mode: &[&'static str], file: &'static str, partitions: &[Value]) -> ToolCommand {
     let content = json!({ "version": 1, "partitions": partitions });
     let command = ToolCommand::new(Tool::ReassignPartitions, target).args(mode.iter().copied());
     command.json_file("--reassignment-json-file", file, &content)
 }
 
-/// `file` is the placeholder for the properties file of the node.
+/// A call of `kafka-storage.sh format`. `file` is the placeholder for the properties file of the node.
 pub(crate) fn format_storage(view: &ClusterView<'_>, file: &str) -> ToolCommand {
     let id = cluster_ids(view).keys().copied().next().filter(|id| is_cluster_id(id));
     let id = id.unwrap_or("<cluster id of the brokers>");
@@ -57,7 +58,8 @@ pub(crate) fn format_storage(view: &ClusterView<'_>, file: &str) -> ToolCommand 
     command.args(["-c", file])
 }
 
-/// For a command on the host of this broker. A placeholder if neither the broker nor its file names them.
+/// The log directories of this broker, for a command on its host. Returns a placeholder if neither the broker nor its
+/// file names them.
 pub(crate) fn log_directories<'a>(view: &ClusterView<'a>, broker: NodeId) -> Vec<&'a str> {
     let reported = view
         .broker(broker)
@@ -70,7 +72,8 @@ pub(crate) fn log_directories<'a>(view: &ClusterView<'a>, broker: NodeId) -> Vec
     }
 }
 
-/// `Topic.validate`. Any other character could start a command of its own, or lead to another directory.
+/// Allows the characters of Kafka's `Topic.validate`. In a printed command, any other character could start a command
+/// of its own, or lead to another directory.
 pub(crate) fn is_topic_name(name: &str) -> bool {
     name.bytes()
         .all(|it| it.is_ascii_alphanumeric() || b"._-".contains(&it))

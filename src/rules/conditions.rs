@@ -1,4 +1,4 @@
-//! The conditions that rules of several subjects use.
+//! The conditions that rules of several areas use.
 
 use crate::facts::brokers::ANSWERS_AS_BROKER;
 use crate::facts::measured;
@@ -8,7 +8,8 @@ use crate::facts::truth::all;
 use crate::facts::values::{BrokerMode, Phase, ZkMigrationState};
 use crate::framework::condition::{Condition, applies};
 
-/// Every table has a check that fails, or is unknown, for a broker that doesn't respond.
+/// A check can skip a broker that doesn't respond, because every list of checks has another one that fails, or is
+/// unknown, for that broker.
 pub(crate) static BROKER_ANSWERS: Condition = applies("to brokers that respond", |view, subject| {
     measured(ANSWERS_AS_BROKER.read(view, subject).is_ok(), None)
 });

@@ -1,4 +1,4 @@
-//! Pages of Kafka's documentation.
+//! The URLs of the pages in Kafka's documentation that notices link to.
 
 pub(crate) const MIGRATION: Option<&str> = Some("https://kafka.apache.org/39/documentation/#kraft_zk_migration");
 

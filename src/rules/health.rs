@@ -74,7 +74,7 @@ static CONTROLLERS: &[Check] = &[
     CONTROLLER_KNOWS_VOTERS,
 ];
 
-/// Also skips the check before a quorum exists, when there are no voters.
+/// Like [`CONTROLLERS_DECLARED`], but also skips the check before a quorum exists, when there are no voters.
 pub(crate) static CONTROLLERS_DECLARED_IF_ANY: Condition = Condition {
     allows_no_subjects: true,
     ..CONTROLLERS_DECLARED

@@ -36,14 +36,15 @@ static WITHOUT_NOTICE: &[Check] = &[
     REPLICAS_HAVE_TOPIC_ID.outside_gate(),
 ];
 
-/// A notice with its own id is their warning.
+/// These checks need no warning, because a notice with its own id already reports their failure.
 static WITH_NOTICE: &[Check] = &[
     ZOOKEEPER_CAN_STORE,
     ZOOKEEPER_GETS_CHANGES.when(&WAY_BACK_CHECKED),
     CONTROLLER_HAS_CRITICAL_SETTINGS,
 ];
 
-/// Why Kafka doesn't migrate the metadata. Kafka waits for all brokers, so these include the obstacles of a registration.
+/// Why Kafka doesn't migrate the metadata. Kafka waits for all brokers, so these include the obstacles of a
+/// registration.
 pub(crate) const OBSTACLES: &[Check] = &[
     PROTOCOL_FITS_CONTROLLERS.outside_gate(),
     CONTROLLER_KNOWS_LISTENER.outside_gate(),
@@ -57,7 +58,7 @@ pub fn lasting_checks() -> impl Iterator<Item = &'static Check> {
     warning_checks().chain(WITH_NOTICE)
 }
 
-/// Those whose failure needs a warning.
+/// The lasting checks whose failure needs a warning, because no notice reports it.
 pub(crate) fn warning_checks() -> impl Iterator<Item = &'static Check> {
     WITHOUT_NOTICE.iter().chain(OBSTACLES)
 }

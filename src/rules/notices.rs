@@ -1,4 +1,5 @@
-//! The notices that every answer has: what limits its worth.
+//! Lists the notices that every answer can have, and defines those that belong to no area. Most of them report what
+//! kraft-check couldn't check or prove.
 
 use std::collections::BTreeSet;
 
@@ -104,8 +105,8 @@ const ADDRESS_WITH_TWO_IDS: Notice = Notice {
     documentation: documentation::LISTENERS,
 };
 
-/// Addresses that respond but have no unique id. They might belong to a load balancer, which only matters while a broker
-/// is missing.
+/// Addresses that respond but have no unique id. They might belong to a load balancer, which only matters while a
+/// broker is missing.
 fn unidentified_brokers<'a>(
     view: &'a ClusterView<'_>,
     occasion: Occasion<'a>,

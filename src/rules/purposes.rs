@@ -1,7 +1,7 @@
 //! Chooses the checks that the engine needs for a purpose of its own, so that the engine names no check.
 //!
-//! Most checks only stand in a list of health, of a stage or of a step. Those here also play a part in the algorithm: they
-//! stand for a node that is down, or every gate gets them if it stops a node.
+//! Most checks only appear in the list of health, of a stage or of a step. The checks in this file also play a part in
+//! the algorithm. For example, they stand for a node that is down, or every gate gets them if it stops a node.
 
 use crate::facts::cluster::is_one_cluster;
 use crate::facts::subject::Subject;
@@ -56,8 +56,8 @@ pub(crate) fn explains_expired_certificate(problem: &str) -> bool {
     problem == CERTIFICATES_VALID.id
 }
 
-/// How certain a finding with this id makes it that the nodes belong to several clusters. Every other finding then mixes
-/// the facts of these clusters.
+/// How certain a finding with this id makes it that the nodes belong to several clusters. Every other finding then
+/// mixes the facts of these clusters.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum MixUp {
     None,
@@ -105,7 +105,8 @@ pub(crate) fn of_step_without_restart() -> &'static Check {
     &STEP_RESTARTS
 }
 
-/// Whether the step stops a node. Its gate then gets the checks of the functions below.
+/// Whether the step stops a node. Its gate then also gets the checks of [`of_interruptions`], [`of_controller_lists`]
+/// and [`OF_NEW_CONNECTIONS`].
 pub(crate) fn stops_node(step: &Step) -> bool {
     step.turn.is_some() || step.checks.iter().any(|check| check.id == MAY_RESTART.id)
 }
@@ -145,5 +146,5 @@ pub(crate) fn of_controller_lists(view: &ClusterView<'_>) -> Vec<(&'static Check
     checks
 }
 
-/// The node that stops needs these for its new connections. A failure can be the fault of any other node.
+/// A node that restarts needs these checks for its new connections. A failure can be the fault of any other node.
 pub(crate) static OF_NEW_CONNECTIONS: &[Check] = &[CERTIFICATES_VALID];

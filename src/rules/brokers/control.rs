@@ -1,7 +1,7 @@
 //! A controller commands every broker.
 //!
-//! If none does, replicas fall behind, and brokers disappear from the lists of the others. So these checks are the causes of
-//! many other failures.
+//! If none does, replicas fall behind, and brokers disappear from the lists of the others. So these checks are the
+//! causes of many other failures.
 
 use crate::facts::brokers::{ADVERTISES_LOOPBACK, REPORTED_CONTROLLER, inner_address};
 use crate::facts::control::{BROKER_IS_CONTROLLER, all_running_without_flag, any_broker_uses_quorum};
@@ -134,7 +134,7 @@ fn registered_address(view: &ClusterView<'_>, broker: Subject) -> Option<Endpoin
     Some(listener.endpoint.clone())
 }
 
-/// After a rollback that has only restored the files of the brokers.
+/// This check fails after a rollback that has only restored the files of the brokers, and has left `/controller`.
 pub(crate) const CLUSTER_HAS_CONTROLLER: Check = check(Definition {
     id: "cluster-has-controller",
     scope: Cluster,

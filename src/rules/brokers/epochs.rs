@@ -1,4 +1,4 @@
-//! The counters by which brokers and controllers reject each other after a rollback.
+//! The controller epoch and the leader epochs, by which brokers and controllers reject each other after a rollback.
 
 use crate::facts::brokers::REPORTED_CONTROLLER;
 use crate::facts::subject::Subject;
@@ -96,7 +96,8 @@ fn elect_again(view: &ClusterView<'_>, epoch: Option<i32>) -> Vec<ToolCommand> {
         .collect()
 }
 
-/// No request returns the controller epoch that a broker knows.
+/// No request returns the controller epoch that a broker knows. So this check looks at the effect: whether the broker
+/// that is the controller has accepted its own commands.
 pub(crate) const CONTROLLER_IS_OBEYED: Check = check(Definition {
     id: "controller-is-obeyed",
     scope: Cluster,

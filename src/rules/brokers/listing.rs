@@ -83,8 +83,8 @@ pub(crate) const BROKER_LISTS_TOPICS: Check = check(Definition {
 .symptom_of(BROKERS_NOT_COMMANDED)
 .never("Don't create the topics again, and don't restart the broker in KRaft mode.");
 
-/// The number of topics in the metadata log if the broker lists none, and otherwise 0. Unlike [`MISSES_UPDATES`], this
-/// needs no second broker. The first topic of a cluster can be on its way, so two probes must agree.
+/// The number of topics in the metadata log if the broker lists none, and otherwise 0. Unlike `broker-gets-metadata`,
+/// this needs no second broker. The first topic of a cluster can be on its way, so two probes must agree.
 pub const UNLISTED_TOPICS: Signal<u64> = signal(
     "topics of the metadata log while the broker lists none",
     |view, subject| {

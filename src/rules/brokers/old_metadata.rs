@@ -49,7 +49,7 @@ pub const IGNORED_PARTITIONS: Signal<u64> =
         Ok(Measurement::count(&lasting, evidence).with_topics(lasting.iter().map(|it| it.topic.clone())))
     });
 
-/// For a broker of either kind. False if this release or snapshot has no such evidence.
+/// Whether a ZooKeeper broker or a KRaft broker has old metadata. False if this release or snapshot has no evidence.
 pub(crate) fn has_old_metadata(view: &ClusterView<'_>, id: NodeId) -> Known<bool> {
     let broker = Subject::Broker(id);
     let is_open = |failure: &Unavailable| failure.error.kind.is_lost() || failure.error.kind == ErrorKind::NotConfirmed;

@@ -27,7 +27,7 @@ use crate::rules::manual_steps::BROKER_CONFIGURATION;
 use crate::rules::migration::remedies::UPGRADE_BROKERS;
 use crate::rules::settings::reported::configs;
 
-/// Also a problem for `status`.
+/// `lasting.rs` lists this check, so its failure is also a problem for `status`.
 pub(crate) const PROTOCOL_FITS: Check = check(Definition {
     id: "protocol-understood",
     scope: KnownBrokers,
@@ -49,8 +49,8 @@ pub(crate) const PROTOCOL_FITS: Check = check(Definition {
     .stops(Pace::InTurn),
 });
 
-/// A broker closes the connection if it doesn't understand the requests. So replicas on brokers with an older release leave
-/// the set of in-sync replicas, and never return.
+/// A broker closes the connection if it doesn't understand the requests. So replicas on brokers with an older release
+/// leave the set of in-sync replicas, and never return.
 pub const PROTOCOL_UNDERSTOOD: Signal<bool> = signal("protocol that all brokers understand", |view, subject| {
     if !uses_zookeeper(view, subject).is_proven() {
         return measured(true, None);
@@ -206,7 +206,7 @@ pub(crate) fn is_above_a_release(view: &ClusterView<'_>, protocol: Minor) -> Tru
     oldest_release(view).map(|oldest| oldest < protocol).into()
 }
 
-/// `protocol-not-compared` warns about Confluent Server.
+/// Confluent Server is left out, and the notice `protocol-not-compared` warns about that.
 static PROTOCOL_COMPARABLE: Condition = applies(
     "to brokers that use ZooKeeper, except with Confluent Server",
     |view, subject| {
@@ -230,7 +230,7 @@ fn differ_from_most_brokers(view: &ClusterView<'_>) -> bool {
         && (NO_BROKER_IN_MIGRATION.holds)(view, Subject::Quorum).is_ok_and(|holds| holds.value)
 }
 
-/// Afterwards, the controllers can't be set up again without going back.
+/// Once a broker is in migration mode, the controllers can't be set up again without a rollback.
 pub(crate) static NO_BROKER_IN_MIGRATION: Condition =
     applies("before the first broker is in migration mode", |view, _| {
         let has_joined = |id: &NodeId| {
@@ -241,7 +241,7 @@ pub(crate) static NO_BROKER_IN_MIGRATION: Condition =
         not(any(view.known_brokers.iter().map(has_joined)))
     });
 
-/// Cheaper than a restart of every broker, as long as no broker has joined the controllers.
+/// Formatting the controllers is cheaper than a restart of every broker, as long as no broker has joined them.
 pub(crate) const FORMAT_FOR_RELEASE: Remedy = Remedy::new(
     "format-for-release",
     "Upgrade all brokers to the same release, and set inter.broker.protocol.version to this \
@@ -269,7 +269,7 @@ pub const HAS_HIGHEST_PROTOCOL: Signal<bool> = signal("highest protocol among th
     Ok(Measurement::new(higher.is_none(), None).with_examples(example))
 });
 
-/// Among the ZooKeeper brokers. `None` unless every broker is known to understand it.
+/// The highest protocol among the ZooKeeper brokers. `None` unless every broker is known to understand it.
 pub(crate) fn highest_protocol(view: &ClusterView<'_>) -> Option<Minor> {
     *view.once.highest_protocol.get_or_init(|| {
         let brokers = view

@@ -69,7 +69,7 @@ const IS_REGISTERED: Signal<bool> = signal("registration as a ZooKeeper broker",
     )
 });
 
-/// Afterward, `no-fenced-broker` and `broker-follows-quorum` report the same.
+/// After the metadata migration, `no-fenced-broker` and `broker-follows-quorum` report a missing registration.
 static AWAITS_METADATA: Condition = applies(
     "to brokers in migration mode, before the metadata migration, if the metadata log was read",
     |view, node| {
@@ -144,7 +144,8 @@ pub(crate) static REGISTRATION_REMAINS: &[Cause] = &[
     },
 ];
 
-/// Includes undeclared brokers, because they also delay the metadata migration.
+/// The brokers whose mode matches. Those missing in `--expect-brokers` count, because they also delay the metadata
+/// migration.
 pub(crate) fn brokers(view: &ClusterView<'_>, is_match: impl Fn(Option<BrokerMode>) -> bool) -> Vec<i32> {
     let subjects = Scope::KnownBrokers.resolve(view).into_iter();
     let matching = subjects.filter(|subject| is_match(BROKER_MODE.read(view, *subject).ok().map(|mode| mode.value)));

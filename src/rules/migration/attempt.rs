@@ -1,9 +1,9 @@
 //! Whether an earlier snapshot belongs to the present attempt to migrate. A rollback keeps the cluster id, so that id
 //! proves nothing.
 //!
-//! There are two witnesses. ZooKeeper counts the registrations of brokers forever, but this host often can't read it. The
-//! metadata log has each registration, but only until its next snapshot. Restarts and replacements of KRaft nodes leave no
-//! trace in either, and only the clocks of the same witness are compared.
+//! There are two witnesses. ZooKeeper counts the registrations of brokers forever, but this host often can't read it.
+//! The metadata log has each registration, but only until its next snapshot. Restarts and replacements of KRaft nodes
+//! leave no trace in either, and only the clocks of the same witness are compared.
 
 use crate::facts::mode::{any_broker, is_on_zookeeper};
 use crate::facts::truth::Truth;
@@ -27,7 +27,8 @@ pub(crate) fn has_broker_returned(then: &ClusterView<'_>, now: &ClusterView<'_>)
     }
 }
 
-/// Whether other controllers have migrated the metadata since `then`. Each attempt has its own log and its own `/migration`.
+/// Whether other controllers have migrated the metadata since `then`. Each attempt has its own log and its own
+/// `/migration`.
 pub(crate) fn has_migrated_again(then: &ClusterView<'_>, now: &ClusterView<'_>) -> Truth {
     let logs = then.log().ok().zip(now.log().ok());
     let has_later_record = logs.is_some_and(|(then, now)| {

@@ -139,7 +139,7 @@ fn forget_znode(view: &ClusterView<'_>) -> Option<Caution> {
     Some(restart.about(Controllers.resolve(view)))
 }
 
-/// Once the controllers run.
+/// The variant of `no-migration-znode` for the time when the controllers already run.
 pub(crate) const MIGRATION_ZNODE_USABLE: Check = NO_MIGRATION_ZNODE.when(&BEFORE_TAKEOVER);
 
 /// The controllers take `/controller` before they write an offset, so a running metadata migration never counts.

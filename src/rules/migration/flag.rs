@@ -47,7 +47,7 @@ pub(crate) const BROKER_LOST_MIGRATION_FLAG: Check = guard(Danger {
      KRaft broker uses.",
 );
 
-/// For a broker that lost its flag, unless the controllers are left over from an earlier attempt.
+/// The broker needs its migration flag back, unless the controllers are left over from an earlier attempt.
 pub(crate) const FLAG_OR_FORMAT: Remedy = Remedy::new(
     "flag-or-format",
     "If you are rolling back, or the controllers are left over from an earlier attempt, continue \
@@ -104,7 +104,7 @@ pub(crate) const VOTER_WITHOUT_FLAG: Check = guard(Danger {
 })
 .never("Don't stop or restart the active controller before that, because this causes an election.");
 
-/// Falls back to the controller's registration in the metadata log.
+/// The migration flag that the controller reports, or else the one in its registration in the metadata log.
 pub const REGISTERED_MIGRATION_FLAG: Signal<bool> = signal("zkMigrationReady", |view, subject| {
     match (ZK_MIGRATION_READY.read(view, subject), subject) {
         (Err(failure), Subject::Controller(id)) => registered_flag(view, id).ok_or(failure),

@@ -98,7 +98,7 @@ pub(crate) const BROKER_HAS_CONTROLLER_PROTOCOL: Check = check(Definition {
 .optional()
 .when(&LACKS_CONNECTION);
 
-/// A second listener or a proxy can accept another protocol.
+/// A second listener or a proxy can accept another protocol. So a difference only counts if the broker doesn't fetch.
 static LACKS_CONNECTION: Condition = applies(
     "to brokers in migration mode that don't fetch from the active controller",
     |view, subject| {

@@ -11,7 +11,7 @@ struct Defect {
     words: &'static str,
 }
 
-/// Affected releases according to the history of Kafka's release tags.
+/// The defects that stop the migration driver. The affected releases come from the history of Kafka's release tags.
 const STOP_THE_DRIVER: [Defect; 8] = [
     Defect {
         jira: "KAFKA-17146",
@@ -74,7 +74,7 @@ pub fn driver_bug_lines() -> impl Iterator<Item = String> {
     )
 }
 
-/// Text after the name of the release and a colon. `minor` is the 9 in Kafka 3.9.
+/// The advice for a release, printed after its name and a colon. `minor` is the 9 in Kafka 3.9.
 pub fn release_advice(minor: u8) -> Option<&'static str> {
     match minor {
         4 => Some(

@@ -61,7 +61,7 @@ pub(crate) const CONTROLLERS_HAVE_ZOOKEEPER: Check = check(Definition {
 .when(&CONTROLLER_NEEDS_ZOOKEEPER)
 .never("Don't restart a controller before that, except to finalize the migration.");
 
-/// `zookeeper-runs` is about the time before.
+/// While a broker still uses ZooKeeper, `zookeeper-runs` reports that ZooKeeper is down.
 static CONTROLLER_NEEDS_ZOOKEEPER: Condition = Condition {
     allows_no_subjects: true,
     ..applies(
@@ -84,7 +84,8 @@ pub(crate) static WAY_BACK_CHECKED: Condition = Condition {
     )
 };
 
-/// While a broker uses ZooKeeper, a missing flag is a danger that blocks every stage. It also matters if that is unknown.
+/// While a broker is known to use ZooKeeper, the guard `voter-without-flag` reports a missing migration flag. This
+/// condition covers the rest of the dual write, also if it is unknown whether a broker uses ZooKeeper.
 pub(crate) static WAY_BACK_OPEN: Condition = Condition {
     allows_no_subjects: true,
     ..applies(
@@ -99,7 +100,7 @@ pub(crate) static WAY_BACK_OPEN: Condition = Condition {
     )
 };
 
-/// `None` if unknown, or if the migration hasn't begun.
+/// Whether a rollback is still possible. `None` if unknown, or if the migration hasn't begun.
 pub fn rollback(view: &ClusterView<'_>) -> Option<Rollback> {
     if POST_MIGRATION_OBSERVED.truth(view, Subject::Quorum).is_proven() {
         return Some(Rollback::Impossible);

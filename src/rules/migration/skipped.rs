@@ -27,9 +27,10 @@ use crate::rules::migration::remedies::{FORMAT_CONTROLLERS, KEEP_CONTROLLER_DATA
 use crate::rules::settings::reported::{BOOTSTRAP_SERVERS, VOTERS};
 use crate::rules::settings::zookeeper_mode::return_to_migration_mode;
 
-/// The directory of a topic that was created again under KRaft makes room, and so does the metadata log. A second run
-/// changes nothing, because only Kafka's own names have an id of 32 characters (`LocalLog.logStrayDirName`). A directory
-/// that was formatted for KRaft needs the older `meta.properties`.
+/// A script that renames the `*-stray` directories back. It first moves the metadata log aside, and the directory of
+/// any topic that was created again under KRaft. A second run changes nothing, because only Kafka's own names have an
+/// id of 32 characters (`LocalLog.logStrayDirName`). The script also converts a `meta.properties` of KRaft to the older
+/// format.
 const RENAME: &str = r#"set -e; aside() { if [ -e "$1" ]; then mv -T "$1" "$1.kraft-stray"; fi; }; for dir; do if [ -d "$dir" ]; then aside "$dir/__cluster_metadata-0"; for old in "$dir"/*.????????????????????????????????-stray; do if [ -d "$old" ]; then aside "${old%.*}"; mv -T "$old" "${old%.*}"; fi; done; sed -i "s/^version=1/version=0/; s/^node.id=/broker.id=/" "$dir/meta.properties"; fi; done"#;
 
 pub(crate) const MIGRATION_SKIPPED: Check = guard(Danger {
@@ -46,7 +47,8 @@ pub(crate) const MIGRATION_SKIPPED: Check = guard(Danger {
 })
 .never("Don't stop ZooKeeper, and don't delete directories that end in -stray.");
 
-/// One shared topic proves a migration. The other topics have been deleted since.
+/// If ZooKeeper and the controllers share even one topic, there was a migration. Any other topic in ZooKeeper has been
+/// deleted since, so the count is 0.
 pub(crate) const UNMIGRATED_TOPICS: Signal<u64> =
     signal("number of topics that the controllers never got", |view, _| {
         let response = &view.probe.former_zookeeper;
@@ -123,7 +125,7 @@ fn return_to_zookeeper(view: &ClusterView<'_>, broker: Subject) -> ConfigChange 
     change
 }
 
-/// With the log directories of all these brokers, because the script skips those that its host doesn't have.
+/// One command has the log directories of all moved brokers, because the script skips those that its host doesn't have.
 fn rename_command(view: &ClusterView<'_>) -> ToolCommand {
     let directories: BTreeSet<&str> = moved_brokers(view)
         .into_iter()
@@ -134,7 +136,8 @@ fn rename_command(view: &ClusterView<'_>) -> ToolCommand {
         .args(directories)
 }
 
-/// For gates that have no guards, or that would otherwise advise to stay on KRaft.
+/// The guard `migration-skipped` as a check, for gates that have no guards, or that would otherwise advise to stay on
+/// KRaft.
 pub(crate) const TOPICS_MIGRATED: Check = Check {
     id: "topics-migrated",
     span: Span::Only(Moment::Stop),

@@ -70,7 +70,7 @@ pub(crate) const ZNODES_CAN_MIGRATE: Check = check(Definition {
 })
 .optional();
 
-/// Without ZooKeeper, `zookeeper-not-checked` warns.
+/// If ZooKeeper can't be read at all, `zookeeper-not-checked` warns instead.
 pub(crate) const VALUES_NOT_CHECKED: Notice = Notice {
     id: "values-not-checked",
     bearing: Bearing::Requirement("no-padded-value"),

@@ -1,4 +1,5 @@
-//! Guards against a cluster with two kinds of controllers: a ZooKeeper broker, and the KRaft quorum.
+//! Guards against conflicts between ZooKeeper brokers and the KRaft controllers: a shared id, a broker that has become
+//! the controller again, or a migration that was finalized too early.
 
 use crate::facts::control::{BROKER_NEEDS_QUORUM, BROKER_TOOK_OVER, is_controlled_by};
 use crate::facts::migration_state::POST_MIGRATION_OBSERVED;

@@ -56,7 +56,7 @@ pub(crate) const NO_METADATA_ERROR: Check = check(Definition {
 })
 .optional();
 
-/// Kafka 3.3 and later.
+/// Controllers have this gauge from Kafka 3.3 on.
 pub const METADATA_ERRORS: Signal<u64> = signal("MetadataErrorCount", |view, _| {
     view.leader_gauge(Gauge::MetadataErrorCount)
 });

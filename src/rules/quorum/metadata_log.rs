@@ -21,8 +21,8 @@ use crate::rules::conditions::BROKER_ANSWERS;
 use crate::rules::manual_steps::{REPLICATION, STATUS, TOPICS_LISTED};
 use crate::rules::topics::reported::reported_topics;
 
-/// Records committed in the first probe that a broker hasn't applied in the second, about a second later.
-/// Brokers are always one or two records behind, and an idle quorum writes two records per second.
+/// How many records of the first probe a broker may still lack in the second, about a second later. Brokers are always
+/// one or two records behind, and an idle quorum writes two records per second.
 pub const APPLIED_LATE_MAX: u64 = 2;
 
 pub(crate) const BROKER_APPLIES_METADATA: Check = check(Definition {
@@ -67,7 +67,7 @@ pub const METADATA_LAG: Signal<u64> = signal(
 /// How many records an idle quorum has written between the responses of this broker and of the leader. In a distant
 /// cluster, they are several round trips apart.
 fn written_between(view: &ClusterView<'_>, broker: NodeId) -> Known<u64> {
-    /// `metadata.max.idle.interval.ms`.
+    /// The default of `metadata.max.idle.interval.ms`.
     const IDLE_INTERVAL_MS: u64 = 500;
     /// A longer gap has another cause than distance, so a second probe decides.
     const GAP_MAX_MS: u64 = 3_000;
@@ -141,7 +141,8 @@ pub(crate) const NO_LOST_TOPICS: Check = check(Definition {
 .optional()
 .never("Don't create topics, and don't delete any data.");
 
-/// A KRaft broker registers before it opens its port. It keeps its topics in memory, and ignores a leader with a lower epoch.
+/// A KRaft broker registers before it opens its port. It keeps its topics in memory, and ignores a leader with a lower
+/// epoch.
 pub const TOPICS_ONLY_ON_BROKERS: Signal<u64> = signal("topics that only the brokers have", |view, _| {
     let leader = view.live_leader()?;
     let is_detached =
@@ -213,7 +214,7 @@ pub const LOST_RECORDS: Signal<u64> = signal(
     },
 );
 
-/// Otherwise, the last offset of the quorum belongs to another log.
+/// The offset of a broker can only be compared with the quorum if both belong to the same metadata log.
 pub(crate) static USES_QUORUM: Condition = Condition {
     // `broker-answers` and `same-cluster` report why the condition is unknown.
     is_reported_elsewhere: true,

@@ -1,4 +1,5 @@
-//! The releases of the controllers. Kafka 4 has no ZooKeeper client, so it must not run before the migration is finalized.
+//! The releases of the controllers. Kafka 4 has no ZooKeeper client, so it must not run before the migration is
+//! finalized.
 
 use crate::facts::migration_state::UNFINISHED_MIGRATION_OBSERVED;
 use crate::facts::mode::{LAST_KNOWN_BROKER_MODE, mode_of};
@@ -77,7 +78,7 @@ pub const RUNS_KAFKA_4: Signal<bool> = signal("controller on Kafka 4", |view, su
     runs_kafka_4(view, controller_id(subject)?)
 });
 
-/// `None` if unknown. Controllers register from `metadata.version` 3.7 on.
+/// Reads the limit from the registrations. `None` if unknown: controllers only register from `metadata.version` 3.7 on.
 pub(crate) fn upgrade_limit(view: &ClusterView<'_>) -> Option<UpgradeLimit> {
     let log = view.log().ok()?;
     if log.records.controllers.is_empty() {

@@ -1,4 +1,4 @@
-//! Guards against controllers of one cluster that run, but don't form one quorum.
+//! Guards against controllers that run, but don't form one quorum.
 
 use std::collections::BTreeSet;
 
@@ -31,8 +31,9 @@ pub(crate) const SEPARATE_QUORUMS: Check = guard(Danger {
 })
 .never("Don't format more than the first controller with --standalone.");
 
-/// Each is the only voter of its quorum, whatever the epochs are. One list must name them all, because a clone in `-C`
-/// also has the same cluster id.
+/// Whether several controllers lead without a common voter, and one of them is the only voter of its quorum. The epochs
+/// don't matter. The list of some node must name two of these leaders, because a clone in `-C` also has the same
+/// cluster id.
 pub const STANDALONE_LEADERS: Signal<bool> = signal("controllers that each lead their own quorum", |view, _| {
     let is_alone = |node: &Node| {
         node.quorum_info()
@@ -64,7 +65,7 @@ pub const STANDALONE_LEADERS: Signal<bool> = signal("controllers that each lead 
     Ok(Measurement::new(are_meant_as_one && is_one_cluster, None).with_examples([list(&ids)]))
 });
 
-/// A former leader can still claim to lead.
+/// Leaders with a common voter belong to one quorum: a former leader can still claim to lead.
 fn share_a_voter(leaders: &[&Node]) -> bool {
     let mut ids = BTreeSet::new();
     !leaders

@@ -188,7 +188,7 @@ pub(crate) const VOTER_HAS_DISK: Check = check(Definition {
 })
 .never("Don't restart another controller before that.");
 
-/// Such a controller is an observer, and the quorum waits for its former directory.
+/// A voter with a new disk is only an observer, while the quorum waits for its former directory.
 pub const HAS_NEW_DISK: Signal<bool> = signal("new disk of a voter", |view, subject| {
     let (id, leader) = (controller_id(subject)?, view.live_leader()?);
     measured(leader.has_new_disk(id), leader.evidence("Observers"))

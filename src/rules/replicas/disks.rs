@@ -19,7 +19,7 @@ use crate::rules::documentation;
 use crate::rules::manual_steps::LOG_DIRS;
 use crate::rules::topics::reported::no_broker_queried;
 
-/// A few segments of Kafka's default size.
+/// The free space that a disk should keep: a few segments of Kafka's default size.
 const RESERVE_BYTES: u64 = 5_000_000_000;
 
 pub(crate) const DISK_ALMOST_FULL: Notice = Notice {
@@ -79,7 +79,7 @@ pub(crate) fn reserve(disk: &Disk) -> u64 {
     RESERVE_BYTES.clamp(disk.total / 50, disk.total / 10)
 }
 
-/// For example `1.8 MB of 40 MB free in /data`.
+/// Describes the free space, for example as `1.8 MB of 40 MB free in /data`.
 pub(crate) fn free_space(Disk { path, total, usable }: &Disk) -> String {
     format!("{} of {} free in {path}", Size(*usable), Size(*total))
 }
@@ -112,7 +112,8 @@ pub(crate) const FREE_SPACE: &ManualStep = &ManualStep {
     shows: "Shows the free space of a log directory, on the host of the broker.",
 };
 
-/// For `--since`. Neither a broker that is down nor a failed directory reports its free space.
+/// This notice reads the snapshot of `--since`, because neither a broker that is down nor a failed directory reports
+/// its free space.
 pub(crate) const DISK_WAS_ALMOST_FULL: Notice = Notice {
     id: "disk-was-almost-full",
     bearing: Bearing::Effect,

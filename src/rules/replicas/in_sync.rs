@@ -71,7 +71,7 @@ pub(crate) const WAIT_FOR_REPLICAS: Remedy = Remedy::new("wait-for-replicas", "W
         vec![Caution::repair("check-connections", advice)]
     });
 
-/// Waiting doesn't help then.
+/// Replaces the advice to wait, because replicas never catch up if the brokers don't understand each other.
 const CORRECT_PROTOCOL: Remedy = Remedy::new(
     "correct-protocol",
     "Correct inter.broker.protocol.version, because some brokers don't understand the others, so \
@@ -154,8 +154,8 @@ fn has_commanded_leader(view: &ClusterView<'_>, partition: &Partition) -> bool {
     partition.leader >= 0 && follows_quorum.may_be()
 }
 
-/// A replica on a failed disk is offline, and never catches up. So is every replica of a broker that has just started, until
-/// the controllers unfence that broker.
+/// A replica on a failed disk is offline, and never catches up. So is every replica of a broker that has just started,
+/// until the controllers unfence that broker.
 fn is_catching_up(view: &ClusterView<'_>, partition: &Partition, broker: NodeId) -> bool {
     let is_starting = view.broker(broker).is_ok() && is_fenced(view, broker).is_proven();
     !partition.isr.contains(&broker) && (is_online(view, partition, broker) || is_starting)

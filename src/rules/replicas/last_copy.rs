@@ -32,7 +32,7 @@ pub(crate) enum Rescue {
     ByHand,
 }
 
-/// Ordered by topic and index.
+/// The partitions whose last in-sync replicas are all offline, ordered by topic and index.
 pub(crate) fn last_copies<'a>(view: &ClusterView<'a>) -> Vec<LastCopy<'a>> {
     let degraded = reported_topics(view)
         .0
@@ -96,7 +96,7 @@ pub(crate) fn rule_out_unseen_copies(view: &ClusterView<'_>, brokers: &[NodeId])
     failure.map_or(Ok(()), Err)
 }
 
-/// For a controller that is also a broker.
+/// Counts the last copies on a controller that is also a broker. The count is 0 for any other controller.
 pub const LAST_COPIES: Signal<u64> = signal(
     "number of partitions with their last in-sync replica",
     |view, subject| {
@@ -135,14 +135,15 @@ fn rescue(view: &ClusterView<'_>, partition: &Partition, holders: &[NodeId]) -> 
 /// The release that added `kafka-leader-election.sh` (KIP-460).
 const FIRST_WITH_ELECTION: Minor = (2, 4);
 
-/// A former leader can have a long tail that was never committed, so the leader epoch counts before the length (KIP-966).
+/// A former leader can have a long tail that was never committed, so the leader epoch counts before the length
+/// (KIP-966).
 fn newest_copy(view: &ClusterView<'_>, partition: &Partition, brokers: &[NodeId]) -> Option<NodeId> {
     let ends: Vec<&LogEnd> = brokers
         .iter()
         .map(|id| log_end(view, partition, *id))
         .collect::<Option<_>>()?;
     let is_newest = |end: &LogEnd| ends.iter().all(|other| supersedes(end, other));
-    // Of equal copies, the first one needs no reassignment.
+    // Among equal copies, the first one wins, because its election needs no reassignment.
     brokers
         .iter()
         .zip(&ends)
@@ -150,8 +151,8 @@ fn newest_copy(view: &ClusterView<'_>, partition: &Partition, brokers: &[NodeId]
         .map(|(id, _)| *id)
 }
 
-/// Whether `end` has every committed record of `other`. A replica only reveals the epoch of its highest timestamp, which
-/// a producer chooses. So the timestamps must confirm the order.
+/// Whether `end` has every committed record of `other`. A replica only reveals the epoch of its highest timestamp,
+/// which a producer chooses. So the timestamps must confirm the order.
 fn supersedes(end: &LogEnd, other: &LogEnd) -> bool {
     if end == other || other.offset == 0 {
         return true;

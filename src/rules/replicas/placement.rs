@@ -86,7 +86,7 @@ pub(crate) const REPLACE_REMOVED_REPLICA: Remedy = Remedy::new(
 )
 .refers_to(|_| Question::gate("remove-broker").about_id(None));
 
-/// The examples are topics.
+/// Whether the broker has replicas. The examples name their topics.
 pub const HAS_REPLICAS: Signal<bool> = signal("replicas of the broker", |view, subject| {
     let id = broker_id(subject)?;
     let Some(assigned) = assigned(view) else {

@@ -13,7 +13,7 @@ use crate::rules::commands::{bootstrap_server, reassign};
 use crate::rules::replicas::last_copy::{LastCopy, Rescue, last_copies};
 use crate::rules::topics::reported::is_online;
 
-/// Keeps a command short enough to paste. The next answer has the next partitions.
+/// This limit keeps a command short enough to paste. The next answer has the next partitions.
 const PARTITIONS_MAX: usize = 50;
 
 pub(crate) const SAVE_COPIES: Remedy = Remedy::new(

@@ -74,7 +74,7 @@ const TOPIC_ID: &ManualStep = &ManualStep {
     shows: "A directory with this file is harmless. Kafka renames it to *-stray after the metadata migration.",
 };
 
-/// No request shows whether a directory has a topic id.
+/// Counts every directory of a former partition, because no request shows whether a directory has a topic id.
 const STRAY_DIRECTORIES: Signal<u64> = signal("number of directories of former partitions", |view, subject| {
     if view.declared.accepts(Waiver::NoStrayDirectory) {
         return measured(0, None);

@@ -23,7 +23,7 @@ use crate::rules::commands::{is_topic_name, log_directories};
 use crate::rules::documentation;
 use crate::rules::topics::ids::ID_ON_DISK;
 
-/// Only for `status`, because no step makes it worse.
+/// Only `status` has this check, because no step makes the problem worse.
 pub(crate) const NO_REPLACED_PARTITION: Check = check(Definition {
     id: "no-replaced-partition",
     scope: Nodes,
@@ -67,7 +67,8 @@ fn strays<'a>(view: &ClusterView<'a>) -> impl Iterator<Item = &'a Stray> + use<'
         .flat_map(|host| &host.strays)
 }
 
-/// The former and the present id. With the same id, the replica had only moved away, and the partition has all its records.
+/// The former and the present id of the topic, if they differ. With the same id, the replica had only moved away, and
+/// the partition has all its records.
 fn ids_if_replaced(stray: &Stray) -> Option<(&str, &str)> {
     stray
         .id
@@ -76,7 +77,8 @@ fn ids_if_replaced(stray: &Stray) -> Option<(&str, &str)> {
         .filter(|(former, present)| former != present)
 }
 
-/// All replicas stop together, because a leader with the new log would make a restored follower delete its records again.
+/// All replicas stop together, because a leader with the new log would make a restored follower delete its records
+/// again.
 const RESTORE_RECORDS: Remedy = Remedy::new(
     "restore-stray-records",
     "To get these records back, stop {nodes} at the same time, and run {commands} on the host of \
@@ -117,8 +119,8 @@ fn brokers_with_replicas(view: &ClusterView<'_>) -> Vec<NodeId> {
     brokers.into_iter().collect()
 }
 
-/// Gets the topic, its former id, its present id, and the log directories of one broker. It deletes nothing, and a second
-/// run changes nothing, because only Kafka's own names have an id of 32 characters.
+/// The arguments of this script are the topic, its former id, its present id, and the log directories of one broker. It
+/// deletes nothing, and a second run changes nothing, because only Kafka's own names have an id of 32 characters.
 const RESTORE: &str = concat!(
     "set -e; topic=$1 former=$2 present=$3; shift 3; ",
     r#"for dir; do for stray in "$dir/$topic"-*.????????????????????????????????-stray; do "#,
@@ -153,7 +155,7 @@ fn restore_commands(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
     commands
 }
 
-/// For the directories that no problem names.
+/// Warns of the `*-stray` directories that `no-replaced-partition` doesn't already report.
 pub(crate) const STRAY_RECORDS: Notice = Notice {
     id: "stray-records",
     bearing: Bearing::Effect,

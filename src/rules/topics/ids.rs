@@ -3,8 +3,8 @@
 //! CMAK and Kafka's tools before 2.8 write the znode of a topic without its id. This has two stages:
 //!
 //! 1. The active controller still knows the id, so only ZooKeeper differs from the brokers. Everything works.
-//! 2. The next controller has invented an id. ZooKeeper and the brokers agree again, but the replicas keep the former id.
-//!    A broker drops such a replica at its next start, and the migration renames it to `*-stray`.
+//! 2. The next controller has invented an id. ZooKeeper and the brokers agree again, but the replicas keep the former
+//!    id. A broker drops such a replica at its next start, and the migration renames it to `*-stray`.
 
 use std::collections::BTreeMap;
 
@@ -40,7 +40,8 @@ use crate::rules::commands::{is_topic_name, log_directories};
 use crate::rules::documentation;
 use crate::rules::zookeeper::commands::{zookeeper_login, zookeeper_shell};
 
-/// Gets the id, and then the directories. A replica is in only one log directory. The file keeps its owner.
+/// The arguments of this script are the id, and then the directories. It skips those that don't exist, because a
+/// replica is in only one log directory. `partition.metadata` keeps its owner.
 const WRITE_ID: &str = r#"id=$1; shift; for dir; do if [ -d "$dir" ]; then printf "version: 0\ntopic_id: %s" "$id" >"$dir/partition.metadata" || exit; fi; done"#;
 
 pub(crate) const ZOOKEEPER_HAS_TOPIC_IDS: Check = check(Definition {
@@ -103,8 +104,8 @@ fn unread<T>(error: &Error, evidence: Evidence) -> Known<T> {
     }
 }
 
-/// The topics whose znode must get the id that the brokers know. While the KRaft controllers are in charge, another id only
-/// means that they haven't written a new topic yet.
+/// The topics whose znode must get the id that the brokers know. While the KRaft controllers are in charge, another id
+/// only means that they haven't written a new topic yet.
 pub(crate) fn wrong_znodes<'a>(view: &ClusterView<'a>) -> impl Iterator<Item = (&'a SuspectTopic, &'a TopicZnode)> {
     let is_broker_in_charge = is_controlled_by(view, Control::Broker).is_proven();
     let stored = suspects(view)
@@ -200,7 +201,7 @@ pub(crate) const REPLICAS_HAVE_TOPIC_ID: Check = check(Definition {
     "Clients lose access to the records of such a replica, and the migration can delete them.",
 ));
 
-/// For the replicas of one broker, or for all if the subject is the cluster.
+/// Counts the replicas of one broker, or those of all brokers if the subject is the cluster.
 pub(crate) const REPLICAS_WITH_OTHER_ID: Signal<u64> =
     signal("number of replicas with another topic id", |view, subject| {
         let (ids, evidence) = comparison(view, "Fetch", "ErrorCode")?;
@@ -217,7 +218,7 @@ pub(crate) const REPLICAS_WITH_OTHER_ID: Signal<u64> =
         Ok(Measurement::count(&replicas, evidence).with_topics(replicas.iter().map(|it| it.topic)))
     });
 
-/// What the brokers have reported, and what the disks of this host show.
+/// The mismatches that the brokers have reported, and those that the disks of this host show.
 pub(crate) fn mismatches<'a>(view: &ClusterView<'a>) -> Vec<Mismatch<'a>> {
     let mut all = BTreeMap::new();
     for topic in suspects(view) {
@@ -269,7 +270,8 @@ pub(crate) const ID_ON_DISK: &ManualStep = &ManualStep {
     shows: "Shows the id of each replica, on the host of a broker.",
 };
 
-/// If all replicas of a topic agree, the topic gets their id back, without any restart. Otherwise, the replicas get its id.
+/// If all replicas of a topic agree, the topic gets their id back, without any restart. Otherwise, the replicas get its
+/// id.
 const CORRECT_REPLICAS: Remedy = Remedy::new(
     "correct-topic-ids",
     "While all other brokers run, stop {nodes}, and run {commands} on its host. Then start it with \
@@ -326,7 +328,8 @@ fn replicas_on<'a>(view: &ClusterView<'a>, broker: NodeId) -> impl Iterator<Item
         .filter(move |it| it.replica.broker == broker && is_topic_name(it.topic))
 }
 
-/// Such a replica can belong to a deleted topic with the same name. With the new id, it would keep the records of that topic.
+/// A replica that is out of sync can belong to a deleted topic with the same name. With the new id, it would keep the
+/// records of that topic.
 fn move_outdated_replicas(view: &ClusterView<'_>, broker: Subject) -> Option<Caution> {
     let outdated = replicas_on(view, broker.id()?).filter(|it| !it.replica.is_in_sync);
     let names: Vec<String> = outdated
@@ -341,8 +344,8 @@ fn with_former_ids<'a>(view: &ClusterView<'a>) -> impl Iterator<Item = (&'a Susp
     renumbered_topics(view).filter_map(|(topic, znode)| Some((topic, znode, former_id(view, &topic.name)?)))
 }
 
-/// The topics that can get their former id back. That breaks no replica, because none has the present id. Only a broker as
-/// the controller reads the id from ZooKeeper again.
+/// The topics that can get their former id back. That breaks no replica, because none has the present id. Only a broker
+/// as the controller reads the id from ZooKeeper again.
 pub(crate) fn renumbered_topics<'a>(
     view: &ClusterView<'a>,
 ) -> impl Iterator<Item = (&'a SuspectTopic, &'a TopicZnode)> {
@@ -381,7 +384,7 @@ pub(crate) const FIND_FORMER_ID: Remedy = Remedy::new(
 }))
 .refers_to(|_| Question::status_of_file());
 
-/// Without ZooKeeper, `zookeeper-not-checked` warns.
+/// If ZooKeeper can't be read at all, `zookeeper-not-checked` warns instead.
 pub(crate) const TOPIC_IDS_NOT_CHECKED: Notice = Notice {
     id: "topic-ids-not-checked",
     bearing: Bearing::Requirement("replicas-have-topic-id"),

@@ -34,7 +34,7 @@ pub(crate) const MIN_ISR_OF_FILES: Check = check(Definition {
 })
 .optional();
 
-/// Unknown if no broker has the setting in its file.
+/// Whether no dynamic value lowers the value in a broker's file. Unknown if no broker has the setting in its file.
 pub const MIN_ISR_OF_FILE_APPLIES: Signal<bool> = signal("min.insync.replicas of the brokers' files", |view, _| {
     let mut configs = view.brokers().filter_map(|node| node.configs.result.as_ref().ok());
     if !configs.any(|configs| configs.min_isr_in_file.is_some()) {
@@ -77,8 +77,9 @@ pub(crate) fn keep_min_isr(view: &ClusterView<'_>, _: Subject) -> Vec<ToolComman
 /// The value of `min.insync.replicas` now and after the upgrade, for topics without one of their own.
 ///
 /// `kafka-features.sh` with `--release-version 4.1` or later writes the value of the active controller for all brokers,
-/// unless there is one, and removes those of single brokers (`ReplicationControlManager.java`, KIP-966). Every controller
-/// can lead by then, so the lowest value counts. `None` if a controller doesn't report it (before Kafka 3.7).
+/// unless there is one, and removes those of single brokers (`ReplicationControlManager.java`, KIP-966). Every
+/// controller can lead by then, so the lowest value counts. `None` if a controller doesn't report it (before Kafka
+/// 3.7).
 pub(crate) fn min_isr_change(view: &ClusterView<'_>) -> Known<(u32, Option<u32>)> {
     let (node, responses) = upgrade_responses(view)?;
     let (defaults, _) = read_response(node, &responses.cluster_defaults, "DescribeConfigs", "Configs")?;

@@ -8,7 +8,8 @@ use crate::facts::view::ClusterView;
 use crate::facts::{Known, Measurement, SignalResult, Unavailable, response_evidence};
 use crate::probe::snapshot::{Error, ErrorKind, Node, NodeId, Partition, Topics};
 
-/// The brokers whose replicas are missing: those that are out of sync, or the last ones of a partition without a leader.
+/// The brokers whose replicas are missing: those that are out of sync, or the last ones of a partition without a
+/// leader.
 pub(crate) fn brokers_without_replicas(view: &ClusterView<'_>) -> impl Iterator<Item = NodeId> {
     let degraded = reported_topics(view)
         .0

@@ -36,7 +36,7 @@ pub(crate) const USER_SEES_TOPICS: Check = check(Definition {
     remedy: Remedy::new("grant-describe", GRANT_DESCRIBE),
 });
 
-/// Also true if the cluster has no topics.
+/// Whether this user sees at least one topic. It is also true if the cluster has no topics.
 pub const TOPICS_SHOWN: Signal<bool> = signal("topic list", |view, _| {
     let (count, node) = most_topics(view)?;
     let evidence = topics_evidence(node);
@@ -94,7 +94,7 @@ pub(crate) const USER_SEES_ALL_TOPICS: Check = check(Definition {
 })
 .when(&TOPICS_COMPARED);
 
-/// Never false. If topics are missing, the result is unknown.
+/// This signal is never false. If topics are missing, the result is unknown.
 pub const ALL_TOPICS_SHOWN: Signal<bool> = signal("complete topic list", |view, _| {
     let (_, node) = most_topics(view)?;
     let evidence = topics_evidence(node);
@@ -111,7 +111,7 @@ pub const ALL_TOPICS_SHOWN: Signal<bool> = signal("complete topic list", |view, 
     }
 });
 
-/// What this user isn't allowed to see.
+/// Describes the topics that this user isn't allowed to see. `None` if no hidden topic was found.
 pub(crate) fn missing_topics(view: &ClusterView<'_>) -> Option<String> {
     let (count, node) = most_topics(view).ok()?;
     let uncounted = || {
@@ -154,5 +154,5 @@ pub(crate) static TOPICS_COMPARED: Condition = applies(
     },
 );
 
-/// Known only after the metadata migration.
+/// The controllers only count topics after the metadata migration.
 pub const TOPIC_COUNT: Signal<u64> = signal("GlobalTopicCount", |view, _| topic_count(view));

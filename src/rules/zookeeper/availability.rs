@@ -50,7 +50,8 @@ pub(crate) static BROKER_NEEDS_ZOOKEEPER: Condition = applies("while a broker us
     }
 });
 
-/// Also while no running broker uses ZooKeeper, as in a rollback or after a power failure.
+/// `zookeeper-runs` without its condition. It also applies while no running broker uses ZooKeeper, as in a rollback or
+/// after a power failure.
 pub(crate) const ZOOKEEPER_NEEDED: Check = Check {
     when: None,
     ..ZOOKEEPER_RUNS

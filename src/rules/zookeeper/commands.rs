@@ -22,7 +22,7 @@ pub(crate) fn zookeeper_shell(view: &ClusterView<'_>, words: &[&str]) -> ToolCom
     ToolCommand::new(Tool::ZookeeperShell, Target::Zookeeper(address)).args(tls.iter().chain(words).copied())
 }
 
-/// For a warning, which has no commands of its own.
+/// The command that reads this znode, as text for a warning, which has no commands of its own.
 pub(crate) fn read_znode(view: &ClusterView<'_>, path: &str) -> String {
     let ToolCommand {
         tool,
@@ -53,7 +53,7 @@ pub(crate) fn zookeeper_login(view: &ClusterView<'_>) -> Option<Caution> {
     requires_login(view).then(|| Caution::effect("zookeeper-login", template))
 }
 
-/// More elections than there can be before a printed command runs.
+/// An upper bound for the elections between the probe and the moment when someone runs a printed command.
 pub(crate) const ELECTIONS_MAX: i32 = 20;
 
 /// A new value of `/controller_epoch` that stays above this epoch.
@@ -63,7 +63,7 @@ pub(crate) fn epoch_above(epoch: i32) -> i32 {
 
 /// A new value of `/controller_epoch`, if ZooKeeper has lost the one that the brokers know.
 pub(crate) fn epoch_above_any(view: &ClusterView<'_>) -> i32 {
-    /// More elections than a cluster has in its life. The epoch has room for 20,000 such steps.
+    /// No cluster has this many elections in its life. The epoch has room for 20,000 such steps.
     const LOST_ELECTIONS_MAX: i32 = 100_000;
     let stored = znodes(view, "/controller_epoch")
         .ok()

@@ -36,8 +36,8 @@ use crate::rules::zookeeper::obstacles::{
     WITH_MISSING_ZNODES, WITH_RESTORED_ZOOKEEPER, WITH_UNSTORABLE, ZOOKEEPER_KNOWS_MIGRATION,
 };
 
-/// In records. On an idle cluster, the dual write to ZooKeeper lags by fewer than ten records.
-/// Without ZooKeeper, the lag grows by two records per second.
+/// The highest acceptable lag, in records. On an idle cluster, the dual write lags by fewer than ten records. Without
+/// ZooKeeper, the lag grows by two records per second.
 const WRITE_BEHIND_MAX: u64 = 50;
 
 const CHECK_ZOOKEEPER: &str = "Make sure that ZooKeeper is running, and that the active controller can reach it.";
@@ -51,7 +51,8 @@ const OPEN_PORT: &str = "Open the port of ZooKeeper for this host, or set anothe
     --zookeeper. For TLS, copy the zookeeper.ssl.* properties of a broker to the file for \
     --command-config.";
 
-/// In records. An idle quorum writes two records per second, and each write to ZooKeeper follows a moment later.
+/// A lag of up to this many records is noise. An idle quorum writes two records per second, and each write to ZooKeeper
+/// follows a moment later.
 const WRITE_BEHIND_NOISE: u64 = 10;
 
 pub(crate) const ZOOKEEPER_KEEPS_UP: Check = check(Definition {
@@ -72,7 +73,7 @@ pub(crate) const ZOOKEEPER_KEEPS_UP: Check = check(Definition {
 .optional()
 .never(KEEP_KRAFT);
 
-/// In records. Kafka 3.6 to 3.9, only with the migration flag on.
+/// The lag in records. Controllers of Kafka 3.6 to 3.9 report it, but only with the migration flag.
 pub const ZK_WRITE_BEHIND: Signal<u64> =
     signal("ZkWriteBehindLag", |view, _| view.leader_gauge(Gauge::ZkWriteBehindLag));
 
@@ -156,7 +157,7 @@ fn is_writing(view: &ClusterView<'_>) -> bool {
         .is_some_and(|(before, now)| before != now)
 }
 
-/// The controller then repeats its writes up to the one that fails.
+/// Whether a write to ZooKeeper can never succeed. The controller then repeats its writes up to the one that fails.
 fn has_obstacle(view: &ClusterView<'_>) -> bool {
     unstorable(view).is_some_and(|items| !items.is_empty()) || !missing_znodes(view).is_empty()
 }
@@ -218,7 +219,7 @@ pub(crate) const WAIT_FOR_ZOOKEEPER: Remedy = Remedy::new(
 )
 .on(Targets::Nobody);
 
-/// For a gate before the metadata migration.
+/// The variant of `zookeeper-not-checked` for a gate before the metadata migration.
 pub(crate) const MIGRATION_ZNODE_NOT_CHECKED: Notice =
     not_checked(|view, _| match CONTROLLERS_USE_ZOOKEEPER.read(view, Subject::Quorum) {
         Err(it) if !is_migrated(view).is_proven() && it.error.kind != ErrorKind::NotAsked => unread(
@@ -274,7 +275,8 @@ pub(crate) const ZOOKEEPER_NOT_REACHED: Notice = Notice {
     documentation: documentation::MIGRATION,
 };
 
-/// `None` outside of dual write, and if ZooKeeper must respond, because checks report it then.
+/// Whether the writes to ZooKeeper advance. `None` outside of the dual write, and if ZooKeeper must respond, because
+/// checks report a failure then.
 fn optional_dual_write(view: &ClusterView<'_>) -> Option<SignalResult<bool>> {
     let is_dual_write = MIGRATION_STATE
         .satisfies(view, Subject::Quorum, |state| {
@@ -297,7 +299,7 @@ pub(crate) const DUAL_WRITE_NOT_CHECKED: Notice = not_checked(|view, occasion| {
     unread("can't check whether ZooKeeper gets all changes", &it.error, view)
 });
 
-/// Only a rollback would need these changes.
+/// Once no broker uses ZooKeeper, only a rollback would need the missing changes.
 pub(crate) const DUAL_WRITE_STOPPED: Notice = Notice {
     id: "dual-write-stopped",
     bearing: Bearing::Effect,

@@ -1,4 +1,5 @@
-//! ZooKeeper still has the cluster. Brokers keep serving their clients without it, so only their next start shows the loss.
+//! ZooKeeper still has the cluster. Brokers keep serving their clients without it, so only their next start shows the
+//! loss.
 
 use crate::facts::brokers::BROKER_ON_ZOOKEEPER;
 use crate::facts::control::{can_refill_zookeeper, is_migration_forgotten};

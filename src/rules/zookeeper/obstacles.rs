@@ -1,4 +1,5 @@
-//! What makes each new active controller stop writing to ZooKeeper. Then a restart doesn't help, but does the harm.
+//! The obstacles that make each new active controller stop writing to ZooKeeper: a restored ZooKeeper, metadata that
+//! ZooKeeper can't store, and missing znodes of partitions. A restart doesn't help, and can be what stops the writes.
 
 use std::collections::BTreeMap;
 
@@ -96,7 +97,7 @@ fn restore_commands(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
         "/controller",
         controller.to_string(),
     )];
-    // Otherwise, the next broker that starts makes up another id, and exits.
+    // Without `/cluster/id`, the next broker that starts makes up another id, and exits.
     if let Some(id) = cluster_ids(view)
         .keys()
         .find(|id| znodes.cluster_id.is_none() && is_cluster_id(id))
@@ -117,7 +118,7 @@ fn restore_commands(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
     commands
 }
 
-/// Where it closes a gate, waiting doesn't help.
+/// `zookeeper-knows-migration` as a blocker, because waiting doesn't help where it closes a gate.
 pub(crate) const ZOOKEEPER_NOT_RESTORED: Check = Check {
     failure: Failure::Blocker(Severity::Critical),
     ..ZOOKEEPER_KNOWS_MIGRATION
@@ -272,7 +273,7 @@ pub(crate) const CREATE_ZNODES: Remedy = Remedy::new(
 .commands(create_commands);
 
 fn create_commands(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
-    /// It differs from every real state, so the controller replaces it.
+    /// This state differs from every real state, so the controller replaces it.
     const NO_LEADER: &str = r#"{"controller_epoch":1,"leader":-1,"version":1,"leader_epoch":0,"isr":[]}"#;
     let mut commands = Vec::new();
     for MissingZnodes {
@@ -294,7 +295,7 @@ fn create_commands(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
     commands
 }
 
-/// For the answers that don't have the check.
+/// Warns in the answers that don't report `zookeeper-can-store` as a problem.
 pub(crate) const UNSTORABLE_METADATA: Notice = Notice {
     id: "unstorable-metadata",
     bearing: Bearing::Effect,
