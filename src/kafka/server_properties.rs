@@ -26,7 +26,7 @@ use crate::kafka::server_properties::variables::Image;
 #[derive(Clone, Default)]
 pub struct ServerProperties {
     bytes: Vec<u8>,
-    /// In the order of the file. The last entry with a name counts.
+    /// The entries in the order of the file. If a name occurs several times, the last entry counts.
     entries: Vec<Entry>,
     /// The environment of the running node.
     variables: BTreeMap<String, String>,
@@ -47,7 +47,7 @@ pub enum Obstacle {
 #[derive(Clone)]
 struct Entry {
     name: String,
-    /// Trimmed, as Kafka does.
+    /// The value is trimmed, as in Kafka.
     value: String,
     is_padded: bool,
     number: usize,
@@ -95,7 +95,7 @@ impl ServerProperties {
         &self.bytes
     }
 
-    /// With unresolved references to config providers.
+    /// Returns the properties without resolving their references to config providers.
     pub fn properties(&self) -> Properties {
         self.entries
             .iter()
@@ -107,7 +107,8 @@ impl ServerProperties {
         self.entries.iter().rfind(|entry| entry.name == name)
     }
 
-    /// The whole configuration of a process. The bytes stay those of the file, so edit the file before.
+    /// Adds the defaults of the image, the overrides and the environment of a process. They aren't in the bytes of the
+    /// file, so an edit would lose them: edit the file first.
     #[must_use]
     pub fn started_with(mut self, overrides: &[(String, String)], variables: BTreeMap<String, String>) -> Self {
         self.entries.extend(self.defaults_of_image());
@@ -137,11 +138,12 @@ impl ServerProperties {
 
     /// Whether `next` gives any user fewer rights without an ACL.
     pub(crate) fn loses_rights_in(&self, next: &Self) -> bool {
-        let allows_all = |file: &Self| {
-            file.entry(ALLOW_EVERYONE)
-                .is_some_and(|it| it.value.eq_ignore_ascii_case("true"))
-        };
-        !self.super_users().is_subset(&next.super_users()) || allows_all(self) && !allows_all(next)
+        !self.super_users().is_subset(&next.super_users()) || self.allows_everyone() && !next.allows_everyone()
+    }
+
+    fn allows_everyone(&self) -> bool {
+        self.entry(ALLOW_EVERYONE)
+            .is_some_and(|entry| entry.value.eq_ignore_ascii_case("true"))
     }
 
     fn super_users(&self) -> BTreeSet<&str> {
@@ -159,30 +161,35 @@ impl ServerProperties {
 
     /// Keeps the values that kraft-check needs, and those for which `is_public` holds.
     pub fn settings(&self, is_public: impl Fn(&str) -> bool) -> Settings {
-        let line = |entry: &Entry| {
-            let is_kept = is_needed(&entry.name)
-                || is_number(&entry.name)
-                || (is_known(&entry.name) || is_public(&entry.name)) && !is_secret(&entry.name);
-            let value = is_kept
-                .then(|| self.resolve(entry).ok())
-                .flatten()
-                .filter(|value| !embeds_secret(value));
-            let name = if is_name(&entry.name) {
-                entry.name.clone()
-            } else {
-                String::new()
-            };
-            Line {
-                number: entry.number,
-                name,
-                is_padded: entry.is_padded && value.is_some(),
-                value,
-            }
+        let lines = self
+            .effective()
+            .map(|entry| self.line_without_secret(entry, &is_public));
+        Settings { lines: lines.collect() }
+    }
+
+    fn line_without_secret(&self, entry: &Entry, is_public: impl Fn(&str) -> bool) -> Line {
+        let value = if keeps_value(&entry.name, is_public) {
+            self.resolve(entry).ok().filter(|value| !embeds_secret(value))
+        } else {
+            None
         };
-        Settings {
-            lines: self.effective().map(line).collect(),
+        let name = if is_name(&entry.name) {
+            entry.name.clone()
+        } else {
+            String::new()
+        };
+        Line {
+            number: entry.number,
+            name,
+            is_padded: entry.is_padded && value.is_some(),
+            value,
         }
     }
+}
+
+/// Whether [`Settings`] keeps the value of this setting.
+fn keeps_value(name: &str, is_public: impl Fn(&str) -> bool) -> bool {
+    is_needed(name) || is_number(name) || (is_known(name) || is_public(name)) && !is_secret(name)
 }
 
 /// A name such as `password.encoder.iterations` only looks like that of a secret.
@@ -227,7 +234,8 @@ impl Entry {
     }
 }
 
-/// Any other text can be the rest of a secret, whose first line lacks the backslash.
+/// Whether the text looks like the name of a setting. Any other text can be the rest of a secret, whose first line
+/// lacks the backslash.
 fn is_name(text: &str) -> bool {
     let is_word = |word: &str| !word.is_empty() && word.chars().all(|c| c.is_ascii_alphanumeric() || "_-".contains(c));
     text.starts_with(|c: char| c.is_ascii_lowercase()) && text.split('.').all(is_word) && text.contains('.')
@@ -282,7 +290,7 @@ pub struct Meta {
     pub version: u32,
     pub cluster_id: Option<String>,
     pub node_id: Option<crate::kafka::NodeId>,
-    /// Kafka 3.7 and newer.
+    /// Only Kafka 3.7 and newer write this id.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub directory_id: Option<String>,
 }

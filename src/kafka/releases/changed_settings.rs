@@ -1,6 +1,20 @@
-//! What a new release makes of the settings of a node.
+//! Finds the settings of a node that must change before the node is upgraded to a new release.
 //!
-//! [`releases`] has what the classes of each release tell. Here is what only people know: add it for a new release.
+//! [`changes`] applies these rules, in this order, to each setting that isn't a default:
+//!
+//! 1. The target release refuses the value (`refusal`).
+//! 2. The value names a class that the target release no longer has (`removed_class`).
+//! 3. The upgrade removes the setting, and the node can't do without it (`removal`).
+//! 4. The setting is an OAuth URL, for which Kafka 4.4 requires more settings (`token_check`), and Kafka 4.0 a Java
+//!    property (`allowed_url`).
+//!
+//! Kafka hides the values of passwords, and of settings that the running release doesn't know. If the result depends on
+//! such a value, the change has the effect [`Effect::Unreadable`].
+//!
+//! The tables in [`releases`] are generated from the classes of each release. The tables in this file have what the
+//! classes don't reveal, such as the replacement of a removed setting. Extend them by hand for each new release.
+//!
+//! In this file, `name` is the full name of a setting, and `base` is the name without the prefix of a listener.
 
 use crate::kafka::TargetRelease;
 use crate::kafka::model::{Configs, DEFAULT_CONFIG};
@@ -31,7 +45,7 @@ static QUOTAS: [(&str, &str); 2] = [
     ("quota.consumer.default", "consumer_byte_rate"),
 ];
 
-/// Removed settings, or their beginnings, that a node can do without. All others are reported.
+/// Removed settings, or prefixes that end with a dot, that a node can do without. All others are reported.
 static HARMLESS: &[&str] = &[
     "alter.config.policy.kraft.compatibility.enable",
     "auto.include.jmx.reporter",
@@ -55,7 +69,7 @@ static HARMLESS: &[&str] = &[
     "zookeeper.",
 ];
 
-/// What replaces a removed class that has no namesake.
+/// Removed classes that haven't just moved to another package, and the classes that replace them.
 static REPLACED_CLASSES: &[(&str, &str)] = &[
     (
         "kafka.security.auth.SimpleAclAuthorizer",
@@ -126,21 +140,21 @@ pub enum Effect {
     Refused,
     /// The setting no longer applies.
     Ignored,
-    /// The node doesn't start unless something holds that no node reports.
+    /// The node doesn't start unless a condition holds that kraft-check can't read from the node.
     Unreadable,
 }
 
 /// A setting that must change before the upgrade.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Change {
-    /// As in the properties file, also with the prefix of a listener.
+    /// The name as in the properties file, including the prefix of a listener.
     pub name: String,
     pub effect: Effect,
-    /// Begins with the name.
+    /// What is wrong. The text begins with the name of the setting.
     pub message: String,
-    /// New lines. `None` if a person must choose the value.
+    /// The names and values to set. A value is `None` if a person must choose it.
     pub set: Vec<(String, Option<String>)>,
-    /// The new name, with the same value.
+    /// The new name of the setting, which keeps its value.
     pub rename: Option<&'static str>,
     pub remove: bool,
 }
@@ -162,9 +176,18 @@ impl Change {
         self.set.push((name.into(), value));
         self
     }
+
+    fn remove_setting(self) -> Self {
+        Self { remove: true, ..self }
+    }
 }
 
-/// What must change in the settings of a node before it gets the new release. `running` is its present one.
+/// Whether an upgrade from `running` to `target` brings the changes of `release`.
+fn is_new_in_upgrade(release: Minor, running: Minor, target: Minor) -> bool {
+    running < release && release <= target
+}
+
+/// What must change in the settings of a node before it is upgraded from `running` to `target`.
 pub fn changes(configs: &Configs, running: Minor, target: Minor) -> Vec<Change> {
     let mut changes = Vec::new();
     for (name, value) in set_properties(configs) {
@@ -174,26 +197,26 @@ pub fn changes(configs: &Configs, running: Minor, target: Minor) -> Vec<Change> 
         if prefix.is_empty() {
             changes.extend(removal(base, value, configs, running, target));
         }
-        if base == JWKS_URL && running < (4, 4) && target >= (4, 4) {
-            changes.extend(
-                TOKEN_CHECKS
-                    .iter()
-                    .filter_map(|check| token_check(name, prefix, check, configs)),
-            );
+        if base == JWKS_URL && is_new_in_upgrade((4, 4), running, target) {
+            for check in &TOKEN_CHECKS {
+                changes.extend(token_check(name, prefix, check, configs));
+            }
         }
-        if [JWKS_URL, TOKEN_URL].contains(&base) && running < (4, 0) && target >= (4, 0) {
-            let url = value.map_or_else(|| format!("<{name}>"), ToOwned::to_owned);
-            changes.push(Change::new(
-                name,
-                Effect::Unreadable,
-                &format!("needs -D{ALLOWED_URLS}={url} in KAFKA_OPTS"),
-            ));
+        if [JWKS_URL, TOKEN_URL].contains(&base) && is_new_in_upgrade((4, 0), running, target) {
+            changes.push(allowed_url(name, value));
         }
     }
     changes
 }
 
-/// The defect of this patch release. Without a patch release, that of the first one.
+/// Asks for the URL in [`ALLOWED_URLS`]. The Java property isn't among the settings that a node reports.
+fn allowed_url(name: &str, url: Option<&str>) -> Change {
+    let url = url.map_or_else(|| format!("<{name}>"), ToOwned::to_owned);
+    let message = format!("needs -D{ALLOWED_URLS}={url} in KAFKA_OPTS");
+    Change::new(name, Effect::Unreadable, &message)
+}
+
+/// The known defect of this release. A release without a patch number counts as patch 0.
 pub fn defect(release: TargetRelease) -> Option<&'static Defect> {
     let patch = release.patch.unwrap_or_default();
     DEFECTS
@@ -201,7 +224,7 @@ pub fn defect(release: TargetRelease) -> Option<&'static Defect> {
         .find(|defect| defect.minor == release.minor() && defect.patch == patch)
 }
 
-/// Names and values that aren't defaults. Kafka hides some values.
+/// The names and values of the settings that aren't defaults. A value that Kafka hides is `None`.
 fn set_properties(configs: &Configs) -> impl Iterator<Item = (&str, Option<&str>)> {
     let properties = configs.properties.iter().zip(&configs.sources);
     let set = properties.filter(|(_, source)| **source != DEFAULT_CONFIG);
@@ -212,90 +235,112 @@ pub fn is_set(configs: &Configs, name: &str) -> bool {
     configs.source(name).is_some_and(|source| source != DEFAULT_CONFIG)
 }
 
+/// The change for a value with which the target release doesn't start.
 fn refusal(name: &str, base: &str, value: Option<&str>, running: Minor, target: Minor) -> Option<Change> {
-    let is_new = |since: Minor| since > running && since <= target;
     if releases::is_removed(base, target) {
         return None;
     }
     let Some(value) = value else {
-        // Judged together with the setting that needs it.
-        if TOKEN_CHECKS.iter().any(|(_, allowed, _)| *allowed == base) {
-            return None;
-        }
-        let added = ADDED.iter().any(|(since, added)| *added == base && is_new(*since));
-        let limited = REFUSED
-            .iter()
-            .any(|(since, limited, _)| *limited == base && is_new(*since));
-        let message = "has a hidden value, which the new release might refuse";
-        return (added || limited).then(|| Change::new(name, Effect::Unreadable, message));
+        return hidden_value(name, base, running, target);
     };
     let reason = releases::refused(base, target)
         .iter()
         .find(|refused| refused.contains(value))?;
-    let (message, value) = correction(*reason, value);
+    let (message, corrected) = correction(*reason, value);
     let change = Change::new(name, Effect::Refused, &message);
-    Some(if *reason == Refused::Empty {
-        Change { remove: true, ..change }
+    if *reason == Refused::Empty {
+        Some(change.remove_setting())
     } else {
-        change.set(name, value)
-    })
-}
-
-/// What is wrong with the value, and the nearest one that the release accepts.
-pub(crate) fn correction(refused: Refused, value: &str) -> (String, Option<String>) {
-    let entries = || value.split(',').map(str::trim).filter(|entry| !entry.is_empty());
-    let keep = |is_kept: &dyn Fn(usize, &str) -> bool| {
-        let kept = entries()
-            .enumerate()
-            .filter(|(index, entry)| is_kept(*index, entry))
-            .map(|(_, entry)| entry);
-        Some(kept.collect::<Vec<_>>().join(",")).filter(|value| !value.is_empty())
-    };
-    match refused {
-        Refused::Outside(intervals) => {
-            let number = value.parse::<f64>().unwrap_or_default();
-            let higher = intervals.iter().map(|(low, _)| *low).find(|low| *low > number);
-            let (bound, limit) = match higher {
-                Some(low) => (low, "at least"),
-                None => (intervals.last().map_or(number, |(_, high)| *high), "at most"),
-            };
-            (
-                format!("is {value}, and must be {limit} {bound}"),
-                Some(bound.to_string()),
-            )
-        }
-        Refused::OtherThan(words) | Refused::OtherThanAnyCase(words) => (
-            format!("is {value}, and must be one of {}", words.join(", ")),
-            keep(&|_, entry| words.contains(&entry)),
-        ),
-        Refused::Words(words) => (
-            format!("must not contain {}", words.join(", ")),
-            keep(&|_, entry| !words.contains(&entry)),
-        ),
-        Refused::Empty => ("must not be empty".to_owned(), None),
-        Refused::EmptyEntry => ("has an empty entry".to_owned(), keep(&|_, _| true)),
-        Refused::Repeated => (
-            "has an entry twice".to_owned(),
-            keep(&|index, entry| entries().take(index).all(|it| it != entry)),
-        ),
+        Some(change.set(name, corrected))
     }
 }
 
+/// A hidden value only matters if the upgrade adds the setting, or adds a limit for its value.
+fn hidden_value(name: &str, base: &str, running: Minor, target: Minor) -> Option<Change> {
+    // `token_check` judges these settings, together with the URL that needs them.
+    if TOKEN_CHECKS.iter().any(|(_, allowed, _)| *allowed == base) {
+        return None;
+    }
+    let is_added = ADDED
+        .iter()
+        .any(|(since, added)| *added == base && is_new_in_upgrade(*since, running, target));
+    let is_limited = REFUSED
+        .iter()
+        .any(|(since, limited, _)| *limited == base && is_new_in_upgrade(*since, running, target));
+    if !is_added && !is_limited {
+        return None;
+    }
+    let message = "has a hidden value, which the new release might refuse";
+    Some(Change::new(name, Effect::Unreadable, message))
+}
+
+/// Returns what is wrong with the value, and the nearest value that the release accepts, if there is one.
+pub(crate) fn correction(refused: Refused, value: &str) -> (String, Option<String>) {
+    match refused {
+        Refused::Outside(intervals) => number_correction(intervals, value),
+        Refused::OtherThan(words) | Refused::OtherThanAnyCase(words) => (
+            format!("is {value}, and must be one of {}", words.join(", ")),
+            join_entries(list_entries(value).filter(|entry| words.contains(entry))),
+        ),
+        Refused::Words(words) => (
+            format!("must not contain {}", words.join(", ")),
+            join_entries(list_entries(value).filter(|entry| !words.contains(entry))),
+        ),
+        Refused::Empty => ("must not be empty".to_owned(), None),
+        Refused::EmptyEntry => ("has an empty entry".to_owned(), join_entries(list_entries(value))),
+        Refused::Repeated => ("has an entry twice".to_owned(), join_entries(distinct_entries(value))),
+    }
+}
+
+/// Raises the number to the start of the next interval. Above the last interval, lowers it to the end of that interval.
+fn number_correction(intervals: &[(f64, f64)], value: &str) -> (String, Option<String>) {
+    let number = value.parse::<f64>().unwrap_or_default();
+    let next_start = intervals.iter().map(|(low, _)| *low).find(|low| *low > number);
+    let (bound, limit) = match next_start {
+        Some(low) => (low, "at least"),
+        None => (intervals.last().map_or(number, |(_, high)| *high), "at most"),
+    };
+    let message = format!("is {value}, and must be {limit} {bound}");
+    (message, Some(bound.to_string()))
+}
+
+/// The trimmed entries of a comma-separated list, without the empty ones.
+fn list_entries(list: &str) -> impl Iterator<Item = &str> {
+    list.split(',').map(str::trim).filter(|entry| !entry.is_empty())
+}
+
+/// The first occurrence of each entry of a list.
+fn distinct_entries(list: &str) -> impl Iterator<Item = &str> {
+    list_entries(list)
+        .enumerate()
+        .filter(move |(index, entry)| list_entries(list).take(*index).all(|earlier| earlier != *entry))
+        .map(|(_, entry)| entry)
+}
+
+/// Returns `None` instead of an empty list.
+fn join_entries<'a>(entries: impl Iterator<Item = &'a str>) -> Option<String> {
+    let list = entries.collect::<Vec<_>>().join(",");
+    if list.is_empty() { None } else { Some(list) }
+}
+
+/// The change for the first class in the value that the target release no longer has.
 pub(crate) fn removed_class(name: &str, value: &str, target: Minor) -> Option<Change> {
-    let find = |entry: &str| {
+    let (_, class, moved) = value.split(',').map(str::trim).find_map(|entry| {
         REMOVED_CLASSES
             .iter()
             .find(|(since, class, _)| *since <= target && *class == entry)
-    };
-    let (_, class, moved) = value.split(',').find_map(|entry| find(entry.trim()))?;
-    let replaced = || {
-        REPLACED_CLASSES
-            .iter()
-            .find(|(old, _)| old == class)
-            .map(|(_, new)| *new)
-    };
-    let new = moved.or_else(replaced).map(|new| value.replace(class, new));
-    Some(Change::new(name, Effect::Refused, &format!("names {class}, which no longer exists")).set(name, new))
+    })?;
+    let new_class = moved.or_else(|| replacing_class(class));
+    let new_value = new_class.map(|new_class| value.replace(class, new_class));
+    let message = format!("names {class}, which no longer exists");
+    Some(Change::new(name, Effect::Refused, &message).set(name, new_value))
+}
+
+fn replacing_class(class: &str) -> Option<&'static str> {
+    REPLACED_CLASSES
+        .iter()
+        .find(|(old, _)| *old == class)
+        .map(|(_, new)| *new)
 }
 
 fn is_harmless(name: &str) -> bool {
@@ -304,102 +349,115 @@ fn is_harmless(name: &str) -> bool {
         .any(|harmless| name == *harmless || harmless.ends_with('.') && name.starts_with(harmless))
 }
 
-/// A setting that the release no longer has, unless the new names are already set.
+/// The change for a setting that the upgrade removes. Returns `None` if the setting is harmless, or if its replacement
+/// is already set.
 fn removal(name: &str, value: Option<&str>, configs: &Configs, running: Minor, target: Minor) -> Option<Change> {
-    REMOVED
+    let is_removed = REMOVED
         .iter()
-        .find(|(since, removed)| *removed == name && *since > running && *since <= target)?;
-    if is_harmless(name) {
+        .any(|(since, removed)| *removed == name && is_new_in_upgrade(*since, running, target));
+    if !is_removed || is_harmless(name) {
         return None;
     }
     let change = Change::new(name, Effect::Ignored, "no longer has an effect");
-    if let Some([host, port, new]) = ADDRESSES.iter().find(|address| address.contains(&name)) {
-        let own = |name: &str| configs.value(name).filter(|_| is_set(configs, name));
-        let host = own(host).or_else(|| own("host.name")).unwrap_or_default();
-        let port = own(port).or_else(|| own("port")).unwrap_or("9092");
-        let change = Change {
-            remove: true,
-            ..change.set(*new, Some(format!("PLAINTEXT://{host}:{port}")))
-        };
-        return (!is_set(configs, new)).then_some(change);
+    if let Some(address) = ADDRESSES.iter().find(|address| address.contains(&name)) {
+        return replace_address(change, address, configs);
     }
     if let Some((_, quota)) = QUOTAS.iter().find(|(removed, _)| *removed == name) {
         let message = format!("no longer has an effect, so first set {quota} for all clients with kafka-configs.sh");
-        return Some(Change {
-            remove: true,
-            ..Change::new(name, Effect::Ignored, &message)
-        });
+        return Some(Change::new(name, Effect::Ignored, &message).remove_setting());
     }
-    let others = REPLACED
-        .iter()
-        .find(|(replaced, _)| *replaced == name)
-        .map_or(&[][..], |(_, others)| *others);
-    if others.iter().any(|other| is_set(configs, other)) {
-        return None;
-    }
-    Some(match others {
-        [] => Change { remove: true, ..change },
-        [other] => Change {
-            rename: Some(other),
-            ..change
-        },
-        others => {
-            let set = others
-                .iter()
-                .map(|other| ((*other).to_owned(), value.map(ToOwned::to_owned)))
-                .collect();
-            Change {
-                set,
-                remove: true,
-                ..change
-            }
-        }
-    })
+    replace_setting(change, value, configs)
 }
 
+/// Turns a removed host and port into a listener. The advertised address falls back to `host.name` and `port`.
+fn replace_address(change: Change, address: &[&str; 3], configs: &Configs) -> Option<Change> {
+    let [host_setting, port_setting, listeners_setting] = *address;
+    if is_set(configs, listeners_setting) {
+        return None;
+    }
+    let host = explicit_value(configs, host_setting)
+        .or_else(|| explicit_value(configs, "host.name"))
+        .unwrap_or_default();
+    let port = explicit_value(configs, port_setting)
+        .or_else(|| explicit_value(configs, "port"))
+        .unwrap_or("9092");
+    let listener = format!("PLAINTEXT://{host}:{port}");
+    Some(change.set(listeners_setting, Some(listener)).remove_setting())
+}
+
+/// The value of a setting, unless it is a default.
+fn explicit_value<'a>(configs: &'a Configs, name: &str) -> Option<&'a str> {
+    if is_set(configs, name) {
+        configs.value(name)
+    } else {
+        None
+    }
+}
+
+/// Gives the value of a removed setting to its replacements in [`REPLACED`], unless one of them is already set.
+fn replace_setting(mut change: Change, value: Option<&str>, configs: &Configs) -> Option<Change> {
+    let Some(&(_, replacements)) = REPLACED.iter().find(|(replaced, _)| *replaced == change.name) else {
+        return Some(change.remove_setting());
+    };
+    if replacements.iter().any(|replacement| is_set(configs, replacement)) {
+        return None;
+    }
+    if let [replacement] = replacements {
+        change.rename = Some(*replacement);
+        return Some(change);
+    }
+    for replacement in replacements {
+        change = change.set(*replacement, value.map(ToOwned::to_owned));
+    }
+    Some(change.remove_setting())
+}
+
+/// Applies one row of [`TOKEN_CHECKS`] to the JWKS URL in the setting `name`, whose listener has this `prefix`.
 fn token_check(
     name: &str,
     prefix: &str,
     (expected, allowed, placeholder): &(&str, &str, &str),
     configs: &Configs,
 ) -> Option<Change> {
-    let names = |base: &str| [format!("{prefix}{base}"), base.to_owned()];
-    if names(expected).iter().any(|name| is_set(configs, name)) {
+    if name_in_use(configs, prefix, expected).is_some() {
         return None;
     }
-    let allowed = names(allowed).into_iter().find(|name| is_set(configs, name));
-    match allowed.as_ref().map(|allowed| configs.value(allowed)) {
-        Some(Some("true")) => None,
+    if let Some(allowed) = name_in_use(configs, prefix, allowed) {
         // Older releases hide the value of a setting that they don't know.
-        Some(None) => Some(Change::new(
-            &allowed?,
-            Effect::Unreadable,
-            "has a hidden value, and must be true",
-        )),
-        _ => {
-            let missing = format!("{prefix}{expected}");
-            let change = Change::new(name, Effect::Refused, &format!("requires {missing}"));
-            Some(change.set(missing, Some((*placeholder).to_owned())))
+        let Some(value) = configs.value(&allowed) else {
+            let message = "has a hidden value, and must be true";
+            return Some(Change::new(&allowed, Effect::Unreadable, message));
+        };
+        if value == "true" {
+            return None;
         }
     }
+    let missing = format!("{prefix}{expected}");
+    let change = Change::new(name, Effect::Refused, &format!("requires {missing}"));
+    Some(change.set(missing, Some((*placeholder).to_owned())))
 }
 
-/// `metric.reporters` with the class that Kafka 4 no longer adds. Without it, the node exports no metrics of `kafka.server`
-/// that end with `-metrics`.
+/// The name under which `base` is set: with the prefix of the listener, or else without it.
+fn name_in_use(configs: &Configs, prefix: &str, base: &str) -> Option<String> {
+    let names = [format!("{prefix}{base}"), base.to_owned()];
+    names.into_iter().find(|name| is_set(configs, name))
+}
+
+/// The new value of `metric.reporters`, if the upgrade would lose [`JMX_REPORTER`], which Kafka 4 no longer adds.
+/// Without that class, the node exports no metrics of `kafka.server` that end with `-metrics`.
 pub fn reporters_with_jmx(configs: &Configs, running: Minor, target: Minor) -> Option<String> {
-    // An empty list replaces the default, too.
-    let reporters = configs
-        .reported(METRIC_REPORTERS)
-        .filter(|_| is_set(configs, METRIC_REPORTERS))?;
-    let is_lost = running < (4, 0)
-        && target >= (4, 0)
+    // `reported` also returns an empty list, which replaces the default like any other list.
+    let reporters = configs.reported(METRIC_REPORTERS)?;
+    if !is_set(configs, METRIC_REPORTERS) {
+        return None;
+    }
+    let loses_jmx = is_new_in_upgrade((4, 0), running, target)
         && !reporters.contains(JMX_REPORTER)
         && configs.value("auto.include.jmx.reporter") != Some("false");
-    let others = reporters
-        .split(',')
-        .map(str::trim)
-        .filter(|reporter| !reporter.is_empty());
-    is_lost.then(|| others.chain([JMX_REPORTER]).collect::<Vec<_>>().join(","))
+    if !loses_jmx {
+        return None;
+    }
+    join_entries(list_entries(reporters).chain([JMX_REPORTER]))
 }
 
 /// Settings whose values are classes, although their names don't say so.
@@ -425,23 +483,27 @@ pub fn plugins(configs: &Configs) -> impl Iterator<Item = &str> {
     all.filter(|class| !is_from_kafka(class))
 }
 
-/// The value of a setting with `class.path` is a list of files.
+/// Whether the value of the setting names classes. A setting with `class.path` lists files instead.
 pub(crate) fn has_classes(name: &str) -> bool {
     names_classes(split_prefix(name).1) && !name.contains("class.path")
 }
 
-/// An assignor can also be the name of a built-in one.
+/// The classes that the value of this setting names.
 pub(crate) fn classes<'a>(name: &str, value: &'a str) -> Vec<&'a str> {
-    let is_class = |entry: &&str| entry.contains('.') || !entry.is_empty() && !name.ends_with("assignors");
-    value
-        .split(',')
-        .map(str::trim)
-        .filter(|_| has_classes(name))
-        .filter(is_class)
+    if !has_classes(name) {
+        return Vec::new();
+    }
+    list_entries(value)
+        .filter(|entry| !is_built_in_assignor(name, entry))
         .collect()
 }
 
-/// The name as in the tables, for settings without the prefix of a listener.
+/// Besides classes, a list of assignors can contain the names of built-in assignors, which have no dot.
+fn is_built_in_assignor(name: &str, entry: &str) -> bool {
+    !entry.contains('.') && name.ends_with("assignors")
+}
+
+/// The name as a static string, if the tables know this setting. `name` must not have the prefix of a listener.
 pub fn known_name(name: &str) -> Option<&'static str> {
     let tables = REFUSED
         .iter()
@@ -466,7 +528,7 @@ pub fn known_name(name: &str) -> Option<&'static str> {
         .find(|known| *known == name)
 }
 
-/// Whether a recording keeps the value. Values of other settings could be secrets of plugins.
+/// Whether a recording keeps the value. The values of other settings could be secrets of plugins.
 pub(crate) fn needs_value(name: &str) -> bool {
     let (_, base) = split_prefix(name);
     names_classes(base) || known_name(base).is_some()

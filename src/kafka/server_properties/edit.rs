@@ -1,4 +1,13 @@
 //! Changes single lines of a `server.properties`, and keeps all other bytes.
+//!
+//! Each entry knows its span of bytes, with its continuation lines and its line end. An edit replaces or deletes such
+//! spans, or appends a line. Then the file is parsed again, so that the next edit works with valid spans.
+//!
+//! - Comments, blank lines and the entries of other settings stay as they are.
+//! - If a name occurs several times, Java uses the last entry. A new value therefore replaces the last entry, and the
+//!   earlier entries are deleted.
+//! - A replaced entry keeps its line end. An appended line gets the line end of the first line.
+//! - In a file of environment variables, a new line has the name of the container image's variable for the setting.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -38,10 +47,18 @@ impl Settings {
             .collect();
         for edit in edits {
             match edit {
-                Edit::Set { name, value } => values.insert(name, Some(value)),
-                Edit::Rename { from, to } => values.remove(from).and_then(|value| values.insert(to, value)),
-                Edit::Remove(name) => values.remove(name),
-            };
+                Edit::Set { name, value } => {
+                    values.insert(name, Some(value));
+                }
+                Edit::Rename { from, to } => {
+                    if let Some(value) = values.remove(from) {
+                        values.insert(to, value);
+                    }
+                }
+                Edit::Remove(name) => {
+                    values.remove(name);
+                }
+            }
         }
         Self::of_values(values)
     }
@@ -58,88 +75,111 @@ pub struct Difference {
 }
 
 impl ServerProperties {
-    /// An edit that the file already has changes nothing.
+    /// Applies the edits in their order. An edit that the file already has changes nothing.
     pub fn edited(&self, edits: &[Edit]) -> Result<Self, String> {
         edits.iter().try_fold(self.clone(), Self::apply)
     }
 
     fn apply(self, edit: &Edit) -> Result<Self, String> {
-        let image = self.image;
-        let line = |name: &str, value: &str| match image {
-            Some(image) => image.variable(name).map(|variable| line(&variable, value)),
-            None => Ok(line(name, value)),
-        };
         match edit {
-            Edit::Remove(name) => self.replace(name, None),
-            Edit::Set { name, value } if self.entry(name).is_some_and(|it| it.value == *value && !it.is_padded) => {
-                Ok(self)
-            }
-            Edit::Set { name, value } if self.entry(name).is_some() => self.replace(name, Some(&line(name, value)?)),
-            Edit::Set { name, value } => self.append(&line(name, value)?),
-            Edit::Rename { from, to } => match self.entry(from).map(|entry| entry.value.clone()) {
-                Some(value) => self.replace(to, None)?.replace(from, Some(&line(to, &value)?)),
-                None => Ok(self),
-            },
+            Edit::Set { name, value } => self.set_entry(name, value),
+            Edit::Rename { from, to } => self.rename_entry(from, to),
+            Edit::Remove(name) => self.remove_entries(name),
         }
     }
 
-    /// The text takes the place of the entry that counts. Earlier entries with this name go.
+    fn set_entry(self, name: &str, value: &str) -> Result<Self, String> {
+        let Some(entry) = self.entry(name) else {
+            let line = self.line_for(name, value)?;
+            return self.append(&line);
+        };
+        if entry.value == value && !entry.is_padded {
+            return Ok(self);
+        }
+        let line = self.line_for(name, value)?;
+        self.replace(name, Some(&line))
+    }
+
+    /// Moves the value to the new name, whose existing entries are deleted. Does nothing if `from` isn't set.
+    fn rename_entry(self, from: &str, to: &str) -> Result<Self, String> {
+        let Some(entry) = self.entry(from) else {
+            return Ok(self);
+        };
+        let value = entry.value.clone();
+        let file = self.remove_entries(to)?;
+        let line = file.line_for(to, &value)?;
+        file.replace(from, Some(&line))
+    }
+
+    fn remove_entries(self, name: &str) -> Result<Self, String> {
+        self.replace(name, None)
+    }
+
+    /// The line that sets this value in this kind of file, without a line end.
+    fn line_for(&self, name: &str, value: &str) -> Result<String, String> {
+        match self.image {
+            Some(image) => Ok(escaped_line(&image.variable(name)?, value)),
+            None => Ok(escaped_line(name, value)),
+        }
+    }
+
+    /// Replaces the last entry with this name by `text`, and deletes the earlier ones. Without `text`, deletes all.
     fn replace(self, name: &str, mut text: Option<&str>) -> Result<Self, String> {
         let mut bytes = self.bytes.clone();
+        // The last entry comes first, so that a change doesn't move the spans that are still to be changed.
         for Entry { span, .. } in self.entries.iter().rev().filter(|entry| entry.name == name) {
-            match text.take() {
-                Some(text) => _ = bytes.splice(self.text_of(span), text.bytes()),
-                None => _ = bytes.drain(span.clone()),
+            if let Some(text) = text.take() {
+                bytes.splice(self.without_line_end(span), text.bytes());
+            } else {
+                bytes.drain(span.clone());
             }
         }
         Self::parse_as(self.image, bytes)
     }
 
     /// The span without its last line end.
-    fn text_of(&self, span: &Range<usize>) -> Range<usize> {
-        span.start..span.start + without_end(self.bytes.get(span.clone()).unwrap_or_default()).len()
+    fn without_line_end(&self, span: &Range<usize>) -> Range<usize> {
+        let lines = self.bytes.get(span.clone()).unwrap_or_default();
+        span.start..span.start + without_end(lines).len()
     }
 
     fn append(self, text: &str) -> Result<Self, String> {
-        let (end, mut bytes) = (self.line_end(), self.bytes.clone());
-        if bytes.last().is_some_and(|byte| !b"\r\n".contains(byte)) {
-            bytes.extend(end);
+        let line_end = self.line_end();
+        let mut bytes = self.bytes.clone();
+        let lacks_final_line_end = bytes.last().is_some_and(|byte| !b"\r\n".contains(byte));
+        if lacks_final_line_end {
+            bytes.extend(line_end);
         }
-        // A final backslash would continue with the new line, so an empty line follows it.
+        // A final backslash would join the new line to the last entry. Repeating the line end puts an empty line
+        // between them.
         let text_length = without_end(&bytes).len();
         if without_end(&bytes).ends_with(b"\\") {
             bytes.extend_from_within(text_length..);
         }
-        Self::parse_as(self.image, [&bytes, text.as_bytes(), end].concat())
+        Self::parse_as(self.image, [&bytes, text.as_bytes(), line_end].concat())
     }
 
-    /// That of the first line.
+    /// The line end of the first line, or LF if the file has no line end.
     fn line_end(&self) -> &[u8] {
-        let first = physical_lines(&self.bytes).next().unwrap_or_default();
-        self.bytes
-            .get(self.text_of(&first).end..first.end)
-            .filter(|end| !end.is_empty())
-            .unwrap_or(b"\n")
+        let first_line = physical_lines(&self.bytes).next().unwrap_or_default();
+        let text_end = self.without_line_end(&first_line).end;
+        match self.bytes.get(text_end..first_line.end) {
+            Some(line_end) if !line_end.is_empty() => line_end,
+            _ => b"\n",
+        }
     }
 
-    /// In the order of the lines.
+    /// The settings that have another value in `next`, in the order of this file. Those that `next` adds come last.
     pub fn differences(&self, next: &Self) -> Vec<Difference> {
         let mut differences: Vec<Difference> = Vec::new();
         for Entry { name, .. } in self.entries.iter().chain(&next.entries) {
-            let [before, after] = [self, next].map(|file| file.entry(name).map(|entry| entry.value.as_str()));
-            let masked = |value: &str| {
-                if is_secret(name) || embeds_secret(value) {
-                    MASK
-                } else {
-                    value
-                }
-                .to_owned()
-            };
+            let before = self.entry(name).map(|entry| entry.value.as_str());
+            let after = next.entry(name).map(|entry| entry.value.as_str());
             if before != after && differences.iter().all(|known| known.name != *name) {
                 differences.push(Difference {
                     name: name.clone(),
-                    before: before.map(masked),
-                    after: after.map(masked),
+                    before: before.map(|value| mask_secret(name, value)),
+                    after: after.map(|value| mask_secret(name, value)),
                 });
             }
         }
@@ -147,24 +187,38 @@ impl ServerProperties {
     }
 }
 
-/// Escapes the line for `java.util.Properties`, so that it is ASCII.
-fn line(name: &str, value: &str) -> String {
-    let mut text = String::new();
-    let mut push = |part: &str, special: &str| {
-        for c in part.chars() {
-            match c {
-                c if c == '\\' || special.contains(c) => text.extend(['\\', c]),
-                ' '..='~' => text.push(c),
+fn mask_secret(name: &str, value: &str) -> String {
+    if is_secret(name) || embeds_secret(value) {
+        MASK.to_owned()
+    } else {
+        value.to_owned()
+    }
+}
+
+/// `name=value` in ASCII, with the escapes of `java.util.Properties`.
+fn escaped_line(name: &str, value: &str) -> String {
+    let mut line = String::new();
+    // These characters would end the name, or begin a comment.
+    push_escaped(&mut line, name, " =:#!");
+    line.push('=');
+    push_escaped(&mut line, value, "");
+    line
+}
+
+/// Puts a backslash before each backslash and each `special` character. Characters other than printable ASCII become
+/// `\uXXXX`.
+fn push_escaped(line: &mut String, text: &str, special: &str) {
+    for character in text.chars() {
+        if character == '\\' || special.contains(character) {
+            line.extend(['\\', character]);
+        } else if matches!(character, ' '..='~') {
+            line.push(character);
+        } else {
+            let mut buffer = [0; 2];
+            for unit in character.encode_utf16(&mut buffer) {
                 // Writing to a string can't fail.
-                _ => c
-                    .encode_utf16(&mut [0; 2])
-                    .iter()
-                    .for_each(|unit| _ = write!(text, "\\u{unit:04x}")),
+                _ = write!(line, "\\u{unit:04x}");
             }
         }
-    };
-    push(name, " =:#!");
-    push("=", "");
-    push(value, "");
-    text
+    }
 }
