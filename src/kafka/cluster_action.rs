@@ -12,7 +12,7 @@ use crate::kafka::{Error, ErrorKind};
 
 /// The bit of `AclOperation.CLUSTER_ACTION`.
 const CLUSTER_ACTION: i32 = 1 << 9;
-/// The space makes it illegal, so no topic and no ACL for a single topic has this name.
+/// The space makes this topic name illegal, so no topic and no ACL for a single topic has this name.
 const NO_TOPIC: &str = "kraft-check permission";
 
 impl<S: ByteStream> Connection<S> {

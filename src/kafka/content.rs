@@ -25,12 +25,12 @@ pub enum Item {
         name: Arc<str>,
     },
     Acl(Arc<Acl>),
-    /// Of a client id or an IP address. `entity` is a text such as `client id etl`.
+    /// A quota of a client id or an IP address. `entity` is a text such as `client id etl`.
     ClientQuota {
         entity: Arc<str>,
         name: Arc<str>,
     },
-    /// Of a user, or of one of its client ids.
+    /// A quota of a user, or of one of the user's client ids.
     UserQuota {
         entity: Arc<str>,
         name: Arc<str>,
@@ -65,7 +65,7 @@ pub enum Value {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PartitionState {
-    /// −1 for none.
+    /// −1 if the partition has no leader.
     pub leader: NodeId,
     pub isr: Vec<NodeId>,
     pub leader_epoch: i32,
@@ -232,7 +232,7 @@ impl Value {
 }
 
 impl Kind {
-    /// For one item, and for several.
+    /// The singular and the plural noun for this kind of item.
     pub fn nouns(self) -> (&'static str, &'static str) {
         match self {
             Self::Topics => ("topic", "topics"),

@@ -25,7 +25,7 @@ pub async fn connect_any(addresses: Vec<SocketAddr>) -> Result<TcpStream, Error>
         }
         match timeout(NEXT_ADDRESS_AFTER, attempts.join_next()).await {
             Ok(Some(Ok(Ok(tcp)))) => return Ok(tcp),
-            // A refusal says more than a missing route for IPv6.
+            // A refused connection is kept as the error, because it explains more than a missing route for IPv6.
             Ok(Some(Ok(Err(error)))) if failure.kind != ErrorKind::Refused => failure = error,
             Ok(None) => return Err(failure),
             Ok(Some(_)) | Err(_) => {}

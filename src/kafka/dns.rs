@@ -17,17 +17,18 @@ use tokio::time::timeout;
 
 use crate::kafka::{Endpoint, Error, ErrorKind};
 
-/// For each name server.
+/// How long to wait for each name server.
 const TIMEOUT: Duration = Duration::from_secs(1);
-/// Short, so that an unknown host doesn't look like a slow name server.
+/// The time limit for [`ResolvConf::addresses`]. It is short, so that an unknown host doesn't look like a slow name
+/// server.
 const SECOND_OPINION_TIMEOUT: Duration = Duration::from_secs(2);
 /// musl repeats a failing query for IPv6 for 5 seconds, although it has the IPv4 address.
 const MUSL_HEAD_START: Duration = Duration::from_millis(500);
 const PORT: u16 = 53;
-/// As in the C library.
+/// The maximum number of name servers, as in the C library.
 const SERVERS_MAX: usize = 3;
 
-/// What `/etc/resolv.conf` says.
+/// The settings in `/etc/resolv.conf`.
 #[derive(Debug, Default)]
 pub struct ResolvConf {
     pub servers: Vec<SocketAddr>,
@@ -129,7 +130,7 @@ fn lookup_error(error: &io::Error) -> Error {
     }
 }
 
-/// Sorted by priority and weight. Empty if there are none.
+/// Returns the hosts of a service, sorted by priority and weight. The list is empty if DNS has none.
 pub async fn services(name: &str, servers: &[SocketAddr]) -> Vec<Endpoint> {
     let records = records(name, RecordType::SRV, servers).await.into_iter();
     let mut services: Vec<_> = records

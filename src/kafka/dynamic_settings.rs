@@ -1,6 +1,7 @@
 //! Settings of a broker from `kafka-configs.sh`, and whether a KRaft broker accepts them when it starts.
 //!
-//! It starts with its file, and validates them like a change. If one fails, it drops all (KAFKA-20890).
+//! A KRaft broker starts with its file, and then validates these settings like a change. If one of them fails, the
+//! broker drops all of them (KAFKA-20890).
 
 use std::collections::BTreeSet;
 
@@ -8,8 +9,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::kafka::server_properties::settings::without_listener;
 
-/// Unlike brokers, a controller doesn't remove blanks from these values. It fails on the first one, and reads the second
-/// one as false (`getTopicEffectiveMinIsr` and `uncleanLeaderElectionEnabledForTopic` of Kafka 3.9).
+/// Unlike brokers, a controller doesn't remove blanks from these values. It fails on the first one, and reads the
+/// second one as false (`getTopicEffectiveMinIsr` and `uncleanLeaderElectionEnabledForTopic` of Kafka 3.9).
 pub const READ_WITH_BLANKS: [&str; 2] = ["min.insync.replicas", "unclean.leader.election.enable"];
 
 pub const CLEANER_THREADS: &str = "log.cleaner.threads";
@@ -38,12 +39,13 @@ pub const LISTENERS: [&str; 3] = ["listeners", "advertised.listeners", "listener
 /// A broker that drops these deletes records.
 pub const RETENTION: [&str; 3] = ["log.retention.ms", "log.retention.bytes", "log.cleanup.policy"];
 
-/// From the synonyms in `DescribeConfigs`. Secrets are left out, because Kafka hides their values.
+/// A dynamic setting, read from the synonyms in `DescribeConfigs`. Secrets are left out, because Kafka hides their
+/// values.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct DynamicSetting {
     pub name: String,
-    /// The value for this broker, or else that for all brokers.
+    /// The dynamic value for this broker, or else the dynamic value for all brokers.
     pub value: String,
     /// The value that the broker uses. `None` if it has none.
     pub applied: Option<String>,

@@ -31,7 +31,8 @@ impl Endpoint {
         })
     }
 
-    /// As a word of a printed command. The host can come from an edited snapshot, or be an IPv6 address in brackets.
+    /// The endpoint, quoted as an argument of a printed command. The host can come from an edited snapshot, or be an
+    /// IPv6 address in brackets.
     pub(crate) fn quoted(&self) -> String {
         shell::quote(&self.to_string())
     }

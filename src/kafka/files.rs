@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
-/// For each file, in bytes.
+/// The maximum size of a file, in bytes.
 const LIMIT: u64 = 1024 * 1024;
 
 pub(crate) fn read_limited(path: &Path) -> Result<Vec<u8>, String> {

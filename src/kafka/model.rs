@@ -145,7 +145,7 @@ const UPDATE_METADATA: i16 = 6;
 const VOTE: i16 = 52;
 
 impl ApiVersions {
-    /// False also if the node doesn't report the flag.
+    /// Whether the migration flag is on. Returns false if the node doesn't report the flag.
     pub(crate) fn has_migration_flag(&self) -> bool {
         self.zk_migration_ready == Some(true)
     }
@@ -209,8 +209,8 @@ impl ApiVersions {
         Some((release, release))
     }
 
-    /// ZooKeeper brokers don't report levels. The first API, or version of an API, that only newer releases have, from the
-    /// schemas of each release.
+    /// ZooKeeper brokers don't report levels, so this looks for the first API, or version of an API, that only newer
+    /// releases have. The source is the schemas of each release.
     fn release_before_3_5(&self) -> Release {
         let signs = [
             ((3, 4), STOP_REPLICA, 4),
@@ -318,7 +318,7 @@ impl BrokerLists {
 pub struct Metadata {
     /// `None` if the version lacks the field or the node doesn't know the id.
     pub cluster_id: Option<String>,
-    /// With the endpoints of the listener that received the request.
+    /// The brokers, with their endpoints for the listener that received the request.
     #[serde(default = "as_before", skip_serializing_if = "is_as_before")]
     pub brokers: BrokerList,
     /// The reported controller, −1 for none. With an active KRaft controller, a broker reports a random live broker. A
@@ -388,7 +388,7 @@ pub struct ClusterCheck {
     /// Leader of the quorum, according to this controller.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader: Option<NodeId>,
-    /// Each election increases it. Also `None` in recordings of format 8 and older.
+    /// The epoch of the quorum, which each election increases. Recordings of format 8 and older don't have it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub epoch: Option<i32>,
 }
@@ -406,10 +406,11 @@ pub struct Configs {
     /// Whether the list contains every property that isn't a default. Otherwise, it only has the requested ones.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_whole: bool,
-    /// `min.insync.replicas` in the properties file, which a dynamic setting can replace. Also `None` in older recordings.
+    /// `min.insync.replicas` in the properties file, which a dynamic setting can replace. Older recordings don't have
+    /// it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub min_isr_in_file: Option<u32>,
-    /// The properties with a value from `kafka-configs.sh`. Also empty in older recordings.
+    /// The properties with a value from `kafka-configs.sh`. Older recordings don't have them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub dynamic: Vec<DynamicSetting>,
 }
@@ -423,7 +424,7 @@ pub struct ReportedSetting {
     pub kind: i8,
     /// Whether the node started with this property in its file.
     pub is_in_file: bool,
-    /// Also `None` if Kafka hides the value.
+    /// The value in the file. `None` if the file doesn't have the property, or if Kafka hides the value.
     pub in_file: Option<String>,
     pub default: Option<String>,
 }
@@ -434,7 +435,7 @@ impl ReportedSetting {
         self.in_file.is_some() || (1..=8).contains(&self.kind)
     }
 
-    /// Kafka shows a password in a URL.
+    /// Hides a password in a URL, because Kafka reports such a value unmasked.
     pub(crate) fn hide_secret(&mut self) {
         self.in_file
             .take_if(|value| crate::kafka::security::secret::embeds_secret(value));
@@ -507,7 +508,7 @@ impl Configs {
     }
 }
 
-/// An entry of the list of controllers.
+/// Parses one entry of the list of controllers: `ID@HOST:PORT` or `HOST:PORT`.
 pub(crate) fn controller(text: &str) -> Option<(Option<NodeId>, Endpoint)> {
     let (id, address) = match text.trim().split_once('@') {
         Some((id, address)) => (Some(id.parse().ok()?), address),
@@ -532,7 +533,7 @@ pub enum Quorum {
 pub struct QuorumInfo {
     pub leader: NodeId,
     pub epoch: i32,
-    /// Exclusive. −1 while unknown.
+    /// The offset after the last committed record, or −1 while it is unknown.
     pub high_watermark: i64,
     /// Includes voters that never fetched.
     pub voters: Vec<Replica>,

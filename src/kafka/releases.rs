@@ -1,4 +1,5 @@
-//! What changed from release to release of Kafka. `tools/releases/generate.sh` reads it from the classes of each release.
+//! What changed from release to release of Kafka. `tools/releases/generate.sh` reads these changes from the classes of
+//! each release.
 
 pub mod changed_settings;
 

@@ -63,7 +63,7 @@ impl Stopwatch {
         Self(Instant::now())
     }
 
-    /// For a response that took more than one request, or a new connection.
+    /// Sets the timing of a response that took more than one request, or a new connection.
     pub(crate) fn answer<T>(self, response: Response<T>) -> Response<T> {
         self.finish(response.version, response.result)
     }

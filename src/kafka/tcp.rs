@@ -24,7 +24,7 @@ use crate::kafka::{Endpoint, Error, ErrorKind};
 pub trait Stream: AsyncRead + AsyncWrite + Unpin + Send {
     fn peer(&self) -> Option<SocketAddr>;
 
-    /// Of the peer's certificates. `None` without TLS.
+    /// When the peer's certificates expire. `None` without TLS.
     fn expiry(&self) -> Option<Expiry> {
         None
     }
@@ -95,7 +95,7 @@ pub(crate) async fn connect_within(
 
 /// Whether the name or address is one of this host. `None` if the resolver fails.
 pub(crate) async fn is_own_host(host: &str) -> Option<bool> {
-    /// Any port would do.
+    /// The port of the discard service. Any other port would work too.
     const DISCARD: u16 = 9;
     match resolve(host, DISCARD).await {
         Ok(addresses) => Some(addresses.into_iter().any(is_own_address)),

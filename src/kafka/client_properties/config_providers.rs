@@ -15,8 +15,8 @@ use crate::text::encoding;
 pub enum Scope {
     #[default]
     Everything,
-    /// No environment variables, and only files in the working directory. Otherwise, a cloned repository could send the
-    /// user's secrets to its own host.
+    /// References can read files in the working directory, but no other files and no environment variables. Otherwise,
+    /// a cloned repository could send the user's secrets to its own host.
     WorkingDirectory,
 }
 

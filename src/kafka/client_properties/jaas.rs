@@ -12,7 +12,8 @@ use crate::kafka::security::secret::MASK;
 
 pub(crate) const JAAS: &str = "sasl.jaas.config";
 pub(crate) const NO_END: &str = "must end with ;";
-/// As Unicode, and as the first characters of UTF-8 and Windows-1252 files that are read as ISO-8859-1.
+/// Typographic quotes in Unicode, and the characters with which they begin if a UTF-8 or Windows-1252 file is read as
+/// ISO-8859-1.
 const TYPOGRAPHIC_QUOTES: [&str; 15] = [
     "\u{201c}",
     "\u{201d}",
@@ -97,7 +98,8 @@ pub(crate) fn section(text: &str, wanted: &str) -> Result<Vec<Module>, String> {
     Err(format!("the section {wanted} is missing"))
 }
 
-/// The module with this class, or else the first one. Also returns the later modules with this class that can replace it.
+/// Returns the first module with this class, or else the first module of any class. Also returns the later modules that
+/// can replace it.
 pub(crate) fn choose(mut modules: Vec<Module>, class: &str) -> Option<(Module, Vec<Module>)> {
     if modules.iter().any(|module| module.class == class) {
         modules.retain(|module| module.class == class);
@@ -158,11 +160,12 @@ enum Token {
     Mark(char),
 }
 
-/// The characters, and which of them separate words.
+/// The remaining characters, and the function that decides whether a character separates words.
 struct Tokens<'a>(Peekable<Chars<'a>>, fn(char) -> bool);
 
 impl<'a> Tokens<'a> {
-    /// Java only knows ASCII blanks. In UTF-8 that is read as ISO-8859-1, others are halves of letters, such as à.
+    /// Java only knows ASCII blanks. If UTF-8 is read as ISO-8859-1, other blanks can be the second byte of a letter,
+    /// such as à.
     fn of(text: &'a str) -> Self {
         let is_blank = if as_utf8(text).is_some() {
             |c| c <= ' '

@@ -10,7 +10,7 @@ use std::str::Chars;
 /// If a key occurs more than once, the last value wins, as in Java.
 pub type Properties = BTreeMap<String, String>;
 
-/// Typical for a Windows path, such as `C:\users`.
+/// This error is typical for a Windows path, such as `C:\users`.
 const NO_ESCAPE: &str = "invalid \\u escape, which must have four hexadecimal digits. In a path, write \\\\ or /";
 
 /// `java.util.Properties` reads files as ISO-8859-1.
@@ -48,7 +48,7 @@ pub fn parse(text: &str) -> Result<Properties, String> {
     properties.iter().map(decode).collect()
 }
 
-/// Any other text could be part of a secret instead of a key.
+/// Names the key only if it looks like a key, because any other text could be part of a secret.
 fn no_escape(key: &str) -> String {
     let is_key = key.chars().all(|c| c.is_ascii_alphanumeric() || "._-".contains(c));
     if is_key {
@@ -129,7 +129,8 @@ fn split(line: &str) -> (&str, &str) {
     )
 }
 
-/// Returns `None` for an invalid `\u` escape, and otherwise UTF-16 code units, because a character can consist of two `\u` escapes.
+/// Returns UTF-16 code units, because a character can consist of two `\u` escapes. Returns `None` for an invalid `\u`
+/// escape.
 fn unescaped(text: &str) -> Option<Vec<u16>> {
     let mut units: Vec<u16> = Vec::with_capacity(text.len());
     let mut rest = text.chars();

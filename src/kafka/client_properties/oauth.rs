@@ -15,7 +15,7 @@ use crate::kafka::security::{Secret, TokenSource};
 const ENDPOINT: &str = "sasl.oauthbearer.token.endpoint.url";
 const CLIENT_ID: &str = "sasl.oauthbearer.client.credentials.client.id";
 const CLIENT_SECRET: &str = "sasl.oauthbearer.client.credentials.client.secret";
-/// Option of the login module.
+/// The option of the login module that has the URLs of Confluent's metadata service.
 const METADATA_SERVICE: &str = "metadataServerUrls";
 const URL_ENCODED: &str = "sasl.oauthbearer.header.urlencode";
 

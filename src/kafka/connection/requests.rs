@@ -70,7 +70,7 @@ impl<S: ByteStream> Connection<S> {
         ids
     }
 
-    /// Needs one round trip for both.
+    /// Sends `Metadata` and `DescribeConfigs` in one round trip.
     pub async fn metadata_and_configs(
         &mut self,
         last: &Mutex<LastBrokers>,
@@ -100,7 +100,7 @@ impl<S: ByteStream> Connection<S> {
         self.request(&describe_quorum(), decode::quorum).await
     }
 
-    /// Needs one round trip for both.
+    /// Sends `DescribeQuorum` and `DescribeConfigs` in one round trip.
     pub async fn quorum_and_configs(
         &mut self,
         id: NodeId,
@@ -269,8 +269,8 @@ impl<S: ByteStream> Connection<S> {
         .await
     }
 
-    /// A ZooKeeper broker blocks a request thread until ZooKeeper responds. Only `probe/topic_configs.rs` knows when this
-    /// request and [`Connection::topic_settings`] are safe.
+    /// A ZooKeeper broker blocks a request thread until ZooKeeper responds. Only `probe/topic_configs.rs` knows when
+    /// this request and [`Connection::topic_settings`] are safe.
     pub async fn min_isr(&mut self, topics: &[Arc<str>]) -> Response<Vec<MinIsr>> {
         self.request(&topic_configs(topics, &[decode::MIN_ISR]), decode::min_isr)
             .await
@@ -295,7 +295,7 @@ impl<S: ByteStream> Connection<S> {
         .await
     }
 
-    /// Also works for partitions without a leader.
+    /// Returns the end offsets of these replicas on this broker, even for partitions without a leader.
     pub async fn log_ends(&mut self, replicas: &[(Arc<str>, i32)]) -> Response<Vec<LogEnd>> {
         self.request(
             &list_offsets(DEBUGGER, LATEST_TIMESTAMP, replicas),
@@ -304,7 +304,7 @@ impl<S: ByteStream> Connection<S> {
         .await
     }
 
-    /// Also works for partitions without a leader.
+    /// Returns the newest record of each of these replicas on this broker, even for partitions without a leader.
     pub async fn newest_records(&mut self, replicas: &[(Arc<str>, i32)]) -> Response<partitions::NewestRecords> {
         self.request(
             &list_offsets(DEBUGGER, HIGHEST_TIMESTAMP, replicas),
@@ -343,7 +343,7 @@ impl<S: ByteStream> Connection<S> {
         self.receive_fetch(pending).await
     }
 
-    /// Also sends `then` in the same round trip.
+    /// Fetches a part of a snapshot, and sends the request `then` in the same round trip.
     pub async fn fetch_snapshot(
         &mut self,
         request: &FetchSnapshotRequest,

@@ -25,17 +25,18 @@ pub struct Topics {
     /// below.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub assigned: Option<BTreeMap<NodeId, Vec<Arc<str>>>>,
-    /// How much each of these brokers has.
+    /// The load of each broker that has replicas.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub loads: Option<BTreeMap<NodeId, Load>>,
-    /// Topics that brokers have in their log directories, but that this user isn't allowed to describe. Bounded. Also
-    /// `None` if the brokers have no authorizer, and hide nothing.
+    /// Topics that brokers have in their log directories, but that this user isn't allowed to describe. The number of
+    /// names is bounded. The field is also `None` if the brokers have no authorizer, because they hide nothing then.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hidden: Option<Vec<Arc<str>>>,
     /// The replicas of all partitions that aren't degraded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub placement: Option<Arc<[Placement]>>,
-    /// Only in recordings up to format 7. `placement` is derived from it then, and lacks the other topics.
+    /// Only recordings up to format 7 have this field. For them, `placement` is derived from it, and lacks the other
+    /// topics.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub few_replicas: Option<Vec<FewReplicas>>,
     /// The number of partitions that a broker should lead, because it has their first replica in sync, but doesn't.
@@ -72,7 +73,7 @@ impl Topics {
 #[serde(deny_unknown_fields)]
 pub struct Placement {
     pub topic: Arc<str>,
-    /// Replicas of each partition.
+    /// The number of replicas of each partition.
     pub width: usize,
     /// The distinct sets of replicas, one after the other. A list for each set would need five times the memory.
     pub brokers: Box<[NodeId]>,
@@ -103,7 +104,7 @@ pub struct ReplicaSet<'a> {
 #[serde(deny_unknown_fields)]
 pub struct LeaderEpochs {
     pub partitions: u32,
-    /// Every change of a leader increases it. `None` before Kafka 2.1.
+    /// The sum of the leader epochs, which every change of a leader increases. `None` before Kafka 2.1.
     pub sum: Option<i64>,
 }
 
@@ -129,26 +130,28 @@ pub struct Load {
     pub topics: u32,
     /// The topic that needs the most brokers.
     pub widest: Arc<str>,
-    /// Replicas of each partition of this topic.
+    /// The number of replicas of each partition of the widest topic.
     pub replicas: u32,
 }
 
-/// From `DescribeLogDirs`, which also lists the topics that this user isn't allowed to describe.
+/// The response to `DescribeLogDirs`, which also lists the topics that this user isn't allowed to describe.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct LogDirs {
     /// Log directories with an error, such as those on a failed disk.
     pub failed: Vec<String>,
-    /// The other directories. Empty before Kafka 3.3, and in older recordings.
+    /// The file systems of the directories without an error. Empty before Kafka 3.3, and in older recordings.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub disks: Vec<Disk>,
     /// Topics with a replica on this broker. Not recorded, because [`Topics::hidden`] has what matters.
     #[serde(skip)]
     pub topics: BTreeSet<Arc<str>>,
-    /// Of partitions that aren't assigned to this broker. Only read from ZooKeeper brokers, for the migration.
+    /// The directories of partitions that aren't assigned to this broker. They are only read from ZooKeeper brokers,
+    /// for the migration.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub strays: Vec<PartitionDirectory>,
-    /// Directories that the broker has loaded, but doesn't use as replicas. Not recorded: they are candidates for `strays`.
+    /// Directories that the broker has loaded, but doesn't use as replicas. Not recorded: they are candidates for
+    /// `strays`.
     #[serde(skip)]
     pub unused: Vec<PartitionDirectory>,
 }
@@ -182,7 +185,7 @@ pub struct Disk {
 pub struct LeavingBroker {
     pub id: NodeId,
     pub partitions: Vec<Partition>,
-    /// Each from an in-sync replica.
+    /// The sizes of the replicas. Each size is read from an in-sync replica.
     pub sizes: Vec<ReplicaSize>,
 }
 
@@ -213,15 +216,15 @@ fn is_zero(value: &u32) -> bool {
     *value == 0
 }
 
-/// Index −1 without replicas reports an error of the whole topic.
+/// One partition of a topic. The index −1 without replicas stands for an error of the whole topic.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Partition {
     pub topic: Arc<str>,
     pub index: i32,
-    /// 0 for none.
+    /// 0 if there is no error.
     pub error_code: i16,
-    /// −1 for none.
+    /// −1 if the partition has no leader.
     pub leader: NodeId,
     pub replicas: Vec<NodeId>,
     pub isr: Vec<NodeId>,
@@ -249,7 +252,7 @@ impl fmt::Display for Partition {
     }
 }
 
-/// From `ListPartitionReassignments`.
+/// A reassignment in progress, from `ListPartitionReassignments`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Reassignment {
@@ -316,7 +319,8 @@ pub struct MinIsr {
     pub is_inherited: bool,
 }
 
-/// From `DescribeTopicPartitions`, for a partition without in-sync replicas (KIP-966, Kafka 4).
+/// The replicas that can become the leader of a partition without in-sync replicas, from `DescribeTopicPartitions`
+/// (KIP-966, Kafka 4).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct EligibleLeaders {
@@ -328,7 +332,7 @@ pub struct EligibleLeaders {
     pub last_known: Vec<NodeId>,
 }
 
-/// How far the replica on one broker reaches.
+/// The end of the log of one replica on one broker.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct LogEnd {
@@ -345,7 +349,7 @@ pub struct LogEnd {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct NewestRecord {
-    /// Of the leader that wrote the record. Older releases return the last epoch of the replica.
+    /// The epoch of the leader that wrote the record. Older releases return the last epoch of the replica.
     pub leader_epoch: i32,
     pub timestamp: i64,
 }

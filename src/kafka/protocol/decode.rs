@@ -419,7 +419,7 @@ pub fn min_isr(reader: &mut Reader<'_>, version: i16) -> Result<Vec<MinIsr>, Err
     Ok(values)
 }
 
-/// Only what was changed for a single topic. Skips topics that have been deleted.
+/// Returns only the settings that were changed for a single topic. Skips topics that have been deleted.
 pub fn topic_settings(reader: &mut Reader<'_>, version: i16) -> Result<Vec<TopicSetting>, Error> {
     let mut settings = Vec::new();
     for topic in resources(reader, version)?

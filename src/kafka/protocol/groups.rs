@@ -13,7 +13,7 @@ use crate::kafka::protocol::{ApiRequest, NO_ERROR};
 const CONSUMER: Option<&[u8]> = Some(b"consumer");
 /// Version of the subscription, the first field of the metadata (`ConsumerProtocolSubscription.json`).
 const OLD_SUBSCRIPTION: &[u8] = &[0, 0];
-/// Limit for one response. More than anybody reads.
+/// The maximum number of old members that are kept from one response. No user reads a longer list.
 const MEMBERS_MAX: usize = 500;
 
 /// Returns the groups of consumers that this broker coordinates.

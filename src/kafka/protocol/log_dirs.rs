@@ -11,7 +11,7 @@ use crate::kafka::protocol::reader::{Malformed, Reader};
 use crate::kafka::protocol::{self, ApiRequest};
 use crate::kafka::{Error, ErrorKind};
 
-/// Bounds memory.
+/// A response with more topics is an error, which bounds memory.
 const TOPICS_ON_BROKER_MAX: usize = 100_000;
 const UNUSED_MAX: usize = 50_000;
 /// The `OffsetLag` of a log that belongs to no partition of the broker (`ReplicaManager.getLogEndOffsetLag`).

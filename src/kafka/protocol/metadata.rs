@@ -17,20 +17,21 @@ use crate::kafka::protocol::reader::{Malformed, Reader};
 use crate::kafka::protocol::{ApiRequest, TOPIC_AUTHORIZATION_FAILED, UNKNOWN_TOPIC_OR_PARTITION};
 use crate::kafka::{Endpoint, Error, ErrorKind, NodeId};
 
-/// More than any cluster has. Bounds the size of reports if a peer is faulty or malicious.
+/// The maximum number of brokers, more than any cluster has. It bounds the size of reports if a peer is faulty or
+/// malicious.
 const BROKERS_MAX: usize = 10_000;
-/// In bytes, without the length prefix. Enough for about 290,000 partitions with three replicas. Together with the
-/// limits below, this keeps a parsed response below 64 MB.
+/// The maximum size of a response with topics in bytes, without the length prefix. It is enough for about 290,000
+/// partitions with three replicas. Together with the limits below, this keeps a parsed response below 64 MB.
 pub const TOPICS_LIMIT: usize = 12 * 1024 * 1024;
 /// Maximum number of degraded partitions kept per response. In memory, a partition takes more than ten times its size
 /// on the wire.
 pub const DEGRADED_MAX: usize = 10_000;
-/// The version of Kafka 2.1 (KIP-320).
+/// The first version of `Metadata` with leader epochs (Kafka 2.1, KIP-320).
 const FIRST_WITH_EPOCH: i16 = 7;
-/// The version of Kafka 2.8 (KIP-516).
+/// The first version of `Metadata` with topic ids (Kafka 2.8, KIP-516).
 pub(crate) const FIRST_WITH_TOPIC_ID: i16 = 10;
 const NO_TOPIC_ID: [u8; 16] = [0; 16];
-/// Bounds memory.
+/// A broker with more replicas is an error in [`partitions_of`], which bounds memory.
 const PARTITIONS_ON_BROKER_MAX: usize = 50_000;
 /// Maximum length of a topic name in bytes (`Topic.java`). Longer names are truncated.
 pub const TOPIC_NAME_MAX: usize = 249;
@@ -38,7 +39,8 @@ pub const TOPIC_NAME_MAX: usize = 249;
 /// count as degraded.
 pub const REPLICAS_MAX: usize = 1_000;
 
-/// The last list of brokers that any node returned. Every broker returns the same bytes, so each probe parses them once.
+/// The last list of brokers that any node returned. Every broker returns the same bytes, so each probe parses them only
+/// once.
 #[derive(Debug, Default)]
 pub struct LastBrokers {
     /// Version of the response.
@@ -333,7 +335,7 @@ fn topic_start_with_id<'a>(reader: &mut Reader<'a>, version: i16) -> Result<Topi
     Ok((error_code, name, id))
 }
 
-/// Truncated, because a malicious peer could send one huge name.
+/// Truncates the name, because a malicious peer could send one huge name.
 fn topic_text(name: Option<&[u8]>) -> Cow<'_, str> {
     let name = name.unwrap_or_default();
     String::from_utf8_lossy(name.get(..TOPIC_NAME_MAX).unwrap_or(name))

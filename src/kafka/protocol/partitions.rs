@@ -52,7 +52,7 @@ pub fn log_ends(reader: &mut Reader<'_>, _: i16) -> Result<Vec<LogEnd>, Error> {
     Ok(offsets(reader)?.into_iter().map(to_end).collect())
 }
 
-/// By topic and index. Skips empty replicas and deleted topics.
+/// Returns the newest records by topic and partition index. Skips empty replicas and deleted topics.
 pub fn newest_records(reader: &mut Reader<'_>, _: i16) -> Result<NewestRecords, Error> {
     let offsets = offsets(reader)?.into_iter().filter(|it| it.timestamp >= 0);
     let to_entry = |Listed {
@@ -75,7 +75,8 @@ pub fn newest_records(reader: &mut Reader<'_>, _: i16) -> Result<NewestRecords, 
 
 pub type NewestRecords = BTreeMap<(Arc<str>, i32), NewestRecord>;
 
-/// Those of the `asked` partitions whose leader epoch isn't that of the broker. Other errors have other causes.
+/// Returns the `asked` partitions for which the broker has another leader epoch. Other errors are ignored, because they
+/// have other causes.
 pub fn refused_epochs(reader: &mut Reader<'_>, asked: &[PartitionEpoch]) -> Result<Vec<PartitionEpoch>, Error> {
     let is_refused = |it: &Listed| matches!(it.error_code, FENCED_LEADER_EPOCH | UNKNOWN_LEADER_EPOCH);
     let refused: BTreeSet<_> = listed(reader)?
@@ -120,7 +121,7 @@ fn listed(reader: &mut Reader<'_>) -> Result<impl Iterator<Item = Listed> + use<
 /// One response to `DescribeTopicPartitions`.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct EligibleLeadersPage {
-    /// Only partitions without in-sync replicas.
+    /// Contains only the partitions without in-sync replicas.
     pub partitions: Vec<EligibleLeaders>,
     /// The topic and index at which the next request continues.
     pub next: Option<(Arc<str>, i32)>,

@@ -8,7 +8,7 @@ use kafka_protocol::protocol::{Encodable, HeaderVersion};
 use crate::kafka::protocol::reader::{Malformed, Reader};
 use crate::kafka::protocol::{ApiRequest, framed};
 
-/// In bytes, without the length prefix.
+/// The maximum size of a request in bytes, without the length prefix.
 pub const REQUEST_LIMIT: usize = 64 * 1024;
 
 /// A request whose body hasn't been decoded.

@@ -18,7 +18,7 @@ impl<'a> Reader<'a> {
         )
     }
 
-    /// Bytes after their length, which has `size` bytes.
+    /// Reads a length of `size` bytes, and then that many bytes.
     pub(crate) fn data(&mut self, size: usize) -> Option<&'a [u8]> {
         let length = usize::try_from(self.number(size)?).ok()?;
         self.take(length)

@@ -12,7 +12,7 @@ use crate::kafka::security::expiry::Expiry;
 use crate::kafka::security::stores::chains::{Issuers, Name, Names};
 use crate::kafka::security::stores::{Contents, der};
 
-/// Never empty. The leaf comes first in each chain.
+/// The keys of a keystore. The list is never empty, and the leaf comes first in each chain.
 #[derive(Debug)]
 pub(crate) struct ClientKeys(Vec<Arc<CertifiedKey>>);
 
@@ -41,7 +41,7 @@ impl ClientKeys {
         }
     }
 
-    /// Of the certificate of the first key.
+    /// When the certificate of the first key expires.
     pub(crate) fn expiry(&self) -> Option<Expiry> {
         Expiry::of(self.0.first()?.cert.first())
     }
@@ -59,8 +59,8 @@ impl ClientKeys {
 }
 
 impl ResolvesClientCert for ClientKeys {
-    /// As in Java, takes a key from an authority that the node lists. Without one, takes the first key, so that the node
-    /// reports why it rejects the certificate.
+    /// As in Java, takes a key from an authority that the node lists. Without one, takes the first key, so that the
+    /// node reports why it rejects the certificate.
     fn resolve(&self, authorities: &[&[u8]], schemes: &[SignatureScheme]) -> Option<Arc<CertifiedKey>> {
         let authorities: Vec<Name> = authorities
             .iter()

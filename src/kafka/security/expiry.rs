@@ -19,11 +19,11 @@ use crate::kafka::response::Timestamp;
 use crate::kafka::security::stores::chains::{Names, is_self_signed};
 use crate::kafka::{Error, ErrorKind};
 
-/// Time to order and install a certificate.
+/// The number of days that it takes to order and install a certificate.
 pub const WARNING_DAYS: u64 = 14;
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 
-/// The earliest end in a chain of certificates.
+/// The earliest expiry in a chain of certificates.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Expiry {
@@ -43,7 +43,7 @@ impl Expiry {
         Some(ends.into_iter().min().map_or(Self::Never, Self::At))
     }
 
-    /// The end, if it is less than this many days after `now`, or has passed.
+    /// The time of the expiry, if it is less than this many days after `now`, or has passed.
     pub fn within(self, days: u64, now: Timestamp) -> Option<Timestamp> {
         match self {
             Self::At(end) if end.0 < now.0.saturating_add(days * DAY_MS) => Some(end),

@@ -7,7 +7,7 @@ use std::sync::{Mutex, PoisonError};
 
 static REFUSED: Mutex<BTreeMap<Fingerprint, String>> = Mutex::new(BTreeMap::new());
 
-/// Tells whether credentials have changed. It never leaves the process.
+/// A fingerprint shows whether credentials have changed. It never leaves the process.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Fingerprint(u64);
 

@@ -25,7 +25,7 @@ const ITERATIONS_MIN: u32 = 4_096;
 /// Kafka allows at most 16,384 (KIP-554), but credentials written directly to ZooKeeper can have more.
 /// One million iterations take a third of a second.
 const ITERATIONS_MAX: u32 = 1_000_000;
-/// In bytes. Kafka's salts and nonces have about 26.
+/// The maximum length of a salt, in bytes. Kafka's salts and nonces have about 26.
 const SALT_MAX: usize = 1_024;
 const MESSAGE_MAX: usize = 4_096;
 /// Brokers and controllers can have different salts, and a password change creates a new salt.
@@ -76,7 +76,7 @@ pub(crate) struct Scram {
     derived_keys: Mutex<DerivedKeys>,
 }
 
-/// Oldest first. Concurrent logins with the same salt wait for a single derivation.
+/// The derived keys, oldest first. Concurrent logins with the same salt wait for a single derivation.
 #[derive(Default)]
 struct DerivedKeys {
     keys: VecDeque<(Salt, Arc<OnceLock<Arc<Keys>>>)>,

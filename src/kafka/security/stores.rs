@@ -19,7 +19,7 @@ use crate::kafka::security::secret::MASK;
 use crate::kafka::security::stores::chains::Names;
 use crate::kafka::security::stores::passwords::{Failure, ROUNDS_MAX};
 
-/// In bytes. The root certificates of an operating system have about 250,000.
+/// The maximum size of a store, in bytes. The root certificates of an operating system have about 250,000.
 pub const STORE_LIMIT: u64 = 1024 * 1024;
 
 const ENTRIES_MAX: usize = 5_000;
@@ -29,7 +29,7 @@ const PKCS12_VERSION: &[u8] = &[der::INTEGER, 1, 3];
 
 #[derive(Clone)]
 pub struct Store {
-    /// At most [`STORE_LIMIT`]. Inline PEM properties are concatenated.
+    /// The content of the store, at most [`STORE_LIMIT`] bytes. Inline PEM properties are concatenated.
     pub bytes: Vec<u8>,
     /// `ssl.truststore.type` or `ssl.keystore.type`.
     pub declared: Option<String>,
@@ -57,7 +57,7 @@ impl Store {
             .unwrap_or(Err(Failure::WrongPassword))
     }
 
-    /// For a private key in a JKS or PKCS12 store.
+    /// The error for a private key in a JKS or PKCS12 store that no password unlocks.
     fn wrong_key_password(&self) -> StoreError {
         let (source, message) = match (&self.key_password, &self.password) {
             (Some(_), _) => (StoreErrorSource::KeyPassword, "wrong password for the private key"),
@@ -95,7 +95,7 @@ pub(crate) enum StoreErrorSource {
 #[derive(Debug)]
 pub(crate) struct StoreError(pub(crate) StoreErrorSource, pub(crate) String);
 
-/// For an error that isn't about a password.
+/// Creates an error that isn't about a password.
 fn unusable(message: impl Into<String>) -> StoreError {
     StoreError(StoreErrorSource::Contents, message.into())
 }
@@ -168,7 +168,8 @@ impl Format {
     }
 }
 
-/// The format of Bouncy Castle's FIPS provider starts with three nested sequences, and then the identifier of its cipher.
+/// The format of Bouncy Castle's FIPS provider starts with three nested sequences, and then the identifier of its
+/// cipher.
 fn is_bcfks(bytes: &[u8]) -> bool {
     let algorithm = (0..3).try_fold(bytes, |bytes, _| Some(der::read(bytes, der::SEQUENCE)?.0));
     algorithm.is_some_and(|algorithm| algorithm.first() == Some(&der::OID))

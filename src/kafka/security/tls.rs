@@ -43,7 +43,7 @@ pub struct TlsConfigError {
     pub why: String,
 }
 
-/// Also returns warnings of one line each, which start with the property.
+/// Returns the configuration and warnings. Each warning is one line that starts with the property.
 pub fn client_config(settings: &TlsSettings) -> Result<(ClientConfig, Vec<String>), TlsConfigError> {
     let mut warnings = Vec::new();
     let mut provider = ring::default_provider();
@@ -119,7 +119,7 @@ fn blame(StoreError(source, reason): StoreError, location: &'static str, passwor
     TlsConfigError { property, why: reason }
 }
 
-/// Also returns the truststore's certificates, which are trusted without a chain.
+/// Returns the verifier of chains, and the truststore's certificates, which are trusted without a chain.
 fn trust(
     truststore: Option<&Store>,
     provider: &Arc<CryptoProvider>,

@@ -13,7 +13,7 @@ const CLASSES: [&str; 5] = [
     "com.ibm.security.auth.module.Krb5LoginModule",
 ];
 
-/// A name that differs in more characters can be a plug-in.
+/// The maximum edit distance of a misspelled class name. A name that differs more can be a plug-in.
 const TYPO_MAX: usize = 2;
 
 pub(super) fn require_classes(modules: &[Module], place: &str) -> Result<(), Obstacle> {

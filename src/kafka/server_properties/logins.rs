@@ -46,7 +46,7 @@ const STORES: [&str; 2] = ["ssl.keystore", "ssl.truststore"];
 /// The entries that apply to one use, by their names for a client.
 struct Scoped<'a> {
     file: &'a ServerProperties,
-    /// The most specific one first.
+    /// The prefixes of the entries, the most specific one first.
     prefixes: Vec<String>,
 }
 

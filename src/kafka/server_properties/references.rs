@@ -10,7 +10,7 @@ use crate::kafka::client_properties::config_providers::Provider;
 use crate::kafka::server_properties::settings::items;
 
 struct Reference<'a> {
-    /// With the braces.
+    /// The whole reference, including its braces.
     text: &'a str,
     /// `None` for a plug-in.
     provider: Option<Provider>,

@@ -40,7 +40,7 @@ pub const PROTOCOLS: [&str; 4] = ["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SS
 pub const DEFAULT_LISTENERS: &str = "PLAINTEXT://:9092";
 pub const DEFAULT_MECHANISM: &str = "GSSAPI";
 
-/// No setting of Kafka. It stands for the variable with which a container image formats its disk.
+/// This isn't a setting of Kafka. It stands for the variable with which a container image formats its disk.
 pub const CLUSTER_ID: &str = "cluster.id";
 
 const NEEDED: [&str; 27] = [
@@ -187,7 +187,7 @@ impl Mode {
 /// An entry of `listeners` or `advertised.listeners`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Listener {
-    /// In upper case.
+    /// The name of the listener, in upper case.
     pub name: String,
     /// Empty for all addresses of the host.
     pub host: String,
@@ -219,7 +219,7 @@ impl Listener {
 /// One SASL mechanism on one listener. A node needs a JAAS login module for each, as a server and as a client.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListenerLogin {
-    /// In upper case.
+    /// The name of the listener, in upper case.
     pub listener: String,
     pub mechanism: String,
 }
@@ -242,7 +242,7 @@ impl ListenerLogin {
 }
 
 impl Settings {
-    /// For values that a node has reported.
+    /// Creates settings from the values that a node has reported.
     pub(crate) fn of_values<'a>(values: impl IntoIterator<Item = (&'a str, Option<&'a str>)>) -> Self {
         let lines = values.into_iter().map(|(name, value)| Line {
             number: OVERRIDE,
@@ -312,7 +312,7 @@ impl Settings {
         entries.into_iter().filter_map(Listener::parse).collect()
     }
 
-    /// Those of the broker, without those of the controller.
+    /// The listeners that the broker advertises, without the controller listeners.
     pub fn advertised_listeners(&self) -> Vec<Listener> {
         let own = self.list(ADVERTISED_LISTENERS).into_iter().filter_map(Listener::parse);
         let mut listeners = if self.has(ADVERTISED_LISTENERS) {
@@ -326,7 +326,7 @@ impl Settings {
         listeners
     }
 
-    /// Nodes connect to the first one.
+    /// The names of the controller listeners. Nodes connect to the first one.
     pub fn controller_listeners(&self) -> Vec<String> {
         self.list(CONTROLLER_LISTENERS)
             .into_iter()
@@ -458,7 +458,7 @@ impl Settings {
             .or_else(|| self.log_directories().first().copied())
     }
 
-    /// Each needs a `meta.properties`.
+    /// The log directories and, in KRaft mode, the metadata directory. Each of them needs a `meta.properties`.
     pub fn directories(&self) -> Vec<&str> {
         let mut directories = self.log_directories();
         let of_metadata = self

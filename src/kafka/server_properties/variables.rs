@@ -12,7 +12,7 @@ pub(super) enum Image {
     Bitnami,
 }
 
-/// They follow `KAFKA_`, and configure the JVM or its logging. So does every name that ends in `_OPTS`.
+/// After `KAFKA_`, these names configure the JVM or its logging. So does every name that ends in `_OPTS`.
 const OF_JVM: [&str; 5] = [
     "VERSION",
     "LOG4J_ROOT_LOGLEVEL",
@@ -140,7 +140,7 @@ impl Image {
     }
 }
 
-/// Docker ignores it.
+/// Docker ignores a byte order mark at the start of the file.
 const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
 fn assignment(line: &str) -> Option<(&str, &str)> {
@@ -148,7 +148,7 @@ fn assignment(line: &str) -> Option<(&str, &str)> {
 }
 
 impl ServerProperties {
-    /// Without any variable yet.
+    /// The configuration of a container that has no variables yet.
     pub fn of_container() -> Self {
         Self {
             image: Some(Image::Apache),

@@ -24,9 +24,9 @@ pub(super) struct Summary {
     placement: Vec<Placement>,
     /// The number of topic names in [`Topics::assigned`].
     examples: usize,
-    /// Of the topic that is being decoded, from 1 on.
+    /// The number of the topic that is being decoded. The first topic has the number 1.
     topic_number: usize,
-    /// For each broker, with the number of the last topic that it counts.
+    /// The load of each broker, with the number of the last topic that the load includes.
     loads: HashMap<NodeId, (Load, usize)>,
 }
 
@@ -127,7 +127,8 @@ impl Summary {
         }
     }
 
-    /// Counts the topic once for the broker, and keeps it if it has more replicas per partition than the earlier topics.
+    /// Counts the topic once for the broker, and keeps it if it has more replicas per partition than the earlier
+    /// topics.
     fn add_load(&mut self, name: &mut LazyName<'_>, id: NodeId, replicas: u32) {
         if self.loads.len() >= ASSIGNED_MAX && !self.loads.contains_key(&id) {
             return;

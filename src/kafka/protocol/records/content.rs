@@ -39,7 +39,7 @@ pub enum ContentRecord {
         id: [u8; 16],
         name: Arc<str>,
     },
-    /// Also removes the settings of the topic.
+    /// Removes the topic with this id, and its settings.
     RemoveTopic([u8; 16]),
     Partition {
         topic: [u8; 16],

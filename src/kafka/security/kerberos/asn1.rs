@@ -33,7 +33,7 @@ impl<'a> Fields<'a> {
         self.0.get(&number).copied()
     }
 
-    /// 32 bits, with or without a sign.
+    /// Reads a number of 32 bits, with or without a sign.
     pub fn number(&self, number: u8) -> Option<i32> {
         let (bytes, _) = read(self.get(number)?, INTEGER)?;
         let sign = if *bytes.first()? < 0x80 { 0 } else { -1 };

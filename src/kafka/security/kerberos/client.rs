@@ -20,9 +20,9 @@ use crate::kafka::security::kerberos::refusal::{BAD_INTEGRITY, PREAUTH_FAILED, P
 use crate::kafka::security::refused::Fingerprint;
 use crate::kafka::{Error, ErrorKind};
 
-/// KDCs shorten this to their own limit.
+/// The lifetime that is requested for a ticket. KDCs shorten it to their own limit.
 const LIFETIME: Duration = Duration::from_hours(10);
-/// Realms between that of the user and that of the node.
+/// The maximum number of realms between the user's realm and the node's realm.
 const REALMS_MAX: usize = 6;
 
 /// Key usages.
@@ -44,13 +44,13 @@ pub(crate) struct Client<'a> {
 
 enum Outcome {
     Ticket(Box<Ticket>),
-    /// With the salt that the KDC reported.
+    /// The KDC rejected the key of this type. The text is the salt that the KDC reported.
     WrongKey(EncryptionType, Option<String>),
 }
 
 impl Client<'_> {
-    /// Gets the ticket for the KDC. `ktutil` can append a key with the version of an earlier one. Java then uses the last
-    /// one, and `kinit` the first.
+    /// Gets the ticket for the KDC. `ktutil` can append a key with the version of an earlier one. Java then uses the
+    /// last one, and `kinit` the first.
     pub(crate) async fn log_in(&self, client: &Principal, entries: &[Entry], keytab: &Path) -> Result<Ticket, Error> {
         let keys: Vec<_> = entries
             .iter()
@@ -126,7 +126,8 @@ impl Client<'_> {
         }
     }
 
-    /// Gets the ticket for a service, from one realm to the next if necessary. `first` is the ticket for the user's KDC.
+    /// Gets the ticket for a service, from one realm to the next if necessary. `first` is the ticket for the user's
+    /// KDC.
     pub(crate) async fn ticket_for(&self, service: &str, host: &str, first: Ticket) -> Result<Ticket, Error> {
         let default_realm = self.conf.setting("default_realm").unwrap_or(&first.client.realm);
         let mut target = self.conf.realm_of(host).unwrap_or(default_realm).to_owned();
@@ -204,7 +205,7 @@ impl Client<'_> {
     }
 }
 
-/// Sorted by version, and otherwise in the given order.
+/// Returns the keys sorted by version, and otherwise in the given order.
 fn newest_keys<'a>(entries: impl Iterator<Item = &'a Entry>) -> Vec<&'a Key> {
     let mut entries: Vec<&Entry> = entries.collect();
     entries.sort_by_key(|entry| Reverse(entry.version));

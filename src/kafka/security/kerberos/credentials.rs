@@ -11,7 +11,7 @@ use crate::kafka::security::kerberos::principal::Principal;
 use crate::kafka::security::kerberos::ticket_cache;
 use crate::text::shell::quote;
 
-/// In a message.
+/// The maximum number of principals that a message lists.
 const PRINCIPALS_MAX: usize = 3;
 
 #[derive(Debug, Clone)]

@@ -34,13 +34,14 @@ pub const NO_LAYER: u8 = 1;
 
 /// A login that waits for the node's offer.
 pub struct Context {
-    /// New for each login. The node proves its identity by using this key, which only the node can read in the ticket.
+    /// This key is new for each login. The node proves its identity by using the key, which only the node can read in
+    /// the ticket.
     key: Key,
     sequence_number: u32,
 }
 
 impl Context {
-    /// Also returns the first token.
+    /// Starts a login, and returns its context and the first token.
     pub fn start(ticket: &Ticket) -> Result<(Self, Vec<u8>), String> {
         let context = Self {
             key: Key::random(ticket.key.kind)?,
@@ -107,7 +108,7 @@ pub fn unwrap(key: &Key, usage: u32, sender: u8, token: &[u8]) -> Option<Vec<u8>
     bool::from(checksum(key, usage, text, flags, number).ct_eq(sum)).then(|| text.to_owned())
 }
 
-/// Over the text and the header, in which the lengths count as 0.
+/// The checksum covers the text and the header, in which the lengths count as 0.
 fn checksum(key: &Key, usage: u32, text: &[u8], flags: u8, number: [u8; 8]) -> Vec<u8> {
     key.checksum(usage, &[text, &WRAPPED, &[flags, 0xff, 0, 0, 0, 0], &number].concat())
 }

@@ -19,13 +19,14 @@ use crate::kafka::security::kerberos::messages::{KRB_ERROR, KdcResponse};
 use crate::kafka::security::kerberos::refusal::{RESPONSE_TOO_BIG, UNAVAILABLE};
 use crate::kafka::{Endpoint, Error, ErrorKind};
 
-/// For a connection, and for a response by UDP. A KDC that has accepted a connection has time until the deadline.
+/// The time limit for a connection, and for a response by UDP. A KDC that has accepted a connection has time until the
+/// deadline.
 const TIMEOUT: Duration = Duration::from_secs(2);
 /// If a KDC hasn't responded after this time, the next one gets the request as well.
 const HEAD_START: Duration = Duration::from_millis(400);
 /// Time until the next request after all KDCs have failed, so that all logins of a probe share the error.
 const ERROR_LIFETIME: Duration = Duration::from_secs(3);
-/// In bytes. Tickets of Active Directory can have 48,000.
+/// The maximum size of a response, in bytes. Tickets of Active Directory can have 48,000.
 const RESPONSE_MAX: u32 = 256 * 1024;
 const UDP_RESPONSE_MAX: usize = 64 * 1024;
 
@@ -116,7 +117,7 @@ impl Kdcs {
     }
 }
 
-/// First all by TCP, because tickets of Active Directory are often too large for UDP.
+/// Lists all KDCs with TCP first, because tickets of Active Directory are often too large for UDP.
 async fn find(conf: &Krb5Conf, realm: &str) -> Result<Vec<Kdc>, Error> {
     let mut endpoints = conf.kdcs(realm);
     for protocol in ["tcp", "udp"] {

@@ -8,7 +8,7 @@ use crate::kafka::Endpoint;
 use crate::kafka::files::read_limited;
 use crate::text::encoding::without_mark;
 
-/// Levels of braces, and of files that include each other. Real files have three.
+/// The maximum depth of braces, and of files that include each other. Real files have three levels.
 const DEPTH_MAX: usize = 16;
 const PORT: u16 = 88;
 /// The names whose case decides whether a KDC is found.
@@ -28,7 +28,7 @@ type Block = usize;
 
 #[derive(Debug, Default)]
 pub struct Krb5Conf {
-    /// By parent and name.
+    /// The number of each block, by its parent and its name.
     blocks: BTreeMap<(Block, String), Block>,
     values: BTreeMap<(Block, String), Vec<String>>,
     /// The first file that was read.
@@ -272,7 +272,7 @@ fn address(kdc: &str) -> (&str, Option<u16>) {
     (host.trim_matches(['[', ']']), port)
 }
 
-/// Only names of letters, digits, `-` and `_`, or with the extension `.conf`, as in MIT Kerberos.
+/// As in MIT Kerberos, lists only the files whose names consist of letters, digits, `-` and `_`, or end in `.conf`.
 fn files_in(directory: &Path) -> Vec<PathBuf> {
     let is_allowed = |path: &PathBuf| {
         let name = path.file_name().and_then(|name| name.to_str()).unwrap_or_default();

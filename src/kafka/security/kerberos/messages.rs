@@ -51,7 +51,7 @@ impl Ticket {
 
 pub(crate) struct KdcRequest<'a> {
     pub(crate) kind: u8,
-    /// Only in requests for the first ticket.
+    /// Only a request for the first ticket names the client.
     pub(crate) client: Option<&'a Principal>,
     pub(crate) server: &'a Principal,
     pub(crate) until: SystemTime,
@@ -99,7 +99,7 @@ impl KdcRequest<'_> {
 
 /// Proves that the client has the key of the ticket.
 pub(crate) struct Authenticator<'a> {
-    /// The type and value.
+    /// The type and the value of the checksum.
     pub(crate) checksum: (i32, Vec<u8>),
     /// Two logins with the same time are a replay.
     pub(crate) time: SystemTime,

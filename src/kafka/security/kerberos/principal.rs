@@ -6,7 +6,7 @@ use crate::kafka::security::binary::Reader;
 
 /// The first part of a KDC's name.
 const KDC: &str = "krbtgt";
-/// In messages, in characters.
+/// The maximum length of a principal in messages, in characters.
 const LENGTH_MAX: usize = 200;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -23,7 +23,7 @@ impl Principal {
         }
     }
 
-    /// In a file, with `count` names. Each length has `size` bytes.
+    /// Reads a principal with `count` names from a file. Each length has `size` bytes.
     pub(crate) fn read(reader: &mut Reader<'_>, count: u32, size: usize) -> Option<Self> {
         let mut text = || Some(String::from_utf8_lossy(reader.data(size)?).into_owned());
         let realm = text()?;

@@ -1,4 +1,4 @@
-//! What a person does when the KDC refuses a ticket.
+//! Advice for the cases in which the KDC refuses a ticket.
 
 use std::time::SystemTime;
 
@@ -15,7 +15,7 @@ pub(crate) const UNAVAILABLE: i32 = 29;
 pub(crate) const BAD_INTEGRITY: i32 = 31;
 pub(crate) const RESPONSE_TOO_BIG: i32 = 52;
 
-/// In a message, in bytes.
+/// The maximum length of a salt in a message, in bytes.
 const SALT_MAX: usize = 200;
 
 pub fn describe(error: &KdcError, client: &Principal, server: &Principal) -> String {
@@ -37,7 +37,8 @@ pub fn describe(error: &KdcError, client: &Principal, server: &Principal) -> Str
     }
 }
 
-/// `salt` is that of the KDC, if `ktutil` would choose another one. Active Directory keeps the case of the account's name.
+/// `salt` is the KDC's salt, if `ktutil` would choose another one. Active Directory keeps the case of the account's
+/// name.
 pub(crate) fn old_key(client: &Principal, salt: Option<&str>) -> String {
     let problem = format!("the key for {client} in the keytab is wrong or older than the password");
     match salt.filter(|salt| salt.len() <= SALT_MAX) {

@@ -18,7 +18,7 @@ const CHAIN_MAX: usize = 32;
 pub(crate) struct Name<'a>(Vec<&'a [u8]>);
 
 impl<'a> Name<'a> {
-    /// Also returns the remaining bytes.
+    /// Returns the name and the remaining bytes.
     pub(crate) fn read(bytes: &'a [u8]) -> Option<(Self, &'a [u8])> {
         let (name, rest) = der::read(bytes, SEQUENCE)?;
         Some((Self(der::values(name, NAME_DEPTH)), rest))
@@ -33,11 +33,11 @@ pub(crate) struct Names<'a> {
 }
 
 impl<'a> Names<'a> {
-    /// Also reads certificates that the crate `x509-cert` rejects, for example for a long serial number.
+    /// Reads even the certificates that the crate `x509-cert` rejects, for example for a long serial number.
     pub(crate) fn of(certificate: &'a [u8]) -> Option<Self> {
         let (certificate, _) = der::read(certificate, SEQUENCE)?;
         let (content, _) = der::read(certificate, SEQUENCE)?;
-        // Missing in X.509 version 1.
+        // X.509 version 1 has no version field.
         let content = der::read(content, ZEROTH).map_or(content, |(_version, rest)| rest);
         let (_serial_number, rest) = der::read(content, INTEGER)?;
         let (_signature, rest) = der::read(rest, SEQUENCE)?;
@@ -68,7 +68,7 @@ impl<'a> Issuers<'a> {
         )
     }
 
-    /// From the leaf to the root.
+    /// Returns the chain from the leaf to the root.
     pub(crate) fn chain(&self, leaf: &CertificateDer<'static>) -> Vec<CertificateDer<'static>> {
         let mut chain = vec![leaf.clone()];
         while let Some(issuer) = chain.last().and_then(|last| self.issuer_of(last))

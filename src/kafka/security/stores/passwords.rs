@@ -24,9 +24,10 @@ use x509_cert::spki::AlgorithmIdentifierOwned;
 
 use crate::kafka::security::stores::ber;
 
-/// For all key derivations of a store. It usually has three, and Java allows 5,000,000 rounds for each.
+/// The limit for the rounds of all key derivations of a store. A store usually has three derivations, and Java allows
+/// 5,000,000 rounds for each.
 pub(crate) const ROUNDS_MAX: u64 = 15_000_000;
-/// In bytes. Twice OpenSSL's default.
+/// The memory limit for scrypt in bytes, which is twice OpenSSL's default.
 const SCRYPT_MEMORY_MAX: u64 = 32 * 1024 * 1024;
 const SCRYPT_PARALLELIZATION_MAX: u16 = 16;
 /// scrypt needs about as much time for this many bytes as PBKDF2 for a round.
@@ -38,7 +39,7 @@ const MD5_AND_DES: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.1135
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Failure {
     WrongPassword,
-    /// With the name of the algorithm.
+    /// The text is the name of the unsupported algorithm.
     Unsupported(String),
     TooManyRounds,
     Malformed,
