@@ -1,4 +1,13 @@
 //! Checks that brokers and controllers belong to the same cluster, by cluster id and by quorum.
+//!
+//! A cloned cluster keeps the cluster id of the original, so a contradiction outweighs any match. `compare_clusters`
+//! takes three steps:
+//!
+//! 1. The clusters differ if the cluster ids differ, if a controller rejects the brokers' cluster id, or if the brokers
+//!    use another quorum or another ZooKeeper than the live leader.
+//! 2. The result is unknown if a contradiction could be hidden: there is no live leader, the two sides report different
+//!    quorum states, or a response about the cluster of a node was lost.
+//! 3. The cluster is the same if one proof connects the brokers with the leader. Otherwise the result is unknown.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -31,6 +40,7 @@ pub fn cluster_ids<'v, 'a>(view: &'v ClusterView<'a>) -> &'v ClusterIds<'a> {
     })
 }
 
+/// Whether the nodes report several cluster ids, or another one than `--expect-cluster-id`.
 pub fn cluster_ids_differ(view: &ClusterView<'_>) -> bool {
     let ids = cluster_ids(view);
     ids.len() > 1
@@ -74,6 +84,7 @@ fn cluster_id(node: &Node) -> Option<&str> {
     metadata_id.or_else(|| controller_ids.next())
 }
 
+/// Whether the node reports the cluster id from `--expect-cluster-id`.
 pub(crate) fn is_declared(view: &ClusterView<'_>, node: &Node) -> SignalResult<bool> {
     let Some(declared) = &view.declared.cluster_id else {
         return unknown(ErrorKind::NoExpectation, "--expect-cluster-id isn't set", None);
@@ -99,7 +110,6 @@ pub(crate) fn cluster_match(view: &ClusterView<'_>) -> SignalResult<ClusterMatch
     view.once.cluster_match.get_or_init(|| compare_clusters(view)).clone()
 }
 
-/// A contradiction outweighs any match, because a cloned cluster keeps the cluster id of the original.
 fn compare_clusters(view: &ClusterView<'_>) -> SignalResult<ClusterMatch> {
     if cluster_ids_differ(view) {
         return measured(ClusterMatch::Other, None);
@@ -118,13 +128,23 @@ fn compare_clusters(view: &ClusterView<'_>) -> SignalResult<ClusterMatch> {
         return Ok(Measurement::new(ClusterMatch::Other, leader.evidence("LeaderId")).with_examples([contradiction]));
     }
     let broker_quorum = broker_quorum(view).map(|(_, quorum_info)| quorum_info);
-    if broker_quorum.is_some_and(|quorum| !is_one(quorum, leader.quorum_info)) {
+    if broker_quorum.is_some_and(|quorum| !is_same_quorum(quorum, leader.quorum_info)) {
         let message = "brokers and controllers report different quorum states, as during an election";
         return unknown(ErrorKind::NotConfirmed, message, leader.evidence("LeaderEpoch"));
     }
-    if let Some(error) = unchecked(view) {
+    if let Some(error) = lost_cluster_check(view) {
         return unavailable(error, None);
     }
+    prove_same_cluster(view, leader, broker_quorum.is_some())
+}
+
+/// Returns the first proof that connects the brokers with the leader. The caller has ruled out every contradiction, so
+/// a quorum that a broker reports is the leader's quorum.
+fn prove_same_cluster(
+    view: &ClusterView<'_>,
+    leader: &Leader<'_>,
+    broker_reports_quorum: bool,
+) -> SignalResult<ClusterMatch> {
     let check = &leader.node.cluster_check;
     if check.result.as_ref().is_ok_and(|check| check.matches == Some(true)) {
         return measured(
@@ -133,7 +153,8 @@ fn compare_clusters(view: &ClusterView<'_>) -> SignalResult<ClusterMatch> {
         );
     }
     let has_broker_cluster_id = view.brokers().any(|node| cluster_id(node).is_some());
-    if broker_quorum.is_some() || has_broker_cluster_id && leader.node.cluster.result.is_ok() {
+    let both_report_cluster_id = has_broker_cluster_id && leader.node.cluster.result.is_ok();
+    if broker_reports_quorum || both_report_cluster_id {
         return measured(ClusterMatch::Same, leader.evidence("LeaderId"));
     }
     if let Ok(log) = view.log()
@@ -141,115 +162,146 @@ fn compare_clusters(view: &ClusterView<'_>) -> SignalResult<ClusterMatch> {
     {
         return measured(ClusterMatch::Same, log.evidence("RegisterBrokerRecord"));
     }
-    let mut configured = view
-        .brokers()
-        .flat_map(|node| &node.configs.result)
-        .flat_map(Configs::controllers);
-    if configured.any(|(id, endpoint)| id.is_none_or(|id| id == leader.id()) && endpoint == leader.node.endpoint) {
+    if is_in_broker_settings(view, leader) {
         return measured(ClusterMatch::Same, leader.evidence("LeaderId"));
     }
-    unavailable(unproved(view, leader), None)
+    unavailable(why_unproved(view, leader), None)
 }
 
-/// Finds a responding node whose cluster is unknown because a response was lost.
-fn unchecked(view: &ClusterView<'_>) -> Option<Error> {
-    let responding = view.nodes().filter(|(_, node)| node.responds());
-    let errors = responding.flat_map(|(_, node)| {
-        let check = node.cluster_check.result.as_ref().err();
+/// Whether the settings of a broker name the leader's address, with the leader's id or without an id.
+fn is_in_broker_settings(view: &ClusterView<'_>, leader: &Leader<'_>) -> bool {
+    view.brokers()
+        .flat_map(|node| &node.configs.result)
+        .flat_map(Configs::controllers)
+        .any(|(id, endpoint)| id.is_none_or(|id| id == leader.id()) && endpoint == leader.node.endpoint)
+}
+
+/// The error of the first responding node whose cluster is unknown because a response was lost.
+fn lost_cluster_check(view: &ClusterView<'_>) -> Option<Error> {
+    let (endpoint, error) = view
+        .nodes()
+        .filter(|(_, node)| node.responds())
+        .find_map(|(_, node)| Some((&node.endpoint, lost_response(node)?)))?;
+    let message = format!("{endpoint} doesn't report its cluster ({})", error.message);
+    Some(Error::new(error.kind, message))
+}
+
+/// The first lost response among those that show the cluster of the node.
+fn lost_response(node: &Node) -> Option<&Error> {
+    let check_error = node.cluster_check.result.as_ref().err();
+    let log_error = match &node.log.result {
         // The node has accepted the cluster id of the request for its log, even if a record is unreadable.
-        let log = node
-            .log
-            .result
-            .as_ref()
-            .err()
-            .filter(|error| error.kind != ErrorKind::Malformed);
-        let checks = [node.identity_error(), check, check.and(log)];
-        checks
-            .into_iter()
-            .flatten()
-            .filter(|error| error.kind.is_lost())
-            .map(move |error| (&node.endpoint, error))
-    });
-    let (endpoint, error) = { errors }.next()?;
-    Some(Error::new(
-        error.kind,
-        format!("{endpoint} doesn't report its cluster ({})", error.message),
-    ))
+        Err(error) if error.kind == ErrorKind::Malformed => None,
+        // The log only matters if the check has no result.
+        Err(error) if check_error.is_some() => Some(error),
+        _ => None,
+    };
+    [node.identity_error(), check_error, log_error]
+        .into_iter()
+        .flatten()
+        .find(|error| error.kind.is_lost())
 }
 
-/// Returns the missing permission if there is one.
-fn unproved(view: &ClusterView<'_>, leader: &Leader<'_>) -> Error {
-    let is_denied = |error: &&Error| error.kind == ErrorKind::Denied;
-    let configs_error = view
+/// Why no proof was found. A missing permission for the settings of a broker comes first.
+fn why_unproved(view: &ClusterView<'_>, leader: &Leader<'_>) -> Error {
+    let denied = view
         .brokers()
-        .find_map(|node| node.configs.result.as_ref().err().filter(is_denied));
-    let log_error = leader.node.log.result.as_ref().err();
-    match (configs_error, log_error) {
-        (Some(error), _) => error.clone(),
-        (None, Some(error)) if error.kind != ErrorKind::NotAsked => error.clone(),
+        .filter_map(|node| node.configs.result.as_ref().err())
+        .find(|error| error.kind == ErrorKind::Denied);
+    if let Some(error) = denied {
+        return error.clone();
+    }
+    match &leader.node.log.result {
+        Err(error) if error.kind != ErrorKind::NotAsked => error.clone(),
         _ => Error::new(ErrorKind::NotAsked, "no broker reports its controllers"),
     }
 }
 
+/// Describes the first sign that the brokers don't use the leader's quorum, whatever the cluster ids are.
 fn contradiction(view: &ClusterView<'_>, leader: &Leader<'_>) -> Option<String> {
-    if let Some((_, broker_quorum)) = broker_quorum(view).filter(|(_, quorum)| quorum.epoch == leader.quorum_info.epoch)
-    {
-        if broker_quorum.leader != leader.id() {
-            let (broker_leader, leader_id) = (broker_quorum.leader, leader.id());
-            return Some(format!(
-                "controller {broker_leader} leads the brokers' quorum, but controller {leader_id} leads the probed one"
-            ));
-        }
-        if broker_quorum.voter_ids() != view.voters {
-            return Some("the brokers' quorum has different voters".to_owned());
-        }
+    quorum_contradiction(view, leader)
+        .or_else(|| address_contradiction(view, leader))
+        .or_else(|| zookeeper_contradiction(view, leader))
+}
+
+/// Compares the leader and the voters that both sides report. In different epochs, an election can explain a
+/// difference.
+fn quorum_contradiction(view: &ClusterView<'_>, leader: &Leader<'_>) -> Option<String> {
+    let (_, broker_quorum) = broker_quorum(view)?;
+    if broker_quorum.epoch != leader.quorum_info.epoch {
+        return None;
     }
-    let own_controllers = self_reported_controllers(view, leader);
-    let is_own = |(id, endpoint): &(NodeId, Endpoint)| {
-        own_controllers
-            .iter()
-            .any(|(own_id, own)| own_id == id && own.port == endpoint.port && is_one_host(&own.host, &endpoint.host))
-    };
-    let brokers = || {
-        view.known_brokers
-            .iter()
-            .filter_map(|id| Some((*id, view.broker(*id).ok()?.0)))
-    };
-    let quorum_nodes: Vec<(NodeId, Endpoint)> = brokers()
-        .flat_map(|(_, node)| {
-            let configured_voters = node.configs.result.iter().flat_map(Configs::voters);
-            configured_voters.chain(
-                node.quorum_info()
-                    .into_iter()
-                    .flat_map(|quorum_info| quorum_info.nodes.clone()),
-            )
-        })
-        .collect();
-    // If any address matches, the others are a misconfigured broker and not another cluster.
-    if let Some((id, endpoint)) = quorum_nodes.first()
-        && !own_controllers.is_empty()
-        && !quorum_nodes.iter().any(is_own)
-    {
+    if broker_quorum.leader != leader.id() {
+        let (broker_leader, leader_id) = (broker_quorum.leader, leader.id());
         return Some(format!(
-            "the brokers use controller {id} at {endpoint}, which isn't in the probed quorum"
+            "controller {broker_leader} leads the brokers' quorum, but controller {leader_id} leads the probed one"
         ));
     }
-    let controller_zookeeper = leader.node.configs.result.as_ref().ok()?.value(ZOOKEEPER)?;
-    let describe_difference = |(id, node): (NodeId, &Node)| {
-        let broker_zookeeper = node.configs.result.as_ref().ok()?.value(ZOOKEEPER)?;
-        is_other_zookeeper(broker_zookeeper, controller_zookeeper).then(|| {
-            format!(
-                "zookeeper.connect is {broker_zookeeper} on broker {id} and {controller_zookeeper} on controller {}",
-                leader.id()
-            )
-        })
-    };
-    brokers().find_map(describe_difference)
+    if broker_quorum.voter_ids() != view.voters {
+        return Some("the brokers' quorum has different voters".to_owned());
+    }
+    None
+}
+
+/// Compares the addresses of the controllers that both sides report. If any address matches, the others come from a
+/// misconfigured broker and not from another cluster.
+fn address_contradiction(view: &ClusterView<'_>, leader: &Leader<'_>) -> Option<String> {
+    let own_controllers = self_reported_controllers(view, leader);
+    let used_controllers = controllers_of_brokers(view);
+    let (id, endpoint) = used_controllers.first()?;
+    let has_match = used_controllers
+        .iter()
+        .any(|used| own_controllers.iter().any(|own| is_same_controller(own, used)));
+    if own_controllers.is_empty() || has_match {
+        return None;
+    }
+    Some(format!(
+        "the brokers use controller {id} at {endpoint}, which isn't in the probed quorum"
+    ))
+}
+
+fn is_same_controller((id, endpoint): &(NodeId, Endpoint), (other_id, other): &(NodeId, Endpoint)) -> bool {
+    id == other_id && endpoint.port == other.port && is_one_host(&endpoint.host, &other.host)
+}
+
+/// Compares `zookeeper.connect` of the leader with that of each broker.
+fn zookeeper_contradiction(view: &ClusterView<'_>, leader: &Leader<'_>) -> Option<String> {
+    let controller_zookeeper = zookeeper_connect(leader.node)?;
+    let (id, broker_zookeeper) = responding_brokers(view)
+        .filter_map(|(id, node)| Some((id, zookeeper_connect(node)?)))
+        .find(|(_, broker_zookeeper)| is_other_zookeeper(broker_zookeeper, controller_zookeeper))?;
+    Some(format!(
+        "zookeeper.connect is {broker_zookeeper} on broker {id} and {controller_zookeeper} on controller {}",
+        leader.id()
+    ))
 }
 
 const ZOOKEEPER: &str = "zookeeper.connect";
 
-/// Addresses that the controllers themselves report. A controller can have several listeners.
+fn zookeeper_connect(node: &Node) -> Option<&str> {
+    node.configs.result.as_ref().ok()?.value(ZOOKEEPER)
+}
+
+fn responding_brokers<'a>(view: &ClusterView<'a>) -> impl Iterator<Item = (NodeId, &'a Node)> {
+    view.known_brokers
+        .iter()
+        .filter_map(|id| Some((*id, view.broker(*id).ok()?.0)))
+}
+
+/// The controllers that the brokers have in their settings, or report for their quorum.
+fn controllers_of_brokers(view: &ClusterView<'_>) -> Vec<(NodeId, Endpoint)> {
+    let mut controllers = Vec::new();
+    for (_, node) in responding_brokers(view) {
+        controllers.extend(node.configs.result.iter().flat_map(Configs::voters));
+        if let Some(quorum_info) = node.quorum_info() {
+            controllers.extend(quorum_info.nodes.iter().cloned());
+        }
+    }
+    controllers
+}
+
+/// Addresses that the controllers themselves report. A controller can have several listeners. The probed addresses
+/// are added only if the controllers report any address.
 fn self_reported_controllers(view: &ClusterView<'_>, leader: &Leader<'_>) -> Vec<(NodeId, Endpoint)> {
     let nodes = || view.index.controllers.values();
     let mut controllers = leader.quorum_info.nodes.clone();
@@ -278,30 +330,47 @@ fn self_reported_controllers(view: &ClusterView<'_>, leader: &Leader<'_>) -> Vec
     controllers
 }
 
-/// `zookeeper.connect` has the form `host:port,host:port/chroot`. One common host means the same ensemble.
+/// Whether two values of `zookeeper.connect` differ in their chroot or their ensemble. One common server means the same
+/// ensemble.
 pub(super) fn is_other_zookeeper(one: &str, other: &str) -> bool {
-    let parse = |text: &str| {
-        let (hosts, chroot) = text.split_once('/').unwrap_or((text, ""));
-        let host = |text: &str| {
-            let text = text.trim().to_ascii_lowercase();
-            let (host, port) = text.rsplit_once(':').unwrap_or((&text, "2181"));
-            (host.trim_matches(['[', ']']).to_owned(), port.to_owned())
-        };
-        (
-            hosts.split(',').map(host).collect::<Vec<_>>(),
-            chroot.trim_matches([' ', '/']).to_owned(),
-        )
-    };
-    let ((hosts, chroot), (other_hosts, other_chroot)) = (parse(one), parse(other));
-    // `localhost` is a different host on each node, so it matches any host.
-    let is_same = |(host, port): &(String, String), (other_host, other_port): &(String, String)| {
-        let is_local = |host: &str| host == "localhost" || host.starts_with("127.");
-        port == other_port && (is_one_host(host, other_host) || is_local(host) || is_local(other_host))
-    };
-    chroot != other_chroot
-        || !hosts
-            .iter()
-            .any(|host| other_hosts.iter().any(|other| is_same(host, other)))
+    let (servers, chroot) = parse_zookeeper_connect(one);
+    let (other_servers, other_chroot) = parse_zookeeper_connect(other);
+    let has_common_server = servers
+        .iter()
+        .any(|server| other_servers.iter().any(|other| server.may_be(other)));
+    chroot != other_chroot || !has_common_server
+}
+
+/// Splits `host:port,host:port/chroot` into the servers and the chroot.
+fn parse_zookeeper_connect(text: &str) -> (Vec<ZookeeperServer>, &str) {
+    let (servers, chroot) = text.split_once('/').unwrap_or((text, ""));
+    let servers = servers.split(',').map(ZookeeperServer::parse).collect();
+    (servers, chroot.trim_matches([' ', '/']))
+}
+
+struct ZookeeperServer {
+    host: String,
+    port: String,
+}
+
+impl ZookeeperServer {
+    fn parse(text: &str) -> Self {
+        let text = text.trim().to_ascii_lowercase();
+        let (host, port) = text.rsplit_once(':').unwrap_or((&text, "2181"));
+        Self {
+            host: host.trim_matches(['[', ']']).to_owned(),
+            port: port.to_owned(),
+        }
+    }
+
+    /// Whether both can be the same server. `localhost` is a different host on each node, so it matches any host.
+    fn may_be(&self, other: &Self) -> bool {
+        self.port == other.port && (is_one_host(&self.host, &other.host) || self.is_local() || other.is_local())
+    }
+
+    fn is_local(&self) -> bool {
+        self.host == "localhost" || self.host.starts_with("127.")
+    }
 }
 
 /// Controllers that rejected the brokers' cluster id.
@@ -320,7 +389,7 @@ pub(crate) fn has_registered_broker(view: &ClusterView<'_>) -> Truth {
     let (Ok(leader), Some((id, quorum_info))) = (view.live_leader(), broker_quorum(view)) else {
         return Truth::Unknown;
     };
-    Truth::proven_if(is_one(quorum_info, leader.quorum_info) && !roles(view, id).is_combined())
+    Truth::proven_if(is_same_quorum(quorum_info, leader.quorum_info) && !roles(view, id).is_combined())
 }
 
 /// Whether the log registers a responding broker at the probed address. An unfenced broker sends heartbeats to this
@@ -331,23 +400,26 @@ fn registers_responding_broker(log: &LeaderLog<'_>, view: &ClusterView<'_>) -> b
         .iter()
         .filter(|broker| !broker.fenced)
         .any(|broker| {
-            view.broker(broker.id)
-                .is_ok_and(|(node, _)| broker.listeners.iter().any(|it| it.endpoint == node.endpoint))
+            view.broker(broker.id).is_ok_and(|(node, _)| {
+                broker
+                    .listeners
+                    .iter()
+                    .any(|listener| listener.endpoint == node.endpoint)
+            })
         })
 }
 
-/// Leader and epoch aren't enough, because small clusters usually start with the same leader and epoch.
-fn is_one(one: &QuorumInfo, other: &QuorumInfo) -> bool {
+/// Whether two responses describe the same quorum. Leader and epoch aren't enough, because small clusters usually start
+/// with the same leader and epoch.
+fn is_same_quorum(one: &QuorumInfo, other: &QuorumInfo) -> bool {
     let growth = one.high_watermark.abs_diff(other.high_watermark);
     let is_same_epoch = (one.leader, one.epoch) == (other.leader, other.epoch);
     is_same_epoch && one.voter_ids() == other.voter_ids() && growth <= RECORDS_PER_PROBE_MAX
 }
 
-/// The quorum information that a broker reports.
+/// The first broker that reports quorum information, with that information.
 fn broker_quorum<'a>(view: &ClusterView<'a>) -> Option<(NodeId, &'a QuorumInfo)> {
-    view.known_brokers
-        .iter()
-        .find_map(|id| Some((*id, view.broker(*id).ok()?.0.quorum_info()?)))
+    responding_brokers(view).find_map(|(id, node)| Some((id, node.quorum_info()?)))
 }
 
 /// Whether `--expect-brokers` or `--expect-controllers` lists the node. False means that the list is incomplete.
@@ -372,34 +444,35 @@ pub const CLUSTER_MATCH: Signal<ClusterMatch> = signal("cluster of brokers and c
     cluster::cluster_match(view)
 });
 
+/// Whether the address probably belonged to a replaced controller. Nodes keep such an address until they restart. The
+/// leader of a dynamic quorum lists all voters, so no voter is overlooked.
+fn is_outdated_address(view: &ClusterView<'_>, node: &Node) -> bool {
+    node.found == Some(DiscoveredVia::Configuration)
+        && !node.responds()
+        && view.live_leader().is_ok_and(|leader| leader.quorum_info.is_dynamic())
+}
+
 pub const BOOTSTRAP_CONTROLLERS_IDENTIFIED: Signal<bool> = signal("node id of every -C address", |view, _| {
-    // Nodes keep the address of a replaced controller until they restart. The leader of a dynamic quorum lists all voters.
-    let is_outdated = |node: &Node| {
-        node.found == Some(DiscoveredVia::Configuration)
-            && !node.responds()
-            && view.live_leader().is_ok_and(|leader| leader.quorum_info.is_dynamic())
-    };
     let mut unidentified = view
         .index
         .unidentified
         .iter()
-        .filter(|(node, ids)| !(ids.is_empty() && is_outdated(node)));
+        .filter(|(node, ids)| !(ids.is_empty() && is_outdated_address(view, node)));
     let Some((node, ids)) = unidentified.find(|(node, _)| node.node_kind == NodeKind::Controller) else {
         return measured(true, None);
     };
     let endpoint = &node.endpoint;
-    let message = match (ids.is_empty(), &node.api_versions.result) {
-        (true, Ok(_)) => format!("the node id of controller {endpoint} is unknown, so use -C ID@{endpoint}"),
-        (true, Err(error)) => {
-            format!(
+    let message = if ids.is_empty() {
+        match &node.api_versions.result {
+            Ok(_) => format!("the node id of controller {endpoint} is unknown, so use -C ID@{endpoint}"),
+            Err(error) => format!(
                 "the node id of controller {endpoint} is unknown ({}), so use -C ID@{endpoint}",
                 error.message
-            )
+            ),
         }
-        (false, _) => {
-            let ids = ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(" and ");
-            format!("controllers {ids} have the same address {endpoint}")
-        }
+    } else {
+        let ids = ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(" and ");
+        format!("controllers {ids} have the same address {endpoint}")
     };
     unknown(ErrorKind::NoAddress, message, None)
 });

@@ -1,4 +1,12 @@
 //! Finds the leader of the controller quorum, and reads the state of the voters from its response.
+//!
+//! A controller that describes the quorum claims to lead, but an isolated former leader does that too. So only a claim
+//! in the newest epoch counts, and only if a majority of the voters has fetched within [`FETCH_MAX`]. If no controller
+//! claims to lead, a KRaft broker can report the leader, because it forwards `DescribeQuorum`.
+//!
+//! The search has three results: the live leader, no leader, or an error that says why the leader is unknown. "No
+//! leader" needs responses from a majority of the controllers.
+//!
 //! Timestamps are compared only with each other, because they all come from the leader's clock (KIP-836).
 
 use std::collections::BTreeSet;
@@ -14,7 +22,7 @@ use crate::probe::snapshot::{
     QuorumInfo, Replica, Role,
 };
 
-/// Observers fetch as often as voters, but their time isn't critical.
+/// Maximum time since a live observer last fetched. Observers fetch as often as voters, but a delay isn't critical.
 const OBSERVER_FETCH_MAX: Millis = Millis(30_000);
 
 #[derive(Clone, Copy)]
@@ -37,18 +45,21 @@ pub(crate) struct LeaderSearch<'s, 'a> {
 
 impl<'a> LeaderSearch<'_, 'a> {
     pub(crate) fn find(&self) -> LeaderResult<'a> {
-        let (id, node, quorum_info) = match *newest_claims(self.index) {
-            [] => {
-                return self
-                    .reported_by_brokers()
-                    .map_or_else(|| self.explain_absence(), |leader| Ok(Some(leader)));
-            }
-            [claim] => claim,
+        match *newest_claims(self.index) {
+            [] => match self.reported_by_brokers() {
+                Some(leader) => Ok(Some(leader)),
+                None => self.explain_absence(),
+            },
+            [(id, node, quorum_info)] => self.verify_claim(id, node, quorum_info),
             [(id, _, quorum_info), (second, ..), ..] => {
                 let message = format!("controllers {id} and {second} both lead in epoch {}", quorum_info.epoch);
-                return Err(Error::new(ErrorKind::Ambiguous, message));
+                Err(Error::new(ErrorKind::Ambiguous, message))
             }
-        };
+        }
+    }
+
+    /// Decides whether the only controller that claims the newest epoch is the live leader.
+    fn verify_claim(&self, id: NodeId, node: &'a Node, quorum_info: &'a QuorumInfo) -> LeaderResult<'a> {
         if quorum_info.leader != id {
             // A leader reports its own id, so this address belongs to a different controller.
             let message = format!(
@@ -70,17 +81,13 @@ impl<'a> LeaderSearch<'_, 'a> {
         if leader.has_majority() {
             return Ok(Some(leader));
         }
-        if quorum_info
-            .voters
-            .iter()
-            .any(|voter| voter.last_fetch > Some(leader.now))
-        {
+        if leader.has_fetch_in_future() {
             return Err(clock_set_back());
         }
         self.explain_absence()
     }
 
-    /// This host might not reach the leader. Brokers in KRaft mode forward `DescribeQuorum` to it.
+    /// Finds a leader that this host can't reach. Brokers in KRaft mode forward `DescribeQuorum` to the leader.
     fn reported_by_brokers(&self) -> Option<Leader<'a>> {
         let leaders = self
             .index
@@ -93,45 +100,65 @@ impl<'a> LeaderSearch<'_, 'a> {
             .max_by_key(|leader| leader.quorum_info.epoch)
     }
 
+    /// Decides whether the quorum has no leader, or whether the leader is unknown, and why.
     fn explain_absence(&self) -> LeaderResult<'a> {
-        let controllers = &self.index.controllers;
-        let ids: BTreeSet<&NodeId> = self.declared.iter().flatten().chain(controllers.keys()).collect();
-        let nodes = || self.probe.nodes_of(NodeKind::Controller);
-        let former = former_addresses(self.probe);
-        let total = ids.len().max(nodes().count() - former).max(former);
+        let total = self.controller_count();
         if total == 0 {
             let message = "no controller address is known, so add one with -C";
             return Err(Error::new(ErrorKind::NoAddress, message));
         }
-        let leader_of = |node: &Node| node.cluster_check.result.as_ref().ok()?.leader;
-        if let Some((id, leader)) = controllers.iter().find_map(|(id, node)| Some((id, leader_of(node)?)))
+        let controllers = &self.index.controllers;
+        if let Some((id, leader)) = controllers
+            .iter()
+            .find_map(|(id, node)| Some((id, named_leader(node)?)))
             && !controllers.contains_key(&leader)
         {
             let message = format!("controller {id} isn't the leader, so add the other controllers with -C");
             return Err(Error::new(ErrorKind::NoAddress, message));
         }
-        let response_count = nodes().filter(|node| node.quorum.result.is_ok()).count();
+        let response_count = self
+            .probe
+            .nodes_of(NodeKind::Controller)
+            .filter(|node| node.quorum.result.is_ok())
+            .count();
         if response_count * 2 > total {
             return Ok(None);
         }
-        for (id, node) in controllers {
-            match &node.quorum.result {
-                Err(error) if error.kind == ErrorKind::Denied && !self.is_metadata_migrated(*id) => {
-                    let message =
-                        "until the metadata has been migrated, this user must be in super.users of the controllers";
-                    return Err(Error::new(ErrorKind::SuperUserRequired, message));
-                }
-                Err(error) if error.kind.is_access_denied() => return Err(error.clone()),
-                _ => {}
-            }
+        if let Some(error) = self.access_error() {
+            return Err(error);
         }
         let message = format!("{response_count} of {total} controllers responded, but a majority is required");
         Err(Error::new(ErrorKind::Unreachable, message))
     }
 
+    /// The size of the quorum while no leader lists the voters. The known ids, the current addresses and the former
+    /// addresses can each be incomplete, so the largest number counts.
+    fn controller_count(&self) -> usize {
+        let declared = self.declared.iter().flatten();
+        let ids: BTreeSet<&NodeId> = declared.chain(self.index.controllers.keys()).collect();
+        let former = former_addresses(self.probe);
+        let current = self.probe.nodes_of(NodeKind::Controller).count() - former;
+        ids.len().max(current).max(former)
+    }
+
+    /// The error of the first controller that denies access to `DescribeQuorum`.
+    fn access_error(&self) -> Option<Error> {
+        for (id, node) in &self.index.controllers {
+            match &node.quorum.result {
+                Err(error) if error.kind == ErrorKind::Denied && !self.is_metadata_migrated(*id) => {
+                    let message =
+                        "until the metadata has been migrated, this user must be in super.users of the controllers";
+                    return Some(Error::new(ErrorKind::SuperUserRequired, message));
+                }
+                Err(error) if error.kind.is_access_denied() => return Some(error.clone()),
+                _ => {}
+            }
+        }
+        None
+    }
+
     /// Accepts the log of any controller, leader or not, because the result only explains denied requests.
     fn is_metadata_migrated(&self, id: NodeId) -> bool {
-        let is_migrated = |state: i8| [MIGRATION, POST_MIGRATION].contains(&state);
         let controllers = self.probe.nodes_of(NodeKind::Controller);
         // Kafka 3.4 writes the record when the metadata migration starts, not when it's complete.
         let mut logs = controllers
@@ -144,22 +171,34 @@ impl<'a> LeaderSearch<'_, 'a> {
             return is_migrated(state.value);
         }
         // The listener of a KRaft broker stays closed until the metadata migration.
-        let is_controller = |id| {
-            self.index.controllers.contains_key(id) || self.declared.iter().flatten().any(|declared| declared == id)
-        };
         self.index
             .brokers
             .iter()
-            .filter(|(id, _)| !is_controller(id))
-            .any(|(_, nodes)| {
-                let responses = nodes.iter().flat_map(|node| &node.api_versions.result);
-                responses.map(ApiVersions::role).eq([Some(Role::KraftBroker)])
-            })
+            .any(|(id, nodes)| !self.is_controller(*id) && responds_as_kraft_broker(nodes))
+    }
+
+    fn is_controller(&self, id: NodeId) -> bool {
+        self.index.controllers.contains_key(&id) || self.declared.as_ref().is_some_and(|ids| ids.contains(&id))
     }
 }
 
-/// The number of addresses in the brokers' lists, if none of them responds. Controllers that respond elsewhere are then
-/// the same ones with new addresses, and not further voters.
+fn is_migrated(state: i8) -> bool {
+    [MIGRATION, POST_MIGRATION].contains(&state)
+}
+
+/// Whether exactly one endpoint of a broker responds, and does so as a KRaft broker.
+fn responds_as_kraft_broker(nodes: &[&Node]) -> bool {
+    let responses = nodes.iter().flat_map(|node| &node.api_versions.result);
+    responses.map(ApiVersions::role).eq([Some(Role::KraftBroker)])
+}
+
+/// The leader that a controller names in its response to `Fetch`.
+fn named_leader(node: &Node) -> Option<NodeId> {
+    node.cluster_check.result.as_ref().ok()?.leader
+}
+
+/// The number of controller addresses in the brokers' settings, if none of them responds, or else 0. Controllers that
+/// respond elsewhere are then the same ones with new addresses, and not further voters.
 pub(crate) fn former_addresses(probe: &Probe) -> usize {
     let brokers = probe.nodes_of(NodeKind::Broker).flat_map(|node| &node.configs.result);
     let listed: BTreeSet<Endpoint> = brokers
@@ -200,56 +239,64 @@ impl<'a> Leader<'a> {
         })
     }
 
+    /// Whether a majority of the voters, including the leader, has fetched within [`FETCH_MAX`].
     pub(crate) fn has_majority(&self) -> bool {
         let voters = &self.quorum_info.voters;
         voters.iter().filter(|voter| self.fetched_recently(voter)).count() * 2 > voters.len()
+    }
+
+    /// Whether a voter's last fetch is later than the leader's current time, because the clock was set back.
+    fn has_fetch_in_future(&self) -> bool {
+        let voters = &self.quorum_info.voters;
+        voters.iter().any(|voter| voter.last_fetch > Some(self.now))
     }
 
     pub(crate) fn id(&self) -> NodeId {
         self.quorum_info.leader
     }
 
+    /// The time since the controller last fetched or was last caught up, whichever is longer.
     pub(crate) fn lag(&self, id: NodeId) -> SignalResult<Millis> {
         if id == self.id() {
             return measured(Millis(0), self.evidence("LeaderId"));
         }
         let evidence = self.evidence("LastCaughtUpTimestamp");
-        // `voter-has-disk` reports a new disk.
-        let voter = self.quorum_info.voter(id).filter(|_| !self.has_new_disk(id));
-        let replica = voter.or_else(|| self.observer(id));
-        match replica.and_then(|replica| replica.last_fetch.zip(replica.last_caught_up)) {
-            Some((last_fetch, last_caught_up)) => match self.ago(last_fetch).zip(self.ago(last_caught_up)) {
-                Some((fetched, caught_up)) => measured(fetched.max(caught_up), evidence),
-                None => unavailable(clock_set_back(), evidence),
-            },
-            None => unavailable(
-                Error::new(
-                    ErrorKind::NotLoaded,
-                    "the controller hasn't caught up with this leader yet",
-                ),
-                evidence,
-            ),
+        let replica = match self.quorum_info.voter(id) {
+            Some(voter) if !self.has_new_disk(id) => Some(voter),
+            // A voter with a new disk fetches as an observer. `voter-has-disk` reports the new disk.
+            _ => self.observer(id),
+        };
+        let times = replica.and_then(|replica| replica.last_fetch.zip(replica.last_caught_up));
+        let Some((last_fetch, last_caught_up)) = times else {
+            let message = "the controller hasn't caught up with this leader yet";
+            return unavailable(Error::new(ErrorKind::NotLoaded, message), evidence);
+        };
+        match (self.ago(last_fetch), self.ago(last_caught_up)) {
+            (Some(fetched), Some(caught_up)) => measured(fetched.max(caught_up), evidence),
+            _ => unavailable(clock_set_back(), evidence),
         }
     }
 
     /// Whether the node has fetched after the earlier response of the same leader.
     pub(crate) fn has_heard_since(&self, earlier: &Leader<'_>, id: NodeId) -> bool {
-        /// The leader holds a fetch for this long, so it can outlive its sender.
+        /// The leader holds a fetch for this long, so the fetch can outlive its sender.
         const FETCH_WAIT_MS: i64 = 500;
         let last_fetch = self
             .quorum_info
             .voter(id)
             .or_else(|| self.observer(id))
-            .and_then(|it| it.last_fetch);
+            .and_then(|replica| replica.last_fetch);
         is_same(earlier, self) && last_fetch > Some(earlier.now.saturating_add(FETCH_WAIT_MS))
     }
 
-    /// A new leader only lists the observers that have fetched from it.
+    /// Whether the observer has fetched since the earlier response. A new leader only lists the observers that have
+    /// fetched from it, so any of its fetches counts.
     pub(crate) fn has_new_observer_fetch(&self, earlier: &Leader<'_>, id: NodeId) -> bool {
         let last_fetch = self.observer(id).and_then(|observer| observer.last_fetch);
         last_fetch.is_some_and(|last_fetch| !is_same(earlier, self) || last_fetch > earlier.now)
     }
 
+    /// Whether this voter has never fetched from the leader, or not within [`FETCH_MAX`].
     pub(super) fn has_lost(&self, id: NodeId) -> bool {
         let is_old = |last_fetch| self.ago(last_fetch).is_some_and(|ago| ago > FETCH_MAX);
         id != self.id()
@@ -287,13 +334,14 @@ impl<'a> Leader<'a> {
                 .is_some_and(|ago| ago <= max)
     }
 
-    /// A removed controller stays an observer for five minutes. Its successor can have the same id.
+    /// The observer with this id that has fetched last. A removed controller stays an observer for five minutes, and
+    /// its successor can have the same id.
     fn observer(&self, id: NodeId) -> Option<&Replica> {
         let observers = self.quorum_info.observers.iter().filter(|observer| observer.id == id);
         observers.max_by_key(|observer| observer.last_fetch)
     }
 
-    /// The process fetches as an observer, because its new directory isn't the one that votes.
+    /// Whether the voter's process fetches as an observer, because its new directory isn't the one that votes.
     pub(crate) fn has_new_disk(&self, id: NodeId) -> bool {
         self.has_lost(id) && self.is_live_observer(id)
     }
@@ -313,7 +361,7 @@ impl<'a> Leader<'a> {
         self.is_live_observer(broker) || self.quorum_info.voter(broker).is_some()
     }
 
-    /// `None` for a time after the leader's own.
+    /// The age of a timestamp by the leader's clock. `None` if the timestamp is in the future.
     fn ago(&self, timestamp: i64) -> Option<Millis> {
         u64::try_from(self.now.saturating_sub(timestamp)).ok().map(Millis)
     }
@@ -339,6 +387,7 @@ pub(crate) fn quorum_evidence(node: &Node, field: &'static str) -> Evidence {
 /// an idle quorum writes a record every 500 ms, so a healthy follower always lags slightly.
 pub const FETCH_MAX: Millis = Millis(10_000);
 
+/// Whether both responses come from the same leader in the same epoch.
 pub(crate) fn is_same(previous: &Leader<'_>, current: &Leader<'_>) -> bool {
     (previous.id(), previous.quorum_info.epoch) == (current.id(), current.quorum_info.epoch)
 }

@@ -1,4 +1,16 @@
 //! Decides whether a node runs. What this host sees is only one witness, and the rest of the cluster is the other.
+//!
+//! A failed connection proves nothing alone, because a firewall looks like a stopped node. The first rule that applies
+//! decides:
+//!
+//! 1. A node that responds runs. A node that accepts the connection and stays silent hangs.
+//! 2. A node runs if a witness sees it work: ZooKeeper, another address of the node, the brokers or the controllers.
+//! 3. A node seems to run if the route from this host explains the failure, or if only ZooKeeper knows the broker.
+//! 4. A node that refuses connections is stopped if the cluster has lost it too. Otherwise it only seems stopped.
+//! 5. After any other error, the membership in the cluster can suggest an answer. Otherwise the life is unknown.
+//!
+//! Only `Life::Runs` and `Life::Stopped` are proofs, and each names its witness. `Life::Stopped` always needs both a
+//! refused connection and a cluster that notices failures.
 
 use crate::facts::mode::any_in_mode;
 use crate::facts::node::{Life, Witness};
@@ -23,8 +35,11 @@ fn decide(view: &ClusterView<'_>, node: Subject) -> Life {
     if matches!(contact, Contact::Responds | Contact::Silent) {
         return Life::without_witness(contact);
     }
-    if let Some(life) = beside_hidden_writer(view, node).or_else(|| witness_of_life(view, node).map(Life::Runs)) {
+    if let Some(life) = beside_hidden_writer(view, node) {
         return life;
+    }
+    if let Some(witness) = witness_of_life(view, node) {
+        return Life::Runs(witness);
     }
     if matches!(node, Subject::Broker(id) if advertises_like_an_alias(view, id)) {
         return Life::SeemsToRun;
@@ -47,9 +62,10 @@ fn decide(view: &ClusterView<'_>, node: Subject) -> Life {
     }
 }
 
-/// A firewall, or a port that isn't forwarded, refuses connections like a node that has stopped.
+/// Who confirms that the node runs, although this host can't query it. A firewall, or a port that isn't forwarded,
+/// refuses connections like a node that has stopped.
 pub(super) fn witness_of_life(view: &ClusterView<'_>, node: Subject) -> Option<Witness> {
-    // No broker lists a fenced one, and only the metadata log has its address.
+    // No broker lists a fenced broker, and only the metadata log has its address.
     let may_be_fenced = matches!(node, Subject::Broker(_)) && view.log().is_err();
     let may_listen = may_be_fenced || view.standing(node).is_member.is_proven();
     match node {
@@ -58,12 +74,13 @@ pub(super) fn witness_of_life(view: &ClusterView<'_>, node: Subject) -> Option<W
         Subject::Controller(id) if view.is_leader_hidden() && view.live_leader().ok()?.id() == id => {
             Some(Witness::Brokers)
         }
-
-        _ => (may_listen && fetches_unreached(view, node)).then_some(Witness::Controllers),
+        _ if may_listen && fetches_while_unreachable(view, node) => Some(Witness::Controllers),
+        _ => None,
     }
 }
 
-/// Whether ZooKeeper has a session of a broker that the KRaft controllers have never known, so no list says anything.
+/// Whether ZooKeeper has a session of a broker that has never registered with the KRaft controllers. The broker lists
+/// say nothing about such a broker.
 fn has_only_session(view: &ClusterView<'_>, node: Subject) -> bool {
     let (Subject::Broker(id), Ok((znodes, _))) = (node, znodes(view, "/brokers/ids")) else {
         return false;
@@ -73,39 +90,48 @@ fn has_only_session(view: &ClusterView<'_>, node: Subject) -> bool {
         && view.log_shows(|log| log.broker(id).is_none()).is_proven()
 }
 
-/// A KRaft broker that starts already fetches the log, but is fenced and refuses connections.
+/// Who confirms that a node that refuses connections has stopped. A node that fetches the log hasn't stopped: a KRaft
+/// broker that is starting already fetches, but is fenced and refuses connections.
 fn witness_of_stop(view: &ClusterView<'_>, node: Subject) -> Option<Witness> {
     let standing = view.standing(node);
-    if standing.is_member.may_be() || !notices_failures(view) || fetches_unreached(view, node) {
+    if standing.is_member.may_be() || !notices_failures(view) || fetches_while_unreachable(view, node) {
         return None;
     }
     let is_only_unlisted = matches!(node, Subject::Broker(_)) && !standing.is_fenced.is_proven();
-    Some(if is_only_unlisted {
-        Witness::Brokers
+    if is_only_unlisted {
+        Some(Witness::Brokers)
     } else {
-        Witness::Controllers
-    })
-}
-
-/// A controller that writes to ZooKeeper works. If this host misses another one in the same way, the cause is the route.
-pub(super) fn beside_hidden_writer(view: &ClusterView<'_>, node: Subject) -> Option<Life> {
-    let Subject::Controller(id) = node else { return None };
-    match hidden_writer(view)? {
-        writer if writer == id => Some(Life::Runs(Witness::Zookeeper)),
-        writer => (view.contact(Subject::Controller(writer)) == view.contact(node)).then_some(Life::SeemsToRun),
+        Some(Witness::Controllers)
     }
 }
 
-/// A broker that is the controller learns from ZooKeeper who has failed.
+/// The life of a controller while only ZooKeeper shows the leader. The controller that writes to ZooKeeper runs. If
+/// this host fails to reach another controller in the same way, the likely cause is the route.
+pub(super) fn beside_hidden_writer(view: &ClusterView<'_>, node: Subject) -> Option<Life> {
+    let Subject::Controller(id) = node else { return None };
+    let writer = hidden_writer(view)?;
+    if writer == id {
+        Some(Life::Runs(Witness::Zookeeper))
+    } else if view.contact(Subject::Controller(writer)) == view.contact(node) {
+        Some(Life::SeemsToRun)
+    } else {
+        None
+    }
+}
+
+/// Whether an active controller would drop a failed node. A broker that is the controller needs ZooKeeper for that.
 fn notices_failures(view: &ClusterView<'_>) -> bool {
-    let refuses = ZOOKEEPER_REFUSES.read(view, Subject::Cluster);
-    let lacks_zookeeper = refuses.map_or_else(|it| it.error.kind == ErrorKind::ZookeeperFailed, |it| it.value);
-    view.live_leader().is_ok() || are_lists_kept(view).is_proven() && !lacks_zookeeper
+    let lacks_zookeeper = match ZOOKEEPER_REFUSES.read(view, Subject::Cluster) {
+        Ok(refuses) => refuses.value,
+        Err(failure) => failure.error.kind == ErrorKind::ZookeeperFailed,
+    };
+    view.live_leader().is_ok() || (are_lists_kept(view).is_proven() && !lacks_zookeeper)
 }
 
 /// Whether the broker has failed, and the cluster has dropped it or can't drop it. Its start then interrupts no client.
 pub(crate) fn seems_out_of_service(view: &ClusterView<'_>, id: NodeId) -> bool {
-    let (life, standing) = (view.life(Subject::Broker(id)), view.standing(Subject::Broker(id)));
+    let life = view.life(Subject::Broker(id));
+    let standing = view.standing(Subject::Broker(id));
     if !life.seems_failed() || !view.known_brokers.contains(&id) {
         return false;
     }
@@ -116,11 +142,14 @@ pub(crate) fn seems_out_of_service(view: &ClusterView<'_>, id: NodeId) -> bool {
     }
 }
 
-/// Unknown, with the address and the error, if only this host misses the node.
+/// Fails with the address and the error if this host can't query the node, and nothing shows that the node has failed.
 pub(crate) fn require_reached(view: &ClusterView<'_>, node: Subject) -> Known<()> {
-    let Some(failure) = view.node(node).err().filter(|_| view.life(node).is_out_of_reach()) else {
+    let Err(failure) = view.node(node) else {
         return Ok(());
     };
+    if !view.life(node).is_out_of_reach() {
+        return Ok(());
+    }
     let Error { kind, message } = &failure.error;
     let address = failure.evidence.iter().flat_map(|evidence| &evidence.endpoint).next();
     let address = address.map(|address| format!("{address}: ")).unwrap_or_default();
@@ -144,22 +173,23 @@ pub(crate) fn lacks_witness(view: &ClusterView<'_>, node: Subject) -> bool {
     match node {
         Subject::Broker(id) => {
             view.standing(Subject::Broker(id)).is_listed.is_proven()
-                && !view.live_leader().is_ok_and(|it| it.is_followed_by(id))
+                && !view.live_leader().is_ok_and(|leader| leader.is_followed_by(id))
         }
         _ => view.live_leader().is_err() && view.has_broker_list() && !any_in_mode(view, BrokerMode::Kraft).is_proven(),
     }
 }
 
-/// If no advertised address works, although one of the brokers responds elsewhere, all these addresses are wrong here.
+/// Whether the broker is listed, no advertised address of any broker responds, and a broker responds at another
+/// address. The advertised addresses then don't work from this host, so their errors say nothing about the brokers.
 fn advertises_like_an_alias(view: &ClusterView<'_>, id: NodeId) -> bool {
     view.unidentified_brokers().any(|node| node.reported_id.result.is_ok())
         && view.standing(Subject::Broker(id)).is_listed.is_proven()
         && view.index.brokers.values().flatten().all(|node| !node.responds())
 }
 
-/// Whether the node has fetched the metadata log between two probes that both couldn't connect. A broker that shuts down
-/// does that too.
-fn fetches_unreached(view: &ClusterView<'_>, node: Subject) -> bool {
+/// Whether the node has fetched the metadata log between two probes that both couldn't connect. A broker in its
+/// controlled shutdown also fetches, so it doesn't count.
+fn fetches_while_unreachable(view: &ClusterView<'_>, node: Subject) -> bool {
     let (Some(id), Some(earlier)) = (node.id(), view.earlier.as_deref()) else {
         return false;
     };
@@ -167,17 +197,18 @@ fn fetches_unreached(view: &ClusterView<'_>, node: Subject) -> bool {
         return false;
     };
     let is_stopping = view
-        .log_shows(|log| log.broker(id).is_some_and(|it| it.in_controlled_shutdown))
+        .log_shows(|log| log.broker(id).is_some_and(|broker| broker.in_controlled_shutdown))
         .is_proven();
     earlier.node(node).is_err() && !is_stopping && now.has_heard_since(before, id)
 }
 
-/// Whether the broker has no known address, and as many addresses in `-b` refuse connections as brokers have none.
+/// Whether the broker has no known address, but probably owns an address in `-b` that refuses connections. That needs
+/// at least one refusing address without an id for each broker without an address.
 fn is_refused_without_id(view: &ClusterView<'_>, node: Subject) -> bool {
     let has_no_address = |id: &NodeId| !view.index.brokers.contains_key(id);
     let refuses = |node: &&Node| Contact::of(node) == Contact::Refused;
-    let missing = || view.known_brokers.iter().filter(|id| has_no_address(id)).count();
+    let brokers_without_address = || view.known_brokers.iter().filter(|id| has_no_address(id)).count();
     matches!(node, Subject::Broker(id) if has_no_address(&id))
         && view.any_response()
-        && view.unidentified_brokers().filter(refuses).count() >= missing().max(1)
+        && view.unidentified_brokers().filter(refuses).count() >= brokers_without_address().max(1)
 }
