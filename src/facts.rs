@@ -125,8 +125,9 @@ impl<T: Copy + PartialOrd> Measurement<T> {
     }
 }
 
-/// Whether an unknown value exists, but can't be read now. What is missing for good is an address, a metric, or
-/// support by this release of Kafka. Most clusters close the port of ZooKeeper to other hosts.
+/// Whether an unknown value exists, but can't be read now. A value isn't hidden if this setup lacks an address, a
+/// metric, or support by the release of Kafka. The same goes for ZooKeeper, whose port most clusters close to other
+/// hosts.
 pub(crate) fn is_hidden(kind: ErrorKind) -> bool {
     !matches!(
         kind,
@@ -228,7 +229,7 @@ pub(crate) fn api_versions_evidence(node: &Node, field: &'static str) -> Evidenc
     response_evidence(node, &node.api_versions, "ApiVersions", field)
 }
 
-/// For what applies to both roles of a node.
+/// The id of a broker or a controller, for signals that apply to both roles.
 pub(crate) fn node_id(subject: Subject) -> Known<NodeId> {
     subject
         .id()
@@ -265,7 +266,8 @@ pub(crate) fn generation(node: &Node) -> Option<Generation> {
     node.versions().map(ApiVersions::generation)
 }
 
-/// Unreachable from the stage tables, which pair each signal with the right subjects.
+/// The error of a signal that is read for the wrong kind of subject. The checks pair each signal with the right
+/// subjects, so this is an internal error.
 pub(crate) fn not_applicable<T>(subject: Subject) -> Known<T> {
     unknown(ErrorKind::Internal, format!("{subject} doesn't have this value"), None)
 }

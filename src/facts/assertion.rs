@@ -1,4 +1,5 @@
-//! A signal with the test that its value must pass. The methods of [`Signal`] build it, such as `HAS_REPLICAS.is(false)`.
+//! A signal with the test that its value must pass. The methods of [`Signal`] build it, such as
+//! `HAS_REPLICAS.is(false)`.
 
 use std::fmt;
 
@@ -13,7 +14,7 @@ macro_rules! assertions {
     ($($variant:ident($value:ty)),+) => {
         #[derive(Debug, Clone, Copy)]
         pub enum Assertion {
-            /// For guards: a danger exists if all of these hold for one subject.
+            /// The assertion of a guard: a danger exists if all of these hold for one subject.
             NotAll(&'static [Assertion]),
             $($variant(Signal<$value>, Test<$value>)),+
         }

@@ -31,7 +31,8 @@ pub(crate) fn applied(view: &ClusterView<'_>, id: NodeId) -> SignalResult<i64> {
     unknown(ErrorKind::NotListed, message, evidence)
 }
 
-/// The high watermark is exclusive, the applied offset inclusive.
+/// The number of committed records that aren't applied yet. The high watermark is exclusive, the applied offset
+/// inclusive.
 pub(crate) fn behind(high_watermark: i64, applied: i64) -> u64 {
     u64::try_from(high_watermark.saturating_sub(1).saturating_sub(applied)).unwrap_or(0)
 }
@@ -85,8 +86,8 @@ fn find_broker_on_zookeeper(view: &ClusterView<'_>) -> SignalResult<bool> {
     }
 }
 
-/// An address in `-b` without a known id could be an additional broker that no other broker lists.
-/// An address that no broker lists could be an additional broker. It is one if its mode is behind all known brokers.
+/// Whether every address in `-b` belongs to a known broker. An address that no broker lists could be an additional
+/// broker. It certainly is an additional broker if its mode is behind that of all known brokers.
 pub const BOOTSTRAP_BROKERS_IDENTIFIED: Signal<bool> = signal("node id of every -b address", |view, _| {
     let min_mode = view
         .known_brokers
@@ -147,7 +148,8 @@ pub(crate) fn listed(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
     Ok(Measurement::new(false, evidence).with_examples(nodes.map(|node| format!("not {}", node.endpoint))))
 }
 
-/// An expected broker with an empty list of brokers has no metadata. The other brokers are not at fault.
+/// The brokers that are in every list. An expected broker with an empty list has no metadata, so only that broker
+/// counts as unlisted. The other brokers are not at fault.
 fn listed_by_all(view: &ClusterView<'_>) -> BTreeSet<NodeId> {
     let without_metadata = view.brokers().filter(|node| node.lists_no_broker());
     let culprits: Option<BTreeSet<NodeId>> = without_metadata
@@ -235,8 +237,8 @@ pub const LISTED_BY_ALL_BROKERS: Signal<bool> = signal(
     |view, subject| brokers::listed(view, broker_id(subject)?),
 );
 
-/// The broker that is the active controller. `None` once the KRaft controllers have taken over, because the brokers then
-/// report a random one. A broker without the migration flag never does that, so it is asked only once.
+/// The broker that is the active controller. `None` once the KRaft controllers have taken over, because the brokers
+/// then report a random one. A broker without the migration flag never does that, so it is asked only once.
 pub(crate) fn zookeeper_controller(view: &ClusterView<'_>) -> Option<NodeId> {
     view.known_brokers.iter().find_map(|id| {
         let (node, _) = view.broker(*id).ok()?;

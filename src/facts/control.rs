@@ -54,8 +54,8 @@ pub(crate) fn any_broker_uses_quorum(view: &ClusterView<'_>) -> Truth {
     any_in_mode(view, BrokerMode::Kraft).or(|| any_broker(view, follows))
 }
 
-/// Whether the running brokers have accepted no command from a broker since those of the KRaft controllers. A broker can
-/// hold `/controller` all the same, if ZooKeeper was restored and has an old epoch.
+/// Whether the running brokers still follow the KRaft controllers, and have accepted no command from a broker since. A
+/// broker can hold `/controller` even then, if ZooKeeper was restored and has an old epoch.
 pub(crate) fn all_follow_quorum(view: &ClusterView<'_>) -> Truth {
     let follows_broker = |id| {
         REPORTED_CONTROLLER
@@ -93,8 +93,8 @@ pub(crate) fn has_broker_taken_over(view: &ClusterView<'_>) -> Truth {
     znodes(view, "/controller").map_or(Truth::Unknown, |_| BROKER_TOOK_OVER.truth(view, Subject::Cluster))
 }
 
-/// Whether the controllers have migrated the metadata, but ZooKeeper has no trace of it. Each new active controller then
-/// gives up. After the metadata migration, `/migration` gets its offset within a moment.
+/// Whether the controllers have migrated the metadata, but ZooKeeper has no trace of it. Each new active controller
+/// then gives up. After the metadata migration, `/migration` gets its offset within a moment.
 pub const MIGRATION_FORGOTTEN: Signal<bool> =
     signal("metadata migration that ZooKeeper doesn't know", |view, subject| {
         let is_dual_write = migration_state(view).is_ok_and(|state| state.value == ZkMigrationState::Migration);

@@ -84,7 +84,7 @@ fn have_brokers_returned(view: &ClusterView<'_>) -> bool {
         && view.known_brokers.iter().all(|id| registered.get(id) > Some(&migrated))
 }
 
-/// Controllers that are in charge and all hang haven't been stopped.
+/// Whether the controllers seem to have been stopped. Controllers that are in charge and all hang haven't been stopped.
 fn are_controllers_gone(view: &ClusterView<'_>) -> bool {
     let contacts: Vec<Contact> = view.probe.nodes_of(NodeKind::Controller).map(Contact::of).collect();
     if contacts.is_empty() || !contacts.iter().all(|contact| contact.is_connection_failure()) {

@@ -16,11 +16,11 @@ use crate::probe::snapshot::{
 /// The gauges of all metrics endpoints. Read once per probe, because matching metric names is expensive.
 pub(crate) struct Gauges<'a> {
     readings: Vec<Reading<'a>>,
-    /// The index of the first reading of each node. That of every gauge follows.
+    /// The index of each node's first reading. The readings of its other gauges follow directly.
     first_of: BTreeMap<NodeId, usize>,
-    /// From the leader in the newest epoch, with the time of its response.
+    /// The quorum as the leader in the newest epoch describes it, with the time of that response.
     quorum: Option<(&'a QuorumInfo, Timestamp)>,
-    /// Of the controllers.
+    /// The host of each controller.
     hosts: BTreeMap<NodeId, &'a str>,
 }
 
@@ -123,7 +123,8 @@ impl<'a> Gauges<'a> {
         }
     }
 
-    /// Compares log offsets, because a URL doesn't prove which controller the metrics belong to.
+    /// Describes why the metrics belong to another controller, if they do. Compares log offsets, because a URL doesn't
+    /// prove which controller the metrics belong to.
     fn other_controller(&self, id: NodeId) -> Option<String> {
         let Reading { scrape, result, .. } = self.reading(id, Gauge::LastAppliedRecordOffset)?;
         let applied = to_integer(result.as_ref().ok()?.1)?;
@@ -141,7 +142,8 @@ impl<'a> Gauges<'a> {
         })
     }
 
-    /// Clusters of the same age can have the same offsets. `localhost` can be a tunnel to any host.
+    /// Whether the URL can be on the controller's host. Offsets aren't enough, because clusters of the same age can
+    /// have the same offsets. `localhost` can be a tunnel to any host.
     fn is_on_own_host(&self, id: NodeId, url: &str) -> bool {
         let authority = url
             .split_once("://")
@@ -193,7 +195,7 @@ impl<'a> Gauges<'a> {
 }
 
 fn to_integer(value: f64) -> Option<i64> {
-    /// Every integer below is exact in a double.
+    /// An `f64` represents every integer below this bound exactly.
     const EXACT_MAX: f64 = 9e15;
     #[expect(clippy::cast_possible_truncation, reason = "far inside i64")]
     (value.fract() == 0.0 && value.abs() < EXACT_MAX).then_some(value as i64)

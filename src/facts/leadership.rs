@@ -50,8 +50,8 @@ fn decide(view: &ClusterView<'_>) -> Leadership {
     }
 }
 
-/// Whether the rest of the cluster gets nothing from the controllers either: a broker can't forward a request to them, or
-/// they own `/controller` and write nothing. That tells hosts that are off from a firewall.
+/// Whether the rest of the cluster gets nothing from the controllers either: a broker can't forward a request to them,
+/// or they own `/controller` and write nothing. That distinguishes hosts that are off from a firewall.
 fn is_quorum_missed(view: &ClusterView<'_>) -> bool {
     let waits = |node: &Node| node.quorum.result.as_ref().is_err_and(|error| error.kind.is_lost());
     let owns_zookeeper =
@@ -96,7 +96,7 @@ pub const LIVE_LEADER: Signal<bool> = signal("live leader", |view, _| match view
     _ => measured(true, view.live_leader()?.evidence("LeaderId")),
 });
 
-/// For a probe of one controller and its leader.
+/// Whether the controller follows a leader. This works with a probe of only that controller and its leader.
 pub(crate) const KNOWS_LEADER: Signal<bool> = signal("leader that the controller knows", |view, subject| {
     let id = controller_id(subject)?;
     let node = view.controller(id)?;

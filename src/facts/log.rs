@@ -85,7 +85,7 @@ impl<'a> LeaderLog<'a> {
         self.count_brokers(|broker| broker.migrating, "RegisterBrokerRecord")
     }
 
-    /// Without those that have left the migration, and don't use their registration any more.
+    /// Number of fenced brokers, except those that have left the migration and no longer use their registration.
     pub(crate) fn fenced_brokers(&self, has_left: impl Fn(NodeId) -> bool) -> Measurement<u64> {
         self.count_brokers(
             |broker| broker.fenced && !has_left(broker.id),

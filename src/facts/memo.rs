@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use crate::facts::subject::Subject;
 
-/// Filled when a rule asks, because a question can name a node that the cluster doesn't know.
+/// An entry is added when a rule asks for it, because a question can name a node that the cluster doesn't know.
 pub(crate) struct PerNode<T>(RefCell<BTreeMap<Subject, T>>);
 
 impl<T> Default for PerNode<T> {

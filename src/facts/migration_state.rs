@@ -53,8 +53,8 @@ fn read_migration_state(view: &ClusterView<'_>) -> SignalResult<ZkMigrationState
     }
 }
 
-/// Whether somebody could be migrating the cluster. While no controller leads, only the migration flag and brokers that use
-/// ZooKeeper reveal it.
+/// Whether somebody could be migrating the cluster. While no controller leads, only the migration flag and brokers that
+/// use ZooKeeper reveal it.
 pub(crate) fn may_be_migrating(view: &ClusterView<'_>) -> bool {
     match migration_state(view) {
         Ok(state) => state.value < ZkMigrationState::PostMigration,
@@ -215,7 +215,7 @@ fn infer_state(view: &ClusterView<'_>, leader: &Node, error: &Error) -> Option<M
     })
 }
 
-/// False if any known broker or unidentified address could use ZooKeeper.
+/// Whether all brokers run KRaft. False if any known broker or unidentified address could use ZooKeeper.
 fn all_on_kraft(view: &ClusterView<'_>) -> bool {
     let is_on_kraft = |id: &NodeId| {
         matches!(
@@ -281,12 +281,12 @@ pub const UNFINISHED_MIGRATION_OBSERVED: Signal<bool> =
         }
     });
 
-/// Also known if the mode of a broker isn't.
+/// Whether a gauge or the metadata log reports MIGRATION. This doesn't depend on the modes of the brokers.
 pub const IN_DUAL_WRITE: Signal<bool> = signal("MIGRATION on a 3.x controller", |view, _| {
     observed_anywhere(view, &[MIGRATION])
 });
 
-/// Also true if only a controller that doesn't lead reports POST_MIGRATION.
+/// Whether a gauge or the metadata log reports POST_MIGRATION. The gauge of a controller that doesn't lead is enough.
 pub const POST_MIGRATION_OBSERVED: Signal<bool> = signal("POST_MIGRATION on a controller", |view, _| {
     observed_anywhere(view, &[POST_MIGRATION])
 });
@@ -378,8 +378,8 @@ fn named(view: &ClusterView<'_>, state: Measurement<i8>) -> SignalResult<ZkMigra
     measured(name, state.evidence)
 }
 
-/// A quorum that never had the migration flag accepts only KRaft brokers, so brokers that are down probably run KRaft, too.
-/// It proves nothing, because a broker keeps its registration if it goes back to ZooKeeper.
+/// A quorum that never had the migration flag accepts only KRaft brokers, so brokers that are down probably run KRaft,
+/// too. It proves nothing, because a broker keeps its registration if it goes back to ZooKeeper.
 fn is_registered_in_kraft(view: &ClusterView<'_>) -> bool {
     let is_registered = |id: &NodeId| is_registered_in(view, *id, BrokerMode::Kraft).is_proven();
     logged_state(view).is_ok_and(|state| state.value == NONE)

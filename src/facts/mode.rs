@@ -25,7 +25,7 @@ impl ClusterView<'_> {
     }
 }
 
-/// Also for an address whose node id is unknown.
+/// The mode in the node's own response. It needs no node id, so it also works for an unidentified address.
 pub(super) fn reported_mode(node: &Node) -> KnownMode {
     match node.role() {
         Some(Role::KraftBroker) => KnownMode::Reported(BrokerMode::Kraft),
@@ -108,7 +108,8 @@ pub const BROKER_MODE: Signal<BrokerMode> = signal("broker mode", |view, subject
     }
 });
 
-/// Also knows a KRaft broker that doesn't respond, unless it can have returned to ZooKeeper.
+/// Like [`BROKER_MODE`], but also known for a KRaft broker that doesn't respond, unless it might have returned to
+/// ZooKeeper.
 pub const LAST_KNOWN_BROKER_MODE: Signal<BrokerMode> = signal("last known broker mode", |view, subject| {
     match view.mode(broker_id(subject)?) {
         KnownMode::OnlyKraft | KnownMode::Registered(BrokerMode::Kraft) => {
@@ -121,7 +122,7 @@ pub const LAST_KNOWN_BROKER_MODE: Signal<BrokerMode> = signal("last known broker
 const FLAG_NOT_IN_VERSION: &str = "ApiVersions doesn't contain the migration flag before version 3";
 const FLAG_NOT_REPORTED: &str = "Kafka before 3.5 doesn't report its migration flag, so check server.properties";
 
-/// Always false on Kafka 4, which has no migration flag.
+/// The node's `zookeeper.metadata.migration.enable`. It is always false on Kafka 4, which has no migration flag.
 pub(crate) fn flag(node: &Node) -> SignalResult<bool> {
     let evidence = api_versions_evidence(node, "ZkMigrationReady");
     let message = match &node.api_versions.result {

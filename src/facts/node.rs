@@ -4,7 +4,7 @@ use crate::facts::truth::Truth;
 use crate::facts::values::BrokerMode;
 use crate::probe::contact::Contact;
 
-/// The mode of a broker, by its best source.
+/// The mode of a broker, from the most reliable source that is available.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum KnownMode {
     /// The broker responds.
@@ -31,7 +31,7 @@ impl KnownMode {
         }
     }
 
-    /// Also for a broker that is down. `None` if nothing shows the mode.
+    /// The last known mode, even of a broker that is down. `None` if nothing shows the mode.
     pub(crate) fn last(self) -> Option<BrokerMode> {
         match self {
             Self::Reported(mode) | Self::Registered(mode) | Self::Former(mode) => Some(mode),
@@ -44,11 +44,11 @@ impl KnownMode {
 /// Who confirms a fact.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Witness {
-    /// The node itself.
+    /// The node itself responds.
     Response,
-    /// The broker, at an address that it doesn't advertise.
+    /// The broker responds at an address that it doesn't advertise.
     OtherAddress,
-    /// The broker of a combined node.
+    /// A combined node responds on its broker port.
     BrokerPort,
     /// The brokers list each other, and KRaft brokers report the active controller.
     Brokers,
@@ -74,7 +74,7 @@ pub enum Life {
 }
 
 impl Life {
-    /// For an address that the cluster says nothing about.
+    /// The life that the contact alone suggests, without what the cluster reports about the node.
     pub(crate) fn without_witness(contact: Contact) -> Self {
         match contact {
             Contact::Responds => Self::Runs(Witness::Response),
@@ -97,12 +97,12 @@ impl Life {
         matches!(self, Self::Stopped(_) | Self::SeemsStopped)
     }
 
-    /// Also includes a node that hangs.
+    /// Whether the node seems stopped or hangs.
     pub(crate) fn seems_failed(self) -> bool {
         self.seems_stopped() || self == Self::Hangs
     }
 
-    /// Also includes a host that doesn't respond, unless the cluster counts on its node.
+    /// Whether the node seems to have failed, or its host doesn't respond and the cluster doesn't count on the node.
     pub(crate) fn may_have_failed(self) -> bool {
         self.seems_failed() || matches!(self, Self::Unknown(contact) if contact.is_connection_failure())
     }
@@ -116,13 +116,14 @@ impl Life {
 /// What the other nodes report about a node. A value is unknown if its witness wasn't read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Standing {
-    /// Whether a broker is listed and not fenced, or a voter fetches from the leader. That lasts for some seconds after a stop.
+    /// Whether a broker is listed and not fenced, or a voter fetches from the leader. That lasts for some seconds after
+    /// a stop.
     pub is_member: Truth,
     /// Whether any broker gives its clients the address of this broker.
     pub is_listed: Truth,
     /// Whether the controllers have the metadata, and keep this broker from leading partitions.
     pub is_fenced: Truth,
-    /// In its controlled shutdown, a broker still responds, and its controller still votes.
+    /// Whether the broker is in its controlled shutdown. It still responds then, and its controller still votes.
     pub is_shutting_down: Truth,
     /// Whether the registration that the broker uses is fenced or shutting down, also before the metadata migration.
     pub is_in_transit: Truth,

@@ -77,7 +77,8 @@ impl Outage {
         Contact::after(self.error.kind)
     }
 
-    /// An address in `-b` or `-C` that no node confirms can be a typing error.
+    /// Whether a known node seems stopped. An address in `-b` or `-C` that no node confirms doesn't count, because it
+    /// can be a typing error.
     pub(crate) fn is_stopped_node(&self) -> bool {
         (self.node.is_some() || self.is_unnamed_controller) && self.life.seems_stopped()
     }
@@ -128,7 +129,7 @@ pub(crate) fn outages(view: &ClusterView<'_>) -> Vec<Outage> {
             });
         }
     }
-    // The advice begins with them, because no broker starts without them.
+    // The advice begins with the unnamed controllers, because no broker starts without them.
     outages.sort_by_key(|outage| !outage.is_unnamed_controller);
     outages.into_iter().map(|outage| outage.seen_by_cluster(view)).collect()
 }
@@ -191,7 +192,8 @@ fn controller_outage(view: &ClusterView<'_>, id: NodeId) -> Option<Outage> {
     has_lost.then_some(Outage::new(node, kind, None, error))
 }
 
-/// The config file can name the controllers before their first start.
+/// Whether this is a controller that hasn't been set up yet. The config file can name the controllers before their
+/// first start.
 pub(crate) fn is_planned(node: &Node, view: &ClusterView<'_>) -> bool {
     let is_absent = node
         .api_versions

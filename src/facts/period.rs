@@ -26,7 +26,7 @@ impl Period {
     }
 }
 
-/// Has several periods if the responses leave the choice open.
+/// The periods that the cluster can be in. The range has several if the responses leave the choice open.
 pub(crate) fn possible_periods(view: &ClusterView<'_>) -> RangeInclusive<Period> {
     match (view.phase(), migration_state(view)) {
         (Phase::OnZookeeper | Phase::GoingBack, _) => Period::Zookeeper..=Period::Zookeeper,

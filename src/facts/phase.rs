@@ -39,7 +39,7 @@ fn determine(view: &ClusterView<'_>) -> Phase {
 /// Whether every broker uses ZooKeeper without the migration flag, no controller responds, and none has been running.
 /// A broker that is down counts only if its mode could be another one.
 fn has_not_started(view: &ClusterView<'_>) -> bool {
-    // Decides first, because checks ask for each of thousands of nodes.
+    // This cheap test comes first, because the rest reads the mode of every broker.
     if view.any_responds(NodeKind::Controller) {
         return false;
     }

@@ -58,7 +58,7 @@ impl Stop {
         matches!(self, Self::InTurn(_))
     }
 
-    /// Of a controller that joins or moves.
+    /// The new address of a controller that joins or moves.
     pub(crate) fn new_address(&self) -> Option<&Endpoint> {
         let Self::Membership(member) = self else { return None };
         member.endpoint.as_ref()

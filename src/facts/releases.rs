@@ -28,7 +28,8 @@ pub(crate) fn metadata_version(view: &ClusterView<'_>) -> Option<i16> {
         .or_else(reported_level)
 }
 
-/// Confluent Server finalizes its own feature instead of `metadata.version`. No table of its levels is public.
+/// Whether Confluent Server has finalized its own feature instead of `metadata.version`. No table of its levels is
+/// public.
 pub(crate) fn has_confluent_level(view: &ClusterView<'_>) -> Truth {
     view.log_shows(|log| {
         log.metadata_version().is_none()
@@ -64,7 +65,7 @@ fn highest_level(node: &Node) -> Option<i16> {
     node.versions()?.features.supported.map(|(_, highest)| highest)
 }
 
-/// Whether the node supports as much as the newest one.
+/// Whether the node supports the highest `metadata.version` that any node supports.
 pub const SUPPORTS_NEWEST_LEVEL: Signal<bool> = signal("highest metadata.version", |view, subject| {
     let node = view.node(subject)?;
     let evidence = api_versions_evidence(node, "SupportedFeatures");

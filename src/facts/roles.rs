@@ -51,7 +51,8 @@ pub(crate) fn roles(view: &ClusterView<'_>, id: NodeId) -> Roles {
     }
 }
 
-/// Also false while the broker doesn't respond, because it might be one process with the controller.
+/// Whether a running controller has the id of a ZooKeeper broker. It is false while the broker doesn't respond, because
+/// the broker might be one process with the controller.
 pub(crate) const ID_OF_ZOOKEEPER_BROKER: Signal<bool> =
     signal("running controller with a broker's id", |view, subject| {
         let id = controller_id(subject)?;

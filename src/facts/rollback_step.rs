@@ -14,7 +14,8 @@ use crate::facts::{Known, Measurement, SignalResult, measured, unknown};
 use crate::probe::contact::Contact;
 use crate::probe::snapshot::{Configs, ErrorKind, NodeKind, Waiver, Znodes};
 
-/// Brokers that are running decide. One that is down must start first only while the controllers can take it back.
+/// The next step of the rollback. The running brokers decide it. A broker that is down must start first only while the
+/// controllers can take it back.
 pub fn rollback_step(view: &ClusterView<'_>) -> Known<RollbackStep> {
     view.once.rollback_step.get_or_init(|| decide(view)).clone()
 }
@@ -82,7 +83,8 @@ fn step_without_controllers(view: &ClusterView<'_>) -> Known<RollbackStep> {
     })
 }
 
-/// The mode in which a broker starts in a rollback. Before the metadata migration, its registration would trigger it.
+/// Whether a broker must start in migration mode during a rollback. Before the metadata migration it must not, because
+/// its registration would trigger that migration.
 pub(crate) fn needs_migration_mode(view: &ClusterView<'_>) -> bool {
     let is_waiting = MIGRATION_STATE
         .satisfies(view, Subject::Quorum, |it| {

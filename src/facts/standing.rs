@@ -83,7 +83,8 @@ pub(crate) fn is_useless(view: &ClusterView<'_>, id: NodeId) -> Truth {
     is_unlisted.and(|| view.broker(id).is_err().into())
 }
 
-/// Whether a controller works. Otherwise, the brokers keep listing one that has stopped.
+/// Whether an active controller updates the broker lists. Otherwise, the brokers keep listing a broker that has
+/// stopped.
 pub(super) fn are_lists_kept(view: &ClusterView<'_>) -> Truth {
     Truth::proven_if(view.live_leader().is_ok() || is_controlled_by(view, Control::Broker).is_proven())
 }

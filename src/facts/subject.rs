@@ -12,7 +12,7 @@ use crate::probe::snapshot::Endpoint;
 pub enum Subject {
     Broker(NodeId),
     Controller(NodeId),
-    /// Includes the migration, which the quorum drives.
+    /// The controller quorum, and the migration that it drives.
     Quorum,
     Cluster,
 }
@@ -28,7 +28,7 @@ impl fmt::Display for Subject {
     }
 }
 
-/// Further nodes are only counted.
+/// A list names at most this many items, and only counts the rest.
 const NAMES_MAX: usize = 8;
 
 /// Lists nodes for use in a sentence, such as `broker 3` or `controllers 3001, 3002 and 3003`. If the list has both
@@ -79,7 +79,7 @@ pub(crate) fn list_processes(subjects: &[Subject]) -> String {
     format!("{} {}", if ids.len() == 1 { "node" } else { "nodes" }, join(&ids))
 }
 
-/// Such as `1-3` and `7`. Two consecutive ids stay separate.
+/// Sorts the ids and merges them into ranges, such as `1-3` and `7`. Two consecutive ids stay separate.
 pub fn ranges<'a>(ids: impl IntoIterator<Item = &'a NodeId>) -> Vec<String> {
     let mut ids: Vec<NodeId> = ids.into_iter().copied().collect();
     ids.sort_unstable();
@@ -96,7 +96,7 @@ pub fn join(items: &[String]) -> String {
     join_first(items, NAMES_MAX)
 }
 
-/// Only counts the items after the first `limit`.
+/// Joins the first `limit` items, and only counts the rest.
 pub(crate) fn join_first(items: &[String], limit: usize) -> String {
     match items {
         [] => String::new(),
@@ -138,12 +138,12 @@ impl Subject {
         }
     }
 
-    /// Empty for the quorum and the cluster.
+    /// The node as a list of one. The list is empty for the quorum and the cluster.
     pub(crate) fn as_nodes(self) -> Vec<Self> {
         Vec::from_iter(self.id().map(|_| self))
     }
 
-    /// As in JSON and for `--only`, such as `broker/1` or `quorum`.
+    /// The name in JSON and for `--only`, such as `broker/1` or `quorum`.
     pub fn path(self) -> String {
         match self {
             Self::Broker(id) => format!("broker/{id}"),

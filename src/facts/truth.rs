@@ -32,7 +32,7 @@ impl Truth {
         value.ok().map(test).into()
     }
 
-    /// For evidence whose absence proves nothing.
+    /// True with the evidence, and unknown without it, because its absence proves nothing.
     pub(crate) fn proven_if(has_evidence: bool) -> Self {
         if has_evidence { Self::True } else { Self::Unknown }
     }
@@ -90,12 +90,12 @@ impl From<Option<bool>> for Truth {
     }
 }
 
-/// One true fact decides. Returns it with its evidence and examples.
+/// Logical or. Returns the first true fact with its evidence and examples.
 pub(crate) fn any(facts: impl IntoIterator<Item = SignalResult<bool>>) -> SignalResult<bool> {
     decide(facts, true)
 }
 
-/// One false fact decides. Returns it with its evidence and examples.
+/// Logical and. Returns the first false fact with its evidence and examples.
 pub(crate) fn all(facts: impl IntoIterator<Item = SignalResult<bool>>) -> SignalResult<bool> {
     decide(facts, false)
 }

@@ -6,7 +6,8 @@ use crate::facts::view::ClusterView;
 use crate::facts::{Known, unknown};
 use crate::probe::snapshot::{ErrorKind, NodeId};
 
-/// For metrics that count no such broker. They have no cluster id, so they only count if no node contradicts them.
+/// Confirms metrics that count no unlisted broker. Metrics have no cluster id, so they only count if no node
+/// contradicts them.
 pub(crate) fn rule_out_unlisted_brokers(view: &ClusterView<'_>) -> Known<()> {
     let is_unlisted = |id: &NodeId| !view.known_brokers.contains(id);
     let contradiction = |id: NodeId, sign: &str| {

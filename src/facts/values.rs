@@ -99,7 +99,7 @@ pub enum Phase {
     Upgrading {
         has_migrated: bool,
     },
-    /// Somebody could be migrating the cluster.
+    /// The responses don't show the phase, so a migration could be in progress.
     Unknown,
 }
 
@@ -148,7 +148,7 @@ pub(crate) const AS_ON_BROKERS: &str = "<as on the brokers>";
 #[derive(Debug)]
 pub(crate) struct BrokerSetting<'a> {
     pub(crate) setting: &'static ControllerSetting,
-    /// The brokers with each value, also with Kafka's default. `None` if Kafka hides the value.
+    /// The brokers that have each value, including Kafka's default. The key is `None` if Kafka hides the value.
     pub(crate) values: BTreeMap<Option<&'a str>, Vec<Subject>>,
 }
 
@@ -168,7 +168,7 @@ impl BrokerSetting<'_> {
         }
     }
 
-    /// `None` if a person must look it up or choose it.
+    /// The value that all brokers have. `None` if Kafka hides it, or if the brokers differ.
     pub(crate) fn known_value(&self) -> Option<String> {
         let mut values = self.values.keys();
         values
@@ -194,7 +194,7 @@ pub(crate) struct MinIsrs<'a> {
     pub(crate) of_topics: HashMap<&'a str, &'a MinIsr>,
     /// Why the settings of the topics weren't read.
     pub(crate) failure: Option<&'a Error>,
-    /// Only brokers that respond.
+    /// The `min.insync.replicas` of each broker that responds.
     pub(crate) of_brokers: BTreeMap<NodeId, Result<Option<u32>, &'a Error>>,
 }
 
@@ -204,11 +204,11 @@ pub(crate) enum Control {
     Broker,
     /// The KRaft controllers. Their `/controller` outlives them, so they might not be running.
     Controllers,
-    /// As during an election among the brokers.
+    /// `/controller` doesn't exist, as during an election among the brokers.
     Nobody,
 }
 
-/// Whether the ZooKeeper that this host has read is that of the cluster. Each text is a clause that says why not.
+/// Whether the ZooKeeper that this host has read belongs to the cluster. Each text is a clause that says why not.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum ZookeeperIdentity {
     Unread,

@@ -45,7 +45,7 @@ pub struct ClusterView<'a> {
     /// Declared, voting and responding controllers. While the voters are unknown, every probed controller counts.
     pub known_controllers: BTreeSet<NodeId>,
     pub(crate) earlier: Option<Box<ClusterView<'a>>>,
-    /// The only field that isn't a response.
+    /// The step that the question proposes. Unlike the other fields, it doesn't come from the snapshot.
     pub(crate) proposal: Proposal,
     pub(crate) once: Once<'a>,
 }
@@ -97,7 +97,8 @@ impl<'a> ClusterView<'a> {
         };
         let broker_lists: Vec<&BrokerList> = probe.broker_lists().collect();
         let listed = broker_lists.iter().flat_map(|list| list.iter()).map(|(id, _)| id);
-        // A broker that is down is in no list, but still has its replicas. Only the metadata log tells it from a removed one.
+        // A broker that is down is in no list, but still has its replicas. Only the metadata log distinguishes it from
+        // a removed broker.
         let has_log = probe.nodes.iter().any(|node| node.log.result.is_ok());
         let topics = probe
             .nodes
@@ -231,7 +232,7 @@ impl<'a> ClusterView<'a> {
             .map_or_else(|failure| Contact::after(failure.error.kind), |_| Contact::Responds)
     }
 
-    /// Includes addresses whose node id is unknown.
+    /// The nodes of this kind that respond, including addresses whose node id is unknown.
     pub(crate) fn responding(&self, kind: NodeKind) -> impl Iterator<Item = &'a Node> {
         self.probe.nodes_of(kind).filter(|node| node.responds())
     }
@@ -274,7 +275,7 @@ impl<'a> ClusterView<'a> {
         Truth::of(self.log(), test)
     }
 
-    /// Some gauges are stale on controllers that don't lead.
+    /// Reads the gauge from the live leader, because some gauges are stale on the other controllers.
     pub(crate) fn leader_gauge(&self, gauge: Gauge) -> SignalResult<u64> {
         self.gauges.count(self.live_leader()?.id(), gauge)
     }

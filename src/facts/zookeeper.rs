@@ -55,7 +55,7 @@ fn wrong_address<T>(reason: &str, evidence: Option<Evidence>) -> Known<T> {
     unknown(ErrorKind::WrongZookeeper, format!("--zookeeper {reason}"), evidence)
 }
 
-/// The example says what ZooKeeper has instead.
+/// Whether the ZooKeeper of the nodes no longer has their cluster. The example says what ZooKeeper has instead.
 pub(crate) const ZOOKEEPER_LOST_CLUSTER: Signal<bool> = signal("ZooKeeper without the cluster", |view, _| {
     match view.zookeeper_identity() {
         ZookeeperIdentity::Lost(reason) => Ok(Measurement::new(true, None).with_examples([reason.clone()])),
@@ -65,12 +65,13 @@ pub(crate) const ZOOKEEPER_LOST_CLUSTER: Signal<bool> = signal("ZooKeeper withou
     }
 });
 
-/// In records. An idle quorum writes two per second, and ZooKeeper follows at once.
+/// How many records ZooKeeper may be behind. An idle quorum writes two per second, and ZooKeeper follows at once.
 pub(crate) const LAG_MAX: u64 = 10;
 /// Growth of the metadata log, in records, that ZooKeeper can't miss. An idle quorum needs 2.5 seconds.
 const GROWTH_MIN: i64 = 5;
 
-/// Kafka's metrics don't show this: after a failure of ZooKeeper during an election, `ZkWriteBehindLag` stays 0.
+/// Whether the active controller writes its changes to ZooKeeper. Kafka's metrics don't show this: after a failure of
+/// ZooKeeper during an election, `ZkWriteBehindLag` stays 0.
 pub const DUAL_WRITE_ACTIVE: Signal<bool> = signal("changes that reach ZooKeeper", |view, _| {
     let (current, evidence) = znodes(view, "/migration")?;
     let leader = view.live_leader()?;
@@ -146,7 +147,8 @@ pub(crate) fn znodes<'a>(view: &ClusterView<'a>, path: &'static str) -> Known<(&
     }
 }
 
-/// The address is in the settings of the nodes, so an error that hides them is the reason.
+/// Why the address of ZooKeeper is unknown. The address is in the settings of the nodes, so an error that hides them is
+/// the reason.
 pub(crate) fn without_address(view: &ClusterView<'_>, error: &Error) -> Error {
     let mut errors = view
         .probe
@@ -178,8 +180,8 @@ pub(crate) fn must_respond(view: &ClusterView<'_>) -> bool {
     view.declared.zookeeper && !is_denied
 }
 
-/// Whether checks can expect an answer from ZooKeeper. Most clusters close its port to other hosts, or require the login
-/// of a broker. Then a warning says what wasn't checked.
+/// Whether checks can expect an answer from ZooKeeper. Most clusters close its port to other hosts, or require the
+/// login of a broker. Then a warning says what wasn't checked.
 pub(crate) fn is_readable(view: &ClusterView<'_>) -> SignalResult<bool> {
     match znodes(view, "/migration") {
         Ok((_, evidence)) => measured(true, evidence),

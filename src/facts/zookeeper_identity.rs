@@ -1,8 +1,8 @@
-//! Decides whether a ZooKeeper is that of the cluster. Only then do its znodes say anything about the cluster.
+//! Decides whether a ZooKeeper belongs to the cluster. Only then do its znodes say anything about the cluster.
 //!
-//! `/cluster/id` must be the id that the nodes report, or else the id on the disk of a stopped node. If it isn't, the address
-//! decides what that means. At the address that the nodes use, ZooKeeper has lost the cluster. At any other address, the
-//! operator has made a mistake, such as a forgotten chroot, and the cluster can be healthy.
+//! `/cluster/id` must be the id that the nodes report, or else the id on the disk of a stopped node. If it isn't, the
+//! address decides what that means. At the address that the nodes use, ZooKeeper has lost the cluster. At any other
+//! address, the operator has made a mistake, such as a forgotten chroot, and the cluster can be healthy.
 
 use std::collections::BTreeSet;
 
@@ -54,8 +54,8 @@ fn of_znodes(view: &ClusterView<'_>, znodes: &Znodes) -> ZookeeperIdentity {
     ZookeeperIdentity::WrongAddress(format!("{finding}{}", of_nodes.unwrap_or_default()))
 }
 
-/// The host of a node can reach ZooKeeper with the file of that node, also while no node runs. If running nodes use another
-/// address, the mistake is in the file.
+/// The host of a node can reach ZooKeeper with the file of that node, also while no node runs. If running nodes use
+/// another address, the mistake is in the file.
 fn of_file(view: &ClusterView<'_>) -> ZookeeperIdentity {
     let refusal = view.probe.trial.as_ref().and_then(|trial| trial.wrong_zookeeper());
     let Some((refusal, address)) = refusal.zip(address_in_file(view)) else {

@@ -27,7 +27,7 @@ const REQUESTS: u8 = 40;
 
 const GROUP: &str = "invoices";
 
-/// `format` is one of the formats in `page.rs`.
+/// The request metrics of a broker. `format` selects one of the three exporter formats in `metrics.rs`.
 pub(crate) fn metrics(cluster: &Cluster, id: NodeId, format: usize) -> String {
     let Some(broker) = cluster.brokers.get(&id) else {
         return String::new();

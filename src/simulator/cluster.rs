@@ -32,10 +32,10 @@ const UPTIME_MS: u64 = 30 * 24 * 3_600_000;
 #[derive(Debug)]
 pub struct MetadataCache {
     pub source: MetadataSource,
-    /// Live brokers only.
+    /// The live brokers.
     pub brokers: BTreeSet<NodeId>,
     pub topics: Arc<Vec<Topic>>,
-    /// Cached, because each of N brokers lists N brokers in its `Metadata` response.
+    /// The broker list of the `Metadata` response. It is cached, because each of N brokers lists N brokers.
     pub(crate) listed: OnceLock<Vec<MetadataResponseBroker>>,
     /// The position of each topic, because a gate requests the settings of all of them.
     pub(crate) positions: OnceLock<BTreeMap<&'static str, usize>>,
@@ -86,7 +86,7 @@ pub struct Cluster {
     pub zookeeper_connect: String,
     /// Milliseconds since the Unix epoch, the same on every node.
     pub now: u64,
-    /// Includes stopped brokers.
+    /// All brokers, including stopped ones.
     pub brokers: BTreeMap<NodeId, Broker>,
     pub topics: Arc<Vec<Topic>>,
     /// The topics in ZooKeeper. Like those in the metadata log, they don't follow changes after the metadata migration.
@@ -108,7 +108,7 @@ pub struct Cluster {
     ready_since: Option<u64>,
 }
 
-/// As long as a real one, and made of the same characters.
+/// A cluster id with the length and the characters of a real one.
 pub(crate) fn random_cluster_id(random: &mut fastrand::Rng) -> String {
     let id = protocol::uuid(random.u128(..).to_be_bytes());
     format!(
@@ -155,7 +155,7 @@ impl Cluster {
         cluster
     }
 
-    /// Rounds down to whole steps of [`STEP_MS`].
+    /// Advances the time, rounded down to whole steps of [`STEP_MS`].
     pub fn advance(&mut self, ms: u64) {
         self.skipped_ms += ms;
         self.advance_to(self.now.saturating_add(ms));
@@ -189,7 +189,7 @@ impl Cluster {
         self.set_topics(Arc::new(initial_topics(&ids)));
     }
 
-    /// Before the metadata migration.
+    /// Replaces the topics. Call it only before the metadata migration.
     pub fn set_topics(&mut self, topics: Arc<Vec<Topic>>) {
         self.topics = topics;
         self.znodes = Arc::new(content::znodes(&self.topics));
@@ -322,7 +322,7 @@ impl Cluster {
         self.kafka_4 && !self.faults.has(id, Fault::OtherRelease)
     }
 
-    /// For Kafka 4, the release whose requests it has in common.
+    /// The release of the node. A node with Kafka 4 counts as 3.9, whose requests it has in common.
     pub(crate) fn release(&self, id: NodeId) -> Version {
         if self.kafka_4 {
             return Version::V3_9;
@@ -343,7 +343,7 @@ impl Cluster {
         }
     }
 
-    /// Determines the finalized `metadata.version`.
+    /// The lowest release, which determines the finalized `metadata.version`.
     pub(crate) fn lowest_release(&self) -> Version {
         self.faults
             .any(Fault::OtherRelease)

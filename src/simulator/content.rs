@@ -18,7 +18,8 @@ pub(crate) fn topic_id(index: usize) -> [u8; 16] {
     (index as u128 + 2).to_be_bytes()
 }
 
-/// In the order of `TopicRecord.json`, `PartitionRecord.json` and `ConfigRecord.json`, in version 0.
+/// The records of a topic. Their fields are in the order of `TopicRecord.json`, `PartitionRecord.json` and
+/// `ConfigRecord.json`, in version 0.
 pub(crate) fn records(index: usize, topic: &Topic) -> Vec<Record> {
     let record = |key, write: &dyn Fn(&mut Vec<u8>)| {
         let mut fields = Vec::new();
@@ -89,7 +90,7 @@ pub(crate) fn znodes(topics: &[Topic]) -> Znodes {
     znodes
 }
 
-/// `None` for Kafka's default.
+/// The topic's own `min.insync.replicas`. `None` if the topic has Kafka's default.
 fn own_min_isr(topic: &Topic) -> Option<String> {
     (topic.min_in_sync > 1).then(|| topic.min_in_sync.to_string())
 }

@@ -68,17 +68,17 @@ pub enum Fault {
     /// A topic prevents the start of Kafka 4.1 and newer.
     SmallSegments,
     FutureRecords,
-    /// Java 0.10.2 and Sarama 1.38, which stop working on Kafka 4.
+    /// The broker has clients with Java 0.10.2 and Sarama 1.38, which stop working on Kafka 4.
     OldClients,
     /// The controller runs as an observer of a dynamic quorum.
     NotAdded,
     /// The directory of the controller isn't the one that votes.
     NewDisk,
-    /// The file has `controller.quorum.bootstrap.servers` instead.
+    /// The file has `controller.quorum.bootstrap.servers` instead of `controller.quorum.voters`.
     NoStaticList,
     /// The file has no `advertised.listeners`, and no node can resolve the own name of the host.
     OtherAddress,
-    /// Begins in the held phase, because a broker that is down before prevents the migration.
+    /// The node stops only in the held phase, because a broker that is down earlier prevents the migration.
     Down,
 }
 
@@ -87,7 +87,7 @@ pub enum FaultTarget {
     Any,
     Brokers,
     Controllers,
-    /// Adds a broker to the cluster.
+    /// The fault adds a broker to the cluster.
     Strangers,
 }
 

@@ -26,7 +26,7 @@ use crate::simulator::quorum::Controller;
 use crate::simulator::types::NO_NODE;
 use crate::simulator::version::Version;
 
-/// Returned by brokers, which don't serve the metadata log.
+/// Brokers return this error code, because they don't serve the metadata log.
 const UNKNOWN_TOPIC_ID: i16 = 100;
 
 /// The current epoch and its leader, as this controller knows them.
@@ -83,7 +83,7 @@ pub(crate) fn fetch(cluster: &Cluster, id: NodeId, role: Role, request: &FetchRe
     FetchResponse::default().with_error_code(protocol::INVALID_REQUEST)
 }
 
-/// For the request of `protocol::replica_ids`. Each simulated replica has the id of its topic.
+/// The response to the request of `protocol::replica_ids`. Each simulated replica has the id of its topic.
 fn refuse_epochs(topic: &FetchTopic) -> FetchableTopicResponse {
     let refusal = PartitionData::default()
         .with_error_code(protocol::UNKNOWN_LEADER_EPOCH)

@@ -39,7 +39,7 @@ pub fn text(cluster: &Cluster, id: NodeId) -> String {
     scrape + &clients::metrics(cluster, id, format)
 }
 
-/// Empty for KRaft brokers, which don't have this bean.
+/// The gauges of the `KafkaController` bean. KRaft brokers don't have this bean, so their list is empty.
 fn gauges(cluster: &Cluster, id: NodeId) -> Vec<(&'static str, f64)> {
     match (cluster.quorum.controllers.get(&id), cluster.brokers.get(&id)) {
         (Some(controller), _) => controller_gauges(cluster, id, controller),

@@ -145,12 +145,12 @@ impl Quorum {
         )
     }
 
-    /// Includes stopped brokers.
+    /// The registrations of all brokers, including stopped ones.
     pub fn registrations(&self) -> &BTreeMap<NodeId, RegisterBroker> {
         &self.log.image.brokers
     }
 
-    /// Based on what this leader knows about the voters. −1 if unknown.
+    /// The high watermark, based on what this leader knows about the voters. It is −1 if unknown.
     pub fn high_watermark(&self, leader: NodeId) -> i64 {
         let Some(controller) = self.controllers.get(&leader) else {
             return -1;
@@ -372,7 +372,7 @@ impl Quorum {
             is_migrating_zk_broker: on_zookeeper,
             endpoints: vec![records::listener("PLAINTEXT", endpoint)],
             features: vec![(METADATA_VERSION.to_owned(), lowest, level)],
-            // Until the first heartbeat.
+            // A broker is fenced until its first heartbeat.
             fenced: true,
             in_controlled_shutdown: false,
             log_dirs: vec![records::uuid(id, u32::MAX)],

@@ -78,7 +78,7 @@ pub(crate) fn listener(name: &str, endpoint: &Endpoint) -> RecordEndpoint {
     }
 }
 
-/// Deterministic, and unique for each combination of `id` and `number`.
+/// A deterministic UUID that is unique for each combination of `id` and `number`.
 pub(crate) fn uuid(id: NodeId, number: u32) -> [u8; 16] {
     (u128::from(id.cast_unsigned()) << 96 | u128::from(number) << 64).to_be_bytes()
 }

@@ -24,7 +24,8 @@ use crate::simulator::{metrics, node, zookeeper};
 
 /// Id of the first controller. The second value applies if a broker already has the first one.
 const FIRST_CONTROLLERS: [NodeId; 2] = [3001, 30_001];
-/// Above the usual ports of Kafka. Even the largest cluster stays below those of outgoing connections (32768 and up).
+/// The range of a rehearsal's first port, above the usual ports of Kafka. Even the largest cluster stays below the
+/// ports of outgoing connections (32768 and up).
 const FIRST_PORTS: Range<u16> = 10_000..17_000;
 const BACKLOG: u32 = 1024;
 /// A fixed seed makes all rehearsals identical.
@@ -136,7 +137,7 @@ pub async fn serve_zookeeper<S: ByteStream>(stream: S, shared: SharedCluster) ->
     .await
 }
 
-/// The first four bytes are the length, the next four the correlation id.
+/// Damages a response as the fault requires. Its first four bytes are the length, the next four the correlation id.
 fn corrupt(fault: Fault, response: Bytes) -> Bytes {
     let mut corrupted = response.to_vec();
     match fault {
@@ -272,7 +273,7 @@ impl Rehearsal {
         self.shared.with(probe)
     }
 
-    /// Excludes brokers that are missing from `--expect-brokers`.
+    /// The id and address of each broker, except those that are missing from `--expect-brokers`.
     pub fn brokers(&self) -> Vec<(NodeId, SocketAddr)> {
         let unexpected: Vec<NodeId> = self.with(|cluster| cluster.faults.with(Fault::Unexpected).collect());
         let expected = self
@@ -326,7 +327,7 @@ impl Listening {
         })
     }
 
-    /// Also takes a port where connections of an earlier rehearsal are still closing.
+    /// Reserves this port, even if connections of an earlier rehearsal are still closing there.
     fn reserve_fixed(port: u16) -> io::Result<Self> {
         let address = (Ipv4Addr::LOCALHOST, port).into();
         // SO_REUSEPORT would share the port with another rehearsal. Without it, the bind fails if the port is taken.
@@ -375,7 +376,7 @@ fn shared_socket() -> io::Result<TcpSocket> {
     Ok(socket)
 }
 
-/// Without `id`, the path starts with the id of a broker.
+/// Responds to an HTTP request for metrics. Without `id`, the path starts with the id of a broker.
 async fn show_scrape(mut stream: TcpStream, shared: SharedCluster, id: Option<NodeId>) -> io::Result<()> {
     let mut request = Vec::new();
     while !request.ends_with(b"\r\n\r\n") && request.len() < REQUEST_LIMIT {

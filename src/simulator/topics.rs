@@ -19,9 +19,9 @@ pub struct Topic {
 pub struct Partition {
     pub leader: Option<NodeId>,
     pub epoch: i32,
-    /// Includes the replicas in `adding` and `removing`.
+    /// All replicas, including those in `adding` and `removing`.
     pub replicas: Vec<NodeId>,
-    /// Without a leader, contains the last in-sync replica.
+    /// The in-sync replicas. Without a leader, the list keeps the last in-sync replica.
     pub in_sync: Vec<NodeId>,
     pub adding: Vec<NodeId>,
     pub removing: Vec<NodeId>,
@@ -94,7 +94,7 @@ impl Partition {
         self.replicas = targets.iter().chain(&self.removing).copied().collect();
     }
 
-    /// All replicas are in sync afterwards.
+    /// Completes the reassignment. All replicas are in sync afterwards.
     pub(crate) fn end_reassignment(&mut self) {
         self.replicas.retain(|id| !self.removing.contains(id));
         self.in_sync.clone_from(&self.replicas);

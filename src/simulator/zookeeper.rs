@@ -16,7 +16,7 @@ const GET_DATA: i32 = 4;
 const GET_CHILDREN: i32 = 8;
 const UNIMPLEMENTED: i32 = -6;
 const NO_NODE: i32 = -101;
-/// In bytes. All statistics of a znode are 0, such as its version.
+/// The size of a znode's statistics, in bytes. The simulator reports 0 for all of them, such as the version.
 const STAT_SIZE: usize = 68;
 
 /// `reply` returns the response to an operation on a path, or an error code.

@@ -1,6 +1,6 @@
 //! Decodes text files as people save them: with a byte-order mark, or by mistake in UTF-16.
 
-/// Notepad and PowerShell 5 write it at the start of UTF-8 files.
+/// Notepad and PowerShell 5 write this mark at the start of UTF-8 files.
 pub(crate) const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 
 /// Returns the text of a UTF-8 file.

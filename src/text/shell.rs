@@ -12,7 +12,7 @@ pub(crate) fn command(words: &[impl AsRef<str>]) -> String {
 }
 
 pub(crate) fn quote(word: &str) -> String {
-    // No shell gives them a meaning, except zsh an equals sign at the start.
+    // No shell gives these characters a meaning, except that zsh expands an equals sign at the start of a word.
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "+-./:@_=,".contains(c);
     if !word.is_empty() && !word.starts_with('=') && word.chars().all(is_plain) {
         return word.to_owned();
@@ -23,7 +23,8 @@ pub(crate) fn quote(word: &str) -> String {
     }
 }
 
-/// Every format escapes invisible characters. Nagios replaces a pipe, and a backtick ends the command in Markdown.
+/// Whether an output format would change this character. Every format escapes invisible characters, Nagios replaces a
+/// pipe, and a backtick ends the command in Markdown.
 fn is_altered(c: char) -> bool {
     c.is_control() || is_invisible(c) || c == '|' || c == '`'
 }
@@ -62,7 +63,7 @@ pub(crate) fn is_invisible(c: char) -> bool {
     )
 }
 
-/// `$'…'` of bash, zsh, ksh and busybox, with octal bytes.
+/// Quotes a word as `$'…'` with octal bytes, which bash, zsh, ksh and busybox understand.
 fn escaped(word: &str) -> String {
     let mut text = "$'".to_owned();
     for c in word.chars() {
