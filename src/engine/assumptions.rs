@@ -1,4 +1,10 @@
-//! States what an answer relies on without proof.
+//! States what an answer relies on without proof. `engine/premises.rs` has the kinds of assumptions.
+//!
+//! Every answer states which nodes it assumes to be stopped, and which controllers it assumes not to run yet.
+//!
+//! Only a yes to a gate or a stage can rely on more, because `status` and `health` report what they can't read. Such a
+//! yes also states which of the other nodes it assumes to hang or to work, and that it assumes an unread metadata log
+//! to be harmless. A way out also states that it assumes an unread ZooKeeper to work.
 
 use crate::engine::premises::{HANGING, LOG_HARMLESS, Premise, STOPPED, WORKING, ZOOKEEPER_WORKING};
 use crate::facts::direction::needs_no_controllers;
@@ -15,8 +21,7 @@ use crate::probe::snapshot::{ErrorKind, Waiver};
 use crate::report::text::sentence;
 use crate::report::{Assumption, Verdict};
 
-/// Every answer states the stops that it assumes. Only a yes to a step can rely on more, because `status` and `health`
-/// report what they can't read. A yes only reports some of its `outages`.
+/// A yes only reports some of its `outages`. `is_reported` returns whether the answer reports the outage of a node.
 pub(crate) fn assumptions(
     question: &Question,
     is_way_out: bool,
@@ -26,38 +31,57 @@ pub(crate) fn assumptions(
     view: &ClusterView<'_>,
 ) -> Vec<Assumption> {
     let allows_step = verdict.is_yes() && matches!(question.kind, QuestionKind::Gate(_) | QuestionKind::Stage(_));
-    let is_planned = |node: &Subject| view.phase() == Phase::OnZookeeper && matches!(node, Subject::Controller(_));
-    let (planned, nodes): (Vec<_>, Vec<_>) = relevant_nodes(question, view).into_iter().partition(is_planned);
+    let (planned, nodes): (Vec<_>, Vec<_>) = relevant_nodes(question, view)
+        .into_iter()
+        .partition(|node| is_planned_controller(*node, view));
     let has_no_controllers =
         allows_step && (needs_no_controllers(view) || view.declared.accepts(Waiver::ControllersStopped));
-    let is_given_up = |node| match node {
-        Subject::Controller(_) => has_no_controllers,
-        _ => view.declared.accepts(Waiver::BrokerAnswers),
-    };
     let (stopped, others): (Vec<_>, Vec<_>) = nodes.into_iter().partition(|node| match view.life(*node) {
         Life::SeemsStopped => true,
-        life if life.is_stopped() == Truth::Unknown && is_given_up(*node) => true,
+        life if life.is_stopped() == Truth::Unknown && is_given_up(*node, has_no_controllers, view) => true,
         _ => (!allows_step || is_reported(*node)) && is_host_silent(*node, outages),
     });
-    let about = |premise, predicates, applies: &dyn Fn(Subject) -> bool| {
-        about_nodes(
-            premise,
-            predicates,
-            others.iter().copied().filter(|node| applies(*node)).collect(),
-        )
-    };
-    let mut found = vec![about_nodes(&STOPPED, NOT_REACHED, stopped), unnamed_controllers(view)];
-    found.push(about_nodes(&STOPPED, NOT_SET_UP, planned).map(|it| Assumption { is_routine: true, ..it }));
-    if allows_step {
-        found.push(about(&HANGING, NOT_RESPONDING, &|node| view.life(node) == Life::Hangs));
-        found.push(about(&WORKING, NOT_READ, &|node| is_unread(node, view)));
-        found.push(unread_log(view).filter(|_| !has_no_controllers));
-        found.push(unread_zookeeper(view).filter(|_| is_way_out));
+
+    let mut found = Vec::new();
+    found.extend(about_nodes(&STOPPED, NOT_REACHED, stopped));
+    found.extend(unnamed_controllers(view));
+    if let Some(assumption) = about_nodes(&STOPPED, NOT_SET_UP, planned) {
+        found.push(Assumption {
+            is_routine: true,
+            ..assumption
+        });
     }
-    found.into_iter().flatten().collect()
+    if !allows_step {
+        return found;
+    }
+
+    let hanging = others.iter().copied().filter(|node| view.life(*node) == Life::Hangs);
+    found.extend(about_nodes(&HANGING, NOT_RESPONDING, hanging.collect()));
+    let unread = others.iter().copied().filter(|node| is_unread(*node, view));
+    found.extend(about_nodes(&WORKING, NOT_READ, unread.collect()));
+    if !has_no_controllers {
+        found.extend(unread_log(view));
+    }
+    if is_way_out {
+        found.extend(unread_zookeeper(view));
+    }
+    found
 }
 
-/// For one node, and for several.
+/// While the cluster is on ZooKeeper, no controller is expected to run.
+fn is_planned_controller(node: Subject, view: &ClusterView<'_>) -> bool {
+    view.phase() == Phase::OnZookeeper && matches!(node, Subject::Controller(_))
+}
+
+/// Whether the answer does without this node, so that it counts as stopped if that is unknown.
+fn is_given_up(node: Subject, has_no_controllers: bool, view: &ClusterView<'_>) -> bool {
+    match node {
+        Subject::Controller(_) => has_no_controllers,
+        _ => view.declared.accepts(Waiver::BrokerAnswers),
+    }
+}
+
+/// The predicate of a sentence about one node, and about several.
 type Predicates = [&'static str; 2];
 
 const NOT_REACHED: Predicates = [
@@ -122,20 +146,24 @@ fn unnamed_controllers(view: &ClusterView<'_>) -> Option<Assumption> {
     }
     let failed = outages(view)
         .into_iter()
-        .filter(|it| it.is_unnamed_controller && it.life.may_have_failed());
-    let addresses: Vec<String> = failed.filter_map(|it| Some(it.endpoint?.to_string())).collect();
+        .filter(|outage| outage.is_unnamed_controller && outage.life.may_have_failed());
+    let addresses: Vec<String> = failed.filter_map(|outage| Some(outage.endpoint?.to_string())).collect();
+    if addresses.is_empty() {
+        return None;
+    }
     let clause = format!(
         "no controller is reached at {}, so all are assumed to be stopped",
         join(&addresses)
     );
-    (!addresses.is_empty()).then(|| about_cluster(&STOPPED, clause))
+    Some(about_cluster(&STOPPED, clause))
 }
 
-/// The advice for such a host is to start its node.
+/// Whether the node may have failed, although its state is unknown. The advice is to start such a node, which assumes
+/// that it has stopped.
 fn is_host_silent(node: Subject, outages: &[Outage]) -> bool {
-    outages
-        .iter()
-        .any(|it| it.node == Some(node) && matches!(it.life, Life::Unknown(_)) && it.life.may_have_failed())
+    outages.iter().any(|outage| {
+        outage.node == Some(node) && matches!(outage.life, Life::Unknown(_)) && outage.life.may_have_failed()
+    })
 }
 
 fn is_unread(subject: Subject, view: &ClusterView<'_>) -> bool {
@@ -159,11 +187,14 @@ fn unread_log(view: &ClusterView<'_>) -> Option<Assumption> {
         error
     };
     let exists = !matches!(view.phase(), Phase::OnZookeeper | Phase::GoingBack) && !view.leadership().seems_lost();
+    if !exists || !is_hidden(error.kind) {
+        return None;
+    }
     let clause = format!(
         "the metadata log can't be read ({}), and is assumed to show no danger",
         error.message
     );
-    (exists && is_hidden(error.kind)).then(|| about_cluster(&LOG_HARMLESS, clause))
+    Some(about_cluster(&LOG_HARMLESS, clause))
 }
 
 fn unread_zookeeper(view: &ClusterView<'_>) -> Option<Assumption> {

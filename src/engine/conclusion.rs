@@ -30,17 +30,19 @@ use crate::report::action::Action;
 use crate::report::connection::Connection;
 use crate::report::roadmap::Roadmap;
 use crate::report::summary::Summary;
-use crate::report::{Finding, FindingStatus, InterruptedTopics, NodeStatus, Problem, Progress, Reach, Report, Verdict};
+use crate::report::{
+    Finding, FindingStatus, InterruptedTopics, NodeStatus, Problem, Progress, Reach, Report, Verdict, Warning,
+};
 use crate::rules::migration::reversibility::rollback;
 use crate::rules::quorum::releases::upgrade_limit;
 
 /// A question, and the results of its checks.
 pub(crate) struct Case<'a> {
     pub(crate) question: Question,
-    /// Those in the question. Empty for the whole cluster.
+    /// The nodes in the question. Empty if it is about the whole cluster.
     pub(crate) nodes: Vec<Subject>,
     pub(crate) coverage: Coverage,
-    /// Worst first.
+    /// The results of the checks, worst first.
     pub(crate) results: Vec<CheckResult>,
     pub(crate) outages: Vec<Outage>,
     /// Whether a node that has stopped decides the answer, instead of leaving it unknown.
@@ -50,7 +52,7 @@ pub(crate) struct Case<'a> {
 
 pub(crate) struct Judgement {
     pub(crate) verdict: Verdict,
-    /// Only what is wrong, without steps that are due.
+    /// What is wrong. A step that is merely due isn't listed.
     pub(crate) problems: Vec<Problem>,
 }
 
@@ -74,7 +76,7 @@ pub(crate) trait Inquiry {
         false
     }
 
-    /// Only called if the answer is yes.
+    /// What the answer allows. This is only called if the verdict is complete.
     fn permit(&self) -> Permit {
         Permit::default()
     }
@@ -97,7 +99,8 @@ pub(crate) trait Inquiry {
     }
 }
 
-/// Replaces the problems and the actions if no node responds. No check can see the cause then, so ZooKeeper must show it.
+/// Replaces the problems and the actions if no node responds. No check can find the cause then, so ZooKeeper must show
+/// it.
 pub(crate) type ColdStart = fn(&mut Vec<Problem>, &mut Vec<Action>, &[Outage], &ClusterView<'_>);
 
 /// What an open gate says about its step.
@@ -214,7 +217,7 @@ fn fill_gaps(conclusion: &mut Conclusion, case: &Case<'_>) {
     }
 }
 
-/// For a step that is due in a cluster without faults. The first action becomes the fix.
+/// The problem of a cluster without faults, in which a step is due. The first action becomes its fix.
 fn pending_problem(actions: &mut Vec<Action>, case: &Case<'_>) -> Option<Problem> {
     let mut failing = case.results.iter().filter(|it| it.closes_gate());
     let is_solved = |it: &&CheckResult| {
@@ -239,7 +242,8 @@ fn pending_problem(actions: &mut Vec<Action>, case: &Case<'_>) -> Option<Problem
     })
 }
 
-/// A node that has stopped leaves other questions open, but it decides the one about health.
+/// Turns the unknown result of a stopped node into a failure. Such a node leaves other questions unknown, but it proves
+/// that the cluster isn't healthy.
 fn fail_stopped_nodes(results: &mut [CheckResult], outages: &[Outage]) {
     for outage in outages.iter().filter(|outage| outage.is_stopped_node()) {
         let subject = outage.node.unwrap_or(Subject::Quorum);
@@ -274,15 +278,7 @@ fn report(case: Case<'_>, inquiry: &impl Inquiry, conclusion: Conclusion, addend
         .iter()
         .any(|it| it.error_kind().is_some_and(ErrorKind::is_access_denied));
     let faults: Vec<Problem> = problems.iter().filter(|problem| problem.is_fault()).cloned().collect();
-    let covers_cluster = match case.question.kind {
-        QuestionKind::Gate(_) => verdict == Verdict::Complete,
-        _ => case.coverage.has_health,
-    };
-    let of_spans = if covers_cluster {
-        lasting::warnings(&case.results, view)
-    } else {
-        Vec::new()
-    };
+    let lasting = lasting_warnings(&case, verdict);
     Report {
         stage: case.coverage.stage,
         stages: case.coverage.stage_verdicts(),
@@ -317,7 +313,7 @@ fn report(case: Case<'_>, inquiry: &impl Inquiry, conclusion: Conclusion, addend
             view,
         ),
         warnings: [
-            of_spans,
+            lasting,
             case.coverage.warnings(&case.nodes, &faults, view),
             addendum.warnings,
         ]
@@ -337,7 +333,20 @@ fn report(case: Case<'_>, inquiry: &impl Inquiry, conclusion: Conclusion, addend
     }
 }
 
-/// Worst first.
+/// Only an open gate, and any other question that includes health, warn about the lasting checks.
+fn lasting_warnings(case: &Case<'_>, verdict: Verdict) -> Vec<Warning> {
+    let covers_cluster = match case.question.kind {
+        QuestionKind::Gate(_) => verdict == Verdict::Complete,
+        _ => case.coverage.has_health,
+    };
+    if covers_cluster {
+        lasting::warnings(&case.results, case.view())
+    } else {
+        Vec::new()
+    }
+}
+
+/// Merges the findings of the checks and of the objections, worst first. An overriding objection comes before all.
 fn findings(results: Vec<CheckResult>, objections: Vec<Objection>) -> Vec<Finding> {
     let mut findings: Vec<Finding> = results.into_iter().map(|it| Rc::unwrap_or_clone(it.finding)).collect();
     for Objection { finding, weight, .. } in objections {

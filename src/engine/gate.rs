@@ -1,4 +1,4 @@
-//! What a subject defines to get a gate, and the arguments with which somebody asks it.
+//! What an area of `questions/` defines to get a gate, and the arguments of a question to that gate.
 
 use std::collections::BTreeSet;
 
@@ -43,7 +43,7 @@ pub struct Gate {
     pub content: ContentPlan,
     /// The stage that the step leads to. Reports show how far it is.
     pub stage: Option<&'static Stage>,
-    /// Hands in what no check can express. Gets the verdict of the checks.
+    /// Returns what no check can express. The argument is the verdict of the checks.
     pub(crate) addendum: fn(&GateQuery<'_>, Verdict) -> Addendum,
     /// The notices of the step also matter while this check fails.
     pub(crate) warns_while: Option<&'static Check>,
@@ -99,11 +99,11 @@ pub struct Arguments {
     pub to: Option<TargetRelease>,
 }
 
-/// A gate that is being asked about one snapshot.
+/// A question to a gate about one snapshot.
 pub struct GateQuery<'a> {
     pub(crate) gate: &'static Gate,
     pub(crate) step: &'static Step,
-    /// Empty for the whole cluster.
+    /// The nodes in the question. Empty if it is about the whole cluster.
     pub(crate) nodes: Vec<Subject>,
     pub(crate) snapshot: &'a Snapshot,
     pub(crate) evaluator: Evaluator<'a>,
@@ -149,7 +149,7 @@ impl Gate {
             )
     }
 
-    /// `None` if the question isn't about the node with this id.
+    /// The node that a file with this id belongs to. `None` if the question isn't about that node.
     fn node_of_file(&self, nodes: &[Subject], id: NodeId) -> Option<Subject> {
         match nodes {
             [node] if self.takes_file() && node.id() == Some(id) => Some(*node),
@@ -163,7 +163,7 @@ impl Gate {
         self.steps.all().iter().any(|step| step.turn.is_some())
     }
 
-    /// The name for `gate`.
+    /// The name that follows `kraft-check gate` on the command line.
     pub fn name(&self) -> &'static str {
         self.id.trim_start_matches("gate:")
     }
@@ -191,7 +191,7 @@ impl Gate {
             "a controller"
         };
         fill(text, Details::Omit, |name, text| {
-            text.push_str(if name == "node" { node } else { "a newer release" })
+            text.push_str(if name == "node" { node } else { "a newer release" });
         })
     }
 }
@@ -317,7 +317,7 @@ impl<'a> GateQuery<'a> {
     }
 }
 
-/// The nodes that haven't been seen to take the step.
+/// The nodes that must still restart, because nothing proves that they have taken the step.
 fn due_restarts(step: &'static Step, view: &ClusterView<'_>) -> BTreeSet<NodeId> {
     let restarts = step.done.iter().filter(|check| check.remedy.stops_nodes);
     let nodes = restarts.flat_map(|check| check.scope.resolve(view).into_iter().map(move |node| (check, node)));

@@ -1,4 +1,12 @@
 //! Answers every gate: open, done, or closed with the reason.
+//!
+//! 1. `GateEvaluation` evaluates the checks of the step, which yields a verdict.
+//! 2. With `--at-once`, the gate of a broker can be closed only because other brokers of its round are restarting. The
+//!    gate is then evaluated again, for a snapshot without those brokers. The second evaluation only counts if it opens
+//!    the gate, and it is never tried for a blocked gate.
+//! 3. `GateInquiry` hands the results to `conclude`, and supplies the summary, the actions and the next nodes.
+//!
+//! An objection, such as the soak period, can still close a gate whose checks pass. `conclude` decides that.
 
 pub mod evaluation;
 mod next;
@@ -34,12 +42,13 @@ use crate::rules::server_file::checks::NOTICES as FILE_NOTICES;
 /// A gate whose checks have been evaluated.
 struct GateInquiry<'a> {
     query: &'a GateQuery<'a>,
-    /// Of the checks alone.
+    /// The verdict of the checks, before any objection.
     verdict: Verdict,
     /// What the nodes have done, if the step has been taken.
     done: Option<String>,
+    /// False while it is the turn of another node.
     is_next: bool,
-    /// Only if the gate is open, and stops a node.
+    /// The topics that the step interrupts. `None` unless the gate is open and stops a node.
     interruptions: Option<Interruptions<'a>>,
     schedule: Schedule,
     /// Set if the query leaves out brokers that are restarting.
@@ -64,7 +73,7 @@ struct WholeCluster {
     progress: Option<Progress>,
 }
 
-/// `coverage` is what the report shows in addition to the gate, such as the stage that the step leads to.
+/// Answers the gate. `coverage` is what the report also shows, such as the stage that the step leads to.
 pub(crate) fn answer<'a>(
     query: &'a GateQuery<'a>,
     arguments: &Arguments,
@@ -72,9 +81,9 @@ pub(crate) fn answer<'a>(
     addendum: Addendum,
 ) -> Report {
     let evaluation = GateEvaluation::new(query);
-    if let Some((restarting, rest)) = beside_restarts(query, &evaluation) {
-        let of_rest = GateQuery::new(query.gate, arguments, &rest);
-        let rest_evaluation = GateEvaluation::new(&of_rest);
+    if let Some((restarting, rest)) = without_restarting_brokers(query, &evaluation) {
+        let rest_query = GateQuery::new(query.gate, arguments, &rest);
+        let rest_evaluation = GateEvaluation::new(&rest_query);
         if rest_evaluation.verdict() == Verdict::Complete {
             let progress = progress(&coverage.checks, &evaluation.results);
             let whole = WholeCluster {
@@ -84,7 +93,7 @@ pub(crate) fn answer<'a>(
             };
             let inquiry = GateInquiry {
                 whole: Some(whole),
-                ..GateInquiry::new(&of_rest, &rest_evaluation)
+                ..GateInquiry::new(&rest_query, &rest_evaluation)
             };
             return inquiry.conclude(query.question(), rest_evaluation, coverage, addendum);
         }
@@ -108,12 +117,13 @@ pub(crate) fn answer_in_rounds<'a>(query: &'a GateQuery<'a>, rounds: Option<Roun
 }
 
 /// A broker that has its turn shares no partition with those that are restarting, so their absence doesn't close its
-/// gate. Returns them, and the snapshot without them. What blocks the gate for the whole cluster still blocks it.
-fn beside_restarts(query: &GateQuery<'_>, evaluation: &GateEvaluation) -> Option<(Vec<Subject>, Snapshot)> {
+/// gate. Returns these brokers, and the snapshot without them. A gate that is blocked with all brokers stays blocked.
+fn without_restarting_brokers(query: &GateQuery<'_>, evaluation: &GateEvaluation) -> Option<(Vec<Subject>, Snapshot)> {
     let view = query.view();
-    let node = query
-        .node()
-        .filter(|_| matches!(evaluation.verdict(), Verdict::NotYet | Verdict::Unknown))?;
+    let node = query.node()?;
+    if !matches!(evaluation.verdict(), Verdict::NotYet | Verdict::Unknown) {
+        return None;
+    }
     let ids = restarting(query);
     let order = query.step.turn?.order;
     if ids.is_empty() || !evaluate_subject(order, view, node).has_passed() {
@@ -125,15 +135,25 @@ fn beside_restarts(query: &GateQuery<'_>, evaluation: &GateEvaluation) -> Option
     Some((ids.into_iter().map(Subject::Broker).collect(), rest))
 }
 
+impl Schedule {
+    fn of_step(query: &GateQuery<'_>) -> Self {
+        match Rounds::of_step(query) {
+            Ok(Some(rounds)) => Self::Step(rounds),
+            Ok(None) => Self::InTurn,
+            Err(failure) => Self::Unplanned(failure.error),
+        }
+    }
+}
+
 impl<'a> GateInquiry<'a> {
     fn new(query: &'a GateQuery<'a>, evaluation: &GateEvaluation) -> Self {
         let verdict = evaluation.verdict();
         let is_open = verdict == Verdict::Complete;
-        let stopping = evaluation.stopping.filter(|_| is_open);
-        let rounds = if is_open && query.nodes.is_empty() {
-            Rounds::of_step(query)
+        let stopping = if is_open { evaluation.stopping } else { None };
+        let schedule = if is_open && query.nodes.is_empty() {
+            Schedule::of_step(query)
         } else {
-            Ok(None)
+            Schedule::InTurn
         };
         Self {
             query,
@@ -141,10 +161,7 @@ impl<'a> GateInquiry<'a> {
             done: evaluation.done.clone(),
             is_next: evaluation.is_next,
             interruptions: stopping.map(|node| Interruptions::of(query.view(), node)),
-            schedule: match rounds {
-                Ok(rounds) => rounds.map_or(Schedule::InTurn, Schedule::Step),
-                Err(failure) => Schedule::Unplanned(failure.error),
-            },
+            schedule,
             whole: None,
         }
     }
@@ -158,16 +175,7 @@ impl<'a> GateInquiry<'a> {
     ) -> Report {
         let query = self.query;
         coverage.has_soak_period = addendum.soak.is_some();
-        coverage
-            .notices
-            .extend(STOP_NOTICES.into_iter().filter(|_| self.interruptions.is_some()));
-        let is_preparing = query.gate.warns_while.is_some_and(|check| evaluation.has_failed(check));
-        if self.verdict == Verdict::Complete || self.verdict == Verdict::NotYet && is_preparing {
-            coverage.notices.extend(query.step.notices);
-        }
-        coverage
-            .notices
-            .extend(FILE_NOTICES.into_iter().filter(|_| !self.is_file_unneeded()));
+        self.add_notices(&mut coverage, &evaluation);
         let case = Case {
             question,
             nodes: query.nodes.clone(),
@@ -177,20 +185,41 @@ impl<'a> GateInquiry<'a> {
             needs_running_nodes: false,
             evaluator: &query.evaluator,
         };
-        let of_gate = (query.gate.addendum)(query, self.verdict);
+        let gate_addendum = (query.gate.addendum)(query, self.verdict);
         let accepted = Addendum {
             warnings: evaluation.accepted,
             ..Addendum::default()
         };
-        conclude(case, &self, accepted.and(of_gate).and(addendum))
+        conclude(case, &self, accepted.and(gate_addendum).and(addendum))
     }
 
-    /// Whether the node has already taken the step.
+    fn add_notices(&self, coverage: &mut Coverage, evaluation: &GateEvaluation) {
+        if self.interruptions.is_some() {
+            coverage.notices.extend(STOP_NOTICES);
+        }
+        let warns_while = self.query.gate.warns_while;
+        let is_preparing = warns_while.is_some_and(|check| evaluation.has_failed(check));
+        if self.verdict == Verdict::Complete || (self.verdict == Verdict::NotYet && is_preparing) {
+            coverage.notices.extend(self.query.step.notices);
+        }
+        if !self.is_file_unneeded() {
+            coverage.notices.extend(FILE_NOTICES);
+        }
+    }
+
+    /// Whether the step starts a node whose file `--server-properties` can name.
+    fn starts_node(&self) -> bool {
+        let gate = self.query.gate;
+        let restarts_node = self.interruptions.is_some() && gate.takes_file();
+        restarts_node || gate.starts_controllers
+    }
+
+    /// A node that has taken the step needs no next file. Running controllers need theirs again for the next step.
     fn is_file_unneeded(&self) -> bool {
         self.done.is_some() && !self.query.gate.starts_controllers
     }
 
-    fn steps(&self) -> Vec<Action> {
+    fn actions_while_open(&self) -> Vec<Action> {
         let mut actions = (self.query.gate.actions)(self.query);
         if let Some(file) = NextFile::of_question(self.query.view()) {
             for action in &mut actions {
@@ -227,7 +256,7 @@ impl Inquiry for GateInquiry<'_> {
 
     fn advise(&self, case: &Case<'_>, _: &Judgement) -> Vec<Action> {
         if self.verdict == Verdict::Complete {
-            return self.steps();
+            return self.actions_while_open();
         }
         let refusal = Refusal {
             verdict: self.verdict,
@@ -249,7 +278,11 @@ impl Inquiry for GateInquiry<'_> {
     }
 
     fn cold_start(&self) -> Option<ColdStart> {
-        self.query.gate.cold_start.filter(|_| self.query.nodes.is_empty())
+        if self.query.nodes.is_empty() {
+            self.query.gate.cold_start
+        } else {
+            None
+        }
     }
 
     fn is_way_out(&self) -> bool {
@@ -265,17 +298,15 @@ impl Inquiry for GateInquiry<'_> {
         Permit {
             interrupted,
             next: next::next_nodes(self.query, rounds),
-            rounds: rounds.map(|it| it.nodes.clone()),
+            rounds: rounds.map(|rounds| rounds.nodes.clone()),
         }
     }
 
     fn reach(&self, case: &Case<'_>, verdict: Verdict) -> Reach {
         let file = tried_file(case.view(), &case.results, self.is_file_unneeded());
-        let starts_node =
-            self.interruptions.is_some() && self.query.gate.takes_file() || self.query.gate.starts_controllers;
         match file {
             Some(file) => reach_with_file(case.view(), file),
-            None if verdict == Verdict::Complete && starts_node => Reach {
+            None if verdict == Verdict::Complete && self.starts_node() => Reach {
                 not_tried: not_tried_without_file(case.view()),
                 ..Reach::default()
             },
@@ -284,15 +315,16 @@ impl Inquiry for GateInquiry<'_> {
     }
 
     fn nodes(&self, case: &Case<'_>) -> Vec<NodeStatus> {
-        self.whole
-            .as_ref()
-            .map_or_else(|| nodes(case.view()), |whole| whole.nodes.clone())
+        match &self.whole {
+            Some(whole) => whole.nodes.clone(),
+            None => nodes(case.view()),
+        }
     }
 
     fn progress(&self, case: &Case<'_>) -> Option<Progress> {
-        self.whole.as_ref().map_or_else(
-            || progress(&case.coverage.checks, &case.results),
-            |whole| whole.progress,
-        )
+        match &self.whole {
+            Some(whole) => whole.progress,
+            None => progress(&case.coverage.checks, &case.results),
+        }
     }
 }

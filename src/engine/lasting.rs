@@ -12,21 +12,21 @@ use crate::report::Warning;
 use crate::report::text::sentence;
 use crate::rules::lasting::{is_in_force, warning_checks};
 
-/// One warning for each check. `results` are those of the question.
+/// Returns one warning for each lasting check that fails, unless it already closes the gate in `results`.
 pub(super) fn warnings(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Warning> {
     let reported: BTreeSet<&str> = results
         .iter()
         .filter(|it| it.closes_gate())
         .map(|it| it.check.id)
         .collect();
-    // The finalization ends these spans on purpose.
-    let is_ending = |check: &Check| {
-        view.proposal.mode == Some(Mode::Controller)
-            && check.span == Span::Between(Period::DualWrite, Period::DualWrite)
-    };
-    let checks =
-        warning_checks().filter(|check| is_in_force(check, view) && !reported.contains(check.id) && !is_ending(check));
+    let checks = warning_checks()
+        .filter(|check| is_in_force(check, view) && !reported.contains(check.id) && !is_ending(check, view));
     checks.filter_map(|check| warning(check, view)).collect()
+}
+
+/// The finalization ends the dual write on purpose, so the checks of that period need no warning.
+fn is_ending(check: &Check, view: &ClusterView<'_>) -> bool {
+    view.proposal.mode == Some(Mode::Controller) && check.span == Span::Between(Period::DualWrite, Period::DualWrite)
 }
 
 fn warning(check: &'static Check, view: &ClusterView<'_>) -> Option<Warning> {

@@ -21,45 +21,68 @@ pub(crate) fn nodes(view: &ClusterView<'_>) -> Vec<NodeStatus> {
         versions.extend(subjects.into_iter().map(|subject| (subject, version.clone())));
     }
     let version = |subject: Subject| versions.get(&subject).cloned();
-    let broker = |id: &NodeId| {
-        let subject = Subject::Broker(*id);
-        let found = view.broker(*id).ok().map(|(node, _)| node);
-        let node = found.or_else(|| view.index.brokers.get(id)?.first().copied());
-        NodeStatus {
-            node: Some(subject),
-            endpoint: node.map(|node| node.endpoint.clone()),
-            reachable: node.is_some_and(Node::responds),
-            presence: presence(view, subject),
-            is_planned: false,
-            mode: BROKER_MODE
-                .read(view, subject)
-                .ok()
-                .filter(|mode| mode.upper.is_none())
-                .map(|mode| mode.value),
-            role: if roles(view, *id).is_combined() {
-                role(view, *id)
-            } else {
-                None
-            },
-            kafka_version: version(subject),
-            rack: rack(view, *id).ok().flatten().map(ToOwned::to_owned),
-        }
-    };
-    let controller = |id: NodeId| {
-        let node = view.index.controllers.get(&id).copied();
-        NodeStatus {
-            node: Some(Subject::Controller(id)),
-            endpoint: node.map(|node| node.endpoint.clone()),
-            reachable: node.is_some_and(Node::responds),
-            presence: presence(view, Subject::Controller(id)),
-            is_planned: node.is_some_and(|node| is_planned(node, view)),
-            mode: None,
-            role: role(view, id),
-            kafka_version: version(Subject::Controller(id)),
-            rack: None,
-        }
-    };
-    let unidentified = |(node, _): &(&Node, BTreeSet<NodeId>)| NodeStatus {
+    let controllers: BTreeSet<NodeId> = view
+        .known_controllers
+        .union(&view.expected_controllers)
+        .copied()
+        .collect();
+    let only_controllers = controllers.into_iter().filter(|id| !view.known_brokers.contains(id));
+    let brokers = view
+        .known_brokers
+        .iter()
+        .map(|id| broker_status(*id, version(Subject::Broker(*id)), view));
+    let controllers = only_controllers.map(|id| controller_status(id, version(Subject::Controller(id)), view));
+    let unidentified = view
+        .index
+        .unidentified
+        .iter()
+        .filter(|(node, _)| !is_listed(node, view))
+        .map(|(node, _)| unidentified_status(node, view));
+    brokers.chain(controllers).chain(unidentified).collect()
+}
+
+fn broker_status(id: NodeId, kafka_version: Option<String>, view: &ClusterView<'_>) -> NodeStatus {
+    let subject = Subject::Broker(id);
+    let found = view.broker(id).ok().map(|(node, _)| node);
+    let node = found.or_else(|| view.index.brokers.get(&id)?.first().copied());
+    NodeStatus {
+        node: Some(subject),
+        endpoint: node.map(|node| node.endpoint.clone()),
+        reachable: node.is_some_and(Node::responds),
+        presence: presence(view, subject),
+        is_planned: false,
+        mode: BROKER_MODE
+            .read(view, subject)
+            .ok()
+            .filter(|mode| mode.upper.is_none())
+            .map(|mode| mode.value),
+        role: if roles(view, id).is_combined() {
+            role(view, id)
+        } else {
+            None
+        },
+        kafka_version,
+        rack: rack(view, id).ok().flatten().map(ToOwned::to_owned),
+    }
+}
+
+fn controller_status(id: NodeId, kafka_version: Option<String>, view: &ClusterView<'_>) -> NodeStatus {
+    let node = view.index.controllers.get(&id).copied();
+    NodeStatus {
+        node: Some(Subject::Controller(id)),
+        endpoint: node.map(|node| node.endpoint.clone()),
+        reachable: node.is_some_and(Node::responds),
+        presence: presence(view, Subject::Controller(id)),
+        is_planned: node.is_some_and(|node| is_planned(node, view)),
+        mode: None,
+        role: role(view, id),
+        kafka_version,
+        rack: None,
+    }
+}
+
+fn unidentified_status(node: &Node, view: &ClusterView<'_>) -> NodeStatus {
+    NodeStatus {
         node: None,
         endpoint: Some(node.endpoint.clone()),
         reachable: node.responds(),
@@ -69,29 +92,12 @@ pub(crate) fn nodes(view: &ClusterView<'_>) -> Vec<NodeStatus> {
         role: None,
         kafka_version: None,
         rack: None,
-    };
-    let controllers: BTreeSet<NodeId> = view
-        .known_controllers
-        .union(&view.expected_controllers)
-        .copied()
-        .collect();
-    let only_controllers = controllers.into_iter().filter(|id| !view.known_brokers.contains(id));
-    // An address that responds belongs to a listed broker, such as one behind a load balancer.
-    let is_listed = |(node, _): &&(&Node, BTreeSet<NodeId>)| {
-        node.node_kind == NodeKind::Broker && node.responds() && !view.known_brokers.is_empty()
-    };
-    let unidentified = view
-        .index
-        .unidentified
-        .iter()
-        .filter(|node| !is_listed(node))
-        .map(unidentified);
-    view.known_brokers
-        .iter()
-        .map(broker)
-        .chain(only_controllers.map(controller))
-        .chain(unidentified)
-        .collect()
+    }
+}
+
+/// An address that responds belongs to a listed broker, such as one behind a load balancer.
+fn is_listed(node: &Node, view: &ClusterView<'_>) -> bool {
+    node.node_kind == NodeKind::Broker && node.responds() && !view.known_brokers.is_empty()
 }
 
 fn role(view: &ClusterView<'_>, id: NodeId) -> Option<ControllerRole> {

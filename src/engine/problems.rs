@@ -1,4 +1,14 @@
-//! Root causes that a person must fix. A node that is down explains many other findings, which are left out.
+//! Finds the root causes that a person must fix. A node that is down explains many other findings, which are left out.
+//!
+//! `find_problems` collects the problems in this order:
+//!
+//! 1. Outages. Nodes that can't be queried for the same reason share one problem.
+//! 2. Dangers, which are the heaviest of the blocked results.
+//! 3. Failed checks and, if the verdict is unknown, the reasons for unknown values, unless an outage explains them.
+//! 4. A ZooKeeper that is wrong or can't be read, if there is any other problem.
+//!
+//! From step 2 on, a problem is merged into an earlier one with the same id. At the end, mere consequences are removed,
+//! and the rest is sorted: dangers first, then by severity. The sort is stable, so the order above breaks ties.
 
 use std::collections::BTreeSet;
 
@@ -29,7 +39,7 @@ use crate::rules::restarts::start_obstacles::if_start_fails;
 use crate::rules::topics::reported::brokers_without_replicas;
 use crate::text::shell;
 
-/// Dangers first, then by severity. The reasons for unknown values are only problems if `verdict` is unknown.
+/// Returns the dangers first, and then the other problems by severity.
 pub(crate) fn find_problems(
     verdict: Verdict,
     results: &[CheckResult],
@@ -37,15 +47,15 @@ pub(crate) fn find_problems(
     view: &ClusterView<'_>,
 ) -> Vec<Problem> {
     let mut problems = outage_problems(results, outages, view);
-    let of_outages = problems.len();
+    let outage_count = problems.len();
     for danger in dangers(results) {
         let severity = danger.check.severity().unwrap_or(Severity::Critical);
         add(&mut problems, finding_problem(danger, severity, fix(danger, view)));
     }
-    for result in results
-        .iter()
-        .filter(|it| !outages.iter().any(|outage| stands_for(outage, it)))
-    {
+    for result in results {
+        if outages.iter().any(|outage| stands_for(outage, result)) {
+            continue;
+        }
         let problem = match result.finding.status {
             FindingStatus::NotYet => failure_problem(result, outages, view),
             FindingStatus::Unknown if verdict == Verdict::Unknown => unknown_problem(result, outages, view),
@@ -57,15 +67,13 @@ pub(crate) fn find_problems(
     }
     // Without ZooKeeper, the other problems can't be repaired.
     if !problems.is_empty() {
-        for problem in results
-            .iter()
-            .filter(|it| lacks_zookeeper(it))
-            .filter_map(|it| unknown_problem(it, &[], view))
-        {
-            add(&mut problems, problem);
+        for result in results.iter().filter(|result| lacks_zookeeper(result)) {
+            if let Some(problem) = unknown_problem(result, &[], view) {
+                add(&mut problems, problem);
+            }
         }
     }
-    problems.iter_mut().skip(of_outages).for_each(mention_other_nodes);
+    problems.iter_mut().skip(outage_count).for_each(mention_other_nodes);
     keep_root_causes(&mut problems);
     raise_causes(&mut problems, results);
     let dangers: BTreeSet<&str> = dangers(results).map(|danger| danger.finding.id).collect();
@@ -85,35 +93,38 @@ fn lacks_zookeeper(result: &CheckResult) -> bool {
 
 /// A cause is as severe as its worst symptom, so that it stays ahead of it.
 fn raise_causes(problems: &mut [Problem], results: &[CheckResult]) {
-    for symptom in results.iter().filter(|it| it.has_failed()) {
+    for symptom in results.iter().filter(|result| result.has_failed()) {
         let Some(severity) = symptom.check.severity() else {
             continue;
         };
-        let is_cause = |id: &str| symptom.check.symptom_of.iter().any(|cause| cause.id == id);
-        for cause in problems.iter_mut().filter(|problem| is_cause(problem.id)) {
+        for cause in problems.iter_mut().filter(|problem| is_cause_of(problem, symptom)) {
             cause.severity = cause.severity.max(severity);
         }
     }
 }
 
-/// The outage of a node stands for all its findings.
-fn stands_for(outage: &Outage, result: &CheckResult) -> bool {
-    outage.node == Some(result.finding.subject) || outage.is_unnamed_controller && outage.check() == result.check.id
+fn is_cause_of(problem: &Problem, symptom: &CheckResult) -> bool {
+    symptom.check.symptom_of.iter().any(|cause| cause.id == problem.id)
 }
 
+/// The outage of a node stands for all its findings.
+fn stands_for(outage: &Outage, result: &CheckResult) -> bool {
+    outage.node == Some(result.finding.subject) || (outage.is_unnamed_controller && outage.check() == result.check.id)
+}
+
+/// Removes the problems that only follow from another one. A mix-up of clusters replaces all other problems.
 fn keep_root_causes(problems: &mut Vec<Problem>) {
-    if problems
+    let explains_expiry = problems
         .iter()
-        .any(|problem| purposes::explains_expired_certificate(problem.id))
-    {
-        let is_controller = |node: &Subject| matches!(node, Subject::Controller(_));
-        problems.retain(|problem| problem.id != ErrorKind::TlsExpired.id() || !problem.nodes.iter().any(is_controller));
+        .any(|problem| purposes::explains_expired_certificate(problem.id));
+    if explains_expiry {
+        problems.retain(|problem| !is_expired_controller_certificate(problem));
     }
-    if let Some(cause) = problems
+    let mix_up = problems
         .iter()
         .map(|problem| problem.id)
-        .find(|id| MixUp::of(id) != MixUp::None)
-    {
+        .find(|id| MixUp::of(id) != MixUp::None);
+    if let Some(cause) = mix_up {
         problems.retain(|problem| problem.id == cause);
     } else if problems.len() > 1 {
         // If no node responds, no node is expected either. That is a consequence of the other problem.
@@ -121,7 +132,11 @@ fn keep_root_causes(problems: &mut Vec<Problem>) {
     }
 }
 
-/// The message of a check is about the first node that has failed it.
+fn is_expired_controller_certificate(problem: &Problem) -> bool {
+    problem.id == ErrorKind::TlsExpired.id() && problem.nodes.iter().any(|node| matches!(node, Subject::Controller(_)))
+}
+
+/// The message of a check only names the first node that has failed it, so this adds the others.
 fn mention_other_nodes(problem: &mut Problem) {
     if let (Fix::Advice(_), [_, others @ ..]) = (&problem.fix, problem.nodes.as_slice())
         && !others.is_empty()
@@ -130,44 +145,56 @@ fn mention_other_nodes(problem: &mut Problem) {
     }
 }
 
-/// What blocks the next step. Guards outweigh checks, and nodes of two clusters outweigh every other danger.
+/// The blocked results with the highest weight.
 pub(crate) fn dangers(results: &[CheckResult]) -> impl Iterator<Item = &CheckResult> {
-    let weight = |it: &CheckResult| (MixUp::of(it.finding.id), it.check.is_guard());
-    let blocked = || results.iter().filter(|it| it.finding.status == FindingStatus::Blocked);
-    let heaviest = blocked().map(weight).max();
-    blocked().filter(move |it| Some(weight(it)) == heaviest)
+    let blocked = || {
+        results
+            .iter()
+            .filter(|result| result.finding.status == FindingStatus::Blocked)
+    };
+    let heaviest = blocked().map(danger_weight).max();
+    blocked().filter(move |result| Some(danger_weight(result)) == heaviest)
+}
+
+/// Guards outweigh checks, and nodes of two clusters outweigh every other danger.
+fn danger_weight(result: &CheckResult) -> (MixUp, bool) {
+    (MixUp::of(result.finding.id), result.check.is_guard())
 }
 
 /// One problem for all nodes with the same kind of error. The first one also names what the outages do to clients.
 fn outage_problems(results: &[CheckResult], outages: &[Outage], view: &ClusterView<'_>) -> Vec<Problem> {
-    let mut groups: Vec<Vec<&Outage>> = Vec::new();
-    for outage in outages {
-        match groups
-            .iter_mut()
-            .find(|group| group.first().is_some_and(|other| is_alike(outage, other)))
-        {
-            Some(group) => group.push(outage),
-            None => groups.push(vec![outage]),
-        }
-    }
-    let mut problems: Vec<Problem> = groups
+    let mut problems: Vec<Problem> = group_alike(outages)
         .iter()
         .filter_map(|group| Some(group_problem(group.first()?, group, view)))
         .collect();
     let consequences = critical_consequences(results, outages, view);
-    if let Some(first) = problems
-        .first_mut()
-        .filter(|_| !consequences.is_empty() || has_lost_all_brokers(outages, view))
+    if let Some(first) = problems.first_mut()
+        && (!consequences.is_empty() || has_lost_all_brokers(outages, view))
     {
         first.severity = Severity::Critical;
-        first
-            .topics
-            .extend(critical_symptoms(results, outages, view).flat_map(|it| it.finding.topics.iter().cloned()));
-        first
-            .message
-            .extend(consequences.iter().flat_map(|consequence| [" ", consequence]));
+        for symptom in critical_symptoms(results, outages, view) {
+            first.topics.extend(symptom.finding.topics.iter().cloned());
+        }
+        for consequence in &consequences {
+            first.message.push(' ');
+            first.message.push_str(consequence);
+        }
     }
     problems
+}
+
+fn group_alike(outages: &[Outage]) -> Vec<Vec<&Outage>> {
+    let mut groups: Vec<Vec<&Outage>> = Vec::new();
+    for outage in outages {
+        let alike = groups
+            .iter_mut()
+            .find(|group| group.first().is_some_and(|other| is_alike(outage, other)));
+        match alike {
+            Some(group) => group.push(outage),
+            None => groups.push(vec![outage]),
+        }
+    }
+    groups
 }
 
 fn is_alike(one: &Outage, other: &Outage) -> bool {
@@ -184,7 +211,7 @@ fn critical_consequences(results: &[CheckResult], outages: &[Outage], view: &Clu
         return Vec::new();
     }
     let messages: Vec<String> = critical_symptoms(results, outages, view)
-        .map(|it| it.finding.message())
+        .map(|result| result.finding.message())
         .collect();
     if messages.is_empty() && has_lost_quorum(outages, view) {
         vec!["The controller quorum has no majority.".to_owned()]
@@ -198,10 +225,10 @@ fn critical_symptoms<'a>(
     outages: &[Outage],
     view: &ClusterView<'_>,
 ) -> impl Iterator<Item = &'a CheckResult> {
-    results.iter().filter(|it| {
-        it.finding.status == FindingStatus::NotYet
-            && it.check.severity() == Some(Severity::Critical)
-            && outages_explain(outages, it.check, view)
+    results.iter().filter(|result| {
+        result.finding.status == FindingStatus::NotYet
+            && result.check.severity() == Some(Severity::Critical)
+            && outages_explain(outages, result.check, view)
     })
 }
 
@@ -210,77 +237,11 @@ fn may_hang_in_start(node: Subject, view: &ClusterView<'_>) -> bool {
     view.contact(node) == Contact::Refused && brokers_without_replicas(view).any(|id| node == Subject::Broker(id))
 }
 
+/// The problem of outages that are alike. `first` is the first outage of `group`.
 fn group_problem(first: &Outage, group: &[&Outage], view: &ClusterView<'_>) -> Problem {
-    let kind = first.error.kind;
     let nodes: Vec<Subject> = group.iter().filter_map(|outage| outage.node).collect();
-    let addresses = group
-        .iter()
-        .filter_map(|outage| Some(outage.endpoint.as_ref()?.to_string()));
-    let names = if nodes.is_empty() {
-        join(&addresses.collect::<Vec<_>>())
-    } else {
-        list(&nodes)
-    };
-    let names = match (first.is_unnamed_controller, group.len()) {
-        (false, _) => names,
-        (true, 1) => format!("the controller at {names}"),
-        (true, _) => format!("the controllers at {names}"),
-    };
-    let (one, several) = state(first);
-    let state = if group.len() == 1 || count_nodes(&nodes) == 1 {
-        one
-    } else {
-        several
-    };
-    let is_running = group.iter().all(|outage| outage.responds_as_broker());
-    let clause = if is_running {
-        format!("this host reaches only the broker port of {}", list_processes(&nodes))
-    } else {
-        format!("{names} {state}")
-    };
-    let reason = &first.error.message;
-    let message = match group {
-        [
-            Outage {
-                node: Some(node),
-                endpoint: Some(endpoint),
-                ..
-            },
-        ] if !is_running => {
-            format!("{node} ({endpoint}) {state}: {reason}")
-        }
-        _ if nodes.is_empty() && !first.is_unnamed_controller => format!("{names}: {reason}"),
-        [
-            Outage {
-                endpoint: Some(endpoint),
-                node: Some(_),
-                life,
-                ..
-            },
-            ..,
-        ] if life.is_out_of_reach() && first.contact().is_network_failure() && !is_running => {
-            format!("{clause}: {reason} (for example {endpoint})")
-        }
-        _ => format!("{clause}: {reason}"),
-    };
-    let alias = group
-        .iter()
-        .find_map(|outage| Some((outage.node?.id()?, outage.alias.as_ref()?)));
-    let fix = match kind {
-        _ if let Some((id, address)) = alias => Action::plain(&NAME_BROKER_ADDRESSES)
-            .with("example", shell::quote(&format!("{id}@{address}")))
-            .into(),
-        _ if is_running => Action::plain(&REACH_CONTROLLER_PORT).into(),
-        ErrorKind::Unreachable if first.node.is_some_and(|node| may_hang_in_start(node, view)) => {
-            Action::plain(&CHECK_START_OR_FIREWALL)
-                .with_cautions([if_start_fails(&nodes, view).about(nodes.clone())])
-                .into()
-        }
-        ErrorKind::NoAddress => Action::new(&START, &nodes, view).into(),
-        ErrorKind::Ambiguous if first.node.is_some() => Action::plain(&SEPARATE_ADDRESSES).into(),
-        ErrorKind::Ambiguous => Action::plain(&CORRECT_ID_OF_ADDRESS).into(),
-        kind => Fix::Error(kind),
-    };
+    let (clause, message) = describe_group(first, group, &nodes);
+    let fix = group_fix(first, group, &nodes, view);
     Problem {
         id: first.id(),
         check: (first.contact() == Contact::NoAddress).then(|| first.check()),
@@ -294,6 +255,85 @@ fn group_problem(first: &Outage, group: &[&Outage], view: &ClusterView<'_>) -> P
         },
         message: sentence(message),
         fix,
+    }
+}
+
+/// Names the nodes of the group, or their addresses if no id is known.
+fn name_group(first: &Outage, group: &[&Outage], nodes: &[Subject]) -> String {
+    let names = if nodes.is_empty() {
+        let addresses = group
+            .iter()
+            .filter_map(|outage| Some(outage.endpoint.as_ref()?.to_string()));
+        join(&addresses.collect::<Vec<_>>())
+    } else {
+        list(nodes)
+    };
+    if !first.is_unnamed_controller {
+        names
+    } else if group.len() == 1 {
+        format!("the controller at {names}")
+    } else {
+        format!("the controllers at {names}")
+    }
+}
+
+/// Returns the clause for the summary, and the message, which also has the error.
+fn describe_group(first: &Outage, group: &[&Outage], nodes: &[Subject]) -> (String, String) {
+    let names = name_group(first, group, nodes);
+    let (one, several) = state(first);
+    let state = if group.len() == 1 || count_nodes(nodes) == 1 {
+        one
+    } else {
+        several
+    };
+    let is_running = group.iter().all(|outage| outage.responds_as_broker());
+    let clause = if is_running {
+        format!("this host reaches only the broker port of {}", list_processes(nodes))
+    } else {
+        format!("{names} {state}")
+    };
+    let reason = &first.error.message;
+    let message = if let (Some(node), Some(endpoint)) = (&first.node, &first.endpoint)
+        && !is_running
+    {
+        if group.len() == 1 {
+            format!("{node} ({endpoint}) {state}: {reason}")
+        } else if first.life.is_out_of_reach() && first.contact().is_network_failure() {
+            format!("{clause}: {reason} (for example {endpoint})")
+        } else {
+            format!("{clause}: {reason}")
+        }
+    } else if nodes.is_empty() && !first.is_unnamed_controller {
+        format!("{names}: {reason}")
+    } else {
+        format!("{clause}: {reason}")
+    };
+    (clause, message)
+}
+
+fn group_fix(first: &Outage, group: &[&Outage], nodes: &[Subject], view: &ClusterView<'_>) -> Fix {
+    let alias = group
+        .iter()
+        .find_map(|outage| Some((outage.node?.id()?, outage.alias.as_ref()?)));
+    if let Some((id, address)) = alias {
+        let example = format!("{id}@{address}");
+        return Action::plain(&NAME_BROKER_ADDRESSES)
+            .with("example", shell::quote(&example))
+            .into();
+    }
+    if group.iter().all(|outage| outage.responds_as_broker()) {
+        return Action::plain(&REACH_CONTROLLER_PORT).into();
+    }
+    match first.error.kind {
+        ErrorKind::Unreachable if first.node.is_some_and(|node| may_hang_in_start(node, view)) => {
+            Action::plain(&CHECK_START_OR_FIREWALL)
+                .with_cautions([if_start_fails(nodes, view).about(nodes.to_vec())])
+                .into()
+        }
+        ErrorKind::NoAddress => Action::new(&START, nodes, view).into(),
+        ErrorKind::Ambiguous if first.node.is_some() => Action::plain(&SEPARATE_ADDRESSES).into(),
+        ErrorKind::Ambiguous => Action::plain(&CORRECT_ID_OF_ADDRESS).into(),
+        kind => Fix::Error(kind),
     }
 }
 
@@ -319,25 +359,29 @@ fn has_lost_quorum(outages: &[Outage], view: &ClusterView<'_>) -> bool {
 }
 
 fn has_lost_all_brokers(outages: &[Outage], view: &ClusterView<'_>) -> bool {
-    let is_down = |id: &NodeId| {
-        outages
-            .iter()
-            .any(|it| it.node == Some(Subject::Broker(*id)) && it.life.may_have_failed())
-    };
-    !view.known_brokers.is_empty() && view.known_brokers.iter().all(is_down)
+    !view.known_brokers.is_empty() && view.known_brokers.iter().all(|id| may_be_down(*id, outages))
+}
+
+fn may_be_down(broker: NodeId, outages: &[Outage]) -> bool {
+    outages
+        .iter()
+        .any(|outage| outage.node == Some(Subject::Broker(broker)) && outage.life.may_have_failed())
 }
 
 /// `None` if the failure only means that the next step is due, or if a node that is down explains it.
 fn failure_problem(result: &CheckResult, outages: &[Outage], view: &ClusterView<'_>) -> Option<Problem> {
-    let is_explained = is_node_missing(outages);
-    let severity = result
-        .check
-        .severity()
-        .filter(|_| !(is_explained && outages_explain(outages, result.check, view)));
-    if let Some(severity) = severity {
-        return Some(finding_problem(result, severity, fix(result, view)));
+    let lacks_node = is_node_missing(outages);
+    if let Some(severity) = result.check.severity() {
+        let is_explained = lacks_node && outages_explain(outages, result.check, view);
+        if !is_explained {
+            return Some(finding_problem(result, severity, fix(result, view)));
+        }
     }
-    let (condition, nodes) = result.finding.unmet_driver_condition().filter(|_| !is_explained)?;
+    if lacks_node {
+        return None;
+    }
+    // The failure is still a problem if Kafka's migration driver waits for a condition that has a severity.
+    let (condition, nodes) = result.finding.unmet_driver_condition()?;
     let problem = finding_problem(result, condition.severity?, Action::new(&condition.remedy, nodes, view));
     Some(Problem {
         nodes: nodes.to_vec(),
@@ -367,7 +411,7 @@ pub(crate) fn unknown_problem(result: &CheckResult, outages: &[Outage], view: &C
         return Some(problem);
     };
     let fix = match result.finding.evidence.as_ref().map(|evidence| &evidence.source) {
-        // The text of the error is about Kafka's listeners.
+        // The usual fix for this error is about Kafka's listeners, and doesn't fit a metrics endpoint.
         Some(Source::Metrics { url, .. }) if Contact::after(kind).is_connection_failure() => {
             Action::plain(&CHECK_METRICS_ENDPOINT).with("url", url).into()
         }

@@ -1,4 +1,10 @@
-//! Clauses about the results of checks, for the answer in one sentence.
+//! Chooses the clause for the answer in one sentence, such as `Not yet: 2 of 3 brokers run KRaft`.
+//!
+//! The summary of a node quotes one finding whose status has decided the verdict, or the first problem if the verdict
+//! is unknown. The summary of a stage describes one check: a step that is due, or else the first check with several
+//! subjects. It counts the nodes that pass this check, and quotes the worst finding if a count would say nothing.
+//!
+//! To find the worst finding of a check, `describe` relies on results that are sorted worst first.
 
 use std::collections::BTreeMap;
 
@@ -18,18 +24,25 @@ pub(crate) fn summarize_node(
     results: &[CheckResult],
     problems: &[Problem],
 ) -> Summary {
-    let status = decisive(verdict);
-    let is_check = |it: &&CheckResult| !it.check.is_guard();
-    let findings = || results.iter().filter(|it| it.finding.status == status);
-    // Health checks cover the whole cluster, and come first.
-    let is_headline = |it: &&CheckResult| it.finding.subject == node && it.check.severity().is_none();
-    let finding = match verdict {
-        Verdict::Blocked => findings().next(),
-        _ => findings().find(is_headline).or(findings().find(is_check)),
+    let clause = match first_clause(problems) {
+        Some(problem) if verdict == Verdict::Unknown => Some(problem),
+        _ => headline_result(node, verdict, results).map(|result| result.finding.clause()),
     };
-    let problem = first_clause(problems).filter(|_| verdict == Verdict::Unknown);
-    let clause = problem.or_else(|| finding.map(|it| it.finding.clause()));
     summarize(verdict, clause.unwrap_or_default())
+}
+
+/// The result that the summary of a node quotes. It has the status that has decided the verdict.
+fn headline_result(node: Subject, verdict: Verdict, results: &[CheckResult]) -> Option<&CheckResult> {
+    let status = decisive(verdict);
+    let mut deciding = results.iter().filter(|result| result.finding.status == status);
+    if verdict == Verdict::Blocked {
+        return deciding.next();
+    }
+    // Health checks come first in the results, but they cover the whole cluster. So a step of the node is preferred.
+    let own_step = deciding
+        .clone()
+        .find(|result| result.finding.subject == node && result.check.severity().is_none());
+    own_step.or_else(|| deciding.find(|result| !result.check.is_guard()))
 }
 
 pub(crate) fn first_clause(problems: &[Problem]) -> Option<Clause> {
@@ -55,7 +68,11 @@ pub(crate) fn summarize_health(verdict: Verdict, clause: Clause) -> Summary {
     }
 }
 
+/// The summary for a probe in which no node has responded. `None` if any node has.
 pub(crate) fn no_response(view: &ClusterView<'_>) -> Option<Summary> {
+    if view.any_response() {
+        return None;
+    }
     let has_brokers = view.probe.nodes_of(NodeKind::Broker).next().is_some();
     let noun = if has_brokers { "broker" } else { "controller" };
     let is_lost = ZOOKEEPER_LOST_CLUSTER.truth(view, Subject::Cluster).is_proven();
@@ -64,9 +81,13 @@ pub(crate) fn no_response(view: &ClusterView<'_>) -> Option<Summary> {
     } else {
         ""
     };
-    (!view.any_response()).then(|| Summary::new(None, Clause::new(format!("can't reach any {noun}{cause}"))))
+    Some(Summary::new(
+        None,
+        Clause::new(format!("can't reach any {noun}{cause}")),
+    ))
 }
 
+/// The status of the findings that lead to this verdict.
 fn decisive(verdict: Verdict) -> FindingStatus {
     match verdict {
         Verdict::Complete | Verdict::Done => FindingStatus::Pass,
@@ -78,46 +99,58 @@ fn decisive(verdict: Verdict) -> FindingStatus {
 
 /// Describes how far the stage is: the first step that is due, or else the number of nodes that have taken it.
 pub(crate) fn stage_clause(checks: &[Check], verdict: Verdict, results: &[CheckResult]) -> Option<Clause> {
-    let due = failing_clause(checks, results).filter(|_| verdict == Verdict::NotYet);
-    let headline = || {
-        checks
-            .iter()
-            .find(|check| !check.scope.is_singleton())
-            .and_then(|check| describe(check, results))
-    };
-    due.or_else(headline)
+    if verdict == Verdict::NotYet
+        && let Some(due) = failing_clause(checks, results)
+    {
+        return Some(due);
+    }
+    let headline = checks.iter().find(|check| !check.scope.is_singleton())?;
+    describe(headline, results)
 }
 
-/// The first failed check that isn't a problem.
+/// Describes a step that is due: the first one that some nodes have already taken, or else the first one.
 pub(crate) fn failing_clause(checks: &[Check], results: &[CheckResult]) -> Option<Clause> {
-    let has_failed = |check: &&Check| {
-        let mut findings = results.iter().map(|it| &it.finding);
-        check.severity().is_none()
-            && findings.any(|finding| finding.id == check.id && finding.status == FindingStatus::NotYet)
-    };
-    let is_partly_done = |check: &&Check| !check.scope.is_singleton() && count_passed(check, results).passed > 0;
-    let failed = || checks.iter().filter(has_failed);
-    failed()
-        .find(is_partly_done)
-        .or(failed().next())
-        .and_then(|check| describe(check, results))
+    let due = || checks.iter().filter(|check| is_due_step(check, results));
+    let partly_done = due().find(|check| is_partly_done(check, results));
+    describe(partly_done.or_else(|| due().next())?, results)
+}
+
+/// Whether the check has failed, and its failure isn't a problem.
+fn is_due_step(check: &Check, results: &[CheckResult]) -> bool {
+    check.severity().is_none()
+        && results
+            .iter()
+            .any(|result| result.finding.id == check.id && result.has_failed())
+}
+
+fn is_partly_done(check: &Check, results: &[CheckResult]) -> bool {
+    !check.scope.is_singleton() && count_passed(check, results).passed > 0
 }
 
 /// Counts the nodes that have taken the step, or else those that pass the first check with several subjects.
 pub(crate) fn progress(checks: &[&Check], results: &[CheckResult]) -> Option<Progress> {
-    let of_nodes = || checks.iter().filter(|check| !check.scope.is_singleton());
-    let check = of_nodes()
+    let node_checks = || checks.iter().filter(|check| !check.scope.is_singleton());
+    let check = node_checks()
         .find(|check| check.failure == Failure::StepDue)
-        .or_else(|| of_nodes().next())?;
-    let has_no_subjects = |it: &CheckResult| it.finding.id == check.id && it.finding.subject == Subject::Quorum;
+        .or_else(|| node_checks().next())?;
     let progress = count_passed(check, results);
-    (progress.of > 0 && !results.iter().any(has_no_subjects)).then_some(progress)
+    if progress.of == 0 || has_no_subjects(check, results) {
+        return None;
+    }
+    Some(progress)
+}
+
+/// If no node is known for a check about nodes, its only result is about the quorum.
+fn has_no_subjects(check: &Check, results: &[CheckResult]) -> bool {
+    results
+        .iter()
+        .any(|result| result.finding.id == check.id && result.finding.subject == Subject::Quorum)
 }
 
 fn count_passed(check: &Check, results: &[CheckResult]) -> Progress {
     // A combined node counts once, and passes if both its roles do.
     let mut passes: BTreeMap<Option<NodeId>, bool> = BTreeMap::new();
-    for finding in results.iter().map(|it| &it.finding) {
+    for finding in results.iter().map(|result| &result.finding) {
         if finding.id == check.id && finding.status != FindingStatus::Skipped {
             *passes.entry(finding.subject.id()).or_insert(true) &= finding.status == FindingStatus::Pass;
         }
@@ -128,11 +161,12 @@ fn count_passed(check: &Check, results: &[CheckResult]) -> Progress {
     }
 }
 
+/// Counts the nodes that pass the check, or quotes its worst finding if a count would say nothing.
 fn describe(check: &Check, results: &[CheckResult]) -> Option<Clause> {
     // Findings are sorted worst first.
     let worst = results
         .iter()
-        .map(|it| &it.finding)
+        .map(|result| &result.finding)
         .find(|finding| finding.id == check.id)?;
     let Progress { passed, of: total } = count_passed(check, results);
     let is_unknown = passed == 0 && worst.status == FindingStatus::Unknown;
@@ -147,11 +181,13 @@ fn describe(check: &Check, results: &[CheckResult]) -> Option<Clause> {
     )))
 }
 
-/// Such as `2 of 3` or `all 3`.
+/// Words a count, such as `2 of 3`, `both` or `all 3`.
 pub(crate) fn count(passed: usize, total: usize) -> String {
-    match (passed == total, total) {
-        (true, 2) => "both".to_owned(),
-        (true, _) => format!("all {total}"),
-        (false, _) => format!("{passed} of {total}"),
+    if passed != total {
+        format!("{passed} of {total}")
+    } else if total == 2 {
+        "both".to_owned()
+    } else {
+        format!("all {total}")
     }
 }

@@ -13,7 +13,8 @@ use crate::framework::scope::Scope;
 use crate::probe::snapshot::Waiver;
 use crate::report::action::Action;
 
-/// Names the node if there is a single one, and if all nodes that must come first are known.
+/// The question for a gate. It names the node if there is a single one, and if all nodes that must come first are
+/// known.
 pub(crate) fn gate_for(name: &'static str, nodes: &[Subject], are_others_known: bool) -> Question {
     let gate = Question::gate(name);
     if nodes.len() == 1 && are_others_known {
@@ -29,6 +30,18 @@ struct Group {
     config: Option<ConfigChange>,
     nodes: Vec<Subject>,
     solves: Vec<&'static str>,
+}
+
+impl Group {
+    fn into_action(self, view: &ClusterView<'_>) -> Action {
+        let action = Action::new(self.chosen.remedy, &restart_order(self.nodes, view), view);
+        Action {
+            explain: self.chosen.explain,
+            solves: self.solves,
+            config: self.config,
+            ..action
+        }
+    }
 }
 
 /// One action for each group of findings.
@@ -77,21 +90,7 @@ pub(crate) fn merge_chosen<'a>(
             }),
         }
     }
-    let to_action = |Group {
-                         chosen,
-                         config,
-                         nodes,
-                         solves,
-                     }| {
-        let action = Action::new(chosen.remedy, &restart_order(nodes, view), view);
-        Action {
-            explain: chosen.explain,
-            solves,
-            config,
-            ..action
-        }
-    };
-    groups.into_iter().map(to_action).collect()
+    groups.into_iter().map(|group| group.into_action(view)).collect()
 }
 
 fn targets(subject: Subject, remedy: &Remedy, view: &ClusterView<'_>) -> Vec<Subject> {
@@ -121,8 +120,9 @@ fn leader(view: &ClusterView<'_>) -> Option<Subject> {
     view.live_leader().ok().map(|leader| Subject::Controller(leader.id()))
 }
 
-/// A precondition must not stay closed for what a person has decided, or for what its own action cures.
-/// Neither must the question that was `asked`, if the advice refers to it again.
+/// Passes accepted risks on to the questions in the action. A precondition must not stay closed because of a risk that
+/// a person has accepted, or that its own action cures. The same applies to the question that was `asked`, if the
+/// advice refers to it again.
 pub(crate) fn pass_on_waivers(action: &mut Action, asked: &Question, view: &ClusterView<'_>) {
     let of_cautions = action
         .cautions
@@ -152,7 +152,7 @@ fn is_lasting(waiver: Waiver, view: &ClusterView<'_>) -> bool {
     match waiver {
         // The risk of a restart is accepted for one broker at a time.
         Waiver::MayRestart => false,
-        // Once the missing brokers are back, it would only hide the next broker that restarts.
+        // Once the missing brokers are back, this waiver would only hide the next broker that restarts.
         Waiver::BrokerAnswers => view.known_brokers.iter().any(|id| view.broker(*id).is_err()),
         _ => true,
     }

@@ -1,4 +1,17 @@
 //! Finds what to do next, from the remedies of the failed checks.
+//!
+//! The first case that applies decides:
+//!
+//! 1. There is a danger, and the advice is its remedy. If that is a restart and no node may stop now, the repairs that
+//!    make the restart harmless replace it.
+//! 2. No node responds, so no check has advice.
+//! 3. Nodes can't be queried. The advice is to start those that are down, after the repairs that can't wait for them.
+//! 4. Checks with a severity have failed, and the advice is their remedies.
+//! 5. Nothing is urgent, and the advice is the steps that are due.
+//!
+//! A repair that stops nodes is limited to the nodes that may stop now, and names `gate restart` as its precondition.
+//! `postponed_restarts` and `recover_nodes` make an exception if there is no other repair. If ZooKeeper is down, its
+//! start comes before the repairs. A symptom gets no action while its cause remains, except for the advice to wait.
 
 use crate::engine::advice::actions::{ChooseRemedy, merge_chosen, merge_remedies};
 use crate::engine::advice::recovery::{after_zookeeper, start_nodes};
@@ -23,16 +36,17 @@ use crate::rules::replicas::rescue;
 use crate::rules::restarts::harms::{MAY_STOP, controllers_without_flag};
 use crate::rules::restarts::permission::gate_restart;
 
-/// The topic of `explain`.
+/// The topic of `explain` for the actions of a rescue.
 const LOST_DISK: &str = "lost-disk";
 
 /// What comes before any step, in three parts.
 #[derive(Default)]
 struct Urgent {
-    /// Doesn't even wait for ZooKeeper.
+    /// These actions come even before the start of ZooKeeper.
     first: Vec<Action>,
     /// What makes the cluster healthy, which needs ZooKeeper. `None` if that isn't the goal now.
     repairs: Option<Vec<Action>>,
+    /// The remedies of dangers that stop no node.
     last: Vec<Action>,
 }
 
@@ -67,24 +81,25 @@ pub(crate) fn urgent_actions(
     Some(actions)
 }
 
+/// The steps that rescue partitions whose last copy was on a lost disk.
 fn rescues(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Action> {
     // While a danger has other remedies, the metadata that the brokers report might be wrong.
     if dangers(results).any(|danger| danger.check.remedy.kind != RemedyKind::StartWithDisk) {
         return Vec::new();
     }
     let solves: Vec<&str> = purposes::SOLVED_BY_RESCUE.iter().map(|check| check.id).collect();
-    let to_action = |(broker, remedy)| Action {
-        solves: solves.clone(),
-        ..Action::new(remedy, &[broker], view)
-    };
-    rescue::steps(view)
-        .into_iter()
-        .map(to_action)
-        .map(|action| action.explained_by(LOST_DISK))
-        .collect()
+    let mut actions = Vec::new();
+    for (broker, remedy) in rescue::steps(view) {
+        let action = Action {
+            solves: solves.clone(),
+            ..Action::new(remedy, &[broker], view)
+        };
+        actions.push(action.explained_by(LOST_DISK));
+    }
+    actions
 }
 
-/// Every step requires a healthy cluster.
+/// Plans the repairs of a cluster without dangers. They are urgent, because every step requires a healthy cluster.
 fn restore_health(results: &[CheckResult], outages: &[Outage], view: &ClusterView<'_>) -> Urgent {
     let repairs = if outages.is_empty() {
         let cures = cure_failures(results, view);
@@ -94,7 +109,7 @@ fn restore_health(results: &[CheckResult], outages: &[Outage], view: &ClusterVie
             cures
         }
     } else {
-        let pressing = failures(results).filter(|it| is_pressing(it, outages, view));
+        let pressing = failures(results).filter(|result| is_pressing(result, outages, view));
         let pressing = restarts_first(merge_remedies(pressing, view), view);
         [pressing, recover_nodes(results, outages, view)].concat()
     };
@@ -105,14 +120,16 @@ fn restore_health(results: &[CheckResult], outages: &[Outage], view: &ClusterVie
     }
 }
 
-/// What the failed nodes don't explain, and an election that can end the migration, don't wait for these nodes.
+/// Whether the repair can't wait for the nodes that are down. That applies to a critical failure that these nodes don't
+/// explain, and to an urgent restart, such as one before an election that can end the migration.
 fn is_pressing(failure: &CheckResult, outages: &[Outage], view: &ClusterView<'_>) -> bool {
     let is_critical = failure.check.severity() == Some(Severity::Critical);
     let is_unexplained = is_critical && !outages_explain(outages, failure.check, view);
     is_unexplained || failure.check.remedy.kind == RemedyKind::UrgentRestart
 }
 
-/// Without a leader, the next election decides whether the migration ends.
+/// Restarts the controllers that lack the migration flag if there is no leader, because the next election then decides
+/// whether the migration ends.
 fn restore_flags(view: &ClusterView<'_>) -> Vec<Action> {
     if view.live_leader().is_ok() {
         return Vec::new();
@@ -126,12 +143,13 @@ fn restore_flags(view: &ClusterView<'_>) -> Vec<Action> {
 
 /// The steps that the failed checks stand for.
 pub(crate) fn due_steps(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Action> {
-    let (of_driver, others): (Vec<_>, Vec<_>) = failures(results).partition(|it| has_driver_condition(it));
+    let (driver_failures, others): (Vec<_>, Vec<_>) =
+        failures(results).partition(|result| has_driver_condition(result));
     let mut steps = merge_remedies(others.into_iter(), view);
     if steps.is_empty() {
-        steps = of_driver
+        steps = driver_failures
             .into_iter()
-            .map(|it| advise_driver_condition(it, view))
+            .map(|result| advise_driver_condition(result, view))
             .collect();
     }
     match steps.iter().position(|action| action.irreversible) {
@@ -141,9 +159,10 @@ pub(crate) fn due_steps(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<
     }
 }
 
-/// For a question about the restart of some nodes. The restart that cures a cause needs its own permission.
+/// Plans the advice for a question about the restart of some nodes. The cures of causes come first, and a restart among
+/// them needs its own permission.
 pub(crate) fn before_restart(results: &[CheckResult], choose: ChooseRemedy<'_>, view: &ClusterView<'_>) -> Vec<Action> {
-    let (causes, others): (Vec<_>, Vec<_>) = failures(results).partition(|it| is_cause(it.check, results));
+    let (causes, others): (Vec<_>, Vec<_>) = failures(results).partition(|result| is_cause(result.check, results));
     let cures = restarts_first(merge_remedies(causes.into_iter(), view), view);
     [cures, merge_chosen(others.into_iter(), choose, view)].concat()
 }
@@ -158,19 +177,26 @@ fn has_driver_condition(result: &CheckResult) -> bool {
 
 /// The failures that deserve an action. Nothing cures a symptom while its cause remains.
 pub(crate) fn failures(results: &[CheckResult]) -> impl Iterator<Item = &CheckResult> {
-    let failed = results.iter().filter(|it| it.has_failed());
-    failed.filter(|it| {
-        !is_symptom(it.check, results) || it.check.remedy.kind == RemedyKind::Wait && !must_restart_anyway(it, results)
-    })
+    results
+        .iter()
+        .filter(|result| result.has_failed() && deserves_action(result, results))
 }
 
-/// Whether only a restart of this node that no gate allows can cure it.
-fn must_restart_anyway(closed: &CheckResult, results: &[CheckResult]) -> bool {
-    let of_node = results
+/// A symptom only keeps the advice to wait, and only if its node doesn't have to restart anyway.
+fn deserves_action(failure: &CheckResult, results: &[CheckResult]) -> bool {
+    if !is_symptom(failure.check, results) {
+        return true;
+    }
+    failure.check.remedy.kind == RemedyKind::Wait && !must_restart_anyway(failure.finding.subject, results)
+}
+
+/// Whether the node has a failure whose remedy is a restart that no gate can allow. Such a remedy has a pace, but
+/// doesn't set `stops_nodes`.
+fn must_restart_anyway(node: Subject, results: &[CheckResult]) -> bool {
+    results
         .iter()
-        .filter(|it| it.has_failed() && it.finding.subject == closed.finding.subject);
-    of_node
-        .map(|it| &it.check.remedy)
+        .filter(|result| result.has_failed() && result.finding.subject == node)
+        .map(|result| &result.check.remedy)
         .any(|remedy| remedy.pace != Pace::Any && !remedy.stops_nodes)
 }
 
@@ -185,6 +211,7 @@ fn avert_dangers(results: &[CheckResult], outages: &[Outage], view: &ClusterView
             last,
         };
     }
+    // The remedy is a restart, but no node may stop now. So the cluster must be repaired first.
     let mut repairs = start_nodes(outages, view);
     if repairs.is_empty() {
         repairs = cure_failures(results, view);
@@ -192,7 +219,7 @@ fn avert_dangers(results: &[CheckResult], outages: &[Outage], view: &ClusterView
     if let Some(repair) = repairs.last_mut()
         && dangers(results).any(|danger| danger.check.is_guard())
     {
-        // The danger stays until then, and its repair depends on the situation.
+        // The danger remains after these repairs, and its remedy depends on the situation at that time.
         let ask_again = Caution::repair("ask-again", "Then run {question} again without delay.");
         repair.cautions.push(ask_again.refers_to(Question::status()));
     }
@@ -208,8 +235,8 @@ fn split_restarts(actions: Vec<Action>) -> (Vec<Action>, Vec<Action>) {
     actions.into_iter().partition(|action| action.stops_nodes)
 }
 
-/// The restarts that do no harm now, each limited to the nodes that may stop. The other gates are closed while the node
-/// has a problem.
+/// The restarts that do no harm now, each limited to the nodes that may stop. Their precondition is `gate restart`,
+/// because the other gates are closed while the node has a problem.
 fn harmless_restarts(mut restarts: Vec<Action>, view: &ClusterView<'_>) -> Vec<Action> {
     for restart in &mut restarts {
         restart.nodes.retain(|node| may_stop(*node, view));
@@ -232,27 +259,28 @@ fn cure_failures(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Action>
 }
 
 fn all_cures(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Action> {
-    merge_remedies(failures(results).filter(|it| it.check.severity().is_some()), view)
+    merge_remedies(
+        failures(results).filter(|result| result.check.severity().is_some()),
+        view,
+    )
 }
 
 /// If every cure is a restart that would do harm now, as in a quorum of two, only its gate knows what comes first.
 fn postponed_restarts(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Action> {
-    let postpone = |restart: Action| {
-        let caution = Caution::repair(
-            "follow-gate-first",
-            "The gate for this restart is closed, so follow its advice first.",
-        );
-        Action {
-            only_if: Some(gate_restart(&restart.nodes)),
-            ..restart
-        }
-        .with_cautions([caution])
-    };
     all_cures(results, view)
         .into_iter()
         .filter(|restart| !restart.nodes.is_empty())
         .map(postpone)
         .collect()
+}
+
+fn postpone(mut restart: Action) -> Action {
+    let caution = Caution::repair(
+        "follow-gate-first",
+        "The gate for this restart is closed, so follow its advice first.",
+    );
+    restart.only_if = Some(gate_restart(&restart.nodes));
+    restart.with_cautions([caution])
 }
 
 /// Restarts that do no harm come first, because the other failures can be their consequences.
@@ -268,6 +296,7 @@ fn recover_nodes(results: &[CheckResult], outages: &[Outage], view: &ClusterView
     if !down.all(|outage| outage.life == Life::Hangs) {
         return starts;
     }
+    // A node that hangs needs a restart. If that would do harm now, any other cure replaces it.
     let (restarts, others) = split_restarts(starts);
     if restarts.is_empty() {
         return others;

@@ -1,4 +1,16 @@
 //! Evaluates the checks that decide whether a gate is open.
+//!
+//! The parameter of the gate selects one of three evaluations:
+//!
+//! - `evaluate_stop` is for nodes that stop together. It evaluates no guards, because a restart can be their remedy.
+//! - `evaluate_member` is for a node that joins or leaves. The health checks are only about the other nodes.
+//! - `evaluate_cluster` is for the whole cluster, or for the turn of one node in a rolling restart.
+//!
+//! If the step is due and stops a node, the checks of interrupted topics and of new connections follow. The file in
+//! `--server-properties` is evaluated last, but its results come first among those with the same status.
+//!
+//! The verdict is "done" whenever `done` is set, whatever the results are. So whatever forbids that answer must unset
+//! `done`: a danger in `evaluate_cluster`, and a flaw of the file in `try_file`.
 
 use std::rc::Rc;
 
@@ -28,10 +40,10 @@ pub(super) struct GateEvaluation {
     pub(super) done: Option<String>,
     /// False while it is the turn of another node. Then there is nothing to do but to wait.
     pub(super) is_next: bool,
-    /// The node that stops if the gate is open. It stands for all nodes that stop together, and the cluster for
-    /// those that restart in turn.
+    /// The node that stops if the gate is open. If several nodes stop together, this is the first one. If they
+    /// restart in turn, this is `Subject::Cluster`.
     pub(super) stopping: Option<Subject>,
-    /// What would close the gate without `--accept`.
+    /// A warning for each result that would close the gate without `--accept`.
     pub(super) accepted: Vec<Warning>,
 }
 
@@ -49,35 +61,36 @@ impl GateEvaluation {
                 .retain(|outage| is_in_the_way(outage, &evaluation.results, view));
         }
         let is_due = evaluation.is_next && evaluation.done.is_none();
-        evaluation.stopping = query
-            .node()
-            .or(view.proposal.stop.is_in_turn().then_some(Subject::Cluster))
-            .filter(|_| is_due && purposes::stops_node(query.step));
-        evaluation.results.extend(
-            evaluation
-                .stopping
-                .into_iter()
-                .flat_map(|node| check_interruptions(node, view)),
-        );
+        if is_due && purposes::stops_node(query.step) {
+            evaluation.stopping = stopping_subject(query);
+        }
         if let Some(node) = evaluation.stopping {
-            let mut failures = check_connections(node, view);
-            // Health can have found the same.
-            failures.retain(|new| {
-                !evaluation
-                    .results
-                    .iter()
-                    .any(|it| it.closes_gate() && it.check.id == new.check.id)
-            });
-            evaluation.results.extend(failures);
+            evaluation.add_stop_failures(node, view);
         }
         evaluation.try_file(query);
         worst_first(&mut evaluation.results);
         evaluation
     }
 
-    /// A flaw counts before it is the turn of the node. Controllers that run need their file again for the next step.
+    /// Adds what forbids the stop of the node: interrupted topics, and connections that would fail afterward.
+    fn add_stop_failures(&mut self, node: Subject, view: &ClusterView<'_>) {
+        self.results.extend(check_interruptions(node, view));
+        let mut failures = check_connections(node, view);
+        // The health checks can have reported the same failure.
+        failures.retain(|failure| !self.is_closed_by(failure.check));
+        self.results.extend(failures);
+    }
+
+    fn is_closed_by(&self, check: &Check) -> bool {
+        self.results
+            .iter()
+            .any(|result| result.closes_gate() && result.check.id == check.id)
+    }
+
+    /// Evaluates the file in `--server-properties`. A flaw closes the gate even before it is the turn of the node.
     fn try_file(&mut self, query: &GateQuery<'_>) {
-        let is_needed = query.gate.starts_controllers || self.done.is_none() && !self.awaits_earlier_stage(query);
+        // Controllers that are already running need their file again for the next step.
+        let is_needed = query.gate.starts_controllers || (self.done.is_none() && !self.awaits_earlier_stage(query));
         let mut results = if is_needed {
             check_file(query.view())
         } else {
@@ -85,7 +98,8 @@ impl GateEvaluation {
         };
         self.accepted.extend(waive_accepted(&mut results, query.view()));
         if results.iter().any(CheckResult::closes_gate) {
-            (self.done, self.is_next) = (None, true);
+            self.done = None;
+            self.is_next = true;
         }
         self.results.splice(0..0, results);
     }
@@ -94,16 +108,11 @@ impl GateEvaluation {
     fn awaits_earlier_stage(&self, query: &GateQuery<'_>) -> bool {
         // A node that has exited leaves the stage unknown, and its file can show why.
         let stopped = query.node().filter(|node| query.view().life(*node).seems_stopped());
-        let is_incomplete = |stage: &Stage| {
-            verdict(
-                query
-                    .evaluator
-                    .results(stage.checks)
-                    .iter()
-                    .filter(|it| Some(it.finding.subject) != stopped),
-            ) != Verdict::Complete
-        };
-        self.verdict() != Verdict::Complete && query.step.after.is_some_and(is_incomplete)
+        self.verdict() != Verdict::Complete
+            && query
+                .step
+                .after
+                .is_some_and(|stage| is_incomplete(stage, stopped, query))
     }
 
     pub(super) fn verdict(&self) -> Verdict {
@@ -115,12 +124,31 @@ impl GateEvaluation {
     }
 
     pub(super) fn has_failed(&self, check: &Check) -> bool {
-        self.results.iter().any(|it| it.check.id == check.id && it.has_failed())
+        self.results
+            .iter()
+            .any(|result| result.check.id == check.id && result.has_failed())
     }
 }
 
-/// For the whole cluster, or for the turn of one node. While another node has its turn, only the guards are evaluated.
-fn evaluate_cluster(query: &GateQuery<'_>, checks: &[&'static Check], done: Option<String>) -> GateEvaluation {
+/// The node in the question, or else the cluster if its nodes restart in turn.
+fn stopping_subject(query: &GateQuery<'_>) -> Option<Subject> {
+    match query.node() {
+        Some(node) => Some(node),
+        None if query.view().proposal.stop.is_in_turn() => Some(Subject::Cluster),
+        None => None,
+    }
+}
+
+/// Whether the stage is incomplete even without the results of the `ignored` node.
+fn is_incomplete(stage: &Stage, ignored: Option<Subject>, query: &GateQuery<'_>) -> bool {
+    let results = query.evaluator.results(stage.checks);
+    let relevant = results.iter().filter(|result| Some(result.finding.subject) != ignored);
+    verdict(relevant) != Verdict::Complete
+}
+
+/// Evaluates the gate for the whole cluster, or for the turn of one node. While another node has its turn, the guards
+/// are evaluated, but `checks` are not.
+fn evaluate_cluster(query: &GateQuery<'_>, checks: &[&'static Check], mut done: Option<String>) -> GateEvaluation {
     let turn = query
         .node()
         .and_then(|node| evaluate_turn(query.step, node, query.view()));
@@ -128,28 +156,21 @@ fn evaluate_cluster(query: &GateQuery<'_>, checks: &[&'static Check], done: Opti
     let is_next = turn
         .as_ref()
         .is_none_or(|turn| turn.has_passed() || turn.check.severity().is_some());
-    let mut results = query.evaluator.results(checks.iter().copied().filter(|_| is_next));
+    let mut results = if is_next {
+        query.evaluator.results(checks.iter().copied())
+    } else {
+        Vec::new()
+    };
     let accepted = waive_accepted(&mut results, query.view());
     let mut results = query.evaluator.add_guards(results, None);
     if let Some(way_out) = query.step.way_out {
         excuse_guards(way_out, &mut results, query.view());
     }
-    let done = if let Some(done) = done {
-        (!outweighs_done(&mut results)).then_some(done)
-    } else {
-        if query.nodes.is_empty() {
-            let unread = unread_proofs(query).into_iter();
-            results.extend(unread.filter(|it| checks.iter().all(|check| check.id != it.finding.id)));
-        }
-        results.extend(turn);
-        if query.view().proposal.stop.is_in_turn() && verdict(&results) == Verdict::Complete {
-            results.extend(first_obstacle(query.step, query.view()));
-        }
-        if query.view().declared.needs_next && query.nodes.is_empty() && verdict(&results) == Verdict::Complete {
-            results.push(require_next(query.step, query.view()));
-        }
-        None
-    };
+    if done.is_none() {
+        add_results_of_due_step(&mut results, turn, checks, query);
+    } else if outweighs_done(&mut results) {
+        done = None;
+    }
     let outages = if is_next {
         outages(query.view())
     } else {
@@ -165,54 +186,90 @@ fn evaluate_cluster(query: &GateQuery<'_>, checks: &[&'static Check], done: Opti
     }
 }
 
-/// For a node that joins or leaves. The step's checks are about this node, and the health checks about the others.
+/// Adds the results that only matter while the step hasn't been taken. `checks` have been evaluated already.
+fn add_results_of_due_step(
+    results: &mut Vec<CheckResult>,
+    turn: Option<CheckResult>,
+    checks: &[&'static Check],
+    query: &GateQuery<'_>,
+) {
+    let view = query.view();
+    let is_about_cluster = query.nodes.is_empty();
+    if is_about_cluster {
+        let unread = unread_proofs(query).into_iter();
+        results.extend(unread.filter(|proof| checks.iter().all(|check| check.id != proof.finding.id)));
+    }
+    results.extend(turn);
+    if view.proposal.stop.is_in_turn() && verdict(results.iter()) == Verdict::Complete {
+        results.extend(first_obstacle(query.step, view));
+    }
+    if view.declared.needs_next && is_about_cluster && verdict(results.iter()) == Verdict::Complete {
+        results.push(require_next(query.step, view));
+    }
+}
+
+/// Evaluates the gate for a node that joins or leaves. The step's checks are about this node, and the health checks
+/// about the others.
 fn evaluate_member(query: &GateQuery<'_>, node: Subject) -> GateEvaluation {
     let (step, view) = (query.step, query.view());
-    let (of_node, of_others): (Vec<_>, Vec<_>) = step
+    let (node_checks, other_checks): (Vec<_>, Vec<_>) = step
         .requirements()
         .into_iter()
-        .partition(|check| !check.scope.is_singleton() && step.checks.iter().any(|own| own.id == check.id));
+        .partition(|check| !check.scope.is_singleton() && is_own_check(step, check));
     let GateEvaluation {
         mut results,
         mut outages,
         accepted,
         ..
-    } = evaluate_cluster(query, &of_others, None);
+    } = evaluate_cluster(query, &other_checks, None);
     let names = names(node, view);
-    results.retain(|it| !names.contains(&it.finding.subject));
-    results.extend(of_node.into_iter().map(|check| evaluate_subject(check, view, node)));
-    let kind = if matches!(node, Subject::Broker(_)) {
+    results.retain(|result| !names.contains(&result.finding.subject));
+    results.extend(node_checks.into_iter().map(|check| evaluate_subject(check, view, node)));
+    keep_relevant_outages(&mut outages, node, &names, &results);
+    GateEvaluation {
+        results,
+        outages,
+        done: find_member_done(step, node, view),
+        is_next: true,
+        stopping: None,
+        accepted,
+    }
+}
+
+/// Whether the step lists the check itself. Its other requirements come from health and from the earlier stage.
+fn is_own_check(step: &Step, check: &Check) -> bool {
+    step.checks.iter().any(|own| own.id == check.id)
+}
+
+/// Keeps the outages that matter to a node that joins or leaves: those of other nodes of its kind, of nodes that close
+/// the gate, and of controllers if a check that closes the gate needs the quorum. `names` are the names of `member`.
+fn keep_relevant_outages(outages: &mut Vec<Outage>, member: Subject, names: &[Subject], results: &[CheckResult]) {
+    let kind = if matches!(member, Subject::Broker(_)) {
         NodeKind::Broker
     } else {
         NodeKind::Controller
     };
-    let needs_quorum = results
-        .iter()
-        .any(|it| it.closes_gate() && purposes::needs_quorum(it.check));
+    let closing = || results.iter().filter(|result| result.closes_gate());
+    let needs_quorum = closing().any(|result| purposes::needs_quorum(result.check));
     outages.retain(|outage| {
-        let closes_gate = results
-            .iter()
-            .any(|it| it.closes_gate() && Some(it.finding.subject) == outage.node);
-        let is_needed = outage.kind == kind || closes_gate || needs_quorum && outage.kind == NodeKind::Controller;
-        is_needed && !outage.node.is_some_and(|down| names.contains(&down))
+        let closes_gate = closing().any(|result| Some(result.finding.subject) == outage.node);
+        let is_needed = outage.kind == kind || closes_gate || (needs_quorum && outage.kind == NodeKind::Controller);
+        let is_member = outage.node.is_some_and(|down| names.contains(&down));
+        is_needed && !is_member
     });
+}
+
+/// What the node has done, if it has already joined or left.
+fn find_member_done(step: &'static Step, node: Subject, view: &ClusterView<'_>) -> Option<String> {
     let proofs: Vec<CheckResult> = step
         .done
         .iter()
         .map(|check| evaluate_subject(check, view, node))
         .collect();
-    let done = proofs
-        .first()
-        .filter(|_| verdict(&proofs) == Verdict::Complete)
-        .map(|it| it.finding.text.clone());
-    GateEvaluation {
-        results,
-        outages,
-        done,
-        is_next: true,
-        stopping: None,
-        accepted,
+    if verdict(&proofs) != Verdict::Complete {
+        return None;
     }
+    Some(proofs.first()?.finding.text.clone())
 }
 
 /// The names of this process. A combined node has two.
@@ -223,10 +280,11 @@ fn names(node: Subject, view: &ClusterView<'_>) -> Vec<Subject> {
     }
 }
 
-/// For nodes that stop together. Each must be able to stop alone, and the set must keep its partitions and the quorum.
+/// Evaluates the gate for nodes that stop together. Each node must be able to stop alone, and the cluster must keep its
+/// partitions and its quorum without all of them.
 fn evaluate_stop(query: &GateQuery<'_>) -> GateEvaluation {
     let (step, view) = (query.step, query.view());
-    let (of_set, of_each): (Vec<_>, Vec<_>) = step
+    let (set_checks, node_checks): (Vec<_>, Vec<_>) = step
         .checks
         .iter()
         .partition(|check| purposes::is_about_whole_set(check));
@@ -235,29 +293,27 @@ fn evaluate_stop(query: &GateQuery<'_>) -> GateEvaluation {
         .concat();
     let mut results = Vec::new();
     for node in query.nodes.iter().copied() {
-        let of_node = of_each.iter().map(|check| evaluate_subject(check, view, node));
+        let node_results = node_checks.iter().map(|check| evaluate_subject(check, view, node));
         if known.contains(&node) || names(node, view).len() > 1 {
-            results.extend(of_node);
+            results.extend(node_results);
         } else {
             // No node is known while the whole cluster is down, but a danger still forbids the start.
-            results.extend(of_node.filter(|it| it.finding.status == FindingStatus::Blocked));
+            results.extend(node_results.filter(|result| result.finding.status == FindingStatus::Blocked));
             results.push(unknown_node(purposes::of_unknown_node(), node));
         }
     }
-    results.extend(
-        of_set
-            .into_iter()
-            .filter_map(|check| Some(evaluate_subject(check, view, query.node()?))),
-    );
-    let of_cluster = step
+    if let Some(first) = query.node() {
+        results.extend(set_checks.into_iter().map(|check| evaluate_subject(check, view, first)));
+    }
+    let cluster_checks = step
         .requirements()
         .into_iter()
-        .filter(|check| step.checks.iter().all(|own| own.id != check.id));
-    results.extend(query.evaluator.results(of_cluster));
+        .filter(|check| !is_own_check(step, check));
+    results.extend(query.evaluator.results(cluster_checks));
     let accepted = waive_accepted(&mut results, view);
     if verdict(&results) == Verdict::Blocked {
-        // What waiting would cure has the same cause, or doesn't matter yet.
-        results.retain(|it| it.finding.status != FindingStatus::NotYet);
+        // A failure that waiting would cure has the same cause as the blocker, or doesn't matter yet.
+        results.retain(|result| result.finding.status != FindingStatus::NotYet);
     }
     let is_about_controller = query
         .nodes
@@ -283,17 +339,16 @@ fn evaluate_stop(query: &GateQuery<'_>) -> GateEvaluation {
 
 /// The nodes that this host can't reach, if the answer is unknown. Nodes that are down have their own checks.
 fn blind_spots(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Outage> {
-    let mut outages = if verdict(results) == Verdict::Unknown {
-        outages(view)
-    } else {
-        Vec::new()
-    };
+    if verdict(results) != Verdict::Unknown {
+        return Vec::new();
+    }
+    let mut outages = outages(view);
     outages.retain(|outage| outage.life.is_out_of_reach() || !view.any_response());
     outages
 }
 
-/// The first requirement of the turn that doesn't pass, or else its order. `None` if the step isn't a rolling restart, or if
-/// the controllers that it builds on don't exist yet.
+/// The result of the first requirement of the turn that doesn't pass, or else the result of its order check. `None` if
+/// the step isn't a rolling restart, or if the controllers that it builds on don't exist yet.
 pub(crate) fn evaluate_turn(step: &'static Step, node: Subject, view: &ClusterView<'_>) -> Option<CheckResult> {
     if step.after.is_some() && view.phase() == Phase::OnZookeeper {
         return None;
@@ -303,23 +358,24 @@ pub(crate) fn evaluate_turn(step: &'static Step, node: Subject, view: &ClusterVi
         .requires
         .iter()
         .map(|check| evaluate_subject(check, view, node))
-        .find(|it| !it.has_passed());
+        .find(|result| !result.has_passed());
     Some(failed.unwrap_or_else(|| evaluate_subject(turn.order, view, node)))
 }
 
-/// For `-o next`: whether the first node has its turn. If the order is unknown, any node shows the reason.
+/// `-o next` requires that the first node has its turn. If the order is unknown, any node shows the reason.
 fn require_next(step: &'static Step, view: &ClusterView<'_>) -> CheckResult {
     let node = step.turn.and_then(|turn| match (turn.queue)(view) {
         Ok(queue) => head(view, &queue),
         Err(_) => all_nodes(view)
             .into_iter()
-            .find(|node| turn.checks().all(|it| it.scope.includes(*node))),
+            .find(|node| turn.checks().all(|check| check.scope.includes(*node))),
     });
     node.and_then(|node| evaluate_turn(step, node, view))
         .unwrap_or_else(|| evaluate_subject(purposes::of_step_without_restart(), view, Subject::Cluster))
 }
 
-/// What the turn of a node requires, apart from the order. The cluster is healthy, so one broker stands for all.
+/// The first requirement of a turn, apart from the order, that closes the gate for a node that is due. The cluster is
+/// healthy, so one broker stands for all.
 fn first_obstacle(step: &'static Step, view: &ClusterView<'_>) -> Option<CheckResult> {
     let checks = step.turn?.requires;
     let due = all_nodes(view)
@@ -338,8 +394,10 @@ fn find_done(query: &GateQuery<'_>) -> Option<String> {
         query.step
     };
     if let Some(node) = query.node() {
-        let is_done = last.turn.as_ref()?.done.truth(query.view(), node).is_proven();
-        let check = last.done.first().filter(|_| is_done)?;
+        if !last.turn.as_ref()?.done.truth(query.view(), node).is_proven() {
+            return None;
+        }
+        let check = last.done.first()?;
         return Some(evaluate_subject(check, query.view(), node).finding.text.clone());
     }
     if !std::ptr::eq(query.step, last) {
@@ -347,8 +405,14 @@ fn find_done(query: &GateQuery<'_>) -> Option<String> {
     }
     let mut proofs = query.evaluator.results(last.done);
     worst_first(&mut proofs);
-    let first = proofs.first().filter(|_| verdict(&proofs) == Verdict::Complete)?;
-    Some(stage_clause(last.done, Verdict::Complete, &proofs).map_or_else(|| first.finding.text.clone(), |it| it.text))
+    if verdict(&proofs) != Verdict::Complete {
+        return None;
+    }
+    let first = proofs.first()?;
+    match stage_clause(last.done, Verdict::Complete, &proofs) {
+        Some(clause) => Some(clause.text),
+        None => Some(first.finding.text.clone()),
+    }
 }
 
 /// Whether a danger, even a possible one, forbids the answer that the step is done. For a possible danger, only the
@@ -356,13 +420,13 @@ fn find_done(query: &GateQuery<'_>) -> Option<String> {
 fn outweighs_done(results: &mut Vec<CheckResult>) -> bool {
     if results
         .iter()
-        .any(|it| it.check.is_guard() && it.finding.status == FindingStatus::Blocked)
+        .any(|result| result.check.is_guard() && result.finding.status == FindingStatus::Blocked)
     {
         return true;
     }
-    let has_doubts = results.iter().any(|it| it.is_doubt);
+    let has_doubts = results.iter().any(|result| result.is_doubt);
     if has_doubts {
-        results.retain(|it| it.is_doubt);
+        results.retain(|result| result.is_doubt);
         for doubt in results {
             doubt.set_status(FindingStatus::Unknown);
         }
@@ -370,11 +434,17 @@ fn outweighs_done(results: &mut Vec<CheckResult>) -> bool {
     has_doubts
 }
 
-/// The unknown results in `done`, if they leave open whether the step has been taken. One failure decides that it hasn't.
+/// The unknown results of the checks in `Step::done`, which leave open whether the step has been taken. Empty if one of
+/// these checks fails, because that proves that the step is still due.
 fn unread_proofs(query: &GateQuery<'_>) -> Vec<CheckResult> {
     let mut proofs = query.evaluator.results(query.step.done);
-    let is_decided = proofs.iter().any(|it| it.finding.status < FindingStatus::Unknown);
-    proofs.retain(|it| !is_decided && it.finding.status == FindingStatus::Unknown);
+    let is_decided = proofs
+        .iter()
+        .any(|result| result.finding.status < FindingStatus::Unknown);
+    if is_decided {
+        return Vec::new();
+    }
+    proofs.retain(|result| result.finding.status == FindingStatus::Unknown);
     proofs
 }
 
