@@ -1,4 +1,5 @@
-//! Evaluates the checks, finds the problems, plans the advice, and concludes the report. Knows no subject.
+//! Evaluates the checks, finds the problems, plans the advice, and concludes the report. The engine names no particular
+//! check: `rules/purposes.rs` supplies those that it needs.
 
 pub mod addendum;
 pub mod advice;

@@ -43,7 +43,7 @@ use crate::rules::restarts::interruptions::Interruptions;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
 pub enum Verdict {
-    /// Only for gates: the steps have been taken.
+    /// The steps have been taken. Only a gate has this verdict.
     Done,
     /// Every required check passed.
     Complete,
@@ -70,7 +70,7 @@ impl Verdict {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
 pub enum FindingStatus {
-    /// A guard triggered.
+    /// A guard has triggered, or a check that blocks has failed.
     Blocked,
     NotYet,
     Unknown,
@@ -107,13 +107,13 @@ pub struct Finding {
     pub observed: Option<Value>,
     /// Boxed to save memory: large clusters have thousands of findings, mostly of guards without evidence.
     pub evidence: Option<Box<Evidence>>,
-    /// As it reads after a colon. [`Finding::message`] is the sentence.
+    /// The finding as a clause that can follow a colon. [`Finding::message`] is the sentence.
     pub text: String,
     /// Whether the text itself says that something is unknown.
     pub names_doubt: bool,
     /// Only the confirmed causes if there are any, otherwise every cause with its status.
     pub causes: Vec<FindingCause>,
-    /// Sorted. The text only has examples.
+    /// All affected topics, sorted. The text only has examples.
     pub topics: Box<[Arc<str>]>,
 }
 
@@ -197,7 +197,7 @@ impl Problem {
         }
     }
 
-    /// For a problem whose cause has an id of its own.
+    /// Gives the problem the id of its cause, if the cause has an id of its own.
     pub(crate) fn renamed(mut self, id: &'static str) -> Self {
         self.id = id;
         self.clause.about = Some(id);
@@ -252,7 +252,7 @@ pub struct PhaseReport {
     pub stages: Vec<Report>,
 }
 
-/// Counts the nodes of the first check that applies to several nodes.
+/// How many nodes pass the check that measures the progress of a stage.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Progress {
     /// The number of nodes that passed.
@@ -268,7 +268,7 @@ pub enum Presence {
     Responds,
     /// A broker that responds, but may lead no partition.
     Fenced,
-    /// It accepts connections, but doesn't respond.
+    /// The node accepts connections, but doesn't respond.
     Hangs,
     /// Its port refuses connections, or both this host and the cluster have lost it.
     Down,
@@ -333,7 +333,7 @@ pub struct NodeLatency {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct StageStatus {
     pub id: &'static str,
-    /// From 1 to 4.
+    /// The number of the stage, from 1 to 4.
     pub number: usize,
     pub verdict: Verdict,
     /// `None` if unknown.
@@ -343,14 +343,14 @@ pub struct StageStatus {
 
 #[derive(Debug, Clone)]
 pub struct Report {
-    /// Only if a gate that stops nodes is open.
+    /// `None` unless a gate that stops nodes is open.
     pub interrupted: Option<InterruptedTopics>,
     /// The nodes that restart together. Only with `--at-once`, if the gate is open for the whole cluster.
     pub rounds: Option<Vec<Vec<Subject>>>,
     /// The nodes that may restart now. Empty unless a gate is open.
     pub next: Vec<Subject>,
     pub comparisons: Vec<comparison::Comparison>,
-    /// Only for `plan`.
+    /// `None` unless the question is `plan`.
     pub roadmap: Option<Roadmap>,
     pub phase: Phase,
     pub question: Question,
@@ -373,7 +373,7 @@ pub struct Report {
     /// Whether the verdict is unknown because of missing permissions or rejected credentials.
     pub access_denied: bool,
     pub summary: Summary,
-    /// What blocks the next step first, then the most severe.
+    /// The problems that block the next step come first, and then the others by severity.
     pub problems: Vec<Problem>,
     pub nodes: Vec<NodeStatus>,
     /// Worst first, then in the order of the checks.
@@ -399,7 +399,7 @@ pub struct Report {
     pub cluster_name: Option<String>,
     /// `None` if unknown or if brokers report different ids.
     pub cluster_id: Option<String>,
-    /// Derived from the supported API versions.
+    /// The releases of the nodes, derived from the API versions that they support.
     pub kafka_versions: Vec<String>,
     pub began: Timestamp,
     pub ended: Timestamp,
@@ -412,11 +412,11 @@ pub struct Report {
 /// How much of a restart a gate has tried.
 #[derive(Debug, Clone, Default)]
 pub struct Reach {
-    /// Only with `--server-properties`.
+    /// `None` without `--server-properties`.
     pub file: Option<TriedFile>,
     /// The requirements that only the file on the host of the node can show. Each text follows `Not tried:`.
     pub not_tried: Vec<String>,
-    /// The same for what needs no proof, because it isn't new in the step.
+    /// What wasn't tried either, but needs no proof, because it isn't new in the step.
     pub background: Vec<String>,
 }
 
@@ -425,7 +425,7 @@ pub struct TriedFile {
     pub path: String,
     /// Whether no flaw was found. `None` if the file couldn't be tried.
     pub fits: Option<bool>,
-    /// Only with `-o properties`.
+    /// What kraft-check has changed in the file. `None` without `-o properties`.
     pub changes: Option<Vec<Difference>>,
 }
 
@@ -433,7 +433,7 @@ pub struct TriedFile {
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize)]
 pub struct InterruptedTopics {
     pub offline: Vec<String>,
-    /// Writes with `acks=all` fail.
+    /// The topics for which writes with `acks=all` fail.
     pub read_only: Vec<String>,
     /// False if a warning names something that wasn't read.
     #[serde(rename = "complete")]
@@ -480,7 +480,8 @@ impl Report {
         matches!(self.question.kind, QuestionKind::Gate(_)) && self.verdict == Verdict::Complete
     }
 
-    /// For texts. A routine assumption only explains the table of nodes.
+    /// The assumptions that a text states. A routine assumption only explains the table of nodes, so it needs that
+    /// table.
     pub(crate) fn stated_assumptions(&self, has_table: bool) -> impl Iterator<Item = &Assumption> {
         self.assumptions
             .iter()

@@ -8,7 +8,7 @@ use crate::report::action::Action;
 use crate::report::comparison::Comparison;
 use crate::report::{Finding, FindingStatus, Problem, Verdict, Warning};
 
-/// It is handed in before the conclusion, so that no report is changed afterward.
+/// A question hands in its addendum before the conclusion, so that no report is changed afterward.
 #[derive(Debug, Clone, Default)]
 pub struct Addendum {
     pub(crate) objections: Vec<Objection>,
@@ -39,11 +39,11 @@ pub(crate) struct Objection {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Weight {
-    /// Only closes a gate that is otherwise open.
+    /// The objection only closes a gate that is otherwise open.
     Last,
-    /// Joins the other reasons, unless the step is done.
+    /// The objection joins the other reasons, unless the step is done.
     Equal,
-    /// Replaces every other answer and its advice.
+    /// The objection replaces every other answer and its advice.
     Overriding,
 }
 
@@ -62,7 +62,7 @@ impl Objection {
         }
     }
 
-    /// `verdict` is that of the checks.
+    /// Whether the objection affects the answer, given the `verdict` of the checks.
     pub(crate) fn counts(&self, topic: QuestionKind, verdict: Verdict) -> bool {
         match self.weight {
             Weight::Last => matches!(topic, QuestionKind::Gate(_)) && verdict == Verdict::Complete,

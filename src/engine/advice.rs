@@ -1,4 +1,4 @@
-//! Plans what to do about the problems: the order, the pace, the conditions and the commands. Knows no subject.
+//! Plans what to do about the problems: the order, the pace, the conditions and the commands.
 
 pub(crate) mod acceptance;
 pub(crate) mod actions;

@@ -16,12 +16,12 @@ use crate::report::{Finding, FindingCause, FindingStatus, Verdict};
 
 #[derive(Clone)]
 pub(crate) struct CheckResult {
-    /// Shared between the answers, because large clusters have thousands of findings.
+    /// The answers share each finding, because large clusters have thousands of them.
     pub(crate) finding: Rc<Finding>,
     pub(crate) check: &'static Check,
     /// Why the value is unknown.
     pub(crate) error: Option<Rc<Error>>,
-    /// Set if a hidden value or a wrong id might conceal a danger. Only counts if everything else is complete.
+    /// Whether a hidden value or a wrong id might conceal a danger. A doubt only counts if everything else is complete.
     pub(crate) is_doubt: bool,
     /// Whether a second probe could show the value.
     pub(crate) is_unconfirmed: bool,
@@ -81,7 +81,7 @@ pub(crate) fn evaluate_scope(check: &'static Check, view: &ClusterView<'_>) -> V
         .collect()
 }
 
-/// The checks that apply to this node. If no response lists the node, a single result says so.
+/// Evaluates the checks that apply to this node. If no response lists the node, a single result says so.
 pub(crate) fn evaluate_node(checks: &[&'static Check], view: &ClusterView<'_>, node: Subject) -> Vec<CheckResult> {
     let node_checks = || checks.iter().copied().filter(|check| check.scope.includes(node));
     let matching = node_checks().filter(|check| check.scope.resolve(view).contains(&node));
@@ -149,7 +149,7 @@ pub(crate) fn evaluate_subject(check: &'static Check, view: &ClusterView<'_>, su
     }
 }
 
-/// Cheaper than a result, because it words no finding.
+/// Whether the check applies and fails. This is cheaper than `evaluate_subject`, because it words no finding.
 pub(crate) fn fails(check: &Check, view: &ClusterView<'_>, subject: Subject) -> bool {
     matches!(Applies::read(check, view, subject), Applies::Yes)
         && compare(&check.assertion, view, subject).holds == Some(false)
@@ -177,7 +177,7 @@ impl Applies {
 enum Text {
     Passed,
     Failed,
-    /// With the reason.
+    /// Holds the reason why the value is unknown.
     Unknown(String),
     NotApplicable(&'static Condition),
 }
@@ -238,7 +238,7 @@ fn is_needed(view: &ClusterView<'_>, kind: ErrorKind) -> bool {
     }
 }
 
-/// Only the confirmed causes if there are any, and otherwise all.
+/// Assesses the causes in the table. Returns only the confirmed causes if there are any, and otherwise all.
 pub(crate) fn causes(table: &'static [Cause], view: &ClusterView<'_>, subject: Subject) -> Vec<FindingCause> {
     let assessments = table.iter().map(|cause| FindingCause {
         cause,
@@ -297,7 +297,7 @@ pub(crate) fn finding(id: &'static str, status: FindingStatus, subject: Subject,
     }
 }
 
-/// Results with the same status keep their order. Needs no buffer as large as the findings.
+/// Results with the same status keep their order. Unlike `sort_by_key`, this needs no buffer as large as the results.
 pub(crate) fn worst_first(results: &mut [CheckResult]) {
     results.sort_by_cached_key(|it| it.finding.status);
 }

@@ -55,7 +55,7 @@ pub(crate) fn compare(assertion: &Assertion, view: &ClusterView<'_>, subject: Su
     }
 }
 
-/// One false condition rules the danger out, even if others are unknown.
+/// Evaluates the conditions of a guard. One false condition rules the danger out, even if others are unknown.
 fn compare_all(conditions: &[Assertion], view: &ClusterView<'_>, subject: Subject) -> Outcome {
     let mut all = Outcome {
         holds: Some(false),

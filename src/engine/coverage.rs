@@ -13,17 +13,17 @@ use crate::rules::notices::NOTICES;
 #[derive(Clone, Default)]
 pub(crate) struct Coverage {
     pub(crate) stage: Option<StageStatus>,
-    /// Set if other stages were evaluated, too.
+    /// All stages that were evaluated. `None` if there is only `stage`.
     pub(crate) stages: Option<Vec<StageStatus>>,
     pub(crate) checks: Vec<&'static Check>,
-    /// In addition to the notices that every answer has.
+    /// The notices of this question, in addition to those that every answer has.
     pub(crate) notices: Vec<&'static Notice>,
     pub(crate) has_health: bool,
     pub(crate) has_soak_period: bool,
 }
 
 impl Coverage {
-    /// Adds checks before the others. So they determine the progress, and win over a later check with the same id.
+    /// Adds checks before the others, so that they determine the progress, and win over a later check with the same id.
     pub(crate) fn after(self, checks: impl IntoIterator<Item = &'static Check>) -> Self {
         Self {
             checks: unique(checks.into_iter().chain(self.checks)),

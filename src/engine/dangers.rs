@@ -18,7 +18,8 @@ const ONE_PROBE: Error = Error {
     message: Cow::Borrowed("only one probe reported this"),
 };
 
-/// A single finding if the guard rules out every subject. Includes subjects that only the earlier probe found.
+/// Evaluates the guard for its subjects, including those that only the earlier probe found. If the guard rules out
+/// every subject, a single result says so.
 pub(crate) fn find_danger(guard: &'static Check, last: &ClusterView<'_>) -> Vec<CheckResult> {
     let mut subjects: BTreeSet<Subject> = guard.scope.resolve(last).into_iter().collect();
     subjects.extend(last.earlier.iter().flat_map(|view| guard.scope.resolve(view)));

@@ -67,7 +67,8 @@ impl<'a> Evaluator<'a> {
             self.guards
                 .get_or_init(|| GUARDS.iter().flat_map(|it| find_danger(it, view)).collect()),
         );
-        // Without controllers, no guard can trigger. And what another node may hide doesn't change what this one has done.
+        // Without controllers, no guard can trigger. If the question is about one node, a doubt about another node
+        // doesn't change what this node has done.
         let has_no_controllers = needs_no_controllers(view);
         for doubt in results.iter_mut().filter(|it| it.is_doubt) {
             let subject = doubt.finding.subject;
@@ -86,7 +87,8 @@ impl<'a> Evaluator<'a> {
     }
 }
 
-/// Several lists contain a copy of the same check, and some of them with another condition or failure.
+/// The id alone doesn't identify a check, because several lists contain a copy of it, and some copies have another
+/// condition or failure.
 pub(crate) fn is_same(one: &Check, other: &Check) -> bool {
     let variant = |check: &Check| {
         (

@@ -11,13 +11,14 @@ use crate::probe::snapshot::{Error, ErrorKind, Gauge, Node, Scrape};
 use crate::report::text::sentence;
 use crate::report::{NodeLatency, Problem, Warning};
 
-/// Requests that failed although the node responds, and metrics endpoints without a response.
+/// Warns about requests that failed although the node responds, and about metrics endpoints without a response.
 pub(crate) fn request_warnings(problems: &[Problem], view: &ClusterView<'_>) -> Vec<Warning> {
     let mut notes = Vec::new();
     // Denied access to the metadata log doesn't matter if the metrics report the exact migration state.
     let needs_log = !state_is_exact(view);
     for (subject, node) in view.nodes().filter(|(_, node)| node.responds()) {
-        // A broker only forwards this request, so it isn't the one that is silent.
+        // A KRaft broker forwards the request for the quorum to the leader, so a timeout without a leader isn't its
+        // fault.
         let awaits_leader = |error: &&Error| {
             reports_kraft(node).is_proven() && error.kind.is_timeout() && view.leadership().seems_lost()
         };
@@ -80,7 +81,8 @@ pub(crate) fn request_warnings(problems: &[Problem], view: &ClusterView<'_>) -> 
         .collect()
 }
 
-/// Controllers whose exporter drops the metrics of `KafkaController`, so nothing proves that they apply all metadata.
+/// Warns about controllers whose exporter drops the metrics of `KafkaController`. Without these metrics, nothing proves
+/// that a controller applies all metadata.
 pub(crate) fn missing_metrics(view: &ClusterView<'_>) -> Vec<Warning> {
     let mut failures = Vec::new();
     for scrape in &view.probe.scrapes {

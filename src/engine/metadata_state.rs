@@ -10,7 +10,7 @@ use crate::report::summary::Clause;
 use crate::rules::purposes;
 use crate::rules::zookeeper::dual_write::WRITES_ADVANCE;
 
-/// `None` if unknown, and outside a migration.
+/// `None` if the state is unknown, or if the cluster isn't in a migration.
 pub(crate) fn metadata_state(view: &ClusterView<'_>) -> Option<MetadataState> {
     let state = migration_state(view)
         .ok()
@@ -23,7 +23,7 @@ pub(crate) fn metadata_state(view: &ClusterView<'_>) -> Option<MetadataState> {
     }
 }
 
-/// A count of nodes doesn't say whether Kafka has done its part.
+/// Appends the state of the metadata, because a count of nodes doesn't say whether Kafka has done its part.
 pub(crate) fn with_state(clause: Clause, state: Option<MetadataState>) -> Clause {
     match state.and_then(MetadataState::sentence) {
         Some(sentence) => Clause::new(format!("{}. {sentence}", clause.text)),

@@ -33,7 +33,8 @@ impl Outage {
     }
 }
 
-/// Whether the failed nodes explain why the check has failed. Replicas of another broker need a reason of their own.
+/// Whether the failed nodes explain why the check has failed. They don't explain a check of the cluster if a broker
+/// that isn't among them lacks its replicas.
 pub(crate) fn outages_explain(outages: &[Outage], check: &Check, view: &ClusterView<'_>) -> bool {
     let is_down = |id: NodeId| outages.iter().any(|outage| outage.node == Some(Subject::Broker(id)));
     outages.iter().any(|outage| outage.explains(check))

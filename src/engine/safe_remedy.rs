@@ -14,7 +14,8 @@ pub(crate) struct ChosenRemedy {
     pub(crate) subject: Subject,
 }
 
-/// Returns the remedy that fits this cluster. A remedy that deletes data needs proof that all nodes belong to one cluster.
+/// Returns the remedy that fits this cluster. A remedy that deletes data needs proof that all nodes belong to one
+/// cluster.
 pub(crate) fn safe_remedy(result: &CheckResult, view: &ClusterView<'_>) -> ChosenRemedy {
     let CheckResult { finding, check, .. } = result;
     let alternative = check

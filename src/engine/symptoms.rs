@@ -17,7 +17,7 @@ pub(crate) fn add_causes(results: &mut Vec<CheckResult>, evaluator: &Evaluator<'
     deeper.retain(is_fault);
     causes.retain(|cause| deeper.iter().all(|it| it.check.id != cause.check.id));
     causes.splice(0..0, deeper);
-    // A gate can have the same check as a blocker.
+    // A gate can have its own copy of a cause that blocks. That result stays, and the cause isn't added again.
     causes.retain(|cause| {
         !results
             .iter()

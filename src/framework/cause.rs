@@ -72,7 +72,7 @@ impl fmt::Display for Proof {
 /// A condition that Kafka's `KRaftMigrationDriver` checks before it migrates the metadata.
 #[derive(Debug, Clone, Copy)]
 pub struct DriverCondition {
-    /// Has the id of the condition, and applies to the nodes that the confirmed cause names.
+    /// The remedy has the id of the condition, and applies to the nodes that the confirmed cause names.
     pub remedy: Remedy,
     /// `None` if the condition is met by waiting, or by the next step of the migration.
     pub severity: Option<Severity>,

@@ -43,7 +43,7 @@ pub enum When {
     Unintended,
     /// A person has read what is at stake, and has agreed.
     Approved,
-    /// Only for a caution. It replaces the action if the condition of the action is false.
+    /// Only a caution has this condition. The caution replaces the action if the condition of the action is false.
     Otherwise,
 }
 
@@ -73,7 +73,7 @@ pub struct Caution {
     pub when: Option<When>,
     /// Empty if the caution is about the whole action.
     pub nodes: Vec<Subject>,
-    /// To run before the action.
+    /// The commands to run before the action.
     pub commands: Vec<ToolCommand>,
     pub refers_to: Option<Question>,
     pub bearing: Bearing,

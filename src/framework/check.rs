@@ -25,7 +25,7 @@ pub(crate) struct Definition {
     pub(crate) span: Span,
     pub(crate) assertion: Assertion,
     pub(crate) failure: Failure,
-    /// Follows a count in summaries, such as `run KRaft` in `2 of 3 brokers run KRaft`.
+    /// The words that follow a count in summaries, such as `run KRaft` in `2 of 3 brokers run KRaft`.
     pub(crate) predicate: &'static str,
     pub(crate) passed: &'static str,
     pub(crate) failed: &'static str,
@@ -82,13 +82,13 @@ pub struct Check {
 /// What it means if a check fails.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Failure {
-    /// Not yet, but nothing is wrong. The remedy is the next step.
+    /// The verdict is "not yet", but nothing is wrong. The remedy is the next step.
     StepDue,
-    /// Not yet, and reported as a problem.
+    /// The verdict is "not yet", and the failure is reported as a problem.
     Problem(Severity),
     /// Like `Problem`, but not reported separately if a node that is down explains it.
     UnlessOutage(Severity),
-    /// Blocked, because waiting doesn't help. A person must apply the remedy first.
+    /// The verdict is "blocked", because waiting doesn't help. A person must apply the remedy first.
     Blocker(Severity),
 }
 
@@ -180,7 +180,8 @@ impl Check {
         }
     }
 
-    /// For a check that blocks a gate. In other questions, its failure is a problem that the printed step solves.
+    /// Adapts a check that blocks a gate to other questions. There, its failure is a problem that the printed step
+    /// solves.
     pub(crate) const fn outside_gate(self) -> Self {
         Self {
             failure: Failure::Problem(Severity::Error),

@@ -6,7 +6,7 @@ use crate::facts::view::ClusterView;
 
 #[derive(Debug, Clone, Copy)]
 pub struct Condition {
-    /// Follows `applies only`.
+    /// The words that follow `applies only` in a finding.
     pub text: &'static str,
     pub holds: fn(&ClusterView<'_>, Subject) -> SignalResult<bool>,
     /// If the condition is false, a check without subjects is skipped instead of unknown.

@@ -11,7 +11,7 @@ use crate::kafka::server_properties::edit::Edit;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct ConfigChange {
     pub set: Assignments,
-    /// From the old name to the new name. The value stays.
+    /// Maps the old name of a property to its new name. The value stays.
     pub rename: BTreeMap<&'static str, &'static str>,
     pub remove: Vec<&'static str>,
     /// Whether `set` is a complete new file instead of changes to an existing one.
@@ -27,7 +27,7 @@ impl ConfigChange {
         self.set.is_empty() && self.rename.is_empty() && self.remove.is_empty()
     }
 
-    /// Leaves out unknown values and placeholders.
+    /// The changes as edits of a file, without the values that are unknown or have a placeholder.
     pub(crate) fn edits(&self) -> Vec<Edit> {
         let known = self
             .set

@@ -26,18 +26,18 @@ pub struct Remedy {
     /// What would close the gate before the restart, although the restart cures it.
     pub cures: Option<Waiver>,
     pub irreversible: bool,
-    /// Such a remedy is only advised if brokers and controllers are proved to be one cluster.
+    /// A remedy that deletes data is only advised if brokers and controllers are proved to be one cluster.
     pub deletes_data: bool,
     /// What the action changes in the properties file of this node.
     pub config: Option<fn(&ClusterView<'_>, Subject) -> ConfigChange>,
-    /// In the order in which they must run.
+    /// Returns the commands in the order in which they must run.
     pub commands: Option<fn(&ClusterView<'_>, Subject) -> Vec<ToolCommand>>,
     pub cautions: Option<FindCautions>,
-    /// For commands and cautions that result from one costly calculation.
+    /// Returns both commands and cautions, if they result from one costly calculation.
     pub procedure: Option<FindProcedure>,
     /// The question whose answer continues the advice. It gets the node if there is exactly one.
     pub refers_to: Option<fn(Option<Subject>) -> Question>,
-    /// The first of these that applies replaces this remedy, which wouldn't help before.
+    /// The first alternative that applies replaces this remedy, which wouldn't help yet in such a cluster.
     pub unless: &'static [Alternative],
 }
 
@@ -92,7 +92,7 @@ impl Remedy {
         }
     }
 
-    /// For the fix of a problem that needs no separate action.
+    /// A remedy that is only the fix of a problem, and needs no separate action.
     pub(crate) const fn fix(advice: &'static str) -> Self {
         Self::new("solve-problem", advice)
     }
@@ -136,7 +136,8 @@ impl Remedy {
         Self { unless, ..self }
     }
 
-    /// For a restart that no gate can allow, because it cures what closes the gate.
+    /// Sets the pace without requiring a gate. This is for a restart that no gate can allow, because it cures what
+    /// closes the gate.
     pub(crate) const fn pace(self, pace: Pace) -> Self {
         Self { pace, ..self }
     }
@@ -205,9 +206,9 @@ pub enum Pace {
     /// The order doesn't matter.
     Any,
     InTurn,
-    /// Controllers in turn. The active one comes last, which needs one election instead of several.
+    /// The controllers restart in turn. The active one comes last, which needs one election instead of several.
     LeaderLast,
-    /// All nodes in turn.
+    /// All nodes restart in turn, beginning with the controllers.
     ControllersFirst,
     /// The nodes belong to one round of `--at-once`.
     Together,
@@ -240,7 +241,7 @@ pub enum Targets {
     /// The node of the finding. None if the finding is about the quorum or the cluster.
     Failing,
     Leader,
-    /// With a new configuration, only the controllers that still have the migration flag.
+    /// The known controllers. If the remedy changes the configuration, only those that still have the migration flag.
     Controllers,
     /// The brokers that this function finds.
     Brokers(fn(&ClusterView<'_>) -> Vec<NodeId>),

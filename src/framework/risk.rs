@@ -10,7 +10,8 @@ pub struct Risk {
     pub stake: &'static str,
 }
 
-/// Accepting a doubt must not accept a loss that becomes known later.
+/// Which results `--accept` covers. They are distinct, because accepting a doubt must not accept a loss that becomes
+/// known later.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Covers {
     Failure,

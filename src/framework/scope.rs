@@ -5,7 +5,7 @@ use crate::facts::view::ClusterView;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Scope {
-    /// Includes the migration, which the quorum drives.
+    /// The controller quorum as a whole. This includes the migration, which the quorum drives.
     Quorum,
     Cluster,
     /// Declared brokers. Without a declaration, all brokers that any broker lists.
@@ -18,7 +18,7 @@ pub enum Scope {
     Controllers,
     /// Voters that the live leader reports.
     Voters,
-    /// While the voters are unknown, every known controller.
+    /// The voters, or every known controller while the voters are unknown.
     PossibleVoters,
     /// Known controllers, then expected brokers.
     Nodes,
@@ -43,7 +43,7 @@ impl Scope {
         }
     }
 
-    /// Compares only the type of the node, not its id.
+    /// Whether the scope has nodes of this kind. The id of the node doesn't matter.
     pub fn includes(self, node: Subject) -> bool {
         match self {
             Self::Quorum => node == Subject::Quorum,

@@ -5,11 +5,11 @@ use crate::facts::view::ClusterView;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Span {
-    /// Whenever its condition holds. The check is a part of health, or a guard.
+    /// The check must hold whenever its condition does. It is a part of health, or a guard.
     Always,
-    /// From the completion of its stage on. `status` evaluates every stage that has begun.
+    /// The check must hold from the completion of its stage on. `status` evaluates every stage that has begun.
     SinceStage,
-    /// From the first period to the last. `rules/lasting.rs` lists these checks.
+    /// The check must hold from the first period to the last. `rules/lasting.rs` lists these checks.
     Between(Period, Period),
     Only(Moment),
 }
@@ -28,7 +28,7 @@ pub enum Moment {
 }
 
 impl Span {
-    /// An unknown period switches no check off.
+    /// Whether the cluster can be in this span. An unknown period switches no check off.
     pub(crate) fn may_apply(self, view: &ClusterView<'_>) -> bool {
         let Self::Between(first, last) = self else { return true };
         let possible = possible_periods(view);

@@ -23,7 +23,7 @@ impl Health {
     ];
 }
 
-/// The texts follow `doesn't check`.
+/// A group of health checks. Its text follows `doesn't check` in `explain`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Display, VariantArray)]
 pub enum Health {
     #[strum(to_string = "the brokers")]
@@ -60,7 +60,7 @@ impl Stage {
 /// A state that the cluster can reach, such as a stage of the migration.
 #[derive(Debug)]
 pub struct Stage {
-    /// Stable, because scripts use it.
+    /// Scripts use the id, so it never changes.
     pub id: &'static str,
     pub title: &'static str,
     /// Informal summary of `checks`.
@@ -84,8 +84,8 @@ pub struct Milestone {
 /// Something that an operator does to the cluster. [`Step::new`] has the safe value of each field.
 #[derive(Debug)]
 pub struct Step {
-    /// Follows `you can`. Contains `{node}` or `{release}` if that is the gate's argument. The text in square
-    /// brackets is left out if nodes restart in rounds.
+    /// The words that follow `you can`. They contain `{node}` or `{release}` if that is the gate's argument. The text
+    /// in square brackets is left out if nodes restart in rounds.
     pub text: &'static str,
     /// The stage that must be complete first. While it isn't, the gate advises the steps towards it, in their order.
     pub after: Option<&'static Stage>,
@@ -137,7 +137,7 @@ pub struct Omission {
     pub because: &'static str,
 }
 
-/// For `--only`: one node after the other takes the step.
+/// The rules of a rolling restart, in which one node after the other takes the step.
 #[derive(Debug, Clone, Copy)]
 pub struct Turn {
     /// Whether the node has taken the step.
@@ -161,8 +161,8 @@ pub enum Progress {
     Taken,
 }
 
-/// Only a harm of the step itself closes its gate. A node that is down only counts if a check needs it, and no
-/// action repairs the rest of the cluster.
+/// Marks a step that leads out of a broken cluster. Only a harm of the step itself closes its gate. A node that is down
+/// only counts if a check needs it, and no action repairs the rest of the cluster.
 #[derive(Debug, Clone, Copy)]
 pub struct WayOut {
     /// The guards whose danger the step ends.

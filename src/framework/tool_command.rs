@@ -43,20 +43,20 @@ pub enum Tool {
 pub enum Target {
     Broker(Option<Endpoint>),
     Controller(Option<Endpoint>),
-    /// As in `zookeeper.connect`.
+    /// The address has the format of `zookeeper.connect`.
     Zookeeper(Option<String>),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ToolCommand {
     pub tool: Tool,
-    /// Precedes the address.
+    /// The subcommand precedes the address on the command line.
     pub subcommand: Option<&'static str>,
     pub target: Option<Target>,
-    /// Replaces the client properties of kraft-check.
+    /// The client properties that the command uses instead of those of kraft-check.
     pub client_properties: Option<&'static str>,
     pub arguments: Vec<String>,
-    /// Must be written before the command runs.
+    /// A file that must be written before the command runs.
     pub file: Option<InputFile>,
     pub input: Option<Box<Input>>,
     /// If there are any, the command runs once for each of these ids, which is then its last argument.
@@ -81,13 +81,13 @@ pub struct Input {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Rewrite {
     pub path: String,
-    /// Without blanks.
+    /// The data contains no blanks.
     pub data: String,
     pub versions: Range<i32>,
 }
 
 impl ToolCommand {
-    /// For a tool that connects to no server.
+    /// A command for a tool that connects to no server.
     pub fn local(tool: Tool) -> Self {
         Self {
             tool,

@@ -15,13 +15,13 @@ use crate::probe::snapshot::{Endpoint, ErrorKind, Waiver};
 pub struct Action {
     pub id: &'static str,
     pub kind: RemedyKind,
-    /// In the order in which the nodes must be restarted. A combined node occurs once.
+    /// The nodes, in the order in which they must restart. A combined node occurs once.
     pub nodes: Vec<Subject>,
-    /// For nodes whose ids are unknown.
+    /// The addresses of nodes whose ids are unknown.
     pub addresses: Vec<Endpoint>,
     /// The topic for `kraft-check explain`.
     pub explain: &'static str,
-    /// The ids of problems and failed checks.
+    /// The ids of the problems and failed checks that the action solves.
     pub solves: Vec<&'static str>,
     /// `None` if the action applies now.
     pub when: Option<When>,
@@ -32,15 +32,15 @@ pub struct Action {
     pub config: Option<ConfigChange>,
     /// The path of the file that has been tried, and has the changes of the action.
     pub file: Option<String>,
-    /// In the order in which they must run.
+    /// The commands, in the order in which they must run.
     pub commands: Vec<ToolCommand>,
-    /// Without those of `config`.
+    /// The cautions of the action itself. [`Action::all_cautions`] adds those of `config`.
     pub cautions: Vec<Caution>,
-    /// The answer must be yes before each node.
+    /// The question whose answer must be yes before each node.
     pub only_if: Option<Question>,
     /// What `only_if` accepts, because the action cures it.
     pub cures: Option<Waiver>,
-    /// The answer continues the advice.
+    /// The question whose answer continues the advice.
     pub refers_to: Option<Question>,
     /// The number of this step and of all steps, if the actions are one procedure.
     pub step: Option<(usize, usize)>,
@@ -66,7 +66,7 @@ pub struct Names {
 }
 
 impl Action {
-    /// To word several alike actions as one.
+    /// This action with the nodes of all `actions`, so that several similar actions can be worded as one.
     pub(crate) fn for_nodes_of(&self, actions: &[Self]) -> Self {
         let nodes: Vec<Subject> = actions.iter().flat_map(|action| action.nodes.clone()).collect();
         Self {
@@ -79,7 +79,7 @@ impl Action {
         }
     }
 
-    /// For a remedy that needs nothing from the cluster.
+    /// The action for a remedy that needs nothing from the cluster.
     pub(crate) fn plain(remedy: &Remedy) -> Self {
         Self {
             id: remedy.id,
@@ -132,7 +132,7 @@ impl Action {
         }
     }
 
-    /// The problem or check is also the topic for `explain`.
+    /// Adds a problem or check that the action solves. It also becomes the topic for `explain`.
     pub(crate) fn solving(mut self, id: &'static str) -> Self {
         self.explain = id;
         self.solves.push(id);
@@ -156,7 +156,7 @@ impl Action {
         self
     }
 
-    /// The file has passed its checks, so it needs no further change.
+    /// Replaces the configuration change with the tried file, which has passed its checks and needs no further change.
     pub(crate) fn use_file(&mut self, trial: &Trial) {
         let is_own = self.nodes.iter().any(|node| node.id() == Some(trial.id));
         let Some(config) = self.config.take_if(|_| is_own) else {
@@ -172,7 +172,7 @@ impl Action {
         self.file = Some(trial.path.clone());
     }
 
-    /// Those of the configuration come first.
+    /// The cautions of the configuration change, and then those of the action.
     pub fn all_cautions(&self) -> impl Iterator<Item = &Caution> {
         self.config
             .iter()

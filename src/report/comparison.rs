@@ -12,7 +12,7 @@ use crate::rules::content::{self, State};
 #[serde(rename_all = "snake_case")]
 pub enum Counterpart {
     Zookeeper,
-    /// The one in `--since`.
+    /// The snapshot in `--since`.
     Snapshot,
 }
 
@@ -21,7 +21,7 @@ pub struct Comparison {
     pub with: Counterpart,
     /// The number of items of each kind in KRaft, or in the snapshot. `None` if nothing was compared.
     pub compared: Option<BTreeMap<Kind, usize>>,
-    /// Clauses. If nothing was compared, the reason.
+    /// A clause for each thing that wasn't compared. If nothing was compared, this has the reason.
     pub not_compared: Vec<String>,
     pub differences: Vec<Difference>,
 }
@@ -72,7 +72,7 @@ impl Comparison {
             state: it.state,
         };
         let mut differences: Vec<Difference> = differences.iter().map(difference).collect();
-        // A subscription has several settings.
+        // A subscription has several settings, which would each repeat the same difference.
         differences.dedup();
         Self {
             with,

@@ -2,10 +2,10 @@
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Connection {
-    /// For kraft-check.
+    /// The flags for further commands of kraft-check.
     pub flags: Vec<ConnectionFlag>,
     pub ignored_topics: Vec<String>,
-    /// For Kafka's own tools.
+    /// The login for the commands of Kafka's own tools.
     pub login: Login,
 }
 
@@ -13,7 +13,7 @@ pub struct Connection {
 pub struct ConnectionFlag {
     /// The long name without `--`.
     pub key: &'static str,
-    /// As people type it, such as `-b`.
+    /// The flag as people type it, such as `-b`.
     pub name: &'static str,
     pub value: String,
 }

@@ -73,7 +73,7 @@ impl Diagnosis {
         self.hops().filter(|hop| hop.outcome == HopStatus::Failed)
     }
 
-    /// Without duplicates.
+    /// The commands that grant the missing permissions, without duplicates.
     pub fn grants(&self) -> Vec<&str> {
         let mut grants: Vec<&str> = Vec::new();
         for grant in self.failed().filter_map(|hop| hop.grant.as_deref()) {

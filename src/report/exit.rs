@@ -117,13 +117,14 @@ pub fn for_wait(ended_by: WaitEnd) -> &'static Exit {
 pub fn for_monitoring(report: &Report) -> &'static Exit {
     match for_report(report) {
         _ if report.is_status() => for_status(report),
-        // Monitoring plugins have no code for it.
+        // Monitoring plugins have no code for "done".
         exit if exit == &DONE => &COMPLETE,
         exit => exit,
     }
 }
 
-/// The guidelines for monitoring plugins call a service that isn't running critical.
+/// Like [`for_monitoring`], but `status` is critical if all nodes are down. The guidelines for monitoring plugins call
+/// a service that isn't running critical.
 pub fn for_plugin(report: &Report) -> &'static Exit {
     let is_down =
         |problem: &Problem| matches!(problem.fix, Fix::Error(kind) if Contact::after(kind).is_connection_failure());

@@ -13,7 +13,7 @@ pub enum MetadataState {
 }
 
 impl MetadataState {
-    /// For the row `metadata` of a table.
+    /// The value in the row `metadata` of a table.
     pub(crate) fn words(self) -> &'static str {
         match self {
             Self::NotMigrated => "not migrated yet",
@@ -24,7 +24,7 @@ impl MetadataState {
         }
     }
 
-    /// For the summary of a complete stage or a healthy cluster.
+    /// The sentence that the summary of a complete stage or a healthy cluster adds.
     pub(crate) fn sentence(self) -> Option<&'static str> {
         Some(match self {
             Self::NotMigrated => return None,

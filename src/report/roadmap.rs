@@ -16,11 +16,11 @@ pub struct Roadmap {
     pub connections: Vec<NeededConnection>,
     /// The actions for each step of the rollback from the soak period. Empty if no step remains, or if it is too late.
     pub back_out: Vec<Vec<Action>>,
-    /// Empty if no migration remains, and none is known to have happened.
+    /// What to clean up after the migration. Empty if no migration remains, and none is known to have happened.
     pub clean_up: &'static [&'static str],
     /// Set if the settings require a soak period.
     pub soak: Option<Duration>,
-    /// From `--restart-time`.
+    /// How long one round of restarts takes, from `--restart-time`.
     pub restart_time: Option<Duration>,
 }
 
@@ -28,13 +28,13 @@ pub struct Roadmap {
 pub struct PlannedStep {
     /// The name of its gate.
     pub id: &'static str,
-    /// Begins with a verb.
+    /// The title begins with a verb.
     pub title: &'static str,
     /// Empty for controllers that aren't configured yet.
     pub nodes: Vec<Subject>,
-    /// One for each group of nodes with the same changes.
+    /// One action for each group of nodes with the same changes.
     pub actions: Vec<Action>,
-    /// The answer must be yes before each node, and after it.
+    /// The answer to `before` must be yes before each node, and the answer to `after` must be yes after it.
     pub before: Question,
     pub after: Question,
     pub restarts: usize,
@@ -54,7 +54,7 @@ pub struct NeededConnection {
     pub to: &'static str,
     /// `None` if no node reports it.
     pub address: Option<String>,
-    /// Such as `SASL_SSL`. `None` if no node reports it.
+    /// The security protocol, such as `SASL_SSL`. `None` if no node reports it.
     pub protocol: Option<String>,
     /// What the user of the connection must be allowed to do.
     pub permission: Option<&'static str>,
@@ -69,7 +69,7 @@ impl Roadmap {
         self.steps.iter().map(|step| step.rounds).sum()
     }
 
-    /// Of all rounds, without the soak period.
+    /// How long all rounds take, without the soak period.
     pub fn duration(&self) -> Option<Duration> {
         self.restart_time?.checked_mul(self.rounds().try_into().ok()?)
     }

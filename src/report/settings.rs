@@ -45,7 +45,7 @@ pub struct Settings {
     pub clusters: Vec<String>,
     /// Whether the same command also checks other clusters, whose results would wait for this one.
     pub is_one_of_several: bool,
-    /// Ignored keys and variables.
+    /// The warnings about the settings, such as ignored keys and variables.
     pub warnings: Vec<Warning>,
     /// `--config` and `--cluster`, which aren't keys of the config file.
     pub selection: Vec<Setting>,
@@ -158,7 +158,7 @@ impl Setting {
 pub enum Value {
     Truth(bool),
     Text(String),
-    /// For flags that can be repeated.
+    /// The values of a flag that can be repeated.
     List(Vec<String>),
 }
 

@@ -32,10 +32,10 @@ pub enum Label {
     Position(String),
 }
 
-/// Such as `Not yet: broker 2 is down.`
+/// The first line of an answer, such as `Not yet: broker 2 is down.`
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Summary {
-    /// Set if the answer could be about another cluster.
+    /// The name of the cluster, if the answer could be about another one.
     pub cluster: Option<String>,
     /// `None` if the clause says everything.
     pub label: Option<Label>,
@@ -51,14 +51,14 @@ impl Summary {
         }
     }
 
-    /// Begins a line about this cluster.
+    /// The prefix of a line about this cluster. Empty if the summary names no cluster.
     pub(crate) fn name(&self) -> String {
         self.cluster
             .as_ref()
             .map_or_else(String::new, |name| format!("{name}: "))
     }
 
-    /// Without the name of the cluster.
+    /// The summary without the name of the cluster.
     pub(crate) fn answer(&self) -> String {
         let label = self
             .label

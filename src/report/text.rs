@@ -14,7 +14,7 @@ pub(crate) fn sentence(clause: impl Into<String>) -> String {
     text
 }
 
-/// An address or the name of a setting keeps its first letter.
+/// Capitalizes the first letter, unless the first word is an address or the name of a setting.
 pub(crate) fn capitalize(clause: impl Into<String>) -> String {
     let mut text: String = clause.into();
     let word = text.split(' ').next().unwrap_or_default();
@@ -36,14 +36,14 @@ pub(crate) fn format_age(age: Duration) -> String {
     format!("{} {unit}", seconds / size)
 }
 
-/// RFC 3339, in UTC.
+/// Formats a time as in RFC 3339, in UTC.
 pub(crate) fn time(timestamp: Timestamp) -> String {
     // The format ends with the year 9999. Only a manipulated recording exceeds it.
     let milliseconds = timestamp.0.min(253_402_300_799_999);
     humantime::format_rfc3339_millis(UNIX_EPOCH + Duration::from_millis(milliseconds)).to_string()
 }
 
-/// For example `2026-12-24 at 22:25 UTC`.
+/// Formats a time to the minute, such as `2026-12-24 at 22:25 UTC`.
 pub(crate) fn minute(timestamp: Timestamp) -> String {
     let text = time(timestamp);
     format!(

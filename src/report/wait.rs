@@ -16,11 +16,11 @@ pub struct WaitSummary {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
 pub enum WaitEnd {
-    /// Complete for `--stable-for` and `--samples`.
+    /// The verdict was complete for as long as `--stable-for` and `--samples` require.
     Complete,
     /// The steps of the gate have been taken.
     Done,
-    /// Blocked for `--blocked-samples`.
+    /// The verdict was blocked in as many probes as `--blocked-samples` requires.
     Blocked,
     /// `--timeout` elapsed.
     Deadline,

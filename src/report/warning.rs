@@ -13,7 +13,7 @@ pub enum SettingsWarning {
     VariableIgnored,
     /// Two clusters of the config file have the same cluster id.
     ClusterRepeated,
-    /// A pause of days was given as a number.
+    /// A long duration was given as a number without a unit, which means seconds.
     PauseWithoutUnit,
     #[strum(transparent)]
     Properties(PropertyWarning),

@@ -34,7 +34,7 @@ pub(crate) fn accept_risks(mut question: Question, results: &[CheckResult], view
         add_new(&mut action.cautions, [stake(risk, view)]);
     }
     if view.proposal.file_of.is_some() {
-        // A question has no file, and would skip its checks.
+        // A `Question` can't name the file, so the command that it prints would skip the checks of the file.
         let ids: Vec<&str> = question.accepted.iter().map(|waiver| waiver.id()).collect();
         action.instruction = Instruction::Phrase(Phrase::new(ACCEPT_WITH_FILE));
         action = action.with("ids", ids.join(","));
@@ -43,7 +43,8 @@ pub(crate) fn accept_risks(mut question: Question, results: &[CheckResult], view
     (!action.solves.is_empty()).then_some(action)
 }
 
-/// A blocker that no person can accept, such as a finalized migration. A wrong address is no reason to take a risk either.
+/// Whether the result forbids `--accept`: a blocker without a risk, such as a finalized migration, or a wrong address
+/// of ZooKeeper, which is no reason to take a risk.
 fn is_final(result: &CheckResult) -> bool {
     result.finding.status == FindingStatus::Blocked && result.risk().is_none()
         || result.error_kind() == Some(ErrorKind::WrongZookeeper)

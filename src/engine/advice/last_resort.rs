@@ -8,13 +8,14 @@ use crate::framework::remedy::Remedy;
 use crate::report::action::{Action, Instruction};
 use crate::report::{Fix, Problem};
 
-/// Has the words of the problem's own fix.
+/// `solve` replaces this text with the problem's own fix.
 pub(crate) const SOLVE_PROBLEM: Remedy = Remedy::fix("Apply the fix of the problem, and ask again.");
 
 pub(crate) const ASK_STATUS: Remedy =
     Remedy::new("ask-status", "Run {question}, which shows what must be done first.").refers_to(|_| Question::status());
 
-/// Names no node and no command, because the plan has found nothing that a script may do now.
+/// Turns the fix of a problem into an action. It has no commands, because the plan has found nothing that a script may
+/// do now.
 pub(crate) fn solve(problem: &Problem) -> Action {
     let action = Action::plain(&SOLVE_PROBLEM).solving(problem.id);
     match &problem.fix {
@@ -32,7 +33,7 @@ pub(crate) fn solve(problem: &Problem) -> Action {
     }
 }
 
-/// For a check that only waits for a step.
+/// The action for a check that only fails because a step is due.
 pub(crate) fn await_step(pending: &CheckResult, view: &ClusterView<'_>) -> Action {
     let action = fix(pending, view);
     if is_withheld(&action) {
@@ -43,7 +44,7 @@ pub(crate) fn await_step(pending: &CheckResult, view: &ClusterView<'_>) -> Actio
     .solving(pending.finding.id)
 }
 
-/// If the plan has left out such an action, it isn't safe now.
+/// A restart or an irreversible action that the plan has left out isn't safe now.
 fn is_withheld(action: &Action) -> bool {
     action.stops_nodes || action.irreversible
 }

@@ -49,7 +49,7 @@ pub(crate) fn start_nodes(outages: &[Outage], view: &ClusterView<'_>) -> Vec<Act
     actions
 }
 
-/// Says nothing about the controllers. The brokers keep their files.
+/// Starts the brokers that are down, with their current files. The action says nothing about the controllers.
 pub(crate) fn start_brokers(outages: &[Outage], view: &ClusterView<'_>) -> Option<Action> {
     let must_start = |outage: &&Outage| outage.life.may_have_failed() && may_start(outage, true, view);
     start_by_id(&outages.iter().filter(must_start).collect::<Vec<_>>(), view)
@@ -165,8 +165,9 @@ fn for_outages(mut action: Action, outages: &[&Outage]) -> Action {
     action
 }
 
-/// Without ZooKeeper, a node that uses it can't start, and no replica gets in sync again. Its check can be unknown:
-/// silence also results from wrong TLS settings, and a node that is down doesn't tell whether it needs ZooKeeper.
+/// Puts the start of ZooKeeper first if it is down. Without ZooKeeper, a node that uses it can't start, and no replica
+/// gets in sync again. The check of ZooKeeper can be unknown: wrong TLS settings also result in silence, and a node
+/// that is down doesn't report whether it needs ZooKeeper.
 pub(crate) fn after_zookeeper(
     mut actions: Vec<Action>,
     results: &[CheckResult],
@@ -193,7 +194,8 @@ pub(crate) fn after_zookeeper(
     actions
 }
 
-/// Once all brokers run KRaft, only such a controller needs ZooKeeper, and no health check does.
+/// The problem that the start of a controller with the migration flag solves. Once all brokers run KRaft, only such a
+/// controller needs ZooKeeper, and no health check requires it.
 fn outage_of_migrating_controller(actions: &[Action], view: &ClusterView<'_>) -> Option<&'static str> {
     let has_flag = |node: &Subject| {
         matches!(node, Subject::Controller(_)) && REGISTERED_MIGRATION_FLAG.truth(view, *node).is_proven()

@@ -14,7 +14,7 @@ use crate::report::action::Action;
 use crate::rules::restarts::turn::all_nodes;
 use crate::rules::restarts::turn::rounds::{Line, Place};
 
-/// At least one round.
+/// The rounds that remain. There is always at least one.
 #[derive(Debug, Clone)]
 pub(crate) struct Rounds {
     pub(crate) nodes: Vec<Vec<Subject>>,

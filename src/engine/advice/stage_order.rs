@@ -93,7 +93,7 @@ fn first_incomplete_before(stage: &Stage, evaluator: &Evaluator<'_>) -> Option<A
     })
 }
 
-/// For a cluster without KRaft controllers.
+/// The first action for a cluster without KRaft controllers.
 pub(crate) fn provision_hint(view: &ClusterView<'_>) -> Action {
     if release_to_replace(view).is_some() {
         return Action::plain(&UPGRADE_BROKERS);
@@ -109,7 +109,7 @@ pub(crate) fn provision_hint(view: &ClusterView<'_>) -> Action {
     Action::plain(&PROVISION_CONTROLLERS).with_cautions([hint])
 }
 
-/// Each restart requires an open gate. What can't be undone requires a healthy cluster.
+/// Each restart requires an open gate. Any other action that can't be undone requires a healthy cluster.
 fn with_precondition(action: Action, stage: Option<&Stage>, view: &ClusterView<'_>) -> Action {
     if action.irreversible && !action.stops_nodes {
         return Action {

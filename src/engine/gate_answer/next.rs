@@ -6,7 +6,7 @@ use crate::engine::gate_answer::evaluation::evaluate_turn;
 use crate::facts::subject::Subject;
 use crate::rules::restarts::turn::head;
 
-/// For an open gate. Empty if the step restarts no node, or if the order is unknown.
+/// The nodes that an open gate allows to restart. Empty if the step restarts no node, or if the order is unknown.
 pub(super) fn next_nodes(query: &GateQuery<'_>, rounds: Option<&Rounds>) -> Vec<Subject> {
     if query.gate.parameter.is_member() {
         return Vec::new();

@@ -15,7 +15,7 @@ use crate::rules::server_file::differences::not_compared;
 use crate::rules::server_file::{NextFile, disks, host, logins};
 use crate::rules::settings::dynamic::add_lines;
 
-/// Empty without a file.
+/// Evaluates the checks of the file, group by group, until one fails. Empty if the question has no file.
 pub(crate) fn check_file(view: &ClusterView<'_>) -> Vec<CheckResult> {
     let Some(file) = NextFile::of_question(view) else {
         return Vec::new();
@@ -29,7 +29,7 @@ pub(crate) fn check_file(view: &ClusterView<'_>) -> Vec<CheckResult> {
     results
 }
 
-/// `None` unless these results include those of a file.
+/// What the report says about the file. `None` if the question has no file, or if the step is done.
 pub(crate) fn tried_file(view: &ClusterView<'_>, results: &[CheckResult], is_done: bool) -> Option<TriedFile> {
     let file = NextFile::of_question(view).filter(|_| !is_done)?;
     let of_file: Vec<&CheckResult> = results.iter().filter(|it| is_of_file(it)).collect();
@@ -114,7 +114,7 @@ pub(crate) fn reach_with_file(view: &ClusterView<'_>, tried: TriedFile) -> Reach
     }
 }
 
-/// For an open gate that starts a node.
+/// Lists what an open gate that starts a node couldn't try, because the question has no file.
 pub(super) fn not_tried_without_file(view: &ClusterView<'_>) -> Vec<String> {
     let file =
         "the next file, disk, logins and connections of the node (--server-properties FILE on its host)".to_owned();

@@ -15,7 +15,7 @@ pub(super) fn summarize_closed(query: &GateQuery<'_>, case: &Case<'_>, judgement
     no_response(query.view()).unwrap_or_else(|| summarize(judgement.verdict, reason(query, case, judgement)))
 }
 
-/// Why the gate is closed: the worst problem, what fails for the node, the earlier stage, or else the first failed check.
+/// Why the gate is closed: the worst problem, a failure of the node, the earlier stage, or else the first failed check.
 fn reason(query: &GateQuery<'_>, case: &Case<'_>, judgement: &Judgement) -> Clause {
     let mut failed = case.results.iter().filter(|it| it.closes_gate());
     let of_node = failed.clone().find(|it| query.nodes.contains(&it.finding.subject));

@@ -22,14 +22,15 @@ pub(super) fn excuse_guards(way_out: WayOut, results: &mut [CheckResult], view: 
     }
 }
 
-/// A node that is down leaves guards open, and so do controllers without a readable log. The step has own checks for both.
+/// A guard is unknown if its node is down, or if the metadata log of the controllers can't be read. The step has its
+/// own checks for both cases.
 fn is_part_of_the_trouble(guard: &CheckResult, view: &ClusterView<'_>) -> bool {
     let subject = guard.finding.subject;
     let is_about_silent_node = subject.id().is_some() && view.node(subject).is_err();
     guard.is_doubt && (is_about_silent_node || stable_log(view).is_err())
 }
 
-/// Returns a warning for each result that no longer closes the gate.
+/// Skips the results that `--accept` covers, and returns a warning for each of them.
 pub(crate) fn waive_accepted(results: &mut [CheckResult], view: &ClusterView<'_>) -> Vec<Warning> {
     let is_accepted = |it: &&mut CheckResult| it.risk().is_some_and(|risk| view.declared.accepts(risk.waiver));
     let waive = |result: &mut CheckResult| {
@@ -45,7 +46,7 @@ pub(crate) fn waive_accepted(results: &mut [CheckResult], view: &ClusterView<'_>
     results.iter_mut().filter(is_accepted).map(waive).collect()
 }
 
-/// Only a broker that closes the gate is a problem.
+/// In a way out, an outage is only a problem if it is that of a broker that closes the gate, or if no broker responds.
 pub(super) fn is_in_the_way(outage: &Outage, results: &[CheckResult], view: &ClusterView<'_>) -> bool {
     let closes_gate = |it: &CheckResult| it.closes_gate() && Some(it.finding.subject) == outage.node;
     let hides_brokers = view.known_brokers.iter().all(|id| view.broker(*id).is_err());
