@@ -5,14 +5,14 @@ use crate::simulator::cluster::Cluster;
 use crate::simulator::fault::Fault;
 use crate::simulator::types::Mode;
 
-/// Enough for the cluster to settle after a transition, unless a fault prevents it.
+/// The time that the cluster needs to settle after a transition, unless a fault prevents it.
 const SETTLE_MS: u64 = 5_000;
 
 pub struct Phase {
     /// Value of `--hold`.
     pub id: String,
     pub title: String,
-    /// For `--hold help`.
+    /// The text that `--hold help` prints.
     pub description: &'static str,
     transition: Box<dyn Fn(&mut Cluster) + Send + Sync>,
 }
@@ -58,7 +58,18 @@ fn restart_unexpected_brokers(cluster: &mut Cluster, mode: Mode) {
 }
 
 pub fn phases(brokers: &[NodeId], controllers: &[NodeId]) -> Vec<Phase> {
-    let restart_all = |mode, title| brokers.iter().map(move |id| Phase::restart_broker(*id, mode, title));
+    let mut phases = migration_phases(brokers, controllers);
+    phases.extend(upgrade_phases());
+    phases.extend(rollback_phases(brokers, controllers));
+    phases
+}
+
+/// One phase for each broker.
+fn restart_all(brokers: &[NodeId], mode: Mode, title: &str) -> impl Iterator<Item = Phase> {
+    brokers.iter().map(move |id| Phase::restart_broker(*id, mode, title))
+}
+
+fn migration_phases(brokers: &[NodeId], controllers: &[NodeId]) -> Vec<Phase> {
     let mut phases = vec![
         Phase::new(
             "nothing begun",
@@ -75,7 +86,7 @@ pub fn phases(brokers: &[NodeId], controllers: &[NodeId]) -> Vec<Phase> {
             Cluster::start_controllers,
         ),
     ];
-    phases.extend(restart_all(Mode::Migration, "in migration mode"));
+    phases.extend(restart_all(brokers, Mode::Migration, "in migration mode"));
     phases.push(Phase::new(
         "metadata copied",
         "Kafka has migrated the metadata to the KRaft controllers",
@@ -83,7 +94,7 @@ pub fn phases(brokers: &[NodeId], controllers: &[NodeId]) -> Vec<Phase> {
             cluster.migration_delayed = false;
         },
     ));
-    phases.extend(restart_all(Mode::Kraft, "on KRaft"));
+    phases.extend(restart_all(brokers, Mode::Kraft, "on KRaft"));
     // The leader is unknown here. Restarting it triggers an election.
     for id in controllers.iter().copied() {
         let (title, description) = if controllers.last() == Some(&id) {
@@ -95,10 +106,14 @@ pub fn phases(brokers: &[NodeId], controllers: &[NodeId]) -> Vec<Phase> {
             )
         };
         phases.push(Phase::new(title, description, move |cluster| {
-            cluster.restart_controller(id, false)
+            cluster.restart_controller(id, false);
         }));
     }
-    phases.push(Phase::new(
+    phases
+}
+
+fn upgrade_phases() -> [Phase; 2] {
+    let installed = Phase::new(
         "Kafka 4 installed",
         "all nodes run Kafka 4.4, with the metadata.version of 3.9",
         |cluster| {
@@ -106,13 +121,17 @@ pub fn phases(brokers: &[NodeId], controllers: &[NodeId]) -> Vec<Phase> {
             cluster.restart_brokers(Mode::Kraft);
             cluster.restart_controllers(false);
         },
-    ));
-    phases.push(Phase::new(
+    );
+    let finalized = Phase::new(
         "upgrade finalized",
         "metadata.version is 4.4, which has also made the quorum dynamic",
         Cluster::finalize_upgrade,
-    ));
-    phases.push(Phase::new(
+    );
+    [installed, finalized]
+}
+
+fn rollback_phases(brokers: &[NodeId], controllers: &[NodeId]) -> Vec<Phase> {
+    let mut phases = vec![Phase::new(
         "again all on KRaft",
         "a new migration, with all brokers on KRaft, to rehearse the rollback",
         |cluster| {
@@ -123,8 +142,8 @@ pub fn phases(brokers: &[NodeId], controllers: &[NodeId]) -> Vec<Phase> {
             cluster.advance(SETTLE_MS);
             cluster.restart_brokers(Mode::Kraft);
         },
-    ));
-    phases.extend(restart_all(Mode::Migration, "back in migration mode"));
+    )];
+    phases.extend(restart_all(brokers, Mode::Migration, "back in migration mode"));
     let ids = controllers.to_vec();
     phases.push(Phase::new(
         "controllers stopped",
@@ -142,6 +161,6 @@ pub fn phases(brokers: &[NodeId], controllers: &[NodeId]) -> Vec<Phase> {
             cluster.remove_controllers(false);
         },
     ));
-    phases.extend(restart_all(Mode::Zookeeper, "back on ZooKeeper"));
+    phases.extend(restart_all(brokers, Mode::Zookeeper, "back on ZooKeeper"));
     phases
 }

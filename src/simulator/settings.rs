@@ -7,7 +7,7 @@ use crate::simulator::fault::Fault;
 use crate::simulator::types::Mode;
 use crate::simulator::version::Version;
 
-/// What a request without names returns.
+/// The properties that a node returns if the request names none.
 pub(super) const PROPERTIES: [&str; 16] = [
     "node.id",
     "listeners",
@@ -57,16 +57,7 @@ pub(super) fn settings(cluster: &Cluster, id: NodeId, role: Role) -> impl Fn(&st
         Role::KraftBroker => "broker",
         Role::ZookeeperBroker => "",
     };
-    let hides_topics = |id: &NodeId| {
-        [Fault::TopicsHidden, Fault::SomeTopicsHidden]
-            .iter()
-            .any(|fault| cluster.faults.has(*id, *fault))
-    };
-    let authorizer = match role {
-        _ if !cluster.brokers.keys().any(hides_topics) => "",
-        Role::ZookeeperBroker => ACL_AUTHORIZER,
-        Role::KraftBroker | Role::Controller => STANDARD_AUTHORIZER,
-    };
+    let authorizer = authorizer(cluster, role);
     move |name: &str| match name {
         "node.id" => Some(Some(id.to_string())),
         "controller.quorum.voters" if knows_quorum && has_list => Some(Some(voters.clone())),
@@ -114,6 +105,19 @@ pub(super) fn settings(cluster: &Cluster, id: NodeId, role: Role) -> impl Fn(&st
         }
         _ => None,
     }
+}
+
+/// The nodes have an authorizer only if a fault hides topics on a broker.
+fn authorizer(cluster: &Cluster, role: Role) -> &'static str {
+    match role {
+        _ if !cluster.brokers.keys().any(|id| hides_topics(cluster, *id)) => "",
+        Role::ZookeeperBroker => ACL_AUTHORIZER,
+        Role::KraftBroker | Role::Controller => STANDARD_AUTHORIZER,
+    }
+}
+
+fn hides_topics(cluster: &Cluster, id: NodeId) -> bool {
+    cluster.faults.has(id, Fault::TopicsHidden) || cluster.faults.has(id, Fault::SomeTopicsHidden)
 }
 
 /// The `server.properties` with which the node would have these settings.

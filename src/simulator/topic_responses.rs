@@ -1,4 +1,9 @@
-//! Responses of a simulated node about topics: metadata, configuration and reassignments.
+//! Responses of a simulated node about topics: metadata, configuration, offsets, log directories and reassignments.
+//!
+//! The responses have different sources, so they can disagree. `Metadata` and `DescribeConfigs` come from the broker's
+//! metadata cache, and faults can hide topics from the user. `DescribeLogDirs` shows the current replicas of all
+//! topics. `ListPartitionReassignments` shows the state of a controller, so a broker has to be that controller or
+//! forward the request.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -64,58 +69,76 @@ pub(crate) fn metadata(
     cache: &MetadataCache,
     request: &MetadataRequest,
 ) -> Vec<MetadataResponseTopic> {
-    let is_named = |topic: &Topic, name: &Option<TopicName>| name.as_ref().is_some_and(|it| it.as_str() == topic.name);
-    let is_requested = |topic: &&Topic| {
-        request
-            .topics
-            .as_ref()
-            .is_none_or(|topics| topics.iter().any(|requested| is_named(topic, &requested.name)))
-    };
-    let partition = |(index, partition): (usize, &Partition)| {
-        let error_code = if partition.leader.is_some() {
-            protocol::NO_ERROR
-        } else {
-            LEADER_NOT_AVAILABLE
-        };
-        // Without a leader, even the last in-sync replica is offline.
-        let is_online =
-            |id: &NodeId| cache.brokers.contains(id) && (partition.leader.is_some() || !partition.in_sync.contains(id));
-        let offline: Vec<NodeId> = partition.replicas.iter().copied().filter(|id| !is_online(id)).collect();
-        MetadataResponsePartition::default()
-            .with_error_code(error_code)
-            .with_partition_index(i32::try_from(index).unwrap_or(i32::MAX))
-            .with_leader_id(partition.leader.map_or(NO_NODE, BrokerId))
-            .with_leader_epoch(partition.epoch)
-            .with_replica_nodes(ids(&partition.replicas))
-            .with_isr_nodes(ids(&partition.in_sync))
-            .with_offline_replicas(ids(&offline))
-    };
-    let topic = |topic: &Topic| {
-        MetadataResponseTopic::default()
-            .with_name(Some(TopicName(topic.name.into())))
-            .with_topic_id(Uuid::from_bytes(topic_id(
-                position(cache, topic.name).unwrap_or_default(),
-            )))
-            .with_is_internal(topic.name.starts_with("__"))
-            .with_partitions(topic.partitions.iter().enumerate().map(partition).collect())
-    };
     let visible = visible_topics(cluster, id, cache);
-    let unlisted = |name: &Option<TopicName>| {
-        let exists = cache.topics.iter().any(|topic| is_named(topic, name));
-        let error_code = if exists {
-            protocol::TOPIC_AUTHORIZATION_FAILED
-        } else {
-            protocol::UNKNOWN_TOPIC_OR_PARTITION
-        };
-        MetadataResponseTopic::default()
-            .with_name(name.clone())
-            .with_error_code(error_code)
+    let found = visible
+        .iter()
+        .filter(|topic| is_metadata_requested(request, topic))
+        .map(|topic| topic_metadata(cache, topic));
+    let requested_names = request.topics.iter().flatten().map(|requested| requested.name.as_ref());
+    let errors = requested_names
+        .filter(|name| !visible.iter().any(|topic| has_name(topic, *name)))
+        .map(|name| topic_error(cache, name));
+    found.chain(errors).collect()
+}
+
+fn has_name(topic: &Topic, name: Option<&TopicName>) -> bool {
+    name.is_some_and(|name| name.as_str() == topic.name)
+}
+
+/// A request without a list of topics asks for all of them.
+fn is_metadata_requested(request: &MetadataRequest, topic: &Topic) -> bool {
+    let Some(topics) = &request.topics else { return true };
+    topics.iter().any(|requested| has_name(topic, requested.name.as_ref()))
+}
+
+fn topic_metadata(cache: &MetadataCache, topic: &Topic) -> MetadataResponseTopic {
+    let id = topic_id(position(cache, topic.name).unwrap_or_default());
+    let partitions = topic
+        .partitions
+        .iter()
+        .enumerate()
+        .map(|(index, partition)| partition_metadata(cache, index, partition));
+    MetadataResponseTopic::default()
+        .with_name(Some(TopicName(topic.name.into())))
+        .with_topic_id(Uuid::from_bytes(id))
+        .with_is_internal(topic.name.starts_with("__"))
+        .with_partitions(partitions.collect())
+}
+
+fn partition_metadata(cache: &MetadataCache, index: usize, partition: &Partition) -> MetadataResponsePartition {
+    let error_code = if partition.leader.is_some() {
+        protocol::NO_ERROR
+    } else {
+        LEADER_NOT_AVAILABLE
     };
-    let requested = request.topics.iter().flatten().map(|requested| &requested.name);
-    let errors = requested
-        .filter(|name| !visible.iter().any(|topic| is_named(topic, name)))
-        .map(unlisted);
-    visible.iter().filter(is_requested).map(topic).chain(errors).collect()
+    let replicas = partition.replicas.iter().copied();
+    let offline: Vec<NodeId> = replicas.filter(|id| !is_online(cache, partition, *id)).collect();
+    MetadataResponsePartition::default()
+        .with_error_code(error_code)
+        .with_partition_index(i32::try_from(index).unwrap_or(i32::MAX))
+        .with_leader_id(partition.leader.map_or(NO_NODE, BrokerId))
+        .with_leader_epoch(partition.epoch)
+        .with_replica_nodes(ids(&partition.replicas))
+        .with_isr_nodes(ids(&partition.in_sync))
+        .with_offline_replicas(ids(&offline))
+}
+
+/// A replica is online if its broker is live. Without a leader, the last in-sync replica is offline even then.
+fn is_online(cache: &MetadataCache, partition: &Partition, replica: NodeId) -> bool {
+    cache.brokers.contains(&replica) && (partition.leader.is_some() || !partition.in_sync.contains(&replica))
+}
+
+/// The entry for a requested topic that is hidden from the user, or doesn't exist.
+fn topic_error(cache: &MetadataCache, name: Option<&TopicName>) -> MetadataResponseTopic {
+    let exists = cache.topics.iter().any(|topic| has_name(topic, name));
+    let error_code = if exists {
+        protocol::TOPIC_AUTHORIZATION_FAILED
+    } else {
+        protocol::UNKNOWN_TOPIC_OR_PARTITION
+    };
+    MetadataResponseTopic::default()
+        .with_name(name.cloned())
+        .with_error_code(error_code)
 }
 
 fn position(cache: &MetadataCache, topic: &str) -> Option<usize> {
@@ -129,17 +152,18 @@ fn position(cache: &MetadataCache, topic: &str) -> Option<usize> {
 pub(crate) fn min_in_sync(cluster: &Cluster, id: NodeId, name: &str) -> Result<usize, i16> {
     let cache = cluster.metadata_cache(id).ok_or(protocol::UNKNOWN_TOPIC_OR_PARTITION)?;
     let position = position(cache, name).ok_or(protocol::UNKNOWN_TOPIC_OR_PARTITION)?;
-    // The hidden topics come first.
     let visible = visible_topics(cluster, id, cache);
-    let topic = (position + visible.len())
-        .checked_sub(cache.topics.len())
+    // The hidden topics come first in the cache.
+    let hidden_count = cache.topics.len() - visible.len();
+    let topic = position
+        .checked_sub(hidden_count)
         .and_then(|position| visible.get(position));
     topic
         .map(|topic| topic.min_in_sync)
         .ok_or(protocol::TOPIC_AUTHORIZATION_FAILED)
 }
 
-/// Only the settings that kraft-check reads.
+/// The requested settings of a topic, or an error code. The simulator only has the settings that kraft-check reads.
 pub(crate) fn configs(
     cluster: &Cluster,
     id: NodeId,
@@ -193,41 +217,48 @@ pub(crate) fn log_dirs(cluster: &Cluster, id: NodeId, request: &DescribeLogDirsR
             .with_log_dir(LOG_DIR);
         return DescribeLogDirsResponse::default().with_results(vec![failed]);
     }
-    let is_requested = |name: &str, index: &i32| {
-        let requested = request.topics.as_ref();
-        requested.is_none_or(|topics| {
-            topics
-                .iter()
-                .any(|it| it.topic.as_str() == name && it.partitions.contains(index))
-        })
-    };
-    let topic = |topic: &Topic| {
-        let here = (0..)
-            .zip(&topic.partitions)
-            .filter(|(_, partition)| partition.replicas.contains(&id));
-        let partition = |(index, _)| {
-            DescribeLogDirsPartition::default()
-                .with_partition_index(index)
-                .with_partition_size(REPLICA_BYTES)
-        };
-        let partitions: Vec<_> = here
-            .filter(|(index, _)| is_requested(topic.name, index))
-            .map(partition)
-            .collect();
-        let found = DescribeLogDirsTopic::default().with_name(TopicName(topic.name.into()));
-        (!partitions.is_empty()).then(|| found.with_partitions(partitions))
-    };
     let has_request = request.topics.as_ref().is_none_or(|topics| !topics.is_empty());
     let topics = if has_request {
-        cluster.topics.iter().filter_map(topic).collect()
+        cluster
+            .topics
+            .iter()
+            .filter_map(|topic| topic_in_log_dir(id, topic, request))
+            .collect()
     } else {
         Vec::new()
     };
     let directory = DescribeLogDirsResult::default()
         .with_log_dir(LOG_DIR)
-        .with_topics(topics);
-    let directory = directory.with_total_bytes(DISK_BYTES).with_usable_bytes(DISK_BYTES / 2);
+        .with_topics(topics)
+        .with_total_bytes(DISK_BYTES)
+        .with_usable_bytes(DISK_BYTES / 2);
     DescribeLogDirsResponse::default().with_results(vec![directory])
+}
+
+/// The requested replicas of the topic on this broker. `None` if there are none.
+fn topic_in_log_dir(id: NodeId, topic: &Topic, request: &DescribeLogDirsRequest) -> Option<DescribeLogDirsTopic> {
+    let mut partitions = Vec::new();
+    for (index, partition) in (0..).zip(&topic.partitions) {
+        if partition.replicas.contains(&id) && is_replica_requested(request, topic, index) {
+            let replica = DescribeLogDirsPartition::default()
+                .with_partition_index(index)
+                .with_partition_size(REPLICA_BYTES);
+            partitions.push(replica);
+        }
+    }
+    if partitions.is_empty() {
+        return None;
+    }
+    let found = DescribeLogDirsTopic::default().with_name(TopicName(topic.name.into()));
+    Some(found.with_partitions(partitions))
+}
+
+/// A request without a list of topics asks for all replicas.
+fn is_replica_requested(request: &DescribeLogDirsRequest, topic: &Topic, index: i32) -> bool {
+    let Some(topics) = &request.topics else { return true };
+    topics
+        .iter()
+        .any(|requested| requested.topic.as_str() == topic.name && requested.partitions.contains(&index))
 }
 
 pub(crate) fn reassignments(cluster: &Cluster, id: NodeId) -> ListPartitionReassignmentsResponse {
@@ -242,23 +273,35 @@ pub(crate) fn reassignments(cluster: &Cluster, id: NodeId) -> ListPartitionReass
         (None, Some(MetadataSource::Broker(_))) => Arc::clone(&cluster.topics),
         (None, _) => cluster.topics_at(i64::MAX),
     };
-    let partition = |(index, partition): (usize, &Partition)| {
-        let reassignment = OngoingPartitionReassignment::default()
-            .with_partition_index(i32::try_from(index).unwrap_or(i32::MAX))
-            .with_replicas(ids(&partition.replicas))
-            .with_adding_replicas(ids(&partition.adding))
-            .with_removing_replicas(ids(&partition.removing));
-        partition.is_moving().then_some(reassignment)
-    };
-    let topic = |topic: &Topic| {
-        let partitions: Vec<_> = topic.partitions.iter().enumerate().filter_map(partition).collect();
-        let reassignment = OngoingTopicReassignment::default().with_name(TopicName(topic.name.into()));
-        (!partitions.is_empty()).then(|| reassignment.with_partitions(partitions))
-    };
-    response.with_topics(topics.iter().filter_map(topic).collect())
+    response.with_topics(topics.iter().filter_map(topic_reassignment).collect())
 }
 
-/// Without a delay, the node never responds.
+/// `None` if no partition of the topic is moving.
+fn topic_reassignment(topic: &Topic) -> Option<OngoingTopicReassignment> {
+    let partitions: Vec<_> = topic
+        .partitions
+        .iter()
+        .enumerate()
+        .filter(|(_, partition)| partition.is_moving())
+        .map(|(index, partition)| partition_reassignment(index, partition))
+        .collect();
+    if partitions.is_empty() {
+        return None;
+    }
+    let reassignment = OngoingTopicReassignment::default().with_name(TopicName(topic.name.into()));
+    Some(reassignment.with_partitions(partitions))
+}
+
+fn partition_reassignment(index: usize, partition: &Partition) -> OngoingPartitionReassignment {
+    OngoingPartitionReassignment::default()
+        .with_partition_index(i32::try_from(index).unwrap_or(i32::MAX))
+        .with_replicas(ids(&partition.replicas))
+        .with_adding_replicas(ids(&partition.adding))
+        .with_removing_replicas(ids(&partition.removing))
+}
+
+/// When the node responds to `ListPartitionReassignments`, and with which error code. A delay of `None` means that the
+/// node never responds.
 pub(crate) fn reassignments_delay_and_error(cluster: &Cluster, id: NodeId) -> (Option<Duration>, i16) {
     let respond = |error_code| (Some(Duration::ZERO), error_code);
     let time_out = |delay| (Some(delay), protocol::REQUEST_TIMED_OUT);
@@ -270,6 +313,7 @@ pub(crate) fn reassignments_delay_and_error(cluster: &Cluster, id: NodeId) -> (O
     }
     let mode = |id: NodeId| cluster.brokers.get(&id).map(|broker| broker.mode);
     match (mode(id), cluster.active_controller()) {
+        // A node without a broker mode is a KRaft controller.
         (None, _) => respond(protocol::NO_ERROR),
         (Some(Mode::Zookeeper | Mode::Migration), Some(MetadataSource::Broker(controller))) if controller == id => {
             respond(protocol::NO_ERROR)
