@@ -1,5 +1,15 @@
 //! Parses and validates all settings, and creates the plan for a probe.
-//! Contradictory settings are rejected before the first connection.
+//!
+//! `layers` has already merged the flags, the environment and the config file into the arguments. This module turns
+//! those arguments into what a command needs:
+//!
+//! - [`resolve`] returns the recording in `--from`, or else a [`Live`] cluster to probe.
+//! - [`waiting`] returns a live cluster with the rules and hooks of a wait.
+//! - [`validate`] only checks the settings, for the command `config`.
+//!
+//! For a live cluster, all three read the client properties, resolve the metrics endpoints, and check who could read
+//! the credentials. Nothing here connects to the cluster, so contradictory settings are rejected before the first
+//! connection. The plan has every optional read turned off, and each command turns on those that it needs.
 
 pub mod client;
 pub mod file;
@@ -35,14 +45,15 @@ use crate::report::text::sentence;
 use crate::report::warning::SettingsWarning;
 use crate::text::encoding;
 
-/// In bytes. Format 4 repeats the list of brokers for each broker, so two probes of 1,000 brokers need half of it.
+/// The maximum size of a recording, in bytes. Format 4 repeats the list of brokers for each broker, so two probes of
+/// 1,000 brokers need half of it.
 const RECORDING_LIMIT: u64 = 256 * 1024 * 1024;
 
 #[derive(Debug)]
 pub struct CliError {
     pub exit: &'static Exit,
     pub message: String,
-    /// The same as `message`, for those who word it differently.
+    /// The usage error behind `message`, so that the MCP server can word it with parameters instead of flags.
     pub usage: Option<Usage>,
 }
 
@@ -108,7 +119,7 @@ pub enum Input {
 pub struct Live {
     pub plan: Plan,
     pub expected: Expected,
-    /// Of one probe.
+    /// The timeout of one probe.
     pub timeout: Duration,
     pub access: ClientSecurity,
     pub notices: ConfigMessages,
@@ -119,19 +130,28 @@ pub fn stage(name: &str) -> Result<&'static Stage, CliError> {
     stage.ok_or_else(|| usage_error(format!("unknown stage '{name}'")))
 }
 
+/// Returns `--at-once`, or `None` if nodes restart one at a time.
 fn at_once(args: &ProbeArgs) -> Option<usize> {
-    (args.at_once > 1).then_some(args.at_once.into())
+    if args.at_once > 1 {
+        Some(args.at_once.into())
+    } else {
+        None
+    }
 }
 
+/// Returns the waivers of `--accept` and `--accept-known-defects`.
 fn accepted(args: &ProbeArgs) -> BTreeSet<Waiver> {
-    Waiver::known_defects()
-        .filter(|_| args.accept_known_defects)
-        .chain(args.accept.iter().copied())
-        .collect()
+    let mut waivers = BTreeSet::new();
+    if args.accept_known_defects {
+        waivers.extend(Waiver::known_defects());
+    }
+    waivers.extend(args.accept.iter().copied());
+    waivers
 }
 
-/// Exit code 64 for invalid values.
-/// Exit code 78 for contradictory settings, an invalid config file or an invalid recording.
+/// Returns the recording in `--from`, or else the cluster to probe.
+///
+/// An invalid value has exit code 64. Contradictory settings, an invalid config file and an invalid recording have 78.
 pub fn resolve(args: &ProbeArgs, depth: Depth, settings: &Settings) -> Result<Input, CliError> {
     match &args.from {
         Some(file) => {
@@ -169,10 +189,10 @@ fn live(args: &ProbeArgs, depth: Depth, timeout: (&str, Duration), settings: &Se
         has_metrics_truststore,
     } = client::read_all(args, timeout, settings)?;
     notices.warnings.extend_from_slice(&settings.warnings);
-    let (scrapes, controller_metrics_url) =
+    let (metrics_urls, controller_metrics_url) =
         metrics_endpoints::scrapes(&args.metrics, &controllers, settings.origin("metrics"))?;
     let plan = Plan {
-        scrapes,
+        scrapes: metrics_urls,
         controller_metrics_url,
         broker_metrics_url: args.broker_metrics.clone(),
         depth,
@@ -201,13 +221,24 @@ fn live(args: &ProbeArgs, depth: Depth, timeout: (&str, Duration), settings: &Se
         settings,
     )?;
     access.scrapes.hosts.0.extend(metrics_endpoints::hosts(&plan));
-    for message in unencrypted(&access, &plan) {
+    for message in unencrypted_credentials(&access, &plan) {
         notices.warn(
             SettingsWarning::Properties(PropertyWarning::CredentialsUnencrypted),
             sentence(message),
         );
     }
-    let expected = Expected {
+    Ok(Live {
+        plan,
+        expected: expected(args),
+        timeout: probe_timeout,
+        access,
+        notices,
+    })
+}
+
+/// Collects what the operator has declared about the cluster.
+fn expected(args: &ProbeArgs) -> Expected {
+    Expected {
         brokers: args.expect_brokers.clone(),
         controllers: args.expect_controllers.clone(),
         cluster_id: args.expect_cluster_id.clone(),
@@ -216,29 +247,22 @@ fn live(args: &ProbeArgs, depth: Depth, timeout: (&str, Duration), settings: &Se
         at_once: at_once(args),
         ignored_topics: args.ignore_topic.iter().cloned().collect(),
         ..Expected::default()
-    };
-    Ok(Live {
-        plan,
-        expected,
-        timeout: probe_timeout,
-        access,
-        notices,
-    })
+    }
 }
 
-/// Lists credentials that would be sent to remote hosts without TLS. SCRAM and Kerberos never send the password.
-fn unencrypted(access: &ClientSecurity, plan: &Plan) -> Vec<String> {
-    let is_remote = |address: &Address| !is_local(&address.endpoint.host);
+/// Returns a warning for each login that would be sent to a remote host without TLS.
+fn unencrypted_credentials(access: &ClientSecurity, plan: &Plan) -> Vec<String> {
     let roles = [
         ("brokers", &access.brokers, &plan.brokers),
         ("controllers", &access.controllers, &plan.controllers),
     ];
     let mut warnings: Vec<String> = Vec::new();
     for (role, security, addresses) in roles {
-        let mechanism = security.login.as_ref().map(|login| login.mechanism());
-        let mechanism =
-            mechanism.filter(|mechanism| security.tls.is_none() && ["PLAIN", "OAUTHBEARER"].contains(mechanism));
-        if let Some(mechanism) = mechanism.filter(|_| addresses.iter().any(is_remote)) {
+        let Some(login) = &security.login else {
+            continue;
+        };
+        let mechanism = login.mechanism();
+        if security.tls.is_none() && sends_secret(mechanism) && addresses.iter().any(is_remote) {
             warnings.push(format!(
                 "{mechanism} sends credentials to the {role} without encryption. Use SASL_SSL"
             ));
@@ -248,6 +272,15 @@ fn unencrypted(access: &ClientSecurity, plan: &Plan) -> Vec<String> {
         warnings.push("credentials are sent to metrics endpoints without encryption. Use https://".to_owned());
     }
     warnings
+}
+
+/// Whether the SASL mechanism sends the password or token itself. SCRAM and Kerberos never do.
+fn sends_secret(mechanism: &str) -> bool {
+    ["PLAIN", "OAUTHBEARER"].contains(&mechanism)
+}
+
+fn is_remote(address: &Address) -> bool {
+    !is_local(&address.endpoint.host)
 }
 
 impl Live {
@@ -261,6 +294,7 @@ impl Live {
     }
 }
 
+/// Reads a recording, and rejects it if it has less data than `depth` requires. Errors begin with `flag`.
 pub(crate) fn recording(flag: &str, file: &Path, depth: Depth) -> Result<Snapshot, CliError> {
     let cli_error = |reason: &str| config_error(format!("{flag} {}: {reason}", file.display()));
     let reader = File::open(file).map_err(|error| cli_error(&error.to_string()))?;
@@ -310,7 +344,8 @@ pub struct Waiting {
     pub hooks: Vec<(Trigger, Argv)>,
 }
 
-/// Rejects recordings, and a timeout that is too short for `--stable-for` and `--samples`.
+/// Returns the settings of a wait. Rejects recordings, and a timeout that is too short for `--stable-for` and
+/// `--samples`.
 pub fn waiting(probe: &ProbeArgs, depth: Depth, args: &WaitingArgs, settings: &Settings) -> Result<Waiting, CliError> {
     if probe.from.is_some() {
         return Err(Usage::invalid("from", "a snapshot never changes, so there is nothing to wait for").into());
@@ -336,27 +371,38 @@ pub fn waiting(probe: &ProbeArgs, depth: Depth, args: &WaitingArgs, settings: &S
         slow_after: args.slow_after,
         slow_repeat: args.slow_repeat,
     };
-    let minimum = rules
-        .stable_for
-        .max(rules.interval * u32::from(rules.samples.saturating_sub(1)));
-    if minimum >= rules.timeout {
-        let (timeout, minimum) = (
-            humantime::format_duration(rules.timeout),
-            humantime::format_duration(minimum),
-        );
-        return Err(config_error(format!(
-            "--timeout: {timeout} is too short. --stable-for, --samples and --interval require more than {minimum}"
-        )));
+    refuse_short_timeout(&rules)?;
+    Ok(Waiting {
+        live,
+        rules,
+        hooks: hooks(args),
+    })
+}
+
+/// Rejects a wait that would time out even if its first probe already had the right answer.
+fn refuse_short_timeout(rules: &Rules) -> Result<(), CliError> {
+    let time_for_samples = rules.interval * u32::from(rules.samples.saturating_sub(1));
+    let minimum = rules.stable_for.max(time_for_samples);
+    if minimum < rules.timeout {
+        return Ok(());
     }
+    let timeout = humantime::format_duration(rules.timeout);
+    let minimum = humantime::format_duration(minimum);
+    Err(config_error(format!(
+        "--timeout: {timeout} is too short. --stable-for, --samples and --interval require more than {minimum}"
+    )))
+}
+
+/// Returns the hooks that have a command.
+fn hooks(args: &WaitingArgs) -> Vec<(Trigger, Argv)> {
     let hooks = [
         (Trigger::Slow, &args.on_slow),
         (Trigger::Change, &args.on_change),
         (Trigger::Blocked, &args.on_blocked),
         (Trigger::Complete, &args.on_complete),
     ];
-    let hooks = hooks
+    hooks
         .into_iter()
         .filter_map(|(trigger, argv)| Some((trigger, argv.clone()?)))
-        .collect();
-    Ok(Waiting { live, rules, hooks })
+        .collect()
 }

@@ -1,4 +1,8 @@
-//! Parsers for single values of settings.
+//! Parsers for single values of settings, such as durations, node ids and addresses.
+//!
+//! A value can come from a flag, the environment or the config file, and the same parser reads all three. An error
+//! therefore gives only the reason, and the caller adds the name of the setting. An error usually quotes the value and
+//! shows a valid one, but it omits a value that can contain a secret.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -14,16 +18,16 @@ use crate::kafka::security::secret::MASK;
 use crate::probe::snapshot::{Endpoint, Gauge, MetricName, NodeId, Waiver};
 use crate::probe::{Address, ConnectString};
 
-/// Program and arguments.
+/// A program and its arguments.
 pub type Argv = Vec<String>;
 
-/// Catches typos such as 1-2000000000.
+/// The maximum number of ids in a list. It catches typos such as 1-2000000000.
 const IDS_MAX: usize = 10_000;
 /// Minimum Jaro similarity of a suggestion, from 0 to 1. clap uses the same value.
 const SIMILARITY_MIN: f64 = 0.7;
 const SUGGESTIONS_MAX: usize = 3;
 
-/// The reason without the name of the setting, which depends on the origin.
+/// Why a value is invalid. The text doesn't name the setting, because that name depends on where the value was set.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct InvalidValue(pub String);
@@ -37,7 +41,8 @@ pub(crate) fn duration(text: &str) -> Result<Duration, InvalidValue> {
     })
 }
 
-/// Up to 90 days, because no migration should stay unfinished for longer.
+/// Parses a long duration, such as the soak period. The maximum is 90 days, because no migration should stay
+/// unfinished for longer.
 pub(crate) fn pause(text: &str) -> Result<Duration, InvalidValue> {
     duration_up_to(Duration::from_hours(90 * 24), text).ok_or_else(|| {
         InvalidValue(format!(
@@ -54,18 +59,20 @@ pub(crate) fn pause_or_zero(text: &str) -> Result<Duration, InvalidValue> {
     }
 }
 
-/// Means seconds.
+/// Whether the text is a positive number without a unit, which a duration reads as seconds.
 pub(crate) fn is_bare_number(text: &str) -> bool {
     text.parse::<u32>().is_ok_and(|seconds| seconds > 0)
 }
 
 fn duration_up_to(max: Duration, text: &str) -> Option<Duration> {
-    let bare = text
-        .parse::<u32>()
-        .ok()
-        .map(|seconds| Duration::from_secs(u64::from(seconds)));
-    let duration = bare.or_else(|| humantime::parse_duration(text).ok());
-    duration.filter(|duration| !duration.is_zero() && *duration <= max)
+    let duration = match text.parse::<u32>() {
+        Ok(seconds) => Duration::from_secs(u64::from(seconds)),
+        Err(_) => humantime::parse_duration(text).ok()?,
+    };
+    if duration.is_zero() || duration > max {
+        return None;
+    }
+    Some(duration)
 }
 
 pub(crate) fn duration_or_zero(text: &str) -> Result<Duration, InvalidValue> {
@@ -79,12 +86,13 @@ pub(crate) fn duration_or_zero(text: &str) -> Result<Duration, InvalidValue> {
 /// Accepts only digits, at most 2³¹−1, like Kafka.
 pub(crate) fn node_id(text: &str) -> Option<NodeId> {
     let text = text.trim();
-    text.bytes()
-        .all(|byte| byte.is_ascii_digit())
-        .then(|| text.parse().ok())
-        .flatten()
+    if !text.bytes().all(|byte| byte.is_ascii_digit()) {
+        return None;
+    }
+    text.parse().ok()
 }
 
+/// Parses a list of ids and ranges, such as `1-50,60`.
 pub(crate) fn node_ids(text: &str) -> Result<BTreeSet<NodeId>, InvalidValue> {
     let mut ids = BTreeSet::new();
     for part in text.split(',') {
@@ -146,7 +154,7 @@ pub enum GateArgument {
     NewNode(Member),
     #[strum(transparent)]
     Release(TargetRelease),
-    /// Only after `wait`, where the name of a gate or stage can come first.
+    /// Any other word. Only `wait` accepts it, because there the name of a gate or stage can come first.
     #[strum(transparent)]
     Word(String),
 }
@@ -232,18 +240,19 @@ pub(crate) fn property(text: &str) -> Result<(String, String), InvalidValue> {
     Ok((key.to_owned(), value.to_owned()))
 }
 
-/// Kafka ignores the name of a listener, as in `PLAINTEXT://HOST:PORT`.
+/// Whether `name://` is the name of a listener, as in `PLAINTEXT://HOST:PORT`. Kafka ignores such a prefix.
 fn is_listener(name: &str) -> bool {
-    let is_metrics_text = ["http", "https"].iter().any(|scheme| name.eq_ignore_ascii_case(scheme));
-    !is_metrics_text && !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || "_-.".contains(c))
+    let is_url_scheme = ["http", "https"].iter().any(|scheme| name.eq_ignore_ascii_case(scheme));
+    !is_url_scheme && !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || "_-.".contains(c))
 }
 
-/// As in `--initial-controllers` of `kafka-storage.sh`. No port has as many characters.
+/// Whether the text is a directory id, which follows the port in `--initial-controllers` of `kafka-storage.sh`.
+/// It has 22 characters, so it can't be a port.
 fn is_directory_id(text: &str) -> bool {
     text.len() == 22 && text.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c))
 }
 
-/// One of several addresses. Scripts that join lists can leave nothing after the last comma.
+/// An entry in a list of addresses. It is `None` if empty, because scripts that join lists can leave a trailing comma.
 pub type ListedAddress = Option<Address>;
 
 pub(crate) fn listed_address(text: &str) -> Result<ListedAddress, InvalidValue> {
@@ -260,55 +269,36 @@ impl FromStr for Address {
 
     fn from_str(text: &str) -> Result<Self, InvalidValue> {
         let text = text.trim();
-        let error = |reason: &str| InvalidValue(format!("'{text}' has {reason}. Use [ID@]HOST:PORT"));
-        let text = match text.split_once("://") {
-            None => text,
-            Some((name, address)) if is_listener(name) => address,
-            // The message omits the URL, because it can contain a password.
-            Some(_) => {
-                return Err(InvalidValue(
-                    "a URL is not the address of a node. Use [ID@]HOST:PORT".to_owned(),
-                ));
-            }
-        };
-        if text.contains(|c: char| c == ';' || c.is_whitespace()) {
+        let address = without_listener(text)?;
+        if address.contains(|c: char| c == ';' || c.is_whitespace()) {
             return Err(InvalidValue(
                 "addresses must be separated by a comma, not by a blank or ;".to_owned(),
             ));
         }
-        let (id, host_port) = match text.split_once('@') {
-            None => (None, text),
-            // The message omits the text, because it can contain a password.
-            Some((id, rest)) if id.contains(':') || rest.contains('@') => {
-                return Err(InvalidValue(
-                    "an address can't contain a user or password. Use [ID@]HOST:PORT".to_owned(),
-                ));
-            }
-            Some((id, host_port)) => {
-                let invalid_id = || InvalidValue(format!("'{id}' in '{text}' is not a node id. Use ID@HOST:PORT"));
-                (Some(node_id(id).ok_or_else(invalid_id)?), host_port)
-            }
-        };
-        if let Some((address, directory)) = host_port.rsplit_once(':').filter(|(_, last)| is_directory_id(last)) {
-            let id = id.map_or_else(String::new, |id: NodeId| format!("{id}@"));
+        let (id, host_port) = split_node_id(address)?;
+        if let Some((endpoint, directory)) = host_port.rsplit_once(':')
+            && is_directory_id(directory)
+        {
+            let id = id.map_or_else(String::new, |id| format!("{id}@"));
             return Err(InvalidValue(format!(
-                "'{text}' ends with the directory id {directory}. Use {id}{address}"
+                "'{address}' ends with the directory id {directory}. Use {id}{endpoint}"
             )));
         }
+        let error = |reason: &str| InvalidValue(format!("'{text}' has {reason}. Use [ID@]HOST:PORT"));
         let missing_port = || error("no port");
         let (host, port) = host_port.rsplit_once(':').ok_or_else(missing_port)?;
         let host = match host.strip_prefix('[') {
             Some(inner) => inner.strip_suffix(']').ok_or_else(missing_port)?,
             None if host.contains(':') => {
                 return Err(InvalidValue(format!(
-                    "'{text}' needs brackets around the IPv6 address, as in [::1]:9092"
+                    "'{address}' needs brackets around the IPv6 address, as in [::1]:9092"
                 )));
             }
             None => host,
         };
         let port = port.parse().ok().filter(|port| *port > 0);
         let port = port.ok_or_else(|| error("no port from 1 to 65535"))?;
-        if host.is_empty() || host.contains(|c: char| c.is_whitespace() || c.is_control() || "/@[]".contains(c)) {
+        if !is_host(host) {
             return Err(error("no valid host name"));
         }
         Ok(Address {
@@ -321,27 +311,65 @@ impl FromStr for Address {
     }
 }
 
+/// Removes a prefix such as `PLAINTEXT://`, and rejects a URL.
+fn without_listener(text: &str) -> Result<&str, InvalidValue> {
+    match text.split_once("://") {
+        None => Ok(text),
+        Some((name, address)) if is_listener(name) => Ok(address),
+        // The message omits the URL, because it can contain a password.
+        Some(_) => Err(InvalidValue(
+            "a URL is not the address of a node. Use [ID@]HOST:PORT".to_owned(),
+        )),
+    }
+}
+
+/// Splits `[ID@]HOST:PORT` into the node id and `HOST:PORT`.
+fn split_node_id(text: &str) -> Result<(Option<NodeId>, &str), InvalidValue> {
+    let Some((id, host_port)) = text.split_once('@') else {
+        return Ok((None, text));
+    };
+    if id.contains(':') || host_port.contains('@') {
+        // The message omits the text, because it can contain a password.
+        return Err(InvalidValue(
+            "an address can't contain a user or password. Use [ID@]HOST:PORT".to_owned(),
+        ));
+    }
+    match node_id(id) {
+        Some(id) => Ok((Some(id), host_port)),
+        None => Err(InvalidValue(format!(
+            "'{id}' in '{text}' is not a node id. Use ID@HOST:PORT"
+        ))),
+    }
+}
+
+fn is_host(host: &str) -> bool {
+    !host.is_empty() && !host.contains(|c: char| c.is_whitespace() || c.is_control() || "/@[]".contains(c))
+}
+
 /// Merges duplicates. An id with two endpoints or an endpoint with two ids is an error.
 pub(crate) fn merge_duplicates(addresses: &[Address]) -> Result<Vec<Address>, String> {
     let mut merged: Vec<Address> = Vec::new();
-    let (mut endpoints, mut places) = (BTreeMap::new(), BTreeMap::new());
+    let mut endpoint_by_id = BTreeMap::new();
+    let mut index_by_endpoint = BTreeMap::new();
     for address in addresses {
         let Address { id, endpoint } = address;
         if let Some(id) = id
-            && let Some(known_endpoint) = endpoints.insert(*id, endpoint).filter(|known| *known != endpoint)
+            && let Some(known_endpoint) = endpoint_by_id.insert(*id, endpoint)
+            && known_endpoint != endpoint
         {
             return Err(format!("node {id} has two addresses, {known_endpoint} and {endpoint}"));
         }
-        let place = *places.entry(endpoint).or_insert(merged.len());
-        match merged.get_mut(place) {
-            None => merged.push(address.clone()),
-            Some(known) => match (known.id, *id) {
-                (Some(known_id), Some(id)) if known_id != id => {
-                    return Err(format!("{endpoint} is the address of two nodes, {known_id} and {id}"));
-                }
-                (known_id, id) => known.id = known_id.or(id),
-            },
+        let index = *index_by_endpoint.entry(endpoint).or_insert(merged.len());
+        let Some(known) = merged.get_mut(index) else {
+            merged.push(address.clone());
+            continue;
+        };
+        if let (Some(known_id), Some(id)) = (known.id, *id)
+            && known_id != id
+        {
+            return Err(format!("{endpoint} is the address of two nodes, {known_id} and {id}"));
         }
+        known.id = known.id.or(*id);
     }
     Ok(merged)
 }
@@ -354,30 +382,19 @@ pub(crate) fn metric_name(text: &str) -> Result<MetricName, InvalidValue> {
         ))
     };
     let (gauge, series) = text.split_once('=').ok_or_else(|| error("has no '='"))?;
-    let Some(gauge) = Gauge::ALL.into_iter().find(|known| id(*known) == gauge) else {
+    let Some(gauge) = Gauge::ALL.into_iter().find(|known| gauge_id(*known) == gauge) else {
         return Err(InvalidValue(format!(
             "unknown metric '{gauge}'. Use one of {}",
-            Gauge::ALL.map(id).join(", ")
+            Gauge::ALL.map(gauge_id).join(", ")
         )));
     };
     let (name, labels) = match series.split_once('{') {
         None => (series, ""),
         Some((name, rest)) => (name, rest.strip_suffix('}').ok_or_else(|| error("has no closing }"))?),
     };
-    let is_name = |name: &str| {
-        let has_valid_characters = name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_' || c == ':');
-        has_valid_characters && name.starts_with(|c: char| !c.is_ascii_digit())
-    };
-    if !is_name(name) {
+    if !is_prometheus_name(name) {
         return Err(error("has no metric name"));
     }
-    let parse_label = |text: &str| {
-        let (label, value) = text.split_once('=')?;
-        let value = value
-            .strip_prefix('"')
-            .map_or(Some(value), |inner| inner.strip_suffix('"'))?;
-        is_name(label.trim()).then(|| (label.trim().to_owned(), value.to_owned()))
-    };
     let labels = labels.split(',').map(str::trim).filter(|text| !text.is_empty());
     let labels: Option<Vec<(String, String)>> = labels.map(parse_label).collect();
     let labels = labels.ok_or_else(|| error("has a label that is not LABEL=VALUE"))?;
@@ -388,14 +405,39 @@ pub(crate) fn metric_name(text: &str) -> Result<MetricName, InvalidValue> {
     })
 }
 
+/// Whether the text can be the name of a metric or of a label.
+fn is_prometheus_name(name: &str) -> bool {
+    let has_valid_characters = name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_' || c == ':');
+    has_valid_characters && name.starts_with(|c: char| !c.is_ascii_digit())
+}
+
+/// Parses `LABEL=VALUE` or `LABEL="VALUE"`.
+fn parse_label(text: &str) -> Option<(String, String)> {
+    let (label, value) = text.split_once('=')?;
+    let label = label.trim();
+    let value = match value.strip_prefix('"') {
+        Some(quoted) => quoted.strip_suffix('"')?,
+        None => value,
+    };
+    if !is_prometheus_name(label) {
+        return None;
+    }
+    Some((label.to_owned(), value.to_owned()))
+}
+
 /// Returns `zk-migration-state` for `ZkMigrationState`.
-fn id(gauge: Gauge) -> String {
-    let separate = |c: char| [c.is_ascii_uppercase().then_some('-'), Some(c.to_ascii_lowercase())];
-    let id: String = gauge.bean().chars().flat_map(separate).flatten().collect();
+fn gauge_id(gauge: Gauge) -> String {
+    let mut id = String::new();
+    for c in gauge.bean().chars() {
+        if c.is_ascii_uppercase() {
+            id.push('-');
+        }
+        id.push(c.to_ascii_lowercase());
+    }
     id.trim_start_matches('-').to_owned()
 }
 
-/// The most similar values, as a question.
+/// Suggests the known values that are most similar to `word`. Returns `None` if no value is similar enough.
 pub(crate) fn did_you_mean<'a>(word: &str, known: impl Iterator<Item = &'a str>) -> Option<String> {
     // A word that is ten times as long is never similar enough, and the comparison could take seconds.
     let known = known.filter(|known| word.len() <= 10 * known.len());
@@ -409,9 +451,13 @@ pub(crate) fn did_you_mean<'a>(word: &str, known: impl Iterator<Item = &'a str>)
         .take(SUGGESTIONS_MAX)
         .map(|(_, known)| format!("'{known}'"))
         .collect();
-    (!similar.is_empty()).then(|| format!("Did you mean {}?", similar.join(" or ")))
+    if similar.is_empty() {
+        return None;
+    }
+    Some(format!("Did you mean {}?", similar.join(" or ")))
 }
 
+/// Joins the values as in `a, b or c`.
 pub(crate) fn one_of(values: &[String]) -> String {
     match values {
         [first @ .., last] if !first.is_empty() => format!("{} or {last}", first.join(", ")),

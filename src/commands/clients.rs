@@ -45,7 +45,7 @@ pub(crate) fn run(args: &ClientsArgs, settings: Settings, listener: &mut dyn Lis
                 .metrics
                 .result
                 .as_ref()
-                .is_ok_and(|scrape| scrape.requests.is_some())
+                .is_ok_and(|metrics| metrics.requests.is_some())
         });
         if snapshot.is_some() && !has_requests {
             let message = "this snapshot has no request metrics. Save one with kraft-check clients --snapshot FILE";

@@ -30,43 +30,14 @@ struct Checked {
     output: Option<OutputArgs>,
 }
 
-/// Each cluster has its own timeouts.
+/// Runs the command for all selected clusters. Each cluster has its own timeouts.
 pub(crate) fn check(
     args: &[OsString],
     command: &Command,
     settings: &Settings,
     file: &ConfigCache,
 ) -> Result<CommandOutput, CliError> {
-    let words = |yes, no| Answers {
-        yes,
-        no,
-        blocked: "blocked",
-        is_for_monitoring: true,
-    };
-    let answer = match command {
-        Command::Plan(_) => Answers {
-            is_for_monitoring: false,
-            ..words("ready", "not yet")
-        },
-        Command::Status(_) => Answers {
-            blocked: "critical",
-            ..words("ok", "not ok")
-        },
-        Command::Stage(_) => words("complete", "not yet"),
-        Command::Gate(_) => words("open", "not yet"),
-        Command::Health(_) => words("healthy", "not healthy"),
-        Command::Clients(_) => words("without old clients", "with old clients"),
-        Command::Wait(_) => {
-            return Err(usage_error(
-                "a wait is for one cluster. Select it with --cluster".to_owned(),
-            ));
-        }
-        _ => {
-            let message =
-                "only plan, status, stage, gate, health and clients check several clusters. Select one with --cluster";
-            return Err(usage_error(message.to_owned()));
-        }
-    };
+    let answer = answers_of(command)?;
     let began = Timestamp::now();
     let clusters = &settings.clusters;
     let results = check_all(clusters, |name| check_one(args, name, file));
@@ -115,6 +86,41 @@ pub(crate) fn check(
         document: Box::new(Fleet::new(answer, members, (began, ended))),
         files,
     })
+}
+
+/// Returns the words that the command uses for its answers. Rejects a command that can't check several clusters.
+fn answers_of(command: &Command) -> Result<Answers, CliError> {
+    let words = |yes, no| Answers {
+        yes,
+        no,
+        blocked: "blocked",
+        is_for_monitoring: true,
+    };
+    let answers = match command {
+        Command::Plan(_) => Answers {
+            is_for_monitoring: false,
+            ..words("ready", "not yet")
+        },
+        Command::Status(_) => Answers {
+            blocked: "critical",
+            ..words("ok", "not ok")
+        },
+        Command::Stage(_) => words("complete", "not yet"),
+        Command::Gate(_) => words("open", "not yet"),
+        Command::Health(_) => words("healthy", "not healthy"),
+        Command::Clients(_) => words("without old clients", "with old clients"),
+        Command::Wait(_) => {
+            return Err(usage_error(
+                "a wait is for one cluster. Select it with --cluster".to_owned(),
+            ));
+        }
+        _ => {
+            let message =
+                "only plan, status, stage, gate, health and clients check several clusters. Select one with --cluster";
+            return Err(usage_error(message.to_owned()));
+        }
+    };
+    Ok(answers)
 }
 
 /// Returns the answers in the order of the names.
@@ -195,7 +201,7 @@ fn check_one(args: &[OsString], name: &str, file: &ConfigCache) -> Checked {
     }
 }
 
-/// Details about the configuration are for one cluster at a time.
+/// A listener that discards everything. Details about the configuration are only printed for a single cluster.
 struct Silent;
 
 impl Listener for Silent {

@@ -1,7 +1,26 @@
 //! Loads or takes the snapshot that a command judges, and times its second probe.
+//!
+//! [`snapshot_for`] decides how much to read. It tries the cheapest snapshot first, and stops as soon as one can
+//! answer the question:
+//!
+//! 1. For the health of one node, it probes only that node.
+//! 2. For a gate that first asks whose turn it is, it reads only the stage.
+//! 3. Otherwise, it reads everything that the goal needs.
+//!
+//! [`take_snapshot`] decides when to probe. A snapshot has one probe or two, however many were sent:
+//!
+//! 1. The first probe is the whole snapshot if it needs no confirmation, or if the second one would be due only after
+//!    the deadline. `questions/second_probe.rs` has the delays.
+//! 2. If the first probe has read the content, and nothing in it needs confirmation, the content moves to the second
+//!    probe instead of being read again.
+//! 3. While only the dual write is in doubt, early probes poll it. The first one that settles the doubt becomes the
+//!    second probe. The others are discarded, so an early probe never confirms that the writes have stopped.
+//! 4. Otherwise, the second probe follows after the whole delay. If it shows repeated elections and has no content, a
+//!    third probe reads the content, which can show their cause. Only that content is kept.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
 use tokio::time::{Instant, sleep, sleep_until};
 
@@ -30,26 +49,29 @@ use crate::report::settings::Settings;
 
 pub(super) struct Observation {
     pub(super) snapshot: Snapshot,
+    /// The path in `--snapshot`, and the text to write there.
     pub(super) recording: Option<(PathBuf, String)>,
     pub(super) warnings: Vec<Warning>,
-    /// None for a recording.
+    /// The TLS settings and logins of the probes. `None` if the snapshot comes from a recording.
     pub(super) access: Option<ClientSecurity>,
+    /// The file of `--server-properties` as the goal has tried it.
     pub(super) tried: Option<ServerProperties>,
 }
 
 /// What a command needs from its probes.
 #[derive(Clone, Copy)]
+#[expect(clippy::struct_excessive_bools, reason = "the needs are independent")]
 pub(super) struct Needs<'a> {
     pub(super) depth: Depth,
     pub(super) content: ContentPlan,
-    /// Whether it reads what the gates read before a restart.
+    /// Whether the command reads what the gates read before a restart.
     pub(super) plans_restarts: bool,
     pub(super) registration_time: bool,
-    /// For a command without a goal. Every gate compares the ids of the topics.
+    /// Whether a command without a goal reads the ids of the topics. With a goal, every gate reads them.
     pub(super) topic_ids: bool,
     /// Whether the command repeats with `--watch`.
     pub(super) watches: bool,
-    /// The file to try, for a command without a goal.
+    /// The file that a command without a goal tries, and the node that the file belongs to.
     pub(super) file: Option<&'a (ServerFile, Subject)>,
 }
 
@@ -125,7 +147,9 @@ pub(super) fn observe_or_load(
         }
     };
     soak::refuse_replacement(args, Some(&snapshot))?;
-    goal.inspect(|goal| goal.declare(&mut snapshot.expected));
+    if let Some(goal) = goal {
+        goal.declare(&mut snapshot.expected);
+    }
     let recording = args.snapshot.clone().map(|file| (file, recording::write(&snapshot)));
     Ok(Observation {
         snapshot,
@@ -162,26 +186,22 @@ pub(super) async fn snapshot_for<N: Network>(
     let Some(goal) = goal else {
         return Ok(take_snapshot(network, plan, expected, deadline, false).await);
     };
-    if let Some(own) = goal.plan_of_node(plan) {
-        let probes = vec![probe(network, &own, deadline).await];
+    if let Some(node_plan) = goal.plan_of_node(plan) {
+        let probes = vec![probe(network, &node_plan, deadline).await];
+        let is_identified = has_only_addresses_of(&node_plan, plan);
         let mut snapshot = Snapshot {
-            depth: own.depth,
+            depth: node_plan.depth,
             expected: expected.clone(),
-            metric_names: own.metric_names,
+            metric_names: node_plan.metric_names,
             probes,
         };
-        let mut addresses = own.brokers.iter().chain(&own.controllers);
-        if addresses.all(|address| plan.brokers.contains(address) || plan.controllers.contains(address)) {
+        if is_identified {
             return Ok(snapshot);
         }
         // The address came without an id, so only its response shows whose it is.
         let report = goal.judge(&snapshot)?;
         if !report.any_response {
-            snapshot
-                .probes
-                .iter_mut()
-                .flat_map(|probe| &mut probe.nodes)
-                .for_each(|node| node.configured_id = None);
+            forget_configured_ids(&mut snapshot);
             return Ok(snapshot);
         }
         if !is_other_node(&report) {
@@ -211,7 +231,20 @@ pub(super) async fn snapshot_for<N: Network>(
     Ok(take_snapshot(network, &plan, expected, deadline, goal.is_gate()).await)
 }
 
-/// Takes a second probe if the first one leaves the cluster's health open, and the deadline allows it.
+/// Whether the user configured every address of `node_plan` exactly like this, including its node id.
+fn has_only_addresses_of(node_plan: &Plan, configured: &Plan) -> bool {
+    let mut addresses = node_plan.brokers.iter().chain(&node_plan.controllers);
+    addresses.all(|address| configured.brokers.contains(address) || configured.controllers.contains(address))
+}
+
+/// Removes the node ids that the plan has assumed for its addresses.
+fn forget_configured_ids(snapshot: &mut Snapshot) {
+    for node in snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes) {
+        node.configured_id = None;
+    }
+}
+
+/// Probes the cluster, and probes it again if the first result needs confirmation and the deadline allows it.
 pub(super) async fn take_snapshot<N: Network>(
     network: &Arc<ConnectionPool<N>>,
     plan: &Plan,
@@ -226,70 +259,43 @@ pub(super) async fn take_snapshot<N: Network>(
         metric_names: plan.metric_names.clone(),
         probes: vec![first],
     };
-    let delay = second_probe_delay(&snapshot, always_twice);
-    let Some(delay) = delay.filter(|delay| Instant::now() + *delay < deadline) else {
+    let Some(delay) = second_probe_delay(&snapshot, always_twice) else {
         return snapshot;
     };
-    if let Some(content) = take_equal_content(&mut snapshot, plan) {
+    if Instant::now() + delay >= deadline {
+        return snapshot;
+    }
+
+    if let Some(content) = take_reusable_content(&mut snapshot, plan) {
         // The content was read after the nodes, so that time already separates the probes.
         sleep(delay.saturating_sub(content.latency())).await;
-        let second = probe(
-            network,
-            &Plan {
-                content: ContentPlan::Kept,
-                ..plan.clone()
-            },
-            deadline,
-        )
-        .await;
+        let second = probe(network, &with_content(plan, ContentPlan::Kept), deadline).await;
         snapshot.probes.push(Probe {
             content: Some(content),
             ..second
         });
         return snapshot;
     }
+
     let due = Instant::now() + delay;
-    let early = early_probe_delay(&snapshot);
-    while let Some(attempt) = early
-        .map(|delay| Instant::now() + delay)
-        .filter(|attempt| *attempt < due)
-    {
-        sleep_until(attempt).await;
-        snapshot.probes.push(probe(network, plan, due).await);
-        if Instant::now() < due && is_dual_write_settled(&snapshot) {
+    let mut content = plan.content;
+    if let Some(interval) = early_probe_delay(&snapshot) {
+        let is_settled = poll_dual_write(&mut snapshot, network, plan, interval, due).await;
+        if is_settled {
             return snapshot;
         }
-        snapshot.probes.pop();
+        // The writes to ZooKeeper seem to have stopped, and its content can show why.
+        if plan.depth >= Depth::Health {
+            content = content.max(ContentPlan::DuringDualWrite);
+        }
     }
+
     sleep_until(due).await;
-    // The writes to ZooKeeper seem to have stopped, and its content can show why.
-    let needs_cause = early.is_some() && plan.depth >= Depth::Health;
-    let content = if needs_cause {
-        plan.content.max(ContentPlan::DuringDualWrite)
-    } else {
-        plan.content
-    };
-    snapshot.probes.push(
-        probe(
-            network,
-            &Plan {
-                content,
-                ..plan.clone()
-            },
-            deadline,
-        )
-        .await,
-    );
+    let second = probe(network, &with_content(plan, content), deadline).await;
+    snapshot.probes.push(second);
+
     if lacks_cause_of_elections(&snapshot) {
-        let third = probe(
-            network,
-            &Plan {
-                content: ContentPlan::DuringDualWrite,
-                ..plan.clone()
-            },
-            deadline,
-        )
-        .await;
+        let third = probe(network, &with_content(plan, ContentPlan::DuringDualWrite), deadline).await;
         if let Some(second) = snapshot.probes.last_mut() {
             second.content = third.content.filter(|content| content.zookeeper.result.is_ok());
         }
@@ -297,10 +303,48 @@ pub(super) async fn take_snapshot<N: Network>(
     snapshot
 }
 
-/// Only a difference or a danger needs the content twice. Otherwise, the second probe gets that of the first one.
-fn take_equal_content(snapshot: &mut Snapshot, plan: &Plan) -> Option<Contents> {
-    let is_equal =
-        snapshot.probes.first()?.content.as_ref()?.are_equal() || plan.content == ContentPlan::BeforeMigration;
-    let is_enough = is_equal && confirmation_delay(snapshot).is_none();
-    snapshot.probes.first_mut()?.content.take_if(|_| is_enough)
+/// Probes after each `interval` until the dual write is settled, or the regular second probe is `due`.
+///
+/// Returns true if an early probe has settled it. That probe is then the second one of the snapshot. Otherwise, the
+/// snapshot is unchanged.
+async fn poll_dual_write<N: Network>(
+    snapshot: &mut Snapshot,
+    network: &Arc<ConnectionPool<N>>,
+    plan: &Plan,
+    interval: Duration,
+    due: Instant,
+) -> bool {
+    loop {
+        let attempt = Instant::now() + interval;
+        if attempt >= due {
+            return false;
+        }
+        sleep_until(attempt).await;
+        snapshot.probes.push(probe(network, plan, due).await);
+        // `due` is the deadline of this probe, so a probe that lasts until then can be incomplete.
+        let has_finished_in_time = Instant::now() < due;
+        if has_finished_in_time && is_dual_write_settled(snapshot) {
+            return true;
+        }
+        snapshot.probes.pop();
+    }
+}
+
+fn with_content(plan: &Plan, content: ContentPlan) -> Plan {
+    Plan {
+        content,
+        ..plan.clone()
+    }
+}
+
+/// Takes the content out of the first probe if the second probe doesn't have to read it again.
+/// Only a difference between ZooKeeper and the metadata log, or a danger, needs the content twice.
+fn take_reusable_content(snapshot: &mut Snapshot, plan: &Plan) -> Option<Contents> {
+    let content = snapshot.probes.first()?.content.as_ref()?;
+    let has_no_difference = content.are_equal() || plan.content == ContentPlan::BeforeMigration;
+    if has_no_difference && confirmation_delay(snapshot).is_none() {
+        snapshot.probes.first_mut()?.content.take()
+    } else {
+        None
+    }
 }

@@ -123,20 +123,10 @@ fn refuse_misplaced(
 }
 
 async fn walk(args: &RehearseArgs, phases: &[Phase], hold_from: Option<usize>) -> RunResult {
-    let port_error = |error: std::io::Error| {
-        let hint = if error.kind() == std::io::ErrorKind::AddrInUse {
-            "another --first-port"
-        } else {
-            "a higher ulimit -n"
-        };
-        internal(format!(
-            "can't open a port for every simulated node: {error}. Try {hint}"
-        ))
-    };
     let (down, faults): (Vec<NodeFault>, Vec<NodeFault>) = args.faults.iter().partition(|it| it.fault == Fault::Down);
     let mut rehearsal = Rehearsal::start_at(args.first_port, args.kafka, args.brokers, args.controllers, &faults)
         .await
-        .map_err(port_error)?;
+        .map_err(|error| port_error(&error))?;
     let settings = settings(&rehearsal);
     let (plan, expected, timeout) = plan(&settings)?;
     let write_error = |error: std::io::Error| CliError::new(&exit::OUTPUT, format!("{error}. Try another directory"));
@@ -158,24 +148,13 @@ async fn walk(args: &RehearseArgs, phases: &[Phase], hold_from: Option<usize>) -
         rehearsal
             .act(|cluster| phase.enter(cluster))
             .await
-            .map_err(port_error)?;
+            .map_err(|error| port_error(&error))?;
         if hold_from.is_some_and(|from| index < from) {
             continue;
         }
         if hold_from == Some(index) {
-            let stop = |cluster: &mut Cluster| {
-                for fault in &down {
-                    cluster.stop(fault.node);
-                }
-                cluster.advance(SESSION_MS);
-                if faults
-                    .iter()
-                    .any(|it| matches!(it.fault, Fault::Lagging | Fault::NotFetching))
-                {
-                    cluster.advance(FETCH_MAX.0);
-                }
-            };
-            rehearsal.act(stop).await.map_err(port_error)?;
+            let stop = |cluster: &mut Cluster| apply_faults(cluster, &down, &faults);
+            rehearsal.act(stop).await.map_err(|error| port_error(&error))?;
             if let Some(folder) = &args.files {
                 rehearsal
                     .with(|cluster| restarts::write_files(folder, cluster))
@@ -200,6 +179,31 @@ async fn walk(args: &RehearseArgs, phases: &[Phase], hold_from: Option<usize>) -
         }
     }
     Ok(RehearsalReport { what, phases: reports }.into())
+}
+
+fn port_error(error: &std::io::Error) -> CliError {
+    let hint = if error.kind() == std::io::ErrorKind::AddrInUse {
+        "another --first-port"
+    } else {
+        "a higher ulimit -n"
+    };
+    internal(format!(
+        "can't open a port for every simulated node: {error}. Try {hint}"
+    ))
+}
+
+/// Stops the nodes in `down`, and advances the simulated time until their absence and the other faults take effect.
+fn apply_faults(cluster: &mut Cluster, down: &[NodeFault], faults: &[NodeFault]) {
+    for fault in down {
+        cluster.stop(fault.node);
+    }
+    cluster.advance(SESSION_MS);
+    if faults
+        .iter()
+        .any(|it| matches!(it.fault, Fault::Lagging | Fault::NotFetching))
+    {
+        cluster.advance(FETCH_MAX.0);
+    }
 }
 
 /// If standard input is closed, the phase is held until a signal arrives. Restarts need a temporary directory.
@@ -266,7 +270,7 @@ fn settings(rehearsal: &Rehearsal) -> Vec<(&'static str, Vec<String>)> {
         (Some((first, _)), Some((last, _))) => format!("{first}-{last}"),
         _ => String::new(),
     };
-    let metrics_url = |(id, _, scrape): &(NodeId, SocketAddr, SocketAddr)| format!("{id}=http://{scrape}/metrics");
+    let metrics_url = |(id, _, address): &(NodeId, SocketAddr, SocketAddr)| format!("{id}=http://{address}/metrics");
     vec![
         // The second broker is needed if the first one has a fault.
         (

@@ -1,4 +1,16 @@
 //! Text output. The first line is the answer.
+//!
+//! [`report`] writes the sections in the order in which an operator needs them, and omits those that are empty:
+//!
+//! 1. The headline, a warning that must be read before an open gate is used, and the rounds of a restart.
+//! 2. If something is wrong: the other problems, and what to do about them.
+//! 3. The rest of the answer, the cluster and its nodes.
+//! 4. If nothing is wrong: the next step.
+//! 5. The steps of a plan, the assumptions, the file that was tried, the cost of a rollback, and possible upgrades.
+//! 6. The other warnings, the comparisons, the summary of a wait, and the details that `-v` adds.
+//!
+//! Text can come from a cluster, so [`Text::line`] and [`Text::literal`] escape it. Lines are wrapped only on a
+//! terminal.
 
 mod actions;
 mod comparison;
@@ -34,7 +46,7 @@ pub(crate) use crate::render::human::actions::instructions;
 pub use crate::render::human::event::event;
 pub(crate) use crate::render::human::event::wait_failure;
 
-/// For reference texts, which are wrapped everywhere.
+/// The width of reference texts, which are wrapped even if the output isn't a terminal.
 const WIDTH: usize = 80;
 const GREEN: &str = "\u{1b}[32m";
 const YELLOW: &str = "\u{1b}[33m";
@@ -55,39 +67,24 @@ pub(crate) fn report(report: &Report, style: Style) -> String {
         text: String::new(),
         width: style.width,
     };
-    let name = report.summary.name();
     let headline = headline(report);
     let cluster = cluster(report);
-    let id = headline
-        .cause
-        .map_or_else(String::new, |problem| format!(" {}", tag(problem)));
-    let recorded = if cluster.is_none() {
-        recording_suffix(report)
-    } else {
-        String::new()
-    };
-    text.line("", &format!("{name}{}{recorded}{id}", headline.text));
-    // A step that damages metadata must not hide its warning behind the configuration.
-    let (important, warnings): (Vec<&Warning>, Vec<&Warning>) = shown_warnings(report, style)
-        .partition(|warning| report.is_open_gate() && warning.id == RELEASE_WITH_DEFECTS.id);
-    let messages = |warnings: Vec<&Warning>| {
-        warnings
-            .into_iter()
-            .map(|warning| warning.message.clone())
-            .collect::<Vec<_>>()
-    };
-    text.list("Warning: ", &messages(important), LINES_MAX);
+    let first_line = first_line(report, &headline.text, headline.cause, cluster.is_some());
+    text.line("", &first_line);
+    let (urgent_warnings, other_warnings): (Vec<&Warning>, Vec<&Warning>) =
+        shown_warnings(report, style).partition(|warning| is_urgent(warning, report));
+    warnings(&mut text, &urgent_warnings, LINES_MAX);
     for (number, round) in (1..).zip(report.rounds.iter().flatten()) {
         text.line("", &format!("Round {number}: {}", subject::list(round)));
     }
     let has_problem = report.faults().next().is_some();
     if has_problem {
-        let write = if report.roadmap.is_some() {
-            roadmap::obstacles
+        let problems = headline.other_problems(report).collect();
+        if report.roadmap.is_some() {
+            roadmap::obstacles(&mut text, report, problems, style);
         } else {
-            next
-        };
-        write(&mut text, report, headline.other_problems(report).collect(), style);
+            next(&mut text, report, problems, style);
+        }
     }
     let has_nodes = report.any_response && (report.is_status() || style.times);
     if has_problem && has_nodes {
@@ -103,11 +100,9 @@ pub(crate) fn report(report: &Report, style: Style) -> String {
         nodes(&mut text, report, style);
     }
     if !has_problem {
-        text.text += if has_nodes && !report.actions.is_empty() {
-            "\n"
-        } else {
-            ""
-        };
+        if has_nodes && !report.actions.is_empty() {
+            text.text.push('\n');
+        }
         next(&mut text, report, Vec::new(), style);
     }
     if let Some(plan) = &report.roadmap {
@@ -116,22 +111,24 @@ pub(crate) fn report(report: &Report, style: Style) -> String {
     for Assumption { id, message, .. } in report.stated_assumptions(has_nodes) {
         text.line("", &format!("{message} [{id}]"));
     }
-    reach(&mut text, report, style);
+    tried_file(&mut text, report);
+    not_tried(&mut text, report, style);
     rollback(&mut text, report);
     upgrades(&mut text, report);
-    text.list(
-        "Warning: ",
-        &messages(warnings),
-        if style.times { usize::MAX } else { LINES_MAX },
-    );
-    report
-        .comparisons
-        .iter()
-        .for_each(|it| comparison::write(&mut text, it));
+    let warnings_max = if style.times { usize::MAX } else { LINES_MAX };
+    warnings(&mut text, &other_warnings, warnings_max);
+    for compared in &report.comparisons {
+        comparison::write(&mut text, compared);
+    }
     if let Some(wait) = report.wait {
         text.line("", &event::wait_summary(wait));
     }
-    details(&mut text, report, style);
+    if style.findings {
+        checks(&mut text, report);
+    }
+    if style.times {
+        response_times(&mut text, report);
+    }
     if style.coloured {
         coloured(&text.text, report)
     } else {
@@ -139,7 +136,31 @@ pub(crate) fn report(report: &Report, style: Style) -> String {
     }
 }
 
-/// The cause and the answer, and the ids of everything else that is wrong.
+/// Returns the headline with the id of its cause. It also has the time of a recording, unless the line about the
+/// cluster has that time.
+fn first_line(report: &Report, headline: &str, cause: Option<&Problem>, has_cluster_line: bool) -> String {
+    let name = report.summary.name();
+    let id = cause.map_or_else(String::new, |problem| format!(" {}", tag(problem)));
+    let recorded = if has_cluster_line {
+        String::new()
+    } else {
+        recording_suffix(report)
+    };
+    format!("{name}{headline}{recorded}{id}")
+}
+
+/// Whether the warning follows the first line. A step that damages metadata must not hide its warning behind the
+/// configuration.
+fn is_urgent(warning: &Warning, report: &Report) -> bool {
+    report.is_open_gate() && warning.id == RELEASE_WITH_DEFECTS.id
+}
+
+fn warnings(text: &mut Text, warnings: &[&Warning], limit: usize) {
+    let messages: Vec<String> = warnings.iter().map(|warning| warning.message.clone()).collect();
+    text.list("Warning: ", &messages, limit);
+}
+
+/// Returns the report as one line for `--watch`: the cause, the answer, and the ids of everything else that is wrong.
 fn log_line(report: &Report, style: Style) -> String {
     let headline = headline(report);
     let mut parts = vec![format!("{}{}", report.summary.name(), headline.text)];
@@ -148,50 +169,54 @@ fn log_line(report: &Report, style: Style) -> String {
     let others: BTreeSet<&str> = problems
         .chain(shown_warnings(report, style).map(|warning| warning.id))
         .collect();
-    parts.extend((!others.is_empty()).then(|| format!("Also: {}.", Vec::from_iter(others).join(", "))));
+    if !others.is_empty() {
+        parts.push(format!("Also: {}.", Vec::from_iter(others).join(", ")));
+    }
     let line = format!("{}\n", sanitize(&parts.join(" ")));
     if style.coloured { coloured(&line, report) } else { line }
 }
 
 /// Only `-v` prints the warnings that need no action.
 fn shown_warnings(report: &Report, style: Style) -> impl Iterator<Item = &Warning> {
-    let is_background = |id| {
-        every_notice()
-            .iter()
-            .any(|it| it.id == id && it.bearing == Bearing::Background)
-    };
     report
         .warnings
         .iter()
         .filter(move |warning| style.times || !is_background(warning.id))
 }
 
-/// The changes of the file as a diff, and the parts that weren't tried.
-fn reach(text: &mut Text, report: &Report, style: Style) {
-    if let Some(TriedFile { path, fits, changes }) = &report.reach.file {
-        match changes.as_deref() {
-            Some([]) if report.is_open_gate() => text.line("", &format!("Wrote {path}, without any change.")),
-            Some([_, ..]) if report.is_open_gate() => text.line("", &format!("Wrote {path} with these changes:")),
-            Some([_, ..]) => text.line("", &format!("Once the gate is open, {path} gets these changes:")),
-            _ => {}
-        }
-        for Difference { name, before, after } in changes.iter().flatten() {
-            for (sign, value) in [("  - ", before), ("  + ", after)] {
-                if let Some(value) = value {
-                    text.literal(sign, &format!("{name}={value}"));
-                }
+fn is_background(warning_id: &str) -> bool {
+    every_notice()
+        .iter()
+        .any(|notice| notice.id == warning_id && notice.bearing == Bearing::Background)
+}
+
+/// Writes the changes to the file of `--server-properties` as a diff.
+fn tried_file(text: &mut Text, report: &Report) {
+    let Some(TriedFile { path, fits, changes }) = &report.reach.file else {
+        return;
+    };
+    match changes.as_deref() {
+        Some([]) if report.is_open_gate() => text.line("", &format!("Wrote {path}, without any change.")),
+        Some([_, ..]) if report.is_open_gate() => text.line("", &format!("Wrote {path} with these changes:")),
+        Some([_, ..]) => text.line("", &format!("Once the gate is open, {path} gets these changes:")),
+        _ => {}
+    }
+    for Difference { name, before, after } in changes.iter().flatten() {
+        for (sign, value) in [("  - ", before), ("  + ", after)] {
+            if let Some(value) = value {
+                text.literal(sign, &format!("{name}={value}"));
             }
         }
-        if *fits == Some(true) && !report.is_open_gate() {
-            text.line("", &format!("No flaw was found in {path}."));
-        }
     }
-    for part in report
-        .reach
-        .not_tried
-        .iter()
-        .chain(report.reach.background.iter().filter(|_| style.times))
-    {
+    if *fits == Some(true) && !report.is_open_gate() {
+        text.line("", &format!("No flaw was found in {path}."));
+    }
+}
+
+/// Lists the parts that weren't tried. Only `-v` includes those that are background information.
+fn not_tried(text: &mut Text, report: &Report, style: Style) {
+    let background: &[_] = if style.times { &report.reach.background } else { &[] };
+    for part in report.reach.not_tried.iter().chain(background) {
         text.line("Not tried: ", &format!("{part}."));
     }
 }
@@ -212,11 +237,9 @@ fn nodes(text: &mut Text, report: &Report, style: Style) {
         };
         nodes::groups(&report.nodes, &down)
     };
-    groups.extend(
-        report
-            .metadata_state
-            .map(|state| ("metadata".to_owned(), state.words().to_owned())),
-    );
+    if let Some(state) = report.metadata_state {
+        groups.push(("metadata".to_owned(), state.words().to_owned()));
+    }
     let width = groups.iter().map(|(state, _)| visible_width(state)).max().unwrap_or(0);
     for (state, members) in groups {
         let padding = " ".repeat(width - visible_width(&state));
@@ -224,7 +247,7 @@ fn nodes(text: &mut Text, report: &Report, style: Style) {
     }
 }
 
-/// The line in a report of several clusters.
+/// Returns the line of this cluster in a report of several clusters.
 pub(crate) fn row(report: &Report) -> Row {
     let warnings = about_settings(&report.warnings);
     let cause = headline(report).cause;
@@ -238,7 +261,7 @@ pub(crate) fn row(report: &Report) -> Row {
         notes: report
             .warnings
             .iter()
-            .filter(|it| !warnings.contains(it))
+            .filter(|warning| !warnings.contains(warning))
             .cloned()
             .collect(),
         has_timed_out: report.problems.first().is_some_and(has_timed_out),
@@ -275,7 +298,7 @@ pub(crate) fn in_colour(text: &str, verdict: Verdict) -> String {
 /// Colours the first clause, after the name of the cluster.
 fn coloured(text: &str, report: &Report) -> String {
     // In green, the name of an unfinished stage would read like its completion.
-    let is_under_way = report.phase == Phase::Migrating && report.stage.is_some_and(|it| !it.verdict.is_yes());
+    let is_under_way = report.phase == Phase::Migrating && report.stage.is_some_and(|stage| !stage.verdict.is_yes());
     if report.is_status() && report.verdict.is_yes() && is_under_way {
         return text.to_owned();
     }
@@ -286,7 +309,7 @@ fn coloured(text: &str, report: &Report) -> String {
     format!("{name}{}{rest}", in_colour(head, report.verdict))
 }
 
-/// In characters, without the codes for colours.
+/// Counts the characters of the text, without the escape codes for colours.
 fn visible_width(text: &str) -> usize {
     let mut pieces = text.split('\u{1b}');
     let first = pieces.next().unwrap_or_default();
@@ -312,30 +335,38 @@ pub(crate) fn word(verdict: Verdict) -> &'static str {
     }
 }
 
-/// Only for `status` and `plan`, and if the config file or a variable selected a cluster that the command line doesn't name.
+/// Returns the line that names the cluster and its Kafka versions. `status` and `plan` have this line.
+/// Other commands have it if the config file or a variable selected a cluster that the command line doesn't name.
 fn cluster(report: &Report) -> Option<String> {
-    let is_named = report.is_status() || report.roadmap.is_some() || report.cluster_name.is_some();
-    let name = match (&report.cluster_name, &report.cluster_id) {
-        (Some(name), Some(id)) => Some(format!("Cluster {name} ({id})")),
-        (Some(name), None) | (None, Some(name)) => Some(format!("Cluster {name}")),
-        (None, None) => None,
-    };
-    let versions =
-        (!report.kafka_versions.is_empty()).then(|| format!("Kafka {}", report.kafka_versions.join(" and ")));
-    let recorded = report.recorded.map(|at| format!("recorded {} UTC", minute(at)));
-    let parts: Vec<String> = name.into_iter().chain(versions).collect();
-    (is_named && report.any_response && !parts.is_empty())
-        .then(|| parts.into_iter().chain(recorded).collect::<Vec<_>>().join(", "))
+    let needs_line = report.is_status() || report.roadmap.is_some() || report.cluster_name.is_some();
+    if !needs_line || !report.any_response {
+        return None;
+    }
+    let mut parts = Vec::new();
+    match (&report.cluster_name, &report.cluster_id) {
+        (Some(name), Some(id)) => parts.push(format!("Cluster {name} ({id})")),
+        (Some(name), None) | (None, Some(name)) => parts.push(format!("Cluster {name}")),
+        (None, None) => {}
+    }
+    if !report.kafka_versions.is_empty() {
+        parts.push(format!("Kafka {}", report.kafka_versions.join(" and ")));
+    }
+    if parts.is_empty() {
+        return None;
+    }
+    if let Some(at) = report.recorded {
+        parts.push(format!("recorded {} UTC", minute(at)));
+    }
+    Some(parts.join(", "))
 }
 
-/// What the rollback costs now. Each KRaft broker restarts twice, because it needs migration mode in between.
+/// Writes what a rollback costs now. Each KRaft broker restarts twice, because it needs migration mode in between.
 fn rollback(text: &mut Text, report: &Report) {
     let is_possible = matches!(report.rollback, Some(Rollback::Possible | Rollback::Lossy));
     let count = |mode| report.nodes.iter().filter(|node| node.mode == Some(mode)).count();
     let restarts = 2 * count(BrokerMode::Kraft) + count(BrokerMode::Migration);
     if report.is_status() && is_possible && restarts > 0 {
-        let is_broker = |node: &&NodeStatus| matches!(node.node, Some(Subject::Broker(_)));
-        let at_least = if report.nodes.iter().filter(is_broker).any(|node| node.mode.is_none()) {
+        let at_least = if report.nodes.iter().any(is_broker_in_unknown_mode) {
             "at least "
         } else {
             ""
@@ -348,26 +379,34 @@ fn rollback(text: &mut Text, report: &Report) {
     }
 }
 
-/// How far `metadata.version` can be upgraded, which matters from the last step on.
-fn upgrades(text: &mut Text, report: &Report) {
-    let is_last_step = report.stage.is_some_and(|stage| match report.question.kind {
+fn is_broker_in_unknown_mode(node: &NodeStatus) -> bool {
+    matches!(node.node, Some(Subject::Broker(_))) && node.mode.is_none()
+}
+
+/// Whether the last step of the migration may be taken, or has been taken.
+fn has_reached_last_step(report: &Report) -> bool {
+    report.stage.is_some_and(|stage| match report.question.kind {
         QuestionKind::Status => stage.verdict == Verdict::Complete && stage.number + 1 >= STAGES.len(),
         QuestionKind::Gate(_) => report.verdict.is_yes() && stage.number == STAGES.len(),
         QuestionKind::Stage(_) | QuestionKind::Health | QuestionKind::Plan => false,
-    });
-    // The warning says the same.
-    let is_unfinished = report
+    })
+}
+
+/// Writes how far `metadata.version` can be upgraded, which matters from the last step on.
+fn upgrades(text: &mut Text, report: &Report) {
+    // The warning about an unfinished upgrade already has this information.
+    let has_warning = report
         .warnings
         .iter()
         .any(|warning| warning.id == UPGRADE_UNFINISHED.id);
+    if !has_reached_last_step(report) || !report.problems.is_empty() || has_warning {
+        return;
+    }
     let Some(UpgradeLimit {
         current,
         highest,
         limited_by,
-    }) = report
-        .upgrade_limit
-        .as_ref()
-        .filter(|_| is_last_step && report.problems.is_empty() && !is_unfinished)
+    }) = &report.upgrade_limit
     else {
         return;
     };
@@ -388,47 +427,51 @@ fn upgrades(text: &mut Text, report: &Report) {
     }
 }
 
-/// Every check with its causes, and the latency of each node.
-fn details(text: &mut Text, report: &Report, style: Style) {
-    if style.findings {
-        text.text += "\nChecks:\n";
-        let say_the_same = |a: &Finding, b: &Finding| (a.status, &a.text) == (b.status, &b.text) && b.causes.is_empty();
-        for alike in report.findings.chunk_by(say_the_same) {
-            let Some(first @ Finding { status, causes, .. }) = alike.first() else {
-                continue;
-            };
-            let word = if *status == FindingStatus::Pass {
-                "ok"
-            } else {
-                status.word()
-            }
-            .replace('_', " ");
-            let ids = alike.iter().map(|finding| finding.id).collect::<Vec<_>>().join(", ");
-            text.line(&format!("  {word:<8} "), &format!("{} [{ids}]", first.message()));
-            for cause in causes {
-                let proof = cause
-                    .status
-                    .proof()
-                    .map_or_else(String::new, |proof| format!(" ({proof})"));
-                text.line(
-                    "           ",
-                    &format!("{}: {}{proof}", cause.status.word(), cause.cause.text),
-                );
-            }
-        }
-    }
-    if style.times {
-        text.text += "\nResponse times:\n";
-        for NodeLatency { node, us } in &report.latencies {
-            text.line("  ", &format!("{}.{} ms: {node}", us / 1000, us % 1000 / 100));
-        }
-        for (id, records) in report.metadata_lag.iter().filter(|(_, records)| *records > 0) {
-            let plural = if *records == 1 { "" } else { "s" };
+/// Lists every check with its causes.
+fn checks(text: &mut Text, report: &Report) {
+    text.text += "\nChecks:\n";
+    for alike in report.findings.chunk_by(can_share_line) {
+        let Some(first @ Finding { status, causes, .. }) = alike.first() else {
+            continue;
+        };
+        let word = if *status == FindingStatus::Pass {
+            "ok"
+        } else {
+            status.word()
+        };
+        let word = word.replace('_', " ");
+        let ids = alike.iter().map(|finding| finding.id).collect::<Vec<_>>().join(", ");
+        text.line(&format!("  {word:<8} "), &format!("{} [{ids}]", first.message()));
+        for cause in causes {
+            let proof = cause
+                .status
+                .proof()
+                .map_or_else(String::new, |proof| format!(" ({proof})"));
             text.line(
-                "  ",
-                &format!("broker {id} has to apply {records} more metadata record{plural}"),
+                "           ",
+                &format!("{}: {}{proof}", cause.status.word(), cause.cause.text),
             );
         }
+    }
+}
+
+/// Whether `finding` only repeats the previous one. Only the first finding of a line has its causes listed.
+fn can_share_line(previous: &Finding, finding: &Finding) -> bool {
+    previous.status == finding.status && previous.text == finding.text && finding.causes.is_empty()
+}
+
+/// Lists the latency of each node, and the brokers that lag behind the metadata log.
+fn response_times(text: &mut Text, report: &Report) {
+    text.text += "\nResponse times:\n";
+    for NodeLatency { node, us } in &report.latencies {
+        text.line("  ", &format!("{}.{} ms: {node}", us / 1000, us % 1000 / 100));
+    }
+    for (id, records) in report.metadata_lag.iter().filter(|(_, records)| *records > 0) {
+        let plural = if *records == 1 { "" } else { "s" };
+        text.line(
+            "  ",
+            &format!("broker {id} has to apply {records} more metadata record{plural}"),
+        );
     }
 }
 
@@ -448,12 +491,12 @@ impl Text {
         );
     }
 
-    /// Wrapped, but never truncated. For lists whose items are sanitized.
+    /// Wraps the words, but never truncates them. The caller must have sanitized each item of the list.
     fn literal_words(&mut self, prefix: &str, words: &str) {
         wrapped_at(&mut self.text, prefix, words, self.width.unwrap_or(usize::MAX));
     }
 
-    /// Neither wrapped nor truncated, so that it can be pasted.
+    /// Writes the entry without wrapping or truncating it, so that it can be pasted.
     pub(crate) fn literal(&mut self, prefix: &str, entry: &str) {
         self.text.extend([prefix, &escape(entry), "\n"]);
     }
@@ -473,8 +516,7 @@ pub(crate) fn wrapped(text: &mut String, prefix: &str, entry: &str) {
 }
 
 /// Indents continuation lines by the width of the prefix. Long words aren't split.
-fn wrapped_at(text: &mut String, prefix: &str, entry: &str, width: usize) {
-    let limit = width;
+fn wrapped_at(text: &mut String, prefix: &str, entry: &str, limit: usize) {
     let indent = if prefix.is_empty() { 2 } else { visible_width(prefix) };
     text.push_str(prefix);
     let mut column = visible_width(prefix);

@@ -37,7 +37,7 @@ pub struct ConfigMessages {
     pub remarks: Vec<(u8, String)>,
     /// Environment variables that contain secrets. Hooks don't inherit them.
     pub secret_variables: BTreeSet<String>,
-    /// Grows while kraft-check connects.
+    /// What the connections reveal. It grows while kraft-check connects.
     pub observations: Observations,
 }
 
@@ -141,8 +141,8 @@ pub(crate) fn read_all(
     let (controllers, controller_security) = controllers.unzip();
     let mut notes = std::mem::take(&mut logins.notes);
     let zookeeper = zookeeper::security(&brokers, &broker_security, &mut notes)?;
-    let scrapes = find(args.metrics_config.as_deref(), "metrics-config", settings)?;
-    let (scrapes, has_metrics_truststore) = metrics::security(scrapes, &mut notes)?;
+    let metrics_file = find(args.metrics_config.as_deref(), "metrics-config", settings)?;
+    let (metrics_security, has_metrics_truststore) = metrics::security(metrics_file, &mut notes)?;
     let controllers = controllers.filter(|properties| properties.get(CONTROLLERS).is_some());
     let (controllers, file_flag) = match &controllers {
         Some(controllers) => (controllers, "controller-command-config"),
@@ -184,7 +184,7 @@ pub(crate) fn read_all(
             controllers: controller_security.unwrap_or_else(|| broker_security.clone()),
             brokers: broker_security,
             zookeeper,
-            scrapes,
+            scrapes: metrics_security,
         },
         brokers: broker_addresses,
         controllers: controller_addresses,

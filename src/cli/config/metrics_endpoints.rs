@@ -20,25 +20,25 @@ pub type MetricsUrls = Vec<(Option<NodeId>, String)>;
 
 /// Parses a template or `ID=URL[,ID=URL]`. A comma only ends a URL if another `ID=` follows.
 pub(crate) fn metrics_urls(text: &str) -> Result<MetricsUrls, InvalidValue> {
-    let by_id = |text: &str| {
-        text.split_once('=')
-            .and_then(|(id, scrape)| Some((Some(node_id(id)?), scrape.to_owned())))
-    };
-    if by_id(text).is_none() {
+    if split_node_id(text).is_none() {
         check_template(text)?;
         return Ok(vec![(None, text.to_owned())]);
     }
-    let mut scrapes: MetricsUrls = Vec::new();
+    let mut urls: MetricsUrls = Vec::new();
     for part in text.split(',') {
-        match (by_id(part), scrapes.last_mut()) {
-            (None, Some((_, scrape))) => scrape.extend([",", part]),
-            (scrape, _) => scrapes.extend(scrape),
+        if let Some((id, url)) = split_node_id(part) {
+            urls.push((Some(id), url.to_owned()));
+        } else if let Some((_, previous_url)) = urls.last_mut() {
+            previous_url.extend([",", part]);
         }
     }
-    scrapes
-        .into_iter()
-        .map(|(id, scrape)| Ok((id, url(&scrape)?)))
-        .collect()
+    urls.into_iter().map(|(id, text)| Ok((id, url(&text)?))).collect()
+}
+
+/// Splits `ID=URL`. Returns `None` if the text doesn't begin with a node id.
+fn split_node_id(text: &str) -> Option<(NodeId, &str)> {
+    let (id, url) = text.split_once('=')?;
+    Some((node_id(id)?, url))
 }
 
 /// Rejects a template that has the same URL for every broker.
@@ -49,11 +49,11 @@ pub(crate) fn broker_template(text: &str) -> Result<UrlTemplate, InvalidValue> {
         )));
     }
     check_template(text)?;
-    let scrape = example(text, 1);
-    if scrape == example(text, 2) && !text.contains("{host}") && !text.contains("{port}") {
+    let first_url = example(text, 1);
+    if first_url == example(text, 2) && !text.contains("{host}") && !text.contains("{port}") {
         return Err(InvalidValue(format!(
             "'{}' is the same for every broker. Use {{host}}, {{id}} or {{port}}, or --metrics ID=URL for one broker",
-            redact_url(&scrape)
+            redact_url(&first_url)
         )));
     }
     Ok(UrlTemplate(text.to_owned()))
@@ -86,18 +86,18 @@ pub(crate) fn scrapes(
 ) -> Result<(BTreeMap<MetricsOwner, String>, Option<UrlTemplate>), CliError> {
     let name = origin.name("metrics");
     let invalid = |reason: &str| error_at(origin, format!("{name}: {reason}"));
-    let mut scrapes = BTreeMap::new();
+    let mut url_by_owner = BTreeMap::new();
     let mut template = None;
-    for (id, scrape) in urls.iter().flatten() {
+    for (id, url) in urls.iter().flatten() {
         match id {
             None if template.is_some() => {
                 return Err(invalid(
                     "only one URL can be without an id. Use ID=URL for single nodes",
                 ));
             }
-            None => template = Some(UrlTemplate(scrape.clone())),
+            None => template = Some(UrlTemplate(url.clone())),
             Some(id) => {
-                if scrapes.insert(MetricsOwner::Id(*id), scrape.clone()).is_some() {
+                if url_by_owner.insert(MetricsOwner::Id(*id), url.clone()).is_some() {
                     return Err(config_error(format!("{name}: node {id} has two URLs")));
                 }
             }
@@ -105,45 +105,33 @@ pub(crate) fn scrapes(
     }
     if let Some(template) = &template {
         for Address { id, endpoint } in controllers {
-            let scrape = template.of(*id, endpoint);
-            if id.is_none() && scrape.contains("{id}") {
+            let node_url = template.of(*id, endpoint);
+            if id.is_none() && node_url.contains("{id}") {
                 return Err(invalid(&format!(
                     "{{id}} requires the id of {endpoint}. Use -C ID@{endpoint}"
                 )));
             }
             let owner = id.map_or_else(|| MetricsOwner::Endpoint(endpoint.clone()), MetricsOwner::Id);
-            scrapes
+            url_by_owner
                 .entry(owner)
-                .or_insert(url(&scrape).map_err(|InvalidValue(reason)| invalid(&reason))?);
+                .or_insert(url(&node_url).map_err(|InvalidValue(reason)| invalid(&reason))?);
         }
     }
     let mut owners: BTreeMap<&String, &MetricsOwner> = BTreeMap::new();
-    for (owner, scrape) in &scrapes {
-        if let Some(other) = owners.insert(scrape, owner) {
-            let (other, owner, scrape) = (words(other), words(owner), redact_url(scrape));
+    for (owner, url) in &url_by_owner {
+        if let Some(other) = owners.insert(url, owner) {
+            let (other, owner, url) = (words(other), words(owner), redact_url(url));
             return Err(config_error(format!(
-                "{name}: {other} and {owner} have the same URL, {scrape}"
+                "{name}: {other} and {owner} have the same URL, {url}"
             )));
         }
     }
-    Ok((scrapes, template))
+    Ok((url_by_owner, template))
 }
 
 /// Returns the hosts that can receive credentials.
 /// A host that only another node reported isn't included.
 pub(crate) fn hosts(plan: &Plan) -> Vec<String> {
-    let host_pattern = |template: &UrlTemplate| {
-        let placeholder = Endpoint {
-            host: ANY_HOST.to_owned(),
-            port: 1,
-        };
-        // Other nodes report the value of {host}, so the template must end with a fixed domain.
-        let pattern = host(&template.of(Some(ANY_ID), &placeholder))?.replace(&ANY_ID.to_string(), "*");
-        match pattern.split_once(ANY_HOST) {
-            None => Some(pattern),
-            Some((start, end)) => end.starts_with('.').then(|| format!("{start}*{end}")),
-        }
-    };
     let nodes = plan
         .brokers
         .iter()
@@ -160,13 +148,27 @@ pub(crate) fn hosts(plan: &Plan) -> Vec<String> {
         .collect()
 }
 
+/// Returns the host of a template, with `*` for its placeholders.
+fn host_pattern(template: &UrlTemplate) -> Option<String> {
+    let placeholder = Endpoint {
+        host: ANY_HOST.to_owned(),
+        port: 1,
+    };
+    // Other nodes report the value of {host}, so the template must end with a fixed domain.
+    let pattern = host(&template.of(Some(ANY_ID), &placeholder))?.replace(&ANY_ID.to_string(), "*");
+    match pattern.split_once(ANY_HOST) {
+        None => Some(pattern),
+        Some((start, end)) => end.starts_with('.').then(|| format!("{start}*{end}")),
+    }
+}
+
 /// Whether any known metrics endpoint on a remote host uses http.
 pub(crate) fn are_unencrypted(plan: &Plan) -> bool {
     let templates = plan.broker_metrics_url.iter().chain(&plan.controller_metrics_url);
-    let broker_urls = templates.flat_map(|scrape| {
+    let broker_urls = templates.flat_map(|template| {
         plan.brokers
             .iter()
-            .map(|broker| scrape.of(Some(ANY_ID), &broker.endpoint))
+            .map(|broker| template.of(Some(ANY_ID), &broker.endpoint))
     });
     let is_unencrypted = |url: &str| url.starts_with("http://") && host(url).is_some_and(|host| !is_local(&host));
     plan.scrapes

@@ -1,5 +1,7 @@
-//! Keeps a login from hosts that only `./kraft-check.toml` names, and from its weaker settings, unless a person named
-//! this file. Whatever comes from such a file has [`Scope::WorkingDirectory`].
+//! Protects a login from an untrusted config file, which is `./kraft-check.toml` unless `--config` names it.
+//!
+//! Such a file must not send the login to hosts that only this file names, and must not weaken the login's settings.
+//! Whatever comes from such a file has [`Scope::WorkingDirectory`].
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -30,10 +32,10 @@ const CLIENT_SECRET: &str = "sasl.oauthbearer.client.credentials.client.secret";
 /// Who could read a login.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Readers {
-    /// Also if the login comes from the same file as the hosts.
+    /// The login is safe, or it comes from the same file as the hosts.
     Nobody,
     Hosts,
-    /// The file decides about the encryption, or who receives the login.
+    /// The untrusted file decides about the encryption, or about who receives the login.
     Anybody,
 }
 
@@ -44,7 +46,7 @@ pub(crate) struct Logins<'a> {
     pub(crate) notes: PropertyNotes,
     /// Overrides that would weaken a login.
     ignored: Vec<String>,
-    /// The setting with each login that somebody could read.
+    /// For each login, the name of the setting that provides it, and who could read it.
     readable: Vec<(String, Readers)>,
 }
 
@@ -70,7 +72,7 @@ impl<'a> Logins<'a> {
         let properties = ClientProperties::read(file, &overrides, &mut self.notes)?;
         let security =
             client_properties::security(&properties, &mut self.notes).map_err(|PropertiesError(message)| {
-                // The missing key can be the reason.
+                // An ignored override can be the reason for the error, so the message includes the warning about it.
                 PropertiesError(
                     self.warning()
                         .map_or(message.clone(), |warning| format!("{message}. {warning}")),
@@ -96,7 +98,7 @@ impl<'a> Logins<'a> {
         notes
     }
 
-    /// Call this before anything is sent.
+    /// Rejects a login that the untrusted file would expose. Call this before anything is sent.
     pub(crate) fn refuse_readers(&self, has_untrusted_hosts: bool) -> Result<(), CliError> {
         for (login, readers) in &self.readable {
             match readers {
@@ -116,10 +118,11 @@ fn refusal(named: &str, login: &str, reader: &str) -> CliError {
     ))
 }
 
-/// The same for the login of metrics endpoints. `pages` has only the hosts that its own file names.
+/// Rejects a login for metrics endpoints that the untrusted file would expose. `security` must have only the hosts that
+/// the file of `--metrics-config` names.
 pub(crate) fn refuse_readers_of_metrics(
     plan: &Plan,
-    scrapes: &MetricsSecurity,
+    security: &MetricsSecurity,
     (has_untrusted_hosts, has_truststore): (bool, bool),
     settings: &Settings,
 ) -> Result<(), CliError> {
@@ -131,8 +134,8 @@ pub(crate) fn refuse_readers_of_metrics(
         && (has_truststore
             || metrics_endpoints::hosts(plan)
                 .iter()
-                .all(|host| scrapes.hosts.include(host)));
-    if scrapes.authorization.is_none() || is_untrusted(METRICS_CONFIG) || !is_named_by_file || is_private {
+                .all(|host| security.hosts.include(host)));
+    if security.authorization.is_none() || is_untrusted(METRICS_CONFIG) || !is_named_by_file || is_private {
         return Ok(());
     }
     Err(refusal(
@@ -144,7 +147,8 @@ pub(crate) fn refuse_readers_of_metrics(
 
 /// Removes the overrides that would weaken the login in `file`, and returns their keys.
 fn remove_weaker(file: &ClientProperties, overrides: &mut Overrides) -> Vec<String> {
-    // The last one counts. One with the same value changes nothing, and doesn't count as a decision of the file.
+    // The last override of a key counts. An override that repeats the value in `file` changes nothing, so it doesn't
+    // count as a decision of the untrusted file.
     let set: BTreeMap<String, String> = std::mem::take(&mut overrides.properties).into_iter().collect();
     let set: BTreeMap<_, _> = set
         .into_iter()
@@ -164,7 +168,7 @@ fn remove_weaker(file: &ClientProperties, overrides: &mut Overrides) -> Vec<Stri
         // Kafka doesn't check host names if this is empty, and a reference can lead to nothing.
         ALGORITHM => value.is_empty() || value.contains("${"),
         TOKEN_ENDPOINT => has_login,
-        // Its options can turn off the checks for the token endpoint.
+        // The options in `sasl.jaas.config` can turn off the checks for the token endpoint.
         JAAS => file.get(CLIENT_SECRET).is_some(),
         key => key.starts_with(TRUSTSTORE) && (is_readable || file.has_any(TRUSTSTORE)),
     };
@@ -181,7 +185,7 @@ fn encryption_and_login(protocol: &str) -> (bool, bool) {
     (protocol.ends_with("SSL"), protocol.starts_with("SASL"))
 }
 
-/// SCRAM proves the password without sending it.
+/// Whether the receiver can read a login with this mechanism. SCRAM proves the password without sending it.
 fn is_readable(mechanism: &str) -> bool {
     !mechanism.starts_with("SCRAM")
 }
