@@ -228,7 +228,7 @@ pub fn parse(
     Ok((cli, flags))
 }
 
-/// Also makes sure that no output replaces the file in `--server-properties`.
+/// Passes the outputs on to the command, and makes sure that no output replaces the file in `--server-properties`.
 fn pass_on_outputs(cli: &mut Cli, snapshot: Option<&Path>) -> Result<(), Usage> {
     if matches!(&cli.command, Command::Rehearse(args) if !args.command.is_empty()) {
         // The command on the simulated cluster writes these itself.

@@ -91,7 +91,7 @@ pub fn run(command: &Command, settings: Settings, listener: &mut dyn Listener) -
                 format!("can't talk to the client: {error}"),
             )),
         },
-        // The parser has printed it.
+        // The parser has already printed the version.
         Command::Version => Ok(Literal(String::new()).into()),
         Command::Schema => Ok(Literal(SCHEMA.to_owned()).into()),
         Command::Completions(args) => Ok(Literal(cli::completions(args.shell)).into()),

@@ -103,7 +103,7 @@ pub struct Row {
     /// Whether a longer timeout could change the answer.
     pub has_timed_out: bool,
     pub cluster_id: Option<String>,
-    /// Those about settings, which a person must see although the line has no room for warnings.
+    /// The warnings about settings. A person must see them, although the line has no room for warnings.
     pub warnings: Vec<Warning>,
 }
 
@@ -132,7 +132,7 @@ pub trait Document: Send {
     /// Returns one line. `command` holds the command without flags, such as `["stage", "finalized"]`.
     fn json(&self, command: &[String], findings: bool) -> String;
 
-    /// What follows the command, the time and the exit code.
+    /// Writes the part of the Markdown page that follows the command, the time and the exit code.
     fn markdown(&self, page: &mut markdown::Page) {
         page.code(&self.human(Style {
             findings: true,
@@ -161,17 +161,17 @@ pub trait Document: Send {
         nagios::error(exit::USAGE.name, NO_VERDICT)
     }
 
-    /// Empty without a verdict, so that the metrics become stale.
+    /// Returns the metrics. They are empty without a verdict, so that the previous ones become stale.
     fn prometheus(&self) -> String {
         String::new()
     }
 
-    /// Empty unless the advice has a command that reads it.
+    /// Returns the input for `zookeeper-shell.sh`. It is empty unless the advice has a command that reads it.
     fn zookeeper_shell(&self) -> String {
         String::new()
     }
 
-    /// Empty unless a gate is open.
+    /// Lists the nodes that may restart now. The list is empty unless a gate is open.
     fn next(&self) -> String {
         String::new()
     }
@@ -269,12 +269,12 @@ pub fn render(document: &dyn Document, format: Format, style: Style, command: &[
         Format::Markdown => markdown::document(document, command),
         Format::ZookeeperShell => document.zookeeper_shell(),
         Format::Next => document.next(),
-        // The file isn't text, and has secrets. So the command writes it.
+        // The command writes this file itself, because the file isn't text and has secrets.
         Format::Properties => String::new(),
     }
 }
 
-/// For people who read JSON on a terminal.
+/// Indents a line of JSON for people who read it on a terminal.
 fn indented(line: &str) -> String {
     let value: Option<serde_json::Value> = serde_json::from_str(line).ok();
     value

@@ -10,7 +10,7 @@ pub(crate) fn add(grammar: &clap::Command, args: &[OsString]) -> Result<Option<V
     let Some((program, flags)) = args.split_first() else {
         return Ok(None);
     };
-    // Only a config file can name a cluster then.
+    // Without flags, only a config file can name a cluster.
     if flags.is_empty() && find_config_file().is_none() {
         return Err(EarlyExit::NoCommand(grammar.clone().render_help().to_string()));
     }

@@ -54,14 +54,14 @@ fn replace(args: &[OsString]) -> Vec<OsString> {
     current
 }
 
-/// Both `--look-timeout 5s` and `--look-timeout=5s`.
+/// Translates a renamed flag, both as `--look-timeout 5s` and as `--look-timeout=5s`.
 fn current_flag(arg: &OsString) -> Option<OsString> {
     let (earlier, current) = KEY;
     let value = arg.to_str()?.strip_prefix("--")?.strip_prefix(earlier)?;
     (value.is_empty() || value.starts_with('=')).then(|| format!("--{current}{value}").into())
 }
 
-/// The value of `findings` in the config file and the environment, which was a word.
+/// Translates the words that `findings` used to take in the config file and the environment into a boolean.
 pub(crate) fn truth(key: &str, text: &str) -> Option<bool> {
     match (key, text) {
         ("findings", "all") => Some(true),

@@ -11,7 +11,7 @@ use crate::cli::usage::Usage;
 use crate::cli::values::{InvalidValue, did_you_mean, one_of};
 use crate::report::settings::Origin;
 
-/// Names the setting as at its origin, such as an environment variable.
+/// Converts the error, and names the setting as the user wrote it, for example as an environment variable.
 pub(crate) fn to_cli_error(error: &clap::Error, elsewhere: &[Flag]) -> CliError {
     let arg = name(text(error, ContextKind::InvalidArg));
     let flag = arg.trim_start_matches("--");
@@ -49,7 +49,7 @@ pub(crate) fn to_cli_error(error: &clap::Error, elsewhere: &[Flag]) -> CliError 
         ErrorKind::InvalidValue if value.is_empty() => format!("{name_at_origin}: no value given"),
         ErrorKind::InvalidValue => unknown_value(value, texts(error, ContextKind::ValidValue)),
         ErrorKind::ValueValidation => match error.source() {
-            // The reason quotes the word, which says more than the name of its place.
+            // The reason quotes the invalid word, which helps more than the name of the positional argument.
             Some(reason) if !arg.starts_with('-') => reason.to_string(),
             Some(reason) if reason.is::<InvalidValue>() && *origin == Origin::Flag => {
                 return Usage::invalid(flag, reason.to_string()).into();
@@ -93,7 +93,7 @@ pub(crate) fn unknown_value(value: &str, valid: &[String]) -> String {
     )
 }
 
-/// `placeholder` is that of a positional argument.
+/// Returns the message for a missing positional argument. `placeholder` is its name, such as `GATE`.
 pub(crate) fn missing(placeholder: &str) -> String {
     let hint = match placeholder {
         "GATE" => "kraft-check gate lists all gates",
@@ -144,7 +144,7 @@ fn texts(error: &clap::Error, kind: ContextKind) -> &[String] {
 }
 
 fn suggestion(error: &clap::Error, kind: ContextKind) -> Option<String> {
-    // Sorted by similarity, the nearest last.
+    // clap sorts its suggestions by similarity, with the nearest one last.
     let nearest = texts(error, kind).last()?;
     Some(format!("Did you mean '{nearest}'?"))
 }

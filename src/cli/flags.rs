@@ -14,7 +14,7 @@ pub struct Flag {
     /// The key is the long name without hyphens.
     pub setting: Setting,
     pub action: ArgAction,
-    /// Whether it conflicts with a flag on the command line.
+    /// Whether this flag conflicts with a flag on the command line.
     pub is_excluded: bool,
 }
 
@@ -24,7 +24,7 @@ pub(crate) fn every(command: &Command) -> BTreeMap<String, ArgAction> {
     flags.chain(command.get_subcommands().flat_map(every)).collect()
 }
 
-/// Settings in `elsewhere` keep their origin.
+/// Returns the flags of the subcommand. Settings in `elsewhere` keep their origin.
 pub(crate) fn subcommand_flags(command: &Command, matches: &ArgMatches, elsewhere: &[Flag]) -> Vec<Flag> {
     if let Some((name, matches)) = matches.subcommand()
         && let Some(command) = command.find_subcommand(name)

@@ -23,7 +23,8 @@ const GROUPS: [(&str, &[&str]); 3] = [
     ("Other", &["rehearse", "mcp"]),
 ];
 
-/// Rare flags, and those with a twin. The help of `config` has them all, because they are keys of the config file.
+/// Flags that are rarely needed, or that resemble another flag. The help of `config` lists them all, because they are
+/// keys of the config file.
 const RARE: [&str; 6] = [
     "findings",
     "accept-known-defects",
@@ -151,7 +152,7 @@ pub(crate) fn for_command(command: Command) -> Command {
         .after_long_help(text + footer)
 }
 
-/// A flag that other commands have too only gets its first sentence.
+/// Shortens the help of `gate`: a flag that other commands also have gets only its first sentence.
 fn for_gate(arg: Arg) -> Arg {
     let is_rare = arg.get_long().is_some_and(|flag| RARE_FOR_GATE.contains(&flag));
     match arg.get_help_heading() {
@@ -161,7 +162,7 @@ fn for_gate(arg: Arg) -> Arg {
     }
 }
 
-/// One line for each gate.
+/// Lists the gates, one on each line.
 pub(crate) fn gates() -> String {
     GATES.iter().fold("Gates: may I ...\n".to_owned(), |text, gate| {
         format!("{text}  {:<28} {}\n", gate.usage(), gate.purpose())

@@ -144,7 +144,7 @@ pub struct OutputArgs {
 }
 
 impl OutputArgs {
-    /// For files and pipes.
+    /// Returns the style for files and pipes, which has no colors and no wrapping.
     pub fn style(&self) -> Style {
         Style {
             findings: self.findings || self.verbose > 0,

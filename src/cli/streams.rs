@@ -191,7 +191,8 @@ pub(crate) fn write_like(original: Option<&Path>, file: &Path, bytes: &[u8]) -> 
     result.map_err(|error| with_path(file, &error))
 }
 
-/// Unless every user can read the file, another owner could keep the node from reading it.
+/// Copies the owner and mode of the original. Fails if the owner or group changes and not every user can read the file,
+/// because the node might then be unable to read it.
 fn keep_readers(original: &Metadata, part: &File) -> io::Result<()> {
     copy_owner_and_mode(original, part)?;
     let new = part.metadata()?;
@@ -203,7 +204,7 @@ fn keep_readers(original: &Metadata, part: &File) -> io::Result<()> {
     ))
 }
 
-/// Also through links.
+/// Whether both paths lead to the same file, directly or through links.
 pub(crate) fn is_same_file(one: &Path, other: &Path) -> bool {
     let identity = |file| fs::metadata(file).ok().map(|metadata| (metadata.dev(), metadata.ino()));
     identity(one).is_some_and(|one| Some(one) == identity(other))
@@ -213,7 +214,7 @@ pub(crate) fn is_same_file(one: &Path, other: &Path) -> bool {
 fn descriptor(file: &Path) -> Option<u32> {
     let descriptors = fs::canonicalize("/proc/self/fd").ok()?;
     let mut file = file.to_owned();
-    // The kernel follows as many links.
+    // The kernel also follows at most 40 links.
     for _ in 0..40 {
         let folder = fs::canonicalize(Path::new(".").join(file.parent()?)).ok()?;
         let name = file.file_name()?;

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-/// Flags are long names without `--`.
+/// A usage error. Its fields name flags by their long names, without `--`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "id", rename_all = "kebab-case")]
 pub enum Usage {
@@ -26,7 +26,7 @@ pub enum Usage {
     NeedsNode {
         gate: String,
     },
-    /// `example` is such as `broker, such as 4`.
+    /// `example` names the kind of node and an id, as in `broker, such as 4`.
     NeedsMember {
         gate: String,
         example: String,

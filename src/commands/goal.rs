@@ -45,11 +45,11 @@ use crate::rules::restarts::process::brokers_in_rack;
 #[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 pub struct Goal {
     question: Question,
-    /// Several nodes only for [`Parameter::Nodes`].
+    /// The nodes that the question is limited to. Only [`Parameter::Nodes`] allows several.
     only: Vec<Selector>,
     /// `--health` for a gate or a single node, whose own checks don't cover the whole cluster.
     with_health: bool,
-    /// Only before the migration is finalized.
+    /// The required soak period. It only applies before the migration is finalized.
     soak: Option<RequiredSoak>,
     /// The snapshot in `--since`.
     since: Option<Arc<Snapshot>>,
@@ -225,7 +225,7 @@ impl Goal {
         .map(Some)
     }
 
-    /// For `-o properties`.
+    /// Writes the file of `-o properties`, if the gate is open.
     pub(super) fn write_file(&self, tried: Option<&ServerProperties>, report: &Report) -> Result<(), CliError> {
         self.file
             .as_ref()
@@ -286,7 +286,8 @@ impl Goal {
         }
     }
 
-    /// `--restarted-since`: the cluster must be healthy, and these nodes must run other processes than the returned ones.
+    /// `--restarted-since`: the cluster must be healthy, and these nodes must run other processes than the returned
+    /// ones.
     fn after_restart(
         only: Vec<Selector>,
         before: &Snapshot,
@@ -341,7 +342,7 @@ impl Goal {
         }
     }
 
-    /// `None` for health, and for gates that lead to no stage.
+    /// The stage that the question is about. It is `None` for health, and for gates that lead to no stage.
     fn heading(&self) -> Option<&'static Stage> {
         match &self.question {
             Question::Stage { stage, .. } => Some(stage),
@@ -359,7 +360,7 @@ impl Goal {
         self.names_stop() || matches!(self.question, Question::Gate(gate, _) if gate.is_rolling())
     }
 
-    /// The same, if the question says which nodes stop.
+    /// Whether the question says which nodes stop, or have just stopped.
     fn names_stop(&self) -> bool {
         match &self.question {
             Question::Gate(_, arguments) => arguments.member.is_some() || !self.only.is_empty(),
@@ -380,7 +381,7 @@ impl Goal {
         }
     }
 
-    /// A controller can be a broker, too.
+    /// Returns the broker that the step removes. A controller that leaves can also be a broker.
     pub(crate) fn leaving_broker(&self) -> Option<NodeId> {
         let Question::Gate(gate, arguments) = &self.question else {
             return None;
@@ -425,7 +426,7 @@ impl Goal {
             .is_none_or(|(stage, node)| needs_health(stage, *node, snapshot)))
     }
 
-    /// Exit code 64 if the question isn't about such a node.
+    /// Answers the question for a snapshot. Fails with exit code 64 if the question doesn't apply to the named node.
     pub(crate) fn judge(&self, whole: &Snapshot) -> Result<Report, CliError> {
         let with_start = self.rolling.as_ref().map(|rolling| rolling.apply(whole)).transpose()?;
         let whole = with_start.as_ref().unwrap_or(whole);
@@ -535,7 +536,7 @@ pub(super) fn addendum(
     }
 }
 
-/// Empty if no broker responds, so that the answer can name that cause.
+/// Returns the brokers of the rack. The list is empty if no broker responds, so that the answer can name that cause.
 fn rack_members(rack: &str, snapshot: &Snapshot) -> Result<Vec<Subject>, CliError> {
     let Some(view) = snapshot.probes.last().map(|probe| ClusterView::new(snapshot, probe)) else {
         return Ok(Vec::new());

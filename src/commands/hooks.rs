@@ -17,7 +17,7 @@ use crate::questions::wait::event::{HookResult, Trigger};
 /// Timeout of each hook.
 pub const LIMIT: Duration = Duration::from_secs(10);
 
-/// Dropping the runtime kills running hooks.
+/// The hooks of a wait. Dropping the runtime kills those that are still running.
 #[derive(Debug)]
 pub struct Hooks {
     calls: Vec<(Trigger, watch::Sender<String>)>,

@@ -28,7 +28,7 @@ pub struct CommandResult {
     pub exit: &'static Exit,
     /// Format of standard output, which affects the exit code.
     pub format: Format,
-    /// Empty with `--quiet`.
+    /// The text for standard output. It is empty with `--quiet`.
     pub stdout: String,
     /// An error in human format.
     pub stderr: String,
@@ -95,7 +95,7 @@ pub fn invoke_with(
     })
 }
 
-/// Only `wait` has events.
+/// Rejects an output format with events unless the command waits, because only `wait` has events.
 fn refuse_events(command: &Command, output: &OutputArgs) -> Result<(), CliError> {
     let has_events = output.output.iter().any(|output| output.format.has_events());
     if !has_events || matches!(command, Command::Wait(_)) {

@@ -28,17 +28,18 @@ use crate::report::{Report, exit};
 #[derive(Debug, Clone)]
 pub(super) struct ServerFile {
     id: NodeId,
-    /// `None` for a new controller without any file.
+    /// The path in `--server-properties`. It is `None` for a new controller that has no file yet.
     path: Option<PathBuf>,
     content: ServerProperties,
-    /// From `-o properties`.
+    /// Where `-o properties` writes the next file.
     next: Option<PathBuf>,
-    /// `None` without `--override`.
+    /// The values of `--override`, or `None` if that flag isn't set.
     overrides: Option<Vec<(String, String)>>,
 }
 
 impl ServerFile {
-    /// `None` without the flag. `id` is the only node in the question.
+    /// Reads the file for a gate. Returns `None` if neither `--server-properties` nor `-o properties` is set. `id` is
+    /// the only node in the question.
     pub(super) fn read(gate: &Gate, step: &StepArgs, id: Option<NodeId>) -> Result<Option<Self>, CliError> {
         let (path, next) = (step.server_properties.clone(), step.next_file.clone());
         match (&path, &next) {
@@ -77,7 +78,7 @@ impl ServerFile {
         }))
     }
 
-    /// For `status`, whose question names no node.
+    /// Reads the file and finds the node that it belongs to, because the question of `status` names no node.
     pub(super) fn with_node(path: &Path, flags: &[Override]) -> Result<(Self, Subject), CliError> {
         let (content, overrides) = (
             ServerProperties::read(path).map_err(|reason| unusable(path, &reason))?,
@@ -167,7 +168,8 @@ impl ServerFile {
         }
     }
 
-    /// A script that ignores the exit code must not find a file for a step that is forbidden.
+    /// Writes the next file only if the gate is open. A script that ignores the exit code must not find a file for a
+    /// step that is forbidden.
     pub(super) fn write_if_open(&self, tried: &ServerProperties, report: &Report) -> Result<(), CliError> {
         let Some(next) = self.next.as_ref().filter(|_| report.is_open_gate()) else {
             return Ok(());

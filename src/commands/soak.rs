@@ -1,4 +1,5 @@
-//! The soak period before the migration is finalized. Usually, the config file requires it, so that it applies to all users.
+//! The soak period before the migration is finalized. Usually, the config file requires it, so that it applies to all
+//! users.
 
 use std::path::Path;
 
@@ -17,12 +18,12 @@ pub(crate) enum RequiredSoak {
         period: SoakPeriod,
         /// The flag or key that names the recording.
         name: &'static str,
-        /// Replaces the recording, if it turns out to be stale.
+        /// The command that replaces the recording if it turns out to be stale.
         renewal: ToolCommand,
     },
     /// The reason, and the command that creates the proof.
     Unproved(String, ToolCommand),
-    /// `--soak 0`.
+    /// The operator has waived the soak period with `--soak 0`.
     Waived,
 }
 
@@ -88,7 +89,8 @@ impl RequiredSoak {
     }
 }
 
-/// The proof would be lost, and the soak period would begin again. Only a proof that `current` shows to be stale may go.
+/// Rejects a `--snapshot` that would replace the proof, because the soak period would begin again. The proof may only
+/// be replaced if `current` shows that it is stale.
 pub(crate) fn refuse_replacement(args: &ProbeArgs, current: Option<&Snapshot>) -> Result<(), CliError> {
     let (Some(file), Some(required)) = (&args.snapshot, args.soak) else {
         return Ok(());

@@ -80,7 +80,7 @@ pub(crate) fn run(args: &WaitArgs, settings: &Settings, listener: &mut dyn Liste
     })
 }
 
-/// After a signal, it still contains the last report.
+/// The state of a running wait. After a signal, it still contains the last report.
 #[derive(Debug)]
 pub struct Waiter {
     goal: Goal,
@@ -91,7 +91,7 @@ pub struct Waiter {
     addresses: AddressCheck,
     brokers: FormerBrokers,
     last: Option<(Report, Snapshot)>,
-    /// The file of the last report.
+    /// The `server.properties` that was tried for the last report.
     tried: Option<ServerProperties>,
 }
 
@@ -194,7 +194,8 @@ impl Waiter {
             chance,
         };
         let decision = self.wait.after(&sample);
-        // The timeout of the wait can cut off the last probe. Its nodes then only seem to be down, or nothing confirms it.
+        // The timeout of the wait can cut off the last probe. Its nodes then only seem to be down, or nothing confirms
+        // it.
         let is_cut_off = self.began.elapsed() >= self.waiting.rules.timeout
             || decision.0 == Next::End(WaitEnd::Deadline)
                 && snapshot.depth == Depth::Health

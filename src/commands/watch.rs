@@ -14,7 +14,8 @@ use crate::questions::wait::former_brokers::{FormerBrokers, is_cut_off};
 use crate::render::Format;
 use crate::report::text::time;
 
-/// As long as that of `wait` in a large cluster, because each report reads all topics.
+/// The pause between two reports. It is as long as that of `wait` in a large cluster, because each report reads all
+/// topics.
 const PAUSE: Duration = Duration::from_secs(5);
 
 /// Each round reads the settings again and opens new connections, but must not repeat what did harm in an earlier one.
@@ -70,7 +71,7 @@ pub fn repeat(mut invoke: impl FnMut() -> CommandResult) -> CommandResult {
     }
 }
 
-/// Other formats contain their time.
+/// Puts the time before a report in human format. Other formats already contain their time.
 fn entry(CommandResult { stdout, format, .. }: &CommandResult) -> String {
     if *format != Format::Human || stdout.is_empty() {
         return stdout.clone();

@@ -20,13 +20,13 @@ use crate::text::template::{Details, fill};
 /// Where the text appears. That decides where the reader finds the configuration and the commands.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Medium<'a> {
-    /// Both follow the text.
+    /// In a report, the configuration and the commands follow the text.
     Report,
-    /// Only the commands follow. This question prints the configuration.
+    /// In the output of a monitoring plugin, only the commands follow. This question prints the configuration.
     Plugin(&'a Question),
-    /// The gate in the precondition prints the configuration.
+    /// In the output of `status`, the gate in the precondition prints the configuration.
     Status,
-    /// The fix of a problem. If it is due, an action has both.
+    /// The text is the fix of a problem. If the fix is due, an action has the configuration and the commands.
     Fix { is_due: bool },
     /// A page of `explain`, which fits every cluster. It has the words for the nodes, and the noun for one of them.
     Manual { nodes: &'a str, noun: &'a str },
@@ -169,7 +169,7 @@ impl<'a> Wording<'a> {
         }
     }
 
-    /// For one of the nodes that restart.
+    /// Returns the noun for one of the nodes that restart.
     fn noun(self, action: &Action) -> &'a str {
         let is_controller = |node: &Subject| matches!(node, Subject::Controller(_));
         match (action.pace, self.medium) {
@@ -194,7 +194,7 @@ pub fn fix_text(problem: &Problem, report: &Report) -> String {
     }
 }
 
-/// Without the flags that connect to the cluster.
+/// Returns the command that asks this question, without the flags that connect to the cluster.
 fn command_in_text(question: &Question) -> String {
     shell::command(&question_words(question))
 }
@@ -262,7 +262,7 @@ fn pace(placeholder: &str, action: &Action, noun: &str) -> String {
     }
 }
 
-/// Includes combined nodes.
+/// Whether all nodes of the action are controllers. A combined node counts as a controller.
 fn are_all_controllers(action: &Action) -> bool {
     !action.nodes.is_empty()
         && action

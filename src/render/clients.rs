@@ -139,7 +139,7 @@ impl Document for ClientsReport {
 }
 
 impl ClientsReport {
-    /// The only tool has the same option for its login in every release.
+    /// The advice needs no Kafka versions, because its only tool has the same option for its login in every release.
     fn wording(&self) -> Wording<'_> {
         Wording::new(&self.connection, &[])
     }

@@ -1,6 +1,7 @@
 //! Explains every id that a report can contain.
 //!
-//! Most texts come from the tables that the evaluation uses. Only errors and the warnings about settings have separate texts.
+//! Most texts come from the tables that the evaluation uses. Only errors and the warnings about settings have separate
+//! texts.
 
 mod actions;
 mod chapters;
@@ -128,9 +129,9 @@ impl Kind {
 pub struct Article {
     pub id: &'static str,
     pub topic: Kind,
-    /// One sentence.
+    /// The explanation in one sentence.
     pub brief: String,
-    /// Set if `brief` isn't sufficient.
+    /// A longer explanation, if `brief` isn't sufficient.
     pub meaning: Option<String>,
     /// Commands that show the same value without kraft-check.
     #[serde(rename = "check")]
@@ -142,7 +143,7 @@ pub struct Article {
     pub config: Option<ConfigChange>,
     /// What not to do, because it would do harm.
     pub never: Vec<String>,
-    /// Empty if there is only one possible cause.
+    /// The possible causes. The list is empty if there is only one.
     pub causes: Vec<TopicCause>,
     /// A KIP, Kafka source file or protocol field.
     pub source: Option<&'static str>,
@@ -154,7 +155,7 @@ pub struct Article {
 
 #[derive(Debug, Clone, Serialize)]
 pub struct TopicCause {
-    /// Set if the cause has a topic.
+    /// The id of the topic that explains the cause, if there is one.
     pub id: Option<&'static str>,
     pub text: String,
     /// How to distinguish this cause from the others.
@@ -171,7 +172,7 @@ pub fn fix(kind: ErrorKind) -> &'static str {
     errors::of_error(kind).fix
 }
 
-/// Grouped by kind.
+/// Returns all topics, grouped by kind.
 pub fn topics() -> Vec<Article> {
     let checks = every_check();
     let causes = || {
@@ -591,7 +592,7 @@ const REGISTRATION_LOG: &ManualStep = &ManualStep {
     shows: "Run this on the host of the active controller. Shows why the controller rejects the broker.",
 };
 
-/// `None` if the commands of the table fit.
+/// Returns the manual steps that are specific to this id, or `None` if the commands of the table fit.
 pub(crate) fn steps_of(id: &str) -> Option<&'static [&'static ManualStep]> {
     Some(match id {
         "start-node" | "broker-answers" | "controller-answers" => &[OPEN_PORTS, LAST_LINES],

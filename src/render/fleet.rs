@@ -19,12 +19,12 @@ use crate::report::warning::SettingsWarning;
 use crate::report::{Verdict, Warning};
 use crate::text::shell;
 
-/// Worst first. Any other exit code counts as unknown.
+/// The exit codes of the clusters, worst first. Any other exit code counts as unknown.
 const ORDER: [&Exit; 4] = [&exit::BLOCKED, &exit::NOT_YET, &exit::UNKNOWN, &exit::COMPLETE];
 
 const HEADER: [&str; 5] = ["cluster", "answer", "Kafka", "stage", "warnings"];
 
-/// How a command calls its answers.
+/// The words that a command uses for its answers.
 #[derive(Debug, Clone, Copy)]
 pub struct Answers {
     pub yes: &'static str,
@@ -34,7 +34,7 @@ pub struct Answers {
 }
 
 pub struct Member {
-    /// In the config file.
+    /// The name of the cluster in the config file.
     pub name: String,
     pub document: Box<dyn Document>,
 }
@@ -63,7 +63,7 @@ impl Member {
         }
     }
 
-    /// Signals come first.
+    /// Returns the position in [`ORDER`]. It is `None` for a signal, which therefore sorts first.
     fn rank(&self) -> Option<usize> {
         ORDER.iter().position(|exit| *exit == self.exit())
     }
@@ -100,7 +100,7 @@ impl Fleet {
         }
     }
 
-    /// Such as `12 clusters: 2 blocked, 2 not yet, 4 open, 4 done.`
+    /// Counts the answers, as in `12 clusters: 2 blocked, 2 not yet, 4 open, 4 done.`
     fn summary(&self) -> String {
         let count = |verdict| {
             let count = self.members.iter().filter(|member| member.verdict() == verdict).count();
@@ -117,7 +117,7 @@ impl Fleet {
         format!("{}: {}.", counted(self.members.len(), "cluster"), counts.join(", "))
     }
 
-    /// `None` for several clusters.
+    /// Returns the document of the only cluster, or `None` if there are several.
     pub fn only_document(&self) -> Option<&dyn Document> {
         match self.members.as_slice() {
             [member] => Some(&*member.document),
@@ -129,7 +129,7 @@ impl Fleet {
         self.members
     }
 
-    /// What concerns the config file, once for all clusters.
+    /// Returns the warnings about the config file, once for all clusters.
     fn warnings(&self) -> Vec<Warning> {
         let mut warnings: Vec<Warning> = Vec::new();
         let mut names: BTreeMap<String, Vec<String>> = BTreeMap::new();

@@ -9,7 +9,7 @@ use crate::report::{Problem, Report, Verdict};
 use crate::rules::guards::GUARDS;
 
 pub(crate) struct Headline<'a> {
-    /// Without the name of the cluster.
+    /// The first line, without the name of the cluster.
     pub(crate) text: String,
     /// The problem that the first line describes.
     pub(crate) cause: Option<&'a Problem>,
@@ -18,7 +18,7 @@ pub(crate) struct Headline<'a> {
 }
 
 impl Headline<'_> {
-    /// Those that neither the first line nor the answer describes.
+    /// Returns the problems that neither the first line nor the answer describes.
     pub(crate) fn other_problems<'a>(&'a self, report: &'a Report) -> impl Iterator<Item = &'a Problem> {
         let is_cause = |it: &Problem| self.cause.is_some_and(|cause| std::ptr::eq(cause, it));
         let has_answer = self.answer.is_some() || self.cause.is_none();

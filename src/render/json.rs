@@ -247,7 +247,7 @@ pub(crate) fn times(began: Timestamp, ended: Timestamp) -> impl Serialize {
     object! { probed_at: time(ended), duration_ms: whole_ms(ended.since(began)) }
 }
 
-/// For text output, such as `2026-11-28 18:23`.
+/// Formats a time for text output, such as `2026-11-28 18:23`.
 pub(crate) fn minute(timestamp: Timestamp) -> String {
     time(timestamp).chars().take(16).collect::<String>().replace('T', " ")
 }

@@ -30,12 +30,12 @@ pub(crate) fn document(document: &dyn Document, command: &[String]) -> String {
     page.0
 }
 
-/// All methods escape their text, because it can come from a cluster or a file.
+/// A Markdown page. All methods escape their text, because it can come from a cluster or a file.
 #[derive(Debug)]
 pub struct Page(String);
 
 impl Page {
-    /// Precedes all that the page has so far.
+    /// Inserts the title before everything that the page has so far.
     pub(crate) fn title(&mut self, text: &str) {
         self.0.insert_str(0, &format!("# {}\n\n", plain(text)));
     }
@@ -54,7 +54,7 @@ impl Page {
         self.block("text", lines);
     }
 
-    /// Writes nothing without a line.
+    /// Writes a code block, or nothing if there are no lines.
     fn listing(&mut self, language: &str, lines: impl IntoIterator<Item = String>) {
         let lines: String = lines
             .into_iter()

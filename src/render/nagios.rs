@@ -11,13 +11,13 @@ use crate::report::exit::Exit;
 use crate::report::{Progress, Report};
 use crate::text::shell;
 
-/// In characters, including performance data.
+/// The maximum length of the first line, in characters, including performance data.
 const FIRST_LINE_MAX: usize = 250;
 const SEPARATOR: &str = " | ";
 const ELLIPSIS: &str = "...";
-/// In bytes, for the whole output.
+/// The maximum size of the whole output, in bytes.
 const TEXT_MAX: usize = 4096;
-/// Reserved for the line that counts omitted problems, in bytes.
+/// The number of bytes that are reserved for the line that counts omitted problems.
 const REST_MAX: usize = 32;
 
 /// The next step follows the first line, and with `-v` the nodes and warnings.
@@ -84,7 +84,7 @@ fn next_steps(report: &Report) -> Vec<String> {
     lines
 }
 
-/// Never truncated, because a part of a command could do harm.
+/// A command is never truncated, because a part of it could do harm.
 fn whole(command: &str) -> String {
     escape(command).replace('|', " ")
 }
@@ -135,7 +135,7 @@ fn first_line(summary: &str, perfdata: &str) -> String {
     }
 }
 
-/// For the summary, in characters.
+/// Returns how many characters of the first line remain for the summary.
 fn room(perfdata: &str) -> usize {
     let used = if perfdata.is_empty() {
         0
@@ -150,7 +150,7 @@ fn single_line(text: &str) -> String {
     plain(text).replace(';', ",")
 }
 
-/// Unknown values are omitted.
+/// Returns the performance data. Unknown values are omitted.
 fn perfdata(report: &Report) -> String {
     let mut data = Vec::new();
     // Before the migration, status has no stage to measure.

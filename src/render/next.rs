@@ -3,7 +3,8 @@
 use crate::facts::subject::Subject;
 use crate::report::{Report, exit};
 
-/// With the host at which the node was queried. The cluster chooses that text, and a loop passes it to `ssh`.
+/// Returns the nodes that may restart, each with the host at which it was queried. A host with unusual characters is
+/// omitted, because the cluster chooses that text and a loop passes it to `ssh`.
 pub(super) fn nodes(report: &Report) -> impl Iterator<Item = (Subject, Option<&str>)> {
     // A wait can time out while the gate is open, but not yet for `--stable-for`.
     let is_permitted = exit::for_report(report) == &exit::COMPLETE;

@@ -10,7 +10,8 @@ use crate::render::sanitize;
 use crate::report::exit::Exit;
 use crate::report::{NodeStatus, Report, Verdict};
 
-/// Unknown values are omitted. The collector refuses samples with a time of their own.
+/// Returns the metrics of a report. Unknown values are omitted. Samples have no timestamp, because the collector
+/// rejects those that do.
 pub(crate) fn report(report: &Report, exit: &Exit) -> String {
     let cluster = report.cluster_name.as_ref().or(report.cluster_id.as_ref());
     let mut metrics = Metrics {

@@ -32,7 +32,7 @@ pub(crate) fn total(roadmap: &Roadmap) -> String {
     )
 }
 
-/// Such as `brokers 1-50`.
+/// Names the nodes, as in `brokers 1-50`.
 pub(crate) fn nodes(nodes: &[Subject]) -> String {
     let noun = match nodes.first() {
         None => return "new controllers (3 assumed until -C names them)".to_owned(),
@@ -60,7 +60,7 @@ pub(crate) fn soak(roadmap: &Roadmap) -> String {
     format!("Soak period: let the cluster run for {length}, while you can still roll back.")
 }
 
-/// `None` if clients notice nothing.
+/// Lists the topics that the step interrupts. Returns `None` if clients notice nothing.
 pub(crate) fn interruptions(step: &PlannedStep, limit: usize) -> Option<String> {
     let topics = step.interrupted.as_ref()?;
     let describe =

@@ -47,7 +47,7 @@ pub fn status_line(progress: WaitProgress<'_>, room: usize) -> String {
 }
 
 fn bar(Progress { passed, of: total }: Progress) -> String {
-    // Rounded down, so that the bar is full only if all nodes pass.
+    // The division rounds down, so that the bar is full only if all nodes pass.
     let full = (passed * BAR).checked_div(total).unwrap_or(0);
     format!(
         "[{}{}] {passed}/{total}",
@@ -98,7 +98,7 @@ fn by(check: &FailingCheck, names: usize) -> String {
     format!("{noun}{plural} {}", list(&ids.collect::<Vec<_>>(), names, check.count))
 }
 
-/// Whole seconds, so that the line changes once per second.
+/// Formats whole seconds, so that the line changes once per second.
 fn seconds(time: Duration) -> String {
     format_duration(Duration::from_secs(time.as_secs()))
 }

@@ -22,7 +22,7 @@ pub(crate) type Values = BTreeMap<String, Value>;
 /// A parsed config file.
 pub struct ConfigFile {
     path: PathBuf,
-    /// Whether it is [`LOCAL_FILE`] and `--config` doesn't name it.
+    /// Whether the file is [`LOCAL_FILE`] and `--config` doesn't name it.
     is_local: bool,
     /// The defaults of all clusters.
     values: Values,

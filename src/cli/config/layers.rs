@@ -128,7 +128,7 @@ fn merge(
         (None, Some(pattern)) => Selection::Pattern(pattern),
         (None, None) => Selection::Default,
     };
-    // False with an address, with `--from`, and for commands that probe no cluster.
+    // No cluster is needed with an address, with `--from`, or for commands that probe no cluster.
     let needs_cluster = unset(flags).any(|flag| flag.setting.key == ADDRESS);
     let (mut settings, mut values) = match (file::read(config.as_deref(), flags, cache)?, selection.text()) {
         (Some(file), _) => file.select(&selection, needs_cluster)?,
@@ -165,10 +165,10 @@ fn merge(
     Ok(settings)
 }
 
-/// These flags describe one cluster.
+/// Rejects the flags that describe one cluster, because the command is about several.
 fn refuse_for_several(flags: &[Flag], clusters: usize) -> Result<(), CliError> {
     let settings = flags.iter().map(|flag| &flag.setting);
-    // A variable can be set for other commands.
+    // Only the flag is rejected, because an environment variable can be set for other commands.
     let is_shared_proof = |setting: &Setting| setting.key == PROOF && setting.origin == Origin::Flag && clusters > 1;
     let mut set =
         settings.filter(|setting| FOR_ONE_CLUSTER.contains(&setting.key.as_str()) || is_shared_proof(setting));

@@ -48,7 +48,7 @@ impl Words {
                     words.address = endpoint;
                 }
                 GateArgument::Release(release) => words.releases.push(release),
-                // The parser has taken it for the question, or refused it.
+                // The parser has already taken this word as the question, or rejected it.
                 GateArgument::Word(_) => {}
             }
         }
@@ -58,7 +58,7 @@ impl Words {
     }
 }
 
-/// Also returns the nodes that restart.
+/// Returns the arguments of the gate, and the nodes that restart.
 pub(super) fn of_gate(gate: &Gate, step: &StepArgs) -> Result<(Arguments, Vec<Selector>), CliError> {
     let (
         name,
@@ -119,7 +119,7 @@ pub(super) fn of_gate(gate: &Gate, step: &StepArgs) -> Result<(Arguments, Vec<Se
     ))
 }
 
-/// The nodes for a stage or for health.
+/// Returns the nodes that a question about a stage or about health names.
 pub(super) fn without_gate(step: &StepArgs) -> Result<Vec<Selector>, CliError> {
     let Words {
         nodes,
@@ -148,7 +148,7 @@ pub(super) fn without_gate(step: &StepArgs) -> Result<Vec<Selector>, CliError> {
     }
 }
 
-/// `None` unless the question is about one node.
+/// Returns the id of the node, or `None` unless the question is about exactly one node.
 pub(super) fn only_id(arguments: &Arguments, nodes: &[Selector]) -> Option<NodeId> {
     match nodes {
         [Selector::Id(id)] => Some(*id),

@@ -14,7 +14,7 @@ use crate::questions::since::other_cluster;
 
 #[derive(Debug, Clone)]
 pub(super) struct RollingRestart {
-    /// `None` if the rolling restart begins with this question.
+    /// The snapshot from the start of the rolling restart. It is `None` if the restart begins with this question.
     start: Option<Arc<Snapshot>>,
     skipped: BTreeSet<NodeId>,
     leaders_back: bool,
@@ -55,7 +55,7 @@ impl RollingRestart {
     /// Returns the snapshot with the processes that must end.
     pub(super) fn apply(&self, current: &Snapshot) -> Result<Snapshot, CliError> {
         let start = self.start.as_deref().unwrap_or(current);
-        // Every node would seem to have restarted.
+        // With a snapshot of another cluster, every node would seem to have restarted.
         if let Some(id) = other_cluster(start, current) {
             return Err(Usage::invalid(
                 "restarted-since",

@@ -24,12 +24,12 @@ pub(crate) struct WaitReporter<'a> {
     /// Events for jsonl files. None if there is no such file.
     pub(crate) buffer: Option<String>,
     on_stderr: OnStderr,
-    /// The last answer that standard error has got.
+    /// The last answer that was written to standard error.
     last_summary: Option<String>,
 }
 
 enum OnStderr {
-    /// With `--quiet`.
+    /// Prints nothing, because of `--quiet`.
     Nothing,
     /// Prints a line for each change, and at least one per [`SILENCE_MAX`].
     Lines { last_line_at: Duration },

@@ -7,7 +7,7 @@ use crate::cli::usage::{Usage, parameter_name};
 use crate::commands::mcp::tools::{Call, Tools};
 use crate::render::sanitize;
 
-/// In bytes, unless complete lists are requested.
+/// The maximum size of a result, in bytes. It doesn't apply if complete lists are requested.
 const RESULT_MAX: usize = 4096;
 /// The field of an action with the arguments of `kraft_check` that mean the same as its `only_if`.
 const PRECONDITION: &str = "only_if_check";
@@ -61,7 +61,7 @@ pub(super) fn answer_first(value: &Value) -> String {
     format!("{{{}}}", members.join(","))
 }
 
-/// For the documents without a verdict: that of `doctor`, and that of several clusters.
+/// Derives a verdict from the exit code. The documents of `doctor` and of several clusters have none of their own.
 fn verdict(exit_code: Option<&Value>) -> &'static str {
     match exit_code.and_then(Value::as_u64) {
         Some(0) => "ok",
@@ -115,7 +115,7 @@ fn without_repetitions(action: &mut Map<String, Value>) {
     }
 }
 
-/// Of several clusters, each keeps only its answer.
+/// Reduces each cluster in a report of several clusters to its answer.
 fn with_brief_clusters(mut document: Map<String, Value>) -> Map<String, Value> {
     let Some(Value::Array(clusters)) = document.get_mut("clusters") else {
         return document;
@@ -130,7 +130,7 @@ fn with_brief_clusters(mut document: Map<String, Value>) -> Map<String, Value> {
     document
 }
 
-/// The gate of a step prints its changes again.
+/// Shortens the steps of a plan, because the gate of each step prints its changes again.
 fn with_brief_steps(mut document: Map<String, Value>) -> Map<String, Value> {
     let Some(Value::Array(steps)) = document.get_mut("plan").and_then(|plan| plan.get_mut("steps")) else {
         return document;

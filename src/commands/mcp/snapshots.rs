@@ -8,7 +8,7 @@ use std::{env, io, process};
 
 #[derive(Default)]
 pub(super) struct Snapshots {
-    /// Created with the first snapshot.
+    /// The directory of the snapshots, which is created for the first one.
     folder: OnceLock<io::Result<PathBuf>>,
 }
 

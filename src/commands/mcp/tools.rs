@@ -1,4 +1,5 @@
-//! The three tools, and the command line for a call. A parameter is the flag of the same name, unless it is handled here.
+//! The three tools, and the command line for a call. A parameter is the flag of the same name, unless it is handled
+//! here.
 
 use serde_json::{Map, Value, json};
 
@@ -11,7 +12,7 @@ const REPORT: &str = include_str!("report.json");
 const EXPLAIN: &str = "kraft_explain";
 /// The values of `check` that are commands.
 const COMMANDS: [&str; 4] = [HEALTH, "clients", "doctor", "plan"];
-/// In seconds. Clients give up after a minute.
+/// The longest wait, in seconds. Clients give up after a minute.
 const WAIT_MAX: u64 = 55;
 
 pub(super) struct Tools {
@@ -23,7 +24,7 @@ pub(super) struct Tools {
 pub(super) struct Call {
     /// Values come after `=` or `--`, so that none is taken for a flag.
     pub(super) args: Vec<String>,
-    /// 0 without a wait.
+    /// How long the call waits, or 0 if it doesn't wait.
     pub(super) wait_seconds: u64,
     pub(super) may_be_shortened: bool,
 }
@@ -61,7 +62,7 @@ impl Tools {
             .find_map(|tool| tool.pointer("/inputSchema/properties")?.get(name))
     }
 
-    /// `None` for an unknown tool. The error is for the client.
+    /// Builds the command line for a call. Returns `None` for an unknown tool. The error is a message for the client.
     pub(super) fn call(
         &self,
         tool: &str,

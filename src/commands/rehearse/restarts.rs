@@ -26,7 +26,7 @@ const SOCKET_LINE: &str = "# Restarts: ";
 const PATIENCE: Duration = Duration::from_secs(30);
 
 pub(super) struct Restarts {
-    /// Only this user can open it.
+    /// The directory of the socket. Only this user can open it.
     folder: PathBuf,
     listener: UnixListener,
 }

@@ -12,7 +12,7 @@ const PLACEHOLDER: &str = "admin.properties";
 #[derive(Debug, Clone, Copy)]
 pub struct Tools<'a> {
     pub(crate) connection: &'a Connection,
-    /// Each is such as `4.2`, or `4.1 or 4.2`.
+    /// The Kafka versions of the cluster. An entry is one release, such as `4.2`, or a choice, such as `4.1 or 4.2`.
     pub(crate) kafka_versions: &'a [String],
 }
 
@@ -128,7 +128,7 @@ impl Tools<'_> {
         }
     }
 
-    /// Only if a command of the action needs a file that doesn't exist yet.
+    /// Asks the user to write a client properties file, if a command of the action needs one that doesn't exist yet.
     pub(super) fn login_hint(self, action: &Action) -> Option<String> {
         let of_cautions = action.all_cautions().flat_map(|caution| &caution.commands);
         let mut files = action
@@ -179,7 +179,7 @@ fn has_one_option(release: &str) -> bool {
     (numbers.next().flatten(), numbers.next().flatten()) >= (Some(4), Some(2))
 }
 
-/// Without the flags that connect to the cluster.
+/// Returns the words of the command that asks this question, without the flags that connect to the cluster.
 pub(super) fn question_words(question: &Question) -> Vec<String> {
     let command: &[&str] = match &question.kind {
         QuestionKind::Status => &["status"],
@@ -204,7 +204,7 @@ pub(super) fn question_words(question: &Question) -> Vec<String> {
     words
 }
 
-/// `None` if the question is about the whole cluster.
+/// Returns the operands of the question, or `None` if it is about the whole cluster.
 pub(crate) fn operands(question: &Question) -> Option<String> {
     let word = |operand: &Operand| match operand {
         Operand::Node(node) => node.path(),

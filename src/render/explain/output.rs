@@ -150,7 +150,7 @@ fn topic(topic: &Article) -> String {
     text
 }
 
-/// A page must not read like a diagnosis of the cluster.
+/// The headline of a check begins with a condition, so that the page doesn't read like a diagnosis of the cluster.
 fn headline(topic: &Article) -> String {
     let is_check = matches!(topic.topic, Kind::Check | Kind::SafetyCheck | Kind::Condition);
     format!("{}{}", if is_check { "If this check fails: " } else { "" }, topic.brief)

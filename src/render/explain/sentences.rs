@@ -12,7 +12,7 @@ use crate::report::connection::Connection;
 use crate::report::text;
 use crate::text::template::{Details, fill};
 
-/// For a text of a check. `value` stands for the observed value.
+/// Fills in a template of a check. `value` stands for the observed value.
 pub(super) fn sentence(template: &str, of: Scope, value: &str) -> String {
     text::sentence(fill(template, Details::Omit, |name, text| {
         let determiner = match name {
@@ -26,7 +26,7 @@ pub(super) fn sentence(template: &str, of: Scope, value: &str) -> String {
     }))
 }
 
-/// Such as `this broker`.
+/// Names one subject of the scope, as in `this broker`.
 pub(super) fn one(determiner: &str, of: Scope) -> String {
     of.singular()
         .map_or_else(|| of.words().to_owned(), |noun| format!("{determiner} {noun}"))

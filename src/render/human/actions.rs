@@ -32,7 +32,7 @@ fn sentences(text: &str) -> impl Iterator<Item = &str> {
     })
 }
 
-/// One line for each sentence.
+/// Writes the paragraphs with one line for each sentence.
 fn advice(text: &mut Text, label: &str, paragraphs: &[Paragraph]) {
     let mut label = Some(label);
     for paragraph in paragraphs {
@@ -118,7 +118,7 @@ fn is_left_to_gate(step: &Action, report: &Report) -> bool {
     has_gate && report.is_status() && report.faults().next().is_none() && step.commands.is_empty()
 }
 
-/// Without their preconditions.
+/// Writes the instructions of all actions, without their preconditions.
 pub(crate) fn all_instructions(text: &mut Text, label: &str, actions: &[Action], wording: Wording<'_>) {
     match actions {
         [first, _, ..] if actions.iter().all(|it| new_file(it).is_some()) => {
@@ -138,7 +138,7 @@ fn new_file(action: &Action) -> Option<&NewFile> {
         .map(|config| &config.set)
 }
 
-/// The lines that all new nodes share, then those of each node.
+/// Writes the lines that the files of all new nodes share, and then the lines of each node.
 fn new_files(text: &mut Text, label: &str, first: &Action, actions: &[Action], wording: Wording<'_>) {
     advice(text, label, &wording.paragraphs(&first.for_nodes_of(actions)));
     let files = || actions.iter().filter_map(new_file);
@@ -159,7 +159,7 @@ fn new_files(text: &mut Text, label: &str, first: &Action, actions: &[Action], w
     commands(text, &wording.tools.lines(&first.commands));
 }
 
-/// The text, the changes to the properties file, and then the commands, which can depend on them.
+/// Writes the text, the changes to the properties file, and then the commands, which can depend on those changes.
 pub(crate) fn instructions(text: &mut Text, label: &str, action: &Action, wording: Wording<'_>) {
     advice(text, label, &wording.paragraphs(action));
     let config = &action.config;

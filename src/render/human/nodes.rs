@@ -11,7 +11,7 @@ use crate::report::{ControllerRole, NodeStatus, Presence};
 
 pub(crate) const DOWN: &str = "down";
 
-/// In the order of the lines.
+/// The nodes that share a line. The variants are in the order of the lines.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Group {
     Brokers(Rank, &'static str),
@@ -32,7 +32,7 @@ enum Rank {
 /// A state and the nodes in it, such as `down` and `brokers 7, 12`. `down` is the word for that state, which can
 /// have a colour.
 pub(crate) fn groups(nodes: &[NodeStatus], down: &str) -> Vec<(String, String)> {
-    // One version is in the line about the cluster.
+    // If all nodes run the same version, the line about the cluster already names it.
     let versions: Vec<&String> = nodes.iter().filter_map(|node| node.kafka_version.as_ref()).collect();
     let has_several = versions.iter().any(|version| Some(version) != versions.first());
     let mut groups: BTreeMap<(Group, Option<&String>), Vec<&NodeStatus>> = BTreeMap::new();
@@ -78,7 +78,7 @@ fn group(node: &NodeStatus) -> Group {
     }
 }
 
-/// Such as `brokers 1-6, 8 (7)`. Only a list with a range needs the number.
+/// Lists brokers, as in `brokers 1-6, 8 (7)`. Only a list with a range needs the number.
 fn brokers(nodes: &[&NodeStatus]) -> String {
     let ids: Vec<NodeId> = nodes.iter().filter_map(|node| id(node)).collect();
     let ranges = ranges(&ids);

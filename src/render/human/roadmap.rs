@@ -11,7 +11,7 @@ use crate::render::roadmap::{
 use crate::report::roadmap::Roadmap;
 use crate::report::{Problem, Report};
 
-/// The steps need the rest of the screen.
+/// The limit for the lines about repairs, because the steps need the rest of the screen.
 const REPAIR_LINES_MAX: usize = 10;
 const PROBLEMS_MAX: usize = 6;
 const TOPICS_MAX: usize = 3;

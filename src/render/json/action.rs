@@ -59,7 +59,7 @@ fn tool_commands<'a>(commands: &'a [ToolCommand], tools: Tools<'a>) -> impl Seri
     calls.map(to_json).collect::<Vec<_>>()
 }
 
-/// The names are those of the parameters for MCP.
+/// A question as JSON. Its fields have the names of the parameters of the MCP tools.
 fn question<'a>(question: &'a Question, tools: Tools<'a>) -> impl Serialize {
     let flags = tools
         .connection

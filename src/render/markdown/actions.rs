@@ -37,7 +37,7 @@ pub(super) fn write(page: &mut Page, actions: &[Action], wording: Wording<'_>) {
     }
 }
 
-/// The lines that all nodes share, and then those of each node.
+/// Writes the lines that the files of all new nodes share, and then the lines of each node.
 fn new_nodes(page: &mut Page, first: &Action, actions: &[Action], wording: Wording<'_>) {
     let files: Vec<Vec<String>> = actions.iter().flat_map(|action| &action.config).map(lines).collect();
     let is_shared = |line: &&String| files.iter().all(|file| file.contains(line));

@@ -21,7 +21,7 @@ use crate::render::settings::quoted;
 use crate::report::settings::Value;
 use crate::text::encoding;
 
-/// In bytes.
+/// The maximum size of the config file, in bytes.
 const LIMIT: u64 = 1024 * 1024;
 const CLUSTERS: &str = "clusters";
 
@@ -160,7 +160,7 @@ impl Source {
         }
     }
 
-    /// What an unknown key could mean.
+    /// Suggests what the user could have meant by an unknown key.
     fn meant(&self, key: &str, value: &Toml, cluster: Option<&str>) -> String {
         if key == DEFAULT_CLUSTER {
             return "Move the key above the first table".to_owned();
@@ -284,7 +284,7 @@ fn to_text(value: &Toml) -> Option<String> {
         .or_else(|| value.as_integer().map(|number| number.to_string()))
 }
 
-/// For a flag, the shell does this.
+/// Replaces a leading `~/` with the home directory, as the shell does for the value of a flag.
 fn expand_home(text: &str) -> String {
     match (text.strip_prefix("~/"), std::env::var("HOME")) {
         (Some(path), Ok(home)) if !home.is_empty() => format!("{home}/{path}"),

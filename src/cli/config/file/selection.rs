@@ -19,7 +19,7 @@ pub(crate) enum Selection {
     All,
     /// A name, or a pattern for several.
     Pattern(String),
-    /// One of several that the command checks.
+    /// A single cluster out of several that the command checks.
     One(String),
 }
 
@@ -107,14 +107,14 @@ impl ConfigFile {
                     .cloned(),
             );
             if names.len() == known {
-                // Reports a name that the file doesn't have.
+                // This call returns an error if the file has no cluster with this name.
                 self.choose(Some(pattern), true)?;
             }
         }
         Ok(names.into_iter().collect())
     }
 
-    /// Commands that don't probe a cluster need no selection.
+    /// Returns the name of the selected cluster. Commands that don't probe a cluster need no selection.
     fn choose<'a>(&'a self, cluster: Option<&'a str>, probes: bool) -> Result<Option<&'a str>, CliError> {
         let default = self.default.as_deref();
         let names = || self.clusters.keys().map(String::as_str);
