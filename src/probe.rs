@@ -61,9 +61,9 @@ pub struct Plan {
     pub controllers: Vec<Address>,
     /// Metrics endpoints with a configured URL.
     pub scrapes: BTreeMap<MetricsOwner, String>,
-    /// For all other brokers, at health depth only.
+    /// The metrics URL of all other brokers. It is only used from health depth on, or with `clients`.
     pub broker_metrics_url: Option<UrlTemplate>,
-    /// For discovered controllers.
+    /// The metrics URL of discovered controllers.
     pub controller_metrics_url: Option<UrlTemplate>,
     pub metric_names: Vec<MetricName>,
     /// Sends `DescribeCluster` to every controller, even if other responses already identify the cluster.
@@ -71,7 +71,7 @@ pub struct Plan {
     /// Reads when the newest broker registered, even if the metadata log starts with a snapshot. The response can have
     /// 8 MiB.
     pub registration_time: bool,
-    /// Reads `min.insync.replicas` of all topics, so that those can be named which a restart interrupts. Also
+    /// Reads `min.insync.replicas` of all topics, so that the topics that a restart interrupts can be named. Also
     /// reads the certificates of all brokers.
     pub interruptions: bool,
     pub content: ContentPlan,
@@ -83,15 +83,17 @@ pub struct Plan {
     pub leaving: Option<NodeId>,
     /// Reads the request metrics of all brokers, as at upgrade depth, and old members of consumer groups.
     pub clients: bool,
-    /// Probes only the configured addresses and the leader that they name, and reads neither topics nor the metadata log.
+    /// Probes only the configured addresses and the leader that they name, and reads neither topics nor the metadata
+    /// log.
     pub alone: bool,
     /// Replaces `zookeeper.connect` of the nodes.
     pub zookeeper: Option<ConnectString>,
-    /// For connecting, and for each request.
+    /// The timeout for connecting, and for each request.
     pub request_timeout: Duration,
+    /// The timeout for reading one metrics endpoint.
     pub page_timeout: Duration,
-    /// For connecting to a node and for its first response, instead of `request_timeout`. Set for one of several clusters,
-    /// so that a silent one doesn't delay the report.
+    /// Replaces `request_timeout` for connecting to a node and for its first response. It is set for one of several
+    /// clusters, so that a silent one doesn't delay the report.
     pub first_response_timeout: Option<Duration>,
     pub concurrency: usize,
 }
@@ -100,13 +102,14 @@ pub struct Plan {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ContentPlan {
     Never,
-    /// An earlier probe has read it. It takes much memory, so this probe receives one list of topics at a time.
+    /// An earlier probe has read the content, which takes much memory. So this probe receives one list of topics at a
+    /// time.
     Kept,
-    /// To find values in ZooKeeper that the controllers can't read.
+    /// Before the migration, to find values in ZooKeeper that the controllers can't read.
     BeforeMigration,
-    /// To compare ZooKeeper with KRaft.
+    /// During dual-write, to compare ZooKeeper with KRaft.
     DuringDualWrite,
-    /// To compare two snapshots.
+    /// In every phase, to compare two snapshots.
     Always,
     /// Like `Always`, and compares the state of each partition, which is one more znode.
     Rollback,
@@ -178,11 +181,11 @@ impl UrlTemplate {
         } else {
             endpoint.host.clone()
         };
-        let scrape = self
+        let url = self
             .0
             .replace("{host}", &host)
             .replace("{port}", &endpoint.port.to_string());
-        id.map_or(scrape.clone(), |id| scrape.replace("{id}", &id.to_string()))
+        id.map_or(url.clone(), |id| url.replace("{id}", &id.to_string()))
     }
 }
 

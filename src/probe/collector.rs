@@ -1,4 +1,12 @@
 //! Schedules one task for each node and each metrics endpoint, and collects the results.
+//!
+//! The `add` methods only put targets into a queue. [`Collector::collect`] starts them in that order, at most
+//! `ProbeContext::running_max` at a time, and stores each result when it arrives. A response can list further nodes,
+//! which join the queue at once, so a slow node doesn't delay their discovery.
+//!
+//! - Every target gets a result. If its task panics, is aborted or can't start before the deadline, that is an error.
+//! - A discovered address is requested only once for each kind of node, and the number of such addresses is limited.
+//! - A node that has used up a whole timeout only gets a short second chance (see `silences.rs`).
 
 use std::collections::{BTreeSet, HashMap, HashSet, VecDeque};
 use std::sync::Arc;
@@ -82,15 +90,13 @@ impl<'a, N: Network> Collector<'a, N> {
     pub(super) fn add(&mut self, target: Target) {
         if let Target::Node(kind, address, _) = &target {
             self.requested_nodes.insert((*kind, address.endpoint.clone()));
-            let id = address.id.or_else(|| {
-                self.context
-                    .pool
-                    .history
-                    .bootstrap_ids()
-                    .get(&address.endpoint)
-                    .copied()
-            });
-            self.ids.extend(id.map(|id| (address.endpoint.clone(), id)));
+            let history = &self.context.pool.history;
+            let id = address
+                .id
+                .or_else(|| history.bootstrap_ids().get(&address.endpoint).copied());
+            if let Some(id) = id {
+                self.ids.insert(address.endpoint.clone(), id);
+            }
         }
         self.waiting.push_back(target);
     }
@@ -103,8 +109,10 @@ impl<'a, N: Network> Collector<'a, N> {
             self.add_scrape(MetricsOwner::Id(id), template.of(Some(id), &endpoint));
         }
         self.note_id(&endpoint, id);
-        let is_new = || !self.requested_nodes.contains(&(NodeKind::Broker, endpoint.clone()));
-        if self.listed_brokers < LISTED_BROKERS_MAX && !self.configured_ids.contains(&id) && is_new() {
+        if self.listed_brokers < LISTED_BROKERS_MAX
+            && !self.configured_ids.contains(&id)
+            && !self.requested_nodes.contains(&(NodeKind::Broker, endpoint.clone()))
+        {
             self.listed_brokers += 1;
             self.add(Target::Node(
                 NodeKind::Broker,
@@ -124,18 +132,13 @@ impl<'a, N: Network> Collector<'a, N> {
         if let Some(id) = id {
             self.note_id(&endpoint, id);
         }
-        let url = self
-            .context
-            .plan
-            .controller_metrics_url
-            .as_ref()
-            .map(|template| template.of(id, &endpoint));
-        // Skip a URL whose `{id}` could not be replaced.
-        if let Some(url) = url.filter(|url| !url.contains("{id}")) {
-            self.add_scrape(
-                id.map_or_else(|| MetricsOwner::Endpoint(endpoint.clone()), MetricsOwner::Id),
-                url,
-            );
+        if let Some(template) = &self.context.plan.controller_metrics_url {
+            let url = template.of(id, &endpoint);
+            // Skip a URL whose `{id}` could not be replaced.
+            if !url.contains("{id}") {
+                let owner = id.map_or_else(|| MetricsOwner::Endpoint(endpoint.clone()), MetricsOwner::Id);
+                self.add_scrape(owner, url);
+            }
         }
         self.add(Target::Node(
             NodeKind::Controller,
@@ -171,9 +174,7 @@ impl<'a, N: Network> Collector<'a, N> {
             {
                 self.start(target);
             }
-            let plan = &self.context.plan;
-            if plan.first_response_timeout.is_some() && self.can_skip_scrapes() || plan.alone && has_leader(&self.nodes)
-            {
+            if self.are_running_tasks_needless() {
                 self.running.abort_all();
             }
             let Some(result) = self.running.join_next_with_id().await else {
@@ -199,7 +200,16 @@ impl<'a, N: Network> Collector<'a, N> {
         }
     }
 
-    /// Whether no node has responded, and only metrics endpoints are left. They decide nothing then, except for `clients`.
+    /// Whether the remaining responses can't change the result. A probe of one node ends with the leader's response.
+    /// One of several clusters doesn't wait for its metrics endpoints if none of its nodes responds.
+    fn are_running_tasks_needless(&self) -> bool {
+        let plan = &self.context.plan;
+        let is_one_of_several_clusters = plan.first_response_timeout.is_some();
+        (is_one_of_several_clusters && self.can_skip_scrapes()) || (plan.alone && has_leader(&self.nodes))
+    }
+
+    /// Whether no node has responded, and only metrics endpoints are left. Metrics alone decide nothing, except for the
+    /// command `clients`.
     fn can_skip_scrapes(&self) -> bool {
         let mut targets = self.waiting.iter().chain(self.running_targets.values());
         !self.context.plan.clients
@@ -217,17 +227,16 @@ impl<'a, N: Network> Collector<'a, N> {
             Target::Node(kind, address, discovered_via) => {
                 let id = self.ids.get(&address.endpoint).copied();
                 self.running.spawn(async move {
-                    TargetResult::Node(Box::new(
-                        probe_unless_silent(&context, kind, address, discovered_via, id).await,
-                    ))
+                    let node = probe_unless_silent(&context, kind, address, discovered_via, id).await;
+                    TargetResult::Node(Box::new(node))
                 })
             }
             Target::Metrics(owner, url) => self.running.spawn(async move {
-                let scrape = read_metrics(&context, &url).await;
+                let metrics = read_metrics(&context, &url).await;
                 TargetResult::Metrics(Scrape {
                     owner,
                     url: redact_url(&url),
-                    metrics: scrape,
+                    metrics,
                 })
             }),
         };
@@ -235,63 +244,72 @@ impl<'a, N: Network> Collector<'a, N> {
     }
 
     fn store(&mut self, outcome: TargetResult) {
-        let mut node = match outcome {
-            TargetResult::Node(node) => *node,
-            TargetResult::Metrics(scrape) => return self.scrapes.push(scrape),
-        };
-        // A node only counts as silent after a whole timeout, not if the deadline of the probe cut the request short.
-        if let Err(error) = &node.api_versions.result
-            && error.kind.is_timeout()
-            && u128::from(node.api_versions.latency_us) >= self.context.plan.request_timeout.as_micros()
-        {
-            self.context
-                .pool
-                .history
-                .silences()
-                .add(self.ids.get(&node.endpoint).copied(), &node.endpoint, error);
+        match outcome {
+            TargetResult::Node(node) => self.store_node(*node),
+            TargetResult::Metrics(scrape) => self.scrapes.push(scrape),
         }
+    }
+
+    /// Stores a node, and adds the nodes that it reports to the queue.
+    fn store_node(&mut self, mut node: Node) {
+        self.update_silences(&node);
         if let Ok(api_versions) = &mut node.api_versions.result {
             self.api_lists.share(&mut api_versions.apis);
-            self.context
-                .pool
-                .history
-                .silences()
-                .note_response(&node.endpoint, Duration::from_micros(node.api_versions.latency_us));
         }
         // Every broker returns the same list. Without sharing, N brokers would hold N² endpoints.
-        if let Ok(metadata) = &mut node.metadata.result
-            && self.lists.share(&mut metadata.brokers)
-            && !self.context.plan.alone
-        {
-            for (id, endpoint) in &*metadata.brokers {
-                self.add_broker(*id, endpoint.clone(), DiscoveredVia::Metadata);
+        if let Ok(metadata) = &mut node.metadata.result {
+            let is_new_list = self.lists.share(&mut metadata.brokers);
+            if is_new_list && !self.context.plan.alone {
+                for (id, endpoint) in &*metadata.brokers {
+                    self.add_broker(*id, endpoint.clone(), DiscoveredVia::Metadata);
+                }
             }
         }
         if node.node_kind == NodeKind::Controller && node.responds() {
             self.first_controller.get_or_insert_with(Instant::now);
         }
-        if node.found.is_none() && node.configured_id.is_none() {
+        if node.found.is_none()
+            && node.configured_id.is_none()
+            && let Some(id) = node.own_id()
+        {
             self.context
                 .pool
                 .history
                 .bootstrap_ids()
-                .extend(node.own_id().map(|id| (node.endpoint.clone(), id)));
+                .insert(node.endpoint.clone(), id);
         }
         // With `-C`, the configured controllers decide whether the list of a broker is needed.
-        let names_controllers = self.context.plan.must_find_controllers()
-            && self.discovered_controllers == 0
-            && node
-                .configs
-                .result
-                .iter()
-                .flat_map(Configs::controllers)
-                .next()
-                .is_some();
+        let reports_first_controllers =
+            self.context.plan.must_find_controllers() && self.discovered_controllers == 0 && names_controllers(&node);
         self.nodes.insert((node.node_kind, node.endpoint.clone()), node);
-        if names_controllers {
+        if reports_first_controllers {
             self.add_reported_controllers();
         }
     }
+
+    /// A node only counts as silent after a whole timeout, not if the deadline of the probe cut the request short.
+    fn update_silences(&self, node: &Node) {
+        let history = &self.context.pool.history;
+        let latency_us = node.api_versions.latency_us;
+        match &node.api_versions.result {
+            Ok(_) => history
+                .silences()
+                .note_response(&node.endpoint, Duration::from_micros(latency_us)),
+            Err(error) => {
+                let took_whole_timeout = u128::from(latency_us) >= self.context.plan.request_timeout.as_micros();
+                if error.kind.is_timeout() && took_whole_timeout {
+                    let id = self.ids.get(&node.endpoint).copied();
+                    history.silences().add(id, &node.endpoint, error);
+                }
+            }
+        }
+    }
+}
+
+/// Whether the configuration of the node has the address of at least one controller.
+fn names_controllers(node: &Node) -> bool {
+    let mut controllers = node.configs.result.iter().flat_map(Configs::controllers);
+    controllers.next().is_some()
 }
 
 /// A node that has just used up a whole timeout keeps that error, unless it responds at once.
@@ -331,26 +349,26 @@ async fn read_metrics<N: Network>(context: &ProbeContext<N>, url: &str) -> Respo
         request_timeout: plan.page_timeout,
         ..*limits
     };
-    let scrape = Box::pin(async {
-        let scrape = metrics::read(&pool.network, url, &plan.metric_names, requests);
+    let request = Box::pin(async {
+        let reading = metrics::read(&pool.network, url, &plan.metric_names, requests);
         let timed_out = |_| Err(Error::new(ErrorKind::TimedOut, limits.timeout_reason("answer")));
-        timeout_at(limits.request_deadline(), scrape)
+        timeout_at(limits.request_deadline(), reading)
             .await
             .unwrap_or_else(timed_out)
     });
     let Some(credentials) = pool.network.metrics_credentials() else {
-        return stopwatch.finish(0, scrape.await);
+        return stopwatch.finish(0, request.await);
     };
-    let (key, is_rejection) = ((Audience::MetricsEndpoints, credentials), |it: &Error| {
-        *it == metrics::unauthorized()
-    });
-    stopwatch.finish(
-        0,
-        pool.history
-            .rejections
-            .attempt(key, url, limits.request_deadline(), is_rejection, scrape)
-            .await,
-    )
+    let key = (Audience::MetricsEndpoints, credentials);
+    let rejections = &pool.history.rejections;
+    let result = rejections
+        .attempt(key, url, limits.request_deadline(), is_unauthorized, request)
+        .await;
+    stopwatch.finish(0, result)
+}
+
+fn is_unauthorized(error: &Error) -> bool {
+    *error == metrics::unauthorized()
 }
 
 /// Stores the nodes that these tasks return. If a task panics, its node stays unchanged.
@@ -359,7 +377,8 @@ pub(crate) async fn store_updates<N: Network>(
     nodes: &mut Nodes,
     tasks: Vec<impl Future<Output = Node> + Send + 'static>,
 ) {
-    let (mut waiting, mut running) = (tasks.into_iter(), JoinSet::new());
+    let mut waiting = tasks.into_iter();
+    let mut running = JoinSet::new();
     loop {
         while running.len() < context.running_max()
             && let Some(task) = waiting.next()
@@ -374,17 +393,18 @@ pub(crate) async fn store_updates<N: Network>(
     }
 }
 
+/// The result for a target whose task didn't start or didn't finish.
 fn skipped(target: Target, reason: &Error) -> TargetResult {
     match target {
         Target::Node(kind, address, discovered_via) => {
             TargetResult::Node(Box::new(Node::skipped(kind, address, discovered_via, reason)))
         }
         Target::Metrics(owner, url) => {
-            let scrape = Stopwatch::start().error(reason.clone());
+            let metrics = Stopwatch::start().error(reason.clone());
             TargetResult::Metrics(Scrape {
                 owner,
                 url: redact_url(&url),
-                metrics: scrape,
+                metrics,
             })
         }
     }

@@ -1,6 +1,12 @@
 //! Finds controllers and brokers without a configured address in the responses of other nodes.
 //!
-//! If all voters are configured, responses of brokers add no controllers: a broker might belong to another cluster.
+//! The functions send no request. They return the addresses that the caller probes next.
+//!
+//! - Controllers come from the configurations of the nodes, then from `DescribeQuorum`, then from `DescribeCluster`.
+//!   The first address of an id wins. If all voters are configured, responses of brokers add no controllers, because a
+//!   broker might belong to another cluster.
+//! - Brokers come from the registrations in the metadata log and in ZooKeeper. The collector itself follows the lists
+//!   in `Metadata`.
 
 use std::collections::BTreeSet;
 
@@ -13,27 +19,21 @@ use crate::probe::{Address, Nodes, Plan};
 /// Each new controller, at its first reported address. Configurations come first because they contain the address that
 /// brokers use.
 pub(crate) fn controllers(nodes: &Nodes, plan: &Plan) -> Vec<(Address, DiscoveredVia)> {
-    let is_complete = !plan.controllers.is_empty() && is_quorum_complete(nodes);
+    let are_all_configured = !plan.controllers.is_empty() && is_quorum_complete(nodes);
     let sources = || {
         nodes
             .values()
-            .filter(|node| !is_complete || node.node_kind == NodeKind::Controller)
+            .filter(|node| !are_all_configured || node.node_kind == NodeKind::Controller)
     };
     let with_id = |(id, endpoint): (NodeId, Endpoint)| (Some(id), endpoint);
-    // A dynamic quorum ignores `controller.quorum.voters`, which keeps the former address of a replaced controller.
     let is_dynamic = nodes.values().filter_map(Node::quorum_info).any(QuorumInfo::is_dynamic);
-    let is_outdated = |endpoint: &Endpoint| {
-        is_dynamic
-            && nodes
-                .get(&(NodeKind::Controller, endpoint.clone()))
-                .is_some_and(|node| node.versions().is_none())
-    };
     // Behind a tunnel, a controller with a configured id has other addresses in its own settings.
-    let configured = sources().filter(|node| !is_complete || node.configured_id.is_none());
-    let configured = configured
+    let configured = sources()
+        .filter(|node| !are_all_configured || node.configured_id.is_none())
         .flat_map(|node| &node.configs.result)
-        .flat_map(Configs::controllers);
-    let configured = configured.filter(|(_, endpoint)| !is_outdated(endpoint));
+        .flat_map(Configs::controllers)
+        // A dynamic quorum ignores `controller.quorum.voters`, which keeps the former address of a replaced controller.
+        .filter(|(_, endpoint)| !(is_dynamic && has_failed_to_respond(nodes, endpoint)));
     let voters = sources()
         .filter_map(Node::quorum_info)
         .flat_map(|quorum| quorum.nodes.iter().cloned());
@@ -44,8 +44,24 @@ pub(crate) fn controllers(nodes: &Nodes, plan: &Plan) -> Vec<(Address, Discovere
         .map(|controller| (controller, DiscoveredVia::Configuration))
         .chain(voters.map(|controller| (with_id(controller), DiscoveredVia::Quorum)))
         .chain(registered.map(|controller| (with_id(controller), DiscoveredVia::Cluster)));
+    without_known_controllers(candidates, nodes, plan)
+}
+
+/// Whether a controller was probed at this address without a response.
+fn has_failed_to_respond(nodes: &Nodes, endpoint: &Endpoint) -> bool {
+    nodes
+        .get(&(NodeKind::Controller, endpoint.clone()))
+        .is_some_and(|node| node.versions().is_none())
+}
+
+/// Drops each candidate whose id or address is configured, was probed, or belongs to an earlier candidate.
+fn without_known_controllers(
+    candidates: impl Iterator<Item = ((Option<NodeId>, Endpoint), DiscoveredVia)>,
+    nodes: &Nodes,
+    plan: &Plan,
+) -> Vec<(Address, DiscoveredVia)> {
     // Brokers are excluded: they forward the response of the leader, which might not have been probed yet.
-    let controllers = || sources().filter(|node| node.node_kind == NodeKind::Controller);
+    let controllers = || nodes.values().filter(|node| node.node_kind == NodeKind::Controller);
     let leaders = controllers().filter_map(Node::quorum_info).map(|quorum| quorum.leader);
     let mut known_ids: BTreeSet<NodeId> = plan
         .controllers
@@ -56,9 +72,9 @@ pub(crate) fn controllers(nodes: &Nodes, plan: &Plan) -> Vec<(Address, Discovere
     let mut known_endpoints: BTreeSet<Endpoint> = controllers().map(|node| node.endpoint.clone()).collect();
     let mut discovered = Vec::new();
     for ((id, endpoint), via) in candidates {
-        let is_probed = known_endpoints.contains(&endpoint);
-        let is_new = id.is_none_or(|id| known_ids.insert(id)) && known_endpoints.insert(endpoint.clone());
-        if is_new && !is_probed {
+        // The id becomes known even if its address was already probed, so that no second address is tried for it.
+        let has_new_id = id.is_none_or(|id| known_ids.insert(id));
+        if has_new_id && known_endpoints.insert(endpoint.clone()) {
             discovered.push((Address { id, endpoint }, via));
         }
     }
@@ -68,13 +84,7 @@ pub(crate) fn controllers(nodes: &Nodes, plan: &Plan) -> Vec<(Address, Discovere
 /// Brokers that are registered with the quorum but missing from `Metadata`, for example because they are down. Uses the
 /// first listener with our security protocol.
 pub(crate) fn brokers(nodes: &Nodes, lists: &BrokerLists, security: &Security) -> Vec<(NodeId, Endpoint)> {
-    // Ids from `SecurityProtocol.java`.
-    let protocol = match (security.tls.is_some(), security.login.is_some()) {
-        (false, false) => 0,
-        (true, false) => 1,
-        (false, true) => 2,
-        (true, true) => 3,
-    };
+    let protocol = security_protocol_id(security);
     let listed_ids: BTreeSet<NodeId> = lists.brokers().map(|(id, _)| *id).collect();
     let registrations = nodes
         .values()
@@ -91,36 +101,62 @@ pub(crate) fn brokers(nodes: &Nodes, lists: &BrokerLists, security: &Security) -
     endpoints.collect()
 }
 
-/// Brokers that have never registered with the KRaft controllers, although these are in charge.
+/// The id from `SecurityProtocol.java`.
+fn security_protocol_id(security: &Security) -> i16 {
+    const PLAINTEXT: i16 = 0;
+    const SSL: i16 = 1;
+    const SASL_PLAINTEXT: i16 = 2;
+    const SASL_SSL: i16 = 3;
+
+    let uses_tls = security.tls.is_some();
+    if security.login.is_some() {
+        if uses_tls { SASL_SSL } else { SASL_PLAINTEXT }
+    } else if uses_tls {
+        SSL
+    } else {
+        PLAINTEXT
+    }
+}
+
+/// Brokers that only ZooKeeper knows: `Metadata` doesn't list them, and they have never registered with the KRaft
+/// controllers. Empty while a broker is the controller, and if ZooKeeper belongs to another cluster.
 pub(crate) fn brokers_in_zookeeper(
     nodes: &Nodes,
     lists: &BrokerLists,
     zookeeper: &Response<Znodes>,
 ) -> Vec<(NodeId, Endpoint)> {
-    let is_own = |znodes: &&Znodes| {
-        nodes
-            .values()
-            .flat_map(|node| &node.metadata.result)
-            .any(|it| it.cluster_id == znodes.cluster_id)
+    let Ok(znodes) = &zookeeper.result else {
+        return Vec::new();
     };
-    let znodes = zookeeper
-        .result
+    if znodes.controlling_broker().is_some() || !is_same_cluster(nodes, znodes) {
+        return Vec::new();
+    }
+    znodes
+        .other_brokers
         .iter()
-        .filter(|znodes| znodes.controlling_broker().is_none())
-        .filter(is_own);
-    let registered = || {
-        nodes
-            .values()
-            .flat_map(|node| &node.log.result)
-            .flat_map(|log| &log.brokers)
-    };
-    let is_known = |id: NodeId| lists.brokers().any(|it| it.0 == id) || registered().any(|it| it.id == id);
-    let others = znodes
-        .flat_map(|znodes| &znodes.other_brokers)
-        .filter(|(id, _)| !is_known(**id));
-    others
+        .filter(|(id, _)| !is_listed_or_registered(**id, nodes, lists))
         .filter_map(|(id, endpoint)| Some((*id, endpoint.clone()?)))
         .collect()
+}
+
+/// Whether any broker reports the cluster id that ZooKeeper has.
+fn is_same_cluster(nodes: &Nodes, znodes: &Znodes) -> bool {
+    nodes
+        .values()
+        .flat_map(|node| &node.metadata.result)
+        .any(|metadata| metadata.cluster_id == znodes.cluster_id)
+}
+
+/// Whether `Metadata` or the metadata log has a broker with this id.
+fn is_listed_or_registered(id: NodeId, nodes: &Nodes, lists: &BrokerLists) -> bool {
+    if lists.brokers().any(|(listed_id, _)| *listed_id == id) {
+        return true;
+    }
+    nodes
+        .values()
+        .flat_map(|node| &node.log.result)
+        .flat_map(|log| &log.brokers)
+        .any(|registration| registration.id == id)
 }
 
 /// Whether a leader responded and the probed controllers can account for all of its voters.

@@ -27,9 +27,10 @@ use crate::probe::{ContentPlan, NodeKey, Nodes, Stopwatch, has_leader};
 
 /// Kafka honors this limit for `FetchSnapshot`, but not for `Fetch`.
 const SNAPSHOT_PART_BYTES: i32 = 1024 * 1024;
-/// Leader changes during one read.
+/// The limit for leader changes during one read.
 const ELECTIONS_MAX: usize = 5;
-/// The controller logs an error for every denied request. Migrated ACLs can grant the permission later.
+/// How long a denied read isn't repeated. The controller logs an error for every denied request, but migrated ACLs can
+/// grant the permission later.
 const DENIED_PAUSE: Duration = Duration::from_mins(1);
 
 enum ReadOutcome {
@@ -100,12 +101,7 @@ pub(crate) async fn read<N: Network>(context: &ProbeContext<N>, nodes: &mut Node
                 (key, leader) = (new_key, new_leader);
             }
             Err(error) => {
-                // The replay might contain a partially applied batch.
-                let denied = (error.kind == ErrorKind::Denied).then(|| (Instant::now(), error.clone()));
-                cursor = Some(Box::new(LogCursor {
-                    denied,
-                    ..LogCursor::default()
-                }));
+                cursor = Some(cursor_after_error(&error));
                 result = Err(error);
                 break;
             }
@@ -129,13 +125,23 @@ pub(crate) async fn read<N: Network>(context: &ProbeContext<N>, nodes: &mut Node
         }
     }
     // The controller logs an error for every denied `Fetch`.
-    let is_denied = |node: &Node| {
-        node.log
-            .result
-            .as_ref()
-            .is_err_and(|error| error.kind == ErrorKind::Denied)
-    };
-    cluster_id.is_some() && !nodes.values().any(is_denied)
+    cluster_id.is_some() && !nodes.values().any(is_log_denied)
+}
+
+/// An empty cursor that only remembers a denial. The former replay might contain a partially applied batch.
+fn cursor_after_error(error: &Error) -> Box<LogCursor> {
+    let denied = (error.kind == ErrorKind::Denied).then(|| (Instant::now(), error.clone()));
+    Box::new(LogCursor {
+        denied,
+        ..LogCursor::default()
+    })
+}
+
+fn is_log_denied(node: &Node) -> bool {
+    node.log
+        .result
+        .as_ref()
+        .is_err_and(|error| error.kind == ErrorKind::Denied)
 }
 
 /// Reads the log that [`read`] has found, with all content. ZooKeeper has got the records up to the offset `written`.
@@ -186,7 +192,7 @@ fn no_log() -> Error {
     Error::new(ErrorKind::NotAsked, "no connection")
 }
 
-/// Continues where the last probe stopped.
+/// Returns the cursor for this read, which continues where the last probe stopped.
 fn start<S>(pooled: &mut PooledConnection<S>, cluster_id: Option<&StrBytes>) -> Box<LogCursor> {
     let mut cursor = pooled.log.take().unwrap_or_default();
     (cursor.bytes, cursor.restarts) = (0, 0);
@@ -194,7 +200,7 @@ fn start<S>(pooled: &mut PooledConnection<S>, cluster_id: Option<&StrBytes>) -> 
     cursor
 }
 
-/// `None` if the brokers report different cluster ids.
+/// The cluster id that the brokers report. `None` if they report different ids.
 pub(super) fn cluster_id(nodes: &Nodes) -> Option<StrBytes> {
     let metadata = nodes.values().flat_map(|node| &node.metadata.result);
     let mut ids = metadata.filter_map(|metadata| metadata.cluster_id.as_deref());

@@ -31,7 +31,7 @@ const STRIMZI_WITHOUT_GAUGE: &str = "migration state metric not found";
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Requests {
     No,
-    /// A policy of Jolokia that denies them doesn't hide the other metrics.
+    /// The other metrics are still returned if Jolokia's policy denies the request metrics.
     IfPossible,
     Required,
 }
@@ -66,7 +66,7 @@ pub(crate) async fn read<N: Network>(
             if reply.bean().is_some() {
                 return jolokia::one(&reply);
             }
-            // An agent that isn't served at `/jolokia`.
+            // The response can come from a Jolokia agent that isn't served at `/jolokia`.
             let path = jolokia::path(url);
             let base = format!("{}/", path.strip_suffix("/version").unwrap_or(path));
             return read_jolokia(network, &base, requests).await;
@@ -80,7 +80,7 @@ pub(crate) async fn read<N: Network>(
 }
 
 async fn read_jolokia<N: Network>(network: &N, base: &str, requests: Requests) -> Result<Metrics, Error> {
-    let scrape = jolokia::read_all(network, base).await?;
+    let gauges = jolokia::read_all(network, base).await?;
     let requests = match requests {
         Requests::No => None,
         Requests::IfPossible => jolokia::request_metrics(network, base).await.ok(),
@@ -88,7 +88,7 @@ async fn read_jolokia<N: Network>(network: &N, base: &str, requests: Requests) -
     };
     Ok(Metrics {
         requests: requests.map(Box::new),
-        ..scrape
+        ..gauges
     })
 }
 
@@ -133,7 +133,7 @@ fn not_metrics(message: impl Into<Cow<'static, str>>) -> Error {
     Error::new(ErrorKind::NotMetrics, message)
 }
 
-/// Checks only the first character.
+/// Whether the text starts like JSON. Only the first character is checked.
 pub(crate) fn is_json(text: &[u8]) -> bool {
     text.trim_ascii_start().starts_with(b"{") || text.trim_ascii_start().starts_with(b"[")
 }

@@ -1,4 +1,14 @@
 //! The order of the steps of a probe. Later steps depend on the responses of earlier ones.
+//!
+//! 1. Probe the configured addresses and the brokers that they list. With `Plan::alone`, a few requests to the
+//!    controllers then end the probe.
+//! 2. Find the remaining controllers and the active controller ([`complete_quorum`]).
+//! 3. Read the metadata log and the znodes, and the topics in parallel ([`read_side_by_side`]).
+//! 4. Probe the brokers that only the metadata log or ZooKeeper knows ([`probe_registered_brokers`]).
+//! 5. Read the details that the plan requires, one kind after the other.
+//!
+//! The znodes of the migration are read after the metadata log, so that ZooKeeper only seems to be behind if it really
+//! is. No step fails: it stores the error in place of the response, and the probe continues.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,8 +29,8 @@ use crate::probe::{
     leader_epochs, leaderless, leaving, mechanisms, metadata_log, reassignments, topic_ids, topics, upgrade, zookeeper,
 };
 
-/// A silent node delays the rest of the probe. ZooKeeper then seems to have more records than the leader, because an idle
-/// quorum writes two per second.
+/// A response to `DescribeQuorum` that is older is requested again. A silent node delays the rest of the probe.
+/// ZooKeeper then seems to have more records than the leader, because an idle quorum writes two per second.
 const LEADER_AGE_MAX: Duration = Duration::from_secs(1);
 /// A discovered controller can report further controllers that the broker doesn't know.
 const DISCOVERY_ROUNDS_MAX: usize = 3;
@@ -29,32 +39,22 @@ pub(super) async fn run<N: Network>(context: &Arc<ProbeContext<N>>) -> Probe {
     let plan = &context.plan;
     let began = Timestamp::now();
     let mut collector = Collector::new(context);
-    for address in &plan.brokers {
-        collector.add(Target::Node(NodeKind::Broker, address.clone(), None));
-    }
-    for address in &plan.controllers {
-        collector.add(Target::Node(NodeKind::Controller, address.clone(), None));
-    }
-    for (owner, url) in &plan.scrapes {
-        collector.add_scrape(owner.clone(), url.clone());
-    }
-    collector.collect().await;
+    probe_configured_addresses(&mut collector).await;
     if plan.alone {
-        metadata_log::check_controllers(context, &mut collector.nodes, None).await;
-        cluster_identity::read_controller_configs(context, &mut collector.nodes).await;
-        probe_named_leader(&mut collector).await;
-        let (nodes, ended) = (collector.nodes.into_values().collect(), Timestamp::now());
+        complete_single_node(&mut collector).await;
         return Probe {
             began,
-            ended,
-            nodes,
+            nodes: collector.nodes.into_values().collect(),
+            ended: Timestamp::now(),
             ..Probe::default()
         };
     }
+
     let proof = complete_quorum(&mut collector).await;
     let target = zookeeper::target(&collector.nodes, plan);
     let zookeeper = Box::pin(read_side_by_side(context, &mut collector.nodes, proof, target.as_ref())).await;
     probe_registered_brokers(&mut collector, &zookeeper).await;
+
     let Collector {
         mut nodes, mut scrapes, ..
     } = collector;
@@ -67,16 +67,17 @@ pub(super) async fn run<N: Network>(context: &Arc<ProbeContext<N>>) -> Probe {
         zookeeper: target.iter().flatten().next(),
         znodes: &zookeeper,
     };
-    let (mut epochs, mut ids) = Default::default();
+    let mut epochs = Response::default();
+    let mut ids = Response::default();
     if plan.depth >= Depth::Health {
         let partitions = controller_epochs::partitions(&nodes);
-        let of_zookeeper = Box::pin(controller_epochs::read(
+        let read_controller_epochs = Box::pin(controller_epochs::read(
             context,
             partitions,
             configs.zookeeper,
             &zookeeper,
         ));
-        (epochs, ()) = tokio::join!(of_zookeeper, leader_epochs::read(context, &mut nodes));
+        (epochs, ()) = tokio::join!(read_controller_epochs, leader_epochs::read(context, &mut nodes));
         configs.read_min_isr(&mut nodes).await;
         configs.read_throttled_replicas(&mut nodes).await;
         leaderless::read(context, &mut nodes).await;
@@ -111,7 +112,30 @@ pub(super) async fn run<N: Network>(context: &Arc<ProbeContext<N>>) -> Probe {
     }
 }
 
-/// Finds the remaining controllers and their present leader. Returns the requests that can wait.
+/// Also probes the brokers that the responses list, and reads the configured metrics endpoints.
+async fn probe_configured_addresses<N: Network>(collector: &mut Collector<'_, N>) {
+    let context = collector.context;
+    for address in &context.plan.brokers {
+        collector.add(Target::Node(NodeKind::Broker, address.clone(), None));
+    }
+    for address in &context.plan.controllers {
+        collector.add(Target::Node(NodeKind::Controller, address.clone(), None));
+    }
+    for (owner, url) in &context.plan.scrapes {
+        collector.add_scrape(owner.clone(), url.clone());
+    }
+    collector.collect().await;
+}
+
+/// The remaining requests of a probe with `Plan::alone`.
+async fn complete_single_node<N: Network>(collector: &mut Collector<'_, N>) {
+    let context = collector.context;
+    metadata_log::check_controllers(context, &mut collector.nodes, None).await;
+    cluster_identity::read_controller_configs(context, &mut collector.nodes).await;
+    probe_named_leader(collector).await;
+}
+
+/// Finds the remaining controllers and their current leader. Returns the [`BrokerProof`] if its requests can wait.
 async fn complete_quorum<N: Network>(collector: &mut Collector<'_, N>) -> Option<BrokerProof> {
     let context = collector.context;
     if is_quorum_old(collector) && !has_leader(&collector.nodes) {
@@ -127,16 +151,18 @@ async fn complete_quorum<N: Network>(collector: &mut Collector<'_, N>) -> Option
     proof
 }
 
-/// The requests to the brokers don't depend on those to the controllers and to ZooKeeper.
+/// Reads from the brokers in parallel with the controllers and ZooKeeper, because neither side depends on the other.
 async fn read_side_by_side<N: Network>(
     context: &Arc<ProbeContext<N>>,
     nodes: &mut Nodes,
     proof: Option<BrokerProof>,
     target: Option<&Result<zookeeper::Target, Error>>,
 ) -> Response<Znodes> {
-    let (names, controlling_broker) = (Names::of(nodes), reassignments::broker(nodes).cloned());
+    let names = Names::of(nodes);
+    let controlling_broker = reassignments::broker(nodes).cloned();
+    // Brokers sort before controllers, so `nodes` keeps only the brokers until both sides have finished.
     let mut controllers = nodes.split_off(&(NodeKind::Controller, Endpoint::default()));
-    let of_brokers = async {
+    let broker_requests = async {
         let lacks_proof = match proof {
             Some(proof) => !proof.read(context, nodes).await,
             None => false,
@@ -144,7 +170,10 @@ async fn read_side_by_side<N: Network>(
         read_partitions(context, nodes, controlling_broker).await;
         lacks_proof
     };
-    let (znodes, lacks_proof) = tokio::join!(read_controllers(context, &mut controllers, &names, target), of_brokers);
+    let (znodes, lacks_proof) = tokio::join!(
+        read_controllers(context, &mut controllers, &names, target),
+        broker_requests
+    );
     nodes.extend(controllers);
     if lacks_proof {
         cluster_identity::read_from_controllers(context, nodes, |node| node.found.is_none()).await;
@@ -156,11 +185,13 @@ async fn read_side_by_side<N: Network>(
 async fn read_partitions<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes, controller: Option<Node>) {
     if context.plan.depth >= Depth::Health {
         topics::read_for_health(context, nodes).await;
-        reassignments::store(nodes, reassignments::read(context, Vec::from_iter(controller)).await);
+        let running = reassignments::read(context, Vec::from_iter(controller)).await;
+        reassignments::store(nodes, running);
     }
 }
 
-/// The znodes come after the log, because they must have what the log has. The session opens in parallel.
+/// Reads the metadata log and then the znodes, which must have what the log has. The ZooKeeper session opens while the
+/// log is being read.
 async fn read_controllers<N: Network>(
     context: &Arc<ProbeContext<N>>,
     controllers: &mut Nodes,
@@ -168,13 +199,14 @@ async fn read_controllers<N: Network>(
     target: Option<&Result<zookeeper::Target, Error>>,
 ) -> Response<Znodes> {
     let log_is_read = Arc::new(SetOnce::new());
-    let of_controllers = async {
+    let controller_requests = async {
         let needs_checks = metadata_log::read(context, controllers, names).await;
         _ = log_is_read.set(());
-        let leaders = reassignments::leaders(controllers)
-            .filter(|_| context.plan.depth >= Depth::Health)
-            .cloned()
-            .collect();
+        let leaders = if context.plan.depth >= Depth::Health {
+            reassignments::leaders(controllers).cloned().collect()
+        } else {
+            Vec::new()
+        };
         let checks = async {
             if needs_checks {
                 metadata_log::check_controllers(context, controllers, names.cluster_id.as_ref()).await;
@@ -183,10 +215,15 @@ async fn read_controllers<N: Network>(
         let (running, ()) = tokio::join!(reassignments::read(context, leaders), checks);
         reassignments::store(controllers, running);
     };
-    tokio::join!(zookeeper::read_after(&log_is_read, context, target), of_controllers).0
+    let (znodes, ()) = tokio::join!(
+        zookeeper::read_after(&log_is_read, context, target),
+        controller_requests
+    );
+    znodes
 }
 
-/// Only the log or ZooKeeper has the address of a broker that isn't listed. If it responds, it can know other topics.
+/// Probes the brokers that `Metadata` doesn't list, at their addresses in the metadata log or in ZooKeeper. If a broker
+/// from the log responds, the topics are read again, because that broker can know other topics.
 async fn probe_registered_brokers<N: Network>(collector: &mut Collector<'_, N>, zookeeper: &Response<Znodes>) {
     let security = collector.context.pool.network.security(NodeKind::Broker);
     for (id, endpoint) in discovery::brokers(&collector.nodes, &collector.lists, security) {
@@ -197,19 +234,25 @@ async fn probe_registered_brokers<N: Network>(collector: &mut Collector<'_, N>, 
     }
     collector.collect().await;
     let nodes = &mut collector.nodes;
-    if nodes
+    let has_new_metadata = nodes
         .values()
-        .any(|node| node.found == Some(DiscoveredVia::Log) && node.metadata.result.is_ok())
-    {
-        let was_asked = nodes
-            .values()
-            .any(|node| node.node_kind == NodeKind::Broker && !node.reassignments.was_skipped());
-        let controller = reassignments::broker(nodes).filter(|_| !was_asked).cloned();
-        read_partitions(collector.context, nodes, controller).await;
+        .any(|node| node.found == Some(DiscoveredVia::Log) && node.metadata.result.is_ok());
+    if !has_new_metadata {
+        return;
     }
+    let has_requested_reassignments = nodes
+        .values()
+        .any(|node| node.node_kind == NodeKind::Broker && !node.reassignments.was_skipped());
+    let controller = if has_requested_reassignments {
+        None
+    } else {
+        reassignments::broker(nodes).cloned()
+    };
+    read_partitions(collector.context, nodes, controller).await;
 }
 
-/// A controller of Kafka 4 keeps naming its last leader until another one is elected (KIP-996).
+/// Probes the leader that a follower names. The name alone proves nothing: a controller of Kafka 4 keeps naming its
+/// last leader until another one is elected (KIP-996).
 async fn probe_named_leader<N: Network>(collector: &mut Collector<'_, N>) {
     let followers = collector.nodes.values().filter(|node| node.quorum_info().is_none());
     let Some(leader) = followers
@@ -226,19 +269,21 @@ async fn probe_named_leader<N: Network>(collector: &mut Collector<'_, N>) {
     collector.collect().await;
 }
 
+/// Probes the controllers that the responses report, in rounds, until a round finds no new node.
 async fn discover_controllers<N: Network>(collector: &mut Collector<'_, N>) {
     cluster_identity::identify_discovered(collector.context, &mut collector.nodes).await;
     for _ in 0..DISCOVERY_ROUNDS_MAX {
-        let before = collector.nodes.len();
+        let count_before = collector.nodes.len();
         collector.add_reported_controllers();
         collector.collect().await;
-        if collector.nodes.len() == before {
+        if collector.nodes.len() == count_before {
             return;
         }
         cluster_identity::identify_discovered(collector.context, &mut collector.nodes).await;
     }
 }
 
+/// Whether the first response of a controller is older than [`LEADER_AGE_MAX`].
 fn is_quorum_old<N: Network>(collector: &Collector<'_, N>) -> bool {
     collector
         .first_controller

@@ -38,7 +38,7 @@ pub(crate) fn base(url: &str) -> Option<String> {
     base.ends_with("/jolokia").then(|| format!("{base}/"))
 }
 
-/// Without the query and a final slash.
+/// The URL without the query and without a final slash.
 pub(crate) fn path(url: &str) -> &str {
     url.split(['?', '#']).next().unwrap_or(url).trim_end_matches('/')
 }
@@ -80,15 +80,15 @@ impl<'a> Reply<'a> {
     }
 
     /// Ignores unknown beans and beans that don't exist.
-    fn add_to(&self, scrape: &mut Metrics) -> Result<(), Error> {
+    fn add_to(&self, metrics: &mut Metrics) -> Result<(), Error> {
         let Some(gauge) = self.gauge() else { return Ok(()) };
         if self.denies() {
-            scrape.denied.push(gauge);
+            metrics.denied.push(gauge);
         } else if self.code == OK {
             let value = self.value();
             let not_a_number = || not_metrics(format!("the Jolokia value of {} isn't a number", gauge.bean()));
             let value = value.ok_or_else(not_a_number)?;
-            scrape.samples.push(Sample {
+            metrics.samples.push(Sample {
                 name: gauge.object_name(),
                 labels: Vec::new(),
                 value,
@@ -118,36 +118,36 @@ pub(crate) fn one(reply: &Reply<'_>) -> Result<Metrics, Error> {
             "the Jolokia URL reads a bean that isn't in kafka.controller:type=KafkaController",
         ));
     };
-    let mut scrape = Metrics::default();
-    reply.add_to(&mut scrape)?;
-    if !scrape.denied.is_empty() {
+    let mut metrics = Metrics::default();
+    reply.add_to(&mut metrics)?;
+    if !metrics.denied.is_empty() {
         return Err(Error::new(
             ErrorKind::Denied,
             format!("the Jolokia policy denies {}", gauge.bean()),
         ));
     }
-    if scrape.samples.is_empty() {
+    if metrics.samples.is_empty() {
         let message = format!(
             "Jolokia has no {}, so the node is starting or has another role",
             gauge.bean()
         );
         return Err(Error::new(ErrorKind::WithoutMetric, message));
     }
-    Ok(scrape)
+    Ok(metrics)
 }
 
 /// Reads all gauges with one POST. If the agent's policy denies POST, sends one GET per gauge.
 pub(crate) async fn read_all<N: Network>(network: &N, base: &str) -> Result<Metrics, Error> {
-    if let Some(scrape) = bulk_read(network, base).await? {
-        return Ok(scrape);
+    if let Some(metrics) = bulk_read(network, base).await? {
+        return Ok(metrics);
     }
-    let mut scrape = Metrics::default();
+    let mut metrics = Metrics::default();
     for gauge in Gauge::ALL {
         let url = format!("{base}read/{}/Value", gauge.object_name());
         let response = network.scrape(&HttpRequest::get(url)).await?;
         match reply_in(&response)? {
-            Some(reply) => Reply::of(&reply).map_or(Ok(()), |reply| reply.add_to(&mut scrape))?,
-            None if response.code == 403 => scrape.denied.push(gauge),
+            Some(reply) => Reply::of(&reply).map_or(Ok(()), |reply| reply.add_to(&mut metrics))?,
+            None if response.code == 403 => metrics.denied.push(gauge),
             None => {
                 return Err(ensure_ok_status(&response)
                     .err()
@@ -155,7 +155,7 @@ pub(crate) async fn read_all<N: Network>(network: &N, base: &str) -> Result<Metr
             }
         }
     }
-    readable(scrape)
+    readable(metrics)
 }
 
 /// Reads the request metrics of a broker with one POST. Names and labels are those of an exporter without rules.
@@ -224,12 +224,12 @@ async fn bulk_read<N: Network>(network: &N, base: &str) -> Result<Option<Metrics
             None => Err(not_metrics("the response isn't from Jolokia")),
         };
     };
-    let mut scrape = Metrics::default();
+    let mut metrics = Metrics::default();
     for reply in replies.iter().filter_map(Reply::of) {
-        reply.add_to(&mut scrape)?;
+        reply.add_to(&mut metrics)?;
     }
     // A policy without POST denies every bean in the request, with HTTP 200.
-    Ok((!scrape.samples.is_empty() || scrape.denied.is_empty()).then_some(scrape))
+    Ok((!metrics.samples.is_empty() || metrics.denied.is_empty()).then_some(metrics))
 }
 
 fn reply_in(response: &HttpResponse) -> Result<Option<Value>, Error> {
@@ -237,12 +237,12 @@ fn reply_in(response: &HttpResponse) -> Result<Option<Value>, Error> {
 }
 
 /// Fails if the policy denies every gauge.
-fn readable(scrape: Metrics) -> Result<Metrics, Error> {
-    if scrape.samples.is_empty() && Gauge::ALL.iter().all(|gauge| scrape.denied.contains(gauge)) {
+fn readable(metrics: Metrics) -> Result<Metrics, Error> {
+    if metrics.samples.is_empty() && Gauge::ALL.iter().all(|gauge| metrics.denied.contains(gauge)) {
         return Err(Error::new(
             ErrorKind::Denied,
             "the Jolokia policy denies all beans of KafkaController",
         ));
     }
-    Ok(scrape)
+    Ok(metrics)
 }

@@ -35,19 +35,19 @@ kafka_network_requestmetrics_errorspersec_count{request="FetchConsumer, error=NO
 kafka_network_requestmetrics_deprecatedrequestspersec_count{request="FetchConsumer, version=3, clientSoftwareName=unknown, clientSoftwareVersion=unknown"} 4.0
 "#;
 
-fn metrics(scrape: &str) -> RequestMetrics {
+fn metrics(body: &str) -> RequestMetrics {
     let mut lines = Lines::new(&[], true);
-    lines.add(scrape.as_bytes()).expect("relevant lines");
-    let scrape = read(&lines.text(), &[], true, Timestamp(0)).expect("metrics");
-    assert_eq!(scrape.samples, []);
-    *scrape.requests.expect("request metrics")
+    lines.add(body.as_bytes()).expect("relevant lines");
+    let parsed = read(&lines.text(), &[], true, Timestamp(0)).expect("metrics");
+    assert_eq!(parsed.samples, []);
+    *parsed.requests.expect("request metrics")
 }
 
 #[test]
 fn request_metrics_are_found_with_the_rules_of_every_exporter() {
     let without_blanks = BITNAMI.replace(", ", ",");
-    for scrape in [WITHOUT_RULES, CP_ANSIBLE, STRIMZI, BITNAMI, &without_blanks] {
-        let metrics = metrics(scrape);
+    for body in [WITHOUT_RULES, CP_ANSIBLE, STRIMZI, BITNAMI, &without_blanks] {
+        let metrics = metrics(body);
         assert_eq!(metrics.started, Some(Timestamp(1_797_929_939_813)));
         let [requests] = metrics.requests.as_slice() else {
             panic!("{metrics:?}")
@@ -134,8 +134,8 @@ async fn denied_request_metrics_hide_no_gauges_unless_required() {
     let state = json!({ "type": "read", "mbean": Gauge::ZkMigrationState.object_name() });
     let agent = Agent(json!([{ "status": 200, "request": state, "value": 1 }, { "status": 403 }]));
     let read = async |requests| metrics::read(&agent, "http://node.example/jolokia", &[], requests).await;
-    let scrape = read(Requests::IfPossible).await.expect("gauges");
-    assert_eq!((scrape.samples.len(), scrape.requests), (1, None));
+    let parsed = read(Requests::IfPossible).await.expect("gauges");
+    assert_eq!((parsed.samples.len(), parsed.requests), (1, None));
     assert_eq!(
         read(Requests::Required).await.expect_err("a policy").kind,
         ErrorKind::Denied
