@@ -67,7 +67,7 @@ async fn shake_hands<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nod
     store_updates(context, nodes, tasks).await;
 }
 
-/// What the connection of this probe already shows about the listener.
+/// The result for the listener, if the connection of this probe already provides it without another handshake.
 fn without_handshake(node: &Node, listener: &Endpoint) -> Option<Result<Expiry, Error>> {
     if !is_connected_to(node, listener) {
         let is_other_machine = is_local(&listener.host) && !is_local(&node.endpoint.host);
@@ -87,7 +87,7 @@ fn is_connected_to(node: &Node, listener: &Endpoint) -> bool {
     node.endpoint == *listener || node.configured_id.is_some() && listed.any(|(_, endpoint)| endpoint == listener)
 }
 
-/// `None` unless the brokers use TLS between them.
+/// The address of the broker's inter-broker listener. `None` unless the brokers use TLS between them.
 fn of_broker(node: &Node) -> Option<Endpoint> {
     let configs = node.configs.result.as_ref().ok()?;
     let name = inter_broker_listener(configs);
@@ -106,7 +106,7 @@ fn of_controller(node: &Node, listener: &str) -> Endpoint {
         .unwrap_or_else(|| node.endpoint.clone())
 }
 
-/// Nodes connect to the first listener in the list. `None` unless it uses TLS.
+/// The name of the controller listener. Nodes connect to the first one in the list. `None` unless it uses TLS.
 fn controller_listener(nodes: &Nodes) -> Option<String> {
     let mut configurations = nodes.values().flat_map(|node| &node.configs.result);
     let (configs, names) = configurations.find_map(|configs| Some((configs, configs.value(CONTROLLER_LISTENERS)?)))?;

@@ -2,7 +2,7 @@
 
 use crate::probe::snapshot::{ErrorKind, Node};
 
-/// What this host saw when it tried an address.
+/// The outcome of an attempt to reach an address from this host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Contact {
     Responds,
@@ -14,7 +14,7 @@ pub enum Contact {
     /// The host is off, or a firewall drops the packets.
     NoRoute,
     UnknownHost,
-    /// The resolver has failed, so the host can exist.
+    /// The resolver has failed, so the host might still exist.
     Unresolved,
     NoAddress,
     /// Something responds, but TLS, the login or the role is wrong.
@@ -50,7 +50,7 @@ impl Contact {
         self.is_connection_failure() || matches!(self, Self::UnknownHost | Self::Unresolved)
     }
 
-    /// Whether the network reports that nothing has this address. A timeout reports nothing.
+    /// Whether the network reports that nothing has this address. A timeout doesn't prove that.
     pub(crate) fn is_vacant(self) -> bool {
         matches!(self, Self::Refused | Self::UnknownHost)
     }

@@ -87,7 +87,7 @@ fn is_migration_overdue(log: &MetadataLog, nodes: &Nodes) -> bool {
             .is_some_and(|age| age > Duration::from_mins(1))
 }
 
-/// Only of topics with the same id and replicas on both sides, because no other state would fit into ZooKeeper.
+/// Compares only topics with the same id and replicas on both sides, because no other state would fit into ZooKeeper.
 fn take_outdated_states(zookeeper: &mut ZookeeperContent, kraft: &mut KraftContent) -> Vec<OutdatedState> {
     let (mut of_kraft, mut outdated) = (take(&mut kraft.states), Vec::new());
     for (topic, znodes) in take(&mut zookeeper.states) {

@@ -8,7 +8,7 @@ use crate::kafka::model::{Configs, DEFAULT_CONFIG, DYNAMIC_BROKER_CONFIG, STATIC
 #[derive(Debug)]
 pub struct ControllerSetting {
     pub name: &'static str,
-    /// What happens without it, as the end of a sentence.
+    /// What happens if the controllers lack the setting, as the end of a sentence.
     pub effect: &'static str,
     /// Whether clients or data are affected at once.
     pub is_critical: bool,
@@ -66,7 +66,7 @@ impl ControllerSetting {
 pub const REPLICATION_FACTOR: &str = "default.replication.factor";
 const CONTROLLER_SERVER: &str = "ControllerServer.scala";
 
-/// Kafka 3.4 and newer, unless the source names a release. The most important ones first.
+/// The settings exist in Kafka 3.4 and newer, unless the source names a release. The most important ones come first.
 pub static CONTROLLER_SETTINGS: [ControllerSetting; 21] = [
     setting(
         REPLICATION_FACTOR,

@@ -10,7 +10,8 @@ use crate::probe::snapshot::{Error, FormerZookeeper, MetadataLog, Response};
 use crate::probe::zookeeper::{self, Target};
 use crate::probe::{ContentPlan, Nodes, Stopwatch, metadata_log};
 
-/// The response is apart from [`crate::probe::snapshot::Probe::zookeeper`], because no node needs this ZooKeeper.
+/// The response is stored separately from [`crate::probe::snapshot::Probe::zookeeper`], because no node needs this
+/// ZooKeeper.
 pub(super) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &Nodes) -> Response<FormerZookeeper> {
     let stopwatch = Stopwatch::start();
     let is_unmigrated = nodes

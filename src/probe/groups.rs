@@ -11,7 +11,7 @@ use crate::probe::{Nodes, Stopwatch};
 
 /// Limits the load on a broker that coordinates many groups.
 const GROUPS_MAX: usize = 2_000;
-/// Each of hundreds of members can have a long assignment.
+/// Keeps the response small: a group can have hundreds of members, each with a long assignment.
 const GROUPS_PER_REQUEST: usize = 20;
 
 /// Each broker describes the groups that it coordinates.

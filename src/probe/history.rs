@@ -42,7 +42,7 @@ impl History {
         self.bootstrap_ids.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Like [`History::min_isr`].
+    /// The throttled replicas of all topics, and until when the values are reused.
     pub(crate) fn throttled_replicas(&self) -> MutexGuard<'_, Option<(Instant, Vec<TopicSetting>)>> {
         self.throttled_replicas.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -12,7 +12,7 @@ pub struct InternalTopic {
     pub factor: &'static str,
     /// The setting of a broker with `min.insync.replicas` of the topic.
     pub min_isr: Option<&'static str>,
-    /// What needs the topic.
+    /// The clients or features that need the topic.
     pub users: &'static str,
 }
 

@@ -10,7 +10,7 @@ use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{Node, Role, Topics};
 use crate::probe::{Nodes, Stopwatch};
 
-/// For all responses together, which then have about 2 MB.
+/// The limit for the partitions in the responses of all brokers together, which then have about 2 MB.
 const PARTITIONS_MAX: usize = 50_000;
 /// Keeps the request small.
 const TOPICS_MAX: usize = 1_000;
@@ -43,7 +43,8 @@ pub(super) fn may_have_migrated(node: &Node) -> bool {
             .is_some_and(|it| it.release_before_migration().is_none())
 }
 
-/// Topics with about this many partitions. Their checksums decide, so that each probe takes the same ones.
+/// Selects topics with about this many partitions in total. The checksums of the names decide, so that each probe
+/// selects the same topics.
 pub(super) fn sample(nodes: &Nodes, partitions: usize) -> Arc<[Arc<str>]> {
     let lists = || nodes.values().flat_map(|node| &node.topics.result);
     let per_topic = lists()

@@ -17,7 +17,7 @@ use crate::probe::{Nodes, Stopwatch};
 const TOPICS_PER_REQUEST: usize = 500;
 /// Kafka returns 2,000 partitions at a time, so this covers more partitions than `Metadata` can list.
 const PAGES_MAX: usize = 200;
-/// Enough for several answers, each of which repairs some partitions.
+/// The limit for the log ends that are read. It is enough for several answers, each of which repairs some partitions.
 const LOG_ENDS_MAX: usize = 1_000;
 
 pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) {

@@ -1,4 +1,5 @@
-//! Reads the log directories of the brokers, which show failed disks, stray directories, and the topics that `Metadata` hides.
+//! Reads the log directories of the brokers, which show failed disks, stray directories, and the topics that `Metadata`
+//! hides.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -11,7 +12,7 @@ use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{Error, Node, NodeId, NodeKind, Role};
 use crate::probe::{ContentPlan, Nodes, Stopwatch};
 
-/// For each broker. The next probe finds the rest after their removal.
+/// The limit for the stray directories of one broker. After their removal, the next probe finds the rest.
 const STRAYS_MAX: usize = 1_000;
 
 /// Returns the topics that exist. `None` if the brokers have no authorizer, because they hide nothing then.

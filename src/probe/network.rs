@@ -17,7 +17,8 @@ pub use crate::probe::metrics::http::{HttpRequest, HttpResponse};
 use crate::probe::security::{ClientSecurity, ZookeeperSecurity};
 use crate::probe::snapshot::{Endpoint, Error, ErrorKind, NodeKind};
 
-/// Short, because most clusters close the ports between their nodes to other hosts, and every probe waits for them.
+/// This timeout is short, because most clusters close the ports between their nodes to other hosts, and every probe
+/// waits for these ports.
 pub(crate) const INNER_CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 const INNER_HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -42,7 +43,7 @@ pub trait Network: Send + Sync + 'static {
         std::future::ready(Ok(stream))
     }
 
-    /// `uses_tls` is what the brokers do. The settings for ZooKeeper have precedence.
+    /// `uses_tls` is whether the brokers connect to ZooKeeper with TLS. The settings for ZooKeeper have precedence.
     fn zookeeper(
         &self,
         _server: &Endpoint,
@@ -66,7 +67,7 @@ pub trait Network: Send + Sync + 'static {
     /// Returns responses with any HTTP status. The body has at most `RESPONSE_LIMIT` bytes.
     fn scrape(&self, request: &HttpRequest) -> impl Future<Output = Result<HttpResponse, Error>> + Send;
 
-    /// What `page` sends as `Authorization`.
+    /// The fingerprint of what [`Network::scrape`] sends as `Authorization`.
     fn metrics_credentials(&self) -> Option<Fingerprint> {
         None
     }

@@ -30,7 +30,8 @@ const CONTROLLER_ID_REQUESTS: usize = 24;
 
 /// How often to try a new connection while a node is silent.
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
-/// A busy node also pays for the handshakes that we give up, so frequent ones would keep it from responding.
+/// The interval is longer with TLS. A busy node also pays for abandoned handshakes, so frequent ones would keep it from
+/// responding.
 const TLS_RETRY_INTERVAL: Duration = Duration::from_millis(1_750);
 
 /// Kafka omits properties that the release doesn't know, and the values of secrets.
@@ -56,14 +57,14 @@ const PROPERTIES: [&str; 19] = [
     "sasl.mechanism.controller.protocol",
 ];
 
-/// KRaft refuses a dynamic value.
+/// KRaft refuses a dynamic value for this setting.
 pub const ADVERTISED_LISTENERS: &str = "advertised.listeners";
 pub const CONTROLLED_SHUTDOWN: &str = "controlled.shutdown.enable";
 pub const BROKER_RACK: &str = "broker.rack";
-/// Kafka 4.3 and newer.
+/// This setting exists in Kafka 4.3 and newer.
 pub const CORDONED_LOG_DIRS: &str = "cordoned.log.dirs";
 
-/// What decides where replicas can go, and how fast.
+/// The settings that decide where replicas can go, and how fast.
 const REPLICA_PROPERTIES: [&str; 3] = [LEADER.rate, FOLLOWER.rate, CORDONED_LOG_DIRS];
 
 /// What a controller needs to connect to a secured ZooKeeper, and to read passwords there. The names
@@ -125,7 +126,7 @@ struct ConfigRequest {
 }
 
 impl ConfigRequest {
-    /// For an upgrade, any line can stop the new release.
+    /// An upgrade needs the whole configuration, because any line can stop the new release.
     fn new(depth: Depth, all_settings: bool) -> Self {
         Self {
             depth,
@@ -200,7 +201,7 @@ impl Node {
             .map(|configs| configs.id)
     }
 
-    /// Where the connection has led.
+    /// The IP address that the connection has reached.
     pub(crate) fn peer_ip(&self) -> Option<IpAddr> {
         Some(self.peer.as_ref()?.address.parse::<SocketAddr>().ok()?.ip())
     }
@@ -351,7 +352,7 @@ async fn read_broker<N: Network>(
     if let Some(id) = node.configured_id.or(listed_id).filter(|_| needs_configs) {
         let configs;
         (node.metadata, configs) = connection.metadata_and_configs(last, id, request.names()).await;
-        // The other node can have an old list.
+        // `listed_id` can be wrong, because the node that reported it can have an old list.
         let is_right_id = || configs.result.is_ok() || node.own_id() == Some(id) || !connection.is_usable();
         if node.accepts_requests() && is_right_id() {
             node.configs = request.shorten(configs);
@@ -419,8 +420,8 @@ type Opened<S> = (Response<ApiVersions>, Option<PooledConnection<S>>);
 
 /// Sends `ApiVersions`.
 ///
-/// A node that restarts may never respond on a connection that came too early. While a node is silent, newer connections
-/// are tried as well. The first one keeps the whole timeout, because a slow node needs it.
+/// A node that restarts may never respond on a connection that came too early. While a node is silent, newer
+/// connections are tried as well. The first one keeps the whole timeout, because a slow node needs it.
 async fn connect<N: Network>(context: &ProbeContext<N>, node: &Node) -> Opened<N::Stream> {
     let newer = async {
         let interval = if context.security(node).tls.is_some() {
@@ -431,7 +432,7 @@ async fn connect<N: Network>(context: &ProbeContext<N>, node: &Node) -> Opened<N
         let mut attempts = interval_at(Instant::now() + interval, interval);
         loop {
             attempts.tick().await;
-            // In a box, because few nodes need it.
+            // The future is boxed, because few nodes need it.
             if let Ok(found) = timeout(interval, Box::pin(open(context, node))).await
                 && found.0.result.is_ok()
             {

@@ -11,14 +11,15 @@ use tokio::time::{Instant, timeout_at};
 use crate::kafka::security::refused::Fingerprint;
 use crate::probe::snapshot::{Error, NodeKind};
 
-/// In a row, for each audience. One node alone might be misconfigured. Directories usually lock after five.
+/// The limit for rejections in a row, for each audience. One node alone might be misconfigured. Directories usually
+/// lock an account after five.
 const REJECTIONS_MAX: usize = 2;
-/// For this long after a login, others run in parallel.
+/// For this long after an accepted login, further logins run in parallel.
 const PROOF_LIFETIME: Duration = Duration::from_secs(2);
-/// A login that hangs delays the others by at most this.
+/// A login that hangs delays the other logins by at most this time.
 const TURN_MAX: Duration = Duration::from_secs(2);
 
-/// Each can have its own users.
+/// The peers that check a login. Each audience can have its own users.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Audience {
     Nodes(NodeKind),
@@ -32,7 +33,7 @@ pub(crate) struct Rejections(Mutex<BTreeMap<(Audience, Fingerprint), Record>>);
 struct Record {
     turn: Arc<tokio::sync::Mutex<()>>,
     accepted: Option<Instant>,
-    /// By peer, since the last accepted login.
+    /// The rejections since the last accepted login, by peer.
     errors: BTreeMap<String, Error>,
     /// Rejections that a recent login doesn't explain as a problem of the peer.
     strikes: usize,

@@ -9,7 +9,7 @@ use crate::probe::snapshot::NodeKind;
 
 #[derive(Debug, Clone, Default)]
 pub struct MetricsSecurity {
-    /// For `https://`. `None` uses the default settings.
+    /// The TLS settings for `https://`. `None` uses the default settings.
     pub tls: Option<Arc<ClientConfig>>,
     pub authorization: Option<Secret>,
     /// Only these hosts receive `authorization`.

@@ -1,18 +1,18 @@
-//! What has used up a whole timeout during one question. A node that hangs costs that timeout only once.
+//! The peers that have used up a whole timeout during one question. A node that hangs costs that timeout only once.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::probe::snapshot::{Endpoint, Error, NodeId};
 
-/// For a node next door. [`Silences::second_chance`] adds the distance.
+/// The second chance of a node without network latency. [`Silences::second_chance`] adds the round trips.
 const SECOND_CHANCE: Duration = Duration::from_millis(250);
-/// A new connection with TLS and a login needs about this many.
+/// A new connection with TLS and a login needs about this many round trips.
 const ROUND_TRIPS: u32 = 8;
 
 #[derive(Default)]
 pub(crate) struct Silences {
-    /// Nodes with their ids, and ZooKeeper servers.
+    /// The silent nodes with their ids, and the silent ZooKeeper servers.
     peers: BTreeMap<Endpoint, (Option<NodeId>, Error)>,
     /// Whether a broker got no response to a request that it forwards to the controllers.
     pub(super) is_forwarding_stuck: bool,
@@ -42,7 +42,7 @@ impl Silences {
         self.fastest_response = Some(self.fastest_response.map_or(latency, |fastest| fastest.min(latency)));
     }
 
-    /// The timeout for what has already timed out.
+    /// The short timeout for a peer that has already timed out once.
     pub(super) fn second_chance(&self) -> Duration {
         SECOND_CHANCE + self.fastest_response.unwrap_or_default() * ROUND_TRIPS
     }

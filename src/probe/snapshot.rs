@@ -43,7 +43,8 @@ pub struct Snapshot {
     pub depth: Depth,
     pub expected: Expected,
     pub metric_names: Vec<MetricName>,
-    /// Oldest first. There are two at health depth, or if a guard had to be confirmed. The last one is evaluated.
+    /// The probes, oldest first. There are two at health depth, or if a guard had to be confirmed. The last one is
+    /// evaluated.
     #[serde(rename = "looks")]
     pub probes: Vec<Probe>,
 }
@@ -54,10 +55,10 @@ pub struct Snapshot {
 pub enum Depth {
     /// Everything that the four stages need.
     Stage,
-    /// In addition, topics, reassignments and the metrics endpoints of brokers.
+    /// Also reads topics, reassignments and the metrics endpoints of brokers.
     #[serde(rename = "content")]
     Health,
-    /// In addition, [`UpgradeResponses`].
+    /// Also reads [`UpgradeResponses`].
     Upgrade,
 }
 
@@ -72,10 +73,10 @@ pub struct Expected {
     /// Whether ZooKeeper must respond: it has an address in `--zookeeper`, or it responded earlier in the same wait.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub zookeeper: bool,
-    /// `--accept`. A recording says nothing about a person's decision.
+    /// The values of `--accept`. They aren't recorded, because they are a person's decision.
     #[serde(skip)]
     pub accepted: BTreeSet<Waiver>,
-    /// `--controllers-stopped`, a decision as well.
+    /// `--controllers-stopped`. It isn't recorded, because it is a person's decision.
     #[serde(skip)]
     pub controllers_stopped: bool,
     /// Whether clients must be able to use every topic during a restart.
@@ -107,7 +108,8 @@ impl Expected {
     }
 }
 
-/// Each value changes when the node starts. Both are `None` for a node that is down and isn't registered.
+/// Identifies one run of a node: each value changes when the node starts. Both are `None` for a node that is down and
+/// isn't registered.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Incarnation {
     /// The time in `/brokers/ids`.
@@ -140,7 +142,7 @@ pub struct Probe {
     /// Requested while a node needs ZooKeeper, if [`crate::probe::Plan::topic_ids`] is set.
     #[serde(default, skip_serializing_if = "Response::was_skipped")]
     pub topic_ids: Response<topic_ids::TopicIds>,
-    /// Only with `--server-properties`.
+    /// The trial of a node's next file. `None` without `--server-properties`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trial: Option<Box<trial::Trial>>,
 }
@@ -196,13 +198,14 @@ pub struct Node {
     pub endpoint: Endpoint,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub peer: Option<Peer>,
-    /// Of the listener at `endpoint`. `None` without TLS.
+    /// When the certificate of the listener at `endpoint` expires. `None` without TLS.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate: Option<Expiry>,
-    /// Read at health depth if the listener uses TLS. Of many brokers, only from some.
+    /// Read at health depth if the listener uses TLS. In a cluster with many brokers, it is only read from some of
+    /// them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub inner_listener: Option<Box<InnerListener>>,
-    /// `None` for configured addresses.
+    /// How the endpoint was discovered. `None` for configured addresses.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub found: Option<DiscoveredVia>,
     pub api_versions: Response<ApiVersions>,
@@ -240,7 +243,8 @@ pub struct Node {
     /// Requested at health depth, for Kafka's own topics that need more brokers than this broker lists.
     #[serde(default, skip_serializing_if = "Response::was_skipped")]
     pub missing_topics: Response<Vec<Arc<str>>>,
-    /// Requested from one broker at health depth, for under-replicated topics. Before a stop, for all replicated topics.
+    /// Requested from one broker at health depth, for under-replicated topics. Before a stop, for all replicated
+    /// topics.
     #[serde(default, skip_serializing_if = "Response::was_skipped")]
     pub min_isr: Response<Vec<MinIsr>>,
     /// Requested from one KRaft broker at health depth, for partitions without in-sync replicas. Sorted.
@@ -274,7 +278,7 @@ pub struct Node {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Mechanisms {
-    /// In upper case.
+    /// The name of the listener, in upper case.
     pub listener: String,
     pub enabled: Vec<String>,
 }
@@ -291,7 +295,8 @@ pub struct UpgradeResponses {
     /// Of the partitions that this broker leads, those with a timestamp after the request.
     #[serde(default, skip_serializing_if = "Response::was_skipped")]
     pub future_timestamps: Response<Vec<HighestTimestamp>>,
-    /// Whether ZooKeeper has `/zookeeper/config`, as every release from 3.5 on does. Stored with the settings of topics.
+    /// Whether ZooKeeper has `/zookeeper/config`, as every release from 3.5 on does. Stored with the settings of
+    /// topics.
     #[serde(default, skip_serializing_if = "Response::was_skipped")]
     pub zookeeper_has_config: Response<bool>,
 }

@@ -43,7 +43,8 @@ pub(crate) struct TopicConfigs<'a, N: Network> {
 }
 
 impl<N: Network> TopicConfigs<'_, N> {
-    /// For topics with a replica out of sync. Before a stop, for all topics that can lose a replica and stay online.
+    /// Reads `min.insync.replicas` of the topics with a replica out of sync. Before a stop, reads it for all topics
+    /// that can lose a replica and stay online.
     pub(crate) async fn read_min_isr(&self, nodes: &mut Nodes) {
         let (mut topics, mut degraded) = (BTreeSet::new(), BTreeSet::new());
         for set in nodes
@@ -86,7 +87,8 @@ impl<N: Network> TopicConfigs<'_, N> {
         }
     }
 
-    /// For topics with a replica out of sync. Before a stop, for all topics. Without a rate, no request is sent.
+    /// Reads the throttled replicas of the topics with a replica out of sync, and before a stop of all topics. If no
+    /// broker has a throttle rate, no request is sent.
     pub(crate) async fn read_throttled_replicas(&self, nodes: &mut Nodes) {
         if has_reassignment(nodes) || !nodes.values().flat_map(|node| &node.configs.result).any(has_rate) {
             return;

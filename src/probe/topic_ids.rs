@@ -22,7 +22,7 @@ use crate::probe::topics::broker_metadata;
 use crate::probe::zookeeper::{self, Target};
 use crate::probe::{Nodes, Stopwatch};
 
-/// Keeps a request thread of the broker busy for some milliseconds.
+/// A request of this size keeps a request thread of the broker busy for only some milliseconds.
 const REPLICAS_PER_REQUEST: usize = 5_000;
 
 /// For each broker that was asked, the partitions whose replica has another id.

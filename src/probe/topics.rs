@@ -41,7 +41,8 @@ pub(crate) async fn read_for_health<N: Network>(context: &Arc<ProbeContext<N>>, 
     share_placement(nodes);
 }
 
-/// The brokers usually agree, and one copy needs 200 bytes for each topic.
+/// Lets brokers with the same placement share it. The brokers usually agree, and one copy needs 200 bytes for each
+/// topic.
 fn share_placement(nodes: &mut Nodes) {
     let mut lists = nodes
         .values_mut()
@@ -80,8 +81,8 @@ fn witness(nodes: &Nodes) -> Option<&Node> {
     broker.filter(|_| !has_log && !is_on_zookeeper)
 }
 
-/// Two brokers, because the metadata of one can be stale. The second one has another source of its metadata if possible:
-/// it has the other role, or is the controller.
+/// Selects two brokers, because the metadata of one can be stale. If possible, the second broker gets its metadata from
+/// another source: it has the other role, or is the controller.
 fn sources(nodes: &Nodes) -> impl Iterator<Item = &Node> {
     let mut brokers = nodes.values().filter(|node| broker_metadata(node).is_some());
     let first = brokers.next();

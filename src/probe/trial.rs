@@ -40,9 +40,9 @@ pub struct Surroundings<'a> {
     /// The brokers that respond.
     pub brokers: Vec<(NodeId, &'a Node)>,
     pub cluster_id: Option<&'a str>,
-    /// Sorted by name. Empty unless the probe has compared their ids.
+    /// The topics, sorted by name. Empty unless the probe has compared their ids.
     pub topics: &'a [IdentifiedTopic],
-    /// Where the cluster or the command line has the node.
+    /// The addresses of the node, from the cluster or from the command line.
     pub addresses: Vec<&'a Endpoint>,
     /// Whether the cluster has lost the node. Its process can still hang.
     pub is_absent: bool,
@@ -57,7 +57,7 @@ impl Surroundings<'_> {
 
 /// How the node runs now.
 pub struct Present {
-    /// Of another broker if the node doesn't respond.
+    /// The settings that the node reports, or those of another broker if the node doesn't respond.
     reported: Response<Vec<ReportedSetting>>,
     directories: Vec<Directory>,
     process: Option<Process>,
@@ -93,7 +93,8 @@ impl Present {
         }
     }
 
-    /// Tries the lines alone, and also returns the whole configuration. Without `overrides`, the node keeps its own.
+    /// Tries only the lines of the file, not the host, and also returns the whole configuration. Without `overrides`,
+    /// the node keeps those of its running process.
     pub fn try_lines(
         &self,
         file: &ServerProperties,
@@ -156,7 +157,8 @@ impl Present {
         settings.any(|setting| setting.name == name || Some(setting.name.as_str()) == without_listener(name))
     }
 
-    /// `KAFKA_OPTS` can also name a file that only has the login of kraft-check.
+    /// The JAAS file in `KAFKA_OPTS`, if the running node uses it and this user may read it. `KAFKA_OPTS` can also name
+    /// a file that only has the login of kraft-check.
     fn jaas_file(&self) -> Option<PathBuf> {
         let is_of_node = has_jaas_file_of(&self.process.as_ref()?.arguments);
         let is_denied = |path| fs::File::open(path).is_err_and(|error| error.kind() == io::ErrorKind::PermissionDenied);
@@ -164,7 +166,7 @@ impl Present {
     }
 }
 
-/// What the scripts of a container image have added for the running node, they will add again.
+/// The lines that the scripts of a container image have added for the running node. The scripts will add them again.
 fn lines_of_image(file: &ServerProperties, settings: &Settings, reported: &[ReportedSetting]) -> Vec<Line> {
     let added = reported
         .iter()
@@ -202,7 +204,8 @@ fn is_own(directory: &Directory, around: &Surroundings<'_>) -> bool {
         .is_some_and(|meta| meta.node_id == Some(around.id) && meta.cluster_id.as_deref().is_none_or(is_of_cluster))
 }
 
-/// The probe can have used up `--timeout`, and an attempt without time would look like a firewall.
+/// Returns new limits, because the probe can have used up `--timeout`, and an attempt without time would look like a
+/// firewall.
 fn limits(plan: &Plan) -> Limits {
     Limits {
         deadline: Instant::now() + plan.request_timeout * 3,
@@ -210,7 +213,7 @@ fn limits(plan: &Plan) -> Limits {
     }
 }
 
-/// `None` if the resolver doesn't respond.
+/// Whether the endpoint is on this host. `None` if the resolver doesn't respond.
 async fn is_here(endpoint: &Endpoint, limits: Limits) -> Option<bool> {
     timeout_at(limits.request_deadline(), is_own_host(&endpoint.host))
         .await
@@ -252,7 +255,7 @@ fn require_static(settings: &Settings, listener: &str, around: &Surroundings<'_>
     }
 }
 
-/// The id on the disk has precedence, because that in the file can be the mistake.
+/// The id on the disk has precedence, because the id in the file can be the mistake.
 pub fn node_id(settings: &Settings) -> Option<NodeId> {
     disks::identify(&settings.log_directories())
         .iter()

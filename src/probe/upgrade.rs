@@ -12,7 +12,7 @@ use crate::probe::snapshot::{Error, Node, NodeKind, UpgradeResponses};
 use crate::probe::topic_configs::TopicConfigs;
 use crate::probe::{Nodes, Stopwatch, zookeeper};
 
-// From `TopicConfig.java`.
+// The names of these settings are from `TopicConfig.java`.
 pub const SEGMENT_BYTES: &str = "segment.bytes";
 pub const TIMESTAMP_AFTER_MAX: &str = "message.timestamp.after.max.ms";
 pub const TIMESTAMP_TYPE: &str = "message.timestamp.type";
@@ -55,7 +55,7 @@ pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, configs: &T
     store_updates(context, nodes, tasks).await;
 }
 
-/// Also returns the partitions of each leader.
+/// Reads the settings, and also returns the partitions of each leader.
 async fn read_settings<N: Network>(
     configs: &TopicConfigs<'_, N>,
     nodes: &Nodes,

@@ -36,13 +36,13 @@ use crate::probe::{ContentPlan, Nodes, Plan, Stopwatch, has_leader};
 
 /// How long one server may be silent before the others get a session, too. Each session is a write for the ensemble.
 const NEXT_SERVER_AFTER: Duration = Duration::from_millis(500);
-/// An idle session can expire after twice this time.
+/// The longest time for which a session stays idle. An idle session can expire after twice this time.
 const SESSION_IDLE_MAX: Duration = Duration::from_secs(2);
 /// More servers than any ensemble has.
 const SERVERS_MAX: usize = 9;
-/// In characters. Kafka generates 22.
+/// The limit for a cluster id, in characters. Kafka generates 22.
 const CLUSTER_ID_MAX: usize = 64;
-/// Of `--request-timeout`.
+/// The default of `--request-timeout`.
 const DEFAULT_REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 const DEFAULT_PORT: u16 = 2181;
 
@@ -50,7 +50,7 @@ const DEFAULT_PORT: u16 = 2181;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConnectString {
     pub servers: Vec<Endpoint>,
-    /// Without a final slash. Empty for the root.
+    /// The chroot, without a final slash. Empty for the root.
     pub chroot: String,
 }
 
@@ -80,8 +80,8 @@ impl ConnectString {
         Some(Self { servers, chroot })
     }
 
-    /// `localhost` in the configuration of a node is the host of that node. On that host, ZooKeeper might listen on no other
-    /// address.
+    /// `localhost` in the configuration of a node is the host of that node. On that host, ZooKeeper might listen on no
+    /// other address.
     fn relative_to(mut self, node: &Node) -> Self {
         if node.peer_ip().is_some_and(|ip| ip.is_loopback()) {
             return self;
@@ -105,7 +105,7 @@ pub(crate) struct Target {
     pub(crate) address: ConnectString,
     /// Whether the brokers connect to this address with TLS.
     uses_tls: bool,
-    /// Brokers don't report them before Kafka 2.4 (KIP-455).
+    /// Whether reassignments are read from ZooKeeper. Brokers don't report them before Kafka 2.4 (KIP-455).
     has_reassignments: bool,
     /// The brokers whose registrations are read.
     brokers: Option<Vec<NodeId>>,
@@ -113,8 +113,8 @@ pub(crate) struct Target {
     clients: Arc<NodeHosts>,
 }
 
-/// Where to read the znodes. `None` unless the controllers write to ZooKeeper, or brokers need it for their next restart.
-/// The address is unknown if the nodes don't report their settings.
+/// Where to read the znodes. `None` unless the controllers write to ZooKeeper, or brokers need it for their next
+/// restart. The address is unknown if the nodes don't report their settings.
 pub(crate) fn target(nodes: &Nodes, plan: &Plan) -> Option<Result<Target, Error>> {
     let writes_to_zookeeper = |node: &Node| {
         node.node_kind == NodeKind::Controller && node.versions().is_some_and(ApiVersions::has_migration_flag)
@@ -163,7 +163,7 @@ pub(crate) fn target(nodes: &Nodes, plan: &Plan) -> Option<Result<Target, Error>
     )
 }
 
-/// For a ZooKeeper that no node needs any more. `None` if its address is unknown.
+/// The target for a ZooKeeper that no node needs any more. `None` if its address is unknown.
 pub(crate) fn former_target(nodes: &Nodes, plan: &Plan) -> Option<Target> {
     let (address, uses_tls) = address(nodes, plan)?;
     let clients = Arc::new(NodeHosts::new(std::iter::empty()));
@@ -176,7 +176,8 @@ pub(crate) fn former_target(nodes: &Nodes, plan: &Plan) -> Option<Target> {
     })
 }
 
-/// With whether it needs TLS. Another address than that of the nodes can belong to a port without TLS.
+/// The address of ZooKeeper, and whether it needs TLS. The address in `--zookeeper` doesn't inherit TLS from the nodes,
+/// because it can belong to a port without TLS.
 fn address(nodes: &Nodes, plan: &Plan) -> Option<(ConnectString, bool)> {
     let configured = |node: &Node| {
         let configs = node.configs.result.as_ref().ok()?;
@@ -255,7 +256,8 @@ pub(crate) async fn content<N: Network>(
     Ok(stored)
 }
 
-/// `server` must have just responded. Returns the znodes of those topics that `is_wanted` selects by the id in the znode.
+/// `server` must have just responded. Returns the znodes of those topics that `is_wanted` selects by the id in the
+/// znode.
 pub(crate) async fn topic_znodes<N: Network>(
     context: &ProbeContext<N>,
     server: &Endpoint,
@@ -271,7 +273,8 @@ pub(crate) async fn topic_znodes<N: Network>(
     Ok(znodes)
 }
 
-/// `server` must have just responded. In this order, an election between two reads doesn't look like a fault.
+/// `server` must have just responded. The states are read before `/controller_epoch`, so that an election between two
+/// reads doesn't look like a fault.
 pub(crate) async fn controller_epochs<N: Network>(
     context: &ProbeContext<N>,
     server: &Endpoint,
@@ -397,7 +400,7 @@ async fn read_server<N: Network>(
     Ok(znodes)
 }
 
-/// A cluster in which every registered broker responds needs no further session.
+/// Reads the entries of `/brokers/ids` that the target doesn't know. If there are none, no further session is needed.
 async fn other_brokers<N: Network>(
     context: &ProbeContext<N>,
     server: &Endpoint,
@@ -536,7 +539,8 @@ async fn finish<S: ByteStream>(
     Ok((children, data))
 }
 
-/// Returns a session, and the data of `/cluster/id`. A server that has timed out keeps that error, unless it responds at once.
+/// Returns a session, and the data of `/cluster/id`. A server that has timed out keeps that error, unless it responds
+/// at once.
 async fn open_first<N: Network>(
     context: &ProbeContext<N>,
     server: &Endpoint,
@@ -670,7 +674,7 @@ struct BrokerData {
 #[derive(Deserialize)]
 struct ControllerData {
     brokerid: NodeId,
-    /// Since Kafka 3.4.
+    /// This field exists since Kafka 3.4.
     #[serde(rename = "kraftControllerEpoch")]
     kraft_controller_epoch: Option<i32>,
 }
@@ -691,7 +695,7 @@ struct ReassignmentData {
 struct ReassignedPartition {
     topic: Arc<str>,
     partition: i32,
-    /// The new ones.
+    /// The replicas after the reassignment.
     replicas: Vec<NodeId>,
 }
 

@@ -9,7 +9,7 @@ use crate::kafka::protocol::records::content::ContentRecord;
 use crate::probe::snapshot::NodeId;
 use crate::probe::snapshot::content::{Item, KraftContent, PartitionState, Value};
 
-/// For an entry in a map with small keys and values.
+/// The estimated memory of an entry in a map with small keys and values.
 const ENTRY_BYTES: usize = 24;
 
 #[derive(Debug, Clone, Default)]

@@ -7,9 +7,10 @@ use crate::kafka::protocol::Leader;
 use crate::probe::metadata_log::replay::Replay;
 use crate::probe::snapshot::{Error, ErrorKind, MetadataLog};
 
-/// Per probe. Many times the size of the log of a cluster with 200,000 partitions.
+/// The limit for one probe. It is many times the size of the log of a cluster with 200,000 partitions.
 const BYTES_MAX: u64 = 256 * 1024 * 1024;
-/// The leader can replace its snapshot, and its log can diverge from the records read so far.
+/// How often one probe starts the log again. The leader can replace its snapshot, and its log can diverge from the
+/// records read so far.
 const RESTARTS_MAX: usize = 3;
 
 /// Position in the metadata log. Kept with the connection, so that the next probe reads only new records.
@@ -20,9 +21,9 @@ pub(crate) struct LogCursor {
     pub(crate) cluster_id: Option<StrBytes>,
     /// From the last `Fetch`: whether the cluster id matches, and the leader that the controller knows.
     pub(crate) identity: Option<(bool, Option<Leader>)>,
-    /// In this probe.
+    /// The bytes that this probe has read.
     pub(crate) bytes: u64,
-    /// In this probe.
+    /// How often this probe has started the log again.
     pub(crate) restarts: usize,
     pub(crate) denied: Option<(Instant, Error)>,
 }
@@ -30,7 +31,7 @@ pub(crate) struct LogCursor {
 impl LogCursor {
     pub(crate) fn to_metadata_log(&self, leader: Leader) -> MetadataLog {
         let log = self.replay.to_metadata_log();
-        // A new leader has not committed a record yet.
+        // The start of the epoch is unknown until a new leader has committed a record.
         let epoch_began = log.epoch_began.filter(|_| self.replay.last_epoch() == leader.epoch);
         MetadataLog {
             leader: leader.id,

@@ -15,12 +15,12 @@ use crate::probe::snapshot::{
     ControllerRegistration, Endpoint, Error, ErrorKind, Listener, MetadataLog, NodeId, Registration, StateRecord,
 };
 
-/// For brokers and controllers each. More than any cluster has.
+/// The limit applies to brokers and to controllers separately. No cluster has that many.
 const REGISTRATIONS_MAX: usize = 10_000;
 /// Memory for registrations and features, in bytes. Enough for 10,000 brokers with three listeners each. An open
 /// transaction and a report each need the same amount again.
 const IMAGE_BYTES_MAX: usize = 8 * 1024 * 1024;
-/// Keeps the newest state records. A migration has three.
+/// Only this many of the newest state records are kept. A migration has three.
 const STATES_MAX: usize = 16;
 
 #[derive(Debug, Default)]
@@ -57,7 +57,7 @@ struct Image {
     /// See [`MetadataLog::last_migrating_registration`].
     last_migrating_registration: Option<i64>,
     topics: u32,
-    /// Unless all content is replayed, only what ZooKeeper can't store.
+    /// Unless all content is replayed, this has only the items that ZooKeeper can't store.
     content: ContentImage,
     /// Size of `features`, `brokers` and `controllers`, in bytes.
     memory_bytes: usize,

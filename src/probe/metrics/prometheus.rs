@@ -8,7 +8,7 @@ use std::time::Duration;
 use crate::probe::metrics::{AGE_MAX, not_metrics, requests};
 use crate::probe::snapshot::{Error, ErrorKind, Gauge, MetricName, Metrics, RequestMetrics, Sample, Timestamp};
 
-/// In bytes. Exporters write lines of a few hundred bytes.
+/// The limit for one line, in bytes. Exporters write lines of a few hundred bytes.
 const LINE_MAX: usize = 64 * 1024;
 /// Limit for the relevant lines of one endpoint, in bytes. All gauges take 2,000 bytes, and a probe can read thousands
 /// of endpoints.
@@ -52,7 +52,8 @@ pub(crate) struct Lines<'a> {
     names: &'a [MetricName],
     with_requests: bool,
     relevant: String,
-    /// Whether another metric of `KafkaController` is kept. One proves that the exporter's rules drop ours.
+    /// Whether another metric of `KafkaController` is kept. A single one proves that the exporter's rules drop the
+    /// gauges that are missing.
     has_other: bool,
     /// Start of a line whose end has not been received.
     unfinished: Vec<u8>,

@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::probe::snapshot::metrics::plain;
 use crate::probe::snapshot::{RequestCount, RequestMetrics, Sample, Software, Timestamp};
 
-/// Exported by the Java agent itself.
+/// The Java agent exports this metric itself.
 const PROCESS_START: &str = "process_start_time_seconds";
 
 pub(crate) fn is_relevant(sample: &Sample) -> bool {
@@ -48,8 +48,8 @@ enum Bean {
     DeprecatedRequests,
 }
 
-/// The rules of an exporter replace `RequestsPerSec` by names such as `requests_total`. Without rules, the name is a label
-/// and the metric ends with the attribute, `Count`.
+/// The rules of an exporter replace `RequestsPerSec` by names such as `requests_total`. Without rules, the name is a
+/// label and the metric ends with the attribute, `Count`.
 fn requests(sample: &Sample) -> Option<(Bean, RequestCount)> {
     let (name, _) = sample.name.split_once("_request_").unwrap_or((&sample.name, ""));
     let name = plain(name);
@@ -76,8 +76,9 @@ fn requests(sample: &Sample) -> Option<(Bean, RequestCount)> {
     Some((bean, count))
 }
 
-/// Common rules expect two labels, and `DeprecatedRequestsPerSec` has four. The first two then become part of the metric's
-/// name, as with cp-ansible, or of the next label, as in `request_Produce_version_2_clientSoftwareName="unknown"`.
+/// Common rules expect two labels, and `DeprecatedRequestsPerSec` has four. The first two then become part of the
+/// metric's name, as with cp-ansible, or of the next label, as in
+/// `request_Produce_version_2_clientSoftwareName="unknown"`.
 fn joined_labels(sample: &Sample) -> Option<(&str, &str)> {
     let name = sample.name.split_once("_request_").map(|(_, labels)| labels);
     let mut labels = sample
@@ -113,8 +114,8 @@ fn label<'a>(sample: &'a Sample, key: &str) -> Option<&'a str> {
         .map(|(_, value)| value)
 }
 
-/// A rule such as `request=(.+)` also matches the labels that follow, as in `request="Produce, version=2"`. Kafka allows
-/// no comma in any of them.
+/// A rule such as `request=(.+)` also matches the labels that follow, as in `request="Produce, version=2"`. Kafka
+/// allows no comma in any of them.
 fn labels(sample: &Sample) -> impl Iterator<Item = (&str, &str)> {
     sample.labels.iter().flat_map(|(label, value)| {
         let (first, rest) = value.split_once(',').unwrap_or((value, ""));
@@ -123,7 +124,7 @@ fn labels(sample: &Sample) -> impl Iterator<Item = (&str, &str)> {
     })
 }
 
-/// `None` for a rate.
+/// The value of a counter. `None` if the sample is a rate.
 fn count(sample: &Sample) -> Option<u64> {
     let count = Duration::try_from_secs_f64(sample.value.parse().ok()?).ok()?;
     (count.subsec_nanos() == 0).then_some(count.as_secs())
@@ -131,7 +132,7 @@ fn count(sample: &Sample) -> Option<u64> {
 
 fn started(seconds: &str) -> Option<Timestamp> {
     let since_epoch = Duration::try_from_secs_f64(seconds.parse().ok()?).ok()?;
-    // A floating-point number is a little too low or too high.
+    // Round to the nearest millisecond, because a floating-point number is a little too low or too high.
     let rounded = since_epoch.saturating_add(Duration::from_micros(500));
     Some(Timestamp(u64::try_from(rounded.as_millis()).ok()?))
 }

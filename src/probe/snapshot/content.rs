@@ -11,7 +11,7 @@ pub use crate::kafka::content::{Acl, Item, Kind, PartitionState, Value};
 use crate::kafka::response::Response;
 use crate::kafka::{Error, ErrorKind};
 
-/// For each side, in bytes. About 500,000 topics, settings and ACLs.
+/// The memory limit for each side, in bytes. It is enough for about 500,000 topics, settings and ACLs.
 const MEMORY_MAX: usize = 128 * 1024 * 1024;
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -47,18 +47,18 @@ impl fmt::Display for OutdatedState {
 #[serde(deny_unknown_fields)]
 pub struct StateZnode {
     pub state: PartitionState,
-    /// Of the controller that wrote the state. KRaft controllers write the epoch of their quorum.
+    /// The epoch of the controller that wrote the state. KRaft controllers write the epoch of their quorum.
     pub controller_epoch: i32,
 }
 
 impl StateZnode {
-    /// Without the chroot.
+    /// The path of the znode, without the chroot.
     pub(crate) fn path(topic: &str, index: i32) -> String {
         format!("/brokers/topics/{topic}/partitions/{index}/state")
     }
 }
 
-/// By topic and index.
+/// Values by topic and partition index.
 pub type ByPartition<T> = BTreeMap<Arc<str>, BTreeMap<i32, T>>;
 
 impl Contents {
@@ -118,7 +118,7 @@ pub struct KraftContent {
     pub items: Items,
     /// What was created, changed or deleted after the offset in `/migration`, so ZooKeeper might still get it.
     pub pending: BTreeSet<Item>,
-    /// Not recorded, like those of ZooKeeper.
+    /// The states of the partitions aren't recorded, because [`Contents::outdated_states`] has what matters.
     #[serde(skip)]
     pub states: ByPartition<PartitionState>,
 }

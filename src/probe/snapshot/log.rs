@@ -16,7 +16,7 @@ use crate::probe::snapshot::{Endpoint, NodeId};
 pub struct MetadataLog {
     pub leader: NodeId,
     pub epoch: i32,
-    /// Exclusive.
+    /// The end offset of the committed records, exclusive.
     pub high_watermark: i64,
     /// End offset of the snapshot, exclusive. `None` if the log was read from its first record.
     pub snapshot_end: Option<i64>,
@@ -47,8 +47,8 @@ pub struct MetadataLog {
     /// of the oldest remaining one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub newest_registration: Option<i64>,
-    /// When a broker in migration mode last registered, even if it runs KRaft now. `None` if the records that were read have
-    /// no such registration, and in recordings of format 10 and older.
+    /// When a broker in migration mode last registered, even if it runs KRaft now. `None` if the records that were read
+    /// have no such registration, and in recordings of format 10 and older.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_migrating_registration: Option<i64>,
     /// The ACLs and subscriptions that ZooKeeper can't store. `None` unless the last state is [`MIGRATION`], and in

@@ -20,21 +20,21 @@ pub struct MetricName {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, IntoStaticStr)]
 #[serde(rename_all = "snake_case")]
 pub enum Gauge {
-    /// 3.5 to 3.9.
+    /// Exists in Kafka 3.5 to 3.9.
     ZkMigrationState,
-    /// 3.6 to 3.9.
+    /// Exists in Kafka 3.6 to 3.9.
     MigratingZkBrokerCount,
-    /// 0 on controllers until the metadata migration.
+    /// Controllers report 0 until the metadata migration.
     GlobalTopicCount,
-    /// 3.3 and newer.
+    /// Exists in Kafka 3.3 and newer.
     FencedBrokerCount,
-    /// 3.3 and newer.
+    /// Exists in Kafka 3.3 and newer.
     MetadataErrorCount,
-    /// 3.6 to 3.9. Exists only on controllers in migration mode, and is 0 unless the controller is the leader.
+    /// Exists in Kafka 3.6 to 3.9, only on controllers in migration mode. It is 0 unless the controller is the leader.
     ZkWriteBehindLag,
-    /// Only on the broker that is the ZooKeeper controller.
+    /// Exists only on the broker that is the ZooKeeper controller.
     TopicsToDeleteCount,
-    /// 3.3 and newer. The offset identifies the controller behind a metrics endpoint.
+    /// Exists in Kafka 3.3 and newer. The offset identifies the controller behind a metrics endpoint.
     LastAppliedRecordOffset,
 }
 
@@ -106,7 +106,8 @@ fn before_ending(name: &str, mut ending: impl Iterator<Item = u8>) -> Option<imp
     ending.all(|letter| letters.next() == Some(letter)).then_some(letters)
 }
 
-/// Only letters and digits, in lower case. Most samples are other metrics, so no text is built for the comparison.
+/// The letters and digits in reverse order, in lower case. Most samples are other metrics, so no text is built for the
+/// comparison.
 fn letters_from_end(text: &str) -> impl Iterator<Item = u8> {
     text.bytes()
         .rev()
@@ -131,7 +132,7 @@ pub struct Metrics {
     /// Gauges that Jolokia's policy denies.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub denied: Vec<Gauge>,
-    /// Only at upgrade depth, or if [`crate::probe::Plan::clients`] is set.
+    /// The request metrics. They are only read at upgrade depth, or if [`crate::probe::Plan::clients`] is set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub requests: Option<Box<RequestMetrics>>,
 }

@@ -7,7 +7,8 @@ use std::sync::Arc;
 use crate::probe::snapshot::{BrokerList, Endpoint, MetricsOwner, Node, NodeId, NodeKind, Partition, Probe, Snapshot};
 
 impl Snapshot {
-    /// The snapshot as if the partitions of the ignored topics didn't exist. A broker still counts them as its replicas.
+    /// The snapshot as if the partitions of the ignored topics didn't exist. A broker still counts them as its
+    /// replicas.
     pub fn without_ignored_topics(&self) -> Cow<'_, Self> {
         if self.expected.ignored_topics.is_empty() {
             return Cow::Borrowed(self);

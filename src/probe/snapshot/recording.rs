@@ -8,7 +8,7 @@ use crate::probe::snapshot::{NodeId, Snapshot};
 
 /// Must change with every change of a recorded type.
 const FORMAT_VERSION: u32 = 11;
-/// Has no sources of properties, and no epochs of controllers in ZooKeeper.
+/// The oldest format that can be read. It has no sources of properties, and no epochs of controllers in ZooKeeper.
 const OLDEST_READ: u32 = 4;
 
 /// No command records more probes.

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::kafka::response::Timestamp;
 
-/// All counters start at 0 with the broker.
+/// All counters start at 0 when the broker starts.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RequestMetrics {
@@ -23,7 +23,7 @@ pub struct RequestMetrics {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RequestCount {
-    /// As in the metrics, such as `Produce` or `FetchConsumer`.
+    /// The name as in the metrics, such as `Produce` or `FetchConsumer`.
     pub request: String,
     pub version: i16,
     pub count: u64,

@@ -26,7 +26,7 @@ pub struct TopicIds {
 #[serde(deny_unknown_fields)]
 pub struct SuspectTopic {
     pub name: Arc<str>,
-    /// What the brokers return in `Metadata`.
+    /// The id that the brokers return in `Metadata`.
     pub id: String,
     /// `None` if it wasn't read.
     pub znode: Option<TopicZnode>,
@@ -40,7 +40,7 @@ pub struct SuspectTopic {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct TopicZnode {
-    /// Of the znode. A repair only overwrites this version.
+    /// The version of the znode. A repair only overwrites this version.
     pub version: i32,
     pub data: TopicAssignment,
 }

@@ -29,7 +29,7 @@ pub struct Trial {
     /// The listeners that take a login from the JAAS file in `KAFKA_OPTS`.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub in_jaas_file: BTreeSet<String>,
-    /// `None` on another host than that of the node.
+    /// The results on the node's host. `None` if kraft-check runs on another host.
     pub host: Option<Host>,
     /// Whether this can be the host of the node, although `host` is `None`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -44,7 +44,7 @@ pub struct Trial {
     pub traits: BTreeSet<Trait>,
 }
 
-/// What follows from secrets and other files.
+/// A fact that follows from secrets and other files, which the trial itself doesn't contain.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Trait {
@@ -72,7 +72,7 @@ pub struct SinceStart {
 #[serde(deny_unknown_fields)]
 pub struct Host {
     pub directories: Vec<Directory>,
-    /// Those of the running node.
+    /// The directories of the running node.
     pub former_directories: Vec<Directory>,
     pub listeners: Vec<OwnListener>,
     pub attempts: Vec<Attempt>,
@@ -99,7 +99,7 @@ pub struct ForeignReplica {
     pub topic: Arc<str>,
     pub replica: AssignedReplica,
     pub id_on_disk: String,
-    /// What the brokers return in `Metadata`.
+    /// The id that the brokers return in `Metadata`.
     pub id_of_topic: String,
 }
 
@@ -109,7 +109,7 @@ pub struct ForeignReplica {
 pub struct Stray {
     pub path: String,
     pub topic: Arc<str>,
-    /// From its `partition.metadata`.
+    /// The topic id in the directory's `partition.metadata`.
     pub id: Option<String>,
     /// The id in the directory that the same partition has now. `None` without such a directory.
     pub id_of_successor: Option<String>,
@@ -128,9 +128,9 @@ pub struct Directory {
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct DiskUsage {
-    /// Without links.
+    /// The path with all symbolic links resolved.
     pub real_path: Option<String>,
-    /// For the user of the node. Zero without a free inode.
+    /// The space that the user of the node can use. Zero without a free inode.
     pub free_bytes: Option<u64>,
     /// The bytes of the segments in `__cluster_metadata-0`. `None` without that directory.
     pub metadata_bytes: Option<u64>,
@@ -154,7 +154,7 @@ pub enum DirectoryContent {
 pub struct OwnListener {
     pub name: String,
     pub obstacle: Option<Obstacle>,
-    /// Of its certificate.
+    /// When the certificate of the listener expires.
     pub expiry: Option<Expiry>,
 }
 
@@ -171,7 +171,7 @@ pub struct Attempt {
 #[serde(rename_all = "snake_case")]
 pub enum Peer {
     Broker(NodeId),
-    /// `controller.quorum.bootstrap.servers` has no ids.
+    /// The id is `None` for an address from `controller.quorum.bootstrap.servers`, which has no ids.
     Controller(Option<NodeId>),
     Zookeeper,
 }

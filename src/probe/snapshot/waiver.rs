@@ -2,7 +2,7 @@
 
 use strum::{EnumIter, IntoEnumIterator, IntoStaticStr};
 
-/// Each is named like the id that a report shows.
+/// Each waiver is named like the id that a report shows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, EnumIter, IntoStaticStr)]
 #[strum(serialize_all = "kebab-case")]
 pub enum Waiver {
@@ -22,7 +22,7 @@ pub enum Waiver {
     NoReplacedPartition,
     /// The next file drops a directory of the running node on purpose.
     DirectoriesMoved,
-    // The doubts about a file.
+    // The following waivers cover doubts about a `server.properties`.
     FileFitsStep,
     FileIsValid,
     FileFitsCluster,
@@ -32,7 +32,7 @@ pub enum Waiver {
     PlugInsLoad,
     ClientsKeepAccess,
     NodeHasLogins,
-    // The risks of a rollback.
+    // The following waivers cover the risks of a rollback.
     RollbackAllowed,
     ControllersWork,
     ZookeeperCompared,
@@ -49,7 +49,7 @@ pub enum Waiver {
     ControllersStopped,
     ControllersStoppedOnPurpose,
     ZookeeperIsQuiet,
-    /// Counts only for the one broker that the question names.
+    /// This waiver counts only for the one broker that the question names.
     MayRestart,
 }
 

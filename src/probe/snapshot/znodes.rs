@@ -28,20 +28,23 @@ pub struct Znodes {
     /// From `/admin/reassign_partitions`. `None` if the brokers report reassignments, which they do from Kafka 2.4 on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reassignments: Option<Vec<Reassignment>>,
-    /// When each broker registered, from `/brokers/ids`. Only before a stop, while a wait looks for its end, and at
-    /// health depth during a migration.
+    /// When each broker registered, from `/brokers/ids`. It is only read before a stop, while a wait looks for the end
+    /// of a stop, and at health depth during a migration.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub brokers: Option<BTreeMap<NodeId, String>>,
     /// The other entries of `/brokers/ids`, each with its first listener that has our security protocol.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub other_brokers: BTreeMap<NodeId, Option<Endpoint>>,
-    /// When `/migration` was last written, by the clock of ZooKeeper. Also `None` in recordings of format 8 and older.
+    /// When `/migration` was last written, by the clock of ZooKeeper. `None` without that znode, and in recordings of
+    /// format 8 and older.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_write: Option<Timestamp>,
-    /// When `/migration` was created, by the same clock. Also `None` in recordings of format 10 and older.
+    /// When `/migration` was created, by the clock of ZooKeeper. `None` without that znode, and in recordings of format
+    /// 10 and older.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub migration_created: Option<Timestamp>,
-    /// How often a broker has ever registered in `/brokers/ids`. Also `None` in recordings of format 10 and older.
+    /// How often a broker has ever registered in `/brokers/ids`. `None` if unknown, as in recordings of format 10 and
+    /// older.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub broker_sessions: Option<i64>,
     /// The value of `--zookeeper`, which is all there is if no node reports `zookeeper.connect`.
@@ -116,12 +119,12 @@ pub struct StateEpoch {
     pub epoch: i32,
 }
 
-/// A ZooKeeper next to controllers whose metadata log has no migration. The topics are only compared if it has the id of
-/// the cluster, and no offset in `/migration`.
+/// A ZooKeeper next to controllers whose metadata log has no migration. The topics are only compared if it has the id
+/// of the cluster, and no offset in `/migration`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct FormerZookeeper {
-    /// As in `zookeeper.connect`.
+    /// The address in the format of `zookeeper.connect`.
     pub address: String,
     pub znodes: Znodes,
     /// The topics that the controllers have with the same id.

@@ -1,4 +1,5 @@
-//! Connects to the other nodes and to ZooKeeper with the logins of a node's file. It never registers or fetches as the node.
+//! Connects to the other nodes and to ZooKeeper with the logins of a node's file. It never registers or fetches as the
+//! node.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -26,11 +27,11 @@ use crate::probe::{ConnectString, Plan};
 
 /// How the node connects to one kind of peer.
 struct Client {
-    /// Without the login, so that a peer can still be asked for the mechanism.
+    /// The security settings without the login, so that a peer can still be asked for the mechanism.
     transport: Result<Security, Obstacle>,
     sasl: Option<Sasl>,
     cluster_id: Option<String>,
-    /// Only for ZooKeeper.
+    /// The chroot is only used for ZooKeeper.
     chroot: String,
     limits: Limits,
 }

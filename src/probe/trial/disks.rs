@@ -40,7 +40,7 @@ fn damaged(reason: String) -> DirectoryContent {
     DirectoryContent::Obstacle(Obstacle::Fault(reason))
 }
 
-/// `None` if root owns everything.
+/// The user who owns the data. `None` if root owns everything.
 pub(super) fn owner(directory: &Directory) -> Option<User> {
     ["meta.properties", ""]
         .iter()

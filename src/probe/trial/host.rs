@@ -1,4 +1,5 @@
-//! Finds out whether this is the host of the node, and tries it. The file can't switch that off.
+//! Finds out whether this is the host of the node, and tries its disks, listeners and connections. The node's file
+//! can't switch that off.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -61,7 +62,8 @@ impl Present {
         });
     }
 
-    /// The file can only show that this is the host. `None` if neither data nor an address locates the node.
+    /// Whether this is the host of the node. The listeners in the file can prove that it is, but never that it isn't.
+    /// `None` if neither data nor an address locates the node.
     async fn is_host(
         &self,
         directories: &[Directory],

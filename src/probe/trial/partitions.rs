@@ -11,9 +11,10 @@ use crate::kafka::protocol::uuid;
 use crate::probe::snapshot::NodeId;
 use crate::probe::snapshot::trial::{ForeignReplica, Stray};
 
-/// In bytes. Kafka writes 43.
+/// The limit for `partition.metadata`, in bytes. Kafka writes 43.
 const FILE_MAX: u64 = 256;
-/// The name of a stray directory ends with a dot, this many hexadecimal digits, and `-stray` (`LocalLog.logStrayDirName`).
+/// The name of a stray directory ends with a dot, this many hexadecimal digits, and `-stray`
+/// (`LocalLog.logStrayDirName`).
 const RANDOM_DIGITS: usize = 32;
 
 /// `topics` are sorted by name. A directory that isn't assigned to this broker is no replica, whatever its id.
@@ -85,13 +86,14 @@ fn partition(name: &str) -> Option<(&str, i32)> {
     Some((topic, index.parse().ok()?))
 }
 
-/// `None` unless Kafka itself has renamed the directory.
+/// The name of a stray directory before it was renamed. `None` unless Kafka itself has renamed the directory.
 fn former_name(name: &str) -> Option<&str> {
     let (former, random) = name.strip_suffix("-stray")?.rsplit_once('.')?;
     (random.len() == RANDOM_DIGITS).then_some(former)
 }
 
-/// `PartitionMetadataFile.java`. Commands contain the id, so it must have the form of `Uuid.java`.
+/// Reads the id from `partition.metadata` (`PartitionMetadataFile.java`). Commands contain the id, so it must have the
+/// form of `Uuid.java`.
 fn topic_id(directory: &Path) -> Option<String> {
     let mut text = String::new();
     File::open(directory.join("partition.metadata"))

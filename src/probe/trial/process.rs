@@ -21,7 +21,7 @@ pub(super) struct Process {
 }
 
 impl Process {
-    /// `None` also if the process is in another container.
+    /// Finds the process that holds the lock. `None` if there is none, or if the process is in another container.
     pub(super) fn using(directory: &str) -> Option<Self> {
         let lock = fs::metadata(Path::new(directory).join(".lock")).ok()?;
         let file = format!(
@@ -57,7 +57,7 @@ impl Process {
         })
     }
 
-    /// Empty unless this user is root or the user of the process.
+    /// The environment variables of the process. Empty unless this user is root or the user of the process.
     pub(super) fn variables(&self) -> BTreeMap<String, String> {
         words(&self.folder.join("environ"))
             .iter()
@@ -81,7 +81,7 @@ impl Process {
             .skip(1)
     }
 
-    /// `None` if the file has been written or replaced since the start.
+    /// The file with which the process has started. `None` if the file has been written or replaced since the start.
     pub(super) fn started_file(&self) -> Option<ServerProperties> {
         let name = self.of_kafka().next()?;
         let path = self
@@ -96,7 +96,8 @@ impl Process {
         Some(file.started_with(&self.overrides(), BTreeMap::new()))
     }
 
-    /// In seconds since the epoch. It is rounded up, and the time of the boot is only known to the second.
+    /// The start time, in seconds since the epoch. It is rounded up, and the time of the boot is only known to the
+    /// second.
     fn started(&self) -> Option<i64> {
         let (own, of_host) = (
             fs::read_to_string(self.folder.join("stat")).ok()?,

@@ -11,12 +11,12 @@ pub(super) const SEARCH: u32 = 1;
 #[derive(Clone)]
 pub(super) struct User {
     pub(super) id: u32,
-    /// `None` if only a directory service knows them.
+    /// The ids of the user's groups. `None` if only a directory service knows them.
     pub(super) groups: Option<Vec<u32>>,
 }
 
 impl User {
-    /// `None` for root, because `sudo` leaves such files on the host of any user.
+    /// The owner of the path. `None` for root, because `sudo` leaves such files on the host of any user.
     pub(super) fn owning(path: &Path) -> Option<Self> {
         let file = fs::metadata(path).ok().filter(|file| file.uid() != 0)?;
         let groups = account(file.uid()).map(|[name, _, _, primary]| {

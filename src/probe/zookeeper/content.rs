@@ -19,9 +19,9 @@ use crate::probe::snapshot::topic_ids::TopicZnode;
 use crate::probe::snapshot::{Error, ErrorKind, NodeId};
 use crate::probe::zookeeper::session::{Operation, REQUESTS_AT_ONCE, Session, Stored, Znode, malformed};
 
-/// In bytes. The names of 100,000 topics need 4 MB.
+/// The limit for one response, in bytes. The names of 100,000 topics need 4 MB.
 const RESPONSE_MAX: usize = 16 * 1024 * 1024;
-/// For a name in memory, in addition to its bytes.
+/// The memory that a name needs in addition to its bytes.
 const NAME_BYTES: usize = 48;
 /// The memory of a parsed assignment, for each character of its JSON.
 const BYTES_PER_CHARACTER: usize = 8;
@@ -40,7 +40,7 @@ pub(crate) async fn read<S: ByteStream>(
         found: Found::default(),
     };
     let partition_counts = reader.topics().await?;
-    // They take a third of the requests, and only the comparison with KRaft needs them.
+    // The znodes of the partitions take a third of the requests, and only the comparison with KRaft needs them.
     if plan != ContentPlan::BeforeMigration {
         reader.partition_znodes(&partition_counts).await?;
     }
@@ -334,7 +334,7 @@ impl<S: ByteStream> ContentReader<'_, S> {
         Ok(paths)
     }
 
-    /// Empty if the znode doesn't exist, or requires a login.
+    /// The children of a znode. Empty if the znode doesn't exist, or requires a login.
     async fn children(&mut self, path: &str, kinds: &[Kind]) -> Result<Vec<Arc<str>>, Error> {
         let mut children = Vec::new();
         self.request_each(
@@ -424,7 +424,7 @@ pub(super) fn state_znode(stored: &Stored) -> Result<StateZnode, Error> {
     })
 }
 
-/// `None` for the default. Other names are URL-encoded (`Sanitizer.java`).
+/// The name of a quota entity, or `None` for the default entity. Names are URL-encoded (`Sanitizer.java`).
 fn entity_name(znode: &str) -> Option<Cow<'_, str>> {
     form_urlencoded::parse(znode.as_bytes())
         .next()

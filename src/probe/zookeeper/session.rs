@@ -13,11 +13,12 @@ use crate::kafka::{Error, ErrorKind};
 
 /// ZooKeeper drops the session after this time if closing it fails.
 const SESSION_TIMEOUT_MS: i32 = 6_000;
-/// In bytes. The znodes of the migration have about 100.
+/// The limit for one response, in bytes. The znodes of the migration have about 100.
 const RESPONSE_MAX: usize = 64 * 1024;
-/// Far below `globalOutstandingLimit`. One request after the other would take seconds for a large, distant cluster.
+/// This is far below ZooKeeper's `globalOutstandingLimit`. One request after the other would take seconds for a large,
+/// distant cluster.
 pub(crate) const REQUESTS_AT_ONCE: usize = 50;
-/// More than a cluster with the most topics has.
+/// The limit for the children of a znode. Even the largest clusters have fewer topics.
 const CHILDREN_MAX: usize = 1_000_000;
 
 // From `ZooDefs.OpCode` and `KeeperException.Code`.
@@ -46,12 +47,12 @@ pub(crate) enum Znode {
     /// The response after its header.
     Found(Bytes),
     Missing,
-    /// Its ACL requires a login.
+    /// The ACL of the znode requires a login.
     Denied,
 }
 
 impl Znode {
-    /// For [`Operation::Data`].
+    /// Decodes the response to [`Operation::Data`].
     pub(crate) fn stored(self) -> Result<Option<Stored>, Error> {
         if let Self::Found(body) = self {
             Stored::read(body).map(Some)
@@ -60,7 +61,7 @@ impl Znode {
         }
     }
 
-    /// For [`Operation::Children`].
+    /// Decodes the response to [`Operation::Children`].
     pub(crate) fn children(self) -> Result<Option<Vec<Arc<str>>>, Error> {
         let Self::Found(mut body) = self else { return Ok(None) };
         let count = usize::try_from(number(&mut body)?).unwrap_or(0);
@@ -116,7 +117,7 @@ fn time(body: &mut Bytes) -> Result<Option<Timestamp>, Error> {
 pub(crate) struct Session<S> {
     stream: BufReader<S>,
     request_id: i32,
-    /// In bytes.
+    /// The limit for one response, in bytes.
     pub(crate) response_max: usize,
 }
 
@@ -167,7 +168,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
         self.stored(ids, paths).await
     }
 
-    /// Also lists the children of `parent`. Needs one round trip for everything.
+    /// Reads the znodes, lists the children of `parent` and closes the session, all in one round trip.
     pub(crate) async fn get_and_close(
         mut self,
         parent: Option<String>,
