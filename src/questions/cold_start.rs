@@ -1,4 +1,12 @@
-//! The advice if no node responds, as after a power failure. ZooKeeper is the only witness then.
+//! The advice if no node responds and all nodes seem stopped, as after a power failure.
+//!
+//! ZooKeeper is then the only source for what to start. That matters because the KRaft controllers must stay stopped if
+//! ZooKeeper has the current metadata, as in a rollback. The first case that applies decides:
+//!
+//! 1. ZooKeeper is needed and down: start it first, and then the cluster.
+//! 2. ZooKeeper responds, but doesn't have the cluster: repair that, because no broker could start.
+//! 3. The znodes can be read: they show whether to start the controllers, or only the brokers.
+//! 4. Nothing is known about ZooKeeper: the usual advice stays, and gets a caution about the order.
 
 use crate::engine::advice::last_resort::solve;
 use crate::engine::check_result::{CheckResult, evaluate_subject};
@@ -28,37 +36,35 @@ const START_BROKERS: Remedy = START_CLUSTER
 const START_AFTER_ZOOKEEPER: Remedy = START_CLUSTER
     .worded("Start the controllers, and then the brokers. During a rollback, leave the controllers stopped.");
 
-/// For an answer about the whole cluster whose addresses lead to no node.
+/// Rewrites the problems and actions of an answer about the whole cluster. Does nothing unless all nodes seem stopped.
 pub(crate) fn advise(
     problems: &mut Vec<Problem>,
     actions: &mut Vec<Action>,
     outages: &[Outage],
     view: &ClusterView<'_>,
 ) {
-    if view.any_response() || outages.is_empty() || !outages.iter().all(|outage| outage.life.seems_stopped()) {
+    if !seems_all_stopped(outages, view) {
         return;
     }
-    let start = |remedy| Action {
-        solves: problems.iter().map(|problem| problem.id).collect(),
-        ..Action::plain(remedy)
-    };
-    let zookeeper = evaluate_subject(&ZOOKEEPER_NEEDED, view, Subject::Cluster);
-    if zookeeper.has_failed() {
-        let first = Action::plain(&START_ZOOKEEPER).solving(ZOOKEEPER_NEEDED.id);
-        *actions = vec![first.clone(), start(&START_AFTER_ZOOKEEPER)];
-        problems.insert(0, finding_problem(&zookeeper, Severity::Critical, first));
-    } else if let Some(problem) = without_cluster(&zookeeper, view) {
-        *actions = vec![match &problem.fix {
-            Fix::Advice(fix) => (**fix).clone().solving(problem.id),
-            Fix::Error(_) => solve(&problem),
-        }];
+    let zookeeper_needed = evaluate_subject(&ZOOKEEPER_NEEDED, view, Subject::Cluster);
+    if zookeeper_needed.has_failed() {
+        let start_zookeeper = Action::plain(&START_ZOOKEEPER).solving(ZOOKEEPER_NEEDED.id);
+        *actions = vec![start_zookeeper.clone(), solving_all(&START_AFTER_ZOOKEEPER, problems)];
+        problems.insert(
+            0,
+            finding_problem(&zookeeper_needed, Severity::Critical, start_zookeeper),
+        );
+    } else if let Some(problem) = without_cluster(&zookeeper_needed, view) {
+        *actions = vec![repair(&problem)];
         problems.retain(|other| other.id != problem.id);
         problems.insert(0, problem);
     } else if let Ok((znodes, _)) = znodes(view, "/controller") {
-        let are_needed = is_controlled_by(view, Control::Controllers).is_proven()
-            || znodes.migration.is_some() && znodes.written_offset().is_none();
-        *actions =
-            vec![start(if are_needed { &START_CLUSTER } else { &START_BROKERS }).with_cautions(sessions(znodes))];
+        let remedy = if are_controllers_needed(znodes, view) {
+            &START_CLUSTER
+        } else {
+            &START_BROKERS
+        };
+        *actions = vec![solving_all(remedy, problems).with_cautions(sessions(znodes))];
     } else if let Some(action) = actions.first_mut() {
         let order = "If the whole cluster is down, start ZooKeeper, the controllers and the \
             brokers, in this order. During a rollback, leave the controllers stopped.";
@@ -66,8 +72,32 @@ pub(crate) fn advise(
     }
 }
 
+fn seems_all_stopped(outages: &[Outage], view: &ClusterView<'_>) -> bool {
+    !view.any_response() && !outages.is_empty() && outages.iter().all(|outage| outage.life.seems_stopped())
+}
+
+fn solving_all(remedy: &'static Remedy, problems: &[Problem]) -> Action {
+    Action {
+        solves: problems.iter().map(|problem| problem.id).collect(),
+        ..Action::plain(remedy)
+    }
+}
+
+fn repair(problem: &Problem) -> Action {
+    match &problem.fix {
+        Fix::Advice(fix) => (**fix).clone().solving(problem.id),
+        Fix::Error(_) => solve(problem),
+    }
+}
+
+/// Whether the KRaft controllers control the cluster, or have created `/migration` but written no offset to it yet.
+fn are_controllers_needed(znodes: &Znodes, view: &ClusterView<'_>) -> bool {
+    is_controlled_by(view, Control::Controllers).is_proven()
+        || (znodes.migration.is_some() && znodes.written_offset().is_none())
+}
+
 /// The problem if ZooKeeper responds, but doesn't have the cluster. No broker could start then.
-fn without_cluster(runs: &CheckResult, view: &ClusterView<'_>) -> Option<Problem> {
+fn without_cluster(zookeeper_needed: &CheckResult, view: &ClusterView<'_>) -> Option<Problem> {
     let has_cluster = evaluate_subject(&ZOOKEEPER_HAS_CLUSTER, view, Subject::Cluster);
     if has_cluster.closes_gate() {
         return Some(finding_problem(
@@ -76,12 +106,20 @@ fn without_cluster(runs: &CheckResult, view: &ClusterView<'_>) -> Option<Problem
             fix(&has_cluster, view),
         ));
     }
-    unknown_problem(runs, &[], view).filter(|_| runs.error_kind() == Some(ErrorKind::WrongZookeeper))
+    if zookeeper_needed.error_kind() == Some(ErrorKind::WrongZookeeper) {
+        unknown_problem(zookeeper_needed, &[], view)
+    } else {
+        None
+    }
 }
 
+/// A caution about brokers that still have a session in ZooKeeper, although they seem stopped.
 fn sessions(znodes: &Znodes) -> Option<Caution> {
     let brokers: Vec<Subject> = znodes.other_brokers.keys().copied().map(Subject::Broker).collect();
     let template =
         "ZooKeeper has a session of {nodes}. Such a broker is running, or has just stopped, so also check -b.";
-    (!brokers.is_empty()).then(|| Caution::repair("brokers-have-sessions", template).about(brokers))
+    if brokers.is_empty() {
+        return None;
+    }
+    Some(Caution::repair("brokers-have-sessions", template).about(brokers))
 }

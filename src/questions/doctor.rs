@@ -36,7 +36,7 @@ pub const PLANNED: &str = "planned";
 /// The only hop of a ZooKeeper that doesn't have the cluster.
 pub const ZOOKEEPER: &str = "zookeeper";
 
-/// Ordered as a connection takes them.
+/// The steps of a connection, in the order in which they happen.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum ConnectStep {
     Dns,
@@ -72,16 +72,7 @@ pub fn examine(snapshot: &Snapshot, access: &ClientSecurity) -> Diagnosis {
     };
     for (subject, node) in view.nodes() {
         if is_planned(node, &view) {
-            let hops = vec![hop(
-                PLANNED.to_owned(),
-                HopStatus::NotNeeded,
-                "not started yet".to_owned(),
-            )];
-            diagnosis.nodes.push(NodeDiagnosis {
-                subject,
-                place: node.endpoint.to_string(),
-                hops,
-            });
+            diagnosis.nodes.push(planned_controller(subject, node));
             continue;
         }
         let security = access.of(node.node_kind);
@@ -126,6 +117,18 @@ pub fn examine(snapshot: &Snapshot, access: &ClientSecurity) -> Diagnosis {
     }
     diagnosis.nodes.extend(zookeeper_without_cluster(&view));
     diagnosis
+}
+
+fn planned_controller(subject: Option<Subject>, node: &Node) -> NodeDiagnosis {
+    NodeDiagnosis {
+        subject,
+        place: node.endpoint.to_string(),
+        hops: vec![hop(
+            PLANNED.to_owned(),
+            HopStatus::NotNeeded,
+            "not started yet".to_owned(),
+        )],
+    }
 }
 
 /// Most clusters close the port of ZooKeeper to other hosts, so only a response without the cluster is a failure.
@@ -288,7 +291,7 @@ fn rights(node: &Node, security: &Security, bootstrap_server: &str, missing: &Mi
                     hops.push(hop(name, HopStatus::NotNeeded, message.to_owned()));
                 }
                 Attempt::Asked(Err(error)) => {
-                    // A super user sees all topics, so there are none.
+                    // A super user may see all topics. If Kafka shows none to such a user, no permission is missing.
                     let is_permission_missing = error.kind == ErrorKind::Denied
                         || error.kind == ErrorKind::NotShown && !is_super_user(node, security);
                     let hop = failure(name, error);

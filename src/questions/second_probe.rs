@@ -30,14 +30,22 @@ const CHECK_HEALTH_AFTER: Duration = Duration::from_secs(1);
 /// health, a healthy cluster. With `always_twice`, health needs two probes in any case. If no node responded, a second
 /// probe would only double the time until the timeout.
 pub fn second_probe_delay(snapshot: &Snapshot, always_twice: bool) -> Option<Duration> {
-    let is_decided = || {
-        let results = Evaluator::new(snapshot).evaluate(health_checks());
-        verdict(&results) == Verdict::Complete && !results.iter().any(|it| it.is_unconfirmed)
-    };
+    confirmation_delay(snapshot).or_else(|| health_delay(snapshot, always_twice))
+}
+
+fn health_delay(snapshot: &Snapshot, always_twice: bool) -> Option<Duration> {
     let mut nodes = snapshot.probes.iter().flat_map(|probe| &probe.nodes);
     let can_decide = snapshot.depth >= Depth::Health && nodes.any(Node::responds);
-    let health_delay = || (can_decide && (always_twice || !is_decided())).then_some(CHECK_HEALTH_AFTER);
-    confirmation_delay(snapshot).or_else(health_delay)
+    if can_decide && (always_twice || !is_certainly_healthy(snapshot)) {
+        Some(CHECK_HEALTH_AFTER)
+    } else {
+        None
+    }
+}
+
+fn is_certainly_healthy(snapshot: &Snapshot) -> bool {
+    let results = Evaluator::new(snapshot).evaluate(health_checks());
+    verdict(&results) == Verdict::Complete && !results.iter().any(|result| result.is_unconfirmed)
 }
 
 /// When a second probe must confirm a danger that the only probe shows. `None` if there is no danger.

@@ -86,16 +86,7 @@ pub fn new_controller(
             set.insert(broker_setting.setting.name, Some(broker_setting.value()));
         }
     }
-    if set
-        .iter()
-        .any(|(name, value)| name.ends_with(".class.name") && !is_from_kafka(value.as_deref()))
-    {
-        cautions.push(Caution::requirement(
-            "install-classes",
-            "plug-ins-load",
-            "Install the classes of these settings on the controllers, too.",
-        ));
-    }
+    add_class_caution(&set, &mut cautions);
     add_zookeeper_login(view, &mut set, &mut cautions);
     if set.values().flatten().any(|value| value == AS_ON_BROKERS) {
         cautions.push(
@@ -107,25 +98,50 @@ pub fn new_controller(
             .with("mark", AS_ON_BROKERS),
         );
     }
+    add_listener_security(view, name, protocol, &mut set, &mut cautions);
+    ConfigChange {
+        set,
+        is_new_file: true,
+        cautions,
+        ..ConfigChange::default()
+    }
+}
+
+/// Classes that don't come with Kafka must also be installed on the controllers.
+fn add_class_caution(set: &Assignments, cautions: &mut Vec<Caution>) {
+    if set
+        .iter()
+        .any(|(name, value)| name.ends_with(".class.name") && !is_from_kafka(value.as_deref()))
+    {
+        cautions.push(Caution::requirement(
+            "install-classes",
+            "plug-ins-load",
+            "Install the classes of these settings on the controllers, too.",
+        ));
+    }
+}
+
+/// What the controller listener `name` needs for its security protocol.
+fn add_listener_security(
+    view: &ClusterView<'_>,
+    name: &str,
+    protocol: &str,
+    set: &mut Assignments,
+    cautions: &mut Vec<Caution>,
+) {
     if protocol != "PLAINTEXT" {
         let template = "Also copy the ssl and sasl properties of the listener between the brokers. \
             Set them for the listener {name}, too.";
         cautions.push(Caution::requirement("copy-listener-security", "listeners-open", template).with("name", name));
     }
     if protocol.starts_with("SASL") {
-        add_login(name, &mut set);
-        add_login_at_brokers(view, &mut set, &mut cautions);
+        add_login(name, set);
+        add_login_at_brokers(view, set, cautions);
         cautions.push(Caution::requirement(
             "controller-login",
             "node-has-logins",
             "Set sasl.mechanism.controller.protocol, but not to SCRAM: the controllers would never elect a leader.",
         ));
-    }
-    ConfigChange {
-        set,
-        is_new_file: true,
-        cautions,
-        ..ConfigChange::default()
     }
 }
 
@@ -155,7 +171,7 @@ pub(crate) fn complete_controller(file: NextFile<'_, '_>, controllers: &[(NodeId
     let own = controllers.iter().copied().find(|(other, _)| *other == id);
     let mut whole = new_controller(file.view, own, controllers).set;
     whole.insert(NODE_ID, Some(id.to_string()));
-    // Apache's image has no such default, so the file names it.
+    // Some container images add `log.dirs`. Apache's image has no such default, so the file must name the directory.
     let of_image = settings
         .line(LOG_DIRS)
         .filter(|line| line.number == FROM_IMAGE)
@@ -231,18 +247,20 @@ pub(crate) fn dynamic_quorum_option(view: &ClusterView<'_>, controllers: &[(Node
     Some(Caution::background("dynamic-quorum", template).with("servers", servers))
 }
 
-/// A plan can begin with the upgrade to Kafka 3.9.
+/// The protocol version that the brokers will have at the migration. A plan can begin with the upgrade to Kafka 3.9.
 fn protocol_at_migration<'a>(view: &ClusterView<'a>) -> Option<&'a str> {
     let after_upgrade = view.proposal.upgrade_to.map(|_| "3.9");
     after_upgrade.or_else(|| broker_configs(view).ok()?.value("inter.broker.protocol.version"))
 }
 
-/// A listener accepts the `user_` options. The controller itself logs in with the others.
+/// The listener accepts the logins in the `user_` options. The controller itself logs in with `username` and
+/// `password`.
 const PLAIN_LOGIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required \
     username=\"<user>\" password=\"<password>\" user_<user>=\"<password of each controller and \
     broker>\";";
 
-/// On another host, localhost is another ZooKeeper or none.
+/// The brokers' `zookeeper.connect`, or a placeholder if it names localhost and a node runs on another host. There,
+/// localhost would be another ZooKeeper, or none.
 pub(crate) fn zookeeper_address(view: &ClusterView<'_>, controllers: &[(NodeId, &Endpoint)]) -> Option<String> {
     let addresses = broker_configs(view).ok()?.value(ZOOKEEPER)?;
     let nodes = view

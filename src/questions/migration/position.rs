@@ -1,4 +1,11 @@
-//! Position of the cluster relative to a stage. Depends on broker modes and the migration state, never on a verdict.
+//! The position of each stage: whether the cluster has passed it, is in it, or hasn't started it.
+//!
+//! The position depends only on the modes of the brokers, on the migration state, and on which controllers respond. It
+//! never depends on a verdict, so a failed check doesn't move the cluster to another stage.
+//!
+//! A node doesn't always reveal its exact mode or state, so each value is a range ([`Bounds`]). A comparison with the
+//! [`Milestone`] of a stage only counts if it holds for the whole range. In this file, an `Option<bool>` is `None` if
+//! the answer is unknown.
 
 use crate::engine::check_result::{CheckResult, verdict};
 use crate::engine::evaluator::Evaluator;
@@ -13,99 +20,140 @@ use crate::questions::migration::stages::{STAGES, next_stage};
 use crate::report::{Position, StageStatus, Verdict};
 use crate::rules::quorum::voters::ANSWERS_AS_CONTROLLER;
 
-/// - `Past`: a subject is ahead of the stage's targets, and none is behind.
+/// Where the stage is, seen from the cluster:
+///
+/// - `Past`: a subject is ahead of the stage's milestone, and none is behind.
 /// - `Current`: the stage has started, and the next one hasn't.
 /// - `Future`: the stage hasn't started.
 /// - `None`: unknown.
 pub(crate) fn position(stage: &Stage, view: &ClusterView<'_>) -> Option<Position> {
-    let step = stage.milestone.as_ref()?;
+    let milestone = stage.milestone.as_ref()?;
     let progress = ObservedProgress::read(view);
-    let (is_ahead, is_behind) = progress.around(step);
-    if is_ahead && !is_behind {
+    if progress.is_any_ahead_of(milestone) && !progress.is_any_behind(milestone) {
         return Some(Position::Past);
     }
-    let next_started = next_stage(stage)
-        .and_then(|next| next.milestone.as_ref())
-        .map_or(Some(false), |step| progress.begun(step));
-    match (progress.begun(step), next_started) {
-        (Some(true), Some(false)) => Some(Position::Current),
-        (Some(false), _) => Some(Position::Future),
-        _ => None,
+    if !progress.has_started(milestone)? {
+        return Some(Position::Future);
+    }
+    let has_next_started = match next_stage(stage).and_then(|next| next.milestone.as_ref()) {
+        Some(next) => progress.has_started(next)?,
+        None => false,
+    };
+    if has_next_started {
+        None
+    } else {
+        Some(Position::Current)
     }
 }
 
 /// The last stage that has certainly started.
 pub(crate) fn last_started(view: &ClusterView<'_>) -> Option<&'static Stage> {
     let progress = ObservedProgress::read(view);
-    let has_started = |stage: &&Stage| {
-        stage
-            .milestone
-            .as_ref()
-            .is_some_and(|step| progress.begun(step) == Some(true))
-    };
-    STAGES.iter().copied().rev().find(has_started)
+    STAGES
+        .iter()
+        .copied()
+        .rev()
+        .find(|stage| progress.has_certainly_started(stage))
+}
+
+/// The lowest and the highest value that a mode or a state can have.
+#[derive(Clone, Copy)]
+struct Bounds<T> {
+    lower: T,
+    upper: T,
+}
+
+impl<T: Copy + PartialOrd> Bounds<T> {
+    /// `None` if the range has values on both sides of `target`.
+    fn has_reached(self, target: T) -> Option<bool> {
+        if self.lower >= target {
+            Some(true)
+        } else if self.upper < target {
+            Some(false)
+        } else {
+            None
+        }
+    }
 }
 
 struct ObservedProgress {
-    /// Lowest and highest possible mode of each expected broker. `None` if unknown.
-    brokers: Vec<Option<(BrokerMode, BrokerMode)>>,
-    state: Option<(ZkMigrationState, ZkMigrationState)>,
+    /// The mode of each expected broker. `None` if unknown.
+    brokers: Vec<Option<Bounds<BrokerMode>>>,
+    /// The migration state of the quorum. `None` if unknown.
+    state: Option<Bounds<ZkMigrationState>>,
     /// Whether each known controller responds as a controller.
     controllers: Vec<Option<bool>>,
 }
 
 impl ObservedProgress {
     fn read(view: &ClusterView<'_>) -> Self {
-        let mode = |subject| {
-            BROKER_MODE
-                .read(view, subject)
-                .ok()
-                .map(|mode| (mode.value, mode.upper_bound()))
-        };
-        let responds = |subject| {
-            ANSWERS_AS_CONTROLLER
-                .read(view, subject)
-                .ok()
-                .map(|response| response.value)
-        };
         Self {
-            brokers: Scope::ExpectedBrokers.resolve(view).into_iter().map(mode).collect(),
-            state: MIGRATION_STATE
-                .read(view, Subject::Quorum)
-                .ok()
-                .map(|state| (state.value, state.upper_bound())),
-            controllers: Scope::Controllers.resolve(view).into_iter().map(responds).collect(),
+            brokers: Scope::ExpectedBrokers
+                .resolve(view)
+                .into_iter()
+                .map(|broker| broker_mode(view, broker))
+                .collect(),
+            state: migration_state(view),
+            controllers: Scope::Controllers
+                .resolve(view)
+                .into_iter()
+                .map(|controller| responds_as_controller(view, controller))
+                .collect(),
         }
     }
 
-    /// Whether any known subject is ahead of this step, and whether any is behind.
-    fn around(&self, step: &Milestone) -> (bool, bool) {
-        let (broker, state) = (step.brokers, step.state);
-        let modes = || self.brokers.iter().flatten();
-        let is_ahead = modes().any(|(lower, _)| *lower > broker) || self.state.is_some_and(|(lower, _)| lower > state);
-        let is_behind = modes().any(|(_, upper)| *upper < broker) || self.state.is_some_and(|(_, upper)| upper < state);
-        (is_ahead, is_behind)
+    /// Whether a broker or the quorum is certainly further than the milestone.
+    fn is_any_ahead_of(&self, milestone: &Milestone) -> bool {
+        self.brokers.iter().flatten().any(|mode| mode.lower > milestone.brokers)
+            || self.state.is_some_and(|state| state.lower > milestone.state)
     }
 
-    /// Whether any subject has taken this step.
-    fn begun(&self, step: &Milestone) -> Option<bool> {
-        let has_mode = |mode: &Option<_>| mode.and_then(|(lower, upper)| reached(lower, upper, step.brokers));
-        match (step.state, step.brokers) {
-            (ZkMigrationState::PostMigration, _) => self
-                .state
-                .and_then(|(lower, upper)| reached(lower, upper, ZkMigrationState::PostMigration)),
-            (_, BrokerMode::Zookeeper) => any(self.controllers.iter().copied()),
-            _ => any(self.brokers.iter().map(has_mode)),
+    /// Whether a broker or the quorum has certainly not reached the milestone.
+    fn is_any_behind(&self, milestone: &Milestone) -> bool {
+        self.brokers.iter().flatten().any(|mode| mode.upper < milestone.brokers)
+            || self.state.is_some_and(|state| state.upper < milestone.state)
+    }
+
+    /// Whether any subject has taken the step that leads to the milestone.
+    fn has_started(&self, milestone: &Milestone) -> Option<bool> {
+        if milestone.state == ZkMigrationState::PostMigration {
+            // The last stage changes no broker, so only the state shows it.
+            self.state?.has_reached(ZkMigrationState::PostMigration)
+        } else if milestone.brokers == BrokerMode::Zookeeper {
+            // The first stage changes no broker either. It starts with the first controller.
+            any(self.controllers.iter().copied())
+        } else {
+            any(self.brokers.iter().map(|&mode| mode?.has_reached(milestone.brokers)))
         }
+    }
+
+    fn has_certainly_started(&self, stage: &Stage) -> bool {
+        stage
+            .milestone
+            .as_ref()
+            .is_some_and(|milestone| self.has_started(milestone) == Some(true))
     }
 }
 
-fn reached<T: Copy + PartialOrd>(lower: T, upper: T, target: T) -> Option<bool> {
-    if lower >= target {
-        Some(true)
-    } else {
-        (upper < target).then_some(false)
-    }
+fn broker_mode(view: &ClusterView<'_>, broker: Subject) -> Option<Bounds<BrokerMode>> {
+    let mode = BROKER_MODE.read(view, broker).ok()?;
+    Some(Bounds {
+        lower: mode.value,
+        upper: mode.upper_bound(),
+    })
+}
+
+fn migration_state(view: &ClusterView<'_>) -> Option<Bounds<ZkMigrationState>> {
+    let state = MIGRATION_STATE.read(view, Subject::Quorum).ok()?;
+    Some(Bounds {
+        lower: state.value,
+        upper: state.upper_bound(),
+    })
+}
+
+fn responds_as_controller(view: &ClusterView<'_>, controller: Subject) -> Option<bool> {
+    let response = ANSWERS_AS_CONTROLLER.read(view, controller).ok()?;
+    Some(response.value)
 }
 
 /// One true value decides. Otherwise all values must be known, and there must be at least one.
@@ -120,7 +168,7 @@ fn any(values: impl Iterator<Item = Option<bool>>) -> Option<bool> {
     }
 }
 
-/// `None` for a stage outside the migration.
+/// Evaluates the checks of the stage. `None` for a stage outside the migration.
 pub(crate) fn stage_status(stage: &'static Stage, evaluator: &Evaluator<'_>) -> Option<StageStatus> {
     stage_status_from(stage, &evaluator.evaluate(stage.checks), &evaluator.view)
 }
@@ -128,12 +176,12 @@ pub(crate) fn stage_status(stage: &'static Stage, evaluator: &Evaluator<'_>) -> 
 /// Like [`stage_status`], from results that can include other checks. Only the guards and the stage's checks count.
 pub(crate) fn stage_status_from(stage: &Stage, results: &[CheckResult], view: &ClusterView<'_>) -> Option<StageStatus> {
     stage.milestone.as_ref()?;
-    let own = results
+    let decisive = results
         .iter()
-        .filter(|it| it.check.is_guard() || stage.checks.iter().any(|check| check.id == it.check.id));
-    let verdict = match verdict(own.filter(|it| !it.is_doubt)) {
+        .filter(|result| counts_for(stage, result) && !result.is_doubt);
+    let verdict = match verdict(decisive) {
         // A failed health check has skipped these doubts, but it doesn't count here.
-        Verdict::Complete if results.iter().any(|it| it.is_doubt) => Verdict::Unknown,
+        Verdict::Complete if results.iter().any(|result| result.is_doubt) => Verdict::Unknown,
         verdict => verdict,
     };
     Some(StageStatus {
@@ -143,4 +191,8 @@ pub(crate) fn stage_status_from(stage: &Stage, results: &[CheckResult], view: &C
         position: position(stage, view),
         next: next_stage(stage).map(|next| next.id),
     })
+}
+
+fn counts_for(stage: &Stage, result: &CheckResult) -> bool {
+    result.check.is_guard() || stage.checks.iter().any(|check| check.id == result.check.id)
 }

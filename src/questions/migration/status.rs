@@ -1,4 +1,14 @@
 //! Where the cluster is in the migration, what is wrong, and what comes next.
+//!
+//! Unlike the other questions, `status` must first find out what to check:
+//!
+//! 1. The phase and the positions of the stages give the [`MigrationPlace`], and the place gives the current stage.
+//! 2. The checks of the current stage and of all earlier ones are evaluated, with health and the lasting checks.
+//! 3. The problems come from the first [`ProblemSource`] that has any: these results, the values that can't be read, or
+//!    the checks that close the next gate.
+//! 4. A slow stage and the file from `--server-properties` add their own problems.
+//!
+//! A cluster with a problem is never complete. A check that only closes the next gate never makes the cluster blocked.
 
 use std::time::Duration;
 
@@ -49,7 +59,7 @@ pub(crate) const CONTINUE_FINALIZING: Remedy = Remedy::new(
 .refers_to(|_| Question::gate("finalized"))
 .when(When::Finalizing);
 
-/// Includes the health checks if the snapshot is deep enough.
+/// The report includes the health checks if the snapshot is deep enough.
 pub fn status(snapshot: &Snapshot, slow_after: Option<Duration>) -> Report {
     status_with(snapshot, slow_after, Addendum::default())
 }
@@ -58,7 +68,7 @@ pub fn status_with(snapshot: &Snapshot, slow_after: Option<Duration>, addendum: 
     status_with_file(snapshot, None, slow_after, addendum)
 }
 
-/// `file_of` is the node whose file the snapshot has.
+/// `file_of` is the node whose properties file is in the snapshot (`--server-properties`).
 pub fn status_with_file(
     snapshot: &Snapshot,
     file_of: Option<Subject>,
@@ -75,21 +85,15 @@ pub fn status_with_file(
         .collect();
     let place = place(&stages, view);
     let current = current_stage(place, &stages);
-    let mut besides = if snapshot.depth >= Depth::Health {
-        health_coverage()
-    } else {
-        Coverage::default()
-    };
-    // A lasting check also covers the time before its failure does damage, so it replaces the health check.
-    let lasting: Vec<&Check> = lasting_checks().filter(|check| is_in_force(check, view)).collect();
-    besides
-        .checks
-        .retain(|check| lasting.iter().all(|other| other.id != check.id));
-    besides.checks.extend(lasting);
-    besides.notices.push(&STRAY_RECORDS);
+    let besides = coverage_besides_stages(snapshot.depth, view);
     let coverage = with_stages(current, &besides);
     let results = evaluator.evaluate(coverage.checks.clone());
-    let stage = stage_status_from(current, &results, view).filter(|_| is_in_stage(place, view));
+    let current_status = stage_status_from(current, &results, view);
+    let stage = if current_status.is_some() && is_in_stage(place, view) {
+        current_status
+    } else {
+        None
+    };
     let mut case = Case {
         question: Question::status(),
         nodes: Vec::new(),
@@ -125,13 +129,33 @@ pub fn status_with_file(
     conclude(case, &status, addendum)
 }
 
+/// What `status` evaluates in addition to the stages: health, the lasting checks, and the notice about stray records.
+fn coverage_besides_stages(depth: Depth, view: &ClusterView<'_>) -> Coverage {
+    let mut coverage = if depth >= Depth::Health {
+        health_coverage()
+    } else {
+        Coverage::default()
+    };
+    // A lasting check also covers the time before its failure does damage, so it replaces the health check.
+    let lasting: Vec<&Check> = lasting_checks().filter(|check| is_in_force(check, view)).collect();
+    coverage
+        .checks
+        .retain(|check| lasting.iter().all(|other| other.id != check.id));
+    coverage.checks.extend(lasting);
+    coverage.notices.push(&STRAY_RECORDS);
+    coverage
+}
+
+/// Whether the report names a stage.
 fn is_in_stage(place: MigrationPlace, view: &ClusterView<'_>) -> bool {
-    view.any_response()
-        && match place {
-            MigrationPlace::In(_) => true,
-            MigrationPlace::OnKraft => MIGRATION_STATE.read(view, Subject::Quorum).is_ok(),
-            MigrationPlace::NotStarted | MigrationPlace::Unknown => false,
-        }
+    if !view.any_response() {
+        return false;
+    }
+    match place {
+        MigrationPlace::In(_) => true,
+        MigrationPlace::OnKraft => MIGRATION_STATE.read(view, Subject::Quorum).is_ok(),
+        MigrationPlace::NotStarted | MigrationPlace::Unknown => false,
+    }
 }
 
 struct Status<'a> {
@@ -143,6 +167,7 @@ struct Status<'a> {
     stage: Option<StageStatus>,
     /// What was evaluated in addition to the stages.
     besides: Coverage,
+    /// Set if the stage takes longer than `--slow-after`.
     slow: Option<Problem>,
     source: ProblemSource,
     file: FileDiagnosis,
@@ -150,6 +175,7 @@ struct Status<'a> {
 
 /// Where the problems of the report come from.
 enum ProblemSource {
+    /// The results of the evaluated checks. A cluster without any problem also has this source.
     Results,
     /// Nothing has failed, but values that health needs can't be read.
     HiddenValues(Vec<CheckResult>),
@@ -176,7 +202,7 @@ impl Status<'_> {
         self.stage.is_some_and(|stage| stage.verdict == verdict)
     }
 
-    /// Values that are unknown are only problems if they hide the stage.
+    /// An unknown value is only a problem here if it hides the stage.
     fn problems_of_results(&self, case: &Case<'_>) -> Vec<Problem> {
         let is_unknown = self.is_place_unknown() || self.stage_is(Verdict::Unknown);
         let verdict = if is_unknown { Verdict::Unknown } else { Verdict::NotYet };
@@ -213,7 +239,7 @@ impl Status<'_> {
             .iter()
             .filter(|check| has_controllers || !check.scope.is_about_controllers());
         let mut results = self.evaluator.results(checks.copied());
-        results.retain(|it| it.finding.status == FindingStatus::Unknown);
+        results.retain(|result| result.finding.status == FindingStatus::Unknown);
         results
     }
 
@@ -222,7 +248,7 @@ impl Status<'_> {
         let mut results = self
             .evaluator
             .results(next.into_iter().flat_map(|milestone| milestone.step.checks));
-        results.retain(|it| matches!(it.finding.status, FindingStatus::Blocked | FindingStatus::NotYet));
+        results.retain(|result| matches!(result.finding.status, FindingStatus::Blocked | FindingStatus::NotYet));
         results
     }
 
@@ -267,18 +293,24 @@ impl Status<'_> {
         }
     }
 
-    /// For a cluster without problems.
+    /// The advice for a cluster without problems: how to continue the migration.
     fn next_steps(&self) -> Vec<Action> {
-        let stage = if self.stage_is(Verdict::Complete) {
+        match self.place {
+            MigrationPlace::NotStarted => vec![provision_hint(&self.evaluator.view)],
+            MigrationPlace::OnKraft => Vec::new(),
+            MigrationPlace::In(_) | MigrationPlace::Unknown => match self.stage_to_reach() {
+                Some(stage) => steps_towards(stage, &self.besides, &[], self.evaluator),
+                None => vec![Action::plain(&STOP_ZOOKEEPER)],
+            },
+        }
+    }
+
+    /// The current stage until it is complete, and then the next one. `None` once the last stage is complete.
+    fn stage_to_reach(&self) -> Option<&'static Stage> {
+        if self.stage_is(Verdict::Complete) {
             next_stage(self.current)
         } else {
             Some(self.current)
-        };
-        match (self.place, stage) {
-            (MigrationPlace::NotStarted, _) => vec![provision_hint(&self.evaluator.view)],
-            (MigrationPlace::OnKraft, _) => Vec::new(),
-            (_, Some(stage)) => steps_towards(stage, &self.besides, &[], self.evaluator),
-            (_, None) => vec![Action::plain(&STOP_ZOOKEEPER)],
         }
     }
 
@@ -292,13 +324,8 @@ impl Status<'_> {
         } else if stage.verdict == Verdict::Complete {
             at_position(position + ", is complete", clause)
         } else if may_be_finalized(view) {
-            Summary::new(
-                None,
-                Clause::new(format!(
-                    "{}. Can't tell whether the migration is finalized",
-                    clause.text
-                )),
-            )
+            let text = format!("{}. Can't tell whether the migration is finalized", clause.text);
+            Summary::new(None, Clause::new(text))
         } else {
             at_position(position, clause)
         }
@@ -317,13 +344,8 @@ impl Inquiry for Status<'_> {
             ProblemSource::NextGate(blockers) => case.judge(Verdict::NotYet, blockers).problems,
         };
         problems.extend(self.slow.clone());
-        self.file.add_problems(
-            Judgement {
-                verdict: self.verdict(case, &problems),
-                problems,
-            },
-            case.view(),
-        )
+        let verdict = self.verdict(case, &problems);
+        self.file.add_problems(Judgement { verdict, problems }, case.view())
     }
 
     fn summarize(&self, case: &Case<'_>, judgement: &Judgement) -> Summary {
@@ -336,22 +358,23 @@ impl Inquiry for Status<'_> {
         let known_stage = self
             .stage
             .filter(|stage| stage.verdict != Verdict::Unknown || has_known_broker(view));
-        match (self.place, known_stage) {
-            _ if verdict == Verdict::Blocked => summarize_health(verdict, first_problem),
-            (MigrationPlace::NotStarted, _)
-                if is_controlled_by(view, Control::Broker).is_proven()
-                    || !all_running_without_flag(view).is_proven() =>
-            {
+        if verdict == Verdict::Blocked {
+            return summarize_health(verdict, first_problem);
+        }
+        match self.place {
+            MigrationPlace::NotStarted if can_report_not_started(view) => {
                 at_position("Not started", Clause::new(describe_before_start(view)))
             }
-            (MigrationPlace::OnKraft, _) if verdict == Verdict::Complete => {
+            MigrationPlace::OnKraft if verdict == Verdict::Complete => {
                 let label = self.besides.has_health.then_some(Label::Verdict("Healthy"));
                 Summary::new(label, Clause::new(describe_after_end(view)))
             }
-            (MigrationPlace::OnKraft, _) => summarize_health(verdict, first_problem),
-            (_, Some(stage)) => self.summarize_stage(stage, &case.results),
-            _ if verdict == Verdict::NotYet => summarize_health(verdict, first_problem),
-            _ => at_position("Can't determine the stage", first_problem),
+            MigrationPlace::OnKraft => summarize_health(verdict, first_problem),
+            _ => match known_stage {
+                Some(stage) => self.summarize_stage(stage, &case.results),
+                None if verdict == Verdict::NotYet => summarize_health(verdict, first_problem),
+                None => at_position("Can't determine the stage", first_problem),
+            },
         }
     }
 
@@ -370,35 +393,39 @@ impl Inquiry for Status<'_> {
 }
 
 fn place(stages: &[StageStatus], view: &ClusterView<'_>) -> MigrationPlace {
-    let all_at = |expected| stages.iter().all(|stage| stage.position == Some(expected));
     match view.phase() {
         Phase::OnZookeeper => MigrationPlace::NotStarted,
         Phase::OnKraft | Phase::Upgrading { has_migrated: false } => MigrationPlace::OnKraft,
-        _ if all_at(Position::Future) => MigrationPlace::NotStarted,
+        _ if are_all_in_future(stages) => MigrationPlace::NotStarted,
         // A node that is down can hide that the cluster has moved on.
         _ => last_started(view).map_or(MigrationPlace::Unknown, MigrationPlace::In),
     }
 }
 
+fn are_all_in_future(stages: &[StageStatus]) -> bool {
+    stages.iter().all(|stage| stage.position == Some(Position::Future))
+}
+
+/// The stage whose checks `status` evaluates.
 fn current_stage(place: MigrationPlace, stages: &[StageStatus]) -> &'static Stage {
-    let is_incomplete = |stage: &&Stage| {
-        stages
-            .iter()
-            .any(|it| it.id == stage.id && it.verdict != Verdict::Complete)
-    };
     match place {
         MigrationPlace::In(stage) => stage,
         MigrationPlace::NotStarted => &QUORUM_PROVISIONED,
         MigrationPlace::OnKraft => &FINALIZED,
-        MigrationPlace::Unknown => STAGES
-            .iter()
-            .copied()
-            .find(is_incomplete)
-            .unwrap_or(&QUORUM_PROVISIONED),
+        MigrationPlace::Unknown => first_incomplete(stages).unwrap_or(&QUORUM_PROVISIONED),
     }
 }
 
-/// A controller without the migration flag is a mistake, or the first step to finalize the migration. Only a person knows.
+fn first_incomplete(statuses: &[StageStatus]) -> Option<&'static Stage> {
+    STAGES.iter().copied().find(|stage| {
+        statuses
+            .iter()
+            .any(|status| status.id == stage.id && status.verdict != Verdict::Complete)
+    })
+}
+
+/// A controller without the migration flag is a mistake, or the first step to finalize the migration. Only a person
+/// knows which, so the action covers both.
 fn finalize_or_return(problem: &Problem) -> Action {
     let template = "Otherwise, restart {nodes} with the former properties file, which has the \
         migration flag (kraft-check explain controller-keeps-flag).";
@@ -413,6 +440,10 @@ fn finalize_or_return(problem: &Problem) -> Action {
 
 fn at_position(position: impl Into<String>, clause: Clause) -> Summary {
     Summary::new(Some(Label::Position(position.into())), clause)
+}
+
+fn can_report_not_started(view: &ClusterView<'_>) -> bool {
+    is_controlled_by(view, Control::Broker).is_proven() || !all_running_without_flag(view).is_proven()
 }
 
 fn describe_before_start(view: &ClusterView<'_>) -> String {
@@ -434,7 +465,8 @@ fn describe_after_end(view: &ClusterView<'_>) -> &'static str {
     }
 }
 
-/// Usually, only the active controller reports the end of the migration.
+/// Whether all brokers run KRaft, and it is unknown if the migration has ended. Usually, only the active controller
+/// reports the end.
 fn may_be_finalized(view: &ClusterView<'_>) -> bool {
     let is_unknown = MIGRATION_STATE.read(view, Subject::Quorum).map_or(true, |state| {
         state.value < ZkMigrationState::PostMigration && state.upper_bound() >= ZkMigrationState::PostMigration

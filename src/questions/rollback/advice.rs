@@ -44,7 +44,7 @@ pub(crate) static OUTLINE: [Remedy; 5] = [
     REMOVE_CONTROLLERS,
 ];
 
-/// For an open gate.
+/// The actions of an open gate.
 pub(super) fn actions(query: &GateQuery<'_>) -> Vec<Action> {
     let view = query.view();
     if let Some(broker) = query.node().filter(|node| view.node(*node).is_err()) {
@@ -78,7 +78,7 @@ fn await_restart() -> Caution {
     Caution::requirement("await-restart", "broker-answers", template)
 }
 
-/// For a gate that is closed or done.
+/// The actions of a gate that is closed or done.
 pub(super) fn other_actions(query: &GateQuery<'_>, refusal: Refusal<'_>) -> Vec<Action> {
     let (view, verdict) = (query.view(), refusal.verdict);
     if verdict == Verdict::Done {
@@ -128,8 +128,8 @@ pub(super) fn other_actions(query: &GateQuery<'_>, refusal: Refusal<'_>) -> Vec<
     repairs
 }
 
-/// For brokers that refuse connections or hang, although the cluster still lists them. They keep their file. In a step that
-/// starts no broker, that file could trigger the metadata migration.
+/// The action for brokers that refuse connections or hang, although the cluster still lists them. They keep their file.
+/// In a step that starts no broker, that file could trigger the metadata migration.
 fn recover_brokers(query: &GateQuery<'_>) -> Option<Action> {
     let view = query.view();
     let is_needed = |id| !is_given_up(view, id) && !seems_out_of_service(view, id);
@@ -146,7 +146,8 @@ const AWAIT_DROP: Remedy = Remedy::fix(
     "Make sure that Kafka has ended on {nodes}, and ask again in a minute. The gate says when to start Kafka there.",
 );
 
-/// If the closed gate is itself about such a start, the advice must repair what closes the gate.
+/// The starts of the brokers that are down. Empty if the closed gate is itself about such a start, because the advice
+/// must then repair what closes the gate.
 fn prescribed_starts(query: &GateQuery<'_>) -> Vec<Action> {
     let view = query.view();
     if asks_about_start(view, query.node()) {
@@ -231,7 +232,7 @@ pub(crate) const RESTART_ANYWAY: Remedy = Remedy::new(
 .when(When::Approved)
 .refers_to(|node| Question::gate(NAME).about_id(node));
 
-/// Going back without a look at ZooKeeper can lose topics.
+/// A rollback without a look at ZooKeeper can lose topics.
 fn name_zookeeper(view: &ClusterView<'_>) -> Option<Action> {
     let is_unnamed = view.probe.zookeeper.was_skipped() && view.any_response() && view.live_leader().is_err();
     is_unnamed.then(|| Action::plain(&NAME_ZOOKEEPER))
@@ -319,19 +320,26 @@ const RAISE_EPOCH: &str = "If /controller_epoch is lower than kraft_controller_e
 /// Controllers that came back have written older leader epochs to ZooKeeper. A leader ignores these, so its followers
 /// stay out of sync until it restarts (observed on 3.9.2).
 fn restart_leaders(view: &ClusterView<'_>) -> Option<Action> {
-    let is_stuck = |partition: &&Partition| {
-        partition
-            .replicas
-            .iter()
-            .any(|id| !partition.isr.contains(id) && view.broker(*id).is_ok())
-    };
-    let partitions = view.topics().ok()?.1.degraded.iter().filter(is_stuck);
+    let partitions = view
+        .topics()
+        .ok()?
+        .1
+        .degraded
+        .iter()
+        .filter(|partition| has_running_replica_out_of_sync(partition, view));
     let leaders: BTreeSet<NodeId> = partitions
         .map(|it| it.leader)
         .filter(|id| view.broker(*id).is_ok())
         .collect();
     let leaders: Vec<Subject> = leaders.into_iter().map(Subject::Broker).collect();
     (!leaders.is_empty()).then(|| Action::new(&RESTART_LEADERS, &leaders, view))
+}
+
+fn has_running_replica_out_of_sync(partition: &Partition, view: &ClusterView<'_>) -> bool {
+    partition
+        .replicas
+        .iter()
+        .any(|id| !partition.isr.contains(id) && view.broker(*id).is_ok())
 }
 
 pub(crate) const RESTART_LEADERS: Remedy = Remedy::new(

@@ -125,11 +125,14 @@ fn outdated<'a>(view: &ClusterView<'a>) -> Option<&'a [OutdatedState]> {
 /// ZooKeeper is read before the metadata log, so a partition that has just changed only seems to be behind.
 fn confirmed<'a>(view: &ClusterView<'a>) -> Vec<&'a OutdatedState> {
     let earlier = view.earlier.as_deref().and_then(outdated).unwrap_or_default();
-    let was_the_same = |now: &&OutdatedState| {
-        let position = earlier.binary_search_by_key(&(&now.topic, now.index), |it| (&it.topic, it.index));
-        position.is_ok_and(|position| earlier.get(position).is_some_and(|before| before.kraft == now.kraft))
-    };
-    outdated(view).unwrap_or_default().iter().filter(was_the_same).collect()
+    let current = outdated(view).unwrap_or_default();
+    current.iter().filter(|state| was_the_same(state, earlier)).collect()
+}
+
+/// Whether the earlier probe found this partition outdated too, with the same state in KRaft.
+fn was_the_same(now: &OutdatedState, earlier: &[OutdatedState]) -> bool {
+    let position = earlier.binary_search_by_key(&(&now.topic, now.index), |state| (&state.topic, state.index));
+    position.is_ok_and(|position| earlier.get(position).is_some_and(|before| before.kraft == now.kraft))
 }
 
 /// The command asks the gate for its input, so that it writes nothing stale, and nothing once the controllers have stopped.

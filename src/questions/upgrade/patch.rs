@@ -7,6 +7,7 @@ use crate::engine::check_result::evaluate_subject;
 use crate::engine::gate::GateQuery;
 use crate::facts::releases::running;
 use crate::facts::subject::Subject;
+use crate::facts::view::ClusterView;
 use crate::facts::{Signal, measured, signal};
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::question::Question;
@@ -25,13 +26,15 @@ const IS_PROVABLE: Signal<bool> = signal("release that Kafka reports", |view, _|
         .proposal
         .upgrade_to
         .filter(|to| to.patch.is_some_and(|patch| patch > 0));
-    let might_lack_patch = |to: TargetRelease| {
-        all_nodes(view)
-            .into_iter()
-            .any(|node| view.node(node).is_ok() && running(view, node) <= to.minor())
-    };
-    measured(!to.is_some_and(might_lack_patch), None)
+    measured(!to.is_some_and(|to| might_lack_patch(view, to)), None)
 });
+
+/// Only a node of a later minor release certainly has the patch.
+fn might_lack_patch(view: &ClusterView<'_>, to: TargetRelease) -> bool {
+    all_nodes(view)
+        .into_iter()
+        .any(|node| view.node(node).is_ok() && running(view, node) <= to.minor())
+}
 
 pub(crate) const PATCH_KNOWN: Check = check(Definition {
     id: "patch-release-known",

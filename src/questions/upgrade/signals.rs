@@ -1,4 +1,10 @@
 //! Signals for an upgrade to Kafka 4.
+//!
+//! The signals cover what the new release needs from the cluster (no ZooKeeper, a supported `metadata.version`), from a
+//! node (its settings and Java) and from the topics (segment sizes and timestamps), and which node is next.
+//!
+//! The target is the release that the question names, or else the newest one that a node runs. Kafka reports no patch
+//! release, and a node's release can be a range. The signals then use the oldest release of that range.
 
 use std::collections::BTreeSet;
 
@@ -15,9 +21,10 @@ use crate::facts::{
     signal, unavailable, unknown,
 };
 use crate::framework::step::Queue;
+use crate::kafka::releases::Minor;
 use crate::kafka::releases::changed_settings::{Change, Defect, Effect, changes, defect, is_set};
 use crate::kafka::releases::metadata_version::{level, level_name};
-use crate::probe::snapshot::{ApiVersions, ErrorKind, HighestTimestamp, Node, NodeId, TopicSetting, Waiver};
+use crate::probe::snapshot::{ApiVersions, ErrorKind, Node, NodeId, TopicSetting, Waiver};
 use crate::probe::upgrade::{SEGMENT_BYTES, TIMESTAMP_AFTER_MAX, TIMESTAMP_TYPE};
 use crate::rules::restarts::turn::{all_nodes, node_progress, queue, turn};
 use crate::rules::settings::reported::{configs, upgrade_responses};
@@ -31,7 +38,7 @@ const JAVA_MIN: u32 = 17;
 /// `metadata.version` 3.3-IV3, the lowest that Kafka 4 supports (`MetadataVersion.java`: `MINIMUM_VERSION`).
 const LEVEL_MIN: i16 = 7;
 
-/// Brokers that use ZooKeeper decide, even if no controller is known.
+/// A broker that uses ZooKeeper makes this signal false, even if no controller is known.
 pub const LEFT_ZOOKEEPER: Signal<bool> = signal("end of the migration from ZooKeeper", |view, _| {
     let is_over = MIGRATION_STATE
         .at_least(ZkMigrationState::PostMigration)
@@ -39,16 +46,21 @@ pub const LEFT_ZOOKEEPER: Signal<bool> = signal("end of the migration from ZooKe
     all([not(BROKER_ON_ZOOKEEPER.read(view, Subject::Cluster)), is_over])
 });
 
-/// Also true if someone has accepted the defect.
+/// Whether the target release has no known serious defect. The signal is also true if the question names no patch
+/// release, or if the operator has accepted the defect.
 pub const TARGET_IS_SOUND: Signal<bool> = signal("release without a serious defect", |view, _| {
-    let to = view
-        .proposal
-        .upgrade_to
-        .filter(|to| to.patch.is_some() && !view.declared.accepted.contains(&Waiver::ReleaseSound));
-    let defect = to.and_then(defect);
+    let defect = unaccepted_defect(view);
     let describe = |defect: &Defect| format!("{}. Use {} or later", defect.effect, defect.fixed);
     Ok(Measurement::new(defect.is_none(), None).with_examples(defect.map(describe)))
 });
+
+fn unaccepted_defect(view: &ClusterView<'_>) -> Option<&'static Defect> {
+    let release = view.proposal.upgrade_to?;
+    if release.patch.is_none() || view.declared.accepted.contains(&Waiver::ReleaseSound) {
+        return None;
+    }
+    defect(release)
+}
 
 pub const RUNS_TARGET: Signal<bool> = signal("release of the upgrade", |view, subject| {
     let node = view.node(subject)?;
@@ -82,43 +94,53 @@ pub const LIMITING_CONTROLLERS: Signal<u64> = signal("number of registered contr
 /// because of them.
 pub(crate) fn limiting_controllers(view: &ClusterView<'_>) -> Known<Vec<NodeId>> {
     let log = view.log()?;
-    let is_running = |id: NodeId| view.controller(id).is_ok();
-    let is_limiting = |highest: i16| newest_level(view).is_some_and(|newest| highest < newest);
-    let registered = log.records.controllers.iter().filter(|it| !is_running(it.id));
-    let limiting = registered.filter(|it| it.metadata_version.is_some_and(|(_, highest)| is_limiting(highest)));
-    Ok(limiting.map(|it| it.id).collect())
+    let limiting = log
+        .records
+        .controllers
+        .iter()
+        .filter(|registration| view.controller(registration.id).is_err())
+        .filter(|registration| {
+            registration
+                .metadata_version
+                .is_some_and(|(_, highest)| is_below_newest_level(view, highest))
+        });
+    Ok(limiting.map(|registration| registration.id).collect())
 }
 
-/// From `metadata.version` 4.4 on (KIP-1312).
+fn is_below_newest_level(view: &ClusterView<'_>, level: i16) -> bool {
+    newest_level(view).is_some_and(|newest| level < newest)
+}
+
+/// Kafka can unregister a controller from `metadata.version` 4.4 on (KIP-1312).
 pub(crate) fn can_unregister_controllers(view: &ClusterView<'_>) -> bool {
     metadata_version(view) >= level("4.4")
 }
 
 /// Settings with which the node can't start.
 pub const REFUSED_SETTINGS: Signal<u64> = signal("number of settings that the new release refuses", |view, subject| {
-    count(view, subject, Effect::Refused)
+    count_settings(view, subject, Effect::Refused)
 });
 
 /// Settings that no longer have an effect.
 pub const IGNORED_SETTINGS: Signal<u64> = signal("number of settings that the new release ignores", |view, subject| {
-    count(view, subject, Effect::Ignored)
+    count_settings(view, subject, Effect::Ignored)
 });
 
-/// What no node reports, such as a Java property. Only a person can know whether it is right.
+/// Settings that no node reports, such as a Java property. Only a person can know whether they are right.
 pub const UNCONFIRMED_SETTINGS: Signal<u64> = signal("number of settings to confirm", |view, subject| {
     if view.declared.accepted.contains(&Waiver::SettingsConfirmed) {
         return measured(0, None);
     }
-    count(view, subject, Effect::Unreadable)
+    count_settings(view, subject, Effect::Unreadable)
 });
 
-fn count(view: &ClusterView<'_>, subject: Subject, effect: Effect) -> SignalResult<u64> {
+fn count_settings(view: &ClusterView<'_>, subject: Subject, effect: Effect) -> SignalResult<u64> {
     let (configs, evidence) = configs(view, subject)?;
     let changes = changed_settings(view, subject);
     let messages: Vec<String> = changes
         .into_iter()
-        .filter(|it| it.effect == effect)
-        .map(|it| it.message)
+        .filter(|change| change.effect == effect)
+        .map(|change| change.message)
         .collect();
     if messages.is_empty() && !configs.is_whole {
         return unknown(ErrorKind::NotAsked, "this snapshot doesn't have all settings", evidence);
@@ -126,13 +148,12 @@ fn count(view: &ClusterView<'_>, subject: Subject, effect: Effect) -> SignalResu
     Ok(Measurement::count(&messages, evidence))
 }
 
-/// Those that the new release treats in another way. Empty if the node doesn't report its settings.
+/// The settings that the new release treats differently. Empty if the node doesn't report its settings.
 pub(crate) fn changed_settings(view: &ClusterView<'_>, subject: Subject) -> Vec<Change> {
-    let Some((configs, target)) = configs(view, subject)
-        .ok()
-        .map(|(configs, _)| configs)
-        .zip(target(view))
-    else {
+    let Ok((configs, _)) = configs(view, subject) else {
+        return Vec::new();
+    };
+    let Some(target) = target(view) else {
         return Vec::new();
     };
     changes(configs, running(view, subject), target)
@@ -142,22 +163,29 @@ pub(crate) fn changed_settings(view: &ClusterView<'_>, subject: Subject) -> Vec<
 pub const SMALL_SEGMENTS: Signal<u64> = signal("number of topics with small segments", |view, _| {
     let (settings, evidence) = topic_settings(view)?;
     let topics: Vec<String> = small_segments(view, settings)
-        .map(|it| format!("{}: {}", it.topic, it.value))
+        .map(|setting| format!("{}: {}", setting.topic, setting.value))
         .collect();
     Ok(Measurement::count(&topics, evidence).with_topics(topics_with_small_segments(view)))
 });
 
 fn small_segments<'a>(view: &ClusterView<'_>, settings: &'a [TopicSetting]) -> impl Iterator<Item = &'a TopicSetting> {
     let is_refused = target(view).is_some_and(|target| target >= (4, 1));
-    let is_small = |it: &TopicSetting| it.value.parse::<i64>().is_ok_and(|bytes| bytes < SEGMENT_BYTES_MIN);
     settings
         .iter()
-        .filter(move |it| is_refused && it.name == SEGMENT_BYTES && is_small(it))
+        .filter(move |setting| is_refused && is_small_segment_size(setting))
+}
+
+fn is_small_segment_size(setting: &TopicSetting) -> bool {
+    setting.name == SEGMENT_BYTES
+        && setting
+            .value
+            .parse::<i64>()
+            .is_ok_and(|bytes| bytes < SEGMENT_BYTES_MIN)
 }
 
 pub(crate) fn topics_with_small_segments<'a>(view: &ClusterView<'a>) -> Vec<&'a str> {
     let settings = topic_settings(view).map_or(&[][..], |(settings, _)| settings);
-    small_segments(view, settings).map(|it| &*it.topic).collect()
+    small_segments(view, settings).map(|setting| &*setting.topic).collect()
 }
 
 /// Topics with records more than an hour in the future. Kafka 3 accepts them, Kafka 4 doesn't.
@@ -169,35 +197,25 @@ pub const FUTURE_TOPICS: Signal<u64> = signal("number of topics with records fro
 
 pub(crate) fn future_topics<'a>(view: &ClusterView<'a>) -> Known<BTreeSet<&'a str>> {
     let (settings, _) = topic_settings(view)?;
-    let is_accepted = |topic: &str| {
-        let mut own = settings.iter().filter(|setting| &*setting.topic == topic);
-        own.any(|it| it.name == TIMESTAMP_AFTER_MAX || it.name == TIMESTAMP_TYPE && it.value == "LogAppendTime")
-    };
     let mut topics = BTreeSet::new();
-    let runs_kafka_3 = |node: &Node| {
-        let releases = node.versions().and_then(ApiVersions::releases);
-        releases.is_some_and(|(oldest, _)| oldest.minor() < (4, 0))
-    };
-    // The broker's own configuration can set the limit.
-    let limit = format!("log.{TIMESTAMP_AFTER_MAX}");
-    let accepts_future = |node: &Node| {
-        node.configs
-            .result
-            .as_ref()
-            .is_ok_and(|configs| is_set(configs, &limit))
-    };
-    for node in view
-        .brokers()
-        .filter(|node| runs_kafka_3(node) && !accepts_future(node))
-    {
+    let broker_limit = format!("log.{TIMESTAMP_AFTER_MAX}");
+    for node in view.brokers() {
+        // The default only changes for a broker that still runs Kafka 3, and doesn't set the limit itself.
+        if !runs_release_before(node, (4, 0)) || has_setting(node, &broker_limit) {
+            continue;
+        }
         let Some(responses) = &node.upgrade else { continue };
         let response = &responses.future_timestamps;
         let latest = i64::try_from(response.at.0)
             .unwrap_or(i64::MAX)
             .saturating_add(TIMESTAMP_AFTER_MAX_MS);
-        let is_refused = |it: &&HighestTimestamp| it.timestamp > latest && !is_accepted(&it.topic);
         match &response.result {
-            Ok(timestamps) => topics.extend(timestamps.iter().filter(is_refused).map(|it| &*it.topic)),
+            Ok(timestamps) => {
+                let refused = timestamps
+                    .iter()
+                    .filter(|highest| highest.timestamp > latest && !ignores_default_limit(&highest.topic, settings));
+                topics.extend(refused.map(|highest| &*highest.topic));
+            }
             Err(_) if response.was_skipped() => {}
             Err(error) => {
                 return unavailable(
@@ -210,6 +228,26 @@ pub(crate) fn future_topics<'a>(view: &ClusterView<'a>) -> Known<BTreeSet<&'a st
     Ok(topics)
 }
 
+/// Whether the topic has its own limit for timestamps, or lets the broker set them.
+fn ignores_default_limit(topic: &str, settings: &[TopicSetting]) -> bool {
+    settings
+        .iter()
+        .filter(|setting| &*setting.topic == topic)
+        .any(|setting| {
+            setting.name == TIMESTAMP_AFTER_MAX || (setting.name == TIMESTAMP_TYPE && setting.value == "LogAppendTime")
+        })
+}
+
+fn has_setting(node: &Node, name: &str) -> bool {
+    node.configs.result.as_ref().is_ok_and(|configs| is_set(configs, name))
+}
+
+/// False if the node doesn't report its release.
+fn runs_release_before(node: &Node, release: Minor) -> bool {
+    let releases = node.versions().and_then(ApiVersions::releases);
+    releases.is_some_and(|(oldest, _)| oldest.minor() < release)
+}
+
 pub(crate) fn runs_only_kafka_4(view: &ClusterView<'_>) -> bool {
     let mut nodes = view.nodes().peekable();
     nodes.peek().is_some() && nodes.all(|(node, _)| node.is_some_and(|node| running(view, node) >= (4, 0)))
@@ -217,10 +255,7 @@ pub(crate) fn runs_only_kafka_4(view: &ClusterView<'_>) -> bool {
 
 /// `message.timestamp.after.max.ms` exists from Kafka 3.6 on (KIP-937).
 pub(crate) fn runs_release_before_3_6(view: &ClusterView<'_>) -> bool {
-    let mut releases = view
-        .brokers()
-        .filter_map(|node| node.versions().and_then(ApiVersions::releases));
-    releases.any(|(oldest, _)| oldest.minor() < (3, 6))
+    view.brokers().any(|node| runs_release_before(node, (3, 6)))
 }
 
 pub(crate) fn topic_settings<'a>(view: &ClusterView<'a>) -> Known<(&'a Vec<TopicSetting>, Evidence)> {
@@ -237,43 +272,43 @@ pub const MIN_ISR_KEPT: Signal<bool> = signal("min.insync.replicas after the upg
     Ok(Measurement::new(after.is_some_and(|after| after >= now), None).with_examples([change]))
 });
 
-/// From `jvm_info` or `jvm_runtime_info`, which every Prometheus JMX exporter has.
+/// A version of Java that can't be parsed counts as new enough.
 pub const HAS_JAVA_17: Signal<bool> = signal("Java 17 or later", |view, subject| {
-    let scrapes = view
-        .probe
-        .scrapes
-        .iter()
-        .filter(|scrape| view.scrape_owner(scrape) == Some(subject));
-    let samples = scrapes
-        .flat_map(|scrape| &scrape.metrics.result)
-        .flat_map(|scrape| &scrape.samples);
-    let mut labels = samples
-        .filter(|sample| sample.is_java_version())
-        .flat_map(|sample| &sample.labels);
-    let version = labels
-        .find(|(name, _)| name == "version")
-        .map(|(_, version)| version.as_str());
-    let Some(version) = version else {
+    let Some(version) = java_version(view, subject) else {
         return unknown(
             ErrorKind::NotAsked,
             "no metrics endpoint reports the version of Java",
             None,
         );
     };
-    // Java 8 calls itself 1.8.
-    let major = version
-        .strip_prefix("1.")
-        .unwrap_or(version)
-        .split(['.', '+', '-', '_'])
-        .next();
-    let is_new_enough = major
-        .and_then(|major| major.parse::<u32>().ok())
-        .is_none_or(|major| major >= JAVA_MIN);
+    let is_new_enough = java_major(version).is_none_or(|major| major >= JAVA_MIN);
     Ok(Measurement::new(is_new_enough, None).with_examples([format!("Java {version}")]))
 });
 
+/// Reads the metric `jvm_info` or `jvm_runtime_info`, which every Prometheus JMX exporter has.
+fn java_version<'a>(view: &ClusterView<'a>, subject: Subject) -> Option<&'a str> {
+    view.probe
+        .scrapes
+        .iter()
+        .filter(|scrape| view.scrape_owner(scrape) == Some(subject))
+        .flat_map(|scrape| &scrape.metrics.result)
+        .flat_map(|metrics| &metrics.samples)
+        .filter(|sample| sample.is_java_version())
+        .flat_map(|sample| &sample.labels)
+        .find(|(name, _)| name == "version")
+        .map(|(_, version)| version.as_str())
+}
+
+fn java_major(version: &str) -> Option<u32> {
+    // Java 8 calls itself 1.8.
+    let version = version.strip_prefix("1.").unwrap_or(version);
+    let major = version.split(['.', '+', '-', '_']).next()?;
+    major.parse().ok()
+}
+
 pub const TURN_TO_UPGRADE: Signal<bool> = signal("turn to get the new release", |view, subject| {
     let queue = queue_to_upgrade(view)?;
+    // The queue lists a combined node as a controller.
     let as_controller = queue
         .iter()
         .map(|(node, _)| *node)
@@ -281,7 +316,7 @@ pub const TURN_TO_UPGRADE: Signal<bool> = signal("turn to get the new release", 
     turn(view, as_controller.unwrap_or(subject), &queue)
 });
 
-/// In the order of the printed steps.
+/// All nodes with their progress, in the order of the printed steps.
 pub(crate) fn queue_to_upgrade(view: &ClusterView<'_>) -> Known<Queue> {
     queue(view, all_nodes(view), |node| {
         Ok(node_progress(view, node, RUNS_TARGET.read(view, node)?.value))

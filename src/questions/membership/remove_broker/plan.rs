@@ -18,7 +18,7 @@ use crate::rules::topics::reported::assigned;
 
 pub(super) enum Outcome<'a> {
     Fits(Plan<'a>),
-    /// With the reason.
+    /// The replicas don't fit on the other brokers. The text gives the reason.
     TooLarge(String),
 }
 
@@ -26,7 +26,7 @@ pub(super) struct Plan<'a> {
     pub(super) moves: Vec<Move<'a>>,
     /// The other brokers without replicas. They are new, or have been emptied to leave as well.
     pub(super) empty_brokers: BTreeSet<NodeId>,
-    /// False before Kafka 3.3.
+    /// Whether the free space is known. Brokers report it from Kafka 3.3 on.
     pub(super) is_space_checked: bool,
 }
 
@@ -36,7 +36,7 @@ pub(super) struct Move<'a> {
     pub(super) to: NodeId,
     /// False if the replica only fits in case Kafka spreads the earlier ones over the directories of the broker.
     pub(super) is_safe_now: bool,
-    /// Set if the partition ends up in fewer racks: the one that gets a further replica.
+    /// The rack that gets a further replica, if the move leaves the partition in fewer racks.
     pub(super) shared_rack: Option<&'a str>,
 }
 
@@ -44,12 +44,13 @@ pub(super) struct Move<'a> {
 struct Target<'a> {
     rack: Option<&'a str>,
     is_empty: bool,
-    /// Without the cordoned ones. Empty if the broker doesn't report them.
+    /// The log directories that aren't cordoned. Empty if the broker doesn't report its directories.
     disks: Vec<&'a Disk>,
     /// The bytes that still fit into all directories together.
     room: u64,
-    /// The same for the fullest one. Kafka chooses the directory with the fewest partitions, even if it is full. A
-    /// directory in the plan doesn't prevent that, because the tool sends it after the copying has begun.
+    /// The bytes that still fit into the fullest directory. Kafka chooses the directory with the fewest partitions,
+    /// even if it is full. A directory in the plan doesn't prevent that, because the tool sends it after the copying
+    /// has begun.
     safe_room: u64,
     planned: usize,
 }
@@ -145,9 +146,7 @@ pub(super) fn plan<'a>(view: &ClusterView<'a>, id: NodeId) -> Known<Outcome<'a>>
             let needed = confined.fold(0_u64, |sum, (_, bytes, _)| sum.saturating_add(*bytes));
             return Ok(Outcome::TooLarge(shortage(partition, needed, candidates, &targets)));
         };
-        let has_replica_in = |name: &str| others(partition, id).any(|other| rack_of(view, other) == Some(name));
-        let was_shared = rack_of(view, id).is_some_and(has_replica_in);
-        let shared_rack = target.rack.filter(|name| !was_shared && has_replica_in(name));
+        let shared_rack = newly_shared_rack(view, partition, id, target.rack);
         moves.push(Move {
             partition,
             bytes: *bytes,
@@ -173,6 +172,18 @@ pub(super) fn plan<'a>(view: &ClusterView<'a>, id: NodeId) -> Known<Outcome<'a>>
             .collect(),
         is_space_checked: targets.values().all(|it| it.planned == 0 || !it.disks.is_empty()),
     }))
+}
+
+/// `new_rack` if it already has another replica of the partition, unless the leaving broker `id` shares its rack too.
+fn newly_shared_rack<'a>(
+    view: &ClusterView<'_>,
+    partition: &Partition,
+    id: NodeId,
+    new_rack: Option<&'a str>,
+) -> Option<&'a str> {
+    let has_replica_in = |name: &str| others(partition, id).any(|other| rack_of(view, other) == Some(name));
+    let was_shared = rack_of(view, id).is_some_and(has_replica_in);
+    new_rack.filter(|name| !was_shared && has_replica_in(name))
 }
 
 /// While a reassignment ends, a broker can still list both the old and the new replicas. So both probes count.

@@ -1,4 +1,16 @@
 //! Assesses each condition of Kafka's migration driver.
+//!
+//! Kafka migrates the metadata once all conditions of `KRaftMigrationDriver` are met, but no API reports which one it
+//! waits for. [`METADATA_MIGRATION_BLOCKERS`] lists the possible causes in the driver's order, and the functions here
+//! assess one cause each. A function is named after the condition, but its result is about the cause:
+//!
+//! - `Confirmed`: the condition isn't met, so the driver waits for it.
+//! - `RuledOut`: the condition is met, or doesn't apply.
+//! - `Possible`: the snapshot proves neither.
+//!
+//! The metadata log is the best evidence for registrations. Without it, the number of registered brokers is compared
+//! with the number of brokers in migration mode. A driver that backs off or is stuck can't be observed directly, so
+//! these causes are only confirmed if every earlier cause is ruled out.
 
 use crate::facts::migration_state::{MIGRATING_BROKERS, MIGRATION_STATE};
 use crate::facts::mode::{BROKER_MODE, ZK_MIGRATION_READY, is_registered_in, uses_plain_zookeeper};
@@ -38,22 +50,24 @@ fn confirmed_for_brokers(ids: &[NodeId], singular: &str, plural: &str) -> CauseS
     )
 }
 
+fn confirmed_for_controller(id: NodeId, problem: &str) -> CauseStatus {
+    confirmed(format!("controller {id} {problem}"), vec![Subject::Controller(id)])
+}
+
+/// Whether the controller has the migration flag. `None` if unknown.
+fn migration_flag(view: &ClusterView<'_>, id: NodeId) -> Option<bool> {
+    let flag = ZK_MIGRATION_READY.read(view, Subject::Controller(id)).ok()?;
+    Some(flag.value)
+}
+
 /// The leader must know that every voter is ready. Before 3.7, it learns this from its own connections.
 /// Since 3.7, it checks registrations, but only with `controller.quorum.voters` (observed on 3.9.1).
 pub(crate) fn controllers_ready(view: &ClusterView<'_>, _: Subject) -> CauseStatus {
     let Ok(leader) = view.live_leader() else {
         return CauseStatus::Possible;
     };
-    let flag = |id: NodeId| {
-        ZK_MIGRATION_READY
-            .read(view, Subject::Controller(id))
-            .ok()
-            .map(|flag| flag.value)
-    };
-    let confirm =
-        |id: NodeId, problem: &str| confirmed(format!("controller {id} {problem}"), vec![Subject::Controller(id)]);
-    if flag(leader.id()) == Some(false) {
-        return confirm(leader.id(), "leads without the migration flag");
+    if migration_flag(view, leader.id()) == Some(false) {
+        return confirmed_for_controller(leader.id(), "leads without the migration flag");
     }
     let minor = signals::leaders_minor(view);
     if minor == Some(4) {
@@ -68,25 +82,27 @@ pub(crate) fn controllers_ready(view: &ClusterView<'_>, _: Subject) -> CauseStat
         return CauseStatus::RuledOut("Kafka only checks the active controller");
     }
     let voters = &view.voters;
-    if let Some(id) = voters.iter().find(|id| flag(**id) == Some(false)) {
-        return confirm(*id, "doesn't have the migration flag");
+    if let Some(id) = voters.iter().find(|id| migration_flag(view, **id) == Some(false)) {
+        return confirmed_for_controller(*id, "doesn't have the migration flag");
     }
-    let log = view.log().ok().filter(|_| checks_registrations);
+    let log = view.log();
+    let must_be_registered = level.is_some() && has_configured_voters == Some(true);
+    let must_fetch = matches!(minor, Some(5 | 6));
     for id in voters {
-        match log.as_ref().map(|log| log.controller(*id)) {
-            Some(Some(registration)) if !registration.zk_migration_ready => {
-                return confirm(*id, "is registered without the migration flag");
+        if checks_registrations && let Ok(log) = &log {
+            match log.controller(*id) {
+                Some(registration) if !registration.zk_migration_ready => {
+                    return confirmed_for_controller(*id, "is registered without the migration flag");
+                }
+                None if must_be_registered => return confirmed_for_controller(*id, "isn't registered"),
+                _ => {}
             }
-            Some(None) if level.is_some() && has_configured_voters == Some(true) => {
-                return confirm(*id, "isn't registered");
-            }
-            _ => {}
         }
-        if matches!(minor, Some(5 | 6)) && !is_caught_up(view, *id).is_proven() {
-            return confirm(*id, "doesn't fetch from the leader");
+        if must_fetch && !is_caught_up(view, *id).is_proven() {
+            return confirmed_for_controller(*id, "doesn't fetch from the leader");
         }
     }
-    if voters.iter().all(|id| flag(*id) == Some(true)) {
+    if voters.iter().all(|id| migration_flag(view, *id) == Some(true)) {
         CauseStatus::RuledOut("every voter has the migration flag")
     } else {
         CauseStatus::Possible
@@ -110,9 +126,11 @@ pub(crate) fn metadata_version(view: &ClusterView<'_>, _: Subject) -> CauseStatu
 }
 
 pub(crate) fn a_broker_registered(view: &ClusterView<'_>, _: Subject) -> CauseStatus {
-    match MIGRATING_BROKERS.read(view, Subject::Quorum) {
-        Ok(count) if count.value > 0 => return CauseStatus::RuledOut("a broker is registered"),
-        _ => {}
+    if MIGRATING_BROKERS
+        .read(view, Subject::Quorum)
+        .is_ok_and(|count| count.value > 0)
+    {
+        return CauseStatus::RuledOut("a broker is registered");
     }
     let maybe_migrating = brokers(view, |mode| mode != Some(BrokerMode::Zookeeper));
     let has_brokers = !view.known_brokers.is_empty();
@@ -123,6 +141,7 @@ pub(crate) fn a_broker_registered(view: &ClusterView<'_>, _: Subject) -> CauseSt
     CauseStatus::Possible
 }
 
+/// The brokers that certainly use ZooKeeper without the migration flag.
 fn brokers_behind(view: &ClusterView<'_>) -> Vec<NodeId> {
     view.known_brokers
         .iter()
@@ -133,21 +152,26 @@ fn brokers_behind(view: &ClusterView<'_>) -> Vec<NodeId> {
 
 pub(crate) fn brokers_flagged(view: &ClusterView<'_>, _: Subject) -> CauseStatus {
     let without_flag = brokers_behind(view);
-    let is_uncertain = |mode: Option<BrokerMode>| mode.is_none_or(|mode| mode == BrokerMode::Zookeeper);
     // A registered broker has the migration flag, even if it doesn't report it.
-    let uncertain_count = brokers(view, is_uncertain)
+    let uncertain_count = brokers(view, may_lack_flag)
         .into_iter()
         .filter(|id| !is_registered(view, *id))
         .count();
-    match (without_flag.is_empty(), uncertain_count) {
-        (false, _) => confirmed_for_brokers(
+    if !without_flag.is_empty() {
+        confirmed_for_brokers(
             &without_flag,
             "isn't in migration mode yet",
             "aren't in migration mode yet",
-        ),
-        (true, 0) => CauseStatus::RuledOut("every known broker is in migration mode"),
-        (true, _) => CauseStatus::Possible,
+        )
+    } else if uncertain_count == 0 {
+        CauseStatus::RuledOut("every known broker is in migration mode")
+    } else {
+        CauseStatus::Possible
     }
+}
+
+fn may_lack_flag(mode: Option<BrokerMode>) -> bool {
+    mode.is_none_or(|mode| mode == BrokerMode::Zookeeper)
 }
 
 fn is_registered(view: &ClusterView<'_>, id: NodeId) -> bool {
@@ -203,52 +227,66 @@ pub(crate) fn brokers_fetch(view: &ClusterView<'_>, _: Subject) -> CauseStatus {
             "aren't connected to the controllers",
         );
     }
-    match (all_fetch(view), all_modes_known(view)) {
-        (true, true) if view.log().is_ok() => {
-            CauseStatus::RuledOut("every broker is registered or fetches the metadata log")
-        }
-        (true, true) => CauseStatus::RuledOut("every broker fetches the metadata log"),
-        _ => CauseStatus::Possible,
+    if !all_fetch(view) || !all_modes_known(view) {
+        CauseStatus::Possible
+    } else if view.log().is_ok() {
+        CauseStatus::RuledOut("every broker is registered or fetches the metadata log")
+    } else {
+        CauseStatus::RuledOut("every broker fetches the metadata log")
     }
 }
 
+/// The controllers refuse a broker whose `inter.broker.protocol.version` differs from their `metadata.version`.
 pub(crate) fn protocol_versions(view: &ClusterView<'_>, _: Subject) -> CauseStatus {
     let unregistered_brokers = unregistered(view);
     let level = releases::metadata_version(view);
-    let find_mismatch = |id: &NodeId| {
-        let (version, broker_level) = signals::protocol_version(view, *id)?;
-        let level = level.filter(|level| *level != broker_level)?;
-        let name = level_name(level);
-        Some(format!(
-            "inter.broker.protocol.version of broker {id} is {version}, but metadata.version is {name}"
-        ))
-    };
-    if let Some((proof, id)) = unregistered_brokers
-        .iter()
-        .find_map(|id| find_mismatch(id).zip(Some(*id)))
-    {
-        return confirmed(proof, vec![Subject::Broker(id)]);
+    for id in &unregistered_brokers {
+        if let Some(proof) = protocol_mismatch(view, *id, level) {
+            return confirmed(proof, vec![Subject::Broker(*id)]);
+        }
     }
     if all_registered(view) {
         return CauseStatus::RuledOut("every broker is registered");
     }
-    let is_comparable = |id: &NodeId| level.is_some() && signals::protocol_version(view, *id).is_some();
-    if !unregistered_brokers.is_empty() && unregistered_brokers.iter().all(is_comparable) && all_modes_known(view) {
+    let were_all_compared = !unregistered_brokers.is_empty()
+        && level.is_some()
+        && unregistered_brokers
+            .iter()
+            .all(|id| signals::protocol_version(view, *id).is_some());
+    if were_all_compared && all_modes_known(view) {
         return CauseStatus::RuledOut("inter.broker.protocol.version of every broker matches metadata.version");
     }
-    // A quorum in state NONE refuses every broker. A broker that doesn't fetch hasn't tried to register.
-    let state = MIGRATION_STATE.read(view, Subject::Quorum).map(|state| state.value);
-    match registration_counts(view).filter(|_| view.log().is_err()) {
-        Some((registered, flagged))
-            if registered < flagged
-                && all_fetch(view)
-                && state.is_ok_and(|state| state >= ZkMigrationState::PreMigration) =>
-        {
-            let proof = format!("only {registered} of {flagged} brokers in migration mode could register");
-            confirmed(proof, Vec::new())
-        }
-        _ => CauseStatus::Possible,
+    refused_registrations(view)
+}
+
+/// The proof that the broker's protocol differs from this level of `metadata.version`. `None` if they are equal, or if
+/// either is unknown.
+fn protocol_mismatch(view: &ClusterView<'_>, id: NodeId, level: Option<i16>) -> Option<String> {
+    let (version, broker_level) = signals::protocol_version(view, id)?;
+    let level = level?;
+    if level == broker_level {
+        return None;
     }
+    let name = level_name(level);
+    Some(format!(
+        "inter.broker.protocol.version of broker {id} is {version}, but metadata.version is {name}"
+    ))
+}
+
+/// Without the metadata log, too few registrations show that the controllers refuse a broker.
+fn refused_registrations(view: &ClusterView<'_>) -> CauseStatus {
+    let state = MIGRATION_STATE.read(view, Subject::Quorum).map(|state| state.value);
+    // A quorum in state NONE refuses every broker. A broker that doesn't fetch hasn't tried to register.
+    if let Some((registered, flagged)) = registration_counts(view)
+        && view.log().is_err()
+        && registered < flagged
+        && all_fetch(view)
+        && state.is_ok_and(|state| state >= ZkMigrationState::PreMigration)
+    {
+        let proof = format!("only {registered} of {flagged} brokers in migration mode could register");
+        return confirmed(proof, Vec::new());
+    }
+    CauseStatus::Possible
 }
 
 pub(crate) fn brokers_registered(view: &ClusterView<'_>, _: Subject) -> CauseStatus {
@@ -262,11 +300,11 @@ pub(crate) fn brokers_registered(view: &ClusterView<'_>, _: Subject) -> CauseSta
             return confirmed_for_brokers(&missing, "isn't registered", "aren't registered");
         }
         if !outdated.is_empty() {
-            let (singular, plural) = (
+            return confirmed_for_brokers(
+                &outdated,
                 "is still registered as a KRaft broker",
                 "are still registered as KRaft brokers",
             );
-            return confirmed_for_brokers(&outdated, singular, plural);
         }
     }
     if all_registered(view) {
@@ -276,38 +314,29 @@ pub(crate) fn brokers_registered(view: &ClusterView<'_>, _: Subject) -> CauseSta
     }
 }
 
+/// The driver waits for every broker that has replicas, even if that broker has left the cluster.
 pub(crate) fn assigned_registered(view: &ClusterView<'_>, _: Subject) -> CauseStatus {
     let unknown_brokers = brokers(view, |mode| mode.is_none());
-    let is_responding = |id: &NodeId| BROKER_MODE.read(view, Subject::Broker(*id)).is_ok();
     // Without permission, or in KRaft mode before the metadata migration, a broker shows no topics.
     let assigned = topics::assigned(view).filter(|assigned| !assigned.is_empty());
     let Some(assignments) = assigned else {
-        let missing: Vec<NodeId> = unknown_brokers
-            .into_iter()
-            .filter(|id| !is_registered(view, *id))
-            .collect();
-        return match (missing.is_empty(), &view.declared.brokers) {
-            (false, _) => confirmed_not_responding(&missing),
-            (true, Some(_)) => CauseStatus::RuledOut("every expected broker responds or is registered"),
-            (true, None) => CauseStatus::Possible,
-        };
+        return expected_registered(view, unknown_brokers);
     };
     // Other conditions cover brokers that respond.
     let missing: Vec<NodeId> = assignments
         .keys()
         .copied()
-        .filter(|id| !is_responding(id) && !is_registered(view, *id))
+        .filter(|id| !is_responding(view, *id) && !is_registered(view, *id))
         .collect();
     if missing.is_empty() {
         return CauseStatus::RuledOut("every broker with replicas responds or is registered");
     }
     // A topic shows why Kafka waits for a broker that is no longer in the cluster.
-    let is_unlisted = |id: &&NodeId| !view.known_brokers.contains(id);
-    let unlisted = missing
+    let example = missing
         .iter()
-        .find(is_unlisted)
+        .find(|id| !view.known_brokers.contains(id))
         .and_then(|id| Some((id, assignments.get(id)?.first()?)));
-    match (confirmed_not_responding(&missing), unlisted) {
+    match (confirmed_not_responding(&missing), example) {
         (CauseStatus::Confirmed(proof, subjects), Some((id, topic))) => {
             confirmed(format!("{proof}, and broker {id} has replicas of {topic}"), subjects)
         }
@@ -315,27 +344,56 @@ pub(crate) fn assigned_registered(view: &ClusterView<'_>, _: Subject) -> CauseSt
     }
 }
 
+/// Replaces [`assigned_registered`] if the replicas are unknown. Only `--expect-brokers` can then rule out that a
+/// broker is missing. `unknown_brokers` are the brokers whose mode is unknown.
+fn expected_registered(view: &ClusterView<'_>, unknown_brokers: Vec<NodeId>) -> CauseStatus {
+    let missing: Vec<NodeId> = unknown_brokers
+        .into_iter()
+        .filter(|id| !is_registered(view, *id))
+        .collect();
+    if !missing.is_empty() {
+        confirmed_not_responding(&missing)
+    } else if view.declared.brokers.is_some() {
+        CauseStatus::RuledOut("every expected broker responds or is registered")
+    } else {
+        CauseStatus::Possible
+    }
+}
+
+fn is_responding(view: &ClusterView<'_>, id: NodeId) -> bool {
+    BROKER_MODE.read(view, Subject::Broker(id)).is_ok()
+}
+
 fn confirmed_not_responding(ids: &[NodeId]) -> CauseStatus {
     confirmed_for_brokers(ids, "is not responding", "are not responding")
 }
 
-/// `None` if an earlier condition isn't met, `Some(false)` if one is unknown.
-fn all_met_before(id: &str, view: &ClusterView<'_>, subject: Subject) -> Option<bool> {
+/// The combined state of the conditions that the driver checks before a given one.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum EarlierConditions {
+    AllMet,
+    /// No condition is known to be unmet, but at least one is unknown.
+    Unknown,
+    Unmet,
+}
+
+fn conditions_before(id: &str, view: &ClusterView<'_>, subject: Subject) -> EarlierConditions {
     let earlier_causes = METADATA_MIGRATION_BLOCKERS
         .iter()
         .take_while(|cause| cause.driver_condition.is_none_or(|clause| clause.remedy.id != id));
-    let mut all_met = true;
+    let mut conditions = EarlierConditions::AllMet;
     for cause in earlier_causes {
         match (cause.assess)(view, subject) {
-            CauseStatus::Confirmed(..) => return None,
-            CauseStatus::Possible => all_met = false,
+            CauseStatus::Confirmed(..) => return EarlierConditions::Unmet,
+            CauseStatus::Possible => conditions = EarlierConditions::Unknown,
             CauseStatus::RuledOut(_) => {}
         }
     }
-    Some(all_met)
+    conditions
 }
 
-/// Without the metadata log, the number of registrations is the only evidence.
+/// Assesses a cause that only applies once all brokers are registered. Without the metadata log, the number of
+/// registrations is the only evidence.
 fn only_if_registered(view: &ClusterView<'_>) -> CauseStatus {
     match registration_counts(view) {
         Some((registered, flagged)) if registered < flagged => CauseStatus::RuledOut("a broker isn't registered"),
@@ -343,6 +401,7 @@ fn only_if_registered(view: &ClusterView<'_>) -> CauseStatus {
     }
 }
 
+/// Assesses whether the metadata migration is still running. From 3.6-IV1 on, an open transaction shows that.
 pub(crate) fn copy_ends(view: &ClusterView<'_>, _: Subject) -> CauseStatus {
     let Ok(log) = view.log() else {
         return only_if_registered(view);
@@ -379,6 +438,7 @@ pub(crate) fn zookeeper_login(view: &ClusterView<'_>, subject: Subject) -> Cause
     }
 }
 
+/// Assesses whether the driver only waits for its next poll, which can take [`BACK_OFF_MAX_MS`].
 pub(crate) fn driver_polls(view: &ClusterView<'_>, subject: Subject) -> CauseStatus {
     let Some(elapsed_ms) = signals::since_last_registration(view) else {
         return only_if_registered(view);
@@ -386,16 +446,16 @@ pub(crate) fn driver_polls(view: &ClusterView<'_>, subject: Subject) -> CauseSta
     if elapsed_ms > BACK_OFF_MAX_MS {
         return CauseStatus::RuledOut("the metadata log has not changed for a minute");
     }
-    match all_met_before("driver-polls", view, subject) {
-        Some(true) => {
+    match conditions_before("driver-polls", view, subject) {
+        EarlierConditions::AllMet => {
             let elapsed = elapsed_ms.max(0) / 1000;
             confirmed(
                 format!("Kafka checks the brokers only once a minute (last change: {elapsed} s ago)"),
                 Vec::new(),
             )
         }
-        Some(false) => CauseStatus::Possible,
-        None => CauseStatus::RuledOut("another condition isn't met"),
+        EarlierConditions::Unknown => CauseStatus::Possible,
+        EarlierConditions::Unmet => CauseStatus::RuledOut("another condition isn't met"),
     }
 }
 
@@ -405,16 +465,16 @@ pub(crate) fn driver_stalled(view: &ClusterView<'_>, subject: Subject) -> CauseS
 
 /// Whether the driver does nothing, although every condition before this one is met.
 fn stalled(id: &str, view: &ClusterView<'_>, subject: Subject) -> CauseStatus {
-    match (
-        all_met_before(id, view, subject),
-        signals::since_last_registration(view),
-    ) {
-        (None, Some(_)) => CauseStatus::RuledOut("another condition isn't met"),
-        (Some(true), Some(elapsed_ms)) if elapsed_ms > BACK_OFF_MAX_MS => confirmed(
+    let earlier = conditions_before(id, view, subject);
+    let Some(elapsed_ms) = signals::since_last_registration(view) else {
+        return only_if_registered(view);
+    };
+    match earlier {
+        EarlierConditions::Unmet => CauseStatus::RuledOut("another condition isn't met"),
+        EarlierConditions::AllMet if elapsed_ms > BACK_OFF_MAX_MS => confirmed(
             format!("Kafka's migration driver has been stuck for {} s", elapsed_ms / 1000),
             Vec::new(),
         ),
-        (_, None) => only_if_registered(view),
-        _ => CauseStatus::Possible,
+        EarlierConditions::AllMet | EarlierConditions::Unknown => CauseStatus::Possible,
     }
 }
