@@ -1,4 +1,4 @@
-//! What kraft-check answers, with a folder for each subject. The command line, its help, MCP and `explain` read [`GATES`].
+//! What kraft-check answers, with a folder for each area. The command line, its help, MCP and `explain` read [`GATES`].
 
 pub(crate) mod cold_start;
 pub mod doctor;
@@ -44,7 +44,7 @@ use crate::rules::restarts::interruptions::{INTERRUPTIONS_CHECKED, NO_TOPIC_INTE
 use crate::rules::restarts::turn::STEP_RESTARTS;
 use crate::rules::server_file::checks as server_file;
 
-/// In the order of the help.
+/// All gates, in the order in which the help lists them.
 pub static GATES: &[&Gate] = &[
     &migration::gates::QUORUM_PROVISIONED,
     &migration::gates::BROKERS_IN_MIGRATION,
@@ -79,7 +79,7 @@ pub fn every_stage() -> impl Iterator<Item = &'static Stage> {
     STAGES.iter().copied().chain([&QUORUM_DYNAMIC])
 }
 
-/// Every check of a stage, of health and of a gate, once. A guard stands for a check with its id.
+/// Every check of a stage, of health and of a gate, once. A check that has the id of a guard is left out.
 pub fn every_check() -> Vec<&'static Check> {
     let of_stages = STAGES
         .iter()

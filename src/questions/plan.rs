@@ -34,7 +34,7 @@ use crate::rules::lasting::{is_in_force, lasting_checks};
 use crate::rules::migration::reversibility::{Rollback, rollback};
 use crate::rules::restarts::permission::gate_restart;
 
-/// What only the operator knows.
+/// The durations of the soak period and of one restart, which only the operator knows.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Times {
     pub soak: Option<Duration>,
@@ -117,7 +117,8 @@ pub fn plan(snapshot: &Snapshot, times: Times) -> Report {
     )
 }
 
-/// All that the next gate requires, and what is known to fail in the later ones. A step that is due isn't an obstacle.
+/// The obstacles are all that the next gate requires, and what is known to fail in the later gates. A step that is due
+/// isn't an obstacle.
 fn obstacles(remaining: &[&'static Step], evaluator: &Evaluator<'_>) -> Vec<CheckResult> {
     let Some((next, later)) = remaining.split_first() else {
         return Vec::new();

@@ -93,7 +93,7 @@ static RESTART: Step = Step {
     ..Step::new("restart a node")
 };
 
-/// No restart cures this danger, and that of a controller does the harm.
+/// No restart cures outdated controllers, and it is the start of such a controller that does the harm.
 const CONTROLLERS_CURRENT: Check = Check {
     id: "controllers-current",
     span: Span::Only(Moment::Start),
@@ -154,7 +154,7 @@ static KRAFT_BROKER_HANDS_OVER: Condition = applies(
     },
 );
 
-/// Those that can lead partitions, which includes a listed broker that this host can't query.
+/// The stopping brokers that can lead partitions. That includes a listed broker that this host can't query.
 fn stopping_brokers(view: &ClusterView<'_>) -> impl Iterator<Item = NodeId> {
     let ids = view
         .proposal

@@ -207,7 +207,7 @@ struct Process<'a> {
     directories: Vec<&'a str>,
 }
 
-/// The brokers and the voters.
+/// The process of each broker and of each voter.
 fn processes<'a>(view: &ClusterView<'a>) -> Result<BTreeMap<Subject, Process<'a>>, Box<Unavailable>> {
     let (log, leader) = (view.log()?, view.live_leader()?);
     let brokers = log.records.brokers.iter().map(|broker| {

@@ -26,7 +26,7 @@ pub const SHORT_PAUSE: Duration = Duration::from_millis(500);
 const PROBES_PER_PAUSE: u32 = 5;
 /// The longest backoff while no node responds. A longer `--interval` takes precedence.
 pub const BACK_OFF_MAX: Duration = Duration::from_secs(5);
-/// In intervals. A longer gap between two probes restarts the stable time.
+/// A gap between two probes that is longer than this many intervals restarts the stable time.
 const GAP_INTERVALS: u32 = 3;
 /// The tolerance for late wake-ups on a busy machine. Longer delays don't count as stable time.
 pub const WAKES_LATE_MAX: Duration = Duration::from_millis(500);
@@ -37,7 +37,7 @@ const JITTER_LEAST: f64 = 0.8;
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Rules {
-    /// For the whole wait.
+    /// The time limit for the whole wait.
     pub timeout: Duration,
     /// The pause between two probes.
     pub interval: Duration,

@@ -6,7 +6,7 @@ use crate::probe::snapshot::{Depth, Error, ErrorKind, Node};
 
 pub(crate) const METADATA: &str = "Metadata";
 
-/// Reads the metadata log. Optional if metrics endpoints report the migration state.
+/// The request that reads the metadata log. It is optional if metrics endpoints report the migration state.
 pub(crate) const LOG: &str = "Fetch";
 
 #[derive(Debug)]
@@ -64,7 +64,7 @@ fn attempt<T>(result: &Result<T, Error>) -> Attempt<'_> {
     }
 }
 
-/// Most important first.
+/// The permissions, with the most important one first.
 pub static PERMISSIONS: [Permission; 6] = [
     Permission {
         operation: "Describe",

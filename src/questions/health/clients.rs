@@ -15,7 +15,7 @@ use crate::rules::documentation;
 use crate::rules::manual_steps::{ADVERTISED, REPLICATION_FACTORS};
 use crate::rules::settings::reported::configs;
 
-/// Only a warning, because a new cluster starts one broker at a time.
+/// This is only a warning, because a new cluster starts one broker at a time.
 pub(crate) const TOO_FEW_BROKERS: Notice = Notice {
     id: "too-few-brokers",
     bearing: Bearing::Effect,
@@ -35,7 +35,7 @@ pub(crate) const TOO_FEW_BROKERS: Notice = Notice {
     documentation: documentation::BROKER_SETTINGS,
 };
 
-/// Includes brokers that are down, because a lower setting is the wrong cure for them.
+/// The count includes brokers that are down, because lowering a setting is the wrong fix for an outage.
 fn count_brokers(view: &ClusterView<'_>) -> usize {
     let assigned = view
         .topics()
@@ -123,7 +123,8 @@ pub(crate) const SAME_ADVERTISED_ADDRESS: Notice = Notice {
     documentation: documentation::LISTENERS,
 };
 
-/// Entries such as `OUT://host:9092`. Kafka replaces an empty host by the name of the machine, and port 0 by a free one.
+/// The advertised listeners, such as `OUT://host:9092`. Kafka replaces an empty host by the name of the machine, and
+/// port 0 by a free one.
 fn advertised(configs: &Configs) -> impl Iterator<Item = &str> {
     let entries = configs
         .value(ADVERTISED_LISTENERS)

@@ -92,7 +92,7 @@ impl Inquiry for ClusterHealth {
     fn summarize(&self, case: &Case<'_>, Judgement { verdict, problems }: &Judgement) -> Summary {
         let clause = match verdict {
             Verdict::Complete => {
-                // A cluster stays finalized for the rest of its life.
+                // A cluster stays finalized for the rest of its life, so the summary doesn't mention that state.
                 let state = metadata_state(case.view()).filter(|state| *state != MetadataState::Finalized);
                 with_state(Clause::new(describe(case.view())), state)
             }

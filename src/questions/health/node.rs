@@ -94,7 +94,7 @@ const HAS_ID: Signal<bool> = signal("node id", |view, subject| {
     }
 });
 
-/// The snapshot can have other nodes.
+/// Judges only `node`, even if the snapshot also has other nodes.
 pub fn node_health(node: Subject, snapshot: &Snapshot) -> Report {
     let evaluator = &Evaluator::new(snapshot);
     let view = &evaluator.view;

@@ -51,7 +51,7 @@ pub(crate) const SETTINGS_DIFFER: Notice = Notice {
     documentation: documentation::MIGRATION,
 };
 
-/// Such topics keep their single replica after the controller has got the setting.
+/// Topics that were created with one replica keep it, even after the controller has got the missing setting.
 pub(crate) const TOPICS_WITH_ONE_REPLICA: Notice = Notice {
     id: "topics-with-one-replica",
     bearing: Bearing::Effect,

@@ -20,7 +20,7 @@ pub(crate) fn make_dynamic(view: &ClusterView<'_>, _: Subject) -> Vec<ToolComman
     vec![ToolCommand::new(Tool::Features, bootstrap_server(view)).args(["upgrade", "--feature", "kraft.version=1"])]
 }
 
-/// The addresses stay the same.
+/// Replaces `controller.quorum.voters` with `controller.quorum.bootstrap.servers`. The addresses stay the same.
 pub(crate) fn replace_static_list(view: &ClusterView<'_>, node: Subject) -> ConfigChange {
     let own = configs(view, node).ok().and_then(|(configs, _)| configs.value(VOTERS));
     let without_id = |voter: &str| {
@@ -38,7 +38,7 @@ pub(crate) fn replace_static_list(view: &ClusterView<'_>, node: Subject) -> Conf
     }
 }
 
-/// Keeps the other entries, because a combined node doesn't start without the listeners of its broker.
+/// The change keeps the other advertised listeners, because a combined node doesn't start without those of its broker.
 pub(crate) fn advertise_listed_address(view: &ClusterView<'_>, controller: Subject) -> ConfigChange {
     let value = controller_id(controller).ok().and_then(|id| {
         let (name, listed) = (listener_name(view), listed_address(view, id)?);
@@ -189,7 +189,8 @@ pub(crate) fn format_observer(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCom
     vec![format_storage(view, "FILE").arg("--no-initial-controllers")]
 }
 
-/// A static quorum has no observers among its controllers.
+/// Only a dynamic quorum gets the command for an observer, because a static quorum has no observers among its
+/// controllers.
 pub(crate) fn format_again(view: &ClusterView<'_>, controller: Subject) -> Vec<ToolCommand> {
     if is_dynamic(view).is_proven() {
         return format_observer(view, controller);

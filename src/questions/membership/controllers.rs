@@ -143,7 +143,7 @@ fn apply<const N: usize>(remedies: [Option<&Remedy>; N], query: &GateQuery<'_>) 
     actions.map(|action| action.explained_by(GUIDE)).collect()
 }
 
-/// A single action needs no number.
+/// Numbers the actions, unless there is only one.
 fn number(mut actions: Vec<Action>) -> Vec<Action> {
     let count = actions.len();
     for (index, action) in actions.iter_mut().enumerate().filter(|_| count > 1) {
@@ -154,7 +154,7 @@ fn number(mut actions: Vec<Action>) -> Vec<Action> {
 
 pub(crate) const STOP_CONTROLLER: Remedy = Remedy::new("stop-controller", "Stop {nodes}.").stops(Pace::InTurn);
 
-/// A voter looks the same before and after its replacement.
+/// A voter looks the same before and after its replacement, so the advice covers both cases.
 const STOP_UNLESS_REPLACED: Remedy = Remedy {
     advice: "If you have just replaced {nodes}, you are done, because it votes. Otherwise, stop {nodes}.",
     ..STOP_CONTROLLER.when(When::NotReplacedYet)
@@ -179,7 +179,7 @@ pub(crate) const ADD_VOTER: Remedy = Remedy::new(
 )
 .commands(add_voter);
 
-/// For a controller that keeps its id and its address.
+/// The remedy for a controller that keeps its id and its address.
 pub(crate) const FORMAT_AGAIN: Remedy = Remedy::new(
     "format-again",
     "Format an empty directory with {command}, and start {nodes} with its former properties file \
@@ -248,7 +248,7 @@ pub static REMOVE_CONTROLLER: Step = Step {
     ..Step::new("remove {node}")
 };
 
-/// Also for a static quorum, so this works during a migration.
+/// This step also supports a static quorum, so it works during a migration.
 pub static REPLACE_CONTROLLER: Step = Step {
     checks: &[
         NOT_A_BROKER,
@@ -280,7 +280,7 @@ pub static REPLACE_CONTROLLER: Step = Step {
     ..Step::new("replace {node}")
 };
 
-/// For every gate that prints a format command for a node that might be a broker, too.
+/// Every gate needs this check if it prints a format command for a node that might also be a broker.
 const NO_LAST_REPLICA: Check = check(Definition {
     id: "no-last-replica",
     scope: Controllers,

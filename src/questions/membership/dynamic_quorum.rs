@@ -1,4 +1,4 @@
-//! Commands can add and remove controllers (KIP-853).
+//! The stage of a dynamic quorum, in which commands can add and remove controllers (KIP-853).
 
 use crate::facts::measured;
 use crate::facts::subject::Subject;
@@ -72,7 +72,7 @@ pub static QUORUM_DYNAMIC: Stage = Stage {
     milestone: None,
 };
 
-/// Also for the last step of an upgrade, which makes the quorum dynamic.
+/// The last step of an upgrade also has this check, because that step makes the quorum dynamic.
 pub(crate) const ADDRESS_ADVERTISED: Check = check(Definition {
     id: "address-advertised",
     scope: Controllers,
@@ -117,7 +117,7 @@ static BECOMES_DYNAMIC: Condition = applies("while the quorum is static and can 
     )
 });
 
-/// Before that, `controller-knows-voters` requires the list.
+/// Until the quorum can become dynamic, `controller-knows-voters` requires the static list of voters.
 pub(crate) const NAME_KNOWN: Check = CONTROLLERS_HAVE_NAME.when(&BROKER_NEEDS_NAME);
 
 static BROKER_NEEDS_NAME: Condition = applies(

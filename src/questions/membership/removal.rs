@@ -1,4 +1,4 @@
-//! What the gates share that take a node out of the cluster.
+//! What is shared by the gates that take a node out of the cluster.
 
 use crate::facts::measured;
 use crate::facts::subject::Subject;

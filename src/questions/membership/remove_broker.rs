@@ -90,7 +90,7 @@ static REMOVE_BROKER: Step = Step {
     ..Step::new("remove {node}")
 };
 
-/// For a combined node that still votes.
+/// The step for a combined node that is still a voter.
 static REMOVE_NODE: Step = Step {
     done: &[UNREGISTERED, EMPTY, LEFT_QUORUM],
     checks: &[
@@ -113,7 +113,7 @@ static IS_DOWN: Condition = applies("while the broker is down", |view, node| {
     measured(view.life(node).may_have_failed(), None)
 });
 
-/// The controllers must accept the commands.
+/// The quorum is needed because the controllers must accept the commands of the removal.
 static NEEDS_QUORUM: Condition = applies(
     "once a broker uses the controllers, if this host reaches them",
     |view, _| {
@@ -183,7 +183,7 @@ const EMPTY: Check = check(Definition {
     remedy: MOVE_REPLICAS,
 });
 
-/// The replicas of a partition are on different brokers.
+/// Each replica of a partition needs its own broker, so enough brokers must remain.
 const OTHERS_SUFFICE: Signal<bool> = signal("enough other brokers for the replicas", |view, subject| {
     let id = broker_id(subject)?;
     let (responses, failure) = reported_topics(view);
@@ -280,7 +280,8 @@ const FITS: Check = check(Definition {
 })
 .optional();
 
-/// Whether the registration will outlive the broker. It doesn't in ZooKeeper.
+/// Whether the broker has a registration that will outlive it. A registration in ZooKeeper ends with the broker's
+/// session.
 fn is_registered_in_kraft(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
     match view.log() {
         _ if view.phase() == Phase::OnZookeeper => measured(false, None),
@@ -409,7 +410,7 @@ fn steps(query: &GateQuery<'_>) -> Vec<Action> {
     actions
 }
 
-/// Replicas only move if they have a place, and if a controller works.
+/// Replicas can only move if another broker can take them, and if a controller works.
 fn preparations(query: &GateQuery<'_>, refusal: Refusal<'_>) -> Vec<Action> {
     let needed = [REPLACEABLE.id, ZOOKEEPER_RUNS.id, QUORUM_HAS_LEADER.id];
     let mut results = refusal.results.iter().filter(|it| needed.contains(&it.check.id));

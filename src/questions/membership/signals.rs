@@ -10,7 +10,7 @@ use crate::facts::{Measurement, Signal, controller_id, measured, node_id, respon
 use crate::probe::snapshot::{Configs, Endpoint, ErrorKind, NodeId};
 use crate::rules::settings::reported::VOTERS;
 
-/// Hosts often have the id of their broker.
+/// Hosts are often numbered like their broker, so operators can pass the id of a broker by mistake.
 pub const IS_NO_BROKER: Signal<bool> = signal("id that no broker has", |view, subject| {
     let id = controller_id(subject)?;
     measured(!view.known_brokers.contains(&id) || roles(view, id).is_controller, None)

@@ -3,7 +3,7 @@
 use crate::framework::question::{Question, QuestionKind};
 use crate::framework::remedy::Remedy;
 
-/// In this order.
+/// The tasks that remain, in the order in which to do them.
 pub(crate) const CLEAN_UP: &[&str] = &[
     "Find what else uses ZooKeeper, such as other clusters, Cruise Control or scripts with --zookeeper.",
     "Take a last backup of ZooKeeper's data. It is only a record, and can't undo the finalization.",

@@ -9,7 +9,7 @@ use crate::report::Verdict;
 use crate::report::comparison::{Comparison, Counterpart};
 use crate::rules::content::with_zookeeper;
 
-/// Only an open gate says why it has compared nothing. A closed one has more urgent things to say.
+/// Only an open gate explains why it has compared nothing. A closed gate has more urgent problems to report.
 pub(crate) fn comparison_with_zookeeper(query: &GateQuery<'_>, verdict: Verdict) -> Addendum {
     let view = query.view();
     let is_dual_write = MIGRATION_STATE

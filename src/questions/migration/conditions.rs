@@ -41,7 +41,7 @@ pub(crate) static CONTROLLERS_CONFIGURED: Condition = Condition {
     })
 };
 
-/// Later, a closed gate would leave the rolling restart half done.
+/// These checks stop applying after the first broker, because a closed gate would leave the rolling restart half done.
 pub(crate) static BEFORE_FIRST_BROKER: Condition = applies(
     "to brokers that respond, before the first one is in migration mode",
     |view, broker| {

@@ -14,7 +14,7 @@ use crate::rules::brokers::control::BROKER_FOLLOWS_QUORUM;
 use crate::rules::migration::remedies::ROLL_BACK;
 use crate::rules::quorum::leader::LEADER_STAYS;
 
-/// Only a person knows the direction.
+/// Replaces or qualifies steps towards KRaft if a rollback might have begun, because only a person knows the direction.
 pub(crate) fn forward_or_back(actions: Vec<Action>, view: &ClusterView<'_>) -> Vec<Action> {
     if !actions.iter().any(is_towards_kraft) {
         return actions;

@@ -44,7 +44,7 @@ const fn expected_clause(id: &'static str, advice: &'static str) -> DriverCondit
     }
 }
 
-/// In the order in which the driver checks them.
+/// The possible causes, in the order in which the driver checks its conditions.
 pub(crate) static METADATA_MIGRATION_BLOCKERS: &[Cause] = &[
     Cause {
         text: "the controller quorum was first started without the migration flag",

@@ -83,7 +83,8 @@ pub(crate) const MOVE_ALERTS: &str = "Collect the metrics of the controllers, to
     kafka.controller, such as ActiveControllerCount and OfflinePartitionsCount, move to them with \
     the metadata migration.";
 
-/// One action for each controller in `-C`, or one with placeholders. With a file, only for its controller.
+/// One action for each controller in `-C`, or one action with placeholders. With a properties file, only the controller
+/// of that file gets an action.
 pub(crate) fn provision(view: &ClusterView<'_>) -> Vec<Action> {
     let move_alerts = || [Caution::background("move-alerts", MOVE_ALERTS)];
     let configured = view.probe.nodes_of(NodeKind::Controller);

@@ -88,7 +88,7 @@ pub(crate) const PROTOCOL_NOT_COMPARED: Notice = Notice {
     documentation: documentation::MIGRATION,
 };
 
-/// Closes no gate, because the restart in migration mode sets the id.
+/// A generated id closes no gate, because the restart in migration mode sets the id.
 pub(crate) const BROKER_ID_GENERATED: Notice = Notice {
     id: "broker-id-generated",
     bearing: Bearing::Requirement("file-is-valid"),

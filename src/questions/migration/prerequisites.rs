@@ -129,7 +129,8 @@ fn raise_protocol(view: &ClusterView<'_>, _: Subject) -> ConfigChange {
     }
 }
 
-/// Otherwise, `protocol-understood` fails, and the other brokers must lower their version.
+/// If a broker doesn't understand the highest version, `protocol-understood` fails instead, and the other brokers must
+/// lower their version.
 static HIGHEST_IS_UNDERSTOOD: Condition = applies(
     "to ZooKeeper brokers, if all brokers understand the highest version",
     |view, node| {
@@ -140,7 +141,7 @@ static HIGHEST_IS_UNDERSTOOD: Condition = applies(
     },
 );
 
-/// Otherwise, the upgrade comes first, and changes the rest.
+/// A release that can't migrate must be upgraded first, and that upgrade changes the other prerequisites.
 static CAN_MIGRATE: Condition = Condition {
     // `release-can-migrate` reports why the condition is unknown.
     is_reported_elsewhere: true,

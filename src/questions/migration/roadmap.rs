@@ -36,7 +36,7 @@ use crate::rules::settings::changes::{controller_listener, join_quorum, quorum_m
 use crate::rules::settings::kraft_mode::{leave_zookeeper, move_to_kraft, without_zookeeper};
 use crate::rules::settings::reported::{BOOTSTRAP_SERVERS, VOTERS, broker_configs};
 
-/// For the count of restarts, until `-C` names the controllers.
+/// The number of controllers that the count of restarts assumes until `-C` names them.
 const USUAL_CONTROLLERS: usize = 3;
 
 const FINALIZE_PLANNED: Remedy = Remedy {
@@ -51,7 +51,8 @@ pub(crate) struct Planner<'a> {
     brokers: Vec<Subject>,
     /// The file that the first gate prints. `None` once the controllers exist.
     planned_controller: Option<Configs>,
-    /// By the brokers that restart. Most steps restart all of them, and finding the topics takes a look at every replica.
+    /// A cache of the interrupted topics, keyed by the brokers that restart. Most steps restart all brokers, and
+    /// finding the topics takes a look at every replica.
     interrupted: BTreeMap<Vec<Subject>, InterruptedTopics>,
 }
 
@@ -84,7 +85,7 @@ impl<'a> Planner<'a> {
         }
     }
 
-    /// Once one step remains, all later ones do.
+    /// The remaining steps. If a step remains, all later steps remain too.
     pub(crate) fn steps(&mut self) -> Vec<PlannedStep> {
         if !self.view.any_response() {
             return Vec::new();
@@ -301,7 +302,7 @@ impl<'a> Planner<'a> {
         self.planned_controller.as_ref().or_else(|| quorum_member(&self.view))
     }
 
-    /// Those that no node has used before the metadata migration.
+    /// The connections that the migration needs, and that no node has used before the metadata migration.
     pub(crate) fn connections(&self) -> Vec<NeededConnection> {
         let (controller, broker) = (self.controller(), broker_configs(&self.view).ok());
         let of_broker = |name| broker.and_then(|configs| configs.value(name));

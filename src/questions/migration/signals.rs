@@ -15,7 +15,7 @@ use crate::rules::quorum::lag::is_caught_up;
 use crate::rules::restarts::turn::{HasTaken, broker_progress, declared_brokers, queue, registered_brokers, turn};
 use crate::rules::settings::reported::configs;
 
-/// Kafka 3.4 or later.
+/// Whether the node runs Kafka 3.4 or later.
 pub const RELEASE_CAN_MIGRATE: Signal<bool> = signal("release that can migrate", |view, subject| {
     let node = view.node(subject)?;
     let release = node.versions().and_then(ApiVersions::release_before_migration);
@@ -23,7 +23,8 @@ pub const RELEASE_CAN_MIGRATE: Signal<bool> = signal("release that can migrate",
     Ok(Measurement::new(release.is_none(), evidence).with_examples(release.map(|release| format!("Kafka {release}"))))
 });
 
-/// Also true if someone has accepted the defects.
+/// Before Kafka 3.7, the migration loses or damages some metadata. The signal is also true if the operator has accepted
+/// that.
 pub const RELEASE_KEEPS_METADATA: Signal<bool> = signal("release that migrates all metadata", |view, subject| {
     let node = view.node(subject)?;
     let can_migrate = |api_versions: &&ApiVersions| api_versions.release_before_migration().is_none();
@@ -40,7 +41,7 @@ pub const RELEASE_KEEPS_METADATA: Signal<bool> = signal("release that migrates a
     Ok(Measurement::new(is_safe, evidence).with_examples(defect))
 });
 
-/// `inter.broker.protocol.version` is 3.4 or later. Kafka 3.8.1 and 3.9 need 3.6 (KAFKA-17457).
+/// Whether `inter.broker.protocol.version` is 3.4 or later. Kafka 3.8.1 and 3.9 need 3.6 (KAFKA-17457).
 pub const PROTOCOL_ALLOWS_MIGRATION: Signal<bool> = signal(
     "inter.broker.protocol.version that allows the migration",
     |view, subject| {

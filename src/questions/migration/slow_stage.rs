@@ -55,5 +55,5 @@ pub(crate) fn slow_stage(stage: StageStatus, slow_after: Duration, view: &Cluste
     })
 }
 
-/// The problem of a stage that takes longer than `--slow-after`.
+/// The id of the problem for a stage that takes longer than `--slow-after`.
 pub const SLOW_STAGE: &str = "stage-slow";

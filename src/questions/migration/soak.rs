@@ -27,7 +27,7 @@ use crate::rules::migration::attempt::has_broker_returned;
 #[derive(Debug, Clone)]
 pub struct SoakPeriod {
     required: Duration,
-    /// Shows that all brokers ran KRaft.
+    /// A snapshot which shows that all brokers ran KRaft.
     proof: Arc<Snapshot>,
     began: Timestamp,
     pub cluster_id: String,
@@ -102,7 +102,7 @@ impl SoakPeriod {
     }
 }
 
-/// Gets a view whose earlier one is the proof.
+/// This notice is evaluated on a view whose earlier probe is the proof of the soak period.
 pub(crate) const ATTEMPT_NOT_CHECKED: Notice = Notice {
     id: "soak-attempt-not-checked",
     bearing: Bearing::Effect,

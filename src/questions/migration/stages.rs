@@ -13,7 +13,7 @@ use crate::questions::migration::stages::brokers_migrated::BROKERS_MIGRATED;
 use crate::questions::migration::stages::finalized::FINALIZED;
 use crate::questions::migration::stages::quorum_provisioned::QUORUM_PROVISIONED;
 
-/// In the order of a migration.
+/// The stages, in the order of a migration.
 pub static STAGES: &[&Stage] = &[
     &QUORUM_PROVISIONED,
     &BROKERS_IN_MIGRATION,

@@ -16,7 +16,7 @@ use crate::rules::cluster_id::OTHER_CLUSTER;
 use crate::rules::replicas::stray_records::NO_REPLACED_PARTITION;
 use crate::rules::server_file::NextFile;
 
-/// Empty without `--server-properties`.
+/// The results of the checks of a node's properties file. Empty without `--server-properties`.
 pub(super) struct FileDiagnosis {
     pub(super) results: Vec<CheckResult>,
     /// Whether something else comes first, because a repair of the file wouldn't help or could do harm.
@@ -31,7 +31,7 @@ impl FileDiagnosis {
         results.extend(file.map(|file| evaluate_subject(&NO_REPLACED_PARTITION, view, file.node)));
         waive_accepted(&mut results, view);
         if file.is_some_and(|file| file.trial.is_running) {
-            // A doubt is about the next start, which a gate checks.
+            // The node is running, so an unknown result only matters for its next start, which a gate checks.
             results
                 .iter_mut()
                 .filter(|it| it.finding.status == FindingStatus::Unknown)
@@ -82,7 +82,7 @@ impl FileDiagnosis {
         }
     }
 
-    /// `None` if the advice for the cluster stands.
+    /// The actions that repair the file. `None` if the advice for the cluster applies instead.
     pub(super) fn repairs(&self, case: &Case<'_>) -> Option<Vec<Action>> {
         let mut actions = merge_remedies(
             self.results.iter().filter(|it| it.closes_gate() && !self.is_secondary),

@@ -18,7 +18,7 @@ use crate::rules::zookeeper::commands::{ELECTIONS_MAX, epoch_above, zookeeper_sh
 /// The default of `reserved.broker.max.id`. A ZooKeeper broker refuses a higher id while it could generate one.
 const RESERVED_ID_MAX: NodeId = 1_000;
 
-/// For a broker that is down. Its file can be that of any mode, so the result doesn't depend on it.
+/// The change for a broker that is down. Its file can be that of any mode, so the result doesn't depend on the file.
 pub(crate) fn start_in_rollback(view: &ClusterView<'_>, id: NodeId) -> ConfigChange {
     let mut change = return_to_migration_mode(view, Subject::Broker(id));
     change.rename.clear();
@@ -38,7 +38,7 @@ pub(crate) fn start_in_rollback(view: &ClusterView<'_>, id: NodeId) -> ConfigCha
     change
 }
 
-/// For a broker in migration mode that leaves the migration.
+/// The change for a broker in migration mode that leaves the migration.
 pub(crate) fn return_to_zookeeper(view: &ClusterView<'_>, broker: Subject) -> ConfigChange {
     let mut change = ConfigChange {
         remove: vec![MIGRATION_FLAG, VOTERS, CONTROLLER_LISTENERS],

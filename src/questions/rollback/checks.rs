@@ -43,7 +43,7 @@ use crate::rules::restarts::turn::turn_check;
 use crate::rules::settings::zookeeper_mode::return_to_migration_mode;
 use crate::rules::zookeeper::sessions::{BROKER_HAS_SESSION, RENEW_TOGETHER};
 
-/// For a cluster whose next step is unknown.
+/// This check keeps the gate from opening while the next step of the rollback is unknown.
 pub(super) const STEP_KNOWN: Check = check(Definition {
     id: "rollback-step-known",
     scope: Quorum,
@@ -217,10 +217,11 @@ pub(super) const ALL_CONTROLLERS_STOPPED: Check = check(Definition {
     "Make sure that every controller is stopped or its host is off, and that it never starts again with its data.",
 ));
 
-/// Stopping them is part of the step, unless this host can't tell whether they are running.
+/// Stopping the controllers is part of the step, so this check only applies if this host can't tell whether they are
+/// running.
 pub(super) const NO_CONTROLLER_HIDDEN: Check = ALL_CONTROLLERS_STOPPED.when(&NO_CONTROLLER_RESPONDS);
 
-/// Without sessions, the cluster would stay without a controller.
+/// If no broker has a session in ZooKeeper, the cluster would stay without a controller.
 pub(super) const BROKER_CAN_TAKE_OVER: Check = BROKER_HAS_SESSION
     .when(&NEEDS_SESSION)
     .unless(lacks_working_controller, RENEW_TOGETHER);

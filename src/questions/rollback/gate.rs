@@ -115,13 +115,13 @@ const fn step(text: &'static str) -> Step {
     }
 }
 
-/// Never open, because its check is unknown.
+/// The gate never opens for this step, because the result of `STEP_KNOWN` is unknown.
 static UNKNOWN_STEP: Step = Step {
     checks: &[STEP_KNOWN, ZOOKEEPER_HAS_CLUSTER],
     ..step("take the next step of the rollback")
 };
 
-/// Never open either. Without a migration, the way back is the remedy of this check.
+/// The gate never opens for this step. Without a migration, the remedy of `TOPICS_MIGRATED` describes the rollback.
 static UNDO_MOVE: Step = Step {
     checks: &[TOPICS_MIGRATED],
     turn: None,
@@ -265,7 +265,7 @@ static LEAVE_MIGRATION: Step = Step {
     ..step("take the last step of the rollback: restart the brokers without the migration flag")
 };
 
-/// No known broker has the migration flag any more.
+/// The step once no known broker has the migration flag any more.
 static FINISH: Step = Step {
     done: &[
         BROKER_LEFT_MIGRATION,

@@ -63,10 +63,10 @@ pub(super) const SAVE_CHANGES: Remedy = Remedy::new(
 .on(Targets::Nobody)
 .when(When::TopicsNeeded);
 
-// In `status`, these are only problems, because the migration can continue.
+// These failures block a rollback. In `status`, they are only problems, because the migration can continue.
 const BLOCKS: Failure = Failure::Blocker(Severity::Error);
 
-/// It can't be accepted, because the repair needs no more than the rollback does, and loses nothing.
+/// This risk can't be accepted, because the repair needs no more than the rollback does, and loses nothing.
 pub(super) const NOT_RESTORED: Check = ZOOKEEPER_NOT_RESTORED.when(&BROKERS_FOLLOW_QUORUM);
 
 static BROKERS_FOLLOW_QUORUM: Condition =
@@ -95,7 +95,7 @@ pub(super) const HAS_PARTITIONS: Check = Check {
     "Partitions without a znode can lose their records.",
 ));
 
-/// Also fails during a large change, because an unconfirmed result would skip this check.
+/// This check also fails during a large change, because an unconfirmed result would skip it.
 pub(super) const DUAL_WRITE_CONTINUES: Check = Check {
     failure: BLOCKS,
     assertion: DUAL_WRITE_ACTIVE.is(true),

@@ -34,7 +34,8 @@ pub const ROLLBACK_STEP_KNOWN: Signal<bool> = signal("next step in a rollback", 
     measured(true, None)
 });
 
-/// A person who has read the znodes by hand has found them.
+/// If the znodes can't be read and a person has checked them by hand, a KRaft controller is assumed to own
+/// `/controller`.
 pub const WITHOUT_KRAFT_CONTROLLER: Signal<bool> = signal("no KRaft controller in ZooKeeper", |view, _| {
     match znodes(view, "/controller") {
         Ok((znodes, evidence)) => measured(!belongs_to_controllers(znodes), evidence),
@@ -78,7 +79,8 @@ pub const STATE_FOR_ROLLBACK: Signal<ZkMigrationState> = signal("ZkMigrationStat
 
 const METADATA_LOST: &str = "the controllers have lost their metadata log";
 
-/// In records. `None` without a KRaft broker, or if `/migration` has no offset.
+/// How many records ZooKeeper is behind the KRaft brokers. `None` without a KRaft broker, or if `/migration` has no
+/// offset.
 fn lag_behind_brokers(view: &ClusterView<'_>) -> Option<u64> {
     let written = znodes(view, "/migration").ok()?.0.written_offset()?;
     let applied = view
@@ -108,7 +110,7 @@ pub(super) fn are_changes_at_stake(view: &ClusterView<'_>) -> bool {
         || !is_waiting && !is_controlled_by(view, Control::Broker).is_proven()
 }
 
-/// Never false.
+/// True if both the metadata log and ZooKeeper were read, and otherwise unknown. The signal is never false.
 pub const BOTH_SIDES_READ: Signal<bool> = signal("metadata log and ZooKeeper", |view, _| {
     let (_, evidence) = znodes(view, "/migration")?;
     // Metrics can replace a log that this user isn't allowed to read, but only in snapshots without the content.
@@ -124,7 +126,7 @@ pub const BOTH_SIDES_READ: Signal<bool> = signal("metadata log and ZooKeeper", |
     measured(true, evidence)
 });
 
-/// The example says what is wrong.
+/// If a rolling restart is impossible, the example of the measurement gives the reason.
 pub const ROLLING_RESTART_POSSIBLE: Signal<bool> =
     signal(
         "controllers that command the brokers",
@@ -164,7 +166,8 @@ fn obstacle_to_rolling_restart(view: &ClusterView<'_>) -> Option<String> {
     Some(reason.to_owned())
 }
 
-/// A broker that has just started is still fenced.
+/// Whether a broker in migration mode reports no controller. A fenced broker doesn't count, because it may just have
+/// started.
 fn is_without_commands(view: &ClusterView<'_>, id: NodeId) -> bool {
     let reported = REPORTED_CONTROLLER.read(view, Subject::Broker(id));
     view.mode(id).is(BrokerMode::Migration).is_proven()
@@ -172,7 +175,8 @@ fn is_without_commands(view: &ClusterView<'_>, id: NodeId) -> bool {
         && reported.is_ok_and(|reported| reported.value == ReportedController::Nobody)
 }
 
-/// The broker would never learn that it leads the partitions of the next broker that stops.
+/// Whether a broker in migration mode misses the controller's updates. Such a broker would never learn that it leads
+/// the partitions of the next broker that stops.
 fn misses_commands(view: &ClusterView<'_>, id: NodeId) -> bool {
     view.mode(id).is(BrokerMode::Migration).is_proven()
         && !is_fenced(view, id).is_proven()
@@ -213,7 +217,7 @@ pub(super) fn is_forced(view: &ClusterView<'_>) -> bool {
     view.declared.accepts(Waiver::MayRestart) && matches!(view.proposal.stop, Stop::Together(_))
 }
 
-/// Records that were committed in the first probe, at least a second ago.
+/// Counts only records that were already committed in the first probe, at least a second ago.
 pub const MISSING_IN_ZOOKEEPER: Signal<u64> =
     signal("number of metadata changes that ZooKeeper doesn't have", |view, _| {
         let (znodes, evidence) = znodes(view, "/migration")?;
@@ -234,7 +238,7 @@ pub const STOP_CONFIRMED: Signal<bool> = signal("--controllers-stopped", |view, 
     measured(view.declared.controllers_stopped, None)
 });
 
-/// Between two probes, at least five seconds apart. An active controller writes twice a second.
+/// Compares two probes that are at least five seconds apart. An active controller writes `/migration` twice a second.
 pub const MIGRATION_ZNODE_UNCHANGED: Signal<bool> = signal("unchanged /migration", |view, _| {
     if rollback_step(view)? != RollbackStep::DeleteZnodes {
         return unknown(ErrorKind::NotAsked, "the controllers are running", None);
@@ -252,7 +256,8 @@ pub const MIGRATION_ZNODE_UNCHANGED: Signal<bool> = signal("unchanged /migration
     measured(current.migration == previous.migration, evidence)
 });
 
-/// Slightly less than the delay of the second probe, because clocks are adjusted.
+/// How long `/migration` must stay unchanged. It is slightly less than the delay of the second probe, because clocks
+/// are adjusted.
 const STANDSTILL: Duration = Duration::from_millis(4_900);
 
 /// Registrations don't matter, so a broker in migration mode isn't done. Neither is one without a controller.
@@ -264,7 +269,7 @@ pub const ON_PLAIN_ZOOKEEPER: Signal<bool> = signal("ZooKeeper mode without the 
     )
 });
 
-/// In the rollback, in the rolling restart that is due.
+/// Whether the broker is next in the rolling restart that the rollback has reached.
 pub const TURN_TO_GO_BACK: Signal<bool> = signal("turn to restart in a rollback", |view, subject| {
     let reason = match rollback_step(view)? {
         RollbackStep::StopControllers | RollbackStep::DeleteZnodes => "the controllers and their znodes come first",

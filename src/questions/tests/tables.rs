@@ -187,7 +187,7 @@ fn texts_have_plain_words_and_an_upper_bound() {
     const FORBIDDEN: [&str; 9] = [
         "seen", "told", "declared", "demanded", "beyond", "the copy", "nobody", "see that", "the flag",
     ];
-    // The name of a node, or a list of eight names.
+    // A placeholder becomes the name of a node, or a list of eight names.
     let filled = |text: &str| {
         let nodes = "controllers 3001, 3002, 3003, 3004, 3005, 3006, 3007, 3008 and 99 more";
         text.replace("{nodes}", nodes)

@@ -18,10 +18,10 @@ use crate::rules::commands::{alter, bootstrap_server};
 use crate::rules::settings::changes::further_lines;
 use crate::rules::settings::reported::configs;
 
-/// Accepts every timestamp, like Kafka 3.
+/// This limit accepts every timestamp, as Kafka 3 does.
 const NO_LIMIT: i64 = i64::MAX;
 
-/// Other names could contain shell syntax, so no command has them.
+/// An illegal topic name could contain shell syntax, so no command includes such a name.
 pub(crate) fn is_legal_topic(name: &str) -> bool {
     name.chars().all(|c| c.is_ascii_alphanumeric() || "._-".contains(c))
 }
@@ -83,7 +83,7 @@ pub(crate) fn runs_kafka_3(view: &ClusterView<'_>) -> bool {
     newest_level(view).is_some_and(|level| Release::of_level(level).minor() < (4, 0))
 }
 
-/// Only what is in the properties file.
+/// Corrects only the settings that come from the properties file.
 pub(crate) fn correct_settings(view: &ClusterView<'_>, node: Subject) -> ConfigChange {
     let mut correction = ConfigChange::default();
     let Ok((configs, _)) = configs(view, node) else {

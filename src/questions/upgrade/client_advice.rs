@@ -106,7 +106,7 @@ fn senders(requests: &[OldRequests]) -> String {
     )
 }
 
-/// `None` if there is nothing to do.
+/// What to do about old clients. `None` if there is nothing to do.
 pub fn action(clients: &OldClients) -> Option<Action> {
     let action = match clients.answer() {
         ClientVerdict::NoneFound => return None,
@@ -123,7 +123,7 @@ fn advise(advice: &'static str) -> Action {
 
 fn complete_observation(clients: &OldClients) -> Option<Action> {
     if let Some((_, time)) = clients.shortest() {
-        // Rounded up, because `format_age` rounds down.
+        // The time is rounded up, because `format_age` rounds down.
         let seconds = clients.required.saturating_sub(time).as_secs() + 1;
         let unit = [86_400, 3_600, 60]
             .into_iter()

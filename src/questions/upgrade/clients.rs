@@ -17,9 +17,9 @@ pub const OBSERVED: Duration = Duration::from_hours(7 * 24);
 /// A request with versions that Kafka 4 removed (KIP-896).
 #[derive(Debug, PartialEq, Eq)]
 pub struct RemovedRequest {
-    /// As in `RequestsPerSec`.
+    /// The name of the request in the metric `RequestsPerSec`.
     pub name: &'static str,
-    /// Lower versions were removed, too.
+    /// The highest removed version. All lower versions were removed, too.
     pub highest: i16,
     pub sender: Sender,
     pub effect: &'static str,
@@ -136,7 +136,7 @@ fn find_removed(target: TargetRelease, name: &str, version: i16) -> Option<&'sta
 pub struct OldRequests {
     pub request: &'static RemovedRequest,
     pub version: i16,
-    /// Since the start of each broker.
+    /// The number of requests since each broker started.
     pub count: u64,
     pub brokers: BTreeSet<NodeId>,
     /// The client libraries that introduced themselves, which old ones don't do.
@@ -160,7 +160,7 @@ pub struct OldClients {
     pub outage: Option<(Endpoint, Error)>,
     pub target: TargetRelease,
     pub required: Duration,
-    /// Producers first, then by version.
+    /// The old requests, with those of producers first, and then by version.
     pub requests: Vec<OldRequests>,
     /// How long each broker has counted requests, or why that is unknown.
     pub observed: BTreeMap<NodeId, Result<Duration, Error>>,
@@ -449,7 +449,7 @@ fn log_via(responses: &Responses<'_>, requests: &[OldRequests]) -> Option<Endpoi
     brokers.all(can_log).then(|| first.endpoint.clone())
 }
 
-/// Rejected credentials replace unknown.
+/// An unknown answer gets the exit code for denied access if a broker has denied access.
 pub fn for_clients(clients: &OldClients) -> &'static Exit {
     let mut errors = clients.observed.values().filter_map(|time| time.as_ref().err());
     match clients.answer() {

@@ -74,7 +74,7 @@ pub(crate) const PLUGINS: Notice = Notice {
     documentation: documentation::UPGRADE,
 };
 
-/// Only a warning, because small clusters of Kafka 3.9 have worked with ZooKeeper 3.4.
+/// This is only a warning, because small clusters of Kafka 3.9 have worked with ZooKeeper 3.4.
 pub(crate) const OLD_ZOOKEEPER: Notice = Notice {
     id: "old-zookeeper",
     bearing: Bearing::Effect,

@@ -1,4 +1,4 @@
-//! Hands in old clients to the answer of `gate upgrade`. They aren't a check of the gate, because a blocked check hides
+//! Adds old clients to the answer of `gate upgrade`. They aren't a check of the gate, because a blocked check hides
 //! what else is missing, and an upgrade of clients can take weeks.
 
 use crate::engine::addendum::{Addendum, Objection, Weight};
@@ -12,7 +12,7 @@ use crate::questions::upgrade::client_advice::{self, OLD_CLIENTS};
 use crate::questions::upgrade::clients::{ClientVerdict, OBSERVED, OldClients, find_old_clients};
 use crate::report::{Finding, FindingStatus, Verdict, Warning};
 
-/// One node only gets a warning, because the gate without a node decides about old clients.
+/// A question about one node only gets a warning, because the gate without a node decides about old clients.
 pub(crate) fn old_clients(query: &GateQuery<'_>, verdict: Verdict) -> Addendum {
     let view = query.view();
     // Kafka 3.9 accepts all clients, and Kafka 4 has already refused old ones.

@@ -289,7 +289,7 @@ const METADATA_VERSION_NEWEST: Check = check(Definition {
 })
 .unless(runs_kafka_3, RAISE_METADATA_VERSION);
 
-/// Kafka 3 has no other features.
+/// The remedy for Kafka 3, which has no other feature to raise than `metadata.version`.
 const RAISE_METADATA_VERSION: Remedy = Remedy::new(
     "raise-metadata-version",
     "Raise metadata.version with {command}, which can't be undone.",

@@ -10,7 +10,7 @@ use crate::questions::wait::{Next, Rules};
 use crate::report::wait::WaitEnd;
 use crate::report::{Finding, Progress, Report, Verdict};
 
-/// Failing nodes that an event lists by id. Further nodes are only counted.
+/// The number of failing nodes that an event lists by id. Further nodes are only counted.
 pub const NAMES_MAX: usize = 8;
 
 /// Receives the events of a wait as they happen.
@@ -27,7 +27,7 @@ pub trait Listener {
 
 #[derive(Debug, Clone)]
 pub struct Event {
-    /// Since the start of the wait.
+    /// The time since the start of the wait.
     pub elapsed: Duration,
     pub kind: EventKind,
     /// `None` before the first probe.
@@ -38,7 +38,7 @@ pub struct Event {
 #[derive(Debug, Clone, Copy)]
 pub struct WaitProgress<'a> {
     pub rules: Rules,
-    /// Since the start of the wait.
+    /// The time since the start of the wait.
     pub elapsed: Duration,
     /// `None` before the first probe.
     pub last_probe: Option<&'a ProbeSummary>,

@@ -34,7 +34,7 @@ impl FormerBrokers {
         self.add_missing(configured, snapshot)
     }
 
-    /// `None` if the snapshot has all brokers.
+    /// The configured addresses, plus those of the former brokers that the snapshot lacks. `None` if it lacks none.
     pub(crate) fn add_missing(&self, configured: &[Address], snapshot: &Snapshot) -> Option<Vec<Address>> {
         let view = ClusterView::latest(snapshot);
         let is_unused = |endpoint: &Endpoint| configured.iter().all(|it| it.endpoint != *endpoint || it.id.is_none());

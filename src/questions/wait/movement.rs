@@ -8,7 +8,7 @@ use crate::probe::snapshot::NodeId;
 use crate::questions::wait::event::ProgressChange;
 use crate::report::{FindingStatus, Report, Value};
 
-/// Bounds memory. Further situations don't count as progress.
+/// This limit bounds memory. Further situations don't count as progress.
 const FINGERPRINTS_MAX: usize = 65_536;
 /// An idle quorum writes two records per second. Only faster growth counts as progress.
 const IDLE_RECORDS_PER_SECOND: f64 = 5.0;

@@ -18,7 +18,7 @@ use crate::rules::commands::{alter, other_bootstrap_server, reassign};
 use crate::rules::replicas::disks::Size;
 use crate::rules::replicas::throttles::{Throttles, remove_throttle, zookeeper_target};
 
-/// In bytes per second for each broker, as in the example of Kafka's documentation.
+/// The replication throttle, in bytes per second for each broker, as in the example of Kafka's documentation.
 const THROTTLE: u64 = 50_000_000;
 /// Linux limits the argument of `sh -c` to 128 KiB.
 const PLAN_BYTES_MAX: usize = 60_000;
@@ -67,7 +67,7 @@ fn entry(Move { partition, to, .. }: &Move<'_>, id: NodeId) -> Value {
     json!({"topic": &*partition.topic, "partition": partition.index, "replicas": replicas})
 }
 
-/// `moves` are those in the command.
+/// The cautions for a reassignment. `moves` are the moves that the command contains.
 fn describe(plan: &Plan<'_>, moves: &[&Move<'_>], id: NodeId, responds: bool) -> Vec<Caution> {
     let size = Size(moves.iter().fold(0, |sum, it| sum.saturating_add(it.bytes)));
     let targets: BTreeSet<NodeId> = moves.iter().map(|it| it.to).collect();

@@ -1,4 +1,4 @@
-//! The brokers run in migration mode, and Kafka migrates the metadata.
+//! The second stage: the brokers run in migration mode, and Kafka migrates the metadata.
 
 use crate::facts::mode::BROKER_MODE;
 use crate::facts::values::{BrokerMode, ZkMigrationState};

@@ -1,4 +1,4 @@
-//! The brokers run KRaft.
+//! The third stage: the brokers run KRaft.
 
 use crate::facts::values::{BrokerMode, ZkMigrationState};
 use crate::framework::scope::Scope::ExpectedBrokers;

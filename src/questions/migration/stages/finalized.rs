@@ -1,4 +1,4 @@
-//! The migration is finalized, which can't be undone.
+//! The last stage: the migration is finalized, which can't be undone.
 
 use crate::facts::migration_state::MIGRATION_STATE;
 use crate::facts::mode::ZK_MIGRATION_READY;
@@ -30,7 +30,7 @@ use crate::rules::settings::kraft_mode::leave_zookeeper;
 use crate::rules::zookeeper::differences::ONLY_IN_ZOOKEEPER;
 use crate::rules::zookeeper::dual_write::MIGRATION_ZNODE_NOT_CHECKED;
 
-/// A macro, because `concat!` accepts no constants.
+/// This text is a macro, because `concat!` accepts no constants.
 macro_rules! finalize {
     () => {
         "finalize the migration, which can't be undone: restart {controllers} with {config}.{pace}"

@@ -1,4 +1,4 @@
-//! The controllers are set up.
+//! The first stage: the controllers are set up.
 
 use crate::facts::migration_state::MIGRATION_STATE;
 use crate::facts::mode::ZK_MIGRATION_READY;
