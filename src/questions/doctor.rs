@@ -336,7 +336,8 @@ fn hidden_topics(view: &ClusterView<'_>) -> Option<Error> {
     shown.filter(|error| error.kind == ErrorKind::NotShown).or_else(missing)
 }
 
-/// The name after `User:`. Kafka's default rule keeps only the first part of a Kerberos principal (`KerberosRule.java`).
+/// The name after `User:`. Kafka's default rule keeps only the first part of a Kerberos principal
+/// (`KerberosRule.java`).
 fn acl_name(login: &Login) -> Option<&str> {
     let user = login.user()?;
     if login.is_kerberos() {

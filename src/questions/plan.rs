@@ -174,7 +174,8 @@ impl Inquiry for PlanInquiry {
         }
     }
 
-    /// A gate only advises what is most urgent. The plan adds the other repairs, unless a danger or an outage comes first.
+    /// A gate only advises what is most urgent. The plan adds the other repairs, unless a danger or an outage comes
+    /// first.
     fn advise(&self, case: &Case<'_>, _: &Judgement) -> Vec<Action> {
         let mut actions = urgent_actions(&case.results, &case.outages, case.view()).unwrap_or_default();
         let has_danger = case

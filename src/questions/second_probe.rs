@@ -26,9 +26,9 @@ const CONFIRM_ZOOKEEPER_AFTER: Duration = Duration::from_secs(5);
 /// In this time, every healthy follower fetches twice.
 const CHECK_HEALTH_AFTER: Duration = Duration::from_secs(1);
 
-/// When a second probe must follow the only one. `None` if the first one decides: it shows no danger, and if it contains
-/// health, a healthy cluster. With `always_twice`, health needs two probes in any case. If no node responded, a second
-/// probe would only double the time until the timeout.
+/// When a second probe must follow the only one. `None` if the first one decides: it shows no danger, and if it
+/// contains health, a healthy cluster. With `always_twice`, health needs two probes in any case. If no node responded,
+/// a second probe would only double the time until the timeout.
 pub fn second_probe_delay(snapshot: &Snapshot, always_twice: bool) -> Option<Duration> {
     confirmation_delay(snapshot).or_else(|| health_delay(snapshot, always_twice))
 }

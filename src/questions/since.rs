@@ -181,8 +181,8 @@ pub fn other_cluster(recorded: &Snapshot, current: &Snapshot) -> Option<String> 
         .map(|(recorded, _)| recorded)
 }
 
-/// The metadata log never becomes shorter, and the epoch never falls, unless the controllers start with empty disks. After a
-/// rollback, they do, and ZooKeeper has the metadata until they migrate it again.
+/// The metadata log never becomes shorter, and the epoch never falls, unless the controllers start with empty disks.
+/// After a rollback, they do, and ZooKeeper has the metadata until they migrate it again.
 fn has_lost_metadata(recorded: &ClusterView<'_>, current: &ClusterView<'_>) -> bool {
     let quorum = |view: &ClusterView<'_>| {
         let leader = view

@@ -204,7 +204,8 @@ fn play_without_a_node_fails() {
     }
 }
 
-/// `ansible-test` downloads pip for these tests. The first one is the most important, so it runs without `ansible-test`.
+/// `ansible-test` downloads pip for these tests. The first one is the most important, so it runs without
+/// `ansible-test`.
 const WITH_DOWNLOADS: [&str; 7] = [
     "validate-modules",
     "ansible-doc",

@@ -1,5 +1,5 @@
-//! Tests kraft-check together with Ansible, Nagios, Prometheus, Kubernetes, MCP clients, the shell, Java's properties files and
-//! keystores, and Kafka's parsers. Also runs the linters for everything but Rust.
+//! Tests kraft-check together with Ansible, Nagios, Prometheus, Kubernetes, MCP clients, the shell, Java's properties
+//! files and keystores, and Kafka's parsers. Also runs the linters for everything but Rust.
 
 #![forbid(unsafe_code)]
 

@@ -1,4 +1,5 @@
-//! Runs `docs/recipes/nagios.cfg` and the command in the README with a real Nagios and reads the results from its `status.dat`.
+//! Runs `docs/recipes/nagios.cfg` and the command in the README with a real Nagios and reads the results from its
+//! `status.dat`.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;

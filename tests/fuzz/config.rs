@@ -48,7 +48,8 @@ fuzz_target!(|bytes: &[u8]| {
         [COMPLETE.code, CONFIG.code].contains(&shown.exit.code) || judges_nothing,
         "{shown:?}"
     );
-    // What precedes an @ in a URL is masked, because it can be a password. The mask then reads as a user, which is refused.
+    // What precedes an @ in a URL is masked, because it can be a password. The mask then reads as a user, which is
+    // refused.
     let has_masked_url = shown.stdout.contains("://***@");
     if shown.exit.code == COMPLETE.code && shown.format == Format::Human && !has_masked_url {
         let again = show("shown.toml", shown.stdout.as_bytes());

@@ -229,7 +229,8 @@ impl Hosts<'_> {
         self.restarts.push(id);
         if down.len() == AT_ONCE {
             if self.pairs.is_empty() {
-                // The ZooKeeper controller only uses running brokers, so the brokers of another rack now share partitions.
+                // The ZooKeeper controller only uses running brokers, so the brokers of another rack now share
+                // partitions.
                 let controller = self.cluster.endpoint(metadata.controller_id.0);
                 ask::create_topic_with(controller, "late", PARTITIONS, 3, Some(2)).expect("a topic");
             }

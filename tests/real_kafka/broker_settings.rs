@@ -1,4 +1,5 @@
-//! Settings that a restart or an upgrade loses, and settings with which clients can't work. Each printed cure is applied.
+//! Settings that a restart or an upgrade loses, and settings with which clients can't work. Each printed cure is
+//! applied.
 
 use std::fs;
 use std::process::Command;

@@ -22,8 +22,8 @@ const RECORDS: u32 = 5_000;
 /// For the cluster to become healthy after a restart, and for Kafka to migrate the metadata.
 const PATIENCE: Duration = Duration::from_mins(2);
 
-/// The test knows no property: every change comes from `next_actions`. Users notice nothing, although the controllers take
-/// over settings of the brokers.
+/// The test knows no property: every change comes from `next_actions`. Users notice nothing, although the controllers
+/// take over settings of the brokers.
 #[test]
 fn advice_followed_literally_finalizes_the_migration() {
     let kafka = Distribution::fetch(KAFKA);

@@ -345,8 +345,8 @@ fn topics_that_an_outage_loses_are_repaired_before_the_rollback() {
     let answer = soak.expect_recorded("04 topic missing", 2, "zookeeper-has-content", "(topic jobs)");
     assert_eq!(soak.ask("wait gate:rollback -t 1m")["exit_code"], 2);
     soak.follow(&answer, "restart-leader");
-    // A controller that reads the log in one piece keeps the settings of the deleted topic, and writes them to ZooKeeper.
-    // Then the next controller creates the topic, but fails on this znode, and needs another restart.
+    // A controller that reads the log in one piece keeps the settings of the deleted topic, and writes them to
+    // ZooKeeper. Then the next controller creates the topic, but fails on this znode, and needs another restart.
     let answer = soak.until("gate rollback", |answer| {
         answer["exit_code"] == 0 || answer["exit_code"] == 2
     });

@@ -1,4 +1,5 @@
-//! From each broken state, a script that only reads the fields of `gate rollback` ends with a healthy ZooKeeper cluster.
+//! From each broken state, a script that only reads the fields of `gate rollback` ends with a healthy ZooKeeper
+//! cluster.
 
 mod clients;
 pub(crate) mod script;

@@ -38,7 +38,8 @@ fn kraft_cluster_is_operated_by_the_printed_steps() {
     assert_eq!(tools::consume(&kafka, &cluster, "orders", RECORDS), RECORDS);
 }
 
-/// Broker 2 gets two new disks, and one of them fails later. Its file also gets a `min.insync.replicas` that doesn't apply.
+/// Broker 2 gets two new disks, and one of them fails later. Its file also gets a `min.insync.replicas` that doesn't
+/// apply.
 fn replace_disks(kafka: &Distribution, cluster: &mut Cluster) {
     cluster.stop(2);
     cluster.replace_data(2);

@@ -148,8 +148,8 @@ fn stopped_dual_write_closes_the_gate_until_it_is_fixed() {
     until(|| Value::from(u8::from(!knows(&cluster, "later"))), 0);
 }
 
-/// ZooKeeper is away for longer than its session timeout while the controllers elect another leader. Kafka doesn't stop in
-/// every attempt. Returns the closed gate.
+/// ZooKeeper is away for longer than its session timeout while the controllers elect another leader. Kafka doesn't stop
+/// in every attempt. Returns the closed gate.
 fn stop_dual_write(cluster: &mut Cluster, flags: &[String]) -> Value {
     for _attempt in 0..5 {
         cluster.hold(ZOOKEEPER, true);

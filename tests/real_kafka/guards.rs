@@ -112,8 +112,8 @@ fn lost_migration_flags_block_every_stage() {
     walk.end(6);
 }
 
-/// A restart of the leader would elect the controller without its flag, which finalizes the migration. The gate stays closed
-/// if this host can't reach this controller, or any.
+/// A restart of the leader would elect the controller without its flag, which finalizes the migration. The gate stays
+/// closed if this host can't reach this controller, or any.
 fn assert_hidden_controllers_keep_the_leader_running(cluster: &mut Cluster, forgetful: i32) {
     let leader = format!("controller/{}", cluster.leader());
     let hidden = |is_hidden: &dyn Fn(i32) -> bool| {

@@ -230,8 +230,8 @@ fn healthy(phase: &str, flags: &[String]) -> Value {
     document
 }
 
-/// The cluster must be healthy. On a busy machine, the quorum can elect a leader between two probes, so the check is then
-/// repeated.
+/// The cluster must be healthy. On a busy machine, the quorum can elect a leader between two probes, so the check is
+/// then repeated.
 fn without_election(check: impl Fn() -> Value) -> Value {
     for _ in 0..ATTEMPTS {
         let document = check();

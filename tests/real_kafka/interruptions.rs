@@ -1,4 +1,5 @@
-//! Takes each restart that a gate allows: the node comes back, and writes fail only for the topics that the answer names.
+//! Takes each restart that a gate allows: the node comes back, and writes fail only for the topics that the answer
+//! names.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

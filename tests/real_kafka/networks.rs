@@ -1,4 +1,5 @@
-//! Firewalls, tunnels and DNS: the answer names the real cause, and doesn't take the view of one host for the cluster's.
+//! Firewalls, tunnels and DNS: the answer names the real cause, and doesn't take the view of one host for the
+//! cluster's.
 
 use std::net::{SocketAddr, UdpSocket};
 use std::thread::{self, sleep};
@@ -33,7 +34,8 @@ struct Answers {
 }
 
 impl Answers {
-    /// Each text must be in the summary, the first problem or the warnings. A text that begins with `!` must be nowhere.
+    /// Each text must be in the summary, the first problem or the warnings. A text that begins with `!` must be
+    /// nowhere.
     fn expect(&mut self, words: &str, code: i32, texts: &[&str]) {
         let result = within(PATIENCE, || {
             let output = kraft_check(&format!("{words} -o json").split(' ').collect::<Vec<_>>());

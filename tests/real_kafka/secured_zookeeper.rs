@@ -164,8 +164,8 @@ impl Producer {
         (windows.iter().map(|(records, _)| records).sum(), slowest)
     }
 
-    /// Every five seconds, the producer prints a line such as `501 records sent, 100.2 records/sec (0.01 MB/sec), 1.2 ms
-    /// avg latency, 15.0 ms max latency.`
+    /// Every five seconds, the producer prints a line such as `501 records sent, 100.2 records/sec (0.01 MB/sec), 1.2
+    /// ms avg latency, 15.0 ms max latency.`
     fn windows(&self) -> Vec<(u32, Duration)> {
         let log = fs::read_to_string(&self.log).expect("the producer's log");
         let window = |line: &str| {

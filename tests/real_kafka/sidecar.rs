@@ -1,5 +1,5 @@
-//! `docs/recipes/sidecar.sh` on every node of a real cluster, all started at the same time, with everything that people and
-//! machines do meanwhile.
+//! `docs/recipes/sidecar.sh` on every node of a real cluster, all started at the same time, with everything that people
+//! and machines do meanwhile.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -125,8 +125,8 @@ impl Drop for EndOnDrop<'_> {
     }
 }
 
-/// Writes a script for each node that starts and restarts it. The properties files have spaces, which Kafka accepts. They
-/// belong to another user, and Kafka's folder only has a link.
+/// Writes a script for each node that starts and restarts it. The properties files have spaces, which Kafka accepts.
+/// They belong to another user, and Kafka's folder only has a link.
 pub(crate) fn prepare(nodes: &[(i32, PathBuf)]) {
     for (_, folder) in nodes {
         let (link, file) = (folder.join("server.properties"), folder.join("linked.properties"));

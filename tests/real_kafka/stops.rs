@@ -12,8 +12,8 @@ use crate::harness::lab::{Lab, Quorum};
 
 const BROKERS: [i32; 5] = [1, 2, 3, 4, 5];
 const RACKS: [&str; 5] = ["a", "b", "c", "a", "b"];
-/// Each topic with the replicas of its partitions, and `min.insync.replicas`. On Kafka 3, broker 3 has the value 2 in its
-/// file. Kafka 4 would ignore it.
+/// Each topic with the replicas of its partitions, and `min.insync.replicas`. On Kafka 3, broker 3 has the value 2 in
+/// its file. Kafka 4 would ignore it.
 type Topic = (&'static str, &'static [&'static [i32]], Option<i32>);
 
 const TOPICS: [Topic; 6] = [

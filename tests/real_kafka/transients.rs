@@ -54,8 +54,8 @@ fn restarts_and_elections_never_block_a_stage() {
         (&[Verdict::NotYet].into(), &[Verdict::NotYet].into())
     );
 
-    // A restarting broker is unreachable, then responds before it knows the controllers. Until then, it may have lost its
-    // migration flag, which affects every stage.
+    // A restarting broker is unreachable, then responds before it knows the controllers. Until then, it may have lost
+    // its migration flag, which affects every stage.
     let seen = verdicts_while(&mut cluster, "broker restarts in migration mode", |cluster| {
         cluster.restart_broker(2, BrokerMode::Migration);
     });

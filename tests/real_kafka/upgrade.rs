@@ -146,8 +146,8 @@ impl<'a> Traffic<'a> {
     }
 }
 
-/// A small segment would stop every broker, and the last command would lower `min.insync.replicas`. Both are cured by the
-/// printed commands.
+/// A small segment would stop every broker, and the last command would lower `min.insync.replicas`. Both are cured by
+/// the printed commands.
 #[test]
 #[ignore = "takes minutes and isn't about the migration, so only the release tier runs it"]
 fn advice_followed_literally_upgrades_to_kafka_4() {

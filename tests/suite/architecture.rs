@@ -134,7 +134,8 @@ fn areas_of_questions_only_import_from_below() {
     }
 }
 
-/// The code of the rules above `facts/`, without white space. `doctor` and `clients` report the errors of single connections.
+/// The code of the rules above `facts/`, without white space. `doctor` and `clients` report the errors of single
+/// connections.
 fn rules() -> Vec<(PathBuf, String)> {
     let is_rule = |path: &Path| {
         let is_exempt = path.ends_with("doctor.rs") || path.ends_with("upgrade/clients.rs") || module(path).is_none();

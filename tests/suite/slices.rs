@@ -1,4 +1,5 @@
-//! The tiers and slices of `tests/run.sh` leave nothing out. `tests/real_kafka` and `tests/consumers` check their own slices.
+//! The tiers and slices of `tests/run.sh` leave nothing out. `tests/real_kafka` and `tests/consumers` check their own
+//! slices.
 
 use std::collections::BTreeSet;
 use std::fs;

@@ -1,4 +1,5 @@
-//! Whether a single node is healthy, from the responses of this node and its leader. For the health checks of containers.
+//! Whether a single node is healthy, from the responses of this node and its leader. For the health checks of
+//! containers.
 
 use crate::engine::addendum::Addendum;
 use crate::engine::advice::plan::next_actions;

@@ -210,8 +210,8 @@ pub(crate) fn complete_controller(file: NextFile<'_, '_>, controllers: &[(NodeId
     }
 }
 
-/// Formats the data directory of a new controller. People and agents run this command, so it contains no other text from
-/// the cluster than an id and a release.
+/// Formats the data directory of a new controller. People and agents run this command, so it contains no other text
+/// from the cluster than an id and a release.
 pub fn format_command(view: &ClusterView<'_>) -> ToolCommand {
     let version = protocol_at_migration(view);
     // The option needs the release: `3.9-IV0` is the default of 3.9.

@@ -82,8 +82,8 @@ pub fn commands_to_leave_controllers(view: &ClusterView<'_>) -> Vec<ToolCommand>
     set_epoch.into_iter().chain(deletions.into_iter().flatten()).collect()
 }
 
-/// The new value of `/controller_epoch`, if the present one is too low. The state of each partition has the epoch of the
-/// KRaft controller that changed it last, and a controller can't change the state of a later epoch (KAFKA-20488).
+/// The new value of `/controller_epoch`, if the present one is too low. The state of each partition has the epoch of
+/// the KRaft controller that changed it last, and a controller can't change the state of a later epoch (KAFKA-20488).
 fn higher_epoch(znodes: &Znodes, view: &ClusterView<'_>) -> Option<i32> {
     let of_quorum = view.live_leader().ok().map(|leader| leader.quorum_info.epoch);
     let of_controller = znodes.controller.map(|znode| znode.kraft_epoch);

@@ -135,7 +135,8 @@ fn was_the_same(now: &OutdatedState, earlier: &[OutdatedState]) -> bool {
     position.is_ok_and(|position| earlier.get(position).is_some_and(|before| before.kraft == now.kraft))
 }
 
-/// The command asks the gate for its input, so that it writes nothing stale, and nothing once the controllers have stopped.
+/// The command asks the gate for its input, so that it writes nothing stale, and nothing once the controllers have
+/// stopped.
 fn rewrite_command(view: &ClusterView<'_>) -> ToolCommand {
     let question = Question {
         accepted: view.declared.accepted.clone(),

@@ -44,8 +44,8 @@ pub const WITHOUT_KRAFT_CONTROLLER: Signal<bool> = signal("no KRaft controller i
     }
 });
 
-/// The state of the migration, also if the controllers have lost it or don't respond. After the finalization, they write
-/// nothing to ZooKeeper. So it isn't finalized if ZooKeeper is as far as the KRaft brokers.
+/// The state of the migration, also if the controllers have lost it or don't respond. After the finalization, they
+/// write nothing to ZooKeeper. So it isn't finalized if ZooKeeper is as far as the KRaft brokers.
 pub const STATE_FOR_ROLLBACK: Signal<ZkMigrationState> = signal("ZkMigrationState", |view, subject| {
     let state = MIGRATION_STATE.read(view, subject);
     let was_migrated = MIGRATION_ZNODE_LEFT.truth(view, subject).is_proven();

@@ -34,8 +34,9 @@ pub enum Sender {
 
 /// From the classes of 4.0.1 to 4.4.0. `ApiVersions` of Kafka 4 still lists `Produce` from 0 (KAFKA-18659).
 ///
-/// `Fetch` also counts followers, so only `FetchConsumer` matters. `OffsetForLeaderEpoch` is missing, because only brokers
-/// with an old `inter.broker.protocol.version` send 0 and 1. Consumers start with 3 (`OffsetFetcherUtils.java`).
+/// `Fetch` also counts followers, so only `FetchConsumer` matters. `OffsetForLeaderEpoch` is missing, because only
+/// brokers with an old `inter.broker.protocol.version` send 0 and 1. Consumers start with 3
+/// (`OffsetFetcherUtils.java`).
 pub static REMOVED: [RemovedRequest; 17] = [
     removed("Produce", 2, Sender::Producer, "Producers fail."),
     removed(

@@ -90,8 +90,8 @@ pub const LIMITING_CONTROLLERS: Signal<u64> = signal("number of registered contr
     ))
 });
 
-/// Registered controllers that don't support the newest `metadata.version`, and no longer run. Kafka refuses the upgrade
-/// because of them.
+/// Registered controllers that don't support the newest `metadata.version`, and no longer run. Kafka refuses the
+/// upgrade because of them.
 pub(crate) fn limiting_controllers(view: &ClusterView<'_>) -> Known<Vec<NodeId>> {
     let log = view.log()?;
     let limiting = log

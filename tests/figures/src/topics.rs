@@ -1,5 +1,5 @@
-//! Measures the questions that read all topics: `gate restart`, `gate rollback`, which compares them with ZooKeeper, and
-//! `status`, which compares their ids.
+//! Measures the questions that read all topics: `gate restart`, `gate rollback`, which compares them with ZooKeeper,
+//! and `status`, which compares their ids.
 
 use std::fmt::Write as _;
 

@@ -212,8 +212,8 @@ impl Script {
         }
     }
 
-    /// Returns the last answer if it leads nowhere for this long. Another call continues from there. `on_action` gets the
-    /// first action of each answer that the script has acted on.
+    /// Returns the last answer if it leads nowhere for this long. Another call continues from there. `on_action` gets
+    /// the first action of each answer that the script has acted on.
     pub(crate) fn run(
         &mut self,
         lab: &mut Lab,

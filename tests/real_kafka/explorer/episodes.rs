@@ -48,7 +48,8 @@ impl Episode {
             .chain(std::iter::repeat_with(move || ALL[random.usize(..ALL.len())]))
     }
 
-    /// How many restarts of the three brokers come first. Three complete the metadata migration, and six begin the soak period.
+    /// How many restarts of the three brokers come first. Three complete the metadata migration, and six begin the soak
+    /// period.
     pub(super) fn restarts(self) -> RangeInclusive<usize> {
         match self {
             Self::ForgottenStall => 6..=6,

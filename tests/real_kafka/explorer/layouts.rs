@@ -190,8 +190,9 @@ impl Layout {
             .collect();
         site.lab.boot();
         let nodes = site.nodes();
-        // If the first leader of a dynamic quorum is replaced at once, a broker that has followed it truncates its log and
-        // forgets the voters (observed on 4.4.0). It exits after initial.broker.registration.timeout.ms, and then starts.
+        // If the first leader of a dynamic quorum is replaced at once, a broker that has followed it truncates its log
+        // and forgets the voters (observed on 4.4.0). It exits after initial.broker.registration.timeout.ms, and then
+        // starts.
         site.await_ready(&nodes, 3 * site::PATIENCE)
             .unwrap_or_else(|error| panic!("no cluster: {error}"));
         site.lab.await_brokers();

@@ -210,7 +210,8 @@ impl<'a> Operator<'a> {
         }
     }
 
-    /// Follows the advice of a closed gate, and then takes its step. If that fails, repairs the cluster and tries again.
+    /// Follows the advice of a closed gate, and then takes its step. If that fails, repairs the cluster and tries
+    /// again.
     fn pass_gate(&mut self, words: &str, first: Answer) -> Result<Outcome, Stuck> {
         let mut answer = if [OPEN, DONE].contains(&first.code) {
             first

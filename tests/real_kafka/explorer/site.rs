@@ -102,7 +102,8 @@ impl Site {
         2 * group.iter().filter(|id| self.is_up(**id)).count() > group.len()
     }
 
-    /// Whether Kafka can notice that a broker has stopped or started. A broker does that until all have the migration flag.
+    /// Whether Kafka can notice that a broker has stopped or started. A broker does that until all have the migration
+    /// flag.
     pub(super) fn has_controller(&self) -> bool {
         let needs_quorum =
             !self.has_left_controllers() && !self.brokers().iter().any(|id| self.is_before_migration(*id));

@@ -213,8 +213,8 @@ impl Cluster {
         self.await_quorum();
     }
 
-    /// Stops a voter of a dynamic quorum, and removes it. The controller stays registered. In the other order, Kafka 3.9.2
-    /// ends the leader if the voter's response to a heartbeat arrives after the removal.
+    /// Stops a voter of a dynamic quorum, and removes it. The controller stays registered. In the other order, Kafka
+    /// 3.9.2 ends the leader if the voter's response to a heartbeat arrives after the removal.
     pub(crate) fn remove_controller(&mut self, id: i32) {
         self.stop(id);
         let leader = self.leader();

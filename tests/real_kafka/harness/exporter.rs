@@ -33,7 +33,8 @@ pub(crate) enum Flavour {
     WithoutState,
     /// The rules of cp-ansible for beans with labels.
     CpAnsible,
-    /// The rules of Strimzi until August 2026 for counters with labels, which `kafka-2_0_0.yml` of the exporter has, too.
+    /// The rules of Strimzi until August 2026 for counters with labels, which `kafka-2_0_0.yml` of the exporter has,
+    /// too.
     Strimzi,
 }
 

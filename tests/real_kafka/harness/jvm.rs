@@ -54,7 +54,8 @@ impl Jvm {
 
     /// Every further write to a file fails, as on a full disk. The JVM ignores SIGXFSZ, so it gets an `IOException`.
     pub(crate) fn forbid_writes(&self) {
-        // Linux only lets a process with the same group change the limits, and a firewall gives each node its own group.
+        // Linux only lets a process with the same group change the limits, and a firewall gives each node its own
+        // group.
         let group = fs::metadata(format!("/proc/{}", self.child.id()))
             .expect("a running process")
             .gid();

@@ -92,7 +92,8 @@ pub(crate) fn consume(kafka: &Distribution, cluster: &Cluster, topic: &str, most
         .unwrap_or_else(|| panic!("no consumer statistics: {log}"))
 }
 
-/// Starts a producer with records of 1 kB, which writes each of them once. `a_second` is the rate, and −1 means unlimited.
+/// Starts a producer with records of 1 kB, which writes each of them once. `a_second` is the rate, and −1 means
+/// unlimited.
 pub(crate) fn load(kafka: &Distribution, cluster: &Cluster, topic: &str, records: u32, a_second: i32) -> Jvm {
     let mut words = String::new();
     let _ = write!(

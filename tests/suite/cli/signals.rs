@@ -22,7 +22,8 @@ pub(crate) fn send(signal: &str, process: u32) {
     assert!(sent.success(), "kill {signal} {process}");
 }
 
-/// Starts the program in its arguments. Tests that run in the background or under `nohup` would pass on ignored signals.
+/// Starts the program in its arguments. Tests that run in the background or under `nohup` would pass on ignored
+/// signals.
 pub(crate) fn with_default_signals() -> Command {
     let mut env = Command::new("env");
     env.arg("--default-signal");

@@ -191,7 +191,8 @@ fn rehearsals_that_start_at_the_same_time_share_no_port() {
 
 #[test]
 fn fixed_ports_belong_to_one_rehearsal_at_a_time() {
-    // Above the ports of real clusters and below those of the system. The process id separates test runs on one machine.
+    // Above the ports of real clusters and below those of the system. The process id separates test runs on one
+    // machine.
     let flags = format!("--brokers 2 --first-port {}", 32_000 + std::process::id() % 38 * 20);
     // No controller listens in this phase, but their ports are reserved.
     let held = HeldRehearsal::at("nothing-begun", &flags);

@@ -214,7 +214,8 @@ async fn simulated_probe_matches_the_recorded_probe() {
                 .find(|(other, _)| *other == name)
                 .expect("a recorded phase");
             let recorded = recorded.probes.last().expect("a probe");
-            // Older recordings lack some properties. Before format 4, they have no configurations of brokers on ZooKeeper.
+            // Older recordings lack some properties. Before format 4, they have no configurations of brokers on
+            // ZooKeeper.
             let properties = recorded
                 .nodes
                 .iter()

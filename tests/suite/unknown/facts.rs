@@ -1,4 +1,5 @@
-//! The facts against the true state of the simulator: a fact may be unknown, but is never wrong. All answers share them.
+//! The facts against the true state of the simulator: a fact may be unknown, but is never wrong. All answers share
+//! them.
 
 use std::collections::BTreeSet;
 

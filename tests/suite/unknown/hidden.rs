@@ -195,7 +195,8 @@ impl Answer {
 
 const RANDOM_SITUATIONS: u32 = 40;
 
-/// Excluded like [`SIMILAR`], which hide a node as [`Hidden::Node`] does, or because only the node itself shows the fault.
+/// Excluded like [`SIMILAR`], which hide a node as [`Hidden::Node`] does, or because only the node itself shows the
+/// fault.
 const OF_NODE: [Fault; 3] = [Fault::Cut, Fault::TwoLeaders, Fault::OtherCluster];
 
 /// Each fault on each node that can have it.

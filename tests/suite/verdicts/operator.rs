@@ -1,6 +1,6 @@
-//! An operator without judgement follows the loop of `kraft-check explain agents`, word for word, while things go wrong,
-//! and in a rollback `gate rollback`. No step may cost a partition its last replica, finalize the migration or delete
-//! data. In the end, all brokers run KRaft or ZooKeeper, or a person takes over for a reviewed reason.
+//! An operator without judgement follows the loop of `kraft-check explain agents`, word for word, while things go
+//! wrong, and in a rollback `gate rollback`. No step may cost a partition its last replica, finalize the migration or
+//! delete data. In the end, all brokers run KRaft or ZooKeeper, or a person takes over for a reviewed reason.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;

@@ -1,5 +1,6 @@
-//! `nodes BROKERS FILE [TOPICS [migrated|unmigrated]]`: simulates a cluster in the soak period, or one before its migration.
-//! Writes a config file, then prints `ready`. Each topic has ten partitions with a replica in each of three racks.
+//! `nodes BROKERS FILE [TOPICS [migrated|unmigrated]]`: simulates a cluster in the soak period, or one before its
+//! migration. Writes a config file, then prints `ready`. Each topic has ten partitions with a replica in each of three
+//! racks.
 
 use std::env;
 use std::fmt::Write as _;

@@ -47,7 +47,8 @@ impl Action {
         self.caution("check-connections").is_some()
     }
 
-    /// For the only repair in a quorum of two, the operator prefers a short outage to the third voter that the gate advises.
+    /// For the only repair in a quorum of two, the operator prefers a short outage to the third voter that the gate
+    /// advises.
     fn is_worth_an_outage(&self, gate: &Answer) -> bool {
         self.caution("follow-gate-first").is_some()
             && matches!(&gate.actions()[..], [only] if only.id() == "keep-majority")
