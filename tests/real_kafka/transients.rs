@@ -76,7 +76,7 @@ fn restarts_and_elections_never_block_a_stage() {
     // stage.
     cluster.hold(2, true);
     let seen = verdicts_while(&mut cluster, "broker listens and does not answer", |_| {
-        sleep(A_FEW_LOOKS)
+        sleep(A_FEW_LOOKS);
     });
     cluster.hold(2, false);
     assert_eq!(

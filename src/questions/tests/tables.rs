@@ -206,7 +206,7 @@ fn texts_have_plain_words_and_an_upper_bound() {
 fn placeholders_are_known() {
     let require = |(id, text): Text, known: &[&str]| {
         fill(text, Details::Keep, |name, _| {
-            assert!(known.contains(&name), "{id}: {text}")
+            assert!(known.contains(&name), "{id}: {text}");
         });
     };
     for text in clauses() {

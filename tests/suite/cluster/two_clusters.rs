@@ -193,7 +193,7 @@ async fn metrics_of_another_cluster_dont_hide_a_fenced_broker() {
         cluster.faults.add(NodeFault {
             node: 3,
             fault: Fault::Fenced,
-        })
+        });
     });
     let stopped = in_phase("broker-2-on-kraft");
     stopped.with(|cluster| cluster.stop(3));

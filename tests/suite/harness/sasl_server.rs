@@ -202,13 +202,8 @@ where
                     .collect();
                 let answer = SaslHandshakeResponse::default().with_mechanisms(names);
                 let answer = answer.with_error_code(if known.is_some() { 0 } else { UNSUPPORTED_SASL_MECHANISM });
-                stream
-                    .write_all(
-                        &asked
-                            .encode_response::<SaslHandshakeRequest>(&answer)
-                            .expect("an answer"),
-                    )
-                    .await?;
+                let bytes = asked.encode_response::<SaslHandshakeRequest>(&answer);
+                stream.write_all(&bytes.expect("an answer")).await?;
                 match known {
                     Some(mechanism) => step = Step::Handshaken(mechanism),
                     None => return Ok(()),
@@ -232,33 +227,18 @@ where
                         let words = guard.words.clone().unwrap_or(words);
                         let answer = answer.with_error_code(SASL_AUTHENTICATION_FAILED);
                         let answer = answer.with_error_message(Some(StrBytes::from_string(words)));
-                        stream
-                            .write_all(
-                                &asked
-                                    .encode_response::<SaslAuthenticateRequest>(&answer)
-                                    .expect("an answer"),
-                            )
-                            .await?;
+                        let bytes = asked.encode_response::<SaslAuthenticateRequest>(&answer);
+                        stream.write_all(&bytes.expect("an answer")).await?;
                         return Ok(());
                     }
                 };
-                stream
-                    .write_all(
-                        &asked
-                            .encode_response::<SaslAuthenticateRequest>(&answer)
-                            .expect("an answer"),
-                    )
-                    .await?;
+                let bytes = asked.encode_response::<SaslAuthenticateRequest>(&answer);
+                stream.write_all(&bytes.expect("an answer")).await?;
             }
             (_, SASL_HANDSHAKE) => {
                 let answer = SaslHandshakeResponse::default().with_error_code(ILLEGAL_SASL_STATE);
-                stream
-                    .write_all(
-                        &asked
-                            .encode_response::<SaslHandshakeRequest>(&answer)
-                            .expect("an answer"),
-                    )
-                    .await?;
+                let bytes = asked.encode_response::<SaslHandshakeRequest>(&answer);
+                stream.write_all(&bytes.expect("an answer")).await?;
                 return Ok(());
             }
             _ => {

@@ -565,9 +565,10 @@ fn every_fault_is_explained_in_the_report() {
     // Run in parallel, because most of the time is spent waiting for timeouts.
     std::thread::scope(|scope| {
         for some in FAULTS.chunks(5) {
-            scope.spawn(|| {
-                some.iter()
-                    .for_each(|(faults, stage, verdict, words)| shows(faults, stage, verdict, words))
+            scope.spawn(move || {
+                for (faults, stage, verdict, words) in some {
+                    shows(faults, stage, verdict, words);
+                }
             });
         }
     });

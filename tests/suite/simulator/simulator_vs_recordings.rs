@@ -66,16 +66,16 @@ const BY_THE_BOOK: Walk = &[
     ("01-pure-zookeeper", settle),
     ("02-controllers-up", start_controllers),
     ("03-one-broker-flagged", |cluster| {
-        restart_broker(cluster, 1, Mode::Migration)
+        restart_broker(cluster, 1, Mode::Migration);
     }),
     ("04-all-in-migration-mode", |cluster| {
-        restart_broker(cluster, 2, Mode::Migration)
+        restart_broker(cluster, 2, Mode::Migration);
     }),
     ("05-one-broker-on-kraft", |cluster| {
-        restart_broker(cluster, 1, Mode::Kraft)
+        restart_broker(cluster, 1, Mode::Kraft);
     }),
     ("06-all-brokers-on-kraft", |cluster| {
-        restart_broker(cluster, 2, Mode::Kraft)
+        restart_broker(cluster, 2, Mode::Kraft);
     }),
     ("07-one-controller-without-the-flag", |cluster| {
         let leader = cluster.quorum.active_id().expect("a leader");
@@ -89,13 +89,13 @@ const THE_WHOLE_WAY: Walk = &[
     ("01-pure-zookeeper", settle),
     ("02-controllers-up", start_controllers),
     ("03-one-broker-flagged", |cluster| {
-        restart_broker(cluster, 1, Mode::Migration)
+        restart_broker(cluster, 1, Mode::Migration);
     }),
     ("04-one-broker-held-back", |cluster| {
-        restart_broker(cluster, 2, Mode::Migration)
+        restart_broker(cluster, 2, Mode::Migration);
     }),
     ("05-all-in-migration-mode", |cluster| {
-        restart_broker(cluster, 3, Mode::Migration)
+        restart_broker(cluster, 3, Mode::Migration);
     }),
     ("07-a-voter-stopped-for-12-s", |cluster| {
         let leader = cluster.quorum.active_id();
@@ -125,7 +125,7 @@ const THE_WHOLE_WAY: Walk = &[
         restart_broker(cluster, 1, Mode::Kraft);
     }),
     ("10-all-brokers-on-kraft", |cluster| {
-        restart_brokers(cluster, Mode::Kraft)
+        restart_brokers(cluster, Mode::Kraft);
     }),
     ("11-a-kraft-broker-stopped", |cluster| {
         cluster.stop(3);
@@ -143,7 +143,7 @@ const SMALLEST: Walk = &[
     ("01-pure-zookeeper", settle),
     ("02-controller-up", start_controllers),
     ("03-broker-in-migration-mode", |cluster| {
-        restart_broker(cluster, 1, Mode::Migration)
+        restart_broker(cluster, 1, Mode::Migration);
     }),
     ("04-broker-on-kraft", |cluster| restart_broker(cluster, 1, Mode::Kraft)),
     ("05-finalized", finalize),
@@ -158,24 +158,24 @@ const BACK: Walk = &[
         restart_brokers(cluster, Mode::Kraft);
     }),
     ("02-one-broker-back", |cluster| {
-        restart_broker(cluster, 1, Mode::Migration)
+        restart_broker(cluster, 1, Mode::Migration);
     }),
     ("03-all-brokers-back", |cluster| {
-        restart_broker(cluster, 2, Mode::Migration)
+        restart_broker(cluster, 2, Mode::Migration);
     }),
     ("05-a-broker-is-the-controller", |cluster| {
         cluster.remove_controllers(false);
         settle(cluster);
     }),
     ("06-one-broker-without-the-flag", |cluster| {
-        restart_broker(cluster, 1, Mode::Zookeeper)
+        restart_broker(cluster, 1, Mode::Zookeeper);
     }),
     ("07-back-on-zookeeper", |cluster| {
-        restart_broker(cluster, 2, Mode::Zookeeper)
+        restart_broker(cluster, 2, Mode::Zookeeper);
     }),
     ("08-second-attempt-controllers", start_controllers),
     ("09-second-attempt-copied", |cluster| {
-        restart_brokers(cluster, Mode::Migration)
+        restart_brokers(cluster, Mode::Migration);
     }),
     ("10-second-attempt-finalized", |cluster| {
         restart_brokers(cluster, Mode::Kraft);

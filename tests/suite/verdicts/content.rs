@@ -200,7 +200,7 @@ async fn what_only_zookeeper_has_is_a_warning_without_secrets() {
         ),
     ];
     let snapshot = snapshot(SOAK, |znodes| {
-        znodes.extend(extra.map(|(path, data)| (path.into(), data.into())))
+        znodes.extend(extra.map(|(path, data)| (path.into(), data.into())));
     })
     .await;
     support::secrets::search("the snapshot", format!("{snapshot:?}").as_bytes());
@@ -286,7 +286,7 @@ async fn an_unread_side_closes_only_the_rollback() {
         );
     }
     let damaged = snapshot(SOAK, |znodes| {
-        _ = znodes.insert("/config/users/x".into(), "{hushhush".into())
+        _ = znodes.insert("/config/users/x".into(), "{hushhush".into());
     })
     .await;
     let summary = rollback(None, &damaged).summary.to_string();

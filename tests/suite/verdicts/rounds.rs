@@ -189,14 +189,14 @@ async fn other_faults_close_the_gate_beside_a_broker_that_is_down() {
         ("a partition has lost two replicas", |cluster| cluster.stop(3)),
         ("a broker with a common partition is down", |cluster| cluster.stop(8)),
         ("a reassignment runs", |cluster| {
-            cluster.begin_reassignment("orders", 0, &[1, 2, 3])
+            cluster.begin_reassignment("orders", 0, &[1, 2, 3]);
         }),
         ("topics are hidden", |cluster| {
             (1..=9).for_each(|node| {
                 cluster.faults.add(NodeFault {
                     node,
                     fault: Fault::SomeTopicsHidden,
-                })
+                });
             });
         }),
     ];

@@ -139,7 +139,7 @@ async fn missing_topics_are_lost_only_if_the_metadata_log_has_begun_again() {
             .for_each(change);
     };
     change(&mut recorded, |node| {
-        node.topics.result.iter_mut().for_each(|topics| topics.topics += 2)
+        node.topics.result.iter_mut().for_each(|topics| topics.topics += 2);
     });
     assert_eq!(
         since(&recorded, &current).verdict_word(),
@@ -162,7 +162,7 @@ async fn missing_topics_are_lost_only_if_the_metadata_log_has_begun_again() {
         );
     }
     change(&mut recorded, |node| {
-        node.topics.result.iter_mut().for_each(|topics| topics.topics -= 2)
+        node.topics.result.iter_mut().for_each(|topics| topics.topics -= 2);
     });
     let report = since(&recorded, &current);
     assert_eq!((report.verdict_word(), report.warnings[0].id), ("ok", "metadata-lost"));

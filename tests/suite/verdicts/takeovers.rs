@@ -71,7 +71,7 @@ fn stopped_controllers_may_only_start_if_zookeeper_shows_that_they_are_current()
                 offset: Some(-1),
                 controller_epoch: None,
             }),
-        )
+        );
     };
     assert_eq!(start_after(not_migrated), Some(When::Otherwise));
     let behind_firewall = |snapshot: &mut Snapshot| {

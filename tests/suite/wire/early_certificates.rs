@@ -23,7 +23,7 @@ struct Server {
 
 fn version_3(authority: &Authority, common_name: &str) -> Server {
     let leaf = authority.issue_with(&[], |params| {
-        params.distinguished_name.push(DnType::CommonName, common_name)
+        params.distinguished_name.push(DnType::CommonName, common_name);
     });
     Server {
         key: leaf.secret(),

@@ -135,7 +135,7 @@ fn node_gets_the_key_from_an_authority_that_it_lists() {
     for (users, warning_count) in [(["ops", "ops"], 0), (["ops", "guest"], 1)] {
         let issue = |index: usize| {
             authorities[index].issue_with(&[], |params| {
-                params.distinguished_name.push(DnType::CommonName, users[index])
+                params.distinguished_name.push(DnType::CommonName, users[index]);
             })
         };
         let leaves = [issue(0), issue(1)];

@@ -68,7 +68,7 @@ async fn throttle_is_the_cause_of_a_replica_that_stays_behind() {
         cluster.faults.add(NodeFault {
             node: 3,
             fault: Fault::UnderReplicated,
-        })
+        });
     })
     .await;
     let report = health(&throttled(behind.clone(), 3, FOLLOWERS, "1:3"));

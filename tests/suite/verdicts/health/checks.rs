@@ -126,7 +126,7 @@ fn no_pages(snapshot: &mut Snapshot) {
 
 fn no_quorum(snapshot: &mut Snapshot) {
     both(snapshot, |probe| {
-        probe.nodes.iter_mut().for_each(|node| node.quorum = silent())
+        probe.nodes.iter_mut().for_each(|node| node.quorum = silent());
     });
 }
 
@@ -508,7 +508,7 @@ fn reassignments_reported_by_any_node_count() {
     };
     let mut changed = healthy();
     both(&mut changed, |probe| {
-        probe.nodes[BROKER].reassignments = probe_response(Ok(moved()))
+        probe.nodes[BROKER].reassignments = probe_response(Ok(moved()));
     });
     let standing_of = |changed: &Snapshot| finding_status(&health(changed), "no-reassignment");
     assert_eq!(standing_of(&changed), FindingStatus::NotYet);

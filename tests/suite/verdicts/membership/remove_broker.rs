@@ -193,7 +193,7 @@ async fn running_reassignment_is_not_started_again() {
         cluster.faults.add(NodeFault {
             node: 3,
             fault: Fault::Reassigning,
-        })
+        });
     })
     .await;
     let (verdict, actions) = answer(3, &moving);

@@ -295,7 +295,7 @@ fn stale_registrations_fail_and_a_missing_count_passes() {
                 .as_mut()
                 .expect("a page")
                 .samples
-                .push(count("1.0"))
+                .push(count("1.0"));
         };
         assert_eq!(
             after(stage, remains),

@@ -36,7 +36,7 @@ fn set_certificate(snapshot: &mut Snapshot, id: NodeId, days: Result<i64, ErrorK
         expiry,
     };
     edit(snapshot, id, |node| {
-        node.inner_listener = Some(Box::new(listener.clone()))
+        node.inner_listener = Some(Box::new(listener.clone()));
     });
 }
 
@@ -278,7 +278,7 @@ async fn standalone_controllers_are_named_in_any_epoch() {
             (own.leader, own.epoch) = (id, epoch);
             own.voters.retain(|voter| voter.id == id);
             edit(&mut snapshot, id, |node| {
-                node.quorum.result = Ok(Quorum::Leader(own.clone()))
+                node.quorum.result = Ok(Quorum::Leader(own.clone()));
             });
         }
         let report = health(&snapshot);

@@ -148,7 +148,7 @@ fn a_broker_whose_replicas_are_needed_must_not_stop() {
         cluster.faults.add(NodeFault {
             node: 2,
             fault: Fault::UnderReplicated,
-        })
+        });
     });
     assert_eq!(restart(&[Subject::Broker(2)], &snapshot).verdict, Verdict::Complete);
     let report = restart(&[Subject::Broker(3)], &snapshot);
@@ -263,7 +263,7 @@ fn a_lost_flag_comes_before_other_accidents() {
         cluster.faults.add(NodeFault {
             node: 3001,
             fault: Fault::FlagOff,
-        })
+        });
     };
     let accidents: [fn(&mut Cluster); 3] = [
         |cluster| {
@@ -277,7 +277,7 @@ fn a_lost_flag_comes_before_other_accidents() {
             cluster.faults.add(NodeFault {
                 node: 3002,
                 fault: Fault::NoLeader,
-            })
+            });
         },
         |cluster| [3002, 3003].into_iter().for_each(|id| cluster.stop(id)),
     ];
@@ -341,7 +341,7 @@ fn every_reason_against_a_restart_prevents_harm() {
                 cluster.faults.add(NodeFault {
                     node: 2,
                     fault: Fault::UnderReplicated,
-                })
+                });
             },
             Subject::Broker(3),
             "too few other in-sync replicas",
@@ -365,7 +365,7 @@ fn every_reason_against_a_restart_prevents_harm() {
                 cluster.faults.add(NodeFault {
                     node: 3001,
                     fault: Fault::Lagging,
-                })
+                });
             },
             Subject::Controller(3003),
             "the quorum would lose its majority",

@@ -544,17 +544,17 @@ async fn hidden_values_keep_the_gate_closed() {
         |node, error| {
             node.upgrade
                 .iter_mut()
-                .for_each(|it| it.topic_settings.result = Err(error.clone()))
+                .for_each(|it| it.topic_settings.result = Err(error.clone()));
         },
         |node, error| {
             node.upgrade
                 .iter_mut()
-                .for_each(|it| it.cluster_defaults.result = Err(error.clone()))
+                .for_each(|it| it.cluster_defaults.result = Err(error.clone()));
         },
         |node, error| {
             node.upgrade
                 .iter_mut()
-                .for_each(|it| it.future_timestamps.result = Err(error.clone()))
+                .for_each(|it| it.future_timestamps.result = Err(error.clone()));
         },
         |node, error| node.configs.result = Err(error),
     ];

@@ -209,7 +209,7 @@ async fn slow_broker_does_not_require_a_second_probe() {
         cluster.faults.add(NodeFault {
             node: 2,
             fault: Fault::Slow(6 * SECOND),
-        })
+        });
     });
     let (rules, act) = (Rules { samples: 1, ..RULES }, Box::new(|_: &mut Cluster, _| ()));
     let over = wait_with(
@@ -236,7 +236,7 @@ async fn suspension_during_a_probe_is_not_stable_time() {
         cluster.faults.add(NodeFault {
             node: 2,
             fault: Fault::Slow(2 * SECOND),
-        })
+        });
     });
     let suspend = move |_: &mut Cluster, probes| {
         if probes == 1 {
@@ -478,9 +478,9 @@ fn wait_ends_after_the_no_progress_timeout() {
 /// Stops broker 2 after odd probes and restarts it after even ones.
 fn flap(cluster: &mut Cluster, probe: u64) {
     if probe % 2 == 1 {
-        cluster.stop(2)
+        cluster.stop(2);
     } else {
-        cluster.restart_broker(2, Mode::Migration)
+        cluster.restart_broker(2, Mode::Migration);
     }
 }
 

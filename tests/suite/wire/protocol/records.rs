@@ -167,18 +167,18 @@ fn control_records_from_the_codec_are_parsed() {
             .with_leader_id(BrokerId(3002));
         let said = said.with_voters(voters()).with_granting_voters(voters());
         let read = control(2, version, &|value, version| {
-            said.encode(value, version).expect("a message")
+            said.encode(value, version).expect("a message");
         });
         assert_eq!(read, Ok(Record::LeaderChange { leader: 3002 }));
     }
     let header = SnapshotHeaderRecord::default().with_last_contained_log_timestamp(77);
     let read = control(3, 0, &|value, version| {
-        header.encode(value, version).expect("a message")
+        header.encode(value, version).expect("a message");
     });
     assert_eq!(read, Ok(Record::SnapshotHeader { last_contained: 77 }));
     let footer = SnapshotFooterRecord::default();
     let read = control(4, 0, &|value, version| {
-        footer.encode(value, version).expect("a message")
+        footer.encode(value, version).expect("a message");
     });
     assert_eq!(read, Ok(Record::SnapshotFooter));
     let version = KRaftVersionRecord::default().with_k_raft_version(1);
