@@ -1,8 +1,8 @@
 //! Identifies controllers, and proves that brokers and controllers belong to the same cluster.
 //!
-//! The preferred proof comes from one reference broker ([`BrokerProof`]). Either it forwards `DescribeQuorum` to its
+//! The preferred proof comes from one reference broker (`BrokerProof`). Either it forwards `DescribeQuorum` to its
 //! own active controller, or its configuration names every configured controller. If that fails, or if the id of a
-//! controller or a voter is missing, the controllers receive `DescribeCluster` ([`read_from_controllers`]).
+//! controller or a voter is missing, the controllers receive `DescribeCluster` (`read_from_controllers`).
 //!
 //! This module only stores the responses that a proof needs. It sends a request only if earlier responses aren't
 //! enough, because a node logs an error for every request that it denies.

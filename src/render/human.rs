@@ -1,6 +1,6 @@
 //! Text output. The first line is the answer.
 //!
-//! [`report`] writes the sections in the order in which an operator needs them, and omits those that are empty:
+//! `report` writes the sections in the order in which an operator needs them, and omits those that are empty:
 //!
 //! 1. The headline, a warning that must be read before an open gate is used, and the rounds of a restart.
 //! 2. If something is wrong: the other problems, and what to do about them.
@@ -9,7 +9,7 @@
 //! 5. The steps of a plan, the assumptions, the file that was tried, the cost of a rollback, and possible upgrades.
 //! 6. The other warnings, the comparisons, the summary of a wait, and the details that `-v` adds.
 //!
-//! Text can come from a cluster, so [`Text::line`] and [`Text::literal`] escape it. Lines are wrapped only on a
+//! Text can come from a cluster, so `Text::line` and `Text::literal` escape it. Lines are wrapped only on a
 //! terminal.
 
 mod actions;

@@ -2,12 +2,12 @@
 //!
 //! One side is the reference. Each item of the other side is missing, different, extra or equal. The comparisons are:
 //!
-//! - [`with_zookeeper`] compares ZooKeeper with KRaft, which is the reference. The active controller writes each change
+//! - `with_zookeeper` compares ZooKeeper with KRaft, which is the reference. The active controller writes each change
 //!   to ZooKeeper a moment later. So a difference only counts if both probes show it, and if no write is pending for
 //!   it. Once the writes have stopped, pending items count too.
-//! - [`with_recording`] compares a cluster with its earlier snapshot, which is the reference.
-//! - [`served_topics`] compares only the names of the brokers' topics with ZooKeeper, and needs no metadata log.
-//! - [`missing_znodes`] finds the partitions that KRaft has, but that have no znode.
+//! - `with_recording` compares a cluster with its earlier snapshot, which is the reference.
+//! - `served_topics` compares only the names of the brokers' topics with ZooKeeper, and needs no metadata log.
+//! - `missing_znodes` finds the partitions that KRaft has, but that have no znode.
 //!
 //! Items of a kind that ZooKeeper doesn't return without a login never count as differences.
 

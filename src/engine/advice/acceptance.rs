@@ -44,7 +44,7 @@ pub(crate) fn accept_risks(mut question: Question, results: &[CheckResult], view
 }
 
 /// Whether the result forbids `--accept`: a blocker without a risk, such as a finalized migration, or a wrong address
-/// of ZooKeeper, which is no reason to take a risk.
+/// of ZooKeeper, which doesn't justify a risk.
 fn is_final(result: &CheckResult) -> bool {
     result.finding.status == FindingStatus::Blocked && result.risk().is_none()
         || result.error_kind() == Some(ErrorKind::WrongZookeeper)

@@ -17,7 +17,7 @@ const FILE_MAX: u64 = 256;
 /// (`LocalLog.logStrayDirName`).
 const RANDOM_DIGITS: usize = 32;
 
-/// `topics` are sorted by name. A directory that isn't assigned to this broker is no replica, whatever its id.
+/// `topics` are sorted by name. A directory that isn't assigned to this broker isn't a replica, whatever its id.
 pub(super) fn foreign_replicas(log_dirs: &[&str], broker: NodeId, topics: &[IdentifiedTopic]) -> Vec<ForeignReplica> {
     let mut foreign = Vec::new();
     for directory in subdirectories(log_dirs) {

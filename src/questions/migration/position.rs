@@ -3,7 +3,7 @@
 //! The position depends only on the modes of the brokers, on the migration state, and on which controllers respond. It
 //! never depends on a verdict, so a failed check doesn't move the cluster to another stage.
 //!
-//! A node doesn't always reveal its exact mode or state, so each value is a range ([`Bounds`]). A comparison with the
+//! A node doesn't always reveal its exact mode or state, so each value is a range (`Bounds`). A comparison with the
 //! [`Milestone`] of a stage only counts if it holds for the whole range. In this file, an `Option<bool>` is `None` if
 //! the answer is unknown.
 

@@ -2,9 +2,9 @@
 //!
 //! Unlike the other questions, `status` must first find out what to check:
 //!
-//! 1. The phase and the positions of the stages give the [`MigrationPlace`], and the place gives the current stage.
+//! 1. The phase and the positions of the stages give the `MigrationPlace`, and the place gives the current stage.
 //! 2. The checks of the current stage and of all earlier ones are evaluated, with health and the lasting checks.
-//! 3. The problems come from the first [`ProblemSource`] that has any: these results, the values that can't be read, or
+//! 3. The problems come from the first `ProblemSource` that has any: these results, the values that can't be read, or
 //!    the checks that close the next gate.
 //! 4. A slow stage and the file from `--server-properties` add their own problems.
 //!

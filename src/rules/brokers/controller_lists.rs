@@ -3,10 +3,10 @@
 //! The list is `controller.quorum.bootstrap.servers`, or else `controller.quorum.voters`. A broker finds the active
 //! controller only through this list: at its start, and after each election.
 //!
-//! [`controller_list`] judges a list in three steps:
+//! `controller_list` judges a list in three steps:
 //!
 //! 1. Find the controller behind each entry: by its id in a static quorum, and otherwise by its address.
-//! 2. Rate the entry as an [`Entry`], from `Gone` to `Running`.
+//! 2. Rate the entry as an `Entry`, from `Gone` to `Running`.
 //! 3. Keep the best rating, because one working entry is enough for the broker.
 //!
 //! The best rating decides what is reported:

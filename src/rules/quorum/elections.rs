@@ -3,7 +3,7 @@
 //! Every election increases the epoch of the quorum, so two probes reveal the elections between them:
 //!
 //! - [`LEADER_UNCHANGED`] is false after any election. A single probe is enough if the metadata log shows that the
-//!   leader has led for [`STABLE_MS`].
+//!   leader has led for `STABLE_MS`.
 //! - [`REPEATED_ELECTIONS`] is true after more elections than one restart explains. It also uses the epochs that the
 //!   other controllers report, because a probe can fall between two leaders.
 

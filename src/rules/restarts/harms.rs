@@ -1,6 +1,6 @@
 //! Whether a node may stop now.
 //!
-//! [`MAY_STOP`] asks each rule in [`BROKER_HARMS`] and [`CONTROLLER_HARMS`] whether the restart would do harm. A
+//! [`MAY_STOP`] asks each rule in `BROKER_HARMS` and `CONTROLLER_HARMS` whether the restart would do harm. A
 //! combined node must pass both lists. The results are combined in three-valued logic:
 //!
 //! - If a rule finds a harm, the node must not stop. The first such rule gives the reason, so the order matters.

@@ -52,7 +52,7 @@ pub(crate) const CERTIFICATES_VALID: Check = check(Definition {
 .optional()
 .never("Don't restart a node before it has its new certificate.");
 
-/// For the cluster, all certificates count. For a node, only the certificates of [`needed_listeners`] count.
+/// For the cluster, all certificates count. For a node, only the certificates of `needed_listeners` count.
 pub const CERTIFICATE_EXPIRED: Signal<bool> = signal("expired certificate between the nodes", |view, subject| {
     let listeners = if subject.id().is_some() {
         needed_listeners(view)

@@ -1,6 +1,6 @@
 //! Whether a valid file fits what the other nodes report.
 //!
-//! Each of the [`RULES`] compares one topic with the running cluster: ids, voters, ZooKeeper, listeners, logins,
+//! Each of the `RULES` compares one topic with the running cluster: ids, voters, ZooKeeper, listeners, logins,
 //! versions, or the settings that a new mode needs. The order of the rules is the order of the flaws.
 //!
 //! A comparison finds no flaw if no node reports the value. Two values can't be compared at all, so their rules return

@@ -3,12 +3,12 @@
 //! The rules run in three rounds. The first round that finds a flaw is the last, because the later rules say nothing
 //! useful about wrong directories.
 //!
-//! 1. [`lost_directories`]: the file keeps each directory that the running node reports. Any host can check this.
-//! 2. [`identities`]: the `meta.properties` in each directory belongs to this cluster, this node and this mode.
+//! 1. `lost_directories`: the file keeps each directory that the running node reports. Any host can check this.
+//! 2. `identities`: the `meta.properties` in each directory belongs to this cluster, this node and this mode.
 //! 3. The node can use the directories: permissions, free space, duplicates, and the place of the metadata log.
 //!
 //! The last two rounds need the host of the node. An empty directory is expected in two cases: a new controller that
-//! is still to be formatted ([`awaits_format`]), and a move that the operator has accepted ([`is_move_accepted`]).
+//! is still to be formatted (`awaits_format`), and a move that the operator has accepted (`is_move_accepted`).
 
 use std::path::Path;
 

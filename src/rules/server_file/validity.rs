@@ -1,6 +1,6 @@
 //! What Kafka refuses in a file, whatever the cluster is (`KafkaConfig.validateValues`, Kafka 3.9 to 4.4).
 //!
-//! [`references`] first reports the values that kraft-check couldn't resolve. The other rules run in three [`GROUPS`]:
+//! `references` first reports the values that kraft-check couldn't resolve. The other rules run in three `GROUPS`:
 //!
 //! 1. Each value has a form that Kafka can parse.
 //! 2. The file has the settings that its mode needs, and none that the mode forbids.

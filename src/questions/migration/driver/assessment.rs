@@ -1,7 +1,7 @@
 //! Assesses each condition of Kafka's migration driver.
 //!
 //! Kafka migrates the metadata once all conditions of `KRaftMigrationDriver` are met, but no API reports which one it
-//! waits for. [`METADATA_MIGRATION_BLOCKERS`] lists the possible causes in the driver's order, and the functions here
+//! waits for. `METADATA_MIGRATION_BLOCKERS` lists the possible causes in the driver's order, and the functions here
 //! assess one cause each. A function is named after the condition, but its result is about the cause:
 //!
 //! - `Confirmed`: the condition isn't met, so the driver waits for it.
