@@ -199,7 +199,8 @@ fn no_rule_finds_an_action_by_its_id() {
 #[test]
 fn engine_names_no_check_and_no_gate() {
     let mut checks = BTreeSet::new();
-    for (_, text) in sources("src") {
+    // The engine can't import the checks in `questions/` anyway.
+    for (_, text) in sources("src/rules") {
         let declarations = text.lines().filter_map(|line| line.split_once(": Check ="));
         checks.extend(declarations.filter_map(|(before, _)| Some(before.rsplit(' ').next()?.to_owned())));
     }

@@ -4,21 +4,14 @@ use crate::engine::check_result::CheckResult;
 use crate::engine::problems::add_new;
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::znodes;
-use crate::framework::caution::{Caution, Phrase, When};
+use crate::framework::caution::{Caution, Phrase};
 use crate::framework::question::Question;
-use crate::framework::remedy::Remedy;
 use crate::framework::risk::Risk;
 use crate::probe::snapshot::ErrorKind;
 use crate::report::FindingStatus;
 use crate::report::action::{Action, Instruction};
 use crate::report::text::time;
-
-pub(crate) const ACCEPT_RISK: Remedy = Remedy::new(
-    "accept-risk",
-    "If you can't repair that, a person can decide to continue with {question}.",
-)
-.when(When::Approved)
-.refers_to(|_| Question::gate("rollback"));
+use crate::rules::migration::remedies::ACCEPT_RISK;
 
 const ACCEPT_WITH_FILE: &str = "If you have checked that yourself, repeat this command with --accept {ids}.";
 

@@ -1,6 +1,5 @@
 //! The explanations of the actions.
 
-use crate::engine::advice::acceptance::ACCEPT_RISK;
 use crate::engine::advice::last_resort::{ASK_STATUS, SOLVE_PROBLEM};
 use crate::engine::advice::soak::{BEGIN_SOAK, WAIT_FOR_SOAK};
 use crate::engine::advice::stage_order::EARLIER_STAGE_FIRST;
@@ -29,6 +28,7 @@ use crate::rules::manual_steps::{
     BROKER_FLAG, BROKERS, CONTROLLER_FLAG, CONTROLLER_ZNODE, NEW_CONFIGURATION, REPLICATION, STATUS, TOPIC_REPLICAS,
     ZOOKEEPER_BROKERS,
 };
+use crate::rules::migration::remedies::ACCEPT_RISK;
 use crate::rules::migration::remedies::{PROVISION_CONTROLLERS, ROLL_BACK};
 use crate::rules::replicas::rescue::{ELECT_ONLY_REPLICA, RESTORE_REPLICAS, SAVE_COPIES};
 use crate::rules::restarts::outages::{CHOOSE_DIRECTION, FINISH_REMOVAL};

@@ -58,3 +58,11 @@ pub(crate) const RESTART_IN_MIGRATION_MODE: Remedy = Remedy::new(
 pub(crate) const PROVISION_CONTROLLERS: Remedy =
     Remedy::new("provision-controllers", "Set up the KRaft controllers ({question}).")
         .refers_to(|_| Question::gate("quorum-provisioned"));
+
+/// An answer refers to its own question instead. The rollback is the example that `explain` prints.
+pub(crate) const ACCEPT_RISK: Remedy = Remedy::new(
+    "accept-risk",
+    "If you can't repair that, a person can decide to continue with {question}.",
+)
+.when(When::Approved)
+.refers_to(|_| Question::gate("rollback"));

@@ -127,8 +127,8 @@ pub(crate) fn metadata_version(view: &ClusterView<'_>, _: Subject) -> CauseStatu
 
 pub(crate) fn a_broker_registered(view: &ClusterView<'_>, _: Subject) -> CauseStatus {
     if MIGRATING_BROKERS
-        .read(view, Subject::Quorum)
-        .is_ok_and(|count| count.value > 0)
+        .satisfies(view, Subject::Quorum, |count| count.value > 0)
+        .is_proven()
     {
         return CauseStatus::RuledOut("a broker is registered");
     }
