@@ -1,4 +1,4 @@
-//! What kraft-check knows about Kafka, with a folder for each area.
+//! What kraft-check knows about Kafka, with a folder for each subject.
 //!
 //! A rule has its check, its signal and its remedy in one file. `health.rs`, `guards.rs`, `lasting.rs` and `notices.rs`
 //! list the rules that questions get without asking for them.

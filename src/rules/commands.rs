@@ -1,4 +1,4 @@
-//! Commands for Kafka's own tools that remedies of several areas print.
+//! Commands for Kafka's own tools that remedies of several subjects print.
 
 use serde_json::{Value, json};
 

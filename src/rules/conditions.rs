@@ -1,4 +1,4 @@
-//! The conditions that rules of several areas use.
+//! The conditions that rules of several subjects use.
 
 use crate::facts::brokers::ANSWERS_AS_BROKER;
 use crate::facts::measured;

@@ -1,4 +1,4 @@
-//! Lists the notices that every answer can have, and defines those that belong to no area. Most of them report what
+//! Lists the notices that every answer can have, and defines those that belong to no subject. Most of them report what
 //! kraft-check couldn't check or prove.
 
 use std::collections::BTreeSet;

@@ -1,4 +1,4 @@
-//! The remedies that begin, continue or give up a migration. Rules of several areas advise them.
+//! The remedies that begin, continue or give up a migration. Rules of several subjects advise them.
 
 use crate::facts::control::must_give_up_controllers;
 use crate::framework::caution::{Caution, When};
