@@ -9,7 +9,7 @@ use crate::kafka::protocol::reader::{Malformed, Reader};
 use crate::kafka::protocol::{ApiRequest, framed};
 
 /// The maximum size of a request in bytes, without the length prefix.
-pub const REQUEST_LIMIT: usize = 64 * 1024;
+pub const REQUEST_LIMIT: usize = 512 * 1024;
 
 /// A request whose body hasn't been decoded.
 #[derive(Debug, Clone)]
