@@ -197,7 +197,7 @@ impl Problem {
         }
     }
 
-    /// Gives the problem the id of its cause, if the cause has an id of its own.
+    /// Gives the problem the id of its cause, if the cause has a separate id.
     pub(crate) fn renamed(mut self, id: &'static str) -> Self {
         self.id = id;
         self.clause.about = Some(id);

@@ -2,7 +2,7 @@
 //!
 //! `/cluster/id` must be the id that the nodes report, or else the id on the disk of a stopped node. If it isn't, the
 //! address decides what that means. At the address that the nodes use, ZooKeeper has lost the cluster. At any other
-//! address, the operator has made a mistake, such as a forgotten chroot, and the cluster can be healthy.
+//! address, the operator has made a mistake, such as a missing chroot, and the cluster can be healthy.
 
 use std::collections::BTreeSet;
 

@@ -82,7 +82,7 @@ pub struct Check {
 /// What it means if a check fails.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Failure {
-    /// The verdict is "not yet", but nothing is wrong. The remedy is the next step.
+    /// The verdict is "not yet", but the cluster has no fault. The remedy is the next step.
     StepDue,
     /// The verdict is "not yet", and the failure is reported as a problem.
     Problem(Severity),

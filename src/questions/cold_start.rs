@@ -6,7 +6,7 @@
 //! 1. ZooKeeper is needed and down: start it first, and then the cluster.
 //! 2. ZooKeeper responds, but doesn't have the cluster: repair that, because no broker could start.
 //! 3. The znodes can be read: they show whether to start the controllers, or only the brokers.
-//! 4. Nothing is known about ZooKeeper: the usual advice stays, and gets a caution about the order.
+//! 4. The state of ZooKeeper is unknown: the usual advice stays, and gets a caution about the order.
 
 use crate::engine::advice::last_resort::solve;
 use crate::engine::check_result::{CheckResult, evaluate_subject};

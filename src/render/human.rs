@@ -5,7 +5,7 @@
 //! 1. The headline, a warning that must be read before an open gate is used, and the rounds of a restart.
 //! 2. If something is wrong: the other problems, and what to do about them.
 //! 3. The rest of the answer, the cluster and its nodes.
-//! 4. If nothing is wrong: the next step.
+//! 4. If there is no problem: the next step.
 //! 5. The steps of a plan, the assumptions, the file that was tried, the cost of a rollback, and possible upgrades.
 //! 6. The other warnings, the comparisons, the summary of a wait, and the details that `-v` adds.
 //!

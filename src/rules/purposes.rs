@@ -1,4 +1,4 @@
-//! Chooses the checks that the engine needs for a purpose of its own, so that the engine names no check.
+//! Chooses the checks that the engine needs for its algorithm, so that the engine names no check.
 //!
 //! Most checks only appear in the list of health, of a stage or of a step. The checks in this file also play a part in
 //! the algorithm. For example, they stand for a node that is down, or every gate gets them if it stops a node.

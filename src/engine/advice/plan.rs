@@ -7,7 +7,7 @@
 //! 2. No node responds, so no check has advice.
 //! 3. Nodes can't be queried. The advice is to start those that are down, after the repairs that can't wait for them.
 //! 4. Checks with a severity have failed, and the advice is their remedies.
-//! 5. Nothing is urgent, and the advice is the steps that are due.
+//! 5. Otherwise, the advice lists the steps that are due.
 //!
 //! A repair that stops nodes is limited to the nodes that may stop now, and names `gate restart` as its precondition.
 //! `postponed_restarts` and `recover_nodes` make an exception if there is no other repair. If ZooKeeper is down, its

@@ -3,7 +3,7 @@
 //! Each entry knows its span of bytes, with its continuation lines and its line end. An edit replaces or deletes such
 //! spans, or appends a line. Then the file is parsed again, so that the next edit works with valid spans.
 //!
-//! - Comments, blank lines and the entries of other settings stay as they are.
+//! - Comments, blank lines and the entries of other settings remain unchanged.
 //! - If a name occurs several times, Java uses the last entry. A new value therefore replaces the last entry, and the
 //!   earlier entries are deleted.
 //! - A replaced entry keeps its line end. An appended line gets the line end of the first line.
