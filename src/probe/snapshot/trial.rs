@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::kafka::model::ReportedSetting;
 use crate::kafka::model::topics::AssignedReplica;
-use crate::kafka::response::Response;
+use crate::kafka::response::{Response, Timestamp};
 use crate::kafka::security::expiry::Expiry;
 use crate::kafka::server_properties::edit::Difference;
 use crate::kafka::server_properties::settings::Settings;
@@ -91,6 +91,24 @@ pub struct Host {
     /// The `*-stray` directories with records.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub strays: Vec<Stray>,
+    /// `None` unless a process is known to hold the lock of a log directory of the node.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub process: Option<NodeProcess>,
+}
+
+/// The process of a node. If it runs in another container, only its lock is visible, and all fields are `None`.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct NodeProcess {
+    pub pid: Option<u32>,
+    /// The start time can be up to two seconds late.
+    pub started: Option<Timestamp>,
+    /// The canonical path of the properties file on the command line. `None` unless this host has that file.
+    pub file: Option<String>,
+    /// The directory of `server.log`, from `-Dkafka.logs.dir`.
+    pub server_logs: Option<String>,
+    /// Whether a port of the node is open. For a combined node, only the ports of the broker count.
+    pub listens: Option<bool>,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]

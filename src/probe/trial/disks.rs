@@ -135,10 +135,10 @@ fn free_bytes(directory: &Path, user: Option<&User>) -> Option<u64> {
     })
 }
 
-/// Asks without taking the lock, and also finds a process in another container.
-pub(super) fn is_locked(directory: &str) -> bool {
-    match fs::File::open(Path::new(directory).join(".lock")) {
-        Ok(file) => !matches!(fcntl_getlk(&file, &FlockType::WriteLock.into()), Ok(None)),
-        Err(error) => error.kind() != io::ErrorKind::NotFound,
+/// Asks without taking the lock, and also finds a process in another container. `None` if this user can't ask.
+pub(super) fn is_locked(directory: &Directory) -> Option<bool> {
+    match fs::File::open(Path::new(&directory.path).join(".lock")) {
+        Ok(file) => Some(fcntl_getlk(&file, &FlockType::WriteLock.into()).ok()?.is_some()),
+        Err(error) => (error.kind() == io::ErrorKind::NotFound).then_some(false),
     }
 }

@@ -13,7 +13,7 @@ use crate::kafka::server_properties::ServerProperties;
 use crate::kafka::server_properties::settings::{LOG_DIRS, Listener, Settings, ZOOKEEPER_TLS, items};
 use crate::probe::Plan;
 use crate::probe::snapshot::Endpoint;
-use crate::probe::snapshot::trial::{Directory, DirectoryContent, Host, Trial, cluster_id_of};
+use crate::probe::snapshot::trial::{Directory, DirectoryContent, Host, NodeProcess, Trial, cluster_id_of};
 
 impl Present {
     /// Adds nothing on another host, whose disks, keys and firewall prove nothing.
@@ -34,12 +34,16 @@ impl Present {
         if is_host != Some(true) {
             return;
         }
+        let all = self.directories.iter().chain(&directories);
+        let own: Vec<&Directory> = all.filter(|it| is_own(it, around)).collect();
+        let holder = own.iter().find_map(|it| Process::using(&it.path));
+        let process = describe_process(holder.as_ref(), &own, settings);
         let owner = || self.directories.iter().chain(&directories).find_map(disks::owner);
-        let user = self.process.as_ref().and_then(Process::user).or_else(owner);
+        let user = holder.as_ref().and_then(Process::user).or_else(owner);
         for directory in &mut directories {
             directory.usage = disks::usage(Path::new(&directory.path), user.as_ref());
         }
-        let is_stopped = around.is_absent && !directories.iter().any(|it| disks::is_locked(&it.path));
+        let is_stopped = around.is_absent && directories.iter().all(|it| disks::is_locked(it) == Some(false));
         let files = self.needed_files(file, trial);
         let log_dirs = settings.log_directories();
         trial.host = Some(Host {
@@ -59,6 +63,7 @@ impl Present {
             user: user.as_ref().map(User::name),
             former_directories: self.directories.clone(),
             directories,
+            process,
         });
     }
 
@@ -128,6 +133,22 @@ impl Present {
         );
         files
     }
+}
+
+/// `holder` is the process that locks one of the node's own directories, if `/proc` shows it.
+fn describe_process(holder: Option<&Process>, own: &[&Directory], settings: &Settings) -> Option<NodeProcess> {
+    let Some(holder) = holder else {
+        let is_locked = own.iter().any(|it| disks::is_locked(it) == Some(true));
+        return is_locked.then(NodeProcess::default);
+    };
+    let mut listeners = settings.listeners();
+    if settings.mode().is_broker() {
+        // A combined node opens the port of its controller before it recovers its logs.
+        let of_controller = settings.controller_listeners();
+        listeners.retain(|listener| !of_controller.contains(&listener.name));
+    }
+    let ports: Vec<u16> = listeners.iter().map(|listener| listener.port).collect();
+    Some(holder.describe(&ports))
 }
 
 async fn is_any_here(endpoints: &[Endpoint], limits: Limits) -> Option<bool> {

@@ -9,9 +9,13 @@ use rustix::fs::{major, minor};
 
 use super::user::User;
 use crate::kafka::server_properties::ServerProperties;
+use crate::probe::snapshot::Timestamp;
+use crate::probe::snapshot::trial::NodeProcess;
 
 /// `USER_HZ` of Linux.
 const TICKS_PER_SECOND: i64 = 100;
+/// `TCP_LISTEN` in `/proc/net/tcp`.
+const LISTENING: &str = "0A";
 
 pub(super) struct Process {
     folder: PathBuf,
@@ -39,6 +43,46 @@ impl Process {
             locked: (lock.mtime(), lock.mtime_nsec()),
             arguments,
         })
+    }
+
+    /// `ports` are those that the node opens at the end of its start.
+    pub(super) fn describe(&self, ports: &[u16]) -> NodeProcess {
+        let started = self.started().and_then(|seconds| u64::try_from(seconds).ok());
+        let mut last_first = self.arguments.iter().rev();
+        let server_logs = last_first.find_map(|word| word.strip_prefix("-Dkafka.logs.dir="));
+        NodeProcess {
+            pid: self.folder.file_name().and_then(|name| name.to_str()?.parse().ok()),
+            started: started.map(|seconds| Timestamp(seconds * 1000)),
+            file: self.of_kafka().next().and_then(|name| self.path_on_host(name)),
+            server_logs: server_logs.and_then(|name| self.path_on_host(name)),
+            listens: self.listens_on_any(ports),
+        }
+    }
+
+    /// Reads the sockets in the network namespace of the process.
+    fn listens_on_any(&self, ports: &[u16]) -> Option<bool> {
+        if ports.is_empty() {
+            return None;
+        }
+        let ipv4 = fs::read_to_string(self.folder.join("net/tcp")).ok()?;
+        let ipv6 = fs::read_to_string(self.folder.join("net/tcp6")).unwrap_or_default();
+        let mut open = ipv4.lines().chain(ipv6.lines()).filter_map(listening_port);
+        Some(open.any(|port| ports.contains(&port)))
+    }
+
+    /// The path in `/proc` that leads to the file which the process knows by this name.
+    fn path_in_proc(&self, name: &str) -> PathBuf {
+        self.folder
+            .join(if name.starts_with('/') { "root" } else { "cwd" })
+            .join(name.trim_start_matches('/'))
+    }
+
+    /// The canonical path of a file of the process. `None` if that path is another file outside its mount namespace.
+    fn path_on_host(&self, name: &str) -> Option<String> {
+        let in_proc = self.path_in_proc(name);
+        let on_host = fs::canonicalize(&in_proc).ok()?;
+        let (one, other) = (fs::metadata(&in_proc).ok()?, fs::metadata(&on_host).ok()?);
+        ((one.dev(), one.ino()) == (other.dev(), other.ino())).then(|| on_host.display().to_string())
     }
 
     pub(super) fn user(&self) -> Option<User> {
@@ -83,11 +127,7 @@ impl Process {
 
     /// The file with which the process has started. `None` if the file has been written or replaced since the start.
     pub(super) fn started_file(&self) -> Option<ServerProperties> {
-        let name = self.of_kafka().next()?;
-        let path = self
-            .folder
-            .join(if name.starts_with('/') { "root" } else { "cwd" })
-            .join(name.trim_start_matches('/'));
+        let path = self.path_in_proc(self.of_kafka().next()?);
         // A start script can write the file before it becomes the JVM. A killed node leaves its lock file.
         let read_at = self.locked.max((self.started()?, 0));
         let is_older = |file: fs::Metadata| (file.ctime(), file.ctime_nsec()) <= read_at;
@@ -111,6 +151,14 @@ impl Process {
             .ok()?;
         Some(boot + ticks / TICKS_PER_SECOND + 2)
     }
+}
+
+/// A row of `/proc/net/tcp` begins with its number, the local address, the remote address and the state.
+fn listening_port(row: &str) -> Option<u16> {
+    let mut fields = row.split_whitespace();
+    let (local, state) = (fields.nth(1)?, fields.nth(1)?);
+    let port = u16::from_str_radix(local.rsplit_once(':')?.1, 16).ok()?;
+    (state == LISTENING).then_some(port)
 }
 
 fn words(path: &Path) -> Option<Vec<String>> {
