@@ -15,6 +15,7 @@ use kraft_check::report::exit;
 static ALLOCATOR: dlmalloc::GlobalDlmalloc = dlmalloc::GlobalDlmalloc;
 
 fn main() -> ExitCode {
+    interrupt::install();
     let args = match check_kraft::translate(std::env::args_os().collect()) {
         Ok(args) => args,
         Err(text) => {
@@ -43,12 +44,8 @@ fn main() -> ExitCode {
             }
         }
     };
-    if let Some(signal) = exit.signal() {
-        if !interrupt::is_pid_1() {
-            // If this returns, the exit code below still reports the signal.
-            let _ = signal_hook::low_level::emulate_default_handler(signal);
-        }
-        return ExitCode::from(exit.code);
+    if exit.signal().is_some() {
+        interrupt::end_by_signal(exit);
     }
     ExitCode::from(outcome.code(exit))
 }

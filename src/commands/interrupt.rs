@@ -1,16 +1,31 @@
 //! Handles SIGHUP, SIGINT and SIGTERM during a probe, so that a last document can be written.
 //! At other times they end the process. Signals that were ignored at startup, as with `nohup`, stay ignored.
+//!
+//! The event loop only sees a signal while the probe waits. If the probe computes or blocks for longer than `GRACE`, a
+//! watchdog thread ends the process without that document.
 
 use std::future::pending;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::io::Read;
+use std::os::unix::net::UnixStream;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, LazyLock};
-use std::{fs, io};
+use std::time::Duration;
+use std::{fs, io, thread};
 
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
-use signal_hook::flag;
+use signal_hook::{flag, low_level};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use crate::report::exit::{self, Exit};
+
+/// How long a probe may take to react to a signal.
+const GRACE: Duration = Duration::from_secs(3);
+
+/// The number of the latest signal, or 0.
+static RECEIVED: LazyLock<Arc<AtomicUsize>> = LazyLock::new(Arc::default);
+
+/// The number of probes that handle signals. A command for several clusters has one for each.
+static PROBES: AtomicUsize = AtomicUsize::new(0);
 
 /// Signals that weren't ignored at startup.
 static OURS: LazyLock<Vec<i32>> = LazyLock::new(|| {
@@ -41,9 +56,50 @@ static DEFAULT_ACTION: LazyLock<Arc<AtomicBool>> = LazyLock::new(|| {
     is_enabled
 });
 
+/// Makes a signal end the process at any later time, also as PID 1.
+pub fn install() {
+    LazyLock::force(&DEFAULT_ACTION);
+    // Without the watchdog, a signal still takes effect when the probe next waits.
+    let _ = start_watchdog();
+}
+
+fn start_watchdog() -> io::Result<()> {
+    let (mut receiver, sender) = UnixStream::pair()?;
+    for signal in OURS.iter().copied() {
+        flag::register_usize(signal, Arc::clone(&RECEIVED), signal.unsigned_abs() as usize)?;
+        low_level::pipe::register(signal, sender.try_clone()?)?;
+    }
+    thread::Builder::new().spawn(move || {
+        while receiver.read_exact(&mut [0]).is_ok() {
+            thread::sleep(GRACE);
+            if let Some(exit) = received().filter(|_| PROBES.load(Ordering::SeqCst) > 0) {
+                end_by_signal(exit);
+            }
+        }
+    })?;
+    Ok(())
+}
+
+/// The exit code of the latest signal.
+fn received() -> Option<&'static Exit> {
+    let number = i32::try_from(RECEIVED.load(Ordering::SeqCst)).ok()?;
+    [&exit::HUNG_UP, &exit::INTERRUPTED, &exit::TERMINATED]
+        .into_iter()
+        .find(|exit| exit.signal() == Some(number))
+}
+
+/// Ends the process by the signal of this exit code, so that a shell also stops its script.
+pub fn end_by_signal(exit: &Exit) -> ! {
+    if let Some(signal) = exit.signal().filter(|_| !is_pid_1()) {
+        // If this returns, the exit code below still reports the signal.
+        let _ = low_level::emulate_default_handler(signal);
+    }
+    std::process::exit(exit.code.into())
+}
+
 /// Whether this process has PID 1, as in a container, where the kernel ignores the default action of signals.
 /// Emulating that action would abort the process with another exit code, so PID 1 exits normally.
-pub fn is_pid_1() -> bool {
+fn is_pid_1() -> bool {
     std::process::id() == 1
 }
 
@@ -56,6 +112,7 @@ pub async fn until_signal<T>(work: impl Future<Output = T>) -> Result<T, &'stati
     ) else {
         return Ok(work.await);
     };
+    PROBES.fetch_add(1, Ordering::SeqCst);
     DEFAULT_ACTION.store(false, Ordering::SeqCst);
     let result = tokio::select! {
         output = work => Ok(output),
@@ -64,7 +121,9 @@ pub async fn until_signal<T>(work: impl Future<Output = T>) -> Result<T, &'stati
         () = next(&mut terminate) => Err(&exit::TERMINATED),
     };
     DEFAULT_ACTION.store(true, Ordering::SeqCst);
-    result
+    PROBES.fetch_sub(1, Ordering::SeqCst);
+    // The event loop misses a signal that arrives after the work has waited for the last time.
+    received().map_or(result, Err)
 }
 
 /// Returns None if the signal is ignored.

@@ -1,5 +1,6 @@
 //! SIGINT and SIGTERM during a probe: one document, and the process dies by that signal at once.
 
+use std::fs::File;
 use std::io::Read;
 use std::os::unix::process::ExitStatusExt;
 use std::process::{Command, Stdio};
@@ -8,6 +9,7 @@ use std::time::{Duration, Instant};
 use serde_json::Value;
 use support::ports::blocking_listener;
 
+use crate::harness::host::Host;
 use crate::harness::schema;
 
 /// Much longer than needed, because the machine can be busy.
@@ -101,6 +103,34 @@ fn sigterm_ends_a_blocked_write() {
         .expect("a pipe")
         .read_exact(&mut first)
         .expect("a beginning");
+    send("-TERM", child.id());
+    assert_eq!(child.wait().expect("an end").signal(), Some(15));
+}
+
+#[test]
+fn sigterm_ends_a_probe_that_never_returns_to_the_event_loop() {
+    let host = Host::new();
+    let pipe = host.path("work/pipe");
+    assert!(
+        Command::new("mkfifo")
+            .arg(&pipe)
+            .status()
+            .expect("mkfifo starts")
+            .success()
+    );
+    host.write(
+        "work/next",
+        "config.providers=file\nlog.dirs=${file:pipe:key}\n\
+         config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider\n",
+    );
+    let mut child = with_default_signals()
+        .arg(env!("CARGO_BIN_EXE_kraft-check"))
+        .args("gate restart 1 -b 127.0.0.1:1 --server-properties next".split(' '))
+        .current_dir(host.path("work"))
+        .spawn()
+        .expect("the binary starts");
+    // This returns once the probe has opened the pipe. The probe then blocks, because nothing is written.
+    let _writer = File::create(pipe).expect("an open pipe");
     send("-TERM", child.id());
     assert_eq!(child.wait().expect("an end").signal(), Some(15));
 }
