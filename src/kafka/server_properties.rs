@@ -1,5 +1,6 @@
 //! The `server.properties` of a node. It contains secrets, so only [`settings::Settings`] leaves this module.
 
+pub mod by_name;
 pub mod edit;
 mod login_modules;
 pub mod logins;
@@ -18,16 +19,23 @@ use crate::kafka::files::read_limited;
 use crate::kafka::releases;
 use crate::kafka::releases::changed_settings::has_classes;
 use crate::kafka::security::secret::{MASK, embeds_secret};
+use crate::kafka::server_properties::by_name::{ByName, Named};
 use crate::kafka::server_properties::settings::{
     ALLOW_EVERYONE, Line, OVERRIDE, SUPER_USERS, Settings, is_needed, place, split_prefix,
 };
 use crate::kafka::server_properties::variables::Image;
 
+/// Real files have a few hundred lines, including their comments.
+const LINES_MAX: usize = 10_000;
+
+/// The limit for the references in one value, and for the items of a list that rules compare with each other.
+const ITEMS_MAX: usize = 500;
+
 #[derive(Clone, Default)]
 pub struct ServerProperties {
     bytes: Vec<u8>,
     /// The entries in the order of the file. If a name occurs several times, the last entry counts.
-    entries: Vec<Entry>,
+    entries: ByName<Entry>,
     /// The environment of the running node.
     variables: BTreeMap<String, String>,
     /// Set for a file of environment variables.
@@ -69,6 +77,9 @@ impl ServerProperties {
         if !is_text(&bytes) {
             return Err("this isn't a properties file in ASCII, ISO-8859-1 or UTF-8".to_owned());
         }
+        if physical_lines(&bytes).count() > LINES_MAX {
+            return Err(format!("the file has more than {LINES_MAX} lines"));
+        }
         let file = Self::parse(bytes)?;
         if !file.entries.iter().any(|entry| is_needed(&entry.name)) {
             return Err("the file has no setting of a Kafka server, such as listeners or log.dirs".to_owned());
@@ -83,9 +94,10 @@ impl ServerProperties {
 
     fn parse_as(image: Option<Image>, bytes: Vec<u8>) -> Result<Self, String> {
         let entries = image.map_or_else(|| entries(&bytes), |image| image.entries(&bytes))?;
+        entries.iter().try_for_each(Entry::require_few_items)?;
         Ok(Self {
             bytes,
-            entries,
+            entries: entries.into_iter().collect(),
             variables: BTreeMap::new(),
             image,
         })
@@ -104,7 +116,7 @@ impl ServerProperties {
     }
 
     fn entry(&self, name: &str) -> Option<&Entry> {
-        self.entries.iter().rfind(|entry| entry.name == name)
+        self.entries.named(name)
     }
 
     /// Adds the defaults of the image, the overrides and the environment of a process. They aren't in the bytes of the
@@ -217,6 +229,12 @@ fn entries(bytes: &[u8]) -> Result<Vec<Entry>, String> {
     Ok(entries)
 }
 
+impl Named for Entry {
+    fn name(&self) -> &str {
+        &self.name
+    }
+}
+
 impl Entry {
     fn new(name: String, raw: &str, number: usize, span: Range<usize>) -> Self {
         let value = raw.trim_matches(|c| c <= ' ').to_owned();
@@ -227,6 +245,14 @@ impl Entry {
             number,
             span,
         }
+    }
+
+    fn require_few_items(&self) -> Result<(), String> {
+        let is_compared = is_needed(&self.name) || self.name == "config.providers";
+        if is_compared && self.value.split(',').count() > ITEMS_MAX || self.value.matches("${").count() > ITEMS_MAX {
+            return Err(format!("line {} has more than {ITEMS_MAX} items", self.number));
+        }
+        Ok(())
     }
 
     fn place(&self) -> String {

@@ -9,7 +9,7 @@
 //! - A replaced entry keeps its line end. An appended line gets the line end of the first line.
 //! - In a file of environment variables, a new line has the name of the container image's variable for the setting.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::ops::Range;
 
@@ -171,11 +171,11 @@ impl ServerProperties {
 
     /// The settings that have another value in `next`, in the order of this file. Those that `next` adds come last.
     pub fn differences(&self, next: &Self) -> Vec<Difference> {
-        let mut differences: Vec<Difference> = Vec::new();
-        for Entry { name, .. } in self.entries.iter().chain(&next.entries) {
+        let (mut differences, mut names) = (Vec::new(), BTreeSet::new());
+        for Entry { name, .. } in self.entries.iter().chain(next.entries.iter()) {
             let before = self.entry(name).map(|entry| entry.value.as_str());
             let after = next.entry(name).map(|entry| entry.value.as_str());
-            if before != after && differences.iter().all(|known| known.name != *name) {
+            if before != after && names.insert(name) {
                 differences.push(Difference {
                     name: name.clone(),
                     before: before.map(|value| mask_secret(name, value)),

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::kafka::server_properties::by_name::{ByName, Named};
 use crate::kafka::{Endpoint, NodeId};
 
 pub const ROLES: &str = "process.roles";
@@ -102,7 +103,7 @@ pub(crate) fn split_prefix(name: &str) -> (&str, &str) {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Settings {
-    pub lines: Vec<Line>,
+    pub lines: ByName<Line>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -115,6 +116,12 @@ pub struct Line {
     pub value: Option<String>,
     /// Whether blanks follow the value.
     pub is_padded: bool,
+}
+
+impl Named for Line {
+    fn name(&self) -> &str {
+        &self.name
+    }
 }
 
 /// The line number of a value from `--override`.
@@ -254,7 +261,7 @@ impl Settings {
     }
 
     pub fn line(&self, name: &str) -> Option<&Line> {
-        self.lines.iter().find(|line| line.name == name)
+        self.lines.named(name)
     }
 
     pub fn has(&self, name: &str) -> bool {
@@ -370,6 +377,9 @@ impl Settings {
 
     /// Whether the name has the prefix of a listener that the node opens or connects to.
     pub(crate) fn is_of_used_listener(&self, name: &str) -> bool {
+        if without_listener(name).is_none() {
+            return false;
+        }
         let own = self.listeners().into_iter().map(|it| it.name);
         let of_quorum = self.controller_listeners().into_iter().take(1);
         let of_brokers = self.mode().uses_zookeeper().then(|| self.inter_broker_listener());

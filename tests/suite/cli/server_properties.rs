@@ -298,6 +298,8 @@ fn wrong_use_gets_one_sentence() {
     for (name, bytes) in [
         ("utf16", &b"\xff\xfeb\0r\0"[..]),
         ("client", b"acks=all"),
+        ("long", "KAFKA_A=1\n".repeat(60_000).as_bytes()),
+        ("wide", format!("log.dirs={}", "/a,".repeat(60_000)).as_bytes()),
         ("escape", b"log.dirs=C:\\users"),
     ] {
         fs::write(held.host.path(&format!("work/{name}")), bytes).expect("a file");
@@ -329,6 +331,12 @@ fn wrong_use_gets_one_sentence() {
             "starts a node",
         ),
         ("status -o properties=new", 64, "needs a gate with --server-properties"),
+        ("gate restart 1 --server-properties long", 78, "more than 10000 lines"),
+        (
+            "gate restart 1 --server-properties wide",
+            78,
+            "line 1 has more than 500 items",
+        ),
         ("gate restart 1 --server-properties missing", 78, "can't read the file"),
         (
             "gate restart 1 --server-properties utf16",
