@@ -30,6 +30,7 @@ use crate::framework::question::{Question, QuestionKind};
 use crate::framework::severity::Severity;
 use crate::kafka::model::SIMULATED_ID_PREFIX;
 use crate::kafka::server_properties::edit::Difference;
+use crate::kafka::server_properties::image::Image;
 use crate::probe::snapshot::{Endpoint, Error, ErrorKind, NodeId, Timestamp};
 use crate::report::action::Action;
 use crate::report::connection::Connection;
@@ -425,6 +426,8 @@ pub struct TriedFile {
     pub path: String,
     /// Whether no flaw was found. `None` if the file couldn't be tried.
     pub fits: Option<bool>,
+    /// The image for which the variables were read. `None` for a properties file.
+    pub image: Option<Image>,
     /// What kraft-check has changed in the file. `None` without `-o properties`.
     pub changes: Option<Vec<Difference>>,
 }

@@ -116,9 +116,13 @@ impl ServerFile {
         pool: &Arc<ConnectionPool<N>>,
         plan: &Plan,
     ) -> Result<ServerProperties, CliError> {
-        let mut file = self.content.clone();
         let node = node.unwrap_or(Subject::Controller(self.id));
         let present = Present::read(pool, plan, &self.surroundings(snapshot, node)).await;
+        let content = self
+            .content
+            .for_node(present.reported(), self.surroundings(snapshot, node).node.is_some())
+            .map_err(|reason| unusable(&self.path.clone().unwrap_or_default(), &reason))?;
+        let mut file = content.clone();
         if let Some((next, (gate, arguments))) = self.next.as_ref().zip(step) {
             let (trial, _) = present.try_lines(&file, self.overrides.as_deref(), &self.surroundings(snapshot, node));
             store(snapshot, trial);
@@ -127,7 +131,8 @@ impl ServerFile {
         }
         let around = self.surroundings(snapshot, node);
         let (mut trial, whole) = present.try_lines(&file, self.overrides.as_deref(), &around);
-        trial.changes = self.next.is_some().then(|| self.content.differences(&file));
+        trial.changes = self.next.is_some().then(|| content.differences(&file));
+        trial.container = file.container();
         trial.path.extend(
             self.next
                 .as_ref()

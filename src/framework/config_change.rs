@@ -17,6 +17,9 @@ pub struct ConfigChange {
     /// Whether `set` is a complete new file instead of changes to an existing one.
     #[serde(skip)]
     pub is_new_file: bool,
+    /// The variable for each property, if the file has the variables of a container.
+    #[serde(skip)]
+    pub variables: BTreeMap<String, String>,
     /// What no value can express, such as a third-party authorizer.
     #[serde(skip)]
     pub cautions: Vec<Caution>,
@@ -25,6 +28,10 @@ pub struct ConfigChange {
 impl ConfigChange {
     pub fn is_empty(&self) -> bool {
         self.set.is_empty() && self.rename.is_empty() && self.remove.is_empty()
+    }
+
+    pub(crate) fn name_in_file<'a>(&'a self, name: &'a str) -> &'a str {
+        self.variables.get(name).map_or(name, String::as_str)
     }
 
     /// The changes as edits of a file, without the values that are unknown or have a placeholder.

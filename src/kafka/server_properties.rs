@@ -1,12 +1,17 @@
 //! The `server.properties` of a node. It contains secrets, so only [`settings::Settings`] leaves this module.
 
 pub mod by_name;
+pub(crate) mod derived;
 pub mod edit;
+pub mod image;
+pub mod image_choice;
 mod login_modules;
 pub mod logins;
+pub mod readers;
 pub mod references;
 pub mod settings;
-mod variables;
+pub mod variables;
+mod yaml;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -23,7 +28,7 @@ use crate::kafka::server_properties::by_name::{ByName, Named};
 use crate::kafka::server_properties::settings::{
     ALLOW_EVERYONE, Line, OVERRIDE, SUPER_USERS, Settings, is_needed, place, split_prefix,
 };
-use crate::kafka::server_properties::variables::Image;
+use crate::kafka::server_properties::variables::VariableFile;
 
 /// Real files have a few hundred lines, including their comments.
 const LINES_MAX: usize = 10_000;
@@ -39,7 +44,7 @@ pub struct ServerProperties {
     /// The environment of the running node.
     variables: BTreeMap<String, String>,
     /// Set for a file of environment variables.
-    image: Option<Image>,
+    variable_file: Option<VariableFile>,
 }
 
 /// Why a part of a file doesn't work. The texts are clauses without secrets.
@@ -58,6 +63,10 @@ struct Entry {
     /// The value is trimmed, as in Kafka.
     value: String,
     is_padded: bool,
+    /// Whether only the container knows the real value.
+    is_unknown: bool,
+    /// The variable that sets the value, in a file of variables.
+    variable: Option<String>,
     number: usize,
     /// Includes continuation lines and the line end.
     span: Range<usize>,
@@ -80,8 +89,10 @@ impl ServerProperties {
         if physical_lines(&bytes).count() > LINES_MAX {
             return Err(format!("the file has more than {LINES_MAX} lines"));
         }
+        yaml::refuse(path, &bytes)?;
         let file = Self::parse(bytes)?;
-        if !file.entries.iter().any(|entry| is_needed(&entry.name)) {
+        // The variables of a new controller can begin with only its keystore and its logins.
+        if !file.is_of_container() && !file.entries.iter().any(|entry| is_needed(&entry.name)) {
             return Err("the file has no setting of a Kafka server, such as listeners or log.dirs".to_owned());
         }
         Ok(file)
@@ -89,18 +100,25 @@ impl ServerProperties {
 
     /// Like Java, takes a byte order mark for a part of the first name.
     pub fn parse(bytes: Vec<u8>) -> Result<Self, String> {
-        Self::parse_as(Image::of(&bytes), bytes)
+        Self::parse_as(VariableFile::of(&bytes)?, bytes)
     }
 
-    fn parse_as(image: Option<Image>, bytes: Vec<u8>) -> Result<Self, String> {
-        let entries = image.map_or_else(|| entries(&bytes), |image| image.entries(&bytes))?;
+    fn parse_as(variable_file: Option<VariableFile>, bytes: Vec<u8>) -> Result<Self, String> {
+        let entries = variable_file
+            .as_ref()
+            .map_or_else(|| entries(&bytes), VariableFile::entries)?;
         entries.iter().try_for_each(Entry::require_few_items)?;
         Ok(Self {
             bytes,
             entries: entries.into_iter().collect(),
             variables: BTreeMap::new(),
-            image,
+            variable_file,
         })
+    }
+
+    /// The same kind of file with other bytes.
+    fn with_content(self, bytes: Vec<u8>) -> Result<Self, String> {
+        Self::parse_as(self.variable_file.map(|file| file.with_content(&bytes)), bytes)
     }
 
     pub fn bytes(&self) -> &[u8] {
@@ -123,7 +141,7 @@ impl ServerProperties {
     /// file, so an edit would lose them: edit the file first.
     #[must_use]
     pub fn started_with(mut self, overrides: &[(String, String)], variables: BTreeMap<String, String>) -> Self {
-        self.entries.extend(self.defaults_of_image());
+        self.entries.extend(self.entries_of_image());
         self.entries.extend(
             overrides
                 .iter()
@@ -161,6 +179,7 @@ impl ServerProperties {
     fn super_users(&self) -> BTreeSet<&str> {
         let users = self
             .entry(SUPER_USERS)
+            .filter(|entry| !entry.is_unknown)
             .into_iter()
             .flat_map(|entry| entry.value.split(';'));
         users.map(str::trim).filter(|user| !user.is_empty()).collect()
@@ -201,7 +220,10 @@ impl ServerProperties {
 
 /// Whether [`Settings`] keeps the value of this setting.
 fn keeps_value(name: &str, is_public: impl Fn(&str) -> bool) -> bool {
-    is_needed(name) || is_number(name) || (is_known(name) || is_public(name)) && !is_secret(name)
+    is_needed(name)
+        || name == "ssl.client.auth"
+        || is_number(name)
+        || (is_known(name) || is_public(name)) && !is_secret(name)
 }
 
 /// A name such as `password.encoder.iterations` only looks like that of a secret.
@@ -241,6 +263,8 @@ impl Entry {
         Self {
             name,
             is_padded: value != raw,
+            is_unknown: false,
+            variable: None,
             value,
             number,
             span,
@@ -256,7 +280,11 @@ impl Entry {
     }
 
     fn place(&self) -> String {
-        format!("{}, {}", place(self.number), self.name)
+        format!("{}, {}", place(self.number), self.name_in_file())
+    }
+
+    fn name_in_file(&self) -> &str {
+        self.variable.as_ref().unwrap_or(&self.name)
     }
 }
 

@@ -147,6 +147,11 @@ impl Present {
         (trial, file)
     }
 
+    /// The settings of the node, or of another broker if the node doesn't respond. Empty if they couldn't be read.
+    pub fn reported(&self) -> &[ReportedSetting] {
+        self.reported.result.as_deref().unwrap_or_default()
+    }
+
     fn is_public(&self, name: &str) -> bool {
         let mut settings = self
             .reported

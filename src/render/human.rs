@@ -192,16 +192,32 @@ fn is_background(warning_id: &str) -> bool {
 
 /// Writes the changes to the file of `--server-properties` as a diff.
 fn tried_file(text: &mut Text, report: &Report) {
-    let Some(TriedFile { path, fits, changes }) = &report.reach.file else {
+    let Some(TriedFile {
+        path,
+        fits,
+        image,
+        changes,
+    }) = &report.reach.file
+    else {
         return;
     };
+    if let Some(image) = image {
+        text.line("", &format!("The variables were read for {image}."));
+    }
     match changes.as_deref() {
         Some([]) if report.is_open_gate() => text.line("", &format!("Wrote {path}, without any change.")),
         Some([_, ..]) if report.is_open_gate() => text.line("", &format!("Wrote {path} with these changes:")),
         Some([_, ..]) => text.line("", &format!("Once the gate is open, {path} gets these changes:")),
         _ => {}
     }
-    for Difference { name, before, after } in changes.iter().flatten() {
+    for Difference {
+        name,
+        variable,
+        before,
+        after,
+    } in changes.iter().flatten()
+    {
+        let name = variable.as_ref().unwrap_or(name);
         for (sign, value) in [("  - ", before), ("  + ", after)] {
             if let Some(value) = value {
                 text.literal(sign, &format!("{name}={value}"));

@@ -6,6 +6,9 @@ pub mod cluster;
 pub mod differences;
 pub mod disks;
 pub mod host;
+pub mod image_format;
+pub mod images;
+pub mod keystores;
 pub mod listener_names;
 pub mod logins;
 pub mod mode;
@@ -14,6 +17,7 @@ pub mod plug_ins;
 pub mod repairs;
 pub mod validity;
 pub mod values;
+pub mod variables;
 
 use std::fmt;
 
@@ -30,6 +34,7 @@ use crate::kafka::server_properties::settings::{
     MECHANISMS, METADATA_DIR, MIGRATION_FLAG, Mode, NODE_ID, OVERRIDE, PROTOCOL_MAP, RESERVED_ID_MAX, ROLES, Settings,
     VOTERS, items, place, without_listener,
 };
+use crate::kafka::server_properties::variables::Container;
 use crate::probe::snapshot::trial::{Trait, Trial};
 use crate::probe::snapshot::{ErrorKind, NodeId};
 
@@ -54,6 +59,8 @@ pub(crate) struct Flaw {
     pub(crate) cure: Option<Cure>,
     /// Whether the node only might fail, because something new can't be tried.
     pub(crate) is_doubt: bool,
+    /// Whether the doubt also counts on another host, because the host of the node couldn't settle it either.
+    pub(crate) is_for_any_host: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -69,6 +76,11 @@ pub(crate) enum Cure {
     PassOverrides,
     AskOnHost,
     NameAddress,
+    CopyUsers,
+    NameImage,
+    NameReader,
+    NameStores,
+    WriteValue,
     RenameListener,
 }
 
@@ -142,6 +154,17 @@ impl<'v, 'a> NextFile<'v, 'a> {
 
     pub(crate) fn is_of_container(self) -> bool {
         self.trial.traits.contains(&Trait::Container)
+    }
+
+    pub(crate) fn container(self) -> Option<&'v Container> {
+        self.trial.container.as_ref()
+    }
+
+    /// The name of the setting, or of its variable in the file of a container.
+    fn name_in_file(self, name: &str) -> String {
+        self.container()
+            .and_then(|it| it.variable(name))
+            .unwrap_or_else(|| name.to_owned())
     }
 
     pub(crate) fn is_new_controller(self) -> bool {
@@ -220,7 +243,7 @@ impl<'v, 'a> NextFile<'v, 'a> {
         Flaw {
             line,
             cure,
-            ..Flaw::new(format!("{name} {rest}"))
+            ..Flaw::new(format!("{} {rest}", self.name_in_file(name)))
         }
     }
 
@@ -250,6 +273,13 @@ impl Flaw {
         Self { is_doubt: true, ..self }
     }
 
+    fn doubt_on_any_host(self) -> Self {
+        Self {
+            is_for_any_host: true,
+            ..self.doubt()
+        }
+    }
+
     fn cure(self, cure: Cure) -> Self {
         Self {
             cure: Some(cure),
@@ -270,17 +300,14 @@ impl fmt::Display for Flaw {
     }
 }
 
-/// The certain flaws, or else the doubts. Another host only checks the lines, so it has no doubts.
+/// The certain flaws, or else the doubts. Another host omits the doubts that only the host of the node can settle.
 pub(crate) fn flaws(view: &ClusterView<'_>, node: Subject, find: FindFlaws) -> Vec<Flaw> {
     let Some(file) = NextFile::of(view, node) else {
         return Vec::new();
     };
-    let (doubts, certain): (Vec<Flaw>, Vec<Flaw>) = find(file).into_iter().partition(|flaw| flaw.is_doubt);
-    if certain.is_empty() && !file.is_elsewhere() {
-        doubts
-    } else {
-        certain
-    }
+    let (mut doubts, certain): (Vec<Flaw>, Vec<Flaw>) = find(file).into_iter().partition(|flaw| flaw.is_doubt);
+    doubts.retain(|doubt| doubt.is_for_any_host || !file.is_elsewhere());
+    if certain.is_empty() { doubts } else { certain }
 }
 
 /// Counts the flaws, with the first one as the example. The advice lists the others. A doubt makes the count unknown.

@@ -6,6 +6,7 @@
 mod advisories;
 mod ansible;
 mod busybox;
+mod containers;
 mod java;
 mod kubernetes;
 mod linters;

@@ -72,9 +72,12 @@ fn variables_take_a_cluster_to_kraft() {
             .filter_map(|line| line.split_once('='))
             .map(variable)
             .collect();
+        // A stray variable for Bitnami's image, and escapes in a name and in a value.
         (
             id,
-            variables + "# Escapes.\nKAFKA_LISTENER_NAME_A__B_C___D_NOTE=x\nKAFKA_BROKER_RACK=r\\u0031\n",
+            variables
+                + "# kraft-check reader: docker\nKAFKA_CFG_NUM_PARTITIONS=1\n\
+                KAFKA_LISTENER_NAME_A__B_C___D_NOTE=x\nKAFKA_BROKER_RACK=r\\u0031\n",
         )
     });
     for (id, variables) in &brokers {
@@ -93,4 +96,14 @@ fn variables_take_a_cluster_to_kraft() {
     let last = take_step(&bench, "finalized", CONTROLLER, &controller);
     bench.restart_with(CONTROLLER, &translate(&bench, CONTROLLER, &last));
     bench.until("stage finalized --health", 0);
+}
+
+#[test]
+#[ignore = "a further cluster, so only the release tier runs it"]
+fn controller_for_bitnami_only_enables_the_mechanism_of_the_brokers() {
+    let mut bench = Bench::on_zookeeper(Login::Plain);
+    bench.add_controller(CONTROLLER);
+    let first = "# kraft-check image: bitnami\nKAFKA_INTER_BROKER_PASSWORD_FILE=/secret\n";
+    let file = take_step(&bench, "quorum-provisioned", CONTROLLER, first);
+    assert!(file.contains("\nKAFKA_CFG_SASL_ENABLED_MECHANISMS=PLAIN\n"), "{file}");
 }

@@ -89,6 +89,7 @@ mod verdicts {
         pub(crate) mod driver;
         pub(crate) mod gates;
         pub(crate) mod histories;
+        mod images;
         mod logins;
         mod nodes;
         mod sidecars;
@@ -139,6 +140,7 @@ mod cli {
     mod cloned;
     mod command_line;
     mod configuration;
+    mod containers;
     mod doctor;
     mod fleet;
     mod fuzz_argv;

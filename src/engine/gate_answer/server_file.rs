@@ -5,14 +5,13 @@ use crate::engine::check_result::{CheckResult, evaluate_subject};
 use crate::engine::gate::GateQuery;
 use crate::facts::view::ClusterView;
 use crate::kafka::server_properties::edit::Edit;
-use crate::kafka::server_properties::settings::{CLUSTER_ID, LISTENERS, LOG_DIRS, Mode};
+use crate::kafka::server_properties::settings::{LISTENERS, LOG_DIRS, Mode};
 use crate::probe::certificates::{address, inter_broker_listener};
 use crate::report::action::Action;
 use crate::report::{FindingStatus, Reach, TriedFile};
 use crate::rules::server_file::checks::{GROUPS, RULES_OF_LINES};
-use crate::rules::server_file::cluster::id_for_image;
 use crate::rules::server_file::differences::not_compared;
-use crate::rules::server_file::{NextFile, disks, host, logins};
+use crate::rules::server_file::{NextFile, disks, host, image_format, images, logins};
 use crate::rules::settings::dynamic::add_lines;
 
 /// Evaluates the checks of the file, group by group, until one fails. Empty if the question has no file.
@@ -36,6 +35,7 @@ pub(crate) fn tried_file(view: &ClusterView<'_>, results: &[CheckResult], is_don
     Some(TriedFile {
         path: file.trial.path.clone(),
         fits: (!of_file.is_empty()).then(|| of_file.iter().all(|result| !result.closes_gate())),
+        image: file.container().map(|container| container.image),
         changes: file.trial.changes.clone(),
     })
 }
@@ -67,9 +67,7 @@ pub(crate) fn edits_of_file(query: &GateQuery<'_>) -> Vec<Edit> {
     if file.settings.mode().is_kraft() && query.view().proposal.mode.is_none() {
         change.set.extend(add_lines(query.view(), file.node).set);
     }
-    if let Some(id) = query.view().proposal.mode.and_then(|mode| id_for_image(file, mode)) {
-        change.set.insert(CLUSTER_ID, Some(id.to_owned()));
-    }
+    change.set.extend(image_format::settings(file));
     if disks::relies_on_image(file) && !change.set.contains_key(LOG_DIRS) {
         change.set.insert(LOG_DIRS, disks::directories_for_image(file));
     }
@@ -92,9 +90,10 @@ pub(crate) fn reach_with_file(view: &ClusterView<'_>, tried: TriedFile) -> Reach
                 let doubts = RULES_OF_LINES
                     .iter()
                     .flat_map(|rule| rule(file))
-                    .filter(|flaw| flaw.is_doubt);
+                    .filter(|flaw| flaw.is_doubt && !flaw.is_for_any_host);
                 reach.not_tried.extend(doubts.map(|doubt| doubt.to_string()));
             }
+            reach.not_tried.extend(images::not_tried(file));
             let incoming = format!("connections of other nodes to {}", file.node);
             let others = [
                 logins::not_tried(file),

@@ -8,6 +8,7 @@
 //!   earlier entries are deleted.
 //! - A replaced entry keeps its line end. An appended line gets the line end of the first line.
 //! - In a file of environment variables, a new line has the name of the container image's variable for the setting.
+//!   A replaced line keeps its variable, and a renamed line keeps the text of its value.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -17,6 +18,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::kafka::client_properties::keys::is_secret;
 use crate::kafka::security::secret::{MASK, embeds_secret};
+use crate::kafka::server_properties::readers::assignment;
 use crate::kafka::server_properties::settings::Settings;
 use crate::kafka::server_properties::{Entry, ServerProperties, physical_lines, without_end};
 
@@ -69,6 +71,9 @@ impl Settings {
 #[serde(deny_unknown_fields)]
 pub struct Difference {
     pub name: String,
+    /// The name in a file of variables.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub variable: Option<String>,
     /// `None` if the file doesn't have the property.
     pub before: Option<String>,
     pub after: Option<String>,
@@ -93,11 +98,11 @@ impl ServerProperties {
             let line = self.line_for(name, value)?;
             return self.append(&line);
         };
-        if entry.value == value && !entry.is_padded {
+        if entry.value == value && !entry.is_padded && !entry.is_unknown {
             return Ok(self);
         }
         let line = self.line_for(name, value)?;
-        self.replace(name, Some(&line))
+        self.replace(name, Some(line.as_bytes()))
     }
 
     /// Moves the value to the new name, whose existing entries are deleted. Does nothing if `from` isn't set.
@@ -105,10 +110,24 @@ impl ServerProperties {
         let Some(entry) = self.entry(from) else {
             return Ok(self);
         };
-        let value = entry.value.clone();
-        let file = self.remove_entries(to)?;
-        let line = file.line_for(to, &value)?;
-        file.replace(from, Some(&line))
+        let line = match &entry.variable {
+            Some(variable) => self.with_other_variable(entry, variable, &self.variable_for(to)?),
+            None => escaped_line(to, &entry.value).into_bytes(),
+        };
+        self.remove_entries(to)?.replace(from, Some(&line))
+    }
+
+    /// The lines of the entry with another name. Its quotes and placeholders stay as they are.
+    fn with_other_variable(&self, entry: &Entry, old: &str, new: &str) -> Vec<u8> {
+        let mut lines = self
+            .bytes
+            .get(self.without_line_end(&entry.span))
+            .unwrap_or_default()
+            .to_vec();
+        if let Some(start) = lines.windows(old.len()).position(|bytes| bytes == old.as_bytes()) {
+            lines.splice(start..start + old.len(), new.bytes());
+        }
+        lines
     }
 
     fn remove_entries(self, name: &str) -> Result<Self, String> {
@@ -117,24 +136,38 @@ impl ServerProperties {
 
     /// The line that sets this value in this kind of file, without a line end.
     fn line_for(&self, name: &str, value: &str) -> Result<String, String> {
-        match self.image {
-            Some(image) => Ok(escaped_line(&image.variable(name)?, value)),
-            None => Ok(escaped_line(name, value)),
-        }
+        let Some(file) = &self.variable_file else {
+            return Ok(escaped_line(name, value));
+        };
+        // The image copies the value into a properties file.
+        let mut escaped = String::new();
+        push_escaped(&mut escaped, value, "");
+        Ok(assignment(&self.variable_for(name)?, &escaped, file.reader))
+    }
+
+    fn variable_for(&self, name: &str) -> Result<String, String> {
+        self.entry(name)
+            .and_then(|entry| entry.variable.clone())
+            .or_else(|| self.variable_file.as_ref()?.image.variable(name))
+            .ok_or_else(|| format!("the image has no variable for {name}, so mount a server.properties"))
     }
 
     /// Replaces the last entry with this name by `text`, and deletes the earlier ones. Without `text`, deletes all.
-    fn replace(self, name: &str, mut text: Option<&str>) -> Result<Self, String> {
-        let mut bytes = self.bytes.clone();
-        // The last entry comes first, so that a change doesn't move the spans that are still to be changed.
-        for Entry { span, .. } in self.entries.iter().rev().filter(|entry| entry.name == name) {
-            if let Some(text) = text.take() {
-                bytes.splice(self.without_line_end(span), text.bytes());
-            } else {
-                bytes.drain(span.clone());
-            }
+    fn replace(self, name: &str, text: Option<&[u8]>) -> Result<Self, String> {
+        let entries = self.entries.iter().filter(|entry| entry.name == name);
+        let mut spans: Vec<Range<usize>> = entries.map(|entry| entry.span.clone()).collect();
+        spans.sort_by_key(|span| span.start);
+        if let Some(last) = spans.last_mut().filter(|_| text.is_some()) {
+            *last = self.without_line_end(last);
         }
-        Self::parse_as(self.image, bytes)
+        let (mut bytes, mut position) = (Vec::new(), 0);
+        for span in spans {
+            bytes.extend(self.bytes.get(position..span.start).unwrap_or_default());
+            position = span.end;
+        }
+        bytes.extend(text.unwrap_or_default());
+        bytes.extend(self.bytes.get(position..).unwrap_or_default());
+        self.with_content(bytes)
     }
 
     /// The span without its last line end.
@@ -156,7 +189,8 @@ impl ServerProperties {
         if without_end(&bytes).ends_with(b"\\") {
             bytes.extend_from_within(text_length..);
         }
-        Self::parse_as(self.image, [&bytes, text.as_bytes(), line_end].concat())
+        bytes.extend([text.as_bytes(), line_end].concat());
+        self.with_content(bytes)
     }
 
     /// The line end of the first line, or LF if the file has no line end.
@@ -178,6 +212,7 @@ impl ServerProperties {
             if before != after && names.insert(name) {
                 differences.push(Difference {
                     name: name.clone(),
+                    variable: next.entry(name).or(self.entry(name)).and_then(|it| it.variable.clone()),
                     before: before.map(|value| mask_secret(name, value)),
                     after: after.map(|value| mask_secret(name, value)),
                 });

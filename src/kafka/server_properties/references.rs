@@ -49,6 +49,12 @@ impl ServerProperties {
     }
 
     pub(super) fn resolve(&self, entry: &Entry) -> Result<String, Obstacle> {
+        if entry.is_unknown {
+            return Err(Obstacle::NotTried(format!(
+                "only the container knows {}",
+                entry.name_in_file()
+            )));
+        }
         let replace = |value: String, it: Reference<'_>| Ok(value.replace(it.text, &self.value_of(&it, entry)?));
         self.references(&entry.value).try_fold(entry.value.clone(), replace)
     }
@@ -79,7 +85,9 @@ impl ServerProperties {
 
     /// The settings whose references can't be resolved on this host.
     pub(crate) fn unresolved(&self) -> BTreeMap<String, Obstacle> {
-        let entries = self.effective().filter(|entry| is_name(&entry.name));
+        let entries = self
+            .effective()
+            .filter(|entry| is_name(&entry.name) && !entry.is_unknown);
         entries
             .filter_map(|entry| Some((entry.name.clone(), self.resolve(entry).err()?)))
             .collect()

@@ -34,6 +34,9 @@ pub const METADATA_DIR: &str = "metadata.log.dir";
 pub const MECHANISMS: &str = "sasl.enabled.mechanisms";
 pub const BROKER_MECHANISM: &str = "sasl.mechanism.inter.broker.protocol";
 pub const CONTROLLER_MECHANISM: &str = "sasl.mechanism.controller.protocol";
+pub const KEYSTORE: &str = "ssl.keystore.location";
+pub const KEYSTORE_PASSWORD: &str = "ssl.keystore.password";
+pub const TRUSTSTORE: &str = "ssl.truststore.location";
 
 pub const ACL_AUTHORIZER: &str = "kafka.security.authorizer.AclAuthorizer";
 pub const STANDARD_AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
@@ -268,6 +271,16 @@ impl Settings {
         self.line(name).is_some()
     }
 
+    /// Whether the setting has a line that no container image has added.
+    pub(crate) fn is_explicit(&self, name: &str) -> bool {
+        self.line(name).is_some_and(|line| line.number != FROM_IMAGE)
+    }
+
+    /// Whether the setting has a line that isn't known to be empty.
+    pub(crate) fn is_set(&self, name: &str) -> bool {
+        self.line(name).is_some_and(|line| line.value.as_deref() != Some(""))
+    }
+
     /// `None` if the value is missing, empty or hidden.
     pub fn value(&self, name: &str) -> Option<&str> {
         self.line(name)?.value.as_deref().filter(|value| !value.is_empty())
@@ -400,6 +413,11 @@ impl Settings {
     /// `name` is [`BROKER_MECHANISM`] or [`CONTROLLER_MECHANISM`].
     pub fn mechanism(&self, name: &str) -> &str {
         self.value(name).unwrap_or(DEFAULT_MECHANISM)
+    }
+
+    pub(crate) fn uses_tls(&self, listener: &str) -> bool {
+        self.protocol(listener)
+            .is_some_and(|protocol| protocol.ends_with("SSL"))
     }
 
     pub fn uses_sasl(&self, listener: &str) -> bool {

@@ -1,238 +1,252 @@
-//! Files of environment variables, which a container image translates to `server.properties`. The sources are
-//! `KafkaDockerWrapper.scala`, `configure` of confluentinc/kafka-images, and `libkafka.sh` of bitnami/containers.
+//! Files of environment variables, which a container image translates to `server.properties`.
 
-use super::settings::{ADVERTISED_LISTENERS, CLUSTER_ID, FROM_IMAGE, LISTENERS, LOG_DIRS, Listener, items};
-use super::{Entry, ServerProperties, physical_lines, without_end};
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use super::image::Image;
+use super::image_choice::{Basis, Candidates};
+use super::readers::{Doubt, READERS, Reader, Statement, Value, Variable, statements, without_byte_order_mark};
+use super::settings::{BROKER_ID, NODE_ID, VOTERS, is_needed};
+use super::{Entry, ServerProperties};
 use crate::kafka::client_properties::java_properties::{latin1, parse};
+use crate::kafka::model::ReportedSetting;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Image {
-    /// Confluent's image has the same names.
-    Apache,
-    Bitnami,
+const IMAGE_COMMENT: &str = "# kraft-check image:";
+const READER_COMMENT: &str = "# kraft-check reader:";
+
+/// Bitnami's image runs the values of these variables, and takes their output as the setting.
+const COMMANDS: [(&str, &str); 4] = [
+    ("BROKER_ID_COMMAND", BROKER_ID),
+    ("KAFKA_BROKER_ID_COMMAND", BROKER_ID),
+    ("KAFKA_NODE_ID_COMMAND", NODE_ID),
+    ("KAFKA_CONTROLLER_QUORUM_VOTERS_COMMAND", VOTERS),
+];
+
+/// What the rules need to know about a file of variables. It contains no values.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Container {
+    pub image: Image,
+    pub basis: Basis,
+    /// The doubts, by the number of their line.
+    pub doubts: BTreeMap<usize, Doubt>,
+    /// The settings for which the file doesn't use the usual variable, with the variable that it uses.
+    pub aliases: BTreeMap<String, String>,
+    /// The variables with the prefix `KAFKA_` that have a value, but don't become a setting.
+    pub other_variables: BTreeSet<String>,
+    /// Whether `KAFKA_OPTS` names a JAAS file.
+    pub has_jaas_file: bool,
 }
 
-/// After `KAFKA_`, these names configure the JVM or its logging. So does every name that ends in `_OPTS`.
-const OF_JVM: [&str; 5] = [
-    "VERSION",
-    "LOG4J_ROOT_LOGLEVEL",
-    "LOG4J_LOGGERS",
-    "TOOLS_LOG4J_LOGLEVEL",
-    "JMX_HOSTNAME",
-];
-/// Bitnami's image also takes these without `CFG_`.
-const ALIASES: [&str; 8] = [
-    "ADVERTISED_LISTENERS",
-    "BROKER_ID",
-    "INTER_BROKER_LISTENER_NAME",
-    "LISTENERS",
-    "LISTENER_SECURITY_PROTOCOL_MAP",
-    "LOG_DIRS",
-    "NODE_ID",
-    "ZOOKEEPER_CONNECT",
-];
-/// The only setting with capital letters.
-const SOCKET: &str = "zookeeper.clientCnxnSocket";
-/// Bitnami's image begins with Kafka's sample file.
-const OF_SAMPLE: [&str; 6] = [
-    "num.",
-    "socket.",
-    "log.retention.",
-    "log.segment.",
-    "offsets.topic.",
-    "transaction.state.",
-];
-
-impl Image {
-    /// `None` for a properties file.
-    pub(super) fn of(bytes: &[u8]) -> Option<Self> {
-        let text = latin1(bytes);
-        let names: Vec<&str> = text.lines().filter_map(assignment).map(|(name, _)| name).collect();
-        if names.iter().any(|name| super::is_needed(name.trim())) {
-            None
-        } else if names.iter().any(|name| name.starts_with("KAFKA_CFG_")) {
-            Some(Self::Bitnami)
-        } else {
-            names
-                .iter()
-                .any(|name| name.starts_with("KAFKA_"))
-                .then_some(Self::Apache)
-        }
+impl Container {
+    /// Bitnami's image also takes a secret from the file that the variable with the suffix `_FILE` names.
+    pub(crate) fn has_secret(&self, variable: &str) -> bool {
+        self.other_variables.contains(variable) || self.other_variables.contains(&format!("{variable}_FILE"))
     }
 
-    fn special_names(self) -> [(&'static str, &'static str); 2] {
-        match self {
-            Self::Apache => [
-                ("CLUSTER_ID", CLUSTER_ID),
-                ("KAFKA_ZOOKEEPER_CLIENT_CNXN_SOCKET", SOCKET),
-            ],
-            Self::Bitnami => [
-                ("KAFKA_KRAFT_CLUSTER_ID", CLUSTER_ID),
-                ("KAFKA_CFG_ZOOKEEPER_CLIENTCNXNSOCKET", SOCKET),
-            ],
-        }
+    /// `None` if the image has no variable for this setting.
+    pub(crate) fn variable(&self, name: &str) -> Option<String> {
+        self.aliases.get(name).cloned().or_else(|| self.image.variable(name))
     }
+}
 
-    /// `None` if the variable doesn't become a setting.
-    fn setting(self, variable: &str) -> Option<String> {
-        if let Some((_, name)) = self.special_names().into_iter().find(|(known, _)| *known == variable) {
-            return Some(name.to_owned());
+#[derive(Clone)]
+pub(super) struct VariableFile {
+    pub(super) image: Image,
+    basis: Basis,
+    image_in_comment: Option<Image>,
+    pub(super) reader: Option<Reader>,
+    statements: Vec<Statement>,
+}
+
+impl VariableFile {
+    /// `None` for a properties file. Only the file decides about the image, until a node has been asked.
+    pub(super) fn of(bytes: &[u8]) -> Result<Option<Self>, String> {
+        let text = latin1(without_byte_order_mark(bytes));
+        let image = comment(&text, IMAGE_COMMENT);
+        let names: Vec<&str> = text.lines().filter_map(first_name).collect();
+        let has_variables = image.is_some() || names.iter().any(|name| name.starts_with("KAFKA_"));
+        if !has_variables || names.iter().any(|name| is_needed(name)) {
+            return Ok(None);
         }
-        let rest = variable.strip_prefix("KAFKA_")?;
-        let dotted = |name: &str| name.to_ascii_lowercase().replace('_', ".");
-        let name = match self {
-            Self::Apache if OF_JVM.contains(&rest) || rest.ends_with("_OPTS") => return None,
-            Self::Apache => dotted(rest).replace("...", "-").replace("..", "_"),
-            Self::Bitnami => {
-                let name = dotted(rest.strip_prefix("CFG_").or(ALIASES.contains(&rest).then_some(rest))?);
-                name.replace("sasl.ssl", "sasl_ssl")
-                    .replace("sasl.plaintext", "sasl_plaintext")
-            }
+        let reader = comment(&text, READER_COMMENT).map(reader_named).transpose()?;
+        let file = Self {
+            image_in_comment: image.and_then(Image::named),
+            reader,
+            ..Self::empty()
         };
-        // `KAFKA_CLUSTER_ID` formats no disk.
-        (name != CLUSTER_ID).then_some(name)
+        Ok(Some(file.with_content(bytes).for_node(&[], false)))
     }
 
-    pub(super) fn variable(self, name: &str) -> Result<String, String> {
-        let special = self.special_names().into_iter().find(|(_, known)| *known == name);
-        let variable = match (special, self) {
-            (Some((variable, _)), _) => variable.to_owned(),
-            (None, Self::Apache) => format!("KAFKA_{}", name.replace('_', "__").replace('-', "___")),
-            (None, Self::Bitnami) => format!("KAFKA_CFG_{}", name.replace('-', "_")),
-        };
-        let variable = variable.replace('.', "_").to_ascii_uppercase();
-        let is_word = variable.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
-        let is_same = is_word && self.setting(&variable).is_some_and(|setting| setting == name);
-        is_same
-            .then_some(variable)
-            .ok_or_else(|| format!("the image has no variable for {name}, so mount a server.properties"))
+    fn empty() -> Self {
+        Self {
+            image: Image::ApacheOrConfluent,
+            basis: Basis::Names,
+            image_in_comment: None,
+            reader: None,
+            statements: Vec::new(),
+        }
     }
 
-    /// The image copies each value into a properties file, so a backslash begins an escape.
-    pub(super) fn entries(self, bytes: &[u8]) -> Result<Vec<Entry>, String> {
+    pub(super) fn with_content(self, bytes: &[u8]) -> Self {
+        Self {
+            statements: statements(bytes, self.reader),
+            ..self
+        }
+    }
+
+    fn for_node(self, reported: &[ReportedSetting], is_running: bool) -> Self {
+        let names: Vec<&str> = self.variables().map(|variable| variable.name.as_str()).collect();
+        let (image, basis) = Candidates::new(&names).choose(self.image_in_comment, reported, is_running);
+        Self { image, basis, ..self }
+    }
+
+    fn variables(&self) -> impl Iterator<Item = &Variable> {
+        self.statements.iter().flat_map(|statement| &statement.variable)
+    }
+
+    /// The entries, ordered so that the last one of a name counts.
+    pub(super) fn entries(&self) -> Result<Vec<Entry>, String> {
         let mut entries = Vec::new();
-        for (number, mut span) in (1..).zip(physical_lines(bytes)) {
-            if span.start == 0 && bytes.starts_with(BYTE_ORDER_MARK) {
-                span.start = BYTE_ORDER_MARK.len();
-            }
-            let line = latin1(without_end(bytes.get(span.clone()).unwrap_or_default()));
-            let Some((variable, value)) = assignment(&line) else {
-                match self.setting(line.trim()) {
-                    Some(_) => return Err(format!("line {number} has no value. Write each variable as NAME=VALUE")),
-                    None => continue,
-                }
-            };
-            let Some(name) = self.setting(variable.trim_end()) else {
+        for Statement {
+            number, span, variable, ..
+        } in &self.statements
+        {
+            let Some(variable) = variable else { continue };
+            let Some(name) = self.image.setting(&variable.name) else {
                 continue;
             };
-            let quoted = ['"', '\'']
-                .into_iter()
-                .find_map(|it| value.trim().strip_prefix(it)?.strip_suffix(it));
-            let parsed =
-                parse(&format!("name={}", quoted.unwrap_or(value))).map_err(|it| format!("line {number}: {it}"))?;
-            entries.extend(
-                parsed
-                    .into_values()
-                    .map(|raw| Entry::new(name.clone(), &raw, number, span.clone())),
-            );
+            let entry = match &variable.value {
+                Value::Text(text) => {
+                    // The image copies the value into a properties file, so a backslash begins an escape.
+                    let parsed = parse(&format!("value={text}"))
+                        .map_err(|_| format!("line {number} has an invalid \\u escape. In a path, write \\\\ or /"))?;
+                    Entry::new(
+                        name,
+                        parsed.get("value").map_or("", String::as_str),
+                        *number,
+                        span.clone(),
+                    )
+                }
+                Value::WithPlaceholder(text) => Entry {
+                    is_unknown: true,
+                    ..Entry::new(name, text, *number, span.clone())
+                },
+                Value::Inherited => {
+                    return Err(format!("line {number} has no value. Write each variable as NAME=VALUE"));
+                }
+            };
+            entries.push(Entry {
+                variable: Some(variable.name.clone()),
+                ..entry
+            });
         }
+        entries.sort_by_key(|entry| self.image.precedence(entry.name_in_file()));
         Ok(entries)
+    }
+
+    /// The settings that the image computes with a command.
+    pub(super) fn computed_settings(&self) -> impl Iterator<Item = &'static str> {
+        self.variables().filter_map(|variable| self.computed_by(variable))
+    }
+
+    fn computed_by(&self, variable: &Variable) -> Option<&'static str> {
+        let (_, name) = COMMANDS.into_iter().find(|(known, _)| *known == variable.name)?;
+        (self.image == Image::Bitnami && !is_empty(variable)).then_some(name)
+    }
+
+    fn doubt_about_value(&self, variable: &Variable) -> Option<Doubt> {
+        if self.computed_by(variable).is_some() {
+            return Some(Doubt::Command);
+        }
+        self.image.setting(&variable.name)?;
+        match &variable.value {
+            Value::Text(text) => (!is_one_property(text)).then_some(Doubt::LineBreak),
+            Value::WithPlaceholder(_) | Value::Inherited => Some(Doubt::Placeholder),
+        }
     }
 }
 
-/// Docker ignores a byte order mark at the start of the file.
-const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
+fn comment<'a>(text: &'a str, start: &str) -> Option<&'a str> {
+    text.lines()
+        .find_map(|line| Some(line.trim().strip_prefix(start)?.trim()))
+}
 
-fn assignment(line: &str) -> Option<(&str, &str)> {
-    line.trim_start().split_once('=')
+fn reader_named(name: &str) -> Result<Reader, String> {
+    let reader = READERS.into_iter().find(|it| it.to_string().eq_ignore_ascii_case(name));
+    reader.ok_or_else(|| format!("the comment \"{READER_COMMENT}\" must name docker, compose or systemd"))
+}
+
+fn first_name(line: &str) -> Option<&str> {
+    let name = line
+        .split([' ', '\t', '=', ':'])
+        .find(|word| !["", "export"].contains(word));
+    name.filter(|name| !name.starts_with('#'))
+}
+
+fn is_empty(variable: &Variable) -> bool {
+    variable.value == Value::Text(String::new())
+}
+
+/// Whether a line with this value neither adds a property nor swallows the next line.
+fn is_one_property(value: &str) -> bool {
+    parse(&format!("first={value}\nsecond=")).is_ok_and(|properties| properties.keys().eq(["first", "second"]))
+}
+
+fn names_jaas_file(variable: &Variable) -> bool {
+    match &variable.value {
+        _ if variable.name != "KAFKA_OPTS" => false,
+        Value::Text(text) => text.contains("java.security.auth.login.config"),
+        Value::WithPlaceholder(_) | Value::Inherited => true,
+    }
 }
 
 impl ServerProperties {
     /// The configuration of a container that has no variables yet.
     pub fn of_container() -> Self {
         Self {
-            image: Some(Image::Apache),
+            variable_file: Some(VariableFile::empty()),
             ..Self::default()
         }
     }
 
     pub(crate) fn is_of_container(&self) -> bool {
-        self.image.is_some()
+        self.variable_file.is_some()
     }
 
-    /// What the image sets if no variable does.
-    pub(super) fn defaults_of_image(&self) -> Vec<Entry> {
-        let Some(image) = self.image else { return Vec::new() };
-        let directory = if image == Image::Bitnami {
-            "/bitnami/kafka/data"
-        } else {
-            "/var/lib/kafka/data"
-        };
-        let listeners = self
-            .entry(ADVERTISED_LISTENERS)
-            .filter(|_| image == Image::Apache)
-            .map(|advertised| {
-                let listeners = items(&advertised.value).into_iter().filter_map(Listener::parse);
-                listeners
-                    .map(|it| format!("{}://0.0.0.0:{}", it.name, it.port))
-                    .collect::<Vec<_>>()
-                    .join(",")
-            });
-        let defaults = [(LOG_DIRS, Some(directory)), (LISTENERS, listeners.as_deref())].into_iter();
-        let due = defaults.filter(|(name, _)| self.entry(name).is_none());
-        due.filter_map(|(name, value)| Some(Entry::new(name.to_owned(), value?, FROM_IMAGE, 0..0)))
-            .collect()
+    /// Reads a file of variables as the image of the node does. `reported` is from the node itself if it is running,
+    /// and otherwise from another broker.
+    pub fn for_node(&self, reported: &[ReportedSetting], is_running: bool) -> Result<Self, String> {
+        let file = self.variable_file.clone();
+        Self::parse_as(file.map(|it| it.for_node(reported, is_running)), self.bytes.clone())
     }
 
-    /// Whether a script of the image can derive this setting from other variables and files.
-    pub(crate) fn may_come_from_image(&self, name: &str) -> bool {
-        match self.image {
-            None => false,
-            Some(Image::Apache) => name.starts_with("ssl.") && self.entry("ssl.keystore.filename").is_some(),
-            Some(Image::Bitnami) => {
-                name.contains("ssl.") || name.contains("sasl.") || OF_SAMPLE.iter().any(|it| name.starts_with(it))
-            }
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::kafka::server_properties::edit::Edit;
-
-    fn edited(file: &str, name: &str) -> Result<String, String> {
-        let edits = [
-            Edit::Rename {
-                from: "broker.id",
-                to: "node.id",
-            },
-            Edit::Set {
-                name: name.to_owned(),
-                value: "x".to_owned(),
-            },
-        ];
-        Ok(latin1(ServerProperties::parse(file.into())?.edited(&edits)?.bytes()))
-    }
-
-    #[test]
-    fn bitnami_has_its_own_names() {
-        let file = "KAFKA_BROKER_ID='1'\r\nKAFKA_CFG_LOG_DIRS=/data\r\n";
-        let with = |line| {
-            Ok(format!(
-                "KAFKA_CFG_NODE_ID=1\r\nKAFKA_CFG_LOG_DIRS=/data\r\n{line}=x\r\n"
-            ))
-        };
-        assert_eq!(edited(file, CLUSTER_ID), with("KAFKA_KRAFT_CLUSTER_ID"));
-        assert_eq!(
-            edited(file, "listener.name.sasl_ssl.a"),
-            with("KAFKA_CFG_LISTENER_NAME_SASL_SSL_A")
-        );
-        assert!(edited(file, "listener.name.kraft_controller.a").is_err_and(|it| it.contains("no variable")));
-    }
-
-    #[test]
-    fn value_from_the_environment_of_docker_is_refused() {
-        assert!(edited("KAFKA_BROKER_ID=1\nKAFKA_LOG_DIRS\n", "a.b").is_err_and(|it| it.starts_with("line 2")));
+    /// `None` for a properties file.
+    pub fn container(&self) -> Option<Container> {
+        let file = self.variable_file.as_ref()?;
+        let doubts = file.statements.iter().filter_map(|statement| {
+            let doubt = statement
+                .doubt
+                .or_else(|| file.doubt_about_value(statement.variable.as_ref()?))?;
+            Some((statement.number, doubt))
+        });
+        let aliases = self
+            .effective()
+            .filter(|entry| entry.variable != file.image.variable(&entry.name))
+            .filter_map(|entry| Some((entry.name.clone(), entry.variable.clone()?)));
+        let others = file
+            .variables()
+            .filter(|it| it.name.starts_with("KAFKA_") && !is_empty(it) && file.image.setting(&it.name).is_none());
+        // Apache's image can't run a ZooKeeper broker.
+        let needs_confluent = file.image == Image::ApacheOrConfluent && !self.settings(|_| false).mode().is_kraft();
+        Some(Container {
+            image: if needs_confluent { Image::Confluent } else { file.image },
+            basis: file.basis,
+            doubts: doubts.collect(),
+            aliases: aliases.collect(),
+            other_variables: others.map(|it| it.name.clone()).collect(),
+            has_jaas_file: file.variables().any(names_jaas_file),
+        })
     }
 }

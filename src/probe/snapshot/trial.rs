@@ -11,6 +11,7 @@ use crate::kafka::response::{Response, Timestamp};
 use crate::kafka::security::expiry::Expiry;
 use crate::kafka::server_properties::edit::Difference;
 use crate::kafka::server_properties::settings::Settings;
+use crate::kafka::server_properties::variables::Container;
 use crate::kafka::server_properties::{Meta, Obstacle};
 use crate::kafka::{Endpoint, Error, ErrorKind, NodeId};
 
@@ -21,6 +22,9 @@ pub struct Trial {
     /// The file with which the node will start.
     pub path: String,
     pub settings: Settings,
+    /// `None` for a properties file, and before format 11.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub container: Option<Container>,
     /// What `-o properties` has changed. `None` without that output.
     pub changes: Option<Vec<Difference>>,
     /// The properties that either file has. If the node doesn't run, they are from a broker, which knows their types.

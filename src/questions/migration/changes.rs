@@ -8,10 +8,10 @@ use crate::framework::tool_command::ToolCommand;
 use crate::kafka::endpoint::is_local;
 use crate::kafka::releases::changed_settings;
 use crate::kafka::server_properties::settings::{
-    ACL_AUTHORIZER, ADVERTISED_LISTENERS, AUTHORIZER, BOOTSTRAP_SERVERS, BROKER_ID, CONTROLLER_LISTENERS,
-    CONTROLLER_MECHANISM, FROM_IMAGE, INTER_BROKER_LISTENER, INTER_BROKER_SECURITY, LISTENERS, LOG_DIRS, MECHANISMS,
-    MIGRATION_FLAG, NODE_ID, PROTOCOL_MAP, ROLES, STANDARD_AUTHORIZER, SUPER_USERS, ZOOKEEPER, of_listener,
-    without_listener,
+    ACL_AUTHORIZER, ADVERTISED_LISTENERS, AUTHORIZER, BOOTSTRAP_SERVERS, BROKER_ID, BROKER_MECHANISM,
+    CONTROLLER_LISTENERS, CONTROLLER_MECHANISM, FROM_IMAGE, INTER_BROKER_LISTENER, INTER_BROKER_SECURITY, LISTENERS,
+    LOG_DIRS, MECHANISMS, MIGRATION_FLAG, NODE_ID, PROTOCOL_MAP, ROLES, STANDARD_AUTHORIZER, SUPER_USERS, ZOOKEEPER,
+    of_listener, without_listener,
 };
 use crate::probe::certificates::inter_broker_listener;
 use crate::probe::snapshot::{Endpoint, NodeId, NodeKind};
@@ -184,6 +184,16 @@ pub(crate) fn complete_controller(file: NextFile<'_, '_>, controllers: &[(NodeId
                 .unwrap_or_else(|| format!("/var/lib/kafka/controller-{id}")),
         ),
     );
+    // By default, Bitnami's image also enables SCRAM, and then creates SCRAM users in the cluster.
+    if settings.has(MECHANISMS)
+        && !settings.is_explicit(MECHANISMS)
+        && let Some(of_brokers) = whole.get(BROKER_MECHANISM).cloned()
+    {
+        whole.insert(
+            MECHANISMS,
+            settings.value(BROKER_MECHANISM).map(ToOwned::to_owned).or(of_brokers),
+        );
+    }
     let is_sample = settings.id().is_some_and(|other| other != id);
     let is_due = |name: &str| match name {
         ROLES | NODE_ID | MIGRATION_FLAG => true,
@@ -195,7 +205,7 @@ pub(crate) fn complete_controller(file: NextFile<'_, '_>, controllers: &[(NodeId
         _ if name.starts_with("listener.name.") && name.contains("controller.") || name == CONTROLLER_MECHANISM => {
             !settings.has(name) && !settings.has(PROTOCOL_MAP)
         }
-        _ => !settings.has(name) && without_listener(name).is_none_or(|name| !settings.has(name)),
+        _ => !settings.is_explicit(name) && without_listener(name).is_none_or(|name| !settings.is_explicit(name)),
     };
     let set = whole.into_iter().filter(|(name, _)| is_due(name)).collect();
     let remove = if is_sample && own.is_some() {

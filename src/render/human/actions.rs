@@ -170,15 +170,18 @@ pub(crate) fn instructions(text: &mut Text, label: &str, action: &Action, wordin
         for (key, value) in set.iter() {
             text.literal("        ", &format!("{key}={}", value.as_deref().unwrap_or_default()));
         }
-    } else if let Some(ConfigChange {
-        set, rename, remove, ..
-    }) = config.as_ref().filter(|it| !it.is_empty())
+    } else if let Some(
+        change @ ConfigChange {
+            set, rename, remove, ..
+        },
+    ) = config.as_ref().filter(|it| !it.is_empty())
     {
         // The text explains what to do about an unknown authorizer.
         for (key, value) in set
             .iter()
             .filter(|(key, value)| value.is_some() || **key != "authorizer.class.name")
         {
+            let key = change.name_in_file(key);
             let entry = value.as_ref().map_or_else(
                 || format!("{key} (unknown value: see server.properties of another node)"),
                 |value| format!("{key}={value}"),
@@ -189,7 +192,7 @@ pub(crate) fn instructions(text: &mut Text, label: &str, action: &Action, wordin
             text.literal("        rename  ", &format!("{from} to {to}, and keep the value"));
         }
         for key in remove {
-            text.literal("        remove  ", key);
+            text.literal("        remove  ", change.name_in_file(key));
         }
     }
     commands(text, &wording.tools.lines(&action.commands));

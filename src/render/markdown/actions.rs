@@ -64,7 +64,7 @@ fn paragraphs(page: &mut Page, action: &Action, wording: Wording<'_>) {
 }
 
 fn lines(
-    ConfigChange {
+    change @ ConfigChange {
         set,
         rename,
         remove,
@@ -73,12 +73,16 @@ fn lines(
     }: &ConfigChange,
 ) -> Vec<String> {
     let sign = if *is_new_file { "" } else { "+ " };
-    let removed = remove.iter().map(|name| format!("- {name}"));
+    let removed = remove.iter().map(|name| format!("- {}", change.name_in_file(name)));
     let renamed = rename
         .iter()
         .flat_map(|(from, to)| [format!("- {from}"), format!("+ {to}=<value of {from}>")]);
-    let added = set
-        .iter()
-        .map(|(name, value)| format!("{sign}{name}={}", value.as_deref().unwrap_or("<unknown value>")));
+    let added = set.iter().map(|(name, value)| {
+        format!(
+            "{sign}{}={}",
+            change.name_in_file(name),
+            value.as_deref().unwrap_or("<unknown value>")
+        )
+    });
     removed.chain(renamed).chain(added).collect()
 }

@@ -22,7 +22,8 @@ use crate::rules::replicas::stray_records::STRAY_RECORDS;
 use crate::rules::server_file::differences::differences;
 use crate::rules::server_file::repairs::repair_of;
 use crate::rules::server_file::{
-    FindFlaws, NextFile, access, cluster, count_flaws, disks, flaws, host, logins, mode, plug_ins, validity,
+    FindFlaws, NextFile, access, cluster, count_flaws, disks, flaws, host, keystores, logins, mode, plug_ins, validity,
+    variables,
 };
 
 /// The checks in the order of their groups. A later group means nothing while an earlier one fails.
@@ -171,7 +172,7 @@ const LISTENERS_OPEN: Check = check(Definition {
     source: "DefaultSslEngineFactory.java, JaasContext.java",
     ..file_check(
         "listeners-open",
-        rule!(host::listener_flaws, "number of listeners that fail", CORRECT_FILE),
+        rule!(keystores::listener_flaws, "number of listeners that fail", CORRECT_FILE),
     )
 })
 .acceptable(Risk::of_doubt(Waiver::ListenersOpen, MIGHT_FAIL));
@@ -295,7 +296,28 @@ const OPEN_PORT: &ManualStep = &ManualStep {
 };
 
 fn repair(view: &ClusterView<'_>, node: Subject, find: FindFlaws) -> ConfigChange {
-    repair_of(flaws(view, node, find))
+    let Some(file) = NextFile::of(view, node) else {
+        return ConfigChange::default();
+    };
+    let mut flaws = flaws(view, node, find);
+    // With another reading of its line, the flaw in the finding might not exist.
+    if let Some(line) = flaws.first().filter(|flaw| !flaw.is_doubt).and_then(|flaw| flaw.line) {
+        flaws.extend(
+            variables::doubtful_lines(file)
+                .into_iter()
+                .find(|it| it.line == Some(line)),
+        );
+    }
+    let mut change = repair_of(flaws);
+    let names = change
+        .set
+        .keys()
+        .map(String::as_str)
+        .chain(change.remove.iter().copied());
+    change.variables = names
+        .filter_map(|name| Some((name.to_owned(), file.container()?.variable(name)?)))
+        .collect();
+    change
 }
 
 fn repair_of_disk(file: NextFile<'_, '_>) -> Option<Caution> {

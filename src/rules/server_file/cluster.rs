@@ -8,7 +8,6 @@
 
 use std::collections::BTreeSet;
 
-use crate::facts::cluster::cluster_ids;
 use crate::facts::control::all_running_without_flag;
 use crate::facts::mode::running_mode;
 use crate::facts::releases::{has_confluent_level, metadata_version};
@@ -28,13 +27,14 @@ use crate::rules::security::sasl::{Accepted, property};
 use crate::rules::server_file::other_nodes::{
     configurations, map_with, of_controllers, of_other_nodes, protocol_elsewhere,
 };
-use crate::rules::server_file::{Flaw, NAMES, NextFile, QUORUM, Rule, SASL, listener_names};
+use crate::rules::server_file::{Flaw, NAMES, NextFile, QUORUM, Rule, SASL, image_format, listener_names};
 use crate::rules::settings::controllers::broker_settings;
 use crate::rules::settings::reported::{broker_configs, dynamic_passwords};
 
 const RULES: &[Rule] = &[
     (free_id, &[]),
-    (id_of_cluster, &[]),
+    (image_format::cluster_id, &[&[CLUSTER_ID]]),
+    (image_format::version, &[&[PROTOCOL_VERSION]]),
     (voters, &[QUORUM]),
     (own_port, &[]),
     (zookeeper_path, &[]),
@@ -53,26 +53,6 @@ const RULES: &[Rule] = &[
 
 pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
     file.apply(RULES)
-}
-
-/// The id with which the image of a KRaft node must format an empty disk. `None` for any other file.
-pub(crate) fn id_for_image<'a>(file: NextFile<'_, 'a>, mode: Mode) -> Option<&'a str> {
-    if !file.is_of_container() || !mode.is_kraft() {
-        return None;
-    }
-    cluster_ids(file.view).keys().next().copied()
-}
-
-/// Without `CLUSTER_ID`, an image exits or invents an id. A node that already runs KRaft may omit the variable.
-fn id_of_cluster(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let own = file.settings.value(CLUSTER_ID);
-    let needs_proof = own.is_some() || !running_mode(file.view, file.node).is_some_and(Mode::is_kraft);
-    let needed = id_for_image(file, file.settings.mode()).filter(|id| needs_proof && own != Some(id));
-    Vec::from_iter(needed.map(|id| {
-        Flaw::new(format!(
-            "CLUSTER_ID, or KAFKA_KRAFT_CLUSTER_ID for Bitnami, must be {id}"
-        ))
-    }))
 }
 
 fn free_id(file: NextFile<'_, '_>) -> Vec<Flaw> {

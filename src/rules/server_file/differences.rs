@@ -4,12 +4,14 @@ use crate::facts::mode::running_mode;
 use crate::facts::subject::join_first;
 use crate::facts::truth::Truth;
 use crate::kafka::model::ReportedSetting;
+use crate::kafka::server_properties::image::is_of_jvm;
 use crate::kafka::server_properties::settings::{
-    BROKER_ID, CLUSTER_ID, FROM_IMAGE, Line, Mode, NODE_ID, items, of_listener, place,
+    BROKER_ID, CLUSTER_ID, CONTROLLER_LISTENERS, FROM_IMAGE, Line, Mode, NODE_ID, items, of_listener, place,
 };
 use crate::probe::snapshot::trial::Trait;
 use crate::rules::server_file::NextFile;
 use crate::rules::server_file::access::other_values;
+use crate::rules::server_file::logins::default_scram_user;
 
 /// Kafka reports both of these settings, whichever of them the file has.
 const SYNONYMS: [&str; 2] = [NODE_ID, BROKER_ID];
@@ -26,7 +28,11 @@ fn running<'a>(file: NextFile<'a, '_>) -> Vec<&'a ReportedSetting> {
 pub(crate) fn differences(file: NextFile<'_, '_>) -> Vec<String> {
     let running = running(file);
     if running.is_empty() {
-        return other_values(file, false).iter().map(ToString::to_string).collect();
+        return other_values(file, false)
+            .iter()
+            .map(ToString::to_string)
+            .chain(default_scram_user(file))
+            .collect();
     }
     let changed = file
         .settings
@@ -36,7 +42,8 @@ pub(crate) fn differences(file: NextFile<'_, '_>) -> Vec<String> {
         .filter_map(|line| describe_change(file, &running, line));
     let removed = running
         .iter()
-        .filter(|it| !file.settings.has(&it.name) && !is_of_step(file, &it.name));
+        .filter(|it| !file.settings.has(&it.name) && !is_of_step(file, &it.name))
+        .filter(|it| !(file.is_of_container() && is_of_jvm(&it.name)));
     let hint = if file.trial.traits.contains(&Trait::OverridesKnown) {
         ""
     } else {
@@ -44,7 +51,7 @@ pub(crate) fn differences(file: NextFile<'_, '_>) -> Vec<String> {
     };
     let nameless = file.settings.lines.iter().filter(|line| line.name.is_empty());
     changed
-        .chain(removed.map(|setting| format!("{} is gone{hint}", setting.name)))
+        .chain(removed.map(|setting| format!("{} is gone{hint}", file.name_in_file(&setting.name))))
         .chain(nameless.map(|line| format!("line {} isn't a setting", line.number)))
         .collect()
 }
@@ -59,14 +66,17 @@ fn describe_change(file: NextFile<'_, '_>, running: &[&ReportedSetting], line: &
         .find(|setting| setting.name == *name)
         .map(|setting| setting.in_file.as_deref());
     let place = place(*number);
+    let name = file.name_in_file(name);
     match (before, value.as_deref()) {
-        _ if name.is_empty() => None,
+        _ if line.name.is_empty() => None,
+        // The variable from which the image derives this setting has its own line.
+        (None, _) if *number == FROM_IMAGE => None,
         (None, Some(value)) => Some(format!("{place} adds {name}={value}")),
         (None, None) => Some(format!("{place} adds {name}")),
         (Some(Some(before)), Some(value)) if items(before) != items(value) => {
             Some(format!("{place} changes {name} from {before} to {value}"))
         }
-        (Some(None), _) | (_, None) if file.is_new(name).is_proven() => Some(format!("{place} changes {name}")),
+        (Some(None), _) | (_, None) if file.is_new(&line.name).is_proven() => Some(format!("{place} changes {name}")),
         (Some(_), _) => None,
     }
 }
@@ -81,7 +91,19 @@ fn is_of_step(file: NextFile<'_, '_>, name: &str) -> bool {
         || file.view.proposal.edits.iter().any(|edit| edit.touches(name))
         || file.trial.changes.iter().flatten().any(|change| change.name == name)
         || joins_quorum && file.settings.controller_listeners().iter().any(is_to_controllers)
+        || !file.settings.mode().uses_quorum() && former_controller_listeners(file).iter().any(is_to_controllers)
         || name.starts_with("zookeeper.") && !file.settings.mode().uses_zookeeper()
+}
+
+fn former_controller_listeners(file: NextFile<'_, '_>) -> Vec<String> {
+    let names = file
+        .trial
+        .reported(CONTROLLER_LISTENERS)
+        .and_then(|it| it.in_file.as_deref());
+    items(names.unwrap_or_default())
+        .into_iter()
+        .map(ToOwned::to_owned)
+        .collect()
 }
 
 /// Describes what couldn't be compared. The text follows `Not tried:`.

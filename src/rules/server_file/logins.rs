@@ -5,10 +5,11 @@ use crate::facts::migration_state::is_migrated;
 use crate::facts::mode::running_mode;
 use crate::facts::subject::join;
 use crate::facts::{Signal, signal, unknown};
-use crate::kafka::server_properties::settings::{ListenerLogin, Mode, ZOOKEEPER_ACLS};
+use crate::kafka::server_properties::image::Image;
+use crate::kafka::server_properties::settings::{FROM_IMAGE, ListenerLogin, MECHANISMS, Mode, ZOOKEEPER_ACLS};
 use crate::probe::snapshot::ErrorKind;
 use crate::probe::snapshot::trial::Trait;
-use crate::rules::server_file::{Flaw, NAMES, NextFile, SASL, count_flaws};
+use crate::rules::server_file::{Cure, Flaw, NAMES, NextFile, SASL, count_flaws};
 
 /// The number of missing logins is unknown if the node has a JAAS file that kraft-check hasn't read.
 pub(crate) const MISSING_LOGINS: Signal<u64> = signal("number of missing logins", |view, node| {
@@ -18,16 +19,59 @@ pub(crate) const MISSING_LOGINS: Signal<u64> = signal("number of missing logins"
     else {
         return Ok(count);
     };
-    let lines: Vec<String> = missing(file).iter().map(ListenerLogin::property).collect();
-    let message = format!(
-        "the file lacks {}, and KAFKA_OPTS names no JAAS file with this login",
-        join(&lines)
-    );
+    let lines: Vec<String> = missing(file)
+        .iter()
+        .map(|it| file.name_in_file(&it.property()))
+        .collect();
+    let reason = if file.is_of_container() {
+        "only the container can read a JAAS file with this login"
+    } else {
+        "KAFKA_OPTS names no JAAS file with this login"
+    };
+    let message = format!("the file lacks {}, and {reason}", join(&lines));
     unknown(ErrorKind::JaasFileUnread, message, count.evidence)
 });
 
 pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    file.apply(&[(lines, &[NAMES, SASL]), (zookeeper, &[])])
+    file.apply(&[
+        (lines, &[NAMES, SASL]),
+        (default_password, &[NAMES, SASL]),
+        (zookeeper, &[]),
+    ])
+}
+
+/// Bitnami's image also derives a login without a password variable. That only works if the other nodes lack it, too.
+fn default_password(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let mode = file.settings.mode();
+    let Some((container, login)) = file.container().zip(file.settings.login_at_other_role(mode)) else {
+        return Vec::new();
+    };
+    let variable = if mode.is_broker() {
+        "KAFKA_CONTROLLER_PASSWORD"
+    } else {
+        "KAFKA_INTER_BROKER_PASSWORD"
+    };
+    let is_derived = file
+        .settings
+        .line(&login.property())
+        .is_some_and(|line| line.number == FROM_IMAGE);
+    let is_new = file.is_new_controller() || running_mode(file.view, file.node) == Some(Mode::Zookeeper);
+    if !is_derived || !is_new || container.has_secret(variable) {
+        return Vec::new();
+    }
+    let clause = format!("{variable} is missing, so the node would log in with the default of the image");
+    vec![Flaw::new(clause).doubt_on_any_host().cure(Cure::CopyUsers)]
+}
+
+/// Bitnami's image creates its SCRAM users at the start of any node, and the brokers then accept them.
+pub(crate) fn default_scram_user(file: NextFile<'_, '_>) -> Option<String> {
+    let (settings, container) = (file.settings, file.container()?);
+    let creates_users = container.image == Image::Bitnami
+        && settings.value(MECHANISMS)?.contains("SCRAM")
+        && settings.listeners().iter().any(|it| settings.uses_sasl(&it.name));
+    (creates_users && file.is_new_controller() && !container.has_secret("KAFKA_CLIENT_PASSWORDS")).then(|| {
+        "without KAFKA_CLIENT_PASSWORDS, the image creates a SCRAM user with a publicly known password".to_owned()
+    })
 }
 
 /// A node with `zookeeper.set.acl` exits unless it has a login or a certificate for ZooKeeper.
@@ -80,6 +124,9 @@ fn in_use(file: NextFile<'_, '_>) -> Vec<ListenerLogin> {
 
 /// Nothing shows how a new controller starts, so only a file without any login suggests a JAAS file.
 fn has_jaas_file(file: NextFile<'_, '_>) -> bool {
+    if file.container().is_some_and(|container| container.has_jaas_file) {
+        return true;
+    }
     if file.is_new_controller() {
         return !file
             .settings

@@ -9,14 +9,16 @@ use crate::kafka::server_properties::settings::{
     BROKER_ID, DEFAULT_LISTENERS, LISTENERS, MIGRATION_FLAG, Mode, NODE_ID, ROLES,
 };
 use crate::probe::snapshot::trial::Trait;
-use crate::rules::server_file::{Cure, Flaw, NextFile};
+use crate::rules::server_file::{Cure, Flaw, NextFile, variables};
 
 pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    file.apply(&[
+    let mut flaws = Vec::from_iter(variables::image(file));
+    flaws.extend(file.apply(&[
         (|file| Vec::from_iter(other_id(file)), &[]),
         (step, &[]),
         (hidden_overrides, &[]),
-    ])
+    ]));
+    flaws
 }
 
 fn step(file: NextFile<'_, '_>) -> Vec<Flaw> {
@@ -49,7 +51,7 @@ fn due(file: NextFile<'_, '_>, edit: &Edit) -> Option<Flaw> {
             is_due.then(|| file.must_be(name, value, " in this step"))
         }
         Edit::Rename { from, to } => {
-            (!file.settings.has(to)).then(|| file.flaw(from, format!("must be renamed to {to}")))
+            (!file.settings.has(to)).then(|| file.flaw(from, format!("must be renamed to {}", file.name_in_file(to))))
         }
         Edit::Remove(_) => None,
     }
@@ -58,7 +60,10 @@ fn due(file: NextFile<'_, '_>, edit: &Edit) -> Option<Flaw> {
 /// Whether `-o properties` would repair the file.
 pub(crate) fn lacks_edits(file: NextFile<'_, '_>) -> bool {
     let has_edits = !file.view.proposal.edits.is_empty() || file.is_provisioning();
-    has_edits && file.trial.changes.is_none() && (other_id(file).is_none() || file.is_provisioning())
+    has_edits
+        && variables::image(file).is_none()
+        && file.trial.changes.is_none()
+        && (other_id(file).is_none() || file.is_provisioning())
 }
 
 /// An override would replace the line that the step has added.

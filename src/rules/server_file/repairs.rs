@@ -65,6 +65,26 @@ fn caution(cure: Cure) -> Caution {
             "name-address",
             "On another host, add the address of the node as ID@HOST:PORT to -b or -C.",
         ),
+        Cure::CopyUsers => (
+            "copy-users",
+            "Set KAFKA_CONTROLLER_USER, KAFKA_INTER_BROKER_USER and their _PASSWORD variables as on the other nodes.",
+        ),
+        Cure::NameImage => (
+            "name-image",
+            "Name the image of the next start in a line such as \"# kraft-check image: bitnami\", or confluent, or \
+             apache. If the container has a mounted server.properties, pass that file instead.",
+        ),
+        Cure::NameReader => (
+            "name-reader",
+            "Name the program that reads the file in a line such as \"# kraft-check reader: compose\", or docker, \
+             or systemd.",
+        ),
+        Cure::WriteValue => ("write-value", "Write the value itself into the file."),
+        Cure::NameStores => (
+            "name-stores",
+            "Name each store with its _LOCATION and _PASSWORD variables. The image only reads _FILENAME and \
+             _CREDENTIALS on a broker that advertises a listener whose name ends in SSL.",
+        ),
         Cure::RenameListener => (
             "rename-listener",
             "Give the listener of the controllers a name that no broker has, such as \

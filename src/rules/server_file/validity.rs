@@ -3,7 +3,7 @@
 //! `references` first reports the values that kraft-check couldn't resolve. The other rules run in three `GROUPS`:
 //!
 //! 1. Each value has a form that Kafka can parse.
-//! 2. The file has the settings that its mode needs, and none that the mode forbids.
+//! 2. The file has the settings that its mode needs, and none that the mode or the container image forbids.
 //! 3. The listeners agree with each other and with their SASL mechanisms.
 //!
 //! A group relies on what the earlier groups check, so it only runs if no certain flaw has been found. A doubt doesn't
@@ -27,7 +27,9 @@ use crate::probe::ConnectString;
 use crate::probe::snapshot::trial::Trait;
 use crate::rules::server_file::listener_names::clash;
 use crate::rules::server_file::other_nodes::{of_controllers, of_other_nodes, protocol_elsewhere};
-use crate::rules::server_file::{ADDRESSES, Cure, DIRECTORIES, Flaw, IDS, NAMES, NextFile, QUORUM, Rule, SASL, values};
+use crate::rules::server_file::{
+    ADDRESSES, Cure, DIRECTORIES, Flaw, IDS, NAMES, NextFile, QUORUM, Rule, SASL, images, values, variables,
+};
 
 type IsValid = fn(&str) -> bool;
 
@@ -41,6 +43,7 @@ const GROUPS: [&[Rule]; 3] = [
         (spellings, &[]),
     ],
     &[
+        (images::flaws, &[]),
         (ids, &[IDS]),
         (zookeeper, &[&[ZOOKEEPER]]),
         (quorum, &[QUORUM]),
@@ -58,7 +61,8 @@ const GROUPS: [&[Rule]; 3] = [
 ];
 
 pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let mut flaws = references(file);
+    let mut flaws = variables::doubtful_lines(file);
+    flaws.extend(references(file));
     for group in GROUPS {
         if flaws.iter().all(|flaw| flaw.is_doubt) {
             flaws.extend(file.apply(group));
@@ -80,6 +84,8 @@ fn unresolved_reference(file: NextFile<'_, '_>, line: &Line) -> Option<Flaw> {
     let flaw = match file.trial.unresolved.get(&line.name) {
         Some(Obstacle::Fault(reason)) if file.trial.host.is_some() => return Some(Flaw::new(reason)),
         Some(Obstacle::Fault(reason) | Obstacle::NotTried(reason)) => Flaw::new(reason).cure(Cure::AskOnHost),
+        // The line of a container that hides a value has its own doubt.
+        None if file.container().is_some_and(|it| !it.doubts.is_empty()) => return None,
         None if lacks_needed_value => file.flaw(&line.name, "has a value that can't be read"),
         None => return None,
     };

@@ -39,6 +39,12 @@ pub fn actionlint() -> PathBuf {
     program
 }
 
+pub fn docker_compose() -> PathBuf {
+    let program = cache_folder().join("compose/docker-compose");
+    assert!(program.is_file(), "`docker-compose` is missing; {INSTALL}");
+    program
+}
+
 pub fn nagios() -> PathBuf {
     let daemon = cache_folder().join("nagios4/usr/sbin/nagios4");
     assert!(

@@ -19,7 +19,7 @@ const AT_BROKERS: &str = "listener.name.plaintext.plain.sasl.jaas.config";
 const AT_CONTROLLERS: &str = "listener.name.controller.plain.sasl.jaas.config";
 const COMMON: &str = "listener.security.protocol.map=PLAINTEXT:SASL_SSL,CONTROLLER:SASL_SSL\n\
     sasl.enabled.mechanisms=PLAIN\nsasl.mechanism.inter.broker.protocol=PLAIN\nzookeeper.connect=zk:2181\n\
-    log.dirs=/var/lib/kafka\n";
+    log.dirs=/var/lib/kafka\nssl.keystore.location=/store\nssl.keystore.password=hushhush\n";
 const QUORUM: &str = "zookeeper.metadata.migration.enable=true\ncontroller.listener.names=CONTROLLER\n\
     controller.quorum.voters=3001@c1:9093,3002@c2:9093,3003@c3:9093\nsasl.mechanism.controller.protocol=PLAIN\n";
 
@@ -40,7 +40,7 @@ fn set(node: &mut Node, name: &str, value: &str) {
 }
 
 /// All nodes require `SASL_SSL`, and enable SCRAM next to the PLAIN that they use.
-async fn with_sasl(phase: &str) -> Snapshot {
+pub(super) async fn with_sasl(phase: &str) -> Snapshot {
     let mut snapshot = in_phase(phase).await;
     for (kind, listener) in [(NodeKind::Broker, "PLAINTEXT"), (NodeKind::Controller, "CONTROLLER")] {
         for node in nodes(&mut snapshot, kind).filter(|node| node.configs.result.is_ok()) {

@@ -1,0 +1,87 @@
+//! Whether a container formats its disk for this cluster. The image runs the format command at every start, so the
+//! variables must replace the options of that command.
+
+use crate::facts::cluster::cluster_ids;
+use crate::facts::mode::running_mode;
+use crate::kafka::model::DEFAULT_CONFIG;
+use crate::kafka::releases::metadata_version::level;
+use crate::kafka::server_properties::image::Image;
+use crate::kafka::server_properties::settings::{CLUSTER_ID, Mode, PROTOCOL_VERSION};
+use crate::rules::server_file::{Flaw, NextFile};
+use crate::rules::settings::reported::broker_configs;
+
+/// The id that Apache's image uses without `CLUSTER_ID`.
+const ID_OF_APACHE: &str = "5L6g3nShT-eMCtK--X86sw";
+
+/// The settings for the format that a written file of variables gets.
+pub(crate) fn settings(file: NextFile<'_, '_>) -> Vec<(&'static str, Option<String>)> {
+    let id = file.view.proposal.mode.and_then(|mode| needed_id(file, mode));
+    [(CLUSTER_ID, id), (PROTOCOL_VERSION, needed_version(file))]
+        .into_iter()
+        .filter_map(|(name, value)| Some((name, Some(value?.to_owned()))))
+        .collect()
+}
+
+/// `None` unless this is a container in KRaft mode.
+fn needed_id<'a>(file: NextFile<'_, 'a>, mode: Mode) -> Option<&'a str> {
+    if !file.is_of_container() || !mode.is_kraft() {
+        return None;
+    }
+    cluster_ids(file.view).keys().next().copied()
+}
+
+/// Without the id, an image exits or invents one.
+pub(crate) fn cluster_id(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let Some(id) = needed_id(file, file.settings.mode()) else {
+        return Vec::new();
+    };
+    let flaw = file.must_be(CLUSTER_ID, id, "");
+    match file.settings.value(CLUSTER_ID) {
+        Some(own) if own == id => Vec::new(),
+        None if image_finds_id(file, id) => Vec::new(),
+        // The node might get its id in another way, such as from its start command.
+        None if running_mode(file.view, file.node).is_some_and(Mode::is_kraft) => vec![flaw.doubt_on_any_host()],
+        _ => vec![flaw],
+    }
+}
+
+/// Bitnami's image reads the id from the disk, but only in its default directory.
+fn image_finds_id(file: NextFile<'_, '_>, id: &str) -> bool {
+    match file.container().map(|container| container.image) {
+        Some(image @ Image::Bitnami) => {
+            !file.is_new_controller() && file.settings.directories().contains(&image.data_directory())
+        }
+        Some(Image::Apache | Image::ApacheOrConfluent) => id == ID_OF_APACHE,
+        Some(Image::Confluent) | None => false,
+    }
+}
+
+/// The protocol version of the brokers. `None` unless this is the container of a new controller for a migration.
+fn needed_version<'a>(file: NextFile<'_, 'a>) -> Option<&'a str> {
+    if !file.is_of_container() || file.trial.is_running || !file.is_provisioning() {
+        return None;
+    }
+    broker_configs(file.view).ok()?.value(PROTOCOL_VERSION)
+}
+
+/// Without `--release-version`, the format command takes `inter.broker.protocol.version`, or else its own release.
+pub(crate) fn version(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    // No later release can migrate.
+    const NEWEST: &str = "3.9";
+    let own = file.settings.value(PROTOCOL_VERSION);
+    let Some(needed) = needed_version(file).filter(|needed| level(needed) != level(own.unwrap_or(NEWEST))) else {
+        return Vec::new();
+    };
+    let flaw = file.must_be(
+        PROTOCOL_VERSION,
+        needed,
+        ", so that the image formats the disk for the brokers' version",
+    );
+    // If the brokers use the default of their release, the same image has that default, too.
+    let is_default = broker_configs(file.view).is_ok_and(|it| it.source(PROTOCOL_VERSION) == Some(DEFAULT_CONFIG));
+    vec![if own.is_none() && is_default {
+        flaw.doubt_on_any_host()
+    } else {
+        flaw
+    }]
+}

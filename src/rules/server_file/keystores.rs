@@ -1,0 +1,83 @@
+//! Whether the lines of a file give each TLS listener a keystore. Kafka also starts without one, and then fails every
+//! handshake.
+
+use crate::facts::truth::Truth;
+use crate::kafka::server_properties::settings::{KEYSTORE, KEYSTORE_PASSWORD, Settings, TRUSTSTORE};
+use crate::rules::server_file::{ADDRESSES, Cure, Flaw, NAMES, NextFile, host};
+
+/// With one of these settings, the key isn't in a keystore file.
+const OTHER_SOURCES: [&str; 3] = ["ssl.keystore.key", "ssl.engine.factory.class", "security.providers"];
+
+/// The flaws of the listeners. On the host of the node, opening a listener finds a missing keystore, too, but doesn't
+/// know the variables of a container.
+pub(crate) fn listener_flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let mut flaws = Vec::new();
+    if file.trial.host.is_none() || file.is_of_container() {
+        flaws = file.apply(&[(keystore, &[NAMES, ADDRESSES]), (truststore, &[NAMES, ADDRESSES])]);
+    }
+    flaws.extend(host::listener_flaws(file));
+    flaws
+}
+
+fn keystore(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let listeners = file.settings.listeners();
+    Vec::from_iter(listeners.iter().find_map(|listener| keystore_of(file, &listener.name)))
+}
+
+fn keystore_of(file: NextFile<'_, '_>, listener: &str) -> Option<Flaw> {
+    let name = missing_setting(file.settings, listener)?;
+    let flaw = file
+        .flaw(name, format!("is missing, but the listener {listener} uses TLS"))
+        .set(name, None);
+    let flaw = match is_dynamic(file, listener) {
+        Truth::True => return None,
+        Truth::Unknown => flaw.doubt_on_any_host(),
+        Truth::False => flaw,
+    };
+    Some(if file.is_of_container() {
+        flaw.cure(Cure::NameStores)
+    } else if file.is_new_controller() {
+        flaw
+    } else {
+        flaw.cure(Cure::PassOverrides)
+    })
+}
+
+fn missing_setting(settings: &Settings, listener: &str) -> Option<&'static str> {
+    let has = |name: &str| settings.is_set(&settings.name_for(listener, name));
+    if !settings.uses_tls(listener) || OTHER_SOURCES.into_iter().any(has) {
+        return None;
+    }
+    if !has(KEYSTORE) {
+        return Some(KEYSTORE);
+    }
+    // The type can be PEM, which needs no password.
+    (!has(KEYSTORE_PASSWORD) && !has("ssl.keystore.type")).then_some(KEYSTORE_PASSWORD)
+}
+
+/// Whether the keystore is a dynamic setting, which only a ZooKeeper broker loads before it opens a listener. That must
+/// be so if the broker already runs this listener without the line.
+fn is_dynamic(file: NextFile<'_, '_>, listener: &str) -> Truth {
+    if file.settings.mode().is_kraft() {
+        return Truth::False;
+    }
+    let Some(running) = file.running_settings() else {
+        return Truth::Unknown;
+    };
+    let has_listener = running.listeners().iter().any(|it| it.name == listener);
+    (has_listener && missing_setting(&running, listener).is_some()).into()
+}
+
+/// A controller that was copied from a broker seems to have a truststore, but only has the default of its JVM.
+fn truststore(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let settings = file.settings;
+    let lacks_truststore = settings
+        .listeners()
+        .iter()
+        .any(|it| settings.uses_tls(&it.name) && !settings.has(&settings.name_for(&it.name, TRUSTSTORE)));
+    if !file.is_new_controller() || !lacks_truststore || !settings.has("ssl.truststore.filename") {
+        return Vec::new();
+    }
+    let flaw = file.flaw(TRUSTSTORE, "is missing, so the controller wouldn't use its truststore");
+    vec![flaw.set(TRUSTSTORE, None).cure(Cure::NameStores)]
+}
