@@ -28,6 +28,7 @@ pub(crate) mod roles;
 pub mod rollback_step;
 pub mod standing;
 pub mod subject;
+pub(crate) mod transition;
 pub mod truth;
 pub(crate) mod unlisted;
 pub mod values;

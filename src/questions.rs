@@ -41,6 +41,7 @@ use crate::rules::lasting::lasting_checks;
 use crate::rules::notices::NOTICES;
 use crate::rules::replicas::stray_records::NO_REPLACED_PARTITION;
 use crate::rules::restarts::interruptions::{INTERRUPTIONS_CHECKED, NO_TOPIC_INTERRUPTED, STOP_NOTICES};
+use crate::rules::restarts::transition::PROCESS_SETTLED;
 use crate::rules::restarts::turn::STEP_RESTARTS;
 use crate::rules::server_file::checks as server_file;
 
@@ -103,6 +104,7 @@ pub fn every_check() -> Vec<&'static Check> {
         &KNOWS_OTHER_CONTROLLER,
         &KNOWS_RUNNING_CONTROLLER,
         &NO_REPLACED_PARTITION,
+        &PROCESS_SETTLED,
     ]);
     let others = others.chain(server_file::GROUPS.into_iter().flatten());
     let all = of_stages

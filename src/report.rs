@@ -271,6 +271,8 @@ pub enum Presence {
     Fenced,
     /// The node accepts connections, but doesn't respond.
     Hangs,
+    /// The node has a process, but no open port.
+    StartingOrStopping,
     /// Its port refuses connections, or both this host and the cluster have lost it.
     Down,
     /// This host can't query it, and nothing shows that it has stopped.
@@ -282,6 +284,7 @@ impl Presence {
         match life {
             Life::Runs(Witness::Response) => Self::Responds,
             Life::Hangs => Self::Hangs,
+            Life::StartsOrStops => Self::StartingOrStopping,
             Life::Stopped(_) | Life::SeemsStopped => Self::Down,
             Life::Runs(_) | Life::SeemsToRun | Life::Unknown(_) => Self::NotReached,
         }
@@ -289,7 +292,7 @@ impl Presence {
 
     /// What monitoring counts as down.
     pub fn has_failed(self) -> bool {
-        matches!(self, Self::Down | Self::Hangs)
+        matches!(self, Self::Down | Self::Hangs | Self::StartingOrStopping)
     }
 }
 

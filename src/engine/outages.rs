@@ -1,5 +1,6 @@
 //! Relates the nodes that can't be queried to the checks that fail because of them.
 
+use crate::facts::node::Life;
 use crate::facts::outages::Outage;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
@@ -16,13 +17,18 @@ impl Outage {
         purposes::of_silent_node(self.kind).id
     }
 
-    /// The topic of `explain`. If the cluster has lost the node, its address isn't missing by mistake.
+    /// The topic of `explain`.
     pub(crate) fn id(&self) -> &'static str {
-        if self.contact() == Contact::NoAddress {
-            self.check()
-        } else {
-            self.error.kind.id()
+        self.naming_check().unwrap_or_else(|| self.error.kind.id())
+    }
+
+    /// The check that describes the outage better than its error. For example, if the cluster has lost the node, its
+    /// address isn't missing by mistake.
+    pub(crate) fn naming_check(&self) -> Option<&'static str> {
+        if self.life == Life::StartsOrStops {
+            return Some(purposes::of_transition().id);
         }
+        (self.contact() == Contact::NoAddress).then(|| self.check())
     }
 
     /// A broker that is down doesn't explain why the controllers have a problem, and a controller doesn't explain why

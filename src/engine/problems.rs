@@ -18,6 +18,7 @@ use crate::engine::safe_remedy::fix;
 use crate::facts::control::BROKER_NEEDS_QUORUM;
 use crate::facts::course::Leadership;
 use crate::facts::evidence::Source;
+use crate::facts::node::Life;
 use crate::facts::outages::Outage;
 use crate::facts::subject::{Subject, count_nodes, join, list, list_processes};
 use crate::facts::values::Phase;
@@ -33,9 +34,10 @@ use crate::report::{FindingStatus, Fix, Presence, Problem, Verdict};
 use crate::rules::purposes::{self, MixUp};
 use crate::rules::restarts::outages::{
     CHECK_METRICS_ENDPOINT, CHECK_START_OR_FIREWALL, CORRECT_ID_OF_ADDRESS, NAME_BROKER_ADDRESSES,
-    REACH_CONTROLLER_PORT, SEPARATE_ADDRESSES, START,
+    REACH_CONTROLLER_PORT, RESTART_HANGING_NODE, SEPARATE_ADDRESSES, START,
 };
 use crate::rules::restarts::start_obstacles::if_start_fails;
+use crate::rules::restarts::transition::WAIT_FOR_PROCESS;
 use crate::rules::topics::reported::brokers_without_replicas;
 use crate::text::shell;
 
@@ -244,7 +246,7 @@ fn group_problem(first: &Outage, group: &[&Outage], view: &ClusterView<'_>) -> P
     let fix = group_fix(first, group, &nodes, view);
     Problem {
         id: first.id(),
-        check: (first.contact() == Contact::NoAddress).then(|| first.check()),
+        check: first.naming_check(),
         error: Some(first.error.clone()),
         severity: Severity::Error,
         nodes,
@@ -325,11 +327,13 @@ fn group_fix(first: &Outage, group: &[&Outage], nodes: &[Subject], view: &Cluste
         return Action::plain(&REACH_CONTROLLER_PORT).into();
     }
     match first.error.kind {
+        _ if first.life == Life::StartsOrStops => Action::new(&WAIT_FOR_PROCESS, nodes, view).into(),
         ErrorKind::Unreachable if first.node.is_some_and(|node| may_hang_in_start(node, view)) => {
             Action::plain(&CHECK_START_OR_FIREWALL)
                 .with_cautions([if_start_fails(nodes, view).about(nodes.to_vec())])
                 .into()
         }
+        ErrorKind::NoAddress if first.life == Life::Hangs => Action::new(&RESTART_HANGING_NODE, nodes, view).into(),
         ErrorKind::NoAddress => Action::new(&START, nodes, view).into(),
         ErrorKind::Ambiguous if first.node.is_some() => Action::plain(&SEPARATE_ADDRESSES).into(),
         ErrorKind::Ambiguous => Action::plain(&CORRECT_ID_OF_ADDRESS).into(),
@@ -341,6 +345,7 @@ fn group_fix(first: &Outage, group: &[&Outage], nodes: &[Subject], view: &Cluste
 fn state(outage: &Outage) -> (&'static str, &'static str) {
     match outage.error.kind {
         _ if outage.life.seems_stopped() => ("is down", "are down"),
+        _ if outage.life == Life::StartsOrStops => ("is starting or stopping", "are starting or stopping"),
         ErrorKind::Ambiguous if outage.node.is_some() => ("has the wrong address", "have the wrong addresses"),
         ErrorKind::Ambiguous => ("has the wrong id", "have the wrong ids"),
         _ if matches!(outage.contact(), Contact::Silent | Contact::Cut) => ("isn't responding", "aren't responding"),

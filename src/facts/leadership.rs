@@ -80,7 +80,7 @@ pub(crate) fn possible_leaders(view: &ClusterView<'_>) -> impl Iterator<Item = N
         .iter()
         .copied()
         .filter(is_unread)
-        .filter(|id| !view.life(Subject::Controller(*id)).seems_stopped())
+        .filter(|id| !view.life(Subject::Controller(*id)).seems_offline())
 }
 
 /// The live leader has the highest epoch and knows its high watermark. A majority of voters fetched from it within

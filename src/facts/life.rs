@@ -9,13 +9,16 @@
 //! 4. A node that refuses connections is stopped if the cluster has lost it too. Otherwise it only seems stopped.
 //! 5. After any other error, the membership in the cluster can suggest an answer. Otherwise the life is unknown.
 //!
-//! Only `Life::Runs` and `Life::Stopped` are proofs, and each names its witness. `Life::Stopped` always needs both a
-//! refused connection and a cluster that notices failures.
+//! The process of the node and its metrics then correct this result: a node that has a process isn't stopped.
+//!
+//! `Life::Runs` and `Life::Stopped` are proofs, and each names its witness. `Life::Stopped` always needs both a refused
+//! connection and a cluster that notices failures.
 
 use crate::facts::mode::any_in_mode;
 use crate::facts::node::{Life, Witness};
 use crate::facts::standing::are_lists_kept;
 use crate::facts::subject::Subject;
+use crate::facts::transition;
 use crate::facts::values::BrokerMode;
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::{ZOOKEEPER_REFUSES, hidden_writer, znodes};
@@ -30,6 +33,30 @@ impl ClusterView<'_> {
 }
 
 fn decide(view: &ClusterView<'_>, node: Subject) -> Life {
+    let (life, contact) = (seen_from_outside(view, node), view.contact(node));
+    // A KRaft broker already fetches the metadata log while it recovers its logs. The other witnesses see it work.
+    let works = matches!(life, Life::Runs(witness) if witness != Witness::Controllers);
+    if works || contact == Contact::Unusable {
+        return life;
+    }
+    if transition::activity(view, node).is_some() {
+        return Life::StartsOrStops;
+    }
+    let Some(process) = transition::process(view, node) else {
+        return life;
+    };
+    let seems_closed = life.seems_stopped() || contact == Contact::Refused;
+    match process.listens {
+        Some(false) => Life::StartsOrStops,
+        None if seems_closed && !view.standing(node).is_member.is_proven() => Life::StartsOrStops,
+        _ if !life.seems_stopped() => life,
+        // The cluster has dropped the node, although its port is open.
+        _ if contact == Contact::NoAddress => Life::Hangs,
+        _ => Life::SeemsToRun,
+    }
+}
+
+fn seen_from_outside(view: &ClusterView<'_>, node: Subject) -> Life {
     let contact = view.contact(node);
     // A leader that hangs can still write to ZooKeeper, and the brokers report it for some time.
     if matches!(contact, Contact::Responds | Contact::Silent) {
@@ -138,7 +165,7 @@ pub(crate) fn seems_out_of_service(view: &ClusterView<'_>, id: NodeId) -> bool {
     if view.has_broker_list() && are_lists_kept(view).is_proven() {
         standing.is_member.is_ruled_out()
     } else {
-        life.seems_stopped() || standing.is_fenced.is_proven()
+        life.seems_offline() || standing.is_fenced.is_proven()
     }
 }
 

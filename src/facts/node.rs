@@ -66,6 +66,8 @@ pub enum Life {
     SeemsToRun,
     /// The address accepts connections, but doesn't respond to this host. A proxy for a stopped node can do that too.
     Hangs,
+    /// The node has a process, but no open port. A start would fail, and a restart would interrupt a recovery.
+    StartsOrStops,
     /// Only this host or only the cluster reports that the node is gone. An answer that relies on this states it.
     SeemsStopped,
     /// The node refuses connections, and the witness has lost it.
@@ -86,7 +88,7 @@ impl Life {
 
     pub fn is_stopped(self) -> Truth {
         match self {
-            Self::Runs(_) => Truth::False,
+            Self::Runs(_) | Self::StartsOrStops => Truth::False,
             Self::Stopped(_) => Truth::True,
             Self::SeemsToRun | Self::Hangs | Self::SeemsStopped | Self::Unknown(_) => Truth::Unknown,
         }
@@ -97,9 +99,14 @@ impl Life {
         matches!(self, Self::Stopped(_) | Self::SeemsStopped)
     }
 
-    /// Whether the node seems stopped or hangs.
+    /// Whether the node seems stopped, or is starting or stopping. The rest of the cluster notices no difference.
+    pub(crate) fn seems_offline(self) -> bool {
+        self.seems_stopped() || self == Self::StartsOrStops
+    }
+
+    /// Whether the node seems offline or hangs.
     pub(crate) fn seems_failed(self) -> bool {
-        self.seems_stopped() || self == Self::Hangs
+        self.seems_offline() || self == Self::Hangs
     }
 
     /// Whether the node seems to have failed, or its host doesn't respond and the cluster doesn't count on the node.

@@ -4,6 +4,7 @@ use crate::facts::identity::{node_error, unusable, wrong_id};
 use crate::facts::life::{alias, beside_hidden_writer, witness_of_life};
 use crate::facts::node::{Life, Witness};
 use crate::facts::subject::Subject;
+use crate::facts::transition;
 use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
 use crate::probe::contact::Contact;
@@ -60,6 +61,10 @@ impl Outage {
         }
         let contradiction = match self.life {
             Life::Hangs => return self,
+            Life::StartsOrStops => {
+                let error = Error::new(self.error.kind, transition::describe(view, node));
+                return Self { error, ..self };
+            }
             _ if !self.contact().is_network_failure() || self.responds_as_broker() => return self,
             _ if beside_writer.is_some() => ", but a controller writes to ZooKeeper",
             Life::Runs(Witness::Brokers) => ", but the brokers follow it",
@@ -77,10 +82,10 @@ impl Outage {
         Contact::after(self.error.kind)
     }
 
-    /// Whether a known node seems stopped. An address in `-b` or `-C` that no node confirms doesn't count, because it
+    /// Whether a known node seems offline. An address in `-b` or `-C` that no node confirms doesn't count, because it
     /// can be a typing error.
     pub(crate) fn is_stopped_node(&self) -> bool {
-        (self.node.is_some() || self.is_unnamed_controller) && self.life.seems_stopped()
+        (self.node.is_some() || self.is_unnamed_controller) && self.life.seems_offline()
     }
 
     /// Whether only the route to its controller port fails. An error of TLS or of the login has its own advice.

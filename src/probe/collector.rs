@@ -18,6 +18,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 use crate::kafka::connection::Limits;
 use crate::kafka::model::SharedLists;
 use crate::kafka::security::secret::redact_url;
+use crate::probe::contact::Contact;
 use crate::probe::metrics::{self, Requests};
 use crate::probe::network::Network;
 use crate::probe::node::probe_node;
@@ -157,6 +158,35 @@ impl<'a, N: Network> Collector<'a, N> {
         if self.requested_scrapes.insert(owner.clone()) {
             self.add(Target::Metrics(owner, url));
         }
+    }
+
+    /// Reads the metrics of configured brokers that refuse connections, and that no other node lists. A broker that
+    /// recovers its logs already exports its state. Any other result is dropped, because the address can be outdated.
+    pub(super) async fn read_unlisted_metrics(&mut self) {
+        let plan = &self.context.plan;
+        let is_needed = plan.depth >= Depth::Health && self.nodes.values().any(Node::responds);
+        let Some(template) = plan.broker_metrics_url.as_ref().filter(|_| is_needed) else {
+            return;
+        };
+        let regular = std::mem::take(&mut self.scrapes);
+        for Address { endpoint, .. } in &plan.brokers {
+            let node = self.nodes.get(&(NodeKind::Broker, endpoint.clone()));
+            let id = self.ids.get(endpoint).copied();
+            let url = template.of(id, endpoint);
+            if node.map(Contact::of) == Some(Contact::Refused) && !url.contains("{id}") {
+                let owner = id.map_or_else(|| MetricsOwner::Endpoint(endpoint.clone()), MetricsOwner::Id);
+                self.add_scrape(owner, url);
+            }
+        }
+        self.collect().await;
+        self.scrapes.retain(|scrape| {
+            scrape
+                .metrics
+                .result
+                .as_ref()
+                .is_ok_and(|it| it.broker_state().is_some())
+        });
+        self.scrapes.extend(regular);
     }
 
     /// Adds the controllers that the responses so far report.

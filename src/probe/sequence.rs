@@ -54,6 +54,7 @@ pub(super) async fn run<N: Network>(context: &Arc<ProbeContext<N>>) -> Probe {
     let target = zookeeper::target(&collector.nodes, plan);
     let zookeeper = Box::pin(read_side_by_side(context, &mut collector.nodes, proof, target.as_ref())).await;
     probe_registered_brokers(&mut collector, &zookeeper).await;
+    collector.read_unlisted_metrics().await;
 
     let Collector {
         mut nodes, mut scrapes, ..

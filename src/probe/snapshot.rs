@@ -380,7 +380,7 @@ pub enum DiscoveredVia {
 #[serde(rename_all = "snake_case")]
 pub enum MetricsOwner {
     Id(NodeId),
-    /// A controller whose id is unknown.
+    /// A node whose id is unknown.
     Endpoint(Endpoint),
 }
 

@@ -7,12 +7,15 @@
 //! 2. ZooKeeper responds, but doesn't have the cluster: repair that, because no broker could start.
 //! 3. The znodes can be read: they show whether to start the controllers, or only the brokers.
 //! 4. The state of ZooKeeper is unknown: the usual advice stays, and gets a caution about the order.
+//!
+//! If the node on this host is already starting, the advice is to wait for it, unless ZooKeeper needs a repair.
 
 use crate::engine::advice::last_resort::solve;
 use crate::engine::check_result::{CheckResult, evaluate_subject};
 use crate::engine::problems::{finding_problem, unknown_problem};
 use crate::engine::safe_remedy::fix;
 use crate::facts::control::is_controlled_by;
+use crate::facts::node::Life;
 use crate::facts::outages::Outage;
 use crate::facts::subject::Subject;
 use crate::facts::values::Control;
@@ -24,6 +27,7 @@ use crate::framework::severity::Severity;
 use crate::probe::snapshot::{ErrorKind, Znodes};
 use crate::report::action::Action;
 use crate::report::{Fix, Problem};
+use crate::rules::restarts::transition::{PROCESS_SETTLED, WAIT_FOR_PROCESS};
 use crate::rules::zookeeper::availability::{START_ZOOKEEPER, ZOOKEEPER_NEEDED};
 use crate::rules::zookeeper::identity::ZOOKEEPER_HAS_CLUSTER;
 
@@ -58,6 +62,11 @@ pub(crate) fn advise(
         *actions = vec![repair(&problem)];
         problems.retain(|other| other.id != problem.id);
         problems.insert(0, problem);
+    } else if let Some(node) = view.proposal.file_of.filter(|it| view.life(*it) == Life::StartsOrStops) {
+        let template = "If other nodes are down, start ZooKeeper, the controllers and the other \
+            brokers, in this order. During a rollback, leave the controllers stopped.";
+        let wait = Action::new(&WAIT_FOR_PROCESS, &[node], view).solving(PROCESS_SETTLED.id);
+        *actions = vec![wait.with_cautions([Caution::repair("start-in-order", template)])];
     } else if let Ok((znodes, _)) = znodes(view, "/controller") {
         let remedy = if are_controllers_needed(znodes, view) {
             &START_CLUSTER
@@ -73,7 +82,7 @@ pub(crate) fn advise(
 }
 
 fn seems_all_stopped(outages: &[Outage], view: &ClusterView<'_>) -> bool {
-    !view.any_response() && !outages.is_empty() && outages.iter().all(|outage| outage.life.seems_stopped())
+    !view.any_response() && !outages.is_empty() && outages.iter().all(|outage| outage.life.seems_offline())
 }
 
 fn solving_all(remedy: &'static Remedy, problems: &[Problem]) -> Action {

@@ -23,6 +23,7 @@ use crate::rules::restarts::interruptions::{INTERRUPTIONS_CHECKED, NO_SHARED_PAR
 use crate::rules::restarts::majority::MAJORITY_REMAINS;
 use crate::rules::restarts::permission::MAY_RESTART;
 use crate::rules::restarts::stopping;
+use crate::rules::restarts::transition::PROCESS_SETTLED;
 use crate::rules::restarts::turn::STEP_RESTARTS;
 use crate::rules::security::certificates::CERTIFICATES_VALID;
 use crate::rules::zookeeper::availability::ZOOKEEPER_RUNS;
@@ -35,6 +36,11 @@ pub(crate) fn of_silent_node(kind: NodeKind) -> &'static Check {
     } else {
         &CONTROLLER_ANSWERS
     }
+}
+
+/// The check that a node fails while it starts or stops.
+pub(crate) fn of_transition() -> &'static Check {
+    &PROCESS_SETTLED
 }
 
 /// The check that becomes unknown if an address has the id of another node.
@@ -145,6 +151,9 @@ pub(crate) fn of_controller_lists(view: &ClusterView<'_>) -> Vec<(&'static Check
     }
     checks
 }
+
+/// A known failure of these checks forbids the restart of that node, except in a way out.
+pub(crate) static OF_RESTARTING_NODE: &[Check] = &[PROCESS_SETTLED];
 
 /// A node that restarts needs these checks for its new connections. A failure can be the fault of any other node.
 pub(crate) static OF_NEW_CONNECTIONS: &[Check] = &[CERTIFICATES_VALID];

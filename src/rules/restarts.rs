@@ -10,6 +10,7 @@ pub mod outages;
 pub mod permission;
 pub mod process;
 pub mod start_obstacles;
+pub mod transition;
 pub mod turn;
 
 use std::collections::BTreeSet;

@@ -293,7 +293,7 @@ fn restarts_first(actions: Vec<Action>, view: &ClusterView<'_>) -> Vec<Action> {
 fn recover_nodes(results: &[CheckResult], outages: &[Outage], view: &ClusterView<'_>) -> Vec<Action> {
     let starts = start_nodes(outages, view);
     let mut down = outages.iter().filter(|outage| outage.life.may_have_failed());
-    if !down.all(|outage| outage.life == Life::Hangs) {
+    if !down.all(|outage| matches!(outage.life, Life::Hangs | Life::StartsOrStops)) {
         return starts;
     }
     // A node that hangs needs a restart. If that would do harm now, any other cure replaces it.

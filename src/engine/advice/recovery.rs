@@ -28,6 +28,7 @@ use crate::rules::restarts::outages::{
     START_OR_REMOVE,
 };
 use crate::rules::restarts::start_obstacles::{if_start_fails, need_their_disks, obstacles, without_controllers};
+use crate::rules::restarts::transition::{WAIT_FOR_PROCESS, end_process_first};
 use crate::rules::zookeeper::availability::START_ZOOKEEPER;
 
 pub(crate) fn start_nodes(outages: &[Outage], view: &ClusterView<'_>) -> Vec<Action> {
@@ -40,6 +41,7 @@ pub(crate) fn start_nodes(outages: &[Outage], view: &ClusterView<'_>) -> Vec<Act
     // No broker starts without the controllers.
     actions.extend(start_addresses(&unnamed, view));
     actions.extend(start_by_id(&named, view));
+    actions.extend(await_processes(&named, view));
     actions.extend(may_go_back.then(|| choose_direction(outages, view)));
     actions.extend(
         removed
@@ -52,12 +54,13 @@ pub(crate) fn start_nodes(outages: &[Outage], view: &ClusterView<'_>) -> Vec<Act
 /// Starts the brokers that are down, with their current files. The action says nothing about the controllers.
 pub(crate) fn start_brokers(outages: &[Outage], view: &ClusterView<'_>) -> Option<Action> {
     let must_start = |outage: &&Outage| outage.life.may_have_failed() && may_start(outage, true, view);
-    start_by_id(&outages.iter().filter(must_start).collect::<Vec<_>>(), view)
+    let brokers: Vec<&Outage> = outages.iter().filter(must_start).collect();
+    start_by_id(&brokers, view).or_else(|| await_processes(&brokers, view))
 }
 
 /// The start that a step prescribes, with the usual cautions.
 pub(crate) fn start_as(remedy: &Remedy, node: Subject, view: &ClusterView<'_>) -> Action {
-    let action = Action::new(remedy.for_cluster(view), &[node], view);
+    let action = Action::new(remedy.for_cluster(view), &[node], view).with_cautions(end_process_first(node, view));
     let when = need_their_disks(&[node], view).then_some(When::DiskIntact);
     Action {
         when,
@@ -83,7 +86,16 @@ fn is_controller(outage: &Outage) -> bool {
     outage.is_unnamed_controller || matches!(outage.node, Some(Subject::Controller(_)))
 }
 
-fn start_by_id(down: &[&Outage], view: &ClusterView<'_>) -> Option<Action> {
+fn await_processes(outages: &[&Outage], view: &ClusterView<'_>) -> Option<Action> {
+    let mut busy = outages.to_vec();
+    busy.retain(|outage| outage.life == Life::StartsOrStops);
+    let nodes: Vec<Subject> = busy.iter().filter_map(|outage| outage.node).collect();
+    (!nodes.is_empty()).then(|| for_outages(Action::new(&WAIT_FOR_PROCESS, &nodes, view), &busy))
+}
+
+fn start_by_id(outages: &[&Outage], view: &ClusterView<'_>) -> Option<Action> {
+    let mut down = outages.to_vec();
+    down.retain(|outage| outage.life != Life::StartsOrStops);
     let roles: Vec<Subject> = down.iter().filter_map(|outage| outage.node).collect();
     if roles.is_empty() {
         return None;
@@ -107,7 +119,7 @@ fn start_by_id(down: &[&Outage], view: &ClusterView<'_>) -> Option<Action> {
     if !have_hung && need_their_disks(&action.nodes, view) {
         action.when = Some(When::DiskIntact);
     }
-    Some(for_outages(action, down))
+    Some(for_outages(action, &down))
 }
 
 fn start_remedy(roles: &[Subject], have_hung: bool, view: &ClusterView<'_>) -> &'static Remedy {

@@ -14,7 +14,7 @@
 
 use std::rc::Rc;
 
-use crate::engine::check_result::{CheckResult, evaluate_subject, unknown_node, verdict, worst_first};
+use crate::engine::check_result::{CheckResult, evaluate_subject, fails, unknown_node, verdict, worst_first};
 use crate::engine::gate::{GateQuery, Parameter, Steps};
 use crate::engine::gate_answer::server_file::check_file;
 use crate::engine::gate_answer::way_out::{excuse_guards, is_in_the_way, waive_accepted};
@@ -66,6 +66,7 @@ impl GateEvaluation {
         }
         if let Some(node) = evaluation.stopping {
             evaluation.add_stop_failures(node, view);
+            evaluation.add_node_failures(query);
         }
         evaluation.try_file(query);
         worst_first(&mut evaluation.results);
@@ -79,6 +80,21 @@ impl GateEvaluation {
         // The health checks can have reported the same failure.
         failures.retain(|failure| !self.is_closed_by(failure.check));
         self.results.extend(failures);
+    }
+
+    /// Adds what is known to speak against the restart of the nodes in the question.
+    fn add_node_failures(&mut self, query: &GateQuery<'_>) {
+        if query.step.way_out.is_some() || query.gate.parameter.is_member() {
+            return;
+        }
+        let view = query.view();
+        let mut failures = Vec::new();
+        for node in query.nodes.iter().flat_map(|node| names(*node, view)) {
+            let failed = purposes::OF_RESTARTING_NODE.iter().filter(|it| fails(it, view, node));
+            failures.extend(failed.map(|check| evaluate_subject(check, view, node)));
+        }
+        self.accepted.extend(waive_accepted(&mut failures, view));
+        self.results.splice(0..0, failures);
     }
 
     fn is_closed_by(&self, check: &Check) -> bool {
@@ -107,7 +123,7 @@ impl GateEvaluation {
     /// The next file builds on the earlier stage. For example, it needs the voters that the controllers report.
     fn awaits_earlier_stage(&self, query: &GateQuery<'_>) -> bool {
         // A node that has exited leaves the stage unknown, and its file can show why.
-        let stopped = query.node().filter(|node| query.view().life(*node).seems_stopped());
+        let stopped = query.node().filter(|node| query.view().life(*node).seems_offline());
         self.verdict() != Verdict::Complete
             && query
                 .step

@@ -28,6 +28,12 @@ const REQUEST_BEANS: [(&str, &str, &str); 4] = [
     ),
 ];
 
+/// The beans that show how far a broker has started. Each is read as a pattern, because a bean can have further keys.
+const STATE_BEANS: [&str; 2] = [
+    "kafka.server:type=KafkaServer,name=BrokerState",
+    "kafka.log:type=LogManager,name=remainingLogsToRecover",
+];
+
 const OK: u64 = 200;
 const UNAUTHORIZED: u64 = 401;
 const FORBIDDEN: u64 = 403;
@@ -77,6 +83,20 @@ impl<'a> Reply<'a> {
     fn value(&self) -> Option<String> {
         let value = self.answer.get("value")?;
         number(value.get("Value").unwrap_or(value))
+    }
+
+    /// The samples in the response to a pattern from [`STATE_BEANS`]. Empty for any other response.
+    fn state_samples(&self) -> Vec<Sample> {
+        let beans = self.answer.get("value").and_then(Value::as_object);
+        let to_sample = |(bean, attributes): (&String, &Value)| {
+            let name = STATE_BEANS.into_iter().find(|known| keys(known).0 == keys(bean).0)?;
+            Some(Sample {
+                name: name.to_owned(),
+                labels: Vec::new(),
+                value: number(attributes.get("Value")?)?,
+            })
+        };
+        beans.into_iter().flatten().filter_map(to_sample).collect()
     }
 
     /// Ignores unknown beans and beans that don't exist.
@@ -202,12 +222,14 @@ pub(crate) async fn request_metrics<N: Network>(network: &N, base: &str) -> Resu
 
 /// Returns `None` if the agent rejects the bulk request. Single requests might still work.
 async fn bulk_read<N: Network>(network: &N, base: &str) -> Result<Option<Metrics>, Error> {
-    let to_request = |gauge: Gauge| {
+    let to_request = |bean: String| {
         // The response names its bean, even if the agent's default is includeRequest=false.
         let config = json!({"includeRequest": "true"});
-        json!({"type": "read", "mbean": gauge.object_name(), "attribute": "Value", "config": config})
+        json!({"type": "read", "mbean": bean, "attribute": "Value", "config": config})
     };
-    let body = Value::from(Gauge::ALL.map(to_request).to_vec()).to_string();
+    let patterns = STATE_BEANS.map(|bean| format!("{bean},*"));
+    let beans = Gauge::ALL.map(Gauge::object_name).into_iter().chain(patterns);
+    let body = beans.map(to_request).collect::<Value>().to_string();
     let response = network
         .scrape(&HttpRequest {
             body: Some(body),
@@ -227,6 +249,7 @@ async fn bulk_read<N: Network>(network: &N, base: &str) -> Result<Option<Metrics
     let mut metrics = Metrics::default();
     for reply in replies.iter().filter_map(Reply::of) {
         reply.add_to(&mut metrics)?;
+        metrics.samples.extend(reply.state_samples());
     }
     // A policy without POST denies every bean in the request, with HTTP 200.
     Ok((!metrics.samples.is_empty() || metrics.denied.is_empty()).then_some(metrics))

@@ -28,15 +28,15 @@ pub(crate) fn read(text: &str, names: &[MetricName], with_requests: bool, now: T
             continue;
         };
         let is_request = requests.as_mut().is_some_and(|requests| requests.add(&sample));
-        let is_of_controller = is_relevant(&sample, names);
-        if !is_request && !is_of_controller {
+        let is_kept = is_relevant(&sample, names);
+        if !is_request && !is_kept {
             continue;
         }
         let age = timestamp_ms.map(|timestamp| Duration::from_millis(now.0.saturating_sub(timestamp)));
         if let Some(age) = age.filter(|age| *age > AGE_MAX && !sample.is_java_version()) {
             return Err(not_metrics(format!("{} is {} s old", sample.name, age.as_secs())));
         }
-        if is_of_controller {
+        if is_kept {
             samples.push(sample);
         }
     }
@@ -125,10 +125,11 @@ fn parse(line: &str, number: usize) -> Result<Option<(Sample, Option<u64>)>, Err
         .ok_or_else(|| unreadable(&format!("line {number} isn't a sample")))
 }
 
-/// Whether the sample can belong to `KafkaController`.
+/// Whether the sample can belong to `KafkaController`, or describes the process.
 fn is_relevant(sample: &Sample, names: &[MetricName]) -> bool {
     names.iter().any(|name| name.is_of(sample))
         || sample.is_java_version()
+        || sample.is_of_broker_state()
         || sample.name.to_ascii_lowercase().contains("controller")
             && (sample.is_of_controller() || Gauge::ALL.iter().any(|gauge| gauge.matches(sample)))
 }
@@ -136,6 +137,7 @@ fn is_relevant(sample: &Sample, names: &[MetricName]) -> bool {
 fn is_ours(sample: &Sample, names: &[MetricName]) -> bool {
     names.iter().any(|name| name.is_of(sample))
         || sample.is_java_version()
+        || sample.is_of_broker_state()
         || Gauge::ALL.iter().any(|gauge| gauge.matches(sample))
 }
 

@@ -1,9 +1,13 @@
-//! The gauges of `KafkaController` that are read, and their samples.
+//! The gauges that are read, and their samples.
 
 use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 
 use crate::probe::snapshot::requests::RequestMetrics;
+
+const BROKER_STATE: &str = "BrokerState";
+/// One gauge for each log directory, which only exists while the broker loads its logs (KIP-831).
+const REMAINING_LOGS: &str = "remainingLogsToRecover";
 
 /// The custom name of a gauge.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -94,6 +98,18 @@ impl Sample {
         ["jvm_info", "jvm_runtime_info"].contains(&self.name.as_str())
     }
 
+    /// Whether the sample shows how far a broker has started or stopped.
+    pub(crate) fn is_of_broker_state(&self) -> bool {
+        self.is_of_bean(BROKER_STATE) || self.is_of_bean(REMAINING_LOGS)
+    }
+
+    /// Exporters put the name of a bean at the end of the metric's name, or into the label `name`.
+    fn is_of_bean(&self, bean: &str) -> bool {
+        let ends_with = |end| before_ending(&self.name, letters_from_end(end).chain(letters_from_end(bean))).is_some();
+        let mut labels = self.labels.iter();
+        ends_with("") || ends_with("value") || labels.any(|(key, it)| key == "name" && it.eq_ignore_ascii_case(bean))
+    }
+
     /// Matches every metric of `KafkaController`, not only the known gauges.
     pub fn is_of_controller(&self) -> bool {
         plain(&self.name).contains("kafkacontroller")
@@ -123,8 +139,8 @@ pub(crate) fn plain(name: &str) -> String {
         .collect()
 }
 
-/// Samples whose name contains `controller`, samples with a custom name, and the version of Java. Samples from Jolokia
-/// and Strimzi's agent have the JMX object name.
+/// Samples whose name contains `controller`, samples with a custom name, the state of a broker, and the version of
+/// Java. Samples from Jolokia and Strimzi's agent have the JMX object name.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Metrics {
@@ -135,6 +151,22 @@ pub struct Metrics {
     /// The request metrics. They are only read at upgrade depth, or if [`crate::probe::Plan::clients`] is set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub requests: Option<Box<RequestMetrics>>,
+}
+
+impl Metrics {
+    pub(crate) fn broker_state(&self) -> Option<u64> {
+        self.whole_numbers(BROKER_STATE).next()
+    }
+
+    /// The number of logs that the broker must still recover, in all its directories.
+    pub(crate) fn remaining_logs(&self) -> u64 {
+        self.whole_numbers(REMAINING_LOGS).fold(0, u64::saturating_add)
+    }
+
+    fn whole_numbers(&self, bean: &str) -> impl Iterator<Item = u64> {
+        let samples = self.samples.iter().filter(move |sample| sample.is_of_bean(bean));
+        samples.flat_map(|sample| sample.value.trim_end_matches(".0").parse())
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

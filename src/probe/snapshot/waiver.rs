@@ -22,6 +22,8 @@ pub enum Waiver {
     NoReplacedPartition,
     /// The next file drops a directory of the running node on purpose.
     DirectoriesMoved,
+    /// The process of the node hangs in its start or in its shutdown.
+    ProcessSettled,
     // The following waivers cover doubts about a `server.properties`.
     FileFitsStep,
     FileIsValid,

@@ -14,6 +14,7 @@ use crate::report::action::Action;
 use crate::report::{FindingStatus, Reach, Verdict};
 use crate::rules::cluster_id::OTHER_CLUSTER;
 use crate::rules::replicas::stray_records::NO_REPLACED_PARTITION;
+use crate::rules::restarts::transition::PROCESS_SETTLED;
 use crate::rules::server_file::NextFile;
 
 /// The results of the checks of a node's properties file. Empty without `--server-properties`.
@@ -30,6 +31,7 @@ impl FileDiagnosis {
         let file = NextFile::of_question(view);
         results.extend(file.map(|file| evaluate_subject(&NO_REPLACED_PARTITION, view, file.node)));
         waive_accepted(&mut results, view);
+        results.extend(file.and_then(|file| unreported_transition(file.node, case)));
         if file.is_some_and(|file| file.trial.is_running) {
             // The node is running, so an unknown result only matters for its next start, which a gate checks.
             results
@@ -94,7 +96,10 @@ impl FileDiagnosis {
             &mut first.solves,
             self.results.iter().filter_map(|it| Some(it.error_kind()?.id())),
         );
-        actions.extend(accept_risks(case.question.clone(), &self.results, case.view()));
+        // Only a gate can accept a process that hangs.
+        let mut of_file = self.results.clone();
+        of_file.retain(|it| it.check.id != PROCESS_SETTLED.id);
+        actions.extend(accept_risks(case.question.clone(), &of_file, case.view()));
         Some(actions)
     }
 
@@ -103,4 +108,10 @@ impl FileDiagnosis {
             .map(|file| reach_with_file(view, file))
             .unwrap_or_default()
     }
+}
+
+/// The failure of a node that is starting or stopping, if no other node misses it. Otherwise, its outage reports that.
+fn unreported_transition(node: Subject, case: &Case<'_>) -> Option<CheckResult> {
+    let is_reported = case.outages.iter().any(|outage| outage.node == Some(node));
+    Some(evaluate_subject(&PROCESS_SETTLED, case.view(), node)).filter(|it| it.has_failed() && !is_reported)
 }

@@ -137,6 +137,7 @@ fn state(node: &NodeStatus) -> &'static str {
         _ if node.is_planned => "planned",
         (Presence::Down, ..) => DOWN,
         (Presence::Hangs, ..) => "hangs",
+        (Presence::StartingOrStopping, ..) => "starting or stopping",
         (Presence::Fenced, Some(BrokerMode::Kraft), _) => "KRaft, fenced",
         (Presence::Fenced, ..) => "migration mode, fenced",
         (Presence::NotReached, _, Some(ControllerRole::Leader)) => "leader, not reached",

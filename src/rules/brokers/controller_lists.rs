@@ -198,7 +198,7 @@ fn rate_address(view: &ClusterView<'_>, leader: &Leader<'_>, address: &Endpoint)
 
 /// Rates a known controller. An observer is as good as a voter, because it also names the leader to a broker.
 fn rate_controller(view: &ClusterView<'_>, leader: &Leader<'_>, id: NodeId) -> Entry {
-    let is_down = view.life(Subject::Controller(id)).seems_stopped();
+    let is_down = view.life(Subject::Controller(id)).seems_offline();
     let votes = view.standing(Subject::Controller(id)).is_member.is_proven() && !leader.has_new_disk(id);
     let observes = leader.is_live_observer(id) && view.known_controllers.contains(&id) && !is_down;
     if !votes && !observes {

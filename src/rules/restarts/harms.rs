@@ -117,6 +117,9 @@ fn must_wait_for(view: &ClusterView<'_>, id: NodeId, other: NodeId) -> SignalRes
         Err(_) if view.life(Subject::Broker(other)) == Life::Hangs => {
             harmful(format!("broker {other} isn't responding"))
         }
+        Err(_) if view.life(Subject::Broker(other)) == Life::StartsOrStops => {
+            harmful(format!("broker {other} is starting or stopping"))
+        }
         Err(_) => {
             require_reached(view, Subject::Broker(other)).and_then(|()| harmful(format!("broker {other} is down")))
         }
@@ -400,7 +403,7 @@ fn election_finalizes(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> 
 
 /// A controller that is down, in a quorum without a leader, only takes part in an election after its own start.
 fn may_be_elected(view: &ClusterView<'_>, id: NodeId) -> bool {
-    let is_down = view.life(Subject::Controller(id)).seems_stopped();
+    let is_down = view.life(Subject::Controller(id)).seems_offline();
     !(is_down && has_no_majority_to_lose(view, id))
 }
 

@@ -116,7 +116,7 @@ fn keeps_running(view: &ClusterView<'_>, leader: &Leader<'_>, voter: &Replica, a
     // For some seconds, a controller that has stopped still seems to fetch.
     let has_vanished =
         view.controller(voter.id).is_err() && view.earlier.as_ref().is_some_and(|it| it.controller(voter.id).is_ok());
-    let is_down = has_vanished || view.life(Subject::Controller(voter.id)).seems_stopped();
+    let is_down = has_vanished || view.life(Subject::Controller(voter.id)).seems_offline();
     if is_down {
         measured(false, None)
     } else {
