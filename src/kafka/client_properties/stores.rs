@@ -10,6 +10,7 @@ use crate::kafka::client_properties::{ClientProperties, resolve_path};
 use crate::kafka::files::read_limited;
 use crate::kafka::security::Secret;
 use crate::kafka::security::expiry::Expiry;
+use crate::kafka::security::stores::pem::has_pbes2_key;
 use crate::kafka::security::tls::{Store, TlsSettings, client_config, open_stores};
 
 const LOCATION_OF_TRUST: &str = "ssl.truststore.location";
@@ -60,6 +61,15 @@ pub(crate) fn open_as_java(properties: &ClientProperties) -> PropertiesResult<Op
         return Err(properties.refuse(LOCATION_OF_KEY, "needs ssl.keystore.password in the file"));
     }
     open_stores(truststore.as_ref(), keystore.as_ref()).map_err(|error| refuse(properties, error.property, &error.why))
+}
+
+/// Fails if the version of Java decides whether Kafka can load the key.
+pub(crate) fn require_key_for_any_java(properties: &ClientProperties) -> PropertiesResult<()> {
+    if keystore(properties)?.as_ref().is_some_and(has_pbes2_key) {
+        let reason = "not every Java can decrypt a PEM key with PBES2, so use a PKCS12 store";
+        return Err(refuse(properties, LOCATION_OF_KEY, reason));
+    }
+    Ok(())
 }
 
 /// `prefix` is `ssl.keystore` or `ssl.truststore`.

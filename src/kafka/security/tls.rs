@@ -94,6 +94,10 @@ pub(crate) fn open_stores(
 ) -> Result<Option<Expiry>, TlsConfigError> {
     truststore.map(|store| trusted(store, &mut Vec::new())).transpose()?;
     let Some(keystore) = keystore else { return Ok(None) };
+    if keystore.is_pem() {
+        stores::pem::require_key_for_kafka(keystore)
+            .map_err(|error| blame(error, KEYSTORE, "ssl.keystore.password"))?;
+    }
     let contents = stores::open(keystore, StorePurpose::Key);
     let contents = contents.map_err(|error| blame(error, KEYSTORE, "ssl.keystore.password"))?;
     match contents.keys.as_slice() {

@@ -224,7 +224,9 @@ impl Scoped<'_> {
             let name = of_listener(listener, "ssl.keystore.location");
             return Err(Obstacle::Fault(format!("{name} is missing")));
         }
-        stores::open_as_java(&properties).map_err(fault)
+        let expiry = stores::open_as_java(&properties).map_err(fault)?;
+        stores::require_key_for_any_java(&properties).map_err(not_tried)?;
+        Ok(expiry)
     }
 
     /// The login modules, and where they are.

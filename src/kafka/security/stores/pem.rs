@@ -45,6 +45,49 @@ pub(crate) fn open(store: &Store, purpose: StorePurpose) -> Result<Contents, Sto
     Ok(contents)
 }
 
+/// OIDs `rsaEncryption`, `id-dsa` and `id-ecPublicKey`. Kafka has no key factory for other algorithms.
+const ALGORITHMS_OF_KAFKA: [&[u8]; 3] = [
+    &[0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 0x01, 0x01, 0x01],
+    &[0x2a, 0x86, 0x48, 0xce, 0x38, 0x04, 0x01],
+    &[0x2a, 0x86, 0x48, 0xce, 0x3d, 0x02, 0x01],
+];
+const PBES2: &[u8] = &[0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 0x01, 0x05, 0x0d];
+
+/// Fails if Kafka can't load the private key, although [`open`] might (`DefaultSslEngineFactory.PemStore`).
+pub(crate) fn require_key_for_kafka(store: &Store) -> Result<(), StoreError> {
+    let text = String::from_utf8_lossy(&store.bytes);
+    let Some(key) = first_key(&text) else { return Ok(()) };
+    match key.label {
+        "ENCRYPTED PRIVATE KEY" => Ok(()),
+        "PRIVATE KEY" if store.key_password.is_some() => Err(StoreError(
+            StoreErrorSource::KeyPassword,
+            "must be removed, because the private key isn't encrypted".to_owned(),
+        )),
+        "PRIVATE KEY"
+            if key
+                .algorithm()
+                .is_some_and(|it| !ALGORITHMS_OF_KAFKA.contains(&it.as_slice())) =>
+        {
+            Err(unusable("Kafka only loads RSA, DSA and EC keys from PEM"))
+        }
+        "PRIVATE KEY" => Ok(()),
+        _ => Err(unusable(
+            "Kafka needs the key as PKCS#8, so convert it with openssl pkcs8 -topk8 -nocrypt -in KEY -out NEW",
+        )),
+    }
+}
+
+/// Whether the private key has OpenSSL's default encryption. On Java 17.0.15, Kafka can't decrypt such a key.
+pub(crate) fn has_pbes2_key(store: &Store) -> bool {
+    let text = String::from_utf8_lossy(&store.bytes);
+    first_key(&text).and_then(|key| key.algorithm()).as_deref() == Some(PBES2)
+}
+
+fn first_key(text: &str) -> Option<Section<'_>> {
+    let mut sections = text.split(BEGIN).skip(1).filter_map(Section::of);
+    sections.find(|section| section.label.ends_with("PRIVATE KEY"))
+}
+
 struct Section<'a> {
     label: &'a str,
     body: &'a str,
@@ -62,6 +105,15 @@ impl<'a> Section<'a> {
     fn bytes(&self) -> Option<Vec<u8>> {
         let base64: String = self.body.split_ascii_whitespace().collect();
         STANDARD.decode(base64).ok().filter(|bytes| !bytes.is_empty())
+    }
+
+    /// The OID of the algorithm of a PKCS#8 key, or of its encryption. Only an unencrypted key begins with a version.
+    fn algorithm(&self) -> Option<Vec<u8>> {
+        let bytes = self.bytes()?;
+        let (fields, _) = der::read(&bytes, der::SEQUENCE)?;
+        let fields = der::read(fields, der::INTEGER).map_or(fields, |(_, rest)| rest);
+        let (identifier, _) = der::read(fields, der::SEQUENCE)?;
+        Some(der::read(identifier, der::OID)?.0.to_vec())
     }
 
     /// Omits the trust settings that `openssl x509 -trustout` appends.
