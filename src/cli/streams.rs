@@ -183,8 +183,10 @@ pub(crate) fn write_like(original: Option<&Path>, file: &Path, bytes: &[u8]) -> 
             let target = fs::canonicalize(file).unwrap_or_else(|_| file.to_owned());
             match &metadata {
                 Some(metadata) => replace(&target, bytes, PRIVATE, |part| keep_readers(metadata, part)),
-                // Without an original, the file has no secrets.
-                None => replace(&target, bytes, 0o644, |_| Ok(())),
+                // Without an original, the file has no secrets. The user of Kafka must read it, whatever the umask is.
+                None => replace(&target, bytes, PRIVATE, |part| {
+                    part.set_permissions(fs::Permissions::from_mode(0o644))
+                }),
             }
         }
     };

@@ -139,7 +139,9 @@ impl ServerFile {
                 .or(self.path.as_ref())
                 .map(|path| path.display().to_string()),
         );
-        present.try_host(plan, &whole, &mut trial, &around).await;
+        present
+            .try_host(plan, &whole, self.path.as_deref(), &mut trial, &around)
+            .await;
         store(snapshot, trial);
         Ok(file)
     }

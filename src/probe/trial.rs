@@ -4,6 +4,7 @@ mod connections;
 mod disks;
 mod host;
 mod listeners;
+mod own_file;
 mod partitions;
 mod process;
 mod user;

@@ -66,6 +66,7 @@ pub(crate) struct Flaw {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Cure {
     GiveDirectory { user: String, path: String },
+    GiveDirectoryAfterStop { user: String, path: String },
     AllowReading { user: String, path: String },
     FreeSpace,
     MoveDirectory,

@@ -94,6 +94,7 @@ pub(crate) fn reach_with_file(view: &ClusterView<'_>, tried: TriedFile) -> Reach
                 reach.not_tried.extend(doubts.map(|doubt| doubt.to_string()));
             }
             reach.not_tried.extend(images::not_tried(file));
+            reach.not_tried.extend(host::unreadable_draft(file));
             let incoming = format!("connections of other nodes to {}", file.node);
             let others = [
                 logins::not_tried(file),

@@ -83,12 +83,15 @@ pub struct Host {
     /// The user of the running process, or else the owner of the data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
-    /// If root owns the data of a stopped node: the user that something on this host suggests instead.
+    /// If root runs the node, or owns the data of a stopped node: the user that this host suggests instead.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub likely_user: Option<String>,
     /// The stores and other files that `user` can't read.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unreadable: Vec<String>,
+    /// The properties file of the process, or else the tried file, if `user` can't read it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unreadable_file: Option<UnreadableFile>,
     /// The replicas of the broker whose `partition.metadata` has another id than their topic.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub foreign_replicas: Vec<ForeignReplica>,
@@ -98,6 +101,25 @@ pub struct Host {
     /// `None` unless a process is known to hold the lock of a log directory of the node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub process: Option<NodeProcess>,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct UnreadableFile {
+    /// The file itself, or a directory above it.
+    pub obstacle: String,
+    pub purpose: FilePurpose,
+}
+
+/// Whether the node reads a properties file where it is now.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum FilePurpose {
+    /// The process of the node has started with this file.
+    Installed,
+    /// The file gets its place, owner and mode later, like the temporary files of Ansible and Puppet.
+    Draft,
+    Unknown,
 }
 
 /// The process of a node. If it runs in another container, only its lock is visible, and all fields are `None`.

@@ -29,6 +29,7 @@ pub enum Waiver {
     FileIsValid,
     FileFitsCluster,
     DiskFits,
+    FileReadable,
     ListenersOpen,
     NodeLoginWorks,
     PlugInsLoad,

@@ -47,6 +47,15 @@ pub(super) fn owner(directory: &Directory) -> Option<User> {
         .find_map(|name| User::owning(&Path::new(&directory.path).join(name)))
 }
 
+/// A user other than root who has run the node. The owner of the directory proves nothing, because it can be a volume.
+pub(super) fn former_user(directory: &Directory) -> Option<User> {
+    let children = entries(Path::new(&directory.path));
+    children
+        .iter()
+        .filter(|it| needed_rights(it) != 0)
+        .find_map(|it| User::owning(it))
+}
+
 /// Without `user`, the node is taken to run as root.
 pub(super) fn usage(directory: &Path, user: Option<&User>) -> DiskUsage {
     // A ZooKeeper broker creates a missing directory.
@@ -58,14 +67,9 @@ pub(super) fn usage(directory: &Path, user: Option<&User>) -> DiskUsage {
         return DiskUsage::default();
     };
     let (children, log) = (entries(directory), directory.join(METADATA_LOG));
-    let denied = user.and_then(|user| {
-        let child = || {
-            children
-                .iter()
-                .find(|it| user.lacks(it, needed_rights(it)))
-                .map(|it| it.display().to_string())
-        };
-        user.obstacle(existing, READ | WRITE | SEARCH).or_else(child)
+    let denied = user.filter(|user| user.id != 0).and_then(|user| {
+        user.obstacle(existing, READ | WRITE | SEARCH)
+            .or_else(|| first_denied(&children, user))
     });
     DiskUsage {
         real_path: real_path(directory),
@@ -78,6 +82,14 @@ pub(super) fn usage(directory: &Path, user: Option<&User>) -> DiskUsage {
             .map(|it| name(it))
             .find(|name| !is_of_kafka(name)),
     }
+}
+
+/// The first entry of a log directory, or else the first file of a partition, that the user can't use.
+fn first_denied(children: &[PathBuf], user: &User) -> Option<String> {
+    let partitions = children.iter().filter(|it| is_of_kafka(&name(it)));
+    let mut paths = children.iter().cloned().chain(partitions.flat_map(|it| entries(it)));
+    let denied = paths.find(|it| user.lacks(it, needed_rights(it)))?;
+    Some(denied.display().to_string())
 }
 
 fn real_path(directory: &Path) -> Option<String> {
@@ -107,11 +119,20 @@ pub(super) fn name(path: &Path) -> String {
 /// Kafka replaces its other files, which only needs the rights for the directory.
 fn needed_rights(child: &Path) -> u32 {
     match name(child).as_str() {
+        name if is_segment_file(name) => READ | WRITE,
+        "partition.metadata" | "quorum-state" => READ,
         ".lock" => READ | WRITE,
         name if name == "meta.properties" || name.ends_with("checkpoint") => READ,
         name if is_of_kafka(name) && child.is_dir() => READ | WRITE | SEARCH,
         _ => 0,
     }
+}
+
+/// Kafka opens every segment and its indexes for writing, not only the newest.
+fn is_segment_file(name: &str) -> bool {
+    name.split_once('.').is_some_and(|(offset, extension)| {
+        offset.parse::<u64>().is_ok() && ["log", "index", "timeindex", "txnindex"].contains(&extension)
+    })
 }
 
 /// `LogManager.loadLogs` throws an exception for any other subdirectory.

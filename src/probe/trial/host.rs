@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use super::process::Process;
 use super::user::{READ, User, account_of_kafka};
-use super::{Present, Surroundings, connections, disks, is_here, is_own, limits, listeners, partitions};
+use super::{Present, Surroundings, connections, disks, is_here, is_own, limits, listeners, own_file, partitions};
 use crate::kafka::client_properties::login::jaas_file_from_env;
 use crate::kafka::connection::Limits;
 use crate::kafka::server_properties::ServerProperties;
@@ -16,8 +16,15 @@ use crate::probe::snapshot::Endpoint;
 use crate::probe::snapshot::trial::{Directory, DirectoryContent, Host, NodeProcess, Trial, cluster_id_of};
 
 impl Present {
-    /// Adds nothing on another host, whose disks, keys and firewall prove nothing.
-    pub async fn try_host(&self, plan: &Plan, file: &ServerProperties, trial: &mut Trial, around: &Surroundings<'_>) {
+    /// Adds nothing on another host, whose disks, keys and firewall prove nothing. `path` is where `file` was read.
+    pub async fn try_host(
+        &self,
+        plan: &Plan,
+        file: &ServerProperties,
+        path: Option<&Path>,
+        trial: &mut Trial,
+        around: &Surroundings<'_>,
+    ) {
         let (settings, limits) = (&trial.settings, limits(plan));
         let mut directories = disks::identify(&settings.directories());
         let is_outside = file.is_of_container()
@@ -40,8 +47,14 @@ impl Present {
         let process = describe_process(holder.as_ref(), &own, settings);
         let owner = || self.directories.iter().chain(&directories).find_map(disks::owner);
         let user = holder.as_ref().and_then(Process::user).or_else(owner);
+        // After a start with `sudo`, the service starts the node as its usual user again.
+        let runs_as_root = user.as_ref().is_some_and(|user| user.id == 0);
+        let former_user = own
+            .iter()
+            .filter(|_| runs_as_root)
+            .find_map(|it| disks::former_user(it));
         for directory in &mut directories {
-            directory.usage = disks::usage(Path::new(&directory.path), user.as_ref());
+            directory.usage = disks::usage(Path::new(&directory.path), former_user.as_ref().or(user.as_ref()));
         }
         let is_stopped = around.is_absent && directories.iter().all(|it| disks::is_locked(it) == Some(false));
         let files = self.needed_files(file, trial);
@@ -55,10 +68,14 @@ impl Present {
                 .iter()
                 .filter_map(|path| user.as_ref()?.obstacle(path, READ))
                 .collect(),
+            unreadable_file: user
+                .as_ref()
+                .filter(|_| !file.is_of_container())
+                .and_then(|user| own_file::unreadable(user, process.as_ref(), path)),
             likely_user: if user.is_none() && is_stopped {
                 likely_user(trial, around)
             } else {
-                None
+                former_user.as_ref().map(User::name)
             },
             user: user.as_ref().map(User::name),
             former_directories: self.directories.clone(),
@@ -172,13 +189,13 @@ fn likely_user(trial: &Trial, around: &Surroundings<'_>) -> Option<String> {
         .flat_map(items)
         .collect::<BTreeSet<_>>()
         .into_iter()
-        .find_map(|it| Process::using(it)?.user());
+        .filter_map(|it| Process::using(it)?.user());
     let parents = trial
         .settings
         .directories()
         .into_iter()
         .filter_map(|it| Path::new(it).parent());
     let owners = parents.chain([Path::new(&trial.path)]).filter_map(User::owning);
-    let user = of_broker.into_iter().chain(owners).find(|user| user.id != 0);
+    let user = of_broker.chain(owners).find(|user| user.id != 0);
     user.map(|user| user.name()).or_else(account_of_kafka)
 }

@@ -30,7 +30,7 @@ use crate::rules::server_file::{
 pub(crate) static GROUPS: [&[Check]; 6] = [
     &[FITS_STEP],
     &[IS_VALID],
-    &[FITS_CLUSTER, DISK_FITS, LISTENERS_OPEN],
+    &[FITS_CLUSTER, DISK_FITS, FILE_READABLE, LISTENERS_OPEN],
     &[LOGINS_WORK, PEERS_REACHED],
     &[HAS_LOGINS],
     &[PLUG_INS_LOAD, CLIENTS_KEEP_ACCESS],
@@ -157,11 +157,43 @@ const CORRECT_DISK: Remedy = Remedy::new(
         .iter()
         .filter_map(|node| repair_of_disk(NextFile::of(view, *node)?))
         .collect()
-});
+})
+.unless(&[Alternative {
+    only_where: |view| NextFile::of_question(view).is_some_and(disks::only_lack_rights),
+    remedy: Remedy::new(
+        "correct-directories",
+        "Give the user of Kafka access to the log directories of {nodes}.",
+    )
+    .config(|view, node| repair(view, node, disks::flaws)),
+}]);
 
 const META_PROPERTIES: &ManualStep = &ManualStep {
     command: "grep -H . $DATA/meta.properties",
     shows: "Each log directory must have the id of the node and of the cluster.",
+};
+
+const FILE_READABLE: Check = check(Definition {
+    passed: "nothing is known to keep {node} from reading its file",
+    failed: "{node} couldn't read its file{examples}",
+    unknown: "can't confirm that {node} can read its file",
+    because: "A file that root has written can be closed to the user of Kafka. The node then exits at its start.",
+    source: "observed on 3.9.2: AccessDeniedException",
+    manual_steps: &[FILE_MODES],
+    ..file_check(
+        "file-readable",
+        rule!(host::unreadable_properties, "number of unreadable files", ALLOW_READING),
+    )
+})
+.acceptable(Risk::of_doubt(
+    Waiver::FileReadable,
+    "Unless this file is only a copy, the node exits at its start.",
+));
+
+const ALLOW_READING: Remedy = Remedy::new("allow-reading", "Let the user of Kafka read the file of {nodes}.");
+
+const FILE_MODES: &ManualStep = &ManualStep {
+    command: "namei -l FILE",
+    shows: "The user of Kafka must be able to enter each directory, and to read the file.",
 };
 
 const LISTENERS_OPEN: Check = check(Definition {

@@ -240,15 +240,37 @@ pub(crate) fn formatted_directories<'a>(file: NextFile<'a, '_>) -> Vec<&'a str> 
 }
 
 fn usage(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let user = file
-        .trial
-        .host
-        .as_ref()
-        .and_then(|host| host.user.clone())
-        .unwrap_or_else(|| "root".to_owned());
-    directories(file)
-        .filter_map(|directory| unusable_directory(file, directory, &user))
-        .collect()
+    let Some(host) = &file.trial.host else {
+        return Vec::new();
+    };
+    let judge = |directory: &Directory| match (&host.user, &host.likely_user, &directory.usage.denied) {
+        (Some(_), Some(usual), Some(path)) => Some(left_by_root(file, directory, usual, path)),
+        (user, ..) => unusable_directory(file, directory, user.as_deref().unwrap_or("root")),
+    };
+    directories(file).filter_map(judge).collect()
+}
+
+/// The node runs as root now, but has run as `user`. Nothing shows which of them starts it next.
+fn left_by_root(file: NextFile<'_, '_>, directory: &Directory, user: &str, path: &str) -> Flaw {
+    let clause = format!("but Kafka runs as root now, and its former user {user} can't use {path}");
+    flaw(file, directory, &clause)
+        .doubt()
+        .cure(Cure::GiveDirectoryAfterStop {
+            user: user.to_owned(),
+            path: directory.path.clone(),
+        })
+}
+
+/// Whether the directories are the right ones, and only their owner or mode is wrong.
+pub(crate) fn only_lack_rights(file: NextFile<'_, '_>) -> bool {
+    let flaws = flaws(file);
+    let is_about_rights = |it: &Flaw| {
+        matches!(
+            it.cure,
+            Some(Cure::GiveDirectory { .. } | Cure::GiveDirectoryAfterStop { .. } | Cure::AllowReading { .. })
+        )
+    };
+    !flaws.is_empty() && flaws.iter().all(is_about_rights)
 }
 
 fn unusable_directory(file: NextFile<'_, '_>, directory: &Directory, user: &str) -> Option<Flaw> {
@@ -409,13 +431,21 @@ fn missing_data(file: NextFile<'_, '_>) -> Vec<Flaw> {
 
 /// The directory of a new controller that only root can use, as after `sudo kafka-storage.sh format`.
 pub(crate) fn formatted_by_root<'a>(file: NextFile<'a, '_>) -> Option<&'a Directory> {
-    let is_of_root = file.is_new_controller() && file.trial.host.as_ref()?.user.is_none();
+    directory_of_root(file).filter(|_| file.is_new_controller())
+}
+
+pub(crate) fn directory_of_root<'a>(file: NextFile<'a, '_>) -> Option<&'a Directory> {
+    let is_of_root = file.trial.host.as_ref()?.user.is_none();
     directories(file).find(|it| is_of_root && it.meta().is_some() && it.usage.real_path.is_some())
 }
 
 fn owner(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let user = file.trial.host.as_ref().and_then(|host| host.likely_user.clone());
-    let Some((directory, user)) = formatted_by_root(file).zip(user) else {
+    // If a node has already written to a directory of root, it runs as root.
+    let is_unused =
+        file.settings.mode().is_kraft() && directories(file).all(|it| it.usage.metadata_bytes.unwrap_or(0) == 0);
+    let directory = directory_of_root(file).filter(|_| is_unused || file.is_new_controller());
+    let Some((directory, user)) = directory.zip(user) else {
         return Vec::new();
     };
     let clause = format!("which belongs to root, but Kafka might start as {user}");

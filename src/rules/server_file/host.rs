@@ -8,7 +8,7 @@ use crate::kafka::server_properties::settings::{
     AUTHORIZER, BROKER_MECHANISM, CONTROLLER_MECHANISM, Mode, VOTERS, ZOOKEEPER, ZOOKEEPER_ACLS, of_listener,
 };
 use crate::probe::contact::Contact;
-use crate::probe::snapshot::trial::{Attempt, Directory, DirectoryContent, Host, Outcome, Peer};
+use crate::probe::snapshot::trial::{Attempt, Directory, DirectoryContent, FilePurpose, Host, Outcome, Peer};
 use crate::probe::snapshot::{Error, ErrorKind};
 use crate::rules::server_file::other_nodes::of_other_nodes;
 use crate::rules::server_file::{Cure, Flaw, NAMES, NextFile, SASL};
@@ -27,6 +27,36 @@ pub(crate) fn listener_flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
     file.apply(&[(unreadable_files, &[]), (listeners, &[NAMES, SASL])])
 }
 
+/// Only the process proves which file the node reads, so the file of a stopped node is a doubt.
+pub(crate) fn unreadable_properties(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    match closed_properties(file) {
+        Some((flaw, FilePurpose::Installed)) => vec![flaw],
+        Some((flaw, FilePurpose::Unknown)) => vec![flaw.doubt()],
+        Some((_, FilePurpose::Draft)) | None => Vec::new(),
+    }
+}
+
+/// Names a draft that the node couldn't read with its present owner and mode. The text follows `Not tried:`.
+pub(crate) fn unreadable_draft(file: NextFile<'_, '_>) -> Option<String> {
+    let (flaw, _) = closed_properties(file).filter(|(_, purpose)| *purpose == FilePurpose::Draft)?;
+    Some(format!(
+        "the owner and mode of the file once it is installed (now, {flaw})"
+    ))
+}
+
+fn closed_properties(file: NextFile<'_, '_>) -> Option<(Flaw, FilePurpose)> {
+    let host = file.trial.host.as_ref()?;
+    let unreadable = host.unreadable_file.as_ref()?;
+    Some((cant_read(host.user.as_ref()?, &unreadable.obstacle), unreadable.purpose))
+}
+
+fn cant_read(user: &str, path: &str) -> Flaw {
+    Flaw::new(format!("the user {user} can't read {path}")).cure(Cure::AllowReading {
+        user: user.to_owned(),
+        path: path.to_owned(),
+    })
+}
+
 fn unreadable_files(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let Some(Host {
         unreadable,
@@ -36,13 +66,7 @@ fn unreadable_files(file: NextFile<'_, '_>) -> Vec<Flaw> {
     else {
         return Vec::new();
     };
-    let describe = |path: &String| {
-        Flaw::new(format!("the user {user} can't read {path}")).cure(Cure::AllowReading {
-            user: user.clone(),
-            path: path.clone(),
-        })
-    };
-    unreadable.iter().map(describe).collect()
+    unreadable.iter().map(|path| cant_read(user, path)).collect()
 }
 
 /// Whether the node hasn't used this listener with these TLS settings and logins.

@@ -28,9 +28,14 @@ fn caution(cure: Cure) -> Caution {
             "give-directory",
             "Run chown -R {user} {path} as root, and give the owner all rights.",
         ),
+        Cure::GiveDirectoryAfterStop { .. } => (
+            "give-directory",
+            "Run chown -R {user} {path} as root, and again between the stop and the start, because \
+             the process keeps creating files.",
+        ),
         Cure::AllowReading { .. } => (
             "allow-access",
-            "Change the owner, group or mode of {path}, so that {user} has access.",
+            "Change the owner, group or mode of {path}, so that the user {user} has access.",
         ),
         Cure::FreeSpace => ("free-space", "Enlarge the disk, or remove files that aren't Kafka's."),
         Cure::MoveDirectory => ("move-directory", "Move that subdirectory out of the log directory."),
@@ -93,7 +98,9 @@ fn caution(cure: Cure) -> Caution {
         ),
     };
     match cure {
-        Cure::GiveDirectory { user, path } | Cure::AllowReading { user, path } => Caution::repair(id, template)
+        Cure::GiveDirectory { user, path }
+        | Cure::GiveDirectoryAfterStop { user, path }
+        | Cure::AllowReading { user, path } => Caution::repair(id, template)
             .with("user", quote(&user))
             .with("path", quote(&path)),
         _ => Caution::repair(id, template),

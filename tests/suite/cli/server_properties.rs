@@ -12,6 +12,7 @@ use proptest::prelude::*;
 use tokio_rustls::TlsAcceptor;
 
 use crate::harness::authority::{Authority, Leaf, server};
+use crate::harness::binary::run_command;
 use crate::harness::sasl_server::{Guard, serve};
 use crate::simulator::partitions::migrated_metadata;
 use crate::simulator::rehearsed::HeldRehearsal;
@@ -392,4 +393,19 @@ proptest! {
         expected.remove("b");
         prop_assert_eq!(read(edited.bytes()), expected);
     }
+}
+
+#[test]
+fn file_of_a_new_controller_is_readable_under_any_umask() {
+    let held = held("nothing-begun");
+    let mut shell = std::process::Command::new("sh");
+    let free = support::ports::blocking_listener().local_addr().expect("an address");
+    let gate = format!("gate quorum-provisioned 3001 -C 3001@{free} --expect-controllers 3001 -o properties=new");
+    let line = &format!("umask 077 && exec \"$0\" {gate}");
+    shell.current_dir(held.host.path("work")).env_clear();
+    shell.args(["-c", line, env!("CARGO_BIN_EXE_kraft-check")]);
+    let ran = run_command(shell);
+    assert_eq!(ran.code, 0, "{ran:?}");
+    let written = fs::metadata(held.host.path("work/new")).expect("a file");
+    assert_eq!(written.permissions().mode() & 0o777, 0o644);
 }
