@@ -4,9 +4,12 @@ use serde_json::{Value, json};
 
 use crate::facts::cluster::cluster_ids;
 use crate::facts::mode::reports_kraft;
+use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
+use crate::framework::caution::Caution;
 use crate::framework::tool_command::{Target, Tool, ToolCommand};
 use crate::probe::snapshot::{Node, NodeId};
+use crate::text::shell;
 
 /// The first broker that responds, in the order of their ids.
 pub(crate) fn bootstrap_server(view: &ClusterView<'_>) -> Target {
@@ -56,6 +59,18 @@ pub(crate) fn format_storage(view: &ClusterView<'_>, file: &str) -> ToolCommand 
         command.args(["-t", id])
     };
     command.args(["-c", file])
+}
+
+/// The caution for every format command. After `sudo kafka-storage.sh format`, only root could start the node.
+pub(crate) fn after_format(view: &ClusterView<'_>, nodes: &[Subject]) -> Vec<Caution> {
+    let trial = view.probe.trial.as_deref();
+    let trial = trial.filter(|trial| nodes.iter().all(|node| node.id() == Some(trial.id)));
+    let host = trial.and_then(|trial| trial.host.as_ref());
+    let user = host.and_then(|host| host.user.as_deref().or(host.likely_user.as_deref()));
+    let mut words = vec!["chown", "-R", user.unwrap_or("KAFKA_USER")];
+    words.extend(trial.map_or(vec!["LOG_DIRS"], |trial| trial.settings.directories()));
+    let template = "If you format as root, run {chown} before the start, and let that user read the properties file.";
+    vec![Caution::requirement("give-directory", "disk-fits", template).with("chown", shell::command(&words))]
 }
 
 /// The log directories of this broker, for a command on its host. Returns a placeholder if neither the broker nor its

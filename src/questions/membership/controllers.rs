@@ -24,6 +24,7 @@ use crate::questions::membership::remove_broker;
 use crate::questions::membership::signals::{FETCHES, IS_KNOWN, IS_NO_BROKER, OBSERVES, VOTES};
 use crate::report::action::Action;
 use crate::rules::brokers::controller_lists::list_all_voters;
+use crate::rules::commands::after_format;
 use crate::rules::documentation;
 use crate::rules::manual_steps::{REPLICATION, STATUS, TOPICS};
 use crate::rules::quorum::dynamic::is_dynamic;
@@ -167,7 +168,8 @@ pub(crate) const START_OBSERVER: Remedy = Remedy::new(
      metadata, but doesn't vote yet.",
 )
 .config(new_member)
-.commands(format_observer);
+.commands(format_observer)
+.cautions(after_format);
 
 pub(crate) const ADD_VOTER: Remedy = Remedy::new(
     "add-voter",
@@ -185,7 +187,8 @@ pub(crate) const FORMAT_AGAIN: Remedy = Remedy::new(
     "Format an empty directory with {command}, and start {nodes} with its former properties file \
      and address. It fetches the metadata from the other controllers.",
 )
-.commands(format_again);
+.commands(format_again)
+.cautions(after_format);
 
 pub static ADD_CONTROLLER: Step = Step {
     done: &[VOTES_NOW, VOTER_HAS_DISK],

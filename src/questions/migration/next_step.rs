@@ -14,6 +14,7 @@ use crate::questions::migration::changes::{
     complete_controller, dynamic_quorum_option, format_command, new_controller,
 };
 use crate::report::action::Action;
+use crate::rules::commands::after_format;
 use crate::rules::migration::remedies::PROVISION_CONTROLLERS;
 use crate::rules::server_file::NextFile;
 use crate::rules::server_file::disks::awaits_format;
@@ -63,7 +64,8 @@ const CREATE_CONTROLLER: Remedy = Remedy::new(
     PROVISION_CONTROLLERS.id,
     "Create this properties file for {nodes}. Then run {command}, and start the controller.",
 )
-.commands(|view, _| vec![format_command(view)]);
+.commands(|view, _| vec![format_command(view)])
+.cautions(after_format);
 
 const CREATE_CONTROLLERS: Remedy = Remedy {
     advice: "Create this properties file for each controller. Then run {command}, and start the controller.",

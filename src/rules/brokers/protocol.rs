@@ -21,7 +21,7 @@ use crate::kafka::releases::metadata_version::{level, level_name, name};
 use crate::kafka::releases::{self, Minor};
 use crate::kafka::server_properties::settings::PROTOCOL_VERSION;
 use crate::probe::snapshot::{ApiVersions, ErrorKind, NodeId, Release};
-use crate::rules::commands::format_storage;
+use crate::rules::commands::{after_format, format_storage};
 use crate::rules::conditions::MIGRATED_AND_ON_ZOOKEEPER;
 use crate::rules::manual_steps::BROKER_CONFIGURATION;
 use crate::rules::migration::remedies::UPGRADE_BROKERS;
@@ -250,7 +250,8 @@ pub(crate) const FORMAT_FOR_RELEASE: Remedy = Remedy::new(
 )
 .on(Targets::Controllers)
 .deletes_data()
-.commands(|view, _| vec![format_storage(view, "FILE").args(["--release-version", "RELEASE"])]);
+.commands(|view, _| vec![format_storage(view, "FILE").args(["--release-version", "RELEASE"])])
+.cautions(after_format);
 
 /// After the metadata migration, a broker that the controllers reject is fenced.
 pub(crate) const PROTOCOL_ACCEPTED: Check = PROTOCOL_FITS_CONTROLLERS.outside_gate().when(&NEEDS_REGISTRATION);

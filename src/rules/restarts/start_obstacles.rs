@@ -180,7 +180,7 @@ fn new_disk(id: NodeId, view: &ClusterView<'_>) -> Option<Caution> {
     let format = Caution::requirement(
         "format-disk",
         "disk-fits",
-        "If a disk was replaced, first run {command}.",
+        "If a disk was replaced, first run {command}, and chown -R the directory to the user of Kafka.",
     );
     let format = format
         .when(When::DiskLost)
