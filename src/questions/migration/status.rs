@@ -116,7 +116,7 @@ pub fn status_with_file(
         besides,
         slow,
         source: ProblemSource::Results,
-        file: FileDiagnosis::new(&case),
+        file: FileDiagnosis::new(&case, snapshot),
     };
     status.source = status.problem_source(&case);
     if let ProblemSource::NextGate(blockers) = &status.source {

@@ -7,28 +7,35 @@ use crate::engine::conclusion::{Case, Judgement};
 use crate::engine::gate_answer::server_file::{check_file, reach_with_file, tried_file};
 use crate::engine::gate_answer::way_out::waive_accepted;
 use crate::engine::problems::{add_new, dangers, find_problems};
+use crate::facts::control::all_running_without_flag;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::ZOOKEEPER_REFUSES;
+use crate::kafka::server_properties::settings::Mode;
+use crate::probe::snapshot::Snapshot;
 use crate::report::action::Action;
 use crate::report::{FindingStatus, Reach, Verdict};
 use crate::rules::cluster_id::OTHER_CLUSTER;
 use crate::rules::replicas::stray_records::NO_REPLACED_PARTITION;
 use crate::rules::restarts::transition::PROCESS_SETTLED;
-use crate::rules::server_file::NextFile;
+use crate::rules::server_file::{NextFile, disks};
 
 /// The results of the checks of a node's properties file. Empty without `--server-properties`.
 pub(super) struct FileDiagnosis {
     pub(super) results: Vec<CheckResult>,
     /// Whether something else comes first, because a repair of the file wouldn't help or could do harm.
     is_secondary: bool,
+    /// What a gate would object to, even if it doesn't affect the verdict of `status`.
+    doubts: Vec<String>,
 }
 
 impl FileDiagnosis {
-    pub(super) fn new(case: &Case<'_>) -> Self {
+    pub(super) fn new(case: &Case<'_>, snapshot: &Snapshot) -> Self {
         let view = case.view();
         let mut results = check_file(view);
         let file = NextFile::of_question(view);
+        let first_start = file.and_then(|file| check_first_start(file, snapshot));
+        let doubts = describe_failures(first_start.as_ref().unwrap_or(&results));
         results.extend(file.map(|file| evaluate_subject(&NO_REPLACED_PARTITION, view, file.node)));
         waive_accepted(&mut results, view);
         results.extend(file.and_then(|file| unreported_transition(file.node, case)));
@@ -49,6 +56,7 @@ impl FileDiagnosis {
         Self {
             is_secondary: has_danger || is_peer_down && verdict(&results) != Verdict::Blocked,
             results,
+            doubts,
         }
     }
 
@@ -103,10 +111,22 @@ impl FileDiagnosis {
         Some(actions)
     }
 
+    /// A gate can omit what the running node already does. Here, any part that wasn't tried can be the cause.
     pub(super) fn reach(&self, view: &ClusterView<'_>) -> Reach {
-        tried_file(view, &self.results, false)
+        let mut reach = tried_file(view, &self.results, false)
             .map(|file| reach_with_file(view, file))
-            .unwrap_or_default()
+            .unwrap_or_default();
+        let Some(file) = reach.file.as_mut().filter(|file| file.fits == Some(true)) else {
+            return reach;
+        };
+        if !self.doubts.is_empty() {
+            file.fits = None;
+        }
+        let of_root = NextFile::of_question(view).and_then(disks::directory_of_root);
+        let rights = of_root.map(|it| format!("the rights of the user of Kafka, because {} belongs to root", it.path));
+        reach.not_tried.splice(0..0, self.doubts.iter().cloned().chain(rights));
+        reach.not_tried.append(&mut reach.background);
+        reach
     }
 }
 
@@ -114,4 +134,23 @@ impl FileDiagnosis {
 fn unreported_transition(node: Subject, case: &Case<'_>) -> Option<CheckResult> {
     let is_reported = case.outages.iter().any(|outage| outage.node == Some(node));
     Some(evaluate_subject(&PROCESS_SETTLED, case.view(), node)).filter(|it| it.has_failed() && !is_reported)
+}
+
+/// The results of the gate for a new controller, which knows that every line of the file is unproven. `None` for any
+/// other node.
+fn check_first_start(file: NextFile<'_, '_>, snapshot: &Snapshot) -> Option<Vec<CheckResult>> {
+    let mode = file.settings.mode();
+    if mode != Mode::MigratingController || file.trial.is_running || !all_running_without_flag(file.view).is_proven() {
+        return None;
+    }
+    let mut view = ClusterView::latest(snapshot);
+    view.proposal.file_of = Some(file.node);
+    view.proposal.mode = Some(mode);
+    Some(check_file(&view))
+}
+
+/// Each text follows `Not tried:`.
+fn describe_failures(results: &[CheckResult]) -> Vec<String> {
+    let describe = |it: &CheckResult| format!("the next start, for which a gate reports: {}", it.finding.text);
+    results.iter().filter(|it| it.closes_gate()).map(describe).collect()
 }
