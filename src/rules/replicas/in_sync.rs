@@ -17,7 +17,7 @@ use crate::probe::snapshot::{Node, NodeId, Partition, Topics};
 use crate::rules::brokers::control::BROKERS_NOT_COMMANDED;
 use crate::rules::brokers::protocol::has_misunderstood_protocol;
 use crate::rules::manual_steps::TOPICS;
-use crate::rules::topics::reported::{is_online, tally, worst_response};
+use crate::rules::topics::reported::{brokers_without_replicas, is_online, tally, worst_response};
 
 pub(crate) const NO_UNDER_REPLICATED: Check = check(Definition {
     id: "no-under-replicated",
@@ -65,11 +65,25 @@ fn is_under_replicated(partition: &Partition) -> bool {
 }
 
 pub(crate) const WAIT_FOR_REPLICAS: Remedy = Remedy::new("wait-for-replicas", "Wait until all replicas are in sync.")
-    .cautions(|_, _| {
+    .cautions(|view, _| {
         let advice = "If the number of affected partitions doesn't fall, check for slow brokers, \
             and whether the brokers reach each other.";
-        vec![Caution::repair("check-connections", advice)]
+        let general = Caution::repair("check-connections", advice);
+        [general].into_iter().chain(ask_on_lagging_host(view)).collect()
     });
+
+/// If all missing replicas are on one running broker, its file and its log are likely to show the cause.
+fn ask_on_lagging_host(view: &ClusterView<'_>) -> Option<Caution> {
+    let mut lagging = brokers_without_replicas(view);
+    let id = lagging.next()?;
+    let is_tried = view.proposal.file_of == Some(Subject::Broker(id));
+    if is_tried || view.broker(id).is_err() || lagging.any(|other| other != id) {
+        return None;
+    }
+    let template = "Only {nodes} is behind, so {question} on its host can show the cause.";
+    let caution = Caution::repair("check-file", template).refers_to(Question::status_of_file());
+    Some(caution.about(vec![Subject::Broker(id)]))
+}
 
 /// Replaces the advice to wait, because replicas never catch up if the brokers don't understand each other.
 const CORRECT_PROTOCOL: Remedy = Remedy::new(
