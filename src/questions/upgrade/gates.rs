@@ -7,7 +7,7 @@ use crate::framework::question::Question;
 use crate::framework::remedy::RemedyKind;
 use crate::kafka::releases::changed_settings::defect;
 use crate::probe::snapshot::Depth;
-use crate::questions::upgrade::old_clients::old_clients;
+use crate::questions::upgrade::old_clients::{last_chance_for_old_clients, old_clients};
 use crate::questions::upgrade::patch::unread_patch;
 use crate::questions::upgrade::to_kafka_3_9::UPGRADE_TO_3_9;
 use crate::questions::upgrade::to_kafka_4::{RAISE_FEATURES, UPGRADE_TO_4};
@@ -43,6 +43,7 @@ pub static UPGRADE: Gate = Gate {
 /// The last step, which can't be undone. It is about the newest release that any node runs.
 pub static FINALIZE_UPGRADE: Gate = Gate {
     depth: Depth::Upgrade,
+    addendum: last_chance_for_old_clients,
     documentation: documentation::UPGRADE,
     ..Gate::new("gate:finalize-upgrade", Steps::One(&RAISE_FEATURES), remaining_actions)
 };

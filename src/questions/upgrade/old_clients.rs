@@ -4,10 +4,10 @@
 use crate::engine::addendum::{Addendum, Objection, Weight};
 use crate::engine::check_result::finding;
 use crate::engine::gate::GateQuery;
-use crate::facts::releases::running;
+use crate::facts::releases::{metadata_version, running};
 use crate::facts::subject::Subject;
 use crate::framework::severity::Severity;
-use crate::probe::snapshot::Waiver;
+use crate::probe::snapshot::{Release, Waiver};
 use crate::questions::upgrade::client_advice::{self, OLD_CLIENTS};
 use crate::questions::upgrade::clients::{ClientVerdict, OBSERVED, OldClients, find_old_clients};
 use crate::report::{Finding, FindingStatus, Verdict, Warning};
@@ -47,6 +47,29 @@ pub(crate) fn old_clients(query: &GateQuery<'_>, verdict: Verdict) -> Addendum {
     });
     Addendum {
         warnings: Vec::from_iter(warning),
+        ..Addendum::default()
+    }
+}
+
+/// Kafka 4 doesn't count the requests that it refuses, so only a person can confirm that no client has failed. Until
+/// `metadata.version` leaves Kafka 3, a downgrade brings such a client back.
+pub(crate) fn last_chance_for_old_clients(query: &GateQuery<'_>, verdict: Verdict) -> Addendum {
+    let view = query.view();
+    let mut brokers = view.known_brokers.iter();
+    let leaves_kafka_3 = brokers.any(|id| running(view, Subject::Broker(*id)) >= (4, 0))
+        && metadata_version(view).is_none_or(|level| Release::of_level(level).minor() < (4, 0));
+    if verdict != Verdict::Complete || !leaves_kafka_3 || view.declared.accepts(Waiver::OldClients) {
+        return Addendum::default();
+    }
+    let message = "Kafka 4 refuses old clients, and this step rules out a downgrade. Unless you have checked the \
+        clients, first search the logs of the brokers for UnsupportedVersionException.";
+    let warning = Warning {
+        id: OLD_CLIENTS,
+        subject: None,
+        message: message.to_owned(),
+    };
+    Addendum {
+        warnings: vec![warning],
         ..Addendum::default()
     }
 }

@@ -70,6 +70,10 @@ fn finalize(snapshot: &Snapshot) -> Report {
     report
 }
 
+fn mentions_old_clients(report: &Report) -> bool {
+    report.warnings.iter().any(|warning| warning.id == "old-clients")
+}
+
 pub(crate) fn nodes(snapshot: &mut Snapshot, kind: NodeKind) -> impl Iterator<Item = &mut Node> {
     let nodes = snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes);
     nodes.filter(move |node| node.node_kind == kind)
@@ -579,6 +583,9 @@ async fn upgrade_is_finalized_once_all_nodes_run_the_new_release() {
         report.summary
     );
     assert!(report.actions[0].irreversible);
+    assert!(mentions_old_clients(&report));
+    snapshot.expected.accepted.insert(Waiver::OldClients);
+    assert!(!mentions_old_clients(&finalize(&snapshot)));
     assert!(
         report.actions[0].command_lines()[0].ends_with("upgrade --release-version 4.4"),
         "{:?}",
@@ -655,6 +662,7 @@ async fn kafka_3_raises_metadata_version_with_its_own_option() {
         "{command}"
     );
     assert!(command.ends_with(" upgrade --metadata 3.9"), "{command}");
+    assert!(!mentions_old_clients(&report));
 }
 
 #[tokio::test(start_paused = true)]
