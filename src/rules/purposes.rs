@@ -21,6 +21,7 @@ use crate::rules::quorum::voters::{CONTROLLER_ANSWERS, CONTROLLERS_KNOWN};
 use crate::rules::replicas::leaders::NO_OFFLINE_PARTITION;
 use crate::rules::restarts::interruptions::{INTERRUPTIONS_CHECKED, NO_SHARED_PARTITION, NO_TOPIC_INTERRUPTED};
 use crate::rules::restarts::majority::MAJORITY_REMAINS;
+use crate::rules::restarts::next_start::NAME_SURVIVES_RESTART;
 use crate::rules::restarts::permission::MAY_RESTART;
 use crate::rules::restarts::stopping;
 use crate::rules::restarts::transition::PROCESS_SETTLED;
@@ -153,7 +154,7 @@ pub(crate) fn of_controller_lists(view: &ClusterView<'_>) -> Vec<(&'static Check
 }
 
 /// A known failure of these checks forbids the restart of that node, except in a way out.
-pub(crate) static OF_RESTARTING_NODE: &[Check] = &[PROCESS_SETTLED];
+pub(crate) static OF_RESTARTING_NODE: &[Check] = &[PROCESS_SETTLED, NAME_SURVIVES_RESTART];
 
 /// A node that restarts needs these checks for its new connections. A failure can be the fault of any other node.
 pub(crate) static OF_NEW_CONNECTIONS: &[Check] = &[CERTIFICATES_VALID];

@@ -18,6 +18,7 @@ use crate::framework::span::{Moment, Span};
 use crate::kafka::server_properties::settings::Mode;
 use crate::probe::snapshot::Waiver;
 use crate::rules::manual_steps::BROKER_CONFIGURATION;
+use crate::rules::quorum::dynamic::is_dynamic;
 use crate::rules::server_file::listener_names::{clash, unknown_name, without_file};
 use crate::rules::server_file::plug_ins::AUTHORIZER_LEAVES_ZOOKEEPER;
 use crate::rules::server_file::repairs::repair_of;
@@ -99,6 +100,21 @@ pub(crate) const CONTROLLERS_HAVE_NAME: Check = Check {
     remedy: CORRECT_NAME.config(|view, node| repair(view, node, unknown_name)),
     ..LISTENER_NAMES_FIT
 };
+
+/// A broker keeps running with a wrong name when the quorum becomes dynamic, and only exits at its next start.
+pub(crate) const NAME_SURVIVES_RESTART: Check = Check {
+    remedy: CORRECT_NAME
+        .worded("Correct the file of {nodes} as in {config}. Then ask again with --server-properties FILE.")
+        .config(|view, node| repair(view, node, unknown_name)),
+    ..CONTROLLERS_HAVE_NAME.when(&IN_DYNAMIC_QUORUM)
+};
+
+static IN_DYNAMIC_QUORUM: Condition = applies("to KRaft brokers of a dynamic quorum", |view, node| {
+    measured(
+        is_dynamic(view).is_proven() && running_mode(view, node) == Some(Mode::KraftBroker),
+        None,
+    )
+});
 
 pub(crate) const AUTHORIZER_FITS: Check = check(Definition {
     id: "authorizer-fits",

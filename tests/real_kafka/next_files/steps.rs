@@ -92,6 +92,13 @@ fn dynamic_quorum_needs_the_name_of_its_listener() {
             bench.lab.broker(2)
         ),
     );
+    assert_eq!(
+        ids(&bench.until("gate restart 1", 2)["problems"]),
+        ["listener-names-fit"]
+    );
+    bench.until("gate restart 2", 0);
+    let corrected = edited(&other, &bench.ask("gate restart 1")["next_actions"][0]["config"]);
+    bench.lab.eventually(|| bench.require_open("restart", 1, &corrected));
     bench.exits_with(1, &other);
     bench.closed("restart", 1, &other, (2, "have no listener OTHER"));
     bench.restart_with(1, &edited(&other, &closed["next_actions"][0]["config"]));
