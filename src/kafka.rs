@@ -18,6 +18,7 @@ pub mod releases;
 pub mod response;
 pub mod sasl;
 pub mod security;
+pub mod server_log;
 pub mod server_properties;
 pub mod tcp;
 

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Fuzzes everything that reads what others wrote: frames, the metadata log, metrics pages, recordings, config files, truststores,
-# keystores, and the files and responses of Kerberos.
+# keystores, server.log, and the files and responses of Kerberos.
 #
 #   sh tests/fuzz/run.sh                 each target for 30 seconds
 #   sh tests/fuzz/run.sh 3600 frames     one target for an hour; more may be named
@@ -12,7 +12,7 @@ cd "$(dirname "$0")/../.."
 
 seconds=${1:-30}
 [ $# -eq 0 ] || shift
-[ $# -gt 0 ] || set -- frames log pages recordings config stores kerberos
+[ $# -gt 0 ] || set -- frames log pages recordings config stores kerberos server_log
 
 work=${CARGO_TARGET_DIR:-target}/fuzz
 rm -rf "$work/seeds" "$work/tmp"
@@ -30,7 +30,7 @@ RUSTFLAGS=$sancov cargo build --release --manifest-path tests/fuzz/Cargo.toml --
     --target-dir "$work/build"
 
 mkdir "$work/seeds/frames" "$work/seeds/log" "$work/seeds/pages" "$work/seeds/recordings" "$work/seeds/config" \
-    "$work/seeds/stores" "$work/seeds/kerberos"
+    "$work/seeds/stores" "$work/seeds/kerberos" "$work/seeds/server_log"
 fixtures() { # an extension
     find protocol-fixtures -name "*.$1" -exec cat {} +
 }
@@ -56,6 +56,7 @@ copy() { # an extension, a target
 }
 copy page pages
 cp tests/fuzz/agent-*.json "$work/seeds/pages/"
+cp tests/fuzz/server-log.txt "$work/seeds/server_log/"
 copy json recordings
 cp tests/fuzz/every-key.* "$work/seeds/config/"
 # shellcheck disable=SC2016 # the backticks are Markdown's

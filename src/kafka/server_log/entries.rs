@@ -1,0 +1,229 @@
+//! Joins the lines of a log to entries, and reads the causes in their stack traces.
+
+use crate::kafka::NodeId;
+use crate::kafka::server_log::lines::{Header, Line};
+
+/// Kafka 2.8 to 4.4 log this before they read their properties file.
+const FIRST_MESSAGE: &str = "kafka:type=kafka.Log4jController";
+/// The prefixes with which the server classes log the id of their node.
+const SERVERS: [&str; 5] = [
+    "[KafkaServer id=",
+    "[BrokerServer id=",
+    "[ControllerServer id=",
+    "[SharedServer id=",
+    "[KafkaRaftServer nodeId=",
+];
+/// How the JVM begins its own last words. They have no header, and Kafka might not have logged anything before.
+const JVM_FAILURES: [&str; 9] = [
+    "Error: ",
+    "Error occurred during initialization",
+    "Error opening zip file",
+    "Exception in thread \"main\"",
+    "Unrecognized ",
+    "Invalid maximum heap",
+    "Invalid initial heap",
+    "# There is insufficient memory",
+    "# A fatal error",
+];
+/// The limit for the lines that continue one message.
+const FURTHER_LINES_MAX: usize = 2;
+
+pub(super) struct Entry<'a> {
+    pub(super) time: Option<&'a str>,
+    pub(super) level: Option<&'static str>,
+    pub(super) role: Role,
+    message: &'a str,
+    /// The lines up to the next entry.
+    body: Vec<&'a str>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Role {
+    Start,
+    /// The start is complete.
+    Ready,
+    /// The process was told to stop.
+    Signal,
+    /// The JVM itself has given up. Such an entry is a run of its own.
+    JvmFailure,
+    Fatal,
+    Error,
+    /// A warning, or a failure at a lower level.
+    Complaint,
+    Other,
+}
+
+pub(super) fn parse(text: &str) -> Vec<Entry<'_>> {
+    let mut entries: Vec<Entry<'_>> = Vec::new();
+    // If systemd waits for a service, it logs "Starting" first, and "Started" only after the output of the start.
+    let mut first_word = "Started ";
+    for line in text.lines().map(Line::parse) {
+        if line.is_of_systemd {
+            if line.text.starts_with("Starting ") {
+                first_word = "Starting ";
+            }
+            entries.extend(role_of_systemd(line.text, first_word).map(|role| Entry::without_header(&line, role)));
+        } else if let Some(header) = Header::parse(line.text) {
+            entries.push(Entry::of(&header));
+        } else if let Some(role) = role_of_jvm(line.text, entries.last()) {
+            entries.push(Entry::without_header(&line, role));
+        } else if let Some(entry) = entries.last_mut().filter(|_| !line.text.trim().is_empty()) {
+            entry.body.push(line.text);
+        }
+    }
+    entries
+}
+
+/// `None` for a line that says nothing about the beginning or the end of the process.
+fn role_of_systemd(text: &str, first_word: &str) -> Option<Role> {
+    if text.starts_with(first_word) {
+        return Some(Role::Start);
+    }
+    text.contains("Main process exited").then_some(Role::Other)
+}
+
+/// `None` if the line continues the previous entry.
+fn role_of_jvm(text: &str, previous: Option<&Entry<'_>>) -> Option<Role> {
+    if JVM_FAILURES.iter().any(|start| text.starts_with(start)) {
+        return (!previous.is_some_and(|it| it.is_continued_by(text))).then_some(Role::JvmFailure);
+    }
+    text.starts_with("Exception in thread ").then_some(Role::Error)
+}
+
+fn role_of_kafka(Header { level, message, .. }: &Header<'_>) -> Role {
+    let lowercase = message.to_ascii_lowercase();
+    let has_any = |words: &[&str]| words.iter().any(|word| lowercase.contains(word));
+    match *level {
+        "FATAL" => Role::Fatal,
+        "ERROR" if has_any(&["fatal", "exiting", "halting"]) => Role::Fatal,
+        "ERROR" => Role::Error,
+        "WARN" => Role::Complaint,
+        _ if message.contains(FIRST_MESSAGE) => Role::Start,
+        _ if has_any(&["kafka server started"]) || has_any(&["[kafkaserver id="]) && has_any(&["] started"]) => {
+            Role::Ready
+        }
+        _ if has_any(&["terminating process due to signal"]) => Role::Signal,
+        "INFO" if has_any(&["error ", "failed ", "unable to "]) => Role::Complaint,
+        _ => Role::Other,
+    }
+}
+
+impl<'a> Entry<'a> {
+    fn of(header: &Header<'a>) -> Self {
+        Self {
+            time: Some(header.time),
+            level: Some(header.level),
+            role: role_of_kafka(header),
+            message: without_logger(header.message),
+            body: Vec::new(),
+        }
+    }
+
+    fn without_header(line: &Line<'a>, role: Role) -> Self {
+        Self {
+            time: line.time,
+            level: None,
+            role,
+            message: line.text,
+            body: Vec::new(),
+        }
+    }
+
+    /// The JVM reports one failure in up to three lines, and several of them can look like a beginning.
+    fn is_continued_by(&self, text: &str) -> bool {
+        let is_complete = self.body.len() >= FURTHER_LINES_MAX || self.body.iter().any(|it| exception(it).is_some());
+        self.role == Role::JvmFailure && self.message != text && !is_complete
+    }
+
+    pub(super) fn begins_run(&self) -> bool {
+        matches!(self.role, Role::Start | Role::JvmFailure)
+    }
+
+    pub(super) fn is_fatal(&self) -> bool {
+        matches!(self.role, Role::Fatal | Role::JvmFailure)
+    }
+
+    pub(super) fn is_error(&self) -> bool {
+        self.is_fatal() || self.role == Role::Error
+    }
+
+    /// A ZooKeeper broker has the id -1 until it has generated one.
+    pub(super) fn node_id(&self) -> Option<NodeId> {
+        let (_, rest) = SERVERS.iter().find_map(|prefix| self.message.split_once(prefix))?;
+        rest.split_once(']')?.0.parse().ok().filter(|id| *id >= 0)
+    }
+
+    /// Whether both entries have the same deepest cause, or else the same message. Numbers don't count.
+    pub(super) fn resembles(&self, other: &Self) -> bool {
+        self.gist().eq(other.gist())
+    }
+
+    fn gist(&self) -> impl Iterator<Item = u8> {
+        /// Bounds the work for a huge entry, in lines and in bytes.
+        const COMPARED_MAX: usize = 300;
+        let deepest = self
+            .body
+            .iter()
+            .rev()
+            .take(COMPARED_MAX)
+            .find_map(|line| exception(line));
+        let bytes = deepest.unwrap_or(self.message).bytes().take(COMPARED_MAX);
+        bytes.filter(u8::is_ascii_alphabetic).take(COMPARED_MAX / 3)
+    }
+
+    /// Only an error keeps its further lines. Other entries use them for lists, such as all settings.
+    pub(super) fn whole_message(&self) -> String {
+        continued(self.message, if self.is_error() { &self.body } else { &[] })
+    }
+
+    /// The exceptions from the outermost to the deepest, without those that only repeat their cause.
+    pub(super) fn causes(&self) -> Vec<String> {
+        let mut causes: Vec<String> = Vec::new();
+        for lines in self.body.chunk_by(|_, next| exception(next).is_none()) {
+            let Some((first, rest)) = lines.split_first() else {
+                continue;
+            };
+            let Some(first) = exception(first) else { continue };
+            let cause = match rest.first() {
+                // Without a message, only the place says something.
+                Some(frame) if !first.contains(':') && is_frame(frame) => format!("{first} {}", frame.trim()),
+                _ => continued(first, rest),
+            };
+            causes.pop_if(|outer| outer.split_once(": ").is_some_and(|(_, text)| text.starts_with(first)));
+            causes.push(cause);
+        }
+        causes
+    }
+}
+
+fn continued(first: &str, following: &[&str]) -> String {
+    let further = following
+        .iter()
+        .take_while(|line| !is_frame(line) && exception(line).is_none());
+    let further = further.take(FURTHER_LINES_MAX).map(|line| without_logger(line.trim()));
+    Vec::from_iter([first].into_iter().chain(further)).join(" ")
+}
+
+fn is_frame(line: &str) -> bool {
+    ["at ", "... "].iter().any(|start| line.trim_start().starts_with(start))
+}
+
+/// Returns `CLASS: MESSAGE` if the line begins an exception. Suppressed exceptions are indented, and don't count.
+fn exception(line: &str) -> Option<&str> {
+    let name = line.split([':', ' ']).next()?;
+    line.strip_prefix("Caused by: ")
+        .or_else(|| is_class(name).then_some(line))
+}
+
+fn is_class(name: &str) -> bool {
+    name.rsplit_once('.')
+        .is_some_and(|(_, last)| last.starts_with(char::is_uppercase))
+        && name.chars().all(|it| it.is_ascii_alphanumeric() || "._$".contains(it))
+}
+
+fn without_logger(message: &str) -> &str {
+    let parts = message.strip_suffix(')').and_then(|rest| rest.rsplit_once(" ("));
+    parts
+        .filter(|(_, logger)| is_class(logger))
+        .map_or(message, |(text, _)| text)
+}

@@ -1,0 +1,88 @@
+//! The beginning of a line in a log: the prefix of the tool that prints it, and the header of Log4j.
+
+const LEVELS: [&str; 6] = ["TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL"];
+
+/// A line without the prefix of `journalctl`, `docker logs`, `docker compose logs` or `kubectl logs`.
+pub(super) struct Line<'a> {
+    /// The time in the prefix.
+    pub(super) time: Option<&'a str>,
+    pub(super) is_of_systemd: bool,
+    pub(super) text: &'a str,
+}
+
+pub(super) struct Header<'a> {
+    pub(super) time: &'a str,
+    pub(super) level: &'static str,
+    pub(super) message: &'a str,
+}
+
+impl<'a> Line<'a> {
+    pub(super) fn parse(line: &'a str) -> Self {
+        Self::of_journal(line).unwrap_or_else(|| Self::of_container(line))
+    }
+
+    /// Parses `TIME HOST PROGRAM[PID]: TEXT`. The time can begin with the name of the month.
+    fn of_journal(line: &'a str) -> Option<Self> {
+        let (prefix, text) = line.split_once("]: ").filter(|_| Header::parse(line).is_none())?;
+        let (prefix, pid) = prefix.rsplit_once('[')?;
+        let (prefix, program) = prefix.rsplit_once(' ')?;
+        let (time, _host) = prefix.rsplit_once(' ')?;
+        let is_prefix =
+            pid.parse::<u32>().is_ok() && is_time(time.trim_start_matches(char::is_alphabetic).trim_start());
+        is_prefix.then_some(Self {
+            time: Some(time),
+            is_of_systemd: program == "systemd",
+            text,
+        })
+    }
+
+    /// Removes `SERVICE | ` or `[pod/NAME] `, and the time of `--timestamps`.
+    fn of_container(line: &'a str) -> Self {
+        let of_compose = line
+            .split_once(" | ")
+            .filter(|(name, _)| !name.trim_end().contains(' '));
+        let of_pod = || line.strip_prefix("[pod/")?.split_once("] ");
+        let line = of_compose.or_else(of_pod).map_or(line, |(_, rest)| rest);
+        let stamped = line
+            .split_once(' ')
+            .filter(|(time, _)| is_time(time) && Header::parse(line).is_none());
+        Self {
+            time: stamped.map(|(time, _)| time),
+            is_of_systemd: false,
+            text: stamped.map_or(line, |(_, rest)| rest),
+        }
+    }
+}
+
+impl<'a> Header<'a> {
+    /// Parses `[TIME] LEVEL MESSAGE`, the layout of Kafka 3 and 4. Strimzi omits the brackets, and Log4j 2 without a
+    /// configuration writes `TIME [THREAD] LEVEL MESSAGE`.
+    pub(super) fn parse(text: &'a str) -> Option<Self> {
+        let (time, rest) = if let Some(inner) = text.strip_prefix('[') {
+            inner.split_once("] ")?
+        } else {
+            let end = text.get(..text.find(|it| !is_in_time(it))?)?.rfind(' ')?;
+            let (time, rest) = (text.get(..end)?, text.get(end + 1..)?);
+            let thread = rest.strip_prefix('[').and_then(|inner| inner.split_once("] "));
+            (
+                time,
+                thread.filter(|(name, _)| !is_time(name)).map_or(rest, |(_, rest)| rest),
+            )
+        };
+        let (level, message) = rest.split_once(' ').filter(|_| is_time(time))?;
+        Some(Self {
+            time,
+            level: LEVELS.into_iter().find(|known| *known == level)?,
+            message: message.trim(),
+        })
+    }
+}
+
+fn is_time(text: &str) -> bool {
+    let with_colons = text.split(' ').filter(|word| word.contains(':'));
+    text.starts_with(|it: char| it.is_ascii_digit()) && text.chars().all(is_in_time) && with_colons.count() == 1
+}
+
+fn is_in_time(character: char) -> bool {
+    character.is_ascii_digit() || " -+:,.TZ".contains(character)
+}

@@ -1,0 +1,149 @@
+use proptest::prelude::*;
+
+use super::*;
+
+const START: &str = "[2026-01-02 03:04:05,000] INFO Registered kafka:type=kafka.Log4jController MBean (kafka.Log)\n";
+const READY: &str = "[2026-01-02 03:04:06,000] INFO [KafkaServer id=2] started (kafka.server.KafkaServer)\n";
+const FAILURE: &str = "[2026-01-02 03:04:07,000] ERROR [KafkaServer id=2] Fatal error (kafka.server.KafkaServer)\n\
+    java.util.concurrent.ExecutionException: a.Outer: no store\n\tat a.B.c(B.java:1)\n\
+    Caused by: a.Outer: no store\n\t... 3 more\n\
+    Caused by: java.io.IOException: first line\n\tsecond line\n\tat a.B.c(B.java:2)\n\
+    \tSuppressed: a.Other: noise\n\tCaused by: a.Other: more noise\n\
+    [2026-01-02 03:04:08,000] ERROR Fatal error during shutdown (kafka.server.KafkaServer)\n";
+
+fn read(parts: &[&str]) -> LatestStart {
+    latest_start(&parts.concat(), &[2], &Secrets::default()).expect("a log")
+}
+
+fn entry(text: &str) -> String {
+    format!("[2026-01-02 03:04:06,500] {text} (a.Logger)\n")
+}
+
+fn context(start: &LatestStart) -> Vec<&str> {
+    start.context.iter().map(|it| it.message.as_str()).collect()
+}
+
+#[test]
+fn first_fatal_error_has_its_time_and_causes_behind_every_prefix() {
+    let expected = Quote {
+        time: Some("2026-01-02 03:04:07,000".to_owned()),
+        level: Some("ERROR"),
+        message: "[KafkaServer id=2] Fatal error".to_owned(),
+        causes: vec![
+            "a.Outer: no store".to_owned(),
+            "java.io.IOException: first line second line".to_owned(),
+        ],
+    };
+    for prefix in [
+        "",
+        "Jan 02 03:04:05 b2 kafka-server-start.sh[77]: ",
+        "2026-01-02T03:04:05+00:00 b2 java[77]: ",
+        "kafka-1  | ",
+        "2026-01-02T03:04:05.123456789Z ",
+        "[pod/kafka-2/kafka] 2026-01-02T03:04:05.1Z ",
+    ] {
+        let lines = START.lines().chain(FAILURE.lines());
+        let parts: Vec<&str> = lines.flat_map(|line| [prefix, line, "\r\n"]).collect();
+        assert_eq!(read(&parts).error.as_ref(), Some(&expected), "{prefix}");
+    }
+}
+
+#[test]
+fn layouts_without_brackets_are_read() {
+    for line in [
+        "2026-01-02 03:04:05,000 ERROR broken",
+        "03:04:05.000 [main] ERROR broken",
+    ] {
+        assert_eq!(read(&[line]).error.expect("an error").message, "broken");
+    }
+}
+
+#[test]
+fn error_of_an_earlier_start_is_never_current() {
+    let of_systemd = "Jan 02 03:04:09 b2 systemd[1]: Started kafka.service.\n";
+    for next in [START, of_systemd, &[of_systemd, START].concat()] {
+        let in_loop = read(&[START, FAILURE, next]);
+        assert_eq!(
+            (in_loop.error, in_loop.previous_error),
+            (None, read(&[START, FAILURE]).error)
+        );
+    }
+    let repaired = read(&[START, FAILURE, START, READY]);
+    assert_eq!((repaired.error, repaired.previous_error), (None, None));
+}
+
+#[test]
+fn node_that_was_told_to_stop_has_no_error() {
+    let signal = "Terminating process due to signal SIGTERM";
+    let start = read(&[
+        START,
+        READY,
+        &entry("ERROR harmless"),
+        &entry(&format!("INFO {signal}")),
+    ]);
+    assert_eq!((&start.error, context(&start)), (&None, vec![signal]));
+}
+
+#[test]
+fn timeout_comes_with_what_has_led_to_it() {
+    let retries: String = (8..11)
+        .map(|it| entry(&format!("INFO Unable to join, try {it}")))
+        .collect();
+    let start = read(&[START, &entry("ERROR first"), &retries, &entry("WARN once"), FAILURE]);
+    assert_eq!(context(&start), ["first", "Unable to join, try 10"]);
+}
+
+#[test]
+fn failure_of_the_jvm_is_a_start_of_its_own() {
+    let failure = |option| format!("Unrecognized VM option '{option}'\nError: No JVM.\nError: Program will exit.\n");
+    let error = read(&[START, FAILURE, &failure("Old"), &failure("New")]).error;
+    assert_eq!(
+        error.expect("an error").message,
+        failure("New").trim().replace('\n', " ")
+    );
+}
+
+#[test]
+fn other_layouts_and_other_nodes_are_not_quoted() {
+    let read = |text| latest_start(text, &[1], &Secrets::default());
+    assert_eq!(read("{\"level\":\"ERROR\"}\nroot:x:0:0"), Err(Unusable::UnknownLayout));
+    assert_eq!(read(FAILURE), Err(Unusable::OfOtherNode(2)));
+}
+
+#[test]
+fn secrets_are_masked_and_the_rest_stays() {
+    let settings = [
+        ("ssl.key.password", "kafka"),
+        ("sasl.jaas.config", "a.B required user_x='two words';"),
+    ];
+    let secrets = Secrets::of(settings.map(|(name, value)| (name.to_owned(), value.to_owned())));
+    for template in [
+        "Value not specified for key '***' in JAAS config",
+        "Invalid login module control flag '***' in JAAS config",
+        "Line 3: expected [option key], found [***]",
+        "Invalid value *** for configuration ssl.key.password: no",
+        "Invalid value 1ssl.key.password=***",
+        "response {\"access_token\":***",
+        "GET https://***@host/path?secret=***",
+    ] {
+        assert_eq!(secrets.mask(&template.replace("***", "hush'hush")), template);
+    }
+    assert_eq!(
+        secrets.mask("kafka.Kafka in /opt/kafka: two words, kafka."),
+        "kafka.Kafka in /opt/kafka: ***, ***."
+    );
+    let harmless = "Could not find a 'KafkaServer' entry in the JAAS configuration: keystore password was incorrect";
+    assert_eq!(secrets.mask(harmless), harmless);
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { rng_seed: prop::test_runner::RngSeed::Fixed(1), ..ProptestConfig::default() })]
+
+    #[test]
+    fn nothing_before_the_latest_start_changes_its_error(
+        noise in "(\\[1:2] ERROR |Caused by: |Error: |1:2 h p\\[1]: |\n|\\PC){0,60}"
+    ) {
+        _ = latest_start(&noise, &[2], &Secrets::of([("password".to_owned(), noise.clone())]));
+        prop_assert_eq!(read(&[&noise, "\n", START, FAILURE]), read(&[START, FAILURE]));
+    }
+}
