@@ -15,6 +15,7 @@ mod one_shot;
 pub mod rehearse;
 mod runtime;
 mod server_file;
+mod server_log;
 mod soak;
 pub mod wait;
 pub mod watch;

@@ -29,6 +29,7 @@ use crate::framework::cause::{Cause, CauseStatus, DriverCondition};
 use crate::framework::question::{Question, QuestionKind};
 use crate::framework::severity::Severity;
 use crate::kafka::model::SIMULATED_ID_PREFIX;
+use crate::kafka::server_log::LatestStart;
 use crate::kafka::server_properties::edit::Difference;
 use crate::kafka::server_properties::image::Image;
 use crate::probe::snapshot::{Endpoint, Error, ErrorKind, NodeId, Timestamp};
@@ -374,6 +375,8 @@ pub struct Report {
     /// For `status`, complete means that there is no problem. For a gate, it means open.
     pub verdict: Verdict,
     pub reach: Reach,
+    /// Set by `status` with `--server-properties`, after everything else has been decided.
+    pub server_log: Option<ServerLog>,
     /// Whether the verdict is unknown because of missing permissions or rejected credentials.
     pub access_denied: bool,
     pub summary: Summary,
@@ -411,6 +414,28 @@ pub struct Report {
     pub recorded: Option<Timestamp>,
     /// Set by `kraft-check wait`.
     pub wait: Option<WaitSummary>,
+}
+
+/// What the log of a node says about its latest start.
+#[derive(Debug, Clone)]
+pub struct ServerLog {
+    /// `None` if no log was found, and `-` for standard input.
+    pub path: Option<String>,
+    /// The error is a clause that says why there is nothing to quote.
+    pub start: Result<LatestStart, String>,
+}
+
+impl ServerLog {
+    /// What a sentence calls the log with this path.
+    pub(crate) fn name(path: &str) -> &str {
+        if path == "-" { "standard input" } else { path }
+    }
+
+    pub(crate) fn has_error(&self) -> bool {
+        self.start
+            .as_ref()
+            .is_ok_and(|it| it.error.is_some() || it.previous_error.is_some())
+    }
 }
 
 /// How much of a restart a gate has tried.

@@ -42,6 +42,15 @@ pub struct StatusArgs {
     /// Also try this file of a node, on its host. Names the reason why the node doesn't start or join
     #[arg(long, value_name = "FILE", conflicts_with = "from")]
     pub server_properties: Option<PathBuf>,
+    /// The log of that node, or - for standard input. Default: server.log in the usual directories
+    #[arg(
+        long,
+        value_name = "FILE",
+        hide_short_help = true,
+        requires = "server_properties",
+        conflicts_with = "watch"
+    )]
+    pub server_log: Option<PathBuf>,
     /// As for kafka-server-start.sh, or none. Can be repeated. Default: the overrides of the running node
     #[arg(long = "override", value_name = "KEY=VALUE", hide_short_help = true, requires = "server_properties", value_parser = node_override)]
     pub overrides: Vec<Override>,

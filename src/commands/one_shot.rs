@@ -6,6 +6,7 @@ use crate::commands::connection::connection;
 use crate::commands::goal::addendum;
 use crate::commands::observe::{Needs, Observation, observe_or_load, recorded};
 use crate::commands::server_file::ServerFile;
+use crate::commands::server_log::LogRequest;
 use crate::commands::{CommandOutput, Goal, RunResult, soak};
 use crate::probe::ContentPlan;
 use crate::probe::snapshot::{Depth, Expected};
@@ -67,10 +68,20 @@ pub(super) fn run_status(args: &StatusArgs, settings: &Settings, listener: &mut 
     let addendum = addendum(soak.as_ref(), since.as_ref(), &observation.snapshot)?;
     let mut report = status_with_file(
         &observation.snapshot.without_ignored_topics(),
-        file.map(|(_, node)| node),
+        file.as_ref().map(|(_, node)| *node),
         args.slow_after,
         addendum,
     );
+    // A line of `--watch` has no room for a quote.
+    if let Some((file, node)) = file.filter(|_| !args.watch) {
+        let request = LogRequest {
+            node,
+            path: args.server_log.as_deref(),
+            secrets: file.secrets(),
+            timeout: args.probe.timeout,
+        };
+        report.server_log = request.read(&report, &observation.snapshot);
+    }
     report.begin_with(settings.label());
     Ok(finish(report, observation, settings))
 }

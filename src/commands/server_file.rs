@@ -16,6 +16,7 @@ use crate::facts::cluster::cluster_ids;
 use crate::facts::node::Life;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
+use crate::kafka::server_log::masking::Secrets;
 use crate::kafka::server_properties::ServerProperties;
 use crate::probe::Plan;
 use crate::probe::network::Network;
@@ -173,6 +174,11 @@ impl ServerFile {
             topics: view.probe.topic_ids.result.as_ref().map_or(&[], |ids| &ids.topics),
             cluster_id: cluster_ids(&view).keys().next().copied(),
         }
+    }
+
+    pub(super) fn secrets(&self) -> Secrets {
+        let overrides = self.overrides.iter().flatten().cloned();
+        Secrets::of(self.content.properties().into_iter().chain(overrides))
     }
 
     /// Writes the next file only if the gate is open. A script that ignores the exit code must not find a file for a

@@ -290,6 +290,7 @@ fn report(case: Case<'_>, inquiry: &impl Inquiry, conclusion: Conclusion, addend
         rounds: permit.rounds,
         next: permit.next,
         reach: inquiry.reach(&case, verdict),
+        server_log: None,
         comparisons: addendum.comparisons,
         roadmap: inquiry.roadmap(),
         phase: view.phase(),

@@ -19,4 +19,4 @@ pub mod slow_stage;
 pub mod soak;
 pub mod stages;
 pub mod status;
-mod status_file;
+pub(crate) mod status_file;

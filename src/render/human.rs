@@ -2,7 +2,8 @@
 //!
 //! `report` writes the sections in the order in which an operator needs them, and omits those that are empty:
 //!
-//! 1. The headline, a warning that must be read before an open gate is used, and the rounds of a restart.
+//! 1. The headline, the error in the log of the node, a warning that must be read before an open gate is used, and the
+//!    rounds of a restart.
 //! 2. If something is wrong: the other problems, and what to do about them.
 //! 3. The rest of the answer, the cluster and its nodes.
 //! 4. If there is no problem: the next step.
@@ -17,6 +18,7 @@ mod comparison;
 pub mod event;
 pub mod nodes;
 mod roadmap;
+mod server_log;
 
 use std::collections::BTreeSet;
 
@@ -35,7 +37,8 @@ use crate::render::json::minute;
 use crate::render::{Row, Style, about_settings, escape, sanitize};
 use crate::report::text::sentence;
 use crate::report::{
-    Assumption, Finding, FindingStatus, Fix, NodeLatency, NodeStatus, Problem, Report, TriedFile, Verdict, Warning,
+    Assumption, Finding, FindingStatus, Fix, NodeLatency, NodeStatus, Problem, Report, ServerLog, TriedFile, Verdict,
+    Warning,
 };
 use crate::rules::migration::reversibility::Rollback;
 use crate::rules::quorum::releases::UpgradeLimit;
@@ -71,6 +74,9 @@ pub(crate) fn report(report: &Report, style: Style) -> String {
     let cluster = cluster(report);
     let first_line = first_line(report, &headline.text, headline.cause, cluster.is_some());
     text.line("", &first_line);
+    if let Some(log) = &report.server_log {
+        server_log::write(&mut text, log);
+    }
     let (urgent_warnings, other_warnings): (Vec<&Warning>, Vec<&Warning>) =
         shown_warnings(report, style).partition(|warning| is_urgent(warning, report));
     warnings(&mut text, &urgent_warnings, LINES_MAX);
@@ -224,7 +230,9 @@ fn tried_file(text: &mut Text, report: &Report) {
             }
         }
     }
-    if *fits == Some(true) && !report.is_open_gate() {
+    // The log can show a flaw for which no rule exists.
+    let has_error = report.server_log.as_ref().is_some_and(ServerLog::has_error);
+    if *fits == Some(true) && !report.is_open_gate() && !has_error {
         text.line("", &format!("No flaw was found in {path}."));
     }
 }

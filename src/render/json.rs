@@ -20,7 +20,7 @@ use crate::render::sanitize;
 use crate::report::Assumption;
 use crate::report::exit::Exit;
 use crate::report::wait::WaitSummary;
-use crate::report::{Finding, FindingCause, NodeStatus, Problem, Report, StageStatus, Warning};
+use crate::report::{Finding, FindingCause, NodeStatus, Problem, Report, ServerLog, StageStatus, Warning};
 use crate::text::shell::is_invisible;
 
 pub use crate::render::json::event::event;
@@ -109,6 +109,7 @@ pub(crate) fn report(report: &Report, exit: &Exit, with_findings: bool) -> impl 
         next: super::next::nodes(report).map(|(node, host)| object! { node, host }).collect::<Vec<_>>(),
         rounds: &report.rounds,
         server_properties: &report.reach.file,
+        server_log: report.server_log.as_ref().map(server_log),
         not_tried: report.reach.not_tried.iter().chain(&report.reach.background).map(|part| sanitize(part)).collect::<Vec<_>>(),
         plan: report.roadmap.as_ref().map(|it| roadmap::roadmap(it, Wording::of(report))),
         comparisons: &report.comparisons,
@@ -143,6 +144,15 @@ fn stage(
     }: StageStatus,
 ) -> impl Serialize {
     object! { id, number, of: STAGES.len(), verdict: verdict.word(), position, next }
+}
+
+fn server_log(log: &ServerLog) -> impl Serialize {
+    object! {
+        path: &log.path,
+        unread: log.start.as_ref().err(),
+        #[serde(flatten)]
+        start: log.start.clone().unwrap_or_default(),
+    }
 }
 
 fn assumption(assumption: &Assumption) -> impl Serialize {

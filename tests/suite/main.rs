@@ -147,6 +147,7 @@ mod cli {
     pub(crate) mod hooks;
     mod loops;
     mod mcp;
+    mod on_host;
     mod plan;
     mod replay;
     mod server_properties;

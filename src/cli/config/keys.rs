@@ -9,12 +9,13 @@ pub(crate) const PAUSES: [&str; 2] = ["soak", "observed"];
 pub(crate) const NODE_IDS: [&str; 2] = ["expect-brokers", "expect-controllers"];
 
 /// Only the command line sets these flags, because a leftover value would silently change later runs.
-pub(crate) const FOR_ONE_RUN: [&str; 22] = [
+pub(crate) const FOR_ONE_RUN: [&str; 23] = [
     "restart",
     "skip",
     "leaders-back",
     "override",
     "server-properties",
+    "server-log",
     "accept",
     "color",
     "wait",

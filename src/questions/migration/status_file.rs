@@ -14,11 +14,12 @@ use crate::facts::zookeeper::ZOOKEEPER_REFUSES;
 use crate::kafka::server_properties::settings::Mode;
 use crate::probe::snapshot::Snapshot;
 use crate::report::action::Action;
-use crate::report::{FindingStatus, Reach, Verdict};
+use crate::report::{FindingStatus, Reach, Report, Verdict};
 use crate::rules::cluster_id::OTHER_CLUSTER;
 use crate::rules::replicas::stray_records::NO_REPLACED_PARTITION;
 use crate::rules::restarts::transition::PROCESS_SETTLED;
 use crate::rules::server_file::{NextFile, disks};
+use crate::rules::topics::reported::brokers_without_replicas;
 
 /// The results of the checks of a node's properties file. Empty without `--server-properties`.
 pub(super) struct FileDiagnosis {
@@ -153,4 +154,12 @@ fn check_first_start(file: NextFile<'_, '_>, snapshot: &Snapshot) -> Option<Vec<
 fn describe_failures(results: &[CheckResult]) -> Vec<String> {
     let describe = |it: &CheckResult| format!("the next start, for which a gate reports: {}", it.finding.text);
     results.iter().filter(|it| it.closes_gate()).map(describe).collect()
+}
+
+/// Whether the log of the node might explain the report. A problem without nodes can have its cause on any of them.
+pub(crate) fn is_down_or_stuck(node: Subject, report: &Report, view: &ClusterView<'_>) -> bool {
+    let concerns_node = |nodes: &[Subject]| nodes.is_empty() || nodes.iter().any(|it| it.id() == node.id());
+    view.node(node).is_err()
+        || report.faults().any(|problem| concerns_node(&problem.nodes))
+        || brokers_without_replicas(view).any(|id| node == Subject::Broker(id))
 }

@@ -46,7 +46,7 @@ pub(crate) fn if_start_fails(nodes: &[Subject], view: &ClusterView<'_>) -> Cauti
     let caution = if nodes.iter().all(|node| NextFile::of(view, *node).is_some()) {
         Caution::repair(
             "read-log",
-            "If the node doesn't come up, read the last error in its server.log.",
+            "If its log shows why the node has failed, repair that first.",
         )
     } else {
         let template =

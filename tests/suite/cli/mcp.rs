@@ -235,6 +235,10 @@ fn mcp_errors_name_the_parameters_of_the_tool() {
         ),
         (json!({ "check": "health", "only": true }), "only must be a string"),
         (
+            json!({ "check": "health", "server_log": "server.log" }),
+            "unknown parameter 'server_log'",
+        ),
+        (
             json!({ "check": "health", "on_change": "true" }),
             "unknown parameter 'on_change'",
         ),

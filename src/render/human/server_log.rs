@@ -1,0 +1,46 @@
+//! Quotes the log of a node. Every quoted line has a mark, so that none can pass for advice of kraft-check.
+
+use crate::kafka::server_log::Quote;
+use crate::render::human::Text;
+use crate::report::ServerLog;
+
+const LABEL: &str = "Log: ";
+const INDENT: &str = "     ";
+const MARK: &str = "     | ";
+
+pub(super) fn write(text: &mut Text, log: &ServerLog) {
+    let start = match &log.start {
+        Ok(start) => start,
+        Err(reason) => return text.line(LABEL, &format!("{reason}.")),
+    };
+    let name = ServerLog::name(log.path.as_deref().unwrap_or_default());
+    let heading = match (&start.error, &start.started_at) {
+        (Some(_), Some(time)) => format!("{name} has this error since its latest start, at {time}:"),
+        (Some(_), None) => format!("{name} doesn't show when the node has started. Its last error is:"),
+        (None, Some(time)) => format!("{name} shows no failure since its latest start, at {time}. It last reports:"),
+        (None, None) => format!("the end of {name} shows no failure. It last reports:"),
+    };
+    text.line(LABEL, &heading);
+    if let Some(error) = &start.error {
+        quote(text, error);
+        if !start.context.is_empty() {
+            text.line(INDENT, "It also reports:");
+        }
+    }
+    for entry in &start.context {
+        quote(text, entry);
+    }
+    if let Some(error) = &start.previous_error {
+        text.line(INDENT, "The start before that one has failed:");
+        quote(text, error);
+    }
+}
+
+fn quote(text: &mut Text, quote: &Quote) {
+    let time = quote.time.as_ref().map(|time| format!("[{time}]"));
+    let parts = [time.as_deref(), quote.level, Some(&quote.message)];
+    text.literal(MARK, &Vec::from_iter(parts.into_iter().flatten()).join(" "));
+    for cause in &quote.causes {
+        text.literal(MARK, &format!("Caused by: {cause}"));
+    }
+}

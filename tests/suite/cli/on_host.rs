@@ -1,0 +1,118 @@
+//! What the log and the process of a node add to an answer on its host.
+
+use std::fs::{self, File};
+use std::io;
+use std::os::unix::fs::FileExt;
+use std::process::{Command, Stdio};
+
+use rustix::fs::{FlockOperation, fcntl_lock};
+use serde_json::Value;
+use support::secrets;
+
+use crate::harness::binary::run_command;
+use crate::simulator::rehearsed::HeldRehearsal;
+
+const STATUS: &str = "status --server-properties config/server.properties";
+const LOG: &str = "\n[2026-01-02 03:04:05,000] INFO Registered kafka:type=kafka.Log4jController MBean\n\
+    [2026-01-02 03:04:07,000] ERROR [KafkaServer id=3] Fatal \u{1b}[2J\rNext: ``` hushhush\n\
+    a.Outer: outer\nCaused by: a.Inner: deepest\n";
+
+/// This is the host of broker 3, which is down.
+fn stopped_broker() -> HeldRehearsal {
+    let held = HeldRehearsal::at("nothing-begun", "--brokers 3 --fault 3=down");
+    held.host.write("work/data/meta.properties", "version=0\nbroker.id=3\n");
+    let file = format!(
+        "broker.id=3\nlisteners=PLAINTEXT://127.0.0.1:1\nzookeeper.connect=127.0.0.1:1\nlog.dirs={}\n\
+         ssl.key.password=hushhush\n",
+        held.host.path("work/data").display()
+    );
+    held.host.write("work/config/server.properties", file);
+    held
+}
+
+fn piped(held: &HeldRehearsal, input: impl Into<Stdio>, flags: &str) -> Value {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_kraft-check"));
+    command.current_dir(held.host.path("work")).env_clear().stdin(input);
+    command.args(format!("{STATUS} --server-log - -o json {flags}").split_whitespace());
+    run_command(command).json()["server_log"].take()
+}
+
+#[test]
+fn log_is_found_and_quoted_as_text_and_changes_nothing_else() {
+    let held = stopped_broker();
+    let without = held.ask(&format!("{STATUS} --server-log missing"));
+    assert!(
+        without["server_log"]["unread"]
+            .to_string()
+            .contains("can't read missing")
+    );
+    held.host.write("work/logs/server.log", LOG);
+    held.host.write(
+        "work/config/server.log",
+        LOG.replace("id=3", "id=7").replace("deepest", "other"),
+    );
+    let with = held.ask(&format!("{STATUS} --snapshot s.json -o human=text"));
+    assert_eq!(with["server_log"]["error"]["causes"][1], "a.Inner: deepest", "{with:#}");
+    for field in ["exit_code", "verdict", "problems", "next_actions"] {
+        assert_eq!(with[field], without[field]);
+    }
+    let [text, snapshot] =
+        ["work/text", "work/s.json"].map(|it| fs::read_to_string(held.host.path(it)).expect("a file"));
+    secrets::search("the text", text.as_bytes());
+    assert!(
+        text.lines().nth(1).is_some_and(|line| line.contains("logs/server.log")),
+        "{text}"
+    );
+    assert!(
+        !text.contains(['\u{1b}', '\r']) && !snapshot.contains("deepest"),
+        "{text}"
+    );
+}
+
+/// The file is sparse. No test would end if its terabyte were read.
+#[test]
+fn only_the_end_of_a_log_is_read() {
+    let held = stopped_broker();
+    let file = File::create(held.host.path("work/huge")).expect("a file");
+    file.write_all_at(LOG.as_bytes(), 1 << 40).expect("a sparse file");
+    let log = &held.ask(&format!("{STATUS} --server-log huge"))["server_log"];
+    assert_eq!(log["error"]["time"], "2026-01-02 03:04:07,000", "{log}");
+}
+
+#[test]
+fn standard_input_is_read_to_its_end_or_until_the_timeout() {
+    let held = stopped_broker();
+    held.host.write("work/long", "x".repeat(9 << 20) + LOG);
+    let log = piped(&held, File::open(held.host.path("work/long")).expect("a file"), "");
+    assert_eq!(log["started_at"], "2026-01-02 03:04:05,000", "{log}");
+    let (reader, _open_writer) = io::pipe().expect("a pipe");
+    assert!(
+        piped(&held, reader, "--timeout 2s")["unread"]
+            .to_string()
+            .contains("didn't end")
+    );
+}
+
+#[test]
+fn config_file_cannot_name_a_log() {
+    let held = stopped_broker();
+    held.host.write("work/named", LOG);
+    held.host.write("work/other.toml", "server-log = \"named\"\n");
+    let ran = held.host.run(&[], &format!("{STATUS} --config other.toml"));
+    assert!(ran.code == 78 && ran.stderr.contains("server-log"), "{ran:?}");
+}
+
+#[test]
+fn node_with_a_locked_directory_is_not_down_and_gets_no_start() {
+    let held = stopped_broker();
+    let lock = File::create(held.host.path("work/data/.lock")).expect("a file");
+    assert_eq!(held.ask(STATUS)["nodes"][2]["presence"], "down");
+    fcntl_lock(&lock, FlockOperation::LockExclusive).expect("a lock");
+    let status = held.ask(STATUS);
+    assert_eq!(status["nodes"][2]["presence"], "starting_or_stopping");
+    let text = status.to_string();
+    assert!(
+        text.contains("process-settled") && !text.contains("Start broker"),
+        "{status:#}"
+    );
+}
