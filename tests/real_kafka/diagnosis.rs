@@ -1,5 +1,6 @@
 //! An operator makes a mistake without asking a gate. `status` names its cause, or the command that does.
 
+mod on_host;
 mod rescuer;
 
 use std::fs;
