@@ -421,6 +421,8 @@ pub struct Report {
 pub struct ServerLog {
     /// `None` if no log was found, and `-` for standard input.
     pub path: Option<String>,
+    /// Whether the node has no process, and kraft-check has chosen a file that an error of the JVM might not reach.
+    pub may_lack_a_start: bool,
     /// The error is a clause that says why there is nothing to quote.
     pub start: Result<LatestStart, String>,
 }

@@ -49,9 +49,11 @@ impl LogRequest<'_> {
             None if !is_down_or_stuck(self.node, report, &view) => return None,
             None => usual_logs(Path::new(&trial.path), process),
         };
+        let may_lack_a_start = self.path.is_none() && process.is_none() && !trial.is_running;
         let mut first_failure = None;
         for path in paths {
             let log = ServerLog {
+                may_lack_a_start,
                 start: self.read_start(&path, trial, process),
                 path: Some(path.display().to_string()),
             };
@@ -62,6 +64,7 @@ impl LogRequest<'_> {
         }
         Some(first_failure.unwrap_or_else(|| ServerLog {
             path: None,
+            may_lack_a_start,
             start: Err(format!("no server.log was found, so {NAME_ANOTHER}")),
         }))
     }

@@ -37,6 +37,8 @@ pub struct LatestStart {
     pub context: Vec<Quote>,
     /// Why the start before has failed, while the latest one has no result. A node in a crash loop is mostly starting.
     pub previous_error: Option<Quote>,
+    /// The last line, if it isn't from Kafka. A start script that fails leaves no other trace of a later start.
+    pub later_output: Option<String>,
 }
 
 /// One entry of the log, without secrets.
@@ -76,6 +78,7 @@ pub fn latest_start(text: &str, ids: &[NodeId], secrets: &Secrets) -> Result<Lat
         error: error.map(quote),
         context: context.into_iter().map(quote).collect(),
         previous_error: previous.and_then(Run::failure).map(quote),
+        later_output: latest.later_output().map(|line| shortened(secrets.mask(line))),
     })
 }
 
@@ -104,10 +107,16 @@ impl<'a> Run<'a> {
         self.beginning().is_some() && !self.has(Role::Ready)
     }
 
-    /// The error with which the process has ended.
+    fn later_output(self) -> Option<&'a str> {
+        self.0.iter().rfind(|entry| entry.role != Role::Exit)?.foreign_line()
+    }
+
+    /// The one entry that best explains why the process has ended.
     fn failure(self) -> Option<&'a Entry<'a>> {
-        let (error, _) = self.outcome();
-        error.filter(|error| error.is_fatal() || self.is_unfinished_start())
+        let (error, context) = self.outcome();
+        let error = error.filter(|error| error.is_fatal() || self.is_unfinished_start())?;
+        let mut candidates = [error].into_iter().chain(context);
+        candidates.find(|it| !it.causes().is_empty()).or(Some(error))
     }
 
     /// Returns the error and its context.
@@ -131,7 +140,10 @@ impl<'a> Run<'a> {
         };
         // Only a fatal error ends the complaints.
         let complaint = repeated_complaint(if error.is_fatal() { before } else { self.0 });
-        (Some(error), earlier.into_iter().chain(complaint).collect())
+        (
+            Some(error),
+            earlier.into_iter().chain(complaint).chain(signal).collect(),
+        )
     }
 
     fn error_position(self) -> Option<usize> {

@@ -16,6 +16,7 @@ fuzz_target!(|bytes: &[u8]| {
         return;
     };
     assert!(start.error.is_none() || start.previous_error.is_none());
+    assert!(start.later_output.is_none_or(|line| !line.contains(PASSWORD)));
     for quote in start.error.iter().chain(&start.context).chain(&start.previous_error) {
         assert!(quote.causes.len() <= CAUSES_MAX);
         for text in quote.causes.iter().chain(&quote.time).chain([&quote.message]) {

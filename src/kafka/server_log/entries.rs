@@ -44,6 +44,8 @@ pub(super) enum Role {
     Ready,
     /// The process was told to stop.
     Signal,
+    /// systemd reports the end of the process.
+    Exit,
     /// The JVM itself has given up. Such an entry is a run of its own.
     JvmFailure,
     Fatal,
@@ -79,7 +81,7 @@ fn role_of_systemd(text: &str, first_word: &str) -> Option<Role> {
     if text.starts_with(first_word) {
         return Some(Role::Start);
     }
-    text.contains("Main process exited").then_some(Role::Other)
+    text.contains("Main process exited").then_some(Role::Exit)
 }
 
 /// `None` if the line continues the previous entry.
@@ -169,6 +171,16 @@ impl<'a> Entry<'a> {
             .find_map(|line| exception(line));
         let bytes = deepest.unwrap_or(self.message).bytes().take(COMPARED_MAX);
         bytes.filter(u8::is_ascii_alphabetic).take(COMPARED_MAX / 3)
+    }
+
+    /// The last line of the body, unless it belongs to the message, to a stack trace or to the last words of the JVM.
+    pub(super) fn foreign_line(&self) -> Option<&'a str> {
+        let line = *self.body.last().filter(|_| self.role != Role::JvmFailure)?;
+        let is_of_kafka = line.starts_with(char::is_whitespace)
+            || is_frame(line)
+            || exception(line).is_some()
+            || without_logger(line) != line;
+        (!is_of_kafka).then_some(line)
     }
 
     /// Only an error keeps its further lines. Other entries use them for lists, such as all settings.

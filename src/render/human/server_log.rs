@@ -34,6 +34,18 @@ pub(super) fn write(text: &mut Text, log: &ServerLog) {
         text.line(INDENT, "The start before that one has failed:");
         quote(text, error);
     }
+    if let Some(line) = &start.later_output {
+        text.line(
+            INDENT,
+            "A later start might have failed before Kafka ran, because the log ends with:",
+        );
+        text.literal(MARK, line);
+    } else if log.may_lack_a_start && !log.has_error() {
+        text.line(
+            INDENT,
+            "If Java itself fails, pipe the journal or the log of the container into --server-log -",
+        );
+    }
 }
 
 fn quote(text: &mut Text, quote: &Quote) {

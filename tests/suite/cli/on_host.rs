@@ -94,6 +94,21 @@ fn standard_input_is_read_to_its_end_or_until_the_timeout() {
 }
 
 #[test]
+fn signal_during_the_start_and_a_later_script_are_quoted() {
+    let held = stopped_broker();
+    let (signal, script) = (
+        "Terminating process due to signal SIGTERM",
+        "start.sh: line 7: bad substitution",
+    );
+    held.host.write(
+        "work/console",
+        format!("{LOG}[2026-01-02 03:04:08,000] INFO {signal}\n{script}\n"),
+    );
+    let log = &held.ask(&format!("{STATUS} --server-log console"))["server_log"];
+    assert_eq!([&log["context"][0]["message"], &log["later_output"]], [signal, script]);
+}
+
+#[test]
 fn config_file_cannot_name_a_log() {
     let held = stopped_broker();
     held.host.write("work/named", LOG);
