@@ -24,7 +24,9 @@ impl User {
                 .into_iter()
                 .filter(|[.., members]| members.split(',').any(|it| it == name));
             let ids = further.map(|[_, _, id, _]| id).chain([primary]);
-            ids.flat_map(|id| id.parse()).chain([file.gid()]).collect()
+            // A service can add the group of the data. The group root only remains from a `chown` without a group.
+            let of_data = Some(file.gid()).filter(|id| *id != 0);
+            ids.flat_map(|id| id.parse()).chain(of_data).collect()
         });
         Some(Self { id: file.uid(), groups })
     }
