@@ -106,6 +106,16 @@ pub struct Cluster {
     pub migration_delayed: bool,
     /// When all brokers became ready for the metadata migration.
     ready_since: Option<u64>,
+    /// The latest result of [`Cluster::settle_partitions`], and what it depends on.
+    settled: Option<(Arc<Vec<Topic>>, ReplicaStates)>,
+}
+
+/// What the leaders and the in-sync replicas depend on, besides the topics.
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct ReplicaStates {
+    synced: BTreeSet<NodeId>,
+    offline: BTreeSet<NodeId>,
+    reassigning: Vec<NodeId>,
 }
 
 /// A cluster id with the length and the characters of a real one.
@@ -149,6 +159,7 @@ impl Cluster {
             is_dynamic: false,
             migration_delayed: false,
             ready_since: None,
+            settled: None,
         };
         cluster.heal_partitions();
         cluster.step();
@@ -493,24 +504,42 @@ impl Cluster {
         if self.active_controller().is_none() {
             return;
         }
+        let states = self.replica_states();
+        // With 200,000 partitions, this function takes longer than a step, so the clock would never catch up.
+        if let Some((topics, earlier)) = &self.settled
+            && Arc::ptr_eq(topics, &self.topics)
+            && *earlier == states
+        {
+            return;
+        }
         let mut topics = (*self.topics).clone();
-        for id in self.faults.with(Fault::Reassigning) {
-            self.begin_endless_reassignment(id, &mut topics);
+        for id in &states.reassigning {
+            self.begin_endless_reassignment(*id, &mut topics);
         }
         for partition in topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
             // The preferred leader lost its disk, and no other replica had all the data.
             let is_lost = partition
                 .replicas
                 .first()
-                .is_some_and(|first| self.faults.has(*first, Fault::Offline));
+                .is_some_and(|first| states.offline.contains(first));
             let synced = partition
                 .replicas
                 .iter()
                 .copied()
-                .filter(|id| !is_lost && self.has_synced_replicas(*id));
+                .filter(|id| !is_lost && states.synced.contains(id));
             partition.settle(&synced.collect::<Vec<_>>());
         }
         self.topics = Arc::new(topics);
+        self.settled = Some((Arc::clone(&self.topics), states));
+    }
+
+    fn replica_states(&self) -> ReplicaStates {
+        let brokers = self.brokers.keys().copied();
+        ReplicaStates {
+            synced: brokers.filter(|id| self.has_synced_replicas(*id)).collect(),
+            offline: self.faults.with(Fault::Offline).collect(),
+            reassigning: self.faults.with(Fault::Reassigning).collect(),
+        }
     }
 
     /// Moves one partition off this broker, to a spare broker if there is one. The move never completes.
