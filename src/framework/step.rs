@@ -142,6 +142,8 @@ pub struct Omission {
 pub struct Turn {
     /// Whether the node has taken the step.
     pub done: Signal<bool>,
+    /// The check whose sentence describes a node that has taken the step.
+    pub outcome: &'static Check,
     /// What must hold for the node before its turn counts. The first check that doesn't pass decides.
     pub requires: &'static [Check],
     /// Whether it is the turn of the node.

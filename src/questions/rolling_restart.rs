@@ -50,6 +50,7 @@ static ROLL: Step = Step {
     }],
     turn: Some(Turn {
         done: IS_FINISHED,
+        outcome: &NODE_RESTARTED,
         queue: queue_to_restart,
         requires: &[MAY_RESTART],
         order: &TURN,

@@ -410,11 +410,11 @@ fn find_done(query: &GateQuery<'_>) -> Option<String> {
         query.step
     };
     if let Some(node) = query.node() {
-        if !last.turn.as_ref()?.done.truth(query.view(), node).is_proven() {
+        let turn = last.turn?;
+        if !turn.done.truth(query.view(), node).is_proven() {
             return None;
         }
-        let check = last.done.first()?;
-        return Some(evaluate_subject(check, query.view(), node).finding.text.clone());
+        return Some(evaluate_subject(turn.outcome, query.view(), node).finding.text.clone());
     }
     if !std::ptr::eq(query.step, last) {
         return None;

@@ -95,6 +95,7 @@ const fn step(text: &'static str) -> Step {
     ];
     const TURN: Turn = Turn {
         done: ON_PLAIN_ZOOKEEPER,
+        outcome: &BROKER_LEFT_MIGRATION,
         queue: queue_to_go_back,
         requires: &[],
         order: &BROKER_IS_NEXT,

@@ -53,6 +53,7 @@ pub static UPGRADE_TO_3_9: Step = Step {
     }],
     turn: Some(Turn {
         done: RUNS_TARGET,
+        outcome: &RUNS_3_9,
         queue: queue_to_upgrade,
         requires: &[MAY_RESTART],
         order: &TURN,

@@ -217,6 +217,7 @@ pub static UPGRADE_TO_4: Step = Step {
     notices: &[UPGRADES_LIMITED, METRICS_LOST, PLUGINS, DYNAMIC_SETTINGS_UNCONFIRMED],
     turn: Some(Turn {
         done: RUNS_TARGET,
+        outcome: &NODE_UPGRADED,
         queue: queue_to_upgrade,
         requires: &[MAJORITY_REMAINS, REPLICAS_CAN_RETURN, MAY_RESTART],
         order: &TURN,

@@ -158,6 +158,7 @@ pub static ENTER_MIGRATION: Step = Step {
     }],
     turn: Some(Turn {
         done: IN_MIGRATION_MODE,
+        outcome: &BROKER_IN_MIGRATION,
         queue: queue_to_enter_migration,
         requires: &[],
         order: &turn_check(

@@ -72,6 +72,7 @@ pub static RUN_KRAFT: Step = Step {
     ],
     turn: Some(Turn {
         done: IN_KRAFT_MODE,
+        outcome: &BROKER_RUNS_KRAFT,
         queue: queue_to_run_kraft,
         requires: &[],
         order: &turn_check(

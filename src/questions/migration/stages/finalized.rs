@@ -166,6 +166,7 @@ pub static FINALIZE: Step = Step {
     }],
     turn: Some(Turn {
         done: WITHOUT_MIGRATION_FLAG,
+        outcome: &CONTROLLER_FLAG_OFF,
         queue: queue_to_finalize,
         requires: &[],
         order: &turn_check(
