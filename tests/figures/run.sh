@@ -6,6 +6,7 @@
 #   sh tests/figures/run.sh real         updates only the tables of real Kafka
 #   sh tests/figures/run.sh rounds       updates only the table of --at-once
 #   sh tests/figures/run.sh topics       updates only the tables of many topics
+#   sh tests/figures/run.sh topic-ids    updates only the table of their ids
 #   sh tests/figures/run.sh next-file    updates only the table of --server-properties
 #   sh tests/figures/run.sh plan         updates only the table of plan
 #   sh tests/figures/run.sh round-trips  updates only the table of round trips

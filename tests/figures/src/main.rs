@@ -67,7 +67,7 @@ fn main() {
     let words: Vec<String> = env::args().skip(1).collect();
     let [program, scratch, sizes] = words.as_slice() else {
         panic!(
-            "kraft-check-figures PROGRAM SCRATCH smoke|real|rounds|topics|next-file|plan|round-trips|BROKERS,BROKERS"
+            "kraft-check-figures PROGRAM SCRATCH smoke|real|rounds|topics|topic-ids|next-file|plan|round-trips|BROKERS,BROKERS"
         )
     };
     let places = Places {
@@ -107,8 +107,10 @@ fn main() {
         return tables::write(&[
             ("topics", topics::restart_table(&places, &TOPICS, 5)),
             ("content", topics::content_table(&places, &TOPICS, 5)),
-            ("topic-ids", topics::ids_table(&places, &TOPICS, 5)),
         ]);
+    }
+    if sizes == "topic-ids" {
+        return tables::write(&[("topic-ids", topics::ids_table(&places, &TOPICS, 3))]);
     }
     let sizes: Vec<u16> = sizes
         .split(',')
@@ -117,9 +119,10 @@ fn main() {
     tables::write(&[
         ("kafka", kafka::table(&places)),
         ("one-address", kafka::one_address_tables(&places)),
+        ("loop", kafka::loop_table(&places)),
         ("topics", topics::restart_table(&places, &TOPICS, 5)),
         ("content", topics::content_table(&places, &TOPICS, 5)),
-        ("topic-ids", topics::ids_table(&places, &TOPICS, 5)),
+        ("topic-ids", topics::ids_table(&places, &TOPICS, 3)),
         ("rounds", rounds::table(&places, &FLEETS, 5)),
         ("next-file", next_file::table(&places, 50, 11)),
         ("plan", plan::table(&places, &FLEETS, 3)),

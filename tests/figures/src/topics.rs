@@ -25,25 +25,21 @@ pub(crate) fn content_table(places: &Places, counts: &[u32], rounds: usize) -> S
 
 /// Before the migration, `status` reads what `health` reads, and also compares the ids.
 pub(crate) fn ids_table(places: &Places, counts: &[u32], rounds: usize) -> String {
-    let mut text = "| topics | partitions | wall ms | CPU ms | peak MB | wall ratio | CPU ratio |\n".to_owned();
-    text += "|---:|---:|---:|---:|---:|---:|---:|\n";
+    let mut text = "| topics | partitions | CPU ms | peak MB | CPU ratio | memory ratio |\n".to_owned();
+    text += "|---:|---:|---:|---:|---:|---:|\n";
     for count in counts {
         let _cluster = places.start_cluster(BROKERS, Some(Topics::InZookeeper(*count)));
         run(places.command("wait health"));
         let (with_ids, without): (Vec<Spent>, Vec<Spent>) = (0..rounds)
             .map(|_| (run(places.command("status")), run(places.command("health"))))
             .unzip();
-        let Summary {
-            wall_ms,
-            cpu_ms,
-            peak_mb,
-        } = Summary::of(&with_ids);
-        let wall = ratio(&with_ids, &without, |spent| spent.wall_ms);
+        let Summary { cpu_ms, peak_mb, .. } = Summary::of(&with_ids);
+        let memory = ratio(&with_ids, &without, |spent| spent.peak_mb);
         let cpu = ratio(&with_ids, &without, |spent| spent.cpu_ms);
         let partitions = count * 10;
         let _ = writeln!(
             text,
-            "| {count} | {partitions} | {wall_ms:.0} | {cpu_ms:.0} | {peak_mb:.0} | {wall:.1} | {cpu:.1} |"
+            "| {count} | {partitions} | {cpu_ms:.0} | {peak_mb:.0} | {cpu:.1} | {memory:.1} |"
         );
     }
     text
