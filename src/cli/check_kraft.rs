@@ -10,8 +10,8 @@ check_kraft monitors the health of a Kafka cluster, and its migration from ZooKe
 Usage: check_kraft -H HOST [-p PORT] [-t SECONDS] [-v] [FLAGS OF kraft-check status]
        check_kraft stage|gate|health ... -H HOST
 
-  -H, --hostname HOST    broker to start from
-  -p, --port PORT        port of the broker, 9092 by default
+  -H, --hostname HOST    broker to start from. List several, such as b1,b2,b3, because each of them restarts
+  -p, --port PORT        port of the brokers, 9092 by default
   -t, --timeout SECONDS  timeout of the whole check, 30 by default
   -v, --verbose          print more details
   -V, --version          print the version
@@ -59,10 +59,7 @@ pub fn translate(args: Vec<OsString>) -> Result<Vec<OsString>, String> {
         .first()
         .is_some_and(|first| !first.to_string_lossy().starts_with('-'));
     let command = (!has_command).then(|| "status".into());
-    let address = host.map(|host| {
-        let host = if host.contains(':') { format!("[{host}]") } else { host };
-        format!("--bootstrap-server={host}:{port}")
-    });
+    let address = host.map(|hosts| format!("--bootstrap-server={}", addresses(&hosts, &port)));
     let own = address
         .into_iter()
         .chain(["--output=nagios".to_owned()])
@@ -73,4 +70,20 @@ pub fn translate(args: Vec<OsString>) -> Result<Vec<OsString>, String> {
         .chain(flags)
         .chain(own)
         .collect())
+}
+
+/// Adds the port to each host of the list.
+fn addresses(hosts: &str, port: &str) -> String {
+    let hosts = hosts.trim_end_matches(',').split(',').map(str::trim);
+    let addresses: Vec<String> = hosts.map(|host| address(host, port)).collect();
+    addresses.join(",")
+}
+
+/// A host with one colon has its own port, and one with more colons is an IPv6 address.
+fn address(host: &str, port: &str) -> String {
+    match host.matches(':').count() {
+        0 => format!("{host}:{port}"),
+        1 => host.to_owned(),
+        _ => format!("[{host}]:{port}"),
+    }
 }

@@ -1,8 +1,7 @@
 //! Runs `docs/recipes/nagios.cfg` and the command in the README with a real Nagios and reads the results from its
 //! `status.dat`.
 
-use std::collections::BTreeMap;
-use std::fmt::Write as _;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
@@ -36,7 +35,8 @@ nagios_user=USER
 nagios_group=GROUP
 check_for_updates=0
 check_external_commands=0
-enable_notifications=0
+enable_notifications=1
+log_notifications=1
 retain_state_information=0
 interval_length=1
 illegal_macro_output_chars=`~$&|'\"<>
@@ -47,6 +47,11 @@ define timeperiod {
     timeperiod_name never
     alias never
 }
+define timeperiod {
+    timeperiod_name always
+    alias always
+    day 1 - -1 00:00-24:00
+}
 define command {
     command_name nothing
     command_line /bin/true
@@ -54,7 +59,8 @@ define command {
 define contact {
     contact_name nobody
     host_notification_period never
-    service_notification_period never
+    service_notification_period always
+    service_notification_options w,u,c,r
     host_notification_commands nothing
     service_notification_commands nothing
 }
@@ -71,6 +77,12 @@ define service {
 }
 ";
 
+fn host(name: &str, flags: &str) -> String {
+    format!(
+        "define host {{\nuse generic-host\nhost_name {name}\naddress 127.0.0.1\nhostgroups kraft-migrations\n_KRAFT {flags}\n}}\n"
+    )
+}
+
 struct Nagios {
     daemon: Child,
     site: Recorded,
@@ -81,10 +93,7 @@ impl Nagios {
     fn watches(hosts: &[(&str, String)]) -> Self {
         let mut objects = shown(&project(RECIPE));
         for (name, flags) in hosts {
-            let _ = writeln!(
-                objects,
-                "define host {{\nuse generic-host\nhost_name {name}\naddress 127.0.0.1\nhostgroups kraft-migrations\n_KRAFT {flags}\n}}"
-            );
+            objects += &host(name, flags);
         }
         Self::start(&(fs::read_to_string(project(RECIPE)).expect("the recipe") + &objects))
     }
@@ -212,6 +221,8 @@ fn shown(recipe: &Path) -> String {
         .collect::<Vec<_>>();
     let host = lines.join("\n") + "\n";
     host.replace("b1.orders.example", "127.0.0.1")
+        .replace("b2.orders.example", "127.0.0.1:2")
+        .replace("b3.orders.example", "127.0.0.1:3")
         .replace("-p 9092", "-p 1")
         .replace(":7071", ":1")
 }
@@ -233,7 +244,7 @@ fn nagios_shows_the_expected_state_for_every_result() {
         ("misplaced", from("no-such-recording")),
     ]);
     let services = nagios.shows();
-    assert_eq!(services.len(), 7, "one service per host");
+    assert_eq!(services.len(), 14, "two services per host");
     let of = |host: &str| &services[&(host.to_owned(), "migration to KRaft".to_owned())];
     for (host, name, state, words) in [
         ("complete", COMPLETE, 0, "OK - Stage 3 of 4"),
@@ -258,6 +269,51 @@ fn nagios_shows_the_expected_state_for_every_result() {
     assert!(
         silent.state == 2 && silent.text.starts_with("KRAFT CRITICAL - Can't reach any broker: "),
         "{silent:?}"
+    );
+}
+
+#[test]
+fn nagios_pages_for_an_outage_but_not_for_a_restart() {
+    // A script chooses the flags. The host `restarting` is WARNING, except for two unknown answers.
+    let folder = Recorded::absent();
+    let (counter, script) = (folder.file("checks"), folder.file("choose"));
+    let choose = format!(
+        r#"[ "$1" != restarting ] || echo >>{0}
+        case $1,$(cat {0} | wc -l) in
+        orders,*) echo -H 127.0.0.1 -p 1 ;;
+        blind,* | *,11 | *,12) echo --from unreadable ;;
+        *) echo --from {1} ;;
+        esac"#,
+        counter.display(),
+        recording(UNKNOWN).display()
+    );
+    fs::write(&script, choose).expect("a script");
+    let recipe = fs::read_to_string(project(RECIPE)).expect("the recipe");
+    let recipe = recipe.replace("$_HOSTKRAFT$", &format!("`sh {} $HOSTNAME$`", script.display()));
+    let hosts = ["restarting", "blind", "orders"].map(|name| host(name, "none"));
+    let nagios = Nagios::start(&(recipe + &hosts.concat()));
+    let deadline = Instant::now() + PATIENCE * 2;
+    let pages = loop {
+        let log = fs::read_to_string(nagios.site.file("nagios.log")).unwrap_or_default();
+        let pages: BTreeSet<String> = log
+            .lines()
+            .filter_map(|line| {
+                line.split_once("SERVICE NOTIFICATION: nobody;")?
+                    .1
+                    .split_once(";nothing")
+            })
+            .map(|(page, _)| page.to_owned())
+            .collect();
+        let checks = fs::read(&counter).unwrap_or_default().len();
+        if pages.len() >= 2 && checks >= 20 {
+            break pages;
+        }
+        assert!(Instant::now() < deadline, "after {checks} checks: {log}");
+        thread::sleep(Duration::from_millis(200));
+    };
+    assert_eq!(
+        Vec::from_iter(pages),
+        ["blind;Kafka outage;UNKNOWN", "orders;Kafka outage;CRITICAL"]
     );
 }
 

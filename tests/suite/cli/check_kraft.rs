@@ -62,6 +62,13 @@ fn plugin_is_critical_if_no_broker_is_running() {
 }
 
 #[test]
+fn plugin_takes_a_list_of_hosts() {
+    let args = ["check_kraft", "-H", "b1,b2:9093,fd00::3", "-p", "9094"];
+    let translated = translate(args.map(Into::into).into()).expect("a command");
+    assert_eq!(translated[2], "--bootstrap-server=b1:9094,b2:9093,[fd00::3]:9094");
+}
+
+#[test]
 fn plugin_is_unknown_if_nothing_was_checked() {
     for (args, text) in [
         (&["-h"][..], "Usage: check_kraft -H HOST"),
