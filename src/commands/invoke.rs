@@ -169,8 +169,8 @@ fn outcome(
             ..plain
         };
         let text = render(document, format, style, command(format));
-        // A loop reads the nodes, and a person reads why there are none.
-        let reason = if format == Format::Next && text.is_empty() {
+        // A program reads these lines, and a person reads why there are none.
+        let reason = if matches!(format, Format::Next | Format::ZookeeperShell) && text.is_empty() {
             document.human(plain)
         } else {
             String::new()

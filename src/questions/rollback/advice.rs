@@ -31,7 +31,7 @@ use crate::rules::brokers::members::BROKER_RESPONDS;
 use crate::rules::restarts::START_NODE;
 use crate::rules::restarts::permission::MAY_RESTART;
 use crate::rules::restarts::start_obstacles::if_start_fails;
-use crate::rules::zookeeper::commands::{zookeeper_login, zookeeper_shell};
+use crate::rules::zookeeper::commands::{try_shell_first, zookeeper_login, zookeeper_shell};
 
 const NAME: &str = "rollback";
 
@@ -299,7 +299,8 @@ fn cautions_of_commands(view: &ClusterView<'_>, _: &[Subject]) -> Vec<Caution> {
     let raise_epoch = znodes(view, "/controller")
         .is_err()
         .then(|| Caution::requirement("raise-epoch", "controller-epoch-fits", RAISE_EPOCH));
-    raise_epoch.into_iter().chain(zookeeper_login(view)).collect()
+    let cautions = [raise_epoch, zookeeper_login(view), try_shell_first(view)];
+    cautions.into_iter().flatten().collect()
 }
 
 static STOP_AND_DELETE: Remedy = with_commands(

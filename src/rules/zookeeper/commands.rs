@@ -13,8 +13,7 @@ pub(crate) fn zookeeper_shell(view: &ClusterView<'_>, words: &[&str]) -> ToolCom
         .find_map(|configs| configs.value("zookeeper.connect"))
         .or_else(|| given_address(view));
     let address = address.filter(|address| is_address(address)).map(ToOwned::to_owned);
-    let uses_tls = is_enabled(view, "zookeeper.ssl.client.enable");
-    let tls: &[&str] = if uses_tls {
+    let tls: &[&str] = if uses_tls(view) {
         &["-zk-tls-config-file", "server.properties"]
     } else {
         &[]
@@ -51,6 +50,19 @@ pub(crate) fn requires_login(view: &ClusterView<'_>) -> bool {
 pub(crate) fn zookeeper_login(view: &ClusterView<'_>) -> Option<Caution> {
     let template = "Use the login of a broker: export KAFKA_OPTS=-Djava.security.auth.login.config=FILE.";
     requires_login(view).then(|| Caution::effect("zookeeper-login", template))
+}
+
+fn uses_tls(view: &ClusterView<'_>) -> bool {
+    is_enabled(view, "zookeeper.ssl.client.enable")
+}
+
+/// With TLS, the commands name a file, and no node reports where that file is. The shell exits if it is missing.
+pub(crate) fn try_shell_first(view: &ClusterView<'_>) -> Option<Caution> {
+    let template = "Run the commands on the host of a broker, in the directory of its \
+        server.properties. Before the first change, try that with {command}.";
+    uses_tls(view).then(|| {
+        Caution::effect("try-zookeeper-shell", template).command(zookeeper_shell(view, &["get", "/controller"]))
+    })
 }
 
 /// An upper bound for the elections between the probe and the moment when someone runs a printed command.
