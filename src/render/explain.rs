@@ -11,6 +11,8 @@ pub mod output;
 mod sentences;
 pub mod warnings;
 
+use std::sync::LazyLock;
+
 use serde::Serialize;
 use strum::EnumIter;
 
@@ -219,16 +221,17 @@ fn uses_variable(command: &str, variable: &str) -> bool {
 /// Finds a topic by id, or by name or number of an exit code. Spaces, colons and underscores count as hyphens.
 /// Returns the most similar ids if there is no such topic.
 pub fn find(word: &str) -> Result<Article, Vec<&'static str>> {
+    // The MCP server looks up many topics, and writing all of them takes far longer than the search.
+    static TOPICS: LazyLock<Vec<Article>> = LazyLock::new(topics);
     let word = plain(word);
     let exit = EXITS.into_iter().find(|exit| exit.code.to_string() == word);
     let query = exit.map_or(word, |exit| plain(exit.name));
-    let mut topics = topics();
-    let position = |id: &str| topics.iter().position(|topic| plain(topic.id) == id);
-    let by_id = position(&query).or_else(|| position(&format!("gate-{query}")));
-    if let Some(index) = by_id.or_else(|| position(guides::translating(&query)?)) {
-        return Ok(topics.swap_remove(index));
+    let with_id = |id: &str| TOPICS.iter().find(|topic| plain(topic.id) == id);
+    let by_id = with_id(&query).or_else(|| with_id(&format!("gate-{query}")));
+    if let Some(topic) = by_id.or_else(|| with_id(guides::translating(&query)?)) {
+        return Ok(topic.clone());
     }
-    let mut ids: Vec<&'static str> = topics.iter().map(|topic| topic.id).collect();
+    let mut ids: Vec<&'static str> = TOPICS.iter().map(|topic| topic.id).collect();
     ids.sort_by_cached_key(|id| (!id.contains(&query), strsim::levenshtein(id, &query)));
     ids.truncate(SUGGESTIONS);
     Err(ids)
