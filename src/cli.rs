@@ -280,8 +280,9 @@ fn pass_on_outputs(cli: &mut Cli, snapshot: Option<&Path>) -> Result<(), Usage> 
 /// The environment and the config file have settings for waits, which other commands ignore.
 fn remove_idle_flags(flags: &mut Vec<Flag>, command: &Command) -> Result<(), Usage> {
     let idle = command.idle_flags();
+    let ignores_typed = matches!(command, Command::Gate(args) if args.no_wait);
     let mut removed = flags.extract_if(.., |flag| idle.contains(&flag.setting.key));
-    match removed.find(|flag| flag.setting.origin == Origin::Flag) {
+    match removed.find(|flag| flag.setting.origin == Origin::Flag && !ignores_typed) {
         Some(typed) => Err(Usage::NeedsWait {
             flag: typed.setting.key,
         }),

@@ -5,6 +5,7 @@ pub mod doctor;
 pub mod health;
 pub mod membership;
 pub mod migration;
+pub mod other_restarts;
 pub mod plan;
 pub mod restart;
 pub mod rollback;
@@ -44,6 +45,7 @@ use crate::rules::restarts::interruptions::{INTERRUPTIONS_CHECKED, NO_TOPIC_INTE
 use crate::rules::restarts::transition::PROCESS_SETTLED;
 use crate::rules::restarts::turn::STEP_RESTARTS;
 use crate::rules::server_file::checks as server_file;
+use crate::rules::server_file::delivery;
 
 /// All gates, in the order in which the help lists them.
 pub static GATES: &[&Gate] = &[
@@ -99,6 +101,8 @@ pub fn every_check() -> Vec<&'static Check> {
         &INTERRUPTIONS_CHECKED,
         &STEP_RESTARTS,
         &PATCH_KNOWN,
+        &other_restarts::NO_OTHER_RESTART,
+        &migration::soak::SOAK_PERIOD_SET,
     ];
     let others = others.into_iter().chain([
         &KNOWS_OTHER_CONTROLLER,
@@ -112,6 +116,7 @@ pub fn every_check() -> Vec<&'static Check> {
         .chain(RESTARTED_CHECKS)
         .chain(of_steps)
         .chain(others)
+        .chain(delivery::CHECKS)
         .chain(lasting_checks());
     unique(all.filter(|check| GUARDS.iter().all(|guard| guard.id != check.id)))
 }
@@ -122,7 +127,10 @@ pub fn every_notice() -> Vec<&'static Notice> {
         .notices
         .into_iter()
         .chain(every_step().flat_map(|step| step.notices));
-    let of_snapshots = since::NOTICES.iter().chain([&migration::soak::ATTEMPT_NOT_CHECKED]);
+    let of_snapshots = since::NOTICES.iter().chain([
+        &migration::soak::ATTEMPT_NOT_CHECKED,
+        &other_restarts::RESTARTS_NOT_WATCHED,
+    ]);
     notice::unique(
         NOTICES
             .iter()

@@ -11,6 +11,7 @@ pub mod headline;
 pub mod human;
 pub mod json;
 mod layout;
+mod lines;
 pub mod markdown;
 pub mod nagios;
 mod next;
@@ -44,6 +45,8 @@ pub enum Format {
     Markdown,
     /// The nodes that may restart now, one on each line with its host. Only for a gate.
     Next,
+    /// One fact on each line, after a word that names it. For shell scripts.
+    Lines,
     /// The file in --server-properties with the changes of the step. It is only written if the gate is open.
     Properties,
     /// The input for zookeeper-shell.sh, if gate rollback prints a command that needs it.
@@ -176,6 +179,12 @@ pub trait Document: Send {
         String::new()
     }
 
+    /// The facts for a shell script. Every document has at least its answer.
+    fn lines(&self) -> String {
+        let text = self.human(Style::default());
+        lines::line("answer", text.lines().next().unwrap_or_default())
+    }
+
     /// The line in a report of several clusters.
     fn row(&self) -> Row {
         Row::default()
@@ -233,6 +242,10 @@ impl Document for Report {
         next::lines(self)
     }
 
+    fn lines(&self) -> String {
+        lines::report(self)
+    }
+
     fn row(&self) -> Row {
         human::row(self)
     }
@@ -269,6 +282,7 @@ pub fn render(document: &dyn Document, format: Format, style: Style, command: &[
         Format::Markdown => markdown::document(document, command),
         Format::ZookeeperShell => document.zookeeper_shell(),
         Format::Next => document.next(),
+        Format::Lines => document.lines(),
         // The command writes this file itself, because the file isn't text and has secrets.
         Format::Properties => String::new(),
     }

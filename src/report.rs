@@ -28,6 +28,7 @@ use crate::facts::values::{BrokerMode, Phase};
 use crate::framework::cause::{Cause, CauseStatus, DriverCondition};
 use crate::framework::question::{Question, QuestionKind};
 use crate::framework::severity::Severity;
+use crate::framework::step::Queue;
 use crate::kafka::model::SIMULATED_ID_PREFIX;
 use crate::kafka::server_log::LatestStart;
 use crate::kafka::server_properties::edit::Difference;
@@ -41,6 +42,7 @@ use crate::report::wait::WaitSummary;
 use crate::rules::migration::reversibility::Rollback;
 use crate::rules::quorum::releases::UpgradeLimit;
 use crate::rules::restarts::interruptions::Interruptions;
+use crate::rules::server_file::delivery::Readiness;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
@@ -354,6 +356,8 @@ pub struct Report {
     pub rounds: Option<Vec<Vec<Subject>>>,
     /// The nodes that may restart now. Empty unless a gate is open.
     pub next: Vec<Subject>,
+    /// All nodes of a rolling restart, also if its gate is closed. Empty without `-o next`, or if the order is unknown.
+    pub queue: Queue,
     pub comparisons: Vec<comparison::Comparison>,
     /// `None` unless the question is `plan`.
     pub roadmap: Option<Roadmap>,
@@ -460,6 +464,10 @@ pub struct TriedFile {
     pub image: Option<Image>,
     /// What kraft-check has changed in the file. `None` without `-o properties`.
     pub changes: Option<Vec<Difference>>,
+    #[serde(skip)]
+    pub readiness: Readiness,
+    /// The process of the node. `None` unless this host shows it.
+    pub pid: Option<u32>,
 }
 
 /// The topics that clients can't use while the nodes of an open gate are down.

@@ -2,6 +2,7 @@
 //!
 //! `-h` shows at most ten flags per command. All others have `hide_short_help`.
 
+pub mod unattended_flags;
 pub mod wait_flags;
 
 use std::collections::BTreeSet;
@@ -11,6 +12,7 @@ use std::time::Duration;
 use clap::Args;
 use clap::builder::PossibleValuesParser;
 
+use crate::cli::args::unattended_flags::UnattendedFlags;
 use crate::cli::args::wait_flags::WaitFlags;
 use crate::cli::config::metrics_endpoints::{MetricsUrls, broker_template, metrics_urls};
 use crate::cli::help::{ADVANCED, CLUSTER, METRICS, OUTPUT, SECURITY, TIMING};
@@ -133,6 +135,9 @@ pub struct GateArgs {
     pub probe: ProbeArgs,
     #[command(flatten)]
     pub flags: WaitFlags,
+    /// Ask once, and ignore the flags that need --wait
+    #[arg(long, help_heading = ADVANCED, hide_short_help = true, conflicts_with = "wait")]
+    pub no_wait: bool,
 }
 
 // What `gate` and `wait` know about the step. The completions for zsh show the ids of positional arguments.
@@ -179,6 +184,8 @@ pub struct StepArgs {
     /// Keep the gate closed if clients couldn't read or write a topic during the restart
     #[arg(long, hide_short_help = true)]
     pub without_interruption: bool,
+    #[command(flatten)]
+    pub unattended: UnattendedFlags,
 }
 
 pub(crate) fn stage_names() -> impl Iterator<Item = &'static str> {

@@ -87,6 +87,7 @@ impl From<GateArgs> for WaitArgs {
             health,
             probe,
             flags,
+            no_wait: _,
         }: GateArgs,
     ) -> Self {
         Self {

@@ -2,6 +2,7 @@
 
 mod arguments;
 mod rolling;
+mod unattended;
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -13,6 +14,7 @@ use crate::cli::usage::Usage;
 use crate::cli::values::Selector;
 use crate::cli::waiting::WaitArgs;
 use crate::commands::goal::rolling::RollingRestart;
+use crate::commands::goal::unattended::Unattended;
 use crate::commands::observe::recorded;
 use crate::commands::server_file::ServerFile;
 use crate::commands::soak::{self, RequiredSoak};
@@ -55,6 +57,7 @@ pub struct Goal {
     since: Option<Arc<Snapshot>>,
     file: Option<ServerFile>,
     rolling: Option<RollingRestart>,
+    unattended: Unattended,
     needs_next: bool,
     controllers_stopped: bool,
     without_interruption: bool,
@@ -88,6 +91,7 @@ impl Goal {
             since: None,
             file: None,
             rolling: None,
+            unattended: Unattended::default(),
             needs_next: false,
             controllers_stopped: false,
             without_interruption: false,
@@ -132,15 +136,13 @@ impl Goal {
             without_interruption,
             ..
         } = *step;
-        let goal = goal.after(soak::required(
-            probe,
-            step.since.as_deref().zip(since.as_ref()),
-            settings,
-        )?);
+        let soak = soak::required(probe, step.since.as_deref().zip(since.as_ref()), settings)?;
+        let goal = goal.after(soak.or(step.unattended.strict.then_some(RequiredSoak::Missing)));
         Ok(Self {
             since: since.map(Arc::new),
             file,
             rolling,
+            unattended: Unattended::read(&step.unattended)?,
             needs_next,
             controllers_stopped,
             without_interruption,
@@ -238,6 +240,7 @@ impl Goal {
         expected.controllers_stopped = self.controllers_stopped;
         expected.without_interruption = self.without_interruption;
         expected.needs_next = self.needs_next;
+        self.unattended.declare(expected);
     }
 
     /// With `--at-once` and without a node, `gate restart` plans the restart of all nodes.
@@ -434,6 +437,7 @@ impl Goal {
         let nodes = self.nodes(snapshot)?;
         let only = nodes.first().copied();
         let addendum = addendum(self.soak.as_ref(), self.since.as_deref(), whole)?;
+        let addendum = self.unattended.add_to(addendum, whole)?;
         let report = match &self.question {
             &Question::Stage { stage, with_health } => evaluate_with(stage, Options { only, with_health }, snapshot),
             Question::Health => only.map_or_else(|| health(snapshot), |node| node_health(node, snapshot)),

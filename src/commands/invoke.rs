@@ -153,7 +153,7 @@ fn outcome(
         }
     }
     // Errors in other formats are written to standard error as text.
-    let has_errors = matches!(format, Format::Json | Format::Jsonl | Format::Nagios);
+    let has_errors = matches!(format, Format::Json | Format::Jsonl | Format::Nagios | Format::Lines);
     let (stdout, stderr) = if is_error && (output.quiet || !has_errors) {
         (String::new(), document.human(plain))
     } else if output.quiet {

@@ -147,6 +147,7 @@ pub(super) fn observe_or_load(
         }
     };
     soak::refuse_replacement(args, Some(&snapshot))?;
+    soak::create_directory_of_proof(args);
     if let Some(goal) = goal {
         goal.declare(&mut snapshot.expected);
     }

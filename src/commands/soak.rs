@@ -1,7 +1,9 @@
 //! The soak period before the migration is finalized. Usually, the config file requires it, so that it applies to all
 //! users.
 
-use std::path::Path;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use crate::cli::args::ProbeArgs;
 use crate::cli::config::{self, CliError, error_at, usage_error};
@@ -9,20 +11,21 @@ use crate::cli::usage::Usage;
 use crate::engine::addendum::{Addendum, SoakState};
 use crate::framework::tool_command::{Tool, ToolCommand};
 use crate::probe::snapshot::{Depth, Snapshot};
-use crate::questions::migration::soak::{SoakPeriod, without_proof};
+use crate::questions::migration::soak::{SoakPeriod, without_period, without_proof};
 use crate::report::settings::{Origin, Settings};
 
 #[derive(Debug, Clone)]
 pub(crate) enum RequiredSoak {
-    Proved {
-        period: SoakPeriod,
-        /// The flag or key that names the recording.
-        name: &'static str,
-        /// The command that replaces the recording if it turns out to be stale.
+    /// `--since` has the proof. `renewal` replaces it if it turns out to be stale.
+    Since { period: SoakPeriod, renewal: ToolCommand },
+    /// `soak-proof` names the file. Each answer reads it again, so that a wait notices a new proof.
+    InFile {
+        file: PathBuf,
+        required: Duration,
         renewal: ToolCommand,
     },
-    /// The reason, and the command that creates the proof.
-    Unproved(String, ToolCommand),
+    /// `--strict` requires a soak period, but none is set.
+    Missing,
     /// The operator has waived the soak period with `--soak 0`.
     Waived,
 }
@@ -39,9 +42,8 @@ pub(crate) fn required(
     }
     if let Some((file, recorded)) = since {
         let period = SoakPeriod::since(recorded, required).map_err(|reason| Usage::invalid("since", reason))?;
-        return Ok(Some(RequiredSoak::Proved {
+        return Ok(Some(RequiredSoak::Since {
             period,
-            name: "--since",
             renewal: save_command(file, settings),
         }));
     }
@@ -53,14 +55,10 @@ pub(crate) fn required(
         );
         return Err(error_at(origin, message));
     };
-    let proof = read(file).and_then(|recorded| SoakPeriod::since(&recorded, required));
-    Ok(Some(match proof {
-        Ok(period) => RequiredSoak::Proved {
-            period,
-            name: "soak-proof",
-            renewal: save_command(file, settings),
-        },
-        Err(reason) => RequiredSoak::Unproved(reason, save_command(file, settings)),
+    Ok(Some(RequiredSoak::InFile {
+        file: file.clone(),
+        required,
+        renewal: save_command(file, settings),
     }))
 }
 
@@ -69,23 +67,46 @@ fn save_command(file: &Path, settings: &Settings) -> ToolCommand {
     command.args(settings.connection_args())
 }
 
-fn read(file: &Path) -> Result<Snapshot, String> {
-    config::recording("soak-proof", file, Depth::Stage).map_err(|error| error.message)
+fn read_proof(file: &Path, required: Duration) -> Result<SoakPeriod, String> {
+    let recorded = config::recording("soak-proof", file, Depth::Stage).map_err(|error| error.message)?;
+    SoakPeriod::since(&recorded, required)
 }
 
 impl RequiredSoak {
     pub(crate) fn addendum(&self, snapshot: &Snapshot) -> Result<Addendum, CliError> {
         match self {
-            Self::Proved { period, name, renewal } => {
-                let error = |reason| usage_error(format!("{name}: {reason}. Each cluster needs its own snapshot"));
-                period.addendum(snapshot, renewal).map_err(error)
-            }
+            Self::Since { period, renewal } => period
+                .addendum(snapshot, renewal)
+                .map_err(|reason| of_other_cluster("--since", &reason)),
+            Self::InFile {
+                file,
+                required,
+                renewal,
+            } => match read_proof(file, *required) {
+                Ok(period) => period
+                    .addendum(snapshot, renewal)
+                    .map_err(|reason| of_other_cluster("soak-proof", &reason)),
+                Err(reason) => Ok(without_proof(&reason, renewal.clone())),
+            },
+            Self::Missing => Ok(without_period(snapshot)),
             Self::Waived => Ok(Addendum {
                 soak: Some(SoakState::Over),
                 ..Addendum::default()
             }),
-            Self::Unproved(reason, command) => Ok(without_proof(reason, command.clone())),
         }
+    }
+}
+
+fn of_other_cluster(name: &str, reason: &str) -> CliError {
+    usage_error(format!("{name}: {reason}. Each cluster needs its own snapshot"))
+}
+
+/// No package creates the directory of the proof, and the printed command must work on a new host.
+pub(crate) fn create_directory_of_proof(args: &ProbeArgs) {
+    let proof = args.soak_proof.as_deref().filter(|_| args.snapshot == args.soak_proof);
+    if let Some(directory) = proof.and_then(Path::parent) {
+        // If this fails, writing the snapshot reports the error.
+        let _ = fs::create_dir_all(directory);
     }
 }
 
@@ -96,12 +117,7 @@ pub(crate) fn refuse_replacement(args: &ProbeArgs, current: Option<&Snapshot>) -
         return Ok(());
     };
     let is_proof = args.soak_proof.as_ref() == Some(file);
-    let period = || {
-        read(file)
-            .and_then(|recorded| SoakPeriod::since(&recorded, required))
-            .ok()
-    };
-    let Some(period) = is_proof.then(period).flatten() else {
+    let Some(Ok(period)) = is_proof.then(|| read_proof(file, required)) else {
         return Ok(());
     };
     if current.is_some_and(|current| period.is_stale(current)) {

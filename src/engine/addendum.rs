@@ -1,5 +1,7 @@
 //! What doesn't come from the checks of a question: the soak period, `--since` and old clients.
 
+use crate::engine::check_result::CheckResult;
+use crate::facts::view::ClusterView;
 use crate::framework::question::QuestionKind;
 use crate::framework::severity::Severity;
 use crate::framework::tool_command::ToolCommand;
@@ -60,6 +62,16 @@ impl Objection {
             problem,
             weight,
         }
+    }
+
+    /// The objection of a check that no step lists, because it needs an argument. `None` unless the check blocks.
+    pub(crate) fn of_failure(result: &CheckResult, weight: Weight, view: &ClusterView<'_>) -> Option<Self> {
+        let is_blocked = result.finding.status == FindingStatus::Blocked;
+        let severity = result.check.severity().filter(|_| is_blocked)?;
+        let action = Action::new(&result.check.remedy, &[], view).explained_by(result.finding.id);
+        let mut objection = Self::new((*result.finding).clone(), severity, action, weight);
+        objection.problem.check = Some(result.check.id);
+        Some(objection)
     }
 
     /// Whether the objection affects the answer, given the `verdict` of the checks.

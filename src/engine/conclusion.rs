@@ -25,6 +25,7 @@ use crate::facts::view::ClusterView;
 use crate::framework::question::{Question, QuestionKind};
 use crate::framework::remedy::RemedyKind;
 use crate::framework::severity::Severity;
+use crate::framework::step::Queue;
 use crate::probe::snapshot::ErrorKind;
 use crate::report::action::Action;
 use crate::report::connection::Connection;
@@ -83,6 +84,11 @@ pub(crate) trait Inquiry {
 
     fn reach(&self, _: &Case<'_>, _: Verdict) -> Reach {
         Reach::default()
+    }
+
+    /// The nodes of a rolling restart, for a loop.
+    fn queue(&self) -> Queue {
+        Queue::new()
     }
 
     fn roadmap(&self) -> Option<Roadmap> {
@@ -289,6 +295,7 @@ fn report(case: Case<'_>, inquiry: &impl Inquiry, conclusion: Conclusion, addend
         interrupted: permit.interrupted,
         rounds: permit.rounds,
         next: permit.next,
+        queue: inquiry.queue(),
         reach: inquiry.reach(&case, verdict),
         server_log: None,
         comparisons: addendum.comparisons,

@@ -29,6 +29,7 @@ use crate::engine::nodes::nodes;
 use crate::engine::summary::progress;
 use crate::facts::subject::Subject;
 use crate::framework::question::Question;
+use crate::framework::step::Queue;
 use crate::kafka::error::Error;
 use crate::probe::snapshot::{Endpoint, Snapshot};
 use crate::report::action::Action;
@@ -287,6 +288,10 @@ impl Inquiry for GateInquiry<'_> {
 
     fn is_way_out(&self) -> bool {
         self.query.step.way_out.is_some()
+    }
+
+    fn queue(&self) -> Queue {
+        next::queue(self.query)
     }
 
     fn permit(&self) -> Permit {

@@ -99,6 +99,15 @@ pub struct Expected {
     /// With `-o next`, a gate is only open if it can name a node.
     #[serde(skip)]
     pub needs_next: bool,
+    /// `--strict`.
+    #[serde(skip)]
+    pub is_strict: bool,
+    /// `--installed-as`, with all symbolic links resolved.
+    #[serde(skip)]
+    pub installed_as: Option<String>,
+    /// `--own-restarts`.
+    #[serde(skip)]
+    pub own_restarts: BTreeSet<NodeId>,
 }
 
 impl Expected {

@@ -18,8 +18,6 @@ use crate::framework::scope::Scope;
 use crate::framework::severity::Severity;
 use crate::framework::span::{Moment, Span};
 use crate::probe::snapshot::Snapshot;
-use crate::report::FindingStatus;
-use crate::report::action::Action;
 use crate::report::comparison::{Comparison, Counterpart};
 use crate::report::text::format_age;
 use crate::rules::content::with_recording;
@@ -43,10 +41,7 @@ pub fn changes(recorded: &Snapshot, current: &Snapshot) -> Addendum {
         .comparisons
         .push(Comparison::new(Counterpart::Snapshot, content));
     let kept = evaluate_subject(&RECORDED_TOPICS_KEPT, view, Subject::Quorum);
-    if kept.finding.status == FindingStatus::Blocked {
-        let restore = Action::new(&RESTORE_METADATA, &[], view).explained_by(kept.finding.id);
-        let mut objection = Objection::new((*kept.finding).clone(), Severity::Critical, restore, Weight::Overriding);
-        objection.problem.check = Some(kept.check.id);
+    if let Some(objection) = Objection::of_failure(&kept, Weight::Overriding, view) {
         addendum.objections.push(objection);
     } else {
         // Only the worst notice counts.
@@ -140,7 +135,7 @@ const NODES_NOT_COMPARED: Notice = Notice {
     documentation: documentation::KRAFT_TOOLS,
 };
 
-const NODES_CHANGED: Notice = Notice {
+pub(crate) const NODES_CHANGED: Notice = Notice {
     id: "nodes-changed",
     bearing: Bearing::Effect,
     find: |view, _| {

@@ -183,7 +183,7 @@ fn log_line(report: &Report, style: Style) -> String {
 }
 
 /// Only `-v` prints the warnings that need no action.
-fn shown_warnings(report: &Report, style: Style) -> impl Iterator<Item = &Warning> {
+pub(super) fn shown_warnings(report: &Report, style: Style) -> impl Iterator<Item = &Warning> {
     report
         .warnings
         .iter()
@@ -203,6 +203,7 @@ fn tried_file(text: &mut Text, report: &Report) {
         fits,
         image,
         changes,
+        ..
     }) = &report.reach.file
     else {
         return;
@@ -216,19 +217,8 @@ fn tried_file(text: &mut Text, report: &Report) {
         Some([_, ..]) => text.line("", &format!("Once the gate is open, {path} gets these changes:")),
         _ => {}
     }
-    for Difference {
-        name,
-        variable,
-        before,
-        after,
-    } in changes.iter().flatten()
-    {
-        let name = variable.as_ref().unwrap_or(name);
-        for (sign, value) in [("  - ", before), ("  + ", after)] {
-            if let Some(value) = value {
-                text.literal(sign, &format!("{name}={value}"));
-            }
-        }
+    for line in changes.iter().flatten().flat_map(Difference::lines) {
+        text.literal("  ", &line);
     }
     // The log can show a flaw for which no rule exists.
     let has_error = report.server_log.as_ref().is_some_and(ServerLog::has_error);

@@ -3,36 +3,41 @@
 use crate::facts::subject::Subject;
 use crate::report::{Report, exit};
 
-/// Returns the nodes that may restart, each with the host at which it was queried. A host with unusual characters is
-/// omitted, because the cluster chooses that text and a loop passes it to `ssh`.
+/// Returns the nodes that may restart, each with its host.
 pub(super) fn nodes(report: &Report) -> impl Iterator<Item = (Subject, Option<&str>)> {
     // A wait can time out while the gate is open, but not yet for `--stable-for`.
     let is_permitted = exit::for_report(report) == &exit::COMPLETE;
-    report.next.iter().filter(move |_| is_permitted).map(|next| {
-        let status = report
-            .nodes
-            .iter()
-            .find(|it| it.node.and_then(Subject::id) == next.id());
-        (
-            *next,
-            status
-                .and_then(|it| it.endpoint.as_ref())
-                .map(|it| it.host.as_str())
-                .filter(|it| is_plain(it)),
-        )
-    })
+    let permitted = report.next.iter().filter(move |_| is_permitted);
+    permitted.map(|node| (*node, host(*node, report)))
+}
+
+/// The host at which the node was queried. A host with unusual characters is omitted, because the cluster chooses that
+/// text and a loop passes it to `ssh`.
+fn host(node: Subject, report: &Report) -> Option<&str> {
+    let mut nodes = report.nodes.iter();
+    let status = nodes.find(|it| it.node.and_then(Subject::id) == node.id())?;
+    Some(status.endpoint.as_ref()?.host.as_str()).filter(|host| is_plain(host))
 }
 
 fn is_plain(host: &str) -> bool {
     !host.starts_with('-') && host.chars().all(|c| c.is_ascii_alphanumeric() || ".-_:%".contains(c))
 }
 
+/// The node as a command line names it, such as `broker/2`.
+pub(super) fn name(node: Subject) -> String {
+    let name = serde_json::to_value(node).unwrap_or_default();
+    name.as_str().unwrap_or_default().to_owned()
+}
+
+pub(super) fn with_host(node: Subject, report: &Report) -> String {
+    match host(node, report) {
+        Some(host) => format!("{} {host}", name(node)),
+        None => name(node),
+    }
+}
+
 pub(super) fn lines(report: &Report) -> String {
-    let line = |(node, host): (Subject, Option<&str>)| {
-        let name = serde_json::to_value(node).unwrap_or_default();
-        name.as_str().into_iter().chain(host).collect::<Vec<_>>().join(" ") + "\n"
-    };
-    nodes(report).map(line).collect()
+    nodes(report).map(|(node, _)| with_host(node, report) + "\n").collect()
 }
 
 #[cfg(test)]

@@ -3,6 +3,7 @@
 pub mod access;
 pub mod checks;
 pub mod cluster;
+pub mod delivery;
 pub mod differences;
 pub mod disks;
 pub mod host;

@@ -9,7 +9,7 @@ pub(crate) const PAUSES: [&str; 2] = ["soak", "observed"];
 pub(crate) const NODE_IDS: [&str; 2] = ["expect-brokers", "expect-controllers"];
 
 /// Only the command line sets these flags, because a leftover value would silently change later runs.
-pub(crate) const FOR_ONE_RUN: [&str; 23] = [
+pub(crate) const FOR_ONE_RUN: [&str; 28] = [
     "restart",
     "skip",
     "leaders-back",
@@ -33,6 +33,11 @@ pub(crate) const FOR_ONE_RUN: [&str; 23] = [
     "ignore-topic",
     "quiet",
     "no-hooks",
+    "no-wait",
+    "strict",
+    "installed-as",
+    "alone-since",
+    "own-restarts",
 ];
 
 /// If several clusters are selected, only these top-level keys apply to their combined report.

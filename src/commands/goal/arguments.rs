@@ -141,6 +141,10 @@ pub(super) fn without_gate(step: &StepArgs) -> Result<Vec<Selector>, CliError> {
         Err(Usage::invalid("output", NEEDS_FILE).into())
     } else if step.needs_next {
         Err(Usage::invalid("output", NEEDS_RESTARTS).into())
+    } else if step.unattended.strict {
+        Err(Usage::misplaced("strict", "is only for a gate").into())
+    } else if step.unattended.alone_since.is_some() {
+        Err(Usage::misplaced("alone-since", "is only for a gate").into())
     } else if step.since.is_some() {
         Err(Usage::misplaced("since", "is only for status, gate and clients").into())
     } else {

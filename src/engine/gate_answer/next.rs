@@ -4,6 +4,7 @@ use crate::engine::advice::rounds::Rounds;
 use crate::engine::gate::{GateQuery, Parameter};
 use crate::engine::gate_answer::evaluation::evaluate_turn;
 use crate::facts::subject::Subject;
+use crate::framework::step::Queue;
 use crate::rules::restarts::turn::head;
 
 /// The nodes that an open gate allows to restart. Empty if the step restarts no node, or if the order is unknown.
@@ -24,4 +25,11 @@ pub(super) fn next_nodes(query: &GateQuery<'_>, rounds: Option<&Rounds>) -> Vec<
         .is_some_and(|it| it.has_passed());
     nodes.retain(|node| has_turn && node.id().is_some_and(|id| view.proposal.stop.includes(id)));
     nodes
+}
+
+/// All nodes of the step with their progress. Only a loop needs them.
+pub(super) fn queue(query: &GateQuery<'_>) -> Queue {
+    let view = query.view();
+    let turn = query.step.turn.filter(|_| view.declared.needs_next);
+    turn.and_then(|turn| (turn.queue)(view).ok()).unwrap_or_default()
 }

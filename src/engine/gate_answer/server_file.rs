@@ -3,6 +3,7 @@
 use crate::engine::advice::actions::merge_remedies;
 use crate::engine::check_result::{CheckResult, evaluate_subject};
 use crate::engine::gate::GateQuery;
+use crate::engine::gate_answer::way_out::waive_accepted;
 use crate::facts::view::ClusterView;
 use crate::kafka::server_properties::edit::Edit;
 use crate::kafka::server_properties::settings::{LISTENERS, LOG_DIRS, Mode};
@@ -10,6 +11,7 @@ use crate::probe::certificates::{address, inter_broker_listener};
 use crate::report::action::Action;
 use crate::report::{FindingStatus, Reach, TriedFile};
 use crate::rules::server_file::checks::{GROUPS, RULES_OF_LINES};
+use crate::rules::server_file::delivery::{self, Readiness};
 use crate::rules::server_file::differences::not_compared;
 use crate::rules::server_file::{NextFile, disks, host, image_format, images, logins};
 use crate::rules::settings::dynamic::add_lines;
@@ -25,17 +27,41 @@ pub(crate) fn check_file(view: &ClusterView<'_>) -> Vec<CheckResult> {
             results.extend(group.iter().map(|check| evaluate_subject(check, view, file.node)));
         }
     }
+    // `--accept` can still waive a failure above, so these checks don't depend on it.
+    results.extend(delivery::requested_checks(view).map(|check| evaluate_subject(check, view, file.node)));
     results
+}
+
+/// Evaluates all groups, because a failure that isn't the fault of the file must not hide one that is.
+fn readiness(file: NextFile<'_, '_>) -> Readiness {
+    let checks = GROUPS
+        .into_iter()
+        .flatten()
+        .chain(delivery::requested_checks(file.view));
+    let mut results: Vec<CheckResult> = checks
+        .map(|check| evaluate_subject(check, file.view, file.node))
+        .collect();
+    waive_accepted(&mut results, file.view);
+    let obstacles = results.iter().filter(|result| result.closes_gate());
+    let worst = obstacles.map(|result| Readiness::without(result.check, file)).max();
+    worst.unwrap_or(Readiness::Fits)
 }
 
 /// What the report says about the file. `None` if the question has no file, or if the step is done.
 pub(crate) fn tried_file(view: &ClusterView<'_>, results: &[CheckResult], is_done: bool) -> Option<TriedFile> {
     let file = NextFile::of_question(view).filter(|_| !is_done)?;
     let of_file: Vec<&CheckResult> = results.iter().filter(|it| is_of_file(it)).collect();
+    let fits = (!of_file.is_empty()).then(|| of_file.iter().all(|result| !result.closes_gate()));
     Some(TriedFile {
         path: file.trial.path.clone(),
-        fits: (!of_file.is_empty()).then(|| of_file.iter().all(|result| !result.closes_gate())),
         image: file.container().map(|container| container.image),
+        fits,
+        readiness: match fits {
+            Some(true) => Readiness::Fits,
+            Some(false) => readiness(file),
+            None => Readiness::Untried,
+        },
+        pid: file.trial.host.as_ref().and_then(|host| host.process.as_ref()?.pid),
         changes: file.trial.changes.clone(),
     })
 }
@@ -45,6 +71,7 @@ pub(super) fn is_of_file(result: &CheckResult) -> bool {
         .iter()
         .copied()
         .flatten()
+        .chain(delivery::CHECKS)
         .any(|check| check.id == result.check.id)
 }
 

@@ -79,6 +79,15 @@ pub struct Difference {
     pub after: Option<String>,
 }
 
+impl Difference {
+    /// The lines of a diff, such as `+ node.id=1`.
+    pub(crate) fn lines(&self) -> impl Iterator<Item = String> {
+        let name = self.variable.as_ref().unwrap_or(&self.name);
+        let sides = [('-', &self.before), ('+', &self.after)].into_iter();
+        sides.filter_map(move |(sign, value)| Some(format!("{sign} {name}={}", value.as_ref()?)))
+    }
+}
+
 impl ServerProperties {
     /// Applies the edits in their order. An edit that the file already has changes nothing.
     pub fn edited(&self, edits: &[Edit]) -> Result<Self, String> {

@@ -24,6 +24,8 @@ pub enum Waiver {
     DirectoriesMoved,
     /// The process of the node hangs in its start or in its shutdown.
     ProcessSettled,
+    OnlyChangesOfStep,
+    FileInUse,
     // The following waivers cover doubts about a `server.properties`.
     FileFitsStep,
     FileIsValid,

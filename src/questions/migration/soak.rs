@@ -4,23 +4,29 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::engine::addendum::{Addendum, Objection, SoakState, Weight};
-use crate::engine::check_result::finding;
+use crate::engine::check_result::{evaluate_subject, finding};
 use crate::engine::coverage::find_warnings;
 use crate::engine::failed_requests::cluster_id;
 use crate::facts::subject::Subject;
 use crate::facts::truth::Truth;
 use crate::facts::view::{ClusterView, earlier};
+use crate::facts::{Signal, measured, signal};
 use crate::framework::bearing::Bearing;
+use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::notice::{Notice, Occasion, warn};
+use crate::framework::remedy::Remedy;
+use crate::framework::scope::Scope;
 use crate::framework::severity::Severity;
+use crate::framework::span::{Moment, Span};
 use crate::framework::tool_command::ToolCommand;
 use crate::probe::snapshot::{Snapshot, Timestamp};
 use crate::questions::migration::complete::evaluate;
 use crate::questions::migration::stages::brokers_migrated::BROKERS_MIGRATED;
+use crate::questions::migration::stages::finalized::any_controller_lacks_flag;
 use crate::report::text::{format_age, minute};
 use crate::report::{FindingStatus, Verdict};
 use crate::rules::documentation;
-use crate::rules::manual_steps::MIGRATION_ZNODE;
+use crate::rules::manual_steps::{MIGRATION_ZNODE, STATE};
 use crate::rules::migration::attempt::has_broker_returned;
 
 /// The time before the migration is finalized. Restarts don't matter, but a return to ZooKeeper does.
@@ -130,6 +136,41 @@ pub fn without_proof(reason: &str, command: ToolCommand) -> Addendum {
         format!("nothing proves how long all brokers have run KRaft ({reason})"),
     )
 }
+
+/// With `--strict`, finalizing can't begin without a soak period.
+pub fn without_period(snapshot: &Snapshot) -> Addendum {
+    let view = &ClusterView::latest(snapshot);
+    let result = evaluate_subject(&SOAK_PERIOD_SET, view, Subject::Cluster);
+    Addendum {
+        objections: Vec::from_iter(Objection::of_failure(&result, Weight::Equal, view)),
+        ..Addendum::default()
+    }
+}
+
+/// This check is only evaluated if no soak period is set. A finalization that has begun must be able to end.
+pub(crate) static SOAK_PERIOD_SET: Check = check(Definition {
+    id: "soak-period-set",
+    scope: Scope::Cluster,
+    span: Span::Only(Moment::Argument),
+    assertion: FINALIZATION_BEGUN.is(true),
+    failure: Failure::Blocker(Severity::Error),
+    predicate: "has a soak period",
+    passed: "the finalization has already begun",
+    failed: "finalizing can't be undone, and no soak period is set",
+    unknown: "can't tell whether the finalization has begun",
+    because: "With --strict, automation only finalizes after a period that a person has chosen.",
+    source: "--soak, or soak in the config file",
+    manual_steps: &[STATE],
+    remedy: Remedy::new(
+        "set-soak-period",
+        "Set soak and soak-proof in the config file, or add --since FILE --soak 72h. For a test \
+         cluster, add --soak 0.",
+    ),
+});
+
+const FINALIZATION_BEGUN: Signal<bool> = signal("controller without the migration flag", |view, _| {
+    measured(any_controller_lacks_flag(view), None)
+});
 
 fn addendum(state: SoakState, reason: String) -> Addendum {
     let objection = state.action().map(|action| {

@@ -130,7 +130,7 @@ const FITS_CLUSTER: Check = check(Definition {
 })
 .acceptable(Risk::of_doubt(Waiver::FileFitsCluster, MIGHT_FAIL));
 
-const DISK_FITS: Check = check(Definition {
+pub(super) const DISK_FITS: Check = check(Definition {
     passed: "no log directory of {node} is known to be wrong",
     failed: "the log directories of {node} don't fit{examples}",
     because: "A broker with an empty directory loses the records that have no other replica. With \
@@ -303,7 +303,7 @@ const CLIENTS_KEEP_ACCESS: Check = check(Definition {
     "Clients and nodes that rely on the former setting fail.",
 ));
 
-const PEERS_REACHED: Check = check(Definition {
+pub(super) const PEERS_REACHED: Check = check(Definition {
     failure: Failure::Problem(Severity::Error),
     passed: "no connection of {node} is known to fail",
     failed: "the host of {node} can't open a connection that the node will need{examples}",

@@ -88,7 +88,7 @@ const FINALIZE_AFTER_SOAK: Remedy = Remedy {
     remedy: FINISH_FINALIZING,
 }]);
 
-fn any_controller_lacks_flag(view: &ClusterView<'_>) -> bool {
+pub(crate) fn any_controller_lacks_flag(view: &ClusterView<'_>) -> bool {
     Controllers
         .resolve(view)
         .into_iter()

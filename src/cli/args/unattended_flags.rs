@@ -1,0 +1,27 @@
+//! The flags of a gate for loops and templates.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+
+use clap::Args;
+
+use crate::cli::help::ADVANCED;
+use crate::cli::values::node_ids;
+use crate::probe::snapshot::NodeId;
+
+#[derive(Debug, Default, Args)]
+pub struct UnattendedFlags {
+    /// Block instead of warning if finalizing has no soak period, or if the file has a change that isn't part of the step
+    #[arg(long, help_heading = ADVANCED, hide_short_help = true)]
+    pub strict: bool,
+    /// Where the file in --server-properties will be installed. Blocks if the running node uses another file
+    #[arg(long, value_name = "FILE", help_heading = ADVANCED, hide_short_help = true, requires = "server_properties")]
+    pub installed_as: Option<PathBuf>,
+    /// File from --snapshot. Blocks if a node has restarted since then, except those in --own-restarts
+    #[arg(long, value_name = "FILE", help_heading = ADVANCED, hide_short_help = true)]
+    pub alone_since: Option<PathBuf>,
+    /// Nodes that you have restarted since the snapshot in --alone-since, such as 3,7
+    #[arg(long, value_name = "IDS", requires = "alone_since", value_parser = node_ids)]
+    #[arg(help_heading = ADVANCED, hide_short_help = true)]
+    pub own_restarts: Option<BTreeSet<NodeId>>,
+}

@@ -1,0 +1,117 @@
+//! The answer for a shell script: one fact on each line, after a word that says what it is.
+//!
+//! Every value is escaped, so text from a cluster can't begin a line of its own.
+
+use crate::facts::subject::Subject;
+use crate::framework::step::Progress;
+use crate::kafka::server_properties::edit::Difference;
+use crate::render::headline::headline;
+use crate::render::human::shown_warnings;
+use crate::render::{Style, escape, next};
+use crate::report::{Report, TriedFile};
+
+/// Addresses and files differ between hosts, but the expected nodes don't.
+const PORTABLE_FLAGS: [&str; 2] = ["expect-brokers", "expect-controllers"];
+
+pub(super) fn line(key: &str, value: &str) -> String {
+    format!("{key} {}\n", escape(value))
+}
+
+pub(super) fn report(report: &Report) -> String {
+    let mut text = line("answer", &headline(report).text);
+    if let Some(id) = report.cluster_id.as_deref().filter(|id| is_word(id)) {
+        text += &line("cluster", id);
+    }
+    for problem in &report.problems {
+        text += &line("problem", problem.id);
+    }
+    for warning in shown_warnings(report, Style::default()) {
+        text += &line("warning", &warning.message);
+    }
+    for assumption in report.stated_assumptions(false) {
+        text += &line("warning", &assumption.message);
+    }
+    for part in &report.reach.not_tried {
+        text += &line("not-tried", part);
+    }
+    for node in responding_nodes(report) {
+        text += &line("responds", &next::name(node));
+    }
+    for (node, progress) in &report.queue {
+        let key = if *progress == Progress::Taken {
+            "done"
+        } else {
+            "remaining"
+        };
+        text += &line(key, &next::with_host(*node, report));
+    }
+    for flag in flags_for_other_hosts(report) {
+        text += &line("flag", &flag);
+    }
+    if let Some(file) = &report.reach.file {
+        text += &tried_file(file);
+    }
+    text
+}
+
+fn responding_nodes(report: &Report) -> impl Iterator<Item = Subject> {
+    report.nodes.iter().filter(|it| it.reachable).filter_map(|it| it.node)
+}
+
+fn tried_file(file: &TriedFile) -> String {
+    let mut text = line("file", file.readiness.into());
+    if let Some(pid) = file.pid {
+        text += &line("pid", &pid.to_string());
+    }
+    for change in file.changes.iter().flatten().flat_map(Difference::lines) {
+        text += &line("change", &change);
+    }
+    text
+}
+
+/// The flags with which a gate on another host asks the same cluster, and knows the decisions of the operator.
+fn flags_for_other_hosts(report: &Report) -> Vec<String> {
+    let (question, connection) = (&report.question, &report.connection);
+    let mut values: Vec<(&str, String)> = Vec::new();
+    values.extend(report.cluster_name.clone().map(|name| ("cluster", name)));
+    values.extend(report.cluster_id.clone().map(|id| ("expect-cluster-id", id)));
+    for flag in connection.flags.iter().filter(|it| PORTABLE_FLAGS.contains(&it.key)) {
+        values.push((flag.key, flag.value.replace(' ', "")));
+    }
+    for waiver in &question.accepted {
+        values.push(("accept", waiver.id().to_owned()));
+    }
+    for topic in &connection.ignored_topics {
+        values.push(("ignore-topic", topic.clone()));
+    }
+    values.push(("at-once", question.at_once.unwrap_or(1).to_string()));
+    values.retain(|(_, value)| is_word(value));
+
+    let mut flags: Vec<String> = values.iter().map(|(key, value)| format!("--{key}={value}")).collect();
+    if question.controllers_stopped {
+        flags.push("--controllers-stopped".to_owned());
+    }
+    flags
+}
+
+/// Whether the text stays one word without quotes. ssh passes it through a second shell, and a loop uses the id of the
+/// cluster in the name of a file.
+fn is_word(text: &str) -> bool {
+    !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || "._-,".contains(c))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn text_from_a_cluster_is_never_a_second_line_or_word() {
+        assert_eq!(line("warning", "a\nflag --accept=x").lines().count(), 1);
+        assert!(
+            ["MkU3OEVB-TcwNTJ_NDM2Qg", "1-3,7", "team.orders"]
+                .into_iter()
+                .all(is_word)
+        );
+        assert!(!["", "a b", "../etc", "a;b", "$(id)", "*"].into_iter().any(is_word));
+    }
+}
