@@ -6,6 +6,7 @@ use std::process::Command;
 
 use support::programs::example;
 
+use crate::harness::binary::run;
 use crate::simulator::rehearsed::HeldRehearsal;
 
 const RESTART: &str = r#"kraft-check rehearse --restart "$NODE""#;
@@ -23,13 +24,14 @@ fn shell(held: &HeldRehearsal, script: &str) -> (Option<i32>, String, String) {
         .current_dir(held.host.path("work"))
         .env_clear()
         .env("PATH", path)
+        .env("ROLL_WATCH", "0")
         .output()
         .expect("sh starts");
     let [stdout, stderr] = [output.stdout, output.stderr].map(|it| String::from_utf8(it).expect("text"));
     println!("{stdout}{stderr}");
     let ids = stdout
         .lines()
-        .filter_map(|line| line.strip_prefix("Restarting ")?.split(['/', ' ']).nth(1));
+        .filter_map(|line| line.split_once(" on 127.0.0.1, ")?.0.rsplit('/').next());
     (output.status.code(), ids.collect::<Vec<_>>().join(" "), stderr)
 }
 
@@ -55,7 +57,7 @@ fn loop_of_the_manual_migrates_the_simulation() {
 fn loop_stops_at_a_failure_and_resumes() {
     let held = HeldRehearsal::at("broker-3-on-kraft", "--brokers 3");
     for (script, named, reason) in [
-        ("roll.sh finalized true".to_owned(), "", "--soak 0"),
+        ("roll.sh finalized true".to_owned(), "", "no soak period is set"),
         (
             "ROLL_RETRIES=1 roll.sh restart true".to_owned(),
             "3001",
@@ -106,6 +108,101 @@ fn loop_keeps_the_other_files_of_its_directory() {
     assert_eq!(
         fs::read_to_string(held.host.path("work/kept")).expect("a file"),
         "mine".repeat(3)
+    );
+}
+
+/// That version kept its latest answer in the directory, too.
+#[test]
+#[ignore = "needs flock"]
+fn loop_continues_a_run_of_version_0_4() {
+    let held = HeldRehearsal::at("nothing-begun", "--brokers 2");
+    let interrupted = "mkdir .roll-restart && kraft-check status -q --snapshot .roll-restart/start && \
+        kraft-check rehearse --restart 2 && cd .roll-restart && touch answer json next && \
+        echo broker/2 127.0.0.1 >restarted && touch -d '50 hours ago' start";
+    assert_eq!(shell(&held, interrupted).0, Some(0));
+    let roll = format!("roll.sh restart '{RESTART}' --stable-for 1s --snapshot last >log");
+    let checks = "grep -q 'is 50h 0m old' log && test -s last && test ! -e .roll-restart";
+    let (code, ids, _) = shell(&held, &format!("{roll}; cat log; {checks}"));
+    assert_eq!((code, ids.as_str()), (Some(0), "1"));
+}
+
+#[test]
+fn restart_by_somebody_else_blocks_the_gate() {
+    let held = HeldRehearsal::at("metadata-copied", "--brokers 2");
+    held.host.run(&[], "status --snapshot before");
+    held.host.run(&[], "rehearse --restart 2");
+    let gate = "gate brokers-migrated --wait --alone-since before -o lines";
+    let (own, foreign) = (
+        held.host.run(&[], &format!("{gate} --own-restarts 2")),
+        held.host.run(&[], gate),
+    );
+    assert_eq!((own.code, foreign.code), (0, 2), "{own:?} {foreign:?}");
+    assert!(foreign.stdout.contains("\nproblem no-other-restart\n"), "{foreign:?}");
+}
+
+#[test]
+fn strict_gate_needs_a_soak_period_until_the_finalization_has_begun() {
+    for (phase, flags, code) in [
+        ("again-all-on-kraft", "", 2),
+        ("again-all-on-kraft", "--soak 0", 0),
+        ("controller-3001-without-the-flag", "", 0),
+        ("finalized", "", 4),
+    ] {
+        let ran = run(&format!("rehearse --hold {phase} gate finalized --strict {flags}"));
+        assert_eq!(ran.code, code, "{phase} {flags}: {ran:?}");
+    }
+}
+
+/// A simulated node doesn't report its file. `tests/real_kafka/loops` has the changes of real files.
+#[test]
+fn strict_gate_needs_consent_if_it_cannot_compare_the_file() {
+    let held = HeldRehearsal::at("metadata-copied", "--brokers 2 --files nodes");
+    for (flags, code, readiness) in [
+        ("", 0, "fits"),
+        ("--strict", 3, "flawed"),
+        ("--strict --accept only-changes-of-step", 0, "fits"),
+    ] {
+        let gate = format!(
+            "gate brokers-migrated 1 -o lines -o properties=new --server-properties nodes/1.properties {flags}"
+        );
+        let ran = held.host.run(&[], &gate);
+        assert!(
+            ran.code == code && ran.stdout.contains(&format!("\nfile {readiness}\n")),
+            "{flags}: {ran:?}"
+        );
+    }
+}
+
+#[test]
+fn lines_have_the_flags_for_another_host() {
+    let flags = "--accept=broker-answers --ignore-topic=audit --at-once=2";
+    let ran = run(&format!(
+        "rehearse --hold metadata-copied gate brokers-migrated -o lines {flags}"
+    ));
+    let passed_on: Vec<&str> = ran
+        .stdout
+        .lines()
+        .filter_map(|line| line.strip_prefix("flag "))
+        .collect();
+    assert!(passed_on.join(" ").ends_with(flags), "{ran:?}");
+}
+
+#[test]
+fn wait_notices_a_proof_that_is_saved_later() {
+    let held = HeldRehearsal::at("broker-2-on-kraft", "--brokers 2");
+    let script = "export KRAFT_CHECK_SOAK=1s KRAFT_CHECK_SOAK_PROOF=new/soak.json
+        kraft-check gate finalized --wait --timeout 1m 2>progress &
+        until grep -qs 'nothing proves' progress; do kill -0 $! || exit; sleep 0.1; done
+        kraft-check status --snapshot new/soak.json && wait $!";
+    assert_eq!(shell(&held, script).0, Some(0));
+}
+
+#[test]
+fn repair_without_input_says_why() {
+    let ran = run("gate rollback -b 127.0.0.1:1 -o zookeeper-shell");
+    assert!(
+        ran.stdout.is_empty() && ran.stderr.starts_with("Can't reach any broker"),
+        "{ran:?}"
     );
 }
 
