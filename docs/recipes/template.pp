@@ -8,8 +8,15 @@ class kafka_node (
   String $properties = '/etc/kafka/server.properties',
   String $restart = 'systemctl restart kafka',
   String $recipes = '/usr/share/kraft-check',
+  Array[String] $accept = [],
+  Optional[Enum['repair', 'first-file']] $delivery = undef,
 ) {
   [$role, $id] = $member.split('/')
+
+  # --strict refuses a change that isn't part of the step, and finalizing without a soak period.
+  $accepted = $accept.map |$finding| { "--accept ${finding}" }.join(' ')
+  $flags = "--strict --installed-as ${properties} ${accepted}"
+  $purpose = if $delivery { "--${delivery}" }
 
   # The lines that depend on the phase. kraft-check plan prints those that your cluster needs in addition.
   $template = @(END)
@@ -21,6 +28,7 @@ class kafka_node (
     <% } -%>
     <% if $phase != 'zookeeper' { -%>
     controller.listener.names=CONTROLLER
+    listener.security.protocol.map=SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT
     controller.quorum.voters=<%= $voters %>
     <% } -%>
     <% if $phase in ['quorum-provisioned', 'brokers-in-migration'] { -%>
@@ -29,7 +37,6 @@ class kafka_node (
     <% unless $phase in ['brokers-migrated', 'finalized'] { -%>
     zookeeper.connect=<%= $zookeeper %>
     <% } -%>
-    listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT
     <%= $other_lines %>
     | END
 
@@ -37,16 +44,28 @@ class kafka_node (
   file { $properties:
     content      => inline_epp($template),
     show_diff    => false,
-    validate_cmd => "${recipes}/check-file.sh ${phase} ${member} %",
+    validate_cmd => "${recipes}/check-file.sh ${phase} ${member} % ${flags} ${purpose}",
   }
 
-  unless $phase in ['zookeeper', 'quorum-provisioned'] {
+  unless $phase in ['zookeeper', 'quorum-provisioned'] or $delivery {
+    $gate = "kraft-check gate ${phase} ${member} --server-properties ${properties} ${flags}"
+
+    # Puppet hides the output of validate_cmd and onlyif, and only logs that of a command after its end.
+    exec { 'show the answer and the warnings':
+      command   => "${gate} -o lines | grep -E '^(answer|warning|not-tried) '",
+      onlyif    => $gate,
+      provider  => shell,
+      logoutput => true,
+      require   => File[$properties],
+    }
+
     exec { 'restart Kafka in its turn':
-      command  => "${restart} && kraft-check stage ${phase} ${member} --wait",
-      onlyif   => "kraft-check gate ${phase} ${member} --server-properties ${properties}",
-      provider => shell,
-      timeout  => 1800,
-      require  => File[$properties],
+      command     => "${restart} && kraft-check stage ${phase} ${member} --wait",
+      onlyif      => $gate,
+      provider    => shell,
+      timeout     => 1800,
+      refreshonly => true,
+      subscribe   => Exec['show the answer and the warnings'],
     }
   }
 }
