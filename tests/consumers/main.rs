@@ -15,6 +15,7 @@ mod nagios;
 mod openssl_stores;
 mod prometheus;
 mod releases;
+mod scripts;
 mod server_files;
 mod shell;
 mod slices;

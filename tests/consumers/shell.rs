@@ -23,13 +23,18 @@ impl HeldSimulation {
     }
 
     pub(crate) fn with_faults(phase: &str, faults: &[&str]) -> Self {
+        let flags: Vec<&str> = faults.iter().flat_map(|fault| ["--fault", fault]).collect();
+        Self::with_flags(phase, &flags)
+    }
+
+    pub(crate) fn with_flags(phase: &str, flags: &[&str]) -> Self {
         static NUMBER: AtomicU32 = AtomicU32::new(0);
         let number = NUMBER.fetch_add(1, Ordering::Relaxed);
         let folder = std::env::temp_dir().join(format!("kraft-check-held-{number}-{}", std::process::id()));
         fs::create_dir_all(&folder).expect("a folder");
         let rehearsal = Command::new(KRAFT_CHECK)
             .args(["rehearse", "--brokers", "2", "--hold", phase])
-            .args(faults.iter().flat_map(|fault| ["--fault", fault]))
+            .args(flags)
             .current_dir(&folder)
             .stdin(Stdio::piped())
             .stdout(Stdio::null())
@@ -56,7 +61,7 @@ impl HeldSimulation {
     }
 
     /// Runs in the folder that contains `kraft-check.toml`.
-    fn run(&self, line: &str) -> Output {
+    pub(crate) fn run(&self, line: &str) -> Output {
         let own = Path::new(KRAFT_CHECK).parent().expect("a folder").display();
         let path = format!("{own}:{}", std::env::var("PATH").unwrap_or_default());
         Command::new("sh")
