@@ -30,10 +30,14 @@
 #
 # If Kafka's file isn't /etc/kafka/server.properties, or its service isn't kafka, also set kraft_properties and kraft_restart there.
 #
-# The last step can't be undone. Set soak and soak-proof in the config file of kraft-check first, so that the gate stays closed for
-# a soak period of some days:
+# If a file has a change that isn't part of the step, the play stops before that restart. To consent, as for an everyday restart
+# after an edit, add -e kraft_accept=only-changes-of-step.
 #
-#   ansible-playbook -i inventory.yml roll.yml -e kraft_stage=finalized
+# The last step can't be undone, so it needs a soak period. Save its proof once all brokers run KRaft, and finalize when the period
+# has ended. Instead of the two variables, you can set soak and soak-proof in the config file of kraft-check.
+#
+#   kraft-check status --cluster production --snapshot soak.json
+#   ansible-playbook -i inventory.yml roll.yml -e kraft_soak=72h -e kraft_soak_proof="$PWD/soak.json" -e kraft_stage=finalized
 ---
 # Ansible reports success for a play without hosts.
 - name: Check the inventory
@@ -74,5 +78,8 @@
   become: true
   vars:
     kraft_args: [--cluster, production]
+    kraft_strict: true
+    # Each task then needs one command over ssh instead of five. Remove this line if sudo has requiretty.
+    ansible_pipelining: true
   roles:
     - kraft_check.migration.roll

@@ -34,6 +34,8 @@ def plan():
 if words[0] == "restart":
     log(f"restart {words[1]}")
 elif "--server-properties" in words:
+    if words[1] != "restart" and only not in plan()[0]:
+        answer(1, "not_yet")
     content = pathlib.Path(words[words.index("--server-properties") + 1]).read_bytes()
     pathlib.Path(next(word for word in words if word.startswith("properties=")).split("=", 1)[1]).write_bytes(content)
     answer(0, "open")

@@ -5,7 +5,7 @@
     only: "{{ kraft_together | join(',') or kraft_node or omit }}"
     at_once: "{{ kraft_at_once }}"
     args: >-
-      {{ kraft_args + (['--without-interruption'] if kraft_without_interruption | bool else [])
+      {{ kraft_args + kraft_gate_args + (['--without-interruption'] if kraft_without_interruption | bool else [])
          + (['--snapshot', kraft_snapshot] if kraft_snapshot else []) }}
     executable: "{{ kraft_check_executable }}"
   delegate_to: "{{ kraft_check_host }}"

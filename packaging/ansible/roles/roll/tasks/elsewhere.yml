@@ -33,20 +33,17 @@
         only: "{{ kraft_node }}"
         at_once: "{{ kraft_at_once }}"
         args: >-
-          {{ kraft_args + ['--server-properties', kraft_copy.path + '/server.properties']
+          {{ kraft_file_args + ['--server-properties', kraft_copy.path + '/server.properties']
              + (['-o', 'properties=' + kraft_copy.path + '/next.properties'] if kraft_writes_file else []) }}
         executable: "{{ kraft_check_executable }}"
       delegate_to: "{{ kraft_check_host }}"
       become: false
-      register: kraft_answer
+      environment: "{{ kraft_file_environment }}"
+      register: kraft_tried
       until: kraft_is_answered | bool
       retries: "{{ kraft_retries }}"
       delay: "{{ kraft_delay }}"
       failed_when: false
-
-    - name: Keep the answer
-      ansible.builtin.set_fact:
-        kraft_tried: "{{ kraft_answer }}"
 
     - name: Read the next file
       ansible.builtin.slurp:
@@ -59,7 +56,7 @@
 
     - name: Write the next file on this host
       ansible.builtin.shell:
-        cmd: base64 -d >{{ kraft_next.path | quote }}
+        cmd: umask 077 && base64 -d >{{ kraft_next_file | quote }}
         stdin: "{{ kraft_content.content }}"
       changed_when: false
       no_log: true

@@ -13,25 +13,8 @@
     fail_msg: Set kraft_node for each host, and remove serial from the play.
     quiet: true
 
-# Kafka's data directory has the id, too, even if Kafka generated it.
-- name: Read the id of this host's node
-  ansible.builtin.shell: |
-    data=$(sed -nE 's/^[[:space:]]*log\.dirs?[[:space:]]*[=:][[:space:]]*([^,]*[^,[:space:]]).*/\1/p' "$FILE" | tail -n 1)
-    sed -nE 's/^[[:space:]]*(broker|node)\.id[[:space:]]*[=:][[:space:]]*([0-9]+)[[:space:]]*$/\2/p' \
-      "$FILE" "$data/meta.properties" | sort -u
-  environment:
-    FILE: "{{ kraft_properties }}"
-  register: kraft_id
-  changed_when: false
-  check_mode: false
-
-- name: Require the properties file of this node
-  ansible.builtin.assert:
-    that: kraft_id.stdout_lines == [kraft_node.split('/') | last]
-    fail_msg: >-
-      {{ kraft_properties }} isn't the file of {{ kraft_node }}. Its id is: {{ kraft_id.stdout_lines | join(', ') or 'unknown' }}.
-      Correct kraft_node or kraft_properties of this host.
-    quiet: true
+- name: Inspect this host
+  ansible.builtin.import_tasks: inspect_host.yml
 
 # No node restarts, so a preview doesn't wait for the turn of this one.
 - name: Only try the file
@@ -53,7 +36,7 @@
     - name: Mark this node as pending
       ansible.builtin.set_fact:
         kraft_progress: {id: "{{ kraft_node.split('/') | last }}", pending: true}
-        kraft_idle_rounds: 0
+        kraft_idle: {pending: [], rounds: 0}
 
     - name: Begin an everyday restart
       ansible.builtin.include_tasks: begin_restart.yml

@@ -1,57 +1,34 @@
-# Returns kraft_tried. If its verdict is open, kraft_next.path on this host has the next properties file.
-- name: Find out whether kraft-check on this host can try the file
-  ansible.builtin.shell: |
-    "$KRAFT" gate --help | grep -q -e --server-properties && "$KRAFT" config {{ kraft_args | map('quote') | join(' ') }}
-  environment:
-    KRAFT: "{{ kraft_host_executable }}"
-  register: kraft_on_host
-  changed_when: false
+# Returns kraft_tried. If its verdict is open, kraft_next_file on this host has the next properties.
+- name: Ask the gate with the file on this host
+  kraft_check.migration.kraft_check:
+    command: gate {{ kraft_tried_gate }}
+    only: "{{ kraft_node }}"
+    at_once: "{{ kraft_at_once }}"
+    args: >-
+      {{ kraft_file_args + ['--server-properties', kraft_properties]
+         + (['--installed-as', kraft_properties] if kraft_strict | bool else [])
+         + (['-o', 'properties=' + kraft_next_file] if kraft_writes_file else []) }}
+    executable: "{{ kraft_host_executable }}"
+  environment: "{{ kraft_file_environment }}"
+  register: kraft_tried
+  until: kraft_is_answered | bool
+  retries: "{{ kraft_retries }}"
+  delay: "{{ kraft_delay }}"
   failed_when: false
-  check_mode: false
-  when: kraft_try_on_host | bool
-
-- name: Create a temporary file for the next properties
-  ansible.builtin.tempfile:
-    prefix: kraft-check-
-  register: kraft_next
-  changed_when: false
-  check_mode: false
-
-- name: Try the file on this host
   when: kraft_on_host.rc | default(1) == 0
-  block:
-    - name: Ask the gate with the file
-      kraft_check.migration.kraft_check:
-        command: gate {{ kraft_tried_gate }}
-        only: "{{ kraft_node }}"
-        at_once: "{{ kraft_at_once }}"
-        args: "{{ kraft_args + ['--server-properties', kraft_properties] + (['-o', 'properties=' + kraft_next.path] if kraft_writes_file else []) }}"
-        executable: "{{ kraft_host_executable }}"
-      register: kraft_answer
-      until: kraft_is_answered | bool
-      retries: "{{ kraft_retries }}"
-      delay: "{{ kraft_delay }}"
-      failed_when: false
-
-    - name: Keep the answer
-      ansible.builtin.set_fact:
-        kraft_tried: "{{ kraft_answer }}"
 
 - name: Check the file on another host
   ansible.builtin.include_tasks: elsewhere.yml
   when: kraft_on_host.rc | default(1) != 0
 
-- name: Show the changes, and what wasn't tried
+- name: Show the changes and the warnings, and require a file that works
   ansible.builtin.debug:
     msg:
+      answer: "{{ kraft_tried.msg | default(kraft_tried.report.summary) | default('kraft-check has not answered.') }}"
       changes: "{{ kraft_tried.report.server_properties.changes | default([]) }}"
       not_tried: "{{ kraft_tried.report.not_tried | default([]) }}"
       warnings: "{{ kraft_tried.report.warnings | default([]) | map(attribute='message') | list }}"
-
-- name: Require a file that works
-  ansible.builtin.assert:
-    that: >-
-      kraft_tried.verdict in ['open', 'done']
-      or ansible_check_mode and kraft_tried.report.server_properties.fits | default(false) is not false
-    fail_msg: "{{ kraft_tried.msg | default('kraft-check has not answered.') }}"
-    quiet: true
+  failed_when:
+    - kraft_tried.verdict | default(none) not in ['open', 'done']
+    - not (kraft_may_skip_round | bool and kraft_tried.retryable | default(false))
+    - not (ansible_check_mode and kraft_tried.report.server_properties.fits | default(false) is not false)

@@ -13,15 +13,12 @@
         command: gate {{ kraft_stage }}
         at_once: "{{ kraft_at_once }}"
         # With -o next, the gate stays closed until it can name a node.
-        args: "{{ kraft_args + kraft_order_args + ['-o', 'next=/dev/null'] }}"
+        args: "{{ kraft_args + kraft_decisions + kraft_soak_args + kraft_order_args + kraft_wait_args + ['-o', 'next=/dev/null'] }}"
         executable: "{{ kraft_check_executable }}"
       delegate_to: "{{ kraft_check_host }}"
       become: false
       run_once: true
       register: kraft_plan
-      until: not (kraft_plan.retryable | default(false))
-      retries: "{{ kraft_retries }}"
-      delay: "{{ kraft_delay }}"
 
     - name: Choose the nodes of this round
       ansible.builtin.set_fact:
@@ -36,22 +33,6 @@
       ansible.builtin.include_tasks: node.yml
       when: kraft_progress.id in kraft_round
 
-    - name: Count the rounds in which no node restarts
-      ansible.builtin.set_fact:
-        kraft_idle_rounds: "{{ kraft_idle_rounds | int + 1 if kraft_round is subset(kraft_pending_ids) else 0 }}"
-      run_once: true
-
-    - name: Limit the rounds in which no node restarts
-      ansible.builtin.assert:
-        that: kraft_idle_rounds | int <= kraft_retries | int
-        fail_msg: "The gate stays closed for these nodes: {{ kraft_round | join(', ') }}. Read the answers above."
-        quiet: true
-      run_once: true
-
-    - name: Wait before asking again
-      ansible.builtin.wait_for:
-        timeout: "{{ kraft_delay }}"
-      delegate_to: "{{ kraft_check_host }}"
-      become: false
-      run_once: true
-      when: kraft_idle_rounds | int > 0
+    - name: Wait if no node has restarted in this round
+      ansible.builtin.include_tasks: idle_round.yml
+      when: kraft_round | length > 0 and kraft_round is subset(kraft_pending_ids)

@@ -11,4 +11,23 @@ kraft_order_args: >-
 kraft_writes_file: "{{ not kraft_tries_controller | bool }}"
 kraft_tried_gate: "{{ kraft_stage if kraft_writes_file else 'quorum-provisioned' }}"
 kraft_only_tries: "{{ ansible_check_mode or not kraft_writes_file }}"
-kraft_is_answered: "{{ kraft_only_tries | bool or not (kraft_answer.retryable | default(false)) }}"
+kraft_is_due: "{{ not kraft_is_alone | bool or kraft_gate.verdict == 'open' }}"
+# A new topic can move a node to a later round. Waiting would block the hosts that come first, so the node skips this round.
+kraft_may_skip_round: "{{ not kraft_is_alone | bool and not kraft_only_tries | bool and kraft_stage != 'restart' }}"
+kraft_is_answered: "{{ kraft_only_tries | bool or kraft_may_skip_round | bool or not (kraft_tried.retryable | default(false)) }}"
+kraft_next_file: "{{ kraft_properties }}.next"
+# kraft-check notices an open gate sooner than the retries of Ansible would.
+kraft_wait_args: [--wait, --no-hooks, --timeout, "{{ [kraft_retries | int * kraft_delay | int, 30] | max }}s"]
+kraft_decisions: "{{ (['--strict'] if kraft_strict | bool else []) + (['--accept', kraft_accept] if kraft_accept else []) }}"
+kraft_soak_args: >-
+  {{ (['--soak', kraft_soak | string] + (['--soak-proof', kraft_soak_proof] if kraft_soak_proof else []))
+     if kraft_stage == 'finalized' and kraft_soak is not none else [] }}
+kraft_file_args: >-
+  {{ kraft_args + kraft_decisions
+     + (['--without-interruption'] if kraft_without_interruption | bool and kraft_may_skip_round | bool else []) }}
+# If the gate before the turn has required a soak period, the hosts need no copy of its proof.
+kraft_has_soaked: "{{ kraft_stage == 'finalized' and (kraft_strict | bool or kraft_soak is not none) }}"
+kraft_file_environment: "{{ {'KRAFT_CHECK_SOAK': '0'} if kraft_has_soaked | bool else {} }}"
+kraft_diagnosis: >-
+  To find the cause, run this on {{ inventory_hostname }}:
+  sudo kraft-check status --server-properties {{ ([kraft_properties] + kraft_args) | map('quote') | join(' ') }}
