@@ -5,7 +5,7 @@
 #
 #   sh tests/install.sh             for `sh tests/run.sh`: Java, Maven, OpenSSL, Kafka's jars
 #   sh tests/install.sh full        for `sh tests/run.sh full`: also linters, jq, Ansible, Nagios, Prometheus, MCP, cargo-deny,
-#                                   old Kafka clients, a Kerberos server
+#                                   old Kafka clients, a Kerberos server, sshd, sudo and Docker Compose
 #   sh tests/install.sh networks    the first group, and a firewall for network namespaces
 #   sh tests/install.sh puppet      the first group, and Puppet
 #   sh tests/install.sh packages    the first group, and what builds, tests and measures the packages
@@ -31,8 +31,26 @@ wants() { # group
     [ "$tier" = "$1" ] || [ "$tier" = release ]
 }
 
-as_root=
-[ "$(id -u)" = 0 ] || as_root=sudo
+# Asks once, and only on a terminal.
+has_consent=false
+as_root() { # command
+    if [ -t 0 ] && [ "$has_consent" = false ]; then
+        printf 'The tests need Debian packages%s. Run apt-get as root? [y/N] ' "${missing:+:$missing}" >&2
+        read -r reply || reply=
+        case $reply in
+        y | Y | yes) has_consent=true ;;
+        *)
+            echo "No package was installed. cargo test runs the tests that need only Rust." >&2
+            exit 1
+            ;;
+        esac
+    fi
+    if [ "$(id -u)" = 0 ]; then
+        "$@"
+    else
+        sudo "$@"
+    fi
+}
 
 missing=
 need() { # Debian package, a command that succeeds where it is installed
@@ -52,6 +70,7 @@ if wants full; then
     need git command -v git
     need shellcheck command -v shellcheck
     need jq command -v jq
+    need openssh-client command -v ssh-keygen
     need busybox command -v busybox
     # They write key stores.
     need libnss3-tools command -v pk12util
@@ -62,16 +81,13 @@ if wants full; then
     need libmonitoring-plugin-perl perl -e 'use Monitoring::Plugin::Performance'
 fi
 if wants release; then
-    # An Active Directory. The test starts its own server, so the packages must not start theirs.
-    if ! test -e /usr/sbin/samba && command -v systemctl >/dev/null; then
-        $as_root systemctl mask --quiet smbd nmbd winbind samba-ad-dc
-    fi
+    # An Active Directory.
     need samba-ad-dc test -e /usr/sbin/samba
     need samba-ad-provision test -d /usr/share/samba/setup/ad-schema
     need ldb-tools command -v ldbmodify
     need npm command -v npm
 fi
-if wants networks || wants packages; then
+if wants full || wants networks || wants packages; then
     need iproute2 command -v ip
     need nftables command -v nft
 fi
@@ -93,15 +109,41 @@ if wants packages; then
     need podman command -v podman
 fi
 
+# The test starts its own Samba server, so the packages must start none, now or at the next boot.
+install_without_starting_samba() (
+    services='smbd nmbd winbind samba-ad-dc'
+    # shellcheck disable=SC2064 # the list doesn't change
+    trap "as_root systemctl unmask --quiet $services; disable_services $services" EXIT
+    trap 'exit 130' INT TERM
+    # shellcheck disable=SC2086 # the services are words
+    as_root systemctl mask --quiet $services
+    install_missing
+)
+
+disable_services() { # names
+    for service; do
+        # This fails if the installation has failed.
+        as_root systemctl disable --quiet "$service" || true
+    done
+}
+
+install_missing() {
+    # shellcheck disable=SC2086 # the packages are words
+    as_root env DEBIAN_FRONTEND=noninteractive apt-get install -qy --no-install-recommends $missing
+}
+
 if [ -n "$missing" ]; then
     if ! command -v apt-get >/dev/null; then
         echo "Install your system's equivalents of these Debian packages:$missing" >&2
         exit 1
     fi
     echo "installing:$missing"
-    $as_root apt-get update -q
-    # shellcheck disable=SC2086 # the packages are words
-    DEBIAN_FRONTEND=noninteractive $as_root apt-get install -qy --no-install-recommends $missing
+    as_root apt-get update -q
+    if wants release && [ ! -e /usr/sbin/samba ] && command -v systemctl >/dev/null; then
+        install_without_starting_samba
+    else
+        install_missing
+    fi
 fi
 
 for component in rustfmt clippy; do
@@ -162,6 +204,29 @@ if [ ! -x "$cache/actionlint/actionlint" ]; then
     GOBIN=$cache/actionlint go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.7
 fi
 
+# Compose 2 or newer, which needs no engine for the tests. Debian 12 only has Compose 1.
+install_compose() (
+    target=$cache/compose/docker-compose
+    for plugins in "$HOME/.docker" /usr/local/lib/docker /usr/libexec/docker /usr/lib/docker; do
+        if [ -x "$plugins/cli-plugins/docker-compose" ]; then
+            install -D "$plugins/cli-plugins/docker-compose" "$target"
+            return
+        fi
+    done
+    if ! command -v micromamba >/dev/null; then
+        echo "Docker Compose is missing. Install its plug-in for Docker, or micromamba, which downloads it." >&2
+        exit 1
+    fi
+    partial=$(mktemp -d)
+    trap 'rm -rf "$partial"' EXIT
+    micromamba create --quiet --yes --prefix "$partial/env" --override-channels --channel conda-forge 'docker-compose>=2.29'
+    install -D "$partial/env/bin/docker-compose" "$target"
+)
+if [ ! -x "$cache/compose/docker-compose" ]; then
+    echo "installing: docker-compose"
+    install_compose
+fi
+
 # Kafka clients of several ages. Those for Java are downloaded by the test.
 clients=tests/real_kafka/old_clients
 install_python kafka-python "kafka-python 1.4" "$clients/requirements.txt"
@@ -183,7 +248,7 @@ unpack() { # folder, Debian packages...
     (
         cd "$partial"
         # A fresh machine has no package lists yet.
-        apt-get download -q "$@" || { $as_root apt-get update -q && apt-get download -q "$@"; }
+        apt-get download -q "$@" || { as_root apt-get update -q && apt-get download -q "$@"; }
         for package in *.deb; do
             dpkg-deb --extract "$package" unpacked
         done
@@ -194,20 +259,25 @@ unpack() { # folder, Debian packages...
 unpack nagios4 nagios4-core
 unpack prometheus prometheus prometheus-node-exporter
 
-# A KDC also needs libraries, which `download` doesn't resolve. `--reinstall` includes a KDC that is installed.
-if [ ! -d "$cache/krb5" ]; then
-    echo "unpacking: krb5-kdc krb5-admin-server krb5-user"
+# `download` doesn't resolve libraries. `--reinstall` includes a package that is installed.
+unpack_with_libraries() { # folder, Debian packages...
+    folder=$1
+    shift
+    [ ! -d "$cache/$folder" ] || return 0
+    echo "unpacking: $*"
     partial=$(mktemp -d)
     mkdir "$partial/partial"
-    $as_root apt-get update -q
-    $as_root apt-get install -qy --no-install-recommends --reinstall --download-only -o Dir::Cache::archives="$partial" \
-        krb5-kdc krb5-admin-server krb5-user
+    as_root apt-get update -q
+    as_root apt-get install -qy --no-install-recommends --reinstall --download-only -o Dir::Cache::archives="$partial" "$@"
     for package in "$partial"/*.deb; do
         dpkg-deb --extract "$package" "$partial/unpacked"
     done
-    mv "$partial/unpacked" "$cache/krb5"
-    $as_root rm -r "$partial"
-fi
+    mv "$partial/unpacked" "$cache/$folder"
+    as_root rm -r "$partial"
+}
+unpack_with_libraries krb5 krb5-kdc krb5-admin-server krb5-user
+# Only the hosts of the tests get these files, so this machine gets no user, key or server.
+unpack_with_libraries hosts openssh-server sudo
 
 if wants release && [ ! -d "$cache/inspector" ]; then
     echo "installing: the MCP inspector"
