@@ -87,16 +87,12 @@ normalize() { # folder
 
 # What .deb, .rpm and the image install. The directories of monitoring plugins and zsh differ.
 tree() { # binary, root, plugins, zsh
-    install -D "$1" "$2/usr/bin/kraft-check"
-    ln -s kraft-check "$2/usr/bin/check_kraft"
-    install -d "$2/$3"
-    ln -s ../../../bin/kraft-check "$2/$3/check_kraft"
+    sh packaging/programs.sh "$1" "$2" "$3"
     install -D -m 644 "$work/completions/kraft-check.bash" "$2/usr/share/bash-completion/completions/kraft-check"
     install -D -m 644 "$work/completions/kraft-check.fish" "$2/usr/share/fish/vendor_completions.d/kraft-check.fish"
     install -D -m 644 "$work/completions/_kraft-check" "$2/$4/_kraft-check"
     install -D -m 644 -t "$2/usr/share/man/man1" "$work"/man/*.1
     gzip -9n "$2"/usr/share/man/man1/*.1
-    install -D -t "$2/usr/share/kraft-check" docs/recipes/roll.sh docs/recipes/restart-node.sh docs/recipes/check-file.sh
     documents=$2/usr/share/doc/kraft-check
     install -D -m 644 LICENSE "$documents/copyright"
     cp -r "$work/documents/." "$documents"

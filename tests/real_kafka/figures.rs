@@ -1,5 +1,7 @@
 //! A real cluster for the measurements in `tests/figures`.
 
+mod loops;
+
 use std::fmt::Write;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};

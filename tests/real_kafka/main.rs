@@ -71,6 +71,7 @@ mod harness {
     pub(crate) mod cluster;
     pub(crate) mod distribution;
     pub(crate) mod exporter;
+    pub(crate) mod hosts;
     pub(crate) mod jolokia;
     pub(crate) mod jvm;
     pub(crate) mod lab;

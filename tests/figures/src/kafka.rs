@@ -43,10 +43,19 @@ fn real_test(name: &str, file: &Path) -> Command {
     cargo
 }
 
-/// The round trips, and the times while a node hangs. Needs root, for a network namespace.
+/// The round trips, and the times while a node hangs.
 pub(crate) fn one_address_tables(places: &Places) -> String {
-    let file = places.scratch.join("one-address");
-    let mut cargo = real_test("figures::one_address_from_afar_and_with_a_hanging_node", &file);
+    measured_by("figures::one_address_from_afar_and_with_a_hanging_node", places)
+}
+
+pub(crate) fn loop_table(places: &Places) -> String {
+    measured_by("figures::loops::time_to_the_next_restart", places)
+}
+
+/// These tests need root, for their network namespaces.
+fn measured_by(test: &str, places: &Places) -> String {
+    let file = places.scratch.join("tables");
+    let mut cargo = real_test(test, &file);
     let status = cargo
         .env("KRAFT_CHECK_TEST_BINARY", &places.program)
         .status()

@@ -92,6 +92,7 @@ fn main() {
         return tables::write(&[
             ("kafka", kafka::table(&places)),
             ("one-address", kafka::one_address_tables(&places)),
+            ("loop", kafka::loop_table(&places)),
         ]);
     }
     if sizes == "plan" {

@@ -34,6 +34,10 @@ impl Jvm {
         Self { child, started }
     }
 
+    pub(crate) fn pid(&self) -> u32 {
+        self.child.id()
+    }
+
     pub(crate) fn started(&self) -> SystemTime {
         self.started
     }

@@ -3,10 +3,14 @@
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::net::SocketAddr;
+use std::path::Path;
 use std::time::Duration;
 
 use serde_json::Value;
 
+use crate::harness::cluster::new_folder;
+use crate::harness::distribution::Distribution;
 use crate::harness::lab::{Lab, ZOOKEEPER_IDS};
 use crate::harness::tools;
 use crate::harness::zookeeper::ZooKeeper;
@@ -45,13 +49,18 @@ fn is_zookeeper_behind(lab: &Lab, controller: i32) -> Option<bool> {
         .find_map(|line| line.strip_prefix("zookeeper.connect="))?
         .parse()
         .ok()?;
+    is_behind_log(server, "", lab.software(controller), &lab.data(controller))
+}
+
+/// `data` is the directory of a controller.
+pub(crate) fn is_behind_log(server: SocketAddr, chroot: &str, kafka: &Distribution, data: &Path) -> Option<bool> {
     let zookeeper = ZooKeeper {
         server,
         limit: Duration::from_secs(10),
     };
-    for (path, epoch) in epochs_by_znode(lab, controller)? {
+    for (path, epoch) in epochs_by_znode(kafka, data)? {
         if zookeeper
-            .version(&path)
+            .version(&format!("{chroot}{path}"))
             .ok()?
             .is_some_and(|version| i64::from(version) < epoch)
         {
@@ -62,17 +71,12 @@ fn is_zookeeper_behind(lab: &Lab, controller: i32) -> Option<bool> {
 }
 
 /// From the first segment of the metadata log.
-fn epochs_by_znode(lab: &Lab, controller: i32) -> Option<BTreeMap<String, i64>> {
+fn epochs_by_znode(kafka: &Distribution, data: &Path) -> Option<BTreeMap<String, i64>> {
     let segment = "00000000000000000000.log";
     // The decoder's output goes next to the file, and must stay out of the node's directory.
-    let folder = lab.folder().join("epochs");
-    fs::create_dir_all(&folder).expect("a folder");
-    fs::copy(
-        lab.data(controller).join("__cluster_metadata-0").join(segment),
-        folder.join(segment),
-    )
-    .ok()?;
-    let records = tools::dump(lab.software(controller), &folder.join(segment));
+    let folder = new_folder();
+    fs::copy(data.join("__cluster_metadata-0").join(segment), folder.join(segment)).ok()?;
+    let records = tools::dump(kafka, &folder.join(segment));
     fs::remove_dir_all(folder).expect("the folder can be deleted");
 
     let (mut names, mut epochs) = (BTreeMap::new(), BTreeMap::new());

@@ -141,7 +141,7 @@ pub(crate) fn grants(kafka: &Distribution, cluster: &Cluster, line: &str, admin:
 }
 
 /// Kafka's scripts, and the classes that they start.
-fn scripts(kafka: &Distribution) -> [(&'static str, &'static str); 10] {
+pub(crate) fn scripts(kafka: &Distribution) -> [(&'static str, &'static str); 10] {
     let configs = if kafka.minor() == "4.4" {
         "org.apache.kafka.tools.ConfigCommand"
     } else {

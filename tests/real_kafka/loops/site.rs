@@ -1,269 +1,323 @@
-//! Three brokers and three controllers with a producer. `ssh`, `sudo` and `systemctl` are scripts that ask the test.
+//! A cluster on real hosts with a producer, and the shell of its operator.
+
+mod install;
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::os::unix::fs::{PermissionsExt, symlink};
-use std::os::unix::process::CommandExt;
-use std::path::PathBuf;
-use std::process::{Child, Command, Stdio};
-use std::sync::atomic::AtomicBool;
-use std::thread::{scope, sleep};
-use std::time::{Duration, Instant};
+use std::net::SocketAddr;
+use std::process::Child;
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
+use std::thread::scope;
+use std::time::Duration;
+
+use serde_json::Value;
+use support::programs::example;
+use support::secrets;
 
 use crate::KAFKA;
 use crate::harness::distribution::Distribution;
-use crate::harness::lab::Lab;
+use crate::harness::hosts::Hosts;
+use crate::harness::partition_epochs::is_behind_log;
+use crate::harness::polling::{eventually, poll, require};
 use crate::harness::writer::Writer;
-use crate::harness::{ask, binary};
+use crate::harness::{ask, binary, jvm, network};
 use crate::sidecar::EndOnDrop;
 
-use serde_json::Value;
+pub(crate) const BROKERS: [i32; 3] = [1, 2, 3];
+pub(crate) const CONTROLLERS: [i32; 3] = [3001, 3002, 3003];
+/// The host of the operator.
+pub(crate) const OPERATOR: &str = "ops";
+const PATIENCE: Duration = Duration::from_mins(3);
+/// For a whole script.
+const RUN_MAX: Duration = Duration::from_mins(15);
+/// In a secured cluster, the port of the listener without a login.
+const PLAIN_PORT: u16 = 9094;
 
-use support::programs::cache_folder;
-use support::project;
+#[derive(Clone, Copy)]
+pub(crate) struct Layout {
+    pub(crate) zookeepers: u8,
+    pub(crate) controllers: &'static [i32],
+    /// With `SASL_SSL` and ACLs.
+    pub(crate) is_secured: bool,
+}
 
-pub(super) const BROKERS: [i32; 3] = [1, 2, 3];
-pub(super) const CONTROLLERS: [i32; 3] = [3001, 3002, 3003];
-const PATIENCE: Duration = Duration::from_mins(10);
+pub(crate) const USUAL: Layout = Layout {
+    zookeepers: 1,
+    controllers: &CONTROLLERS,
+    is_secured: false,
+};
 
-const PROGRAMS: [(&str, &str); 3] = [
-    (
-        "ssh",
-        r#"[ "$1" = 127.0.0.1 ] && shift || exit
-exec sh -c "$(echo "$*" | sed "s,/usr/share/kraft-check/,,; s,/etc/kafka/[a-z]*,$SITE/${NODE#*/}/server,")""#,
-    ),
-    ("sudo", r#"exec "$@""#),
-    (
-        "systemctl",
-        r#"cd "$SITE/${NODE#*/}" && touch restart && while [ -e restart ]; do sleep 0.1; done"#,
-    ),
-];
+pub(crate) const ONE_CONTROLLER: Layout = Layout {
+    controllers: &[3001],
+    ..USUAL
+};
 
-pub(super) struct Site {
-    pub(super) lab: Lab,
-    pub(super) voters: String,
-    restarts: Vec<i32>,
+impl Layout {
+    pub(crate) fn nodes(self) -> Vec<i32> {
+        [&BROKERS, self.controllers].concat()
+    }
+
+    /// `b4` is for a new broker.
+    fn hosts(self) -> Vec<String> {
+        let zookeepers = (1..=self.zookeepers).map(|number| format!("zk{number}"));
+        let nodes = self.nodes().into_iter().chain([4]).map(host);
+        nodes.chain(zookeepers).chain([OPERATOR.to_owned()]).collect()
+    }
+}
+
+pub(crate) struct Site {
+    pub(crate) hosts: Hosts,
+    pub(crate) layout: Layout,
 }
 
 impl Site {
-    /// No write may fail, and no record may be lost.
-    pub(super) fn with_producer(work: impl FnOnce(&mut Self)) {
-        let mut site = Self::start();
-        let writer = Writer::new(BTreeMap::from(BROKERS.map(|id| (id, site.lab.broker(id)))));
-        let has_ended = AtomicBool::new(false);
-        let written = scope(|scope| {
-            let end = EndOnDrop(&has_ended);
-            let load = scope.spawn(|| writer.write_until(&has_ended));
-            work(&mut site);
-            site.lab.until("health", 0);
-            drop(end);
-            load.join().expect("no panic")
+    /// Starts the brokers on ZooKeeper, and the controllers. During `work`, no write may fail, no record may be lost,
+    /// no two nodes may be down together, and every file must keep its owner, its mode and its link.
+    pub(crate) fn with_producer(layout: Layout, work: impl FnOnce(&Self)) {
+        network::isolated(&[KAFKA], || {
+            let hosts = Hosts::boot(&layout.hosts(), &Distribution::fetch(KAFKA));
+            let site = Self { hosts, layout };
+            site.install();
+            let owners = site.owners();
+            let writer = Writer::new(BTreeMap::from(BROKERS.map(|id| (id, site.broker(id)))));
+            let has_ended = AtomicBool::new(false);
+            let written = scope(|scope| {
+                let end = EndOnDrop(&has_ended);
+                let load = scope.spawn(|| writer.write_until(&has_ended));
+                work(&site);
+                site.until("health", 0);
+                drop(end);
+                load.join().expect("no panic")
+            });
+            let records: usize = written.acknowledged.values().map(Vec::len).sum();
+            println!("{records} records, slowest write {:.1?}", written.slowest);
+            assert!(records > 100);
+            assert_eq!((writer.take_failures(), writer.count_lost(&written)), (Vec::new(), 0));
+            assert_eq!(fs::read_to_string(site.hosts.shared("overlaps")).ok(), None);
+            assert_eq!(site.owners(), owners);
         });
-        let records: usize = written.acknowledged.values().map(Vec::len).sum();
-        println!("{records} records, slowest write {:.1?}", written.slowest);
-        assert!(records > 100);
-        assert_eq!((writer.take_failures(), writer.count_lost(&written)), (Vec::new(), 0));
     }
 
-    fn start() -> Self {
-        let mut lab = Lab::on_zookeeper(&Distribution::fetch(KAFKA), 1, &BROKERS, "");
-        lab.create_topics(&[(
-            "orders".to_owned(),
-            vec![vec![1, 2, 3], vec![2, 3, 1], vec![3, 1, 2]],
-            Some(2),
-        )]);
-        for id in CONTROLLERS {
-            let address = lab.ports.take_local();
-            lab.add_host(id, None, Some(address), "");
+    fn on_each_node(&self, command: impl Fn(&str) -> String) -> Vec<String> {
+        let nodes = self.layout.nodes().into_iter();
+        nodes
+            .map(|id| self.hosts.as_root(&host(id), &command(file(id))))
+            .collect()
+    }
+
+    fn owners(&self) -> Vec<String> {
+        self.on_each_node(|file| format!("stat -c '%n %U %G %a' $(realpath {file})"))
+    }
+
+    /// A checksum of each properties file, and of each copy that our scripts leave. Ansible also copies a file whose
+    /// replacement it refuses.
+    pub(crate) fn files(&self) -> Vec<String> {
+        self.on_each_node(|file| format!("sha256sum $(realpath {file})* | grep -Ev '[.]lock$|~$'"))
+    }
+
+    /// Tells the referee of restarts which controllers must be running, in addition to the brokers.
+    pub(crate) fn expect_running(&self, controllers: &[i32]) {
+        let brokers = BROKERS.map(|id| format!("{}/9092", host(id)));
+        let controllers = controllers.iter().map(|id| format!("{}/9093", host(*id)));
+        let addresses: Vec<String> = controllers.chain(brokers).collect();
+        fs::write(self.hosts.shared("nodes"), addresses.join("\n")).expect("a file");
+    }
+
+    fn broker(&self, id: i32) -> SocketAddr {
+        let port = if self.layout.is_secured { PLAIN_PORT } else { 9092 };
+        (self.hosts.address(&host(id)), port).into()
+    }
+
+    /// Whether every broker reports all replicas as in sync.
+    pub(crate) fn is_in_sync(&self) -> bool {
+        BROKERS.into_iter().all(|id| {
+            ask::metadata(self.broker(id))
+                .is_ok_and(|it| ask::partitions(&it).map(|it| it.isr_nodes.len()).eq([BROKERS.len(); 3]))
+        })
+    }
+
+    pub(crate) fn systemctl(&self, verb: &str, id: i32) {
+        self.hosts.as_root(&host(id), &format!("systemctl {verb} kafka"));
+    }
+
+    pub(crate) fn ask_on(&self, name: &str, question: &str) -> Value {
+        let command = format!("kraft-check {question} --cluster production -o json");
+        let output = binary::output(&mut self.hosts.shell("root", name, &command));
+        serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{question}: {output:?}"))
+    }
+
+    /// Asks until the answer has this exit code.
+    pub(crate) fn until(&self, question: &str, code: i32) -> Value {
+        self.until_on(OPERATOR, question, code)
+    }
+
+    fn until_on(&self, name: &str, question: &str, code: i32) -> Value {
+        eventually(PATIENCE, || {
+            let answer = self.ask_on(name, question);
+            require(answer["exit_code"] == code, || format!("{question}: {answer:#}")).map(|()| answer)
+        })
+    }
+
+    pub(crate) fn run_commands(&self, name: &str, action: &Value) {
+        for command in action["commands"].as_array().expect("a list") {
+            self.hosts.as_root(name, command.as_str().expect("a command"));
         }
-        let voters = CONTROLLERS.map(|id| format!("{id}@{}", lab.controller(id))).join(",");
-        let mut site = Self {
-            lab,
-            voters,
-            restarts: Vec::new(),
-        };
-        site.install();
-        for id in [3002, 3001, 3003] {
-            let lines = site.path("lines");
-            // A busy machine must not move the leader.
-            let patient = "controller.quorum.fetch.timeout.ms=8000";
-            fs::write(&lines, format!("log.dirs={}\n{patient}\n", site.lab.data(id).display())).expect("a file");
-            let files = format!(
-                "--server-properties {} -o properties={}",
-                lines.display(),
-                site.lab.file(id).display()
-            );
-            let answer = site.until(&format!("gate quorum-provisioned {id} {files}"), 0);
-            site.lab.run_commands(id, &answer["next_actions"][0]);
-            site.lab.start(id);
-        }
-        site.until("stage quorum-provisioned", 0);
-        site
     }
 
-    fn install(&self) {
-        fs::create_dir_all(self.path("ansible_collections/kraft_check")).expect("a folder");
-        symlink(
-            project("packaging/ansible"),
-            self.path("ansible_collections/kraft_check/migration"),
-        )
-        .expect("a link");
-        for name in ["roll.yml", "template.yml", "server.properties.j2"] {
-            fs::copy(project("docs/recipes").join(name), self.path(name)).expect("a recipe");
-        }
-        for (name, script) in PROGRAMS {
-            fs::write(self.path(name), format!("#!/bin/sh\n{script}\n")).expect("a script");
-            fs::set_permissions(self.path(name), fs::Permissions::from_mode(0o755)).expect("a program");
-        }
-        let config = format!(
-            "[clusters.production]\nbootstrap-server = {:?}\nbootstrap-controller = {:?}\nexpect-brokers = '1-3'",
-            BROKERS.map(|id| self.lab.broker(id).to_string()),
-            self.voters,
-        );
-        fs::write(self.path("config.toml"), config).expect("a file");
-    }
-
-    pub(super) fn path(&self, name: &str) -> PathBuf {
-        self.lab.folder().join(name)
-    }
-
-    pub(super) fn ask(&self, question: &str) -> Value {
-        self.lab.ask(&self.with_nodes(question))
-    }
-
-    pub(super) fn until(&self, question: &str, code: i32) -> Value {
-        self.lab.until(&self.with_nodes(question), code)
-    }
-
-    fn with_nodes(&self, question: &str) -> String {
-        format!("{question} --expect-brokers 1-3 -C {}", self.voters)
+    /// Whether a partition has a lower epoch in ZooKeeper than in the metadata log, judged without kraft-check.
+    pub(crate) fn is_zookeeper_behind(&self) -> Option<bool> {
+        let zookeeper = (self.hosts.address("zk1"), 2181).into();
+        let data = self.hosts.data("c1").join("data");
+        is_behind_log(zookeeper, install::CHROOT, &Distribution::fetch(KAFKA), &data)
     }
 
     /// A loop in the order of the ids would stall.
-    pub(super) fn put_leader_in_the_middle(&mut self) {
+    pub(crate) fn put_leader_in_the_middle(&self) {
         for _ in 0..20 {
             let answer = self.until("health", 0);
-            let leader = answer["nodes"]
-                .as_array()
-                .expect("nodes")
-                .iter()
-                .find(|it| it["role"] == "leader");
-            let Some(other) = [3001, 3003]
-                .into_iter()
-                .find(|id| leader.expect("a leader")["node"] == name(*id))
-            else {
+            let mut nodes = answer["nodes"].as_array().expect("nodes").iter();
+            let leader = nodes.find(|it| it["role"] == "leader").expect("a leader");
+            let Some(other) = [3001, 3003].into_iter().find(|id| leader["node"] == name(*id)) else {
                 return;
             };
-            self.lab.stop(&[other]);
-            self.lab.start(other);
+            self.systemctl("restart", other);
         }
         panic!("controller 3002 never leads");
     }
 
-    /// Returns the exit code, and the nodes that have restarted since the last call.
-    pub(super) fn run(&mut self, script: &str) -> (i32, Vec<i32>) {
-        let mut shell = self.spawn(script);
-        self.serve_until(|_| shell.try_wait().expect("a status").is_some());
-        println!("$ {script}\n{}", self.output());
-        (
-            shell.wait().expect("a status").code().expect("no signal"),
-            std::mem::take(&mut self.restarts),
-        )
+    pub(crate) fn run(&self, script: &str) -> Outcome {
+        self.start(script).finish()
     }
 
-    /// Kills the script with all its commands while the second node restarts, and runs it again.
-    pub(super) fn run_with_kill(&mut self, script: &str) -> (i32, Vec<i32>) {
-        let mut shell = self.spawn(script);
-        self.serve_until(|site| {
-            assert!(shell.try_wait().expect("a status").is_none(), "{}", site.output());
-            site.restarts.len() == 1 && !site.requests().is_empty()
-        });
-        let killed = Command::new("sh")
-            .args(["-c", &format!("kill -KILL -{}", shell.id())])
-            .status();
-        assert!(killed.expect("sh starts").success() && !shell.wait().expect("a status").success());
-        self.run(script)
+    pub(crate) fn start(&self, script: &str) -> Run<'_> {
+        self.start_as("sre", OPERATOR, script)
     }
 
-    pub(super) fn output(&self) -> String {
-        fs::read_to_string(self.path("output")).expect("the output")
-    }
-
-    fn spawn(&self, script: &str) -> Child {
-        let own = [
-            self.path(""),
-            binary::folder(),
-            project("docs/recipes"),
-            cache_folder().join("python/bin"),
-        ];
-        let path = std::env::var_os("PATH").expect("PATH");
-        let output = File::create(self.path("output")).expect("a file");
-        Command::new("sh")
-            .args(["-c", script])
-            .current_dir(self.path(""))
-            .env(
-                "PATH",
-                std::env::join_paths(own.into_iter().chain(std::env::split_paths(&path))).expect("a list"),
-            )
-            .envs(["SITE", "ANSIBLE_COLLECTIONS_PATH"].map(|name| (name, self.lab.folder())))
-            .env("KRAFT_CHECK_CONFIG", self.path("config.toml"))
-            .env("LC_ALL", "C.UTF-8")
-            .stdin(Stdio::null())
-            .stderr(output.try_clone().expect("a descriptor"))
-            .stdout(output)
-            .process_group(0)
-            .spawn()
-            .expect("sh starts")
-    }
-
-    fn requests(&self) -> Vec<i32> {
-        BROKERS
-            .into_iter()
-            .chain(CONTROLLERS)
-            .filter(|id| self.path(&format!("{id}/restart")).exists())
-            .collect()
-    }
-
-    fn serve_until(&mut self, mut is_over: impl FnMut(&Self) -> bool) {
-        let began = Instant::now();
-        loop {
-            let request = self.requests().first().copied();
-            if is_over(self) {
-                return;
-            }
-            assert!(
-                began.elapsed() < PATIENCE,
-                "after {:?}: {}",
-                self.restarts,
-                self.output()
-            );
-            if let Some(id) = request {
-                self.restart(id);
-            }
-            sleep(Duration::from_millis(50));
+    /// The shell has the setup of the manual.
+    pub(crate) fn start_as(&self, user: &str, host: &str, script: &str) -> Run<'_> {
+        static NUMBER: AtomicU32 = AtomicU32::new(1);
+        let name = format!("run-{}", NUMBER.fetch_add(1, Ordering::Relaxed));
+        let setup = example("docs/loop.md", "## Setup", "sh");
+        // Like an interactive shell, it survives the signals for its commands.
+        let whole = format!("echo $$ >/srv/share/{name}.pid; trap : INT TERM\n{setup}{script}");
+        let output = File::create(self.hosts.shared(&name)).expect("a file");
+        let mut shell = self.hosts.shell(user, host, &whole);
+        shell.stderr(output.try_clone().expect("a descriptor")).stdout(output);
+        println!("{user}@{host}$ {script}");
+        Run {
+            site: self,
+            earlier_restarts: self.hosts.restarts().len(),
+            shell: jvm::launch(shell).expect("the shell starts"),
+            host: host.to_owned(),
+            name,
         }
-    }
-
-    fn restart(&mut self, id: i32) {
-        for other in BROKERS
-            .into_iter()
-            .chain(CONTROLLERS)
-            .filter(|other| self.lab.is_running(*other))
-        {
-            let (broker, controller) = self.lab.listeners(other);
-            assert!(
-                ask::api_versions(broker.or(controller).expect("an address")).is_ok(),
-                "{other} and {id} are down"
-            );
-        }
-        self.lab.stop(&[id]);
-        assert_eq!(self.requests(), [id], "two nodes restart together");
-        self.lab.start(id);
-        self.restarts.push(id);
-        fs::remove_file(self.path(&format!("{id}/restart"))).expect("the request");
     }
 }
 
-pub(super) fn name(id: i32) -> String {
-    format!("{}/{id}", if BROKERS.contains(&id) { "broker" } else { "controller" })
+/// A script that is running.
+pub(crate) struct Run<'a> {
+    site: &'a Site,
+    shell: Child,
+    host: String,
+    name: String,
+    earlier_restarts: usize,
+}
+
+pub(crate) struct Outcome {
+    /// `None` after SIGKILL.
+    pub(crate) code: Option<i32>,
+    pub(crate) output: String,
+    /// The nodes that have restarted during the script, in their order.
+    pub(crate) restarts: Vec<i32>,
+}
+
+impl Run<'_> {
+    fn output(&self) -> String {
+        fs::read_to_string(self.site.hosts.shared(&self.name)).expect("the output")
+    }
+
+    fn restarts(&self) -> Vec<i32> {
+        let (journal, nodes) = (self.site.hosts.restarts(), self.site.layout.nodes());
+        let names = journal.iter().skip(self.earlier_restarts).map(|(name, _)| name);
+        names
+            .map(|name| *nodes.iter().find(|id| host(**id) == *name).expect("a node"))
+            .collect()
+    }
+
+    fn wait_for(&mut self, goal: &str, is_reached: impl Fn(&Self) -> bool) {
+        let _ = poll(RUN_MAX, Duration::from_millis(20), || {
+            let has_ended = self.shell.try_wait().expect("a status").is_some();
+            require(has_ended || is_reached(self), String::new)
+        });
+        assert!(is_reached(self), "no {goal} in:\n{}", self.output());
+    }
+
+    pub(crate) fn await_text(&mut self, text: &str) {
+        self.wait_for(text, |run| run.output().contains(text));
+    }
+
+    pub(crate) fn await_restarts(&mut self, count: usize) {
+        self.wait_for("restart", |run| run.restarts().len() >= count);
+    }
+
+    /// Signals the whole process group, as Ctrl-C does.
+    pub(crate) fn signal(&self, signal: &str) {
+        let kill = format!("kill -{signal} -$(cat /srv/share/{}.pid)", self.name);
+        self.site.hosts.as_root(&self.host, &kill);
+    }
+
+    pub(crate) fn finish(mut self) -> Outcome {
+        let status = eventually(RUN_MAX, || {
+            self.shell.try_wait().expect("a status").ok_or_else(|| self.output())
+        });
+        let output = self.output();
+        println!("{output}");
+        secrets::search("the output of the script", output.as_bytes());
+        Outcome {
+            code: status.code(),
+            output,
+            restarts: self.restarts(),
+        }
+    }
+}
+
+impl Outcome {
+    #[track_caller]
+    pub(crate) fn ended(&self, code: i32, restarts: &[i32]) -> &Self {
+        assert_eq!((self.code, self.restarts.as_slice()), (Some(code), restarts));
+        self
+    }
+
+    #[track_caller]
+    pub(crate) fn printed(&self, text: &str) -> &Self {
+        assert!(self.output.contains(text), "the output above lacks: {text}");
+        self
+    }
+
+    #[track_caller]
+    pub(crate) fn concluded(&self, text: &str) -> &Self {
+        let last = self.output.lines().last().unwrap_or_default();
+        assert!(last.contains(text), "the last line above lacks: {text}");
+        self
+    }
+}
+
+fn is_controller(id: i32) -> bool {
+    CONTROLLERS.contains(&id)
+}
+
+pub(crate) fn name(id: i32) -> String {
+    format!("{}/{id}", if is_controller(id) { "controller" } else { "broker" })
+}
+
+pub(crate) fn host(id: i32) -> String {
+    format!("{}{}", if is_controller(id) { 'c' } else { 'b' }, id % 1000)
+}
+
+pub(crate) fn file(id: i32) -> &'static str {
+    if is_controller(id) {
+        "/etc/kafka/controller.properties"
+    } else {
+        "/etc/kafka/server.properties"
+    }
 }

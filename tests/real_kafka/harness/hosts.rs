@@ -1,0 +1,242 @@
+//! Hosts with Debian's sshd and sudo, separate users, Kafka's scripts and the files of our package.
+//!
+//! Each host has its own network, processes, `/etc`, `/usr`, `/var` and `/tmp`, so no user, key or rule for sudo
+//! reaches the machine. Only systemd is a model. The users are `sre` and `deputy`, who can log in on every host,
+//! `kafka` and `nagios`. All hosts share `/srv/share`. Needs root, inside [`network::isolated`].
+
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+use std::net::{Ipv4Addr, TcpStream};
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
+use std::{env, fs, thread};
+
+use support::programs::cache_folder;
+use support::project;
+
+use crate::harness::cluster::new_folder;
+use crate::harness::distribution::Distribution;
+use crate::harness::jvm::{self, Jvm};
+use crate::harness::polling::{eventually, require};
+use crate::harness::{binary, network, tools};
+
+const PATIENCE: Duration = Duration::from_mins(1);
+const PATH: &str = "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+const SERVERS: [(&str, &str); 2] = [
+    ("kafka-server-start.sh", "kafka.Kafka"),
+    (
+        "zookeeper-server-start.sh",
+        "org.apache.zookeeper.server.quorum.QuorumPeerMain",
+    ),
+];
+const LOGGING: &str = "\
+log4j.rootLogger=WARN, stdout
+log4j.appender.stdout=org.apache.log4j.ConsoleAppender
+log4j.appender.stdout.layout=org.apache.log4j.PatternLayout
+log4j.appender.stdout.layout.ConversionPattern=[%d] %p %m (%c)%n
+";
+
+struct Host {
+    address: Ipv4Addr,
+    /// `unshare`, whose end kills every process of the host.
+    parent: Jvm,
+}
+
+pub(crate) struct Hosts {
+    folder: PathBuf,
+    running: BTreeMap<String, Host>,
+}
+
+impl Hosts {
+    pub(crate) fn boot(names: &[String], kafka: &Distribution) -> Self {
+        assert!(network::is_isolated(), "the bridge would change this machine");
+        let packages = cache_folder().join("hosts");
+        assert!(
+            packages.is_dir(),
+            "sshd is missing; install it with: sh tests/install.sh full"
+        );
+        let mut hosts = Self {
+            folder: new_folder(),
+            running: BTreeMap::new(),
+        };
+        let addresses: Vec<(&String, Ipv4Addr)> =
+            names.iter().zip((1..).map(|it| Ipv4Addr::new(10, 77, 0, it))).collect();
+        hosts.build_image(&addresses, kafka);
+        for (name, address) in addresses {
+            let mut unshare = jvm::mortal("unshare");
+            unshare.args([
+                "--net",
+                "--mount",
+                "--uts",
+                "--pid",
+                "--mount-proc",
+                "--kill-child",
+                "sh",
+            ]);
+            unshare
+                .arg(script("boot.sh"))
+                .arg(&hosts.folder)
+                .arg(name)
+                .arg(&packages);
+            let parent = Jvm::start(unshare, &hosts.boot_log(name));
+            hosts.running.insert(name.clone(), Host { address, parent });
+        }
+        for name in names {
+            hosts.connect(name);
+        }
+        hosts
+    }
+
+    fn build_image(&self, addresses: &[(&String, Ipv4Addr)], kafka: &Distribution) {
+        let mut names = "127.0.0.1 localhost\n".to_owned();
+        for (name, address) in addresses {
+            let _ = writeln!(names, "{address} {name}");
+        }
+        self.add_to_image("etc/hosts", &names, 0o644);
+        self.add_to_image("etc/log4j.properties", LOGGING, 0o644);
+        for (name, class) in tools::scripts(kafka).into_iter().chain(SERVERS) {
+            self.add_to_image(&format!("usr/local/bin/{name}"), &start_script(kafka, class), 0o755);
+        }
+        succeed(
+            Command::new("sh")
+                .arg(script("image.sh"))
+                .arg(&self.folder)
+                .arg(binary::path()),
+        );
+    }
+
+    fn add_to_image(&self, path: &str, text: &str, mode: u32) {
+        let file = self.folder.join("image").join(path);
+        fs::create_dir_all(file.parent().expect("a folder")).expect("a folder");
+        fs::write(&file, text).expect("a written file");
+        fs::set_permissions(file, fs::Permissions::from_mode(mode)).expect("a mode");
+    }
+
+    fn connect(&self, name: &str) {
+        let Host { address, parent } = &self.running[name];
+        eventually(PATIENCE, || {
+            let log = fs::read_to_string(self.boot_log(name)).unwrap_or_default();
+            require(log.contains("Server listening"), || {
+                format!("{name} doesn't boot: {log}")
+            })
+        });
+        let cable = format!(
+            "link add to-{name} master hosts up type veth peer name eth0 netns {}",
+            parent.pid()
+        );
+        succeed(Command::new("ip").args(cable.split(' ')));
+        self.as_root(
+            name,
+            &format!("ip address add {address}/24 dev eth0; ip link set eth0 up; ip link set lo up"),
+        );
+        eventually(PATIENCE, || {
+            TcpStream::connect((*address, 22)).map_err(|error| format!("{name}: {error}"))
+        });
+    }
+
+    fn boot_log(&self, name: &str) -> PathBuf {
+        self.folder.join(format!("{name}.log"))
+    }
+
+    pub(crate) fn address(&self, name: &str) -> Ipv4Addr {
+        self.running[name].address
+    }
+
+    /// The path of a file in `/srv/share` for the test.
+    pub(crate) fn shared(&self, name: &str) -> PathBuf {
+        self.folder.join("share").join(name)
+    }
+
+    /// The path of `/var/lib/kafka` for the test.
+    pub(crate) fn data(&self, name: &str) -> PathBuf {
+        self.folder.join(name).join("data")
+    }
+
+    /// A shell of this user, in their home directory. Like on a terminal, it has its own process group.
+    pub(crate) fn shell(&self, user: &str, name: &str, script: &str) -> Command {
+        let pid = self.running[name].parent.pid();
+        let path = format!("PATH={PATH}:{}", cache_folder().join("python/bin").display());
+        let mut shell = jvm::mortal("nsenter");
+        shell.args(["--target", &pid.to_string(), "--net", "--mount", "--uts"]);
+        shell.arg(format!("--pid=/proc/{pid}/ns/pid_for_children"));
+        shell.args([
+            "setsid",
+            "setpriv",
+            "--reuid",
+            user,
+            "--regid",
+            user,
+            "--init-groups",
+            "--reset-env",
+        ]);
+        shell.args(["env", "--default-signal", "LC_ALL=C.UTF-8", &path]);
+        // The home of root can be that of the machine.
+        let directory = if user == "root" { "/tmp" } else { "" };
+        shell.args(["sh", "-c", &format!("umask 022; cd {directory}\n{script}")]);
+        shell
+    }
+
+    /// Every command must succeed. Returns standard output.
+    pub(crate) fn as_root(&self, name: &str, script: &str) -> String {
+        succeed(&mut self.shell("root", name, &format!("set -e\n{script}")))
+    }
+
+    pub(crate) fn write(&self, name: &str, path: &str, text: &str) {
+        let text = shlex::try_quote(text).expect("text");
+        self.as_root(name, &format!("printf %s {text} >{path}"));
+    }
+
+    /// Each `systemctl restart` so far: the host, and the seconds since the epoch.
+    pub(crate) fn restarts(&self) -> Vec<(String, f64)> {
+        let journal = fs::read_to_string(self.shared("journal")).expect("the journal");
+        let entries = journal.lines().filter_map(|line| line.split_once(' '));
+        entries
+            .map(|(name, time)| (name.to_owned(), time.parse().expect("a time")))
+            .collect()
+    }
+}
+
+impl Drop for Hosts {
+    fn drop(&mut self) {
+        self.running.clear();
+        if thread::panicking() {
+            eprintln!("the logs of the hosts are kept: {}", self.folder.display());
+        } else {
+            // The kernel needs a moment to end the processes.
+            eventually(PATIENCE, || {
+                fs::remove_dir_all(&self.folder).map_err(|error| error.to_string())
+            });
+        }
+    }
+}
+
+fn script(name: &str) -> PathBuf {
+    project("tests/real_kafka/harness/hosts").join(name)
+}
+
+/// Stands for one of the scripts in Kafka's `bin`, which Maven doesn't have.
+fn start_script(kafka: &Distribution, class: &str) -> String {
+    let command = kafka.java(256);
+    let options = command.get_args().skip_while(|word| *word != "java").skip(1);
+    let options = shlex::try_join(options.map(|word| word.to_str().expect("text"))).expect("plain words");
+    format!(
+        "#!/bin/sh\nexec {} {options} -Dlog4j.configuration=file:/etc/log4j.properties -cp '{}' {class} \"$@\"\n",
+        java().display(),
+        kafka.class_path().display()
+    )
+}
+
+/// The class archive only fits the JVM that has made it.
+fn java() -> PathBuf {
+    let path = env::var_os("PATH").expect("PATH");
+    let mut candidates = env::split_paths(&path).map(|folder| folder.join("java"));
+    candidates.find(|it| Path::is_file(it)).expect("Java")
+}
+
+fn succeed(command: &mut Command) -> String {
+    let output = command.output().expect("the program starts");
+    assert!(output.status.success(), "{output:?}");
+    String::from_utf8(output.stdout).expect("text")
+}
