@@ -1,4 +1,4 @@
-//! Verdicts, texts and documents in files that people review. `cargo quick` updates them.
+//! Verdicts, texts and documents in files that people review. `cargo update-reviewed` updates them.
 
 mod explained;
 mod matrix;
@@ -21,7 +21,7 @@ pub(crate) fn hold(name: &str, found: &str) {
         assert_eq!(
             found,
             reviewed,
-            "line {} of {name}: found on the left, reviewed on the right. `cargo quick` updates it",
+            "line {} of {name}: found on the left, reviewed on the right. `cargo update-reviewed` updates it",
             line + 1
         );
     }
