@@ -2,8 +2,9 @@
 # The tests, in three tiers. Each tier first installs what it needs. CONTRIBUTING.md lists their durations.
 #
 #   sh tests/run.sh                 what every change needs
-#   sh tests/run.sh full            what CI runs
-#   sh tests/run.sh release         the rest, which is all slices of tests/slices.txt
+#   sh tests/run.sh full            what CI runs. It needs root
+#   sh tests/run.sh full PART       one part of it: lints, suite, consumers or kafka
+#   sh tests/run.sh release         the rest, which is all slices of tests/slices.txt. It can resume
 #   sh tests/run.sh release NAME    one slice, or several
 #   sh tests/run.sh slices          lists the slices
 set -eu
@@ -38,8 +39,19 @@ slices)
     list_slices
     exit
     ;;
-default | full) [ $# -eq 0 ] || usage_error "only the release tier has slices" ;;
+default) [ $# -eq 0 ] || usage_error "only the release tier has slices" ;;
+full)
+    [ $# -gt 0 ] || set -- lints suite consumers kafka
+    for part; do
+        case $part in
+        lints | suite | consumers) ;;
+        kafka) [ "$(id -u)" = 0 ] || usage_error "the part kafka needs root, for its hosts: sudo -E env PATH=\"\$PATH\" sh tests/run.sh full" ;;
+        *) usage_error "unknown part '$part': use lints, suite, consumers or kafka" ;;
+        esac
+    done
+    ;;
 release)
+    [ $# -gt 0 ] || exec sh tests/release.sh
     for slice; do
         list_slices | grep -Fqx -e "$slice" || usage_error "unknown slice '$slice': sh tests/run.sh slices lists them"
     done
@@ -76,6 +88,20 @@ step() {
     [ "$code" = 0 ] || exit "$code"
 }
 
+# Debian's awk would wait until its buffer is full.
+hide_output_of_passed_tests() {
+    is_hidden=false
+    while IFS= read -r line; do
+        case $line in
+        successes:) is_hidden=true ;;
+        failures:* | 'test result:'*) is_hidden=false ;;
+        esac
+        if [ "$is_hidden" = false ]; then
+            printf '%s\n' "$line"
+        fi
+    done
+}
+
 # `cargo test` that reports how long each test takes, which libtest only does for nightly or with RUSTC_BOOTSTRAP.
 # Programs in the background of a script ignore SIGINT, so signals are reset for the tests that send them.
 # The output is searched for the secrets that the tests use. All of them contain this word. The output of tests that
@@ -86,7 +112,7 @@ run_tests() {
     {
         cargo test --locked --config "target.'cfg(unix)'.runner = ['env', '--default-signal', 'RUSTC_BOOTSTRAP=1']" "$@" \
             -Zunstable-options --report-time --show-output 2>&1 || touch "$failed"
-    } | tee "$log" | awk '/^successes:$/ { hide = 1 } /^(failures:|test result:)/ { hide = 0 } !hide { print; fflush() }'
+    } | tee "$log" | hide_output_of_passed_tests
     sed -n 's/^test \(.*\) \.\.\. .*<\([0-9]*\)\.[0-9]*s>$/\2 \1/p' "$log" |
         awk '$1 >= 10 { printf "%5d  %s\n", $1, $2 }' >>"$scratch/tests"
     if grep -i hushhush "$log"; then
@@ -101,17 +127,6 @@ run_tests() {
     fi
 }
 
-check_format() {
-    step cargo fmt --all --check
-    step cargo fmt --check --manifest-path tests/fuzz/Cargo.toml
-}
-
-check_lints() {
-    step cargo clippy --locked --workspace --all-targets -- -D warnings
-    # --all-targets leaves out the targets with `test = false`.
-    step cargo clippy --locked --workspace --test '*' -- -D warnings
-}
-
 # Includes the tests that plain `cargo test` ignores, because they need more than Rust.
 run_suite() { # arguments of cargo test, --, arguments of the test programs
     set -- "$@" --include-ignored
@@ -123,18 +138,28 @@ run_suite() { # arguments of cargo test, --, arguments of the test programs
 }
 
 run_default() {
-    check_format
-    check_lints
-    RUSTDOCFLAGS='-D warnings' step cargo doc --locked --no-deps --lib
     run_suite --lib --test suite --
     step run_tests --test real_kafka -- --test-threads=2 --include-ignored smallest_migration lost_migration_flags \
         left_over_from_an_earlier created_in_kraft_mode slices::
 }
 
-run_full() {
-    step install_and_build
-    check_format
-    check_lints
+run_full() { # parts
+    if [ $# -gt 1 ]; then
+        step install_and_build
+    else
+        step sh tests/install.sh full
+    fi
+    for part; do
+        "full_$part"
+    done
+}
+
+full_lints() {
+    step cargo fmt --all --check
+    step cargo fmt --check --manifest-path tests/fuzz/Cargo.toml
+    step cargo clippy --locked --workspace --all-targets -- -D warnings
+    # --all-targets leaves out the targets with `test = false`.
+    step cargo clippy --locked --workspace --test '*' -- -D warnings
     # The fuzz targets use the same versions of all crates as the program, and some of their own.
     cp Cargo.lock tests/fuzz/Cargo.lock
     # Clippy doesn't link, so the variable only keeps libFuzzer from being compiled.
@@ -142,16 +167,27 @@ run_full() {
     RUSTDOCFLAGS='-D warnings' step cargo doc --locked --no-deps
     step cargo deny check licenses bans sources
     step report_advisories
+}
+
+full_suite() {
+    export KRAFT_CHECK_TEST_EXHAUSTIVE=1
     run_suite --lib --test suite --
+}
+
+full_consumers() {
     step run_tests --test consumers --
+}
+
+full_kafka() {
     # Two clusters at a time. Alone run those that measure time, or that an election would disturb.
     step run_tests --test real_kafka -- --test-threads=2 --skip waiting:: --skip transients:: --skip fifty_probes
     step run_tests --test real_kafka -- --test-threads=1 waiting:: transients:: fifty_probes
+    step run_tests --test real_kafka -- --ignored settings_reach_the_hosts
 }
 
 # A vulnerability that was published today must not fail a change of today.
 report_advisories() {
-    sh tests/advisories.sh || echo "the release tier fails on these vulnerabilities"
+    sh tests/advisories.sh || echo "only the release tier fails on this"
 }
 
 # For tests/slices.txt.
@@ -161,7 +197,7 @@ tests() { # test program, its arguments
     case $program in
     # So many random cases need optimized code.
     suite) run_suite --release --test suite -- "$@" ;;
-    *) step run_tests --test "$program" -- --test-threads=2 "$@" ;;
+    *) step run_tests --test "$program" -- "--test-threads=${KRAFT_CHECK_TEST_THREADS:-2}" "$@" ;;
     esac
 }
 
@@ -187,8 +223,7 @@ run_slice() { # name
 }
 
 run_release() { # slices
-    # shellcheck disable=SC2046 # the names are words
-    [ $# -gt 0 ] || set -- $(list_slices)
+    export KRAFT_CHECK_TEST_EXHAUSTIVE=1
     for slice; do
         run_slice "$slice"
     done

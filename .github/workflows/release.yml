@@ -43,6 +43,15 @@ jobs:
       - uses: actions/checkout@9c091bb21b7c1c1d1991bb908d89e4e9dddfe3e0 # v7.0.0
         with:
           persist-credentials: false
+      # The packages are built without a cache, in the job publish.
+      - uses: actions/cache/restore@0057852bfaa89a56745cba8c7296529d2fc39830 # v4.3.0
+        with:
+          path: |
+            ~/.cache/kraft-check/jars-*
+            ~/.cargo/bin/cargo-deny
+            ~/.cargo/registry
+            target/debug
+          key: kafka-${{ hashFiles('Cargo.*', 'rust-toolchain.toml', 'tests/install.sh') }}
       # Samba and the installation of packages need root, and so do namespaces on Ubuntu.
       - run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" sh tests/run.sh release "$SLICE"
         env:

@@ -33,9 +33,12 @@ fn every_change_runs_the_ignored_tests_of_the_library_and_the_suite() {
         rest.split_once("\n}\n").expect("the end of the function").0
     };
     assert!(function("run_suite").contains(" --include-ignored"));
-    for tier in ["run_default", "run_full"] {
+    assert!(function("full_suite").contains("export KRAFT_CHECK_TEST_EXHAUSTIVE=1"));
+    for tier in ["run_default", "full_suite"] {
         assert!(
-            function(tier).contains("\n    run_suite --lib --test suite --\n"),
+            function(tier)
+                .lines()
+                .any(|line| line == "    run_suite --lib --test suite --"),
             "{tier}"
         );
     }

@@ -361,6 +361,7 @@ fn filters_for_real_kafka_match_a_test() {
             tests.extend([module, "::\n", &read(&format!("tests/real_kafka/{name}"))]);
         }
     }
+    tests += &read("tests/real_kafka/loops/accidents.rs");
     for document in ["tests/run.sh", "CONTRIBUTING.md"] {
         let text = read(document).replace("\\\n", " ");
         let commands = text
