@@ -22,7 +22,7 @@ use kraft_check::report::action::Action;
 use kraft_check::report::exit::{COMPLETE, DONE, for_report};
 use kraft_check::report::{Assumption, Report};
 use kraft_check::simulator::{Cluster, Fault, FaultTarget};
-use support::random::{cases, seed};
+use support::random::{all_or_some, cases, is_exhaustive, seed};
 use support::simulated::endpoint;
 use support::simulated::limited::{Failure, Hidden, Permission};
 use support::simulated::situations::{
@@ -30,7 +30,6 @@ use support::simulated::situations::{
 };
 
 use crate::harness::gates::{membership, rollback};
-use crate::reviewed::hold;
 use crate::unknown::silent_nodes::SIMILAR;
 
 const NEW_CONTROLLER: NodeId = 3004;
@@ -369,33 +368,43 @@ async fn compare(case: &Case<'_>, questions: &[Question], findings: &Mutex<Findi
     }
 }
 
-/// The reviewed file counts the exceptions, so that no further answer relies on an assumption unnoticed.
+/// How often each kind of question allows more in the fixed cases, for each assumption. A person edits this file, so
+/// that no further answer relies on an assumption unnoticed. The count 0 marks a pair that only random cases reach.
+fn reviewed_exceptions() -> BTreeMap<String, usize> {
+    let text = std::fs::read_to_string(support::project("tests/assumed-answers.txt")).expect("a reviewed file");
+    let entry = |line: &str| {
+        let (kind, count) = line.strip_suffix(')')?.rsplit_once(" (")?;
+        Some((kind.to_owned(), count.parse().ok()?))
+    };
+    text.lines().map(|line| entry(line).expect(line)).collect()
+}
+
 #[test]
 fn what_is_hidden_never_opens_a_gate() {
     let phases = clusters();
-    let cases = [known_cases, hidden_nodes, unlisted_brokers]
-        .into_iter()
-        .flat_map(|cases| cases(&phases));
-    let lines: Vec<String> = compare_all(&cases.collect::<Vec<_>>())
-        .iter()
-        .map(|(kind, count)| format!("{kind} ({count})\n"))
-        .collect();
-    hold("assumed-answers.txt", &lines.concat());
+    let mut cases: Vec<Case<'_>> = all_or_some(known_cases(&phases)).collect();
+    cases.extend(hidden_nodes(&phases).into_iter().chain(unlisted_brokers(&phases)));
+    let (mut assumed, mut reviewed) = (compare_all(&cases), reviewed_exceptions());
+    if is_exhaustive() {
+        reviewed.retain(|_, count| *count > 0);
+        assert_eq!(
+            assumed, reviewed,
+            "found on the left, tests/assumed-answers.txt on the right"
+        );
+    } else {
+        assumed.retain(|kind, count| reviewed.get(kind).is_none_or(|limit| *count > *limit));
+        assert!(
+            assumed.is_empty(),
+            "more than in tests/assumed-answers.txt: {assumed:#?}"
+        );
+    }
 }
 
 #[test]
 fn what_is_hidden_opens_no_gate_after_random_faults() {
-    let reviewed = std::fs::read_to_string(support::project("tests/assumed-answers.txt")).expect("a reviewed file");
-    let mut assumed = compare_all(&random_cases(&clusters()));
-    // These answers allow no step: they report what one node has done, or that nothing is left to do.
-    let is_report = |kind: &str| kind.starts_with("stage") && kind.contains("--only") || kind.contains(", done: ");
-    assumed.retain(|kind, _| {
-        !is_report(kind) && !reviewed.contains(&format!("{}: ", kind.split_once(": ").expect("a question").0))
-    });
-    assert!(
-        assumed.is_empty(),
-        "in the fixed cases, these questions rely on no assumption: {assumed:#?}"
-    );
+    let (mut assumed, reviewed) = (compare_all(&random_cases(&clusters())), reviewed_exceptions());
+    assumed.retain(|kind, _| !reviewed.contains_key(kind));
+    assert!(assumed.is_empty(), "missing in tests/assumed-answers.txt: {assumed:#?}");
 }
 
 /// Running nodes that this host can't query.

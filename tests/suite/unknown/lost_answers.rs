@@ -12,7 +12,7 @@ use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::second_probe::confirmation_delay;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::{Fault, Mode, NodeFault, SharedCluster, Version, phases};
-use support::random::sample;
+use support::random::{all_or_some, sample};
 use support::simulated::{Fate, Simulated, cluster, plan, probe_at};
 
 /// Time that a cluster needs to settle, in milliseconds.
@@ -67,7 +67,8 @@ async fn stages_completed_by_a_lost_response(cluster: &SharedCluster, name: &str
         let (calm, connections) = probe(cluster, &plan, expected, usize::MAX, Fate::Calm).await;
         let cuts = CUT_AFTER.map(Fate::Broken);
         let fates = (0..ANSWERS_MAX).map(Fate::Lost).chain(cuts);
-        for (number, fate) in (0..connections).flat_map(|number| fates.clone().map(move |fate| (number, fate))) {
+        let losses = (0..connections).flat_map(|number| fates.clone().map(move |fate| (number, fate)));
+        for (number, fate) in all_or_some(losses) {
             let (reports, _) = probe(cluster, &plan, expected, number, fate).await;
             for (before, after) in calm.iter().zip(&reports) {
                 if before.verdict != Verdict::Complete && after.verdict == Verdict::Complete {

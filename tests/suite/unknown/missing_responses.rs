@@ -16,7 +16,7 @@ use kraft_check::simulator::{NodeFault, SharedCluster, Version, phases};
 use std::sync::OnceLock;
 
 use proptest::prelude::*;
-use support::random::config;
+use support::random::{all_or_some, config};
 use support::simulated::cluster;
 
 use crate::harness::schema;
@@ -151,7 +151,7 @@ fn snapshots_cover_healthy_unhealthy_and_unknown_clusters() {
 
 #[test]
 fn replayed_health_snapshot_gives_the_same_report() {
-    for (name, snapshot) in snapshots() {
+    for (name, snapshot) in all_or_some(snapshots()) {
         let again = recording::read(&recording::write(snapshot)).expect("a recording");
         let style = Style {
             findings: true,
@@ -181,7 +181,7 @@ fn both(number: usize, only: Option<Subject>, snapshot: &Snapshot) -> Report {
 
 #[test]
 fn stage_with_health_has_the_worse_of_both_verdicts() {
-    for (name, snapshot) in snapshots() {
+    for (name, snapshot) in all_or_some(snapshots()) {
         let health = evaluated(snapshot);
         for (number, stage) in STAGES.iter().enumerate() {
             let alone = evaluate(stage, snapshot);
@@ -218,7 +218,7 @@ fn unhealthy_cluster_gets_no_stage_actions() {
             || (action.id == "earlier-stage-first" && action.explain == HEALTH)
     };
     let mut withheld = 0;
-    for (name, snapshot) in snapshots() {
+    for (name, snapshot) in all_or_some(snapshots()) {
         for (number, stage) in STAGES.iter().enumerate() {
             let (health, together) = (evaluated(snapshot), both(number, None, snapshot));
             let has_advice = !together.actions.is_empty() || !together.problems.is_empty();
@@ -256,7 +256,7 @@ fn unhealthy_cluster_gets_no_stage_actions() {
 fn node_is_complete_only_in_a_healthy_cluster() {
     let migrated = 2;
     let mut held_back = 0;
-    for (name, snapshot) in snapshots() {
+    for (name, snapshot) in all_or_some(snapshots()) {
         let (health, node) = (evaluated(snapshot), Subject::Broker(2));
         let alone = evaluate_with(
             STAGES[migrated],

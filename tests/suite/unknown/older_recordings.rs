@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use kraft_check::probe::snapshot::{Snapshot, recording};
 use serde_json::Value;
-use support::random::sample;
+use support::random::{all_or_some, sample};
 use support::simulated::situations::{Addresses, SITUATIONS, clusters, happen, snapshot};
 
 use crate::unknown::hidden::{Answer, difference, questions};
@@ -48,7 +48,7 @@ fn remove(value: &mut Value, parent: &str, field: &Field) {
 async fn a_field_that_a_recording_lacks_never_opens_a_gate() {
     let (phases, questions) = (clusters(), questions());
     let (mut removed, mut findings) = (BTreeSet::new(), BTreeSet::new());
-    for (phase, faults) in sample(&SITUATIONS) {
+    for (phase, faults) in all_or_some(sample(&SITUATIONS)) {
         let (_, cluster) = phases.iter().find(|(id, _)| id == phase).expect("a phase");
         let complete = snapshot(&happen(faults, cluster), Addresses::All, None)
             .await

@@ -14,7 +14,7 @@ use kraft_check::rules::guards::GUARDS;
 use proptest::prelude::*;
 use proptest::sample::Index;
 use serde_json::Value;
-use support::random::config;
+use support::random::{all_or_some, config};
 use support::recordings::snapshots;
 
 use crate::harness::schema;
@@ -251,7 +251,7 @@ fn problems_advise_deleting_data_only_if_an_action_does() {
 
 #[test]
 fn no_migration_step_is_advised_before_earlier_stages_pass() {
-    for (name, snapshot) in snapshots() {
+    for (name, snapshot) in all_or_some(snapshots()) {
         let reports: Vec<Report> = STAGES.iter().map(|stage| evaluate(stage, snapshot)).collect();
         for (number, report) in reports.iter().enumerate() {
             let too_early = reports.iter().take(number).any(|earlier| !all_checks_pass(earlier));
@@ -287,14 +287,14 @@ fn no_migration_step_is_advised_before_earlier_stages_pass() {
 
 #[test]
 fn all_formats_agree_on_every_recording() {
-    for (name, snapshot) in snapshots() {
+    for (name, snapshot) in all_or_some(snapshots()) {
         judge_and_render(snapshot, name);
     }
 }
 
 #[test]
 fn replayed_recording_gives_the_same_report() {
-    for (name, snapshot) in snapshots() {
+    for (name, snapshot) in all_or_some(snapshots()) {
         let again = recording::read(&recording::write(snapshot)).expect("a recording");
         for stage in STAGES {
             let write = |snapshot: &Snapshot| {

@@ -13,7 +13,7 @@ use kraft_check::questions::migration::status::status;
 use kraft_check::render::{Format, Style, render};
 use kraft_check::report::Verdict;
 use kraft_check::simulator::{Cluster, Fault, FaultTarget, NodeFault, SharedCluster, Version, phases};
-use support::random::sample;
+use support::random::{all_or_some, sample};
 use support::simulated::{BEGIN_MS, Fate, Simulated, content_plan, endpoint, two_probes};
 
 use crate::harness::gates::{gate, rollback};
@@ -226,7 +226,7 @@ async fn silence_never_improves_an_answer() {
         .chain(nodes().map(|node| Silence::Of(node, Fault::Refuse)))
         .collect();
     let (mut number, mut wrong) = (0, Vec::new());
-    for fault in sample(&faults()) {
+    for fault in all_or_some(sample(&faults())) {
         let cluster = faulty_cluster(Version::V3_9, &[*fault]);
         for phase in phases(&BROKERS, &CONTROLLERS) {
             cluster.with(|cluster| {

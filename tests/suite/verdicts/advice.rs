@@ -13,6 +13,7 @@ use kraft_check::render::advice::{Wording, fix_text};
 use kraft_check::report::action::Action;
 use kraft_check::report::{FindingStatus, Report};
 use kraft_check::simulator::Fault;
+use support::random::all_or_some;
 use support::recordings::snapshots;
 use support::simulated::situations::{Addresses, clusters, snapshot};
 
@@ -74,8 +75,7 @@ fn ask_all(name: &str, snapshot: &Snapshot, questions: &[Question]) -> usize {
 #[test]
 fn every_refusal_of_a_recording_has_a_finding_a_problem_and_a_next_step() {
     let questions = questions();
-    let refusals: usize = snapshots()
-        .iter()
+    let refusals: usize = all_or_some(snapshots())
         .map(|(name, snapshot)| ask_all(name, snapshot, &questions))
         .sum();
     assert!(refusals > 1000, "only {refusals} refusals");
@@ -84,7 +84,7 @@ fn every_refusal_of_a_recording_has_a_finding_a_problem_and_a_next_step() {
 #[tokio::test(start_paused = true)]
 async fn every_refusal_of_a_simulation_has_a_finding_a_problem_and_a_next_step() {
     let questions = questions();
-    for (name, cluster) in clusters() {
+    for (name, cluster) in all_or_some(clusters()) {
         let snapshot = snapshot(&cluster, Addresses::All, None).await.expect("a snapshot");
         assert!(ask_all(&name, &snapshot, &questions) > 0, "{name}");
     }

@@ -14,6 +14,17 @@ pub fn sample<T>(all: &[T]) -> impl Iterator<Item = &T> {
     all.iter().step_by(if cases(100) < 100 { 5 } else { 1 })
 }
 
+/// The full tier and the release tier set `KRAFT_CHECK_TEST_EXHAUSTIVE`.
+pub fn is_exhaustive() -> bool {
+    std::env::var_os("KRAFT_CHECK_TEST_EXHAUSTIVE").is_some()
+}
+
+/// All cases if the run [`is_exhaustive`], otherwise every eleventh. A prime number doesn't fall into step with the
+/// nodes or the faults of nested lists.
+pub fn all_or_some<T>(cases: impl IntoIterator<Item = T>) -> impl Iterator<Item = T> {
+    cases.into_iter().step_by(if is_exhaustive() { 1 } else { 11 })
+}
+
 pub fn seed() -> u64 {
     number("KRAFT_CHECK_TEST_SEED").unwrap_or(1)
 }
