@@ -40,6 +40,14 @@ class kafka_node (
     <%= $other_lines %>
     | END
 
+  # Puppet deletes a link before it runs validate_cmd, so a node that waits for its turn would have no file.
+  exec { 'refuse a link':
+    command  => "echo ${properties} is a link. Set properties to its target.; false",
+    onlyif   => "test -L ${properties}",
+    provider => shell,
+    before   => File[$properties],
+  }
+
   # The file notifies no service, because the agents of several hosts can change their files at the same time.
   file { $properties:
     content      => inline_epp($template),

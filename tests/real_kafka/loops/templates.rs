@@ -138,7 +138,8 @@ fn deliver_a_first_file(site: &Site, mut lines: OtherLines) {
 
 /// Returns the command that applies the manifest on the host of the node.
 fn write_manifest(site: &Site, id: i32, stage: &str, lines: &OtherLines) -> &'static str {
-    let on_host = format!("'{}', properties => '{}'", lines[&id], file(id));
+    let target = site.hosts.as_root(&host(id), &format!("realpath {}", file(id)));
+    let on_host = format!("'{}', properties => '{}'", lines[&id], target.trim());
     let node = example("docs/templates.md", "## Puppet", "puppet")
         .replace("broker/2", &name(id))
         .replace("brokers-in-migration", stage)
@@ -166,6 +167,12 @@ fn puppet_agents_take_turns_and_refuse_mistakes() {
     on_path("puppet");
     Site::with_producer(USUAL, |site| {
         let lines = other_lines(site);
+        let apply = write_manifest(site, 2, "brokers-in-migration", &lines);
+        let with_link = format!("sed -i s,/srv/server,/etc/kafka/server, /tmp/site.pp; {apply}");
+        site.start_as("root", "b2", &with_link)
+            .finish()
+            .ended(4, &[])
+            .printed("is a link");
         assert_refused(
             site,
             1,
@@ -180,7 +187,7 @@ fn puppet_agents_take_turns_and_refuse_mistakes() {
             }
             let start_agent = |id: &i32| {
                 let apply = write_manifest(site, *id, stage, &lines);
-                let agent = format!("until kraft-check stage {stage} {id} -q; do {apply}; sleep 5; done");
+                let agent = format!("until kraft-check stage {stage} {id} -q; do {apply}; sleep 15; done");
                 site.start_as("root", &host(*id), &agent)
             };
             // The agent of the last node starts first and ends last, so its outcome has all restarts.
