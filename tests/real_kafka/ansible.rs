@@ -161,6 +161,7 @@ fn playbook(cluster: &Cluster, nodes: &[(i32, PathBuf)], variables: &serde_json:
         "kraft_args": without(&whole(cluster), "--metrics"),
         "kraft_check_executable": binary::path(),
         "kraft_delay": 1,
+        "kraft_soak": "0",
         "kraft_stable_for": "1s",
         "ansible_become": false,
         "ansible_python_interpreter": ansible("python"),
