@@ -78,7 +78,7 @@ impl LogRequest<'_> {
             ));
         }
         let bytes = tail_within(path, self.timeout).map_err(|error| format!("can't read {name}: {error}"))?;
-        let ids = Vec::from_iter(trial.settings.id().into_iter().chain([trial.id]));
+        let ids: Vec<_> = trial.settings.id().into_iter().chain([trial.id]).collect();
         latest_start(&String::from_utf8_lossy(&bytes), &ids, &self.secrets).map_err(|reason| match reason {
             Unusable::UnknownLayout => format!("{name} has no entry in the default layout of Kafka"),
             Unusable::OfOtherNode(id) => format!("{name} is the log of node {id}, so {NAME_ANOTHER}"),

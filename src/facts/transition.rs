@@ -58,7 +58,8 @@ pub(crate) fn describe(view: &ClusterView<'_>, node: Subject) -> String {
         }
         None => "a process holds the lock of its log directory".to_owned(),
     });
-    Vec::from_iter(lock.into_iter().chain(activity(view, node))).join(", and ")
+    let evidence: Vec<_> = lock.into_iter().chain(activity(view, node)).collect();
+    evidence.join(", and ")
 }
 
 /// With seconds, `--watch` and `--wait` would print a new line for each probe.

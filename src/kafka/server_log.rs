@@ -128,7 +128,7 @@ impl<'a> Run<'a> {
             return (None, [signal].into_iter().chain(last).collect());
         }
         let Some((error, before)) = self.error_position().and_then(|it| self.0.get(..=it)?.split_last()) else {
-            let mut context = Vec::from_iter(repeated_complaint(self.0).into_iter().chain(self.0.last()));
+            let mut context: Vec<_> = repeated_complaint(self.0).into_iter().chain(self.0.last()).collect();
             context.dedup_by(|one, other| one.resembles(other));
             return (None, context);
         };

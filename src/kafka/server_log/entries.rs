@@ -213,7 +213,8 @@ fn continued(first: &str, following: &[&str]) -> String {
         .iter()
         .take_while(|line| !is_frame(line) && exception(line).is_none());
     let further = further.take(FURTHER_LINES_MAX).map(|line| without_logger(line.trim()));
-    Vec::from_iter([first].into_iter().chain(further)).join(" ")
+    let parts: Vec<_> = [first].into_iter().chain(further).collect();
+    parts.join(" ")
 }
 
 fn is_frame(line: &str) -> bool {

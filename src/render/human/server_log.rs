@@ -51,7 +51,8 @@ pub(super) fn write(text: &mut Text, log: &ServerLog) {
 fn quote(text: &mut Text, quote: &Quote) {
     let time = quote.time.as_ref().map(|time| format!("[{time}]"));
     let parts = [time.as_deref(), quote.level, Some(&quote.message)];
-    text.literal(MARK, &Vec::from_iter(parts.into_iter().flatten()).join(" "));
+    let parts: Vec<_> = parts.into_iter().flatten().collect();
+    text.literal(MARK, &parts.join(" "));
     for cause in &quote.causes {
         text.literal(MARK, &format!("Caused by: {cause}"));
     }

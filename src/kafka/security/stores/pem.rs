@@ -58,7 +58,6 @@ pub(crate) fn require_key_for_kafka(store: &Store) -> Result<(), StoreError> {
     let text = String::from_utf8_lossy(&store.bytes);
     let Some(key) = first_key(&text) else { return Ok(()) };
     match key.label {
-        "ENCRYPTED PRIVATE KEY" => Ok(()),
         "PRIVATE KEY" if store.key_password.is_some() => Err(StoreError(
             StoreErrorSource::KeyPassword,
             "must be removed, because the private key isn't encrypted".to_owned(),
@@ -70,7 +69,7 @@ pub(crate) fn require_key_for_kafka(store: &Store) -> Result<(), StoreError> {
         {
             Err(unusable("Kafka only loads RSA, DSA and EC keys from PEM"))
         }
-        "PRIVATE KEY" => Ok(()),
+        "PRIVATE KEY" | "ENCRYPTED PRIVATE KEY" => Ok(()),
         _ => Err(unusable(
             "Kafka needs the key as PKCS#8, so convert it with openssl pkcs8 -topk8 -nocrypt -in KEY -out NEW",
         )),
