@@ -18,11 +18,11 @@ fn time_to_the_next_restart() {
     let file = env::var_os("KRAFT_CHECK_FIGURES").expect("sh tests/figures/run.sh sets the variable");
     Site::with_producer(USUAL, |site| {
         set_up_role(site);
-        let roll = |step: &str| format!(r#"ROLL_WATCH=0 roll.sh {step} "$restart""#);
-        site.run(&roll("brokers-in-migration")).ended(0, &BROKERS);
+        let loop_of = |step: &str| format!(r#"ROLL_WATCH=0 roll.sh {step} "$restart""#);
+        site.run(&loop_of("brokers-in-migration")).ended(0, &BROKERS);
         let gate = mean(&[(); 3].map(|()| time_of_gate(site)));
-        let script = mean_gap(site, &roll("brokers-migrated"));
-        site.run(&roll("rollback")).ended(2, &BROKERS);
+        let script = mean_gap(site, &loop_of("brokers-migrated"));
+        site.run(&loop_of("rollback")).ended(2, &BROKERS);
         let role = mean_gap(site, &of_playbook("brokers-migrated"));
         let table = format!(
             "| | seconds | ratio to the row above |\n|---|---:|---:|\n| one gate with its file | {gate:.1} | |\n\

@@ -18,7 +18,7 @@ fn files_of_root_close_the_gate_and_are_named() {
 fn run_printed_chown(bench: &Bench, answer: &Value) {
     let text = answer["next_actions"][0]["text"].as_str().expect("a text");
     let words = text.split(' ').skip_while(|word| *word != "chown").take(4);
-    bench.lab.paste(2, &Vec::from_iter(words).join(" "));
+    bench.lab.paste(2, &words.collect::<Vec<_>>().join(" "));
 }
 
 fn segments_of_root(bench: &mut Bench) {
