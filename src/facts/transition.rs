@@ -13,7 +13,7 @@ use crate::probe::snapshot::{Metrics, MetricsOwner, NodeId};
 /// The process of the node, if kraft-check runs on its host and has its file.
 pub(crate) fn process<'a>(view: &ClusterView<'a>, node: Subject) -> Option<&'a NodeProcess> {
     let trial = view.probe.trial.as_deref().filter(|it| Some(it.id) == node.id())?;
-    trial.host.as_ref()?.process.as_ref()
+    trial.process()
 }
 
 /// What the broker is doing according to its metrics. `None` unless it starts or stops (`BrokerState.java`).

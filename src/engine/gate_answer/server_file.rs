@@ -61,7 +61,7 @@ pub(crate) fn tried_file(view: &ClusterView<'_>, results: &[CheckResult], is_don
             Some(false) => readiness(file),
             None => Readiness::Untried,
         },
-        pid: file.trial.host.as_ref().and_then(|host| host.process.as_ref()?.pid),
+        pid: file.trial.process().and_then(|process| process.pid),
         changes: file.trial.changes.clone(),
     })
 }

@@ -89,10 +89,7 @@ impl ServerProperties {
 
     /// The stores and keytabs that the node reads for this listener.
     pub(crate) fn files_of_listener(&self, settings: &Settings, listener: &str) -> Vec<PathBuf> {
-        let uses_tls = settings
-            .protocol(listener)
-            .is_some_and(|protocol| protocol.ends_with("SSL"));
-        let mut files = if uses_tls {
+        let mut files = if settings.uses_tls(listener) {
             self.of_listener(listener).stores()
         } else {
             Vec::new()

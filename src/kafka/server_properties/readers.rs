@@ -9,6 +9,7 @@ use std::ops::Range;
 use serde::{Deserialize, Serialize};
 
 use crate::kafka::client_properties::java_properties::latin1;
+use crate::text::encoding::BYTE_ORDER_MARK;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, strum::Display)]
 pub(super) enum Reader {
@@ -82,7 +83,7 @@ type Reading<'a> = Option<(Variable, &'a [u8])>;
 
 /// Docker and Compose ignore a byte order mark at the start of the file.
 pub(super) fn without_byte_order_mark(bytes: &[u8]) -> &[u8] {
-    bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes)
+    bytes.strip_prefix(BYTE_ORDER_MARK).unwrap_or(bytes)
 }
 
 pub(super) fn statements(bytes: &[u8], reader: Option<Reader>) -> Vec<Statement> {

@@ -276,6 +276,11 @@ impl Settings {
         self.line(name).is_some_and(|line| line.number != FROM_IMAGE)
     }
 
+    /// Whether a container image has added the setting.
+    pub(crate) fn is_from_image(&self, name: &str) -> bool {
+        self.line(name).is_some_and(|line| line.number == FROM_IMAGE)
+    }
+
     /// Whether the setting has a line that isn't known to be empty.
     pub(crate) fn is_set(&self, name: &str) -> bool {
         self.line(name).is_some_and(|line| line.value.as_deref() != Some(""))

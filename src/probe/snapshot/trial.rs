@@ -230,6 +230,10 @@ pub enum Outcome {
 }
 
 impl Trial {
+    pub(crate) fn process(&self) -> Option<&NodeProcess> {
+        self.host.as_ref()?.process.as_ref()
+    }
+
     pub fn reported(&self, name: &str) -> Option<&ReportedSetting> {
         self.reported
             .result

@@ -185,8 +185,7 @@ pub(crate) fn complete_controller(file: NextFile<'_, '_>, controllers: &[(NodeId
         ),
     );
     // By default, Bitnami's image also enables SCRAM, and then creates SCRAM users in the cluster.
-    if settings.has(MECHANISMS)
-        && !settings.is_explicit(MECHANISMS)
+    if settings.is_from_image(MECHANISMS)
         && let Some(of_brokers) = whole.get(BROKER_MECHANISM).cloned()
     {
         whole.insert(

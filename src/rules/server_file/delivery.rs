@@ -66,8 +66,7 @@ const OTHER_FILES: Signal<u64> = signal("number of other files that the node use
 /// A node that is down has no command line, and must still get its file.
 fn other_file(file: NextFile<'_, '_>) -> Option<Flaw> {
     let installed = file.view.declared.installed_as.as_deref()?;
-    let process = file.trial.host.as_ref().and_then(|host| host.process.as_ref());
-    match process.and_then(|process| process.file.as_deref()) {
+    match file.trial.process().and_then(|process| process.file.as_deref()) {
         Some(used) if used == installed => None,
         Some(used) => Some(Flaw::new(format!("it runs with {used}, not with {installed}"))),
         None if file.trial.is_running => Some(Flaw::new("this host doesn't show its process").doubt()),

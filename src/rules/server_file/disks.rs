@@ -16,7 +16,7 @@ use crate::facts::cluster::cluster_ids;
 use crate::facts::control::all_running_without_flag;
 use crate::facts::subject::Subject;
 use crate::facts::zookeeper::znodes;
-use crate::kafka::server_properties::settings::{FROM_IMAGE, LOG_DIRS, METADATA_DIR, Mode};
+use crate::kafka::server_properties::settings::{LOG_DIRS, METADATA_DIR, Mode};
 use crate::kafka::server_properties::{Meta, Obstacle};
 use crate::probe::snapshot::trial::{Directory, DirectoryContent, DiskUsage, Host};
 use crate::probe::snapshot::{NodeKind, Waiver};
@@ -141,9 +141,7 @@ fn is_move_accepted(file: NextFile<'_, '_>) -> bool {
 
 /// Whether a file of variables leaves `log.dirs` to the image. Each image has another default.
 pub(crate) fn relies_on_image(file: NextFile<'_, '_>) -> bool {
-    file.settings
-        .line(LOG_DIRS)
-        .is_some_and(|line| line.number == FROM_IMAGE)
+    file.settings.is_from_image(LOG_DIRS)
 }
 
 /// The value of `log.dirs` for a written file that would rely on the image. `None` if nothing shows where the data is.

@@ -8,7 +8,7 @@ use crate::kafka::server_properties::derived::secret_files;
 use crate::kafka::server_properties::image::Image;
 use crate::kafka::server_properties::image_choice::Basis;
 use crate::kafka::server_properties::settings::{
-    ADVERTISED_LISTENERS, CONTROLLER_MECHANISM, FROM_IMAGE, KEYSTORE, MIGRATION_FLAG, NODE_ID, VOTERS, ZOOKEEPER,
+    ADVERTISED_LISTENERS, CONTROLLER_MECHANISM, KEYSTORE, MIGRATION_FLAG, NODE_ID, VOTERS, ZOOKEEPER,
 };
 use crate::kafka::server_properties::variables::Container;
 use crate::rules::server_file::other_nodes::of_controllers;
@@ -170,11 +170,7 @@ pub(crate) fn not_tried(file: NextFile<'_, '_>) -> Vec<String> {
             listener.host
         ));
     }
-    if file
-        .settings
-        .line(KEYSTORE)
-        .is_some_and(|line| line.number == FROM_IMAGE)
-    {
+    if file.settings.is_from_image(KEYSTORE) {
         parts.push("the keystore and the truststore that the image needs in /bitnami/kafka/config/certs".to_owned());
     }
     parts

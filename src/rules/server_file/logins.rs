@@ -6,7 +6,7 @@ use crate::facts::mode::running_mode;
 use crate::facts::subject::join;
 use crate::facts::{Signal, signal, unknown};
 use crate::kafka::server_properties::image::Image;
-use crate::kafka::server_properties::settings::{FROM_IMAGE, ListenerLogin, MECHANISMS, Mode, ZOOKEEPER_ACLS};
+use crate::kafka::server_properties::settings::{ListenerLogin, MECHANISMS, Mode, ZOOKEEPER_ACLS};
 use crate::probe::snapshot::ErrorKind;
 use crate::probe::snapshot::trial::Trait;
 use crate::rules::server_file::{Cure, Flaw, NAMES, NextFile, SASL, count_flaws};
@@ -51,10 +51,7 @@ fn default_password(file: NextFile<'_, '_>) -> Vec<Flaw> {
     } else {
         "KAFKA_INTER_BROKER_PASSWORD"
     };
-    let is_derived = file
-        .settings
-        .line(&login.property())
-        .is_some_and(|line| line.number == FROM_IMAGE);
+    let is_derived = file.settings.is_from_image(&login.property());
     let is_new = file.is_new_controller() || running_mode(file.view, file.node) == Some(Mode::Zookeeper);
     if !is_derived || !is_new || container.has_secret(variable) {
         return Vec::new();

@@ -3,6 +3,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use pkcs8::pkcs5::pbes2::PBES2_OID;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs1KeyDer, PrivatePkcs8KeyDer, PrivateSec1KeyDer};
 
 use crate::kafka::security::stores::passwords::{Failure, Rounds, private_key};
@@ -51,7 +52,6 @@ const ALGORITHMS_OF_KAFKA: [&[u8]; 3] = [
     &[0x2a, 0x86, 0x48, 0xce, 0x38, 0x04, 0x01],
     &[0x2a, 0x86, 0x48, 0xce, 0x3d, 0x02, 0x01],
 ];
-const PBES2: &[u8] = &[0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 0x01, 0x05, 0x0d];
 
 /// Fails if Kafka can't load the private key, although [`open`] might (`DefaultSslEngineFactory.PemStore`).
 pub(crate) fn require_key_for_kafka(store: &Store) -> Result<(), StoreError> {
@@ -79,7 +79,7 @@ pub(crate) fn require_key_for_kafka(store: &Store) -> Result<(), StoreError> {
 /// Whether the private key has OpenSSL's default encryption. On Java 17.0.15, Kafka can't decrypt such a key.
 pub(crate) fn has_pbes2_key(store: &Store) -> bool {
     let text = String::from_utf8_lossy(&store.bytes);
-    first_key(&text).and_then(|key| key.algorithm()).as_deref() == Some(PBES2)
+    first_key(&text).and_then(|key| key.algorithm()).as_deref() == Some(PBES2_OID.as_bytes())
 }
 
 fn first_key(text: &str) -> Option<Section<'_>> {
