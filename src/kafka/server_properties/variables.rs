@@ -218,8 +218,10 @@ impl ServerProperties {
     /// Reads a file of variables as the image of the node does. `reported` is from the node itself if it is running,
     /// and otherwise from another broker.
     pub fn for_node(&self, reported: &[ReportedSetting], is_running: bool) -> Result<Self, String> {
-        let file = self.variable_file.clone();
-        Self::parse_as(file.map(|it| it.for_node(reported, is_running)), self.bytes.clone())
+        match self.variable_file.clone() {
+            Some(file) => Self::parse_as(Some(file.for_node(reported, is_running)), self.bytes.clone()),
+            None => Ok(self.clone()),
+        }
     }
 
     /// `None` for a properties file.
