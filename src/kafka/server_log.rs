@@ -123,7 +123,7 @@ impl<'a> Run<'a> {
     fn outcome(self) -> (Option<&'a Entry<'a>>, Vec<&'a Entry<'a>>) {
         let signal = self.0.iter().rfind(|entry| entry.role == Role::Signal);
         if let Some(signal) = signal.filter(|_| !self.is_unfinished_start() && !self.has(Role::Fatal)) {
-            // The node has survived all errors of this run, until it was told to stop.
+            // The node has survived all errors of this run, until a signal stopped it.
             let last = self.0.last().filter(|last| last.role != Role::Signal);
             return (None, [signal].into_iter().chain(last).collect());
         }

@@ -1,7 +1,7 @@
 //! Whether somebody else restarts nodes while a loop runs.
 //!
-//! A gate is no lock: two loops that wait for the same recovery find it open at the same moment. So a loop passes the
-//! snapshot of its previous question, and the nodes that it has restarted since. Any other new process stops it.
+//! A gate isn't a lock: two loops that wait for the same recovery find it open at the same moment. So a loop passes
+//! the snapshot of its previous question, and the nodes that it has restarted since. Any other new process stops it.
 
 use std::collections::BTreeSet;
 

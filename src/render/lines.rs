@@ -1,6 +1,6 @@
-//! The answer for a shell script: one fact on each line, after a word that says what it is.
+//! The answer for a shell script: each line has a key and a value.
 //!
-//! Every value is escaped, so text from a cluster can't begin a line of its own.
+//! Every value is escaped, so text from a cluster can't begin a new line.
 
 use crate::facts::subject::Subject;
 use crate::framework::step::Progress;

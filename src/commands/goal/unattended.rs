@@ -58,7 +58,7 @@ impl Unattended {
     }
 }
 
-/// A template can name a file that doesn't exist yet, whose path then stays as it is.
+/// A template can name a file that doesn't exist yet. Such a path remains unchanged.
 fn without_links(path: &Path) -> String {
     let real = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
     real.display().to_string()

@@ -42,11 +42,11 @@ pub(super) enum Role {
     Start,
     /// The start is complete.
     Ready,
-    /// The process was told to stop.
+    /// The process has received a signal to stop.
     Signal,
     /// systemd reports the end of the process.
     Exit,
-    /// The JVM itself has given up. Such an entry is a run of its own.
+    /// The JVM itself has failed. Such an entry begins a new run.
     JvmFailure,
     Fatal,
     Error,

@@ -1,4 +1,4 @@
-//! Removes secrets from the text of a log: those of the node's file, and whatever stands in the place of one.
+//! Removes secrets from the text of a log: those of the node's file, and values that look like secrets.
 //!
 //! Kafka hides the values of passwords, but its errors about a malformed line quote parts of that line.
 

@@ -126,7 +126,7 @@ impl ServerProperties {
         self.remove_entries(to)?.replace(from, Some(&line))
     }
 
-    /// The lines of the entry with another name. Its quotes and placeholders stay as they are.
+    /// The lines of the entry with another name. Its quotes and placeholders remain unchanged.
     fn with_other_variable(&self, entry: &Entry, old: &str, new: &str) -> Vec<u8> {
         let mut lines = self
             .bytes

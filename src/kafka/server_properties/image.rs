@@ -95,7 +95,7 @@ impl Image {
             .find_map(|(vendor, image)| reference.contains(vendor).then_some(image))
     }
 
-    /// Apache's image doesn't set `log.dirs`, so the volume that it declares stands in.
+    /// Apache's image doesn't set `log.dirs`, so this returns the volume that the image declares.
     pub(crate) fn data_directory(self) -> &'static str {
         if self == Self::Bitnami {
             "/bitnami/kafka/data"
