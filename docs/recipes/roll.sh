@@ -241,6 +241,11 @@ command_has() { # pattern
     esac
 }
 
+# Only with $FLAGS does restart-node.sh talk to this loop.
+calls_host_script() {
+    command_has '*restart-node.sh*FLAGS*'
+}
+
 # Runs COMMAND for one node. Its standard input has the replies of follow_command.
 run_command() { # node, host
     set_result "$1" running
@@ -293,7 +298,8 @@ reply_to_host() { # node, its properties file
 }
 
 record_exit() { # node, host, exit code
-    if [ "$3" = "$TRY_AGAIN" ]; then
+    # Any other command can have restarted Kafka before it returned this code.
+    if [ "$3" = "$TRY_AGAIN" ] && calls_host_script; then
         set_result "$1" postponed
     elif [ "$3" != 0 ]; then
         set_result "$1" failed
@@ -394,7 +400,7 @@ report_cancellation() { # exit code
     result="Cancelled: the loop begins no further restart."
     add_sentence restarted "The restart of" "had begun, and its command has finished."
     add_sentence begun "The restart of" "has begun, and finishes on its host."
-    if ! command_has '*restart-node.sh*FLAGS*'; then
+    if ! calls_host_script; then
         add_sentence running "The command for" "has begun, and can still restart Kafka."
     fi
     add_sentence failed "The command for" "has failed."
@@ -468,7 +474,7 @@ finish_rollback() { # flags
 # ---- The two modes
 
 dry_run() {
-    if ! command_has '*restart-node.sh*FLAGS*'; then
+    if ! calls_host_script; then
         stop "$USAGE" "A dry run needs a command that passes \$FLAGS to restart-node.sh. Another command would restart Kafka."
     fi
     FLAGS="$(flags_for_host | join_with ' ') --dry-run"

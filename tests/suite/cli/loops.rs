@@ -59,6 +59,11 @@ fn loop_stops_at_a_failure_and_resumes() {
     for (script, named, reason) in [
         ("roll.sh finalized true".to_owned(), "", "no soak period is set"),
         (
+            "roll.sh restart 'exit 75'".to_owned(),
+            "3001",
+            "failed: controller/3001",
+        ),
+        (
             "ROLL_RETRIES=1 roll.sh restart true".to_owned(),
             "3001",
             "had no effect: controller/3001",
