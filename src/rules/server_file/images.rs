@@ -4,6 +4,7 @@
 //! Images change, and other images use the same names. So a rule doesn't count if the running node has started against
 //! it, and it is only a doubt for Kafka 4.
 
+use crate::facts::values::BrokerMode;
 use crate::kafka::server_properties::derived::secret_files;
 use crate::kafka::server_properties::image::Image;
 use crate::kafka::server_properties::image_choice::Basis;
@@ -12,7 +13,7 @@ use crate::kafka::server_properties::settings::{
 };
 use crate::kafka::server_properties::variables::Container;
 use crate::rules::server_file::other_nodes::of_controllers;
-use crate::rules::server_file::{Flaw, NextFile};
+use crate::rules::server_file::{Cure, Flaw, NextFile};
 
 type ImageRule = fn(NextFile<'_, '_>, Image) -> Option<Flaw>;
 
@@ -40,7 +41,7 @@ pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
         .iter()
         .filter(|rule| running.is_none_or(|running| rule(running, image).is_none()))
         .filter_map(|rule| rule(file, image))
-        .chain(zookeeper_broker(file, image))
+        .chain(zookeeper_broker(file, container))
         .chain(jvm_options(file, container))
         .map(|flaw| {
             if file.release() < (4, 0) {
@@ -139,10 +140,27 @@ fn missing_secret_file(file: NextFile<'_, '_>, image: Image) -> Option<Flaw> {
 }
 
 /// Apache's image always runs the format command, which refuses the file of a ZooKeeper broker.
-fn zookeeper_broker(file: NextFile<'_, '_>, image: Image) -> Option<Flaw> {
-    let is_refused = image == Image::Apache && !file.settings.mode().is_kraft();
-    is_refused
-        .then(|| Flaw::new("Apache's image can't run a ZooKeeper broker, so use Confluent's, and name it in the file"))
+fn zookeeper_broker(file: NextFile<'_, '_>, container: &Container) -> Option<Flaw> {
+    if file.settings.mode().is_kraft() {
+        return None;
+    }
+    if container.image == Image::Apache {
+        return Some(Flaw::new(
+            "Apache's image can't run a ZooKeeper broker, so use Confluent's, and name it in the file",
+        ));
+    }
+    may_have_apache(file, container).then(|| {
+        Flaw::new("the broker might have Apache's image, which can't run a ZooKeeper broker")
+            .doubt_on_any_host()
+            .cure(Cure::NameImage)
+    })
+}
+
+/// Without a comment, the file of a ZooKeeper broker is read for Confluent's image. A KRaft broker can have either.
+fn may_have_apache(file: NextFile<'_, '_>, container: &Container) -> bool {
+    container.image == Image::Confluent
+        && !matches!(container.basis, Basis::Comment | Basis::CommentAgainstNode)
+        && file.view.mode(file.id()).last() == Some(BrokerMode::Kraft)
 }
 
 fn jvm_options(file: NextFile<'_, '_>, container: &Container) -> Option<Flaw> {

@@ -177,6 +177,29 @@ fn brokers_follow_the_rules_of_their_image() {
 }
 
 #[test]
+fn rollback_of_a_kraft_broker_needs_the_name_of_its_image() {
+    const GATE: &str = "rollback 1 --accept directories-moved,file-fits-step -o properties=new";
+    let held = HeldRehearsal::at("metadata-copied", "--brokers 3");
+    let in_quorum = format!(
+        "{BROKER}KAFKA_CONTROLLER_LISTENER_NAMES=CONTROLLER\n\
+         KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT\n\
+         KAFKA_CONTROLLER_QUORUM_VOTERS=3001@c1:9093,3002@c2:9093,3003@c3:9093\n"
+    );
+    let file = next_file(
+        &held,
+        "brokers-migrated 1 --accept directories-moved",
+        &in_quorum,
+        "Open",
+    );
+
+    let held = HeldRehearsal::at("again-all-on-kraft", "--brokers 3");
+    assert_answer(&held, GATE, &file, 0, "Open");
+    let unnamed = without(&file, "image");
+    assert_answer(&held, GATE, &unnamed, 3, "might have Apache's image");
+    assert_answer(&held, &format!("{GATE} --accept file-is-valid"), &unnamed, 0, "Open");
+}
+
+#[test]
 fn controller_gets_the_version_for_the_format_and_nothing_that_its_image_refuses() {
     const GATE: &str = "quorum-provisioned 3001";
     let held = HeldRehearsal::at("nothing-begun", "--kafka 3.7");
