@@ -49,8 +49,7 @@ pub(crate) fn if_start_fails(nodes: &[Subject], view: &ClusterView<'_>) -> Cauti
             "If its log shows why the node has failed, repair that first.",
         )
     } else {
-        let template =
-            "If a node doesn't come up, run {question} on its host, and read the last error in its server.log.";
+        let template = "If a node doesn't come up, run {question} on its host, which quotes its error.";
         Caution::repair("check-file", template).refers_to(Question::status_of_file())
     };
     caution.when(When::StartFails)
