@@ -24,6 +24,7 @@ pub mod period;
 pub mod phase;
 pub(crate) mod proposal;
 pub mod releases;
+pub(crate) mod retired;
 pub(crate) mod roles;
 pub mod rollback_step;
 pub mod standing;

@@ -38,7 +38,7 @@ pub mod trial;
 pub mod upgrade;
 pub mod zookeeper;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -59,6 +59,8 @@ pub struct Plan {
     /// Bootstrap addresses. Other brokers are discovered through `Metadata`.
     pub brokers: Vec<Address>,
     pub controllers: Vec<Address>,
+    /// `--expect-brokers`. If another broker is registered, even a stage reads the topics, to see whether it is retired.
+    pub expected_brokers: Option<BTreeSet<NodeId>>,
     /// Metrics endpoints with a configured URL.
     pub scrapes: BTreeMap<MetricsOwner, String>,
     /// The metrics URL of all other brokers. It is only used from health depth on, or with `clients`.

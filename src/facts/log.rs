@@ -80,9 +80,12 @@ impl<'a> LeaderLog<'a> {
         self.records.snapshot_end.is_none() && self.records.brokers.is_empty()
     }
 
-    /// Number of registered ZooKeeper brokers, including dead ones.
-    pub(crate) fn migrating_brokers(&self) -> Measurement<u64> {
-        self.count_brokers(|broker| broker.migrating, "RegisterBrokerRecord")
+    /// Number of registered ZooKeeper brokers, including dead ones unless they have left.
+    pub(crate) fn migrating_brokers(&self, has_left: impl Fn(NodeId) -> bool) -> Measurement<u64> {
+        self.count_brokers(
+            |broker| broker.migrating && !has_left(broker.id),
+            "RegisterBrokerRecord",
+        )
     }
 
     /// Number of fenced brokers, except those that have left the migration and no longer use their registration.

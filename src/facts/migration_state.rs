@@ -238,7 +238,7 @@ pub(crate) fn migrating_brokers(view: &ClusterView<'_>) -> SignalResult<u64> {
         {
             measured(0, derived_evidence(leader.node, "the leader's version, Kafka 4"))
         }
-        (Ok(log), _) => Ok(log.migrating_brokers()),
+        (Ok(log), _) => Ok(log.migrating_brokers(|id| view.retired_brokers.contains(&id))),
         (Err(_), Ok(count)) => Ok(count),
         (Err(log), Err(gauge)) => Err(both_sources_failed(*gauge, &log.error)),
     }
@@ -345,7 +345,7 @@ pub fn differing_gauges(view: &ClusterView<'_>) -> Vec<(NodeId, String)> {
         }
     }
     if let (Some(log), Ok(gauge)) = (log, view.leader_gauge(Gauge::MigratingZkBrokerCount)) {
-        let (count, log_count) = (gauge.value, log.migrating_brokers().value);
+        let (count, log_count) = (gauge.value, log.migrating_brokers(|_| false).value);
         if count != log_count {
             let message = format!("MigratingZkBrokerCount is {count}, but {log_count} in the metadata log");
             differences.push((leader.id(), message));

@@ -12,6 +12,7 @@ use crate::facts::log::LeaderLog;
 use crate::facts::memo::PerNode;
 use crate::facts::node::{KnownMode, Life, Standing};
 use crate::facts::proposal::Proposal;
+use crate::facts::retired::find_retired;
 use crate::facts::subject::Subject;
 use crate::facts::truth::Truth;
 use crate::facts::values::{
@@ -37,8 +38,10 @@ pub struct ClusterView<'a> {
     pub(crate) broker_lists: Vec<&'a BrokerList>,
     /// Declared brokers, or else discovered ones.
     pub(crate) expected_brokers: BTreeSet<NodeId>,
-    /// Declared and discovered brokers.
+    /// Declared and discovered brokers, except the retired ones.
     pub(crate) known_brokers: BTreeSet<NodeId>,
+    /// Brokers that have left for good, see [`crate::facts::retired`].
+    pub(crate) retired_brokers: BTreeSet<NodeId>,
     /// Declared controllers, or else the voters and the controllers with a configured address. Other controllers count
     /// only while the voters are unknown, because replaced controllers stay registered.
     pub(crate) expected_controllers: BTreeSet<NodeId>,
@@ -81,6 +84,17 @@ pub(crate) struct Once<'a> {
 
 impl<'a> ClusterView<'a> {
     pub fn new(snapshot: &'a Snapshot, probe: &'a Probe) -> Self {
+        let mut view = Self::with_all_brokers(snapshot, probe);
+        let retired = find_retired(&view);
+        view.known_brokers.retain(|id| !retired.contains(id));
+        view.index.brokers.retain(|id, _| !retired.contains(id));
+        view.retired_brokers = retired;
+        // The facts so far lack the earlier probe, and count the retired brokers.
+        view.once = Once::default();
+        view
+    }
+
+    fn with_all_brokers(snapshot: &'a Snapshot, probe: &'a Probe) -> Self {
         let declared = &snapshot.expected;
         let index = NodeIndex::new(probe);
         let gauges = Gauges::new(probe, &snapshot.metric_names, &index);
@@ -138,6 +152,7 @@ impl<'a> ClusterView<'a> {
                 .chain(responding)
                 .collect(),
             expected_controllers: declared.controllers.clone().unwrap_or(configured),
+            retired_brokers: BTreeSet::new(),
             probe,
             declared,
             index,

@@ -8,16 +8,29 @@ use crate::probe::collector::store_updates;
 use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{Error, Metadata, Node, NodeKind, Response, Role, Topics};
-use crate::probe::{ContentPlan, Nodes, Stopwatch, log_dirs};
+use crate::probe::{ContentPlan, Nodes, Plan, Stopwatch, log_dirs};
 
 /// With the longest names, the response stays below its limit.
 const TOPICS_PER_REQUEST: usize = 1_000;
 
 pub(crate) async fn read_for_stage<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) {
+    if has_unexpected_broker(nodes, &context.plan) {
+        return read_for_health(context, nodes).await;
+    }
     let has_metrics = !context.plan.scrapes.is_empty() || context.plan.controller_metrics_url.is_some();
     let broker = waiting_broker(nodes).or_else(|| witness(nodes).filter(|_| has_metrics));
     let task = broker.map(|node| read_node(Arc::clone(context), node.clone(), None));
     store_updates(context, nodes, task.into_iter().collect()).await;
+}
+
+fn has_unexpected_broker(nodes: &Nodes, plan: &Plan) -> bool {
+    let Some(expected) = &plan.expected_brokers else {
+        return false;
+    };
+    let logs = nodes.values().flat_map(|node| &node.log.result);
+    let registered = logs.flat_map(|log| &log.brokers).map(|broker| broker.id);
+    let configured = plan.brokers.iter().filter_map(|address| address.id);
+    registered.chain(configured).any(|id| !expected.contains(&id))
 }
 
 /// Replaces the topics that an earlier call has read.

@@ -8,3 +8,4 @@ pub mod members;
 pub mod old_metadata;
 pub mod protocol;
 pub mod registration;
+pub mod retired;

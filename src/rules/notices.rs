@@ -19,6 +19,7 @@ use crate::framework::scope::Scope;
 use crate::kafka::releases;
 use crate::probe::snapshot::{Endpoint, ErrorKind, Gauge, Node, NodeId, NodeKind};
 use crate::rules::brokers::registration::NO_REGISTRATION_LEFT;
+use crate::rules::brokers::retired::BROKER_RETIRED;
 use crate::rules::documentation;
 use crate::rules::manual_steps::{
     ADVERTISED, BROKERS, CLUSTER_ID_ON_DISK, KAFKA_VERSION, METRICS, STATE, STATUS, TOPICS,
@@ -36,6 +37,7 @@ pub static NOTICES: &[Notice] = &[
     COMBINED_NODE,
     BROKERS_NOT_ASKED,
     CONTROLLER_REPLACED,
+    BROKER_RETIRED,
     METRICS_NOT_PROVED,
     REGISTRATIONS_DENIED,
     CLUSTER_IDS_DIFFER,

@@ -292,8 +292,8 @@ fn is_registered_in_kraft(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bo
     }
 }
 
-/// Kafka's tool sends the request to any broker. A broker that is already down can't wait for all others, because the
-/// migration waits for it.
+/// Kafka's tool sends the request to any broker. For a broker that is already down, one KRaft broker is enough,
+/// because the command can be repeated.
 const IS_UNREGISTERING_POSSIBLE: Signal<bool> = signal("brokers that accept UnregisterBroker", |view, subject| {
     let id = broker_id(subject)?;
 
@@ -315,16 +315,33 @@ const CAN_UNREGISTER: Check = check(Definition {
     passed: "{node} can be unregistered",
     failed: "{node} can't be unregistered while the other brokers use ZooKeeper",
     unknown: "can't tell whether {node} can be unregistered",
-    because: "Only KRaft brokers accept the command, and the migration waits for a stopped broker that is registered.",
+    because: "Only KRaft brokers accept the command.",
     source: "UnregisterBrokerRequest.json has no listener zkBroker; observed on 3.9.2",
     manual_steps: &[BROKER_APIS],
     remedy: Remedy::new(
         "migrate-brokers-first",
-        "Keep {nodes} running, or start it again. Continue with the migration until the other \
-         brokers run KRaft ({question}), and then ask again.",
+        "Continue with the migration until the other brokers run KRaft ({question}), and then ask again for \
+            {nodes}. A stopped broker without replicas closes no gate if --expect-brokers omits it.",
     )
     .refers_to(|_| Question::status()),
-});
+})
+.unless(awaits_retirement, RETIRE)
+.when(&applies("unless the broker is down and has replicas", |view, node| {
+    let must_be_emptied = view.life(node).seems_stopped() && HAS_REPLICAS.truth(view, node).is_proven();
+    measured(!must_be_emptied, None)
+}));
+
+/// Whether the broker in the question is stopped, but the operator hasn't confirmed that it stays away.
+fn awaits_retirement(view: &ClusterView<'_>) -> bool {
+    let mut leaving = view.proposal.stop.ids().into_iter();
+    leaving.any(|id| view.life(Subject::Broker(id)).seems_stopped() && view.expected_brokers.contains(&id))
+}
+
+const RETIRE: Remedy = Remedy::new(
+    "retire-broker",
+    "List all brokers except {nodes} in --expect-brokers. The migration and the rollback then continue without it. \
+        Ask again once another broker runs KRaft.",
+);
 
 /// Without its registration, the broker is removed or down. Only its replicas show the difference.
 const IS_PRESENT: Signal<bool> = signal(IS_REGISTERED.label, |view, subject| {

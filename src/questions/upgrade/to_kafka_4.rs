@@ -25,6 +25,7 @@ use crate::questions::upgrade::signals::{
 };
 use crate::questions::upgrade::topic_settings::TOPIC_SETTINGS_KNOWN;
 use crate::rules::brokers::members::NO_BROKER_FORGOTTEN;
+use crate::rules::brokers::retired::NO_RETIRED_BROKER;
 use crate::rules::manual_steps::{
     CLUSTER_DEFAULTS, FEATURES, JAVA_VERSION, KAFKA_VERSION, NODE_SETTINGS, STATE, TIMESTAMPS, TOPIC_SETTINGS,
 };
@@ -317,6 +318,7 @@ pub static RAISE_FEATURES: Step = Step {
             remedy: Remedy::new("finish-upgrade", "Upgrade {nodes} first ({question}).")
                 .refers_to(|_| Question::gate("upgrade").about_any("RELEASE")),
         }),
+        NO_RETIRED_BROKER,
         check(Definition {
             id: "no-limiting-controller",
             scope: Quorum,

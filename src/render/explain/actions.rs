@@ -28,10 +28,9 @@ use crate::rules::manual_steps::{
     BROKER_FLAG, BROKERS, CONTROLLER_FLAG, CONTROLLER_ZNODE, NEW_CONFIGURATION, REPLICATION, STATUS, TOPIC_REPLICAS,
     ZOOKEEPER_BROKERS,
 };
-use crate::rules::migration::remedies::ACCEPT_RISK;
-use crate::rules::migration::remedies::{PROVISION_CONTROLLERS, ROLL_BACK};
+use crate::rules::migration::remedies::{ACCEPT_RISK, PROVISION_CONTROLLERS, ROLL_BACK};
 use crate::rules::replicas::rescue::{ELECT_ONLY_REPLICA, RESTORE_REPLICAS, SAVE_COPIES};
-use crate::rules::restarts::outages::{CHOOSE_DIRECTION, FINISH_REMOVAL};
+use crate::rules::restarts::outages::CHOOSE_DIRECTION;
 use crate::rules::restarts::permission::RESTART_IN_ROUNDS;
 use crate::rules::topics::ids::{FIND_FORMER_ID, ID_ON_DISK};
 use crate::rules::zookeeper::sessions::RENEW_TOGETHER;
@@ -42,8 +41,7 @@ const ZOOKEEPER_CLIENTS: &ManualStep = &ManualStep {
 };
 
 /// Actions that no check or safety check advises: their nodes, a command that helps to decide, and their chapter.
-const SIMPLE_ACTIONS: [(Remedy, Scope, &ManualStep, Option<&str>); 27] = [
-    (FINISH_REMOVAL, Scope::KnownBrokers, BROKERS, BROKER_REMOVAL),
+const SIMPLE_ACTIONS: [(Remedy, Scope, &ManualStep, Option<&str>); 26] = [
     (START_CLUSTER, Scope::Nodes, CONTROLLER_ZNODE, RESTARTS),
     (BEGIN_SOAK, Scope::Nodes, REGISTRATIONS, MIGRATION),
     (WAIT_FOR_SOAK, Scope::Nodes, REGISTRATIONS, MIGRATION),

@@ -68,7 +68,9 @@ pub(crate) const NO_FENCED_BROKER: Check = check(Definition {
 
 /// The count comes from the metadata log, or else from the live leader's gauge (Kafka 3.3 and later).
 pub const FENCED_BROKERS: Signal<u64> = signal("FencedBrokerCount", |view, _| match view.log() {
-    Ok(log) => Ok(log.fenced_brokers(|id| uses_plain_zookeeper(view, id).is_proven())),
+    Ok(log) => {
+        Ok(log.fenced_brokers(|id| view.retired_brokers.contains(&id) || uses_plain_zookeeper(view, id).is_proven()))
+    }
     Err(_) => view.leader_gauge(Gauge::FencedBrokerCount),
 });
 

@@ -47,7 +47,8 @@ pub(crate) fn on_removed_brokers(view: &ClusterView<'_>, is_counted: impl Fn(&Pa
         .log()
         .ok()
         .filter(|log| view.phase().is_without_zookeeper() && !log.is_new());
-    let are_all_declared = view.phase() == Phase::OnZookeeper && view.declared.brokers.is_some();
+    let awaits_migration = view.log_shows(|log| log.records.awaits_migration()).is_proven();
+    let are_all_declared = (view.phase() == Phase::OnZookeeper || awaits_migration) && view.declared.brokers.is_some();
     if log.is_none() && !are_all_declared {
         return unknown(
             ErrorKind::NotShown,

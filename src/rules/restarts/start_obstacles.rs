@@ -8,13 +8,16 @@ use crate::facts::releases::{NEWEST_LEVEL_FINALIZED, metadata_version};
 use crate::facts::subject::{Subject, count_nodes, join};
 use crate::facts::values::{BrokerMode, Phase};
 use crate::facts::view::ClusterView;
+use crate::framework::bearing::Bearing;
 use crate::framework::caution::{Caution, When};
 use crate::framework::question::Question;
 use crate::kafka::releases::metadata_version::{level_name, release};
 use crate::kafka::server_properties::settings::Mode;
 use crate::probe::snapshot::{Generation, NodeId};
+use crate::rules::brokers::members::finish_removal;
 use crate::rules::commands::format_storage;
 use crate::rules::replicas::last_copy::{LastCopy, Rescue, held_by, last_copies, rule_out_unseen_copies};
+use crate::rules::replicas::placement::HAS_REPLICAS;
 use crate::rules::server_file::NextFile;
 
 const READ_LOST_DISK: &str = "read-lost-disk";
@@ -34,6 +37,7 @@ pub(crate) fn obstacles(nodes: &[Subject], mode: Option<Mode>, view: &ClusterVie
         cautions.retain(|caution| caution.commands.is_empty());
     }
     cautions.extend(single.and_then(|_| older_release(view)));
+    cautions.extend(single.and_then(|id| lost_host(id, view)));
     // A broker that is down doesn't report its free space.
     let full_disk = Caution::background("check-free-space", "If it exits again, check whether its disk is full.");
     cautions.extend(may_be_full.then(|| full_disk.when(When::StartFails)));
@@ -53,6 +57,22 @@ pub(crate) fn if_start_fails(nodes: &[Subject], view: &ClusterView<'_>) -> Cauti
         Caution::repair("check-file", template).refers_to(Question::status_of_file())
     };
     caution.when(When::StartFails)
+}
+
+/// The way out for a broker that never comes back. Only `--expect-brokers` can suggest that.
+fn lost_host(id: NodeId, view: &ClusterView<'_>) -> Option<Caution> {
+    let broker = Subject::Broker(id);
+    let bearing = if view.expected_brokers.contains(&id) {
+        Bearing::Background
+    } else {
+        Bearing::Repair
+    };
+    let removal = finish_removal("If a broker with another id replaces it, follow {question}.")
+        .refers_to(Question::gate("remove-broker").about_id(Some(broker)));
+    HAS_REPLICAS
+        .truth(view, broker)
+        .is_proven()
+        .then_some(Caution { bearing, ..removal })
 }
 
 /// Whether none of these nodes may start with an empty disk.

@@ -281,6 +281,7 @@ fn listed_brokers(view: &ClusterView<'_>) -> BTreeSet<NodeId> {
         .iter()
         .flat_map(|list| list.iter())
         .map(|(id, _)| *id)
+        .filter(|id| !view.retired_brokers.contains(id))
         .collect()
 }
 
