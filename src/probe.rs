@@ -79,6 +79,8 @@ pub struct Plan {
     pub content: ContentPlan,
     /// At health depth, compares the ids of all topics with ZooKeeper and with the replicas.
     pub topic_ids: bool,
+    /// Tries every ZooKeeper server. One that hangs delays the probe, so gates and waits leave that out.
+    pub ensemble: bool,
     /// Reads the whole configuration of each broker, because any dynamic setting can be lost in a restart.
     pub all_settings: bool,
     /// Reads the partitions of this broker and their sizes, to plan its removal.

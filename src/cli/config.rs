@@ -203,6 +203,7 @@ fn live(args: &ProbeArgs, depth: Depth, timeout: (&str, Duration), settings: &Se
         content: ContentPlan::Never,
         all_settings: false,
         topic_ids: false,
+        ensemble: false,
         expected_brokers: args.expect_brokers.clone(),
         leaving: None,
         alone: false,

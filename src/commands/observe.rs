@@ -118,6 +118,7 @@ pub(super) fn observe_or_load(
             let plan = Plan {
                 registration_time,
                 topic_ids,
+                ensemble: goal.is_none(),
                 content,
                 interruptions: plans_restarts,
                 all_settings: plans_restarts || file.is_some(),

@@ -3,6 +3,7 @@
 //! Opening and closing a session is its only effect.
 
 mod content;
+mod ensemble;
 mod node_hosts;
 mod registrations;
 pub mod session;
@@ -203,12 +204,30 @@ pub(crate) async fn read_after<N: Network>(
     context: &Arc<ProbeContext<N>>,
     target: Option<&Result<Target, Error>>,
 ) -> Response<Znodes> {
-    let stopwatch = Stopwatch::start();
     let target = match target {
         Some(Ok(target)) => target,
-        Some(Err(error)) => return stopwatch.error(error.clone()),
+        Some(Err(error)) => return Stopwatch::start().error(error.clone()),
         None => return Response::default(),
     };
+    let (mut response, failing) = tokio::join!(
+        read_any_server(start, context, target),
+        ensemble::failing_servers(context, target)
+    );
+    if let Ok(znodes) = &mut response.result {
+        znodes.failing_servers = failing
+            .into_iter()
+            .filter(|(server, _)| *server != znodes.server)
+            .collect();
+    }
+    response
+}
+
+async fn read_any_server<N: Network>(
+    start: &Arc<SetOnce<()>>,
+    context: &Arc<ProbeContext<N>>,
+    target: &Target,
+) -> Response<Znodes> {
+    let stopwatch = Stopwatch::start();
     let (mut attempts, turn) = (JoinSet::new(), Arc::new(Semaphore::new(1)));
     for server in target.address.servers.iter().take(SERVERS_MAX).cloned() {
         let (context, target, turn, start) = (
@@ -649,6 +668,7 @@ fn znodes(server: Endpoint, data: Vec<Option<Stored>>) -> Result<Znodes, Error> 
         migration_created,
         broker_sessions: broker_ids.map(|it| it.children_created),
         given_address: None,
+        failing_servers: Vec::new(),
         reassignments: reassignments
             .transpose()?
             .map(|it| it.partitions.into_iter().map(Reassignment::from).collect()),

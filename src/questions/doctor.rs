@@ -23,6 +23,7 @@ use crate::questions::doctor::permissions::{Attempt, LOG, METADATA, PERMISSIONS,
 use crate::report::diagnosis::{Diagnosis, Hop, HopStatus, NodeDiagnosis};
 use crate::rules::security::certificates::CERTIFICATE_EXPIRES;
 use crate::rules::topics::visibility::{TOPICS_SHOWN, missing_topics};
+use crate::rules::zookeeper::availability::ZOOKEEPER_SERVER_FAILS;
 use crate::rules::zookeeper::identity::ZOOKEEPER_HAS_CLUSTER;
 use crate::text::shell;
 
@@ -60,7 +61,11 @@ pub fn examine(snapshot: &Snapshot, access: &ClientSecurity) -> Diagnosis {
         return diagnosis;
     };
     let view = ClusterView::new(snapshot, probe);
-    diagnosis.warnings = find_warnings([&CERTIFICATE_EXPIRES], Occasion::default(), &view);
+    diagnosis.warnings = find_warnings(
+        [&CERTIFICATE_EXPIRES, &ZOOKEEPER_SERVER_FAILS],
+        Occasion::default(),
+        &view,
+    );
     // ACLs apply to the whole cluster, so any broker that responds can be used in the grant commands.
     let broker = view
         .nodes()

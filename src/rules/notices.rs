@@ -27,6 +27,7 @@ use crate::rules::manual_steps::{
 use crate::rules::replicas::disks::DISK_ALMOST_FULL;
 use crate::rules::replicas::throttles::THROTTLE_LEFT;
 use crate::rules::security::certificates::CERTIFICATE_EXPIRES;
+use crate::rules::zookeeper::availability::ZOOKEEPER_SERVER_FAILS;
 use crate::rules::zookeeper::dual_write::{DUAL_WRITE_NOT_CHECKED, DUAL_WRITE_STOPPED};
 use crate::rules::zookeeper::obstacles::UNSTORABLE_METADATA;
 
@@ -44,6 +45,7 @@ pub static NOTICES: &[Notice] = &[
     CLUSTER_NOT_PROVED,
     DUAL_WRITE_NOT_CHECKED,
     DUAL_WRITE_STOPPED,
+    ZOOKEEPER_SERVER_FAILS,
     UNSTORABLE_METADATA,
     RELEASE_UNKNOWN,
     TOPICS_IGNORED,

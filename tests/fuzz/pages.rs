@@ -87,6 +87,7 @@ fn read(text: &str, metric_names: &[MetricName]) -> Vec<Scrape> {
         content: ContentPlan::Never,
         all_settings: false,
         topic_ids: false,
+        ensemble: false,
         expected_brokers: None,
         leaving: None,
         alone: false,

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::kafka::model::Metadata;
 use crate::kafka::model::topics::Reassignment;
 use crate::kafka::response::{Response, Timestamp};
-use crate::kafka::{Endpoint, NodeId};
+use crate::kafka::{Endpoint, Error, NodeId};
 
 /// The znodes of the migration.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -16,6 +16,9 @@ use crate::kafka::{Endpoint, NodeId};
 pub struct Znodes {
     /// The ZooKeeper server that responded.
     pub server: Endpoint,
+    /// The other servers of the ensemble that don't work. Only read with [`crate::probe::Plan::ensemble`].
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub failing_servers: Vec<(Endpoint, Error)>,
     /// From `/cluster/id`. `None` if there is no such znode.
     pub cluster_id: Option<String>,
     /// `None` without an active controller.

@@ -3,14 +3,18 @@
 use crate::facts::brokers::BROKER_ON_ZOOKEEPER;
 use crate::facts::measured;
 use crate::facts::values::BrokerMode;
-use crate::facts::zookeeper::ZOOKEEPER_REFUSES;
+use crate::facts::zookeeper::{ZOOKEEPER_REFUSES, znodes};
+use crate::framework::bearing::Bearing;
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
+use crate::framework::manual_step::ManualStep;
+use crate::framework::notice::{Notice, warn};
 use crate::framework::remedy::{Remedy, RemedyKind};
 use crate::framework::scope::Scope::Cluster;
 use crate::framework::severity::Severity;
 use crate::framework::span::Span;
 use crate::probe::snapshot::NodeId;
+use crate::rules::documentation;
 use crate::rules::manual_steps::ZOOKEEPER_BROKERS;
 
 pub(crate) const ZOOKEEPER_RUNS: Check = check(Definition {
@@ -55,4 +59,29 @@ pub(crate) static BROKER_NEEDS_ZOOKEEPER: Condition = applies("while a broker us
 pub(crate) const ZOOKEEPER_NEEDED: Check = Check {
     when: None,
     ..ZOOKEEPER_RUNS
+};
+
+pub(crate) const ZOOKEEPER_SERVER_FAILS: Notice = Notice {
+    id: "zookeeper-server-fails",
+    bearing: Bearing::Effect,
+    find: |view, _| {
+        let read = znodes(view, "/cluster/id").into_iter();
+        read.flat_map(|(znodes, _)| &znodes.failing_servers)
+            .flat_map(|(server, error)| {
+                warn(format!(
+                    "the ZooKeeper server {server} doesn't respond ({}), although others do. Repair it before \
+                        ZooKeeper loses its majority",
+                    error.message
+                ))
+            })
+            .collect()
+    },
+    meaning: "ZooKeeper works, but one of its servers doesn't respond to this host. If further servers fail, the \
+        brokers get no new partition leaders, and the controllers can stop writing to ZooKeeper.",
+    manual_steps: &[&ManualStep {
+        command: "echo srvr | nc HOST 2181",
+        shows: "A server that works reports its Mode.",
+    }],
+    advice: "Start or restart this server. If it works, check the firewall between this host and the server.",
+    documentation: documentation::MIGRATION,
 };

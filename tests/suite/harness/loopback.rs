@@ -142,6 +142,7 @@ pub(crate) fn probe_at(url: &str, access: ClientSecurity) -> Probe {
         content: ContentPlan::Never,
         all_settings: false,
         topic_ids: false,
+        ensemble: false,
         expected_brokers: None,
         leaving: None,
         alone: false,

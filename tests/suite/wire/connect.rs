@@ -89,6 +89,7 @@ async fn probe_with_pool(network: &Arc<ConnectionPool<TcpNetwork>>, port: u16) -
         interruptions: false,
         all_settings: false,
         topic_ids: false,
+        ensemble: false,
         expected_brokers: None,
         leaving: None,
         clients: false,

@@ -53,6 +53,7 @@ fn snapshot(scrape: &str) -> Snapshot {
         interruptions: false,
         all_settings: false,
         topic_ids: false,
+        ensemble: false,
         expected_brokers: None,
         leaving: None,
         clients: false,

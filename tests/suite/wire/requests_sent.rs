@@ -152,6 +152,7 @@ fn probe_phase(case: &Case) -> (Probe, RequestCounts) {
         interruptions: false,
         all_settings: false,
         topic_ids: false,
+        ensemble: false,
         expected_brokers: None,
         leaving: None,
         clients: false,

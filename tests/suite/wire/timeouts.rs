@@ -28,6 +28,7 @@ fn plan(brokers: Vec<Address>) -> Plan {
         content: ContentPlan::Never,
         all_settings: false,
         topic_ids: false,
+        ensemble: false,
         expected_brokers: None,
         leaving: None,
         alone: false,

@@ -58,6 +58,7 @@ async fn ask(settings: &TlsSettings, port: u16) -> [Response<ApiVersions>; 2] {
         interruptions: false,
         all_settings: false,
         topic_ids: false,
+        ensemble: false,
         expected_brokers: None,
         leaving: None,
         clients: false,

@@ -230,6 +230,7 @@ pub fn plan(brokers: &BTreeSet<NodeId>, controllers: &BTreeSet<NodeId>, with_pag
         content: ContentPlan::Never,
         all_settings: false,
         topic_ids: false,
+        ensemble: false,
         expected_brokers: None,
         leaving: None,
         alone: false,

@@ -510,6 +510,7 @@ fn controllers_without_a_login_for_zookeeper_are_the_cause() {
                 last_write: None,
                 migration_created: None,
                 broker_sessions: None,
+                failing_servers: Vec::new(),
                 given_address: None,
             }));
         }
