@@ -69,6 +69,9 @@ pub struct InputFile {
     pub content: String,
 }
 
+/// ZooKeeper's shell keeps every line in its history, and has 256 MB. The next answer has the remaining writes.
+pub(crate) const WRITES_MAX: usize = 500_000;
+
 /// The standard input of `zookeeper-shell.sh`. It can have millions of lines, so only `-o zookeeper-shell` prints it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Input {

@@ -2,11 +2,8 @@
 
 use std::fmt::Write as _;
 
-use crate::framework::tool_command::Rewrite;
+use crate::framework::tool_command::{Rewrite, WRITES_MAX};
 use crate::report::Report;
-
-/// The shell keeps every line in its history, and has 256 MB. The next answer has the remaining lines.
-const LINES_MAX: usize = 500_000;
 
 /// Each line names the version that it replaces, so the same input changes nothing a second time.
 pub(super) fn input(report: &Report) -> String {
@@ -18,7 +15,7 @@ pub(super) fn input(report: &Report) -> String {
     let rewrites = inputs.flat_map(|input| input.rewrites.iter());
     let writes = rewrites.flat_map(|rewrite| rewrite.versions.clone().map(move |version| (rewrite, version)));
     writes
-        .take(LINES_MAX)
+        .take(WRITES_MAX)
         .fold(String::new(), |mut text, (Rewrite { path, data, .. }, version)| {
             let _ = writeln!(text, "set -v {version} {path} {data}");
             text

@@ -6,6 +6,7 @@ use crate::facts::control::is_controlled_by;
 use crate::facts::values::Control;
 use crate::facts::view::ClusterView;
 use crate::facts::{Measurement, Signal, measured, signal, unknown};
+use crate::framework::caution::Caution;
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
 use crate::framework::question::Question;
@@ -14,7 +15,7 @@ use crate::framework::risk::Risk;
 use crate::framework::scope::Scope::Quorum;
 use crate::framework::severity::Severity;
 use crate::framework::span::{Moment, Span};
-use crate::framework::tool_command::{Input, Rewrite, ToolCommand};
+use crate::framework::tool_command::{Input, Rewrite, ToolCommand, WRITES_MAX};
 use crate::probe::snapshot::content::{OutdatedState, PartitionState, StateZnode};
 use crate::probe::snapshot::{ErrorKind, NodeKind, Waiver};
 use crate::questions::rollback::signals::MISSING_IN_ZOOKEEPER;
@@ -47,7 +48,7 @@ pub(super) const HAS_EPOCHS: Check = check(Definition {
     )
     .on(Targets::Nobody)
     .commands(|view, _| vec![rewrite_command(view)])
-    .cautions(|view, _| Vec::from_iter(zookeeper_login(view))),
+    .cautions(|view, _| what_to_expect(view).into_iter().chain(zookeeper_login(view)).collect()),
 })
 .when(&STATES_COMPARED)
 .never("Don't stop the controllers before that, because these partitions would refuse writes.")
@@ -142,15 +143,37 @@ fn rewrite_command(view: &ClusterView<'_>) -> ToolCommand {
         accepted: view.declared.accepted.clone(),
         ..Question::gate("rollback")
     };
-    let rewrites = confirmed(view)
-        .into_iter()
-        .filter(|it| is_topic_name(&it.topic))
-        .map(rewrite)
-        .collect();
+    let rewrites = rewrites(view).collect();
     ToolCommand {
         input: Some(Box::new(Input { question, rewrites })),
         ..zookeeper_shell(view, &[])
     }
+}
+
+fn what_to_expect(view: &ClusterView<'_>) -> [Caution; 2] {
+    let writes: usize = rewrites(view).map(|rewrite| rewrite.versions.len()).sum();
+    let count = if writes > WRITES_MAX {
+        format!("the first {WRITES_MAX} of {writes} writes")
+    } else if writes == 1 {
+        "1 write".to_owned()
+    } else {
+        format!("{writes} writes")
+    };
+    [
+        Caution::repair("number-of-writes", "The command makes {count}, and shows no progress.").with("count", count),
+        Caution::repair(
+            "harmless-errors",
+            "The error \"version No is not valid\" is harmless: that partition has just changed, and the next answer \
+                has it again.",
+        ),
+    ]
+}
+
+fn rewrites(view: &ClusterView<'_>) -> impl Iterator<Item = Rewrite> {
+    confirmed(view)
+        .into_iter()
+        .filter(|it| is_topic_name(&it.topic))
+        .map(rewrite)
 }
 
 /// Only a write raises the version of a znode, and only by one.
