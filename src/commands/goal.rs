@@ -41,6 +41,7 @@ use crate::questions::{GATES, ask_with, rolling_restart};
 use crate::report::settings::Settings;
 use crate::report::{Report, Verdict, exit};
 use crate::rules::health::HEALTH;
+use crate::rules::migration::formatted_disks::brokers_with_old_disks;
 use crate::rules::restarts::process::brokers_in_rack;
 
 #[derive(Debug, Clone)]
@@ -240,6 +241,7 @@ impl Goal {
         expected.controllers_stopped = self.controllers_stopped;
         expected.without_interruption = self.without_interruption;
         expected.needs_next = self.needs_next;
+        expected.old_disks = self.since.as_deref().and_then(brokers_with_old_disks);
         self.unattended.declare(expected);
     }
 

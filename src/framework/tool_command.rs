@@ -32,6 +32,8 @@ pub enum Tool {
     ZookeeperShell,
     #[strum(serialize = "kraft-check")]
     KraftCheck,
+    #[strum(serialize = "sed")]
+    Sed,
     #[strum(serialize = "sleep")]
     Sleep,
     #[strum(serialize = "sh")]

@@ -105,6 +105,9 @@ pub struct Expected {
     /// `--installed-as`, with all symbolic links resolved.
     #[serde(skip)]
     pub installed_as: Option<String>,
+    /// The brokers in the snapshot of `--since`, except those whose disks were formatted during the migration.
+    #[serde(skip)]
+    pub old_disks: Option<BTreeSet<NodeId>>,
     /// `--own-restarts`.
     #[serde(skip)]
     pub own_restarts: BTreeSet<NodeId>,

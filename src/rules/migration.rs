@@ -3,6 +3,7 @@
 pub mod attempt;
 pub mod connections;
 pub mod flag;
+pub mod formatted_disks;
 pub mod joining;
 pub mod known_defects;
 pub mod remedies;

@@ -2,7 +2,7 @@
 //!
 //! A transaction takes effect at its end, and an aborted transaction has no effect (KIP-868).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
 use crate::kafka::protocol;
@@ -56,6 +56,8 @@ struct Image {
     controllers: BTreeMap<NodeId, ControllerRegistration>,
     /// See [`MetadataLog::last_migrating_registration`].
     last_migrating_registration: Option<i64>,
+    /// See [`MetadataLog::new_disks_in_kraft`].
+    new_disks_in_kraft: BTreeSet<NodeId>,
     topics: u32,
     /// Unless all content is replayed, this has only the items that ZooKeeper can't store.
     content: ContentImage,
@@ -108,6 +110,7 @@ impl Replay {
             topics: Some(image.topics),
             newest_registration: self.newest_registration,
             last_migrating_registration: image.last_migrating_registration,
+            new_disks_in_kraft: image.new_disks_in_kraft.clone(),
             unstorable: image.is_dual_write().then(|| image.content.unstorable()),
             ..MetadataLog::default()
         }
@@ -182,8 +185,15 @@ impl Replay {
                 }
             }
             Record::FeatureLevel { name, level } => image.finalize(name, level),
-            Record::RegisterBroker(broker) => image.register_broker(registration(broker, at)),
+            Record::RegisterBroker(broker) => {
+                let registration = registration(broker, at);
+                if offset.is_some() && image.has_new_disk_in_kraft(&registration) {
+                    image.new_disks_in_kraft.insert(registration.id);
+                }
+                image.register_broker(registration);
+            }
             Record::UnregisterBroker { id, .. } => {
+                image.new_disks_in_kraft.remove(&id);
                 image.memory_bytes -= image.brokers.remove(&id).as_ref().map_or(0, broker_bytes);
             }
             Record::UnregisterController(id) => {
@@ -265,6 +275,17 @@ impl Image {
             broker.fenced = fenced.unwrap_or(broker.fenced);
             broker.in_controlled_shutdown = in_controlled_shutdown.unwrap_or(broker.in_controlled_shutdown);
         }
+    }
+
+    /// Before `metadata.version` 3.7, registrations have no directories, so only a new broker shows.
+    fn has_new_disk_in_kraft(&self, registration: &Registration) -> bool {
+        if registration.migrating || !self.is_dual_write() {
+            return false;
+        }
+        self.brokers.get(&registration.id).is_none_or(|previous| {
+            let known: BTreeSet<&String> = previous.log_dirs.iter().collect();
+            !known.is_empty() && registration.log_dirs.iter().any(|id| !known.contains(id))
+        })
     }
 
     fn register_broker(&mut self, registration: Registration) {

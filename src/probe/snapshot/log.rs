@@ -2,6 +2,7 @@
 //!
 //! Topics, settings and ACLs are in [`crate::probe::snapshot::content`].
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -51,6 +52,10 @@ pub struct MetadataLog {
     /// have no such registration, and in recordings of format 10 and older.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_migrating_registration: Option<i64>,
+    /// The brokers that have registered a new log directory in KRaft mode during the dual write. A snapshot of the log
+    /// hides earlier registrations, so there can be more.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub new_disks_in_kraft: BTreeSet<NodeId>,
     /// The ACLs and subscriptions that ZooKeeper can't store. `None` unless the last state is [`MIGRATION`], and in
     /// older recordings.
     #[serde(default, skip_serializing_if = "Option::is_none")]

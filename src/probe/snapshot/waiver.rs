@@ -54,6 +54,7 @@ pub enum Waiver {
     ControllersStopped,
     ControllersStoppedOnPurpose,
     ZookeeperIsQuiet,
+    NewDiskChecked,
     /// This waiver counts only for the one broker that the question names.
     MayRestart,
 }

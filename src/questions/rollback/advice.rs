@@ -28,6 +28,7 @@ use crate::questions::rollback::signals::{asks_about_start, is_given_up, queue_t
 use crate::report::Verdict;
 use crate::report::action::Action;
 use crate::rules::brokers::members::BROKER_RESPONDS;
+use crate::rules::migration::formatted_disks::unless_disk_was_read;
 use crate::rules::restarts::START_NODE;
 use crate::rules::restarts::permission::MAY_RESTART;
 use crate::rules::restarts::start_obstacles::if_start_fails;
@@ -67,6 +68,10 @@ pub(super) fn actions(query: &GateQuery<'_>) -> Vec<Action> {
         restart
             .cautions
             .extend(view.declared.accepts(Waiver::BrokerAnswers).then(await_restart));
+        let first = restart.nodes.first().and_then(|node| node.id());
+        restart
+            .cautions
+            .extend(first.and_then(|id| unless_disk_was_read(view, id)));
     }
     actions
 }
@@ -171,7 +176,8 @@ fn start_behind_gate(id: NodeId, query: &GateQuery<'_>) -> Option<Action> {
 }
 
 fn start_broker(broker: Subject, query: &GateQuery<'_>) -> Option<Action> {
-    Some(start_as(query.step.start?, broker, query.view()).solving(BROKER_RESPONDS.id))
+    let start = start_as(query.step.start?, broker, query.view()).solving(BROKER_RESPONDS.id);
+    Some(start.with_cautions(unless_disk_was_read(query.view(), broker.id()?)))
 }
 
 const START_WITH_FLAG: Remedy = START_NODE

@@ -10,11 +10,9 @@ use crate::facts::subject::Subject;
 use crate::facts::values::{BrokerMode, Control, ZkMigrationState};
 use crate::facts::view::ClusterView;
 use crate::facts::{broker_id, measured};
-use crate::framework::bearing::Bearing;
 use crate::framework::caution::{Caution, When};
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
-use crate::framework::notice::{Notice, warn};
 use crate::framework::question::Question;
 use crate::framework::remedy::{Pace, Remedy, Targets};
 use crate::framework::risk::Risk;
@@ -31,10 +29,7 @@ use crate::questions::rollback::signals::{
 };
 use crate::rules::brokers::members::BROKER_RESPONDS;
 use crate::rules::conditions::BROKER_ANSWERS;
-use crate::rules::documentation;
-use crate::rules::manual_steps::{
-    BROKER_APIS, BROKER_FLAG, CONTROLLER_ZNODE, DIRECTORY_VERSION, MIGRATION_ZNODE, STATE, STATUS,
-};
+use crate::rules::manual_steps::{BROKER_APIS, BROKER_FLAG, CONTROLLER_ZNODE, MIGRATION_ZNODE, STATE, STATUS};
 use crate::rules::migration::flag::REGISTERED_MIGRATION_FLAG;
 use crate::rules::migration::reversibility::CONTROLLER_KEEPS_FLAG;
 use crate::rules::quorum::leader::LEADER_STAYS;
@@ -348,26 +343,6 @@ pub(super) const BROKER_LEFT_MIGRATION: Check = check(Definition {
     .stops(Pace::InTurn),
 })
 .when(&NOT_GIVEN_UP);
-
-pub(super) const FORMATTED_DIRECTORIES: Notice = Notice {
-    id: "formatted-directories",
-    bearing: Bearing::Background,
-    find: |_, occasion| {
-        let clause = "brokers whose log directories were formatted during the migration need a \
-            manual change before the last restart (kraft-check explain rollback)";
-        if occasion.nodes.is_empty() {
-            warn(clause)
-        } else {
-            Vec::new()
-        }
-    },
-    meaning: "A broker can't return to ZooKeeper if its log directories were formatted during the \
-        migration. Only the disk shows this.",
-    manual_steps: &[DIRECTORY_VERSION],
-    advice: "Before the last restart of such a broker, change version=1 to version=0 and node.id \
-        to broker.id in meta.properties (kraft-check explain rollback).",
-    documentation: documentation::MIGRATION,
-};
 
 /// A controller that doesn't respond can come back and be elected. It has registered its flag in the metadata log.
 pub(super) const CANDIDATE_KEEPS_FLAG: Check = Check {

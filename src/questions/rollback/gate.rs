@@ -15,8 +15,8 @@ use crate::questions::rollback::advice::{START_IN_ROLLBACK, actions, other_actio
 use crate::questions::rollback::checks::{
     ALL_CONTROLLERS_STOPPED, BROKER_CAN_TAKE_OVER, BROKER_IS_BACK, BROKER_IS_NEXT, BROKER_LEFT_KRAFT,
     BROKER_LEFT_MIGRATION, BROKERS_LEFT_KRAFT_TOGETHER, CANDIDATE_KEEPS_FLAG, CONTROLLERS_WORK, DUE_BROKER_MAY_STOP,
-    FORMATTED_DIRECTORIES, JOINS_CONTROLLERS, NO_BROKER_HIDDEN, NO_CONTROLLER_HIDDEN, NOT_GIVEN_UP, ROLLBACK_ALLOWED,
-    STEP_KNOWN, STOPPED_ON_PURPOSE, ZNODES_DELETED, ZOOKEEPER_IS_QUIET,
+    JOINS_CONTROLLERS, NO_BROKER_HIDDEN, NO_CONTROLLER_HIDDEN, NOT_GIVEN_UP, ROLLBACK_ALLOWED, STEP_KNOWN,
+    STOPPED_ON_PURPOSE, ZNODES_DELETED, ZOOKEEPER_IS_QUIET,
 };
 use crate::questions::rollback::comparison::comparison;
 use crate::questions::rollback::losses::{
@@ -32,6 +32,9 @@ use crate::rules::brokers::members::{BROKERS_KNOWN, NO_UNEXPECTED_BROKER};
 use crate::rules::cluster_id::BROKER_IN_EXPECTED_CLUSTER;
 use crate::rules::documentation;
 use crate::rules::migration::flag::BROKER_LOST_MIGRATION_FLAG;
+use crate::rules::migration::formatted_disks::{
+    BROKER_FORMATTED, DISK_FORMAT_NOT_READ, FORMATTED_DIRECTORIES, NEW_DISK_CHECKED,
+};
 use crate::rules::migration::skipped::{QUORUM_WITHOUT_MIGRATION, TOPICS_MIGRATED, is_migration_skipped};
 use crate::rules::migration::takeover::{CONTROLLER_HAS_BROKER_ID, CONTROLLERS_OUTDATED};
 use crate::rules::topics::ids::ZOOKEEPER_HAS_TOPIC_IDS;
@@ -152,7 +155,7 @@ static LEAVE_KRAFT: Step = Step {
         BROKER_IS_BACK,
         DUE_BROKER_MAY_STOP,
     ],
-    notices: &[DELETED_COMES_BACK, FORMATTED_DIRECTORIES],
+    notices: &[DELETED_COMES_BACK, FORMATTED_DIRECTORIES, BROKER_FORMATTED],
     // A broker without the migration flag serves no partition during this rolling restart.
     way_out: Some(WayOut {
         cures: &[CONTROLLER_HAS_BROKER_ID, CONTROLLERS_OUTDATED],
@@ -184,7 +187,7 @@ static LEAVE_KRAFT_TOGETHER: Step = Step {
         NO_UNEXPECTED_BROKER,
         BROKER_IN_EXPECTED_CLUSTER,
     ],
-    notices: &[DELETED_COMES_BACK, FORMATTED_DIRECTORIES],
+    notices: &[DELETED_COMES_BACK, FORMATTED_DIRECTORIES, BROKER_FORMATTED],
     turn: None,
     start: Some(&START_IN_ROLLBACK),
     ..step(
@@ -198,7 +201,9 @@ static START_BROKER: Step = Step {
         ROLLBACK_ALLOWED.when(&JOINS_CONTROLLERS),
         ZOOKEEPER_NEEDED,
         ZOOKEEPER_HAS_CLUSTER,
+        NEW_DISK_CHECKED,
     ],
+    notices: &[DISK_FORMAT_NOT_READ],
     turn: None,
     start: Some(&START_IN_ROLLBACK),
     ..step("start {node}")
@@ -226,7 +231,7 @@ static STOP_CONTROLLERS: Step = Step {
         NO_BROKER_HIDDEN,
         BROKER_IN_EXPECTED_CLUSTER,
     ],
-    notices: &[DELETED_COMES_BACK, FORMATTED_DIRECTORIES],
+    notices: &[DELETED_COMES_BACK, FORMATTED_DIRECTORIES, BROKER_FORMATTED],
     ..step("take step 2 of 4 of the rollback: stop all controllers")
 };
 
@@ -261,7 +266,9 @@ static LEAVE_MIGRATION: Step = Step {
         BROKER_IN_EXPECTED_CLUSTER,
         BROKER_IS_BACK,
         DUE_BROKER_MAY_STOP,
+        NEW_DISK_CHECKED,
     ],
+    notices: &[FORMATTED_DIRECTORIES, DISK_FORMAT_NOT_READ],
     start: Some(&START_IN_ROLLBACK),
     ..step("take the last step of the rollback: restart the brokers without the migration flag")
 };

@@ -16,10 +16,12 @@ use crate::kafka::server_properties::settings::Mode;
 use crate::probe::snapshot::{Generation, NodeId};
 use crate::rules::brokers::members::finish_removal;
 use crate::rules::commands::format_storage;
+use crate::rules::migration::formatted_disks::effect_on_rollback;
 use crate::rules::replicas::last_copy::{LastCopy, Rescue, held_by, last_copies, rule_out_unseen_copies};
 use crate::rules::replicas::placement::HAS_REPLICAS;
 use crate::rules::server_file::NextFile;
 
+const FORMAT_DISK: &str = "format-disk";
 const READ_LOST_DISK: &str = "read-lost-disk";
 
 /// What to beware of when these nodes start. `mode` is `None` if they keep their mode.
@@ -35,6 +37,9 @@ pub(crate) fn obstacles(nodes: &[Subject], mode: Option<Mode>, view: &ClusterVie
         // A ZooKeeper broker can start with an empty directory. A directory that is formatted for KRaft would break the
         // end of a rollback.
         cautions.retain(|caution| caution.commands.is_empty());
+    }
+    if cautions.iter().any(|caution| caution.id == FORMAT_DISK) {
+        cautions.extend(effect_on_rollback(view).map(|caution| caution.when(When::DiskLost)));
     }
     cautions.extend(single.and_then(|_| older_release(view)));
     cautions.extend(single.and_then(|id| lost_host(id, view)));
@@ -197,7 +202,7 @@ fn new_disk(id: NodeId, view: &ClusterView<'_>) -> Option<Caution> {
     }
     let is_only_broker = view.log().is_ok() && view.known_brokers.iter().all(|other| *other == id);
     let format = Caution::requirement(
-        "format-disk",
+        FORMAT_DISK,
         "disk-fits",
         "If a disk was replaced, first run {command}, and chown -R the directory to the user of Kafka.",
     );

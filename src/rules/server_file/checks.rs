@@ -18,6 +18,7 @@ use crate::kafka::server_properties::settings::Mode;
 use crate::probe::snapshot::Waiver;
 use crate::rules::documentation;
 use crate::rules::manual_steps::{DIRECTORY_VERSION, JAAS_FILE, NEW_CONFIGURATION};
+use crate::rules::migration::formatted_disks::restore_old_format;
 use crate::rules::replicas::stray_records::STRAY_RECORDS;
 use crate::rules::server_file::differences::differences;
 use crate::rules::server_file::repairs::repair_of;
@@ -355,8 +356,9 @@ fn repair(view: &ClusterView<'_>, node: Subject, find: FindFlaws) -> ConfigChang
 fn repair_of_disk(file: NextFile<'_, '_>) -> Option<Caution> {
     if disks::needs_old_format(file) {
         let template = "Change version=1 to version=0 and node.id to broker.id in meta.properties \
-            of each directory that was formatted for KRaft. Keep the other lines.";
-        return Some(Caution::repair("restore-old-format", template));
+            of each directory that was formatted for KRaft, with {command}.";
+        let command = restore_old_format(&file.settings.log_directories());
+        return Some(Caution::repair("restore-old-format", template).command(command));
     }
     if file.trial.is_running
         || disks::flaws(file)
