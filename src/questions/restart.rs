@@ -24,7 +24,9 @@ use crate::framework::span::{Moment, Span};
 use crate::framework::step::{Health, Omission, Step};
 use crate::probe::snapshot::{NodeId, Snapshot};
 use crate::report::Report;
+use crate::report::action::Action;
 use crate::rules::brokers::epochs::{CONTROLLER_EPOCH_FITS, CONTROLLER_IS_OBEYED, WITHOUT_QUORUM};
+use crate::rules::brokers::first_start::{START_NEW_BROKER, is_new_broker, model_broker};
 use crate::rules::documentation;
 use crate::rules::manual_steps::{CONTROLLER_ZNODE, REPLICATION, TOPIC_REPLICAS};
 use crate::rules::migration::skipped::TOPICS_MIGRATED;
@@ -39,12 +41,32 @@ use crate::rules::zookeeper::dual_write::{DUAL_WRITE_CHECKED, DUAL_WRITE_WORKS, 
 use crate::rules::zookeeper::identity::{STARTS_WITH_ZOOKEEPER, ZOOKEEPER_HAS_CLUSTER};
 use crate::rules::zookeeper::obstacles::ZOOKEEPER_NOT_RESTORED;
 
-/// The operator knows what the restart is for, so an open gate has no actions.
 pub static GATE: Gate = Gate {
     parameter: Parameter::Nodes,
     documentation: documentation::RESTARTS,
-    ..Gate::new("gate:restart", Steps::One(&RESTART), |_| Vec::new())
+    ..Gate::new(
+        "gate:restart",
+        Steps::Variants {
+            all: &[&RESTART, &FIRST_START],
+            choose: |view, _| if is_first_start(view) { &FIRST_START } else { &RESTART },
+        },
+        actions,
+    )
 };
+
+/// The operator knows what a restart is for, so only a new broker gets an action.
+fn actions(query: &GateQuery<'_>) -> Vec<Action> {
+    let view = query.view();
+    Vec::from_iter(is_first_start(view).then(|| Action::new(&START_NEW_BROKER, &query.nodes, view)))
+}
+
+/// A broker whose disk is already prepared starts like any stopped broker.
+fn is_first_start(view: &ClusterView<'_>) -> bool {
+    let host = view.probe.trial.as_ref().and_then(|trial| trial.host.as_ref());
+    let has_disk = host.is_some_and(|host| host.directories.iter().any(|directory| directory.meta().is_some()));
+    let ids = view.proposal.stop.ids();
+    ids.len() == 1 && !has_disk && ids.iter().all(|id| is_new_broker(view, *id)) && model_broker(view).is_some()
+}
 
 /// The rounds of an everyday restart, and whether the first one may begin.
 pub fn restart_in_rounds(at_once: usize, addendum: Addendum, snapshot: &Snapshot) -> Known<Report> {
@@ -91,6 +113,13 @@ static RESTART: Step = Step {
         because: "a restart is often the repair of an unhealthy cluster",
     }],
     ..Step::new("restart a node")
+};
+
+static FIRST_START: Step = Step {
+    text: "start {node}",
+    notices: &[],
+    mode: |view| model_broker(view).map(|(_, mode)| mode),
+    ..RESTART
 };
 
 /// No restart cures outdated controllers, and it is the start of such a controller that does the harm.

@@ -3,6 +3,7 @@
 pub mod control;
 pub mod controller_lists;
 pub mod epochs;
+pub mod first_start;
 pub mod listing;
 pub mod members;
 pub mod old_metadata;

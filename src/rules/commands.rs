@@ -61,6 +61,12 @@ pub(crate) fn format_storage(view: &ClusterView<'_>, file: &str) -> ToolCommand 
     command.args(["-c", file])
 }
 
+/// The properties file that the question tries, or a placeholder.
+pub(crate) fn file_of_question<'a>(view: &ClusterView<'a>) -> &'a str {
+    let trial = view.probe.trial.as_deref().filter(|_| view.proposal.file_of.is_some());
+    trial.map_or("FILE", |trial| &trial.path)
+}
+
 /// The caution for every format command. After `sudo kafka-storage.sh format`, only root could start the node.
 pub(crate) fn after_format(view: &ClusterView<'_>, nodes: &[Subject]) -> Vec<Caution> {
     let trial = view.probe.trial.as_deref();

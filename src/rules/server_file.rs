@@ -38,6 +38,7 @@ use crate::kafka::server_properties::settings::{
 use crate::kafka::server_properties::variables::Container;
 use crate::probe::snapshot::trial::{Trait, Trial};
 use crate::probe::snapshot::{ErrorKind, NodeId};
+use crate::rules::brokers::first_start::is_new_broker;
 
 /// The file of one node, next to its cluster.
 #[derive(Clone, Copy)]
@@ -172,6 +173,10 @@ impl<'v, 'a> NextFile<'v, 'a> {
     pub(crate) fn is_new_controller(self) -> bool {
         let is_no_voter = self.view.live_leader().is_ok() && !self.view.voters.contains(&self.id());
         !self.trial.is_running && !self.settings.mode().is_broker() && (self.is_provisioning() || is_no_voter)
+    }
+
+    fn is_new_broker(self) -> bool {
+        matches!(self.node, Subject::Broker(id) if is_new_broker(self.view, id))
     }
 
     fn is_provisioning(self) -> bool {

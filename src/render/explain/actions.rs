@@ -22,6 +22,7 @@ use crate::questions::rollback::advice::{
 use crate::questions::rollback::checks::RETURN_TOGETHER;
 use crate::render::explain::sentences::{advice, configuration, one, sentence};
 use crate::render::explain::{Article, Checklist, Kind, REGISTRATIONS, SeeAlso, chapters, failure, new, steps_of};
+use crate::rules::brokers::first_start::START_NEW_BROKER;
 use crate::rules::documentation::{BROKER_REMOVAL, CONTROLLER_CHANGES, LEADERS, MIGRATION, MONITORING, RESTARTS};
 use crate::rules::guards::GUARDS;
 use crate::rules::manual_steps::{
@@ -41,7 +42,8 @@ const ZOOKEEPER_CLIENTS: &ManualStep = &ManualStep {
 };
 
 /// Actions that no check or safety check advises: their nodes, a command that helps to decide, and their chapter.
-const SIMPLE_ACTIONS: [(Remedy, Scope, &ManualStep, Option<&str>); 26] = [
+const SIMPLE_ACTIONS: [(Remedy, Scope, &ManualStep, Option<&str>); 27] = [
+    (START_NEW_BROKER, Scope::KnownBrokers, BROKERS, MIGRATION),
     (START_CLUSTER, Scope::Nodes, CONTROLLER_ZNODE, RESTARTS),
     (BEGIN_SOAK, Scope::Nodes, REGISTRATIONS, MIGRATION),
     (WAIT_FOR_SOAK, Scope::Nodes, REGISTRATIONS, MIGRATION),

@@ -26,7 +26,6 @@ use crate::probe::snapshot::{NodeId, Snapshot, Waiver};
 use crate::rules::commands::log_directories;
 use crate::rules::documentation;
 use crate::rules::manual_steps::DIRECTORY_VERSION;
-use crate::rules::server_file::NextFile;
 
 /// Part of every advice that formats the disk of a broker. `None` if the cluster can't roll back anyway.
 pub(crate) fn effect_on_rollback(view: &ClusterView<'_>) -> Option<Caution> {
@@ -60,7 +59,8 @@ pub(crate) fn unless_disk_was_read(view: &ClusterView<'_>, id: NodeId) -> Option
 }
 
 fn starts_with_unread_disk(view: &ClusterView<'_>) -> bool {
-    let has_read_disk = NextFile::of_question(view).is_some_and(|file| file.trial.host.is_some());
+    let has_read_disk =
+        view.proposal.file_of.is_some() && view.probe.trial.as_ref().is_some_and(|trial| trial.host.is_some());
     view.proposal.mode == Some(Mode::Zookeeper) && !has_read_disk
 }
 

@@ -3,7 +3,9 @@
 use crate::framework::caution::{Caution, When};
 use crate::framework::question::Question;
 use crate::framework::remedy::{Pace, Remedy, RemedyKind};
+use crate::rules::brokers::first_start::is_new_broker;
 use crate::rules::restarts::START_NODE;
+use crate::rules::restarts::permission::gate_restart;
 use crate::rules::zookeeper::availability::START_ZOOKEEPER;
 use crate::rules::zookeeper::commands::zookeeper_shell;
 
@@ -21,6 +23,14 @@ pub(crate) const START_IN_MIGRATION_MODE: Remedy = START_NODE.worded(
 
 pub(crate) const START_OR_REMOVE: Remedy = START_NODE
     .worded("Start {nodes}, or finish its removal with {question}. It has no replicas.")
+    .cautions(|view, nodes| {
+        let is_new = nodes
+            .iter()
+            .filter_map(|node| node.id())
+            .any(|id| is_new_broker(view, id));
+        let first_start = Caution::repair("new-broker", "If it is a new broker, {question} says how to start it.");
+        Vec::from_iter(is_new.then(|| first_start.refers_to(gate_restart(nodes))))
+    })
     .refers_to(|node| Question::gate("remove-broker").about_id(node));
 
 /// The remedy for a broker that is meant to be gone, because `--expect-brokers` omits it.

@@ -16,10 +16,12 @@ use crate::framework::severity::Severity;
 use crate::framework::span::{Moment, Span};
 use crate::kafka::server_properties::settings::Mode;
 use crate::probe::snapshot::Waiver;
+use crate::rules::commands::format_storage;
 use crate::rules::documentation;
 use crate::rules::manual_steps::{DIRECTORY_VERSION, JAAS_FILE, NEW_CONFIGURATION};
 use crate::rules::migration::formatted_disks::restore_old_format;
 use crate::rules::replicas::stray_records::STRAY_RECORDS;
+use crate::rules::server_file::delivery::has_no_data;
 use crate::rules::server_file::differences::differences;
 use crate::rules::server_file::repairs::repair_of;
 use crate::rules::server_file::{
@@ -366,6 +368,10 @@ fn repair_of_disk(file: NextFile<'_, '_>) -> Option<Caution> {
             .any(|flaw| flaw.cure.is_some() || flaw.is_doubt || !flaw.set.is_empty())
     {
         return None;
+    }
+    if file.is_new_broker() && has_no_data(file) {
+        let format = Caution::repair("format-first", "A new KRaft broker needs {command} first.");
+        return Some(format.command(format_storage(file.view, &file.trial.path)));
     }
     let is_new = file.settings.mode() == Mode::MigratingController && !file.view.voters.contains(&file.id());
     Some(if is_new {

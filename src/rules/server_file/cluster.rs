@@ -17,22 +17,23 @@ use crate::kafka::NodeId;
 use crate::kafka::model::{DEFAULT_CONFIG, controller};
 use crate::kafka::releases::metadata_version::{level, name};
 use crate::kafka::server_properties::settings::{
-    AUTHORIZER, CLUSTER_ID, CONTROLLER_MECHANISM, INTER_BROKER_LISTENER, LISTENERS, Mode, NODE_ID, PROTOCOL_MAP,
-    PROTOCOL_VERSION, STANDARD_AUTHORIZER, VOTERS, ZOOKEEPER, without_listener,
+    ADVERTISED_LISTENERS, AUTHORIZER, CLUSTER_ID, CONTROLLER_MECHANISM, INTER_BROKER_LISTENER, LISTENERS, Listener,
+    Mode, NODE_ID, PROTOCOL_MAP, PROTOCOL_VERSION, STANDARD_AUTHORIZER, VOTERS, ZOOKEEPER, without_listener,
 };
 use crate::probe::ConnectString;
 use crate::probe::certificates::{address, inter_broker_listener};
-use crate::probe::snapshot::{Configs, Node, NodeKind};
+use crate::probe::snapshot::{Configs, Endpoint, Node, NodeKind};
 use crate::rules::security::sasl::{Accepted, property};
 use crate::rules::server_file::other_nodes::{
     configurations, map_with, of_controllers, of_other_nodes, protocol_elsewhere,
 };
-use crate::rules::server_file::{Flaw, NAMES, NextFile, QUORUM, Rule, SASL, image_format, listener_names};
+use crate::rules::server_file::{ADDRESSES, Flaw, NAMES, NextFile, QUORUM, Rule, SASL, image_format, listener_names};
 use crate::rules::settings::controllers::broker_settings;
 use crate::rules::settings::reported::{broker_configs, dynamic_passwords};
 
 const RULES: &[Rule] = &[
     (free_id, &[]),
+    (free_address, &[ADDRESSES]),
     (image_format::cluster_id, &[&[CLUSTER_ID]]),
     (image_format::version, &[&[PROTOCOL_VERSION]]),
     (voters, &[QUORUM]),
@@ -58,6 +59,29 @@ pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
 fn free_id(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let is_taken = file.settings.mode() == Mode::MigratingController && file.view.knows_broker(file.id());
     Vec::from_iter(is_taken.then(|| file.flaw(NODE_ID, format!("must not be {}, the id of a broker", file.id()))))
+}
+
+/// The file of a new broker is a copy. With the address of its model, it would get none of its requests.
+fn free_address(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    if !file.is_new_broker() {
+        return Vec::new();
+    }
+    let name = if file.settings.has(ADVERTISED_LISTENERS) {
+        ADVERTISED_LISTENERS
+    } else {
+        LISTENERS
+    };
+    let own: Vec<Endpoint> = file
+        .settings
+        .advertised_listeners()
+        .iter()
+        .filter_map(Listener::endpoint)
+        .collect();
+    let mut listed = file.view.broker_lists.iter().flat_map(|list| list.iter());
+    let taken = listed.find(|(id, endpoint)| own.contains(endpoint) && file.view.known_brokers.contains(id));
+    Vec::from_iter(
+        taken.map(|(id, endpoint)| file.flaw(name, format!("must not have {endpoint}, the address of broker {id}"))),
+    )
 }
 
 fn voters(file: NextFile<'_, '_>) -> Vec<Flaw> {

@@ -132,7 +132,7 @@ impl Readiness {
     }
 }
 
-fn has_no_data(file: NextFile<'_, '_>) -> bool {
+pub(super) fn has_no_data(file: NextFile<'_, '_>) -> bool {
     let Some(host) = &file.trial.host else { return false };
     let mut contents = host.directories.iter().map(|directory| &directory.content);
     !file.trial.is_running && contents.all(|it| matches!(it, DirectoryContent::Missing | DirectoryContent::WithoutMeta))

@@ -7,8 +7,8 @@
 //! 2. `identities`: the `meta.properties` in each directory belongs to this cluster, this node and this mode.
 //! 3. The node can use the directories: permissions, free space, duplicates, and the place of the metadata log.
 //!
-//! The last two rounds need the host of the node. An empty directory is expected in two cases: a new controller that
-//! is still to be formatted (`awaits_format`), and a move that the operator has accepted (`is_move_accepted`).
+//! The last two rounds need the host of the node. An empty directory is expected in two cases: a new node
+//! (`may_be_empty`), and a move that the operator has accepted (`is_move_accepted`).
 
 use std::path::Path;
 
@@ -67,10 +67,15 @@ fn is_empty(directory: &Directory) -> bool {
 
 /// The format command needs the written file, so it belongs to the step. A container runs it at its start.
 pub(crate) fn awaits_format(file: NextFile<'_, '_>) -> bool {
-    file.is_new_controller()
-        && file.is_provisioning()
+    let is_first_start = file.is_new_controller() && file.is_provisioning() || file.is_new_broker();
+    is_first_start
         && (file.is_of_container() || file.trial.changes.as_ref().is_some_and(|it| !it.is_empty()))
         && directories(file).all(is_empty)
+}
+
+/// A broker that uses ZooKeeper prepares its empty directories itself.
+fn may_be_empty(file: NextFile<'_, '_>) -> bool {
+    awaits_format(file) || file.is_new_broker() && !file.settings.mode().is_kraft()
 }
 
 /// The node must keep each directory that it uses now. It reports them, so any host can check this. Kafka's own check
@@ -179,7 +184,8 @@ fn problem(file: NextFile<'_, '_>, host: &Host, directory: &Directory) -> Option
             Some(format!("whose meta.properties is damaged: {reason}"))
         }
         DirectoryContent::Obstacle(Obstacle::NotTried(_)) => None,
-        _ if awaits_format(file) || is_move_accepted(file) => None,
+        _ if may_be_empty(file) || is_move_accepted(file) => None,
+        _ if file.is_new_broker() => Some("which isn't formatted".to_owned()),
         _ if !mode.is_broker() && !file.trial.is_running => Some("which isn't formatted".to_owned()),
         // A ZooKeeper broker writes `meta.properties` into an additional directory when it starts.
         _ if !mode.is_kraft() && host.directories.iter().any(|other| other.meta().is_some()) => None,
@@ -384,7 +390,7 @@ fn is_outside_present_attempt(file: NextFile<'_, '_>) -> bool {
 
 /// Reports the directories that kraft-check couldn't read, unless the running node already uses the same ones.
 fn unread(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    if file.trial.is_host_unknown && !awaits_format(file) {
+    if file.trial.is_host_unknown && !may_be_empty(file) {
         let clause = format!(
             "has no data of {} here, and nothing shows whether this is its host",
             file.node
@@ -408,7 +414,7 @@ fn unread(file: NextFile<'_, '_>) -> Vec<Flaw> {
 
 /// A stopped broker doesn't report its directories. A failed disk looks like a typo, so a person decides.
 fn missing_data(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    if file.trial.is_running || file.trial.host.is_none() || !file.settings.mode().is_broker() {
+    if file.trial.is_running || may_be_empty(file) || file.trial.host.is_none() || !file.settings.mode().is_broker() {
         return Vec::new();
     }
     let registered = file

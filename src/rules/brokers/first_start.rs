@@ -1,0 +1,101 @@
+//! How a new broker starts: with a copy of the file of a running broker, and so in the mode of that broker.
+//!
+//! While any broker is in migration mode, that mode is right. It works before and after the metadata migration, and
+//! needs no format, which would hinder a rollback. Once all brokers run KRaft, it would end the soak period.
+
+use crate::facts::migration_state::is_migrated;
+use crate::facts::mode::running_mode;
+use crate::facts::retired::{has_no_replicas, is_absent};
+use crate::facts::subject::Subject;
+use crate::facts::values::Phase;
+use crate::facts::view::ClusterView;
+use crate::framework::caution::Caution;
+use crate::framework::config_change::{Assignments, ConfigChange};
+use crate::framework::remedy::Remedy;
+use crate::framework::scope::Scope;
+use crate::kafka::server_properties::settings::{BROKER_ID, Mode, NODE_ID};
+use crate::probe::snapshot::NodeId;
+use crate::rules::commands::{after_format, file_of_question, format_storage};
+use crate::rules::migration::formatted_disks::effect_on_rollback;
+
+/// Whether only `--expect-brokers` knows this broker. An empty disk loses nothing, because it has no replicas.
+pub(crate) fn is_new_broker(view: &ClusterView<'_>, id: NodeId) -> bool {
+    let is_expected = view
+        .declared
+        .brokers
+        .as_ref()
+        .is_some_and(|brokers| brokers.contains(&id));
+    let is_unregistered = match view.log() {
+        Ok(log) => log.broker(id).is_none() && log.controller(id).is_none(),
+        Err(_) => matches!(view.phase(), Phase::OnZookeeper | Phase::GoingBack),
+    };
+    is_expected && is_unregistered && is_absent(view, id) && has_no_replicas(view, id)
+}
+
+/// The running broker whose file a new broker copies, and its mode. `None` if no broker runs in a suitable mode.
+pub(crate) fn model_broker(view: &ClusterView<'_>) -> Option<(Subject, Mode)> {
+    let modes: &[Mode] = match view.phase() {
+        Phase::Unknown => &[],
+        Phase::OnZookeeper | Phase::GoingBack => &[Mode::Zookeeper],
+        Phase::Migrating if is_migrated(view).is_proven() => &[Mode::Migration, Mode::KraftBroker],
+        Phase::Migrating => &[Mode::Migration, Mode::Zookeeper],
+        Phase::Finalized | Phase::OnKraft | Phase::Upgrading { .. } => &[Mode::KraftBroker],
+    };
+    let brokers = Scope::KnownBrokers.resolve(view);
+    modes.iter().find_map(|mode| {
+        let model = brokers
+            .iter()
+            .find(|broker| running_mode(view, **broker) == Some(*mode))?;
+        Some((*model, *mode))
+    })
+}
+
+pub(crate) const START_NEW_BROKER: Remedy = Remedy::new("start-new-broker", "Start {nodes} with {config}.")
+    .config(with_own_id)
+    .commands(|view, _| {
+        Vec::from_iter(
+            needs_format(view).then(|| format_storage(view, file_of_question(view)).arg("--ignore-formatted")),
+        )
+    })
+    .cautions(about_disk);
+
+fn needs_format(view: &ClusterView<'_>) -> bool {
+    model_broker(view).is_some_and(|(_, mode)| mode.is_kraft())
+}
+
+fn with_own_id(view: &ClusterView<'_>, broker: Subject) -> ConfigChange {
+    let Some((model, mode)) = model_broker(view) else {
+        return ConfigChange::default();
+    };
+    let (own, other) = if mode.is_kraft() {
+        (NODE_ID, BROKER_ID)
+    } else {
+        (BROKER_ID, NODE_ID)
+    };
+    let template = "It must start as {mode}, so copy the properties file of {nodes}. In the copy, also change \
+        broker.rack and the addresses of the listeners.";
+    let copy = Caution::requirement("copy-file", "file-fits-step", template)
+        .with("mode", mode.to_string())
+        .about(vec![model]);
+    ConfigChange {
+        set: Assignments::from_iter([(own, broker.id().map(|id| id.to_string()))]),
+        remove: vec![other],
+        cautions: Vec::from_iter(view.proposal.file_of.is_none().then_some(copy)),
+        ..ConfigChange::default()
+    }
+}
+
+fn about_disk(view: &ClusterView<'_>, brokers: &[Subject]) -> Vec<Caution> {
+    if !needs_format(view) {
+        let template = "Don't format its log directories, because a broker that uses ZooKeeper starts with empty ones.";
+        return vec![Caution::requirement("leave-unformatted", "disk-fits", template)];
+    }
+    let mut cautions = vec![Caution::requirement(
+        "format-first",
+        "disk-fits",
+        "Before the start, format its log directories with {command}.",
+    )];
+    cautions.extend(after_format(view, brokers));
+    cautions.extend(effect_on_rollback(view));
+    cautions
+}
