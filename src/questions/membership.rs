@@ -2,6 +2,7 @@
 
 pub mod changes;
 pub mod controllers;
+mod copied_file;
 pub mod dynamic_quorum;
 pub mod removal;
 pub mod remove_broker;

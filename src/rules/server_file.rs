@@ -179,6 +179,16 @@ impl<'v, 'a> NextFile<'v, 'a> {
         matches!(self.node, Subject::Broker(id) if is_new_broker(self.view, id))
     }
 
+    /// Whether the question replaces a controller that is stopped. Its gate protects the last copies of records.
+    fn is_replacement(self) -> bool {
+        let was_member = self.view.voters.contains(&self.id())
+            || self
+                .view
+                .log_shows(|log| log.controller(self.id()).is_some())
+                .is_proven();
+        !self.trial.is_running && self.view.proposal.stop.removes(self.id()) && was_member
+    }
+
     fn is_provisioning(self) -> bool {
         self.view.proposal.mode == Some(Mode::MigratingController)
     }

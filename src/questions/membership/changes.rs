@@ -11,7 +11,7 @@ use crate::probe::node::ADVERTISED_LISTENERS;
 use crate::probe::snapshot::{Endpoint, Listener, NodeId};
 use crate::questions::membership::signals::listed_address;
 use crate::rules::brokers::controller_lists::{Entry, complete_list, controller_list};
-use crate::rules::commands::{bootstrap_server, format_storage, other_bootstrap_server};
+use crate::rules::commands::{bootstrap_server, file_of_question, format_storage, other_bootstrap_server};
 use crate::rules::quorum::dynamic::{HAS_STATIC_LIST, is_dynamic};
 use crate::rules::settings::changes::{CONTROLLER_LISTENER, controller_listener, quorum_member};
 use crate::rules::settings::reported::{BOOTSTRAP_SERVERS, VOTERS, configs};
@@ -186,7 +186,7 @@ pub(crate) fn lacks_other_controller(view: &ClusterView<'_>, controller: Subject
 }
 
 pub(crate) fn format_observer(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
-    vec![format_storage(view, "FILE").arg("--no-initial-controllers")]
+    vec![format_storage(view, file_of_question(view)).arg("--no-initial-controllers")]
 }
 
 /// Only a dynamic quorum gets the command for an observer, because a static quorum has no observers among its
@@ -195,5 +195,5 @@ pub(crate) fn format_again(view: &ClusterView<'_>, controller: Subject) -> Vec<T
     if is_dynamic(view).is_proven() {
         return format_observer(view, controller);
     }
-    vec![format_storage(view, "FILE")]
+    vec![format_storage(view, file_of_question(view))]
 }

@@ -17,6 +17,7 @@ use crate::framework::step::{Health, Omission, Step};
 use crate::questions::membership::changes::{
     add_voter, format_again, format_observer, lacks_other_controller, new_member,
 };
+use crate::questions::membership::copied_file::with_file;
 use crate::questions::membership::removal::{
     CAN_CHANGE, DEAD_NODES_MAY_LEAVE, LEFT_QUORUM, NO_ONLY_REPLICA, NOT_THE_ONLY_VOTER, REMOVE_VOTER, STOPS_FIRST,
 };
@@ -34,8 +35,7 @@ use crate::rules::quorum::voters::VOTER_HAS_DISK;
 use crate::rules::replicas::last_copy::LAST_COPIES;
 use crate::rules::restarts::majority::MAJORITY_REMAINS;
 use crate::rules::restarts::outages::KEEP_DISK;
-use crate::rules::restarts::permission::MAY_RESTART;
-use crate::rules::restarts::permission::gate_restart;
+use crate::rules::restarts::permission::{MAY_RESTART, gate_restart};
 use crate::rules::settings::dynamic::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UNCONFIRMED};
 
 pub static ADD: Gate = Gate {
@@ -55,6 +55,7 @@ pub static REMOVE: Gate = Gate {
 };
 
 pub static REPLACE: Gate = Gate {
+    starts_controllers: true,
     parameter: Parameter::Controller,
     documentation: documentation::CONTROLLER_CHANGES,
     ..Gate::new(
@@ -96,7 +97,8 @@ fn replacement_steps(query: &GateQuery<'_>) -> Vec<Action> {
         .then(|| Question::gate(REPLACE.name()).about_member(member.clone()));
     let stop = stop.map(|remedy| behind(Some(gate_restart(&[node])), remedy));
     if !is_dynamic(view).is_proven() {
-        return number(stop.into_iter().chain([behind(ask_again, &FORMAT_AGAIN)]).collect());
+        let start = with_file(behind(ask_again, &FORMAT_AGAIN), node, view);
+        return number(stop.into_iter().chain([start]).collect());
     }
     let may_leave = ask_again
         .clone()
@@ -107,6 +109,7 @@ fn replacement_steps(query: &GateQuery<'_>) -> Vec<Action> {
         Some(_) => Some(behind(ask_again, &START_OBSERVER)),
         None => Some(with_other_controllers(behind(ask_again, &FORMAT_AGAIN), node, view)),
     };
+    let start = start.map(|start| with_file(start, node, view));
     let add = behind(Some(Question::gate(ADD.name()).about_member(member)), &ADD_VOTER);
     number(
         [stop.filter(|_| !is_new), remove, start, Some(add)]
@@ -184,8 +187,8 @@ pub(crate) const ADD_VOTER: Remedy = Remedy::new(
 /// The remedy for a controller that keeps its id and its address.
 pub(crate) const FORMAT_AGAIN: Remedy = Remedy::new(
     "format-again",
-    "Format an empty directory with {command}, and start {nodes} with its former properties file \
-     and address. It fetches the metadata from the other controllers.",
+    "Format an empty directory with {command}, and start {nodes} at its former address. \
+        It fetches the metadata from the other controllers.",
 )
 .commands(format_again)
 .cautions(after_format);

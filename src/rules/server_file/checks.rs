@@ -16,7 +16,6 @@ use crate::framework::severity::Severity;
 use crate::framework::span::{Moment, Span};
 use crate::kafka::server_properties::settings::Mode;
 use crate::probe::snapshot::Waiver;
-use crate::rules::commands::format_storage;
 use crate::rules::documentation;
 use crate::rules::manual_steps::{DIRECTORY_VERSION, JAAS_FILE, NEW_CONFIGURATION};
 use crate::rules::migration::formatted_disks::restore_old_format;
@@ -369,9 +368,9 @@ fn repair_of_disk(file: NextFile<'_, '_>) -> Option<Caution> {
     {
         return None;
     }
-    if file.is_new_broker() && has_no_data(file) {
-        let format = Caution::repair("format-first", "A new KRaft broker needs {command} first.");
-        return Some(format.command(format_storage(file.view, &file.trial.path)));
+    if (file.is_new_broker() || file.is_replacement()) && has_no_data(file) {
+        let template = "A new disk needs the format command that this gate prints without a file.";
+        return Some(Caution::repair("format-first", template));
     }
     let is_new = file.settings.mode() == Mode::MigratingController && !file.view.voters.contains(&file.id());
     Some(if is_new {

@@ -67,7 +67,8 @@ fn is_empty(directory: &Directory) -> bool {
 
 /// The format command needs the written file, so it belongs to the step. A container runs it at its start.
 pub(crate) fn awaits_format(file: NextFile<'_, '_>) -> bool {
-    let is_first_start = file.is_new_controller() && file.is_provisioning() || file.is_new_broker();
+    let is_first_start =
+        file.is_new_controller() && file.is_provisioning() || file.is_new_broker() || file.is_replacement();
     is_first_start
         && (file.is_of_container() || file.trial.changes.as_ref().is_some_and(|it| !it.is_empty()))
         && directories(file).all(is_empty)
