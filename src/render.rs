@@ -4,6 +4,7 @@
 
 pub mod advice;
 pub mod clients;
+mod completion;
 pub mod diagnosis;
 pub mod explain;
 pub mod fleet;

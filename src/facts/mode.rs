@@ -7,11 +7,11 @@ use crate::facts::truth::Truth;
 use crate::facts::values::BrokerMode;
 use crate::facts::view::ClusterView;
 use crate::facts::{
-    Measurement, Signal, SignalResult, api_versions_evidence, broker_id, generation, measured, signal, unavailable,
-    unknown,
+    Measurement, Signal, SignalResult, api_versions_evidence, broker_id, generation, measured, response_evidence,
+    signal, unavailable, unknown,
 };
 use crate::kafka::releases::metadata_version::level;
-use crate::kafka::server_properties::settings::Mode;
+use crate::kafka::server_properties::settings::{MIGRATION_FLAG, Mode};
 use crate::probe::snapshot::{Error, ErrorKind, Generation, Node, NodeId, Registration, Role};
 
 impl ClusterView<'_> {
@@ -89,7 +89,7 @@ pub const BROKER_MODE: Signal<BrokerMode> = signal("broker mode", |view, subject
     let of_apis = |mode| Measurement::new(mode, api_versions_evidence(node, "ApiKeys"));
     match view.mode(id) {
         KnownMode::Reported(BrokerMode::Kraft) => Ok(of_apis(BrokerMode::Kraft)),
-        KnownMode::Reported(mode) => measured(mode, api_versions_evidence(node, "ZkMigrationReady")),
+        KnownMode::Reported(mode) => measured(mode, flag(node)?.evidence),
         _ if generation(node) == Some(Generation::BeforeMigrationFlag) => {
             let upper = Some((
                 BrokerMode::Migration,
@@ -132,8 +132,11 @@ pub(crate) fn flag(node: &Node) -> SignalResult<bool> {
         Ok(api_versions) if api_versions.generation() == Generation::BeforeMigrationFlag => {
             let configs = node.configs.result.as_ref().ok();
             // An old recording can lack the property.
-            match configs.and_then(|configs| configs.value("zookeeper.metadata.migration.enable")) {
-                Some(flag) => return measured(flag == "true", evidence),
+            match configs.and_then(|configs| configs.value(MIGRATION_FLAG)) {
+                Some(flag) => {
+                    let evidence = response_evidence(node, &node.configs, "DescribeConfigs", MIGRATION_FLAG);
+                    return measured(flag == "true", evidence);
+                }
                 None => FLAG_NOT_REPORTED,
             }
         }

@@ -53,7 +53,7 @@ impl fmt::Display for ReportedController {
 }
 
 /// Ordered by progress, so that a check can require a state or any later one.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, IntoStaticStr)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, IntoStaticStr, strum::EnumIter)]
 #[strum(serialize_all = "snake_case")]
 pub enum ZkMigrationState {
     /// NONE with a broker on ZooKeeper. The quorum was first started without the migration flag and can never migrate.

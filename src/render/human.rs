@@ -2,8 +2,8 @@
 //!
 //! `report` writes the sections in the order in which an operator needs them, and omits those that are empty:
 //!
-//! 1. The headline, the error in the log of the node, a warning that must be read before an open gate is used, and the
-//!    rounds of a restart.
+//! 1. The headline, the completion table of `stage -v`, the error in the log of the node, a warning that must be read
+//!    before an open gate is used, and the rounds of a restart.
 //! 2. If something is wrong: the other problems, and what to do about them.
 //! 3. The rest of the answer, the cluster and its nodes.
 //! 4. If there is no problem: the next step.
@@ -33,8 +33,10 @@ use crate::questions::health::releases::{RELEASE_WITH_DEFECTS, UPGRADE_UNFINISHE
 use crate::questions::migration::stages::STAGES;
 use crate::render::advice::Wording;
 use crate::render::headline::{headline, tag};
+use crate::render::human::actions::next;
 use crate::render::json::minute;
-use crate::render::{Row, Style, about_settings, escape, sanitize};
+use crate::render::layout::aligned;
+use crate::render::{Row, Style, about_settings, completion, escape, sanitize};
 use crate::report::text::sentence;
 use crate::report::{
     Assumption, Finding, FindingStatus, Fix, NodeLatency, NodeStatus, Problem, Report, ServerLog, TriedFile, Verdict,
@@ -42,8 +44,6 @@ use crate::report::{
 };
 use crate::rules::migration::reversibility::Rollback;
 use crate::rules::quorum::releases::UpgradeLimit;
-
-use crate::render::human::actions::next;
 
 pub(crate) use crate::render::human::actions::instructions;
 pub use crate::render::human::event::event;
@@ -74,6 +74,9 @@ pub(crate) fn report(report: &Report, style: Style) -> String {
     let cluster = cluster(report);
     let first_line = first_line(report, &headline.text, headline.cause, cluster.is_some());
     text.line("", &first_line);
+    if style.times {
+        completion_table(&mut text, report);
+    }
     if let Some(log) = &report.server_log {
         server_log::write(&mut text, log);
     }
@@ -153,6 +156,19 @@ fn first_line(report: &Report, headline: &str, cause: Option<&Problem>, has_clus
         recording_suffix(report)
     };
     format!("{name}{headline}{recorded}{id}")
+}
+
+fn completion_table(text: &mut Text, report: &Report) {
+    let mut rows = completion::rows(report);
+    if rows.is_empty() {
+        return;
+    }
+    rows.insert(0, completion::HEADER.map(String::from));
+    text.text.push('\n');
+    for row in aligned(&rows) {
+        text.literal("", row.join("  ").trim_end());
+    }
+    text.text.push('\n');
 }
 
 /// Whether the warning follows the first line. A step that damages metadata must not hide its warning behind the

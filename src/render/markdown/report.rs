@@ -1,12 +1,17 @@
-//! The answer as text, and then the nodes and the checks as tables.
+//! The completion table of a stage, the answer as text, and then the nodes and the checks as tables.
 
 use crate::facts::subject::Subject;
 use crate::render::human::{self, nodes};
 use crate::render::markdown::{Page, ticket};
-use crate::render::{Style, roadmap::nodes as name_nodes};
+use crate::render::roadmap::nodes as name_nodes;
+use crate::render::{Style, completion};
 use crate::report::{Finding, FindingStatus, Report};
 
 pub(crate) fn write(page: &mut Page, report: &Report) {
+    let completion = completion::rows(report);
+    if !completion.is_empty() {
+        page.table(completion::HEADER, completion);
+    }
     match &report.roadmap {
         Some(plan) => ticket::write(page, plan, report),
         None => page.code(&human::report(report, Style::default())),

@@ -3,7 +3,7 @@
 use crate::facts::migration_state::MIGRATION_STATE;
 use crate::facts::mode::ZK_MIGRATION_READY;
 use crate::facts::values::{BrokerMode, ZkMigrationState};
-use crate::framework::check::{Definition, Failure, check};
+use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::remedy::Remedy;
 use crate::framework::scope::Scope::{Cluster, Controllers, Quorum};
 use crate::framework::severity::Severity;
@@ -33,6 +33,23 @@ use crate::rules::quorum::voters::{
 use crate::rules::replicas::stray_directories::NO_STRAY_DIRECTORY;
 use crate::rules::topics::ids::{REPLICAS_HAVE_TOPIC_ID, TOPIC_IDS_NOT_CHECKED, ZOOKEEPER_HAS_TOPIC_IDS};
 use crate::rules::zookeeper::dual_write::MIGRATION_ZNODE_NOT_CHECKED;
+
+pub(crate) const QUORUM_CAN_MIGRATE: Check = check(Definition {
+    id: "quorum-can-migrate",
+    scope: Quorum,
+    span: Span::SinceStage,
+    assertion: MIGRATION_STATE.at_least(ZkMigrationState::PreMigration),
+    failure: Failure::Problem(Severity::Error),
+    predicate: "can migrate from ZooKeeper",
+    passed: "ZkMigrationState is {value}",
+    failed: "the controller quorum was first started without the migration flag",
+    unknown: "can't tell whether the controller quorum was first started with the migration flag",
+    because: "Controllers that were first started without the migration flag can never migrate the metadata.",
+    source: "KIP-866; ActivationRecordsGenerator.java: empty log, flag off",
+    manual_steps: &[STATE, STATE_RECORDS],
+    remedy: FORMAT_CONTROLLERS,
+})
+.never(KEEP_CONTROLLER_DATA);
 
 pub static QUORUM_PROVISIONED: Stage = Stage {
     id: "quorum-provisioned",
@@ -65,22 +82,7 @@ pub static QUORUM_PROVISIONED: Stage = Stage {
         })
         .when(&MIGRATION_UNFINISHED)
         .never("Don't restart a broker or the active controller while a voter doesn't have the migration flag."),
-        check(Definition {
-            id: "quorum-can-migrate",
-            scope: Quorum,
-            span: Span::SinceStage,
-            assertion: MIGRATION_STATE.at_least(ZkMigrationState::PreMigration),
-            failure: Failure::Problem(Severity::Error),
-            predicate: "can migrate from ZooKeeper",
-            passed: "ZkMigrationState is {value}",
-            failed: "the controller quorum was first started without the migration flag",
-            unknown: "can't tell whether the controller quorum was first started with the migration flag",
-            because: "Controllers that were first started without the migration flag can never migrate the metadata.",
-            source: "KIP-866; ActivationRecordsGenerator.java: empty log, flag off",
-            manual_steps: &[STATE, STATE_RECORDS],
-            remedy: FORMAT_CONTROLLERS,
-        })
-        .never(KEEP_CONTROLLER_DATA),
+        QUORUM_CAN_MIGRATE,
         check(Definition {
             id: "quorum-whole",
             scope: Quorum,
