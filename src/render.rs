@@ -7,6 +7,7 @@ pub mod clients;
 mod completion;
 pub mod diagnosis;
 pub mod explain;
+mod findings;
 pub mod fleet;
 pub mod headline;
 pub mod human;
@@ -84,6 +85,8 @@ impl Format {
 pub struct Style {
     /// Whether to list every check with its evidence.
     pub findings: bool,
+    /// Whether that list has a line for each node, and the checks that don't apply.
+    pub every_finding: bool,
     /// Whether text output includes the table of nodes and the latency of each node.
     pub times: bool,
     pub coloured: bool,

@@ -135,7 +135,7 @@ pub struct OutputArgs {
     /// Print only errors. The exit code is the result
     #[arg(short, long, global = true, help_heading = OUTPUT, hide_short_help = true, conflicts_with = "verbose")]
     pub quiet: bool,
-    /// List every check and the response time of each node. -vv also lists ignored client properties
+    /// List the table of a stage, the checks and the response times. -vv adds each node, skipped checks and ignored client properties
     #[arg(short, long, global = true, help_heading = OUTPUT, hide_short_help = true, action = ArgAction::Count)]
     pub verbose: u8,
     /// When to use colors. With auto, only on a terminal, and not if `NO_COLOR` is set
@@ -148,6 +148,7 @@ impl OutputArgs {
     pub fn style(&self) -> Style {
         Style {
             findings: self.findings || self.verbose > 0,
+            every_finding: self.findings || self.verbose > 1,
             times: self.verbose > 0,
             ..Style::default()
         }

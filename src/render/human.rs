@@ -14,6 +14,7 @@
 //! terminal.
 
 mod actions;
+mod checks;
 mod comparison;
 pub mod event;
 pub mod nodes;
@@ -39,8 +40,7 @@ use crate::render::layout::aligned;
 use crate::render::{Row, Style, about_settings, completion, escape, sanitize};
 use crate::report::text::sentence;
 use crate::report::{
-    Assumption, Finding, FindingStatus, Fix, NodeLatency, NodeStatus, Problem, Report, ServerLog, TriedFile, Verdict,
-    Warning,
+    Assumption, Fix, NodeLatency, NodeStatus, Problem, Report, ServerLog, TriedFile, Verdict, Warning,
 };
 use crate::rules::migration::reversibility::Rollback;
 use crate::rules::quorum::releases::UpgradeLimit;
@@ -133,10 +133,10 @@ pub(crate) fn report(report: &Report, style: Style) -> String {
         text.line("", &event::wait_summary(wait));
     }
     if style.findings {
-        checks(&mut text, report);
+        checks::write(&mut text, &report.findings, style);
     }
     if style.times {
-        response_times(&mut text, report);
+        response_times(&mut text, report, style);
     }
     if style.coloured {
         coloured(&text.text, report)
@@ -457,46 +457,29 @@ fn upgrades(text: &mut Text, report: &Report) {
     }
 }
 
-/// Lists every check with its causes.
-fn checks(text: &mut Text, report: &Report) {
-    text.text += "\nChecks:\n";
-    for alike in report.findings.chunk_by(can_share_line) {
-        let Some(first @ Finding { status, causes, .. }) = alike.first() else {
-            continue;
-        };
-        let word = if *status == FindingStatus::Pass {
-            "ok"
-        } else {
-            status.word()
-        };
-        let word = word.replace('_', " ");
-        let ids = alike.iter().map(|finding| finding.id).collect::<Vec<_>>().join(", ");
-        text.line(&format!("  {word:<8} "), &format!("{} [{ids}]", first.message()));
-        for cause in causes {
-            let proof = cause
-                .status
-                .proof()
-                .map_or_else(String::new, |proof| format!(" ({proof})"));
-            text.line(
-                "           ",
-                &format!("{}: {}{proof}", cause.status.word(), cause.cause.text),
-            );
-        }
-    }
-}
-
-/// Whether `finding` only repeats the previous one. Only the first finding of a line has its causes listed.
-fn can_share_line(previous: &Finding, finding: &Finding) -> bool {
-    previous.status == finding.status && previous.text == finding.text && finding.causes.is_empty()
-}
-
-/// Lists the latency of each node, and the brokers that lag behind the metadata log.
-fn response_times(text: &mut Text, report: &Report) {
+/// Lists the latency of the slowest nodes, and the brokers that lag behind the metadata log.
+fn response_times(text: &mut Text, report: &Report, style: Style) {
+    let limit = if style.every_finding {
+        usize::MAX
+    } else {
+        nodes::NODES_MAX
+    };
     text.text += "\nResponse times:\n";
-    for NodeLatency { node, us } in &report.latencies {
+    for NodeLatency { node, us } in report.latencies.iter().take(limit) {
         text.line("  ", &format!("{}.{} ms: {node}", us / 1000, us % 1000 / 100));
     }
-    for (id, records) in report.metadata_lag.iter().filter(|(_, records)| *records > 0) {
+    if report.latencies.len() > limit {
+        text.line(
+            "  ",
+            &format!("{} faster responses (-vv lists them)", report.latencies.len() - limit),
+        );
+    }
+    for (id, records) in report
+        .metadata_lag
+        .iter()
+        .filter(|(_, records)| *records > 0)
+        .take(limit)
+    {
         let plural = if *records == 1 { "" } else { "s" };
         text.line(
             "  ",

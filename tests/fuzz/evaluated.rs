@@ -14,6 +14,7 @@ use serde::de::IgnoredAny;
 
 const EVERYTHING: Style = Style {
     findings: true,
+    every_finding: false,
     times: true,
     coloured: false,
     one_line: false,

@@ -12,6 +12,7 @@ use crate::harness::schema;
 
 const VERBOSE: Style = Style {
     findings: false,
+    every_finding: false,
     times: true,
     coloured: false,
     one_line: false,

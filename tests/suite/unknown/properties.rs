@@ -21,6 +21,7 @@ use crate::harness::schema;
 
 const EVERYTHING: Style = Style {
     findings: true,
+    every_finding: true,
     times: true,
     coloured: false,
     one_line: false,
