@@ -9,7 +9,7 @@
 use std::collections::BTreeMap;
 
 use crate::engine::check_result::CheckResult;
-use crate::facts::subject::Subject;
+use crate::facts::subject::{Subject, list};
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::ZOOKEEPER_LOST_CLUSTER;
 use crate::framework::check::{Check, Failure};
@@ -108,11 +108,31 @@ pub(crate) fn stage_clause(checks: &[Check], verdict: Verdict, results: &[CheckR
     describe(headline, results)
 }
 
-/// Describes a step that is due: the first one that some nodes have already taken, or else the first one.
 pub(crate) fn failing_clause(checks: &[Check], results: &[CheckResult]) -> Option<Clause> {
+    describe(due_step(checks, results)?, results)
+}
+
+/// Like [`failing_clause`], and names the nodes that remain if others have taken the step.
+pub(crate) fn clause_with_remaining(checks: &[Check], results: &[CheckResult]) -> Option<Clause> {
+    let check = due_step(checks, results)?;
+    let clause = describe(check, results)?;
+    if !is_partly_done(check, results) {
+        return Some(clause);
+    }
+    let open = results
+        .iter()
+        .filter(|result| result.finding.id == check.id && result.closes_gate());
+    let mut remaining: Vec<Subject> = open.map(|result| result.finding.subject).collect();
+    remaining.sort_unstable();
+    Some(Clause::new(format!("{}. Remaining: {}", clause.text, list(&remaining))))
+}
+
+/// The first step that some nodes have already taken, or else the first step that is due.
+fn due_step<'a>(checks: &'a [Check], results: &[CheckResult]) -> Option<&'a Check> {
     let due = || checks.iter().filter(|check| is_due_step(check, results));
-    let partly_done = due().find(|check| is_partly_done(check, results));
-    describe(partly_done.or_else(|| due().next())?, results)
+    due()
+        .find(|check| is_partly_done(check, results))
+        .or_else(|| due().next())
 }
 
 /// Whether the check has failed, and its failure isn't a problem.

@@ -7,7 +7,9 @@ use crate::engine::conclusion::{Case, Inquiry, Judgement, conclude};
 use crate::engine::coverage::Coverage;
 use crate::engine::evaluator::Evaluator;
 use crate::engine::metadata_state::{metadata_state, with_state};
-use crate::engine::summary::{failing_clause, first_clause, no_response, stage_clause, summarize, summarize_node};
+use crate::engine::summary::{
+    clause_with_remaining, first_clause, no_response, stage_clause, summarize, summarize_node,
+};
 use crate::facts::migration_state::MIGRATION_STATE;
 use crate::facts::outages::outages;
 use crate::facts::subject::Subject;
@@ -126,7 +128,7 @@ fn describe(
         Verdict::Complete | Verdict::Done => {
             stage_clause(stage.checks, verdict, results).map(|it| with_state(it, changed_state(stage, view)))
         }
-        Verdict::NotYet => failing_clause(stage.checks, results).or_else(|| first_clause(problems)),
+        Verdict::NotYet => clause_with_remaining(stage.checks, results).or_else(|| first_clause(problems)),
         Verdict::Blocked | Verdict::Unknown => first_clause(problems),
     };
     clause.unwrap_or_default()
