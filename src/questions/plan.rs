@@ -67,6 +67,7 @@ pub fn plan(snapshot: &Snapshot, times: Times) -> Report {
         steps,
         connections,
         back_out,
+        back_out_restarts: 2 * view.expected_brokers.len(),
         clean_up,
         soak: times.soak,
         restart_time: times.restart,

@@ -16,6 +16,8 @@ pub struct Roadmap {
     pub connections: Vec<NeededConnection>,
     /// The actions for each step of the rollback from the soak period. Empty if no step remains, or if it is too late.
     pub back_out: Vec<Vec<Action>>,
+    /// In that rollback, each broker restarts twice.
+    pub back_out_restarts: usize,
     /// What to clean up after the migration. Empty if no migration remains, and none is known to have happened.
     pub clean_up: &'static [&'static str],
     /// Set if the settings require a soak period.

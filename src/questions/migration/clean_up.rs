@@ -11,6 +11,7 @@ pub(crate) const CLEAN_UP: &[&str] = &[
     "Remove the firewall rules from the brokers and the controllers to ZooKeeper.",
     "Remove leftover settings such as zookeeper.connection.timeout.ms from all files and \
      templates. That needs no restart.",
+    "Delete the old properties files on all hosts, such as server.properties.before-*. They can contain passwords.",
 ];
 
 pub(crate) const STOP_ZOOKEEPER: Remedy = Remedy::new(

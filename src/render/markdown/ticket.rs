@@ -1,9 +1,11 @@
 //! `plan` as a change ticket.
 
+mod watch;
+
 use crate::framework::question::Question;
 use crate::questions::migration::next_step::MOVE_ALERTS;
 use crate::render::advice::Wording;
-use crate::render::layout::format_duration;
+use crate::render::layout::{counted, format_duration};
 use crate::render::markdown::{Page, actions};
 use crate::render::roadmap::{POINT_OF_NO_RETURN, interruptions, nodes, rollback, total};
 use crate::report::Report;
@@ -33,6 +35,8 @@ pub(super) fn write(page: &mut Page, roadmap: &Roadmap, report: &Report) {
     }
     if !roadmap.steps.is_empty() {
         impact(page, roadmap);
+        watch::expected_alerts(page);
+        watch::when_to_abort(page);
         preparation(page, roadmap, wording);
         steps(page, roadmap, wording);
         verification(page, wording);
@@ -113,6 +117,10 @@ fn steps(page: &mut Page, roadmap: &Roadmap, wording: Wording<'_>) {
         "NODE is the id of a node, and FILE is its properties file. Continue only after exit code \
          0. Exit code 4 means that this part is already done.",
     );
+    page.paragraph(
+        "The script roll.sh can take all nodes through a step. It needs the variable restart, with the command that \
+            restarts one node (see Setup in docs/loop.md).",
+    );
     let period = roadmap
         .soak
         .map_or_else(|| "72h".to_owned(), |soak| format_duration(soak).replace(' ', ""));
@@ -184,12 +192,27 @@ fn write_step(page: &mut Page, step: &PlannedStep, flags: &[&str], wording: Word
         ]
     };
     page.list("1. ", routine);
+    if step.restarts > 0 && step.before.release.is_none() {
+        loop_of(page, &of_cluster(&step.before), flags, wording);
+    }
     page.tasks([ask(
         "After the last node, wait until Kafka has completed the step:",
         &of_cluster(&step.after),
         &["--wait"],
         wording,
     )]);
+}
+
+fn loop_of(page: &mut Page, gate: &Question, flags: &[&str], wording: Wording<'_>) {
+    let mut words = wording.tools.ask(gate);
+    words.extend(flags.iter().map(ToString::to_string));
+    let [_program, _gate, step, flags @ ..] = words.as_slice() else {
+        return;
+    };
+    let command = format!("roll.sh {step} \"$restart\" {}", shell::command(flags));
+    let command = command.trim_end();
+    page.paragraph("Or let the loop do that for all nodes:");
+    page.listing("sh", [format!("{command} --dry-run &&"), format!("    {command}")]);
 }
 
 fn verification(page: &mut Page, wording: Wording<'_>) {
@@ -221,6 +244,7 @@ fn back_out(page: &mut Page, roadmap: &Roadmap, wording: Wording<'_>) {
          healthy. These are the steps from the soak period. Earlier, fewer are needed. Take the \
          step that the gate prints.",
     );
+    page.paragraph(&cost_of_back_out(roadmap));
     let gate = Question::gate("rollback");
     page.list(
         "- ",
@@ -243,6 +267,19 @@ fn back_out(page: &mut Page, roadmap: &Roadmap, wording: Wording<'_>) {
         page.heading(3, &format!("Back-out step {number}"));
         actions::write(page, step, wording);
     }
+}
+
+fn cost_of_back_out(roadmap: &Roadmap) -> String {
+    let restarts = roadmap.back_out_restarts;
+    let time = u32::try_from(restarts).ok().zip(roadmap.restart_time);
+    let time = time.and_then(|(count, each)| each.checked_mul(count));
+    let time = time.map(|time| format!(", which take {} one at a time", format_duration(time)));
+    format!(
+        "From the soak period, a back-out needs {}{}. The loop takes steps 1 and 4, and a person steps 2 and 3. \
+            Between these two, the cluster has no controller, so no partition gets a new leader.",
+        counted(restarts, "broker restart"),
+        time.unwrap_or_default()
+    )
 }
 
 fn of_cluster(question: &Question) -> Question {
