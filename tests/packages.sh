@@ -62,7 +62,7 @@ has_extras() { # what, folder with man pages and completions, check_kraft...
 from_source() {
     export CARGO_INSTALL_ROOT="$work/cargo"
     sh quickstart.sh >"$work/log"
-    grep -q '^finalized  *complete' "$work/log" || fail "quickstart.sh: no table"
+    grep -q '^brokers 1-3  *ApiVersions.zkMigrationReady  *true  *true' "$work/log" || fail "quickstart.sh: no table"
     answers "source" "$work/cargo/bin/kraft-check"
 }
 
