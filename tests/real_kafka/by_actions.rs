@@ -261,7 +261,7 @@ pub(crate) fn restart(cluster: &mut Cluster, action: &Value) -> i32 {
     println!("{} of {node}: {}", action["id"], action["config"]);
     let (_, id) = node.split_once('/').expect("a type and an id");
     let id = id.parse().expect("an id");
-    let directory = cluster.folder().join(format!("broker-{id}/data/meta.properties"));
+    let directory = cluster.lab().data(id).join("meta.properties");
     cluster.restart_edited(id, |properties| {
         if action["id"] == "leave-migration-mode" {
             allow_zookeeper(&directory);

@@ -149,7 +149,7 @@ fn requests(document: &Value) -> Vec<String> {
 
 /// The client id of each request that the brokers have logged.
 fn logged(cluster: &Cluster) -> Vec<String> {
-    let log = |id| fs::read_to_string(cluster.folder().join(format!("broker-{id}/server.log"))).expect("a log");
+    let log = |id| cluster.lab().log_text(id);
     let logs: String = cluster.broker_ids().map(log).collect();
     let ids = logs
         .lines()

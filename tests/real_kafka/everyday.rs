@@ -44,8 +44,8 @@ fn replace_disks(kafka: &Distribution, cluster: &mut Cluster) {
     cluster.stop(2);
     cluster.replace_data(2);
     let (first, second) = (
-        cluster.folder().join("broker-2/data"),
-        cluster.folder().join("broker-2/second"),
+        cluster.lab().data(2),
+        cluster.lab().home(2).join("second"),
     );
     fs::create_dir(&second).expect("a second directory");
     cluster.edit(2, |file| {
@@ -69,7 +69,7 @@ fn replace_disks(kafka: &Distribution, cluster: &mut Cluster) {
         ids(&document["problems"]).contains(&"no-failed-disk")
     });
     assert!(
-        document["problems"].to_string().contains("broker-2/second on broker 2"),
+        document["problems"].to_string().contains("/2/second on broker 2"),
         "{document:#}"
     );
     cluster.stop(2);

@@ -33,7 +33,7 @@ fn gates_report_all_wrong_settings_at_once() {
     let only_brokers = |cluster: &Cluster| without(&without(&whole(cluster), "--metrics"), "-C");
     assert_eq!(exit(&open("quorum-provisioned", &only_brokers(&cluster))), 0);
 
-    let two_disks = cluster.folder().join("broker-1/second-disk").display().to_string();
+    let two_disks = cluster.lab().home(1).join("second-disk").display().to_string();
     cluster.restart_edited(1, |text| {
         let text = text.replace("inter.broker.protocol.version=3.9", "inter.broker.protocol.version=3.3");
         text.replace("\nnum.network", &format!(",{two_disks}\nnum.network"))

@@ -12,24 +12,21 @@ use serde_json::Value;
 use crate::KAFKA;
 use crate::harness::binary;
 use crate::harness::distribution::Distribution;
-use crate::harness::jvm::Jvm;
+use crate::harness::lab::Lab;
+use crate::harness::node::ZOOKEEPER;
 use crate::harness::polling::eventually;
 use crate::harness::ports::Ports;
 use crate::harness::security::kdc::Kdc;
 
 pub(crate) const MODULE: &str = "com.sun.security.auth.module.Krb5LoginModule required";
 const PATIENCE: Duration = Duration::from_mins(1);
-const ZOOKEEPER: i32 = 0;
 const BROKER: i32 = 1;
 const CONTROLLER: i32 = 3001;
 
 struct Cluster {
-    kafka: Distribution,
-    folder: PathBuf,
-    kdc: Kdc,
-    addresses: BTreeMap<i32, SocketAddr>,
-    running: BTreeMap<i32, Jvm>,
-    _ports: Ports,
+ kdc: Kdc,
+ lab: Lab,
+ addresses: BTreeMap<i32, SocketAddr>,
 }
 
 #[test]
@@ -55,7 +52,7 @@ fn cluster_that_only_knows_kerberos_is_migrated_by_its_advice() {
         let action = cluster.await_open(stage, &keytab);
         if stage == "brokers-migrated" {
             assert_eq!(cluster.await_open("rollback", &cache)["id"], "stop-controllers");
-            let log = fs::read_to_string(cluster.folder.join("0.log")).expect("the log of ZooKeeper");
+            let log = cluster.lab.log_text(ZOOKEEPER);
             assert!(
                 log.contains("authenticationID=probe@LAB.TEST"),
                 "kraft-check hasn't logged in to ZooKeeper"
@@ -69,39 +66,33 @@ fn cluster_that_only_knows_kerberos_is_migrated_by_its_advice() {
 
 impl Cluster {
     fn new() -> Self {
-        let mut ports = Ports::claim();
-        let folder = std::env::temp_dir().join(format!("kraft-check-kerberos-{}", std::process::id()));
-        let kdc = Kdc::start(
-            &folder.join("kdc"),
-            ports.take_local(),
-            &["probe", "kafka/localhost", "zookeeper/localhost"],
-        );
-        let addresses = [ZOOKEEPER, BROKER, CONTROLLER]
-            .map(|id| (id, ports.take_local()))
-            .into();
-        let cluster = Self {
-            kafka: Distribution::fetch(KAFKA),
-            folder,
-            kdc,
-            addresses,
-            running: BTreeMap::new(),
-            _ports: ports,
-        };
+        let mut lab = Lab::new(&Distribution::fetch(KAFKA));
+        let principals = ["probe", "kafka/localhost", "zookeeper/localhost"];
+        let kdc = Kdc::start(&lab.folder().join("kdc"), lab.ports.take_local(), &principals);
+        lab.jvm_option = Some(kdc.jvm_option());
+        lab.is_verbose = true;
+        let addresses = [ZOOKEEPER, BROKER, CONTROLLER].map(|id| (id, lab.ports.take_local())).into();
+        let mut cluster = Self { kdc, lab, addresses };
         let jaas = format!(
             "Server {{ {} }};\nClient {{ {} }};\n",
             cluster.service("zookeeper/localhost"),
             cluster.service("kafka/localhost")
         );
-        cluster.write("jaas.conf", &jaas);
-        cluster.write("log4j.properties", LOGGING);
-        cluster.write("0.properties", &cluster.zookeeper_properties());
-        cluster.write("1.properties", &cluster.broker_properties());
-        cluster.write("3001.properties", &cluster.controller_properties());
+        let login = format!("-Djava.security.auth.login.config={}", cluster.write("jaas.conf", &jaas).display());
+        for (id, file) in [
+            (ZOOKEEPER, cluster.zookeeper_properties()),
+            (BROKER, cluster.broker_properties()),
+            (CONTROLLER, cluster.controller_properties()),
+        ] {
+            let address = cluster.addresses[&id];
+            cluster.lab.add_host(id, (id == BROKER).then_some(address), (id == CONTROLLER).then_some(address), &file);
+            cluster.lab.set_jvm_options(id, vec![login.clone()]);
+        }
         cluster
     }
 
     fn write(&self, name: &str, text: &str) -> PathBuf {
-        let file = self.folder.join(name);
+        let file = self.lab.folder().join(name);
         fs::write(&file, text).expect("a written file");
         file
     }
@@ -119,10 +110,10 @@ impl Cluster {
 
     fn zookeeper_properties(&self) -> String {
         format!(
-            "dataDir={}/zookeeper\nclientPort={}\nclientPortAddress=127.0.0.1\nadmin.enableServer=false\n\
+            "dataDir={}\nclientPort={}\nclientPortAddress=127.0.0.1\nadmin.enableServer=false\n\
              authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider\n\
              enforce.auth.enabled=true\nenforce.auth.schemes=sasl\n",
-            self.folder.display(),
+            self.lab.data(ZOOKEEPER).display(),
             self.port(ZOOKEEPER)
         )
     }
@@ -131,7 +122,7 @@ impl Cluster {
     fn kafka_properties(&self, id: i32) -> String {
         let login = self.service("kafka/localhost");
         format!(
-            "log.dirs={}/{id}\n\
+            "log.dirs={}\n\
              listener.security.protocol.map=SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT\n\
              inter.broker.listener.name=SASL_PLAINTEXT\n\
              sasl.enabled.mechanisms=GSSAPI\nsasl.kerberos.service.name=kafka\n\
@@ -140,7 +131,7 @@ impl Cluster {
              listener.name.controller.gssapi.sasl.jaas.config={login}\n\
              zookeeper.connect=localhost:{}\noffsets.topic.replication.factor=1\n\
              log.cleaner.dedupe.buffer.size=2097152\n",
-            self.folder.display(),
+            self.lab.data(id).display(),
             self.port(ZOOKEEPER)
         )
     }
@@ -161,58 +152,28 @@ impl Cluster {
             )
     }
 
-    fn java(&self, heap_mib: u32) -> Command {
-        let mut java = self.kafka.java(heap_mib);
-        java.arg(self.kdc.jvm_option());
-        java.arg(format!(
-            "-Djava.security.auth.login.config={}/jaas.conf",
-            self.folder.display()
-        ));
-        java.arg(format!(
-            "-Dlog4j.configuration=file:{}/log4j.properties",
-            self.folder.display()
-        ));
-        java.arg("-cp").arg(self.kafka.class_path());
-        java
-    }
+
 
     /// Returns when the node listens.
     fn start(&mut self, id: i32) {
-        let mut java = self.java(256);
-        java.arg(if id == ZOOKEEPER {
-            "org.apache.zookeeper.server.quorum.QuorumPeerMain"
-        } else {
-            "kafka.Kafka"
-        });
-        java.arg(self.folder.join(format!("{id}.properties")));
-        let log = self.folder.join(format!("{id}.log"));
-        let mut jvm = Jvm::start(java, &log);
+        self.lab.start(id);
         eventually(PATIENCE, || {
-            let text = || fs::read_to_string(&log).unwrap_or_default();
-            assert!(jvm.ended().is_none(), "node {id} has exited: {}", text());
-            TcpStream::connect(self.addresses[&id]).map_err(|_| format!("node {id} doesn't listen: {}", text()))
+            assert_eq!(self.lab.exit_status(id), None, "{}", self.lab.log_text(id));
+            TcpStream::connect(self.addresses[&id]).map_err(|error| format!("node {id}: {error}"))
         });
-        self.running.insert(id, jvm);
     }
 
     fn format_controller(&self) {
-        let meta = fs::read_to_string(self.folder.join("1/meta.properties")).expect("the broker has started");
+        let meta = fs::read_to_string(self.lab.data(BROKER).join("meta.properties")).expect("the broker has started");
         let cluster_id = meta
             .lines()
             .find_map(|line| line.strip_prefix("cluster.id="))
             .expect("a cluster id");
-        let mut java = self.java(128);
-        java.args(["kafka.tools.StorageTool", "format"])
-            .arg(format!("--cluster-id={cluster_id}"))
-            .arg("--config");
-        java.arg(self.folder.join("3001.properties"));
-        Jvm::start(java, &self.folder.join("format.log"))
-            .finish(PATIENCE)
-            .expect("a formatted directory");
+        self.lab.format(cluster_id, &[(CONTROLLER, Vec::new())]);
     }
 
     fn file_flag(&self, id: i32) -> String {
-        format!("--server-properties {}/{id}.properties", self.folder.display())
+        format!("--server-properties {}", self.lab.file(id).display())
     }
 
     /// Restarts the node of the action with the file that the gate has written and tried.
@@ -223,13 +184,13 @@ impl Cluster {
             .and_then(|node| node.split_once('/'))
             .expect("a node");
         let id: i32 = id.parse().expect("an id");
-        let next = self.folder.join("next.properties");
+        let next = self.lab.folder().join("next.properties");
         self.await_open(
             &format!("{gate} {id} {} -o properties={}", self.file_flag(id), next.display()),
             client,
         );
-        fs::rename(next, self.folder.join(format!("{id}.properties"))).expect("the next file");
-        self.running.remove(&id).expect("a running node").stop();
+        fs::rename(next, self.lab.file(id)).expect("the next file");
+        self.lab.stop(&[id]);
         self.start(id);
     }
 
@@ -254,7 +215,7 @@ impl Cluster {
     }
 
     fn assert_accepted_by_kafkas_own_tool(&self, client: &Path) {
-        let mut java = self.java(128);
+        let mut java = self.lab.java(BROKER);
         java.args(["kafka.admin.BrokerApiVersionsCommand", "--bootstrap-server"]);
         java.arg(format!("localhost:{}", self.port(BROKER)))
             .arg("--command-config")
@@ -300,19 +261,3 @@ impl Cluster {
     }
 }
 
-impl Drop for Cluster {
-    fn drop(&mut self) {
-        self.running.clear();
-        if !std::thread::panicking() {
-            // Leftovers stay in the system's folder for temporary files.
-            let _ = fs::remove_dir_all(&self.folder);
-        }
-    }
-}
-
-pub(crate) const LOGGING: &str = "\
-log4j.rootLogger=INFO, stdout
-log4j.appender.stdout=org.apache.log4j.ConsoleAppender
-log4j.appender.stdout.layout=org.apache.log4j.PatternLayout
-log4j.appender.stdout.layout.ConversionPattern=[%d] %p %m (%c)%n
-";

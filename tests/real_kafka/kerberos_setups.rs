@@ -19,7 +19,8 @@ use crate::harness::polling::{eventually, require};
 use crate::harness::ports::Ports;
 use crate::harness::security::kdc::{Kdc, program, run};
 use crate::harness::security::samba::{PASSWORD, Samba};
-use crate::kerberos::{LOGGING, MODULE};
+use crate::kerberos::MODULE;
+use crate::harness::lab::{CLUSTER_ID, Lab};
 
 const PATIENCE: Duration = Duration::from_mins(2);
 const JVM_OPTIONS: [&str; 2] = [
@@ -29,18 +30,21 @@ const JVM_OPTIONS: [&str; 2] = [
 
 /// A broker that requires Kerberos. Its folder is the working directory of all clients.
 struct Broker {
-    kafka: Distribution,
+    lab: Lab,
     folder: PathBuf,
     port: u16,
     /// Without a login, for a super user.
     admin_port: u16,
-    process: Option<Jvm>,
 }
 
-fn folder(name: &str) -> PathBuf {
-    let folder = env::temp_dir().join(format!("kraft-check-{name}-{}", process::id()));
-    fs::create_dir_all(&folder).expect("a folder");
-    folder
+/// Also returns the folder of the broker.
+fn new_lab() -> (Lab, PathBuf) {
+    let mut lab = Lab::new(&Distribution::fetch(KAFKA));
+    lab.is_verbose = true;
+    lab.add_host(1, None, None, "");
+    lab.set_jvm_options(1, JVM_OPTIONS.map(String::from).into());
+    let folder = lab.home(1);
+    (lab, folder)
 }
 
 fn realm(name: &str, kdcs: &str) -> String {
@@ -53,14 +57,13 @@ fn krb5_conf(name: &str, kdcs: &str) -> String {
 }
 
 impl Broker {
-    fn start(folder: PathBuf, ports: &mut Ports, krb5_conf: &str, keytab: &Path, properties: &str) -> Self {
-        let [port, admin_port, controller] = [(); 3].map(|()| ports.take_local().port());
+    fn start(mut lab: Lab, krb5_conf: &str, keytab: &Path, properties: &str) -> Self {
+        let [port, admin_port, controller] = [(); 3].map(|()| lab.ports.take_local().port());
         let mut broker = Self {
-            kafka: Distribution::fetch(KAFKA),
-            folder,
+            folder: lab.home(1),
+            lab,
             port,
             admin_port,
-            process: None,
         };
         let login = format!(
             "useKeyTab=true storeKey=true keyTab=\"{}\" principal=\"kafka/localhost\"",
@@ -68,7 +71,6 @@ impl Broker {
         );
         broker.write("jaas.conf", &format!("KafkaServer {{ {MODULE} {login}; }};"));
         broker.write("krb5.conf", krb5_conf);
-        broker.write("log4j.properties", LOGGING);
         broker.write(
             "client.properties",
             "security.protocol=SASL_PLAINTEXT\nsasl.kerberos.service.name=kafka\n",
@@ -82,19 +84,12 @@ impl Broker {
              log.cleaner.dedupe.buffer.size=2097152\n{properties}"
         );
         broker.write("server.properties", &server);
-        broker.tool("kafka.tools.StorageTool format -t MkU3OEVBNTcwNTJENDM2Qg -c server.properties");
-        let mut java = broker.java(256);
-        java.args([
-            "-Dlog4j.configuration=file:log4j.properties",
-            "kafka.Kafka",
-            "server.properties",
-        ]);
-        let mut jvm = Jvm::start(java, &broker.folder.join("broker.log"));
+        broker.lab.format(CLUSTER_ID, &[(1, Vec::new())]);
+        broker.lab.start(1);
         eventually(PATIENCE, || {
-            assert!(jvm.ended().is_none(), "{}", broker.log());
+            assert!(broker.lab.exit_status(1).is_none(), "{}", broker.log());
             require(broker.log().contains("Kafka Server started"), || broker.log())
         });
-        broker.process = Some(jvm);
         broker
     }
 
@@ -105,20 +100,13 @@ impl Broker {
     }
 
     fn log(&self) -> String {
-        fs::read_to_string(self.folder.join("broker.log")).expect("a log")
+        self.lab.log_text(1)
     }
 
-    fn java(&self, heap_mib: u32) -> Command {
-        let mut java = self.kafka.java(heap_mib);
-        java.current_dir(&self.folder)
-            .args(JVM_OPTIONS)
-            .arg("-cp")
-            .arg(self.kafka.class_path());
-        java
-    }
+
 
     fn tool(&self, words: &str) {
-        run(self.java(128).args(words.split(' ')));
+        run(self.lab.java(1).args(JVM_OPTIONS).args(words.split(' ')));
     }
 
     /// `modules` are the flag and the options of each login module.
@@ -182,15 +170,7 @@ impl Broker {
     }
 }
 
-impl Drop for Broker {
-    fn drop(&mut self) {
-        self.process = None;
-        if !thread::panicking() {
-            // Leftovers stay in the system's folder for temporary files.
-            let _ = fs::remove_dir_all(&self.folder);
-        }
-    }
-}
+
 
 fn keytab_login(file: &str, principal: &str) -> String {
     format!("required useKeyTab=true keyTab=\"{file}\" principal=\"{principal}\";")
@@ -199,8 +179,8 @@ fn keytab_login(file: &str, principal: &str) -> String {
 #[test]
 #[ignore = "the suite has this with a mock KDC, so only the release tier runs it"]
 fn watch_with_an_old_keytab_does_not_lock_the_account() {
-    let (folder, mut ports) = (folder("lockout"), Ports::claim());
-    let address = ports.take_local();
+    let (mut lab, folder) = new_lab();
+    let address = lab.ports.take_local();
     let kdc = Kdc::start(&folder.join("kdc"), address, &["batch", "kafka/localhost"]);
     for query in [
         "addpol -maxfailure 2 strict",
@@ -210,7 +190,7 @@ fn watch_with_an_old_keytab_does_not_lock_the_account() {
         kdc.admin(&query.replace("new.keytab", &folder.join("new.keytab").to_string_lossy()));
     }
     let conf = krb5_conf("LAB.TEST", &address.to_string());
-    let broker = Broker::start(folder.clone(), &mut ports, &conf, &kdc.keytab("kafka/localhost"), "");
+    let broker = Broker::start(lab, &conf, &kdc.keytab("kafka/localhost"), "");
     broker.configure(&conf, &keytab_login("kdc/batch.keytab", "batch"));
     let _watch = Jvm::start(
         broker.kraft_check("status --watch -o json=report.json"),
@@ -235,8 +215,8 @@ fn watch_with_an_old_keytab_does_not_lock_the_account() {
 #[test]
 #[ignore = "starts Java for each setup, and the suite has them with a mock KDC, so only the release tier runs it"]
 fn setups_with_mit_kerberos_log_in_the_same_user_as_in_java() {
-    let (folder, mut ports) = (folder("mit"), Ports::claim());
-    let [address, hub_address, far_address, closed] = [(); 4].map(|()| ports.take_local());
+    let (mut lab, folder) = new_lab();
+    let [address, hub_address, far_address, closed] = [(); 4].map(|()| lab.ports.take_local());
     let kdc = Kdc::start(&folder.join("kdc"), address, &["anna", "batch", "kafka/localhost"]);
     let hub = Kdc::of_realm("HUB.TEST", &folder.join("hub"), hub_address, &["unused"]);
     let far = Kdc::of_realm("FAR.TEST", &folder.join("far"), far_address, &["remote"]);
@@ -250,8 +230,7 @@ fn setups_with_mit_kerberos_log_in_the_same_user_as_in_java() {
     let usual = with_kdcs(&address.to_string());
     let rules = "sasl.kerberos.principal.to.local.rules=RULE:[1:$1],DEFAULT\n";
     let broker = Broker::start(
-        folder.clone(),
-        &mut ports,
+        lab,
         &usual,
         &kdc.keytab("kafka/localhost"),
         rules,
@@ -321,13 +300,13 @@ fn setups_with_mit_kerberos_log_in_the_same_user_as_in_java() {
 #[test]
 #[ignore = "needs Samba and root, so only the release tier runs it"]
 fn active_directory_logs_in_the_same_user_as_in_java() {
-    let (folder, mut ports) = (folder("samba"), Ports::claim());
-    let [address, kpasswd, relay] = [(); 3].map(|()| ports.take_local());
+    let (mut lab, folder) = new_lab();
+    let [address, kpasswd, relay] = [(); 3].map(|()| lab.ports.take_local());
     let samba = Samba::start(&folder.join("ad"), [address, kpasswd], "Watcher");
     let usual = krb5_conf("AD.TEST", &address.to_string());
     let acls =
         "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users=User:ANONYMOUS\n";
-    let broker = Broker::start(folder.clone(), &mut ports, &usual, &samba.keytab("kafka"), acls);
+    let broker = Broker::start(lab, &usual, &samba.keytab("kafka"), acls);
 
     broker.assert_same_user(
         &usual,

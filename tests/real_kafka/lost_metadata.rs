@@ -28,8 +28,8 @@ fn lost_metadata_is_reported_and_restored_from_a_broker() {
     );
     tools::produce(&kafka, &cluster, "orders", RECORDS);
     let (broker, controller) = (
-        cluster.folder().join("broker-1"),
-        cluster.folder().join("controller-3001"),
+        cluster.lab().home(1),
+        cluster.lab().home(3001),
     );
     let (copy, recording) = (cluster.folder().join("copy"), cluster.folder().join("before.json"));
     let recording = recording.to_str().expect("a path");

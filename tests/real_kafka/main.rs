@@ -75,6 +75,7 @@ mod harness {
     pub(crate) mod jolokia;
     pub(crate) mod jvm;
     pub(crate) mod lab;
+    pub(crate) mod logging;
     pub(crate) mod network;
     pub(crate) mod node;
     pub(crate) mod partition_epochs;

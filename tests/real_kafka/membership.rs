@@ -120,8 +120,7 @@ fn await_permission(action: &Value) {
 
 fn run_commands(kafka: &Distribution, cluster: &Cluster, action: &Value, controller: i32) {
     let file = cluster
-        .folder()
-        .join(format!("controller-{controller}/server.properties"))
+        .configuration(controller)
         .display()
         .to_string();
     for command in action["commands"].as_array().expect("a list") {

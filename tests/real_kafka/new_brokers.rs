@@ -48,7 +48,7 @@ fn brokers_join_a_migration_with_a_dynamic_quorum() {
     );
     cluster.restart_broker(in_soak_period, BrokerMode::Kraft);
     for id in cluster.broker_ids() {
-        let file = fs::read_to_string(cluster.folder().join(format!("broker-{id}/data/meta.properties")));
+        let file = fs::read_to_string(cluster.lab().data(id).join("meta.properties"));
         assert!(
             file.expect("meta.properties").contains("version=0"),
             "broker {id} can't roll back"

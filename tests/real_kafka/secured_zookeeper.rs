@@ -113,7 +113,7 @@ fn there_and_back(kafka: &Distribution, cluster: &mut Cluster) -> Vec<String> {
         "lost records"
     );
     for id in cluster.broker_ids() {
-        let log = fs::read_to_string(cluster.folder().join(format!("broker-{id}/server.log"))).expect("a log");
+        let log = cluster.lab().log_text(id);
         // A broker that restarts quickly hides that its partitions had no leader.
         let refusal = log.lines().find(|line| line.contains("written by another controller"));
         assert_eq!(refusal, None, "broker {id}");

@@ -159,11 +159,8 @@ pub(crate) fn owners(nodes: &[(i32, PathBuf)]) -> Vec<(PathBuf, u32, u32, u32)> 
 
 /// Ids and folders, brokers first.
 pub(crate) fn nodes(cluster: &Cluster) -> Vec<(i32, PathBuf)> {
-    let folder = |kind: &str, id: i32| (id, cluster.folder().join(format!("{kind}-{id}")));
-    let brokers = cluster.broker_ids().map(|id| folder("broker", id));
-    brokers
-        .chain(cluster.controller_ids().map(|id| folder("controller", id)))
-        .collect()
+    let ids = cluster.broker_ids().chain(cluster.controller_ids());
+    ids.map(|id| (id, cluster.lab().home(id))).collect()
 }
 
 pub(crate) fn sidecar(id: i32, folder: &Path, flags: &[String]) -> Output {

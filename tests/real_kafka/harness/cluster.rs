@@ -1,4 +1,4 @@
-//! A real Kafka cluster in a temporary folder, with the steps of a migration as methods.
+//! A [`Lab`] whose files follow from the roles of its nodes, with the steps of a migration as methods.
 //! Every method returns when the cluster has settled.
 
 mod addresses;
@@ -12,12 +12,13 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, thread};
 
-pub(crate) use self::layout::new_folder;
+use crate::harness::lab::Lab;
+use crate::harness::security::properties::first_scram_user;
 use crate::harness::distribution::Distribution;
 use crate::harness::exporter::Flavour;
 use crate::harness::jolokia::Jolokia;
 use crate::harness::node::{BrokerMode, ControllerMode, Neighbours, Node, Role, ZOOKEEPER};
-use crate::harness::ports::Ports;
+use crate::harness::polling::eventually;
 use crate::harness::security::zookeeper::Access;
 use crate::harness::{ask, security};
 use crate::{MIGRATION, PRE_MIGRATION};
@@ -88,9 +89,7 @@ pub(crate) struct Cluster {
     shape: Shape,
     nodes: BTreeMap<i32, Node>,
     neighbours: Neighbours,
-    folder: PathBuf,
-    /// Reserves the ports until the cluster is dropped.
-    _ports: Ports,
+    lab: Lab,
 }
 
 impl Cluster {
@@ -109,10 +108,11 @@ impl Cluster {
             },
         );
         cluster.shape = shape;
+        cluster.lab.zookeeper_login = Some(cluster.zookeeper_login().unwrap_or_default());
         cluster.launch(ZOOKEEPER);
         cluster.await_zookeeper();
         if shape.secured {
-            security::create_users(kafka, cluster.zookeeper().server, &cluster.folder);
+            security::create_users(kafka, cluster.zookeeper().server, cluster.folder());
         }
         for id in cluster.broker_ids() {
             cluster.launch(id);
@@ -255,20 +255,11 @@ impl Cluster {
 
     /// Keeps the data of the controllers.
     pub(crate) fn stop_controllers(&mut self) {
-        let running: Vec<_> = self
-            .controller_ids()
-            .filter_map(|id| self.node(id).jvm.take())
-            .collect();
-        for jvm in &running {
-            jvm.terminate();
-        }
-        for jvm in running {
-            jvm.stop();
-        }
+        self.lab.stop(&Vec::from_iter(self.controller_ids()));
     }
 
     pub(crate) fn runs_controllers(&self) -> bool {
-        self.controller_ids().any(|id| self.nodes[&id].jvm.is_some())
+        self.controller_ids().any(|id| self.lab.is_running(id))
     }
 
     /// Restarts the controllers with the same roles and data.
@@ -322,7 +313,7 @@ impl Cluster {
 
     /// Takes effect at the next start. The node keeps its data.
     pub(crate) fn set_software(&mut self, id: i32, kafka: &Distribution) {
-        self.node(id).software = kafka.clone();
+        self.lab.install(id, kafka);
     }
 
     pub(crate) fn restart_broker(&mut self, id: i32, mode: BrokerMode) {
@@ -357,8 +348,8 @@ impl Cluster {
 
     /// Does what a supervisor such as systemd does.
     pub(crate) fn start_if_exited(&mut self, id: i32) {
-        if self.node(id).jvm.as_mut().is_some_and(|jvm| jvm.ended().is_some()) {
-            self.node(id).jvm = None;
+        if self.lab.exit_status(id).is_some() {
+            self.lab.kill(id);
             self.launch(id);
         }
     }
@@ -380,9 +371,7 @@ impl Cluster {
     }
 
     pub(crate) fn stop(&mut self, id: i32) {
-        if let Some(jvm) = self.node(id).jvm.take() {
-            jvm.stop();
-        }
+        self.lab.stop(&[id]);
     }
 
     /// Replaces the disk of a KRaft node by a new one.
@@ -394,10 +383,8 @@ impl Cluster {
         self.await_serving(id);
     }
 
-    pub(crate) fn replace_data(&self, id: i32) {
-        let data = self.nodes[&id].folder.join("data");
-        fs::remove_dir_all(&data).expect("the old data can be deleted");
-        fs::create_dir(&data).expect("a new data directory");
+    pub(crate) fn replace_data(&mut self, id: i32) {
+        self.lab.lose_disk(id);
     }
 
     /// Starts the other controllers with new disks. They elect a leader without any metadata.
@@ -414,12 +401,12 @@ impl Cluster {
 
     /// Simulates a power failure.
     pub(crate) fn kill(&mut self, id: i32) {
-        self.node(id).jvm = None;
+        self.lab.kill(id);
     }
 
     /// Suspends or resumes a node. Its listener stays open, but the node doesn't respond.
     pub(crate) fn hold(&self, id: i32, held: bool) {
-        self.nodes[&id].jvm.as_ref().expect("a running node").hold(held);
+        self.lab.jvm(id).hold(held);
     }
 
     pub(crate) fn start_again(&mut self, id: i32) {
@@ -461,15 +448,12 @@ impl Cluster {
 
     /// Starts a node that must exit, and returns what it has logged.
     pub(crate) fn fail_to_start(&mut self, id: i32) -> String {
-        let before = self.nodes[&id].log_text().len();
+        let before = self.lab.log_text(id).len();
         self.launch(id);
-        let jvm = self.node(id).jvm.take().expect("a started node");
-        let result = jvm.finish(Duration::from_mins(1));
-        assert!(
-            result.as_ref().is_err_and(|reason| reason.starts_with("exit status")),
-            "node {id}: {result:?}"
-        );
-        self.nodes[&id].log_text().split_off(before)
+        let status = eventually(Duration::from_mins(1), || self.lab.exit_status(id).ok_or_else(|| format!("node {id} is running")));
+        assert!(status.code().is_some_and(|code| code != 0), "node {id}: {status}");
+        self.lab.kill(id);
+        self.lab.log_text(id).split_off(before)
     }
 
     /// Takes effect at the next start.
@@ -477,26 +461,30 @@ impl Cluster {
         self.node(id).edit_configuration(edit);
     }
 
+    pub(crate) fn lab(&self) -> &Lab {
+        &self.lab
+    }
+
     pub(crate) fn folder(&self) -> &Path {
-        &self.folder
+        self.lab.folder()
     }
 
     fn set_role(&mut self, id: i32, role: Role) {
         self.node(id).role = role;
     }
 
-    /// Formats the nodes in parallel.
     fn format_and_launch(&mut self, ids: impl Iterator<Item = i32>, cluster_id: &str) {
-        let mut formatting = Vec::new();
+        let mut nodes = Vec::new();
         for id in ids {
-            let option = self.initial_quorum_option(id);
-            formatting.push((id, self.nodes[&id].format(&self.neighbours, cluster_id, option)));
-        }
-        for (id, jvm) in formatting {
-            if let Err(reason) = jvm.finish(Duration::from_mins(1)) {
-                let node = &self.nodes[&id];
-                panic!("can't format {}: {reason}\n{}", node.name(), node.last_log_lines(20));
+            self.nodes[&id].write_configuration(&self.neighbours);
+            let mut options = Vec::from_iter(self.initial_quorum_option(id).map(String::from));
+            if self.shape.secured {
+                options.extend(["--add-scram".to_owned(), first_scram_user()]);
             }
+            nodes.push((id, options));
+        }
+        self.lab.format(cluster_id, &nodes);
+        for (id, _) in nodes {
             self.launch(id);
         }
     }
@@ -511,9 +499,15 @@ impl Cluster {
     }
 
     fn launch(&mut self, id: i32) {
-        let node = self.nodes.get_mut(&id).expect("a node of the cluster");
-        assert!(node.jvm.is_none(), "{} is already running", node.name());
-        node.start(&self.neighbours);
+        let node = &self.nodes[&id];
+        node.write_configuration(&self.neighbours);
+        let options = node.jvm_options(self.lab.software(id), &self.neighbours);
+        self.lab.set_jvm_options(id, options);
+        self.lab.start(id);
+    }
+
+    fn running(&self) -> impl DoubleEndedIterator<Item = &Node> {
+        self.nodes.values().filter(|node| self.lab.is_running(node.id))
     }
 
     fn node(&mut self, id: i32) -> &mut Node {
@@ -557,19 +551,3 @@ impl Cluster {
     }
 }
 
-impl Drop for Cluster {
-    fn drop(&mut self) {
-        // Kill all processes first, because waiting for each one takes a moment.
-        for jvm in self.nodes.values_mut().filter_map(|node| node.jvm.as_mut()) {
-            jvm.kill();
-        }
-        for node in self.nodes.values_mut() {
-            node.jvm = None;
-        }
-        if thread::panicking() {
-            eprintln!("the cluster's folder is kept: {}", self.folder.display());
-        } else if let Err(error) = fs::remove_dir_all(&self.folder) {
-            eprintln!("{} stays: {error}", self.folder.display());
-        }
-    }
-}

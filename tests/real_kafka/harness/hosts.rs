@@ -16,7 +16,7 @@ use std::{env, fs, thread};
 use support::programs::cache_folder;
 use support::project;
 
-use crate::harness::cluster::new_folder;
+use crate::harness::lab::new_folder;
 use crate::harness::distribution::Distribution;
 use crate::harness::jvm::{self, Jvm};
 use crate::harness::polling::{eventually, require};

@@ -1,5 +1,5 @@
-//! A cluster of hosts with plain properties files, for what `cluster` doesn't model: combined nodes, several ZooKeeper
-//! servers, and nodes that printed steps add. No method waits for a healthy cluster unless it says so.
+//! Starts and stops the processes of a cluster on this machine. Each node has a folder with its properties file, its
+//! data and its log. No method waits for a healthy cluster unless it says so.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -7,7 +7,9 @@ use std::fs;
 use std::net::SocketAddr;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{self, Command, ExitStatus};
+use std::env;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::thread;
 use std::time::Duration;
 
@@ -15,14 +17,16 @@ use kafka_protocol::messages::metadata_response::MetadataResponsePartition;
 use serde_json::Value;
 
 use crate::harness::binary::{self, kraft_check};
-use crate::harness::cluster::new_folder;
-use crate::harness::distribution::Distribution;
+use crate::harness::distribution::{Distribution, last_lines};
 use crate::harness::jvm::Jvm;
 use crate::harness::polling::eventually;
 use crate::harness::ports::Ports;
 use crate::harness::properties::edited;
-use crate::harness::{ask, network, node, tools};
+use crate::harness::{ask, logging, network, tools};
 
+pub(crate) const CLUSTER_ID: &str = "MkU3OEVBNTcwNTJENDM2Qg";
+/// A folder of the lab that is on the class path of every node and tool.
+pub(crate) const PLUG_INS: &str = "plug-ins";
 const PATIENCE: Duration = Duration::from_mins(2);
 /// `nobody`, and the group with that id.
 pub(crate) const OTHER_USER: u32 = 65_534;
@@ -43,6 +47,7 @@ struct Host {
     broker: Option<SocketAddr>,
     controller: Option<SocketAddr>,
     kafka: Distribution,
+    jvm_options: Vec<String>,
     jvm: Option<Jvm>,
 }
 
@@ -50,8 +55,8 @@ pub(crate) struct Lab {
     kafka: Distribution,
     folder: PathBuf,
     hosts: BTreeMap<i32, Host>,
-    /// The nodes that [`Lab::boot`] formats, each with its option.
-    unformatted: Vec<(i32, Option<String>)>,
+    /// The nodes that [`Lab::boot`] formats, each with its options.
+    unformatted: Vec<(i32, Vec<String>)>,
     /// Whether the nodes log at level INFO, which costs CPU time.
     pub(crate) is_verbose: bool,
     /// For the nodes, and in `KAFKA_OPTS` for kraft-check.
@@ -60,11 +65,14 @@ pub(crate) struct Lab {
     unprivileged: BTreeSet<i32>,
     /// What follows the file in the next starts, such as `--override`.
     pub(crate) start_arguments: Vec<String>,
+    /// If set, `zookeeper-shell.sh` runs with these options of the JVM, next to the file of broker 1.
+    pub(crate) zookeeper_login: Option<String>,
     pub(crate) ports: Ports,
 }
 
 impl Lab {
-    fn new(kafka: &Distribution) -> Self {
+    /// Has no hosts yet.
+    pub(crate) fn new(kafka: &Distribution) -> Self {
         Self {
             kafka: kafka.clone(),
             folder: new_folder(),
@@ -74,6 +82,7 @@ impl Lab {
             jvm_option: None,
             unprivileged: BTreeSet::new(),
             start_arguments: Vec::new(),
+            zookeeper_login: None,
             ports: Ports::claim(),
         }
     }
@@ -203,32 +212,34 @@ impl Lab {
                 (Quorum::Dynamic, Some(_)) => Some(format!("--initial-controllers={initial}")),
                 (Quorum::Dynamic, None) => Some("--no-initial-controllers".to_owned()),
             };
-            lab.unformatted.push((id, option));
+            lab.unformatted.push((id, Vec::from_iter(option)));
         }
         lab
     }
 
     /// Formats and starts the nodes of a planned cluster, ZooKeeper first.
     pub(crate) fn boot(&mut self) {
-        let format = [
-            "kafka.tools.StorageTool",
-            "format",
-            "-t",
-            "MkU3OEVBNTcwNTJENDM2Qg",
-            "-c",
-            "server.properties",
-        ];
-        let formatting: Vec<Jvm> = std::mem::take(&mut self.unformatted)
-            .iter()
-            .map(|(id, option)| self.java(*id, &format.into_iter().chain(option.as_deref()).collect::<Vec<_>>()))
-            .collect();
-        for format in formatting {
-            format.finish(PATIENCE).expect("a formatted directory");
-        }
+        let unformatted = std::mem::take(&mut self.unformatted);
+        self.format(CLUSTER_ID, &unformatted);
         let mut ids = self.ids();
         ids.sort_by_key(|id| !ZOOKEEPER_IDS.contains(id));
         for id in ids {
             self.start(id);
+        }
+    }
+
+    /// Formats the nodes in parallel, each with its further options.
+    pub(crate) fn format(&self, cluster_id: &str, nodes: &[(i32, Vec<String>)]) {
+        let mut running = Vec::new();
+        for (id, options) in nodes {
+            let mut java = self.java(*id);
+            java.args(["kafka.tools.StorageTool", "format", "-c", "server.properties"]);
+            // One cluster id in 64 starts with a dash and would look like an option without the `=`.
+            java.arg(format!("--cluster-id={cluster_id}")).args(options);
+            running.push((*id, Jvm::start(java, &self.log(*id))));
+        }
+        for (id, jvm) in running {
+            jvm.finish(PATIENCE).unwrap_or_else(|reason| panic!("can't format node {id}: {reason}\n{}", self.last_log_lines(id, 20)));
         }
     }
 
@@ -246,6 +257,7 @@ impl Lab {
                 broker,
                 controller,
                 kafka: self.kafka.clone(),
+                jvm_options: Vec::new(),
                 jvm: None,
             },
         );
@@ -263,22 +275,22 @@ impl Lab {
         self.lose_disk(id);
     }
 
-    fn java(&self, id: i32, words: &[&str]) -> Jvm {
-        let (kafka, folder) = (self.software(id), self.folder.join(id.to_string()));
+    /// A JVM on the host of this node. The caller adds a class.
+    pub(crate) fn java(&self, id: i32) -> Command {
+        let (kafka, folder) = (self.software(id), self.home(id));
         let mut java: Command = kafka.java(256);
-        java.args(self.is_verbose.then(|| node::configure_logging(kafka, &folder)));
+        java.args(self.is_verbose.then(|| logging::configure(kafka, &folder)));
         let mut jars = kafka.class_path();
         if self.unprivileged.contains(&id) {
             jars = folder.join("jars/*");
             java.uid(OTHER_USER).gid(OTHER_USER);
         }
-        let class_path = format!("{}:{}", jars.display(), self.folder.join("plug-ins").display());
+        let class_path = format!("{}:{}", jars.display(), self.folder.join(PLUG_INS).display());
         java.args(&self.jvm_option)
             .current_dir(folder)
-            .args(["-cp", &class_path])
-            .args(words);
+            .args(["-cp", &class_path]);
         network::run_on(id, &mut java);
-        Jvm::start(java, &self.log(id))
+        java
     }
 
     /// Needs root, and takes effect at the next start. That user can't read the cache, so the node gets its own jars.
@@ -307,12 +319,36 @@ impl Lab {
         self.host(id).kafka = kafka.clone();
     }
 
+    /// Takes effect at the next start.
+    pub(crate) fn set_jvm_options(&mut self, id: i32, options: Vec<String>) {
+        self.host(id).jvm_options = options;
+    }
+
+    /// The working directory of the node.
+    pub(crate) fn home(&self, id: i32) -> PathBuf {
+        self.folder.join(id.to_string())
+    }
+
     pub(crate) fn folder(&self) -> &Path {
         &self.folder
     }
 
     pub(crate) fn log(&self, id: i32) -> PathBuf {
         self.folder.join(format!("{id}/server.log"))
+    }
+
+    /// Includes the output from before restarts.
+    pub(crate) fn log_text(&self, id: i32) -> String {
+        let log = fs::read(self.log(id)).unwrap_or_default();
+        String::from_utf8_lossy(&log).into_owned()
+    }
+
+    /// The last errors and the last lines, because a shutdown can log many lines after an error.
+    pub(crate) fn last_log_lines(&self, id: i32, lines: usize) -> String {
+        let log = self.log_text(id);
+        let is_error = |line: &&str| line.contains("] ERROR ") || line.contains("] FATAL ");
+        let errors: Vec<_> = log.lines().filter(is_error).collect();
+        format!("{}\n…\n{}", last_lines(&errors.join("\n"), 5), last_lines(&log, lines))
     }
 
     pub(crate) fn data(&self, id: i32) -> PathBuf {
@@ -342,10 +378,10 @@ impl Lab {
         } else {
             "kafka.Kafka"
         };
-        let words = [class, "server.properties"]
-            .into_iter()
-            .chain(self.start_arguments.iter().map(String::as_str));
-        let jvm = self.java(id, &words.collect::<Vec<_>>());
+        let mut java = self.java(id);
+        java.args(&self.hosts[&id].jvm_options);
+        java.args([class, "server.properties"]).args(&self.start_arguments);
+        let jvm = Jvm::start(java, &self.log(id));
         assert!(self.host(id).jvm.replace(jvm).is_none(), "node {id} was running");
     }
 
@@ -363,6 +399,11 @@ impl Lab {
     /// A node that has exited by itself counts as running until [`Lab::reap`].
     pub(crate) fn is_running(&self, id: i32) -> bool {
         self.hosts.get(&id).is_some_and(|host| host.jvm.is_some())
+    }
+
+    /// `None` unless the node has exited by itself since the last [`Lab::reap`].
+    pub(crate) fn exit_status(&mut self, id: i32) -> Option<ExitStatus> {
+        self.host(id).jvm.as_mut().and_then(Jvm::ended)
     }
 
     pub(crate) fn reap(&mut self) {
@@ -564,7 +605,16 @@ impl Lab {
     pub(crate) fn try_paste(&self, id: i32, command: &str) -> Result<(), String> {
         let command = command.replace("FILE", &self.file(id).display().to_string());
         let kafka = self.hosts.get(&id).map_or(&self.kafka, |host| &host.kafka);
-        tools::try_in(kafka, &self.folder, &command, PATIENCE)
+        tools::try_in(kafka, &self.folder, &self.with_zookeeper_login(&command), PATIENCE)
+    }
+
+    pub(crate) fn with_zookeeper_login(&self, command: &str) -> String {
+        match &self.zookeeper_login {
+            Some(options) if command.contains("zookeeper-shell.sh") => {
+                format!("cd 1 && export JAVA_TOOL_OPTIONS='{options}' && {command}")
+            }
+            _ => command.to_owned(),
+        }
     }
 
     /// Waits until the precondition of the action holds.
@@ -595,9 +645,30 @@ impl Lab {
 
 impl Drop for Lab {
     fn drop(&mut self) {
+        // Kill all processes first, because waiting for each one takes a moment.
+        for jvm in self.hosts.values_mut().filter_map(|host| host.jvm.as_mut()) {
+            jvm.kill();
+        }
         self.hosts.clear();
-        if !thread::panicking() {
-            fs::remove_dir_all(&self.folder).expect("the folder can be deleted");
+        if thread::panicking() {
+            eprintln!("the folder of the cluster is kept: {}", self.folder.display());
+        } else if let Err(error) = fs::remove_dir_all(&self.folder) {
+            eprintln!("{} stays: {error}", self.folder.display());
+        }
+    }
+}
+
+pub(crate) fn new_folder() -> PathBuf {
+    static NUMBER: AtomicU32 = AtomicU32::new(1);
+    loop {
+        let number = NUMBER.fetch_add(1, Ordering::Relaxed);
+        let name = format!("kraft-check-{}-{number}", process::id());
+        let folder = env::temp_dir().join(name);
+        match fs::create_dir(&folder) {
+            Ok(()) => return folder,
+            // Left behind by a failed test whose process had the same pid.
+            Err(error) if error.kind() == std::io::ErrorKind::AlreadyExists => {}
+            Err(error) => panic!("cannot create {}: {error}", folder.display()),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! One process of a cluster, with its folder, configuration and command line.
+//! The role of a node in a cluster, from which its properties file and the options of its JVM follow.
 
 use std::ffi::OsStr;
 use std::fs;
@@ -9,7 +9,7 @@ use std::process::Command;
 use crate::harness::distribution::{Distribution, last_lines};
 use crate::harness::exporter::Flavour;
 use crate::harness::jolokia::Jolokia;
-use crate::harness::jvm::Jvm;
+use crate::harness::lab::ZOOKEEPER_IDS;
 use crate::harness::properties::properties;
 use crate::harness::security::ExtraListeners;
 use crate::harness::security::certificates::Certificates;
@@ -18,7 +18,7 @@ use crate::harness::security::zookeeper::{Access, jaas};
 use crate::harness::settings;
 
 /// Node id of the ZooKeeper server within the test harness.
-pub(crate) const ZOOKEEPER: i32 = 0;
+pub(crate) const ZOOKEEPER: i32 = ZOOKEEPER_IDS[0];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Role {
@@ -81,8 +81,6 @@ pub(crate) struct Neighbours {
 pub(crate) struct Node {
     pub(crate) id: i32,
     pub(crate) role: Role,
-    /// Takes effect at the next start.
-    pub(crate) software: Distribution,
     pub(crate) address: SocketAddr,
     /// The external listener of a broker, or the broker listener of a combined controller.
     /// In a secured cluster, the listener that requires a client certificate.
@@ -98,7 +96,6 @@ pub(crate) struct Node {
     /// Whether a test has edited the configuration. If so, the role no longer determines it.
     pub(crate) is_edited: bool,
     pub(crate) knows_zookeeper_login: bool,
-    pub(crate) jvm: Option<Jvm>,
 }
 
 impl Node {
@@ -115,100 +112,39 @@ impl Node {
         self.doors.map_or(self.address, |doors| doors.harness)
     }
 
-    pub(crate) fn is_running_broker(&self) -> bool {
-        self.jvm.is_some() && matches!(self.role, Role::Broker(_))
+    pub(crate) fn is_broker(&self) -> bool {
+        matches!(self.role, Role::Broker(_))
     }
 
-    pub(crate) fn is_running_controller(&self) -> bool {
-        self.jvm.is_some() && matches!(self.role, Role::Controller(_))
+    pub(crate) fn is_controller(&self) -> bool {
+        matches!(self.role, Role::Controller(_))
     }
 
-    /// Whether the exporter reports `ZkMigrationState` if the node is a controller.
-    pub(crate) fn tells_migration_state(&self) -> bool {
-        self.software.tells_migration_state() && self.flavour != Flavour::WithoutState
-    }
-
-    /// Doesn't wait until the node is ready.
-    pub(crate) fn start(&mut self, neighbours: &Neighbours) {
-        self.write_configuration(neighbours);
-        let mut java = match self.role {
-            Role::ZooKeeper => self.software.java(128),
-            Role::Broker(_) | Role::Controller(_) => {
-                let exporter = self.folder.join("exporter.yml");
-                write(&exporter, &self.flavour.configuration());
-                let mut java = self.software.java(256);
-                java.arg(format!(
-                    "-javaagent:{}={}:{}",
-                    self.software.agent(self.flavour.agent()).display(),
-                    self.exporter,
-                    exporter.display()
-                ));
-                let jolokia = self
-                    .jolokia
-                    .map(|agent| agent.argument(&self.software, &self.folder, self.second_listener));
-                java.args(jolokia);
-                if self.jmx {
-                    let (host, port) = (self.second_listener.ip(), self.second_listener.port());
-                    java.arg(format!("-Dcom.sun.management.jmxremote.port={port}"));
-                    java.arg(format!("-Dcom.sun.management.jmxremote.rmi.port={port}"));
-                    java.arg(format!("-Dcom.sun.management.jmxremote.host={host}"));
-                    java.arg(format!("-Djava.rmi.server.hostname={host}"));
-                    java.args(["authenticate", "ssl"].map(|it| format!("-Dcom.sun.management.jmxremote.{it}=false")));
-                }
-                java
-            }
-        };
-        self.add_classes(&mut java);
+    /// Also writes the files that the options name.
+    pub(crate) fn jvm_options(&self, kafka: &Distribution, neighbours: &Neighbours) -> Vec<String> {
+        let mut options = Vec::new();
+        if self.role != Role::ZooKeeper {
+            let (agent, rules) = (kafka.agent(self.flavour.agent()), self.folder.join("exporter.yml"));
+            write(&rules, &self.flavour.configuration());
+            options.push(format!("-javaagent:{}={}:{}", agent.display(), self.exporter, rules.display()));
+        }
+        if let Some(agent) = self.jolokia {
+            options.push(agent.argument(kafka, &self.folder, self.second_listener));
+        }
+        if self.jmx {
+            let (host, port) = (self.second_listener.ip(), self.second_listener.port());
+            options.extend([
+                format!("-Dcom.sun.management.jmxremote.port={port}"),
+                format!("-Dcom.sun.management.jmxremote.rmi.port={port}"),
+                format!("-Dcom.sun.management.jmxremote.host={host}"),
+                format!("-Djava.rmi.server.hostname={host}"),
+            ]);
+            options.extend(["authenticate", "ssl"].map(|it| format!("-Dcom.sun.management.jmxremote.{it}=false")));
+        }
         if neighbours.zookeeper_access == Access::Login && self.knows_zookeeper_login {
-            java.arg(jaas(&self.folder));
+            options.push(jaas(&self.folder));
         }
-        java.arg(match self.role {
-            Role::ZooKeeper => "org.apache.zookeeper.server.quorum.QuorumPeerMain",
-            Role::Broker(_) | Role::Controller(_) => "kafka.Kafka",
-        });
-        java.arg(self.configuration());
-        self.jvm = Some(Jvm::start(java, &self.log()));
-    }
-
-    /// Returns the running format command.
-    pub(crate) fn format(&self, neighbours: &Neighbours, cluster_id: &str, option: Option<&str>) -> Jvm {
-        self.write_configuration(neighbours);
-        let mut java = self.software.java(128);
-        self.add_classes(&mut java);
-        // One cluster id in 64 starts with a dash and would look like an option without the `=`.
-        java.args(["kafka.tools.StorageTool", "format"])
-            .arg(format!("--cluster-id={cluster_id}"))
-            .arg("--config")
-            .arg(self.configuration())
-            .args(option);
-        if self.doors.is_some() {
-            java.args(["--add-scram", &first_scram_user()]);
-        }
-        Jvm::start(java, &self.log())
-    }
-
-    /// Includes the output from before restarts.
-    pub(crate) fn log_text(&self) -> String {
-        let log = fs::read(self.log()).unwrap_or_default();
-        String::from_utf8_lossy(&log).into_owned()
-    }
-
-    /// The last errors and the last lines, because a shutdown can log many lines after an error.
-    pub(crate) fn last_log_lines(&self, lines: usize) -> String {
-        let log = self.log_text();
-        let is_error = |line: &&str| line.contains("] ERROR ") || line.contains("] FATAL ");
-        let errors: Vec<_> = log.lines().filter(is_error).collect();
-        format!("{}\n…\n{}", last_lines(&errors.join("\n"), 5), last_lines(&log, lines))
-    }
-
-    fn add_classes(&self, java: &mut Command) {
-        java.arg(configure_logging(&self.software, &self.folder));
-        let mut class_path = self.software.class_path().into_os_string();
-        class_path.extend([
-            OsStr::new(":"),
-            settings::classes(&self.folder.with_file_name("")).as_os_str(),
-        ]);
-        java.arg("-cp").arg(class_path);
+        options
     }
 
     /// Takes effect at the next start.
@@ -223,7 +159,7 @@ impl Node {
         self.is_edited = true;
     }
 
-    fn write_configuration(&self, neighbours: &Neighbours) {
+    pub(crate) fn write_configuration(&self, neighbours: &Neighbours) {
         if self.is_edited {
             return;
         }
@@ -236,41 +172,8 @@ impl Node {
         self.folder.join("server.properties")
     }
 
-    fn log(&self) -> PathBuf {
-        self.folder.join("server.log")
-    }
+
 }
-
-/// Writes a file into the folder, and returns the option of the JVM that names it.
-pub(crate) fn configure_logging(kafka: &Distribution, folder: &Path) -> String {
-    let file = folder.join("log4j.properties");
-    let (property, text) = if kafka.is_four() {
-        ("log4j2.configurationFile", LOGGING_OF_FOUR)
-    } else {
-        ("log4j.configuration", LOGGING)
-    };
-    write(&file, text);
-    format!("-D{property}=file:{}", file.display())
-}
-
-/// Kafka 3.4 and 3.5 log the steps of a takeover only at level DEBUG.
-const LOGGING: &str = "\
-log4j.rootLogger=INFO, stdout
-log4j.logger.kafka.request.logger=WARN
-log4j.logger.org.apache.kafka.metadata.migration=DEBUG
-log4j.appender.stdout=org.apache.log4j.ConsoleAppender
-log4j.appender.stdout.layout=org.apache.log4j.PatternLayout
-log4j.appender.stdout.layout.ConversionPattern=[%d] %p %m (%c)%n
-";
-
-const LOGGING_OF_FOUR: &str = "\
-appender.stdout.type=Console
-appender.stdout.name=stdout
-appender.stdout.layout.type=PatternLayout
-appender.stdout.layout.pattern=[%d] %p %m (%c)%n
-rootLogger.level=INFO
-rootLogger.appenderRef.stdout.ref=stdout
-";
 
 fn write(path: &Path, text: &str) {
     fs::write(path, text).unwrap_or_else(|error| panic!("can't write {}: {error}", path.display()));

@@ -1,19 +1,22 @@
 //! A cluster whose brokers have every setting that the controllers take over, and what its users observe.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap};
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command};
 
-use serde_json::Value;
+use serde_json::{Value};
 
-use crate::harness::cluster::Cluster;
-use crate::harness::distribution::{Distribution, need};
-use crate::harness::node::Node;
-use crate::harness::polling::eventually;
-use crate::harness::security::certificates::STORE;
-use crate::harness::security::clients::Client;
-use crate::harness::security::password;
 use crate::harness::{ask, tools};
+use crate::harness::cluster::{Cluster};
+use crate::harness::distribution::{Distribution, need};
+use crate::harness::lab::{PLUG_INS};
+use crate::harness::node::{Node};
+use crate::harness::polling::{eventually};
+use crate::harness::security::{password};
+use crate::harness::security::certificates::{STORE};
+use crate::harness::security::clients::{Client};
+
+
 
 /// Kafka reports only that these are set.
 const HIDDEN: [(&str, &str); 5] = [
@@ -58,10 +61,7 @@ pub(crate) fn of_broker(node: &Node) -> String {
     )
 }
 
-/// The folder of the policy within that of the cluster.
-pub(crate) fn classes(cluster: &Path) -> PathBuf {
-    cluster.join("classes")
-}
+
 
 pub(crate) fn compile_policy(kafka: &Distribution, cluster: &Path) {
     need(&["javac"], "sh tests/install.sh");
@@ -71,7 +71,7 @@ pub(crate) fn compile_policy(kafka: &Distribution, cluster: &Path) {
         .arg("-cp")
         .arg(kafka.class_path())
         .arg("-d")
-        .arg(classes(cluster))
+        .arg(cluster.join(PLUG_INS))
         .arg(source);
     let output = compiler.output().expect("javac starts");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));

@@ -1,16 +1,18 @@
 //! Runs Kafka's own command-line tools.
 
-use std::fmt::Write as _;
-use std::fs;
-use std::net::SocketAddr;
-use std::path::Path;
-use std::process::Command;
-use std::time::Duration;
+use std::{fs};
+use std::fmt::{Write as _};
+use std::net::{SocketAddr};
+use std::path::{Path};
+use std::process::{Command};
+use std::time::{Duration};
 
-use crate::harness::binary;
-use crate::harness::cluster::Cluster;
-use crate::harness::distribution::Distribution;
+use crate::harness::{binary};
+use crate::harness::cluster::{Cluster};
+use crate::harness::distribution::{Distribution};
 use crate::harness::jvm::{Jvm, mortal};
+use crate::harness::lab::{PLUG_INS};
+
 
 pub(crate) const LIMIT: Duration = Duration::from_mins(1);
 
@@ -175,19 +177,7 @@ pub(crate) fn scripts(kafka: &Distribution) -> [(&'static str, &'static str); 10
 
 /// Pastes a command that kraft-check printed into a shell.
 pub(crate) fn run(kafka: &Distribution, cluster: &Cluster, line: &str) {
-    if line.starts_with("zookeeper-shell.sh") {
-        return zookeeper_shell(kafka, cluster, line);
-    }
-    if line.contains("| zookeeper-shell.sh") {
-        // It needs the file and the login of a broker.
-        let login = cluster.zookeeper_login().unwrap_or_default();
-        return run_in(
-            kafka,
-            cluster.folder(),
-            &format!("cd broker-1 && export JAVA_TOOL_OPTIONS='{login}' && {line}"),
-        );
-    }
-    run_in(kafka, cluster.folder(), line);
+    run_in(kafka, cluster.folder(), &cluster.lab().with_zookeeper_login(line));
 }
 
 pub(crate) fn run_in(kafka: &Distribution, folder: &Path, line: &str) {
@@ -221,26 +211,7 @@ pub(crate) fn try_in(kafka: &Distribution, folder: &Path, line: &str, limit: Dur
     result.map_err(|error| format!("{line}: {error}\n{}", output().get(before..).unwrap_or_default()))
 }
 
-/// With the settings of a broker.
-fn zookeeper_shell(kafka: &Distribution, cluster: &Cluster, line: &str) {
-    let words = shlex::split(line).expect("a valid shell command");
-    assert_eq!(words[0], "zookeeper-shell.sh");
-    let file = cluster
-        .folder()
-        .join("broker-1/server.properties")
-        .display()
-        .to_string();
-    let words = words[1..]
-        .iter()
-        .map(|word| if word == "server.properties" { &file } else { word });
-    let mut java = kafka.java(128);
-    java.args(cluster.zookeeper_login()).arg("-cp").arg(kafka.class_path());
-    java.args(["org.apache.zookeeper.ZooKeeperMainWithTlsSupportForKafka", "-server"])
-        .args(words);
-    let tool = Jvm::start(java, &cluster.folder().join("tools.log"));
-    tool.finish(LIMIT)
-        .unwrap_or_else(|error| panic!("{line}: {error}\n{}", log(cluster)));
-}
+
 
 /// Connects to a broker with Kafka's own client and this `client.properties`.
 pub(crate) fn list_api_versions(kafka: &Distribution, cluster: &Cluster, server: SocketAddr, client: &Path) -> Jvm {
@@ -301,7 +272,7 @@ fn start(kafka: &Distribution, cluster: &Cluster, class: &str, words: &[&str]) -
 fn tool(kafka: &Distribution, folder: &Path, class: &str) -> Command {
     let mut java = kafka.java(128);
     // The policy of the nodes, if they have one.
-    let classes = format!("{}:{}", kafka.class_path().display(), folder.join("classes").display());
+    let classes = format!("{}:{}", kafka.class_path().display(), folder.join(PLUG_INS).display());
     java.arg("-cp").arg(classes).args(class.split(' '));
     java
 }

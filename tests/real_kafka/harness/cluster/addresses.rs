@@ -32,12 +32,12 @@ impl Cluster {
 
     /// Whether no node is stopped.
     pub(crate) fn is_running(&self) -> bool {
-        self.nodes.values().all(|node| node.jvm.is_some())
+        self.running().count() == self.nodes.len()
     }
 
     /// The last running broker, or the last broker if none is running.
     pub(crate) fn any_broker(&self) -> SocketAddr {
-        let last = self.nodes.values().rfind(|node| node.is_running_broker());
+        let last = self.running().rfind(|node| node.is_broker());
         last.map_or_else(|| self.endpoint(*self.broker_ids().end()), Node::harness_address)
     }
 
@@ -121,7 +121,7 @@ impl Cluster {
 
     /// The option of a JVM that logs in to ZooKeeper.
     pub(crate) fn zookeeper_login(&self) -> Option<String> {
-        (self.shape.zookeeper == Access::Login).then(|| jaas(&self.folder))
+        (self.shape.zookeeper == Access::Login).then(|| jaas(self.folder()))
     }
 
     /// What kraft-check needs to read a secured ZooKeeper.
@@ -131,7 +131,7 @@ impl Cluster {
         }
         let file = Client::of("PLAINTEXT")
             .adding(&tls(self.certificates()))
-            .write_file(&self.folder, "zookeeper");
+            .write_file(self.folder(), "zookeeper");
         vec!["--command-config".to_owned(), file.display().to_string()]
     }
 

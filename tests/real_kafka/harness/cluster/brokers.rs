@@ -56,7 +56,7 @@ impl Cluster {
 
     /// ZooKeeper rejects a restarted broker until the old registration has expired.
     pub(crate) fn await_deregistration(&mut self, id: i32) {
-        if self.node(ZOOKEEPER).jvm.is_none() {
+        if !self.lab.is_running(ZOOKEEPER) {
             return;
         }
         self.wait_for("the end of a broker's ZooKeeper session", |cluster| {
@@ -159,7 +159,7 @@ impl Cluster {
     }
 
     fn running_brokers(&self) -> impl Iterator<Item = &Node> {
-        self.nodes.values().filter(|node| node.is_running_broker())
+        self.running().filter(|node| node.is_broker())
     }
 
     fn running_broker_ids(&self) -> BTreeSet<i32> {

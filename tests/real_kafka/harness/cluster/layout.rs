@@ -8,6 +8,7 @@ use super::{Cluster, Shape, Voters};
 use crate::harness::distribution::Distribution;
 use crate::harness::exporter::Flavour;
 use crate::harness::node::{BrokerMode, ControllerMode, Neighbours, Node, Role, ZOOKEEPER};
+use crate::harness::lab::Lab;
 use crate::harness::ports::Ports;
 use crate::harness::security::ExtraListeners;
 use crate::harness::security::certificates::Certificates;
@@ -16,28 +17,28 @@ use crate::harness::settings;
 
 impl Cluster {
     pub(super) fn laid_out(kafka: &Distribution, shape: Shape) -> Self {
-        let folder = new_folder();
+        let mut lab = Lab::new(kafka);
+        lab.is_verbose = true;
+        let folder = lab.folder().to_owned();
         if shape.settings {
             settings::compile_policy(kafka, &folder);
         }
-        let mut ports = Ports::claim();
-        let mut node = |id, role, flavour, name: String| Node {
+        let ports = &mut lab.ports;
+        let mut node = |id: i32, role, flavour| Node {
             id,
             role,
-            software: kafka.clone(),
             address: ports.take_local(),
             second_listener: ports.take_local(),
             exporter: ports.take_local(),
-            doors: (shape.secured && role != Role::ZooKeeper).then(|| doors(role, &mut ports)),
+            doors: (shape.secured && role != Role::ZooKeeper).then(|| doors(role, ports)),
             flavour,
             jolokia: None,
             jmx: shape.jmx && matches!(role, Role::Controller(_)),
-            folder: folder.join(name),
+            folder: folder.join(id.to_string()),
             is_edited: false,
             knows_zookeeper_login: !matches!(role, Role::Controller(_)),
-            jvm: None,
         };
-        let zookeeper = node(ZOOKEEPER, Role::ZooKeeper, Flavour::Plain, "zookeeper".into());
+        let zookeeper = node(ZOOKEEPER, Role::ZooKeeper, Flavour::Plain);
         let brokers = (1..=shape.brokers).map(|id| (id, Role::Broker(BrokerMode::Zookeeper)));
         let controllers = (shape.first_controller..).map(|id| (id, Role::Controller(ControllerMode::Flagged)));
         let mut nodes = vec![zookeeper];
@@ -50,18 +51,22 @@ impl Cluster {
             };
             let index = usize::try_from(id - 1).expect("a positive id");
             let flavour = shape.broker_metrics_url.get(index).copied().unwrap_or(flavour);
-            nodes.push(node(id, role, flavour, format!("broker-{id}")));
+            nodes.push(node(id, role, flavour));
         }
         let count = usize::try_from(shape.controllers).expect("a number of controllers");
         let mut agents = shape.jolokia.iter().cycle();
         for ((id, role), flavour) in controllers.zip(shape.scrapes.iter().cycle()).take(count) {
-            let controller = node(id, role, *flavour, format!("controller-{id}"));
+            let controller = node(id, role, *flavour);
             nodes.push(Node {
                 jolokia: agents.next().copied(),
                 ..controller
             });
         }
-        let controllers = nodes.iter().filter(|node| matches!(node.role, Role::Controller(_)));
+        for node in &nodes {
+            let address = node.harness_address();
+            lab.add_host(node.id, node.is_broker().then_some(address), node.is_controller().then_some(address), "");
+        }
+        let controllers = nodes.iter().filter(|node| node.is_controller());
         let quorum = match shape.voters {
             Voters::Fixed => {
                 let voters: Vec<_> = controllers
@@ -94,8 +99,7 @@ impl Cluster {
                     .then(|| Certificates::make(folder.join("certificates"))),
             },
             nodes: nodes.into_iter().map(|node| (node.id, node)).collect(),
-            folder,
-            _ports: ports,
+            lab,
         }
     }
 }
@@ -118,17 +122,4 @@ fn doors(role: Role, ports: &mut Ports) -> ExtraListeners {
     }
 }
 
-pub(crate) fn new_folder() -> PathBuf {
-    static NUMBER: AtomicU32 = AtomicU32::new(1);
-    loop {
-        let number = NUMBER.fetch_add(1, Ordering::Relaxed);
-        let name = format!("kraft-check-{}-{number}", process::id());
-        let folder = env::temp_dir().join(name);
-        match fs::create_dir(&folder) {
-            Ok(()) => return folder,
-            // Left behind by a failed test whose process had the same pid.
-            Err(error) if error.kind() == std::io::ErrorKind::AlreadyExists => {}
-            Err(error) => panic!("cannot create {}: {error}", folder.display()),
-        }
-    }
-}
+

@@ -6,6 +6,7 @@ use kafka_protocol::messages::describe_quorum_response::ReplicaState;
 
 use super::Cluster;
 use crate::harness::ask;
+use crate::harness::exporter::Flavour;
 use crate::harness::jvm::Jvm;
 use crate::harness::node::{BrokerMode, ControllerMode, Node, Role, ZOOKEEPER};
 
@@ -23,7 +24,7 @@ impl Cluster {
         self.wait_for(&format!("ZkMigrationState {state}"), |cluster| {
             for node in cluster
                 .running_controllers()
-                .filter(|node| node.tells_migration_state())
+                .filter(|node| cluster.tells_migration_state(node))
             {
                 let found = cluster.gauge(node.id, "ZkMigrationState");
                 if found != Some(f64::from(state)) {
@@ -69,16 +70,16 @@ impl Cluster {
                 return Err("the high watermark is unknown".to_owned());
             }
             for node in cluster.running_controllers() {
-                keeps_up(node, &quorum).map_err(|missing| format!("{}: {missing}", node.name()))?;
+                keeps_up(node, cluster.lab.jvm(node.id), &quorum).map_err(|missing| format!("{}: {missing}", node.name()))?;
                 ask::api_versions(node.harness_address()).map_err(|error| format!("{}: {error}", node.name()))?;
                 let state = cluster.gauge(node.id, "ZkMigrationState");
-                if node.tells_migration_state() && state.is_none_or(|state| state < 0.0) {
+                if cluster.tells_migration_state(node) && state.is_none_or(|state| state < 0.0) {
                     return Err(format!("{} reports {state:?}", node.name()));
                 }
             }
             // A KRaft broker may still contact the former leader.
-            let on_kraft = |node: &&Node| node.jvm.is_some() && matches!(node.role, Role::Broker(BrokerMode::Kraft));
-            for node in cluster.nodes.values().filter(on_kraft) {
+            let on_kraft = |node: &&Node| matches!(node.role, Role::Broker(BrokerMode::Kraft));
+            for node in cluster.running().filter(on_kraft) {
                 let told = ask::quorum(node.harness_address()).map_err(|error| format!("{}: {error}", node.name()))?;
                 if told.leader_epoch != quorum.leader_epoch {
                     return Err(format!("{} reports epoch {}", node.name(), told.leader_epoch));
@@ -115,7 +116,7 @@ impl Cluster {
     fn unready(&mut self) -> Option<String> {
         let may_miss = |node: &Node| {
             let is_flagged = matches!(node.role, Role::Controller(ControllerMode::Flagged));
-            is_flagged && node.is_running_controller() && matches!(node.software.minor(), "3.5" | "3.6")
+            is_flagged && self.lab.is_running(node.id) && matches!(self.lab.software(node.id).minor(), "3.5" | "3.6")
         };
         if !self.controller_ids().all(|id| may_miss(&self.nodes[&id])) {
             return None;
@@ -168,18 +169,17 @@ impl Cluster {
     }
 
     fn last_line(&self, id: i32, is_it: impl Fn(&str) -> bool) -> String {
-        let log = self.nodes[&id].log_text();
+        let log = self.lab.log_text(id);
         log.lines().rfind(|line| is_it(line)).unwrap_or_default().to_owned()
     }
 
     /// Makes all controllers create `/migration` at the same time, and returns those that failed.
     pub(crate) fn race_for_migration(&mut self) -> Vec<i32> {
-        let tries = |node: &Node| {
-            node.log_text()
+        let tries = |cluster: &Self, id| { cluster.lab.log_text(id)
                 .matches("KRaft Migration] Waiting until connected")
                 .count()
         };
-        let before: Vec<_> = self.controller_ids().map(|id| tries(&self.nodes[&id])).collect();
+        let before: Vec<_> = self.controller_ids().map(|id| tries(self, id)).collect();
         assert!(
             self.zookeeper().delete("/migration").expect("ZooKeeper answers"),
             "no /migration"
@@ -193,7 +193,7 @@ impl Cluster {
             let waiting = cluster
                 .controller_ids()
                 .zip(&before)
-                .all(|(id, before)| tries(&cluster.nodes[&id]) > *before);
+                .all(|(id, before)| tries(cluster, id) > *before);
             waiting
                 .then_some(())
                 .ok_or_else(|| "some controllers don't wait yet".to_owned())
@@ -225,7 +225,7 @@ impl Cluster {
     pub(crate) fn errors(&self) -> Vec<usize> {
         let is_error = |line: &&str| line.contains("] ERROR ") || line.contains("] FATAL ");
         self.running_controllers()
-            .map(|node| node.log_text().lines().filter(is_error).count())
+            .map(|node| self.lab.log_text(node.id).lines().filter(is_error).count())
             .collect()
     }
 
@@ -241,20 +241,24 @@ impl Cluster {
     }
 
     fn running_controllers(&self) -> impl Iterator<Item = &Node> {
-        self.nodes.values().filter(|node| node.is_running_controller())
+        self.running().filter(|node| node.is_controller())
+    }
+
+    /// Whether the exporter of this controller reports `ZkMigrationState`.
+    fn tells_migration_state(&self, node: &Node) -> bool {
+        self.lab.software(node.id).tells_migration_state() && node.flavour != Flavour::WithoutState
     }
 }
 
 /// The leader remembers fetches from before a restart, which don't count.
-fn keeps_up(node: &Node, quorum: &ask::Quorum) -> Result<(), String> {
+fn keeps_up(node: &Node, jvm: &Jvm, quorum: &ask::Quorum) -> Result<(), String> {
     let replicas = quorum.current_voters.iter().chain(&quorum.observers);
     // A replaced disk is still listed for five minutes.
     let own = replicas.filter(|replica| replica.replica_id.0 == node.id);
     let replica = own
         .max_by_key(|replica| replica.last_fetch_timestamp)
         .ok_or("neither voter nor observer")?;
-    let started = node.jvm.as_ref().map(Jvm::started);
-    let started = started.ok_or("isn't running")?.duration_since(UNIX_EPOCH);
+    let started = jvm.started().duration_since(UNIX_EPOCH);
     let started = started.expect("a clock after 1970").as_millis();
     let fetched = u128::try_from(replica.last_fetch_timestamp).unwrap_or(0);
     if node.id != quorum.leader_id.0 && fetched < started {

@@ -14,7 +14,7 @@ impl Cluster {
     pub(super) fn wait_for<T>(&mut self, goal: &str, attempt: impl Fn(&Self) -> Result<T, String>) -> T {
         self.attempt(PATIENCE, goal, attempt).unwrap_or_else(|missing| {
             let nodes = self.nodes.values();
-            let ends = nodes.map(|node| format!("{}:\n{}", node.name(), node.last_log_lines(5)));
+            let ends = nodes.map(|node| format!("{}:\n{}", node.name(), self.lab.last_log_lines(node.id, 5)));
             let ends: Vec<_> = ends.collect();
             panic!("no {goal} in {PATIENCE:?}: {missing}\n{}", ends.join("\n\n"));
         })
@@ -31,9 +31,9 @@ impl Cluster {
     }
 
     fn all_alive(&mut self, goal: &str) {
-        for node in self.nodes.values_mut() {
-            if let Some(exit) = node.jvm.as_mut().and_then(Jvm::ended) {
-                let (name, words) = (node.name(), node.last_log_lines(25));
+        for node in self.nodes.values() {
+            if let Some(exit) = self.lab.exit_status(node.id) {
+                let (name, words) = (node.name(), self.lab.last_log_lines(node.id, 25));
                 panic!("{name} exited ({exit}) while waiting for {goal}; last log lines:\n{words}");
             }
         }
