@@ -16,7 +16,7 @@ use crate::ansible::{install_collection, output, start_playbook};
 use crate::harness::ask;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
-use crate::harness::writer::Writer;
+use crate::harness::client::Client;
 use crate::new_brokers::await_success;
 use crate::sidecar::{EndOnDrop, command, nodes, prepare, sidecar};
 use crate::verdicts::{run, whole};
@@ -121,36 +121,28 @@ fn migrate_under_load(migrate: impl FnOnce(&mut Hosts<'_>)) {
     cluster.provision_controllers();
     let nodes = nodes(&cluster);
     prepare(&nodes);
-    let writer = Writer::new(cluster.broker_ids().map(|id| (id, cluster.endpoint(id))).collect());
-    let has_ended = AtomicBool::new(false);
+    let brokers: Vec<_> = cluster.broker_ids().map(|id| cluster.endpoint(id)).collect();
+    let client = Client::start(&brokers, &[("orders", PARTITIONS), ("late", PARTITIONS)]);
     let mut hosts = Hosts {
         cluster: &mut cluster,
-        writer: &writer,
+        client: &client,
         nodes,
         began: Instant::now(),
         stopped: BTreeMap::new(),
         restarts: Vec::new(),
         pairs: Vec::new(),
     };
-    let written = scope(|scope| {
-        let end = EndOnDrop(&has_ended);
-        let load = scope.spawn(|| writer.write_until(&has_ended));
-        migrate(&mut hosts);
-        drop(end);
-        load.join().expect("no panic")
-    });
+    migrate(&mut hosts);
     let Hosts {
         mut restarts,
         pairs,
         began,
         ..
     } = hosts;
-    let records: usize = written.acknowledged.values().map(Vec::len).sum();
     println!(
         "{:.0?}: restarts {restarts:?}, down together {pairs:?}",
         began.elapsed()
     );
-    println!("{records} records, slowest write {:.1?}", written.slowest);
     restarts.sort_unstable();
     assert_eq!(
         restarts,
@@ -159,19 +151,13 @@ fn migrate_under_load(migrate: impl FnOnce(&mut Hosts<'_>)) {
     );
     assert!(!pairs.is_empty(), "two brokers were never down together");
     await_success(&cluster, &["stage", "finalized", "--health"]);
-    assert_eq!(writer.take_failures(), Vec::<String>::new());
-    assert_eq!(
-        written.acknowledged.len(),
-        24,
-        "every partition of both topics has records"
-    );
-    assert_eq!(writer.count_lost(&written), 0);
+    client.assert_undisturbed(began);
 }
 
 /// Plays the service manager of every host.
 struct Hosts<'a> {
     cluster: &'a mut Cluster,
-    writer: &'a Writer,
+    client: &'a Client,
     nodes: Vec<(i32, PathBuf)>,
     began: Instant,
     /// The nodes that are down, and since when.
@@ -190,8 +176,8 @@ impl Hosts<'_> {
                 run(&["status"], &whole(self.cluster))
             );
             assert_eq!(
-                self.writer.take_failures(),
-                Vec::<String>::new(),
+                self.client.take_refusals(),
+                [],
                 "after the restarts {:?}",
                 self.restarts
             );
@@ -245,7 +231,7 @@ impl Hosts<'_> {
         if starts_metadata_migration && self.cluster.free_stuck_leaders() {
             println!(
                 "no gate allowed this restart, so these failures don't count: {:?}",
-                self.writer.take_failures()
+                self.client.take_refusals()
             );
         }
     }

@@ -1,7 +1,6 @@
 //! From each broken state, a script that only reads the fields of `gate rollback` ends with a healthy ZooKeeper
 //! cluster.
 
-mod clients;
 pub(crate) mod script;
 pub(crate) mod site;
 

@@ -68,6 +68,7 @@ mod harness {
     pub(crate) mod binary;
     pub(crate) mod by_hand;
     pub(crate) mod class_archive;
+    pub(crate) mod client;
     pub(crate) mod cluster;
     pub(crate) mod distribution;
     pub(crate) mod exporter;
@@ -87,7 +88,6 @@ mod harness {
     pub(crate) mod tools;
     pub(crate) mod verdict;
     pub(crate) mod waiter;
-    pub(crate) mod writer;
     pub(crate) mod zookeeper;
 }
 

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
-use super::clients::{self, Clients, TOPIC};
+use crate::harness::client::Client;
 use crate::KAFKA;
 use crate::everyday::ids;
 use crate::harness::ask;
@@ -24,6 +24,7 @@ pub(crate) const BROKERS: [i32; 2] = [1, 2];
 pub(crate) const CONTROLLER: i32 = 3001;
 pub(crate) const CONTROLLERS: [i32; 3] = [CONTROLLER, 3002, 3003];
 
+const TOPIC: &str = "orders";
 const FLAG: &str = "zookeeper.metadata.migration.enable";
 const OF_BROKERS: &str = "offsets.topic.replication.factor=2\noffsets.topic.num.partitions=1\n\
     default.replication.factor=2\ncontrolled.shutdown.retry.backoff.ms=500\n";
@@ -42,7 +43,7 @@ pub(crate) struct Site {
     voters: String,
     original_files: BTreeMap<i32, String>,
     topics: BTreeSet<String>,
-    clients: Option<Clients>,
+    client: Option<Client>,
     pub(super) rollback_began: Instant,
     /// Known after [`Site::finish`]: for how long a partition refused writes since the rollback began.
     pub(crate) longest_refusal: Duration,
@@ -58,7 +59,6 @@ impl Site {
         let lines = format!("{OF_BROKERS}inter.broker.protocol.version={}\n{extra}\n", &version[..3]);
         let lab = Lab::on_zookeeper(&Distribution::fetch(version), 1, &BROKERS, &lines);
         lab.create_topics(&[(TOPIC.to_owned(), vec![vec![1, 2], vec![2, 1]], None)]);
-        clients::coordinator(&lab);
         let original_files = BTreeMap::from(BROKERS.map(|id| (id, fs::read_to_string(lab.file(id)).expect("a file"))));
         let connect = original_files[&1]
             .lines()
@@ -75,7 +75,7 @@ impl Site {
             voters: String::new(),
             original_files,
             topics: BTreeSet::from([TOPIC.to_owned()]),
-            clients: Some(Clients::start(BROKERS.map(|id| lab.broker(id)).into())),
+            client: Some(Client::with_group(&BROKERS.map(|id| lab.broker(id)), TOPIC, 2)),
             rollback_began: Instant::now(),
             longest_refusal: Duration::ZERO,
             lab,
@@ -318,9 +318,9 @@ impl Site {
 
     /// Stops the clients, and checks that the cluster has kept their records. Returns the topics that are gone.
     pub(crate) fn finish(&mut self) -> BTreeSet<String> {
-        let acknowledged = self.clients.take().expect("running clients").stop();
-        acknowledged.assert_kept(&self.lab);
-        self.longest_refusal = acknowledged.longest_refusal(self.rollback_began);
+        let client = self.client.take().expect("a running client");
+        client.assert_kept();
+        self.longest_refusal = client.longest_gap(self.rollback_began);
         self.topics
             .iter()
             .filter(|topic| self.lab.partitions(topic).is_empty())
@@ -329,10 +329,3 @@ impl Site {
     }
 }
 
-impl Drop for Site {
-    fn drop(&mut self) {
-        if let Some(clients) = self.clients.take() {
-            clients.stop();
-        }
-    }
-}

@@ -19,7 +19,7 @@ use crate::harness::distribution::Distribution;
 use crate::harness::hosts::Hosts;
 use crate::harness::partition_epochs::is_behind_log;
 use crate::harness::polling::{eventually, poll, require};
-use crate::harness::writer::Writer;
+use crate::harness::client::Client;
 use crate::harness::{ask, binary, jvm, network};
 use crate::sidecar::EndOnDrop;
 
@@ -79,20 +79,11 @@ impl Site {
             let site = Self { hosts, layout };
             site.install();
             let owners = site.owners();
-            let writer = Writer::new(BTreeMap::from(BROKERS.map(|id| (id, site.broker(id)))));
-            let has_ended = AtomicBool::new(false);
-            let written = scope(|scope| {
-                let end = EndOnDrop(&has_ended);
-                let load = scope.spawn(|| writer.write_until(&has_ended));
-                work(&site);
-                site.until("health", 0);
-                drop(end);
-                load.join().expect("no panic")
-            });
-            let records: usize = written.acknowledged.values().map(Vec::len).sum();
-            println!("{records} records, slowest write {:.1?}", written.slowest);
-            assert!(records > 100);
-            assert_eq!((writer.take_failures(), writer.count_lost(&written)), (Vec::new(), 0));
+            let began = Instant::now();
+            let client = Client::start(&BROKERS.map(|id| site.broker(id)), &[("orders", 3)]);
+            work(&site);
+            site.until("health", 0);
+            client.assert_undisturbed(began);
             assert_eq!(fs::read_to_string(site.hosts.shared("overlaps")).ok(), None);
             assert_eq!(site.owners(), owners);
         });

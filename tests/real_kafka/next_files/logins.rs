@@ -14,12 +14,12 @@ use serde_json::Value;
 use super::bench::{ACL_AUTHORIZER, Bench, CONTROLLER, FLAG, Login, PLAIN, TOPIC};
 use crate::KAFKA;
 use crate::everyday::ids;
-use crate::harness::ask::{self, groups};
+use crate::harness::ask;
+use crate::harness::client::Client;
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::Lab;
 use crate::harness::polling::{eventually, require};
 
-const GROUP: &str = "billing";
 const MECHANISM: &str = "sasl.mechanism.controller.protocol";
 const AT_BROKERS: &str = "listener.name.internal.plain.sasl.jaas.config";
 const AT_CONTROLLERS: &str = "listener.name.controller.plain.sasl.jaas.config";
@@ -28,7 +28,7 @@ const AT_CONTROLLERS: &str = "listener.name.controller.plain.sasl.jaas.config";
 #[ignore = "needs a cluster of its own, so only the release tier runs it"]
 fn written_files_log_in_over_tls() {
     let mut bench = Bench::new(plan(&[1, 2]), Login::PlainOverTls, ACL_AUTHORIZER, "").boot();
-    let clients = Clients::start(&bench.lab, &[1, 2]);
+    let client = start_client(&bench.lab, &[1, 2]);
     let file = bench.add_controller(CONTROLLER);
     bench.format(CONTROLLER);
     let lines = file
@@ -43,7 +43,7 @@ fn written_files_log_in_over_tls() {
     let of_controller = script.take_step("quorum-provisioned", CONTROLLER);
     let of_brokers = [1, 2].map(|id| script.take_step("brokers-in-migration", id));
     script.finish(&[1, 2]);
-    clients.assert_kept(&bench.lab);
+    client.assert_kept();
     assert_eq!(of_controller, [AT_BROKERS], "the written file has the mechanism");
     assert_eq!(of_brokers, [[AT_CONTROLLERS]; 2]);
 }
@@ -70,7 +70,7 @@ fn login_in_a_jaas_file_is_tried_or_accepted() {
     );
     bench.lab.jvm_option.clone_from(&right);
     let mut bench = bench.boot();
-    let clients = Clients::start(&bench.lab, &[1, 2]);
+    let client = start_client(&bench.lab, &[1, 2]);
     bench.add_controller(CONTROLLER);
     bench.format(CONTROLLER);
     let mut script = Script {
@@ -111,7 +111,7 @@ fn login_in_a_jaas_file_is_tried_or_accepted() {
     let added = [1, 2].map(|id| script.take_step("brokers-in-migration", id));
     assert!(added.iter().all(Vec::is_empty), "{added:?}");
     script.finish(&[1, 2]);
-    clients.assert_kept(&bench.lab);
+    client.assert_kept();
 }
 
 #[test]
@@ -119,7 +119,7 @@ fn login_in_a_jaas_file_is_tried_or_accepted() {
 fn controller_with_another_mechanism_closes_the_gate_of_the_broker() {
     let (mut lab, flags) = single_broker_and_controller("");
     lab.create_topics(&[(TOPIC.to_owned(), vec![vec![1]], None)]);
-    let clients = Clients::start(&lab, &[1]);
+    let client = start_client(&lab, &[1]);
     let mut script = Script {
         lab: &mut lab,
         flags: &flags,
@@ -133,7 +133,7 @@ fn controller_with_another_mechanism_closes_the_gate_of_the_broker() {
 
     script.take_step("brokers-in-migration", 1);
     script.finish(&[1]);
-    clients.assert_kept(&lab);
+    client.assert_kept();
 }
 
 /// With a login that is missing from the start, a race decides what the broker knows. So the controller loses it later.
@@ -171,9 +171,9 @@ fn only_broker_without_topics_isnt_healthy() {
     let added = script.take_step(question.trim_start_matches("gate:"), CONTROLLER);
     assert_eq!(added, [AT_BROKERS]);
 
-    let clients = Clients::start(script.lab, &[1]);
+    let client = start_client(script.lab, &[1]);
     script.finish(&[1]);
-    clients.assert_kept(&lab);
+    client.assert_kept();
 }
 
 fn plan(brokers: &[i32]) -> Lab {
@@ -318,62 +318,7 @@ impl Script<'_> {
     }
 }
 
-/// A producer with `acks=all`, and a consumer group that commits growing offsets.
-struct Clients {
-    has_ended: Arc<AtomicBool>,
-    /// Returns the acknowledged records, and the last committed offset.
-    thread: JoinHandle<(BTreeSet<Bytes>, i64)>,
-}
-
-impl Clients {
-    /// Returns once the cluster has the topic of the group. The brokers get the requests in turn.
-    fn start(lab: &Lab, ids: &[i32]) -> Self {
-        coordinator(lab);
-        let brokers: Vec<SocketAddr> = ids.iter().map(|id| lab.broker(*id)).collect();
-        let has_ended = Arc::new(AtomicBool::new(false));
-        let flag = Arc::clone(&has_ended);
-        let thread = thread::spawn(move || {
-            let (mut records, mut offset) = (BTreeSet::new(), 0);
-            for (number, broker) in (1..)
-                .zip(brokers.iter().cycle())
-                .take_while(|_| !flag.load(Ordering::Relaxed))
-            {
-                let value = Bytes::from(format!("record {number}"));
-                if ask::produce_value(*broker, TOPIC, 0, value.clone()).is_ok_and(|error| error == 0) {
-                    records.insert(value);
-                }
-                if groups::commit_at(*broker, GROUP, TOPIC, number).is_ok() {
-                    offset = number;
-                }
-                sleep(Duration::from_millis(200));
-            }
-            (records, offset)
-        });
-        Self { has_ended, thread }
-    }
-
-    fn assert_kept(self, lab: &Lab) {
-        self.has_ended.store(true, Ordering::Relaxed);
-        let (records, offset) = self.thread.join().expect("no panic");
-        assert!(!records.is_empty() && offset > 0, "the clients have never worked");
-        let leader = lab.broker(lab.partitions(TOPIC)[0].leader_id.0);
-        let stored = BTreeSet::from_iter(ask::values(leader, TOPIC, 0).expect("the records"));
-        assert!(
-            records.is_subset(&stored),
-            "acknowledged, but lost: {:?}",
-            &records - &stored
-        );
-        let stored = lab.eventually(|| groups::committed(coordinator(lab), GROUP, TOPIC).map_err(|it| it.to_string()));
-        assert!(
-            stored >= offset,
-            "the group is at offset {stored}, but has committed {offset}"
-        );
-        assert!(lab.write(TOPIC));
-        println!("kept: {} records, and offset {offset}", records.len());
-    }
-}
-
-/// The first call creates `__consumer_offsets`.
-fn coordinator(lab: &Lab) -> SocketAddr {
-    lab.broker(lab.eventually(|| groups::coordinator(lab.broker(1), GROUP).map_err(|error| error.to_string())))
+fn start_client(lab: &Lab, brokers: &[i32]) -> Client {
+    let addresses: Vec<SocketAddr> = brokers.iter().map(|id| lab.broker(*id)).collect();
+    Client::with_group(&addresses, TOPIC, 1)
 }
