@@ -7,13 +7,14 @@ use std::process::Command;
 use serde_json::{Value, json};
 
 use crate::KAFKA;
-use crate::by_actions::{asked, restart, run_commands};
+use crate::by_actions::{asked, run_commands};
 use crate::everyday::{ids, is_yes, until};
 use crate::harness::binary::kraft_check;
 use crate::harness::cluster::{Cluster, SMALLEST};
 use crate::harness::distribution::Distribution;
 use crate::harness::jvm::Jvm;
 use crate::harness::lab::{Lab, Quorum};
+use crate::harness::operator::{self, Action};
 use crate::harness::{ask, tools};
 
 const ALL_BROKERS: &str = "brokers --entity-default";
@@ -94,7 +95,7 @@ fn every_refused_thread_count_is_found_before_and_after_the_restart() {
         restart_node(&mut lab, 1);
         let cure = lab.eventually(|| has_dropped_settings(&lab));
         assert_eq!(cure["config"]["set"], lines);
-        lab.await_precondition(&cure);
+        operator::await_precondition(&lab, &Action::from(&cure));
         add_lines(&lab, &cure);
         restart_node(&mut lab, 1);
         lab.until("health", 0);
@@ -183,7 +184,7 @@ fn broker_moves_to_kraft_with_its_dynamic_settings() {
         &["gate", "brokers-migrated", "--accept=dynamic-settings-kept"],
         is_yes,
     );
-    restart(&mut cluster, &open["next_actions"][0]);
+    cluster.perform(&open["next_actions"][0]);
     until(&cluster, &["gate", "finalized"], is_yes);
 }
 

@@ -1,8 +1,6 @@
 //! Migrates a cluster, and takes it back to ZooKeeper, by following the advice literally.
 
 use std::collections::BTreeMap;
-use std::fs;
-use std::path::Path;
 use std::process::Output;
 use std::thread::sleep;
 use std::time::Duration;
@@ -14,8 +12,7 @@ use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::node::BrokerMode;
 use crate::harness::polling::eventually;
-use crate::harness::properties::edited;
-use crate::harness::{ask, settings, tools};
+use crate::harness::{ask, operator, settings, tools};
 use crate::{KAFKA, membership};
 
 const RECORDS: u32 = 5_000;
@@ -70,15 +67,15 @@ fn advice_followed_literally_finalizes_the_migration() {
         json!({"delete.topic.enable": "false", "num.partitions": "6"}),
         "{action:#}"
     );
-    assert_eq!(restart(&mut cluster, action), 3003);
+    assert_eq!(cluster.perform(action), [3003]);
 
     let mut restarts = Vec::new();
     while let Some(action) = next_restart(&cluster) {
-        restarts.push(restart(&mut cluster, &action));
+        restarts.extend(cluster.perform(&action));
         if restarts.len() == 4 {
             // Kafka 3.9 can't change the voters, but a controller can get a new disk.
             assert_eq!(
-                membership::replace(&kafka, &mut cluster, 3002),
+                membership::replace(&mut cluster, 3002),
                 ["stop-controller", "format-again"]
             );
         }
@@ -128,7 +125,7 @@ fn advice_followed_literally_goes_back_to_zookeeper() {
     cluster.provision_controllers();
     let too_early = saved(&cluster, "too-early.json");
     while let Some(action) = next_restart(&cluster).filter(|action| action["id"] != "finalize") {
-        _ = restart(&mut cluster, &action);
+        _ = cluster.perform(&action);
     }
     tools::produce(&kafka, &cluster, "orders", RECORDS);
 
@@ -160,20 +157,16 @@ fn advice_followed_literally_goes_back_to_zookeeper() {
     );
 
     let mut steps = Vec::new();
-    while let Some(action) = next_step_back(&kafka, &cluster) {
+    while let Some(action) = next_step_back(&cluster) {
         let id = action["id"].as_str().expect("an id").to_owned();
         match id.as_str() {
             "stop-controllers" => {
                 let leader = cluster.leader();
                 ask::create_topic(cluster.endpoint(leader), "at-the-last-moment", 2, 2).expect("a topic");
-                assert_eq!(
-                    next_step_back(&kafka, &cluster).expect("a step")["id"],
-                    "stop-controllers"
-                );
+                assert_eq!(next_step_back(&cluster).expect("a step")["id"], "stop-controllers");
                 cluster.stop_controllers();
             }
-            "delete-znodes" => run_commands(&kafka, &cluster, &action),
-            _ => _ = restart(&mut cluster, &action),
+            _ => _ = cluster.perform(&action),
         }
         steps.push(id);
     }
@@ -209,13 +202,9 @@ fn advice_rolls_back_before_the_metadata_migration() {
         cluster.restart_broker(id, BrokerMode::Migration);
     }
     let mut steps = Vec::new();
-    while let Some(action) = next_step_back(&kafka, &cluster) {
+    while let Some(action) = next_step_back(&cluster) {
         let id = action["id"].as_str().expect("an id").to_owned();
-        if id == "stop-controllers" {
-            cluster.stop_controllers();
-        } else {
-            _ = restart(&mut cluster, &action);
-        }
+        cluster.perform(&action);
         steps.push(id);
     }
     assert_eq!(
@@ -233,17 +222,21 @@ fn saved(cluster: &Cluster, name: &str) -> String {
 }
 
 pub(crate) fn asked(cluster: &Cluster, words: &[&str]) -> Output {
-    let brokers = format!("1-{}", cluster.broker_ids().end());
-    let words = words
-        .iter()
-        .copied()
-        .chain(["--expect-brokers", &brokers])
-        .map(ToOwned::to_owned);
+    let words = words.iter().copied().map(ToOwned::to_owned);
     kraft_check(&words.chain(flags(cluster)).collect::<Vec<_>>())
 }
 
 fn flags(cluster: &Cluster) -> Vec<String> {
-    let addresses = ["-b", &cluster.bootstrap_servers(), "-C", &cluster.controllers()].map(ToOwned::to_owned);
+    let brokers = format!("1-{}", cluster.broker_ids().end());
+    let addresses = [
+        "--expect-brokers",
+        &brokers,
+        "-b",
+        &cluster.bootstrap_servers(),
+        "-C",
+        &cluster.controllers(),
+    ]
+    .map(ToOwned::to_owned);
     addresses.into_iter().chain(cluster.client_flags()).collect()
 }
 
@@ -256,57 +249,14 @@ pub(crate) fn run_commands(kafka: &Distribution, cluster: &Cluster, action: &Val
     }
 }
 
-pub(crate) fn restart(cluster: &mut Cluster, action: &Value) -> i32 {
-    let node = action["nodes"][0].as_str().expect("a node");
-    println!("{} of {node}: {}", action["id"], action["config"]);
-    let (_, id) = node.split_once('/').expect("a type and an id");
-    let id = id.parse().expect("an id");
-    let directory = cluster.lab().data(id).join("meta.properties");
-    cluster.restart_edited(id, |properties| {
-        if action["id"] == "leave-migration-mode" {
-            allow_zookeeper(&directory);
-        }
-        if action["config"].is_null() {
-            properties.to_owned()
-        } else {
-            edited(properties, &action["config"])
-        }
-    });
-    id
-}
-
-/// Follows `explain rollback` for a directory that was formatted during the migration.
-pub(crate) fn allow_zookeeper(directory: &Path) {
-    let old = fs::read_to_string(directory).expect("a formatted directory");
-    if old.contains("version=1") {
-        let new = old.replace("version=1", "version=0").replace("node.id=", "broker.id=");
-        fs::write(directory, new).expect("the file can be changed");
-    }
-}
-
 /// Waits until the gate is open. None if every broker uses ZooKeeper again.
-pub(crate) fn next_step_back(kafka: &Distribution, cluster: &Cluster) -> Option<Value> {
-    let mut question = vec!["gate", "rollback", "-o", "json"];
-    eventually(PATIENCE, || {
-        let output = asked(cluster, &question);
-        let document: Value = serde_json::from_slice(&output.stdout).expect("one document");
-        match output.status.code() {
-            Some(0) => Ok(Some(document["next_actions"][0].clone())),
-            Some(4) => Ok(None),
-            Some(2) if document["next_actions"][0]["id"] == "confirm-stop" && question.len() == 4 => {
-                assert!(!cluster.runs_controllers(), "{document:#}");
-                question.push("--controllers-stopped");
-                Err(format!("the stop isn't confirmed: {document:#}"))
-            }
-            // The epochs in ZooKeeper fall behind whenever the controller writes two changes at once.
-            Some(2) if document["next_actions"][0]["id"] == "rewrite-partition-states" => {
-                run_commands(kafka, cluster, &document["next_actions"][0]);
-                Err(format!("the repair doesn't open the gate: {document:#}"))
-            }
-            Some(1 | 3) => Err(format!("the gate stays closed: {document:#}")),
-            code => panic!("{code:?}: {document:#}"),
-        }
-    })
+pub(crate) fn next_step_back(cluster: &Cluster) -> Option<Value> {
+    let answer = operator::await_open(cluster.lab(), &with_flags(cluster, "gate rollback"))?;
+    Some(answer["next_actions"][0].clone())
+}
+
+pub(crate) fn with_flags(cluster: &Cluster, question: &str) -> String {
+    format!("{question} {}", flags(cluster).join(" "))
 }
 
 /// Waits until the cluster is healthy and the next restart is allowed. None if the migration is finalized.

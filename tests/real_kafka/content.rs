@@ -9,16 +9,18 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use support::secrets;
 
-use crate::by_actions::{asked, next_step_back, restart, run_commands};
+use crate::by_actions::{asked, next_step_back, run_commands};
 use crate::everyday::ids;
 use crate::harness::ask::content::{GROUP, OF_BROKER, OF_SUBSCRIPTION, add_partitions, deny_prefix, set, set_quota};
 use crate::harness::ask::{self, DESCRIBE, TOPIC};
+use crate::harness::binary::Snapshot;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::node::{BrokerMode, ControllerMode, ZOOKEEPER};
+use crate::harness::operator;
 use crate::harness::polling::eventually;
 use crate::harness::tools;
-use crate::record::{Recordings, Snapshot};
+use crate::record::Recordings;
 use crate::{KAFKA, MIGRATION};
 
 const RECORDINGS: Recordings = Recordings {
@@ -117,6 +119,7 @@ impl Soak {
             if is_right(&answer) {
                 Ok(answer)
             } else {
+                operator::repair_epochs(self.cluster.lab(), &answer);
                 Err(format!("{question}: {answer:#}"))
             }
         })
@@ -361,12 +364,8 @@ fn topics_that_an_outage_loses_are_repaired_before_the_rollback() {
     let has_old_setting = named.contains(&"extra setting retention.ms of topic jobs".to_owned());
     assert_eq!(named.len(), 1 + usize::from(has_old_setting), "{named:?}");
     let before = soak.listed();
-    while let Some(action) = next_step_back(&soak.kafka, &soak.cluster) {
-        match action["id"].as_str() {
-            Some("stop-controllers") => soak.cluster.stop_controllers(),
-            Some("delete-znodes") => run_commands(&soak.kafka, &soak.cluster, &action),
-            _ => _ = restart(&mut soak.cluster, &action),
-        }
+    while let Some(action) = next_step_back(&soak.cluster) {
+        soak.cluster.perform(&action);
     }
     let after = soak.listed();
     let is_old_setting = |line: &&String| has_old_setting && line.contains("Configs:") && line.contains(" jobs");

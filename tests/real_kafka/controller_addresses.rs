@@ -9,6 +9,7 @@ use crate::everyday::ids;
 use crate::harness::binary::kraft_check;
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::{Lab, Quorum};
+use crate::harness::operator::{self, Action};
 
 const RELEASE: &str = "4.4.0";
 const CONTROLLERS: [i32; 3] = [7, 8, 9];
@@ -67,7 +68,7 @@ fn one_of_two_voters_leaves_after_the_broker_knows_the_other() {
     }
     let blocked = until_action(&lab, "gate remove-controller 7", "extend-controller-list");
     assert_eq!(blocked["exit_code"], 2);
-    lab.await_precondition(&blocked["next_actions"][0]);
+    operator::await_precondition(&lab, &Action::from(&blocked["next_actions"][0]));
     restart_broker(&mut lab, &blocked["next_actions"][0]);
 
     let open = lab.until("gate remove-controller 7", 0);

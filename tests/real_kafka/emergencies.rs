@@ -1,7 +1,7 @@
 //! From each broken state, a script that only reads the fields of `gate rollback` ends with a healthy ZooKeeper
 //! cluster.
 
-pub(crate) mod script;
+mod advice;
 pub(crate) mod site;
 
 use std::fs;
@@ -54,7 +54,7 @@ fn controllers_resign_again_and_again() {
 #[ignore = "each emergency needs a cluster, so only the release tier runs it"]
 fn controllers_stop_resigning_after_the_printed_repair() {
     let (site, status) = with_resigning_controller("padded");
-    script::run_commands(&site.lab, action(&status, "set-values-again"));
+    site.lab.run_commands(1, action(&status, "set-values-again"));
     site.lab.until("stage brokers-in-migration --health", 0);
 }
 

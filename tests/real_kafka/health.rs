@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
+use crate::harness::binary::Snapshot;
 use crate::harness::binary::without_connection;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
@@ -14,7 +15,7 @@ use crate::harness::tools::Move;
 use crate::harness::verdict::Verdict::{Complete, NotYet};
 use crate::harness::{ask, tools};
 use crate::node_identity::{assert_silent_broker_is_expected, verdicts_by_addresses};
-use crate::record::{Recordings, Snapshot};
+use crate::record::Recordings;
 use crate::verdicts::{brokers, findings, run, whole};
 use crate::{KAFKA, MIGRATION, POST_MIGRATION};
 

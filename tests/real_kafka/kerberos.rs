@@ -4,18 +4,14 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::net::{SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::time::Duration;
 
-use serde_json::Value;
-
 use crate::KAFKA;
-use crate::harness::binary;
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::Lab;
 use crate::harness::node::ZOOKEEPER;
+use crate::harness::operator::{self, Action};
 use crate::harness::polling::eventually;
-use crate::harness::ports::Ports;
 use crate::harness::security::kdc::Kdc;
 
 pub(crate) const MODULE: &str = "com.sun.security.auth.module.Krb5LoginModule required";
@@ -24,9 +20,9 @@ const BROKER: i32 = 1;
 const CONTROLLER: i32 = 3001;
 
 struct Cluster {
- kdc: Kdc,
- lab: Lab,
- addresses: BTreeMap<i32, SocketAddr>,
+    kdc: Kdc,
+    lab: Lab,
+    addresses: BTreeMap<i32, SocketAddr>,
 }
 
 #[test]
@@ -41,26 +37,24 @@ fn cluster_that_only_knows_kerberos_is_migrated_by_its_advice() {
         &format!("quorum-provisioned 3001 {}", cluster.file_flag(CONTROLLER)),
         &keytab,
     );
-    assert_eq!(tried["nodes"][0], "controller/3001");
+    assert_eq!(tried.nodes(), [CONTROLLER]);
     cluster.start(CONTROLLER);
     for client in [&keytab, &cache] {
         cluster.assert_accepted_by_kafkas_own_tool(client);
-        let (code, document) = cluster.ask(&["doctor"], client);
-        assert_eq!(code, 0, "{document:#}");
+        cluster.assert_yes("doctor", client);
     }
     for stage in ["brokers-in-migration", "brokers-migrated", "finalized"] {
-        let action = cluster.await_open(stage, &keytab);
         if stage == "brokers-migrated" {
-            assert_eq!(cluster.await_open("rollback", &cache)["id"], "stop-controllers");
+            assert_eq!(cluster.await_open("rollback", &cache).id(), "stop-controllers");
             let log = cluster.lab.log_text(ZOOKEEPER);
             assert!(
                 log.contains("authenticationID=probe@LAB.TEST"),
                 "kraft-check hasn't logged in to ZooKeeper"
             );
         }
-        cluster.restart(stage, &action, &keytab);
-        let (code, document) = cluster.ask(&["wait", stage, "--timeout", "60s"], &cache);
-        assert_eq!(code, 0, "{document:#}");
+        let gate = cluster.question(&format!("gate {stage}"), &keytab);
+        operator::restart_next(&mut cluster.lab, &gate).expect("a restart");
+        cluster.assert_yes(&format!("wait {stage} --timeout 60s"), &cache);
     }
 }
 
@@ -71,21 +65,31 @@ impl Cluster {
         let kdc = Kdc::start(&lab.folder().join("kdc"), lab.ports.take_local(), &principals);
         lab.jvm_option = Some(kdc.jvm_option());
         lab.is_verbose = true;
-        let addresses = [ZOOKEEPER, BROKER, CONTROLLER].map(|id| (id, lab.ports.take_local())).into();
+        let addresses = [ZOOKEEPER, BROKER, CONTROLLER]
+            .map(|id| (id, lab.ports.take_local()))
+            .into();
         let mut cluster = Self { kdc, lab, addresses };
         let jaas = format!(
             "Server {{ {} }};\nClient {{ {} }};\n",
             cluster.service("zookeeper/localhost"),
             cluster.service("kafka/localhost")
         );
-        let login = format!("-Djava.security.auth.login.config={}", cluster.write("jaas.conf", &jaas).display());
+        let login = format!(
+            "-Djava.security.auth.login.config={}",
+            cluster.write("jaas.conf", &jaas).display()
+        );
         for (id, file) in [
             (ZOOKEEPER, cluster.zookeeper_properties()),
             (BROKER, cluster.broker_properties()),
             (CONTROLLER, cluster.controller_properties()),
         ] {
             let address = cluster.addresses[&id];
-            cluster.lab.add_host(id, (id == BROKER).then_some(address), (id == CONTROLLER).then_some(address), &file);
+            cluster.lab.add_host(
+                id,
+                (id == BROKER).then_some(address),
+                (id == CONTROLLER).then_some(address),
+                &file,
+            );
             cluster.lab.set_jvm_options(id, vec![login.clone()]);
         }
         cluster
@@ -152,8 +156,6 @@ impl Cluster {
             )
     }
 
-
-
     /// Returns when the node listens.
     fn start(&mut self, id: i32) {
         self.lab.start(id);
@@ -174,24 +176,6 @@ impl Cluster {
 
     fn file_flag(&self, id: i32) -> String {
         format!("--server-properties {}", self.lab.file(id).display())
-    }
-
-    /// Restarts the node of the action with the file that the gate has written and tried.
-    fn restart(&mut self, gate: &str, action: &Value, client: &Path) {
-        println!("{action:#}");
-        let (_, id) = action["nodes"][0]
-            .as_str()
-            .and_then(|node| node.split_once('/'))
-            .expect("a node");
-        let id: i32 = id.parse().expect("an id");
-        let next = self.lab.folder().join("next.properties");
-        self.await_open(
-            &format!("{gate} {id} {} -o properties={}", self.file_flag(id), next.display()),
-            client,
-        );
-        fs::rename(next, self.lab.file(id)).expect("the next file");
-        self.lab.stop(&[id]);
-        self.start(id);
     }
 
     /// The same file for Kafka's tools and for kraft-check.
@@ -229,35 +213,23 @@ impl Cluster {
         );
     }
 
-    /// Returns the exit code and the document.
-    fn ask(&self, words: &[&str], client: &Path) -> (i32, Value) {
-        let mut kraft_check = binary::command();
-        kraft_check
-            .env("KAFKA_OPTS", self.kdc.jvm_option())
-            .args(words)
-            .args(["-o", "json"]);
-        kraft_check
-            .args(["--expect-brokers", "1", "-b"])
-            .arg(format!("localhost:{}", self.port(BROKER)));
-        kraft_check
-            .arg("-C")
-            .arg(format!("{CONTROLLER}@localhost:{}", self.port(CONTROLLER)));
-        let output = binary::output(kraft_check.arg("--command-config").arg(client));
-        let document = serde_json::from_slice(&output.stdout);
-        (
-            output.status.code().expect("an exit code"),
-            document.unwrap_or_else(|error| panic!("{error}: {output:?}")),
+    fn question(&self, words: &str, client: &Path) -> String {
+        format!(
+            "{words} --expect-brokers 1 -b localhost:{} -C {CONTROLLER}@localhost:{} --command-config {}",
+            self.port(BROKER),
+            self.port(CONTROLLER),
+            client.display()
         )
     }
 
+    fn assert_yes(&self, words: &str, client: &Path) {
+        let answer = self.lab.ask(&self.question(words, client));
+        assert_eq!(answer["exit_code"], 0, "{answer:#}");
+    }
+
     /// Returns the next action when the gate is open.
-    fn await_open(&self, gate: &str, client: &Path) -> Value {
-        let words: Vec<&str> = ["gate"].into_iter().chain(gate.split(' ')).collect();
-        eventually(PATIENCE, || match self.ask(&words, client) {
-            (0, document) => Ok(document["next_actions"][0].clone()),
-            (1 | 3, document) => Err(format!("{gate} stays closed: {document:#}")),
-            (code, document) => panic!("{code}: {document:#}"),
-        })
+    fn await_open(&self, gate: &str, client: &Path) -> Action {
+        let question = self.question(&format!("gate {gate}"), client);
+        Action::first(&operator::await_open(&self.lab, &question).expect("a step"))
     }
 }
-

@@ -1,12 +1,12 @@
 //! Compares the user of each Kerberos setup with that of Kafka's own tool, with MIT Kerberos and with Active Directory.
 
+use std::fs;
 use std::io::{self, Write as _};
 use std::net::{SocketAddr, TcpListener, TcpStream, UdpSocket};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use std::thread::{self, sleep};
 use std::time::Duration;
-use std::{env, fs, process};
 
 use serde_json::Value;
 use support::secrets;
@@ -15,12 +15,11 @@ use crate::KAFKA;
 use crate::harness::binary;
 use crate::harness::distribution::Distribution;
 use crate::harness::jvm::Jvm;
+use crate::harness::lab::{CLUSTER_ID, Lab};
 use crate::harness::polling::{eventually, require};
-use crate::harness::ports::Ports;
 use crate::harness::security::kdc::{Kdc, program, run};
 use crate::harness::security::samba::{PASSWORD, Samba};
 use crate::kerberos::MODULE;
-use crate::harness::lab::{CLUSTER_ID, Lab};
 
 const PATIENCE: Duration = Duration::from_mins(2);
 const JVM_OPTIONS: [&str; 2] = [
@@ -103,8 +102,6 @@ impl Broker {
         self.lab.log_text(1)
     }
 
-
-
     fn tool(&self, words: &str) {
         run(self.lab.java(1).args(JVM_OPTIONS).args(words.split(' ')));
     }
@@ -170,8 +167,6 @@ impl Broker {
     }
 }
 
-
-
 fn keytab_login(file: &str, principal: &str) -> String {
     format!("required useKeyTab=true keyTab=\"{file}\" principal=\"{principal}\";")
 }
@@ -229,12 +224,7 @@ fn setups_with_mit_kerberos_log_in_the_same_user_as_in_java() {
     let with_kdcs = |kdcs: &str| krb5_conf("LAB.TEST", kdcs);
     let usual = with_kdcs(&address.to_string());
     let rules = "sasl.kerberos.principal.to.local.rules=RULE:[1:$1],DEFAULT\n";
-    let broker = Broker::start(
-        lab,
-        &usual,
-        &kdc.keytab("kafka/localhost"),
-        rules,
-    );
+    let broker = Broker::start(lab, &usual, &kdc.keytab("kafka/localhost"), rules);
     let key = |user: &str, password: &str| {
         format!("addent -password -p {user} -k 1 -e aes256-cts -s LAB.TESTtyped\n{password}\n")
     };

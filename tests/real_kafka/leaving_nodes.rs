@@ -1,11 +1,10 @@
 //! Combined nodes and dead nodes join, are replaced and leave, by the printed steps alone.
 
-use serde_json::Value;
-
 use crate::KAFKA;
 use crate::everyday::ids;
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::{Lab, Quorum};
+use crate::harness::operator::{self, Action};
 
 const COMBINED: [i32; 3] = [1, 2, 3];
 
@@ -76,7 +75,7 @@ fn add_replace_and_remove(lab: &mut Lab) {
     lab.copy_host(1, 4, address);
     for code in [1, 0] {
         let answer = lab.until(&question, code);
-        follow(lab, 4, &answer);
+        operator::take_all(lab, &answer);
     }
     lab.until(&question, 4);
 
@@ -87,23 +86,23 @@ fn add_replace_and_remove(lab: &mut Lab) {
         ["stop-controller", "remove-voter", "start-observer", "add-voter"]
     );
     for action in open["next_actions"].as_array().expect("a list") {
-        lab.await_precondition(action);
+        operator::await_precondition(lab, &Action::from(action));
         if action["id"] == "start-observer" {
             lab.copy_host(1, 3, address);
         }
-        take(lab, 3, action);
+        operator::perform(lab, &action.into());
     }
     lab.until("health", 0);
 
     let closed = lab.until("gate remove-controller 2", 1);
     assert_eq!(ids(&closed["next_actions"]), ["move-replicas"]);
-    follow(lab, 2, &closed);
+    operator::take_all(lab, &closed);
     let open = lab.until("gate remove-broker controller/2", 0);
     assert_eq!(
         ids(&open["next_actions"]),
         ["remove-throttle", "stop-broker", "remove-voter", "unregister-broker"]
     );
-    follow(lab, 2, &open);
+    operator::take_all(lab, &open);
     for question in ["gate remove-broker 2", "gate remove-controller 2"] {
         lab.until(question, 4);
     }
@@ -128,11 +127,11 @@ fn dead_nodes_leave_without_waiting_for_each_other() {
     lab.kill(9);
     for id in [8, 9] {
         let open = lab.until(&format!("gate remove-controller {id}"), 0);
-        follow(&mut lab, id, &open);
+        operator::take_all(&mut lab, &open);
     }
     lab.stop(&[7]);
     let open = lab.until("gate remove-controller 7", 0);
-    follow(&mut lab, 7, &open);
+    operator::take_all(&mut lab, &open);
 
     assert_eq!(
         ids(&lab.until("gate restart --only 6", 2)["problems"]),
@@ -140,7 +139,7 @@ fn dead_nodes_leave_without_waiting_for_each_other() {
     );
     let open = lab.until("gate remove-controller 6", 0);
     assert_eq!(ids(&open["next_actions"]), ["remove-voter", "stop-controller"]);
-    follow(&mut lab, 6, &open);
+    operator::take_all(&mut lab, &open);
     lab.until("gate remove-controller 6", 4);
 
     lab.stop(&[2]);
@@ -160,33 +159,5 @@ fn dead_nodes_leave_without_waiting_for_each_other() {
             "{blocked:#}"
         );
         assert!(ids(&lab.until(&format!("{question} --ignore-topic junk"), 0)["warnings"]).contains(&"topics-ignored"));
-    }
-}
-
-fn follow(lab: &mut Lab, id: i32, answer: &Value) {
-    for action in answer["next_actions"].as_array().expect("a list") {
-        lab.await_precondition(action);
-        take(lab, id, action);
-    }
-}
-
-fn take(lab: &mut Lab, id: i32, action: &Value) {
-    println!("{} {}", action["text"], action["config"]);
-    match action["id"].as_str() {
-        Some("stop-controller" | "stop-broker") => lab.stop(&[id]),
-        Some("start-observer") => {
-            lab.configure(id, &action["config"]);
-            lab.run_commands(id, action);
-            lab.start(id);
-        }
-        // As the text of the action says.
-        Some("add-voter") => {
-            let command = action["commands"][0].as_str().expect("a command");
-            lab.paste(
-                id,
-                &format!("{command} || {{ grep -q BROKER_NOT_AVAILABLE tools.log && {command}; }}"),
-            );
-        }
-        _ => lab.run_commands(id, action),
     }
 }

@@ -6,13 +6,13 @@ use std::thread::{self, sleep};
 use std::time::{Duration, Instant};
 
 use crate::harness::ask;
+use crate::harness::binary::Snapshot;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::node::BrokerMode;
 use crate::harness::polling::{eventually, require};
 use crate::harness::verdict::Verdict;
 use crate::harness::verdict::Verdict::{Complete, NotYet, Unknown};
-use crate::record::Snapshot;
 use crate::sampling::probe_while;
 use crate::verdicts::{Expected, PhaseTable, STAGES, by_one_address, run};
 use crate::{KAFKA, PRE_MIGRATION};

@@ -65,7 +65,8 @@ fn newest_copy_wins_over_the_longest() {
         lab.jvm(id).hold(false);
     }
     write(&lab, &[2, 3]);
-    let acknowledged = ask::values(lab.broker(3), "trio", 0).expect("the records");
+    let leader = lab.broker(lab.partitions("trio")[0].leader_id.0);
+    let acknowledged = ask::values(leader, "trio", 0).expect("the records");
     lab.stop(&[2]);
     lab.await_isr("trio", &[3]);
     lab.lose_disk(3);

@@ -27,10 +27,7 @@ fn lost_metadata_is_reported_and_restored_from_a_broker() {
         },
     );
     tools::produce(&kafka, &cluster, "orders", RECORDS);
-    let (broker, controller) = (
-        cluster.lab().home(1),
-        cluster.lab().home(3001),
-    );
+    let (broker, controller) = (cluster.lab().home(1), cluster.lab().home(3001));
     let (copy, recording) = (cluster.folder().join("copy"), cluster.folder().join("before.json"));
     let recording = recording.to_str().expect("a path");
     let (code, open) = ask(&cluster, &["gate", "restart", "--only", "controller/3001"]);

@@ -79,6 +79,7 @@ mod harness {
     pub(crate) mod logging;
     pub(crate) mod network;
     pub(crate) mod node;
+    pub(crate) mod operator;
     pub(crate) mod partition_epochs;
     pub(crate) mod polling;
     pub(crate) mod ports;

@@ -4,12 +4,10 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::by_actions::{asked, restart};
-use crate::harness::binary::kraft_check;
+use crate::by_actions::{asked, with_flags};
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
-use crate::harness::polling::eventually;
-use crate::harness::tools;
+use crate::harness::{operator, tools};
 
 const RECORDS: u32 = 20_000;
 const A_SECOND: i32 = 200;
@@ -38,12 +36,10 @@ fn advice_followed_literally_replaces_every_controller() {
     while let (code @ 1.., document) = ask(&cluster, &["stage", "quorum-dynamic"]) {
         assert_eq!(code, 1, "{document:#}");
         let action = &document["next_actions"][0];
+        operator::await_precondition(cluster.lab(), &action.into());
         match action["id"].as_str() {
-            Some("make-dynamic") => run_commands(&kafka, &cluster, action, 3001),
-            Some("replace-static-list") => {
-                await_permission(action);
-                restarts.push(restart(&mut cluster, action));
-            }
+            Some("make-dynamic") => _ = cluster.perform(action),
+            Some("replace-static-list") => restarts.extend(cluster.perform(action)),
             _ => panic!("{document:#}"),
         }
     }
@@ -51,7 +47,7 @@ fn advice_followed_literally_replaces_every_controller() {
     assert_eq!(restarts, [1, 2, 3001, 3002, 3003]);
 
     for id in cluster.controller_ids() {
-        let steps = replace(&kafka, &mut cluster, id);
+        let steps = replace(&mut cluster, id);
         assert_eq!(steps, ["stop-controller", "remove-voter", "format-again", "add-voter"]);
     }
     let (code, document) = ask(&cluster, &["stage", "quorum-dynamic"]);
@@ -61,31 +57,12 @@ fn advice_followed_literally_replaces_every_controller() {
 }
 
 /// Returns the ids of the actions.
-pub(crate) fn replace(kafka: &Distribution, cluster: &mut Cluster, id: i32) -> Vec<String> {
-    let question = ["gate", "replace-controller", &id.to_string()];
-    let document = eventually(PATIENCE, || match ask(cluster, &question) {
-        (0, document) => Ok(document),
-        (2, document) => panic!("{document:#}"),
-        (_, document) => Err(format!("{document:#}")),
-    });
-    let actions = document["next_actions"].as_array().expect("a list");
-    for action in actions {
-        println!("{} {}", action["id"], action["commands"]);
-        await_permission(action);
-        match action["id"].as_str() {
-            Some("stop-controller") => cluster.stop(id),
-            Some("start-observer" | "format-again") => {
-                cluster.replace_data(id);
-                run_commands(kafka, cluster, action, id);
-                cluster.start_again(id);
-            }
-            _ => run_commands(kafka, cluster, action, id),
-        }
-    }
-    actions
-        .iter()
-        .map(|action| action["id"].as_str().expect("an id").to_owned())
-        .collect()
+pub(crate) fn replace(cluster: &mut Cluster, id: i32) -> Vec<String> {
+    let gate = with_flags(cluster, &format!("gate replace-controller {id}"));
+    let open = operator::await_open(cluster.lab(), &gate).expect("a step");
+    let steps = operator::take_all(cluster.hand_over(), &open);
+    cluster.await_quorum();
+    steps
 }
 
 pub(crate) fn ask(cluster: &Cluster, question: &[&str]) -> (i32, Value) {
@@ -93,38 +70,4 @@ pub(crate) fn ask(cluster: &Cluster, question: &[&str]) -> (i32, Value) {
     let document: Value = serde_json::from_slice(&output.stdout).expect("one document");
     println!("{question:?}: {}", document["summary"]);
     (output.status.code().expect("an exit code"), document)
-}
-
-fn await_permission(action: &Value) {
-    let Some(words) = action["only_if"].as_array() else {
-        return;
-    };
-    let words: Vec<String> = words[1..]
-        .iter()
-        .map(|word| word.as_str().expect("a word").to_owned())
-        .collect();
-    eventually(PATIENCE, || {
-        let output = kraft_check(&words);
-        let reason = format!(
-            "{words:?}: {}\n{}",
-            output.status,
-            String::from_utf8_lossy(&output.stdout)
-        );
-        match output.status.code() {
-            Some(0) => Ok(()),
-            Some(1 | 3) => Err(reason),
-            _ => panic!("{reason}"),
-        }
-    });
-}
-
-fn run_commands(kafka: &Distribution, cluster: &Cluster, action: &Value, controller: i32) {
-    let file = cluster
-        .configuration(controller)
-        .display()
-        .to_string();
-    for command in action["commands"].as_array().expect("a list") {
-        let command = command.as_str().expect("a command");
-        tools::run(kafka, cluster, &command.replace("FILE", &file));
-    }
 }

@@ -18,7 +18,7 @@ use crate::everyday::ids;
 use crate::harness::ask::BROKER;
 use crate::harness::ask::content::set;
 use crate::harness::distribution::Distribution;
-use crate::harness::partition_epochs::repair_until_open;
+use crate::harness::operator;
 
 const STEP: &str = "file-fits-step";
 const VALID: &str = "file-is-valid";
@@ -220,7 +220,7 @@ fn rollback_tries_its_files_and_finds_a_formatted_directory() {
     assert!(ids(&bench.ask_with("rollback", 1, &file)["warnings"]).contains(&"directory-formatted"));
     bench.restart_with(1, &file);
     bench.until("health", 0);
-    let stop = repair_until_open(&bench.lab, &[CONTROLLER], || bench.ask("gate rollback"));
+    let stop = operator::await_open(&bench.lab, &format!("gate rollback {}", bench.flags)).expect("a step");
     bench.lab.stop(&[CONTROLLER]);
     bench.lab.run_commands(1, &stop["next_actions"][0]);
 

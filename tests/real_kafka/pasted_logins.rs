@@ -8,6 +8,7 @@ use crate::KAFKA;
 use crate::harness::binary::kraft_check;
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::{Lab, Quorum};
+use crate::harness::operator::{self, Action};
 use crate::harness::security::clients::Client;
 use crate::harness::security::password;
 
@@ -59,13 +60,13 @@ fn controller_is_replaced_with_a_login() {
     ];
     let [stop, remove, format, add] = ["stop-controller", "remove-voter", "format-again", "add-voter"]
         .map(|step| action(&lab, "gate replace-controller 9", &login, step));
-    lab.await_precondition(&stop);
+    operator::await_precondition(&lab, &Action::from(&stop));
     lab.lose_disk(9);
-    lab.await_precondition(&remove);
+    operator::await_precondition(&lab, &Action::from(&remove));
     lab.run_commands(9, &remove);
     lab.run_commands(9, &format);
     lab.start(9);
-    lab.await_precondition(&add);
+    operator::await_precondition(&lab, &Action::from(&add));
     let copy = lab.folder().join("copy.properties");
     fs::write(
         &copy,

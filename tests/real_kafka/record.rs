@@ -6,20 +6,18 @@ use std::ffi::OsString;
 use std::fmt::Write as _;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU32, Ordering};
 
 use kraft_check::cli::streams::{CapturedOutput, Terminal};
 use kraft_check::commands::invoke::invoke;
 use serde_json::Value;
-use support::decoded;
 use support::decoded::Kinds;
 use support::errors::errors;
-use support::secrets;
+use support::{decoded, secrets};
 
-use crate::harness::ask;
+use crate::harness::binary::Snapshot;
 use crate::harness::cluster::Cluster;
 use crate::harness::distribution::Distribution;
-use crate::harness::tools;
+use crate::harness::{ask, tools};
 use crate::sampling::Probe;
 use crate::verdicts::{assert_gives_reasons, failing_findings};
 
@@ -33,20 +31,7 @@ pub(crate) fn min_incident_probes() -> usize {
     }
 }
 
-/// A temporary file, deleted on drop.
-pub(crate) struct Snapshot(PathBuf);
-
 impl Snapshot {
-    pub(crate) fn new() -> Self {
-        static NUMBER: AtomicU32 = AtomicU32::new(0);
-        let number = NUMBER.fetch_add(1, Ordering::Relaxed);
-        Self(std::env::temp_dir().join(format!("kraft-check-{}-{number}.json", std::process::id())))
-    }
-
-    pub(crate) fn flag(&self) -> String {
-        format!("--snapshot={}", self.0.display())
-    }
-
     pub(crate) fn replay(&self, stage: &str) -> Value {
         self.replay_as(&["stage", stage])
     }
@@ -129,12 +114,6 @@ impl Snapshot {
 
     fn text(&self) -> String {
         fs::read_to_string(&self.0).expect("the recording")
-    }
-}
-
-impl Drop for Snapshot {
-    fn drop(&mut self) {
-        let _ = fs::remove_file(&self.0);
     }
 }
 

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use serde_json::Value;
 
+use crate::harness::binary::Snapshot;
 use crate::harness::verdict::Verdict;
-use crate::record::Snapshot;
 use crate::verdicts::{STAGES, ask};
 
 /// Number of parallel probes. A probe that needs a confirmation takes two seconds, and one in dual write five.

@@ -7,7 +7,7 @@ use std::time::Duration;
 use serde_json::Value;
 
 use crate::KAFKA;
-use crate::by_actions::{asked, next_restart, next_step_back, provisioning, restart, run_commands};
+use crate::by_actions::{asked, next_restart, next_step_back, provisioning};
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::jvm::Jvm;
@@ -81,7 +81,7 @@ fn zookeeper_with_tls_there_and_back() {
 fn there_and_back(kafka: &Distribution, cluster: &mut Cluster) -> Vec<String> {
     let producer = Producer::start(kafka, cluster);
     while let Some(action) = next_restart(cluster).filter(|action| action["id"] != "finalize") {
-        restart(cluster, &action);
+        cluster.perform(&action);
     }
     let gate = asked(cluster, &["wait", "gate:finalized", "-t", "1m"]);
     let text = String::from_utf8_lossy(&gate.stdout);
@@ -96,13 +96,10 @@ fn there_and_back(kafka: &Distribution, cluster: &mut Cluster) -> Vec<String> {
         "{text}"
     );
     let mut commands = Vec::new();
-    while let Some(action) = next_step_back(kafka, cluster) {
+    while let Some(action) = next_step_back(cluster) {
+        cluster.perform(&action);
         if action["id"] == "stop-controllers" {
-            cluster.stop_controllers();
-            run_commands(kafka, cluster, &action);
             commands = serde_json::from_value(action["commands"].clone()).expect("commands");
-        } else {
-            restart(cluster, &action);
         }
     }
     let (records, latency) = producer.stop();

@@ -6,11 +6,12 @@ use crate::KAFKA;
 use crate::harness::binary::kraft_check;
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::{CLUSTER_ID, Lab};
-use crate::harness::ports::Ports;
-use crate::harness::tools::LIMIT;
 
 fn add_formatted_node(lab: &mut Lab, id: i32, properties: &str) {
-    let file = format!("node.id={id}\nlog.dirs={}\ncontroller.listener.names=CONTROLLER\n{properties}", lab.data(id).display());
+    let file = format!(
+        "node.id={id}\nlog.dirs={}\ncontroller.listener.names=CONTROLLER\n{properties}",
+        lab.data(id).display()
+    );
     lab.add_host(id, None, None, &file);
     lab.format(CLUSTER_ID, &[(id, Vec::new())]);
 }
@@ -76,7 +77,11 @@ fn cluster_from_kafka_3_2_is_not_taken_for_a_migration() {
         (1, broker, "broker", "PLAINTEXT"),
     ];
     for (id, address, role, listener) in hosts {
-        add_formatted_node(&mut lab, id, &format!("{quorum}process.roles={role}\nlisteners={listener}://{address}\n"));
+        add_formatted_node(
+            &mut lab,
+            id,
+            &format!("{quorum}process.roles={role}\nlisteners={listener}://{address}\n"),
+        );
     }
     let until_healthy = format!("wait health --only broker/1 -b {broker} -t 2m");
     lab.boot();

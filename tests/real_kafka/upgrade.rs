@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde_json::Value;
 
 use crate::KAFKA;
-use crate::by_actions::{asked, next_restart, provisioning, restart, run_commands};
+use crate::by_actions::{asked, next_restart, provisioning, run_commands};
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::jvm::Jvm;
@@ -52,7 +52,7 @@ fn advice_followed_literally_leads_from_kafka_2_8_to_4_4() {
     let files = provisioning(&cluster);
     cluster.provision_controllers_with(|id, data| settings::printed_file(&files, id, data));
     while let Some(action) = next_restart(&cluster) {
-        restart(&mut cluster, &action);
+        cluster.perform(&action);
         traffic.keep_going(&cluster);
     }
 
@@ -80,7 +80,7 @@ fn follow(gate: &[&str], new: &Distribution, cluster: &mut Cluster, traffic: &mu
             if ["install-3-9", "upgrade-node"].contains(&id) {
                 cluster.set_software(first_node(&action), new);
             }
-            restart(cluster, &action);
+            cluster.perform(&action);
         }
         steps.push(id.to_owned());
         traffic.keep_going(cluster);

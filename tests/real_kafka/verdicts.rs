@@ -9,12 +9,13 @@ use serde_json::Value;
 
 use crate::KAFKA;
 use crate::harness::binary;
+use crate::harness::binary::Snapshot;
 use crate::harness::binary::without_connection;
 use crate::harness::by_hand::ByHand;
 use crate::harness::cluster::Cluster;
 use crate::harness::distribution::Distribution;
 use crate::harness::verdict::Verdict;
-use crate::record::{Recordings, Snapshot, min_incident_probes};
+use crate::record::{Recordings, min_incident_probes};
 use crate::sampling::probe_while;
 
 pub(crate) const STAGES: [&str; 4] = [

@@ -8,6 +8,7 @@ use serde_json::Value;
 
 use crate::harness::ask;
 use crate::harness::lab::Lab;
+use crate::harness::operator::{self, Action, list};
 use crate::harness::polling::{require, within};
 use crate::harness::zookeeper::ZooKeeper;
 use crate::next_files::bench::{Bench, with_mistakes};
@@ -138,11 +139,11 @@ impl Rescuer {
     /// Tries the file of a node only if the first action says so.
     fn diagnose(&self) -> Diagnosis {
         let status = self.ask(None);
-        let action = &status.answer["next_actions"][0];
-        let Some(caution) = list(&action["cautions"]).iter().find(|it| it["id"] == "check-file") else {
+        let action = Action::from(&status.answer["next_actions"][0]);
+        let Some(caution) = action.caution("check-file") else {
             return status;
         };
-        let hosts = [nodes(caution), nodes(action)].concat();
+        let hosts = [caution.nodes(), action.nodes()].concat();
         hosts
             .into_iter()
             .map(|id| self.ask(Some(id)))
@@ -188,7 +189,7 @@ impl Rescuer {
 
     /// Returns whether the fields had something to do.
     fn take(&mut self, action: &Value) -> bool {
-        let Some(id) = nodes(action).first().copied() else {
+        let Some(id) = Action::from(action).nodes().first().copied() else {
             self.bench.lab.run_commands(2, action);
             return !list(&action["commands"]).is_empty();
         };
@@ -208,7 +209,7 @@ impl Rescuer {
             if values.is_empty() && list(&action["config"]["remove"]).is_empty() {
                 return false;
             }
-            self.bench.lab.await_precondition(action);
+            operator::await_precondition(&self.bench.lab, &Action::from(action));
             self.start_with(id, &self.bench.edited(id, &config));
             return true;
         }
@@ -226,15 +227,4 @@ fn listens(lab: &Lab, id: i32) -> bool {
     broker
         .or(controller)
         .is_some_and(|address| ask::api_versions(address).is_ok())
-}
-
-fn list(value: &Value) -> &[Value] {
-    value.as_array().map_or(&[], Vec::as_slice)
-}
-
-fn nodes(action: &Value) -> Vec<i32> {
-    list(&action["nodes"])
-        .iter()
-        .filter_map(|node| node.as_str()?.split_once('/')?.1.parse().ok())
-        .collect()
 }

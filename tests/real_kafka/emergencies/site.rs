@@ -9,16 +9,17 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
-use crate::harness::client::Client;
 use crate::KAFKA;
 use crate::everyday::ids;
 use crate::harness::ask;
+use crate::harness::binary::Snapshot;
+use crate::harness::client::Client;
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::{Lab, ZOOKEEPER_IDS};
 use crate::harness::polling::require;
 use crate::harness::ports::relay;
 use crate::harness::zookeeper::ZooKeeper;
-use crate::record::{Recordings, Snapshot};
+use crate::record::Recordings;
 
 pub(crate) const BROKERS: [i32; 2] = [1, 2];
 pub(crate) const CONTROLLER: i32 = 3001;
@@ -299,20 +300,8 @@ impl Site {
 
     /// Asks until the answer has this problem, and records the situation.
     pub(crate) fn until(&self, question: &str, problem: &str) -> Value {
-        self.record_as(question, question, problem)
-    }
-
-    pub(super) fn record_as(&self, name: &str, question: &str, problem: &str) -> Value {
-        let snapshot = Snapshot::new();
-        let answer = self.lab.eventually(|| {
-            let answer = self.lab.ask(&format!("{question} {} {}", self.flags, snapshot.flag()));
-            if ids(&answer["problems"]).contains(&problem) {
-                Ok(answer)
-            } else {
-                Err(format!("{answer:#}"))
-            }
-        });
-        self.recordings.keep(&snapshot, &format!("{} {name}", self.name));
+        let (answer, snapshot) = await_problem(&self.lab, &format!("{question} {}", self.flags), problem);
+        self.recordings.keep(&snapshot, &format!("{} {question}", self.name));
         answer
     }
 
@@ -329,3 +318,11 @@ impl Site {
     }
 }
 
+pub(super) fn await_problem(lab: &Lab, question: &str, problem: &str) -> (Value, Snapshot) {
+    let snapshot = Snapshot::new();
+    let answer = lab.eventually(|| {
+        let answer = lab.ask(&format!("{question} {}", snapshot.flag()));
+        require(ids(&answer["problems"]).contains(&problem), || format!("{answer:#}")).map(|()| answer)
+    });
+    (answer, snapshot)
+}

@@ -1,11 +1,11 @@
 //! Runs kraft-check, and reads its JSON as a script does.
 
 use std::collections::BTreeSet;
-use std::fmt;
 use std::path::Path;
 
 use serde_json::Value;
 
+use crate::harness::operator::{Action, list, strings};
 use crate::harness::{binary, network};
 
 pub(super) const OPEN: i32 = 0;
@@ -59,11 +59,7 @@ impl Answer {
     }
 
     pub(super) fn actions(&self) -> Vec<Action> {
-        list(&self.document["next_actions"])
-            .iter()
-            .cloned()
-            .map(Action)
-            .collect()
+        Action::all(&self.document)
     }
 
     pub(super) fn topics(&self, problem: &str) -> Vec<String> {
@@ -90,106 +86,4 @@ impl Answer {
             .flat_map(|message| message.split([' ', ',']));
         Some(words.map(String::from).collect::<BTreeSet<_>>()).filter(|words| !words.contains("more"))
     }
-}
-
-/// An entry of `next_actions`.
-#[derive(Clone)]
-pub(super) struct Action(Value);
-
-impl fmt::Debug for Action {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {:?}", self.id(), self.nodes())
-    }
-}
-
-impl Action {
-    pub(super) fn id(&self) -> &str {
-        self.0["id"].as_str().expect("an id")
-    }
-
-    pub(super) fn when(&self) -> Option<&str> {
-        self.0["when"].as_str()
-    }
-
-    /// A caution has the same fields for its nodes, its commands and its condition.
-    pub(super) fn cautions(&self) -> impl Iterator<Item = Self> {
-        list(&self.0["cautions"]).iter().cloned().map(Self)
-    }
-
-    pub(super) fn caution(&self, id: &str) -> Option<Self> {
-        self.cautions().find(|caution| caution.id() == id)
-    }
-
-    /// The command that continues the advice, without the name of the program and without flags.
-    pub(super) fn referral(&self) -> Option<String> {
-        let words = strings(&self.0["refers_to"]["command"]);
-        let words: Vec<&str> = words
-            .iter()
-            .skip(1)
-            .map(String::as_str)
-            .take_while(|it| !it.starts_with('-'))
-            .collect();
-        (!words.is_empty()).then(|| words.join(" "))
-    }
-
-    pub(super) fn addresses(&self) -> Vec<String> {
-        strings(&self.0["addresses"])
-    }
-
-    pub(super) fn nodes(&self) -> Vec<i32> {
-        let mut ids: Vec<i32> = strings(&self.0["nodes"])
-            .iter()
-            .filter_map(|node| node.split_once('/')?.1.parse().ok())
-            .collect();
-        let mut seen = BTreeSet::new();
-        ids.retain(|id| seen.insert(*id));
-        ids
-    }
-
-    pub(super) fn config(&self) -> Option<&Value> {
-        Some(&self.0["config"]).filter(|config| !config.is_null())
-    }
-
-    pub(super) fn commands(&self) -> Vec<String> {
-        strings(&self.0["commands"])
-    }
-
-    /// For a new controller. Version 0.2.0 has the command only in the text.
-    pub(super) fn format_commands(&self) -> Vec<String> {
-        let commands = self.commands();
-        let in_text = || {
-            Some(
-                self.0["text"]
-                    .as_str()?
-                    .split_once("Then run ")?
-                    .1
-                    .split_once(',')?
-                    .0
-                    .to_owned(),
-            )
-        };
-        if commands.is_empty() {
-            Vec::from_iter(in_text())
-        } else {
-            commands
-        }
-    }
-
-    /// The arguments of the command in `only_if`.
-    pub(super) fn precondition(&self) -> Option<Vec<String>> {
-        strings(&self.0["only_if"])
-            .split_first()
-            .map(|(_program, words)| words.to_vec())
-    }
-}
-
-fn list(value: &Value) -> &[Value] {
-    value.as_array().map_or(&[], Vec::as_slice)
-}
-
-fn strings(value: &Value) -> Vec<String> {
-    list(value)
-        .iter()
-        .filter_map(|item| item.as_str().map(String::from))
-        .collect()
 }

@@ -10,12 +10,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::thread::{scope, sleep};
 use std::time::{Duration, Instant};
 
-use super::answers::{Action, Answer, BLOCKED, DENIED, DONE, NOT_YET, OPEN, TIMEOUT, UNKNOWN};
+use super::answers::{Answer, BLOCKED, DENIED, DONE, NOT_YET, OPEN, TIMEOUT, UNKNOWN};
 use super::disturbances::Disturbance;
 use super::history::{Fault, History, Outcome};
 use super::questions::{Emergency, Intent, Question};
 use super::referees::{OUTAGE, Referees};
 use super::site::{PATIENCE, Site};
+use crate::harness::operator::Action;
 
 /// An answer that asks for a person can be transient, so it must last this long.
 const GRACE: Duration = Duration::from_secs(10);

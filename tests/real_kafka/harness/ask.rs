@@ -324,7 +324,8 @@ fn fetch_segment(leader: SocketAddr, topic: &str, partition: i32, offset: i64) -
     let topic = FetchTopic::default()
         .with_topic(TopicName(StrBytes::from_string(topic.to_owned())))
         .with_partitions(vec![partition]);
-    let answer = ask(leader, 11, &FetchRequest::default().with_topics(vec![topic]))?;
+    // From version 11 on, a follower would respond, too.
+    let answer = ask(leader, 10, &FetchRequest::default().with_topics(vec![topic]))?;
     let partition = answer.responses.into_iter().flat_map(|topic| topic.partitions).next();
     let partition = partition.ok_or_else(|| io::Error::other("no partition in the response"))?;
     if partition.error_code != 0 {

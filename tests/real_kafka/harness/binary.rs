@@ -1,9 +1,10 @@
 //! Starts the binary under test, and searches its output for secrets.
 
-use std::env;
 use std::ffi::OsStr;
 use std::path::{self, PathBuf};
 use std::process::{Command, Output};
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::{env, fs};
 
 use serde_json::Value;
 
@@ -68,4 +69,25 @@ pub(crate) fn without_connection(mut document: Value) -> Value {
     }
     strip(&mut document["next_actions"]);
     document
+}
+
+/// A temporary file for `--snapshot`, deleted on drop.
+pub(crate) struct Snapshot(pub(crate) PathBuf);
+
+impl Snapshot {
+    pub(crate) fn new() -> Self {
+        static NUMBER: AtomicU32 = AtomicU32::new(0);
+        let number = NUMBER.fetch_add(1, Ordering::Relaxed);
+        Self(std::env::temp_dir().join(format!("kraft-check-{}-{number}.json", std::process::id())))
+    }
+
+    pub(crate) fn flag(&self) -> String {
+        format!("--snapshot={}", self.0.display())
+    }
+}
+
+impl Drop for Snapshot {
+    fn drop(&mut self) {
+        let _ = fs::remove_file(&self.0);
+    }
 }

@@ -52,12 +52,16 @@ impl Client {
 
     /// Returns once the cluster has `__consumer_offsets`.
     pub(crate) fn with_group(brokers: &[SocketAddr], topic: &'static str, partitions: i32) -> Self {
-        eventually(PATIENCE, || groups::coordinator(brokers[0], GROUP).map_err(|error| error.to_string()));
+        eventually(PATIENCE, || {
+            groups::coordinator(brokers[0], GROUP).map_err(|error| error.to_string())
+        });
         Self::spawn(brokers, &[(topic, partitions)], Some(topic))
     }
 
     fn spawn(brokers: &[SocketAddr], topics: &[(&'static str, i32)], consumed: Option<&'static str>) -> Self {
-        let partitions = topics.iter().flat_map(|&(topic, count)| (0..count).map(move |index| (topic, index)));
+        let partitions = topics
+            .iter()
+            .flat_map(|&(topic, count)| (0..count).map(move |index| (topic, index)));
         let shared = Arc::new(Shared {
             brokers: brokers.to_vec(),
             partitions: partitions.collect(),
@@ -84,7 +88,10 @@ impl Client {
     pub(crate) fn longest_gap(&self, start: Instant) -> Duration {
         let responses = self.0.responses();
         let pairs = responses.records.values().flat_map(|records| records.windows(2));
-        pairs.map(|pair| pair[1].1.saturating_duration_since(pair[0].1.max(start))).max().expect("records")
+        pairs
+            .map(|pair| pair[1].1.saturating_duration_since(pair[0].1.max(start)))
+            .max()
+            .expect("records")
     }
 
     /// Like [`Client::assert_kept`], and no producer would have seen an error since `start`.
@@ -102,7 +109,9 @@ impl Client {
             eventually(PATIENCE, || {
                 let responses = self.0.responses();
                 let last = responses.records.get(partition).and_then(|records| records.last());
-                require(last.is_some_and(|(_, time)| *time > now), || format!("{partition:?} refuses records"))
+                require(last.is_some_and(|(_, time)| *time > now), || {
+                    format!("{partition:?} refuses records")
+                })
             });
         }
         let responses = self.0.responses().clone();
@@ -114,16 +123,27 @@ impl Client {
             assert!(lost.is_empty(), "acknowledged by {topic}-{index}, but lost: {lost:?}");
         }
         if let Some(topic) = self.0.consumed {
-            let (stored, committed) = (self.ask_any_broker(|broker| groups::committed(broker, GROUP, topic)), responses.committed);
-            assert!(committed > 0 && stored >= committed, "the group is at offset {stored}, but has committed {committed}");
+            let (stored, committed) = (
+                self.ask_any_broker(|broker| groups::committed(broker, GROUP, topic)),
+                responses.committed,
+            );
+            assert!(
+                committed > 0 && stored >= committed,
+                "the group is at offset {stored}, but has committed {committed}"
+            );
         }
-        println!("kept: {} records", responses.records.values().map(Vec::len).sum::<usize>());
+        println!(
+            "kept: {} records",
+            responses.records.values().map(Vec::len).sum::<usize>()
+        );
     }
 
     /// Only the leader or the coordinator responds without an error.
     fn ask_any_broker<T>(&self, request: impl Fn(SocketAddr) -> std::io::Result<T>) -> T {
         let mut brokers = self.0.brokers.iter().cycle();
-        eventually(PATIENCE, || request(*brokers.next().expect("a broker")).map_err(|error| error.to_string()))
+        eventually(PATIENCE, || {
+            request(*brokers.next().expect("a broker")).map_err(|error| error.to_string())
+        })
     }
 }
 
@@ -138,12 +158,18 @@ impl Shared {
                 return;
             };
             if error == 0 {
-                self.responses().records.entry(partition).or_default().push((number, Instant::now()));
+                self.responses()
+                    .records
+                    .entry(partition)
+                    .or_default()
+                    .push((number, Instant::now()));
             } else if TOO_FEW_REPLICAS.contains(&error) {
                 self.responses().too_few_replicas.push(partition);
             }
         }
-        if let Some(topic) = self.consumed && groups::commit_at(broker, GROUP, topic, number).is_ok() {
+        if let Some(topic) = self.consumed
+            && groups::commit_at(broker, GROUP, topic, number).is_ok()
+        {
             self.responses().committed = number;
         }
     }

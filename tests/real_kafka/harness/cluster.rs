@@ -8,17 +8,20 @@ mod quorum;
 mod waiting;
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 use std::{fs, thread};
 
-use crate::harness::lab::Lab;
-use crate::harness::security::properties::first_scram_user;
+use serde_json::Value;
+
 use crate::harness::distribution::Distribution;
 use crate::harness::exporter::Flavour;
 use crate::harness::jolokia::Jolokia;
+use crate::harness::lab::Lab;
 use crate::harness::node::{BrokerMode, ControllerMode, Neighbours, Node, Role, ZOOKEEPER};
+use crate::harness::operator::{self, Action};
 use crate::harness::polling::eventually;
+use crate::harness::security::properties::first_scram_user;
 use crate::harness::security::zookeeper::Access;
 use crate::harness::{ask, security};
 use crate::{MIGRATION, PRE_MIGRATION};
@@ -258,10 +261,6 @@ impl Cluster {
         self.lab.stop(&Vec::from_iter(self.controller_ids()));
     }
 
-    pub(crate) fn runs_controllers(&self) -> bool {
-        self.controller_ids().any(|id| self.lab.is_running(id))
-    }
-
     /// Restarts the controllers with the same roles and data.
     pub(crate) fn start_controllers(&mut self) {
         for id in self.controller_ids() {
@@ -305,7 +304,7 @@ impl Cluster {
     /// Pretends that there were as many elections before the next start of this controller.
     pub(crate) fn set_epoch(&mut self, id: i32, epoch: i32) {
         let file = self.nodes[&id].folder.join("data/__cluster_metadata-0/quorum-state");
-        let mut state: serde_json::Value =
+        let mut state: Value =
             serde_json::from_slice(&fs::read(&file).expect("the state of the quorum")).expect("JSON");
         state["leaderEpoch"] = epoch.into();
         fs::write(&file, state.to_string()).expect("a written file");
@@ -450,7 +449,9 @@ impl Cluster {
     pub(crate) fn fail_to_start(&mut self, id: i32) -> String {
         let before = self.lab.log_text(id).len();
         self.launch(id);
-        let status = eventually(Duration::from_mins(1), || self.lab.exit_status(id).ok_or_else(|| format!("node {id} is running")));
+        let status = eventually(Duration::from_mins(1), || {
+            self.lab.exit_status(id).ok_or_else(|| format!("node {id} is running"))
+        });
         assert!(status.code().is_some_and(|code| code != 0), "node {id}: {status}");
         self.lab.kill(id);
         self.lab.log_text(id).split_off(before)
@@ -463,6 +464,36 @@ impl Cluster {
 
     pub(crate) fn lab(&self) -> &Lab {
         &self.lab
+    }
+
+    /// For an operator. From now on, the roles no longer determine the files of the running nodes.
+    pub(crate) fn hand_over(&mut self) -> &mut Lab {
+        for node in self.nodes.values_mut() {
+            node.is_edited |= self.lab.is_running(node.id);
+        }
+        &mut self.lab
+    }
+
+    /// Lets the operator perform the action, and returns its nodes.
+    pub(crate) fn perform(&mut self, action: &Value) -> Vec<i32> {
+        let action = Action::from(action);
+        let nodes = action.due_nodes();
+        for id in &nodes {
+            self.node(*id).is_edited = true;
+        }
+        assert!(
+            operator::perform(&mut self.lab, &action),
+            "a node doesn't respond after {action:?}"
+        );
+        for id in &nodes {
+            if self.lab.is_running(*id) {
+                self.await_serving(*id);
+            }
+        }
+        if nodes.iter().any(|id| self.broker_ids().contains(id)) {
+            self.free_stuck_leaders();
+        }
+        nodes
     }
 
     pub(crate) fn folder(&self) -> &Path {
@@ -550,4 +581,3 @@ impl Cluster {
         self.await_brokers();
     }
 }
-

@@ -16,9 +16,9 @@ use std::{env, fs, thread};
 use support::programs::cache_folder;
 use support::project;
 
-use crate::harness::lab::new_folder;
 use crate::harness::distribution::Distribution;
 use crate::harness::jvm::{self, Jvm};
+use crate::harness::lab::new_folder;
 use crate::harness::polling::{eventually, require};
 use crate::harness::{binary, network, tools};
 

@@ -3,26 +3,23 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
-use std::fs;
 use std::net::SocketAddr;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{self, Command, ExitStatus};
-use std::env;
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::thread;
 use std::time::Duration;
+use std::{env, fs, thread};
 
 use kafka_protocol::messages::metadata_response::MetadataResponsePartition;
 use serde_json::Value;
 
-use crate::harness::binary::{self, kraft_check};
 use crate::harness::distribution::{Distribution, last_lines};
 use crate::harness::jvm::Jvm;
 use crate::harness::polling::eventually;
 use crate::harness::ports::Ports;
 use crate::harness::properties::edited;
-use crate::harness::{ask, logging, network, tools};
+use crate::harness::{ask, binary, logging, network, tools};
 
 pub(crate) const CLUSTER_ID: &str = "MkU3OEVBNTcwNTJENDM2Qg";
 /// A folder of the lab that is on the class path of every node and tool.
@@ -239,13 +236,23 @@ impl Lab {
             running.push((*id, Jvm::start(java, &self.log(*id))));
         }
         for (id, jvm) in running {
-            jvm.finish(PATIENCE).unwrap_or_else(|reason| panic!("can't format node {id}: {reason}\n{}", self.last_log_lines(id, 20)));
+            jvm.finish(PATIENCE)
+                .unwrap_or_else(|reason| panic!("can't format node {id}: {reason}\n{}", self.last_log_lines(id, 20)));
         }
     }
 
     /// Includes the ZooKeeper servers.
     pub(crate) fn ids(&self) -> Vec<i32> {
         self.hosts.keys().copied().collect()
+    }
+
+    pub(crate) fn controllers(&self) -> Vec<i32> {
+        let controllers = self.hosts.iter().filter(|(_, host)| host.controller.is_some());
+        controllers.map(|(id, _)| *id).collect()
+    }
+
+    pub(crate) fn has_empty_disk(&self, id: i32) -> bool {
+        !self.data(id).join("meta.properties").exists()
     }
 
     pub(crate) fn add_host(&mut self, id: i32, broker: Option<SocketAddr>, controller: Option<SocketAddr>, file: &str) {
@@ -559,14 +566,19 @@ impl Lab {
         })
     }
 
-    /// The words, followed by the addresses of all brokers.
+    /// The words, followed by the addresses of all brokers unless they have their own.
     pub(crate) fn command(&self, words: &str) -> Vec<String> {
         let brokers: Vec<String> = self
             .hosts
             .values()
             .filter_map(|host| Some(host.broker?.to_string()))
             .collect();
-        format!("{words} -o json -b {}", brokers.join(","))
+        let addresses = if words.contains(" -b ") {
+            String::new()
+        } else {
+            format!(" -b {}", brokers.join(","))
+        };
+        format!("{words} -o json{addresses}")
             .split(' ')
             .map(ToOwned::to_owned)
             .collect()
@@ -615,25 +627,6 @@ impl Lab {
             }
             _ => command.to_owned(),
         }
-    }
-
-    /// Waits until the precondition of the action holds.
-    pub(crate) fn await_precondition(&self, action: &Value) {
-        let Some(words) = action["only_if"].as_array() else {
-            return;
-        };
-        let words: Vec<String> = words[1..]
-            .iter()
-            .map(|word| word.as_str().expect("a word").to_owned())
-            .collect();
-        self.eventually(|| {
-            let output = kraft_check(&words);
-            if output.status.success() {
-                Ok(())
-            } else {
-                Err(format!("{words:?}: {output:?}"))
-            }
-        });
     }
 
     pub(crate) fn run_commands(&self, id: i32, action: &Value) {

@@ -35,4 +35,3 @@ appender.stdout.layout.pattern=[%d] %p %m (%c)%n
 rootLogger.level=INFO
 rootLogger.appenderRef.stdout.ref=stdout
 ";
-

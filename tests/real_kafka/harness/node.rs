@@ -1,21 +1,17 @@
 //! The role of a node in a cluster, from which its properties file and the options of its JVM follow.
 
-use std::ffi::OsStr;
 use std::fs;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
-use crate::harness::distribution::{Distribution, last_lines};
+use crate::harness::distribution::Distribution;
 use crate::harness::exporter::Flavour;
 use crate::harness::jolokia::Jolokia;
 use crate::harness::lab::ZOOKEEPER_IDS;
 use crate::harness::properties::properties;
 use crate::harness::security::ExtraListeners;
 use crate::harness::security::certificates::Certificates;
-use crate::harness::security::properties::first_scram_user;
 use crate::harness::security::zookeeper::{Access, jaas};
-use crate::harness::settings;
 
 /// Node id of the ZooKeeper server within the test harness.
 pub(crate) const ZOOKEEPER: i32 = ZOOKEEPER_IDS[0];
@@ -126,7 +122,12 @@ impl Node {
         if self.role != Role::ZooKeeper {
             let (agent, rules) = (kafka.agent(self.flavour.agent()), self.folder.join("exporter.yml"));
             write(&rules, &self.flavour.configuration());
-            options.push(format!("-javaagent:{}={}:{}", agent.display(), self.exporter, rules.display()));
+            options.push(format!(
+                "-javaagent:{}={}:{}",
+                agent.display(),
+                self.exporter,
+                rules.display()
+            ));
         }
         if let Some(agent) = self.jolokia {
             options.push(agent.argument(kafka, &self.folder, self.second_listener));
@@ -171,8 +172,6 @@ impl Node {
     pub(crate) fn configuration(&self) -> PathBuf {
         self.folder.join("server.properties")
     }
-
-
 }
 
 fn write(path: &Path, text: &str) {

@@ -9,36 +9,24 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::harness::lab::new_folder;
 use crate::harness::distribution::Distribution;
+use crate::harness::lab::new_folder;
 use crate::harness::lab::{Lab, ZOOKEEPER_IDS};
+use crate::harness::operator::Action;
 use crate::harness::tools;
 use crate::harness::zookeeper::ZooKeeper;
 
-/// Runs the commands of the action. Returns whether ZooKeeper was behind before them, and isn't after them.
-pub(crate) fn repair(lab: &Lab, controllers: &[i32], action: &Value) -> bool {
-    let is_behind = || is_zookeeper_behind(lab, *controllers.iter().find(|id| lab.is_running(**id))?);
+/// Runs the commands of the action. Returns whether ZooKeeper was behind before them, and isn't after them, or `None`
+/// if the test can't read that.
+pub(crate) fn repair(lab: &Lab, action: &Action) -> Option<bool> {
+    let is_behind = || is_zookeeper_behind(lab, *lab.controllers().iter().find(|id| lab.is_running(**id))?);
     let before = is_behind();
-    lab.run_commands(ZOOKEEPER_IDS[0], action);
+    for command in action.commands() {
+        lab.paste(ZOOKEEPER_IDS[0], &command);
+    }
     let after = is_behind();
     println!("ZooKeeper is behind: {before:?} before the repair, {after:?} after it");
-    (before, after) == (Some(true), Some(false))
-}
-
-/// Returns the open answer to a question for `gate rollback`. Fails if the gate asks for a needless repair.
-pub(crate) fn repair_until_open(lab: &Lab, controllers: &[i32], ask: impl Fn() -> Value) -> Value {
-    lab.eventually(|| {
-        let answer = ask();
-        let action = &answer["next_actions"][0];
-        if action["id"] == "rewrite-partition-states" {
-            assert!(repair(lab, controllers, action), "{answer:#}");
-        }
-        if answer["exit_code"] == 0 {
-            Ok(answer)
-        } else {
-            Err(format!("{answer:#}"))
-        }
-    })
+    Some(before? && !after?)
 }
 
 /// `None` if a side can't be read. That includes a ZooKeeper with several servers or a chroot.

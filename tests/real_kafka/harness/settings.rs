@@ -1,22 +1,20 @@
 //! A cluster whose brokers have every setting that the controllers take over, and what its users observe.
 
-use std::collections::{BTreeMap};
-use std::path::{Path, PathBuf};
-use std::process::{Command};
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::process::Command;
 
-use serde_json::{Value};
+use serde_json::Value;
 
-use crate::harness::{ask, tools};
-use crate::harness::cluster::{Cluster};
+use crate::harness::cluster::Cluster;
 use crate::harness::distribution::{Distribution, need};
-use crate::harness::lab::{PLUG_INS};
-use crate::harness::node::{Node};
-use crate::harness::polling::{eventually};
-use crate::harness::security::{password};
-use crate::harness::security::certificates::{STORE};
-use crate::harness::security::clients::{Client};
-
-
+use crate::harness::lab::PLUG_INS;
+use crate::harness::node::Node;
+use crate::harness::polling::eventually;
+use crate::harness::security::certificates::STORE;
+use crate::harness::security::clients::Client;
+use crate::harness::security::password;
+use crate::harness::{ask, tools};
 
 /// Kafka reports only that these are set.
 const HIDDEN: [(&str, &str); 5] = [
@@ -60,8 +58,6 @@ pub(crate) fn of_broker(node: &Node) -> String {
          inter.broker.listener.name=PLAINTEXT\n{SETTINGS}"
     )
 }
-
-
 
 pub(crate) fn compile_policy(kafka: &Distribution, cluster: &Path) {
     need(&["javac"], "sh tests/install.sh");

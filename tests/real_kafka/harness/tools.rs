@@ -1,18 +1,17 @@
 //! Runs Kafka's own command-line tools.
 
-use std::{fs};
-use std::fmt::{Write as _};
-use std::net::{SocketAddr};
-use std::path::{Path};
-use std::process::{Command};
-use std::time::{Duration};
+use std::fmt::Write as _;
+use std::fs;
+use std::net::SocketAddr;
+use std::path::Path;
+use std::process::Command;
+use std::time::Duration;
 
-use crate::harness::{binary};
-use crate::harness::cluster::{Cluster};
-use crate::harness::distribution::{Distribution};
+use crate::harness::binary;
+use crate::harness::cluster::Cluster;
+use crate::harness::distribution::Distribution;
 use crate::harness::jvm::{Jvm, mortal};
-use crate::harness::lab::{PLUG_INS};
-
+use crate::harness::lab::PLUG_INS;
 
 pub(crate) const LIMIT: Duration = Duration::from_mins(1);
 
@@ -210,8 +209,6 @@ pub(crate) fn try_in(kafka: &Distribution, folder: &Path, line: &str, limit: Dur
     let result = Jvm::start(bash, &log).finish(limit);
     result.map_err(|error| format!("{line}: {error}\n{}", output().get(before..).unwrap_or_default()))
 }
-
-
 
 /// Connects to a broker with Kafka's own client and this `client.properties`.
 pub(crate) fn list_api_versions(kafka: &Distribution, cluster: &Cluster, server: SocketAddr, client: &Path) -> Jvm {

@@ -2,26 +2,23 @@
 
 mod install;
 
-use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::net::SocketAddr;
 use std::process::Child;
-use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
-use std::thread::scope;
-use std::time::Duration;
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::time::{Duration, Instant};
 
 use serde_json::Value;
 use support::programs::example;
 use support::secrets;
 
 use crate::KAFKA;
+use crate::harness::client::Client;
 use crate::harness::distribution::Distribution;
 use crate::harness::hosts::Hosts;
 use crate::harness::partition_epochs::is_behind_log;
 use crate::harness::polling::{eventually, poll, require};
-use crate::harness::client::Client;
 use crate::harness::{ask, binary, jvm, network};
-use crate::sidecar::EndOnDrop;
 
 pub(crate) const BROKERS: [i32; 3] = [1, 2, 3];
 pub(crate) const CONTROLLERS: [i32; 3] = [3001, 3002, 3003];

@@ -1,14 +1,8 @@
 //! A script that only reads the fields of the answers migrates clusters with SASL, whose files lack the new logins.
 
-use std::collections::BTreeSet;
-use std::fs;
 use std::net::SocketAddr;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::thread::{self, JoinHandle, sleep};
-use std::time::Duration;
+use std::{fs, thread};
 
-use bytes::Bytes;
 use serde_json::Value;
 
 use super::bench::{ACL_AUTHORIZER, Bench, CONTROLLER, FLAG, Login, PLAIN, TOPIC};
@@ -18,7 +12,8 @@ use crate::harness::ask;
 use crate::harness::client::Client;
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::Lab;
-use crate::harness::polling::{eventually, require};
+use crate::harness::operator::{self, Action};
+use crate::harness::polling::require;
 
 const MECHANISM: &str = "sasl.mechanism.controller.protocol";
 const AT_BROKERS: &str = "listener.name.internal.plain.sasl.jaas.config";
@@ -127,7 +122,7 @@ fn controller_with_another_mechanism_closes_the_gate_of_the_broker() {
     let closed = script.lab.ask(&format!("gate brokers-in-migration 1 {flags}"));
     assert_eq!(ids(&closed["problems"]), ["controller-has-mechanism"], "{closed:#}");
     let action = &closed["next_actions"][0];
-    script.lab.await_precondition(action);
+    operator::await_precondition(script.lab, &Action::from(action));
     script.apply(CONTROLLER, &action["config"]);
     script.restart(CONTROLLER);
 
@@ -290,22 +285,11 @@ impl Script<'_> {
     }
 
     fn restart(&mut self, id: i32) {
-        self.lab.stop(&[id]);
-        self.lab.start(id);
-        if id == CONTROLLER {
-            return;
-        }
-        eventually(Duration::from_mins(2), || {
-            self.lab.reap();
-            assert!(
-                self.lab.is_running(id),
-                "broker {id} has exited: {}",
-                self.lab.log(id).display()
-            );
-            ask::api_versions(self.lab.broker(id))
-                .map(drop)
-                .map_err(|error| error.to_string())
-        });
+        assert!(
+            operator::restart(self.lab, &[id]),
+            "{}",
+            self.lab.last_log_lines(id, 20)
+        );
     }
 
     fn finish(&mut self, brokers: &[i32]) {

@@ -6,8 +6,7 @@ use std::fs;
 use serde_json::Value;
 
 use super::{GRACE, Operator, Stuck, says_wait};
-use crate::by_actions::allow_zookeeper;
-use crate::explorer::answers::{Action, Answer, BLOCKED, DENIED, OPEN};
+use crate::explorer::answers::{Answer, BLOCKED, DENIED, OPEN};
 use crate::explorer::disturbances::Disturbance;
 use crate::explorer::history::Fault;
 use crate::explorer::layouts::KAFKA_4;
@@ -16,6 +15,7 @@ use crate::explorer::questions::Intent;
 use crate::explorer::referees::OUTAGE;
 use crate::explorer::site::{PATIENCE, join};
 use crate::harness::distribution::{Distribution, last_lines};
+use crate::harness::operator::{self, Action};
 
 const INSTALLATIONS: [&str; 2] = ["upgrade-node", "install-release"];
 /// Restarts that are advised if a person finds no other cause.
@@ -330,9 +330,7 @@ impl Operator<'_> {
         if INSTALLATIONS.contains(&action.id()) {
             self.site.lab.install(id, &Distribution::fetch(KAFKA_4));
         }
-        if action.id() == "leave-migration-mode" {
-            allow_zookeeper(&self.site.lab.data(id).join("meta.properties"));
-        }
+        operator::restore_old_format(&self.site.lab, id, action);
         self.start_again(&[id]).map(|()| true)
     }
 

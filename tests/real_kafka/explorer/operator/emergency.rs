@@ -4,10 +4,10 @@ use std::fs;
 use std::time::Duration;
 
 use super::{Operator, Stuck};
-use crate::emergencies::script::Script;
 use crate::explorer::history::{Fault, Outcome};
+use crate::harness::operator::Rollback;
 
-/// Longer than the script waits before it accepts a risk.
+/// Longer than the rollback waits before it accepts a risk.
 const PATIENCE: Duration = Duration::from_secs(75);
 
 impl Operator<'_> {
@@ -27,14 +27,10 @@ impl Operator<'_> {
         if reverts_files {
             self.revert_files();
         }
-        let mut script = Script::new(
-            self.arguments("gate rollback", None),
-            self.site.zookeeper_connect(),
-            controllers.clone(),
-        );
+        let mut rollback = Rollback::new(self.arguments("gate rollback", None), self.site.zookeeper_connect());
         let mut repairs = self.trouble.clone();
         repairs.retain(|it| !it.involves_any(&controllers) && !it.is_wrong_file());
-        while script
+        while rollback
             .run(&mut self.site.lab, PATIENCE, |_, action| self.history.note(action))
             .is_err()
         {
@@ -46,15 +42,15 @@ impl Operator<'_> {
             let Some(disturbance) = repairs.pop() else {
                 return Err(self.fail(
                     Fault::Irreversible,
-                    &format!("after {:?}: {}", script.outcome, answer.summary),
+                    &format!("after {:?}: {}", rollback.outcome, answer.summary),
                 ));
             };
             self.history.note(&format!("a person repairs {disturbance:?}"));
             disturbance.repair(self.site);
         }
-        self.history.note(&format!("{:?}", script.outcome));
+        self.history.note(&format!("{:?}", rollback.outcome));
         // `status` advises their start.
-        for (id, config) in script.brokers_left_behind() {
+        for (id, config) in rollback.brokers_left_behind() {
             self.history.note(&format!("broker {id} gets the file of the rollback"));
             self.site.stop(&[id]);
             self.site.lab.configure(id, &config);

@@ -1,9 +1,9 @@
 //! The operator arrives after an episode, and knows nothing about it. No person helps.
 
 use super::{Operator, Stuck};
-use crate::explorer::answers::Action;
 use crate::explorer::episodes::Episode;
 use crate::explorer::history::{Fault, Outcome};
+use crate::harness::operator::Action;
 
 impl Operator<'_> {
     /// `topic` is a name that the cluster doesn't have yet.

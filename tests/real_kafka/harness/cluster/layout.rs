@@ -1,14 +1,10 @@
 //! Plans the folders, ports, exporters and addresses of a cluster before any process starts.
 
-use std::path::PathBuf;
-use std::sync::atomic::{AtomicU32, Ordering};
-use std::{env, fs, process};
-
 use super::{Cluster, Shape, Voters};
 use crate::harness::distribution::Distribution;
 use crate::harness::exporter::Flavour;
-use crate::harness::node::{BrokerMode, ControllerMode, Neighbours, Node, Role, ZOOKEEPER};
 use crate::harness::lab::Lab;
+use crate::harness::node::{BrokerMode, ControllerMode, Neighbours, Node, Role, ZOOKEEPER};
 use crate::harness::ports::Ports;
 use crate::harness::security::ExtraListeners;
 use crate::harness::security::certificates::Certificates;
@@ -64,7 +60,12 @@ impl Cluster {
         }
         for node in &nodes {
             let address = node.harness_address();
-            lab.add_host(node.id, node.is_broker().then_some(address), node.is_controller().then_some(address), "");
+            lab.add_host(
+                node.id,
+                node.is_broker().then_some(address),
+                node.is_controller().then_some(address),
+                "",
+            );
         }
         let controllers = nodes.iter().filter(|node| node.is_controller());
         let quorum = match shape.voters {
@@ -121,5 +122,3 @@ fn doors(role: Role, ports: &mut Ports) -> ExtraListeners {
         elsewhere: of_broker(),
     }
 }
-
-

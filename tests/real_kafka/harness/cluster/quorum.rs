@@ -63,14 +63,15 @@ impl Cluster {
 
     /// Waits until the quorum has a leader, and every running controller responds, keeps up and knows the migration
     /// state.
-    pub(super) fn await_quorum(&mut self) {
+    pub(crate) fn await_quorum(&mut self) {
         self.wait_for("all running controllers in the quorum", |cluster| {
             let quorum = cluster.find_leader()?;
             if quorum.high_watermark <= 0 {
                 return Err("the high watermark is unknown".to_owned());
             }
             for node in cluster.running_controllers() {
-                keeps_up(node, cluster.lab.jvm(node.id), &quorum).map_err(|missing| format!("{}: {missing}", node.name()))?;
+                keeps_up(node, cluster.lab.jvm(node.id), &quorum)
+                    .map_err(|missing| format!("{}: {missing}", node.name()))?;
                 ask::api_versions(node.harness_address()).map_err(|error| format!("{}: {error}", node.name()))?;
                 let state = cluster.gauge(node.id, "ZkMigrationState");
                 if cluster.tells_migration_state(node) && state.is_none_or(|state| state < 0.0) {
@@ -175,7 +176,10 @@ impl Cluster {
 
     /// Makes all controllers create `/migration` at the same time, and returns those that failed.
     pub(crate) fn race_for_migration(&mut self) -> Vec<i32> {
-        let tries = |cluster: &Self, id| { cluster.lab.log_text(id)
+        let tries = |cluster: &Self, id| {
+            cluster
+                .lab
+                .log_text(id)
                 .matches("KRaft Migration] Waiting until connected")
                 .count()
         };

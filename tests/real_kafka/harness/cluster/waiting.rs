@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use super::Cluster;
-use crate::harness::jvm::Jvm;
 use crate::harness::polling::poll;
 
 const PATIENCE: Duration = Duration::from_mins(2);
