@@ -46,6 +46,7 @@ mod pasted_logins;
 mod plans;
 mod quorum_health;
 mod record;
+mod replacements;
 mod sampling;
 mod secured;
 mod secured_zookeeper;

@@ -9,8 +9,7 @@ use serde_json::Value;
 use crate::harness::ask;
 use crate::harness::lab::Lab;
 use crate::harness::operator::{self, Action, list};
-use crate::harness::polling::{require, within};
-use crate::harness::zookeeper::ZooKeeper;
+use crate::harness::polling::within;
 use crate::next_files::bench::{Bench, with_mistakes};
 
 /// For Kafka to notice a node that has failed.
@@ -95,22 +94,13 @@ impl Rescuer {
     }
 
     pub(super) fn stop(&mut self, id: i32) {
-        let zookeeper = ZooKeeper {
-            server: self.zookeeper,
-            limit: START,
-        };
         let lab = &mut self.bench.lab;
         if listens(lab, id) {
             lab.stop(&[id]);
         } else {
             lab.kill(id);
         }
-        lab.eventually(|| {
-            require(
-                !matches!(zookeeper.get(&format!("/brokers/ids/{id}")), Ok(Some(_))),
-                || "a session".to_owned(),
-            )
-        });
+        lab.await_end_of_session(id);
     }
 
     /// Prints a row for the table of all mistakes.

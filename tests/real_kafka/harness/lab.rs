@@ -19,6 +19,7 @@ use crate::harness::jvm::Jvm;
 use crate::harness::polling::eventually;
 use crate::harness::ports::Ports;
 use crate::harness::properties::edited;
+use crate::harness::zookeeper::ZooKeeper;
 use crate::harness::{ask, binary, logging, network, tools};
 
 pub(crate) const CLUSTER_ID: &str = "MkU3OEVBNTcwNTJENDM2Qg";
@@ -507,6 +508,23 @@ impl Lab {
                 }
             });
         }
+    }
+
+    /// The first server.
+    pub(crate) fn zookeeper(&self) -> ZooKeeper {
+        let port = self.ports_of(ZOOKEEPER_IDS[0]).pop_first().expect("a port");
+        ZooKeeper {
+            server: ([127, 0, 0, 1], port).into(),
+            limit: Duration::from_secs(10),
+        }
+    }
+
+    /// Until then, ZooKeeper rejects the next start of a broker that was killed.
+    pub(crate) fn await_end_of_session(&self, id: i32) {
+        self.eventually(|| match self.zookeeper().get(&format!("/brokers/ids/{id}")) {
+            Ok(Some(_)) => Err(format!("broker {id} is still registered")),
+            _ => Ok(()),
+        });
     }
 
     /// Each list of replicas is a partition.

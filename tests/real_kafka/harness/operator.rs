@@ -214,7 +214,8 @@ pub(crate) fn write_file(lab: &Lab, gate: &str, id: i32) -> Value {
         next.display()
     );
     let answer = await_open(lab, &question).expect("a step for this node");
-    fs::rename(next, file).expect("a written file");
+    // The commands of the answer can name the written file.
+    fs::copy(next, file).expect("a written file");
     answer
 }
 

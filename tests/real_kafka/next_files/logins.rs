@@ -1,7 +1,7 @@
 //! A script that only reads the fields of the answers migrates clusters with SASL, whose files lack the new logins.
 
+use std::fs;
 use std::net::SocketAddr;
-use std::{fs, thread};
 
 use serde_json::Value;
 
