@@ -77,7 +77,18 @@ print_times() {
     fi
     rm -r "$scratch"
 }
-trap print_times EXIT
+
+# The process of the linters, while they run in the background.
+lints=
+finish() {
+    if [ -n "$lints" ]; then
+        kill "$lints" 2>/dev/null || true
+    fi
+    print_times
+}
+trap finish EXIT
+trap 'exit 130' INT
+trap 'exit 143' TERM
 
 step() {
     printf '\n== %s\n' "$*"
@@ -144,14 +155,37 @@ run_default() {
 }
 
 run_full() { # parts
-    if [ $# -gt 1 ]; then
-        step install_and_build
-    else
+    if [ $# -eq 1 ]; then
         step sh tests/install.sh full
+        "full_$1"
+        return
     fi
+    step install_and_build
     for part; do
-        "full_$part"
+        if [ "$part" = lints ]; then
+            start_lints
+        else
+            "full_$part"
+        fi
     done
+    if [ -n "$lints" ]; then
+        step await_lints
+    fi
+}
+
+# The tests on real Kafka often wait, so the linters get the CPU time that is left over. They need a directory of their
+# own, because Cargo locks it. timeout passes a signal on to all their processes.
+start_lints() {
+    CARGO_TARGET_DIR=target/lints timeout 3h nice -n 19 sh tests/run.sh full lints >"$scratch/lints" 2>&1 &
+    lints=$!
+}
+
+await_lints() {
+    code=0
+    wait "$lints" || code=$?
+    lints=
+    cat "$scratch/lints"
+    return "$code"
 }
 
 full_lints() {
@@ -163,7 +197,8 @@ full_lints() {
     # The fuzz targets use the same versions of all crates as the program, and some of their own.
     cp Cargo.lock tests/fuzz/Cargo.lock
     # Clippy doesn't link, so the variable only keeps libFuzzer from being compiled.
-    CUSTOM_LIBFUZZER_PATH=$PWD/Cargo.lock step cargo clippy --manifest-path tests/fuzz/Cargo.toml --target-dir target --all-targets -- -D warnings
+    CUSTOM_LIBFUZZER_PATH=$PWD/Cargo.lock step cargo clippy --manifest-path tests/fuzz/Cargo.toml --target-dir "${CARGO_TARGET_DIR:-target}" \
+        --all-targets -- -D warnings
     RUSTDOCFLAGS='-D warnings' step cargo doc --locked --no-deps
     step cargo deny check licenses bans sources
     step report_advisories
