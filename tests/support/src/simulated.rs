@@ -262,13 +262,14 @@ pub async fn two_probes<N: Network>(network: &Arc<ConnectionPool<N>>, plan: &Pla
         metric_names: Vec::new(),
         probes: vec![probe_at(network, plan).await],
     };
+    // The system's clock doesn't stop with Tokio's, so the times of the probes would depend on the load.
+    let origin = seen.probes[0].began.0;
+    let now = || Timestamp(origin + u64::try_from(began.elapsed().as_millis()).expect("a short time"));
+    seen.probes[0].ended = now();
     sleep(confirmation_delay(&seen).unwrap_or(Duration::from_secs(1))).await;
-    // The system's clock doesn't stop with Tokio's.
-    let elapsed = u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX);
-    let second = probe_at(network, plan).await;
     seen.probes.push(Probe {
-        began: Timestamp(seen.probes[0].began.0 + elapsed),
-        ..second
+        began: now(),
+        ..probe_at(network, plan).await
     });
     seen
 }
