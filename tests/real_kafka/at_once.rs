@@ -1,6 +1,8 @@
 //! Six brokers in three racks migrate with `--at-once 2` under load, while a topic is created.
 //! Every topic has three replicas and needs two, so no answer names a topic, and no write may fail.
 
+mod playbook;
+
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::PathBuf;
@@ -11,8 +13,8 @@ use std::time::{Duration, Instant};
 use kafka_protocol::messages::MetadataResponse;
 use serde_json::json;
 
+use self::playbook::{install_collection, output, start_playbook};
 use crate::KAFKA;
-use crate::ansible::{install_collection, output, start_playbook};
 use crate::harness::ask;
 use crate::harness::client::Client;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};

@@ -2,7 +2,6 @@
 
 #![forbid(unsafe_code)]
 
-mod ansible;
 mod at_once;
 mod authentication;
 mod back;

@@ -54,9 +54,61 @@ fn role_takes_its_order_from_the_gate() {
         migrate(site, |stage, nodes| match stage {
             "brokers-migrated" => require_consent(site, &of_playbook(stage)),
             "finalized" => require_soak_period(site, nodes),
-            _ => _ = site.run(&of_playbook(stage)).ended(0, nodes),
+            _ => {
+                let play = of_playbook(stage);
+                refuse_file_of_another_broker(site, &play);
+                preview_every_host(site, &play);
+                stop_at_a_broker_that_stays_down(site, &play);
+            }
         });
+        name_interrupted_topic(site);
     });
+}
+
+fn refuse_file_of_another_broker(site: &Site, play: &str) {
+    let set_id = |id: i32| {
+        site.hosts
+            .as_root("b1", &format!("sed -i 's/^broker.id=.*/broker.id={id}/' {}", file(1)))
+    };
+    set_id(2);
+    site.run(play).ended(2, &[]).printed("isn't the file of broker/1");
+    set_id(1);
+}
+
+fn preview_every_host(site: &Site, play: &str) {
+    let before = site.files();
+    for is_on_host in [true, false] {
+        let preview = site.run(&format!("{play} --check --diff -e kraft_try_on_host={is_on_host}"));
+        let output = &preview.ended(0, &[]).output;
+        assert_eq!(
+            output
+                .matches(r#""name": "zookeeper.metadata.migration.enable""#)
+                .count(),
+            BROKERS.len()
+        );
+    }
+    assert_eq!(site.files(), before);
+}
+
+fn stop_at_a_broker_that_stays_down(site: &Site, play: &str) {
+    let before = site.files();
+    let variables = json!({"kraft_restart": "systemctl stop kafka", "kraft_timeout": "15s"});
+    site.run(&format!("{play} -e '{variables}'")).ended(2, &[]);
+    assert_eq!(site.files()[1..], before[1..], "only broker 1 has got its file");
+    site.systemctl("start", 1);
+    site.run(play).ended(0, &[2, 3]);
+}
+
+fn name_interrupted_topic(site: &Site) {
+    let create = "kafka-topics.sh --bootstrap-server b1:9092 --create --topic solo --replica-assignment 2";
+    site.hosts.as_root(OPERATOR, create);
+    let play = of_playbook("brokers-migrated").replace("brokers-migrated", "restart");
+    site.run(&format!("{play} --limit b2 -e kraft_without_interruption=true"))
+        .ended(2, &[])
+        .printed("solo");
+    site.run(&format!("{play} --limit b1,b2"))
+        .ended(0, &[1, 2])
+        .printed("While broker 2 is down, clients can't read or write solo");
 }
 
 fn require_consent(site: &Site, play: &str) {
