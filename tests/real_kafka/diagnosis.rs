@@ -137,6 +137,8 @@ fn broker_with_a_wrong_file_for_migration_mode() {
         ],
     );
 
+    // The session must outlast the next start, also on a busy machine.
+    rescuer.restore(1, &format!("{good}\nzookeeper.session.timeout.ms=40000\n"));
     let lab = &mut rescuer.bench.lab;
     lab.kill(1);
     lab.start(1);

@@ -113,7 +113,7 @@ impl Lab {
             let (data, port) = (lab.data(*id), address.port());
             let file = format!(
                 "dataDir={}\nclientPortAddress=127.0.0.1\nclientPort={port}\ntickTime=1000\ninitLimit=20\nsyncLimit=5\n\
-                 maxClientCnxns=0\nadmin.enableServer=false\n{ensemble}",
+                 maxSessionTimeout=40000\nmaxClientCnxns=0\nadmin.enableServer=false\n{ensemble}",
                 data.display()
             );
             lab.add_host(*id, None, None, &file);
