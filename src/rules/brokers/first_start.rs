@@ -3,6 +3,7 @@
 //! While any broker is in migration mode, that mode is right. It works before and after the metadata migration, and
 //! needs no format, which would hinder a rollback. Once all brokers run KRaft, it would end the soak period.
 
+use crate::facts::generation;
 use crate::facts::migration_state::is_migrated;
 use crate::facts::mode::running_mode;
 use crate::facts::retired::{has_no_replicas, is_absent};
@@ -14,7 +15,7 @@ use crate::framework::config_change::{Assignments, ConfigChange};
 use crate::framework::remedy::Remedy;
 use crate::framework::scope::Scope;
 use crate::kafka::server_properties::settings::{BROKER_ID, Mode, NODE_ID};
-use crate::probe::snapshot::NodeId;
+use crate::probe::snapshot::{Generation, NodeId};
 use crate::rules::commands::{after_format, file_of_question, format_storage};
 use crate::rules::migration::formatted_disks::effect_on_rollback;
 
@@ -35,6 +36,14 @@ pub(crate) fn is_new_broker(view: &ClusterView<'_>, id: NodeId) -> bool {
 /// The running broker whose file a new broker copies, and its mode. `None` if no broker runs in a suitable mode.
 pub(crate) fn model_broker(view: &ClusterView<'_>) -> Option<(Subject, Mode)> {
     let modes: &[Mode] = match view.phase() {
+        // Kafka 4 reports no migration state, but has no other mode.
+        Phase::Unknown
+            if view
+                .brokers()
+                .all(|node| generation(node) == Some(Generation::KraftOnly)) =>
+        {
+            &[Mode::KraftBroker]
+        }
         Phase::Unknown => &[],
         Phase::OnZookeeper | Phase::GoingBack => &[Mode::Zookeeper],
         Phase::Migrating if is_migrated(view).is_proven() => &[Mode::Migration, Mode::KraftBroker],
