@@ -93,9 +93,11 @@ pub(crate) const DISK_FORMAT_NOT_READ: Notice = Notice {
             return Vec::new();
         }
         warn(
-            "only --server-properties on its host finds a broker whose disk was formatted for KRaft, and that would exit",
+            "the disk wasn't read, and a broker exits in this step if it was formatted for KRaft (--server-properties)",
         )
     },
+    meaning: "The gate hasn't read the disk of the broker, so it can't tell whether kafka-storage.sh has formatted it.",
+    advice: "Run the sed command of the answer before the restart, or pass --server-properties on the broker's host.",
     ..FORMATTED_DIRECTORIES
 };
 
@@ -113,6 +115,9 @@ pub(crate) const BROKER_FORMATTED: Notice = Notice {
             list(&brokers)
         ))
     },
+    meaning: "This broker has registered in KRaft mode with a new log directory. With that format, it would exit in the \
+        last step of a rollback.",
+    advice: "In the last step, run the gate with --server-properties on the host of this broker. It prints the repair.",
     ..FORMATTED_DIRECTORIES
 };
 
