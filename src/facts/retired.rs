@@ -15,18 +15,20 @@ use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::znodes;
 use crate::probe::snapshot::{NodeId, Topics};
 
-/// The view must still have these brokers among its known ones.
-pub(super) fn find_retired(view: &ClusterView<'_>) -> BTreeSet<NodeId> {
-    let Some(expected) = &view.declared.brokers else {
-        return BTreeSet::new();
-    };
-    // If its successor has taken its address, only the registration of a broker remains.
-    let registered = view.log().into_iter().flat_map(|log| &log.records.brokers);
-    registered
-        .map(|registration| registration.id)
-        .chain(view.known_brokers.iter().copied())
-        .filter(|id| !expected.contains(id) && is_absent(view, *id) && has_no_replicas(view, *id))
-        .collect()
+impl ClusterView<'_> {
+    /// The view must still have these brokers among its known ones.
+    pub(super) fn find_retired(&self) -> BTreeSet<NodeId> {
+        let Some(expected) = &self.declared.brokers else {
+            return BTreeSet::new();
+        };
+        // If its successor has taken its address, only the registration of a broker remains.
+        let registered = self.log().into_iter().flat_map(|log| &log.records.brokers);
+        registered
+            .map(|registration| registration.id)
+            .chain(self.known_brokers.iter().copied())
+            .filter(|id| !expected.contains(id) && is_absent(self, *id) && has_no_replicas(self, *id))
+            .collect()
+    }
 }
 
 /// Whether the cluster is known to do without this broker, and nothing shows a process. Before the metadata migration,

@@ -12,7 +12,6 @@ use crate::facts::log::LeaderLog;
 use crate::facts::memo::PerNode;
 use crate::facts::node::{KnownMode, Life, Standing};
 use crate::facts::proposal::Proposal;
-use crate::facts::retired::find_retired;
 use crate::facts::subject::Subject;
 use crate::facts::truth::Truth;
 use crate::facts::values::{
@@ -40,7 +39,7 @@ pub struct ClusterView<'a> {
     pub(crate) expected_brokers: BTreeSet<NodeId>,
     /// Declared and discovered brokers, except the retired ones.
     pub(crate) known_brokers: BTreeSet<NodeId>,
-    /// Brokers that have left for good, see [`crate::facts::retired`].
+    /// Brokers that have left for good, see `retired.rs`.
     pub(crate) retired_brokers: BTreeSet<NodeId>,
     /// Declared controllers, or else the voters and the controllers with a configured address. Other controllers count
     /// only while the voters are unknown, because replaced controllers stay registered.
@@ -85,7 +84,7 @@ pub(crate) struct Once<'a> {
 impl<'a> ClusterView<'a> {
     pub fn new(snapshot: &'a Snapshot, probe: &'a Probe) -> Self {
         let mut view = Self::with_all_brokers(snapshot, probe);
-        let retired = find_retired(&view);
+        let retired = view.find_retired();
         view.known_brokers.retain(|id| !retired.contains(id));
         view.index.brokers.retain(|id, _| !retired.contains(id));
         view.retired_brokers = retired;

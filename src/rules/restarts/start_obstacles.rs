@@ -36,9 +36,8 @@ pub(crate) fn obstacles(nodes: &[Subject], mode: Option<Mode>, view: &ClusterVie
     if mode.is_some_and(|mode| !mode.is_kraft()) {
         // A ZooKeeper broker can start with an empty directory. A directory that is formatted for KRaft would break the
         // end of a rollback.
-        cautions.retain(|caution| caution.commands.is_empty());
-    }
-    if cautions.iter().any(|caution| caution.id == FORMAT_DISK) {
+        cautions.retain(|caution| !formats_disk(caution));
+    } else if cautions.iter().any(formats_disk) {
         cautions.extend(effect_on_rollback(view).map(|caution| caution.when(When::DiskLost)));
     }
     cautions.extend(single.and_then(|_| older_release(view)));
@@ -48,6 +47,11 @@ pub(crate) fn obstacles(nodes: &[Subject], mode: Option<Mode>, view: &ClusterVie
     cautions.extend(may_be_full.then(|| full_disk.when(When::StartFails)));
 
     cautions
+}
+
+/// The format is the only command among the [`disk_obstacles`].
+fn formats_disk(caution: &Caution) -> bool {
+    !caution.commands.is_empty()
 }
 
 /// A node that exits looks like one that was stopped. Only its host shows the difference.

@@ -20,8 +20,8 @@ use crate::rules::documentation;
 use crate::rules::manual_steps::{DIRECTORY_VERSION, JAAS_FILE, NEW_CONFIGURATION};
 use crate::rules::migration::formatted_disks::restore_old_format;
 use crate::rules::replicas::stray_records::STRAY_RECORDS;
-use crate::rules::server_file::delivery::has_no_data;
 use crate::rules::server_file::differences::differences;
+use crate::rules::server_file::disks::has_no_data;
 use crate::rules::server_file::repairs::repair_of;
 use crate::rules::server_file::{
     FindFlaws, NextFile, access, cluster, count_flaws, disks, flaws, host, keystores, logins, mode, plug_ins, validity,

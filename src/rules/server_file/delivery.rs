@@ -15,11 +15,11 @@ use crate::framework::risk::Risk;
 use crate::framework::scope::Scope::Nodes;
 use crate::framework::severity::Severity;
 use crate::framework::span::{Moment, Span};
-use crate::probe::snapshot::trial::DirectoryContent;
 use crate::probe::snapshot::{ErrorKind, Waiver};
 use crate::rules::manual_steps::NEW_CONFIGURATION;
 use crate::rules::server_file::checks::{DISK_FITS, PEERS_REACHED};
 use crate::rules::server_file::differences::differences;
+use crate::rules::server_file::disks::has_no_data;
 use crate::rules::server_file::{Flaw, NextFile, count_flaws};
 
 pub(crate) static CHECKS: [&Check; 2] = [&FILE_IN_USE, &ONLY_CHANGES_OF_STEP];
@@ -130,10 +130,4 @@ impl Readiness {
             Self::Flawed
         }
     }
-}
-
-pub(super) fn has_no_data(file: NextFile<'_, '_>) -> bool {
-    let Some(host) = &file.trial.host else { return false };
-    let mut contents = host.directories.iter().map(|directory| &directory.content);
-    !file.trial.is_running && contents.all(|it| matches!(it, DirectoryContent::Missing | DirectoryContent::WithoutMeta))
 }

@@ -460,3 +460,9 @@ fn owner(file: NextFile<'_, '_>) -> Vec<Flaw> {
     };
     vec![flaw(file, directory, &clause).doubt().cure(cure)]
 }
+
+pub(super) fn has_no_data(file: NextFile<'_, '_>) -> bool {
+    let Some(host) = &file.trial.host else { return false };
+    let mut contents = host.directories.iter().map(|directory| &directory.content);
+    !file.trial.is_running && contents.all(|it| matches!(it, DirectoryContent::Missing | DirectoryContent::WithoutMeta))
+}
