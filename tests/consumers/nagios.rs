@@ -323,7 +323,7 @@ fn readme_command_reports_the_stage_in_nagios() {
         (
             "broker-1-on-kraft",
             1,
-            "KRAFT WARNING - simulated: Not yet: 1 of 2 brokers run KRaft.",
+            "KRAFT WARNING - simulated: Not yet: 1 of 2 brokers run KRaft. Remaining: broker 2.",
         ),
         (
             "broker-2-on-kraft",

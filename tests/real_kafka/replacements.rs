@@ -110,7 +110,10 @@ fn changes_in_the_soak_period_lead_back() {
     let mut fleet = changed_in_soak_period();
     let warnings = fleet.until("gate rollback", 0)["warnings"].to_string();
     fleet.roll_back();
-    assert!(warnings.contains("brokers 2-4 was formatted for KRaft"), "{warnings}");
+    assert!(
+        warnings.contains("brokers 2, 3 and 4 was formatted for KRaft"),
+        "{warnings}"
+    );
 }
 
 #[test]

@@ -80,7 +80,9 @@ mod verdicts {
     }
     pub(crate) mod membership {
         mod controllers;
+        mod histories;
         pub(crate) mod remove_broker;
+        mod replacements;
     }
     pub(crate) mod migration {
         mod checks;
@@ -161,6 +163,7 @@ mod cli {
 mod output {
     mod brevity;
     mod commands;
+    mod completion;
     mod documents;
     pub(crate) mod nagios;
     mod outputs;

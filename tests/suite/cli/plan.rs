@@ -106,12 +106,14 @@ fn ticket_has_the_outline_of_a_change_and_the_back_out_of_the_gate() {
     let headings: Vec<&str> = ticket
         .lines()
         .filter_map(|line| line.strip_prefix("## "))
-        .take(6)
+        .take(8)
         .collect();
     assert_eq!(
         headings,
         [
             "Impact",
+            "Expected alerts",
+            "When to abort",
             "Preparation",
             "Steps",
             "Verification",
@@ -128,6 +130,8 @@ fn ticket_has_the_outline_of_a_change_and_the_back_out_of_the_gate() {
         "3001 (planned)",
         "gate finalized --since soak.json --soak 72h`",
         "- [ ] Take a last backup",
+        "roll.sh brokers-migrated",
+        "server.properties.before-",
     ] {
         assert!(ticket.contains(part), "{part}: {ticket}");
     }

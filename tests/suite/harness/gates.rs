@@ -43,7 +43,7 @@ pub(crate) fn membership(gate: &'static Gate, member: &Member, snapshot: &Snapsh
     )
 }
 
-fn ask_for(name: &str, nodes: &[Subject], to: Option<TargetRelease>, snapshot: &Snapshot) -> Report {
+pub(crate) fn ask_for(name: &str, nodes: &[Subject], to: Option<TargetRelease>, snapshot: &Snapshot) -> Report {
     let gate = GATES.iter().find(|gate| gate.name() == name).expect("a gate");
     ask(
         gate,

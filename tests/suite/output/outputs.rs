@@ -205,7 +205,7 @@ fn quiet_prints_only_one_line_errors() {
 
 #[test]
 fn verbose_lists_passed_checks_and_response_times() {
-    let (brief, verbose) = (run(NOT_YET).stdout, run(&format!("{NOT_YET} -v")).stdout);
+    let (brief, verbose) = (run(NOT_YET).stdout, run(&format!("{NOT_YET} -vv")).stdout);
     assert!(!brief.contains("  ok       ") && !brief.contains(" ms: "), "{brief}");
     let all = run(&format!("{NOT_YET} --findings")).stdout;
     let (_, checks) = all.split_once("\nChecks:\n").expect("the checks");

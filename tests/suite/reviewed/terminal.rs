@@ -18,7 +18,7 @@ use crate::simulator::rehearsed::HeldRehearsal;
 
 /// The program that provides a pseudo-terminal, and the command that installs it.
 const SCRIPT: (&str, &str) = ("script", "apt-get install bsdutils");
-const COLUMNS: usize = 80;
+const COLUMNS: usize = 90;
 /// Set when a test runs this binary in a terminal to make it panic there.
 const GOES_WRONG: &str = "KRAFT_CHECK_TEST_GOES_WRONG";
 
