@@ -92,9 +92,7 @@ pub(crate) const DISK_FORMAT_NOT_READ: Notice = Notice {
         if !starts_with_unread_disk(view) {
             return Vec::new();
         }
-        warn(
-            "the disk wasn't read, and a broker exits in this step if it was formatted for KRaft (--server-properties)",
-        )
+        warn("a broker exits in this step if its disk was formatted for KRaft. Only --server-properties reads disks")
     },
     meaning: "The gate hasn't read the disk of the broker, so it can't tell whether kafka-storage.sh has formatted it.",
     advice: "Run the sed command of the answer before the restart, or pass --server-properties on the broker's host.",

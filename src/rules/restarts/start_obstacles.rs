@@ -21,7 +21,6 @@ use crate::rules::replicas::last_copy::{LastCopy, Rescue, held_by, last_copies, 
 use crate::rules::replicas::placement::HAS_REPLICAS;
 use crate::rules::server_file::NextFile;
 
-const FORMAT_DISK: &str = "format-disk";
 const READ_LOST_DISK: &str = "read-lost-disk";
 
 /// What to beware of when these nodes start. `mode` is `None` if they keep their mode.
@@ -206,7 +205,7 @@ fn new_disk(id: NodeId, view: &ClusterView<'_>) -> Option<Caution> {
     }
     let is_only_broker = view.log().is_ok() && view.known_brokers.iter().all(|other| *other == id);
     let format = Caution::requirement(
-        FORMAT_DISK,
+        "format-disk",
         "disk-fits",
         "If a disk was replaced, first run {command}, and chown -R the directory to the user of Kafka.",
     );
