@@ -126,14 +126,14 @@ impl Fleet {
         let copy = self.copy_of(model, id).replace(&old.to_string(), &new.to_string());
         self.lab.add_host(id, Some(new), None, &copy);
         self.prepare_host("gate restart", id);
-        self.lab.start(id);
-        self.lab.await_brokers();
+        assert!(operator::restart(&mut self.lab, &[id]));
+        self.until(&format!("health {id}"), 0);
     }
 
     /// Nobody unregisters the lost broker.
     fn replace_broker(&mut self, lost: i32, new: i32) {
         self.lose_host(lost);
-        self.lab.await_brokers();
+        self.await_loss_of(lost);
         self.add_broker(new);
         let removal = self.await_action(&format!("gate remove-broker {lost}"), "move-replicas");
         operator::take(&mut self.lab, &removal);
@@ -149,8 +149,7 @@ impl Fleet {
 
     fn empty_disk(&mut self, id: i32) {
         self.lab.lose_disk(id);
-        self.lab.await_brokers();
-        self.lab.await_end_of_session(id);
+        self.await_loss_of(id);
         let start = self.await_action("status", "start-node");
         assert!(start.caution("keep-disk").is_none());
         assert_eq!(
@@ -166,6 +165,16 @@ impl Fleet {
         fs::write(self.lab.file(id), self.copy_of(model, id)).expect("a file");
         self.prepare_host("gate replace-controller", id);
         assert!(operator::restart(&mut self.lab, &[id]));
+    }
+
+    /// In the dual write, brokers in migration mode keep listing a dead broker, so only the replicas show its loss.
+    fn await_loss_of(&self, broker: i32) {
+        self.lab.await_end_of_session(broker);
+        self.lab.eventually(|| {
+            let partitions = self.lab.partitions(TOPIC);
+            let is_in_sync = partitions.iter().any(|it| it.isr_nodes.contains(&broker.into()));
+            require(!partitions.is_empty() && !is_in_sync, || format!("{partitions:?}"))
+        });
     }
 
     fn lose_host(&mut self, id: i32) {
