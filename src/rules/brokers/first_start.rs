@@ -52,10 +52,10 @@ pub(crate) fn model_broker(view: &ClusterView<'_>) -> Option<(Subject, Mode)> {
     };
     let brokers = Scope::KnownBrokers.resolve(view);
     modes.iter().find_map(|mode| {
-        let model = brokers
+        let broker = brokers
             .iter()
             .find(|broker| running_mode(view, **broker) == Some(*mode))?;
-        Some((*model, *mode))
+        Some((*broker, *mode))
     })
 }
 
