@@ -316,7 +316,7 @@ fn ignored_properties_are_listed_only_with_vv() {
             .map(str::to_owned)
             .collect()
     };
-    let [once, twice]: [Vec<_>; 2] = [untimed(&run("-v").stdout), untimed(&twice.stdout)];
+    let [once, twice]: [Vec<_>; 2] = [untimed(&run("-v --findings").stdout), untimed(&twice.stdout)];
     assert!(once.len() > 2 && once == twice, "{once:?} {twice:?}");
     assert_eq!(warnings(&host, ""), []);
 }

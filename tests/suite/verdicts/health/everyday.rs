@@ -260,7 +260,8 @@ async fn advice_names_what_keeps_a_kraft_node_from_starting() {
     assert_eq!(
         advice("broker-1-on-kraft", 3).await,
         "Start broker 3 before you restart another node. If a node doesn't come up, run kraft-check status \
-         --server-properties FILE on its host, which quotes its error."
+         --server-properties FILE on its host, which quotes its error. If a broker with another id replaces it, \
+         follow kraft-check gate remove-broker 3."
     );
 }
 
