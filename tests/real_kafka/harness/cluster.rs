@@ -258,7 +258,7 @@ impl Cluster {
 
     /// Keeps the data of the controllers.
     pub(crate) fn stop_controllers(&mut self) {
-        self.lab.stop(&Vec::from_iter(self.controller_ids()));
+        self.lab.stop(&self.controller_ids().collect::<Vec<_>>());
     }
 
     /// Restarts the controllers with the same roles and data.
