@@ -128,13 +128,15 @@ pub(super) fn observe_or_load(
             let pool = Arc::new(ConnectionPool::new(TcpNetwork::new(access.clone())).with_history(history));
             let deadline = Instant::now() + timeout;
             let snapshot = with_runtime(async {
-                let mut snapshot = snapshot_for(goal, &pool, &plan, expected.clone(), deadline).await?;
+                let mut snapshot =
+                    snapshot_for(goal, &pool, &plan, expected.clone(), deadline, Purpose::Answer).await?;
                 if watches && let Some(brokers) = watch::other_brokers(&plan.brokers, &snapshot) {
                     let plan = Plan {
                         brokers,
                         ..plan.clone()
                     };
-                    snapshot = snapshot_for(goal, &pool, &plan, expected, Instant::now() + timeout).await?;
+                    snapshot =
+                        snapshot_for(goal, &pool, &plan, expected, Instant::now() + timeout, Purpose::Answer).await?;
                 }
                 if let Some(goal) = goal {
                     tried = goal.try_file(&mut snapshot, &pool, &plan).await?;
@@ -174,6 +176,14 @@ pub(super) fn remark(notices: &ConfigMessages, listener: &mut dyn Listener) {
     }
 }
 
+/// What follows a snapshot.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Purpose {
+    Answer,
+    /// Another snapshot gives the answer, so even a gate probes a healthy cluster only once.
+    Preview,
+}
+
 /// Takes a snapshot with only as much data as the goal needs.
 pub(super) async fn snapshot_for<N: Network>(
     goal: Option<&Goal>,
@@ -181,6 +191,7 @@ pub(super) async fn snapshot_for<N: Network>(
     plan: &Plan,
     expected: Expected,
     deadline: Instant,
+    purpose: Purpose,
 ) -> Result<Snapshot, CliError> {
     // Each round of a wait or a watch gives every node its whole timeout again.
     *network.history.silences() = Silences::default();
@@ -230,7 +241,8 @@ pub(super) async fn snapshot_for<N: Network>(
         ..plan.clone()
     };
     // A gate always probes twice, because the operator acts on it, and the first probe can miss a very recent restart.
-    Ok(take_snapshot(network, &plan, expected, deadline, goal.is_gate()).await)
+    let always_twice = goal.is_gate() && purpose == Purpose::Answer;
+    Ok(take_snapshot(network, &plan, expected, deadline, always_twice).await)
 }
 
 /// Whether the user configured every address of `node_plan` exactly like this, including its node id.

@@ -9,7 +9,7 @@ use tokio::time::{Instant, interval, sleep};
 use crate::cli::config::{self, CliError, Live, Waiting};
 use crate::cli::waiting::WaitArgs;
 use crate::commands::hooks::Hooks;
-use crate::commands::observe::{remark, snapshot_for};
+use crate::commands::observe::{Purpose, remark, snapshot_for};
 use crate::commands::one_shot::with_connection;
 use crate::commands::runtime::{block_on, interrupted_error};
 use crate::commands::{CommandOutput, Goal, RunResult, soak};
@@ -236,33 +236,44 @@ impl Waiter {
             rules,
             ..
         } = &self.waiting;
-        let judge_with = async |plan: &Plan| {
+        let judge_with = async |plan: &Plan, purpose| {
             let deadline = self.began + rules.timeout.min(self.began.elapsed() + *timeout);
-            let snapshot = snapshot_for(Some(&self.goal), network, plan, expected.clone(), deadline).await?;
+            let snapshot = snapshot_for(Some(&self.goal), network, plan, expected.clone(), deadline, purpose).await?;
             Ok::<_, CliError>((self.goal.judge(&snapshot)?, snapshot))
         };
         let mut plan = Plan {
             content: ContentPlan::Never,
             ..plan.clone()
         };
-        let (mut report, mut snapshot) = judge_with(&plan).await?;
+        let can_read_content = self.goal.is_gate() && self.goal.content() != ContentPlan::Never;
+        let purpose = if can_read_content && self.last.is_some() {
+            Purpose::Preview
+        } else {
+            Purpose::Answer
+        };
+        let (mut report, mut snapshot) = judge_with(&plan, purpose).await?;
         if let Some(brokers) = self.brokers.complete(&plan.brokers, &report, &snapshot) {
             plan.brokers = brokers;
-            (report, snapshot) = judge_with(&plan).await?;
+            (report, snapshot) = judge_with(&plan, purpose).await?;
         }
-        let needs_content = !report.comparisons.is_empty()
+        let is_content_due = |report: &Report| report.verdict == Verdict::Complete && self.needs_content(report);
+        let lacks_second_probe = snapshot.depth >= Depth::Health && snapshot.probes.len() < 2 && report.any_response;
+        if purpose == Purpose::Preview && lacks_second_probe && !is_content_due(&report) {
+            (report, snapshot) = judge_with(&plan, Purpose::Answer).await?;
+        }
+        if is_content_due(&report) {
+            plan.content = self.goal.content();
+            return judge_with(&plan, Purpose::Answer).await;
+        }
+        Ok((report, snapshot))
+    }
+
+    fn needs_content(&self, report: &Report) -> bool {
+        !report.comparisons.is_empty()
             || matches!(
                 self.goal.content(),
                 ContentPlan::BeforeMigration | ContentPlan::Rollback
-            );
-        if report.verdict == Verdict::Complete && needs_content {
-            return judge_with(&Plan {
-                content: self.goal.content(),
-                ..plan
-            })
-            .await;
-        }
-        Ok((report, snapshot))
+            )
     }
 
     /// Runs `work`, and passes hook results and ticks to the listener. Also returns how long the process was suspended.

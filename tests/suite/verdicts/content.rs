@@ -348,6 +348,38 @@ impl Listener for Deaf {
     fn on_event(&mut self, _: &Event) {}
 }
 
+fn waiter_for(gate: &'static Gate, rules: Rules) -> Waiter {
+    let live = Live {
+        access: ClientSecurity::default(),
+        notices: ConfigMessages::default(),
+        plan: plan(ContentPlan::Never),
+        expected: expected(),
+        timeout: Duration::from_secs(30),
+    };
+    let waiting = Waiting {
+        live,
+        rules,
+        hooks: Vec::new(),
+    };
+    Waiter::new(Goal::of_gate(gate, Arguments::default()), waiting, Vec::new())
+}
+
+/// Each round after the first one begins with a preview, which has only one probe.
+#[tokio::test(start_paused = true)]
+async fn a_preview_never_opens_a_gate() {
+    for phase in [SOAK, "controllers-removed"] {
+        let mut waiter = waiter_for(&GATE, Rules { samples: 2, ..RULES });
+        let end = waiter
+            .run(&network(phase, |_| ()), &mut Deaf)
+            .await
+            .expect("a valid goal");
+
+        let (report, snapshot) = waiter.into_report(end).expect("a probe");
+        assert_eq!((report.verdict_word(), snapshot.probes.len()), ("open", 2), "{phase}");
+        assert!(snapshot.probes[1].content.is_some(), "{phase}");
+    }
+}
+
 #[tokio::test(start_paused = true)]
 async fn a_wait_compares_only_once_the_gate_would_open() {
     for (phase, verdict, is_compared) in [
@@ -355,23 +387,7 @@ async fn a_wait_compares_only_once_the_gate_would_open() {
         ("controllers-removed", "blocked", true),
         ("finalized", "blocked", false),
     ] {
-        let live = Live {
-            access: ClientSecurity::default(),
-            notices: ConfigMessages::default(),
-            plan: plan(ContentPlan::Never),
-            expected: expected(),
-            timeout: Duration::from_secs(30),
-        };
-        let goal = Goal::of_gate(&GATE, Arguments::default());
-        let mut waiter = Waiter::new(
-            goal,
-            Waiting {
-                live,
-                rules: RULES,
-                hooks: Vec::new(),
-            },
-            Vec::new(),
-        );
+        let mut waiter = waiter_for(&GATE, RULES);
         let end = waiter
             .run(&network(phase, without_orders), &mut Deaf)
             .await
