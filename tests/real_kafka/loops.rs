@@ -4,10 +4,9 @@ mod accidents;
 mod manual;
 mod monitor;
 pub(crate) mod role;
-pub(crate) mod site;
 mod templates;
 
-use crate::loops::site::{BROKERS, Site};
+use crate::harness::site::{BROKERS, Site};
 
 const LEADER_LAST: [i32; 3] = [3001, 3003, 3002];
 

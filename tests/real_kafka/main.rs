@@ -86,6 +86,7 @@ mod harness {
     pub(crate) mod properties;
     pub(crate) mod security;
     pub(crate) mod settings;
+    pub(crate) mod site;
     pub(crate) mod tools;
     pub(crate) mod verdict;
     pub(crate) mod waiter;

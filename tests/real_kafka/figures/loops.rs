@@ -5,8 +5,8 @@ use std::thread::{scope, sleep};
 use std::time::{Duration, Instant, UNIX_EPOCH};
 use std::{env, fs};
 
+use crate::harness::site::{BROKERS, Site, USUAL};
 use crate::loops::role::{of_playbook, set_up_role};
-use crate::loops::site::{BROKERS, Site, USUAL};
 use crate::sidecar::EndOnDrop;
 
 const GATE: &str = "gate brokers-migrated 1 --server-properties /etc/kafka/server.properties -o properties=/tmp/next";

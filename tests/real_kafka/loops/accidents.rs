@@ -7,7 +7,7 @@ use std::time::Duration;
 use support::programs::example;
 
 use crate::harness::polling::{eventually, require};
-use crate::loops::site::{BROKERS, ONE_CONTROLLER, OPERATOR, Run, Site, USUAL, host};
+use crate::harness::site::{BROKERS, ONE_CONTROLLER, OPERATOR, Run, Site, USUAL, host};
 
 const JOIN: &str = r#"ROLL_WATCH=0 roll.sh brokers-in-migration "$restart""#;
 

@@ -6,9 +6,9 @@ use std::time::Duration;
 use support::programs::example;
 
 use crate::harness::polling::{eventually, require};
+use crate::harness::site::{BROKERS, CONTROLLERS, Layout, OPERATOR, Outcome, Site, USUAL};
 use crate::loops::LEADER_LAST;
 use crate::loops::monitor::{self, without_alarm};
-use crate::loops::site::{BROKERS, CONTROLLERS, Layout, OPERATOR, Outcome, Site, USUAL};
 
 const TWICE: [i32; 6] = [1, 2, 3, 1, 2, 3];
 

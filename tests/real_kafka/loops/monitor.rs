@@ -5,7 +5,7 @@ use std::thread::{scope, sleep};
 use std::time::{Duration, Instant};
 
 use crate::harness::binary;
-use crate::loops::site::{OPERATOR, Site};
+use crate::harness::site::{OPERATOR, Site};
 use crate::sidecar::EndOnDrop;
 
 const PLUGIN: &str = "/usr/lib/nagios/plugins/check_kraft --cluster production";

@@ -6,8 +6,8 @@ use serde_json::{Map, Value, json};
 use support::programs::ansible;
 use support::project;
 
+use crate::harness::site::{BROKERS, OPERATOR, Site, USUAL, file, host, name};
 use crate::loops::migrate;
-use crate::loops::site::{BROKERS, OPERATOR, Site, USUAL, file, host, name};
 
 pub(crate) fn allow_every_command(site: &Site) {
     for id in site.layout.nodes().into_iter().chain([4]) {

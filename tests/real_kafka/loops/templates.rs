@@ -7,9 +7,9 @@ use serde_json::json;
 use support::programs::{example, on_path};
 use support::project;
 
+use crate::harness::site::{BROKERS, CONTROLLERS, Outcome, Run, Site, USUAL, file, host, name};
 use crate::loops::migrate;
 use crate::loops::role::set_up_ansible;
-use crate::loops::site::{BROKERS, CONTROLLERS, Outcome, Run, Site, USUAL, file, host, name};
 
 const SHORTER_RETENTION: &str = "changes log.retention.hours from 72 to 7";
 const OLD_PHASE: &str = "the file starts a ZooKeeper broker";
