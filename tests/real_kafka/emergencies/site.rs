@@ -18,7 +18,6 @@ use crate::harness::distribution::Distribution;
 use crate::harness::lab::{Lab, ZOOKEEPER_IDS};
 use crate::harness::polling::require;
 use crate::harness::ports::relay;
-use crate::harness::zookeeper::ZooKeeper;
 use crate::record::Recordings;
 
 pub(crate) const BROKERS: [i32; 2] = [1, 2];
@@ -170,7 +169,7 @@ impl Site {
     }
 
     pub(crate) fn await_migration(&self) {
-        self.lab.eventually(|| match self.znodes().get("/migration") {
+        self.lab.eventually(|| match self.lab.zookeeper().get("/migration") {
             Ok(Some(data)) if !data.contains("\"kraft_metadata_offset\":-1") => Ok(()),
             data => Err(format!("/migration: {data:?}")),
         });
@@ -235,11 +234,14 @@ impl Site {
     }
 
     pub(crate) fn delete_znode(&self, path: &str) {
-        assert!(self.znodes().delete(path).expect("ZooKeeper responds"), "no {path}");
+        assert!(
+            self.lab.zookeeper().delete(path).expect("ZooKeeper responds"),
+            "no {path}"
+        );
     }
 
     pub(crate) fn read_znode(&self, path: &str) -> Option<String> {
-        self.znodes().get(path).expect("ZooKeeper responds")
+        self.lab.zookeeper().get(path).expect("ZooKeeper responds")
     }
 
     /// Runs a shell command in the folder of the ZooKeeper server, while that is stopped.
@@ -253,7 +255,7 @@ impl Site {
         assert!(status.is_ok_and(|status| status.success()), "{command}");
         self.lab.start(id);
         self.lab
-            .eventually(|| self.znodes().get("/").map_err(|error| error.to_string()));
+            .eventually(|| self.lab.zookeeper().get("/").map_err(|error| error.to_string()));
     }
 
     /// A broker that finds the entry of an older session in `/brokers/ids` never tries to register again.
@@ -278,20 +280,13 @@ impl Site {
 
     pub(crate) fn await_deletion_in_zookeeper(&self, topic: &str) {
         let is_deleted = || {
-            self.znodes()
+            self.lab
+                .zookeeper()
                 .get(&format!("/brokers/topics/{topic}"))
                 .is_ok_and(|data| data.is_none())
         };
         self.lab
             .eventually(|| require(is_deleted(), || format!("ZooKeeper still has {topic}")));
-    }
-
-    fn znodes(&self) -> ZooKeeper {
-        assert!(self.lab.is_running(ZOOKEEPER_IDS[0]));
-        ZooKeeper {
-            server: self.zookeeper,
-            limit: Duration::from_secs(10),
-        }
     }
 
     pub(crate) fn log(&self, id: i32) -> String {
