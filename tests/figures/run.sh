@@ -11,6 +11,8 @@
 #   sh tests/figures/run.sh plan         updates only the table of plan
 #   sh tests/figures/run.sh round-trips  updates only the table of round trips
 #   sh tests/figures/run.sh smoke        tests the measurement with a debug build and 10 brokers; updates nothing
+#
+# KRAFT_CHECK_TEST_BINARY names a static binary that is already built, such as that of a release.
 set -eu
 cd "$(dirname "$0")/../.."
 
@@ -45,10 +47,13 @@ ulimit -n 8192 2>/dev/null || {
 }
 
 echo "building; this takes several minutes" >&2
-cargo build --quiet --locked --profile dist --target "$musl"
+if [ -z "${KRAFT_CHECK_TEST_BINARY:-}" ]; then
+    cargo build --quiet --locked --profile dist --target "$musl"
+    export KRAFT_CHECK_TEST_BINARY="$target/$musl/dist/kraft-check"
+fi
 cargo build --quiet --locked --release --package kraft-check-figures
 case $sizes in
 [0-9]* | real) cargo build --quiet --locked --test real_kafka ;;
 esac
 
-"$target/release/kraft-check-figures" "$target/$musl/dist/kraft-check" "$scratch" "$sizes"
+"$target/release/kraft-check-figures" "$KRAFT_CHECK_TEST_BINARY" "$scratch" "$sizes"
