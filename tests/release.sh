@@ -93,7 +93,7 @@ export KRAFT_CHECK_TEST_THREADS=1
 
 column 1 ' random |advisories' real_kafka | run_slices 1
 column 1 ' random .*real_kafka' '^$' | run_slices "$clusters"
-column 1 tests/fuzz '^$' | run_slices 1
+column 1 tests/fuzz '^$' | run_slices "$(nproc)"
 # From here on, a failure doesn't keep the other slices from running.
 column 1 real_kafka ' random ' | run_slices "$clusters" || true
 column 1 ' sh ' 'tests/fuzz|advisories' | run_slices 1 || true
