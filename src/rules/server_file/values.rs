@@ -57,7 +57,8 @@ pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
             .find_map(|rule| rule(file, &line.name, line.value.as_deref()?))
     };
     let orders = releases::orders(file.release()).filter_map(|it| order(file, it));
-    lines.filter_map(judge).chain(orders).chain(heartbeat(file)).collect()
+    let heartbeat = hasty_heartbeat(file).or_else(|| late_heartbeat(file));
+    lines.filter_map(judge).chain(orders).chain(heartbeat).collect()
 }
 
 /// The name of the setting in the tables of the release. Kafka only parses the lines of a listener that it uses
@@ -208,15 +209,34 @@ fn order(file: NextFile<'_, '_>, order: &Order) -> Option<Flaw> {
     (is_new && high > order.off && low.saturating_add(order.gap) > high).then(flaw)
 }
 
+const HEARTBEAT_INTERVAL: (&str, i64) = ("broker.heartbeat.interval.ms", 2_000);
+/// With 0, a broker never registers. With 5, it fails on a busy host.
+const HEARTBEAT_INTERVAL_MIN: i64 = 10;
+
+/// A broker drops a request to the controllers that it can't send within one interval.
+fn hasty_heartbeat(file: NextFile<'_, '_>) -> Option<Flaw> {
+    let registers = matches!(
+        file.settings.mode(),
+        Mode::Migration | Mode::KraftBroker | Mode::Combined
+    );
+    let interval = number(file, HEARTBEAT_INTERVAL)?;
+    let is_unproven = interval < HEARTBEAT_INTERVAL_MIN && file.is_new(HEARTBEAT_INTERVAL.0).may_be();
+    (registers && (interval <= 0 || is_unproven)).then(|| {
+        file.flaw(
+            HEARTBEAT_INTERVAL.0,
+            format!("must be at least {HEARTBEAT_INTERVAL_MIN}, or the registration of the broker can time out"),
+        )
+    })
+}
+
 /// The controllers fence a broker whose heartbeats come too late.
-fn heartbeat(file: NextFile<'_, '_>) -> Option<Flaw> {
-    const INTERVAL: (&str, i64) = ("broker.heartbeat.interval.ms", 2_000);
+fn late_heartbeat(file: NextFile<'_, '_>) -> Option<Flaw> {
     let timeout: i64 = of_controllers(file, "broker.session.timeout.ms")?.parse().ok()?;
-    let is_late =
-        matches!(file.settings.mode(), Mode::Migration | Mode::KraftBroker) && number(file, INTERVAL)? >= timeout;
+    let is_late = matches!(file.settings.mode(), Mode::Migration | Mode::KraftBroker)
+        && number(file, HEARTBEAT_INTERVAL)? >= timeout;
     is_late.then(|| {
         file.flaw(
-            INTERVAL.0,
+            HEARTBEAT_INTERVAL.0,
             format!("must be below {timeout}, broker.session.timeout.ms of the controllers"),
         )
     })

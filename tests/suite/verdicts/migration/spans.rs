@@ -179,6 +179,18 @@ fn file_of_a_node_that_exits_names_the_cause() {
 }
 
 #[test]
+fn heartbeat_interval_leaves_time_to_register() {
+    let held = HeldRehearsal::at("broker-1-on-kraft", "--brokers 3 --files nodes");
+    let path = held.host.path("work/nodes/1.properties");
+    let file = std::fs::read_to_string(&path).expect("a file");
+    for (interval, code) in [("00", 2), ("-1", 2), ("5", 2), ("500", 0)] {
+        std::fs::write(&path, format!("{file}\nbroker.heartbeat.interval.ms={interval}\n")).expect("a file");
+        let answer = held.ask("gate restart 1 --server-properties nodes/1.properties");
+        assert_eq!(answer["exit_code"], code, "{interval}: {answer:#}");
+    }
+}
+
+#[test]
 fn status_says_the_state_of_the_metadata() {
     for (phase, fault, state) in [
         ("quorum-up", "", "not_migrated"),
