@@ -95,5 +95,7 @@ column 1 ' random |advisories' real_kafka | run_slices 1
 column 1 ' random .*real_kafka' '^$' | run_slices "$clusters"
 column 1 tests/fuzz '^$' | run_slices "$(nproc)"
 # From here on, a failure doesn't keep the other slices from running.
-column 1 real_kafka ' random ' | run_slices "$clusters" || true
+column 1 real_kafka ' random |loops::' | run_slices "$clusters" || true
+# Linux shares the CPU equally between sessions. Real hosts have many, so they would starve any other cluster.
+column 1 loops:: '^$' | run_slices "$(nproc)" || true
 column 1 ' sh ' 'tests/fuzz|advisories' | run_slices 1 || true
