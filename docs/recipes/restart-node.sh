@@ -86,7 +86,7 @@ try_service() {
         say "Not tried: the command in KAFKA_RESTART"
     elif [ "$(id -u)" != 0 ]; then
         stop "$BLOCKED" "Only root may restart the service $service. Run restart-node.sh with sudo."
-    elif ! systemctl is-active --quiet "$service"; then
+    elif ! systemctl is-active "$service" >/dev/null; then
         stop "$BLOCKED" "The service $service isn't active on this host. If Kafka has another name, add --service NAME."
     fi
 }

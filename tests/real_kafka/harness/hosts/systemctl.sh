@@ -41,9 +41,6 @@ restart() {
 
 verb=$1
 shift
-if [ "$1" = --quiet ]; then
-    shift
-fi
 unit=/etc/services.d/$1
 pid_file=/run/$1.pid
 
