@@ -1,8 +1,6 @@
 //! Six brokers in three racks migrate with `--at-once 2` under load, while a topic is created.
 //! Every topic has three replicas and needs two, so no answer names a topic, and no write may fail.
 
-mod playbook;
-
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::PathBuf;
@@ -11,9 +9,7 @@ use std::thread::{scope, sleep};
 use std::time::{Duration, Instant};
 
 use kafka_protocol::messages::MetadataResponse;
-use serde_json::json;
 
-use self::playbook::{install_collection, output, start_playbook};
 use crate::KAFKA;
 use crate::harness::ask;
 use crate::harness::client::Client;
@@ -24,7 +20,7 @@ use crate::sidecar::{EndOnDrop, command, nodes, prepare, sidecar};
 use crate::verdicts::{run, whole};
 
 const BROKERS: usize = 6;
-const AT_ONCE: usize = 2;
+pub(crate) const AT_ONCE: usize = 2;
 const PARTITIONS: i32 = 12;
 /// For the whole migration.
 const PATIENCE: Duration = Duration::from_mins(15);
@@ -85,30 +81,7 @@ fn sidecars_migrate_two_brokers_at_once() {
     });
 }
 
-#[test]
-#[ignore = "takes five minutes, so only the release tier runs it"]
-fn playbook_migrates_two_brokers_at_once() {
-    migrate_under_load(|hosts| {
-        install_collection(hosts.cluster);
-        let nodes = hosts.nodes.clone();
-        let _release = ReleaseOnDrop(&nodes);
-        let (brokers, controllers) = nodes.split_at(BROKERS);
-        for (nodes, stage, at_once) in [
-            (brokers, "brokers-in-migration", AT_ONCE),
-            (brokers, "brokers-migrated", AT_ONCE),
-            (controllers, "finalized", 1),
-        ] {
-            let variables = json!({ "kraft_stage": stage, "kraft_at_once": at_once, "kraft_timeout": "2m" });
-            let mut playbook = start_playbook(hosts.cluster, nodes, &variables);
-            hosts.serve_until(|| playbook.try_wait().expect("a child can be waited for").is_some());
-            assert!(
-                playbook.wait().expect("an exit status").success(),
-                "{}",
-                output(hosts.cluster)
-            );
-        }
-    });
-}
+
 
 fn migrate_under_load(migrate: impl FnOnce(&mut Hosts<'_>)) {
     let shape = Shape {
@@ -154,6 +127,17 @@ fn migrate_under_load(migrate: impl FnOnce(&mut Hosts<'_>)) {
     assert!(!pairs.is_empty(), "two brokers were never down together");
     await_success(&cluster, &["stage", "finalized", "--health"]);
     client.assert_undisturbed(began);
+}
+
+pub(crate) fn assert_may_be_down(down: &[i32], metadata: &MetadataResponse) {
+    assert!(down.len() <= AT_ONCE, "too many nodes are down: {down:?}");
+    for partition in ask::partitions(metadata) {
+        let replicas = ask::ids(&partition.replica_nodes);
+        assert!(
+            down.iter().filter(|id| replicas.contains(id)).count() < 2,
+            "{down:?} share {partition:?}"
+        );
+    }
 }
 
 /// Plays the service manager of every host.
@@ -203,15 +187,8 @@ impl Hosts<'_> {
     fn stop(&mut self, id: i32) {
         let down: Vec<i32> = self.stopped.keys().copied().chain([id]).collect();
         println!("{:.0?}: node {id} stops, down: {down:?}", self.began.elapsed());
-        assert!(down.len() <= AT_ONCE, "too many nodes are down: {down:?}");
         let metadata = self.metadata();
-        for partition in ask::partitions(&metadata) {
-            let replicas = ask::ids(&partition.replica_nodes);
-            assert!(
-                down.iter().filter(|id| replicas.contains(id)).count() < 2,
-                "{down:?} share {partition:?}"
-            );
-        }
+        assert_may_be_down(&down, &metadata);
         self.cluster.stop(id);
         self.stopped.insert(id, Instant::now());
         self.restarts.push(id);

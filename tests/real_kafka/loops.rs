@@ -1,6 +1,7 @@
 //! The loop, the role and the templates take a cluster on real hosts through each step, with the commands of the manual.
 
 mod accidents;
+mod at_once;
 mod manual;
 mod monitor;
 pub(crate) mod role;

@@ -24,15 +24,18 @@ pub(crate) const BROKERS: [i32; 3] = [1, 2, 3];
 pub(crate) const CONTROLLERS: [i32; 3] = [3001, 3002, 3003];
 /// The host of the operator.
 pub(crate) const OPERATOR: &str = "ops";
+const REPLICAS: usize = 3;
 const PATIENCE: Duration = Duration::from_mins(3);
 /// For a whole script.
-const RUN_MAX: Duration = Duration::from_mins(15);
+pub(crate) const RUN_MAX: Duration = Duration::from_mins(15);
 /// In a secured cluster, the port of the listener without a login.
 const PLAIN_PORT: u16 = 9094;
 
 #[derive(Clone, Copy)]
 pub(crate) struct Layout {
     pub(crate) zookeepers: u8,
+    /// A multiple of three, for the three racks.
+    pub(crate) brokers: &'static [i32],
     pub(crate) controllers: &'static [i32],
     /// With `SASL_SSL` and ACLs.
     pub(crate) is_secured: bool,
@@ -40,6 +43,7 @@ pub(crate) struct Layout {
 
 pub(crate) const USUAL: Layout = Layout {
     zookeepers: 1,
+    brokers: &BROKERS,
     controllers: &CONTROLLERS,
     is_secured: false,
 };
@@ -51,14 +55,21 @@ pub(crate) const ONE_CONTROLLER: Layout = Layout {
 
 impl Layout {
     pub(crate) fn nodes(self) -> Vec<i32> {
-        [&BROKERS, self.controllers].concat()
+        [self.brokers, self.controllers].concat()
     }
 
-    /// `b4` is for a new broker.
+    fn last_broker(self) -> i32 {
+        *self.brokers.last().expect("a broker")
+    }
+
+    /// One host is spare, for a new broker.
+    pub(crate) fn kafka_hosts(self) -> impl Iterator<Item = String> {
+        self.nodes().into_iter().chain([self.last_broker() + 1]).map(host)
+    }
+
     fn hosts(self) -> Vec<String> {
         let zookeepers = (1..=self.zookeepers).map(|number| format!("zk{number}"));
-        let nodes = self.nodes().into_iter().chain([4]).map(host);
-        nodes.chain(zookeepers).chain([OPERATOR.to_owned()]).collect()
+        self.kafka_hosts().chain(zookeepers).chain([OPERATOR.to_owned()]).collect()
     }
 }
 
@@ -77,7 +88,7 @@ impl Site {
             site.install();
             let owners = site.owners();
             let began = Instant::now();
-            let client = Client::start(&BROKERS.map(|id| site.broker(id)), &[("orders", 3)]);
+            let client = Client::start(&site.brokers(), &[("orders", layout.last_broker())]);
             work(&site);
             site.until("health", 0);
             client.assert_undisturbed(began);
@@ -105,22 +116,26 @@ impl Site {
 
     /// Tells the referee of restarts which controllers must be running, in addition to the brokers.
     pub(crate) fn expect_running(&self, controllers: &[i32]) {
-        let brokers = BROKERS.map(|id| format!("{}/9092", host(id)));
+        let brokers = self.layout.brokers.iter().map(|id| format!("{}/9092", host(*id)));
         let controllers = controllers.iter().map(|id| format!("{}/9093", host(*id)));
         let addresses: Vec<String> = controllers.chain(brokers).collect();
         fs::write(self.hosts.shared("nodes"), addresses.join("\n")).expect("a file");
     }
 
-    fn broker(&self, id: i32) -> SocketAddr {
+    pub(crate) fn brokers(&self) -> Vec<SocketAddr> {
+        self.layout.brokers.iter().map(|id| self.broker(*id)).collect()
+    }
+
+    pub(crate) fn broker(&self, id: i32) -> SocketAddr {
         let port = if self.layout.is_secured { PLAIN_PORT } else { 9092 };
         (self.hosts.address(&host(id)), port).into()
     }
 
     /// Whether every broker reports all replicas as in sync.
     pub(crate) fn is_in_sync(&self) -> bool {
-        BROKERS.into_iter().all(|id| {
-            ask::metadata(self.broker(id))
-                .is_ok_and(|it| ask::partitions(&it).map(|it| it.isr_nodes.len()).eq([BROKERS.len(); 3]))
+        let full = vec![REPLICAS; self.layout.brokers.len()];
+        self.brokers().into_iter().all(|broker| {
+            ask::metadata(broker).is_ok_and(|it| ask::partitions(&it).map(|it| it.isr_nodes.len()).eq(full.clone()))
         })
     }
 
@@ -224,6 +239,10 @@ impl Run<'_> {
         fs::read_to_string(self.site.hosts.shared(&self.name)).expect("the output")
     }
 
+    pub(crate) fn has_ended(&mut self) -> bool {
+ self.shell.try_wait().expect("a status").is_some()
+}
+
     fn restarts(&self) -> Vec<i32> {
         let (journal, nodes) = (self.site.hosts.restarts(), self.site.layout.nodes());
         let names = journal.iter().skip(self.earlier_restarts).map(|(name, _)| name);
@@ -234,8 +253,7 @@ impl Run<'_> {
 
     fn wait_for(&mut self, goal: &str, is_reached: impl Fn(&Self) -> bool) {
         let _ = poll(RUN_MAX, Duration::from_millis(20), || {
-            let has_ended = self.shell.try_wait().expect("a status").is_some();
-            require(has_ended || is_reached(self), String::new)
+            require(self.has_ended() || is_reached(self), String::new)
         });
         assert!(is_reached(self), "no {goal} in:\n{}", self.output());
     }
@@ -288,6 +306,12 @@ impl Outcome {
         assert!(last.contains(text), "the last line above lacks: {text}");
         self
     }
+}
+
+/// The replicas of one partition for each of these brokers, which leads it.
+pub(crate) fn partitions_on(brokers: &[i32]) -> Vec<Vec<i32>> {
+    let replicas = |leader| brokers.iter().copied().cycle().skip(leader).take(REPLICAS).collect();
+    (0..brokers.len()).map(replicas).collect()
 }
 
 fn is_controller(id: i32) -> bool {

@@ -10,9 +10,9 @@ use crate::harness::site::{BROKERS, OPERATOR, Site, USUAL, file, host, name};
 use crate::loops::migrate;
 
 pub(crate) fn allow_every_command(site: &Site) {
-    for id in site.layout.nodes().into_iter().chain([4]) {
+    for name in site.layout.kafka_hosts() {
         site.hosts
-            .write(&host(id), "/etc/sudoers.d/ansible", "sre ALL=(ALL) NOPASSWD: ALL\n");
+            .write(&name, "/etc/sudoers.d/ansible", "sre ALL=(ALL) NOPASSWD: ALL\n");
     }
 }
 
@@ -34,7 +34,7 @@ pub(crate) fn set_up_ansible(site: &Site, brokers: &[i32], variables: impl Fn(i3
 pub(crate) fn set_up_role(site: &Site) {
     set_up_ansible(
         site,
-        &BROKERS,
+        site.layout.brokers,
         |id| json!({"kraft_node": name(id), "kraft_properties": file(id)}),
     );
 }

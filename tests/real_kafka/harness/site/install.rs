@@ -5,7 +5,7 @@ use std::fs;
 
 use support::programs::example;
 
-use super::{BROKERS, OPERATOR, PLAIN_PORT, Site, file, host};
+use super::{OPERATOR, PLAIN_PORT, Site, file, host, partitions_on};
 use crate::harness::ask;
 use crate::harness::polling::{eventually, require};
 
@@ -48,8 +48,8 @@ impl Site {
         for number in 1..=self.layout.zookeepers {
             self.start_zookeeper(number);
         }
-        for id in BROKERS {
-            self.start_broker(id);
+        for id in self.layout.brokers {
+            self.start_broker(*id);
         }
         self.create_topic();
         self.start_controllers();
@@ -70,8 +70,8 @@ impl Site {
     fn configure_kraft_check(&self, name: &str) {
         let mut config = format!(
             "[clusters.production]\nbootstrap-server = 'b1:9092,b2:9092,b3:9092'\nbootstrap-controller = '{}'\n\
-             expect-brokers = '1-3'\n",
-            self.voters()
+             expect-brokers = '1-{}'\n",
+            self.voters(), self.layout.last_broker()
         );
         if self.layout.is_secured {
             config += "command-config = '/etc/kraft-check/client.properties'\n";
@@ -126,8 +126,8 @@ impl Site {
         };
         let mut text = format!(
             "broker.id={id}\nlog.dirs=/var/lib/kafka/data\n{SMALL}inter.broker.listener.name={protocol}\n\
-             zookeeper.connect={}\nzookeeper.connection.timeout.ms=90000\n",
-            self.zookeeper_connect()
+             zookeeper.connect={}\nzookeeper.connection.timeout.ms=90000\nbroker.rack=rack-{}\n",
+            self.zookeeper_connect(), id % 3
         );
         if self.layout.is_secured {
             let _ = write!(
@@ -164,8 +164,7 @@ impl Site {
                          --add --allow-principal User:ANONYMOUS --operation All --topic orders";
             self.hosts.as_root(OPERATOR, allow);
         }
-        let replicas = vec![vec![1, 2, 3], vec![2, 3, 1], vec![3, 1, 2]];
-        let topics = [("orders".to_owned(), replicas, Some(2))];
+        let topics = [("orders".to_owned(), partitions_on(self.layout.brokers), Some(2))];
         let controller = ask::metadata(self.broker(1)).expect("metadata").controller_id.0;
         ask::create_placed_topics(self.broker(controller), &topics).expect("a topic");
         eventually(super::PATIENCE, || {
