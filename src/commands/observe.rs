@@ -44,8 +44,8 @@ use crate::questions::second_probe::{
     confirmation_delay, early_probe_delay, is_dual_write_settled, lacks_cause_of_elections, second_probe_delay,
 };
 use crate::questions::wait::event::Listener;
-use crate::report::Warning;
 use crate::report::settings::Settings;
+use crate::report::{Report, Verdict, Warning};
 
 pub(super) struct Observation {
     pub(super) snapshot: Snapshot,
@@ -180,7 +180,7 @@ pub(super) fn remark(notices: &ConfigMessages, listener: &mut dyn Listener) {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Purpose {
     Answer,
-    /// Another snapshot gives the answer, so even a gate probes a healthy cluster only once.
+    /// If the content is due, another snapshot gives the answer. Even a gate then probes a healthy cluster only once.
     Preview,
 }
 
@@ -240,9 +240,18 @@ pub(super) async fn snapshot_for<N: Network>(
         leaving: goal.leaving_broker(),
         ..plan.clone()
     };
+    let first = probe_once(network, &plan, expected, deadline).await;
+    let is_answer = purpose == Purpose::Answer || !is_content_due(goal, &goal.judge(&first)?);
     // A gate always probes twice, because the operator acts on it, and the first probe can miss a very recent restart.
-    let always_twice = goal.is_gate() && purpose == Purpose::Answer;
-    Ok(take_snapshot(network, &plan, expected, deadline, always_twice).await)
+    let always_twice = goal.is_gate() && is_answer;
+    Ok(confirm(first, network, &plan, deadline, always_twice).await)
+}
+
+/// Whether only the topics, settings and ACLs can still change a report that was made without them.
+pub(super) fn is_content_due(goal: &Goal, report: &Report) -> bool {
+    let needs_content = !report.comparisons.is_empty()
+        || matches!(goal.content(), ContentPlan::BeforeMigration | ContentPlan::Rollback);
+    report.verdict == Verdict::Complete && needs_content
 }
 
 /// Whether the user configured every address of `node_plan` exactly like this, including its node id.
@@ -266,13 +275,32 @@ pub(super) async fn take_snapshot<N: Network>(
     deadline: Instant,
     always_twice: bool,
 ) -> Snapshot {
-    let first = probe(network, plan, deadline).await;
-    let mut snapshot = Snapshot {
+    let first = probe_once(network, plan, expected, deadline).await;
+    confirm(first, network, plan, deadline, always_twice).await
+}
+
+async fn probe_once<N: Network>(
+    network: &Arc<ConnectionPool<N>>,
+    plan: &Plan,
+    expected: Expected,
+    deadline: Instant,
+) -> Snapshot {
+    Snapshot {
         depth: plan.depth,
         expected,
         metric_names: plan.metric_names.clone(),
-        probes: vec![first],
-    };
+        probes: vec![probe(network, plan, deadline).await],
+    }
+}
+
+/// Adds the second probe to a snapshot that needs one.
+async fn confirm<N: Network>(
+    mut snapshot: Snapshot,
+    network: &Arc<ConnectionPool<N>>,
+    plan: &Plan,
+    deadline: Instant,
+    always_twice: bool,
+) -> Snapshot {
     let Some(delay) = second_probe_delay(&snapshot, always_twice) else {
         return snapshot;
     };

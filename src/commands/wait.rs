@@ -9,7 +9,7 @@ use tokio::time::{Instant, interval, sleep};
 use crate::cli::config::{self, CliError, Live, Waiting};
 use crate::cli::waiting::WaitArgs;
 use crate::commands::hooks::Hooks;
-use crate::commands::observe::{Purpose, remark, snapshot_for};
+use crate::commands::observe::{Purpose, is_content_due, remark, snapshot_for};
 use crate::commands::one_shot::with_connection;
 use crate::commands::runtime::{block_on, interrupted_error};
 use crate::commands::{CommandOutput, Goal, RunResult, soak};
@@ -256,24 +256,11 @@ impl Waiter {
             plan.brokers = brokers;
             (report, snapshot) = judge_with(&plan, purpose).await?;
         }
-        let is_content_due = |report: &Report| report.verdict == Verdict::Complete && self.needs_content(report);
-        let lacks_second_probe = snapshot.depth >= Depth::Health && snapshot.probes.len() < 2 && report.any_response;
-        if purpose == Purpose::Preview && lacks_second_probe && !is_content_due(&report) {
-            (report, snapshot) = judge_with(&plan, Purpose::Answer).await?;
-        }
-        if is_content_due(&report) {
+        if is_content_due(&self.goal, &report) {
             plan.content = self.goal.content();
             return judge_with(&plan, Purpose::Answer).await;
         }
         Ok((report, snapshot))
-    }
-
-    fn needs_content(&self, report: &Report) -> bool {
-        !report.comparisons.is_empty()
-            || matches!(
-                self.goal.content(),
-                ContentPlan::BeforeMigration | ContentPlan::Rollback
-            )
     }
 
     /// Runs `work`, and passes hook results and ticks to the listener. Also returns how long the process was suspended.

@@ -15,13 +15,14 @@ use kraft_check::probe::security::ClientSecurity;
 use kraft_check::probe::snapshot::content::{Contents, Item, Kind};
 use kraft_check::probe::snapshot::{Error, ErrorKind, Expected, NodeId, Snapshot};
 use kraft_check::probe::{ContentPlan, Plan};
+use kraft_check::questions::migration::gates::FINALIZED;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status_with;
 use kraft_check::questions::rollback::gate::GATE;
 use kraft_check::questions::since::changes;
 use kraft_check::questions::wait::Rules;
 use kraft_check::questions::wait::event::{Event, Listener};
-use kraft_check::report::Report;
+use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::content::Znodes;
 use kraft_check::simulator::{SharedCluster, Version, phases};
 use serde_json::Value;
@@ -379,6 +380,23 @@ async fn a_preview_never_opens_a_gate() {
         assert_eq!((report.verdict_word(), snapshot.probes.len()), ("open", 2), "{phase}");
         assert!(snapshot.probes[1].content.is_some(), "{phase}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_preview_of_a_closed_gate_is_confirmed() {
+    let rules = Rules {
+        timeout: Duration::from_secs(20),
+        ..RULES
+    };
+    let mut waiter = waiter_for(&FINALIZED, rules);
+    let end = waiter
+        .run(&network("broker-1-on-kraft", |_| ()), &mut Deaf)
+        .await
+        .expect("a valid goal");
+
+    let (report, snapshot) = waiter.into_report(end).expect("a probe");
+    assert_eq!((report.verdict, snapshot.probes.len()), (Verdict::NotYet, 2));
+    assert!(snapshot.probes[1].content.is_none());
 }
 
 #[tokio::test(start_paused = true)]
