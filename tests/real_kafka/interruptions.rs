@@ -34,6 +34,7 @@ const SHAPE: Shape = Shape {
 };
 
 #[test]
+#[ignore = "many restarts, so only the release tier runs it"]
 fn restarts_in_dual_write_interrupt_only_what_the_gate_names() {
     let mut cluster = Cluster::start(&Distribution::fetch(KAFKA), SHAPE);
     create_topics(&mut cluster);

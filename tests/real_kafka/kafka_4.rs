@@ -97,6 +97,7 @@ const OVER_ZOOKEEPER: &[Expected] = &[Expected {
 }];
 
 #[test]
+#[ignore = "a rare mistake, so only the release tier runs it"]
 fn kafka_4_controller_with_zookeeper_brokers_blocks() {
     let mut walk = PhaseTable::along("4-over-zookeeper", OVER_ZOOKEEPER, by_id);
     let mut cluster = Cluster::migrating(

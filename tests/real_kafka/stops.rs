@@ -33,6 +33,7 @@ fn combined_nodes_of_kafka_4_stop_as_the_gate_says() {
 }
 
 #[test]
+#[ignore = "many restarts, so only the release tier runs it"]
 fn separate_nodes_of_kafka_3_stop_as_the_gate_says() {
     stop_random_sets(KAFKA, &[7, 8, 9], 0);
 }
