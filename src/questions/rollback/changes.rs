@@ -8,9 +8,8 @@ use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::znodes;
 use crate::framework::config_change::ConfigChange;
 use crate::framework::tool_command::ToolCommand;
-use crate::kafka::server_properties::settings::{CONTROLLER_LISTENERS, MIGRATION_FLAG, PROTOCOL_MAP};
+use crate::kafka::server_properties::settings::{CONTROLLER_LISTENERS, MIGRATION_FLAG};
 use crate::probe::snapshot::{NodeId, Znodes};
-use crate::rules::settings::changes::{own_value, protocol_map, with_entry};
 use crate::rules::settings::reported::{BOOTSTRAP_SERVERS, VOTERS};
 use crate::rules::settings::zookeeper_mode::return_to_migration_mode;
 use crate::rules::zookeeper::commands::{ELECTIONS_MAX, epoch_above, zookeeper_shell};
@@ -34,30 +33,6 @@ pub(crate) fn start_in_rollback(view: &ClusterView<'_>, id: NodeId) -> ConfigCha
         change
             .remove
             .extend([MIGRATION_FLAG, VOTERS, BOOTSTRAP_SERVERS, CONTROLLER_LISTENERS]);
-    }
-    change
-}
-
-/// The change for a broker in migration mode that leaves the migration.
-pub(crate) fn return_to_zookeeper(view: &ClusterView<'_>, broker: Subject) -> ConfigChange {
-    let mut change = ConfigChange {
-        remove: vec![MIGRATION_FLAG, VOTERS, CONTROLLER_LISTENERS],
-        ..ConfigChange::default()
-    };
-    if own_value(view, broker, BOOTSTRAP_SERVERS).is_some_and(|servers| !servers.is_empty()) {
-        change.remove.push(BOOTSTRAP_SERVERS);
-    }
-    let (Some(map), Some(listeners)) = (
-        protocol_map(view, broker),
-        own_value(view, broker, CONTROLLER_LISTENERS),
-    ) else {
-        change.set.insert(PROTOCOL_MAP, None);
-        return change;
-    };
-    let without = |map: String, listener: &str| with_entry(&map, listener.trim(), "").trim_end_matches(',').to_owned();
-    match listeners.split(',').fold(map.to_owned(), without) {
-        remaining if remaining.is_empty() => change.remove.push(PROTOCOL_MAP),
-        remaining => change.set.insert(PROTOCOL_MAP, Some(remaining)),
     }
     change
 }

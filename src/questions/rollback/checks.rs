@@ -20,7 +20,6 @@ use crate::framework::scope::Scope::{ExpectedBrokers, Quorum};
 use crate::framework::severity::Severity;
 use crate::framework::span::{Moment, Span};
 use crate::probe::snapshot::{NodeKind, Waiver};
-use crate::questions::rollback::changes::return_to_zookeeper;
 use crate::questions::rollback::losses::{LATER_CHANGES_LOST, SAVE_CHANGES};
 use crate::questions::rollback::signals::{
     BROKER_RUNS, CONTROLLERS_STOPPED, MIGRATION_ZNODE_UNCHANGED, ROLLBACK_STEP_KNOWN, ROLLING_RESTART_POSSIBLE,
@@ -35,7 +34,7 @@ use crate::rules::migration::reversibility::CONTROLLER_KEEPS_FLAG;
 use crate::rules::quorum::leader::LEADER_STAYS;
 use crate::rules::restarts::permission::MAY_RESTART;
 use crate::rules::restarts::turn::turn_check;
-use crate::rules::settings::zookeeper_mode::return_to_migration_mode;
+use crate::rules::settings::zookeeper_mode::{return_to_migration_mode, return_to_zookeeper};
 use crate::rules::zookeeper::sessions::{BROKER_HAS_SESSION, RENEW_TOGETHER};
 
 /// This check keeps the gate from opening while the next step of the rollback is unknown.

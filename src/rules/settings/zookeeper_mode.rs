@@ -10,10 +10,13 @@ use crate::framework::caution::Caution;
 use crate::framework::config_change::{Assignments, ConfigChange};
 use crate::kafka::releases::metadata_version::level_name;
 use crate::kafka::server_properties::settings::{
-    ACL_AUTHORIZER, AUTHORIZER, MIGRATION_FLAG, PROTOCOL_VERSION, STANDARD_AUTHORIZER, ZOOKEEPER,
+    ACL_AUTHORIZER, AUTHORIZER, CONTROLLER_LISTENERS, MIGRATION_FLAG, PROTOCOL_MAP, PROTOCOL_VERSION,
+    STANDARD_AUTHORIZER, ZOOKEEPER,
 };
-use crate::rules::settings::changes::{configurations, own_value, replace_unknown_authorizer, restore_zookeeper_login};
-use crate::rules::settings::reported::broker_configs;
+use crate::rules::settings::changes::{
+    configurations, own_value, protocol_map, replace_unknown_authorizer, restore_zookeeper_login, with_entry,
+};
+use crate::rules::settings::reported::{BOOTSTRAP_SERVERS, VOTERS, broker_configs};
 
 /// The changes with which a KRaft broker returns to migration mode in a rollback.
 pub(crate) fn return_to_migration_mode(view: &ClusterView<'_>, broker: Subject) -> ConfigChange {
@@ -58,6 +61,30 @@ pub(crate) fn return_to_migration_mode(view: &ClusterView<'_>, broker: Subject) 
             change.cautions.push(caution.with("class", other));
         }
         None => replace_unknown_authorizer(&mut change, "StandardAuthorizer", "AclAuthorizer"),
+    }
+    change
+}
+
+/// The change for a broker in migration mode that leaves the migration.
+pub(crate) fn return_to_zookeeper(view: &ClusterView<'_>, broker: Subject) -> ConfigChange {
+    let mut change = ConfigChange {
+        remove: vec![MIGRATION_FLAG, VOTERS, CONTROLLER_LISTENERS],
+        ..ConfigChange::default()
+    };
+    if own_value(view, broker, BOOTSTRAP_SERVERS).is_some_and(|servers| !servers.is_empty()) {
+        change.remove.push(BOOTSTRAP_SERVERS);
+    }
+    let (Some(map), Some(listeners)) = (
+        protocol_map(view, broker),
+        own_value(view, broker, CONTROLLER_LISTENERS),
+    ) else {
+        change.set.insert(PROTOCOL_MAP, None);
+        return change;
+    };
+    let without = |map: String, listener: &str| with_entry(&map, listener.trim(), "").trim_end_matches(',').to_owned();
+    match listeners.split(',').fold(map.to_owned(), without) {
+        remaining if remaining.is_empty() => change.remove.push(PROTOCOL_MAP),
+        remaining => change.set.insert(PROTOCOL_MAP, Some(remaining)),
     }
     change
 }
