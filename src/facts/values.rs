@@ -108,6 +108,11 @@ impl Phase {
         matches!(self, Self::Finalized | Self::Upgrading { has_migrated: true })
     }
 
+    /// Whether only ZooKeeper has the metadata that counts.
+    pub(crate) fn is_without_controllers(self) -> bool {
+        matches!(self, Self::OnZookeeper | Self::GoingBack)
+    }
+
     pub(crate) fn is_without_zookeeper(self) -> bool {
         matches!(self, Self::Finalized | Self::OnKraft | Self::Upgrading { .. })
     }

@@ -26,7 +26,7 @@ use crate::probe::snapshot::{NodeId, Snapshot};
 use crate::report::Report;
 use crate::report::action::Action;
 use crate::rules::brokers::epochs::{CONTROLLER_EPOCH_FITS, CONTROLLER_IS_OBEYED, WITHOUT_QUORUM};
-use crate::rules::brokers::first_start::{START_NEW_BROKER, is_new_broker, model_broker};
+use crate::rules::brokers::first_start::{START_NEW_BROKER, first_mode, is_new_broker};
 use crate::rules::documentation;
 use crate::rules::manual_steps::{CONTROLLER_ZNODE, REPLICATION, TOPIC_REPLICAS};
 use crate::rules::migration::skipped::TOPICS_MIGRATED;
@@ -65,7 +65,7 @@ fn is_first_start(view: &ClusterView<'_>) -> bool {
     let host = view.probe.trial.as_ref().and_then(|trial| trial.host.as_ref());
     let has_disk = host.is_some_and(|host| host.directories.iter().any(|directory| directory.meta().is_some()));
     let ids = view.proposal.stop.ids();
-    ids.len() == 1 && !has_disk && ids.iter().all(|id| is_new_broker(view, *id)) && model_broker(view).is_some()
+    ids.len() == 1 && !has_disk && ids.iter().all(|id| is_new_broker(view, *id)) && first_mode(view).is_some()
 }
 
 /// The rounds of an everyday restart, and whether the first one may begin.
@@ -118,7 +118,7 @@ static RESTART: Step = Step {
 static FIRST_START: Step = Step {
     text: "start {node}",
     notices: &[],
-    mode: |view| model_broker(view).map(|(_, mode)| mode),
+    mode: first_mode,
     ..RESTART
 };
 

@@ -1,7 +1,8 @@
 //! How a new broker starts: with a copy of the file of a running broker, and so in the mode of that broker.
 //!
 //! While any broker is in migration mode, that mode is right. It works before and after the metadata migration, and
-//! needs no format, which would hinder a rollback. Once all brokers run KRaft, it would end the soak period.
+//! needs no format, which would hinder a rollback. Once all brokers run KRaft, it would end the soak period. In the last
+//! step of a rollback, it would wait for controllers that never come back.
 
 use crate::facts::generation;
 use crate::facts::migration_state::is_migrated;
@@ -11,13 +12,14 @@ use crate::facts::subject::Subject;
 use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
 use crate::framework::caution::Caution;
-use crate::framework::config_change::{Assignments, ConfigChange};
+use crate::framework::config_change::ConfigChange;
 use crate::framework::remedy::Remedy;
 use crate::framework::scope::Scope;
 use crate::kafka::server_properties::settings::{BROKER_ID, Mode, NODE_ID};
 use crate::probe::snapshot::{Generation, NodeId};
 use crate::rules::commands::{after_format, file_of_question, format_storage};
 use crate::rules::migration::formatted_disks::effect_on_rollback;
+use crate::rules::settings::zookeeper_mode::return_to_zookeeper;
 
 /// Whether only `--expect-brokers` knows this broker. An empty disk loses nothing, because it has no replicas.
 pub(crate) fn is_new_broker(view: &ClusterView<'_>, id: NodeId) -> bool {
@@ -28,13 +30,13 @@ pub(crate) fn is_new_broker(view: &ClusterView<'_>, id: NodeId) -> bool {
         .is_some_and(|brokers| brokers.contains(&id));
     let is_unregistered = match view.log() {
         Ok(log) => log.broker(id).is_none() && log.controller(id).is_none(),
-        Err(_) => matches!(view.phase(), Phase::OnZookeeper | Phase::GoingBack),
+        Err(_) => view.phase().is_without_controllers(),
     };
     is_expected && is_unregistered && is_absent(view, id) && has_no_replicas(view, id)
 }
 
 /// The running broker whose file a new broker copies, and its mode. `None` if no broker runs in a suitable mode.
-pub(crate) fn model_broker(view: &ClusterView<'_>) -> Option<(Subject, Mode)> {
+fn model_broker(view: &ClusterView<'_>) -> Option<(Subject, Mode)> {
     let modes: &[Mode] = match view.phase() {
         // Kafka 4 reports no migration state, but has no other mode.
         Phase::Unknown
@@ -45,7 +47,8 @@ pub(crate) fn model_broker(view: &ClusterView<'_>) -> Option<(Subject, Mode)> {
             &[Mode::KraftBroker]
         }
         Phase::Unknown => &[],
-        Phase::OnZookeeper | Phase::GoingBack => &[Mode::Zookeeper],
+        Phase::OnZookeeper => &[Mode::Zookeeper],
+        Phase::GoingBack => &[Mode::Zookeeper, Mode::Migration],
         Phase::Migrating if is_migrated(view).is_proven() => &[Mode::Migration, Mode::KraftBroker],
         Phase::Migrating => &[Mode::Migration, Mode::Zookeeper],
         Phase::Finalized | Phase::OnKraft | Phase::Upgrading { .. } => &[Mode::KraftBroker],
@@ -59,6 +62,16 @@ pub(crate) fn model_broker(view: &ClusterView<'_>) -> Option<(Subject, Mode)> {
     })
 }
 
+/// The mode in which a new broker starts. `None` if it has no model.
+pub(crate) fn first_mode(view: &ClusterView<'_>) -> Option<Mode> {
+    let (_, of_model) = model_broker(view)?;
+    Some(if view.phase().is_without_controllers() {
+        Mode::Zookeeper
+    } else {
+        of_model
+    })
+}
+
 pub(crate) const START_NEW_BROKER: Remedy = Remedy::new("start-new-broker", "Start {nodes} with {config}.")
     .config(with_own_id)
     .commands(|view, _| {
@@ -69,11 +82,11 @@ pub(crate) const START_NEW_BROKER: Remedy = Remedy::new("start-new-broker", "Sta
     .cautions(about_disk);
 
 fn needs_format(view: &ClusterView<'_>) -> bool {
-    model_broker(view).is_some_and(|(_, mode)| mode.is_kraft())
+    first_mode(view).is_some_and(Mode::is_kraft)
 }
 
 fn with_own_id(view: &ClusterView<'_>, broker: Subject) -> ConfigChange {
-    let Some((model, mode)) = model_broker(view) else {
+    let Some(((model, of_model), mode)) = model_broker(view).zip(first_mode(view)) else {
         return ConfigChange::default();
     };
     let (own, other) = if mode.is_kraft() {
@@ -86,12 +99,15 @@ fn with_own_id(view: &ClusterView<'_>, broker: Subject) -> ConfigChange {
     let copy = Caution::requirement("copy-file", "file-fits-step", template)
         .with("mode", mode.to_string())
         .about(vec![model]);
-    ConfigChange {
-        set: Assignments::from_iter([(own, broker.id().map(|id| id.to_string()))]),
-        remove: vec![other],
-        cautions: Vec::from_iter(view.proposal.file_of.is_none().then_some(copy)),
-        ..ConfigChange::default()
-    }
+    let mut change = if mode == of_model {
+        ConfigChange::default()
+    } else {
+        return_to_zookeeper(view, model)
+    };
+    change.set.insert(own, broker.id().map(|id| id.to_string()));
+    change.remove.push(other);
+    change.cautions.extend(view.proposal.file_of.is_none().then_some(copy));
+    change
 }
 
 fn about_disk(view: &ClusterView<'_>, brokers: &[Subject]) -> Vec<Caution> {

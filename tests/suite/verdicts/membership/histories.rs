@@ -75,7 +75,7 @@ impl World {
         two_probes(&Arc::new(ConnectionPool::new(network)), &plan, &expected).await
     }
 
-    /// Starts a broker in the mode of the one whose file the gate says to copy.
+    /// Starts a broker with the file that the gate says to copy and to change.
     pub(super) async fn add_broker(&mut self) -> NodeId {
         let ids = self
             .brokers
@@ -92,7 +92,7 @@ impl World {
             .find(|it| it.id == "copy-file")
             .expect("a file to copy");
         let mut broker = self.cluster.brokers[&copy.nodes[0].id().expect("an id")].clone();
-        let mode = broker.mode;
+        let mode = mode_after(start, broker.mode);
         assert_eq!(
             start.commands.is_empty(),
             mode != Mode::Kraft,
@@ -199,16 +199,20 @@ impl World {
         let Some(broker) = self.cluster.brokers.get(&id) else {
             return self.cluster.restart_controller(id, !config.remove.contains(&FLAG));
         };
-        let mode = if config.set.contains_key("process.roles") {
-            Mode::Kraft
-        } else if config.set.contains_key(FLAG) {
-            Mode::Migration
-        } else if config.remove.contains(&FLAG) {
-            Mode::Zookeeper
-        } else {
-            broker.mode
-        };
-        self.cluster.restart_broker(id, mode);
+        self.cluster.restart_broker(id, mode_after(action, broker.mode));
+    }
+}
+
+fn mode_after(action: &Action, before: Mode) -> Mode {
+    let config = action.config.clone().unwrap_or_default();
+    if config.set.contains_key("process.roles") {
+        Mode::Kraft
+    } else if config.set.contains_key(FLAG) {
+        Mode::Migration
+    } else if config.remove.contains(&FLAG) {
+        Mode::Zookeeper
+    } else {
+        before
     }
 }
 

@@ -93,6 +93,7 @@ async fn new_broker_starts_in_the_mode_of_the_stage() {
         ("broker-3-on-kraft", Mode::Kraft),
         ("finalized", Mode::Kraft),
         ("upgrade-finalized", Mode::Kraft),
+        ("controllers-removed", Mode::Zookeeper),
         ("broker-1-back-on-zookeeper", Mode::Zookeeper),
     ] {
         let mut world = World::at(phase);
