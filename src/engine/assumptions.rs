@@ -186,7 +186,7 @@ fn unread_log(view: &ClusterView<'_>) -> Option<Assumption> {
     } else {
         error
     };
-    let exists = !matches!(view.phase(), Phase::OnZookeeper | Phase::GoingBack) && !view.leadership().seems_lost();
+    let exists = !view.phase().is_without_controllers() && !view.leadership().seems_lost();
     if !exists || !is_hidden(error.kind) {
         return None;
     }

@@ -31,9 +31,19 @@ impl ClusterView<'_> {
     }
 }
 
+/// Whether the broker would be retired if `--expect-brokers` omitted it.
+pub(crate) fn is_only_expected(view: &ClusterView<'_>, id: NodeId) -> bool {
+    let is_expected = view
+        .declared
+        .brokers
+        .as_ref()
+        .is_some_and(|brokers| brokers.contains(&id));
+    is_expected && is_absent(view, id) && has_no_replicas(view, id)
+}
+
 /// Whether the cluster is known to do without this broker, and nothing shows a process. Before the metadata migration,
 /// the controllers fence no broker that has died, so its membership is that in ZooKeeper.
-pub(crate) fn is_absent(view: &ClusterView<'_>, id: NodeId) -> bool {
+fn is_absent(view: &ClusterView<'_>, id: NodeId) -> bool {
     let broker = Subject::Broker(id);
     let fetches = view
         .live_leader()
@@ -44,7 +54,7 @@ pub(crate) fn is_absent(view: &ClusterView<'_>, id: NodeId) -> bool {
 }
 
 /// False unless every broker that was asked confirms it.
-pub(crate) fn has_no_replicas(view: &ClusterView<'_>, id: NodeId) -> bool {
+fn has_no_replicas(view: &ClusterView<'_>, id: NodeId) -> bool {
     let mut asked = view.brokers().filter(|node| !node.topics.was_skipped()).peekable();
     asked.peek().is_some()
         && asked.all(|node| {

@@ -7,7 +7,7 @@ use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{ApiVersions, Node, NodeId, NodeKind, Reassignment, Response, Role};
 use crate::probe::topics::broker_metadata;
-use crate::probe::{NodeKey, Nodes, Stopwatch, has_leader};
+use crate::probe::{NodeKey, Nodes, Plan, Stopwatch, has_leader};
 
 /// A broker without a controller never responds to `ListPartitionReassignments`.
 const TIMEOUT: Duration = Duration::from_secs(3);
@@ -30,14 +30,18 @@ pub(super) fn leaders(nodes: &Nodes) -> impl Iterator<Item = &Node> {
 
 /// The broker that is reported as the controller. A KRaft broker only forwards the request to the leader, so it is used
 /// if no leader responded.
-pub(super) fn broker(nodes: &Nodes) -> Option<&Node> {
+pub(super) fn broker<'a>(nodes: &'a Nodes, plan: &Plan) -> Option<&'a Node> {
     let metadata = nodes.values().flat_map(|node| &node.metadata.result);
     let controller_ids: BTreeSet<NodeId> = metadata.filter_map(|it| it.controller_ids.first().copied()).collect();
     // Without a leader, a broker that forwards the request doesn't respond.
     let is_quorum_down = !has_leader(nodes) && nodes.values().any(|node| node.node_kind == NodeKind::Controller);
     let is_leader_hidden = !is_quorum_down && leaders(nodes).next().is_none();
+    // In a rollback, a broker with the migration flag can be the controller. Only a removal is worth waiting for it.
+    let asks_despite_flag = !is_quorum_down || plan.leaving.is_some();
     let knows_reassignments = |node: &&Node| match node.role() {
-        Some(Role::ZookeeperBroker) => !is_quorum_down || !node.versions().is_some_and(ApiVersions::has_migration_flag),
+        Some(Role::ZookeeperBroker) => {
+            asks_despite_flag || !node.versions().is_some_and(ApiVersions::has_migration_flag)
+        }
         _ => is_leader_hidden,
     };
     let mut brokers = nodes

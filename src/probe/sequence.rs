@@ -160,7 +160,7 @@ async fn read_side_by_side<N: Network>(
     target: Option<&Result<zookeeper::Target, Error>>,
 ) -> Response<Znodes> {
     let names = Names::of(nodes);
-    let controlling_broker = reassignments::broker(nodes).cloned();
+    let controlling_broker = reassignments::broker(nodes, &context.plan).cloned();
     // Brokers sort before controllers, so `nodes` keeps only the brokers until both sides have finished.
     let mut controllers = nodes.split_off(&(NodeKind::Controller, Endpoint::default()));
     let broker_requests = async {
@@ -247,7 +247,7 @@ async fn probe_registered_brokers<N: Network>(collector: &mut Collector<'_, N>, 
     let controller = if has_requested_reassignments {
         None
     } else {
-        reassignments::broker(nodes).cloned()
+        reassignments::broker(nodes, &collector.context.plan).cloned()
     };
     read_partitions(collector.context, nodes, controller).await;
 }

@@ -118,6 +118,33 @@ fn changes_in_the_soak_period_lead_back() {
 
 #[test]
 #[ignore = "a further migration, so only the release tier runs it"]
+fn changes_in_the_last_step_of_a_rollback_lead_back() {
+    let mut fleet = Fleet::provisioned("3.9");
+    fleet.take_steps(&[STEP_2]);
+    fleet.give_up_controllers();
+    fleet.replace_broker_as_advised(1, 3);
+    fleet.until("gate remove-broker 1", 4);
+    fleet.roll_back();
+}
+
+#[test]
+#[ignore = "a further migration, so only the release tier runs it"]
+fn broker_is_replaced_during_the_finalization() {
+    let mut fleet = Fleet::provisioned("3.9");
+    fleet.take_steps(&[STEP_2, STEP_3]);
+    fleet.restart_next(STEP_4);
+    fleet.replace_broker_as_advised(1, 3);
+    assert!(
+        fleet
+            .take_all("gate remove-broker 1")
+            .contains(&"unregister-broker".to_owned())
+    );
+    fleet.take_steps(&[STEP_4]);
+    fleet.assert_finalized();
+}
+
+#[test]
+#[ignore = "a further migration, so only the release tier runs it"]
 fn voter_of_a_dynamic_quorum_is_replaced_in_the_soak_period() {
     let shape = Shape {
         controllers: 3,

@@ -8,10 +8,10 @@ use crate::engine::advice::gate::actions_while_closed;
 use crate::engine::gate::{Gate, GateQuery, Parameter, Refusal, Steps};
 use crate::facts::control::any_broker_uses_quorum;
 use crate::facts::mode::{is_on_zookeeper, uses_plain_zookeeper};
+use crate::facts::retired::is_only_expected;
 use crate::facts::roles::roles;
 use crate::facts::subject::{Subject, list};
 use crate::facts::truth::{Truth, all, any, not};
-use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
 use crate::facts::{Measurement, Signal, SignalResult, broker_id, measured, signal, unknown};
 use crate::framework::caution::Caution;
@@ -34,6 +34,7 @@ use crate::questions::membership::remove_broker::notices::NOTICES;
 use crate::questions::membership::remove_broker::plan::{
     Outcome, cordoned_brokers, is_reassigning, plan, remaining_brokers,
 };
+use crate::report::Verdict;
 use crate::report::action::Action;
 use crate::rules::brokers::members::IS_REGISTERED;
 use crate::rules::documentation;
@@ -284,7 +285,7 @@ const FITS: Check = check(Definition {
 /// session.
 fn is_registered_in_kraft(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
     match view.log() {
-        _ if view.phase() == Phase::OnZookeeper => measured(false, None),
+        _ if view.phase().is_without_controllers() => measured(false, None),
         Ok(log) => measured(log.broker(id).is_some(), log.evidence("RegisterBrokerRecord")),
         Err(_) if uses_plain_zookeeper(view, id).is_proven() => measured(false, None),
         Err(_) if view.broker(id).is_ok() => measured(true, None),
@@ -341,6 +342,11 @@ const RETIRE: Remedy = Remedy::new(
     "retire-broker",
     "List all brokers except {nodes} in --expect-brokers. The migration and the rollback then continue without it. \
         Ask again once another broker runs KRaft.",
+);
+
+const RETIRE_FIRST: Remedy = Remedy::new(
+    RETIRE.id,
+    "Remove {nodes} from --expect-brokers, because it is stopped and has no replicas. Then ask again.",
 );
 
 /// Without its registration, the broker is removed or down. Only its replicas show the difference.
@@ -427,8 +433,15 @@ fn steps(query: &GateQuery<'_>) -> Vec<Action> {
     actions
 }
 
-/// Replicas can only move if another broker can take them, and if a controller works.
 fn preparations(query: &GateQuery<'_>, refusal: Refusal<'_>) -> Vec<Action> {
+    // As long as a broker is expected, checks wait for its response.
+    if let Some(node @ Subject::Broker(id)) = query.node()
+        && refusal.verdict == Verdict::Unknown
+        && is_only_expected(query.view(), id)
+    {
+        return vec![Action::new(&RETIRE_FIRST, &[node], query.view())];
+    }
+    // Replicas can only move if another broker can take them, and if a controller works.
     let needed = [REPLACEABLE.id, ZOOKEEPER_RUNS.id, QUORUM_HAS_LEADER.id];
     let mut results = refusal.results.iter().filter(|it| needed.contains(&it.check.id));
     let is_stuck = results.any(|it| it.has_failed() || it.error_kind() == Some(ErrorKind::ZookeeperFailed));

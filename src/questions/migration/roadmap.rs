@@ -7,7 +7,6 @@ use crate::engine::check_result::{CheckResult, evaluate_subject};
 use crate::engine::gate::{Arguments, Gate, GateQuery};
 use crate::facts::proposal::Stop;
 use crate::facts::subject::Subject;
-use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
 use crate::framework::check::Check;
 use crate::framework::config_change::ConfigChange;
@@ -60,7 +59,7 @@ impl<'a> Planner<'a> {
     pub(crate) fn new(snapshot: &'a Snapshot) -> Self {
         let mut view = ClusterView::latest(snapshot);
         let brokers = ExpectedBrokers.resolve(&view);
-        let is_new = matches!(view.phase(), Phase::OnZookeeper | Phase::GoingBack);
+        let is_new = view.phase().is_without_controllers();
         let is_too_old = |check| {
             brokers
                 .iter()

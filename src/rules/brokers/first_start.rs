@@ -7,7 +7,7 @@
 use crate::facts::generation;
 use crate::facts::migration_state::is_migrated;
 use crate::facts::mode::running_mode;
-use crate::facts::retired::{has_no_replicas, is_absent};
+use crate::facts::retired::is_only_expected;
 use crate::facts::subject::Subject;
 use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
@@ -23,16 +23,11 @@ use crate::rules::settings::zookeeper_mode::return_to_zookeeper;
 
 /// Whether only `--expect-brokers` knows this broker. An empty disk loses nothing, because it has no replicas.
 pub(crate) fn is_new_broker(view: &ClusterView<'_>, id: NodeId) -> bool {
-    let is_expected = view
-        .declared
-        .brokers
-        .as_ref()
-        .is_some_and(|brokers| brokers.contains(&id));
     let is_unregistered = match view.log() {
         Ok(log) => log.broker(id).is_none() && log.controller(id).is_none(),
         Err(_) => view.phase().is_without_controllers(),
     };
-    is_expected && is_unregistered && is_absent(view, id) && has_no_replicas(view, id)
+    is_unregistered && is_only_expected(view, id)
 }
 
 /// The running broker whose file a new broker copies, and its mode. `None` if no broker runs in a suitable mode.

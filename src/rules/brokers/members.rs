@@ -213,12 +213,12 @@ pub const IS_REGISTERED: Signal<bool> = signal("registration of the broker", |vi
         Err(_) if is_listed => return measured(true, None),
         // The broker might still exist, for example if its address is in `-b`, or its id in `--expect-brokers`.
         Err(failure)
-            if view.phase() == Phase::OnZookeeper
+            if view.phase().is_without_controllers()
                 && (view.known_brokers.contains(&id) || view.broker_lists.is_empty()) =>
         {
             return Err(failure);
         }
-        Err(_) if view.phase() == Phase::OnZookeeper => return measured(false, None),
+        Err(_) if view.phase().is_without_controllers() => return measured(false, None),
         Err(_) => {}
     }
     let log = view.log()?;

@@ -43,6 +43,7 @@ fn reassignments(view: &ClusterView<'_>) -> SignalResult<u64> {
         Ok(state) if state.value >= ZkMigrationState::Migration => read_either(view),
         Ok(state) if state.upper_bound() < ZkMigrationState::Migration => read_brokers(view),
         Err(_) if !view.has_controllers() || all_without_flag(view).is_proven() => read_brokers(view),
+        Err(_) if view.phase().is_without_controllers() => read_either(view),
         _ if has_no_zookeeper_broker(view) => read_either(view),
         _ => Ok(worse(read_leader(view)?, read_brokers(view)?)),
     }

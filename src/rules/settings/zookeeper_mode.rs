@@ -1,4 +1,4 @@
-//! The changes that take a KRaft broker back to ZooKeeper.
+//! The changes that take a broker back to ZooKeeper.
 
 use std::collections::BTreeMap;
 

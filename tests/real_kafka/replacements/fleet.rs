@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::net::SocketAddr;
+use std::time::Duration;
 
 use serde_json::Value;
 
@@ -12,7 +13,7 @@ use crate::harness::client::Client;
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::Lab;
 use crate::harness::operator::{self, Action, PATIENCE, Rollback};
-use crate::harness::polling::require;
+use crate::harness::polling::{eventually, require};
 
 const CONTROLLERS: [i32; 3] = [3001, 3002, 3003];
 const TOPIC: &str = "orders";
@@ -130,14 +131,25 @@ impl Fleet {
         self.until(&format!("health {id}"), 0);
     }
 
-    /// Nobody unregisters the lost broker.
-    fn replace_broker(&mut self, lost: i32, new: i32) {
+    fn lose_and_empty_broker(&mut self, lost: i32, new: i32) {
         self.lose_host(lost);
         self.await_loss_of(lost);
         self.add_broker(new);
         let removal = self.await_action(&format!("gate remove-broker {lost}"), "move-replicas");
         operator::take(&mut self.lab, &removal);
         self.lab.forget(lost);
+    }
+
+    /// The lost broker stays in `--expect-brokers` until the gate asks to remove it.
+    pub(super) fn replace_broker_as_advised(&mut self, lost: i32, new: i32) {
+        self.lose_and_empty_broker(lost, new);
+        self.await_action(&format!("gate remove-broker {lost}"), "retire-broker");
+        self.expected.remove(&lost);
+    }
+
+    /// Nobody unregisters the lost broker.
+    fn replace_broker(&mut self, lost: i32, new: i32) {
+        self.lose_and_empty_broker(lost, new);
         self.expected.remove(&lost);
         self.lab.eventually(|| {
             let status = self.lab.ask(&self.question("status"));
@@ -207,9 +219,27 @@ impl Fleet {
         self.client.assert_kept();
     }
 
-    pub(super) fn roll_back(&mut self) {
+    fn rollback(&self) -> Rollback {
         let question = self.lab.command(&self.question("gate rollback"));
-        let mut rollback = Rollback::new(question, self.lab.zookeeper().server.to_string());
+        Rollback::new(question, self.lab.zookeeper().server.to_string())
+    }
+
+    /// Takes steps 2 and 3 of the rollback.
+    pub(super) fn give_up_controllers(&mut self) {
+        let mut rollback = self.rollback();
+        eventually(PATIENCE, || {
+            let mut have_stopped = false;
+            // Without patience, the operator returns after one answer.
+            let answer = rollback.run(&mut self.lab, Duration::ZERO, |_, action| {
+                have_stopped = action == "stop-controllers"
+            });
+            require(have_stopped, || format!("{answer:#?}"))
+        });
+        self.await_action("gate rollback", "leave-migration-mode");
+    }
+
+    pub(super) fn roll_back(&mut self) {
+        let mut rollback = self.rollback();
         let result = rollback.run(&mut self.lab, PATIENCE, |_, _| {});
         result.unwrap_or_else(|answer| panic!("{answer:#}"));
         println!("{:?}", rollback.outcome);

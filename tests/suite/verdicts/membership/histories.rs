@@ -183,7 +183,12 @@ impl World {
         } else {
             let successor = self.add_broker().await;
             let report = membership(&remove_broker::GATE, &member, &self.look(Some(id)).await);
-            assert_eq!(first_action(&report).id, "move-replicas");
+            let removal = first_action(&report);
+            assert!(
+                removal.id == "move-replicas" && !removal.commands.is_empty(),
+                "{}",
+                report.summary
+            );
             self.move_replicas(id, successor);
         }
     }

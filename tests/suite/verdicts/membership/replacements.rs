@@ -2,14 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use kraft_check::facts::subject::Subject;
+use kraft_check::facts::subject::{Member, Subject};
 use kraft_check::probe::snapshot::{Snapshot, Waiver};
 use kraft_check::questions::health::cluster::health;
+use kraft_check::questions::membership::remove_broker;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::Mode;
 
 use super::histories::World;
-use crate::harness::gates::{ask_for, restart, rollback};
+use crate::harness::gates::{ask_for, membership, restart, rollback};
 use crate::simulator::rehearsed::HeldRehearsal;
 use crate::verdicts::migration::gates::matches_schema;
 
@@ -82,6 +83,28 @@ async fn broker_that_is_expected_or_has_replicas_or_runs_is_not_retired() {
     running.add_broker().await;
     running.brokers.remove(&4);
     assert_not_retired(&running.look(None).await);
+}
+
+#[tokio::test(start_paused = true)]
+async fn removal_of_an_emptied_broker_that_is_lost_asks_to_retire_it() {
+    let member = Member { id: 1, endpoint: None };
+    for (phase, afterward) in [
+        ("nothing-begun", Verdict::Done),
+        ("controllers-removed", Verdict::Done),
+        ("broker-3-on-kraft", Verdict::Complete),
+    ] {
+        let mut world = replaced(phase).await;
+        if afterward == Verdict::Complete {
+            // The finalization has begun.
+            world.cluster.restart_controller(3001, false);
+        }
+        let closed = membership(&remove_broker::GATE, &member, &world.look(Some(1)).await);
+        assert_eq!(closed.actions[0].id, "retire-broker", "{phase}");
+
+        world.brokers.remove(&1);
+        let report = membership(&remove_broker::GATE, &member, &world.look(Some(1)).await);
+        assert_eq!(report.verdict, afterward, "{phase}: {}", report.summary);
+    }
 }
 
 #[tokio::test(start_paused = true)]
