@@ -81,8 +81,6 @@ fn sidecars_migrate_two_brokers_at_once() {
     });
 }
 
-
-
 fn migrate_under_load(migrate: impl FnOnce(&mut Hosts<'_>)) {
     let shape = Shape {
         brokers: 6,

@@ -69,7 +69,10 @@ impl Layout {
 
     fn hosts(self) -> Vec<String> {
         let zookeepers = (1..=self.zookeepers).map(|number| format!("zk{number}"));
-        self.kafka_hosts().chain(zookeepers).chain([OPERATOR.to_owned()]).collect()
+        self.kafka_hosts()
+            .chain(zookeepers)
+            .chain([OPERATOR.to_owned()])
+            .collect()
     }
 }
 
@@ -240,8 +243,8 @@ impl Run<'_> {
     }
 
     pub(crate) fn has_ended(&mut self) -> bool {
- self.shell.try_wait().expect("a status").is_some()
-}
+        self.shell.try_wait().expect("a status").is_some()
+    }
 
     fn restarts(&self) -> Vec<i32> {
         let (journal, nodes) = (self.site.hosts.restarts(), self.site.layout.nodes());

@@ -21,21 +21,28 @@ const PATIENCE: Duration = Duration::from_mins(1);
 #[test]
 #[ignore = "a further migration, so only the release tier runs it"]
 fn playbook_migrates_two_brokers_at_once() {
-    let layout = Layout { brokers: &BROKERS, ..ONE_CONTROLLER };
+    let layout = Layout {
+        brokers: &BROKERS,
+        ..ONE_CONTROLLER
+    };
     Site::with_producer(layout, |site| {
         set_up_role(site);
         // The usual referee allows one node at a time. This test has its own.
         fs::remove_file(site.hosts.shared("before-restart")).expect("the referee");
         let began = Instant::now();
         let client = Client::start(&site.brokers(), &[("late", 4)]);
-        let mut referee = Referee { site, has_seen_pair: false };
+        let mut referee = Referee {
+            site,
+            has_seen_pair: false,
+        };
 
         referee.watch_play("brokers-in-migration");
         referee.watch_play("brokers-migrated");
         assert!(referee.has_seen_pair, "two brokers were never down together");
 
         site.run(&of_playbook("soak.json")).ended(0, &[]);
-        site.run(&of_playbook("finalized").replace("72h", "1s")).ended(0, &[3001]);
+        site.run(&of_playbook("finalized").replace("72h", "1s"))
+            .ended(0, &[3001]);
         site.until("stage finalized --health", 0);
         client.assert_undisturbed(began);
     });

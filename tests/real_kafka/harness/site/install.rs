@@ -71,7 +71,8 @@ impl Site {
         let mut config = format!(
             "[clusters.production]\nbootstrap-server = 'b1:9092,b2:9092,b3:9092'\nbootstrap-controller = '{}'\n\
              expect-brokers = '1-{}'\n",
-            self.voters(), self.layout.last_broker()
+            self.voters(),
+            self.layout.last_broker()
         );
         if self.layout.is_secured {
             config += "command-config = '/etc/kraft-check/client.properties'\n";
@@ -127,7 +128,8 @@ impl Site {
         let mut text = format!(
             "broker.id={id}\nlog.dirs=/var/lib/kafka/data\n{SMALL}inter.broker.listener.name={protocol}\n\
              zookeeper.connect={}\nzookeeper.connection.timeout.ms=90000\nbroker.rack=rack-{}\n",
-            self.zookeeper_connect(), id % 3
+            self.zookeeper_connect(),
+            id % 3
         );
         if self.layout.is_secured {
             let _ = write!(
