@@ -231,7 +231,7 @@ impl Fleet {
             let mut have_stopped = false;
             // Without patience, the operator returns after one answer.
             let answer = rollback.run(&mut self.lab, Duration::ZERO, |_, action| {
-                have_stopped = action == "stop-controllers"
+                have_stopped = action == "stop-controllers";
             });
             require(have_stopped, || format!("{answer:#?}"))
         });
