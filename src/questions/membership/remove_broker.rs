@@ -42,7 +42,7 @@ use crate::rules::manual_steps::{BROKER_APIS, REPLICATION, STATUS, TOPICS};
 use crate::rules::quorum::leader::QUORUM_HAS_LEADER;
 use crate::rules::replicas::disks::FREE_SPACE;
 use crate::rules::replicas::placement::HAS_REPLICAS;
-use crate::rules::replicas::reassignments::{REASSIGNMENTS, WAIT_FOR_REASSIGNMENT};
+use crate::rules::replicas::reassignments::{ACTIVE_REASSIGNMENTS, WAIT_FOR_REASSIGNMENT};
 use crate::rules::replicas::throttles::REMOVE_THROTTLE;
 use crate::rules::restarts::START_NODE;
 use crate::rules::restarts::permission::MAY_RESTART;
@@ -241,7 +241,7 @@ const REPLACEABLE: Check = check(Definition {
 })
 .optional()
 .when(&applies("while no partition is being reassigned", |view, _| {
-    not(REASSIGNMENTS.at_least(1).holds(view, Subject::Cluster))
+    not(ACTIVE_REASSIGNMENTS.at_least(1).holds(view, Subject::Cluster))
 }));
 
 const HAS_ROOM: Signal<bool> = signal("disk space for the replicas", |view, subject| {

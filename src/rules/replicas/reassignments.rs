@@ -36,6 +36,16 @@ pub(crate) const NO_REASSIGNMENT: Check = check(Definition {
 
 pub const REASSIGNMENTS: Signal<u64> = signal("number of partitions being reassigned", |view, _| reassignments(view));
 
+/// The reassignments that a further one must wait for. In the last step of a rollback, those of the stopped controllers
+/// don't count.
+pub(crate) const ACTIVE_REASSIGNMENTS: Signal<u64> = signal(REASSIGNMENTS.label, |view, _| {
+    if view.phase().is_without_controllers() {
+        read_brokers(view)
+    } else {
+        reassignments(view)
+    }
+});
+
 /// Before the metadata migration, only the ZooKeeper controller knows the reassignments. Afterwards the KRaft
 /// controllers know them, and brokers forward the request. If the state is unknown, both must respond.
 fn reassignments(view: &ClusterView<'_>) -> SignalResult<u64> {
@@ -43,7 +53,6 @@ fn reassignments(view: &ClusterView<'_>) -> SignalResult<u64> {
         Ok(state) if state.value >= ZkMigrationState::Migration => read_either(view),
         Ok(state) if state.upper_bound() < ZkMigrationState::Migration => read_brokers(view),
         Err(_) if !view.has_controllers() || all_without_flag(view).is_proven() => read_brokers(view),
-        Err(_) if view.phase().is_without_controllers() => read_either(view),
         _ if has_no_zookeeper_broker(view) => read_either(view),
         _ => Ok(worse(read_leader(view)?, read_brokers(view)?)),
     }

@@ -11,7 +11,7 @@ use crate::facts::{Known, read_response, unknown};
 use crate::probe::node::CORDONED_LOG_DIRS;
 use crate::probe::snapshot::{Disk, ErrorKind, LeavingBroker, NodeId, Partition};
 use crate::rules::replicas::disks::{Size, free_space, reserve};
-use crate::rules::replicas::reassignments::REASSIGNMENTS;
+use crate::rules::replicas::reassignments::ACTIVE_REASSIGNMENTS;
 use crate::rules::restarts::process::rack;
 use crate::rules::settings::reported::configs;
 use crate::rules::topics::reported::assigned;
@@ -189,12 +189,12 @@ fn newly_shared_rack<'a>(
 /// While a reassignment ends, a broker can still list both the old and the new replicas. So both probes count.
 pub(super) fn is_reassigning(view: &ClusterView<'_>) -> Truth {
     let views = [view].into_iter().chain(view.earlier.as_deref());
-    Truth::any(views.map(|view| REASSIGNMENTS.at_least(1).truth(view, Subject::Cluster)))
+    Truth::any(views.map(|view| ACTIVE_REASSIGNMENTS.at_least(1).truth(view, Subject::Cluster)))
 }
 
 fn leaving_broker<'a>(view: &ClusterView<'a>, id: NodeId) -> Known<&'a LeavingBroker> {
     // Kafka's tool sends the same request first.
-    REASSIGNMENTS.read(view, Subject::Cluster)?;
+    ACTIVE_REASSIGNMENTS.read(view, Subject::Cluster)?;
     if is_reassigning(view).is_proven() {
         return unknown(ErrorKind::NotAsked, "partitions are being reassigned", None);
     }

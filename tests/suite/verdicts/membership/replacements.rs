@@ -157,6 +157,21 @@ async fn formatted_disk_is_named_early_and_needs_its_file_in_the_last_step() {
 }
 
 #[test]
+fn plan_is_not_ready_in_the_last_step_of_a_rollback() {
+    for phase in [
+        "controllers-removed",
+        "broker-1-back-on-zookeeper",
+        "broker-2-back-on-zookeeper",
+    ] {
+        let output = HeldRehearsal::at(phase, "--brokers 3").host.run(&[], "plan").stdout;
+        assert!(
+            output.contains("finish the rollback") && !output.contains("Ready"),
+            "{phase}: {output}"
+        );
+    }
+}
+
+#[test]
 fn last_step_of_a_rollback_names_the_formatted_disk_in_every_format() {
     let held = HeldRehearsal::at("controllers-removed", "--brokers 3");
     for gate in ["gate rollback", "gate rollback 1"] {
