@@ -41,6 +41,15 @@ pub(crate) fn is_only_expected(view: &ClusterView<'_>, id: NodeId) -> bool {
     is_expected && is_absent(view, id) && has_no_replicas(view, id)
 }
 
+/// Whether only `--expect-brokers` knows this broker. An empty disk loses nothing, because it has no replicas.
+pub(crate) fn is_new_broker(view: &ClusterView<'_>, id: NodeId) -> bool {
+    let is_unregistered = match view.log() {
+        Ok(log) => log.broker(id).is_none() && log.controller(id).is_none(),
+        Err(_) => view.phase().is_without_controllers(),
+    };
+    is_unregistered && is_only_expected(view, id)
+}
+
 /// Whether the cluster is known to do without this broker, and nothing shows a process. Before the metadata migration,
 /// the controllers fence no broker that has died, so its membership is that in ZooKeeper.
 fn is_absent(view: &ClusterView<'_>, id: NodeId) -> bool {

@@ -24,6 +24,7 @@ use std::fmt;
 
 use crate::facts::evidence::{Evidence, Source};
 use crate::facts::releases::{newest_level, running};
+use crate::facts::retired::is_new_broker;
 use crate::facts::subject::Subject;
 use crate::facts::truth::Truth;
 use crate::facts::view::ClusterView;
@@ -38,7 +39,6 @@ use crate::kafka::server_properties::settings::{
 use crate::kafka::server_properties::variables::Container;
 use crate::probe::snapshot::trial::{Trait, Trial};
 use crate::probe::snapshot::{ErrorKind, NodeId};
-use crate::rules::brokers::first_start::is_new_broker;
 
 /// The file of one node, next to its cluster.
 #[derive(Clone, Copy)]

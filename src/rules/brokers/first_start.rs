@@ -7,7 +7,6 @@
 use crate::facts::generation;
 use crate::facts::migration_state::is_migrated;
 use crate::facts::mode::running_mode;
-use crate::facts::retired::is_only_expected;
 use crate::facts::subject::Subject;
 use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
@@ -16,19 +15,10 @@ use crate::framework::config_change::ConfigChange;
 use crate::framework::remedy::Remedy;
 use crate::framework::scope::Scope;
 use crate::kafka::server_properties::settings::{BROKER_ID, Mode, NODE_ID};
-use crate::probe::snapshot::{Generation, NodeId};
+use crate::probe::snapshot::Generation;
 use crate::rules::commands::{after_format, file_of_question, format_storage};
 use crate::rules::migration::formatted_disks::effect_on_rollback;
 use crate::rules::settings::zookeeper_mode::return_to_zookeeper;
-
-/// Whether only `--expect-brokers` knows this broker. An empty disk loses nothing, because it has no replicas.
-pub(crate) fn is_new_broker(view: &ClusterView<'_>, id: NodeId) -> bool {
-    let is_unregistered = match view.log() {
-        Ok(log) => log.broker(id).is_none() && log.controller(id).is_none(),
-        Err(_) => view.phase().is_without_controllers(),
-    };
-    is_unregistered && is_only_expected(view, id)
-}
 
 /// The running broker whose file a new broker copies, and its mode. `None` if no broker runs in a suitable mode.
 fn model_broker(view: &ClusterView<'_>) -> Option<(Subject, Mode)> {
