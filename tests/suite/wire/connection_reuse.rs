@@ -438,6 +438,8 @@ async fn restarted_node_is_reconnected_over_tcp() {
     let at = listen(&nodes, 1);
     let mut plan = plan(&BTreeSet::from([1]), &BTreeSet::new(), false);
     plan.brokers[0].endpoint = at.clone();
+    // This clock is real, so it also counts the time that a busy machine needs.
+    plan.request_timeout = Duration::from_secs(5);
     let network = Arc::new(ConnectionPool::new(TcpNetwork::new(ClientSecurity::default())));
     let ready = |probe: &Probe| {
         let own = probe.nodes.iter().find(|node| node.endpoint == at).expect("the node");

@@ -509,6 +509,8 @@ async fn scram_login_works_over_tls() {
         host: "127.0.0.1".to_owned(),
         port,
     };
+    // This clock is real, and a debug build on a busy machine needs over a second to derive the keys.
+    plan.request_timeout = Duration::from_secs(30);
     let tls = Arc::new(trusting(vec![certificate]));
     for (password, rejected) in [("hushhush", None), ("hushhush2", Some(ErrorKind::SaslFailed))] {
         let login = Some(Arc::new(scram(password)));
