@@ -69,6 +69,11 @@ export SOURCE_DATE_EPOCH
 umask 022
 export CC_aarch64_unknown_linux_musl=aarch64-linux-gnu-gcc
 
+# The program contains no date, but a new one would make Cargo compile it again after every commit.
+cargo_without_date() { # arguments
+    env -u SOURCE_DATE_EPOCH CARGO_TARGET_DIR="$target" cargo "$@"
+}
+
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 mkdir -p "$dist"
@@ -76,7 +81,7 @@ python3 -m venv "$work/python"
 "$work/python/bin/pip" install --quiet --disable-pip-version-check wheel==0.45.1
 
 echo "man pages, completions and documents" >&2
-CARGO_TARGET_DIR=$target cargo run --quiet --locked --package kraft-check-manual -- "$work"
+cargo_without_date run --quiet --locked --package kraft-check-manual -- "$work"
 sh packaging/documents.sh "$work/documents"
 
 # Times and modes depend neither on the build nor on the checkout.
@@ -113,8 +118,7 @@ build() { # Rust's name of the architecture, that of Debian and Docker
     for sources in "${CARGO_HOME:-$HOME/.cargo}"/registry/src/*; do
         flags="$flags '--remap-path-prefix=$sources=crates',"
     done
-    cargo build --quiet --locked --profile dist --target "$triple" --target-dir "$target" \
-        --config "target.$triple.rustflags=[$flags]"
+    cargo_without_date build --quiet --locked --profile dist --target "$triple" --config "target.$triple.rustflags=[$flags]"
     binary=$target/$triple/dist/kraft-check
     python3 packaging/ingredients.py "$triple" >"$work/documents/ingredients.cdx.json"
 
