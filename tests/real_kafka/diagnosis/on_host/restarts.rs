@@ -17,9 +17,11 @@ fn keys_that_kafka_refuses_close_the_gate() {
         "new='openssl req -x509 -nodes -subj /CN=node -newkey' && $new ed25519 -keyout ed.key -out ed.crt 2>&1 && \
          $new rsa:2048 -keyout rsa.key -out rsa.crt 2>&1 && cat ed.key ed.crt >ed.pem && \
          openssl pkey -traditional -in rsa.key | cat - rsa.crt >pkcs1.pem && openssl x509 -in node1.pem >node.crt && \
-         openssl pkey -traditional -in node1.pem | cat - node.crt >sec1.pem && \
-         openssl pkcs8 -topk8 -in node1.pem -passout pass:hushhush | cat - node.crt >pbes2.pem",
+         openssl pkey -traditional -in node1.pem | cat - node.crt >sec1.pem",
     );
+    // `paste` would print the password.
+    let encrypt = "openssl pkcs8 -topk8 -in node1.pem -passout pass:hushhush | cat - node.crt >pbes2.pem";
+    bench.lab.try_paste(2, encrypt).expect("an encrypted key");
     let with_password = with_mistakes(&good, "ssl.key.password=hushhush");
     bench.closed(
         "restart",
