@@ -132,7 +132,7 @@ fn stopped_broker_never_starts_empty() {
     for directory in ["/nowhere", "./data"] {
         bench.closed("restart", 2, &format!("{good}\nlog.dirs={directory}"), (3, "log.dirs"));
     }
-    let named = format!("restart -b 2@{}", bench.lab.broker(2));
+    let named = format!("restart -b {},2@{}", bench.lab.broker(1), bench.lab.broker(2));
     bench.lab.forget(2);
     bench.closed(
         &named,
