@@ -325,10 +325,9 @@ fn passwords_that_only_zookeeper_has() {
     .expect("a setting");
     rescuer.bench.format(CONTROLLER);
     rescuer.start_with(CONTROLLER, &good);
-    assert_eq!(
-        ids(&rescuer.bench.until("gate brokers-in-migration", 2)["problems"]),
-        ["controller-has-secret"]
-    );
+    rescuer
+        .bench
+        .until_blocked_by("gate brokers-in-migration", "controller-has-secret");
     rescuer.names("-password.encoder.secret", "has no password.encoder.secret");
     rescuer.heals();
     migrate(&mut rescuer);

@@ -11,6 +11,7 @@ use crate::everyday::ids;
 use crate::harness::ask;
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::{Lab, Quorum, ZOOKEEPER_IDS};
+use crate::harness::polling::require;
 use crate::harness::properties::edited;
 use crate::harness::security::kdc::Kdc;
 use crate::kerberos::MODULE;
@@ -311,6 +312,15 @@ impl Bench {
 
     pub(crate) fn until(&self, question: &str, code: i32) -> Value {
         self.lab.until(&format!("{question} {}", self.flags), code)
+    }
+
+    /// Waits until only this problem blocks. A node that has just started adds others, which end by themselves.
+    pub(crate) fn until_blocked_by(&self, question: &str, problem: &str) -> Value {
+        self.lab.eventually(|| {
+            let answer = self.ask(question);
+            let is_blocked = answer["exit_code"] == 2 && ids(&answer["problems"]) == [problem];
+            require(is_blocked, || format!("{question}: {answer:#}")).map(|()| answer)
+        })
     }
 
     /// The snapshot is searched for secrets, like the output.

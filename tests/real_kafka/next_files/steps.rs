@@ -60,7 +60,7 @@ fn listener_of_the_controllers_needs_its_own_name() {
     bench.closed("quorum-provisioned", CONTROLLER, &clashing, (2, "a listener of broker"));
     bench.restart_with(CONTROLLER, &clashing);
     for question in ["gate brokers-in-migration 1", "plan"] {
-        assert_eq!(ids(&bench.until(question, 2)["problems"]), ["listener-names-fit"]);
+        bench.until_blocked_by(question, "listener-names-fit");
     }
     bench
         .lab
@@ -83,8 +83,7 @@ fn dynamic_quorum_needs_the_name_of_its_listener() {
     let other = bench.file(1).replace("CONTROLLER", "OTHER");
     bench.restart_with(1, &other);
     bench.lab.eventually(|| bench.require_open("restart", 1, &other));
-    let closed = bench.until("stage quorum-dynamic", 2);
-    assert_eq!(ids(&closed["problems"]), ["listener-names-fit"]);
+    let closed = bench.until_blocked_by("stage quorum-dynamic", "listener-names-fit");
     bench.lab.paste(
         1,
         &format!(
@@ -123,7 +122,7 @@ fn authorizer_in_a_plug_in_or_an_override_closes_the_step_to_kraft() {
         .require_open("restart --accept plug-ins-load", 1, &foreign)
         .expect("an open gate");
     bench.restart_with(1, &foreign);
-    assert_eq!(ids(&bench.until("plan", 2)["problems"]), ["authorizer-fits"]);
+    bench.until_blocked_by("plan", "authorizer-fits");
     bench.until("plan --accept authorizer-fits", 0);
     for id in [1, 2] {
         bench.lab.append(id, &bench.login_lines("CONTROLLER"));
