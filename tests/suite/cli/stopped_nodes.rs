@@ -1,6 +1,6 @@
 //! Every command calls a stopped node down, and finds a node through any broker.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use support::ports::blocking_listener;
 
 use crate::harness::binary::run;
@@ -237,4 +237,27 @@ fn finished_rollback_has_the_file_for_a_broker_that_has_missed_it() {
         (&"start-node".into(), &"3".into())
     );
     assert_eq!(held.ask("gate rollback 3 --accept broker-answers")["exit_code"], 0);
+}
+
+/// Otherwise, each of them would wait for the other. The leader must still report a majority without the one that stops.
+#[test]
+fn one_of_two_hanging_controllers_may_stop_while_the_other_keeps_up() {
+    for gate in ["restart", "replace-controller"] {
+        let ask_with = |faults: &str| {
+            let cluster = "--hold broker-2-on-kraft --brokers 3 --fault 3001=silent";
+            run(&format!("rehearse {cluster} {faults} gate {gate} 3003 --json")).json()
+        };
+        let open = ask_with("--fault 3003=silent");
+        assert_eq!(open["exit_code"], 0, "{open:#}");
+        assert_eq!(open["assumptions"][0]["id"], "assumed-hanging");
+        assert_eq!(
+            open["assumptions"][0]["nodes"],
+            json!(["controller/3001", "controller/3003"])
+        );
+
+        let without_majority = ask_with("--fault 3003=silent --fault 3001=lagging");
+        assert_eq!(without_majority["exit_code"], 1, "{without_majority:#}");
+        let without_need = ask_with("");
+        assert_eq!(without_need["exit_code"], 3, "{without_need:#}");
+    }
 }
