@@ -133,10 +133,7 @@ impl Setting {
         let is_secret = |key: &str| SECRET_WORDS.iter().any(|word| key.contains(word));
         let hide = |text: &String| match text.split_once('=') {
             _ if is_secret(&self.key) => MASK.to_owned(),
-            _ if self.key.starts_with(HOOK) => match text.trim().split_once(char::is_whitespace) {
-                Some((program, _)) => format!("{program} {MASK}"),
-                None => text.clone(),
-            },
+            _ if self.key.starts_with(HOOK) => redact_command(text),
             // `${...}` refers to a secret but doesn't contain it.
             Some((key, value))
                 if self.key == PROPERTY && is_secret(&key.to_ascii_lowercase()) && !value.starts_with("${") =>
@@ -150,6 +147,18 @@ impl Setting {
             Value::Text(text) => Value::Text(hide(text)),
             Value::List(texts) => Value::List(texts.iter().map(hide).collect()),
         })
+    }
+}
+
+/// Masks the arguments of a command. A program with a space is masked too, because it can be a whole command that was
+/// quoted once too often.
+fn redact_command(text: &str) -> String {
+    let Some((start, _)) = text.trim().split_once(char::is_whitespace) else {
+        return text.to_owned();
+    };
+    match shlex::split(start).as_deref() {
+        Some([program]) if !program.is_empty() => format!("{start} {MASK}"),
+        _ => MASK.to_owned(),
     }
 }
 

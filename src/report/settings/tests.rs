@@ -57,3 +57,19 @@ fn connection_args_have_no_secrets() {
         Vec::<String>::new()
     );
 }
+
+#[test]
+fn masked_hook_is_never_cut_inside_a_word() {
+    for (hook, shown) in [
+        ("page", "page"),
+        ("page --key hunter2", "page ***"),
+        ("'page' 'key hunter2'", "'page' ***"),
+        ("'page --key hunter2'", "***"),
+        (r"/opt/on\ call/page hunter2", "***"),
+        ("#hunter2\npage", "***"),
+        ("''\u{a0}page", "***"),
+    ] {
+        let setting = setting("on-slow", text(hook), Origin::Flag);
+        assert_eq!(setting.redacted(), Some(text(shown)), "{hook}");
+    }
+}
