@@ -12,7 +12,7 @@ use crate::cli::usage::Usage;
 use crate::cli::values::Override;
 use crate::engine::gate::{Arguments, Gate, GateQuery};
 use crate::engine::gate_answer::server_file::edits_of_file;
-use crate::facts::cluster::cluster_ids;
+use crate::facts::cluster::required_cluster_id;
 use crate::facts::node::Life;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
@@ -172,7 +172,7 @@ impl ServerFile {
             node: view.node(node).ok(),
             brokers: brokers.collect(),
             topics: view.probe.topic_ids.result.as_ref().map_or(&[], |ids| &ids.topics),
-            cluster_id: cluster_ids(&view).keys().next().copied(),
+            cluster_id: required_cluster_id(&view),
         }
     }
 

@@ -40,6 +40,30 @@ pub fn cluster_ids<'v, 'a>(view: &'v ClusterView<'a>) -> &'v ClusterIds<'a> {
     })
 }
 
+/// The cluster ids that the brokers report, or else those of the controllers. The brokers decide, because a controller
+/// runs with any id that its disk was formatted with.
+pub(crate) fn trusted_cluster_ids<'a>(view: &ClusterView<'a>) -> Vec<&'a str> {
+    let ids = cluster_ids(view);
+    let of_brokers: Vec<&str> = ids
+        .iter()
+        .filter(|(_, nodes)| nodes.iter().any(|it| matches!(it, Some(Subject::Broker(_)))))
+        .map(|(id, _)| *id)
+        .collect();
+    if of_brokers.is_empty() {
+        ids.keys().copied().collect()
+    } else {
+        of_brokers
+    }
+}
+
+/// The id that disks, files and ZooKeeper must have. `None` unless there is exactly one of [`trusted_cluster_ids`].
+pub(crate) fn required_cluster_id<'a>(view: &ClusterView<'a>) -> Option<&'a str> {
+    match trusted_cluster_ids(view)[..] {
+        [id] => Some(id),
+        _ => None,
+    }
+}
+
 /// Whether the nodes report several cluster ids, or another one than `--expect-cluster-id`.
 pub fn cluster_ids_differ(view: &ClusterView<'_>) -> bool {
     let ids = cluster_ids(view);

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::facts::cluster::cluster_ids;
+use crate::facts::cluster::required_cluster_id;
 use crate::facts::mode::reports_kraft;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
@@ -49,7 +49,7 @@ pub(crate) fn reassign(target: Target, mode: &[&'static str], file: &'static str
 
 /// A call of `kafka-storage.sh format`. `file` is the placeholder for the properties file of the node.
 pub(crate) fn format_storage(view: &ClusterView<'_>, file: &str) -> ToolCommand {
-    let id = cluster_ids(view).keys().copied().next().filter(|id| is_cluster_id(id));
+    let id = required_cluster_id(view).filter(|id| is_cluster_id(id));
     let id = id.unwrap_or("<cluster id of the brokers>");
     let command = ToolCommand::local(Tool::Storage).subcommand("format");
     // One generated id in 64 starts with a dash, and would otherwise be taken for an option.

@@ -20,7 +20,8 @@ const MAP: &str = "listener.security.protocol.map";
 const VOTERS: &str = "controller.quorum.voters";
 const PROTOCOL: &str = "inter.broker.protocol.version";
 const USERS: &str = "super.users=User:ANONYMOUS";
-const OTHER_CLUSTER: &str = "MkU3OEVBNTcwNTJENDM2Qg";
+/// Sorts before nearly every random id, so an answer that takes the first of two ids is wrong.
+const OTHER_CLUSTER: &str = "000000000000000000000A";
 
 /// A cluster with ACLs, and the file of its controller, which doesn't run yet.
 fn planned(lines: &str) -> (Rescuer, String) {

@@ -149,6 +149,7 @@ mod cli {
     pub(crate) mod hooks;
     mod loops;
     mod mcp;
+    mod mixed_cluster_ids;
     mod on_host;
     mod plan;
     mod replay;

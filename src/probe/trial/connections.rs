@@ -57,6 +57,8 @@ pub(super) async fn try_all(
     id_on_disk: Option<&str>,
     limits: Limits,
 ) -> Vec<Attempt> {
+    // A node compares the ids of its peers with that on its disk, which is all there is if the cluster shows none.
+    let cluster_id = around.cluster_id.or(id_on_disk).map(ToOwned::to_owned);
     let client = |listener: &str, mechanism: &str| {
         let (protocol, mechanism) = (
             settings.protocol(listener).unwrap_or_default(),
@@ -73,7 +75,7 @@ pub(super) async fn try_all(
                 mechanism: mechanism.to_owned(),
                 login: login(),
             }),
-            cluster_id: around.cluster_id.map(ToOwned::to_owned),
+            cluster_id: cluster_id.clone(),
             chroot: String::new(),
             limits,
         }
@@ -83,8 +85,6 @@ pub(super) async fn try_all(
     let to_brokers = client(&settings.inter_broker_listener(), BROKER_MECHANISM);
     let (servers, chroot) = zookeeper(settings);
     let tls = settings.is_true(ZOOKEEPER_TLS).then(|| file.zookeeper_tls());
-    // A broker compares the id in ZooKeeper with that on its disk, which is all there is while no node runs.
-    let cluster_id = around.cluster_id.or(id_on_disk).map(ToOwned::to_owned);
     let to_zookeeper = Client {
         transport: transport(tls),
         sasl: None,

@@ -12,9 +12,8 @@
 
 use std::path::Path;
 
-use crate::facts::cluster::cluster_ids;
+use crate::facts::cluster::trusted_cluster_ids;
 use crate::facts::control::all_running_without_flag;
-use crate::facts::subject::Subject;
 use crate::facts::zookeeper::znodes;
 use crate::kafka::server_properties::settings::{LOG_DIRS, METADATA_DIR, Mode};
 use crate::kafka::server_properties::{Meta, Obstacle};
@@ -195,18 +194,7 @@ fn problem(file: NextFile<'_, '_>, host: &Host, directory: &Directory) -> Option
 }
 
 fn problem_of_meta(file: NextFile<'_, '_>, meta: &Meta) -> Option<String> {
-    let clusters = cluster_ids(file.view);
-    // The running node confirms any id that its disk has, so the brokers decide.
-    let of_brokers: Vec<&str> = clusters
-        .iter()
-        .filter(|(_, nodes)| nodes.iter().any(|it| matches!(it, Some(Subject::Broker(_)))))
-        .map(|it| *it.0)
-        .collect();
-    let known = if of_brokers.is_empty() {
-        clusters.keys().copied().collect()
-    } else {
-        of_brokers
-    };
+    let known = trusted_cluster_ids(file.view);
     if let Some(id) = meta
         .cluster_id
         .as_deref()

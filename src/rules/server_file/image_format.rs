@@ -1,7 +1,7 @@
 //! Whether a container formats its disk for this cluster. The image runs the format command at every start, so the
 //! variables must replace the options of that command.
 
-use crate::facts::cluster::cluster_ids;
+use crate::facts::cluster::{required_cluster_id, trusted_cluster_ids};
 use crate::facts::mode::running_mode;
 use crate::kafka::model::DEFAULT_CONFIG;
 use crate::kafka::releases::metadata_version::level;
@@ -15,25 +15,33 @@ const ID_OF_APACHE: &str = "5L6g3nShT-eMCtK--X86sw";
 
 /// The settings for the format that a written file of variables gets.
 pub(crate) fn settings(file: NextFile<'_, '_>) -> Vec<(&'static str, Option<String>)> {
-    let id = file.view.proposal.mode.and_then(|mode| needed_id(file, mode));
+    let needs_id = file.view.proposal.mode.is_some_and(|mode| image_formats(file, mode));
+    let id = required_cluster_id(file.view).filter(|_| needs_id);
     [(CLUSTER_ID, id), (PROTOCOL_VERSION, needed_version(file))]
         .into_iter()
         .filter_map(|(name, value)| Some((name, Some(value?.to_owned()))))
         .collect()
 }
 
-/// `None` unless this is a container in KRaft mode.
-fn needed_id<'a>(file: NextFile<'_, 'a>, mode: Mode) -> Option<&'a str> {
-    if !file.is_of_container() || !mode.is_kraft() {
-        return None;
-    }
-    cluster_ids(file.view).keys().next().copied()
+fn image_formats(file: NextFile<'_, '_>, mode: Mode) -> bool {
+    file.is_of_container() && mode.is_kraft()
 }
 
 /// Without the id, an image exits or invents one.
 pub(crate) fn cluster_id(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let Some(id) = needed_id(file, file.settings.mode()) else {
+    if !image_formats(file, file.settings.mode()) {
         return Vec::new();
+    }
+    let id = match trusted_cluster_ids(file.view)[..] {
+        [] => return Vec::new(),
+        [id] => id,
+        _ => {
+            let flaw = file.flaw(
+                CLUSTER_ID,
+                "can't be checked, because the nodes report different cluster ids",
+            );
+            return vec![flaw.doubt_on_any_host()];
+        }
     };
     let flaw = file.must_be(CLUSTER_ID, id, "");
     match file.settings.value(CLUSTER_ID) {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use serde_json::json;
 
-use crate::facts::cluster::cluster_ids;
+use crate::facts::cluster::required_cluster_id;
 use crate::facts::control::{MIGRATION_FORGOTTEN, can_refill_zookeeper};
 use crate::facts::period::Period;
 use crate::facts::subject::{Subject, join};
@@ -98,10 +98,7 @@ fn restore_commands(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
         controller.to_string(),
     )];
     // Without `/cluster/id`, the next broker that starts makes up another id, and exits.
-    if let Some(id) = cluster_ids(view)
-        .keys()
-        .find(|id| znodes.cluster_id.is_none() && is_cluster_id(id))
-    {
+    if let Some(id) = required_cluster_id(view).filter(|id| znodes.cluster_id.is_none() && is_cluster_id(id)) {
         commands.push(zookeeper_shell(view, &["create", "/cluster"]));
         commands.push(write(
             false,
