@@ -56,6 +56,50 @@ fn files_are_judged_as_by_kafka_4() {
     compare("4.4.0", &WITH_KRAFT);
 }
 
+#[test]
+fn every_combination_of_ids_is_judged_as_by_kafka() {
+    let choices: [(&str, &[&str]); 4] = [
+        ("broker.id", &["-2", "-1", "1", "1001"]),
+        ("node.id", &["-2", "-1", "1", "1001"]),
+        ("broker.id.generation.enable", &["false"]),
+        ("reserved.broker.max.id", &["2000"]),
+    ];
+    let mut files = Vec::from([WITH_ZOOKEEPER[0], WITH_ZOOKEEPER[1], WITH_KRAFT[0]].map(without_id));
+    for (name, values) in choices {
+        for file in files.clone() {
+            files.extend(values.iter().map(|value| format!("{file}\n{name}={value}")));
+        }
+    }
+    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("files-with-ids");
+    let by_kafka = refusals("3.9.2", &folder, files.iter().map(String::as_str));
+    assert!(by_kafka.contains(&None), "Kafka accepts no file");
+    for (file, refusal) in files.iter().zip(by_kafka) {
+        let objection = objection(file, "3.9.2");
+        assert_eq!(
+            objection.is_some(),
+            refusal.is_some(),
+            "{file}\n{objection:?}\n{refusal:?}"
+        );
+    }
+}
+
+#[test]
+fn advice_names_the_line_with_the_wrong_id() {
+    for (lines, advice) in [
+        ("broker.id=-2", "broker.id must be 1"),
+        ("node.id=-2", "node.id must be 1"),
+        ("broker.id=1\nnode.id=-1", "node.id must be 1, like broker.id"),
+        ("broker.id=-1\nnode.id=1", "broker.id must be 1, like node.id"),
+    ] {
+        let objection = objection(&(without_id(WITH_ZOOKEEPER[0]) + lines), "3.9.2").expect(lines);
+        assert!(objection.contains(advice), "{lines}: {objection}");
+    }
+}
+
+fn without_id(parts: &[&str]) -> String {
+    COMMON.to_owned() + &parts.concat().replace("broker.id=1", "").replace("node.id=1", "")
+}
+
 fn compare(version: &str, kinds: &[&[&str]]) {
     let mut chance = Rng::with_seed(seed());
     let mut files = BTreeMap::new();

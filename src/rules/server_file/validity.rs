@@ -269,16 +269,26 @@ fn ids(file: NextFile<'_, '_>) -> Vec<Flaw> {
         .zip(number(BROKER_ID))
         .is_some_and(|(node, broker)| node != broker)
     {
-        return vec![file.must_be(BROKER_ID, id, ", like node.id")];
+        return vec![if number(BROKER_ID) == Some(id) {
+            file.must_be(NODE_ID, id, ", like broker.id")
+        } else {
+            file.must_be(BROKER_ID, id, ", like node.id")
+        }];
     }
     let mode = settings.mode();
-    let generates = mode != Mode::KraftBroker && (!settings.has(ID_GENERATION) || settings.is_true(ID_GENERATION));
+    let generates = !mode.is_kraft() && (!settings.has(ID_GENERATION) || settings.is_true(ID_GENERATION));
+    let name = if mode.is_kraft() || settings.has(NODE_ID) {
+        NODE_ID
+    } else {
+        BROKER_ID
+    };
+    // Only the default of -1 asks for a generated id. Kafka refuses other negative ids.
+    let is_generated = mode == Mode::Zookeeper && generates && number(name).is_none_or(|written| written == -1);
     let mut flaws = Vec::new();
-    if settings.id().is_none() && !(mode == Mode::Zookeeper && generates) {
-        flaws.push(file.must_be(if mode.is_kraft() { NODE_ID } else { BROKER_ID }, id, ""));
+    if settings.id().is_none() && !is_generated {
+        flaws.push(file.must_be(name, id, ""));
     }
-    let has_id = settings.id().is_some() || mode == Mode::Migration;
-    if !mode.is_kraft() && generates && has_id && id > number(RESERVED_ID_MAX).unwrap_or(1_000) {
+    if generates && !is_generated && id > number(RESERVED_ID_MAX).unwrap_or(1_000) {
         flaws.push(file.must_be(
             ID_GENERATION,
             "false",
