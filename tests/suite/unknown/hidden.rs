@@ -305,8 +305,8 @@ fn names(assumption: &Assumption, hidden: Hidden) -> bool {
 struct Findings {
     /// For each question and each wrong answer, what was hidden.
     wrong: BTreeMap<(String, String), Vec<String>>,
-    /// How often each kind of question has allowed more because of each assumption.
-    assumed: BTreeMap<String, usize>,
+    /// For each kind of question and each assumption, the cases in which it has allowed more.
+    assumed: BTreeMap<String, Vec<String>>,
 }
 
 async fn compare(case: &Case<'_>, questions: &[Question], findings: &Mutex<Findings>) {
@@ -340,6 +340,7 @@ async fn compare(case: &Case<'_>, questions: &[Question], findings: &Mutex<Findi
             let Some(difference) = difference(before, after) else {
                 continue;
             };
+            let answer = format!("{phase};{} ({addresses:?}): {difference}", faults.concat());
             let mut findings = findings.lock().expect("the findings");
             if let Some(assumption) = after
                 .assumptions
@@ -352,12 +353,15 @@ async fn compare(case: &Case<'_>, questions: &[Question], findings: &Mutex<Findi
                     .trim_end_matches(|it: char| it.is_ascii_digit())
                     .trim_end_matches([' ', '/']);
                 let verdict = if after.code == DONE.code { "done" } else { "yes" };
-                *findings
+                findings
                     .assumed
                     .entry(format!("{kind}, {verdict}: {}", assumption.id))
-                    .or_default() += 1;
+                    .or_default()
+                    .push(format!(
+                        "{}: {answer} Hidden: {hidden}. Before: {}",
+                        question.command, before.summary
+                    ));
             } else {
-                let answer = format!("{phase};{} ({addresses:?}): {difference}", faults.concat());
                 findings
                     .wrong
                     .entry((question.command.clone(), answer))
@@ -384,7 +388,11 @@ fn what_is_hidden_never_opens_a_gate() {
     let phases = clusters();
     let mut cases: Vec<Case<'_>> = all_or_some(known_cases(&phases)).collect();
     cases.extend(hidden_nodes(&phases).into_iter().chain(unlisted_brokers(&phases)));
-    let (mut assumed, mut reviewed) = (compare_all(&cases), reviewed_exceptions());
+    let mut assumed: BTreeMap<String, usize> = compare_all(&cases)
+        .into_iter()
+        .map(|(kind, cases)| (kind, cases.len()))
+        .collect();
+    let mut reviewed = reviewed_exceptions();
     if is_exhaustive() {
         reviewed.retain(|_, count| *count > 0);
         assert_eq!(
@@ -511,7 +519,7 @@ async fn stopped_controller_without_the_flag_closes_the_rollback() {
 }
 
 /// Returns the answers that an assumption excuses.
-fn compare_all(cases: &[Case<'_>]) -> BTreeMap<String, usize> {
+fn compare_all(cases: &[Case<'_>]) -> BTreeMap<String, Vec<String>> {
     let (findings, next) = (Mutex::new(Findings::default()), AtomicUsize::new(0));
     let work = || {
         let runtime = tokio::runtime::Builder::new_current_thread()
