@@ -360,6 +360,23 @@ static MAY_BE_ELECTED: Condition = applies(
     },
 );
 
+/// The start would create the danger `voter-without-flag`. That guard can't prevent it, because it needs a broker that
+/// already uses ZooKeeper, and the state of the migration.
+pub(super) const CANDIDATE_ACCEPTS_BROKER: Check = CANDIDATE_KEEPS_FLAG.when(&MAY_LEAD_STARTED_BROKER);
+
+/// A broker must be able to start while controllers are down.
+static MAY_LEAD_STARTED_BROKER: Condition = Condition {
+    allows_no_subjects: true,
+    ..applies(
+        "to controllers that report their flag or have registered it, if the broker starts in migration mode",
+        |view, subject| {
+            let is_finalized = POST_MIGRATION_OBSERVED.truth(view, subject).is_proven();
+            let is_read = REGISTERED_MIGRATION_FLAG.read(view, subject).is_ok();
+            measured(is_read && !is_finalized && needs_migration_mode(view), None)
+        },
+    )
+};
+
 pub(super) static JOINS_CONTROLLERS: Condition = applies("if the broker starts in migration mode", |view, _| {
     measured(needs_migration_mode(view), None)
 });

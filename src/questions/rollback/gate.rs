@@ -14,9 +14,9 @@ use crate::questions::cold_start;
 use crate::questions::rollback::advice::{START_IN_ROLLBACK, actions, other_actions};
 use crate::questions::rollback::checks::{
     ALL_CONTROLLERS_STOPPED, BROKER_CAN_TAKE_OVER, BROKER_IS_BACK, BROKER_IS_NEXT, BROKER_LEFT_KRAFT,
-    BROKER_LEFT_MIGRATION, BROKERS_LEFT_KRAFT_TOGETHER, CANDIDATE_KEEPS_FLAG, CONTROLLERS_WORK, DUE_BROKER_MAY_STOP,
-    JOINS_CONTROLLERS, NO_BROKER_HIDDEN, NO_CONTROLLER_HIDDEN, NOT_GIVEN_UP, ROLLBACK_ALLOWED, STEP_KNOWN,
-    STOPPED_ON_PURPOSE, ZNODES_DELETED, ZOOKEEPER_IS_QUIET,
+    BROKER_LEFT_MIGRATION, BROKERS_LEFT_KRAFT_TOGETHER, CANDIDATE_ACCEPTS_BROKER, CANDIDATE_KEEPS_FLAG,
+    CONTROLLERS_WORK, DUE_BROKER_MAY_STOP, JOINS_CONTROLLERS, NO_BROKER_HIDDEN, NO_CONTROLLER_HIDDEN, NOT_GIVEN_UP,
+    ROLLBACK_ALLOWED, STEP_KNOWN, STOPPED_ON_PURPOSE, ZNODES_DELETED, ZOOKEEPER_IS_QUIET,
 };
 use crate::questions::rollback::comparison::comparison;
 use crate::questions::rollback::losses::{
@@ -195,11 +195,12 @@ static LEAVE_KRAFT_TOGETHER: Step = Step {
     )
 };
 
-/// A broker that is down can't make anything worse.
+/// The start of a broker that is down interrupts nobody, so only its mode must be safe.
 static START_BROKER: Step = Step {
     checks: &[
         ROLLBACK_ALLOWED.when(&JOINS_CONTROLLERS),
         ZOOKEEPER_NEEDED,
+        CANDIDATE_ACCEPTS_BROKER,
         ZOOKEEPER_HAS_CLUSTER,
         NEW_DISK_CHECKED,
     ],

@@ -571,3 +571,36 @@ async fn crash_of_the_controllers_never_opens_the_way_back() {
         assert!(!answer.is_green(), "{}: {}", answer.code, answer.summary);
     }
 }
+
+/// The answer to a command in one situation.
+async fn answer(command: &str, phase: &str, faults: &[(NodeId, Fault)], hidden: Option<Hidden>) -> Report {
+    let (_, cluster) = clusters().into_iter().find(|(id, _)| id == phase).expect("a phase");
+    let snapshot = snapshot(&happen(faults, &cluster), Addresses::All, hidden)
+        .await
+        .expect("a snapshot");
+    let question = questions()
+        .into_iter()
+        .find(|it| it.command == command)
+        .expect("a question");
+    (question.ask)(&snapshot)
+}
+
+#[tokio::test(start_paused = true)]
+async fn broker_only_starts_in_migration_mode_if_the_controllers_have_the_flag() {
+    let (start, down) = ("gate rollback --only broker/2", (2, Fault::Down));
+    for hidden in [
+        None,
+        Some(Hidden::Api(ApiKey::Fetch, None)),
+        Some(Hidden::Permission(Permission::DescribeCluster)),
+    ] {
+        let report = answer(start, "broker-2-on-kraft", &[down], hidden).await;
+        assert!(report.verdict.is_yes(), "{}", report.summary);
+        for report in [
+            answer(start, "broker-2-on-kraft", &[down, (3003, Fault::FlagOff)], hidden).await,
+            answer(start, "controller-3001-without-the-flag", &[down], hidden).await,
+        ] {
+            assert!(!report.verdict.is_yes(), "{}", report.summary);
+            assert_eq!(report.actions[0].id, "restart-with-flag", "{}", report.summary);
+        }
+    }
+}
