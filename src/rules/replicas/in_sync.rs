@@ -18,6 +18,7 @@ use crate::rules::brokers::control::BROKERS_NOT_COMMANDED;
 use crate::rules::brokers::protocol::has_misunderstood_protocol;
 use crate::rules::manual_steps::TOPICS;
 use crate::rules::topics::reported::{brokers_without_replicas, is_online, tally, worst_response};
+use crate::rules::topics::visibility::{ALL_TOPICS_SHOWN, missing_topics};
 
 pub(crate) const NO_UNDER_REPLICATED: Check = check(Definition {
     id: "no-under-replicated",
@@ -135,10 +136,13 @@ fn under_min_isr(view: &ClusterView<'_>, node: &Node, topics: &Topics) -> Signal
     }
 }
 
-/// The in-sync replicas of these partitions can change at any moment.
+/// The in-sync replicas of these partitions can change at any moment. Unknown if topics are hidden from this user.
 pub const CATCHING_UP: Signal<u64> = signal(
     "number of partitions for which a running broker catches up",
     |view, _| {
+        if missing_topics(view).is_some() {
+            ALL_TOPICS_SHOWN.read(view, Subject::Cluster)?;
+        }
         worst_response(view, |node, topics| {
             let (mut partitions, mut examples) = (Vec::new(), Vec::new());
             for partition in topics

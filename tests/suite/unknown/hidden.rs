@@ -604,3 +604,16 @@ async fn broker_only_starts_in_migration_mode_if_the_controllers_have_the_flag()
         }
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn hidden_topics_do_not_count_as_caught_up() {
+    let hidden = Hidden::Permission(Permission::DescribeTopics);
+    let report = answer("gate rollback", "metadata-copied", &[(2, Fault::Fenced)], Some(hidden)).await;
+    assert!(!report.verdict.is_yes(), "{}", report.summary);
+    assert!(
+        report.summary.to_string().contains("lacks Describe on"),
+        "{}",
+        report.summary
+    );
+    assert!(report.actions.iter().any(|action| action.id == "accept-risk"));
+}
