@@ -45,12 +45,10 @@ pub(crate) fn assumptions(
     let mut found = Vec::new();
     found.extend(about_nodes(&STOPPED, NOT_REACHED, stopped));
     found.extend(unnamed_controllers(view));
-    if let Some(assumption) = about_nodes(&STOPPED, NOT_SET_UP, planned) {
-        found.push(Assumption {
-            is_routine: true,
-            ..assumption
-        });
-    }
+    found.extend(about_nodes(&STOPPED, NOT_SET_UP, planned).map(as_routine));
+    // A warning already names these controllers.
+    let replaced = view.replaced_controllers().map(|(id, ..)| Subject::Controller(id));
+    found.extend(about_nodes(&STOPPED, NOT_REACHED, replaced.collect()).map(as_routine));
     if !allows_step {
         return found;
     }
@@ -66,6 +64,13 @@ pub(crate) fn assumptions(
         found.extend(unread_zookeeper(view));
     }
     found
+}
+
+fn as_routine(assumption: Assumption) -> Assumption {
+    Assumption {
+        is_routine: true,
+        ..assumption
+    }
 }
 
 /// While the cluster is on ZooKeeper, no controller is expected to run.

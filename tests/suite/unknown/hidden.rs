@@ -617,3 +617,11 @@ async fn hidden_topics_do_not_count_as_caught_up() {
     );
     assert!(report.actions.iter().any(|action| action.id == "accept-risk"));
 }
+
+#[tokio::test(start_paused = true)]
+async fn unreached_controller_without_a_vote_is_assumed_to_be_stopped() {
+    let hidden = Hidden::Node(3002, Failure::Refused);
+    let report = answer("health", "upgrade-finalized", &[(3002, Fault::NotAdded)], Some(hidden)).await;
+    let stated: Vec<_> = report.assumptions.iter().map(|it| (it.id, it.nodes.clone())).collect();
+    assert_eq!(stated, [("assumed-stopped", vec![Subject::Controller(3002)])]);
+}
