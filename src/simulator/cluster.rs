@@ -394,7 +394,8 @@ impl Cluster {
         if self.is_dynamic {
             KAFKA_4_LEVEL
         } else {
-            self.lowest_release().metadata_level()
+            // A node that returns with an older release doesn't lower the level in the log.
+            self.lowest_release().metadata_level().max(self.quorum.log.image.level)
         }
     }
 

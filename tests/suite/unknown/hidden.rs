@@ -625,3 +625,18 @@ async fn unreached_controller_without_a_vote_is_assumed_to_be_stopped() {
     let stated: Vec<_> = report.assumptions.iter().map(|it| (it.id, it.nodes.clone())).collect();
     assert_eq!(stated, [("assumed-stopped", vec![Subject::Controller(3002)])]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn older_broker_gets_the_same_advice_without_the_log() {
+    for hidden in [None, Some(Hidden::Permission(Permission::ClusterAction))] {
+        let report = answer(
+            "gate brokers-in-migration",
+            "quorum-up",
+            &[(2, Fault::OtherRelease)],
+            hidden,
+        )
+        .await;
+        let actions: Vec<_> = report.actions.iter().map(|action| action.id).collect();
+        assert_eq!(actions, ["lower-protocol", "upgrade-brokers"]);
+    }
+}
