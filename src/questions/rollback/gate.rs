@@ -195,7 +195,7 @@ static LEAVE_KRAFT_TOGETHER: Step = Step {
     )
 };
 
-/// The start of a broker that is down interrupts nobody, so only its mode must be safe.
+/// Starting a stopped broker interrupts no client, so only its mode must be safe.
 static START_BROKER: Step = Step {
     checks: &[
         ROLLBACK_ALLOWED.when(&JOINS_CONTROLLERS),
