@@ -11,6 +11,7 @@ use super::bench::{Bench, Login, TOPIC};
 use crate::KAFKA;
 use crate::everyday::ids;
 use crate::harness::ask;
+use crate::harness::lab::ZOOKEEPER_IDS;
 use crate::harness::polling::poll;
 use crate::harness::properties::edited;
 
@@ -189,6 +190,10 @@ fn stop(bench: &mut Bench) {
     if bench.lab.is_running(BROKER) {
         bench.lab.kill(BROKER);
         sleep(SESSION);
+    }
+    // A broker that exits during its start can leave its session open, too.
+    if bench.lab.ids().contains(&ZOOKEEPER_IDS[0]) {
+        bench.lab.await_end_of_session(BROKER);
     }
     bench.lab.await_isr(TOPIC, &[1]);
 }
