@@ -134,7 +134,6 @@ fn broker_with_a_wrong_file_for_migration_mode() {
                 "authorizer.class.name must be",
             ),
             (&format!("-{FLAG}"), "controller.listener.names must be removed"),
-            (&format!("log.dirs={data},{data}2 + {PROTOCOL}=3.6"), PROTOCOL),
         ],
     );
 
@@ -148,6 +147,10 @@ fn broker_with_a_wrong_file_for_migration_mode() {
     rescuer.heals();
     let too_early = format!("process.roles=broker + -{FLAG} + authorizer.class.name={STANDARD_AUTHORIZER}");
     rescuer.repairs(1, &good, &[(&too_early, "process.roles must be removed")]);
+
+    // This case comes last, because the broker keeps the second directory, which the good file lacks.
+    let with_new_disk = format!("log.dirs={data},{data}2 + {PROTOCOL}=3.6");
+    rescuer.repairs(1, &good, &[(&with_new_disk, PROTOCOL)]);
 
     rescuer.finish();
 }
