@@ -1,6 +1,6 @@
 //! Rolls back a cluster in any state. It repairs nothing else, and accepts a risk only after waiting.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
@@ -12,6 +12,8 @@ use crate::harness::lab::{Lab, ZOOKEEPER_IDS};
 use crate::harness::{ask, partition_epochs};
 
 const BEFORE_FORCING: Duration = Duration::from_secs(50);
+/// A node that is down again after this many starts needs a person.
+const STARTS_MAX: usize = 2;
 
 #[derive(Debug, Default)]
 pub(crate) struct Outcome {
@@ -34,6 +36,8 @@ pub(crate) struct Rollback {
     pub(crate) named: BTreeSet<String>,
     pub(crate) slowest: Duration,
     has_stopped_controllers: bool,
+    /// How often the current call of `run` has followed `start-node` for these nodes.
+    starts: BTreeMap<Vec<i32>, usize>,
 }
 
 impl Rollback {
@@ -56,6 +60,7 @@ impl Rollback {
     ) -> Result<(), Value> {
         let (mut closed_since, steps_max) = (Instant::now(), self.outcome.steps.len() + STEPS_MAX);
         let mut restarted_leaders = BTreeSet::new();
+        self.starts.clear();
         loop {
             lab.reap();
             let snapshot = Snapshot::new();
@@ -83,7 +88,8 @@ impl Rollback {
             } else {
                 sleep(Duration::from_secs(1));
             }
-            if closed_since.elapsed() > patience || self.outcome.steps.len() >= steps_max {
+            let starts_in_vain = self.starts.values().any(|count| *count > STARTS_MAX);
+            if closed_since.elapsed() > patience || starts_in_vain || self.outcome.steps.len() >= steps_max {
                 return Err(answer);
             }
         }
@@ -173,6 +179,9 @@ impl Rollback {
         }
         self.outcome.steps.push(action.id().to_owned());
         self.has_stopped_controllers |= action.id() == "stop-controllers";
+        if action.id() == "start-node" {
+            *self.starts.entry(action.nodes()).or_default() += 1;
+        }
         perform(lab, action);
         if let Some(question) = action.next_question() {
             self.question = question;
