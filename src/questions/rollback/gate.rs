@@ -28,7 +28,7 @@ use crate::questions::rollback::signals::{
     ON_PLAIN_ZOOKEEPER, asks_about_start, must_return_together, queue_to_go_back,
 };
 use crate::rules::brokers::epochs::{CONTROLLER_EPOCH_FITS, CONTROLLER_IS_OBEYED, LEADER_OBEYS};
-use crate::rules::brokers::members::{BROKERS_KNOWN, NO_UNEXPECTED_BROKER};
+use crate::rules::brokers::members::{BROKERS_KNOWN, NO_BROKER_FORGOTTEN, NO_UNEXPECTED_BROKER};
 use crate::rules::cluster_id::BROKER_IN_EXPECTED_CLUSTER;
 use crate::rules::documentation;
 use crate::rules::migration::flag::BROKER_LOST_MIGRATION_FLAG;
@@ -279,6 +279,7 @@ static FINISH: Step = Step {
     done: &[
         BROKER_LEFT_MIGRATION,
         BROKERS_KNOWN,
+        NO_BROKER_FORGOTTEN,
         CONTROLLER_EPOCH_FITS,
         LEADER_OBEYS,
     ],

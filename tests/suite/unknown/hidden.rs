@@ -473,7 +473,7 @@ fn hidden_nodes(phases: &[(String, Cluster)]) -> Vec<Case<'_>> {
     ]
 }
 
-/// Without `--expect-brokers`, only the metadata log shows a stopped broker.
+/// Without `--expect-brokers`, only the metadata log or its replicas show a stopped broker.
 fn unlisted_brokers(phases: &[(String, Cluster)]) -> Vec<Case<'_>> {
     let case = |phase: &str, faults: &[(NodeId, Fault)], permission| Case {
         addresses: Addresses::Bootstrap,
@@ -492,6 +492,11 @@ fn unlisted_brokers(phases: &[(String, Cluster)]) -> Vec<Case<'_>> {
         ),
         case("metadata-copied", &[(1, Fault::Down)], Permission::ClusterAction),
         case("quorum-up", &[(2, Fault::Down)], Permission::Any),
+        case(
+            "broker-3-back-on-zookeeper",
+            &[(3, Fault::Down)],
+            Permission::DescribeTopics,
+        ),
     ]
 }
 
