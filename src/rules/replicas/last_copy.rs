@@ -10,6 +10,7 @@ use crate::facts::{Known, Measurement, Signal, controller_id, measured, response
 use crate::kafka::model::topics::LogEnd;
 use crate::kafka::releases::Minor;
 use crate::probe::snapshot::{ErrorKind, NodeId, Partition, ReplicaSet};
+use crate::rules::brokers::old_metadata::MISSES_UPDATES;
 use crate::rules::topics::reported::{holders, is_online, reported_topics};
 use crate::rules::topics::visibility::ALL_TOPICS_SHOWN;
 
@@ -28,7 +29,7 @@ pub(crate) enum Rescue {
     Elect(NodeId),
     /// Another replica is offline, too, or Kafka hasn't noticed the outage yet.
     Later,
-    /// The newest copy is unknown, or the release lacks the tool for an election.
+    /// The newest copy is unknown, a replica has old metadata, or the release lacks the tool for an election.
     ByHand,
 }
 
@@ -122,6 +123,11 @@ fn rescue(view: &ClusterView<'_>, partition: &Partition, holders: &[NodeId]) -> 
         .collect();
     if partition.leader >= 0 || holders.len() > 1 || !others.iter().all(|id| is_online(view, partition, *id)) {
         return Rescue::Later;
+    }
+    // Such a broker can report an outdated state of the partition, and wouldn't learn the result of an election.
+    let misses_updates = |id: &NodeId| MISSES_UPDATES.truth(view, Subject::Broker(*id)).is_proven();
+    if others.iter().any(misses_updates) {
+        return Rescue::ByHand;
     }
     let winner = match others.as_slice() {
         [only] => Some(*only),

@@ -645,3 +645,17 @@ async fn older_broker_gets_the_same_advice_without_the_log() {
         assert_eq!(actions, ["lower-protocol", "upgrade-brokers"]);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn no_unclean_election_is_advised_among_brokers_with_old_metadata() {
+    let hidden = Some(Hidden::Controllers(Failure::TimedOut));
+    let elects = |report: Report| report.actions.iter().any(|action| action.id == "save-copies");
+    let failed_disk = (3, Fault::Offline);
+    assert!(elects(
+        answer("health", "broker-1-on-kraft", &[failed_disk], hidden).await
+    ));
+    let with_old_metadata = [failed_disk, (3001, Fault::EarlyFinalization)];
+    assert!(!elects(
+        answer("health", "broker-1-on-kraft", &with_old_metadata, hidden).await
+    ));
+}
