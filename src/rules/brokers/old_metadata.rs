@@ -64,6 +64,14 @@ pub(crate) fn has_old_metadata(view: &ClusterView<'_>, id: NodeId) -> Known<bool
     }
 }
 
+/// Whether this probe alone shows that the broker knows fewer partitions than the broker with the current metadata.
+pub(crate) fn lacks_partitions(view: &ClusterView<'_>, id: NodeId) -> bool {
+    let current = *view.once.current_epochs.get_or_init(|| current(view));
+    epochs(view, id)
+        .zip(current)
+        .is_some_and(|(own, (_, current))| own.partitions < current.partitions)
+}
+
 fn lag(view: &ClusterView<'_>, id: NodeId) -> Option<u64> {
     METADATA_LAG.read(view, Subject::Broker(id)).ok().map(|lag| lag.value)
 }

@@ -4,8 +4,8 @@ use crate::facts::brokers::REPORTED_CONTROLLER;
 use crate::facts::subject::Subject;
 use crate::facts::truth::all;
 use crate::facts::values::ReportedController;
-use crate::facts::view::ClusterView;
-use crate::facts::{Measurement, Signal, broker_id, measured, read_response, signal};
+use crate::facts::view::{ClusterView, earlier};
+use crate::facts::{Measurement, Signal, broker_id, measured, read_response, signal, unknown};
 use crate::framework::caution::Caution;
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
@@ -14,8 +14,9 @@ use crate::framework::remedy::{Pace, Remedy};
 use crate::framework::scope::Scope::ExpectedBrokers;
 use crate::framework::severity::Severity;
 use crate::framework::span::{Moment, Span};
-use crate::probe::snapshot::Waiver;
-use crate::rules::brokers::old_metadata::has_old_metadata;
+use crate::probe::snapshot::{ErrorKind, Waiver};
+use crate::rules::brokers::listing::UNLISTED_TOPICS;
+use crate::rules::brokers::old_metadata::{has_old_metadata, lacks_partitions};
 use crate::rules::conditions::{BROKER_ANSWERS, MIGRATED_AND_ON_ZOOKEEPER};
 
 pub(crate) const NO_STRAY_DIRECTORY: Check = check(Definition {
@@ -48,6 +49,7 @@ pub(crate) const NO_STRAY_DIRECTORY: Check = check(Definition {
 pub(crate) const STRAYS_RENAMED: Check = Check {
     id: "stray-directories-renamed",
     span: Span::Always,
+    assertion: LASTING_STRAYS.at_most(0),
     failed: "{node} still has directories of former partitions, so it probably rejects the \
         controllers' commands[: {value}]{examples}",
     ..NO_STRAY_DIRECTORY.when(&RENAMES_STRAYS)
@@ -86,6 +88,24 @@ const STRAY_DIRECTORIES: Signal<u64> = signal("number of directories of former p
         return measured(0, evidence);
     }
     Ok(Measurement::count(&log_dirs.strays, evidence).with_topics(log_dirs.strays.iter().map(|it| it.topic.clone())))
+});
+
+/// The KRaft controllers can send a starting broker the list of brokers before the partitions. Its own replicas look
+/// like strays in between, so the broker must already have known the partitions in the earlier probe.
+const LASTING_STRAYS: Signal<u64> = signal("number of directories of former partitions", |view, subject| {
+    let strays = STRAY_DIRECTORIES.read(view, subject)?;
+    if strays.value == 0 {
+        return Ok(strays);
+    }
+    let earlier = earlier(view)?;
+    let before = earlier.node(subject)?;
+    let (log_dirs, _) = read_response(before, &before.log_dirs, "DescribeLogDirs", "OffsetLag")?;
+    let lists_no_topic = UNLISTED_TOPICS.read(view, subject).is_ok_and(|count| count.value > 0);
+    if log_dirs.strays.is_empty() || lacks_partitions(earlier, broker_id(subject)?) || lists_no_topic {
+        let reason = "the broker may not have known its partitions yet";
+        return unknown(ErrorKind::NotConfirmed, reason, strays.evidence);
+    }
+    Ok(strays)
 });
 
 fn cautions(view: &ClusterView<'_>, brokers: &[Subject]) -> Vec<Caution> {

@@ -162,6 +162,41 @@ async fn no_directory_is_moved_on_a_broker_with_old_metadata() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn no_directory_is_moved_on_a_broker_that_has_just_got_its_partitions() {
+    let earlier_states: [fn(&mut Node); 2] = [
+        |node| node.log_dirs.result.as_mut().expect("log directories").strays.clear(),
+        |node| node.leader_epochs.result.as_mut().expect("leader epochs").partitions = 0,
+    ];
+    for change in earlier_states {
+        let mut snapshot = snapshot("metadata-copied").await;
+        add_stray_directory(&mut snapshot);
+        let earlier = snapshot.probes[0].nodes.iter_mut();
+        earlier.filter(|node| node.endpoint.port == 2).for_each(change);
+        assert_eq!(health(&snapshot).problems.first().map(|problem| problem.id), None);
+    }
+}
+
+fn forget_topics(node: &mut Node) {
+    if let Ok(topics) = &mut node.topics.result {
+        *topics = Topics {
+            assigned: Some([].into()),
+            loads: Some([].into()),
+            placement: Some([].into()),
+            ..Topics::default()
+        };
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_directory_is_moved_while_no_broker_lists_a_topic() {
+    let mut snapshot = snapshot("metadata-copied").await;
+    add_stray_directory(&mut snapshot);
+    nodes(&mut snapshot, NodeKind::Broker).for_each(forget_topics);
+    let problems: BTreeSet<_> = health(&snapshot).problems.iter().map(|it| it.id).collect();
+    assert_eq!(problems, ["broker-lists-topics"].into());
+}
+
+#[tokio::test(start_paused = true)]
 async fn gate_warns_about_a_broker_without_a_controlled_shutdown() {
     let mut snapshot = snapshot("finalized").await;
     let second = nodes(&mut snapshot, NodeKind::Broker).filter(|node| node.endpoint.port == 2);
