@@ -384,11 +384,13 @@ impl<'a> ClusterView<'a> {
         }
     }
 
-    /// The topics, and the first broker that has returned them.
+    /// The topics, and the first broker that has returned them. A broker that is starting can return an empty list, so
+    /// any other list comes first.
     pub(crate) fn topics(&self) -> Known<(&'a Node, &'a Topics)> {
         let response = self
             .brokers()
-            .find_map(|node| Some((node, node.topics.result.as_ref().ok()?)));
+            .filter_map(|node| Some((node, node.topics.result.as_ref().ok()?)))
+            .min_by_key(|(_, list)| list.topics == 0);
         response.map_or_else(
             || unknown(ErrorKind::NotAsked, "no broker has returned its topics", None),
             Ok,

@@ -197,6 +197,15 @@ async fn no_directory_is_moved_while_no_broker_lists_a_topic() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn topics_come_from_another_broker_if_the_first_one_lists_none() {
+    let mut snapshot = snapshot("metadata-copied").await;
+    let with_topics = health(&snapshot).summary;
+    let last = snapshot.probes[1].nodes.iter_mut();
+    last.filter(|node| node.endpoint.port == 1).for_each(forget_topics);
+    assert_eq!(health(&snapshot).summary, with_topics);
+}
+
+#[tokio::test(start_paused = true)]
 async fn gate_warns_about_a_broker_without_a_controlled_shutdown() {
     let mut snapshot = snapshot("finalized").await;
     let second = nodes(&mut snapshot, NodeKind::Broker).filter(|node| node.endpoint.port == 2);
