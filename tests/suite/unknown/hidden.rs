@@ -283,13 +283,26 @@ pub(crate) fn difference(before: &Answer, after: &Answer) -> Option<String> {
     is_wrong.then(|| format!("{} -> {}: {}{actions}", before.code, after.code, after.summary))
 }
 
+/// The controllers that [`Hidden::Controllers`] takes away: those that respond otherwise. If none does, it only changes
+/// their errors, so all count.
+fn hidden_controllers(complete: &Snapshot) -> Vec<NodeId> {
+    let nodes = || complete.probes.iter().flat_map(|probe| &probe.nodes);
+    let responds = |id: &NodeId| nodes().any(|node| node.endpoint == endpoint(*id) && node.api_versions.result.is_ok());
+    let responding: Vec<NodeId> = CONTROLLERS.into_iter().filter(responds).collect();
+    if responding.is_empty() {
+        CONTROLLERS.to_vec()
+    } else {
+        responding
+    }
+}
+
 /// Whether the assumption is about the thing that was hidden.
-fn names(assumption: &Assumption, hidden: Hidden) -> bool {
+fn names(assumption: &Assumption, hidden: Hidden, complete: &Snapshot) -> bool {
     let has = |id: NodeId| assumption.nodes.iter().any(|node| node.id() == Some(id));
     let is_of_log = assumption.id == "assumed-log-harmless";
     match hidden {
         Hidden::Node(id, _) => has(id),
-        Hidden::Controllers(_) => CONTROLLERS.into_iter().all(has),
+        Hidden::Controllers(_) => hidden_controllers(complete).into_iter().all(has),
         Hidden::Api(ApiKey::Fetch, _) => is_of_log,
         Hidden::Api(_, id) => assumption.id == "assumed-working" && id.is_none_or(has),
         // The reason in the message names the permission.
@@ -345,7 +358,7 @@ async fn compare(case: &Case<'_>, questions: &[Question], findings: &Mutex<Findi
             if let Some(assumption) = after
                 .assumptions
                 .iter()
-                .find(|it| names(it, *hidden))
+                .find(|it| names(it, *hidden, &complete))
                 .filter(|_| after.is_green())
             {
                 let kind = question
