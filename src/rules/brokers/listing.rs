@@ -1,20 +1,16 @@
 //! Each broker lists the other brokers and all topics, because clients find the leaders through these lists.
 
 use crate::facts::brokers::{BROKER_LIST_READ, LISTED_BY_ALL_BROKERS};
-use crate::facts::cluster::is_one_cluster;
-use crate::facts::migration_state::is_migrated;
 use crate::facts::mode::any_in_mode;
-use crate::facts::values::{BrokerMode, Phase};
-use crate::facts::view::{ClusterView, earlier};
-use crate::facts::{Signal, SignalResult, broker_id, measured, read_response, signal, unknown};
+use crate::facts::values::BrokerMode;
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::remedy::Remedy;
 use crate::framework::scope::Scope::ExpectedBrokers;
 use crate::framework::severity::Severity;
 use crate::framework::span::Span;
-use crate::probe::snapshot::{ErrorKind, NodeId};
 use crate::rules::brokers::control::{BROKERS_NOT_COMMANDED, needs_of_controllers};
 use crate::rules::brokers::members::CHECK_BROKER;
+use crate::rules::brokers::old_metadata::UNLISTED_TOPICS;
 use crate::rules::conditions::BROKER_ANSWERS;
 use crate::rules::manual_steps::{BROKERS, TO_BROKERS_LOG, TOPICS_LISTED};
 
@@ -82,39 +78,3 @@ pub(crate) const BROKER_LISTS_TOPICS: Check = check(Definition {
 .when(&BROKER_ANSWERS)
 .symptom_of(BROKERS_NOT_COMMANDED)
 .never("Don't create the topics again, and don't restart the broker in KRaft mode.");
-
-/// The number of topics in the metadata log if the broker lists none, and otherwise 0. Unlike `broker-gets-metadata`,
-/// this needs no second broker. The first topic of a cluster can be on its way, so two probes must agree.
-pub const UNLISTED_TOPICS: Signal<u64> = signal(
-    "topics of the metadata log while the broker lists none",
-    |view, subject| {
-        let id = broker_id(subject)?;
-        let count = unlisted_topics(view, id)?;
-        if count.value > 0 && unlisted_topics(earlier(view)?, id)?.value == 0 {
-            return measured(0, count.evidence);
-        }
-        Ok(count)
-    },
-);
-
-fn unlisted_topics(view: &ClusterView<'_>, id: NodeId) -> SignalResult<u64> {
-    let (node, _) = view.broker(id)?;
-    let (listed, evidence) = read_response(node, &node.topics, "Metadata", "Topics")?;
-    if listed.topics > 0 {
-        return measured(0, evidence);
-    }
-    let hides_nothing = node.has_no_authorizer() || listed.hidden.as_ref().is_some_and(Vec::is_empty);
-    let is_log_current =
-        is_migrated(view).is_proven() && is_one_cluster(view).is_proven() && view.phase() != Phase::GoingBack;
-    if !hides_nothing || !is_log_current {
-        return unknown(
-            ErrorKind::NotShown,
-            "the topics of the broker can't be compared with the metadata log",
-            evidence,
-        );
-    }
-    match view.log()?.records.topics {
-        Some(topics) => measured(topics.into(), evidence),
-        None => unknown(ErrorKind::NotAsked, "not in this snapshot", evidence),
-    }
-}

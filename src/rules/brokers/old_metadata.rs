@@ -3,11 +3,15 @@
 use std::collections::BTreeMap;
 
 use crate::facts::brokers::zookeeper_controller;
+use crate::facts::cluster::is_one_cluster;
+use crate::facts::migration_state::is_migrated;
 use crate::facts::mode::{is_on_zookeeper, reports_kraft};
 use crate::facts::subject::Subject;
 use crate::facts::values::Phase;
 use crate::facts::view::{ClusterView, earlier};
-use crate::facts::{Known, Measurement, Signal, Unavailable, broker_id, measured, read_response, signal, unknown};
+use crate::facts::{
+    Known, Measurement, Signal, SignalResult, Unavailable, broker_id, measured, read_response, signal, unknown,
+};
 use crate::probe::snapshot::{ErrorKind, LeaderEpochs, NodeId};
 use crate::rules::quorum::metadata_log::{APPLIED_LATE_MAX, METADATA_LAG};
 
@@ -48,6 +52,42 @@ pub const IGNORED_PARTITIONS: Signal<u64> =
         let lasting: Vec<_> = refused.iter().filter(|it| before.contains(it)).collect();
         Ok(Measurement::count(&lasting, evidence).with_topics(lasting.iter().map(|it| it.topic.clone())))
     });
+
+/// The number of topics in the metadata log if the broker lists none, and otherwise 0. Unlike `broker-gets-metadata`,
+/// this needs no second broker. The first topic of a cluster can be on its way, so two probes must agree.
+pub const UNLISTED_TOPICS: Signal<u64> = signal(
+    "topics of the metadata log while the broker lists none",
+    |view, subject| {
+        let id = broker_id(subject)?;
+        let count = unlisted_topics(view, id)?;
+        if count.value > 0 && unlisted_topics(earlier(view)?, id)?.value == 0 {
+            return measured(0, count.evidence);
+        }
+        Ok(count)
+    },
+);
+
+fn unlisted_topics(view: &ClusterView<'_>, id: NodeId) -> SignalResult<u64> {
+    let (node, _) = view.broker(id)?;
+    let (listed, evidence) = read_response(node, &node.topics, "Metadata", "Topics")?;
+    if listed.topics > 0 {
+        return measured(0, evidence);
+    }
+    let hides_nothing = node.has_no_authorizer() || listed.hidden.as_ref().is_some_and(Vec::is_empty);
+    let is_log_current =
+        is_migrated(view).is_proven() && is_one_cluster(view).is_proven() && view.phase() != Phase::GoingBack;
+    if !hides_nothing || !is_log_current {
+        return unknown(
+            ErrorKind::NotShown,
+            "the topics of the broker can't be compared with the metadata log",
+            evidence,
+        );
+    }
+    match view.log()?.records.topics {
+        Some(topics) => measured(topics.into(), evidence),
+        None => unknown(ErrorKind::NotAsked, "not in this snapshot", evidence),
+    }
+}
 
 /// Whether a ZooKeeper broker or a KRaft broker has old metadata. False if this release or snapshot has no evidence.
 pub(crate) fn has_old_metadata(view: &ClusterView<'_>, id: NodeId) -> Known<bool> {

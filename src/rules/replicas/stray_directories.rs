@@ -15,8 +15,7 @@ use crate::framework::scope::Scope::ExpectedBrokers;
 use crate::framework::severity::Severity;
 use crate::framework::span::{Moment, Span};
 use crate::probe::snapshot::{ErrorKind, Waiver};
-use crate::rules::brokers::listing::UNLISTED_TOPICS;
-use crate::rules::brokers::old_metadata::{has_old_metadata, lacks_partitions};
+use crate::rules::brokers::old_metadata::{UNLISTED_TOPICS, has_old_metadata, lacks_partitions};
 use crate::rules::conditions::{BROKER_ANSWERS, MIGRATED_AND_ON_ZOOKEEPER};
 
 pub(crate) const NO_STRAY_DIRECTORY: Check = check(Definition {
@@ -100,7 +99,9 @@ const LASTING_STRAYS: Signal<u64> = signal("number of directories of former part
     let earlier = earlier(view)?;
     let before = earlier.node(subject)?;
     let (log_dirs, _) = read_response(before, &before.log_dirs, "DescribeLogDirs", "OffsetLag")?;
-    let lists_no_topic = UNLISTED_TOPICS.read(view, subject).is_ok_and(|count| count.value > 0);
+    let lists_no_topic = UNLISTED_TOPICS
+        .satisfies(view, subject, |count| count.value > 0)
+        .is_proven();
     if log_dirs.strays.is_empty() || lacks_partitions(earlier, broker_id(subject)?) || lists_no_topic {
         let reason = "the broker may not have known its partitions yet";
         return unknown(ErrorKind::NotConfirmed, reason, strays.evidence);
