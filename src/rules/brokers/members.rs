@@ -6,10 +6,12 @@ use crate::facts::brokers::{ANSWERS_AS_BROKER, BOOTSTRAP_BROKERS_IDENTIFIED};
 use crate::facts::cluster::DECLARED;
 use crate::facts::life::require_reached;
 use crate::facts::mode::uses_plain_zookeeper;
+use crate::facts::node::Life;
 use crate::facts::subject::Subject;
 use crate::facts::unlisted::rule_out_unlisted_brokers;
 use crate::facts::values::Phase;
-use crate::facts::{Measurement, Signal, broker_id, measured, signal, unknown};
+use crate::facts::view::ClusterView;
+use crate::facts::{Known, Measurement, Signal, broker_id, measured, signal, unknown};
 use crate::framework::caution::{Caution, When};
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
@@ -218,12 +220,24 @@ pub const IS_REGISTERED: Signal<bool> = signal("registration of the broker", |vi
         {
             return Err(failure);
         }
-        Err(_) if view.phase().is_without_controllers() => return measured(false, None),
+        Err(_) if view.phase().is_without_controllers() => {
+            require_no_hanging_broker(view)?;
+            return measured(false, None);
+        }
         Err(_) => {}
     }
     let log = view.log()?;
     measured(log.broker(id).is_some(), log.evidence("RegisterBrokerRecord"))
 });
+
+/// A broker that hangs can be the only one that knows of controllers, which keep a registration.
+fn require_no_hanging_broker(view: &ClusterView<'_>) -> Known<()> {
+    let mut brokers = view.known_brokers.iter().copied().map(Subject::Broker);
+    match brokers.find(|broker| view.life(*broker) == Life::Hangs) {
+        Some(broker) => unknown(ErrorKind::NotAsked, format!("{broker} doesn't respond"), None),
+        None => Ok(()),
+    }
+}
 
 /// Brokers that have replicas but aren't running. Kafka doesn't migrate the metadata before they are back.
 pub const ABSENT_BROKERS_WITH_REPLICAS: Signal<u64> =

@@ -637,6 +637,24 @@ async fn hidden_topics_do_not_count_as_caught_up() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn no_broker_counts_as_removed_while_the_only_one_in_migration_mode_hangs() {
+    let phases = clusters();
+    let case = Case::new(
+        &phases,
+        "broker-2-back-on-zookeeper",
+        &[(3002, Fault::ZookeeperDown)],
+        &[],
+    );
+    let (cluster, hidden) = (happen(&case.faults, &case.phase.1), Hidden::Node(3, Failure::Silent));
+    let less = snapshot(&cluster, Addresses::Bootstrap, Some(hidden))
+        .await
+        .expect("a snapshot");
+    let question = questions().into_iter().find(|it| it.command == "gate remove-broker 4");
+    let answer = Answer::of(&(question.expect("a question").ask)(&less));
+    assert!(!answer.is_green(), "{}", answer.summary);
+}
+
+#[tokio::test(start_paused = true)]
 async fn unreached_controller_without_a_vote_is_assumed_to_be_stopped() {
     let hidden = Hidden::Node(3002, Failure::Refused);
     let report = answer("health", "upgrade-finalized", &[(3002, Fault::NotAdded)], Some(hidden)).await;
