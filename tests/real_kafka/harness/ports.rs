@@ -67,18 +67,26 @@ pub(crate) fn drop_connections(address: SocketAddr) -> impl Sized {
 
 /// Passes on connections until it is dropped, which also closes them.
 pub(crate) fn relay(from: SocketAddr, to: SocketAddr) -> impl Sized {
+    serve(from, move |mut client| async move {
+        let mut server = tokio::net::TcpStream::connect(to).await?;
+        tokio::io::copy_bidirectional(&mut client, &mut server).await.map(drop)
+    })
+}
+
+/// Handles connections until it is dropped, which also closes them.
+pub(crate) fn serve<F>(address: SocketAddr, handle: impl Fn(tokio::net::TcpStream) -> F + Send + 'static) -> impl Sized
+where
+    F: Future<Output = std::io::Result<()>> + Send + 'static,
+{
     let (guard, dropped) = tokio::sync::oneshot::channel::<()>();
     let accept = async move {
-        let listener = tokio::net::TcpListener::bind(from).await.expect("a listener");
-        while let Ok((mut client, _)) = listener.accept().await {
-            tokio::spawn(async move {
-                let mut server = tokio::net::TcpStream::connect(to).await?;
-                tokio::io::copy_bidirectional(&mut client, &mut server).await
-            });
+        let listener = tokio::net::TcpListener::bind(address).await.expect("a listener");
+        while let Ok((client, _)) = listener.accept().await {
+            tokio::spawn(handle(client));
         }
     };
     let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_io()
+        .enable_all()
         .build()
         .expect("a runtime");
     runtime.spawn(accept);
