@@ -53,6 +53,7 @@ mod sidecar;
 mod single_nodes;
 mod slices;
 mod stops;
+mod stuck_leaders;
 mod takeovers;
 mod topic_ids;
 mod transients;

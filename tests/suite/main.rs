@@ -77,6 +77,7 @@ mod verdicts {
         mod everyday;
         mod histories;
         pub(crate) mod lost_disks;
+        mod stuck_leaders;
     }
     pub(crate) mod membership {
         mod controllers;

@@ -46,6 +46,7 @@ pub(super) fn guides() -> impl Iterator<Item = Article> {
         "rollback": "How to roll back to ZooKeeper.",
         "size-limits": "The size limits of files and responses.",
         "soak-period": "How to enforce a wait before finalizing.",
+        "stuck-leader": "Why replicas can stay out of sync after the metadata migration.",
         "terms": "What Kafka, Confluent and Strimzi call the stages.",
         "unknown-results": "Why an answer stays unknown.",
     };

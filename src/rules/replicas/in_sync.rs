@@ -1,12 +1,13 @@
 //! All replicas are in sync, and every partition accepts writes with `acks=all`.
 
 use crate::facts::brokers::REPORTED_CONTROLLER;
+use crate::facts::mode::BROKER_MODE;
 use crate::facts::standing::is_fenced;
 use crate::facts::subject::{Subject, list};
-use crate::facts::values::{MinIsrs, ReportedController};
+use crate::facts::values::{BrokerMode, MinIsrs, ReportedController};
 use crate::facts::view::ClusterView;
 use crate::facts::{Measurement, Signal, SignalResult, signal};
-use crate::framework::caution::Caution;
+use crate::framework::caution::{Caution, When};
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::question::Question;
 use crate::framework::remedy::Remedy;
@@ -17,7 +18,7 @@ use crate::probe::snapshot::{Node, NodeId, Partition, Topics};
 use crate::rules::brokers::control::BROKERS_NOT_COMMANDED;
 use crate::rules::brokers::protocol::has_misunderstood_protocol;
 use crate::rules::manual_steps::TOPICS;
-use crate::rules::topics::reported::{brokers_without_replicas, is_online, tally, worst_response};
+use crate::rules::topics::reported::{brokers_without_replicas, is_online, reported_topics, tally, worst_response};
 use crate::rules::topics::visibility::{ALL_TOPICS_SHOWN, missing_topics};
 
 pub(crate) const NO_UNDER_REPLICATED: Check = check(Definition {
@@ -70,7 +71,11 @@ pub(crate) const WAIT_FOR_REPLICAS: Remedy = Remedy::new("wait-for-replicas", "W
         let advice = "If the number of affected partitions doesn't fall, check for slow brokers, \
             and whether the brokers reach each other.";
         let general = Caution::repair("check-connections", advice);
-        [general].into_iter().chain(ask_on_lagging_host(view)).collect()
+        [general]
+            .into_iter()
+            .chain(ask_on_lagging_host(view))
+            .chain(read_about_stuck_leader(view))
+            .collect()
     });
 
 /// If all missing replicas are on one running broker, its file and its log are likely to show the cause.
@@ -84,6 +89,27 @@ fn ask_on_lagging_host(view: &ClusterView<'_>) -> Option<Caution> {
     let template = "Only {nodes} is behind, so {question} on its host can show the cause.";
     let caution = Caution::repair("check-file", template).refers_to(Question::status_of_file());
     Some(caution.about(vec![Subject::Broker(id)]))
+}
+
+/// The responses don't distinguish a stuck leader from a slow follower, and a needless restart of the leader can take
+/// partitions offline. So the advice refers to the guide, which confirms the cause first.
+fn read_about_stuck_leader(view: &ClusterView<'_>) -> Option<Caution> {
+    let (responses, _) = reported_topics(view);
+    let mut degraded = responses.into_iter().flat_map(|(_, topics)| &topics.degraded);
+    let template = "If you find no cause, check for a stuck leader (kraft-check explain stuck-leader).";
+    degraded
+        .any(|partition| may_have_stuck_leader(view, partition))
+        .then(|| Caution::repair("read-stuck-leader", template).when(When::NoCauseFound))
+}
+
+/// When the controllers take over, a broker in migration mode drops its connection to the old controller
+/// (`NodeToControllerChannelManager.scala`: `maybeResetNetworkClient`). If an `AlterPartition` request is pending, the
+/// broker never sends another one (observed on 3.9.2).
+fn may_have_stuck_leader(view: &ClusterView<'_>, partition: &Partition) -> bool {
+    let leader = Subject::Broker(partition.leader);
+    has_commanded_leader(view, partition)
+        && BROKER_MODE.is(BrokerMode::Migration).truth(view, leader).is_proven()
+        && partition.replicas.iter().any(|id| is_catching_up(view, partition, *id))
 }
 
 /// Replaces the advice to wait, because replicas never catch up if the brokers don't understand each other.
