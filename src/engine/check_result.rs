@@ -6,6 +6,7 @@ use crate::engine::compare::{Outcome, compare};
 use crate::engine::placeholders::fill_finding;
 use crate::facts::is_hidden;
 use crate::facts::subject::Subject;
+use crate::facts::truth::Truth;
 use crate::facts::view::ClusterView;
 use crate::framework::cause::{Cause, CauseStatus, Proof};
 use crate::framework::check::{Check, Failure};
@@ -25,6 +26,9 @@ pub(crate) struct CheckResult {
     pub(crate) is_doubt: bool,
     /// Whether a second probe could show the value.
     pub(crate) is_unconfirmed: bool,
+    /// Whether a broker that doesn't respond passed the check before. `None` for any other subject, and for a check
+    /// without [`Check::last_known`].
+    pub(crate) before_outage: Option<Truth>,
 }
 
 impl CheckResult {
@@ -146,7 +150,15 @@ pub(crate) fn evaluate_subject(check: &'static Check, view: &ClusterView<'_>, su
             .is_some_and(|error| error.kind == ErrorKind::NotConfirmed),
         error: error.filter(|_| status == FindingStatus::Unknown).map(Rc::new),
         is_doubt: false,
+        before_outage: before_outage(check, view, subject),
     }
+}
+
+fn before_outage(check: &Check, view: &ClusterView<'_>, subject: Subject) -> Option<Truth> {
+    let (Some(last_known), Subject::Broker(id)) = (check.last_known, subject) else {
+        return None;
+    };
+    view.broker(id).is_err().then(|| (last_known.has_passed)(view, id))
 }
 
 /// Whether the check applies and fails. This is cheaper than `evaluate_subject`, because it words no finding.
@@ -278,6 +290,7 @@ pub(crate) fn without_value(
         error: Some(Rc::new(Error::new(ErrorKind::NoExpectation, message.to_owned()))),
         is_doubt: false,
         is_unconfirmed: false,
+        before_outage: None,
     }
 }
 

@@ -88,6 +88,7 @@ fn evaluate_guard(guard: &'static Check, last: &ClusterView<'_>, subject: Subjec
             ..finding(guard.id, status, subject, message)
         }),
         check: guard,
+        before_outage: None,
         error: is_unknown.then(|| Rc::new(now.error.filter(|_| is_doubt).unwrap_or(ONE_PROBE))),
         is_doubt,
         is_unconfirmed: false,

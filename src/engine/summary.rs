@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 
 use crate::engine::check_result::CheckResult;
 use crate::facts::subject::{Subject, list};
+use crate::facts::truth::Truth;
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::ZOOKEEPER_LOST_CLUSTER;
 use crate::framework::check::{Check, Failure};
@@ -121,7 +122,8 @@ pub(crate) fn clause_with_remaining(checks: &[Check], results: &[CheckResult]) -
     }
     let open = results
         .iter()
-        .filter(|result| result.finding.id == check.id && result.closes_gate());
+        .filter(|result| result.finding.id == check.id && result.closes_gate())
+        .filter(|result| result.before_outage.is_none_or(Truth::is_ruled_out));
     let mut remaining: Vec<Subject> = open.map(|result| result.finding.subject).collect();
     remaining.sort_unstable();
     Some(Clause::new(format!("{}. Remaining: {}", clause.text, list(&remaining))))
@@ -170,9 +172,11 @@ fn has_no_subjects(check: &Check, results: &[CheckResult]) -> bool {
 fn count_passed(check: &Check, results: &[CheckResult]) -> Progress {
     // A combined node counts once, and passes if both its roles do.
     let mut passes: BTreeMap<Option<NodeId>, bool> = BTreeMap::new();
-    for finding in results.iter().map(|result| &result.finding) {
+    for result in results {
+        let finding = &result.finding;
         if finding.id == check.id && finding.status != FindingStatus::Skipped {
-            *passes.entry(finding.subject.id()).or_insert(true) &= finding.status == FindingStatus::Pass;
+            let has_passed = result.has_passed() || result.before_outage == Some(Truth::True);
+            *passes.entry(finding.subject.id()).or_insert(true) &= has_passed;
         }
     }
     Progress {
@@ -193,17 +197,28 @@ fn describe(check: &Check, results: &[CheckResult]) -> Option<Clause> {
     if is_unknown || check.scope.is_singleton() || worst.subject == Subject::Quorum || total == 1 {
         return Some(worst.clause());
     }
-    Some(Clause::new(format!(
-        "{} {} {}",
-        count(passed, total),
-        check.scope.noun(),
-        check.predicate
-    )))
+    let count_absent = |before| {
+        let of_check = results.iter().filter(|result| result.finding.id == check.id);
+        of_check.filter(|result| result.before_outage == Some(before)).count()
+    };
+    let predicate = match check.last_known {
+        Some(last_known) if count_absent(Truth::True) > 0 => last_known.predicate,
+        _ => check.predicate,
+    };
+    let noun = check.scope.noun();
+    let text = if count_absent(Truth::Unknown) == 0 {
+        format!("{} {noun} {predicate}", count(passed, total))
+    } else {
+        let absent = [Truth::True, Truth::Unknown, Truth::False].map(count_absent);
+        let responding = count(passed - count_absent(Truth::True), total - absent.iter().sum::<usize>());
+        format!("{responding} responding {noun} {}", check.predicate)
+    };
+    Some(Clause::new(text))
 }
 
 /// Words a count, such as `2 of 3`, `both` or `all 3`.
 pub(crate) fn count(passed: usize, total: usize) -> String {
-    if passed != total {
+    if passed != total || total < 2 {
         format!("{passed} of {total}")
     } else if total == 2 {
         "both".to_owned()

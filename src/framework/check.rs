@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::facts::assertion::Assertion;
+use crate::facts::truth::Truth;
 use crate::facts::view::ClusterView;
 use crate::framework::cause::Cause;
 use crate::framework::condition::Condition;
@@ -12,6 +13,7 @@ use crate::framework::risk::Risk;
 use crate::framework::scope::Scope;
 use crate::framework::severity::Severity;
 use crate::framework::span::Span;
+use crate::probe::snapshot::NodeId;
 
 /// What every check must state. [`check`] turns it into a [`Check`], whose methods add the optional parts.
 ///
@@ -77,6 +79,16 @@ pub struct Check {
     pub alternative: Option<Alternative>,
     pub never: Option<&'static str>,
     pub risk: Option<Risk>,
+    pub last_known: Option<LastKnown>,
+}
+
+/// How a summary counts a broker that doesn't respond. The verdict still needs the response of that broker.
+#[derive(Debug, Clone, Copy)]
+pub struct LastKnown {
+    /// Whether the broker passed the check when it last ran.
+    pub(crate) has_passed: fn(&ClusterView<'_>, NodeId) -> Truth,
+    /// Replaces the `predicate` of the check, and is also true of a broker that has stopped since.
+    pub(crate) predicate: &'static str,
 }
 
 /// What it means if a check fails.
@@ -115,6 +127,7 @@ pub(crate) const fn check(definition: Definition) -> Check {
         alternative: None,
         never: None,
         risk: None,
+        last_known: None,
     }
 }
 
@@ -193,6 +206,14 @@ impl Check {
     pub(crate) const fn acceptable(self, risk: Risk) -> Self {
         Self {
             risk: Some(risk),
+            ..self
+        }
+    }
+
+    /// Keeps an outage from looking like a lack of progress.
+    pub(crate) const fn remembers(self, last_known: LastKnown) -> Self {
+        Self {
+            last_known: Some(last_known),
             ..self
         }
     }

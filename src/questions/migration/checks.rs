@@ -3,7 +3,7 @@
 use crate::facts::migration_state::{ALL_BROKERS_KNOWN, MIGRATION_STATE};
 use crate::facts::mode::{BROKER_MODE, ZK_MIGRATION_READY};
 use crate::facts::values::{BrokerMode, ZkMigrationState};
-use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::check::{Check, Definition, Failure, LastKnown, check};
 use crate::framework::remedy::{Pace, Remedy, RemedyKind};
 use crate::framework::scope::Scope::{ExpectedBrokers, Quorum};
 use crate::framework::severity::Severity;
@@ -65,6 +65,10 @@ pub(crate) const BROKER_RUNS_KRAFT: Check = check(Definition {
     .kind(RemedyKind::RestartInKraft)
     .config(move_to_kraft)
     .stops(Pace::InTurn),
+})
+.remembers(LastKnown {
+    has_passed: |view, id| view.mode(id).last().map(|mode| mode == BrokerMode::Kraft).into(),
+    predicate: "have moved to KRaft",
 })
 .never(
     "Don't format or replace the broker's log directories, because rolling back to ZooKeeper then \

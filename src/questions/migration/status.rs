@@ -363,7 +363,7 @@ impl Inquiry for Status<'_> {
         }
         match self.place {
             MigrationPlace::NotStarted if can_report_not_started(view) => {
-                at_position("Not started", Clause::new(describe_before_start(view)))
+                at_position("Migration not started", Clause::new(describe_before_start(view)))
             }
             MigrationPlace::OnKraft if verdict == Verdict::Complete => {
                 let label = self.besides.has_health.then_some(Label::Verdict("Healthy"));
@@ -453,7 +453,9 @@ fn describe_before_start(view: &ClusterView<'_>) -> String {
     let responding = view.known_brokers.iter().filter(|id| view.broker(**id).is_ok()).count();
     match Vec::from_iter(&view.known_brokers).as_slice() {
         [id] => format!("broker {id} uses ZooKeeper"),
-        ids => format!("{} brokers use ZooKeeper", count(responding, ids.len())),
+        ids if responding == ids.len() => format!("{} brokers use ZooKeeper", count(responding, responding)),
+        _ if responding == 1 => "the only responding broker uses ZooKeeper".to_owned(),
+        _ => format!("{} responding brokers use ZooKeeper", count(responding, responding)),
     }
 }
 

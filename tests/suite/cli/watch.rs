@@ -97,7 +97,7 @@ async fn watch_asks_the_other_brokers_once_its_address_fails() {
     });
     let line = second_line.await.expect("no panic");
     assert!(
-        line.contains(&format!("Broker 1 ({address})")) && line.contains("2 of 3 brokers"),
+        line.contains(&format!("Broker 1 ({address})")) && line.contains("all 3 brokers"),
         "{line}"
     );
 }

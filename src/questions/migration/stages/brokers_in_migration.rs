@@ -1,8 +1,10 @@
 //! The second stage: the brokers run in migration mode, and Kafka migrates the metadata.
 
+use crate::facts::control::any_broker_uses_quorum;
 use crate::facts::mode::BROKER_MODE;
+use crate::facts::truth::Truth;
 use crate::facts::values::{BrokerMode, ZkMigrationState};
-use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::check::{Check, Definition, Failure, LastKnown, check};
 use crate::framework::scope::Scope::{ExpectedBrokers, Quorum};
 use crate::framework::severity::Severity;
 use crate::framework::span::{Moment, Span};
@@ -55,6 +57,11 @@ pub(crate) const BROKER_IN_MIGRATION: Check = check(Definition {
     source: "KIP-866; ApiVersionsResponse tag 3 (ZkMigrationReady), Kafka 3.5 to 3.9",
     manual_steps: &[BROKER_FLAG, REPLICATION, NEW_CONFIGURATION],
     remedy: RESTART_IN_MIGRATION_MODE,
+})
+.remembers(LastKnown {
+    // A registration outlives a rollback, so it only counts while other brokers use these controllers.
+    has_passed: |view, id| Truth::proven_if(view.mode(id).last().is_some() && any_broker_uses_quorum(view).is_proven()),
+    predicate: "have joined the migration",
 })
 .never(
     "Don't set process.roles yet. Before the metadata has been migrated, the broker would delete \

@@ -146,7 +146,7 @@ fn invalid_only_flag_is_rejected() {
 #[test]
 fn status_shows_the_stage_and_whether_there_is_a_problem() {
     for (phase, code, verdict, stage, summary) in [
-        ("forward/01-pure-zookeeper", 0, "ok", None, "Not started: "),
+        ("forward/01-pure-zookeeper", 0, "ok", None, "Migration not started: "),
         (
             "forward/02-controllers-up",
             0,
