@@ -6,6 +6,7 @@ pub mod assertion;
 pub mod brokers;
 pub mod cluster;
 pub mod control;
+pub mod controller;
 pub mod course;
 pub mod direction;
 pub mod evidence;

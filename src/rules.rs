@@ -11,6 +11,7 @@ pub mod content;
 pub mod documentation;
 pub mod guards;
 pub mod health;
+pub mod impact;
 pub mod lasting;
 pub mod manual_steps;
 pub mod migration;

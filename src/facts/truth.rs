@@ -27,6 +27,11 @@ impl Truth {
         self == Self::False
     }
 
+    /// `None` if unknown.
+    pub(crate) fn into_known(self) -> Option<bool> {
+        (self != Self::Unknown).then_some(self == Self::True)
+    }
+
     /// Unknown if the value is unknown.
     pub(crate) fn of<T>(value: Known<T>, test: impl FnOnce(T) -> bool) -> Self {
         value.ok().map(test).into()

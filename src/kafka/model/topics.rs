@@ -52,12 +52,14 @@ impl Topics {
 
     /// The replicas of every partition, except for the omitted ones. Equal sets of one topic can be a single item.
     pub fn replica_sets(&self) -> impl Iterator<Item = ReplicaSet<'_>> {
-        let healthy = self
-            .placement
-            .iter()
-            .flat_map(|placement| placement.iter())
-            .flat_map(Placement::replica_sets);
-        healthy.chain(self.degraded.iter().map(Partition::replica_set))
+        let degraded = self.degraded.iter().map(Partition::replica_set);
+        self.healthy_replica_sets().chain(degraded)
+    }
+
+    /// The distinct sets of replicas of the partitions that aren't degraded, for each topic.
+    pub fn healthy_replica_sets(&self) -> impl Iterator<Item = ReplicaSet<'_>> {
+        let placements = self.placement.iter().flat_map(|placement| placement.iter());
+        placements.flat_map(Placement::replica_sets)
     }
 
     /// Like [`Self::replica_sets`], if only the numbers of replicas matter. One set stands for each [`Placement`].

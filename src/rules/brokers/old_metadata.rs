@@ -12,7 +12,7 @@ use crate::facts::view::{ClusterView, earlier};
 use crate::facts::{
     Known, Measurement, Signal, SignalResult, Unavailable, broker_id, measured, read_response, signal, unknown,
 };
-use crate::probe::snapshot::{ErrorKind, LeaderEpochs, NodeId};
+use crate::probe::snapshot::{ErrorKind, LeaderEpochs, NodeId, PartitionEpoch};
 use crate::rules::quorum::metadata_log::{APPLIED_LATE_MAX, METADATA_LAG};
 
 /// A change reaches the brokers at slightly different times. So a broker must differ in two probes, and learn nothing
@@ -38,20 +38,27 @@ pub const MISSES_UPDATES: Signal<bool> = signal("missed updates of the metadata"
     Ok(Measurement::new(is_stuck, evidence).with_examples(is_stuck.then_some(difference)))
 });
 
-/// A broker accepts every `UpdateMetadata`, but only a `LeaderAndIsr` with higher epochs. Both arrive one after the
-/// other, so the broker must refuse the same epoch in two probes.
 pub const IGNORED_PARTITIONS: Signal<u64> =
     signal("number of partitions with another leader epoch", |view, subject| {
-        let (node, _) = view.broker(broker_id(subject)?)?;
-        let (refused, evidence) = read_response(node, &node.refused_epochs, "ListOffsets", "ErrorCode")?;
-        if refused.is_empty() {
-            return measured(0, evidence);
-        }
-        let before = earlier(view)?.node(subject)?;
-        let (before, _) = read_response(before, &before.refused_epochs, "ListOffsets", "ErrorCode")?;
-        let lasting: Vec<_> = refused.iter().filter(|it| before.contains(it)).collect();
-        Ok(Measurement::count(&lasting, evidence).with_topics(lasting.iter().map(|it| it.topic.clone())))
+        let id = broker_id(subject)?;
+        let (node, _) = view.broker(id)?;
+        let (_, evidence) = read_response(node, &node.refused_epochs, "ListOffsets", "ErrorCode")?;
+        let ignored = ignored_partitions(view, id)?;
+        Ok(Measurement::count(&ignored, evidence).with_topics(ignored.iter().map(|it| it.topic.clone())))
     });
+
+/// A broker accepts every `UpdateMetadata`, but only a `LeaderAndIsr` with higher epochs. Both arrive one after the
+/// other, so the broker must refuse the same epoch in two probes.
+pub(crate) fn ignored_partitions<'a>(view: &ClusterView<'a>, id: NodeId) -> Known<Vec<&'a PartitionEpoch>> {
+    let (node, _) = view.broker(id)?;
+    let (refused, _) = read_response(node, &node.refused_epochs, "ListOffsets", "ErrorCode")?;
+    if refused.is_empty() {
+        return Ok(Vec::new());
+    }
+    let (before, _) = earlier(view)?.broker(id)?;
+    let (before, _) = read_response(before, &before.refused_epochs, "ListOffsets", "ErrorCode")?;
+    Ok(refused.iter().filter(|it| before.contains(it)).collect())
+}
 
 /// The number of topics in the metadata log if the broker lists none, and otherwise 0. Unlike `broker-gets-metadata`,
 /// this needs no second broker. The first topic of a cluster can be on its way, so two probes must agree.

@@ -142,6 +142,10 @@ impl<'a> MinIsrs<'a> {
             .filter_map(|(id, value)| Some((*id, value.ok()??)))
     }
 
+    pub(crate) fn of_broker(&self, id: NodeId) -> Option<u32> {
+        self.of_brokers.get(&id)?.ok()?
+    }
+
     /// The replicas that must be in sync for a write with `acks=all`, if any of these brokers leads.
     pub(crate) fn required(&self, set: ReplicaSet<'_>, leaders: impl Iterator<Item = NodeId>) -> Known<usize> {
         self.required_by(self.of_topic(set.topic), set, leaders)
