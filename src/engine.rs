@@ -13,6 +13,7 @@ pub mod evaluator;
 pub mod failed_requests;
 pub mod gate;
 pub mod gate_answer;
+mod impact;
 mod lasting;
 pub(crate) mod metadata_state;
 pub(crate) mod nodes;

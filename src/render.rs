@@ -11,6 +11,7 @@ mod findings;
 pub mod fleet;
 pub mod headline;
 pub mod human;
+mod impact;
 pub mod json;
 mod layout;
 mod lines;
@@ -153,12 +154,12 @@ pub trait Document: Send {
         false
     }
 
-    /// The state of a monitoring plugin.
+    /// What this cluster contributes to the exit code for several clusters.
     fn monitoring_exit(&self) -> &'static Exit {
         self.exit()
     }
 
-    /// The state of a monitoring plugin for a single cluster.
+    /// The state of a monitoring plugin.
     fn plugin_exit(&self) -> &'static Exit {
         self.monitoring_exit()
     }

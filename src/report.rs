@@ -39,6 +39,7 @@ use crate::report::connection::Connection;
 use crate::report::roadmap::Roadmap;
 use crate::report::summary::{Clause, Summary};
 use crate::report::wait::WaitSummary;
+use crate::rules::impact::Impact;
 use crate::rules::migration::reversibility::Rollback;
 use crate::rules::quorum::releases::UpgradeLimit;
 use crate::rules::restarts::interruptions::Interruptions;
@@ -184,6 +185,16 @@ pub struct Problem {
     pub clause: Clause,
     pub message: String,
     pub fix: Fix,
+    pub blame: Blame,
+}
+
+/// How much of what clients lose is due to a problem.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Blame {
+    None,
+    Part,
+    /// The problem is about nodes that have failed, and their absence explains every loss.
+    Whole,
 }
 
 impl Problem {
@@ -198,6 +209,7 @@ impl Problem {
             clause: finding.clause(),
             message: finding.message(),
             fix: fix.into(),
+            blame: Blame::None,
         }
     }
 
@@ -209,6 +221,16 @@ impl Problem {
     }
     pub(crate) fn is_described_by(&self, clause: &Clause) -> bool {
         clause.about.is_some_and(|id| id == self.id || Some(id) == self.check)
+    }
+
+    /// The severity for monitoring, which follows the impact. The order of the problems and the exit codes only depend
+    /// on `severity`.
+    pub fn urgency(&self) -> Severity {
+        if self.blame == Blame::None {
+            self.severity
+        } else {
+            Severity::Critical
+        }
     }
 
     /// Whether something is wrong. Otherwise, a step is due.
@@ -386,6 +408,10 @@ pub struct Report {
     pub summary: Summary,
     /// The problems that block the next step come first, and then the others by severity.
     pub problems: Vec<Problem>,
+    /// What clients lose. `None` unless the question includes the health of the cluster.
+    pub impact: Option<Impact>,
+    /// Set by `status --outages-only`.
+    pub alerts_only_outages: bool,
     pub nodes: Vec<NodeStatus>,
     /// Worst first, then in the order of the checks.
     pub findings: Vec<Finding>,

@@ -10,6 +10,7 @@ use crate::engine::check_result::{CheckResult, verdict, worst_first};
 use crate::engine::coverage::Coverage;
 use crate::engine::evaluator::Evaluator;
 use crate::engine::failed_requests::{cluster_id, latencies};
+use crate::engine::impact::blame;
 use crate::engine::lasting;
 use crate::engine::metadata_state::metadata_state;
 use crate::engine::nodes::nodes;
@@ -34,6 +35,7 @@ use crate::report::summary::Summary;
 use crate::report::{
     Finding, FindingStatus, InterruptedTopics, NodeStatus, Problem, Progress, Reach, Report, Verdict, Warning,
 };
+use crate::rules::impact::Impact;
 use crate::rules::migration::reversibility::rollback;
 use crate::rules::quorum::releases::upgrade_limit;
 
@@ -269,10 +271,15 @@ fn report(case: Case<'_>, inquiry: &impl Inquiry, conclusion: Conclusion, addend
     let Conclusion {
         verdict,
         summary,
-        problems,
+        mut problems,
         actions,
     } = conclusion;
     let view = &case.evaluator.view;
+    let is_about_health = case.coverage.has_health && !matches!(case.question.kind, QuestionKind::Gate(_));
+    let impact = is_about_health.then(|| Impact::of(view));
+    if let Some(impact) = &impact {
+        blame(&mut problems, impact, &case.outages);
+    }
     let leader = view.live_leader().ok();
     let permit = if verdict == Verdict::Complete {
         inquiry.permit()
@@ -327,6 +334,8 @@ fn report(case: Case<'_>, inquiry: &impl Inquiry, conclusion: Conclusion, addend
         ]
         .concat(),
         problems,
+        impact,
+        alerts_only_outages: false,
         actions,
         findings: findings(case.results, addendum.objections),
         question: case.question,

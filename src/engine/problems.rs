@@ -30,7 +30,7 @@ use crate::probe::snapshot::{ErrorKind, NodeId, NodeKind};
 use crate::report::action::Action;
 use crate::report::summary::Clause;
 use crate::report::text::sentence;
-use crate::report::{FindingStatus, Fix, Presence, Problem, Verdict};
+use crate::report::{Blame, FindingStatus, Fix, Presence, Problem, Verdict};
 use crate::rules::purposes::{self, MixUp};
 use crate::rules::restarts::outages::{
     CHECK_METRICS_ENDPOINT, CHECK_START_OR_FIREWALL, CORRECT_ID_OF_ADDRESS, NAME_BROKER_ADDRESSES,
@@ -257,6 +257,7 @@ fn group_problem(first: &Outage, group: &[&Outage], view: &ClusterView<'_>) -> P
         },
         message: sentence(message),
         fix,
+        blame: Blame::None,
     }
 }
 

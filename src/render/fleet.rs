@@ -41,12 +41,12 @@ pub struct Member {
 
 impl Member {
     fn exit(&self) -> &'static Exit {
-        let exit = self.document.monitoring_exit();
-        if ORDER.contains(&exit) || exit.signal().is_some() {
-            exit
-        } else {
-            &exit::UNKNOWN
-        }
+        ordered(self.document.monitoring_exit())
+    }
+
+    /// The state for Nagios, which follows the impact on clients.
+    fn state(&self) -> &'static Exit {
+        ordered(self.document.plugin_exit())
     }
 
     fn is_fine(&self) -> bool {
@@ -62,11 +62,19 @@ impl Member {
             _ => Verdict::Unknown,
         }
     }
+}
 
-    /// Returns the position in [`ORDER`]. It is `None` for a signal, which therefore sorts first.
-    fn rank(&self) -> Option<usize> {
-        ORDER.iter().position(|exit| *exit == self.exit())
+fn ordered(exit: &'static Exit) -> &'static Exit {
+    if ORDER.contains(&exit) || exit.signal().is_some() {
+        exit
+    } else {
+        &exit::UNKNOWN
     }
+}
+
+/// Returns the position in [`ORDER`]. It is `None` for a signal, which therefore sorts first.
+fn rank(exit: &Exit) -> Option<usize> {
+    ORDER.iter().position(|other| *other == exit)
 }
 
 pub struct Fleet {
@@ -78,7 +86,7 @@ pub struct Fleet {
 
 impl Fleet {
     pub fn new(answers: Answers, mut members: Vec<Member>, (began, ended): (Timestamp, Timestamp)) -> Self {
-        members.sort_by_key(|member| (member.rank(), Reverse(member.verdict())));
+        members.sort_by_key(|member| (rank(member.exit()), Reverse(member.verdict())));
         Self {
             answers,
             members,
@@ -294,19 +302,32 @@ impl Document for Fleet {
         self.members.first().map_or(&exit::COMPLETE, Member::exit)
     }
 
+    fn plugin_exit(&self) -> &'static Exit {
+        let states = self.members.iter().map(Member::state);
+        states.min_by_key(|state| rank(state)).unwrap_or(&exit::COMPLETE)
+    }
+
     fn nagios(&self, is_verbose: bool) -> String {
         let total = self.members.len();
         let perfdata = format!("clusters={total};;;0 problems={};;;0", total - self.count_fine());
-        let rows = self
-            .rows()
-            .into_iter()
-            .filter(|(member, _)| is_verbose || !member.is_fine());
-        let rows = rows.map(|(member, row)| format!("{}: {}\n", plain(&sanitize(&member.name)), plain(&row.message)));
+        let mut rows = self.rows();
+        rows.retain(|(member, _)| is_verbose || !member.is_fine());
+        rows.sort_by_key(|(member, _)| rank(member.state()));
+        let rows: Vec<String> = rows
+            .iter()
+            .map(|(member, row)| format!("{}: {}", plain(&sanitize(&member.name)), plain(&row.message)))
+            .collect();
+        // A pager shows only the first line.
+        let summary = match rows.first() {
+            Some(worst) if self.plugin_exit() == &exit::BLOCKED => format!("{} {worst}", self.summary()),
+            _ => self.summary(),
+        };
+        let rows = rows.into_iter().map(|row| row + "\n");
         let warnings = self
             .warnings()
             .into_iter()
             .map(|warning| format!("Warning: {}\n", plain(&warning.message)));
-        plugin_output(self.monitoring_exit(), &self.summary(), &perfdata, rows.chain(warnings))
+        plugin_output(self.plugin_exit(), &summary, &perfdata, rows.chain(warnings))
     }
 
     /// A metric must not occur twice, so the samples of all clusters are merged.

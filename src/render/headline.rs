@@ -2,6 +2,7 @@
 
 use crate::facts::subject::Subject;
 use crate::probe::snapshot::ErrorKind;
+use crate::render::impact;
 use crate::render::layout::lowercase_first;
 use crate::report::summary::{Label, Summary};
 use crate::report::text::{capitalize, sentence};
@@ -9,8 +10,10 @@ use crate::report::{Problem, Report, Verdict};
 use crate::rules::guards::GUARDS;
 
 pub(crate) struct Headline<'a> {
-    /// The first line, without the name of the cluster.
-    pub(crate) text: String,
+    /// The first line up to the impact, without the name of the cluster.
+    pub(crate) lead: String,
+    /// The rest of the first line: what clients lose, with the punctuation before it.
+    pub(crate) impact: String,
     /// The problem that the first line describes.
     pub(crate) cause: Option<&'a Problem>,
     /// The rest of the answer, if the cause took its place in the first line.
@@ -18,6 +21,11 @@ pub(crate) struct Headline<'a> {
 }
 
 impl Headline<'_> {
+    /// The first line, without the name of the cluster.
+    pub(crate) fn text(&self) -> String {
+        format!("{}{}", self.lead, self.impact)
+    }
+
     /// Returns the problems that neither the first line nor the answer describes.
     pub(crate) fn other_problems<'a>(&'a self, report: &'a Report) -> impl Iterator<Item = &'a Problem> {
         let is_cause = |it: &Problem| self.cause.is_some_and(|cause| std::ptr::eq(cause, it));
@@ -29,23 +37,23 @@ impl Headline<'_> {
 
 pub(crate) fn headline(report: &Report) -> Headline<'_> {
     let Summary { label, clause, .. } = &report.summary;
-    let answer = report.summary.answer();
+    let only_answer = Headline {
+        lead: report.summary.answer(),
+        impact: impact::without_cause(report),
+        cause: None,
+        answer: None,
+    };
     let Some(cause) = cause(report).filter(|_| !report.verdict.is_yes()) else {
-        return Headline {
-            text: answer,
-            cause: None,
-            answer: None,
-        };
+        return only_answer;
     };
     if !report.any_response {
         // The answer is about the brokers.
         let is_about_brokers = |it: &&Problem| !matches!(it.nodes.first(), Some(Subject::Controller(_)));
         let cause = report.problems.iter().find(is_about_brokers).unwrap_or(cause);
-        let text = format!("{}: {}", capitalize(&clause.text), lowercase_first(&cause.message));
         return Headline {
-            text,
+            lead: format!("{}: {}", capitalize(&clause.text), lowercase_first(&cause.message)),
             cause: Some(cause),
-            answer: None,
+            ..only_answer
         };
     }
     let is_described = cause.is_described_by(clause);
@@ -57,23 +65,30 @@ pub(crate) fn headline(report: &Report) -> Headline<'_> {
         // The stage isn't part of the cause.
         Some(Label::Position(position)) if is_described => (None, Some(sentence(position.as_str()))),
         _ if is_described => (None, None),
-        _ if report.is_status() => (None, Some(answer)),
-        _ => {
-            return Headline {
-                text: answer,
-                cause: None,
-                answer: None,
-            };
-        }
+        _ if report.is_status() => (None, Some(only_answer.lead)),
+        _ => return only_answer,
     };
-    let text = match label {
-        Some(label) => format!("{label}: {}", lowercase_first(&cause.message)),
-        None => cause.message.clone(),
+    let (lead, impact) = impact::cause_and_impact(cause, report);
+    let lead = match label {
+        Some(label) => format!("{label}: {}", lowercase_first(&lead)),
+        None => capitalize(lead),
     };
     Headline {
-        text,
+        lead,
+        impact,
         cause: Some(cause),
         answer: rest,
+    }
+}
+
+/// The answer for a program that shows only one text. In a report on health, it leads with the cause and the impact.
+pub(crate) fn summary(report: &Report) -> String {
+    let headline = headline(report);
+    let name = report.summary.name();
+    match &headline.answer {
+        Some(answer) if report.impact.is_some() => format!("{name}{} {answer}", headline.text()),
+        _ if !headline.impact.is_empty() => format!("{name}{}", headline.text()),
+        _ => report.summary.to_string(),
     }
 }
 

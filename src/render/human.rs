@@ -37,8 +37,8 @@ use crate::render::headline::{headline, tag};
 use crate::render::human::actions::next;
 use crate::render::json::minute;
 use crate::render::layout::aligned;
-use crate::render::{Row, Style, about_settings, completion, escape, sanitize};
-use crate::report::text::sentence;
+use crate::render::{Row, Style, about_settings, completion, escape, impact, sanitize};
+use crate::report::text::{capitalize, sentence};
 use crate::report::{
     Assumption, Fix, NodeLatency, NodeStatus, Problem, Report, ServerLog, TriedFile, Verdict, Warning,
 };
@@ -72,7 +72,7 @@ pub(crate) fn report(report: &Report, style: Style) -> String {
     };
     let headline = headline(report);
     let cluster = cluster(report);
-    let first_line = first_line(report, &headline.text, headline.cause, cluster.is_some());
+    let first_line = first_line(report, &headline.text(), headline.cause, cluster.is_some());
     text.line("", &first_line);
     if style.times {
         completion_table(&mut text, report);
@@ -185,7 +185,7 @@ fn warnings(text: &mut Text, warnings: &[&Warning], limit: usize) {
 /// Returns the report as one line for `--watch`: the cause, the answer, and the ids of everything else that is wrong.
 fn log_line(report: &Report, style: Style) -> String {
     let headline = headline(report);
-    let mut parts = vec![format!("{}{}", report.summary.name(), headline.text)];
+    let mut parts = vec![format!("{}{}", report.summary.name(), headline.text())];
     parts.extend(headline.cause.map(tag).into_iter().chain(headline.answer.clone()));
     let problems = headline.other_problems(report).map(|problem| problem.id);
     let others: BTreeSet<&str> = problems
@@ -281,7 +281,14 @@ fn nodes(text: &mut Text, report: &Report, style: Style) {
 pub(crate) fn row(report: &Report) -> Row {
     let warnings = about_settings(&report.warnings);
     let cause = headline(report).cause;
-    let message = cause.map_or_else(|| sentence(report.summary.clause.text.as_str()), describe);
+    let message = match cause {
+        Some(cause) if report.any_response => {
+            let (lead, impact) = impact::cause_and_impact(cause, report);
+            format!("{}{impact} {}", capitalize(lead), tag(cause))
+        }
+        Some(cause) => describe(cause),
+        None => sentence(report.summary.clause.text.as_str()) + &impact::without_cause(report),
+    };
     let has_timed_out = |problem: &Problem| matches!(problem.fix, Fix::Error(kind) if kind.is_timeout());
     Row {
         version: report.kafka_versions.join(", "),

@@ -16,11 +16,15 @@ use crate::facts::evidence::Source;
 use crate::probe::snapshot::Timestamp;
 use crate::questions::migration::stages::STAGES;
 use crate::render::advice::{Wording, fix_text};
+use crate::render::headline::summary;
+use crate::render::impact::describe_doubt;
 use crate::render::sanitize;
 use crate::report::Assumption;
 use crate::report::exit::Exit;
+use crate::report::text::sentence;
 use crate::report::wait::WaitSummary;
 use crate::report::{Finding, FindingCause, NodeStatus, Problem, Report, ServerLog, StageStatus, Warning};
+use crate::rules::impact::{Impact, Partitions};
 use crate::text::shell::is_invisible;
 
 pub use crate::render::json::event::event;
@@ -92,7 +96,7 @@ pub(crate) fn report(report: &Report, exit: &Exit, with_findings: bool) -> impl 
     object! {
         verdict: report.verdict_word(),
         retry_after_seconds: exit.retryable.then_some(RETRY_AFTER_SECONDS),
-        summary: sanitize(&report.summary.to_string()),
+        summary: sanitize(&summary(report)),
         cluster: object! {
             id: report.cluster_id.as_deref().map(sanitize),
             name: &report.cluster_name,
@@ -105,6 +109,7 @@ pub(crate) fn report(report: &Report, exit: &Exit, with_findings: bool) -> impl 
             source: if report.recorded.is_some() { "recording" } else { "live" },
         },
         only: report.only,
+        impact: report.impact.as_ref().map(impact),
         interrupted_topics: report.interrupted.as_ref(),
         next: super::next::nodes(report).map(|(node, host)| object! { node, host }).collect::<Vec<_>>(),
         rounds: &report.rounds,
@@ -146,6 +151,21 @@ fn stage(
     object! { id, number, of: STAGES.len(), verdict: verdict.word(), position, next }
 }
 
+fn impact(impact: &Impact) -> impl Serialize {
+    let partitions = |it: &Partitions| {
+        let topics: Vec<String> = it.topics.iter().map(|topic| sanitize(topic)).collect();
+        object! { partitions: it.count, topics }
+    };
+    object! {
+        clients_affected: (impact.affects_clients() || impact.doubt.is_none()).then_some(impact.affects_clients()),
+        offline: partitions(&impact.offline),
+        read_only: partitions(&impact.read_only),
+        groups_can_commit: impact.can_groups_commit().into_known(),
+        has_controller: impact.has_controller.into_known(),
+        unknown: impact.doubt.map(|doubt| sentence(describe_doubt(doubt))),
+    }
+}
+
 fn server_log(log: &ServerLog) -> impl Serialize {
     object! {
         path: &log.path,
@@ -162,7 +182,7 @@ fn assumption(assumption: &Assumption) -> impl Serialize {
 fn problem(problem: &Problem, report: &Report) -> impl Serialize {
     object! {
         id: problem.id,
-        severity: <&str>::from(problem.severity),
+        severity: <&str>::from(problem.urgency()),
         nodes: &problem.nodes,
         topics: problem.topics.iter().map(|topic| sanitize(topic)).collect::<Vec<_>>(),
         message: sanitize(&problem.message),

@@ -18,7 +18,7 @@ pub(super) fn line(key: &str, value: &str) -> String {
 }
 
 pub(super) fn report(report: &Report) -> String {
-    let mut text = line("answer", &headline(report).text);
+    let mut text = line("answer", &headline(report).text());
     if let Some(id) = report.cluster_id.as_deref().filter(|id| is_word(id)) {
         text += &line("cluster", id);
     }

@@ -6,9 +6,10 @@ use crate::facts::subject::Subject;
 use crate::render::advice::{Medium, Wording};
 use crate::render::headline::headline;
 use crate::render::human::{nodes, wait_failure};
-use crate::render::{escape, sanitize};
-use crate::report::exit::Exit;
+use crate::render::{escape, impact, sanitize};
+use crate::report::exit::{self, Exit};
 use crate::report::{Progress, Report};
+use crate::rules::impact::Impact;
 use crate::text::shell;
 
 /// The maximum length of the first line, in characters, including performance data.
@@ -22,10 +23,7 @@ const REST_MAX: usize = 32;
 
 /// The next step follows the first line, and with `-v` the nodes and warnings.
 pub(crate) fn report(report: &Report, exit: &Exit, is_verbose: bool) -> String {
-    let prefix = report
-        .wait
-        .and_then(wait_failure)
-        .map_or_else(String::new, |reason| format!("{reason}. "));
+    let prefix = prefix(report, exit);
     let name = report.summary.name();
     // A pager shows only the first line.
     let headline = headline(report);
@@ -33,19 +31,29 @@ pub(crate) fn report(report: &Report, exit: &Exit, is_verbose: bool) -> String {
         .answer
         .as_ref()
         .map_or_else(String::new, |answer| format!(" {answer}"));
-    let summary = format!("{name}{prefix}{}{answer}", headline.text);
     let perfdata = perfdata(report);
-    let end_of_cause = with_state(exit, &format!("{name}{prefix}{}", headline.text));
-    let is_too_long = |text: &str, limit| single_line(text).chars().count() > limit;
-    let room = room(&perfdata);
-    let is_cut = is_too_long(&with_state(exit, &summary), room)
-        && is_too_long(&end_of_cause, room.saturating_sub(ELLIPSIS.len()));
+    let lead = single_line(&format!("{name}{prefix}{}", headline.lead));
+    let impact = single_line(&headline.impact);
+    let mut room = room(&perfdata).saturating_sub(with_state(exit, "").len());
+    if width(&lead) + width(&impact) + width(&answer) > room {
+        room = room.saturating_sub(ELLIPSIS.len());
+    }
+    // A long cause must leave room for the impact.
+    let lead_max = room.saturating_sub(width(&impact)).max(room * 2 / 3);
+    let is_cut = width(&lead) + width(&impact) > room;
+    let summary = if impact.is_empty() {
+        format!("{lead}{answer}")
+    } else {
+        format!("{}{impact}{answer}", truncated(&lead, lead_max))
+    };
     let problems = headline
         .cause
         .filter(|_| is_cut)
         .into_iter()
         .chain(headline.other_problems(report));
     let problems = problems.map(|problem| format!("Problem: {}\n", plain(&problem.message)));
+    let losses = impact::without_cause(report);
+    let losses = (is_cut && !losses.is_empty()).then(|| format!("Impact:{}\n", plain(&losses)));
     let warnings = report
         .warnings
         .iter()
@@ -60,9 +68,21 @@ pub(crate) fn report(report: &Report, exit: &Exit, is_verbose: bool) -> String {
     let lines = next_steps(report)
         .into_iter()
         .chain(problems)
+        .chain(losses)
         .chain(assumptions)
         .chain(details);
     plugin_output(exit, &summary, &perfdata, lines)
+}
+
+/// Explains a state that the first line alone wouldn't explain.
+fn prefix(report: &Report, exit: &Exit) -> String {
+    if let Some(reason) = report.wait.and_then(wait_failure) {
+        format!("{reason}. ")
+    } else if report.alerts_only_outages && exit == &exit::COMPLETE {
+        "No outage. ".to_owned()
+    } else {
+        String::new()
+    }
 }
 
 /// The configuration doesn't fit into the output, so the text names the command that prints it.
@@ -118,21 +138,24 @@ pub(crate) fn error(name: &str, message: &str) -> String {
 
 /// Truncates the summary, so that the performance data fits.
 fn first_line(summary: &str, perfdata: &str) -> String {
-    let room = room(perfdata);
-    let summary = single_line(summary);
-    let summary = match summary.char_indices().nth(room) {
-        None => summary,
-        Some(_) => summary
-            .chars()
-            .take(room.saturating_sub(ELLIPSIS.len()))
-            .chain(ELLIPSIS.chars())
-            .collect(),
-    };
+    let summary = truncated(&single_line(summary), room(perfdata));
     if perfdata.is_empty() {
         summary + "\n"
     } else {
         format!("{summary}{SEPARATOR}{perfdata}\n")
     }
+}
+
+fn truncated(text: &str, limit: usize) -> String {
+    if width(text) <= limit {
+        return text.to_owned();
+    }
+    let start = text.chars().take(limit.saturating_sub(ELLIPSIS.len()));
+    start.chain(ELLIPSIS.chars()).collect()
+}
+
+fn width(text: &str) -> usize {
+    text.chars().count()
 }
 
 /// Returns how many characters of the first line remain for the summary.
@@ -170,6 +193,9 @@ fn perfdata(report: &Report) -> String {
     if brokers().next().is_some() {
         let down = brokers().filter(|node| node.presence.has_failed()).count();
         data.push(format!("brokers_down={down};0;;0;{}", brokers().count()));
+    }
+    for (name, count) in report.impact.iter().flat_map(Impact::known_counts) {
+        data.push(format!("{name}={count}"));
     }
     if let Some(lag) = report.voters_lag_max {
         data.push(format!("voters_lag_max={lag};;;0"));

@@ -5,10 +5,12 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use crate::facts::subject::Subject;
+use crate::facts::truth::Truth;
 use crate::probe::snapshot::Timestamp;
 use crate::render::sanitize;
 use crate::report::exit::Exit;
 use crate::report::{NodeStatus, Report, Verdict};
+use crate::rules::impact::Impact;
 
 /// Returns the metrics of a report. Unknown values are omitted. Samples have no timestamp, because the collector
 /// rejects those that do.
@@ -44,7 +46,7 @@ pub(crate) fn report(report: &Report, exit: &Exit) -> String {
     });
     metrics.add("stage_complete", "Whether the stage is complete.", stages);
     let problems = report.faults().map(|problem| {
-        let severity: &str = problem.severity.into();
+        let severity: &str = problem.urgency().into();
         let labels = vec![("id", problem.id.to_owned()), ("severity", severity.to_owned())];
         (labels, problem.nodes.len().max(1))
     });
@@ -55,7 +57,32 @@ pub(crate) fn report(report: &Report, exit: &Exit) -> String {
         .filter(|node| matches!(node.node, Some(Subject::Broker(_))));
     let brokers = brokers.map(|broker| (vec![("mode", mode(broker).to_owned())], 1));
     metrics.add("brokers", "Number of brokers in this mode.", counts(brokers));
+    if let Some(impact) = &report.impact {
+        add_impact(&mut metrics, impact);
+    }
     metrics.text
+}
+
+fn add_impact(metrics: &mut Metrics<'_>, impact: &Impact) {
+    let partitions = impact
+        .known_counts()
+        .map(|(state, count)| (vec![("state", state.to_owned())], count.to_string()));
+    metrics.add(
+        "unavailable_partitions",
+        "Number of partitions that are offline, or that refuse writes with acks=all.",
+        partitions,
+    );
+    let sample = |truth: Truth| truth.into_known().map(|it| (vec![], u8::from(it).to_string()));
+    metrics.add(
+        "groups_can_commit",
+        "Whether all consumer groups can commit offsets.",
+        sample(impact.can_groups_commit()),
+    );
+    metrics.add(
+        "has_controller",
+        "Whether a controller can elect partition leaders.",
+        sample(impact.has_controller),
+    );
 }
 
 pub(crate) fn seconds(duration: Duration) -> String {

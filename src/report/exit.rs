@@ -113,7 +113,8 @@ pub fn for_wait(ended_by: WaitEnd) -> &'static Exit {
     }
 }
 
-/// The state of a monitoring plugin.
+/// What a cluster contributes to the exit code for several clusters. Except for the impact on clients, this is also
+/// the state of a monitoring plugin.
 pub fn for_monitoring(report: &Report) -> &'static Exit {
     match for_report(report) {
         _ if report.is_status() => for_status(report),
@@ -123,17 +124,27 @@ pub fn for_monitoring(report: &Report) -> &'static Exit {
     }
 }
 
-/// Like [`for_monitoring`], but `status` is critical if all nodes are down. The guidelines for monitoring plugins call
-/// a service that isn't running critical.
+/// The state of a monitoring plugin. If the report covers health, the state follows what clients lose.
 pub fn for_plugin(report: &Report) -> &'static Exit {
+    let state = for_monitoring(report);
+    let is_critical = report.faults().any(|problem| problem.urgency() == Severity::Critical);
+    match &report.impact {
+        _ if state == &BLOCKED || state.signal().is_some() => state,
+        Some(impact) if is_critical || impact.affects_clients() => &BLOCKED,
+        Some(impact) if impact.may_hide_outage() && !report.verdict.is_yes() => &UNKNOWN,
+        Some(_) if report.alerts_only_outages => &COMPLETE,
+        // A snapshot of `stage` has no partitions.
+        None if report.alerts_only_outages => &UNKNOWN,
+        None if report.is_status() && are_all_down(report) => &BLOCKED,
+        _ => state,
+    }
+}
+
+/// The guidelines for monitoring plugins call a service that isn't running critical.
+fn are_all_down(report: &Report) -> bool {
     let is_down =
         |problem: &Problem| matches!(problem.fix, Fix::Error(kind) if Contact::after(kind).is_connection_failure());
-    let are_all_down = !report.any_response && !report.problems.is_empty() && report.problems.iter().all(is_down);
-    if report.is_status() && are_all_down {
-        &BLOCKED
-    } else {
-        for_monitoring(report)
-    }
+    !report.any_response && !report.problems.is_empty() && report.problems.iter().all(is_down)
 }
 
 /// The migration may take weeks, so an incomplete stage is fine.

@@ -14,7 +14,7 @@ use crate::questions::migration::stages::STAGES;
 use crate::report::action::Action;
 use crate::report::summary::Clause;
 use crate::report::text::{format_age, sentence};
-use crate::report::{Problem, StageStatus, Verdict};
+use crate::report::{Blame, Problem, StageStatus, Verdict};
 
 pub(crate) const RESUME_STAGE: Remedy =
     Remedy::fix("Take the next step that kraft-check status shows. If the pause is intended, increase --slow-after.");
@@ -52,6 +52,7 @@ pub(crate) fn slow_stage(stage: StageStatus, slow_after: Duration, view: &Cluste
             ..Clause::new(clause)
         },
         fix: Action::plain(&RESUME_STAGE).into(),
+        blame: Blame::None,
     })
 }
 

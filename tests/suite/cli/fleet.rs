@@ -131,7 +131,8 @@ fn check_formats(host: &Host) {
     assert!(
         nagios
             .stdout
-            .starts_with("KRAFT CRITICAL - 50 clusters: 1 critical, 1 not ok, 3 unknown, 45 ok. | clusters=50"),
+            .starts_with("KRAFT CRITICAL - 50 clusters: 1 critical, 1 not ok, 3 unknown, 45 ok. blocked: ")
+            && nagios.stdout.contains(" | clusters=50"),
         "{nagios:?}"
     );
     assert_eq!(nagios.stdout.lines().count(), 6);
@@ -267,7 +268,7 @@ fn outputs_of_each_cluster_are_written() {
     let document: Value = serde_json::from_str(&read("a.json")).expect("a document");
     schema::holds(&document);
     assert_eq!(document["cluster"]["name"], "a");
-    assert!(read("a.txt").starts_with("KRAFT UNKNOWN - "), "{}", read("a.txt"));
+    assert!(read("a.txt").starts_with("KRAFT CRITICAL - "), "{}", read("a.txt"));
     for cluster in ["b", "c"] {
         assert!(
             read("both.prom").contains(&format!("fleet_exit_code{{cluster=\"{cluster}\"}} 3")),
