@@ -58,6 +58,11 @@ pub struct StatusArgs {
     pub overrides: Vec<Override>,
     #[arg(long, conflicts_with = "from", help = WATCH)]
     pub watch: bool,
+    /// With -o nagios, for a pager: the state is OK unless clients or data are affected, or that is unknown
+    ///
+    /// Permissions that only allow reading are enough for this, without metrics and without a login at the controllers.
+    #[arg(long, help_heading = OUTPUT, hide_short_help = true)]
+    pub outages_only: bool,
     #[command(flatten)]
     pub probe: ProbeArgs,
     /// Report the current stage as slow if no broker has restarted for this long, such as 2h

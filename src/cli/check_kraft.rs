@@ -13,11 +13,12 @@ Usage: check_kraft -H HOST [-p PORT] [-t SECONDS] [-v] [FLAGS OF kraft-check sta
   -H, --hostname HOST    broker to start from. List several, such as b1,b2,b3, because each of them restarts
   -p, --port PORT        port of the brokers, 9092 by default
   -t, --timeout SECONDS  timeout of the whole check, 30 by default
+      --outages-only     for a pager: OK unless clients or data are affected, or that is unknown
   -v, --verbose          print more details
   -V, --version          print the version
 
 OK: no problem. WARNING: a problem. CRITICAL: a problem that affects clients or data, or a dangerous situation.
-UNKNOWN: the state could not be determined.
+UNKNOWN: the state or its impact on clients could not be determined.
 ";
 
 /// Translates the arguments of the plugin. Others are returned unchanged.

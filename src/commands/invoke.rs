@@ -71,7 +71,7 @@ pub fn invoke_with(
     let attempt = || match load(args, None, &file) {
         Ok((Cli { command, output, .. }, settings)) => {
             let mut reporter = WaitReporter::new(live_output, &output, command.words());
-            let settings = settings.and_then(|settings| refuse_events(&command, &output).map(|()| settings));
+            let settings = settings.and_then(|settings| refuse_formats(&command, &output).map(|()| settings));
             let flags = settings.as_ref().map_or_else(|_| Vec::new(), Settings::typed_args);
             let result = settings.and_then(|settings| match settings.clusters.as_slice() {
                 [] => run(&command, settings, &mut reporter),
@@ -95,13 +95,17 @@ pub fn invoke_with(
     })
 }
 
-/// Rejects an output format with events unless the command waits, because only `wait` has events.
-fn refuse_events(command: &Command, output: &OutputArgs) -> Result<(), CliError> {
-    let has_events = output.output.iter().any(|output| output.format.has_events());
-    if !has_events || matches!(command, Command::Wait(_)) {
-        return Ok(());
+/// Rejects output formats that don't fit the command. Only `wait` has events, and only Nagios has a state.
+fn refuse_formats(command: &Command, output: &OutputArgs) -> Result<(), CliError> {
+    let formats = || output.output.iter().map(|output| output.format);
+    if formats().any(Format::has_events) && !matches!(command, Command::Wait(_)) {
+        return Err(config::usage_error(ONE_DOCUMENT.to_owned()));
     }
-    Err(config::usage_error(ONE_DOCUMENT.to_owned()))
+    let needs_state = matches!(command, Command::Status(args) if args.outages_only);
+    if needs_state && !formats().any(|format| format == Format::Nagios) {
+        return Err(config::usage_error("--outages-only needs -o nagios".to_owned()));
+    }
+    Ok(())
 }
 
 /// Monitoring needs a verdict, which not every command has.

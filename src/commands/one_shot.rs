@@ -72,6 +72,7 @@ pub(super) fn run_status(args: &StatusArgs, settings: &Settings, listener: &mut 
         args.slow_after,
         addendum,
     );
+    report.alerts_only_outages = args.outages_only;
     // A line of `--watch` has no room for a quote.
     if let Some((file, node)) = file.filter(|_| !args.watch) {
         let request = LogRequest {

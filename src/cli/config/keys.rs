@@ -9,7 +9,7 @@ pub(crate) const PAUSES: [&str; 2] = ["soak", "observed"];
 pub(crate) const NODE_IDS: [&str; 2] = ["expect-brokers", "expect-controllers"];
 
 /// Only the command line sets these flags, because a leftover value would silently change later runs.
-pub(crate) const FOR_ONE_RUN: [&str; 28] = [
+pub(crate) const FOR_ONE_RUN: [&str; 29] = [
     "restart",
     "skip",
     "leaders-back",
@@ -38,6 +38,7 @@ pub(crate) const FOR_ONE_RUN: [&str; 28] = [
     "installed-as",
     "alone-since",
     "own-restarts",
+    "outages-only",
 ];
 
 /// If several clusters are selected, only these top-level keys apply to their combined report.
