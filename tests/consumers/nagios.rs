@@ -3,79 +3,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::Command;
 use std::time::{Duration, Instant};
 use std::{fs, thread};
 
-use support::programs::{example, nagios, on_path};
-use support::project;
+use support::nagios::{Nagios, example_host, recipe, value};
+use support::programs::{example, on_path};
 
 use crate::recorded::{BLOCKED, COMPLETE, NOT_YET, Ran, Recorded, UNKNOWN, recording};
 use crate::shell::HeldSimulation;
 
-const RECIPE: &str = "docs/recipes/nagios.cfg";
 const PATIENCE: Duration = Duration::from_mins(1);
-/// The main file of a Nagios site. Intervals count in seconds instead of minutes.
-/// HERE, USER and GROUP are placeholders.
-const SITE: &str = "\
-cfg_file=HERE/objects.cfg
-resource_file=HERE/resource.cfg
-log_file=HERE/nagios.log
-status_file=HERE/status.dat
-object_cache_file=HERE/objects.cache
-precached_object_file=HERE/objects.precache
-lock_file=HERE/nagios.lock
-temp_file=HERE/nagios.tmp
-temp_path=HERE
-log_archive_path=HERE
-check_result_path=HERE
-command_file=HERE/nagios.cmd
-query_socket=HERE/nagios.qh
-nagios_user=USER
-nagios_group=GROUP
-check_for_updates=0
-check_external_commands=0
-enable_notifications=1
-log_notifications=1
-retain_state_information=0
-interval_length=1
-illegal_macro_output_chars=`~$&|'\"<>
-status_update_interval=1
-";
-const TEMPLATES: &str = "\
-define timeperiod {
-    timeperiod_name never
-    alias never
-}
-define timeperiod {
-    timeperiod_name always
-    alias always
-    day 1 - -1 00:00-24:00
-}
-define command {
-    command_name nothing
-    command_line /bin/true
-}
-define contact {
-    contact_name nobody
-    host_notification_period never
-    service_notification_period always
-    service_notification_options w,u,c,r
-    host_notification_commands nothing
-    service_notification_commands nothing
-}
-define host {
-    name generic-host
-    contacts nobody
-    max_check_attempts 1
-    register 0
-}
-define service {
-    name generic-service
-    contacts nobody
-    register 0
-}
-";
 
 fn host(name: &str, flags: &str) -> String {
     format!(
@@ -83,85 +21,38 @@ fn host(name: &str, flags: &str) -> String {
     )
 }
 
-struct Nagios {
-    daemon: Child,
-    site: Recorded,
+/// Intervals count in seconds instead of minutes.
+fn start(site: &Recorded, objects: &str) -> Nagios {
+    let binary = Path::new(env!("CARGO_BIN_EXE_kraft-check"));
+    Nagios::start(&site.file(""), binary, Duration::from_secs(1), objects)
 }
 
-impl Nagios {
-    /// Also adds the example host from the recipe's comment.
-    fn watches(hosts: &[(&str, String)]) -> Self {
-        let mut objects = shown(&project(RECIPE));
-        for (name, flags) in hosts {
-            objects += &host(name, flags);
-        }
-        Self::start(&(fs::read_to_string(project(RECIPE)).expect("the recipe") + &objects))
+/// Also adds the example host from the recipe's comment, with addresses that refuse connections.
+fn with_recipe(hosts: &[(&str, String)]) -> String {
+    let brokers = [1, 2, 3].map(|port| format!("127.0.0.1:{port}"));
+    let mut objects = recipe() + &example_host(brokers, Path::new("/dev/null"));
+    for (name, flags) in hosts {
+        objects += &host(name, flags);
     }
-
-    fn start(objects: &str) -> Self {
-        let site = Recorded::absent();
-        std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_kraft-check"), site.file("check_kraft")).expect("a link");
-        let here = site.file("").display().to_string().trim_end_matches('/').to_owned();
-        let main = SITE
-            .replace("HERE", &here)
-            .replace("USER", &own("-u"))
-            .replace("GROUP", &own("-g"));
-        let objects = TEMPLATES.to_owned() + objects;
-        for (file, text) in [
-            ("nagios.cfg", main),
-            ("resource.cfg", format!("$USER1$={here}\n")),
-            ("objects.cfg", objects),
-        ] {
-            fs::write(site.file(file), text).expect("a written file");
-        }
-        let log = fs::File::create(site.file("said")).expect("a file");
-        let both = log.try_clone().expect("a second handle");
-        let mut command = Command::new("setpriv");
-        command
-            .args(["--pdeathsig", "TERM"])
-            .arg(nagios())
-            .arg(site.file("nagios.cfg"));
-        let daemon = command
-            .stdin(Stdio::null())
-            .stdout(log)
-            .stderr(both)
-            .spawn()
-            .expect("setpriv starts");
-        Self { daemon, site }
-    }
-
-    /// Waits until every service has been checked.
-    fn shows(&mut self) -> BTreeMap<(String, String), Shown> {
-        let deadline = Instant::now() + PATIENCE;
-        loop {
-            let file = fs::read_to_string(self.site.file("status.dat")).unwrap_or_default();
-            let blocks = file
-                .split("servicestatus {")
-                .skip(1)
-                .map(|rest| rest.split("\n\t}").next().unwrap_or(rest));
-            let services: Vec<&str> = blocks.collect();
-            if !services.is_empty() && services.iter().all(|block| value(block, "has_been_checked") == "1") {
-                return services.into_iter().map(Shown::of).collect();
-            }
-            let ended = self.daemon.try_wait().expect("a child can be waited for");
-            let said = fs::read_to_string(self.site.file("said")).unwrap_or_default();
-            assert!(ended.is_none(), "nagios4 ended: {said}");
-            assert!(
-                Instant::now() < deadline,
-                "not every service was checked within {PATIENCE:?}: {said}"
-            );
-            thread::sleep(Duration::from_millis(100));
-        }
-    }
+    objects
 }
 
-impl Drop for Nagios {
-    fn drop(&mut self) {
-        // SIGTERM lets the daemon stop its workers. The child hasn't been reaped, so its pid is still valid.
-        let _ = Command::new("sh")
-            .args(["-c", "kill \"$1\"", "sh", &self.daemon.id().to_string()])
-            .output();
-        let _ = self.daemon.wait();
+/// Waits until every service has been checked.
+fn first_results(objects: &str) -> BTreeMap<(String, String), Shown> {
+    let site = Recorded::absent();
+    let mut nagios = start(&site, objects);
+    let deadline = Instant::now() + PATIENCE;
+    loop {
+        let services = nagios.services();
+        if !services.is_empty() && services.iter().all(|block| value(block, "has_been_checked") == "1") {
+            return services.iter().map(|block| Shown::of(block)).collect();
+        }
+        assert!(
+            Instant::now() < deadline,
+            "not every service was checked within {PATIENCE:?}: {}",
+            nagios.log()
+        );
+        thread::sleep(Duration::from_millis(100));
     }
 }
 
@@ -205,45 +96,17 @@ impl Shown {
     }
 }
 
-fn value<'a>(block: &'a str, key: &str) -> &'a str {
-    let found = block
-        .lines()
-        .find_map(|line| line.trim_start().strip_prefix(key)?.strip_prefix('='));
-    found.unwrap_or_default()
-}
-
-/// The example host from the recipe's comment, with addresses that refuse connections.
-fn shown(recipe: &Path) -> String {
-    let recipe = fs::read_to_string(recipe).expect("the recipe");
-    let lines = recipe.lines().filter_map(|line| line.strip_prefix("#   "));
-    let lines = lines
-        .skip_while(|line| !line.starts_with("define host"))
-        .collect::<Vec<_>>();
-    let host = lines.join("\n") + "\n";
-    host.replace("b1.orders.example", "127.0.0.1")
-        .replace("b2.orders.example", "127.0.0.1:2")
-        .replace("b3.orders.example", "127.0.0.1:3")
-        .replace("-p 9092", "-p 1")
-        .replace(":7071", ":1")
-}
-
-fn own(which: &str) -> String {
-    let output = Command::new("id").arg(which).output().expect("id starts");
-    String::from_utf8(output.stdout).expect("a number").trim().to_owned()
-}
-
 #[test]
 fn nagios_shows_the_expected_state_for_every_result() {
     let from = |name| format!("--from '{}'", recording(name).display());
-    let mut nagios = Nagios::watches(&[
+    let services = first_results(&with_recipe(&[
         ("complete", from(COMPLETE)),
         ("not-yet", from(NOT_YET)),
         ("blocked", from(BLOCKED)),
         ("broker-down", from(UNKNOWN)),
         ("mistyped", "--bootstrap-sever b1.example:9092".to_owned()),
         ("misplaced", from("no-such-recording")),
-    ]);
-    let services = nagios.shows();
+    ]));
     assert_eq!(services.len(), 14, "two services per host");
     let of = |host: &str| &services[&(host.to_owned(), "migration to KRaft".to_owned())];
     for (host, name, state, words) in [
@@ -264,7 +127,7 @@ fn nagios_shows_the_expected_state_for_every_result() {
             "{shown:?}"
         );
     }
-    // This host runs a live probe, which also tests the quotes and braces in the recipe's comment.
+    // This host runs a live probe, which also tests the flags in the recipe's comment.
     let silent = of("orders");
     assert!(
         silent.state == 2 && silent.text.starts_with("KRAFT CRITICAL - Can't reach any broker: "),
@@ -285,30 +148,20 @@ fn nagios_pages_for_an_outage_but_not_for_a_restart() {
         *) echo --from {1} ;;
         esac"#,
         counter.display(),
-        recording(UNKNOWN).display()
+        recording("3.9.2/health/a-stopped-broker").display()
     );
     fs::write(&script, choose).expect("a script");
-    let recipe = fs::read_to_string(project(RECIPE)).expect("the recipe");
-    let recipe = recipe.replace("$_HOSTKRAFT$", &format!("`sh {} $HOSTNAME$`", script.display()));
+    let recipe = recipe().replace("$_HOSTKRAFT$", &format!("`sh {} $HOSTNAME$`", script.display()));
     let hosts = ["restarting", "blind", "orders"].map(|name| host(name, "none"));
-    let nagios = Nagios::start(&(recipe + &hosts.concat()));
+    let nagios = start(&folder, &(recipe + &hosts.concat()));
     let deadline = Instant::now() + PATIENCE * 2;
     let pages = loop {
-        let log = fs::read_to_string(nagios.site.file("nagios.log")).unwrap_or_default();
-        let pages: BTreeSet<String> = log
-            .lines()
-            .filter_map(|line| {
-                line.split_once("SERVICE NOTIFICATION: nobody;")?
-                    .1
-                    .split_once(";nothing")
-            })
-            .map(|(page, _)| page.to_owned())
-            .collect();
+        let pages: BTreeSet<String> = nagios.notifications().into_iter().map(|(page, _)| page).collect();
         let checks = fs::read(&counter).unwrap_or_default().len();
         if pages.len() >= 2 && checks >= 20 {
             break pages;
         }
-        assert!(Instant::now() < deadline, "after {checks} checks: {log}");
+        assert!(Instant::now() < deadline, "after {checks} checks: {}", nagios.log());
         thread::sleep(Duration::from_millis(200));
     };
     assert_eq!(
@@ -336,7 +189,7 @@ fn readme_command_reports_the_stage_in_nagios() {
         let host = "define host {\nuse generic-host\nhost_name b1\naddress 127.0.0.1\n}\n";
         let service = "define service {\nuse generic-service\nhost_name b1\nservice_description stage\n\
                        check_command brokers_migrated\ncheck_interval 1\nmax_check_attempts 1\n}\n";
-        let services = Nagios::start(&[&command, host, service].concat()).shows();
+        let services = first_results(&[&command, host, service].concat());
         let shown: Vec<_> = services
             .values()
             .map(|shown| (shown.state, shown.text.as_str()))
@@ -379,7 +232,7 @@ fn perl_plugin_library_parses_the_performance_data() {
         ),
         (
             UNKNOWN,
-            ["brokers_migrated 2 1", "brokers_down 1 1", "voters_lag_max 0 0"],
+            ["brokers_migrated 3 0", "brokers_down 1 1", "voters_lag_max 0 0"],
         ),
     ] {
         let numbers = Shown::expected(recorded).numbers;

@@ -7,6 +7,7 @@ pub mod distance;
 pub mod errors;
 pub mod fetches;
 pub mod mutations;
+pub mod nagios;
 pub mod ports;
 pub mod programs;
 pub mod random;
