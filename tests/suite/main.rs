@@ -76,6 +76,7 @@ mod verdicts {
         pub(crate) mod cluster;
         mod everyday;
         mod histories;
+        mod impact;
         pub(crate) mod lost_disks;
         mod stuck_leaders;
     }

@@ -202,6 +202,21 @@ fn shortened_mcp_result_keeps_complete_actions() {
 }
 
 #[test]
+fn mcp_status_leads_with_cause_and_impact() {
+    let held = HeldRehearsal::at("finalized", "--brokers 3 --fault 2=down --fault 3=down");
+    let config = std::fs::read_to_string(held.host.path("work/kraft-check.toml")).expect("a config file");
+    let mut server = Server::with(Host::with(&config), &[]);
+    let result = server.call("kraft_status", &json!({}))["structuredContent"].take();
+    let summary = result["summary"].as_str().expect("a summary");
+    assert!(
+        summary.contains("Brokers 2 and 3 are down, so 3 partitions refuse writes (payments)."),
+        "{result}"
+    );
+    assert_eq!(result["impact"]["read_only"]["partitions"], 3, "{result}");
+    server.end();
+}
+
+#[test]
 fn mcp_errors_name_the_parameters_of_the_tool() {
     let mut server = Server::start();
     for (arguments, message) in [
