@@ -10,6 +10,7 @@ mod history;
 mod layouts;
 mod mistakes;
 mod operator;
+mod outages;
 mod past;
 mod questions;
 mod referees;
@@ -64,6 +65,12 @@ fn rough_migrations_keep_the_promises() {
 #[ignore = "takes five minutes for each seed, so only the release tier runs it"]
 fn careless_operators_are_rescued() {
     explore_at_random(stories::tell, 3);
+}
+
+#[test]
+#[ignore = "takes five minutes for each seed, so only the release tier runs it"]
+fn outages_show_their_impact() {
+    explore_at_random(outages::endure, 3);
 }
 
 /// Gets a seed, and a number of steps.

@@ -50,6 +50,10 @@ impl Answer {
         self.document.is_object() && matches!(self.code, OPEN..=DONE | DENIED | TIMEOUT)
     }
 
+    pub(super) fn impact(&self) -> &Value {
+        &self.document["impact"]
+    }
+
     pub(super) fn not_tried(&self) -> Vec<String> {
         strings(&self.document["not_tried"])
     }

@@ -54,8 +54,13 @@ pub(super) enum Disturbance {
 
 /// Up to two, on different nodes.
 pub(super) fn choose(random: &mut Rng, site: &Site, content: &Content) -> Vec<Disturbance> {
+    let count = random.u8(..=2);
+    choose_many(count, random, site, content)
+}
+
+pub(super) fn choose_many(count: u8, random: &mut Rng, site: &Site, content: &Content) -> Vec<Disturbance> {
     let mut chosen: Vec<Disturbance> = Vec::new();
-    for _ in 0..random.u8(..=2) {
+    for _ in 0..count {
         let mut candidates = candidates(random, site, content);
         candidates.retain(|candidate| chosen.iter().all(|other| !candidate.conflicts_with(other)));
         chosen.extend(random.choice(candidates));
@@ -159,6 +164,11 @@ impl Disturbance {
     /// Whether it keeps kraft-check from reading a node that works.
     pub(super) fn blinds(&self) -> bool {
         matches!(self, Self::Denied { .. }) || self.cuts_any(&[network::ASKER])
+    }
+
+    /// Whether the cluster is in a new, lasting state after [`Disturbance::apply`].
+    pub(super) fn settles(&self) -> bool {
+        !matches!(self, Self::Stopping(_) | Self::WrongFile(_))
     }
 
     pub(super) fn is_wrong_file(&self) -> bool {

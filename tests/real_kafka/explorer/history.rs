@@ -25,6 +25,8 @@ pub(super) enum Fault {
     /// A valid question ended with an error.
     NoAnswer,
     FalseHealthy,
+    /// The state for Nagios or the impact contradicts what the clients see.
+    WrongImpact,
     /// Behind an open gate, writes or consumer groups failed that the answer didn't name.
     UnnamedInterruption,
     QuorumLost,
@@ -192,6 +194,16 @@ impl History {
         }
     }
 
+    /// `comparison` has the remaining columns of `impacts.tsv`.
+    pub(super) fn note_impact(&mut self, phase: &str, trouble: &[Disturbance], comparison: &str) {
+        self.note(&format!("impact: {comparison}"));
+        let line = format!(
+            "{}\t{}\t{phase}\t{trouble:?}\t{comparison}",
+            self.seed, self.step.number
+        );
+        append("impacts.tsv", &line.replace(&longest_name(), "xxx…"));
+    }
+
     /// Named after the second of the step, like the events.
     pub(super) fn next_snapshot(&self) -> PathBuf {
         self.step_folder()
@@ -226,12 +238,7 @@ impl History {
             began.elapsed().as_secs()
         );
         println!("{line}");
-        let log = OpenOptions::new()
-            .create(true)
-            .append(true)
-            .open(Path::new(FOLDER).join("steps.tsv"));
-        log.and_then(|mut log| log.write_all(format!("{line}\n").as_bytes()))
-            .expect("a line in the log");
+        append("steps.tsv", &line);
         self.earlier_steps.push(line);
         self.outcomes.push(outcome);
         if faults.is_empty() {
@@ -254,4 +261,13 @@ impl History {
         fs::create_dir_all(&folder).expect("a folder for the step");
         folder
     }
+}
+
+fn append(file: &str, line: &str) {
+    let log = OpenOptions::new()
+        .create(true)
+        .append(true)
+        .open(Path::new(FOLDER).join(file));
+    log.and_then(|mut log| log.write_all(format!("{line}\n").as_bytes()))
+        .expect("a line in the log");
 }

@@ -75,12 +75,8 @@ impl<'a> Operator<'a> {
     /// Begins and ends with a healthy cluster, unless the outcome is [`Outcome::Abandoned`].
     pub(super) fn work(mut self, disturbances: Vec<Disturbance>, question: &Question) -> Outcome {
         self.history.plan(&disturbances, question);
-        for disturbance in &disturbances {
-            self.referees.write(self.site);
-            disturbance.apply(self.site, self.referees);
-            self.history.note(&format!("{disturbance:?}"));
-        }
-        (self.trouble, self.intent) = (disturbances, question.intent.clone());
+        self.disturb(disturbances);
+        self.intent = question.intent.clone();
         let answer = self.ask_first(question);
         self.gate.clone_from(&question.words);
         let result = self
@@ -95,6 +91,32 @@ impl<'a> Operator<'a> {
             self.referees.check_content(self.site, self.history);
             outcome
         })
+    }
+
+    /// Like [`Operator::work`], without a step: the operator only repairs the cluster.
+    pub(super) fn endure(mut self, disturbances: Vec<Disturbance>) -> Outcome {
+        self.history
+            .plan(&disturbances, &Question::new("status", Intent::Advance));
+        self.disturb(disturbances);
+        self.recover().map_or(Outcome::Abandoned, |()| {
+            self.referees.check_content(self.site, self.history);
+            Outcome::Rescued
+        })
+    }
+
+    fn disturb(&mut self, disturbances: Vec<Disturbance>) {
+        self.referees.write(self.site);
+        for disturbance in disturbances {
+            disturbance.apply(self.site, self.referees);
+            self.history.note(&format!("{disturbance:?}"));
+            let settles = disturbance.settles();
+            self.trouble.push(disturbance);
+            if settles {
+                let status = self.arguments("status", None);
+                self.referees
+                    .check_impact(self.site, &status, &self.trouble, self.history);
+            }
+        }
     }
 
     /// Clients must not notice the question, or those of the monitors.

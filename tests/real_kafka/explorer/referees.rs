@@ -2,6 +2,7 @@
 //! A referee waits long for the promised state, so that a busy machine causes no fault.
 
 mod clients;
+mod impact;
 mod records;
 mod settings;
 
@@ -10,6 +11,7 @@ use std::time::Duration;
 
 use self::clients::{Clients, Partition};
 use super::content::Content;
+use super::disturbances::Disturbance;
 use super::history::{Fault, History};
 use super::site::{PATIENCE, Site};
 use crate::harness::ask;
@@ -135,6 +137,28 @@ impl Referees {
             Err("ZooKeeper has no majority".to_owned())
         } else {
             self.clients.await_writes(site, self.clients.all(), OUTAGE)
+        }
+    }
+
+    /// For a disturbance that has settled. `status` has the words of that command.
+    pub(super) fn check_impact(
+        &mut self,
+        site: &Site,
+        status: &[String],
+        trouble: &[Disturbance],
+        history: &mut History,
+    ) {
+        let unseen = impact::unseen_topics(&self.content, site, trouble);
+        let mut comparison = None;
+        let result = within(OUTAGE, || {
+            let snapshot = history.next_snapshot();
+            comparison
+                .insert(impact::compare(&mut self.clients, site, status, &snapshot))
+                .verdict(&unseen)
+        });
+        history.note_impact(site.phase(), trouble, &comparison.expect("an attempt").to_string());
+        if let Err(error) = result {
+            history.fault(Fault::WrongImpact, &error);
         }
     }
 

@@ -114,6 +114,16 @@ impl Site {
         self.brokers().into_iter().any(|id| self.is_on_zookeeper(id)) && !self.has_majority(&self.zookeeper_servers())
     }
 
+    pub(super) fn phase(&self) -> &'static str {
+        if self.brokers().into_iter().all(|id| self.is_before_migration(id)) {
+            "ZooKeeper"
+        } else if self.controllers().into_iter().any(|id| self.has_migration_flag(id)) {
+            "migration"
+        } else {
+            "KRaft"
+        }
+    }
+
     /// From the first controller until the finalization.
     pub(super) fn can_roll_back(&self) -> bool {
         let controllers = self.controllers();
