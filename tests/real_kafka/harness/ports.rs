@@ -6,8 +6,8 @@ use std::time::Duration;
 
 // Below the ephemeral ports of Linux (32768 and up), so no outgoing connection takes the port of a restarting node.
 const FIRST: u16 = 20_000;
-const BLOCK: u16 = 32;
-const BLOCKS: u16 = 375;
+const BLOCK: u16 = 40;
+const BLOCKS: u16 = 300;
 
 /// A block of free ports, reserved until the value is dropped.
 ///
@@ -24,7 +24,7 @@ impl Ports {
         (first..BLOCKS)
             .chain(0..first)
             .find_map(|block| Self::claim_block(FIRST + block * BLOCK))
-            .expect("a block of 32 free ports between 20000 and 32000")
+            .expect("a block of 40 free ports between 20000 and 32000")
     }
 
     fn claim_block(first: u16) -> Option<Self> {
