@@ -182,11 +182,28 @@ pub(crate) fn gate_argument(text: &str) -> Result<GateArgument, InvalidValue> {
     node(text).map(GateArgument::Node)
 }
 
+/// Parses `ID`, or `ID:NODE` for a waiver that can name a node.
 pub(crate) fn waiver(text: &str) -> Result<Waiver, InvalidValue> {
-    Waiver::iter().find(|waiver| waiver.id() == text).ok_or_else(|| {
-        let ids: Vec<String> = Waiver::iter().map(|waiver| waiver.id().to_owned()).collect();
-        InvalidValue(format!("'{text}' can't be waived. Only these can: {}", ids.join(", ")))
-    })
+    let (id, node) = text.split_once(':').map_or((text, None), |(id, node)| (id, Some(node)));
+    let Some(waiver) = Waiver::iter().find(|waiver| waiver.id() == id) else {
+        let ids: Vec<&str> = Waiver::iter().map(Waiver::id).collect();
+        return Err(InvalidValue(format!(
+            "'{text}' can't be waived. Only these can: {}",
+            ids.join(", ")
+        )));
+    };
+    let node_id = node.and_then(|node| node.parse::<NodeId>().ok()).filter(|id| *id >= 0);
+    match waiver {
+        Waiver::BrokerAnswers(_) | Waiver::ControllerAnswers(_) if node_id.is_some() => Ok(waiver.of_node(node_id)),
+        Waiver::BrokerAnswers(_) if node.is_none() => Ok(waiver),
+        Waiver::BrokerAnswers(_) | Waiver::ControllerAnswers(_) => Err(InvalidValue(format!(
+            "'{text}' needs the id of one node after a colon, such as {id}:3"
+        ))),
+        _ if node.is_some() => Err(InvalidValue(format!(
+            "{id} isn't about a node, so omit the colon and the id"
+        ))),
+        _ => Ok(waiver),
+    }
 }
 
 /// Kafka generates 22 characters of URL-safe base64, but accepts other ids.

@@ -82,7 +82,7 @@ fn is_planned_controller(node: Subject, view: &ClusterView<'_>) -> bool {
 fn is_given_up(node: Subject, has_no_controllers: bool, view: &ClusterView<'_>) -> bool {
     match node {
         Subject::Controller(_) => has_no_controllers,
-        _ => view.declared.accepts(Waiver::BrokerAnswers),
+        _ => node.id().is_some_and(|id| view.declared.gives_up(id)),
     }
 }
 

@@ -12,7 +12,7 @@ use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::{ZOOKEEPER_REFUSES, znodes};
 use crate::facts::{Known, Measurement, SignalResult, measured, unknown};
 use crate::probe::contact::Contact;
-use crate::probe::snapshot::{Configs, ErrorKind, NodeKind, Waiver, Znodes};
+use crate::probe::snapshot::{Configs, ErrorKind, NodeId, NodeKind, Waiver, Znodes};
 
 /// The next step of the rollback. The running brokers decide it. A broker that is down must start first only while the
 /// controllers can take it back.
@@ -21,18 +21,17 @@ pub fn rollback_step(view: &ClusterView<'_>) -> Known<RollbackStep> {
 }
 
 fn decide(view: &ClusterView<'_>) -> Known<RollbackStep> {
-    let running = view
+    let (running, missing): (Vec<NodeId>, Vec<NodeId>) = view
         .known_brokers
         .iter()
-        .filter(|id| BROKER_MODE.read(view, Subject::Broker(**id)).is_ok())
-        .count();
+        .partition(|id| BROKER_MODE.read(view, Subject::Broker(**id)).is_ok());
     let has_controller = view.any_responds(NodeKind::Controller);
-    let awaits_broker = running < view.known_brokers.len() && !view.declared.accepts(Waiver::BrokerAnswers);
+    let awaits_broker = missing.iter().any(|id| !view.declared.gives_up(*id));
     if any_in_mode(view, BrokerMode::Kraft).is_proven() || awaits_broker && has_controller && needs_migration_mode(view)
     {
         return Ok(RollbackStep::LeaveKraft);
     }
-    if running == 0 && !has_controller {
+    if running.is_empty() && !has_controller {
         return unknown(ErrorKind::NotLoaded, "no broker has responded", None);
     }
     let has_migrated =

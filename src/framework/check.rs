@@ -131,6 +131,7 @@ pub(crate) const fn check(definition: Definition) -> Check {
     }
 }
 
+#[expect(clippy::large_types_passed_by_value, reason = "only called at compile time")]
 pub(crate) const fn guard(danger: Danger) -> Check {
     check(Definition {
         id: danger.id,

@@ -115,8 +115,18 @@ pub struct Expected {
 
 impl Expected {
     pub(crate) fn accepts(&self, waiver: Waiver) -> bool {
-        // A person who has stopped the controllers also knows about one whose host is off.
-        self.accepted.contains(&waiver) || waiver == Waiver::ControllersStopped && self.controllers_stopped
+        match waiver {
+            _ if self.accepted.contains(&waiver) => true,
+            Waiver::BrokerAnswers(_) => self.accepted.contains(&Waiver::BrokerAnswers(None)),
+            // A person who has stopped the controllers also knows about one whose host is off.
+            Waiver::ControllersStopped => self.controllers_stopped,
+            _ => false,
+        }
+    }
+
+    /// Whether a person has accepted that this broker doesn't respond.
+    pub(crate) fn gives_up(&self, broker: NodeId) -> bool {
+        self.accepts(Waiver::BrokerAnswers(Some(broker)))
     }
 }
 

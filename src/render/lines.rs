@@ -79,7 +79,7 @@ fn flags_for_other_hosts(report: &Report) -> Vec<String> {
         values.push((flag.key, flag.value.replace(' ', "")));
     }
     for waiver in &question.accepted {
-        values.push(("accept", waiver.id().to_owned()));
+        values.push(("accept", waiver.to_string()));
     }
     for topic in &connection.ignored_topics {
         values.push(("ignore-topic", topic.clone()));
@@ -97,7 +97,7 @@ fn flags_for_other_hosts(report: &Report) -> Vec<String> {
 /// Whether the text stays one word without quotes. ssh passes it through a second shell, and a loop uses the id of the
 /// cluster in the name of a file.
 fn is_word(text: &str) -> bool {
-    !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || "._-,".contains(c))
+    !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || "._-,:".contains(c))
 }
 
 #[cfg(test)]

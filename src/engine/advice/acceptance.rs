@@ -22,13 +22,15 @@ pub(crate) fn accept_risks(mut question: Question, results: &[CheckResult], view
     }
     let mut action = Action::plain(&ACCEPT_RISK);
     for (result, risk) in results.iter().filter_map(|it| Some((it, it.risk()?))) {
-        question.accepted.insert(risk.waiver);
+        question
+            .accepted
+            .insert(risk.waiver.of_node(result.finding.subject.id()));
         add_new(&mut action.solves, [result.finding.id]);
         add_new(&mut action.cautions, [stake(risk, view)]);
     }
     if view.proposal.file_of.is_some() {
         // A `Question` can't name the file, so the command that it prints would skip the checks of the file.
-        let ids: Vec<&str> = question.accepted.iter().map(|waiver| waiver.id()).collect();
+        let ids: Vec<String> = question.accepted.iter().map(ToString::to_string).collect();
         action.instruction = Instruction::Phrase(Phrase::new(ACCEPT_WITH_FILE));
         action = action.with("ids", ids.join(","));
     }

@@ -153,7 +153,9 @@ fn is_lasting(waiver: Waiver, view: &ClusterView<'_>) -> bool {
         // The risk of a restart is accepted for one broker at a time.
         Waiver::MayRestart | Waiver::ProcessSettled => false,
         // Once the missing brokers are back, this waiver would only hide the next broker that restarts.
-        Waiver::BrokerAnswers => view.known_brokers.iter().any(|id| view.broker(*id).is_err()),
+        Waiver::BrokerAnswers(None) => view.known_brokers.iter().any(|id| view.broker(*id).is_err()),
+        Waiver::BrokerAnswers(Some(id)) => view.broker(id).is_err(),
+        Waiver::ControllerAnswers(id) => id.is_some_and(|id| view.controller(id).is_err()),
         _ => true,
     }
 }

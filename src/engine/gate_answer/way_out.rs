@@ -32,7 +32,10 @@ fn is_part_of_the_trouble(guard: &CheckResult, view: &ClusterView<'_>) -> bool {
 
 /// Skips the results that `--accept` covers, and returns a warning for each of them.
 pub(crate) fn waive_accepted(results: &mut [CheckResult], view: &ClusterView<'_>) -> Vec<Warning> {
-    let is_accepted = |it: &&mut CheckResult| it.risk().is_some_and(|risk| view.declared.accepts(risk.waiver));
+    let is_accepted = |it: &&mut CheckResult| {
+        let waiver = it.risk().map(|risk| risk.waiver.of_node(it.finding.subject.id()));
+        waiver.is_some_and(|waiver| view.declared.accepts(waiver))
+    };
     let waive = |result: &mut CheckResult| {
         result.skip();
         let finding = &result.finding;

@@ -1,6 +1,10 @@
 //! The findings that a person can waive with `--accept`.
 
+use std::fmt;
+
 use strum::{EnumIter, IntoEnumIterator, IntoStaticStr};
+
+use crate::kafka::NodeId;
 
 /// Each waiver is named like the id that a report shows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, EnumIter, IntoStaticStr)]
@@ -50,7 +54,10 @@ pub enum Waiver {
     ZookeeperKnowsReplicas,
     NoReassignment,
     ReplicasCaughtUp,
-    BrokerAnswers,
+    /// Without an id, this waiver covers every broker that doesn't respond, also one that has just restarted.
+    BrokerAnswers(Option<NodeId>),
+    /// This waiver only counts with an id.
+    ControllerAnswers(Option<NodeId>),
     ControllersStopped,
     ControllersStoppedOnPurpose,
     ZookeeperIsQuiet,
@@ -64,8 +71,28 @@ impl Waiver {
         self.into()
     }
 
+    /// Limits the waiver to this node, if it can name one.
+    #[must_use]
+    pub fn of_node(self, node: Option<NodeId>) -> Self {
+        match self {
+            Self::BrokerAnswers(_) => Self::BrokerAnswers(node),
+            Self::ControllerAnswers(_) => Self::ControllerAnswers(node),
+            other => other,
+        }
+    }
+
     /// What `--accept-known-defects` waives. It can be left over in a config file, so it never covers more than these.
     pub fn known_defects() -> impl Iterator<Item = Self> {
         Self::iter().filter(|waiver| *waiver <= Self::AddressAdvertised)
+    }
+}
+
+/// The value of `--accept`.
+impl fmt::Display for Waiver {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::BrokerAnswers(Some(node)) | Self::ControllerAnswers(Some(node)) => write!(f, "{}:{node}", self.id()),
+            _ => f.write_str(self.id()),
+        }
     }
 }

@@ -67,7 +67,7 @@ pub(super) fn actions(query: &GateQuery<'_>) -> Vec<Action> {
     for restart in actions.iter_mut().filter(|action| action.stops_nodes) {
         restart
             .cautions
-            .extend(view.declared.accepts(Waiver::BrokerAnswers).then(await_restart));
+            .extend(view.declared.accepts(Waiver::BrokerAnswers(None)).then(await_restart));
         let first = restart.nodes.first().and_then(|node| node.id());
         restart
             .cautions
@@ -78,8 +78,8 @@ pub(super) fn actions(query: &GateQuery<'_>) -> Vec<Action> {
 
 fn await_restart() -> Caution {
     let template = "Check yourself that each restarted broker is back, because --accept \
-        broker-answers keeps the gate from waiting. Once all brokers respond, ask without \
-        broker-answers.";
+        broker-answers keeps the gate from waiting. Name the missing brokers instead, as in \
+        broker-answers:ID.";
     Caution::requirement("await-restart", "broker-answers", template)
 }
 

@@ -27,6 +27,7 @@ use crate::questions::rollback::signals::{
     is_given_up,
 };
 use crate::rules::brokers::members::BROKER_RESPONDS;
+use crate::rules::cluster_id::BROKER_IN_EXPECTED_CLUSTER;
 use crate::rules::conditions::BROKER_ANSWERS;
 use crate::rules::manual_steps::{BROKER_APIS, BROKER_FLAG, CONTROLLER_ZNODE, MIGRATION_ZNODE, STATE, STATUS};
 use crate::rules::migration::flag::REGISTERED_MIGRATION_FLAG;
@@ -165,9 +166,12 @@ pub(super) const BROKER_IS_BACK: Check = Check {
 pub(super) const NO_BROKER_HIDDEN: Check = BROKER_IS_BACK.when(&NOT_DOWN);
 
 const BROKER_IS_GONE: Risk = Risk::of_both(
-    Waiver::BrokerAnswers,
+    Waiver::BrokerAnswers(None),
     "Make sure that each broker that doesn't respond is stopped, and starts only with a file from this gate.",
 );
+
+/// A broker that a person has given up can't report its cluster.
+pub(super) const BROKER_OF_CLUSTER: Check = BROKER_IN_EXPECTED_CLUSTER.when(&DECLARED_AND_NOT_GIVEN_UP);
 
 /// Some steps are for the whole cluster, so waiting alone doesn't bring the turn of a broker.
 pub(super) const BROKER_IS_NEXT: Check = Check {
@@ -403,6 +407,14 @@ static NOT_DOWN: Condition = applies("to brokers that clients might still use", 
 pub(super) static NOT_GIVEN_UP: Condition = applies("to brokers that no person has given up", |view, subject| {
     measured(!is_given_up(view, broker_id(subject)?), None)
 });
+
+static DECLARED_AND_NOT_GIVEN_UP: Condition = applies(
+    "with --expect-cluster-id, to brokers that no person has given up",
+    |view, subject| {
+        let is_declared = view.declared.cluster_id.is_some();
+        measured(is_declared && !is_given_up(view, broker_id(subject)?), None)
+    },
+);
 
 static RESTART_IS_DUE: Condition = applies("to running brokers that the step restarts", |view, subject| {
     let id = broker_id(subject)?;

@@ -14,9 +14,10 @@ use crate::questions::cold_start;
 use crate::questions::rollback::advice::{START_IN_ROLLBACK, actions, other_actions};
 use crate::questions::rollback::checks::{
     ALL_CONTROLLERS_STOPPED, BROKER_CAN_TAKE_OVER, BROKER_IS_BACK, BROKER_IS_NEXT, BROKER_LEFT_KRAFT,
-    BROKER_LEFT_MIGRATION, BROKERS_LEFT_KRAFT_TOGETHER, CANDIDATE_ACCEPTS_BROKER, CANDIDATE_KEEPS_FLAG,
-    CONTROLLERS_WORK, DUE_BROKER_MAY_STOP, JOINS_CONTROLLERS, NO_BROKER_HIDDEN, NO_CONTROLLER_HIDDEN, NOT_GIVEN_UP,
-    ROLLBACK_ALLOWED, STEP_KNOWN, STOPPED_ON_PURPOSE, ZNODES_DELETED, ZOOKEEPER_IS_QUIET,
+    BROKER_LEFT_MIGRATION, BROKER_OF_CLUSTER, BROKERS_LEFT_KRAFT_TOGETHER, CANDIDATE_ACCEPTS_BROKER,
+    CANDIDATE_KEEPS_FLAG, CONTROLLERS_WORK, DUE_BROKER_MAY_STOP, JOINS_CONTROLLERS, NO_BROKER_HIDDEN,
+    NO_CONTROLLER_HIDDEN, NOT_GIVEN_UP, ROLLBACK_ALLOWED, STEP_KNOWN, STOPPED_ON_PURPOSE, ZNODES_DELETED,
+    ZOOKEEPER_IS_QUIET,
 };
 use crate::questions::rollback::comparison::comparison;
 use crate::questions::rollback::losses::{
@@ -29,7 +30,6 @@ use crate::questions::rollback::signals::{
 };
 use crate::rules::brokers::epochs::{CONTROLLER_EPOCH_FITS, CONTROLLER_IS_OBEYED, LEADER_OBEYS};
 use crate::rules::brokers::members::{BROKERS_KNOWN, NO_BROKER_FORGOTTEN, NO_UNEXPECTED_BROKER};
-use crate::rules::cluster_id::BROKER_IN_EXPECTED_CLUSTER;
 use crate::rules::documentation;
 use crate::rules::migration::flag::BROKER_LOST_MIGRATION_FLAG;
 use crate::rules::migration::formatted_disks::{
@@ -151,7 +151,7 @@ static LEAVE_KRAFT: Step = Step {
         ZOOKEEPER_HAS_TOPIC_IDS,
         NOTHING_IS_REASSIGNED,
         NO_UNEXPECTED_BROKER,
-        BROKER_IN_EXPECTED_CLUSTER,
+        BROKER_OF_CLUSTER,
         BROKER_IS_BACK,
         DUE_BROKER_MAY_STOP,
     ],
@@ -185,7 +185,7 @@ static LEAVE_KRAFT_TOGETHER: Step = Step {
         NO_CONTROLLER_HIDDEN,
         NO_BROKER_HIDDEN,
         NO_UNEXPECTED_BROKER,
-        BROKER_IN_EXPECTED_CLUSTER,
+        BROKER_OF_CLUSTER,
     ],
     notices: &[DELETED_COMES_BACK, FORMATTED_DIRECTORIES, BROKER_FORMATTED],
     turn: None,
@@ -230,7 +230,7 @@ static STOP_CONTROLLERS: Step = Step {
         NOTHING_IS_REASSIGNED,
         NO_CONTROLLER_HIDDEN,
         NO_BROKER_HIDDEN,
-        BROKER_IN_EXPECTED_CLUSTER,
+        BROKER_OF_CLUSTER,
     ],
     notices: &[DELETED_COMES_BACK, FORMATTED_DIRECTORIES, BROKER_FORMATTED],
     ..step("take step 2 of 4 of the rollback: stop all controllers")
@@ -247,7 +247,7 @@ static DELETE_ZNODES: Step = Step {
         HAS_TOPICS,
         ZOOKEEPER_HAS_TOPIC_IDS,
         NO_BROKER_HIDDEN,
-        BROKER_IN_EXPECTED_CLUSTER,
+        BROKER_OF_CLUSTER,
     ],
     ..step("take step 3 of 4 of the rollback: delete /controller and /migration")
 };
@@ -264,7 +264,7 @@ static LEAVE_MIGRATION: Step = Step {
         ZOOKEEPER_HAS_TOPIC_IDS,
         NO_UNEXPECTED_BROKER,
         BROKERS_KNOWN,
-        BROKER_IN_EXPECTED_CLUSTER,
+        BROKER_OF_CLUSTER,
         BROKER_IS_BACK,
         DUE_BROKER_MAY_STOP,
         NEW_DISK_CHECKED,
@@ -290,7 +290,7 @@ static FINISH: Step = Step {
         LEADER_OBEYS,
         NO_UNEXPECTED_BROKER,
         BROKERS_KNOWN,
-        BROKER_IN_EXPECTED_CLUSTER,
+        BROKER_OF_CLUSTER,
         BROKER_IS_BACK,
         DUE_BROKER_MAY_STOP,
     ],

@@ -209,7 +209,7 @@ pub const BROKER_RUNS: Signal<bool> = signal("running broker", |view, subject| {
 });
 
 pub(super) fn is_given_up(view: &ClusterView<'_>, id: NodeId) -> bool {
-    view.declared.accepts(Waiver::BrokerAnswers) && view.broker(id).is_err()
+    view.declared.gives_up(id) && view.broker(id).is_err()
 }
 
 /// Whether a person has accepted the harm of the one restart that the question names.

@@ -197,7 +197,7 @@ pub(super) fn question_words(question: &Question) -> Vec<String> {
         words.extend(["--server-properties", "FILE"].map(String::from));
     }
     if !question.accepted.is_empty() {
-        let ids: Vec<&str> = question.accepted.iter().map(|waiver| waiver.id()).collect();
+        let ids: Vec<String> = question.accepted.iter().map(ToString::to_string).collect();
         words.push(format!("--accept={}", ids.join(",")));
     }
     words.extend(question.at_once.map(|at_once| format!("--at-once={at_once}")));

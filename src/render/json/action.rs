@@ -78,7 +78,7 @@ fn question<'a>(question: &'a Question, tools: Tools<'a>) -> impl Serialize {
         to: question.release.map(|release| release.to_string()),
         at_once: question.at_once,
         controllers_stopped: question.controllers_stopped,
-        accept: question.accepted.iter().map(|waiver| waiver.id()).collect::<Vec<_>>(),
+        accept: question.accepted.iter().map(ToString::to_string).collect::<Vec<_>>(),
         ignore_topic: &tools.connection.ignored_topics,
         connection: flags.collect::<Vec<_>>(),
         command: tools.ask(question),

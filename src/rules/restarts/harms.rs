@@ -27,7 +27,7 @@ use crate::facts::values::{BrokerMode, ClusterMatch, Control, MinIsrs, ZkMigrati
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::ZOOKEEPER_REFUSES;
 use crate::facts::{Signal, SignalResult, generation, is_hidden, measured, signal, unavailable, unknown};
-use crate::probe::snapshot::{ErrorKind, Generation, NodeId, Partition, Waiver};
+use crate::probe::snapshot::{ErrorKind, Generation, NodeId, Partition};
 use crate::rules::brokers::old_metadata::has_old_metadata;
 use crate::rules::content::unstorable;
 use crate::rules::migration::flag::REGISTERED_MIGRATION_FLAG;
@@ -111,7 +111,7 @@ fn must_wait_for(view: &ClusterView<'_>, id: NodeId, other: NodeId) -> SignalRes
         Ok(_) => measured(false, None),
         Err(failure) if failure.error.kind.is_access_denied() => Err(failure),
         // The operator has accepted that a broker doesn't respond.
-        Err(_) if view.declared.accepts(Waiver::BrokerAnswers) => measured(false, None),
+        Err(_) if view.declared.gives_up(other) => measured(false, None),
         // A broker without replicas has been emptied for its removal.
         Err(_) if HAS_REPLICAS.truth(view, Subject::Broker(other)).is_ruled_out() => measured(false, None),
         Err(_) if view.life(Subject::Broker(other)) == Life::Hangs => {
