@@ -16,6 +16,7 @@ pub(crate) mod way_out;
 
 use crate::engine::addendum::Addendum;
 use crate::engine::advice::acceptance::accept_risks;
+use crate::engine::advice::actions::merge_remedies;
 use crate::engine::advice::gate::actions_while_closed;
 use crate::engine::advice::rounds::{Rounds, restarting};
 use crate::engine::check_result::evaluate_subject;
@@ -23,7 +24,7 @@ use crate::engine::conclusion::{Case, ColdStart, Inquiry, Judgement, Permit, con
 use crate::engine::coverage::Coverage;
 use crate::engine::gate::{Arguments, GateQuery, Refusal};
 use crate::engine::gate_answer::evaluation::GateEvaluation;
-use crate::engine::gate_answer::server_file::{not_tried_without_file, reach_with_file, settle_doubts, tried_file};
+use crate::engine::gate_answer::server_file::{is_of_file, not_tried_without_file, reach_with_file, tried_file};
 use crate::engine::gate_answer::summary::{summarize_closed, summarize_done, summarize_open};
 use crate::engine::nodes::nodes;
 use crate::engine::summary::progress;
@@ -34,7 +35,8 @@ use crate::kafka::error::Error;
 use crate::probe::snapshot::{Endpoint, Snapshot};
 use crate::report::action::Action;
 use crate::report::summary::Summary;
-use crate::report::{InterruptedTopics, NodeStatus, Progress, Reach, Report, Verdict};
+use crate::report::{FindingStatus, InterruptedTopics, NodeStatus, Progress, Reach, Report, Verdict};
+use crate::rules::purposes;
 use crate::rules::restarts::interruptions::{Interruptions, STOP_NOTICES};
 use crate::rules::restarts::permission::RESTART_IN_ROUNDS;
 use crate::rules::server_file::NextFile;
@@ -134,6 +136,16 @@ fn without_restarting_brokers(query: &GateQuery<'_>, evaluation: &GateEvaluation
     let endpoints: Vec<&Endpoint> = addresses.map(|node| &node.endpoint).collect();
     let rest = query.snapshot.without_brokers(&ids, &endpoints);
     Some((ids.into_iter().map(Subject::Broker).collect(), rest))
+}
+
+/// An unknown result has no action otherwise, but the remedies of a file and of a silent node also settle their doubts.
+fn settle_doubts(case: &Case<'_>) -> Vec<Action> {
+    let unknown = case
+        .results
+        .iter()
+        .filter(|it| it.finding.status == FindingStatus::Unknown);
+    let doubts = unknown.filter(|it| is_of_file(it) || purposes::is_of_stand_in(it.check));
+    merge_remedies(doubts, case.view())
 }
 
 impl Schedule {
@@ -270,7 +282,7 @@ impl Inquiry for GateInquiry<'_> {
             None => actions_while_closed(self.query, refusal, |_| true),
         };
         if self.verdict == Verdict::Unknown {
-            actions.extend(settle_doubts(case.view(), &case.results));
+            actions.extend(settle_doubts(case));
         }
         if self.verdict != Verdict::Done && case.view().any_response() {
             actions.extend(accept_risks(case.question.clone(), &case.results, case.view()));

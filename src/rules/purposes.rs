@@ -23,6 +23,9 @@ use crate::rules::restarts::interruptions::{INTERRUPTIONS_CHECKED, NO_SHARED_PAR
 use crate::rules::restarts::majority::MAJORITY_REMAINS;
 use crate::rules::restarts::next_start::NAME_SURVIVES_RESTART;
 use crate::rules::restarts::permission::MAY_RESTART;
+use crate::rules::restarts::silent_nodes::{
+    OTHER_VOTER_RESPONDS, SUCCESSOR_RESPONDS, silent_successors, silent_voters,
+};
 use crate::rules::restarts::stopping;
 use crate::rules::restarts::transition::PROCESS_SETTLED;
 use crate::rules::restarts::turn::STEP_RESTARTS;
@@ -112,8 +115,8 @@ pub(crate) fn of_step_without_restart() -> &'static Check {
     &STEP_RESTARTS
 }
 
-/// Whether the step stops a node. Its gate then also gets the checks of [`of_interruptions`], [`of_controller_lists`]
-/// and [`OF_NEW_CONNECTIONS`].
+/// Whether the step stops a node. Its gate then also gets the checks of [`of_interruptions`], [`of_controller_lists`],
+/// [`of_silent_stand_ins`] and [`OF_NEW_CONNECTIONS`].
 pub(crate) fn stops_node(step: &Step) -> bool {
     step.turn.is_some() || step.checks.iter().any(|check| check.id == MAY_RESTART.id)
 }
@@ -151,6 +154,18 @@ pub(crate) fn of_controller_lists(view: &ClusterView<'_>) -> Vec<(&'static Check
         }
     }
     checks
+}
+
+/// The nodes that don't respond, and that the stop relies on. Each fails its check, unless a person names it.
+pub(crate) fn of_silent_stand_ins(view: &ClusterView<'_>) -> Vec<(&'static Check, Subject)> {
+    let brokers = silent_successors(view).into_iter().map(|it| (&SUCCESSOR_RESPONDS, it));
+    let voters = silent_voters(view).into_iter().map(|it| (&OTHER_VOTER_RESPONDS, it));
+    brokers.chain(voters).collect()
+}
+
+/// Whether the check is one of [`of_silent_stand_ins`]. Its remedy also applies if the result is unknown.
+pub(crate) fn is_of_stand_in(check: &Check) -> bool {
+    std::ptr::eq(check, &raw const SUCCESSOR_RESPONDS) || std::ptr::eq(check, &raw const OTHER_VOTER_RESPONDS)
 }
 
 /// A known failure of these checks forbids the restart of that node, except in a way out.

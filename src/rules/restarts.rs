@@ -9,6 +9,7 @@ pub mod next_start;
 pub mod outages;
 pub mod permission;
 pub mod process;
+pub(crate) mod silent_nodes;
 pub mod start_obstacles;
 pub mod transition;
 pub mod turn;

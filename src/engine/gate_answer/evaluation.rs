@@ -73,10 +73,14 @@ impl GateEvaluation {
         evaluation
     }
 
-    /// Adds what forbids the stop of the node: interrupted topics, and connections that would fail afterward.
+    /// Adds what forbids the stop of the node: interrupted topics, silent nodes that would have to stand in, and
+    /// connections that would fail afterward.
     fn add_stop_failures(&mut self, node: Subject, view: &ClusterView<'_>) {
         self.results.extend(check_interruptions(node, view));
-        let mut failures = check_connections(node, view);
+        let stand_ins = purposes::of_silent_stand_ins(view).into_iter();
+        let mut failures: Vec<CheckResult> = stand_ins.map(|(check, it)| evaluate_subject(check, view, it)).collect();
+        self.accepted.extend(waive_accepted(&mut failures, view));
+        failures.extend(check_connections(node, view));
         // The health checks can have reported the same failure.
         failures.retain(|failure| !self.is_closed_by(failure.check));
         self.results.extend(failures);

@@ -1,6 +1,5 @@
 //! What a gate does with `--server-properties`, and what it says about the parts that it didn't try.
 
-use crate::engine::advice::actions::merge_remedies;
 use crate::engine::check_result::{CheckResult, evaluate_subject};
 use crate::engine::gate::GateQuery;
 use crate::engine::gate_answer::way_out::waive_accepted;
@@ -8,7 +7,6 @@ use crate::facts::view::ClusterView;
 use crate::kafka::server_properties::edit::Edit;
 use crate::kafka::server_properties::settings::{LISTENERS, LOG_DIRS, Mode};
 use crate::probe::certificates::{address, inter_broker_listener};
-use crate::report::action::Action;
 use crate::report::{FindingStatus, Reach, TriedFile};
 use crate::rules::server_file::checks::{GROUPS, RULES_OF_LINES};
 use crate::rules::server_file::delivery::{self, Readiness};
@@ -73,16 +71,6 @@ pub(super) fn is_of_file(result: &CheckResult) -> bool {
         .flatten()
         .chain(delivery::CHECKS)
         .any(|check| check.id == result.check.id)
-}
-
-/// An unknown result has no action otherwise, but the remedy of a file also settles its doubts.
-pub(super) fn settle_doubts(view: &ClusterView<'_>, results: &[CheckResult]) -> Vec<Action> {
-    merge_remedies(
-        results
-            .iter()
-            .filter(|it| it.finding.status == FindingStatus::Unknown && is_of_file(it)),
-        view,
-    )
 }
 
 /// What `-o properties` changes in the file of the question.

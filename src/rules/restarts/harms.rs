@@ -8,7 +8,7 @@
 //! - The node may stop only if every rule has ruled out its harm.
 //!
 //! The rules judge the cluster as if the node had already stopped. The restart of a node that has failed often takes
-//! nothing away, so two failed nodes don't wait for each other.
+//! nothing away, so two failed nodes don't wait for each other. A gate also requires `silent_nodes.rs`.
 
 use crate::facts::brokers::BROKER_ON_ZOOKEEPER;
 use crate::facts::cluster::CLUSTER_MATCH;
@@ -32,7 +32,6 @@ use crate::rules::brokers::old_metadata::has_old_metadata;
 use crate::rules::content::unstorable;
 use crate::rules::migration::flag::REGISTERED_MIGRATION_FLAG;
 use crate::rules::quorum::elections::LEADER_UNCHANGED;
-use crate::rules::quorum::lag::VOTER_FETCHES;
 use crate::rules::quorum::metadata_log::{LOST_RECORDS, METADATA_EXISTS, TOPICS_ONLY_ON_BROKERS};
 use crate::rules::quorum::voters::KNOWS_VOTERS;
 use crate::rules::replicas::placement::{HAS_REPLICAS, on_removed_brokers};
@@ -88,18 +87,21 @@ fn harmful_if(fact: SignalResult<bool>, reason: &str) -> SignalResult<bool> {
     }
 }
 
-/// Brokers that hang don't wait for each other. The controllers remove a fenced broker from all in-sync replicas, so
-/// its restart can only help.
+/// The controllers remove a fenced broker from all in-sync replicas, so its restart can only help. Brokers that hang
+/// can't wait for each other, so `silent_nodes.rs` leaves that case to a person.
 fn other_broker_is_down(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
     if is_fenced(view, id).is_proven() {
         return measured(false, None);
     }
-    let hangs = |id: NodeId| view.life(Subject::Broker(id)) == Life::Hangs;
     let others = unsettled_brokers(view)
         .iter()
         .copied()
-        .filter(|other| *other != id && !(hangs(id) && hangs(*other)));
+        .filter(|other| *other != id && !do_both_hang(view, id, *other));
     any(others.map(|other| must_wait_for(view, id, other)))
+}
+
+pub(super) fn do_both_hang(view: &ClusterView<'_>, one: NodeId, other: NodeId) -> bool {
+    [one, other].map(|id| view.life(Subject::Broker(id))) == [Life::Hangs; 2]
 }
 
 /// Whether the broker `id` must keep running because of the state of the broker `other`.
@@ -269,16 +271,8 @@ fn voters_are_missing(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> 
         .known_controllers
         .iter()
         .copied()
-        .filter(|other| *other != id && (view.controller(*other).is_ok() || stands_in_for(view, *other, id)));
+        .filter(|other| *other != id && view.controller(*other).is_ok());
     any(others.map(|other| has_lost_voters(view, other)))
-}
-
-/// A voter that hangs, but still fetches, has to stand in for one that stops. A closed port doesn't show a fault.
-fn stands_in_for(view: &ClusterView<'_>, voter: NodeId, stopping: NodeId) -> bool {
-    let voter = Subject::Controller(voter);
-    view.life(voter) == Life::Hangs
-        && VOTER_FETCHES.truth(view, voter).is_proven()
-        && !view.life(Subject::Controller(stopping)).seems_failed()
 }
 
 fn has_lost_voters(view: &ClusterView<'_>, other: NodeId) -> SignalResult<bool> {

@@ -328,8 +328,8 @@ async fn no_majority_counts_on_a_controller_that_is_assumed_to_be_stopped() {
     let behind_firewall =
         (restart.ask)(&situation("broker-1-on-kraft", &[], Some(Hidden::Node(3003, Failure::Refused))).await);
     assert_eq!(
-        (behind_firewall.verdict, behind_firewall.assumptions[0].id),
-        (Verdict::Complete, "assumed-working")
+        (behind_firewall.verdict, behind_firewall.assumptions.len()),
+        (Verdict::Unknown, 0)
     );
 }
 

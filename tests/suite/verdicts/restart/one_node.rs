@@ -5,7 +5,7 @@ use std::sync::Arc;
 use kraft_check::facts::subject::Subject;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
-use kraft_check::probe::snapshot::{Error, ErrorKind, Expected, NodeId, Response, Snapshot};
+use kraft_check::probe::snapshot::{Error, ErrorKind, Expected, NodeId, Response, Snapshot, Waiver};
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
@@ -294,7 +294,7 @@ fn a_lost_flag_comes_before_other_accidents() {
     }
 }
 
-/// Controllers that have failed don't wait for each other, and a port that is closed to this host is no failure.
+/// Controllers that have failed don't wait for each other.
 #[test]
 fn a_controller_that_nobody_needs_may_stop() {
     let open = |snapshot: &Snapshot| -> Vec<NodeId> {
@@ -302,7 +302,11 @@ fn a_controller_that_nobody_needs_may_stop() {
         CONTROLLERS.into_iter().filter(is_open).collect()
     };
     let add = |cluster: &mut Cluster, node, fault| cluster.faults.add(NodeFault { node, fault });
-    assert_eq!(open(&behind_firewall(3001)), CONTROLLERS);
+    // A port that is closed to this host is no failure, but hides whether that controller can vote.
+    let mut unreached = behind_firewall(3001);
+    assert_eq!(open(&unreached), [3001]);
+    unreached.expected.accepted = [Waiver::ControllerAnswers(Some(3001))].into();
+    assert_eq!(open(&unreached), CONTROLLERS);
     // This controller has just stopped, so the other two are needed.
     assert_eq!(open(&after(|cluster| add(cluster, 3001, Fault::Refuse))), [3001]);
     assert_eq!(open(&after(|cluster| add(cluster, 3002, Fault::NoLeader))), CONTROLLERS);

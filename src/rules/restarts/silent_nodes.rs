@@ -1,0 +1,77 @@
+//! The silent nodes that a stop would rely on, although the cluster doesn't confirm their state.
+//!
+//! A node that doesn't respond to this host can hang, or be slow, or work behind a broken proxy. Its restart is only
+//! known to take nothing away once the cluster has dropped it. Until then, a person must name each other silent node in
+//! `--accept`. So two nodes that hang don't wait for each other forever, and a timeout never opens a gate.
+
+use crate::facts::standing::{is_fenced, is_useless, unsettled_brokers};
+use crate::facts::subject::Subject;
+use crate::facts::view::ClusterView;
+use crate::framework::check::Check;
+use crate::framework::remedy::Remedy;
+use crate::framework::risk::Risk;
+use crate::probe::snapshot::{NodeId, Waiver};
+use crate::rules::brokers::members::BROKER_RESPONDS;
+use crate::rules::quorum::voters::CONTROLLER_ANSWERS;
+use crate::rules::replicas::placement::HAS_REPLICAS;
+use crate::rules::restarts::harms::do_both_hang;
+use crate::rules::restarts::permission::MAY_RESTART;
+
+pub(crate) static SUCCESSOR_RESPONDS: Check = Check {
+    unknown: "can't tell whether {node} can take over",
+    remedy: REACH_STAND_IN,
+    ..BROKER_RESPONDS
+}
+.acceptable(Risk::of_both(
+    Waiver::BrokerAnswers(None),
+    "Make sure that the broker that you restart hangs, and isn't only slow. Otherwise it hands its \
+     partitions to a broker that doesn't respond.",
+));
+
+pub(crate) static OTHER_VOTER_RESPONDS: Check = Check {
+    unknown: "can't tell whether {node} can take part in an election",
+    remedy: REACH_STAND_IN,
+    ..CONTROLLER_ANSWERS
+}
+.acceptable(Risk::of_both(
+    Waiver::ControllerAnswers(None),
+    "Make sure that each controller in --accept runs, and has controller.quorum.voters. Otherwise the \
+     quorum can stay without a leader.",
+));
+
+const REACH_STAND_IN: Remedy = MAY_RESTART
+    .remedy
+    .worded("Wait with the restart until this host gets a response from {nodes}. {question} shows what is wrong.");
+
+/// The brokers that hang, and would take over from a stopping broker that the cluster still counts on.
+pub(crate) fn silent_successors(view: &ClusterView<'_>) -> Vec<Subject> {
+    let mut in_service = view.proposal.stop.ids();
+    in_service.retain(|id| !is_useless(view, *id).is_proven() && !is_fenced(view, *id).is_proven());
+    let takes_over = |other: &NodeId| {
+        let has_predecessor = in_service
+            .iter()
+            .any(|id| id != other && do_both_hang(view, *id, *other));
+        has_predecessor && HAS_REPLICAS.truth(view, Subject::Broker(*other)).may_be()
+    };
+    let successors = unsettled_brokers(view).iter().copied().filter(takes_over);
+    successors.map(Subject::Broker).collect()
+}
+
+/// The voters that this host can't query, and that must stand in for a stopping voter. A controller of a static quorum
+/// can fetch the log without its list of voters, but then can't vote. Only its own response shows that list.
+pub(crate) fn silent_voters(view: &ClusterView<'_>) -> Vec<Subject> {
+    if !view.live_leader().is_ok_and(|leader| !leader.quorum_info.is_dynamic()) {
+        return Vec::new();
+    }
+    let mut in_service: Vec<NodeId> = view.voters.iter().copied().collect();
+    in_service.retain(|id| {
+        let voter = Subject::Controller(*id);
+        view.standing(voter).is_member.may_be() && !view.life(voter).seems_offline()
+    });
+    let stands_in = |other: &NodeId| {
+        let mut stopping = in_service.iter().filter(|id| view.proposal.stop.includes(**id));
+        view.controller(*other).is_err() && stopping.any(|id| id != other)
+    };
+    let voters = in_service.iter().copied().filter(stands_in);
+    voters.map(Subject::Controller).collect()
+}
