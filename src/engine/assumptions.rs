@@ -3,9 +3,14 @@
 //! Every answer states which nodes it assumes to be stopped, and which controllers it assumes not to run yet.
 //!
 //! Only a yes to a gate or a stage can rely on more, because `status` and `health` report what they can't read. Such a
-//! yes also states which of the other nodes it assumes to hang or to work, and that it assumes an unread metadata log
-//! to be harmless. A way out also states that it assumes an unread ZooKeeper to work.
+//! yes states an assumption only where a rule has used it:
+//!
+//! - A node hangs: if the gate lets this very node stop.
+//! - An unread node works, and an unread metadata log is harmless: if a check was skipped for lack of that response,
+//!   or if the gate opens a step, because each step counts on the other nodes.
+//! - An unread ZooKeeper works: in a way out.
 
+use crate::engine::check_result::CheckResult;
 use crate::engine::premises::{HANGING, LOG_HARMLESS, Premise, STOPPED, WORKING, ZOOKEEPER_WORKING};
 use crate::facts::direction::needs_no_controllers;
 use crate::facts::is_hidden;
@@ -19,13 +24,14 @@ use crate::facts::zookeeper::{without_address, znodes};
 use crate::framework::question::{Operand, Question, QuestionKind};
 use crate::probe::snapshot::{ErrorKind, Waiver};
 use crate::report::text::sentence;
-use crate::report::{Assumption, Verdict};
+use crate::report::{Assumption, FindingStatus, Verdict};
 
 /// A yes only reports some of its `outages`. `is_reported` returns whether the answer reports the outage of a node.
 pub(crate) fn assumptions(
     question: &Question,
     is_way_out: bool,
     verdict: Verdict,
+    results: &[CheckResult],
     outages: &[Outage],
     is_reported: &dyn Fn(Subject) -> bool,
     view: &ClusterView<'_>,
@@ -53,17 +59,27 @@ pub(crate) fn assumptions(
         return found;
     }
 
-    let hanging = others.iter().copied().filter(|node| view.life(*node) == Life::Hangs);
-    found.extend(about_nodes(&HANGING, NOT_RESPONDING, hanging.collect()));
-    let unread = others.iter().copied().filter(|node| is_unread(*node, view));
-    found.extend(about_nodes(&WORKING, NOT_READ, unread.collect()));
-    if !has_no_controllers {
+    let opens_step = verdict == Verdict::Complete && matches!(question.kind, QuestionKind::Gate(_));
+    let skipped = || results.iter().filter(|result| lacks_response(result));
+    let stops = |node: &Subject| opens_step && node.id().is_some_and(|id| view.proposal.stop.includes(id));
+    let (hanging, mut unread): (Vec<_>, Vec<_>) = others
+        .into_iter()
+        .partition(|node| stops(node) && view.life(*node) == Life::Hangs);
+    found.extend(about_nodes(&HANGING, NOT_RESPONDING, hanging));
+    unread.retain(|node| is_unread(*node, view) && (opens_step || skipped().any(|it| it.finding.subject == *node)));
+    found.extend(about_nodes(&WORKING, NOT_READ, unread));
+    if !has_no_controllers && (opens_step || skipped().next().is_some()) {
         found.extend(unread_log(view));
     }
     if is_way_out {
         found.extend(unread_zookeeper(view));
     }
     found
+}
+
+/// Whether the check might have failed with a response that is missing.
+fn lacks_response(result: &CheckResult) -> bool {
+    result.finding.status == FindingStatus::Skipped && (result.finding.names_doubt || result.check.is_guard())
 }
 
 fn as_routine(assumption: Assumption) -> Assumption {
@@ -173,7 +189,8 @@ fn is_host_silent(node: Subject, outages: &[Outage]) -> bool {
 
 fn is_unread(subject: Subject, view: &ClusterView<'_>) -> bool {
     let Ok(node) = view.node(subject) else {
-        return view.life(subject).is_out_of_reach();
+        let life = view.life(subject);
+        return life.is_out_of_reach() || life == Life::Hangs && view.standing(subject).is_member.may_be();
     };
     let errors = [
         node.metadata.result.as_ref().err(),

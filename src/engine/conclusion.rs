@@ -323,6 +323,7 @@ fn report(case: Case<'_>, inquiry: &impl Inquiry, conclusion: Conclusion, addend
             &case.question,
             inquiry.is_way_out(),
             verdict,
+            &case.results,
             &case.outages,
             &|node| reports_outage(node, &problems, &actions),
             view,

@@ -241,23 +241,88 @@ fn finished_rollback_has_the_file_for_a_broker_that_has_missed_it() {
 
 /// Otherwise, each of them would wait for the other. The leader must still report a majority without the one that stops.
 #[test]
-fn one_of_two_hanging_controllers_may_stop_while_the_other_keeps_up() {
+fn one_of_two_hanging_controllers_stops_once_a_person_names_the_other() {
     for gate in ["restart", "replace-controller"] {
-        let ask_with = |faults: &str| {
+        let ask_with = |faults: &str, flags: &str| {
             let cluster = "--hold broker-2-on-kraft --brokers 3 --fault 3001=silent";
-            run(&format!("rehearse {cluster} {faults} gate {gate} 3003 --json")).json()
+            run(&format!("rehearse {cluster} {faults} gate {gate} 3003 {flags} --json")).json()
         };
-        let open = ask_with("--fault 3003=silent");
-        assert_eq!(open["exit_code"], 0, "{open:#}");
-        assert_eq!(open["assumptions"][0]["id"], "assumed-hanging");
-        assert_eq!(
-            open["assumptions"][0]["nodes"],
-            json!(["controller/3001", "controller/3003"])
-        );
+        let both = "--fault 3003=silent";
+        let closed = ask_with(both, "");
+        assert_eq!(closed["exit_code"], 3, "{closed:#}");
+        assert_eq!(offered_waivers(&closed), json!(["controller-answers:3001"]));
+        assert_eq!(ask_with(both, "--accept controller-answers:3002")["exit_code"], 3);
 
-        let without_majority = ask_with("--fault 3003=silent --fault 3001=lagging");
+        let accept = "--accept controller-answers:3001";
+        let open = ask_with(both, accept);
+        assert_eq!(open["exit_code"], 0, "{open:#}");
+        assert_eq!(
+            assumptions(&open),
+            json!([
+                ["assumed-hanging", ["controller/3003"]],
+                ["assumed-working", ["controller/3001"]]
+            ])
+        );
+        let without_majority = ask_with("--fault 3003=silent --fault 3001=lagging", accept);
         assert_eq!(without_majority["exit_code"], 1, "{without_majority:#}");
-        let without_need = ask_with("");
-        assert_eq!(without_need["exit_code"], 3, "{without_need:#}");
+    }
+}
+
+fn offered_waivers(answer: &Value) -> Value {
+    let mut actions = answer["next_actions"].as_array().into_iter().flatten();
+    let accept = actions.find(|action| action["id"] == "accept-risk");
+    accept.expect("an acceptance")["refers_to"]["accept"].clone()
+}
+
+fn assumptions(answer: &Value) -> Value {
+    let all = answer["assumptions"].as_array().into_iter().flatten();
+    all.map(|it| json!([it["id"], it["nodes"]])).collect()
+}
+
+#[test]
+fn slow_broker_doesnt_stop_while_another_one_hangs() {
+    let held = HeldRehearsal::at("finalized", "--brokers 3 --fault 3=silent --fault 2=slow");
+    let closed = held.ask("gate restart 2");
+    assert_eq!(closed["exit_code"], 3, "{closed:#}");
+    assert_eq!(offered_waivers(&closed), json!(["broker-answers:3"]));
+    for (waiver, code) in [("broker-answers:2", 3), ("broker-answers:3", 0), ("broker-answers", 0)] {
+        let answer = held.ask(&format!("gate restart 2 --accept {waiver}"));
+        assert_eq!(answer["exit_code"], code, "{waiver}: {answer:#}");
+    }
+}
+
+#[test]
+fn acceptance_of_a_dead_broker_doesnt_cover_the_one_that_has_just_restarted() {
+    let cluster = "--brokers 6 --fault 6=down";
+    let held = HeldRehearsal::at("again-all-on-kraft", cluster);
+    assert_eq!(offered_waivers(&held.ask("gate rollback")), json!(["broker-answers:6"]));
+    let lines = held
+        .host
+        .run(&[], "gate rollback --accept broker-answers:6 -o lines")
+        .stdout;
+    let flags: Vec<&str> = lines.lines().filter_map(|line| line.strip_prefix("flag ")).collect();
+    assert!(flags.contains(&"--accept=broker-answers:6"), "{lines}");
+    assert!(flags.iter().any(|it| it.starts_with("--expect-cluster-id")), "{lines}");
+    let of_node = held.ask(&format!("gate rollback 1 {}", flags.join(" ")));
+    assert_eq!(of_node["exit_code"], 0, "{}", of_node["summary"]);
+
+    let restarting = HeldRehearsal::at("again-all-on-kraft", &format!("{cluster} --fault 1=down"));
+    let answer = restarting.ask("gate rollback --accept broker-answers:6");
+    assert_eq!(answer["problems"][0]["nodes"], json!(["broker/1"]), "{answer:#}");
+    assert_ne!(
+        restarting.ask("gate rollback 2 --accept broker-answers:6")["exit_code"],
+        0
+    );
+}
+
+#[test]
+fn waiver_with_a_wrong_node_is_refused() {
+    for (waiver, message) in [
+        ("controller-answers", "needs the id of one node"),
+        ("broker-answers:x", "needs the id of one node"),
+        ("may-restart:2", "isn't about a node"),
+    ] {
+        let refused = run(&format!("gate restart 1 -b 127.0.0.1:1 --accept {waiver}"));
+        assert!(refused.code == 64 && refused.stderr.contains(message), "{refused:?}");
     }
 }
