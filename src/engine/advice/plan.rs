@@ -203,7 +203,7 @@ fn must_restart_anyway(node: Subject, results: &[CheckResult]) -> bool {
 fn avert_dangers(results: &[CheckResult], outages: &[Outage], view: &ClusterView<'_>) -> Urgent {
     let (restarts, last) = split_restarts(merge_remedies(dangers(results), view));
     let needs_restart = !restarts.is_empty();
-    let first = harmless_restarts(restarts, view);
+    let first = harmless_restarts(restarts.clone(), view);
     if !needs_restart || !first.is_empty() {
         return Urgent {
             first,
@@ -213,8 +213,16 @@ fn avert_dangers(results: &[CheckResult], outages: &[Outage], view: &ClusterView
     }
     // The remedy is a restart, but no node may stop now. So the cluster must be repaired first.
     let mut repairs = start_nodes(outages, view);
-    if repairs.is_empty() {
+    let mut nodes = restarts.iter().flat_map(|restart| &restart.nodes);
+    if repairs.is_empty() && nodes.any(|node| MAY_STOP.truth(view, *node).is_ruled_out()) {
         repairs = cure_failures(results, view);
+    } else if repairs.is_empty() {
+        // No harm is known, so no other repair is known to help.
+        repairs = restarts
+            .into_iter()
+            .filter(|it| !it.nodes.is_empty())
+            .map(postpone)
+            .collect();
     }
     if let Some(repair) = repairs.last_mut()
         && dangers(results).any(|danger| danger.check.is_guard())
