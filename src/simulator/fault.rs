@@ -78,6 +78,10 @@ pub enum Fault {
     NoStaticList,
     /// The file has no `advertised.listeners`, and no node can resolve the own name of the host.
     OtherAddress,
+    /// The broker's replicas of the first topic have another id than that topic.
+    OtherTopicId,
+    /// The znode of the first topic has no id.
+    TopicIdLost,
     /// The node stops only in the held phase, because a broker that is down earlier prevents the migration.
     Down,
 }
@@ -97,7 +101,7 @@ const DRIP: Duration = Duration::from_millis(10);
 
 impl Fault {
     /// Each fault with the nodes that can have it, and what such a node does.
-    pub const ALL: [(Self, FaultTarget, &'static str); 51] = [
+    pub const ALL: [(Self, FaultTarget, &'static str); 53] = [
         (
             Self::Refuse,
             Any,
@@ -267,6 +271,16 @@ impl Fault {
             Self::OtherAddress,
             Controllers,
             "advertises an address that isn't in controller.quorum.voters",
+        ),
+        (
+            Self::OtherTopicId,
+            Brokers,
+            "has replicas with another id than their topic, while it uses ZooKeeper",
+        ),
+        (
+            Self::TopicIdLost,
+            Brokers,
+            "has a topic whose id an old tool has dropped from ZooKeeper",
         ),
         (
             Self::Down,

@@ -21,6 +21,7 @@ use crate::kafka::protocol::SnapshotId;
 use crate::kafka::protocol::fetch::METADATA_TOPIC_ID;
 use crate::probe::snapshot::{NodeId, Role};
 use crate::simulator::cluster::Cluster;
+use crate::simulator::content::topic_id;
 use crate::simulator::fault::Fault;
 use crate::simulator::quorum::Controller;
 use crate::simulator::types::NO_NODE;
@@ -78,16 +79,21 @@ pub(crate) fn fetch(cluster: &Cluster, id: NodeId, role: Role, request: &FetchRe
         return FetchResponse::default().with_responses(vec![topic]);
     }
     if role == Role::ZookeeperBroker {
-        return FetchResponse::default().with_responses(request.topics.iter().map(refuse_epochs).collect());
+        let topics = request.topics.iter().map(|topic| refuse_epochs(cluster, id, topic));
+        return FetchResponse::default().with_responses(topics.collect());
     }
     FetchResponse::default().with_error_code(protocol::INVALID_REQUEST)
 }
 
-/// The response to the request of `protocol::replica_ids`. Each simulated replica has the id of its topic.
-fn refuse_epochs(topic: &FetchTopic) -> FetchableTopicResponse {
-    let refusal = PartitionData::default()
-        .with_error_code(protocol::UNKNOWN_LEADER_EPOCH)
-        .with_high_watermark(-1);
+/// The response to the request of `protocol::replica_ids`. A broker compares the id before the epoch.
+fn refuse_epochs(cluster: &Cluster, id: NodeId, topic: &FetchTopic) -> FetchableTopicResponse {
+    let has_other_id = cluster.faults.has(id, Fault::OtherTopicId) && *topic.topic_id.as_bytes() == topic_id(0);
+    let code = if has_other_id {
+        protocol::INCONSISTENT_TOPIC_ID
+    } else {
+        protocol::UNKNOWN_LEADER_EPOCH
+    };
+    let refusal = PartitionData::default().with_error_code(code).with_high_watermark(-1);
     let partitions = topic
         .partitions
         .iter()

@@ -51,14 +51,22 @@ pub(crate) async fn serve<S: ByteStream>(
     }
 }
 
+/// The znode of the first topic, as CMAK writes it. `None` for any other path, and without that fault.
+fn topic_without_id(cluster: &Cluster, path: &str) -> Option<String> {
+    cluster.faults.any(Fault::TopicIdLost)?;
+    if path.strip_prefix("/brokers/topics/")? != cluster.topics.first()?.name {
+        return None;
+    }
+    let data: serde_json::Value = serde_json::from_str(cluster.znodes.get(path)?).ok()?;
+    Some(serde_json::json!({ "version": 1, "partitions": data.get("partitions")? }).to_string())
+}
+
 pub(crate) fn reply(cluster: &Cluster, operation: i32, path: &str) -> Result<BytesMut, i32> {
     let mut body = BytesMut::new();
     match operation {
         GET_DATA => {
-            let data = cluster
-                .znodes
-                .get(path)
-                .cloned()
+            let data = topic_without_id(cluster, path)
+                .or_else(|| cluster.znodes.get(path).cloned())
                 .or_else(|| znode(cluster, path))
                 .ok_or(NO_NODE)?;
             put_text(&mut body, &data);

@@ -525,7 +525,7 @@ const FAULTS: [(&str, &str, &str, &str); 31] = [
 ];
 
 /// Faults that no stage checks for.
-const DEEPER: [&str; 21] = [
+const DEEPER: [&str; 23] = [
     "2=fenced",
     "4=reassigning",
     "4=under-replicated",
@@ -544,6 +544,8 @@ const DEEPER: [&str; 21] = [
     "2=future-records",
     "2=old-clients",
     "3003=other-address",
+    "1=other-topic-id",
+    "1=topic-id-lost",
     // These need a dynamic quorum.
     "3001=no-static-list",
     "3002=not-added",
