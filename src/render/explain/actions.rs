@@ -33,7 +33,7 @@ use crate::rules::migration::remedies::{ACCEPT_RISK, PROVISION_CONTROLLERS, ROLL
 use crate::rules::replicas::rescue::{ELECT_ONLY_REPLICA, RESTORE_REPLICAS, SAVE_COPIES};
 use crate::rules::restarts::outages::CHOOSE_DIRECTION;
 use crate::rules::restarts::permission::RESTART_IN_ROUNDS;
-use crate::rules::topics::ids::{FIND_FORMER_ID, ID_ON_DISK};
+use crate::rules::topics::ids::{FIND_FORMER_ID, ID_ON_DISK, REACH_ALL_REPLICAS};
 use crate::rules::zookeeper::sessions::RENEW_TOGETHER;
 
 const ZOOKEEPER_CLIENTS: &ManualStep = &ManualStep {
@@ -42,7 +42,7 @@ const ZOOKEEPER_CLIENTS: &ManualStep = &ManualStep {
 };
 
 /// Actions that no check or safety check advises: their nodes, a command that helps to decide, and their chapter.
-const SIMPLE_ACTIONS: [(Remedy, Scope, &ManualStep, Option<&str>); 27] = [
+const SIMPLE_ACTIONS: [(Remedy, Scope, &ManualStep, Option<&str>); 28] = [
     (START_NEW_BROKER, Scope::KnownBrokers, BROKERS, MIGRATION),
     (START_CLUSTER, Scope::Nodes, CONTROLLER_ZNODE, RESTARTS),
     (BEGIN_SOAK, Scope::Nodes, REGISTRATIONS, MIGRATION),
@@ -69,6 +69,7 @@ const SIMPLE_ACTIONS: [(Remedy, Scope, &ManualStep, Option<&str>); 27] = [
     (ELECT_ONLY_REPLICA, Scope::KnownBrokers, TOPIC_REPLICAS, LEADERS),
     (RESTORE_REPLICAS, Scope::KnownBrokers, TOPIC_REPLICAS, LEADERS),
     (FIND_FORMER_ID, Scope::KnownBrokers, ID_ON_DISK, MIGRATION),
+    (REACH_ALL_REPLICAS, Scope::KnownBrokers, ID_ON_DISK, MIGRATION),
     (RESTART_IN_ROUNDS, Scope::Nodes, TOPIC_REPLICAS, RESTARTS),
 ];
 

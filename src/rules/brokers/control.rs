@@ -32,6 +32,7 @@ use crate::rules::replicas::stray_directories::STRAYS_RENAMED;
 use crate::rules::security::mechanisms::CONTROLLER_HAS_MECHANISM;
 use crate::rules::security::sasl::Accepted;
 use crate::rules::settings::changes::own_configs;
+use crate::rules::topics::ids::REPLICAS_HAVE_TOPIC_ID;
 use crate::rules::zookeeper::availability::ZOOKEEPER_RUNS;
 
 /// Without a controller that commands them, the brokers learn nothing about each other or about new leaders.
@@ -44,6 +45,8 @@ pub(crate) static BROKERS_NOT_COMMANDED: &[Check] = &[
     ZOOKEEPER_RUNS,
     BROKER_GETS_METADATA,
     STRAYS_RENAMED,
+    // A broker refuses the commands for such a replica.
+    REPLICAS_HAVE_TOPIC_ID.outside_gate(),
     CONTROLLER_IS_OBEYED,
     LEADER_OBEYS,
 ];

@@ -59,7 +59,7 @@ pub(crate) const ZOOKEEPER_HAS_TOPIC_IDS: Check = check(Definition {
         replicas to *-stray. A new KRaft controller stops writing to ZooKeeper.",
     source: "KAFKA-14190; KafkaController.scala: processTopicIds; observed on 3.9.2: consumers got no record",
     manual_steps: &[ID_IN_ZOOKEEPER, ID_OF_BROKERS],
-    remedy: RESTORE_IDS,
+    remedy: RESTORE_IDS.unless(&[WHILE_UNDECIDED]),
 })
 .optional()
 .never("Don't restart the active controller before that.")
@@ -123,9 +123,47 @@ fn suspects<'a>(view: &ClusterView<'a>) -> &'a [SuspectTopic] {
     view.probe.topic_ids.result.as_ref().map_or(&[], |ids| &ids.suspects)
 }
 
+/// Whether every assigned replica was asked, and has another id.
 fn do_all_refuse(topic: &SuspectTopic) -> bool {
+    let assigned = |znode: &TopicZnode| znode.data.partitions.values().map(Vec::len).sum::<usize>();
+    do_all_asked_refuse(topic) && topic.znode.as_ref().is_some_and(|znode| topic.asked >= assigned(znode))
+}
+
+fn do_all_asked_refuse(topic: &SuspectTopic) -> bool {
     topic.asked > 0 && topic.refusing.len() == topic.asked
 }
+
+/// Whether the repair of a topic depends on a response that is missing. If all its replicas have another id, the topic
+/// needs that id. Otherwise, that id would orphan the other replicas.
+fn is_repair_undecided(view: &ClusterView<'_>) -> bool {
+    let (Ok(ids), is_broker_in_charge) = (&view.probe.topic_ids.result, is_controlled_by(view, Control::Broker)) else {
+        return false;
+    };
+    // Waiting doesn't help such a user, and the replicas can still get the id of their topic.
+    let is_denied = ids.zookeeper_error.iter().any(|it| it.kind == ErrorKind::Denied);
+    if is_denied || is_broker_in_charge.is_ruled_out() {
+        return false;
+    }
+    let mut errors = ids.brokers.values().filter_map(|result| result.as_ref().err());
+    let is_response_lost = errors.any(|error| error.kind.is_lost());
+    let is_undecided = |name: &str| match suspects(view).iter().find(|topic| *topic.name == *name) {
+        Some(topic) => do_all_asked_refuse(topic) && !(do_all_refuse(topic) && is_broker_in_charge.is_proven()),
+        None => is_response_lost,
+    };
+    mismatches(view).iter().any(|mismatch| is_undecided(mismatch.topic))
+}
+
+const WHILE_UNDECIDED: Alternative = Alternative {
+    only_where: is_repair_undecided,
+    remedy: REACH_ALL_REPLICAS,
+};
+
+pub(crate) const REACH_ALL_REPLICAS: Remedy = Remedy::new(
+    "reach-all-replicas",
+    "Ask again when ZooKeeper and all brokers of these topics respond. The repair depends on the ids \
+     of all replicas, and the wrong one would empty the topic.",
+)
+.on(Targets::Nobody);
 
 const ID_IN_ZOOKEEPER: &ManualStep = &ManualStep {
     command: "zookeeper-shell.sh $ZOOKEEPER get /brokers/topics/TOPIC",
@@ -290,6 +328,7 @@ const CORRECT_REPLICAS: Remedy = Remedy::new(
         .collect()
 })
 .unless(&[
+    WHILE_UNDECIDED,
     Alternative {
         only_where: |view| with_former_ids(view).next().is_some(),
         remedy: RESTORE_FORMER_IDS,
