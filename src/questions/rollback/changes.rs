@@ -2,7 +2,6 @@
 
 use crate::facts::control::is_controlled_by;
 use crate::facts::rollback_step::{belongs_to_controllers, needs_migration_mode};
-use crate::facts::subject::Subject;
 use crate::facts::values::Control;
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::znodes;
@@ -11,23 +10,12 @@ use crate::framework::tool_command::ToolCommand;
 use crate::kafka::server_properties::settings::{CONTROLLER_LISTENERS, MIGRATION_FLAG};
 use crate::probe::snapshot::{NodeId, Znodes};
 use crate::rules::settings::reported::{BOOTSTRAP_SERVERS, VOTERS};
-use crate::rules::settings::zookeeper_mode::return_to_migration_mode;
+use crate::rules::settings::zookeeper_mode::start_in_migration_mode;
 use crate::rules::zookeeper::commands::{ELECTIONS_MAX, epoch_above, zookeeper_shell};
-
-/// The default of `reserved.broker.max.id`. A ZooKeeper broker refuses a higher id while it could generate one.
-const RESERVED_ID_MAX: NodeId = 1_000;
 
 /// The change for a broker that is down. Its file can be that of any mode, so the result doesn't depend on the file.
 pub(crate) fn start_in_rollback(view: &ClusterView<'_>, id: NodeId) -> ConfigChange {
-    let mut change = return_to_migration_mode(view, Subject::Broker(id));
-    change.rename.clear();
-    change.remove.push("node.id");
-    change.set.insert("broker.id", Some(id.to_string()));
-    if id > RESERVED_ID_MAX {
-        change
-            .set
-            .insert("broker.id.generation.enable", Some("false".to_owned()));
-    }
+    let mut change = start_in_migration_mode(view, id);
     if !needs_migration_mode(view) {
         change.set.remove(MIGRATION_FLAG);
         change

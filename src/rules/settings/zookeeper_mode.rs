@@ -13,10 +13,14 @@ use crate::kafka::server_properties::settings::{
     ACL_AUTHORIZER, AUTHORIZER, CONTROLLER_LISTENERS, MIGRATION_FLAG, PROTOCOL_MAP, PROTOCOL_VERSION,
     STANDARD_AUTHORIZER, ZOOKEEPER,
 };
+use crate::probe::snapshot::NodeId;
 use crate::rules::settings::changes::{
     configurations, own_value, protocol_map, replace_unknown_authorizer, restore_zookeeper_login, with_entry,
 };
 use crate::rules::settings::reported::{BOOTSTRAP_SERVERS, VOTERS, broker_configs};
+
+/// The default of `reserved.broker.max.id`. A ZooKeeper broker refuses a higher id while it could generate one.
+const RESERVED_ID_MAX: NodeId = 1_000;
 
 /// The changes with which a KRaft broker returns to migration mode in a rollback.
 pub(crate) fn return_to_migration_mode(view: &ClusterView<'_>, broker: Subject) -> ConfigChange {
@@ -61,6 +65,20 @@ pub(crate) fn return_to_migration_mode(view: &ClusterView<'_>, broker: Subject) 
             change.cautions.push(caution.with("class", other));
         }
         None => replace_unknown_authorizer(&mut change, "StandardAuthorizer", "AclAuthorizer"),
+    }
+    change
+}
+
+/// Like [`return_to_migration_mode`], for a broker that is down. Its file can be that of any mode.
+pub(crate) fn start_in_migration_mode(view: &ClusterView<'_>, id: NodeId) -> ConfigChange {
+    let mut change = return_to_migration_mode(view, Subject::Broker(id));
+    change.rename.clear();
+    change.remove.push("node.id");
+    change.set.insert("broker.id", Some(id.to_string()));
+    if id > RESERVED_ID_MAX {
+        change
+            .set
+            .insert("broker.id.generation.enable", Some("false".to_owned()));
     }
     change
 }
