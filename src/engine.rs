@@ -22,5 +22,6 @@ pub mod placeholders;
 pub mod premises;
 pub(crate) mod problems;
 pub mod safe_remedy;
+pub(crate) mod step_by_start;
 pub mod summary;
 pub(crate) mod symptoms;

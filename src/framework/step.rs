@@ -104,6 +104,8 @@ pub struct Step {
     pub mode: fn(&ClusterView<'_>) -> Option<Mode>,
     /// How a stopped node starts during the step. `None` if the step doesn't change its file.
     pub start: Option<&'static Remedy>,
+    /// Another step that the start of this stopped node takes. The gate then requires its checks, too.
+    pub takes: fn(&ClusterView<'_>, Subject) -> Option<&'static Self>,
 }
 
 impl Turn {
@@ -125,6 +127,7 @@ impl Step {
             way_out: None,
             mode: |_| None,
             start: None,
+            takes: |_, _| None,
         }
     }
 }

@@ -24,8 +24,8 @@ pub(crate) async fn read<N: Network>(
     // Controllers with new disks wait for a metadata migration that has already taken place.
     let was_migrated = written.is_some() && log.is_none_or(|log| log.awaits_migration());
     let is_dual_write = was_migrated || log.is_some_and(|log| log.is_dual_write());
-    let is_overdue = context.plan.depth >= Depth::Health && log.is_some_and(|log| is_migration_overdue(log, nodes));
-    let needed = if is_overdue && context.plan.content == ContentPlan::Never {
+    let is_due = context.plan.depth >= Depth::Health && log.is_some_and(|log| is_migration_due(log, nodes));
+    let needed = if is_due && context.plan.content == ContentPlan::Never {
         ContentPlan::BeforeMigration
     } else {
         context.plan.content
@@ -75,16 +75,17 @@ pub(crate) async fn read<N: Network>(
     })
 }
 
-/// Whether every broker has waited longer than Kafka needs. A value in ZooKeeper can be the cause.
-fn is_migration_overdue(log: &MetadataLog, nodes: &Nodes) -> bool {
+/// Whether all running nodes wait for the metadata migration, and a value in ZooKeeper matters. It can be the reason why
+/// they have waited longer than Kafka needs. Or a broker is missing, and its start would migrate that value.
+fn is_migration_due(log: &MetadataLog, nodes: &Nodes) -> bool {
+    let mut versions = nodes.values().filter_map(Node::versions);
+    let mut topics = nodes.values().flat_map(|node| &node.topics.result);
+    let is_overdue = log
+        .newest_registration_age()
+        .is_some_and(|age| age > Duration::from_mins(1));
     log.awaits_migration()
-        && nodes
-            .values()
-            .filter_map(Node::versions)
-            .all(ApiVersions::has_migration_flag)
-        && log
-            .newest_registration_age()
-            .is_some_and(|age| age > Duration::from_mins(1))
+        && versions.all(ApiVersions::has_migration_flag)
+        && (is_overdue || topics.any(|topics| !topics.degraded.is_empty()))
 }
 
 /// Compares only topics with the same id and replicas on both sides, because no other state would fit into ZooKeeper.

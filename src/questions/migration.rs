@@ -18,5 +18,6 @@ pub mod signals;
 pub mod slow_stage;
 pub mod soak;
 pub mod stages;
+pub(crate) mod starts;
 pub mod status;
 pub(crate) mod status_file;

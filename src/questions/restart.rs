@@ -1,8 +1,9 @@
 //! Whether a node may restart now, whatever the restart is for. A danger that the restart cures doesn't matter.
 
 use crate::engine::addendum::Addendum;
+use crate::engine::advice::gate::actions_while_closed;
 use crate::engine::advice::rounds::Rounds;
-use crate::engine::gate::{Arguments, Gate, GateQuery, Parameter, Steps};
+use crate::engine::gate::{Arguments, Gate, GateQuery, Parameter, Refusal, Steps};
 use crate::engine::gate_answer::answer_in_rounds;
 use crate::facts::brokers::zookeeper_controller;
 use crate::facts::control::BROKER_TOOK_OVER;
@@ -24,6 +25,7 @@ use crate::framework::scope::Scope::Voters;
 use crate::framework::span::{Moment, Span};
 use crate::framework::step::{Health, Omission, Step};
 use crate::probe::snapshot::{NodeId, Snapshot};
+use crate::questions::migration::starts::{start_with_old_file, step_by_start};
 use crate::report::Report;
 use crate::report::action::Action;
 use crate::rules::brokers::epochs::{CONTROLLER_EPOCH_FITS, CONTROLLER_IS_OBEYED, WITHOUT_QUORUM};
@@ -45,6 +47,7 @@ use crate::rules::zookeeper::obstacles::ZOOKEEPER_NOT_RESTORED;
 pub static GATE: Gate = Gate {
     parameter: Parameter::Nodes,
     documentation: documentation::RESTARTS,
+    other_actions: Some(other_actions),
     ..Gate::new(
         "gate:restart",
         Steps::Variants {
@@ -59,6 +62,17 @@ pub static GATE: Gate = Gate {
 fn actions(query: &GateQuery<'_>) -> Vec<Action> {
     let view = query.view();
     Vec::from_iter(is_first_start(view).then(|| Action::new(&START_NEW_BROKER, &query.nodes, view)))
+}
+
+/// A stopped broker needn't wait for the repairs that a step requires, because it can start without taking the step.
+fn other_actions(query: &GateQuery<'_>, refusal: Refusal<'_>) -> Vec<Action> {
+    let with_old_file = |node: &Subject| start_with_old_file(*node, &query.evaluator);
+    let starts: Vec<Action> = query.nodes.iter().filter_map(with_old_file).collect();
+    if starts.is_empty() {
+        actions_while_closed(query, refusal, |_| true)
+    } else {
+        starts
+    }
 }
 
 /// A broker whose disk is already prepared starts like any stopped broker.
@@ -113,6 +127,7 @@ static RESTART: Step = Step {
         groups: Health::ALL,
         because: "a restart is often the repair of an unhealthy cluster",
     }],
+    takes: step_by_start,
     ..Step::new("restart a node")
 };
 

@@ -11,6 +11,7 @@ pub mod permission;
 pub mod process;
 pub(crate) mod silent_nodes;
 pub mod start_obstacles;
+pub(crate) mod step_by_start;
 pub mod transition;
 pub mod turn;
 

@@ -8,6 +8,7 @@ use crate::KAFKA;
 use crate::emergencies::site::{BROKERS, CONTROLLER, Site};
 use crate::everyday::ids;
 use crate::harness::ask;
+use crate::harness::operator::{self, Action};
 use crate::harness::polling::require;
 use crate::takeovers::{create_filled_topic, fill, has_records};
 
@@ -82,6 +83,11 @@ fn assert_one_id(site: &Site, topic: &str) {
     }
 }
 
+fn active_controller(site: &Site) -> i32 {
+    let id = read_znode(site, "/controller").expect("a controller")["brokerid"].take();
+    serde_json::from_value(id).expect("an id")
+}
+
 fn on_host(site: &Site, broker: i32) -> String {
     format!("--server-properties {}", site.lab.file(broker).display())
 }
@@ -108,9 +114,7 @@ fn topic_without_id_in_zookeeper_is_repaired_before_the_migration() {
     site.lab.until("plan", 0);
     let id = add_partition(&site, PARCELS);
 
-    let controller = read_znode(&site, "/controller").expect("a controller")["brokerid"]
-        .as_i64()
-        .expect("an id");
+    let controller = active_controller(&site);
     for (question, code) in [("plan", 2), ("status", 1), (&format!("gate restart {controller}"), 2)] {
         let answer = site.until(question, "zookeeper-has-topic-ids");
         assert_eq!(
@@ -213,6 +217,70 @@ fn records_that_the_migration_has_put_aside_come_back() {
     site.lab.until(&format!("status {}", on_host(&site, 2)), 0);
     assert_one_id(&site, PARCELS);
     site.take_step("brokers-migrated");
+    finalize(&mut site, &[PARCELS]);
+}
+
+#[test]
+#[ignore = "needs a cluster, so only the release tier runs it"]
+fn start_of_a_crashed_broker_doesnt_begin_the_migration_over_a_lost_id() {
+    let mut site = Site::on_zookeeper("id-and-crash");
+    create_filled_topic(&mut site, PARCELS);
+    site.provision_for_gates();
+    let migrating = operator::restart_next(&mut site.lab, &format!("gate brokers-in-migration {}", site.flags));
+    let last = 3 - migrating.expect("a restart");
+    site.lab.until(&format!("health {}", site.flags), 0);
+    assert_eq!(active_controller(&site), last);
+    add_partition(&site, PARCELS);
+    site.edit_for_migration(last);
+    site.lab.kill(last);
+
+    let status = site.until("status", "replicas-have-topic-id");
+    for flags in [site.flags.clone(), format!("{} {}", site.flags, on_host(&site, last))] {
+        let gate = site.lab.ask(&format!("gate restart {last} {flags}"));
+        assert_eq!(gate["exit_code"], 2, "{gate:#}");
+        assert_eq!(gate["next_actions"][0]["config"], status["next_actions"][0]["config"]);
+    }
+    site.lab.await_end_of_session(last);
+    operator::take(&mut site.lab, &Action::first(&status));
+    site.follow_status();
+    site.take_step("brokers-in-migration");
+    site.take_step("brokers-migrated");
+    finalize(&mut site, &[PARCELS]);
+}
+
+#[test]
+#[ignore = "needs a cluster, so only the release tier runs it"]
+fn one_stale_replica_never_gives_its_id_to_the_topic() {
+    let mut site = Site::on_zookeeper("id-stale");
+    create_filled_topic(&mut site, PARCELS);
+    let id = id_in_zookeeper(&site, PARCELS);
+    // As a topic leaves it that was created again while the broker was down.
+    site.lab.stop(&[1]);
+    let replica = site.lab.data(1).join(format!("{PARCELS}-0"));
+    let stale = "version: 0\ntopic_id: c3RhbGUtdG9waWMtaWQhIQ";
+    fs::write(replica.join("partition.metadata"), stale).expect("a written file");
+    site.lab.start(1);
+    site.until("status", "replicas-have-topic-id");
+
+    // Now the stale replica is the only one that responds.
+    site.lab.stop(&[2]);
+    let answer = site
+        .lab
+        .until(&format!("gate restart 1 {} {}", on_host(&site, 1), site.flags), 2);
+    for command in Action::all(&answer).iter().flat_map(Action::commands) {
+        site.lab.paste(1, &command);
+    }
+    assert_eq!(id_in_zookeeper(&site, PARCELS), id, "{answer:#}");
+
+    site.lab.start(2);
+    site.lab.await_brokers();
+    let repair = Action::first(&site.until("status", "replicas-have-topic-id"));
+    assert!(repair.caution("move-outdated-replicas").is_some(), "{repair:?}");
+    site.lab.stop(&repair.nodes());
+    fs::rename(replica, site.lab.folder().join("stale-replica")).expect("a moved directory");
+    site.lab.start(1);
+    site.follow_status();
+    migrate_brokers(&mut site);
     finalize(&mut site, &[PARCELS]);
 }
 

@@ -107,6 +107,7 @@ mod verdicts {
         mod connections;
         mod one_node;
         mod several_nodes;
+        mod step_by_start;
     }
     mod epochs;
     mod evidence;

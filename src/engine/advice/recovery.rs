@@ -27,7 +27,9 @@ use crate::rules::restarts::outages::{
     RESTART_HANGING_NODE, RESTART_HANGING_NODES, START, START_ADDRESS, START_ADDRESSES, START_IN_MIGRATION_MODE,
     START_OR_REMOVE,
 };
+use crate::rules::restarts::permission::gate_restart;
 use crate::rules::restarts::start_obstacles::{if_start_fails, need_their_disks, obstacles, without_controllers};
+use crate::rules::restarts::step_by_start::StepByStart;
 use crate::rules::restarts::transition::{WAIT_FOR_PROCESS, end_process_first};
 use crate::rules::zookeeper::availability::START_ZOOKEEPER;
 
@@ -119,6 +121,9 @@ fn start_by_id(outages: &[&Outage], view: &ClusterView<'_>) -> Option<Action> {
     if !have_hung && need_their_disks(&action.nodes, view) {
         action.when = Some(When::DiskIntact);
     }
+    let mut gated = action.nodes.clone();
+    gated.retain(|node| matches!(node, Subject::Broker(_)) && StepByStart::of(*node, view).is_some());
+    action.only_if = (!gated.is_empty()).then(|| gate_restart(&gated));
     Some(for_outages(action, &down))
 }
 

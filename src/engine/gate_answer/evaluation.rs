@@ -18,6 +18,7 @@ use crate::engine::check_result::{CheckResult, evaluate_subject, fails, unknown_
 use crate::engine::gate::{GateQuery, Parameter, Steps};
 use crate::engine::gate_answer::server_file::check_file;
 use crate::engine::gate_answer::way_out::{excuse_guards, is_in_the_way, waive_accepted};
+use crate::engine::step_by_start::obstacles;
 use crate::engine::summary::stage_clause;
 use crate::facts::outages::{Outage, outages};
 use crate::facts::roles::roles;
@@ -316,6 +317,9 @@ fn evaluate_stop(query: &GateQuery<'_>) -> GateEvaluation {
         let node_results = node_checks.iter().map(|check| evaluate_subject(check, view, node));
         if known.contains(&node) || names(node, view).len() > 1 {
             results.extend(node_results);
+            if let Some(taken) = (step.takes)(view, node) {
+                results.extend(obstacles(taken, node, &query.evaluator));
+            }
         } else {
             // No node is known while the whole cluster is down, but a danger still forbids the start.
             results.extend(node_results.filter(|result| result.finding.status == FindingStatus::Blocked));

@@ -42,6 +42,7 @@ use crate::questions::migration::slow_stage::slow_stage;
 use crate::questions::migration::stages::finalized::FINALIZED;
 use crate::questions::migration::stages::quorum_provisioned::QUORUM_PROVISIONED;
 use crate::questions::migration::stages::{STAGES, next_stage};
+use crate::questions::migration::starts::with_safe_starts;
 use crate::questions::migration::status_file::FileDiagnosis;
 use crate::report::action::Action;
 use crate::report::summary::{Clause, Label, Summary};
@@ -386,7 +387,8 @@ impl Inquiry for Status<'_> {
         if let Some(repairs) = self.file.repairs(case) {
             return repairs;
         }
-        let mut actions = forward_or_back(self.actions(&judgement.problems, &case.outages), case.view());
+        let actions = with_safe_starts(self.actions(&judgement.problems, &case.outages), self.evaluator);
+        let mut actions = forward_or_back(actions, case.view());
         actions.extend(way_out(&actions, &judgement.problems, case.view()));
         actions
     }

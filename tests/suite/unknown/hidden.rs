@@ -199,7 +199,7 @@ const RANDOM_SITUATIONS: u32 = 40;
 const OF_NODE: [Fault; 3] = [Fault::Cut, Fault::TwoLeaders, Fault::OtherCluster];
 
 /// Each fault on each node that can have it.
-fn every_fault() -> Vec<(NodeId, Fault)> {
+pub(crate) fn every_fault() -> Vec<(NodeId, Fault)> {
     let of = |(fault, target, _): (Fault, FaultTarget, &str)| {
         let nodes = BROKERS.into_iter().chain(CONTROLLERS).filter(move |id| match target {
             FaultTarget::Any => true,

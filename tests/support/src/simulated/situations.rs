@@ -53,6 +53,7 @@ fn plan_and_expected(addresses: Addresses, hidden: Option<Hidden>) -> (Plan, Exp
     (
         Plan {
             depth: Depth::Upgrade,
+            topic_ids: true,
             broker_metrics_url: template(),
             controller_metrics_url: template(),
             ..plan

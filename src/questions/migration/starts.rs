@@ -1,0 +1,86 @@
+//! The starts of stopped nodes that take a step of the migration.
+
+use crate::engine::advice::actions::merge_remedies;
+use crate::engine::check_result::CheckResult;
+use crate::engine::evaluator::Evaluator;
+use crate::engine::gate_answer::way_out::waive_accepted;
+use crate::engine::step_by_start::obstacles;
+use crate::facts::subject::Subject;
+use crate::facts::view::ClusterView;
+use crate::framework::remedy::RemedyKind;
+use crate::framework::step::Step;
+use crate::questions::migration::stages::brokers_in_migration::ENTER_MIGRATION;
+use crate::questions::migration::stages::brokers_migrated::RUN_KRAFT;
+use crate::report::action::Action;
+use crate::rules::restarts::permission::gate_restart;
+use crate::rules::restarts::step_by_start::StepByStart;
+
+pub(crate) fn step_by_start(view: &ClusterView<'_>, node: Subject) -> Option<&'static Step> {
+    match StepByStart::of(node, view)? {
+        StepByStart::BeginsMigration => Some(&ENTER_MIGRATION),
+        StepByStart::MovesToKraft => Some(&RUN_KRAFT),
+    }
+}
+
+/// The results that forbid the start of this node, unless a person has accepted them.
+fn obstacles_of(node: Subject, evaluator: &Evaluator<'_>) -> Vec<CheckResult> {
+    let Some(step) = step_by_start(&evaluator.view, node) else {
+        return Vec::new();
+    };
+    let mut results = obstacles(step, node, evaluator);
+    waive_accepted(&mut results, &evaluator.view);
+    results.retain(CheckResult::closes_gate);
+    results
+}
+
+/// `None` unless the node is a stopped broker whose start would take a step that isn't safe.
+pub(crate) fn start_with_old_file(node: Subject, evaluator: &Evaluator<'_>) -> Option<Action> {
+    if !matches!(node, Subject::Broker(_)) || !StepByStart::is_stopped(node, &evaluator.view) {
+        return None;
+    }
+    let check = obstacles_of(node, evaluator).first()?.check.id;
+    let remedy = StepByStart::of(node, &evaluator.view)?.start_with_old_file();
+    let start = Action::new(remedy, &[node], &evaluator.view);
+    Some(start.with("check", check).solving(check))
+}
+
+/// Replaces each start that would take a step that isn't safe.
+pub(crate) fn with_safe_starts(actions: Vec<Action>, evaluator: &Evaluator<'_>) -> Vec<Action> {
+    let replace = |action: Action| match action.kind {
+        RemedyKind::Start => repairs_before(&action, evaluator).unwrap_or_else(|| with_old_files(action, evaluator)),
+        _ => vec![action],
+    };
+    actions.into_iter().flat_map(replace).collect()
+}
+
+/// The brokers work without the controllers until the metadata migration, so these can wait for the repairs.
+fn repairs_before(start: &Action, evaluator: &Evaluator<'_>) -> Option<Vec<Action>> {
+    let controller = start.nodes.iter().find(|node| matches!(node, Subject::Controller(_)))?;
+    let repairs = merge_remedies(obstacles_of(*controller, evaluator).iter(), &evaluator.view);
+    (!repairs.is_empty()).then_some(repairs)
+}
+
+/// Gives each broker that needs its old file an action of its own, after the start of the other nodes.
+fn with_old_files(start: Action, evaluator: &Evaluator<'_>) -> Vec<Action> {
+    let (mut others, mut own_starts) = (Vec::new(), Vec::new());
+    for node in start.nodes.iter().copied() {
+        match start_with_old_file(node, evaluator) {
+            Some(own) => own_starts.push(Action {
+                solves: start.solves.clone(),
+                cautions: start.cautions.clone(),
+                when: start.when,
+                ..own
+            }),
+            None => others.push(node),
+        }
+    }
+    if own_starts.is_empty() {
+        return vec![start];
+    }
+    let rest = (!others.is_empty()).then(|| Action {
+        only_if: start.only_if.is_some().then(|| gate_restart(&others)),
+        nodes: others,
+        ..start
+    });
+    rest.into_iter().chain(own_starts).collect()
+}
