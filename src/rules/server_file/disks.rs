@@ -107,13 +107,8 @@ fn running_directories(file: NextFile<'_, '_>) -> Option<RunningDirectories> {
     let Some(running) = file.running_settings() else {
         // Without the permission for its settings, a broker still reports its log directories.
         let disks = &file.view.node(file.node).ok()?.log_dirs.result.as_ref().ok()?.disks;
-        let logs: Vec<String> = disks.iter().map(|disk| disk.path.clone()).collect();
-        let are_comparable = file
-            .settings
-            .log_directories()
-            .iter()
-            .all(|path| Path::new(path).is_absolute());
-        return (are_comparable && !logs.is_empty()).then_some(RunningDirectories { logs, metadata: None });
+        let logs: Vec<String> = disks.iter().map(|disk| as_in_file(file, &disk.path)).collect();
+        return (!logs.is_empty()).then_some(RunningDirectories { logs, metadata: None });
     };
     Some(RunningDirectories {
         logs: running.log_directories().into_iter().map(ToOwned::to_owned).collect(),
@@ -122,6 +117,13 @@ fn running_directories(file: NextFile<'_, '_>) -> Option<RunningDirectories> {
             .filter(|_| running.mode().uses_quorum())
             .map(ToOwned::to_owned),
     })
+}
+
+/// A broker reports absolute paths, so a relative path in the file stands for the one that ends with it.
+fn as_in_file(file: NextFile<'_, '_>, reported: &str) -> String {
+    let is_same = |own: &&str| Path::new(reported).ends_with(own.trim_start_matches("./"));
+    let own = file.settings.log_directories().into_iter().find(is_same);
+    own.unwrap_or(reported).to_owned()
 }
 
 /// On the host of the node, a link can give the directory another name.
