@@ -10,6 +10,7 @@ pub mod logins;
 pub mod readers;
 pub mod references;
 pub mod settings;
+mod super_users;
 pub mod variables;
 mod yaml;
 
@@ -25,9 +26,7 @@ use crate::kafka::releases;
 use crate::kafka::releases::changed_settings::has_classes;
 use crate::kafka::security::secret::{MASK, embeds_secret};
 use crate::kafka::server_properties::by_name::{ByName, Named};
-use crate::kafka::server_properties::settings::{
-    ALLOW_EVERYONE, Line, OVERRIDE, SUPER_USERS, Settings, is_needed, place, split_prefix,
-};
+use crate::kafka::server_properties::settings::{Line, OVERRIDE, Settings, is_needed, place, split_prefix};
 use crate::kafka::server_properties::variables::VariableFile;
 
 /// Real files have a few hundred lines, including their comments.
@@ -164,30 +163,6 @@ impl ServerProperties {
             .map(|it| it.name)
             .filter(|name| is_name(name))
             .collect()
-    }
-
-    /// Whether `next` gives any user fewer rights without an ACL.
-    pub(crate) fn loses_rights_in(&self, next: &Self) -> bool {
-        !self.super_users().is_subset(&next.super_users()) || self.allows_everyone() && !next.allows_everyone()
-    }
-
-    fn allows_everyone(&self) -> bool {
-        self.entry(ALLOW_EVERYONE)
-            .is_some_and(|entry| entry.value.eq_ignore_ascii_case("true"))
-    }
-
-    fn super_users(&self) -> BTreeSet<&str> {
-        let users = self
-            .entry(SUPER_USERS)
-            .filter(|entry| !entry.is_unknown)
-            .into_iter()
-            .flat_map(|entry| entry.value.split(';'));
-        users.map(str::trim).filter(|user| !user.is_empty()).collect()
-    }
-
-    /// An authorizer throws an exception for such a user (`SecurityUtils.parseKafkaPrincipal`).
-    pub(crate) fn has_user_without_type(&self) -> bool {
-        self.super_users().iter().any(|user| !user.contains(':'))
     }
 
     /// Keeps the values that kraft-check needs, and those for which `is_public` holds.

@@ -134,6 +134,7 @@ impl Present {
         let trial = Trial {
             id: around.id,
             in_jaas_file: listeners.filter(|listener| is_in_jaas_file(listener)).collect(),
+            unprivileged_user: file.unprivileged_node_user(&settings),
             settings,
             reported,
             is_running,

@@ -426,3 +426,31 @@ fn new_broker_without_the_flag_and_a_power_failure() {
     assert_eq!(rescuer.bench.lab.records(TOPIC), 1);
     rescuer.finish();
 }
+
+/// Nothing is left to compare the file with, and all brokers would exit after the restart.
+#[test]
+#[ignore = "a further migration, so only the release tier runs it"]
+fn file_that_was_edited_in_place_keeps_the_super_user_of_the_nodes() {
+    let mut rescuer = migrated();
+    for id in [1, 2] {
+        take_step(&mut rescuer, "brokers-migrated", id);
+    }
+    let good = rescuer.bench.next_file("finalized", CONTROLLER);
+    let file = rescuer.bench.lab.file(CONTROLLER);
+    let gate = format!("gate finalized {CONTROLLER} --server-properties {}", file.display());
+
+    fs::write(&file, good.replace(USERS, "super.users=User:admin")).expect("a written file");
+    let closed = rescuer.bench.ask(&gate);
+    assert_eq!(
+        (&closed["exit_code"], ids(&closed["problems"])),
+        (&2.into(), vec!["clients-keep-access"]),
+        "{closed:#}"
+    );
+
+    fs::write(&file, &good).expect("a written file");
+    let open = rescuer.bench.until(&gate, 0);
+    assert!(open["not_tried"].to_string().contains("super.users"), "{open:#}");
+    rescuer.bench.restart_with(CONTROLLER, &good);
+    rescuer.bench.until("stage finalized --health", 0);
+    rescuer.finish();
+}

@@ -10,8 +10,8 @@ use crate::probe::certificates::{address, inter_broker_listener};
 use crate::report::{FindingStatus, Reach, TriedFile};
 use crate::rules::server_file::checks::{GROUPS, RULES_OF_LINES};
 use crate::rules::server_file::delivery::{self, Readiness};
-use crate::rules::server_file::differences::not_compared;
-use crate::rules::server_file::{NextFile, disks, host, image_format, images, logins};
+use crate::rules::server_file::differences::{not_compared, unreported_file};
+use crate::rules::server_file::{NextFile, access, disks, host, image_format, images, logins};
 use crate::rules::settings::dynamic::add_lines;
 
 /// Evaluates the checks of the file, group by group, until one fails. Empty if the question has no file.
@@ -108,6 +108,8 @@ pub(crate) fn reach_with_file(view: &ClusterView<'_>, tried: TriedFile) -> Reach
                     .filter(|flaw| flaw.is_doubt && !flaw.is_for_any_host);
                 reach.not_tried.extend(doubts.map(|doubt| doubt.to_string()));
             }
+            reach.not_tried.extend(unreported_file(file));
+            reach.not_tried.extend(access::not_compared(file));
             reach.not_tried.extend(images::not_tried(file));
             reach.not_tried.extend(host::unreadable_draft(file));
             let incoming = format!("connections of other nodes to {}", file.node);

@@ -77,6 +77,14 @@ impl ServerProperties {
         self.of_mechanism(listener, mechanism).login(listener, mechanism)
     }
 
+    /// The user of that login. `None` if the JAAS configuration names none, or can't be read.
+    pub(super) fn username(&self, listener: &str, mechanism: &str) -> Option<String> {
+        let (modules, _) = self.of_mechanism(listener, mechanism).modules(listener).ok()?;
+        // A JAAS file can have a module for each mechanism.
+        let [module] = modules.as_slice() else { return None };
+        module.option("username").map(ToOwned::to_owned)
+    }
+
     /// Kafka doesn't fall back to the settings without the prefix.
     pub(crate) fn zookeeper_tls(&self) -> Result<Arc<rustls::ClientConfig>, Obstacle> {
         let scoped = self.scoped(["zookeeper.".to_owned()]);

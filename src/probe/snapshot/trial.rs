@@ -46,6 +46,9 @@ pub struct Trial {
     pub unresolved: BTreeMap<String, Obstacle>,
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub traits: BTreeSet<Trait>,
+    /// For a controller, the user of the nodes if `super.users` lacks it. `None` before format 12.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unprivileged_user: Option<String>,
 }
 
 /// A fact that follows from secrets and other files, which the trial itself doesn't contain.

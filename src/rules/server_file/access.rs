@@ -1,6 +1,7 @@
 //! What clients or other nodes would lose with the next file. Each of these changes can be intended.
 
 use crate::facts::control::all_running_without_flag;
+use crate::facts::truth::Truth;
 use crate::facts::values::BrokerSetting;
 use crate::kafka::server_properties::settings::{
     ACL_AUTHORIZER, ADVERTISED_LISTENERS, ALLOW_EVERYONE, AUTHORIZER, CONTROL_PLANE_LISTENER, LISTENERS, Listener,
@@ -12,10 +13,14 @@ use crate::rules::server_file::{ADDRESSES, Flaw, NAMES, NextFile, SASL};
 use crate::rules::settings::controllers::broker_settings;
 use crate::rules::settings::reported::configs;
 
+/// What users may do without an ACL.
+const RIGHTS: [&str; 2] = [SUPER_USERS, ALLOW_EVERYONE];
+
 pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
     file.apply(&[
         (listeners, &[NAMES, ADDRESSES, SASL]),
         (rights, &[&[AUTHORIZER]]),
+        (node_user, &[NAMES, SASL, &[AUTHORIZER]]),
         (values_of_brokers, &[]),
         (lost_settings, &[]),
     ])
@@ -153,6 +158,32 @@ fn rights(file: NextFile<'_, '_>) -> Vec<Flaw> {
     })
 }
 
+/// Judges `super.users` by itself, because an edit in place leaves nothing to compare with. An ACL can replace the entry
+/// in some clusters, so a line that is known to be unchanged passes.
+fn node_user(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let Some(user) = &file.trial.unprivileged_user else {
+        return Vec::new();
+    };
+    let is_unchanged = file.trial.is_running && RIGHTS.iter().all(|name| file.is_new(name).is_ruled_out());
+    if is_unchanged {
+        return Vec::new();
+    }
+    let clause = format!("lacks {user}, with which nodes log in at the controllers, so brokers can exit");
+    vec![file.flaw(SUPER_USERS, clause)]
+}
+
+/// Names the rights that might have changed unnoticed. The text follows `Not tried:`.
+pub(crate) fn not_compared(file: NextFile<'_, '_>) -> Option<String> {
+    if file.running_settings().is_none() || !file.settings.has(AUTHORIZER) {
+        return None;
+    }
+    let name = RIGHTS.into_iter().find(|name| file.is_new(name) == Truth::Unknown)?;
+    Some(format!(
+        "whether {name} still allows all nodes, because Kafka hides its former value and the file of \
+         the last start isn't here"
+    ))
+}
+
 /// Finds what `controller-has-settings` and `controller-has-authorizer` would report after the start.
 fn lost_settings(file: NextFile<'_, '_>) -> Vec<Flaw> {
     if file.settings.mode().is_broker() {
@@ -173,7 +204,7 @@ fn lost_settings(file: NextFile<'_, '_>) -> Vec<Flaw> {
         .map(|it| it.setting)
         .filter(|it| it.is_critical);
     // `rights` reports these two.
-    let others = critical.filter(|it| ![SUPER_USERS, ALLOW_EVERYONE].contains(&it.name));
+    let others = critical.filter(|it| !RIGHTS.contains(&it.name));
     let gone = others.filter(|it| before.has(it.name) && !file.settings.has(it.name));
     gone.map(|it| {
         file.flaw(it.name, format!("is gone, so {}", it.effect))

@@ -106,11 +106,19 @@ fn former_controller_listeners(file: NextFile<'_, '_>) -> Vec<String> {
         .collect()
 }
 
-/// Describes what couldn't be compared. The text follows `Not tried:`.
+/// The rules about lost listeners, rights and settings find nothing if a running node doesn't report its file. The text
+/// follows `Not tried:`.
+pub(crate) fn unreported_file(file: NextFile<'_, '_>) -> Option<String> {
+    let text =
+        "whether the file drops a listener, a right or a setting, because the node doesn't report its former file";
+    (file.trial.is_running && running(file).is_empty()).then(|| text.to_owned())
+}
+
+/// Describes what else couldn't be compared. The text follows `Not tried:`.
 pub(crate) fn not_compared(file: NextFile<'_, '_>) -> Option<String> {
-    let running = running(file);
-    if running.is_empty() {
-        return Some("a comparison with the former file, because the node doesn't report that file".to_owned());
+    if running(file).is_empty() {
+        let text = "a comparison with the former file, because the node doesn't report that file";
+        return (!file.trial.is_running).then(|| text.to_owned());
     }
     let is_hidden = |line: &&Line| {
         file.trial.changes.is_none() && line.number != FROM_IMAGE && file.is_new(&line.name) == Truth::Unknown

@@ -75,6 +75,44 @@ fn next_file_keeps_all_other_bytes_and_the_mode() {
     assert_eq!(replayed["server_properties"]["fits"], true, "{replayed:#}");
 }
 
+/// The simulated nodes don't report their files.
+#[test]
+fn relative_directory_must_be_the_one_that_the_broker_reports() {
+    let held = HeldRehearsal::at("metadata-copied", "--brokers 2 --files nodes");
+    let file = fs::read_to_string(held.host.path("work/nodes/1.properties")).expect("a file");
+    for (directory, code) in [("elsewhere", 2), ("/elsewhere", 2), ("kafka", 0), ("./lib/kafka", 0)] {
+        held.host.write("work/next", format!("{file}\nlog.dirs={directory}\n"));
+        let ran = held.host.run(
+            &[],
+            "gate brokers-migrated 1 --server-properties next -o properties=new",
+        );
+        assert_eq!(ran.code, code, "{directory}: {ran:?}");
+    }
+}
+
+#[test]
+fn controller_needs_the_user_of_the_nodes_as_a_super_user() {
+    let held = HeldRehearsal::at("broker-2-on-kraft", "--brokers 2 --files nodes");
+    let file = fs::read_to_string(held.host.path("work/nodes/3001.properties")).expect("a file");
+    let authorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+    for (rights, is_flawed) in [
+        ("super.users=User:admin", true),
+        ("", true),
+        ("super.users=User:admin; User:ANONYMOUS", false),
+        ("allow.everyone.if.no.acl.found=true", false),
+    ] {
+        held.host
+            .write("work/next", format!("{file}\n{authorizer}\n{rights}\n"));
+        let ran = held.host.run(&[], "gate restart 3001 --server-properties next");
+        let expected = if is_flawed { (2, true) } else { (0, false) };
+        assert_eq!(
+            (ran.code, ran.stdout.contains("super.users lacks User:ANONYMOUS")),
+            expected,
+            "{rights}: {ran:?}"
+        );
+    }
+}
+
 #[test]
 fn closed_gate_shows_the_changes_but_writes_nothing() {
     let held = held("quorum-up");
