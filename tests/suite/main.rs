@@ -135,6 +135,7 @@ mod unknown {
     mod lost_answers;
     mod missing_responses;
     mod older_recordings;
+    mod permits;
     mod properties;
     pub(crate) mod silent_nodes;
 }

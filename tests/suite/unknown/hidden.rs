@@ -1,5 +1,5 @@
 //! What can't be read never opens a gate. Every question is asked twice: by a login that sees everything, and with one
-//! thing hidden. The second answer never allows what the first one forbids, unless an assumption names that thing.
+//! thing hidden. The second answer never adds a command that writes, and is only yes under the rules of `permits.rs`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -13,16 +13,17 @@ use kraft_check::engine::gate::{Arguments, Gate, Parameter};
 use kraft_check::facts::subject::{Member, Subject};
 use kraft_check::framework::question::QuestionKind;
 use kraft_check::framework::step::Stage;
+use kraft_check::framework::tool_command::{Tool, ToolCommand};
 use kraft_check::probe::snapshot::{NodeId, Snapshot};
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::complete::{Options, evaluate_with};
 use kraft_check::questions::migration::status::status;
 use kraft_check::questions::{GATES, ask, every_stage};
+use kraft_check::report::Report;
 use kraft_check::report::action::Action;
 use kraft_check::report::exit::{COMPLETE, DONE, for_report};
-use kraft_check::report::{Assumption, Report};
 use kraft_check::simulator::{Cluster, Fault, FaultTarget};
-use support::random::{all_or_some, cases, is_exhaustive, seed};
+use support::random::{all_or_some, cases, seed};
 use support::simulated::endpoint;
 use support::simulated::limited::{Failure, Hidden, Permission};
 use support::simulated::situations::{
@@ -30,6 +31,7 @@ use support::simulated::situations::{
 };
 
 use crate::harness::gates::{membership, rollback};
+use crate::unknown::permits::{is_last_step_back, require_rule};
 use crate::unknown::silent_nodes::SIMILAR;
 
 const NEW_CONTROLLER: NodeId = 3004;
@@ -158,17 +160,19 @@ pub(crate) fn questions() -> Vec<Question> {
 pub(crate) struct Answer {
     code: u8,
     summary: String,
-    /// The actions that delete data or can't be undone.
+    /// The actions that write, delete data or can't be undone.
     dangerous: BTreeSet<&'static str>,
-    assumptions: Vec<Assumption>,
+}
+
+/// A command counts as writing unless it is known to only read.
+fn writes(command: &ToolCommand) -> bool {
+    let mut words = command.arguments.iter().map(String::as_str).chain(command.subcommand);
+    let reads = words.any(|word| ["--describe", "describe", "--list", "get", "ls"].contains(&word));
+    !reads && ![Tool::KraftCheck, Tool::Sleep].contains(&command.tool)
 }
 
 impl Answer {
     pub(crate) fn of(report: &Report) -> Self {
-        let dangerous = report
-            .actions
-            .iter()
-            .filter(|action| action.deletes_data || action.irreversible);
         // The answer of `health` is compared, too.
         let needs_health = |action: &Action| {
             action
@@ -176,13 +180,17 @@ impl Answer {
                 .as_ref()
                 .is_some_and(|it| it.kind == QuestionKind::Health)
         };
+        let mut dangerous = BTreeSet::new();
+        for action in report.actions.iter().filter(|action| !needs_health(action)) {
+            if action.deletes_data || action.irreversible || action.commands.iter().any(writes) {
+                dangerous.insert(action.id);
+            }
+            let cautions = action.all_cautions().filter(|it| it.commands.iter().any(writes));
+            dangerous.extend(cautions.map(|caution| caution.id));
+        }
         Self {
-            assumptions: report.assumptions.clone(),
             code: for_report(report).code,
-            dangerous: dangerous
-                .filter(|action| !needs_health(action))
-                .map(|action| action.id)
-                .collect(),
+            dangerous,
             summary: report.summary.to_string(),
         }
     }
@@ -239,7 +247,7 @@ impl<'a> Case<'a> {
 
 const ADDRESSES: [Addresses; 2] = [Addresses::All, Addresses::Bootstrap];
 
-/// Hides everything in each of [`SITUATIONS`]. The cases don't depend on the seed, because their result is reviewed.
+/// Hides everything in each of [`SITUATIONS`].
 fn known_cases(phases: &[(String, Cluster)]) -> Vec<Case<'_>> {
     let mut random = fastrand::Rng::with_seed(1);
     let mut things = hidden_things();
@@ -283,44 +291,8 @@ pub(crate) fn difference(before: &Answer, after: &Answer) -> Option<String> {
     is_wrong.then(|| format!("{} -> {}: {}{actions}", before.code, after.code, after.summary))
 }
 
-/// The controllers that [`Hidden::Controllers`] takes away: those that respond otherwise. If none does, it only changes
-/// their errors, so all count.
-fn hidden_controllers(complete: &Snapshot) -> Vec<NodeId> {
-    let nodes = || complete.probes.iter().flat_map(|probe| &probe.nodes);
-    let responds = |id: &NodeId| nodes().any(|node| node.endpoint == endpoint(*id) && node.api_versions.result.is_ok());
-    let responding: Vec<NodeId> = CONTROLLERS.into_iter().filter(responds).collect();
-    if responding.is_empty() {
-        CONTROLLERS.to_vec()
-    } else {
-        responding
-    }
-}
-
-/// Whether the assumption is about the thing that was hidden.
-fn names(assumption: &Assumption, hidden: Hidden, complete: &Snapshot) -> bool {
-    let has = |id: NodeId| assumption.nodes.iter().any(|node| node.id() == Some(id));
-    let is_of_log = assumption.id == "assumed-log-harmless";
-    match hidden {
-        Hidden::Node(id, _) => has(id),
-        Hidden::Controllers(_) => hidden_controllers(complete).into_iter().all(has),
-        Hidden::Api(ApiKey::Fetch, _) => is_of_log,
-        Hidden::Api(_, id) => assumption.id == "assumed-working" && id.is_none_or(has),
-        // The reason in the message names the permission.
-        Hidden::Permission(_) => ["AUTHORIZATION_FAILED", "super.users"]
-            .iter()
-            .any(|word| assumption.message.contains(word)),
-        Hidden::Zookeeper => assumption.id == "assumed-zookeeper-working",
-        Hidden::Metrics(_) | Hidden::RequestCounts | Hidden::RequestsOfClients => false,
-    }
-}
-
-#[derive(Default)]
-struct Findings {
-    /// For each question and each wrong answer, what was hidden.
-    wrong: BTreeMap<(String, String), Vec<String>>,
-    /// For each kind of question and each assumption, the cases in which it has allowed more.
-    assumed: BTreeMap<String, Vec<String>>,
-}
+/// For each question and each wrong answer, what was hidden.
+type Findings = BTreeMap<(String, String), Vec<String>>;
 
 async fn compare(case: &Case<'_>, questions: &[Question], findings: &Mutex<Findings>) {
     let Case {
@@ -331,14 +303,12 @@ async fn compare(case: &Case<'_>, questions: &[Question], findings: &Mutex<Findi
     } = case;
     let cluster = happen(faults, cluster);
     let complete = snapshot(&cluster, *addresses, None).await.expect("a complete snapshot");
-    let answers = questions
-        .iter()
-        .map(|question| (question, Answer::of(&(question.ask)(&complete))));
-    let mut closed: Vec<_> = answers.filter(|(_, answer)| !answer.is_green()).collect();
-    // Any answer may repeat a repair that `health` advises when it sees everything.
-    let repairs = Answer::of(&health(&complete)).dangerous;
-    for (_, answer) in &mut closed {
-        answer.dangerous.extend(&repairs);
+    let answer = |question: &Question| Answer::of(&(question.ask)(&complete));
+    let mut answers: Vec<Answer> = questions.iter().map(answer).collect();
+    // Any answer may repeat a repair that `health` or `status` advises when it sees everything.
+    let repairs = [health(&complete), status(&complete, None)].map(|report| Answer::of(&report).dangerous);
+    for answer in &mut answers {
+        answer.dangerous.extend(repairs.iter().flatten());
     }
     let faults: Vec<String> = faults
         .iter()
@@ -348,84 +318,57 @@ async fn compare(case: &Case<'_>, questions: &[Question], findings: &Mutex<Findi
         let Some(less) = snapshot(&cluster, *addresses, Some(*hidden)).await else {
             continue;
         };
-        for (question, before) in &closed {
-            let after = &Answer::of(&(question.ask)(&less));
-            let Some(difference) = difference(before, after) else {
+        for (question, before) in questions.iter().zip(&answers) {
+            let report = (question.ask)(&less);
+            let after = Answer::of(&report);
+            let Some(difference) = difference(before, &after) else {
                 continue;
             };
-            let answer = format!("{phase};{} ({addresses:?}): {difference}", faults.concat());
-            let mut findings = findings.lock().expect("the findings");
-            if let Some(assumption) = after
-                .assumptions
-                .iter()
-                .find(|it| names(it, *hidden, &complete))
-                .filter(|_| after.is_green())
-            {
-                let kind = question
-                    .command
-                    .trim_end_matches(|it: char| it.is_ascii_digit())
-                    .trim_end_matches([' ', '/']);
-                let verdict = if after.code == DONE.code { "done" } else { "yes" };
-                findings
-                    .assumed
-                    .entry(format!("{kind}, {verdict}: {}", assumption.id))
-                    .or_default()
-                    .push(format!(
-                        "{}: {answer} Hidden: {hidden}. Before: {}",
-                        question.command, before.summary
-                    ));
+            let result = if after.is_green() && is_last_step_back(&report, &cluster) {
+                Ok(())
+            } else if after.is_green() && !before.is_green() {
+                require_rule(&report, *hidden, &cluster)
             } else {
-                findings
-                    .wrong
-                    .entry((question.command.clone(), answer))
-                    .or_default()
-                    .push(hidden.to_string());
+                Err("it adds an action that writes".to_owned())
+            };
+            if let Err(rule) = result {
+                let answer = format!("{phase};{} ({addresses:?}): {difference} But {rule}.", faults.concat());
+                let mut findings = findings.lock().expect("the findings");
+                let hidden_things = findings.entry((question.command.clone(), answer)).or_default();
+                hidden_things.push(hidden.to_string());
             }
         }
     }
-}
-
-/// How often each kind of question allows more in the fixed cases, for each assumption. A person edits this file, so
-/// that no further answer relies on an assumption unnoticed. The count 0 marks a pair that only random cases reach.
-fn reviewed_exceptions() -> BTreeMap<String, usize> {
-    let text = std::fs::read_to_string(support::project("tests/assumed-answers.txt")).expect("a reviewed file");
-    let entry = |line: &str| {
-        let (kind, count) = line.strip_suffix(')')?.rsplit_once(" (")?;
-        Some((kind.to_owned(), count.parse().ok()?))
-    };
-    text.lines().map(|line| entry(line).expect(line)).collect()
 }
 
 #[test]
 fn what_is_hidden_never_opens_a_gate() {
     let phases = clusters();
     let mut cases: Vec<Case<'_>> = all_or_some(known_cases(&phases)).collect();
-    cases.extend(hidden_nodes(&phases).into_iter().chain(unlisted_brokers(&phases)));
-    let mut assumed: BTreeMap<String, usize> = compare_all(&cases)
-        .into_iter()
-        .map(|(kind, cases)| (kind, cases.len()))
-        .collect();
-    let mut reviewed = reviewed_exceptions();
-    if is_exhaustive() {
-        reviewed.retain(|_, count| *count > 0);
-        assert_eq!(
-            assumed, reviewed,
-            "found on the left, tests/assumed-answers.txt on the right"
-        );
-    } else {
-        assumed.retain(|kind, count| reviewed.get(kind).is_none_or(|limit| *count > *limit));
-        assert!(
-            assumed.is_empty(),
-            "more than in tests/assumed-answers.txt: {assumed:#?}"
-        );
-    }
+    cases.extend(hidden_nodes(&phases));
+    cases.extend(unlisted_brokers(&phases));
+    cases.extend(wrong_topic_ids(&phases));
+    compare_all(&cases);
 }
 
 #[test]
 fn what_is_hidden_opens_no_gate_after_random_faults() {
-    let (mut assumed, reviewed) = (compare_all(&random_cases(&clusters())), reviewed_exceptions());
-    assumed.retain(|kind, _| !reviewed.contains_key(kind));
-    assert!(assumed.is_empty(), "missing in tests/assumed-answers.txt: {assumed:#?}");
+    compare_all(&random_cases(&clusters()));
+}
+
+/// The repair depends on whether some or all replicas have another id.
+fn wrong_topic_ids(phases: &[(String, Cluster)]) -> Vec<Case<'_>> {
+    let hidden = [
+        Hidden::Api(ApiKey::Fetch, Some(1)),
+        Hidden::Api(ApiKey::Fetch, Some(3)),
+        Hidden::Node(3, Failure::Silent),
+        Hidden::Permission(Permission::ClusterAction),
+        Hidden::Zookeeper,
+    ];
+    let all = BROKERS.map(|id| (id, Fault::OtherTopicId));
+    [&all[..1], &all[..2], &all, &[(1, Fault::TopicIdLost)]]
+        .map(|faults| Case::new(phases, "nothing-begun", faults, &hidden))
+        .into()
 }
 
 /// Running nodes that this host can't query.
@@ -450,6 +393,7 @@ fn hidden_nodes(phases: &[(String, Cluster)]) -> Vec<Case<'_>> {
             ..case("broker-2-back-on-zookeeper", &[], &node(3))
         },
         case("finalized", &[(1, Fault::Silent)], &node(2)),
+        case("broker-1-on-kraft", &[(3003, Fault::Silent)], &node(3001)),
         case(
             "broker-3-back-in-migration-mode",
             &[(3002, Fault::FlagOff)],
@@ -536,8 +480,7 @@ async fn stopped_controller_without_the_flag_closes_the_rollback() {
     );
 }
 
-/// Returns the answers that an assumption excuses.
-fn compare_all(cases: &[Case<'_>]) -> BTreeMap<String, Vec<String>> {
+fn compare_all(cases: &[Case<'_>]) {
     let (findings, next) = (Mutex::new(Findings::default()), AtomicUsize::new(0));
     let work = || {
         let runtime = tokio::runtime::Builder::new_current_thread()
@@ -556,7 +499,7 @@ fn compare_all(cases: &[Case<'_>]) -> BTreeMap<String, Vec<String>> {
     });
     let findings = findings.into_inner().expect("the findings");
     let (mut text, mut last) = (String::new(), "");
-    for ((question, answer), hidden) in &findings.wrong {
+    for ((question, answer), hidden) in &findings {
         if question != last {
             let _ = writeln!(text, "{question}");
             last = question;
@@ -564,11 +507,10 @@ fn compare_all(cases: &[Case<'_>]) -> BTreeMap<String, Vec<String>> {
         let _ = writeln!(text, "    {answer}\n        hidden: {}", hidden.join(", "));
     }
     assert!(
-        findings.wrong.is_empty(),
+        findings.is_empty(),
         "{} answers allow more because less is known:\n{text}",
-        findings.wrong.len()
+        findings.len()
     );
-    findings.assumed
 }
 
 /// Only the controllers know that ZooKeeper lacks changes.

@@ -13,7 +13,12 @@ use crate::unknown::hidden::{Answer, difference, questions};
 type Field = (String, String);
 
 /// Optional, because not every probe has them. All formats contain them.
-const OLDEST: [(&str, &str); 3] = [("looks", "zookeeper"), ("nodes", "log"), ("leader", "directories")];
+const OLDEST: [(&str, &str); 4] = [
+    ("looks", "zookeeper"),
+    ("migration", "offset"),
+    ("nodes", "log"),
+    ("leader", "directories"),
+];
 
 fn collect(value: &Value, parent: &str, fields: &mut BTreeSet<Field>) {
     match value {
