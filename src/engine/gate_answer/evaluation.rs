@@ -74,7 +74,7 @@ impl GateEvaluation {
         evaluation
     }
 
-    /// Adds what forbids the stop of the node: interrupted topics, silent nodes that would have to stand in, and
+    /// Adds what forbids the stop of the node: interrupted topics, silent nodes that would have to take over, and
     /// connections that would fail afterward.
     fn add_stop_failures(&mut self, node: Subject, view: &ClusterView<'_>) {
         self.results.extend(check_interruptions(node, view));

@@ -60,7 +60,7 @@ fn repairs_before(start: &Action, evaluator: &Evaluator<'_>) -> Option<Vec<Actio
     (!repairs.is_empty()).then_some(repairs)
 }
 
-/// Gives each broker that needs its old file an action of its own, after the start of the other nodes.
+/// Gives each broker that needs its old file a separate action, after the start of the other nodes.
 fn with_old_files(start: Action, evaluator: &Evaluator<'_>) -> Vec<Action> {
     let (mut others, mut own_starts) = (Vec::new(), Vec::new());
     for node in start.nodes.iter().copied() {

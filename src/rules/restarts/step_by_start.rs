@@ -1,4 +1,4 @@
-//! Whether the start of a stopped node takes a step of the migration, although nobody has asked the gate of that step.
+//! Whether the start of a stopped node takes a step of the migration, although the gate of that step was never asked.
 //!
 //! The start of a controller never finalizes unnoticed: `server_file/mode.rs` refuses a file without the migration flag,
 //! and `controller-keeps-flag` reports a controller that has registered without it.

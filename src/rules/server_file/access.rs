@@ -158,7 +158,7 @@ fn rights(file: NextFile<'_, '_>) -> Vec<Flaw> {
     })
 }
 
-/// Judges `super.users` by itself, because an edit in place leaves nothing to compare with. An ACL can replace the entry
+/// Judges `super.users` directly, because an edit in place leaves nothing to compare with. An ACL can replace the entry
 /// in some clusters, so a line that is known to be unchanged passes.
 fn node_user(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let Some(user) = &file.trial.unprivileged_user else {
