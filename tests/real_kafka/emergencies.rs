@@ -326,7 +326,12 @@ fn directory_without_a_topic_id_is_named_and_moved() {
     site.enter_migration_mode();
     site.await_migration();
     for (id, directory) in directories.iter().rev() {
-        let status = site.until("status", "stray-directories-renamed");
+        // The directory of a broker that has just started only counts in a later answer.
+        let status = site.lab.eventually(|| {
+            let status = site.until("status", "stray-directories-renamed");
+            let has_advice = ids(&status["next_actions"]).contains(&"move-stray-directories");
+            require(has_advice, || format!("{status:#}")).map(|()| status)
+        });
         let advice = action(&status, "move-stray-directories")["text"]
             .as_str()
             .expect("text");
