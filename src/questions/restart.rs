@@ -38,7 +38,7 @@ use crate::rules::restarts::interruptions::NO_SHARED_PARTITION;
 use crate::rules::restarts::majority::MAJORITY_REMAINS;
 use crate::rules::restarts::permission::{MAY_RESTART, REPLICAS_CAN_RETURN};
 use crate::rules::settings::dynamic::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UNCONFIRMED};
-use crate::rules::topics::ids::{CONTROLLER_STOPS, REPLICAS_HAVE_TOPIC_ID, ZOOKEEPER_HAS_TOPIC_IDS};
+use crate::rules::topics::ids::{ALL_IDS_COMPARED, CONTROLLER_STOPS, REPLICAS_HAVE_TOPIC_ID, ZOOKEEPER_HAS_TOPIC_IDS};
 use crate::rules::zookeeper::availability::ZOOKEEPER_RUNS;
 use crate::rules::zookeeper::dual_write::{DUAL_WRITE_CHECKED, DUAL_WRITE_WORKS, ZOOKEEPER_NOT_REACHED, are_in_charge};
 use crate::rules::zookeeper::identity::{STARTS_WITH_ZOOKEEPER, ZOOKEEPER_HAS_CLUSTER};
@@ -110,6 +110,7 @@ static RESTART: Step = Step {
         CONTROLLER_EPOCH_FITS.when(&LEADERS_MOVE),
         CONTROLLER_IS_OBEYED.when(&BROKERS_ELECT_LEADERS),
         ZOOKEEPER_HAS_TOPIC_IDS.when(&CONTROLLER_STOPS),
+        ALL_IDS_COMPARED,
         REPLICAS_HAVE_TOPIC_ID.when(&BROKER_RUNS),
         REPLICAS_CAN_RETURN,
         DYNAMIC_SETTINGS_KEPT,

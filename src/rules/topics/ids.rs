@@ -38,6 +38,7 @@ use crate::probe::snapshot::{Error, ErrorKind, NodeId, Response, Waiver};
 use crate::probe::zookeeper::as_zookeeper_error;
 use crate::rules::commands::{is_topic_name, log_directories};
 use crate::rules::documentation;
+use crate::rules::topics::visibility::{USER_SEES_ALL_TOPICS, missing_topics};
 use crate::rules::zookeeper::commands::{zookeeper_login, zookeeper_shell};
 
 /// The arguments of this script are the id, and then the directories. It skips those that don't exist, because a
@@ -472,3 +473,19 @@ pub(crate) static CONTROLLER_STOPS: Condition = applies("to the stop of the acti
         None,
     )
 });
+
+/// Only the topics that this user sees are compared with ZooKeeper.
+pub(crate) const ALL_IDS_COMPARED: Check = USER_SEES_ALL_TOPICS
+    .when(&CONTROLLER_STOPS_OVER_HIDDEN_TOPICS)
+    .acceptable(Risk::of_doubt(
+        Waiver::ZookeeperHasTopicIds,
+        "If a hidden topic has lost its id in ZooKeeper, it stops working after the next election.",
+    ));
+
+static CONTROLLER_STOPS_OVER_HIDDEN_TOPICS: Condition = applies(
+    "to the stop of the active controller, if topics are known to be hidden",
+    |view, subject| {
+        let stops = (CONTROLLER_STOPS.holds)(view, subject)?.value;
+        measured(stops && missing_topics(view).is_some(), None)
+    },
+);
