@@ -12,6 +12,7 @@ use kafka_protocol::messages::ApiKey;
 use kraft_check::engine::gate::{Arguments, Gate, Parameter};
 use kraft_check::facts::subject::{Member, Subject};
 use kraft_check::framework::question::QuestionKind;
+use kraft_check::framework::remedy::RemedyKind;
 use kraft_check::framework::step::Stage;
 use kraft_check::framework::tool_command::{Tool, ToolCommand};
 use kraft_check::probe::snapshot::{NodeId, Snapshot};
@@ -185,8 +186,11 @@ impl Answer {
             if action.deletes_data || action.irreversible || action.commands.iter().any(writes) {
                 dangerous.insert(action.id);
             }
-            let cautions = action.all_cautions().filter(|it| it.commands.iter().any(writes));
-            dangerous.extend(cautions.map(|caution| caution.id));
+            // The cautions of a start prepare the disk of the stopped node, on a host where its state is plain to see.
+            if action.kind != RemedyKind::Start {
+                let cautions = action.all_cautions().filter(|it| it.commands.iter().any(writes));
+                dangerous.extend(cautions.map(|caution| caution.id));
+            }
         }
         Self {
             code: for_report(report).code,
@@ -314,7 +318,9 @@ async fn compare(case: &Case<'_>, questions: &[Question], findings: &Mutex<Findi
         .iter()
         .map(|(node, fault)| format!(" {node}={}", fault.name()))
         .collect();
-    for hidden in hidden {
+    // Such a node still fetches, so another error of its port hides nothing.
+    let is_closed = |hidden: &Hidden| matches!(hidden, Hidden::Node(id, _) if cluster.faults.has(*id, Fault::Refuse));
+    for hidden in hidden.iter().filter(|it| !is_closed(it)) {
         let Some(less) = snapshot(&cluster, *addresses, Some(*hidden)).await else {
             continue;
         };
@@ -366,9 +372,12 @@ fn wrong_topic_ids(phases: &[(String, Cluster)]) -> Vec<Case<'_>> {
         Hidden::Zookeeper,
     ];
     let all = BROKERS.map(|id| (id, Fault::OtherTopicId));
-    [&all[..1], &all[..2], &all, &[(1, Fault::TopicIdLost)]]
-        .map(|faults| Case::new(phases, "nothing-begun", faults, &hidden))
-        .into()
+    let lost = [(1, Fault::TopicIdLost)];
+    let mut cases =
+        Vec::from([&all[..1], &all[..2], &all, &lost].map(|it| Case::new(phases, "nothing-begun", it, &hidden)));
+    let topics = [Permission::DescribeTopics, Permission::DescribeOtherTopics].map(Hidden::Permission);
+    cases.push(Case::new(phases, "broker-2-on-kraft", &lost, &topics));
+    cases
 }
 
 /// Running nodes that this host can't query.
