@@ -6,6 +6,7 @@ use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::status::status;
 use kraft_check::report::Report;
 use kraft_check::report::exit::{BLOCKED, COMPLETE, NOT_YET, UNKNOWN, for_plugin};
+use kraft_check::rules::impact::Impact;
 use kraft_check::simulator::{Cluster, Fault};
 use serde_json::json;
 use support::random::all_or_some;
@@ -141,7 +142,7 @@ fn every_recorded_loss_has_a_critical_problem() {
     let mut outages = 0;
     for (name, snapshot) in snapshots() {
         let report = status(snapshot, None);
-        if report.impact.as_ref().is_some_and(|it| it.affects_clients()) {
+        if report.impact.as_ref().is_some_and(Impact::affects_clients) {
             outages += 1;
             let is_critical = report.problems.iter().any(|it| it.urgency() == Severity::Critical);
             assert!(is_critical && !report.verdict.is_yes(), "{name}: {}", report.summary);
