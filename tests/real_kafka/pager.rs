@@ -70,7 +70,7 @@ fn nagios_pages_for_two_stopped_brokers_but_not_for_restarts() {
     println!("{}", nagios.log());
 }
 
-/// The user has Describe and DescribeConfigs. The controllers don't offer its mechanism.
+/// The user has `Describe` and `DescribeConfigs`. The controllers don't offer its mechanism.
 fn watch(cluster: &Cluster) -> Nagios {
     let login = Client::of("SASL_SSL")
         .trusting(cluster.certificates(), Form::Pem)
