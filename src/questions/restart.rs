@@ -38,7 +38,9 @@ use crate::rules::restarts::interruptions::NO_SHARED_PARTITION;
 use crate::rules::restarts::majority::MAJORITY_REMAINS;
 use crate::rules::restarts::permission::{MAY_RESTART, REPLICAS_CAN_RETURN};
 use crate::rules::settings::dynamic::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UNCONFIRMED};
-use crate::rules::topics::ids::{ALL_IDS_COMPARED, CONTROLLER_STOPS, REPLICAS_HAVE_TOPIC_ID, ZOOKEEPER_HAS_TOPIC_IDS};
+use crate::rules::topics::ids::{
+    ALL_IDS_COMPARED, CONTROLLER_STOPS, REPLICAS_HAVE_TOPIC_ID, TOPIC_IDS_NOT_CHECKED, ZOOKEEPER_HAS_TOPIC_IDS,
+};
 use crate::rules::zookeeper::availability::ZOOKEEPER_RUNS;
 use crate::rules::zookeeper::dual_write::{DUAL_WRITE_CHECKED, DUAL_WRITE_WORKS, ZOOKEEPER_NOT_REACHED, are_in_charge};
 use crate::rules::zookeeper::identity::{STARTS_WITH_ZOOKEEPER, ZOOKEEPER_HAS_CLUSTER};
@@ -123,6 +125,7 @@ static RESTART: Step = Step {
         ACTIVE_CONTROLLER,
         ZOOKEEPER_NOT_REACHED,
         DYNAMIC_SETTINGS_UNCONFIRMED,
+        TOPIC_IDS_NOT_CHECKED,
     ],
     omits: &[Omission {
         groups: Health::ALL,

@@ -118,8 +118,8 @@ pub static PERMISSIONS: [Permission; 6] = [
         resource: Resource::Cluster,
         apis: &[LOG, "FetchSnapshot"],
         depth: Depth::Stage,
-        when: "for a gate with a node, `gate rollback` and `--since`. Otherwise, a metrics \
-            endpoint of the active controller is enough",
+        when: "for a gate with a node, the gates that migrate brokers, `gate rollback` and \
+            `--since`. Otherwise, a metrics endpoint of the active controller is enough",
         shows: "the metadata log, with the migration state, the registered brokers, and what \
             ZooKeeper must have. Also whether the replicas have the id of their topic",
         without: "set `--metrics`. Without both, the migration state is only known as a range, and \

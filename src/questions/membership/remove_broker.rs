@@ -46,7 +46,7 @@ use crate::rules::replicas::reassignments::{ACTIVE_REASSIGNMENTS, WAIT_FOR_REASS
 use crate::rules::replicas::throttles::REMOVE_THROTTLE;
 use crate::rules::restarts::START_NODE;
 use crate::rules::restarts::permission::MAY_RESTART;
-use crate::rules::topics::ids::{CONTROLLER_STOPS, ZOOKEEPER_HAS_TOPIC_IDS};
+use crate::rules::topics::ids::{ALL_IDS_COMPARED, CONTROLLER_STOPS, ZOOKEEPER_HAS_TOPIC_IDS};
 use crate::rules::topics::reported::reported_topics;
 use crate::rules::zookeeper::availability::ZOOKEEPER_RUNS;
 
@@ -78,6 +78,7 @@ static REMOVE_BROKER: Step = Step {
         EXISTS,
         ZOOKEEPER_RUNS,
         ZOOKEEPER_HAS_TOPIC_IDS.when(&CONTROLLER_STOPS),
+        ALL_IDS_COMPARED,
         QUORUM_HAS_LEADER.when(&NEEDS_QUORUM),
         NO_ONLY_REPLICA.when(&IS_DOWN),
         CAN_UNREGISTER,

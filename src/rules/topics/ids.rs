@@ -29,7 +29,7 @@ use crate::framework::remedy::{Alternative, Pace, Remedy, RemedyKind, Targets};
 use crate::framework::risk::Risk;
 use crate::framework::scope::Scope::Cluster;
 use crate::framework::severity::Severity;
-use crate::framework::span::Span;
+use crate::framework::span::{Moment, Span};
 use crate::framework::tool_command::{Tool, ToolCommand};
 use crate::kafka::model::topics::AssignedReplica;
 use crate::probe::snapshot::topic_ids::{SuspectTopic, TopicAssignment, TopicIds, TopicZnode};
@@ -248,14 +248,23 @@ pub(crate) const REPLICAS_WITH_OTHER_ID: Signal<u64> =
         let mut replicas = mismatches(view);
         replicas.retain(|it| is_included(it.replica.broker));
         if replicas.is_empty() {
-            let results = ids.brokers.iter().filter(|(broker, _)| is_included(**broker));
-            let errors = results.filter_map(|(_, result)| result.as_ref().err());
+            let errors = unread_brokers(ids).filter_map(|(broker, error)| is_included(broker).then_some(error));
             if let Some(error) = errors.max_by_key(|error| error.kind.is_lost()) {
                 return unread(error, evidence);
             }
         }
         Ok(Measurement::count(&replicas, evidence).with_topics(replicas.iter().map(|it| it.topic)))
     });
+
+fn unread_brokers(ids: &TopicIds) -> impl Iterator<Item = (NodeId, &Error)> {
+    let results = ids.brokers.iter();
+    results.filter_map(|(broker, result)| Some((*broker, result.as_ref().err()?)))
+}
+
+fn broker_on_this_host(view: &ClusterView<'_>) -> Option<NodeId> {
+    let trial = view.probe.trial.as_ref()?;
+    trial.host.is_some().then_some(trial.id)
+}
 
 /// The mismatches that the brokers have reported, and those that the disks of this host show.
 pub(crate) fn mismatches<'a>(view: &ClusterView<'a>) -> Vec<Mismatch<'a>> {
@@ -424,6 +433,40 @@ pub(crate) const FIND_FORMER_ID: Remedy = Remedy::new(
 }))
 .refers_to(|_| Question::status_of_file());
 
+/// A plain restart only warns without this permission, because it leaves the records of a wrong replica in place.
+pub(crate) const REPLICA_IDS_VISIBLE: Check = check(Definition {
+    id: "replica-ids-visible",
+    scope: Cluster,
+    span: Span::Only(Moment::Start),
+    assertion: MAY_READ_IDS.is(true),
+    failure: Failure::Problem(Severity::Error),
+    predicate: "shows the topic ids of its replicas",
+    passed: "no broker that restarts hides the topic ids of its replicas",
+    failed: "a broker hides the topic ids of its replicas",
+    unknown: "can't check the topic ids of the replicas",
+    because: "The migration empties a replica that has another id than its topic. A broker only \
+        reports that to a user with ClusterAction. On its host, --server-properties reads the disk instead.",
+    source: "KAFKA-14190; KafkaApis.scala: handleFetchRequest",
+    manual_steps: &[ID_ON_DISK, ID_OF_BROKERS],
+    remedy: REACH_ALL_REPLICAS,
+})
+.acceptable(Risk::of_doubt(
+    Waiver::ReplicasHaveTopicId,
+    "If a replica has another id than its topic, the migration can delete its records.",
+));
+
+/// A lost response doesn't count here, because `replicas-have-topic-id` reports it.
+const MAY_READ_IDS: Signal<bool> = signal("permission to read the ids of the replicas", |view, _| {
+    let Ok((ids, evidence)) = comparison(view, "Fetch", "ErrorCode") else {
+        return measured(true, None);
+    };
+    let is_needed = |broker| view.proposal.stop.restarts(broker) && broker_on_this_host(view) != Some(broker);
+    match unread_brokers(ids).find(|(broker, error)| error.kind.is_access_denied() && is_needed(*broker)) {
+        Some((_, error)) => unavailable(error.clone(), evidence),
+        None => measured(true, evidence),
+    }
+});
+
 /// If ZooKeeper can't be read at all, `zookeeper-not-checked` warns instead.
 pub(crate) const TOPIC_IDS_NOT_CHECKED: Notice = Notice {
     id: "topic-ids-not-checked",
@@ -432,15 +475,9 @@ pub(crate) const TOPIC_IDS_NOT_CHECKED: Notice = Notice {
         let Ok(ids) = &view.probe.topic_ids.result else {
             return Vec::new();
         };
-        let on_host = view
-            .probe
-            .trial
-            .as_ref()
-            .filter(|trial| trial.host.is_some())
-            .map(|trial| trial.id);
-        let unread = ids.brokers.iter().filter(|(id, _)| Some(**id) != on_host);
-        let (brokers, errors): (Vec<_>, Vec<_>) = unread
-            .filter_map(|(id, result)| Some((Subject::Broker(*id), result.as_ref().err()?)))
+        let (brokers, errors): (Vec<_>, Vec<_>) = unread_brokers(ids)
+            .filter(|(id, _)| Some(*id) != broker_on_this_host(view))
+            .map(|(id, error)| (Subject::Broker(id), error))
             .unzip();
         let of_replicas = errors
             .first()

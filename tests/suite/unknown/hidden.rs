@@ -32,7 +32,7 @@ use support::simulated::situations::{
 };
 
 use crate::harness::gates::{membership, rollback};
-use crate::unknown::permits::{is_last_step_back, require_rule};
+use crate::unknown::permits::{has_replaced_controllers, require_rule};
 use crate::unknown::silent_nodes::SIMILAR;
 
 const NEW_CONTROLLER: NodeId = 3004;
@@ -330,7 +330,7 @@ async fn compare(case: &Case<'_>, questions: &[Question], findings: &Mutex<Findi
             let Some(difference) = difference(before, &after) else {
                 continue;
             };
-            let result = if after.is_green() && is_last_step_back(&report, &cluster) {
+            let result = if after.is_green() && has_replaced_controllers(&report, &cluster) {
                 Ok(())
             } else if after.is_green() && !before.is_green() {
                 require_rule(&report, *hidden, &cluster)
@@ -375,6 +375,8 @@ fn wrong_topic_ids(phases: &[(String, Cluster)]) -> Vec<Case<'_>> {
     let lost = [(1, Fault::TopicIdLost)];
     let mut cases =
         Vec::from([&all[..1], &all[..2], &all, &lost].map(|it| Case::new(phases, "nothing-begun", it, &hidden)));
+    let denied = [Hidden::Permission(Permission::ClusterAction)];
+    cases.extend(["quorum-up", "broker-1-on-kraft"].map(|phase| Case::new(phases, phase, &all[1..2], &denied)));
     let topics = [Permission::DescribeTopics, Permission::DescribeOtherTopics].map(Hidden::Permission);
     cases.push(Case::new(phases, "broker-2-on-kraft", &lost, &topics));
     cases

@@ -6,11 +6,8 @@
 //! | to start a node | the answer must state that it assumes this node to be stopped |
 //! | nothing, because it only reports | its claim must be true in the simulator |
 //!
-//! The manual names two limits of the first rule, which have a rule of their own:
-//!
-//! - The last step of a rollback stops brokers, and assumes that controllers are stopped. No node can confirm that. A
-//!   broker must really be the controller, so that nothing depends on the others.
-//! - Only a broker knows the ids of its replicas, and only tells a user with `ClusterAction`.
+//! A stop needs the state of the silent node, which the cluster can confirm. It can't confirm what is on a disk, so a
+//! plain restart must say that it hasn't seen the topic ids there. No record is lost if one of them is wrong.
 
 use kraft_check::facts::subject::Subject;
 use kraft_check::framework::question::{Operand, QuestionKind};
@@ -28,7 +25,7 @@ pub(super) fn require_rule(yes: &Report, hidden: Hidden, cluster: &Cluster) -> R
         QuestionKind::Gate(name) if yes.verdict != Verdict::Done => {
             if only_starts(name, yes)
                 || matches!(hidden, Hidden::Node(id, _) if is_out_of_service(id, cluster))
-                || hides_topic_id(hidden, cluster)
+                || name == "restart" && states_unseen_disk(yes, hidden, cluster)
             {
                 Ok(())
             } else {
@@ -42,16 +39,21 @@ pub(super) fn require_rule(yes: &Report, hidden: Hidden, cluster: &Cluster) -> R
     }
 }
 
-pub(super) fn is_last_step_back(report: &Report, cluster: &Cluster) -> bool {
+/// The last step of a rollback needs the KRaft controllers out of service. ZooKeeper confirms that once a broker is the
+/// controller.
+pub(super) fn has_replaced_controllers(report: &Report, cluster: &Cluster) -> bool {
     report.question.kind == QuestionKind::Gate("rollback")
         && assumed_stopped(report).any(|node| matches!(node, Subject::Controller(_)))
         && cluster.zookeeper_controller.is_some()
 }
 
-fn hides_topic_id(hidden: Hidden, cluster: &Cluster) -> bool {
+fn states_unseen_disk(yes: &Report, hidden: Hidden, cluster: &Cluster) -> bool {
+    let Some(id) = node_of(yes).filter(|id| cluster.faults.has(*id, Fault::OtherTopicId)) else {
+        return false;
+    };
     match hidden {
-        Hidden::Permission(Permission::ClusterAction) => cluster.faults.any(Fault::OtherTopicId).is_some(),
-        Hidden::Node(id, _) => cluster.faults.has(id, Fault::OtherTopicId),
+        Hidden::Permission(Permission::ClusterAction) => yes.warnings.iter().any(|it| it.id == "topic-ids-not-checked"),
+        Hidden::Node(silent, _) => silent == id && yes.assumptions.iter().any(|it| it.id == "assumed-hanging"),
         _ => false,
     }
 }

@@ -4,11 +4,12 @@
 use kraft_check::facts::subject::Subject;
 use kraft_check::kafka::model::topics::AssignedReplica;
 use kraft_check::probe::snapshot::topic_ids::{SuspectTopic, TopicAssignment, TopicIds, TopicZnode};
-use kraft_check::probe::snapshot::{Snapshot, Waiver};
+use kraft_check::probe::snapshot::{Error, ErrorKind, Snapshot, Waiver};
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
 use kraft_check::report::Report;
+use kraft_check::report::exit::for_report;
 
 use super::emergencies::{accepting, recording, risks, steps};
 use super::migration::gates::snapshot;
@@ -84,6 +85,23 @@ async fn replica_with_another_id_closes_the_migration_and_the_restart_of_its_bro
         assert_eq!(report.actions[0].nodes, [Subject::Broker(2)]);
     }
     assert_eq!(restart(&[Subject::Broker(1)], &snapshot).verdict_word(), "open");
+}
+
+#[tokio::test(start_paused = true)]
+async fn hidden_ids_of_replicas_close_the_migration_but_not_a_restart() {
+    let mut snapshot = snapshot("quorum-up").await;
+    for probe in &mut snapshot.probes {
+        let denied = Error::new(ErrorKind::Denied, "this user lacks ClusterAction");
+        probe.topic_ids.result = Ok(TopicIds {
+            brokers: [(1, Err(denied))].into(),
+            ..TopicIds::default()
+        });
+    }
+    let ask = |snapshot: &Snapshot| gate(STAGES[1], Some(Subject::Broker(1)), snapshot);
+    assert_eq!(for_report(&ask(&snapshot)).code, 77);
+    assert_eq!(restart(&[Subject::Broker(1)], &snapshot).verdict_word(), "open");
+    snapshot.expected.accepted.insert(Waiver::ReplicasHaveTopicId);
+    assert_eq!(ask(&snapshot).verdict_word(), "open");
 }
 
 async fn without_cluster_id(given_address: Option<&str>) -> Snapshot {

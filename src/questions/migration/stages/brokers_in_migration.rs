@@ -39,7 +39,9 @@ use crate::rules::restarts::turn::turn_check;
 use crate::rules::security::authorizer::CONTROLLER_HAS_AUTHORIZER;
 use crate::rules::security::passwords::CONTROLLER_HAS_SECRET;
 use crate::rules::settings::controllers::CONTROLLER_HAS_SETTINGS;
-use crate::rules::topics::ids::{REPLICAS_HAVE_TOPIC_ID, TOPIC_IDS_NOT_CHECKED, ZOOKEEPER_HAS_TOPIC_IDS};
+use crate::rules::topics::ids::{
+    REPLICA_IDS_VISIBLE, REPLICAS_HAVE_TOPIC_ID, TOPIC_IDS_NOT_CHECKED, ZOOKEEPER_HAS_TOPIC_IDS,
+};
 use crate::rules::zookeeper::dual_write::{DUAL_WRITE_CHECKED, DUAL_WRITE_WORKS, MIGRATION_ZNODE_NOT_CHECKED};
 use crate::rules::zookeeper::obstacles::ZOOKEEPER_NOT_RESTORED;
 
@@ -121,6 +123,7 @@ pub static ENTER_MIGRATION: Step = Step {
         NO_STRAY_DIRECTORY,
         ZOOKEEPER_HAS_TOPIC_IDS,
         REPLICAS_HAVE_TOPIC_ID,
+        REPLICA_IDS_VISIBLE,
         PROTOCOL_FITS_CONTROLLERS,
         CONTROLLER_KNOWS_LISTENER,
         CONTROLLER_HAS_AUTHORIZER,

@@ -16,7 +16,7 @@ use crate::rules::quorum::leader::QUORUM_HAS_LEADER;
 use crate::rules::restarts::next_start::{AUTHORIZER_FITS, LISTENER_NAMES_FIT};
 use crate::rules::restarts::turn::turn_check;
 use crate::rules::settings::dynamic::{DYNAMIC_SETTINGS_KEPT_IN_KRAFT, DYNAMIC_SETTINGS_UNCONFIRMED};
-use crate::rules::topics::ids::REPLICAS_HAVE_TOPIC_ID;
+use crate::rules::topics::ids::{REPLICA_IDS_VISIBLE, REPLICAS_HAVE_TOPIC_ID};
 use crate::rules::zookeeper::differences::{ONLY_IN_ZOOKEEPER, ZOOKEEPER_BROKERS_MISS};
 use crate::rules::zookeeper::dual_write::MIGRATION_ZNODE_NOT_CHECKED;
 
@@ -63,6 +63,7 @@ pub static RUN_KRAFT: Step = Step {
         LISTENER_NAMES_FIT,
         AUTHORIZER_FITS,
         REPLICAS_HAVE_TOPIC_ID,
+        REPLICA_IDS_VISIBLE,
     ],
     notices: &[
         MIGRATION_ZNODE_NOT_CHECKED,

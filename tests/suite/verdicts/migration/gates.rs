@@ -359,6 +359,7 @@ async fn each_failed_requirement_closes_its_gate() {
             "broker-has-controller-protocol",
             "zookeeper-has-topic-ids",
             "replicas-have-topic-id",
+            "replica-ids-visible",
         ])
         .collect();
     assert_eq!(
