@@ -38,7 +38,7 @@ use crate::questions::migration::stages::STAGES;
 use crate::questions::restart::restart_in_rounds;
 use crate::questions::since::{changes, other_cluster};
 use crate::questions::{GATES, ask_with, rolling_restart};
-use crate::report::settings::Settings;
+use crate::report::settings::{Origin, Settings};
 use crate::report::{Report, Verdict, exit};
 use crate::rules::health::HEALTH;
 use crate::rules::migration::formatted_disks::brokers_with_old_disks;
@@ -113,6 +113,9 @@ impl Goal {
     ) -> Result<Self, CliError> {
         let gate = GATES.iter().find(|gate| gate.name() == name);
         let gate = gate.ok_or_else(|| usage_error(format!("unknown gate '{name}'")))?;
+        if step.unattended.any_order && probe.at_once > 1 && *settings.origin("at-once") == Origin::Flag {
+            return Err(Usage::misplaced("any-order", "means one node at a time, so leave out --at-once").into());
+        }
         let rolling = RollingRestart::read(gate, restarted_since, step, probe)?;
         let gate = if rolling.is_some() {
             &rolling_restart::GATE
@@ -212,7 +215,6 @@ impl Goal {
         let (Some(file), Question::Gate(gate, arguments)) = (&self.file, &self.question) else {
             return Ok(None);
         };
-        self.declare(&mut snapshot.expected);
         let arguments = Arguments {
             nodes: self.nodes(snapshot)?,
             ..arguments.clone()

@@ -105,16 +105,24 @@ pub(super) fn observe_or_load(
     listener: &mut dyn Listener,
 ) -> Result<Observation, CliError> {
     let mut tried = None;
-    let (mut snapshot, warnings, access) = match config::resolve(args, depth, settings)? {
-        Input::Recorded(snapshot) => (snapshot, Vec::new(), None),
+    let (snapshot, warnings, access) = match config::resolve(args, depth, settings)? {
+        Input::Recorded(mut snapshot) => {
+            if let Some(goal) = goal {
+                goal.declare(&mut snapshot.expected);
+            }
+            (snapshot, Vec::new(), None)
+        }
         Input::Live(Live {
             plan,
-            expected,
+            mut expected,
             timeout,
             access,
             notices,
         }) => {
             remark(&notices, listener);
+            if let Some(goal) = goal {
+                goal.declare(&mut expected);
+            }
             let plan = Plan {
                 registration_time,
                 topic_ids,
@@ -151,9 +159,6 @@ pub(super) fn observe_or_load(
     };
     soak::refuse_replacement(args, Some(&snapshot))?;
     soak::create_directory_of_proof(args);
-    if let Some(goal) = goal {
-        goal.declare(&mut snapshot.expected);
-    }
     let recording = args.snapshot.clone().map(|file| (file, recording::write(&snapshot)));
     Ok(Observation {
         snapshot,

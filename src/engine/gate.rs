@@ -306,6 +306,7 @@ impl<'a> GateQuery<'a> {
         let gate = Question {
             release: view.proposal.upgrade_to,
             controllers_stopped: view.declared.controllers_stopped,
+            any_order: view.declared.any_order,
             at_once: view.declared.at_once,
             accepted: view.declared.accepted.clone(),
             ..Question::gate(self.gate.name())

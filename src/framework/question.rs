@@ -7,6 +7,7 @@ use crate::kafka::TargetRelease;
 use crate::probe::snapshot::Waiver;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 pub struct Question {
     pub kind: QuestionKind,
     /// The target of an upgrade.
@@ -17,6 +18,7 @@ pub struct Question {
     /// Whether the operator must add the file of a node, on its host.
     pub needs_file: bool,
     pub controllers_stopped: bool,
+    pub any_order: bool,
     pub at_once: Option<usize>,
     pub accepted: BTreeSet<Waiver>,
 }
@@ -52,6 +54,7 @@ impl Question {
             with_health: false,
             needs_file: false,
             controllers_stopped: false,
+            any_order: false,
             at_once: None,
             accepted: BTreeSet::new(),
         }

@@ -85,6 +85,9 @@ pub struct Expected {
     /// `--at-once`, if it is more than 1.
     #[serde(skip)]
     pub at_once: Option<usize>,
+    /// `--any-order`.
+    #[serde(skip)]
+    pub any_order: bool,
     /// `--ignore-topic`.
     #[serde(skip)]
     pub ignored_topics: BTreeSet<String>,

@@ -1,4 +1,4 @@
-//! The flags of a gate for loops and templates.
+//! The flags of a gate for playbooks, loops and templates.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -11,6 +11,9 @@ use crate::probe::snapshot::NodeId;
 
 #[derive(Debug, Default, Args)]
 pub struct UnattendedFlags {
+    /// You restart one node at a time, in an order of your own. The gate stays closed while another node restarts
+    #[arg(long, hide_short_help = true)]
+    pub any_order: bool,
     /// Block instead of warning if finalizing has no soak period, or if the file has a change that isn't part of the step
     #[arg(long, help_heading = ADVANCED, hide_short_help = true)]
     pub strict: bool,

@@ -9,7 +9,7 @@ pub(crate) const PAUSES: [&str; 2] = ["soak", "observed"];
 pub(crate) const NODE_IDS: [&str; 2] = ["expect-brokers", "expect-controllers"];
 
 /// Only the command line sets these flags, because a leftover value would silently change later runs.
-pub(crate) const FOR_ONE_RUN: [&str; 29] = [
+pub(crate) const FOR_ONE_RUN: [&str; 30] = [
     "restart",
     "skip",
     "leaders-back",
@@ -34,6 +34,7 @@ pub(crate) const FOR_ONE_RUN: [&str; 29] = [
     "quiet",
     "no-hooks",
     "no-wait",
+    "any-order",
     "strict",
     "installed-as",
     "alone-since",

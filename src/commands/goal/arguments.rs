@@ -141,6 +141,8 @@ pub(super) fn without_gate(step: &StepArgs) -> Result<Vec<Selector>, CliError> {
         Err(Usage::invalid("output", NEEDS_FILE).into())
     } else if step.needs_next {
         Err(Usage::invalid("output", NEEDS_RESTARTS).into())
+    } else if step.unattended.any_order {
+        Err(Usage::misplaced("any-order", "is only for a gate").into())
     } else if step.unattended.strict {
         Err(Usage::misplaced("strict", "is only for a gate").into())
     } else if step.unattended.alone_since.is_some() {

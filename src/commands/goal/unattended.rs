@@ -15,6 +15,7 @@ use crate::questions::since::{NODES_CHANGED, other_cluster};
 
 #[derive(Debug, Clone, Default)]
 pub(super) struct Unattended {
+    any_order: bool,
     is_strict: bool,
     installed_as: Option<String>,
     /// The snapshot in `--alone-since`.
@@ -29,6 +30,7 @@ impl Unattended {
             None => None,
         };
         Ok(Self {
+            any_order: flags.any_order,
             is_strict: flags.strict,
             installed_as: flags.installed_as.as_deref().map(without_links),
             previous,
@@ -37,6 +39,11 @@ impl Unattended {
     }
 
     pub(super) fn declare(&self, expected: &mut Expected) {
+        expected.any_order = self.any_order;
+        if self.any_order {
+            // The config file can have `at-once` for other automation.
+            expected.at_once = None;
+        }
         expected.is_strict = self.is_strict;
         expected.installed_as.clone_from(&self.installed_as);
         expected.own_restarts.clone_from(&self.own_restarts);

@@ -24,7 +24,7 @@ use crate::questions::rollback::losses::{LATER_CHANGES_LOST, SAVE_CHANGES};
 use crate::questions::rollback::signals::{
     BROKER_RUNS, CONTROLLERS_STOPPED, MIGRATION_ZNODE_UNCHANGED, ROLLBACK_STEP_KNOWN, ROLLING_RESTART_POSSIBLE,
     STATE_FOR_ROLLBACK, STOP_CONFIRMED, TURN_TO_GO_BACK, WITHOUT_KRAFT_CONTROLLER, are_kraft_brokers_stuck, is_forced,
-    is_given_up,
+    is_given_up, queue_to_go_back,
 };
 use crate::rules::brokers::members::BROKER_RESPONDS;
 use crate::rules::cluster_id::BROKER_IN_EXPECTED_CLUSTER;
@@ -34,7 +34,7 @@ use crate::rules::migration::flag::REGISTERED_MIGRATION_FLAG;
 use crate::rules::migration::reversibility::CONTROLLER_KEEPS_FLAG;
 use crate::rules::quorum::leader::LEADER_STAYS;
 use crate::rules::restarts::permission::MAY_RESTART;
-use crate::rules::restarts::turn::turn_check;
+use crate::rules::restarts::turn::{own_order, turn_check};
 use crate::rules::settings::zookeeper_mode::{return_to_migration_mode, return_to_zookeeper};
 use crate::rules::zookeeper::sessions::{BROKER_HAS_SESSION, RENEW_TOGETHER};
 
@@ -179,7 +179,11 @@ pub(super) const BROKER_IS_NEXT: Check = Check {
         "wait-for-turn",
         "Follow {question} until it is the turn of this node, and ask again.",
     )
-    .refers_to(|_| Question::gate("rollback")),
+    .refers_to(|_| Question::gate("rollback"))
+    .cautions(|view, _| {
+        let restarts_brokers = queue_to_go_back(view).is_ok_and(|queue| !queue.is_empty());
+        Vec::from_iter(restarts_brokers.then(|| own_order(view)).flatten())
+    }),
     ..turn_check(
         "turn-to-go-back",
         ExpectedBrokers,

@@ -193,6 +193,7 @@ pub(super) fn question_words(question: &Question) -> Vec<String> {
     words.extend(operands(question));
     words.extend(question.with_health.then(|| "--health".to_owned()));
     words.extend(question.controllers_stopped.then(|| "--controllers-stopped".to_owned()));
+    words.extend(question.any_order.then(|| "--any-order".to_owned()));
     if question.needs_file {
         words.extend(["--server-properties", "FILE"].map(String::from));
     }

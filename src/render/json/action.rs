@@ -76,6 +76,7 @@ fn question<'a>(question: &'a Question, tools: Tools<'a>) -> impl Serialize {
         },
         only: operands(question),
         to: question.release.map(|release| release.to_string()),
+        any_order: question.any_order,
         at_once: question.at_once,
         controllers_stopped: question.controllers_stopped,
         accept: question.accepted.iter().map(ToString::to_string).collect::<Vec<_>>(),

@@ -1,6 +1,7 @@
 //! Whose turn it is in a rolling restart: the first node that has not taken the step, or with `--at-once` several.
 //!
-//! All nodes read the same registrations, so they agree without a coordinator.
+//! All nodes read the same registrations, so they agree without a coordinator. That is the only purpose of the order,
+//! apart from saving an election. With `--any-order`, the caller is the coordinator, and any remaining node may go next.
 
 pub mod rounds;
 
@@ -23,6 +24,7 @@ use crate::framework::scope::Scope;
 use crate::framework::severity::Severity;
 use crate::framework::span::{Moment, Span};
 use crate::framework::step::{Progress, Queue};
+use crate::kafka::server_properties::settings::Mode;
 use crate::probe::snapshot::{ErrorKind, NodeId};
 use crate::rules::manual_steps::REPLICATION;
 use crate::rules::quorum::lag::is_caught_up;
@@ -71,8 +73,19 @@ pub(crate) const fn turn_check(id: &'static str, scope: Scope, assertion: Assert
             "wait-for-turn",
             "Wait until it is the turn of this node, and ask again.",
         )
-        .cautions(|view, _| Vec::from_iter(if_node_stays_down(view))),
+        .cautions(|view, _| if_node_stays_down(view).into_iter().chain(own_order(view)).collect()),
     })
+}
+
+/// A play with `serial: 1` would wait forever for a node that it restarts later.
+pub(crate) fn own_order(view: &ClusterView<'_>) -> Option<Caution> {
+    let template = "If your automation restarts one node at a time in its own order, add --any-order.";
+    // In the last step of a rollback, the controllers are gone.
+    let is_needed = |node: &Subject| matches!(node, Subject::Broker(_)) || view.proposal.mode != Some(Mode::Zookeeper);
+    let mut needed = all_nodes(view).into_iter().filter(is_needed);
+    let is_anybody_away = needed.any(|node| view.node(node).is_err());
+    let helps = !view.declared.any_order && !view.declared.needs_next && !is_anybody_away;
+    helps.then(|| Caution::repair("own-order", template))
 }
 
 /// A node that has failed looks like a node that is restarting, but waiting does not bring it back.
@@ -179,6 +192,7 @@ fn obstacle_in_single_file(view: &ClusterView<'_>, subject: Subject, queue: &Que
             Some(format!("{node} is starting or stopping"))
         }
         (Some(node), _) => Some(format!("{node} is down or starting")),
+        (None, _) if view.declared.any_order && queue.contains(&(subject, Progress::NotTaken)) => None,
         (None, Some(node)) => (node != subject).then(|| format!("{node} comes first")),
         (None, None) => Some(NOTHING_DUE.to_owned()),
     }

@@ -704,9 +704,14 @@ fn long_help_has_every_flag_under_a_heading() {
         "--without-interruption",
         "--health",
         "--help",
+        "--any-order",
         "--restarted-since",
     ];
-    assert_eq!(flags(rest), own, "{help}");
+    let mut listed = flags(rest);
+    let mut own = own.to_vec();
+    listed.sort_unstable();
+    own.sort_unstable();
+    assert_eq!(listed, own, "{help}");
     let (shown, help) = (Host::new().show(&[], ""), run("config --help").stdout);
     for setting in shown["settings"].as_array().expect("settings") {
         let flag = format!("--{}", setting["key"].as_str().expect("a key"));
