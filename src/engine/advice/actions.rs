@@ -13,15 +13,10 @@ use crate::framework::scope::Scope;
 use crate::probe::snapshot::Waiver;
 use crate::report::action::Action;
 
-/// The question for a gate. It names the node if there is a single one, and if all nodes that must come first are
-/// known.
-pub(crate) fn gate_for(name: &'static str, nodes: &[Subject], are_others_known: bool) -> Question {
+/// The question for a gate. It names the node if there is a single one.
+pub(crate) fn gate_for(name: &'static str, nodes: &[Subject]) -> Question {
     let gate = Question::gate(name);
-    if nodes.len() == 1 && are_others_known {
-        gate.about(nodes)
-    } else {
-        gate
-    }
+    if nodes.len() == 1 { gate.about(nodes) } else { gate }
 }
 
 /// The findings that need the same remedy with the same configuration.

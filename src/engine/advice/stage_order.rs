@@ -8,7 +8,7 @@ use crate::engine::check_result::{CheckResult, verdict};
 use crate::engine::evaluator::Evaluator;
 use crate::facts::outages::Outage;
 use crate::facts::subject::join;
-use crate::facts::values::{BrokerMode, Phase};
+use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
 use crate::framework::caution::Caution;
 use crate::framework::question::Question;
@@ -54,7 +54,7 @@ pub(crate) fn advise_in_order(
     }
     steps
         .into_iter()
-        .map(|action| with_precondition(action, stage, view))
+        .map(|action| with_precondition(action, stage))
         .collect()
 }
 
@@ -110,7 +110,7 @@ pub(crate) fn provision_hint(view: &ClusterView<'_>) -> Action {
 }
 
 /// Each restart requires an open gate. Any other action that can't be undone requires a healthy cluster.
-fn with_precondition(action: Action, stage: Option<&Stage>, view: &ClusterView<'_>) -> Action {
+fn with_precondition(action: Action, stage: Option<&Stage>) -> Action {
     if action.irreversible && !action.stops_nodes {
         return Action {
             only_if: Some(Question::health()),
@@ -132,9 +132,7 @@ fn with_precondition(action: Action, stage: Option<&Stage>, view: &ClusterView<'
             .iter()
             .any(|check| action.solves.contains(&check.id)) =>
         {
-            // Without --expect-brokers, kraft-check misses a ZooKeeper broker that is down.
-            let knows_brokers = view.declared.brokers.is_some() || milestone.brokers == BrokerMode::Kraft;
-            gate_for(id, &action.nodes, knows_brokers)
+            gate_for(id, &action.nodes)
         }
         _ => gate_restart(&action.nodes),
     };

@@ -97,9 +97,10 @@ fn restarts(query: &GateQuery<'_>) -> Vec<Action> {
 /// Whether a probe at health depth must follow. Only the answer for the next node depends on the cluster's health.
 pub fn needs_health(stage: &'static Stage, only: Subject, snapshot: &Snapshot) -> bool {
     let view = &ClusterView::latest(snapshot);
-    // With `--at-once`, the turn of the first nodes depends on the partitions, which a probe below health depth doesn't
-    // read.
-    let needs_partitions = |turn: &CheckResult| view.declared.at_once.is_some() && turn.error_kind().is_some();
+    // The turn can depend on the partitions, which a probe below health depth doesn't read. They decide the rounds of
+    // `--at-once`, and show a stopped broker without `--expect-brokers`.
+    let may_need_partitions = view.declared.at_once.is_some() || view.declared.brokers.is_none();
+    let needs_partitions = |turn: &CheckResult| may_need_partitions && turn.error_kind().is_some();
     let is_next = |turn: CheckResult| turn.has_passed() || needs_partitions(&turn);
     stage
         .milestone

@@ -12,7 +12,7 @@ use crate::kafka::releases::metadata_version::level;
 use crate::probe::snapshot::{ApiVersions, NodeId, Waiver};
 use crate::rules::brokers::protocol::protocol_version;
 use crate::rules::quorum::lag::is_caught_up;
-use crate::rules::restarts::turn::{HasTaken, broker_progress, declared_brokers, queue, registered_brokers, turn};
+use crate::rules::restarts::turn::{HasTaken, broker_progress, queue, registered_brokers, turn, zookeeper_brokers};
 use crate::rules::settings::reported::configs;
 
 /// Whether the node runs Kafka 3.4 or later.
@@ -109,7 +109,7 @@ pub const TURN_TO_FINALIZE: Signal<bool> = signal("turn to restart without the m
 });
 
 pub(crate) fn queue_to_enter_migration(view: &ClusterView<'_>) -> Known<Queue> {
-    queue(view, declared_brokers(view)?, |node| {
+    queue(view, zookeeper_brokers(view)?, |node| {
         broker_progress(view, broker_id(node)?, HAS_LEFT_ZOOKEEPER)
     })
 }

@@ -62,7 +62,7 @@ pub(super) fn actions(query: &GateQuery<'_>) -> Vec<Action> {
         restart
             .nodes
             .sort_by_key(|node| queue.iter().position(|(other, _)| other == node));
-        restart.only_if = Some(gate_for(NAME, &restart.nodes, view.declared.brokers.is_some()));
+        restart.only_if = Some(gate_for(NAME, &restart.nodes));
     }
     for restart in actions.iter_mut().filter(|action| action.stops_nodes) {
         restart

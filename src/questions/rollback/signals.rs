@@ -26,7 +26,7 @@ use crate::rules::brokers::old_metadata::MISSES_UPDATES;
 use crate::rules::content::{have_writes_stopped, with_zookeeper};
 use crate::rules::quorum::elections::{REPEATED_ELECTIONS, stable_log};
 use crate::rules::restarts::turn::rounds::out_of_sync;
-use crate::rules::restarts::turn::{declared_brokers, queue, registered_brokers, turn};
+use crate::rules::restarts::turn::{queue, registered_brokers, turn, zookeeper_brokers};
 use crate::rules::zookeeper::dual_write::is_in_large_change;
 
 pub const ROLLBACK_STEP_KNOWN: Signal<bool> = signal("next step in a rollback", |view, _| {
@@ -288,7 +288,7 @@ pub(crate) fn queue_to_go_back(view: &ClusterView<'_>) -> Known<Queue> {
         RollbackStep::LeaveKraft if view.log().is_ok() => (registered_brokers(view)?, BrokerMode::Migration),
         RollbackStep::LeaveKraft => (Scope::ExpectedBrokers.resolve(view), BrokerMode::Migration),
         RollbackStep::StopControllers | RollbackStep::DeleteZnodes => return Ok(Queue::new()),
-        RollbackStep::LeaveMigration | RollbackStep::Done => (declared_brokers(view)?, BrokerMode::Zookeeper),
+        RollbackStep::LeaveMigration | RollbackStep::Done => (zookeeper_brokers(view)?, BrokerMode::Zookeeper),
     };
     let out_of_sync = out_of_sync(view);
     brokers.retain(|node| node.id().is_some_and(|id| !is_given_up(view, id)));

@@ -12,7 +12,7 @@ use crate::facts::leader::Leader;
 use crate::facts::life::require_reached;
 use crate::facts::mode::{BROKER_MODE, is_registered_in};
 use crate::facts::node::Life;
-use crate::facts::subject::{Subject, ranges};
+use crate::facts::subject::Subject;
 use crate::facts::values::{BrokerMode, Phase};
 use crate::facts::view::ClusterView;
 use crate::facts::{Known, Measurement, Signal, SignalResult, measured, signal, unknown};
@@ -29,6 +29,8 @@ use crate::probe::snapshot::{ErrorKind, NodeId};
 use crate::rules::manual_steps::REPLICATION;
 use crate::rules::quorum::lag::is_caught_up;
 use crate::rules::restarts::turn::rounds::Line;
+use crate::rules::topics::reported::assigned;
+use crate::rules::topics::visibility::ALL_TOPICS_SHOWN;
 
 const NOTHING_DUE: &str = "no restart is due";
 
@@ -124,16 +126,18 @@ pub(crate) fn all_nodes(view: &ClusterView<'_>) -> Vec<Subject> {
         .collect()
 }
 
-/// ZooKeeper brokers aren't registered with the controllers, so nothing shows a broker that is down.
-pub(crate) fn declared_brokers(view: &ClusterView<'_>) -> Known<Vec<Subject>> {
-    let Some(declared) = &view.declared.brokers else {
-        let message = format!(
-            "--expect-brokers is required, because a ZooKeeper broker that is down isn't listed (listed now: {})",
-            ranges(&view.known_brokers).join(",")
-        );
-        return unknown(ErrorKind::NoExpectation, message, None);
+/// No broker lists a ZooKeeper broker that is down, but its replicas show it. A stopped broker without replicas is
+/// missed. No partition needs it, and Kafka doesn't wait for it either.
+pub(crate) fn zookeeper_brokers(view: &ClusterView<'_>) -> Known<Vec<Subject>> {
+    if let Some(declared) = &view.declared.brokers {
+        return Ok(declared.iter().copied().map(Subject::Broker).collect());
+    }
+    ALL_TOPICS_SHOWN.read(view, Subject::Cluster)?;
+    let Some(assigned) = assigned(view) else {
+        return unknown(ErrorKind::NotAsked, "the replicas aren't in this snapshot", None);
     };
-    Ok(declared.iter().copied().map(Subject::Broker).collect())
+    let brokers: BTreeSet<NodeId> = assigned.into_keys().chain(view.known_brokers.iter().copied()).collect();
+    Ok(brokers.into_iter().map(Subject::Broker).collect())
 }
 
 pub(crate) fn registered_brokers(view: &ClusterView<'_>) -> Known<Vec<Subject>> {
