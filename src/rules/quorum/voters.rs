@@ -1,6 +1,7 @@
 //! The quorum has exactly the expected controllers, and each of them responds and votes.
 
 use crate::facts::cluster::{BOOTSTRAP_CONTROLLERS_IDENTIFIED, DECLARED};
+use crate::facts::leader::Leader;
 use crate::facts::subject::Subject;
 use crate::facts::values::QuorumRole;
 use crate::facts::view::ClusterView;
@@ -15,11 +16,14 @@ use crate::framework::remedy::{Pace, Remedy};
 use crate::framework::scope::Scope::{Controllers, ExpectedControllers, Quorum, Voters};
 use crate::framework::severity::Severity;
 use crate::framework::span::Span;
-use crate::probe::snapshot::{ControllerRegistration, ErrorKind, NodeId, Replica};
+use crate::kafka::endpoint::is_local;
+use crate::kafka::model::controller;
+use crate::kafka::server_properties::settings::items;
+use crate::probe::snapshot::{ControllerRegistration, Endpoint, ErrorKind, NodeId, Replica};
 use crate::rules::conditions::CONTROLLERS_DECLARED;
 use crate::rules::manual_steps::{CONTROLLER_CONFIGURATION, REPLICATION, STATUS};
 use crate::rules::restarts::START_NODE;
-use crate::rules::settings::reported::{CONFIGURATION_REPORTED, configs};
+use crate::rules::settings::reported::{BOOTSTRAP_SERVERS, CONFIGURATION_REPORTED, configs};
 
 pub(crate) const CONTROLLER_KNOWS_VOTERS: Check = check(Definition {
     id: "controller-knows-voters",
@@ -266,9 +270,37 @@ pub const QUORUM_IS_WHOLE: Signal<bool> = signal("complete list of voters", |vie
 pub(crate) fn is_whole(view: &ClusterView<'_>) -> SignalResult<bool> {
     let leader = view.live_leader()?;
     let evidence = leader.evidence("CurrentVoters");
-    if leader.quorum_info.is_dynamic() && view.voters.len() == 1 && view.declared.controllers.is_none() {
+    let is_first_voter = leader.quorum_info.is_dynamic() && view.voters.len() == 1;
+    if is_first_voter && view.declared.controllers.is_none() && !is_configured_alone(view, leader) {
         let message = "the dynamic quorum has only its first voter, and --expect-controllers isn't set";
         return unknown(ErrorKind::NoExpectation, message, evidence);
     }
     measured(true, evidence)
+}
+
+/// Whether the leader's own file names no other controller, as a static quorum with one voter does. Another name than
+/// its own can stand for several controllers.
+fn is_configured_alone(view: &ClusterView<'_>, leader: &Leader<'_>) -> bool {
+    let addresses = &leader.quorum_info.nodes;
+    let is_own = |listed: &Endpoint| {
+        let mut own = addresses.iter().map(|(_, endpoint)| endpoint);
+        own.any(|own| own.port == listed.port && (own.host == listed.host || is_local(&listed.host)))
+    };
+    !announces_more_voters(view, leader) && bootstrap_servers(view, leader).first().is_some_and(is_own)
+}
+
+/// Whether the file of the leader, `-C` or a registration names another controller.
+pub(crate) fn announces_more_voters(view: &ClusterView<'_>, leader: &Leader<'_>) -> bool {
+    view.index.controllers.len() > 1 || bootstrap_servers(view, leader).len() > 1
+}
+
+fn bootstrap_servers(view: &ClusterView<'_>, leader: &Leader<'_>) -> Vec<Endpoint> {
+    let Ok((configs, _)) = configs(view, Subject::Controller(leader.id())) else {
+        return Vec::new();
+    };
+    let entries = items(configs.value(BOOTSTRAP_SERVERS).unwrap_or_default());
+    entries
+        .into_iter()
+        .filter_map(|entry| Some(controller(entry)?.1))
+        .collect()
 }
