@@ -371,6 +371,7 @@ pub struct StageStatus {
 }
 
 #[derive(Debug, Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub struct Report {
     /// `None` unless a gate that stops nodes is open.
     pub interrupted: Option<InterruptedTopics>,
@@ -405,6 +406,8 @@ pub struct Report {
     pub server_log: Option<ServerLog>,
     /// Whether the verdict is unknown because of missing permissions or rejected credentials.
     pub access_denied: bool,
+    /// Whether the verdict stays unknown until the command gets another flag.
+    pub lacks_flag: bool,
     pub summary: Summary,
     /// The problems that block the next step come first, and then the others by severity.
     pub problems: Vec<Problem>,

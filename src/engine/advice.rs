@@ -4,6 +4,7 @@ pub(crate) mod acceptance;
 pub(crate) mod actions;
 pub(crate) mod gate;
 pub(crate) mod last_resort;
+pub(crate) mod missing_flag;
 pub(crate) mod plan;
 pub(crate) mod recovery;
 pub(crate) mod rounds;

@@ -5,6 +5,7 @@ use std::rc::Rc;
 use crate::engine::addendum::{Addendum, Objection, Weight};
 use crate::engine::advice::actions::pass_on_waivers;
 use crate::engine::advice::last_resort::{await_step, solve};
+use crate::engine::advice::missing_flag::add_flag;
 use crate::engine::assumptions::assumptions;
 use crate::engine::check_result::{CheckResult, verdict, worst_first};
 use crate::engine::coverage::Coverage;
@@ -138,6 +139,7 @@ struct Conclusion {
     summary: Summary,
     problems: Vec<Problem>,
     actions: Vec<Action>,
+    lacks_flag: bool,
 }
 
 /// Creates every report. Unless the answer is yes, it has a failing finding, a problem and a next step.
@@ -151,6 +153,12 @@ pub(crate) fn conclude(mut case: Case<'_>, inquiry: &impl Inquiry, mut addendum:
         .objections
         .retain(|objection| objection.counts(case.question.kind, judgement.verdict));
     let mut conclusion = weigh(&case, inquiry, judgement, &addendum);
+    if conclusion.verdict == Verdict::Unknown
+        && let Some(action) = add_flag(&case.question, &case.results, case.view())
+    {
+        conclusion.actions.push(action);
+        conclusion.lacks_flag = true;
+    }
     fill_gaps(&mut conclusion, &case);
     if let Some(advise) = inquiry.cold_start() {
         advise(
@@ -191,6 +199,7 @@ fn weigh(case: &Case<'_>, inquiry: &impl Inquiry, judgement: Judgement, addendum
         summary,
         problems,
         actions,
+        lacks_flag: false,
     }
 }
 
@@ -273,6 +282,7 @@ fn report(case: Case<'_>, inquiry: &impl Inquiry, conclusion: Conclusion, addend
         summary,
         mut problems,
         actions,
+        lacks_flag,
     } = conclusion;
     let view = &case.evaluator.view;
     let is_about_health = case.coverage.has_health && !matches!(case.question.kind, QuestionKind::Gate(_));
@@ -310,6 +320,7 @@ fn report(case: Case<'_>, inquiry: &impl Inquiry, conclusion: Conclusion, addend
         phase: view.phase(),
         verdict,
         access_denied: verdict == Verdict::Unknown && is_denied && addendum.objections.is_empty(),
+        lacks_flag,
         summary,
         nodes: inquiry.nodes(&case),
         progress: inquiry.progress(&case),

@@ -21,6 +21,15 @@ pub struct Question {
     pub any_order: bool,
     pub at_once: Option<usize>,
     pub accepted: BTreeSet<Waiver>,
+    /// What the question needs in addition to the flags with which the report reached the cluster.
+    pub further_flag: Option<Flag>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Flag {
+    /// The long name without `--`.
+    pub key: &'static str,
+    pub value: String,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -57,6 +66,7 @@ impl Question {
             any_order: false,
             at_once: None,
             accepted: BTreeSet::new(),
+            further_flag: None,
         }
     }
 

@@ -250,6 +250,8 @@ impl Wait {
         let pause = self.pause(probe).min(remaining.unwrap_or(Duration::MAX));
         if probe.report.verdict == Verdict::Done {
             Next::End(WaitEnd::Done)
+        } else if exit::for_report(probe.report) == &exit::USAGE {
+            Next::End(WaitEnd::FlagMissing)
         } else if self.refused >= REFUSED_SAMPLES {
             Next::End(WaitEnd::Refused)
         } else if self.series.is_some_and(|series| series.probes >= samples) && self.stable(ended) >= stable_for {

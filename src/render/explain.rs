@@ -518,7 +518,7 @@ fn of_exit(exit: &'static Exit) -> Article {
         ),
         64 => (
             "kraft-check has not contacted the cluster.",
-            "Correct the flag or value that the message names.",
+            "Correct or add the flag that the message names.",
         ),
         70 => (
             "There is no result.",

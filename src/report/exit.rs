@@ -38,7 +38,12 @@ pub static UNKNOWN: Exit = exit(
     "something that decides the answer could not be read",
 );
 pub static DONE: Exit = exit(4, "done", false, "only gate: the steps have been taken, so skip them");
-pub static USAGE: Exit = exit(64, "usage", false, "bad flag or value, no address");
+pub static USAGE: Exit = exit(
+    64,
+    "usage",
+    false,
+    "bad flag or value, or a missing address or flag that decides the answer",
+);
 pub static INTERNAL: Exit = exit(70, "internal", false, "a bug in kraft-check");
 pub static OUTPUT: Exit = exit(74, "output", false, "the report could not be written");
 pub static DENIED: Exit = exit(
@@ -85,7 +90,7 @@ const fn exit(code: u8, name: &'static str, retryable: bool, when: &'static str)
     }
 }
 
-/// A missing permission replaces unknown, but no other verdict. After a wait, only the reason for its end counts.
+/// A missing permission or flag replaces unknown, but no other verdict. After a wait, only the reason for its end counts.
 pub fn for_report(report: &Report) -> &'static Exit {
     if let Some(WaitSummary { ended_by, .. }) = report.wait {
         return for_wait(ended_by);
@@ -96,6 +101,7 @@ pub fn for_report(report: &Report) -> &'static Exit {
         Verdict::NotYet => &NOT_YET,
         Verdict::Blocked => &BLOCKED,
         Verdict::Unknown if report.access_denied => &DENIED,
+        Verdict::Unknown if report.lacks_flag => &USAGE,
         Verdict::Unknown => &UNKNOWN,
     }
 }
@@ -107,6 +113,7 @@ pub fn for_wait(ended_by: WaitEnd) -> &'static Exit {
         WaitEnd::Blocked => &BLOCKED,
         WaitEnd::Deadline | WaitEnd::NoProgress => &TIMEOUT,
         WaitEnd::Refused => &DENIED,
+        WaitEnd::FlagMissing => &USAGE,
         WaitEnd::HungUp => &HUNG_UP,
         WaitEnd::Interrupted => &INTERRUPTED,
         WaitEnd::Terminated => &TERMINATED,

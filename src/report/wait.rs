@@ -28,6 +28,8 @@ pub enum WaitEnd {
     NoProgress,
     /// Credentials were rejected, or a required permission is missing.
     Refused,
+    /// Only another flag can decide the answer.
+    FlagMissing,
     /// SIGHUP.
     #[strum(serialize = "interrupted")]
     HungUp,

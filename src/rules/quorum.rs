@@ -5,6 +5,7 @@ pub mod elections;
 pub mod lag;
 pub mod leader;
 pub mod metadata_log;
+pub(crate) mod missing_flags;
 pub mod releases;
 pub mod split;
 pub mod voters;

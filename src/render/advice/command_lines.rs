@@ -202,6 +202,12 @@ pub(super) fn question_words(question: &Question) -> Vec<String> {
         words.push(format!("--accept={}", ids.join(",")));
     }
     words.extend(question.at_once.map(|at_once| format!("--at-once={at_once}")));
+    words.extend(
+        question
+            .further_flag
+            .iter()
+            .map(|flag| format!("--{}={}", flag.key, flag.value)),
+    );
     words
 }
 

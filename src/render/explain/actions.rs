@@ -30,6 +30,7 @@ use crate::rules::manual_steps::{
     ZOOKEEPER_BROKERS,
 };
 use crate::rules::migration::remedies::{ACCEPT_RISK, PROVISION_CONTROLLERS, ROLL_BACK};
+use crate::rules::quorum::missing_flags::ADD_FLAG;
 use crate::rules::replicas::rescue::{ELECT_ONLY_REPLICA, RESTORE_REPLICAS, SAVE_COPIES};
 use crate::rules::restarts::outages::CHOOSE_DIRECTION;
 use crate::rules::restarts::permission::RESTART_IN_ROUNDS;
@@ -42,7 +43,8 @@ const ZOOKEEPER_CLIENTS: &ManualStep = &ManualStep {
 };
 
 /// Actions that no check or safety check advises: their nodes, a command that helps to decide, and their chapter.
-const SIMPLE_ACTIONS: [(Remedy, Scope, &ManualStep, Option<&str>); 28] = [
+const SIMPLE_ACTIONS: [(Remedy, Scope, &ManualStep, Option<&str>); 29] = [
+    (ADD_FLAG, Scope::Controllers, STATUS, MIGRATION),
     (START_NEW_BROKER, Scope::KnownBrokers, BROKERS, MIGRATION),
     (START_CLUSTER, Scope::Nodes, CONTROLLER_ZNODE, RESTARTS),
     (BEGIN_SOAK, Scope::Nodes, REGISTRATIONS, MIGRATION),

@@ -89,6 +89,7 @@ pub(crate) fn reason(ended_by: WaitEnd) -> &'static str {
         WaitEnd::Deadline => "timed out",
         WaitEnd::NoProgress => "no progress",
         WaitEnd::Refused => "access denied",
+        WaitEnd::FlagMissing => "a flag is missing",
         WaitEnd::Interrupted => "interrupted by SIGINT",
         WaitEnd::Terminated => "interrupted by SIGTERM",
         WaitEnd::HungUp => "interrupted by SIGHUP",

@@ -61,11 +61,9 @@ fn tool_commands<'a>(commands: &'a [ToolCommand], tools: Tools<'a>) -> impl Seri
 
 /// A question as JSON. Its fields have the names of the parameters of the MCP tools.
 fn question<'a>(question: &'a Question, tools: Tools<'a>) -> impl Serialize {
-    let flags = tools
-        .connection
-        .flags
-        .iter()
-        .map(|flag| object! { key: flag.key, value: &flag.value });
+    let given = tools.connection.flags.iter().map(|flag| (flag.key, &flag.value));
+    let further = question.further_flag.iter().map(|flag| (flag.key, &flag.value));
+    let flags = given.chain(further).map(|(key, value)| object! { key, value });
     object! {
         check: match question.kind {
             QuestionKind::Status => "status".to_owned(),

@@ -45,6 +45,7 @@ fn defined() -> BTreeSet<&'static str> {
         "stop-zookeeper",
         "solve-problem",
         "ask-status",
+        "add-flag",
     ]);
     ids
 }

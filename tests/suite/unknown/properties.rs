@@ -276,6 +276,7 @@ fn no_migration_step_is_advised_before_earlier_stages_pass() {
                     "choose-direction",
                     "give-up-controllers",
                     "provision-controllers",
+                    "add-flag",
                     "solve-problem",
                 ];
                 assert!(advised.iter().all(|id| harmless.contains(id)), "{place}");

@@ -20,6 +20,7 @@ use kraft_check::report::wait::{WaitEnd, WaitSummary};
 use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::{Cluster, Fault, Mode, NodeFault, SharedCluster, Version, phases};
 use support::answers::RULES;
+use support::simulated::situations::happen;
 use support::simulated::{Fate, Simulated, Weather, ZOOKEEPER_DOWN, cluster, content_plan, plan};
 use tokio::time::{Instant, advance, sleep};
 
@@ -161,6 +162,58 @@ async fn wait_with(
         confirmed,
         ticks,
         ..over(report, watch.events, began.elapsed(), rules)
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_the_last_probe_before_the_migration_reads_topic_ids() {
+    for (stage, phase, warnings) in [(0, "quorum-up", [0, 0, 1]), (1, "metadata-copied", [0, 0, 0])] {
+        let mut held = cluster(Version::V3_9, 2, 3, 7);
+        enter(&mut held, phase);
+        let shared = SharedCluster::new(happen(&[(1, Fault::TopicIdLost)], &held));
+        let network = Arc::new(ConnectionPool::new(Simulated::new(
+            shared.clone(),
+            Box::new(|| Fate::Calm),
+        )));
+        for (probes, expected) in (1..).zip(warnings) {
+            let live = Live {
+                access: ClientSecurity::default(),
+                notices: ConfigMessages::default(),
+                plan: content_plan(&BROKERS.into(), &CONTROLLERS.into(), false),
+                expected: Expected::default(),
+                timeout: Duration::from_secs(30),
+            };
+            let rules = Rules {
+                samples: 3,
+                interval: 10 * SECOND,
+                is_interval_fixed: true,
+                // The wait ends after this many probes.
+                timeout: SECOND * (10 * probes - 3),
+                ..RULES
+            };
+            let waiting = Waiting {
+                live,
+                rules,
+                hooks: Vec::new(),
+            };
+            let mut watch = Watch {
+                cluster: shared.clone(),
+                act: Box::new(|_, _| ()),
+                events: Vec::new(),
+                ticks: Vec::new(),
+            };
+            let mut waiter = Waiter::new(Goal::stage(STAGES[stage], true), waiting, words());
+            let ended_by = waiter.run(&network, &mut watch).await.expect("no ambiguous node");
+            let (report, _) = waiter.into_report(ended_by).expect("a probe");
+            let found = report.warnings.iter().filter(|it| it.id == "zookeeper-has-topic-ids");
+            assert_eq!(
+                found.count(),
+                expected,
+                "{phase}, {:?}: {}",
+                report.wait,
+                report.summary
+            );
+        }
     }
 }
 
