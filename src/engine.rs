@@ -14,7 +14,7 @@ pub mod failed_requests;
 pub mod gate;
 pub mod gate_answer;
 mod impact;
-mod lasting;
+pub(crate) mod lasting;
 pub(crate) mod metadata_state;
 pub(crate) mod nodes;
 pub(crate) mod outages;

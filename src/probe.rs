@@ -109,7 +109,7 @@ pub enum ContentPlan {
     /// An earlier probe has read the content, which takes much memory. So this probe receives one list of topics at a
     /// time.
     Kept,
-    /// Before the migration, to find values in ZooKeeper that the controllers can't read.
+    /// Before the migration, to find values in ZooKeeper that the controllers can't read. It also compares the topic ids.
     BeforeMigration,
     /// During dual-write, to compare ZooKeeper with KRaft.
     DuringDualWrite,

@@ -32,7 +32,7 @@ use crate::probe::{ContentPlan, Plan};
 use crate::questions::health::cluster::{health, health_with};
 use crate::questions::health::node::node_health;
 use crate::questions::health::restarted::{RESTARTED_CHECKS, former_processes};
-use crate::questions::migration::complete::{Options, evaluate_with};
+use crate::questions::migration::complete::{Options, can_precede_migration, evaluate_with};
 use crate::questions::migration::gates::needs_health;
 use crate::questions::migration::stages::STAGES;
 use crate::questions::restart::restart_in_rounds;
@@ -384,6 +384,10 @@ impl Goal {
         };
         match &self.question {
             Question::Gate(gate, _) => gate.content.max(of_since),
+            Question::Stage {
+                stage,
+                with_health: true,
+            } if can_precede_migration(stage) => ContentPlan::BeforeMigration,
             _ => of_since,
         }
     }

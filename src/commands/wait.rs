@@ -13,6 +13,8 @@ use crate::commands::observe::{Purpose, is_content_due, remark, snapshot_for};
 use crate::commands::one_shot::with_connection;
 use crate::commands::runtime::{block_on, interrupted_error};
 use crate::commands::{CommandOutput, Goal, RunResult, soak};
+use crate::facts::migration_state::is_migrated;
+use crate::facts::view::ClusterView;
 use crate::kafka::server_properties::ServerProperties;
 use crate::probe::network::{Network, TcpNetwork};
 use crate::probe::pool::ConnectionPool;
@@ -223,7 +225,7 @@ impl Waiter {
         Ok((self.goal.judge(&snapshot)?, snapshot, tried))
     }
 
-    /// Reading all topics, settings and ACLs is expensive, so it only happens once the gate is open without them.
+    /// Reading all topics, settings and ACLs is expensive, so it only happens once the answer is yes without them.
     async fn judge<N: Network>(&self, network: &Arc<ConnectionPool<N>>) -> Result<(Report, Snapshot), CliError> {
         let Waiting {
             live:
@@ -256,11 +258,16 @@ impl Waiter {
             plan.brokers = brokers;
             (report, snapshot) = judge_with(&plan, purpose).await?;
         }
-        if is_content_due(&self.goal, &report) {
+        if is_content_due(&self.goal, &report) && (self.goal.is_gate() || self.needs_last_warnings(&snapshot)) {
             plan.content = self.goal.content();
             return judge_with(&plan, Purpose::Answer).await;
         }
         Ok((report, snapshot))
+    }
+
+    /// For a stage, the content only adds warnings about the metadata migration, and only the last answer is read.
+    fn needs_last_warnings(&self, snapshot: &Snapshot) -> bool {
+        self.wait.ends_if_complete(self.began.elapsed()) && !is_migrated(&ClusterView::latest(snapshot)).is_proven()
     }
 
     /// Runs `work`, and passes hook results and ticks to the listener. Also returns how long the process was suspended.

@@ -21,7 +21,7 @@ pub(super) fn warnings(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<W
         .collect();
     let checks = warning_checks()
         .filter(|check| is_in_force(check, view) && !reported.contains(check.id) && !is_ending(check, view));
-    checks.filter_map(|check| warning(check, view)).collect()
+    checks.filter_map(|check| warning(check, "status", view)).collect()
 }
 
 /// The finalization ends the dual write on purpose, so the checks of that period need no warning.
@@ -29,7 +29,8 @@ fn is_ending(check: &Check, view: &ClusterView<'_>) -> bool {
     view.proposal.mode == Some(Mode::Controller) && check.span == Span::Between(Period::DualWrite, Period::DualWrite)
 }
 
-fn warning(check: &'static Check, view: &ClusterView<'_>) -> Option<Warning> {
+/// `command` prints the repair.
+pub(crate) fn warning(check: &'static Check, command: &str, view: &ClusterView<'_>) -> Option<Warning> {
     let subject = check
         .scope
         .resolve(view)
@@ -39,6 +40,6 @@ fn warning(check: &'static Check, view: &ClusterView<'_>) -> Option<Warning> {
     Some(Warning {
         id: check.id,
         subject: subject.id().map(|_| subject),
-        message: sentence(format!("{text}. Run kraft-check status for the repair")),
+        message: sentence(format!("{text}. Run kraft-check {command} for the repair")),
     })
 }

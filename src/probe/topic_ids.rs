@@ -20,7 +20,7 @@ use crate::probe::snapshot::topic_ids::{SuspectTopic, TopicIds, TopicZnode};
 use crate::probe::snapshot::{Error, ErrorKind, Node, NodeId, Response, Role, Znodes};
 use crate::probe::topics::broker_metadata;
 use crate::probe::zookeeper::{self, Target};
-use crate::probe::{Nodes, Stopwatch};
+use crate::probe::{ContentPlan, Nodes, Plan, Stopwatch};
 
 /// A request of this size keeps a request thread of the broker busy for only some milliseconds.
 const REPLICAS_PER_REQUEST: usize = 5_000;
@@ -35,7 +35,7 @@ pub(super) async fn read<N: Network>(
     target: Option<&Result<Target, Error>>,
     znodes: &Response<Znodes>,
 ) -> Response<TopicIds> {
-    let (Some(source), Some(target), true) = (source(nodes), target, context.plan.topic_ids) else {
+    let (Some(source), Some(target), true) = (source(nodes), target, is_wanted(&context.plan, nodes, znodes)) else {
         return Response::default();
     };
     let (history, began) = (&context.pool.history, Instant::now());
@@ -51,6 +51,14 @@ pub(super) async fn read<N: Network>(
         *history.topic_ids() = Some((Instant::now() + began.elapsed() * REUSE_FACTOR, response.clone()));
     }
     response
+}
+
+/// The ids are a part of what the metadata migration can destroy, so they are read together with the content.
+fn is_wanted(plan: &Plan, nodes: &Nodes, znodes: &Response<Znodes>) -> bool {
+    let has_content = matches!(plan.content, ContentPlan::BeforeMigration | ContentPlan::Kept);
+    let is_written = znodes.result.as_ref().is_ok_and(|it| it.written_offset().is_some());
+    let mut logs = nodes.values().flat_map(|node| &node.log.result);
+    plan.topic_ids || has_content && !is_written && logs.all(|log| log.awaits_migration())
 }
 
 /// A ZooKeeper broker comes first, because the replicas of such brokers are compared with its ids.

@@ -152,6 +152,12 @@ impl Wait {
         (next, events.into_iter().map(|kind| self.event(ended, kind)).collect())
     }
 
+    /// Whether the wait ends if a probe is complete at this time.
+    pub(crate) fn ends_if_complete(&self, elapsed: Duration) -> bool {
+        let probes = self.series.map_or(0, |series| series.probes);
+        probes.saturating_add(1) >= self.rules.samples && self.stable(elapsed) >= self.rules.stable_for
+    }
+
     /// Adds the summary of the last probe to an event.
     pub fn event(&self, elapsed: Duration, kind: EventKind) -> Event {
         Event {

@@ -6,28 +6,33 @@ use crate::engine::check_result::{CheckResult, evaluate_node};
 use crate::engine::conclusion::{Case, Inquiry, Judgement, conclude};
 use crate::engine::coverage::Coverage;
 use crate::engine::evaluator::Evaluator;
+use crate::engine::lasting;
 use crate::engine::metadata_state::{metadata_state, with_state};
 use crate::engine::summary::{
     clause_with_remaining, first_clause, no_response, stage_clause, summarize, summarize_node,
 };
-use crate::facts::migration_state::MIGRATION_STATE;
+use crate::facts::migration_state::{MIGRATION_STATE, is_migrated};
 use crate::facts::outages::outages;
 use crate::facts::subject::Subject;
 use crate::facts::values::ZkMigrationState;
 use crate::facts::view::ClusterView;
 use crate::framework::question::Question;
+use crate::framework::span::{Moment, Span};
 use crate::framework::step::Stage;
 use crate::probe::snapshot::Snapshot;
 use crate::questions::health::cluster::health_coverage;
 use crate::questions::migration::position::stage_status_from;
 use crate::questions::migration::stages::STAGES;
-use crate::questions::migration::stages::brokers_in_migration::BROKERS_IN_MIGRATION;
+use crate::questions::migration::stages::brokers_in_migration::{BROKERS_IN_MIGRATION, ENTER_MIGRATION};
 use crate::questions::migration::stages::finalized::FINALIZED;
+use crate::questions::migration::stages::quorum_provisioned::QUORUM_PROVISIONED;
 use crate::report::action::Action;
 use crate::report::metadata_state::MetadataState;
 use crate::report::summary::{Clause, Summary};
-use crate::report::{Problem, Report, Verdict};
+use crate::report::{Problem, Report, Verdict, Warning};
 use crate::rules::health::health_checks;
+use crate::rules::migration::stored_values::VALUES_NOT_CHECKED;
+use crate::rules::topics::ids::TOPIC_IDS_NOT_CHECKED;
 
 /// Evaluates the stage and all guards against the last probe. An earlier probe confirms guards and shows changes.
 pub fn evaluate(stage: &'static Stage, snapshot: &Snapshot) -> Report {
@@ -77,6 +82,11 @@ fn answer<'a>(stage: &'static Stage, Options { only, with_health }: Options, eva
         }
     };
     coverage.stage = stage_status_from(stage, &results, view);
+    let mut addendum = Addendum::default();
+    if with_health && can_precede_migration(stage) && is_migrated(view).is_ruled_out() {
+        coverage.notices.extend([&VALUES_NOT_CHECKED, &TOPIC_IDS_NOT_CHECKED]);
+        addendum.warnings = obstacles_of_migration(view);
+    }
     let case = Case {
         question: Question {
             with_health,
@@ -89,7 +99,21 @@ fn answer<'a>(stage: &'static Stage, Options { only, with_health }: Options, eva
         needs_running_nodes: with_health && view.any_response(),
         evaluator,
     };
-    conclude(case, &StageInquiry(stage), Addendum::default())
+    conclude(case, &StageInquiry(stage), addendum)
+}
+
+/// Whether the next restart after this answer can begin the metadata migration. Many scripts ask no gate before it.
+pub(crate) fn can_precede_migration(stage: &Stage) -> bool {
+    [QUORUM_PROVISIONED.id, BROKERS_IN_MIGRATION.id].contains(&stage.id)
+}
+
+/// Warns of the failed checks that only the gate has. Health warns of those that last.
+fn obstacles_of_migration(view: &ClusterView<'_>) -> Vec<Warning> {
+    let checks = ENTER_MIGRATION.checks.iter();
+    checks
+        .filter(|check| check.span == Span::Only(Moment::Entry))
+        .filter_map(|check| lasting::warning(check, "gate brokers-in-migration", view))
+        .collect()
 }
 
 struct StageInquiry(&'static Stage);
