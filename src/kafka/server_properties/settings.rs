@@ -345,10 +345,14 @@ impl Settings {
         } else {
             self.listeners()
         };
-        let control_plane = self.value(CONTROL_PLANE_LISTENER).map(str::to_ascii_uppercase);
+        listeners.retain(|it| !self.controller_listeners().contains(&it.name) || self.is_control_plane(&it.name));
         listeners
-            .retain(|it| !self.controller_listeners().contains(&it.name) || control_plane.as_ref() == Some(&it.name));
-        listeners
+    }
+
+    /// Whether a ZooKeeper broker gets the commands of its controller on this listener (KIP-291).
+    pub(crate) fn is_control_plane(&self, listener: &str) -> bool {
+        let name = self.value(CONTROL_PLANE_LISTENER);
+        name.is_some_and(|name| name.eq_ignore_ascii_case(listener))
     }
 
     /// The names of the controller listeners. Nodes connect to the first one.

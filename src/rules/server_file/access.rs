@@ -4,8 +4,8 @@ use crate::facts::control::all_running_without_flag;
 use crate::facts::truth::Truth;
 use crate::facts::values::BrokerSetting;
 use crate::kafka::server_properties::settings::{
-    ACL_AUTHORIZER, ADVERTISED_LISTENERS, ALLOW_EVERYONE, AUTHORIZER, CONTROL_PLANE_LISTENER, LISTENERS, Listener,
-    MECHANISMS, PROTOCOL_MAP, STANDARD_AUTHORIZER, SUPER_USERS, Settings,
+    ACL_AUTHORIZER, ADVERTISED_LISTENERS, ALLOW_EVERYONE, AUTHORIZER, LISTENERS, Listener, MECHANISMS, PROTOCOL_MAP,
+    STANDARD_AUTHORIZER, SUPER_USERS, Settings,
 };
 use crate::probe::snapshot::Configs;
 use crate::rules::security::authorizer::any_broker_has_authorizer;
@@ -38,9 +38,7 @@ fn listeners(file: NextFile<'_, '_>) -> Vec<Flaw> {
     }
     // No client uses the control plane, or a controller before the first broker has joined.
     let is_used = |it: &Listener| {
-        before
-            .value(CONTROL_PLANE_LISTENER)
-            .is_none_or(|name| !name.eq_ignore_ascii_case(&it.name))
+        !before.is_control_plane(&it.name)
             && (before.mode().is_broker() || !all_running_without_flag(file.view).is_proven())
     };
     before

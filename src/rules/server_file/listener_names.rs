@@ -6,13 +6,15 @@ use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::kafka::server_properties::edit::Edit;
 use crate::kafka::server_properties::settings::{
-    CONTROLLER_LISTENERS, LISTENERS, Listener, MIGRATION_FLAG, PROTOCOL_MAP, ROLES, Settings, items,
+    CONTROL_PLANE_LISTENER, CONTROLLER_LISTENERS, LISTENERS, Listener, MIGRATION_FLAG, PROTOCOL_MAP, ROLES, Settings,
+    items,
 };
 use crate::probe::certificates::entry;
 use crate::probe::snapshot::Configs;
 use crate::probe::snapshot::trial::Trial;
 use crate::rules::server_file::other_nodes::{map_with, of_controllers, protocol_elsewhere};
 use crate::rules::server_file::{Cure, FindFlaws, Flaw, NextFile};
+use crate::rules::settings::changes::{own_value, without_entry};
 use crate::rules::settings::reported::configs;
 
 /// A broker that already runs with its names can restart with them, also in a rollback.
@@ -63,17 +65,26 @@ pub(crate) fn unknown_name(file: NextFile<'_, '_>) -> Vec<Flaw> {
 }
 
 /// Finds a listener of a broker that has the name of the controllers' listener. In migration mode, Kafka silently omits
-/// such a listener (`KafkaConfig.dataPlaneListeners`). In KRaft mode, the broker exits.
+/// such a listener, unless it is the control plane (`KafkaConfig.dataPlaneListeners`). In KRaft mode, the broker exits.
 pub(crate) fn clash(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let names = file.settings.controller_listeners();
-    let own = file
-        .settings
-        .listeners()
-        .into_iter()
-        .find(|it| names.contains(&it.name) && !file.settings.mode().is_controller());
+    let (settings, mode) = (file.settings, file.settings.mode());
+    if mode.is_controller() {
+        return Vec::new();
+    }
+    let names = settings.controller_listeners();
+    let is_exempt = |name: &str| !mode.is_kraft() && settings.is_control_plane(name);
+    let mut listeners = settings.listeners().into_iter();
+    let own = listeners.find(|it| names.contains(&it.name) && !is_exempt(&it.name));
     let Some(Listener { name, .. }) = own else {
         return Vec::new();
     };
+    if is_former_control_plane(file, &name) {
+        let flaw = file.flaw(
+            LISTENERS,
+            format!("must not have {name}, because KRaft has no control plane"),
+        );
+        return vec![flaw.set(LISTENERS, settings.value(LISTENERS).map(|it| without_entry(it, &name)))];
+    }
     let flaw = || {
         file.flaw(
             LISTENERS,
@@ -87,6 +98,11 @@ pub(crate) fn clash(file: NextFile<'_, '_>) -> Vec<Flaw> {
     ]
 }
 
+pub(crate) fn is_former_control_plane(file: NextFile<'_, '_>, listener: &str) -> bool {
+    let name = own_value(file.view, file.node, CONTROL_PLANE_LISTENER);
+    file.settings.mode().is_kraft() && name.is_some_and(|name| name.eq_ignore_ascii_case(listener))
+}
+
 fn taken_by_brokers(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let Some(name) = file
         .settings
@@ -98,7 +114,11 @@ fn taken_by_brokers(file: NextFile<'_, '_>) -> Vec<Flaw> {
         return Vec::new();
     };
     let mut brokers = file.view.brokers().flat_map(|node| &node.configs.result);
-    let owner = brokers.find(|configs| configs.id != file.id() && entry(configs, LISTENERS, "://", &name).is_some());
+    let serves_clients = |configs: &Configs| {
+        let control_plane = configs.value(CONTROL_PLANE_LISTENER).unwrap_or_default();
+        entry(configs, LISTENERS, "://", &name).is_some() && !control_plane.eq_ignore_ascii_case(&name)
+    };
+    let owner = brokers.find(|configs| configs.id != file.id() && serves_clients(configs));
     let flaw = |it: &Configs| {
         file.flaw(
             CONTROLLER_LISTENERS,
@@ -116,7 +136,14 @@ pub(crate) fn without_file(
     rule: FindFlaws,
 ) -> Known<(Vec<Flaw>, Evidence)> {
     let (configs, evidence) = configs(view, node)?;
-    let names = [ROLES, MIGRATION_FLAG, LISTENERS, CONTROLLER_LISTENERS, PROTOCOL_MAP];
+    let names = [
+        ROLES,
+        MIGRATION_FLAG,
+        LISTENERS,
+        CONTROLLER_LISTENERS,
+        CONTROL_PLANE_LISTENER,
+        PROTOCOL_MAP,
+    ];
     let settings = &Settings::of_values(names.map(|name| (name, configs.value(name)))).edited(edits);
     let trial = &Trial {
         id: configs.id,

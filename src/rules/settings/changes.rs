@@ -288,9 +288,15 @@ pub(crate) fn is_listener(entry: &str, name: &str) -> bool {
 
 /// Replaces the entry of this listener, or appends it.
 pub(crate) fn with_entry(map: &str, name: &str, entry: &str) -> String {
-    let others = map
-        .split(',')
-        .filter(|own| !is_listener(own, name))
-        .filter(|own| !own.is_empty());
-    others.chain([entry]).collect::<Vec<_>>().join(",")
+    other_entries(map, name).chain([entry]).collect::<Vec<_>>().join(",")
+}
+
+/// Removes the entry of this listener from a protocol map or a list of listeners.
+pub(crate) fn without_entry(list: &str, name: &str) -> String {
+    other_entries(list, name).collect::<Vec<_>>().join(",")
+}
+
+fn other_entries<'a>(list: &'a str, name: &'a str) -> impl Iterator<Item = &'a str> {
+    list.split(',')
+        .filter(move |own| !own.is_empty() && !is_listener(own, name))
 }

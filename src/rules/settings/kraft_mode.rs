@@ -7,12 +7,16 @@ use crate::framework::caution::Caution;
 use crate::framework::config_change::ConfigChange;
 use crate::kafka::model::DYNAMIC_BROKER_CONFIG;
 use crate::kafka::server_properties::settings::{
-    ACL_AUTHORIZER, AUTHORIZER, CONTROL_PLANE_LISTENER, MIGRATION_FLAG, Mode, STANDARD_AUTHORIZER, ZOOKEEPER,
+    ACL_AUTHORIZER, AUTHORIZER, CONTROL_PLANE_LISTENER, LISTENERS, MIGRATION_FLAG, Mode, STANDARD_AUTHORIZER, ZOOKEEPER,
 };
 use crate::probe::node::ADVERTISED_LISTENERS;
 use crate::probe::snapshot::NodeId;
 use crate::rules::commands::{alter, bootstrap_server};
-use crate::rules::settings::changes::{enter_migration_mode, own_configs, own_value, replace_unknown_authorizer};
+use crate::rules::server_file::NextFile;
+use crate::rules::settings::changes::{
+    controller_listener, enter_migration_mode, own_configs, own_value, quorum_member, replace_unknown_authorizer,
+    without_entry,
+};
 use crate::rules::settings::dynamic::add_lines;
 use crate::rules::settings::reported::dynamic_passwords;
 
@@ -37,8 +41,30 @@ pub fn move_to_kraft(view: &ClusterView<'_>, broker: Subject) -> ConfigChange {
             .cautions
             .extend(broker.id().map(|id| delete_dynamic_listeners(view, id)));
     }
+    drop_shared_control_plane(&mut change, view, broker);
     change.cautions.push(add_passwords(view, broker));
     change
+}
+
+/// The control plane can have the name of the controllers' listener, as with Strimzi. A KRaft broker exits if it still
+/// listens under that name.
+fn drop_shared_control_plane(change: &mut ConfigChange, view: &ClusterView<'_>, broker: Subject) {
+    let Some((name, _)) = quorum_member(view).and_then(controller_listener) else {
+        return;
+    };
+    if !own_value(view, broker, CONTROL_PLANE_LISTENER).is_some_and(|own| own.eq_ignore_ascii_case(name)) {
+        return;
+    }
+    for setting in [LISTENERS, ADVERTISED_LISTENERS] {
+        let current = match (change.set.get(setting), NextFile::of(view, broker)) {
+            (Some(changed), _) => changed.as_deref(),
+            (None, Some(file)) => file.settings.value(setting),
+            (None, None) => own_value(view, broker, setting),
+        };
+        if let Some(current) = current.filter(|it| !it.is_empty()) {
+            change.set.insert(setting, Some(without_entry(current, name)));
+        }
+    }
 }
 
 /// The changes with which a broker moves to KRaft after the finalization, even if its file is from before the
