@@ -210,6 +210,8 @@ struct Property<'a> {
     /// `ConfigType`. 0 is unknown.
     kind: i8,
     own_line: Option<OwnLine<'a>>,
+    /// The default of a synonym doesn't count, because it can have another unit.
+    own_default: Option<&'a str>,
     synonyms: Synonyms<'a>,
 }
 
@@ -271,11 +273,15 @@ fn property<'a>(reader: &mut Reader<'a>, version: i16) -> Result<Property<'a>, M
     reader.take(1)?; // ReadOnly
     let source = reader.byte()?;
     reader.take(1)?; // IsSensitive
-    let (mut synonyms, mut own_line) = (Synonyms::default(), None);
+    let mut synonyms = Synonyms::default();
+    let (mut own_line, mut own_default) = (None, None);
     reader.array(|synonym| {
         let (synonym_name, value, source) = (synonym.raw_text()?, synonym.nullable_text()?, synonym.byte()?);
-        if source == STATIC_BROKER_CONFIG && synonym_name == Some(name.as_bytes()) {
-            own_line = Some(OwnLine(value));
+        match source {
+            _ if synonym_name != Some(name.as_bytes()) => {}
+            STATIC_BROKER_CONFIG => own_line = Some(OwnLine(value)),
+            DEFAULT_CONFIG => own_default = value,
+            _ => {}
         }
         let first = match source {
             DYNAMIC_BROKER_CONFIG => &mut synonyms.for_broker,
@@ -298,6 +304,7 @@ fn property<'a>(reader: &mut Reader<'a>, version: i16) -> Result<Property<'a>, M
         source,
         kind,
         own_line,
+        own_default,
         synonyms,
     })
 }
@@ -316,7 +323,7 @@ pub fn reported_settings(reader: &mut Reader<'_>, version: i16) -> Result<Vec<Re
             .own_line
             .as_ref()
             .and_then(|OwnLine(value)| value.map(ToOwned::to_owned)),
-        default: property.synonyms.default.map(ToOwned::to_owned),
+        default: property.own_default.map(ToOwned::to_owned),
     };
     Ok(resources
         .iter()

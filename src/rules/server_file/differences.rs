@@ -6,12 +6,14 @@ use crate::facts::truth::Truth;
 use crate::kafka::model::ReportedSetting;
 use crate::kafka::server_properties::image::is_of_jvm;
 use crate::kafka::server_properties::settings::{
-    BROKER_ID, CLUSTER_ID, CONTROLLER_LISTENERS, FROM_IMAGE, Line, Mode, NODE_ID, items, of_listener, place,
+    BROKER_ID, CLUSTER_ID, CONTROL_PLANE_LISTENER, CONTROLLER_LISTENERS, FROM_IMAGE, Line, Mode, NODE_ID, items,
+    of_listener, place,
 };
 use crate::probe::snapshot::trial::Trait;
-use crate::rules::server_file::NextFile;
 use crate::rules::server_file::access::other_values;
 use crate::rules::server_file::logins::default_scram_user;
+use crate::rules::server_file::same_effect::has_same_effect;
+use crate::rules::server_file::{NextFile, QUORUM};
 
 /// Kafka reports both of these settings, whichever of them the file has.
 const SYNONYMS: [&str; 2] = [NODE_ID, BROKER_ID];
@@ -27,22 +29,23 @@ fn running<'a>(file: NextFile<'a, '_>) -> Vec<&'a ReportedSetting> {
 /// Describes each difference in one clause.
 pub(crate) fn differences(file: NextFile<'_, '_>) -> Vec<String> {
     let running = running(file);
-    if running.is_empty() {
+    let Some(before) = file.running_settings() else {
         return other_values(file, false)
             .iter()
             .map(ToString::to_string)
             .chain(default_scram_user(file))
             .collect();
-    }
+    };
+    let matters = |name: &str| !is_of_step(file, name) && !has_same_effect(file, &before, name);
     let changed = file
         .settings
         .lines
         .iter()
-        .filter(|line| !is_of_step(file, &line.name))
+        .filter(|line| matters(&line.name))
         .filter_map(|line| describe_change(file, &running, line));
     let removed = running
         .iter()
-        .filter(|it| !file.settings.has(&it.name) && !is_of_step(file, &it.name))
+        .filter(|it| !file.settings.has(&it.name) && matters(&it.name))
         .filter(|it| !(file.is_of_container() && is_of_jvm(&it.name)));
     let hint = if file.trial.traits.contains(&Trait::OverridesKnown) {
         ""
@@ -91,8 +94,14 @@ fn is_of_step(file: NextFile<'_, '_>, name: &str) -> bool {
         || file.view.proposal.edits.iter().any(|edit| edit.touches(name))
         || file.trial.changes.iter().flatten().any(|change| change.name == name)
         || joins_quorum && file.settings.controller_listeners().iter().any(is_to_controllers)
+        || joins_quorum && QUORUM.contains(&name)
+        || file.settings.mode().is_kraft() && former_control_plane(file).as_ref().is_some_and(is_to_controllers)
         || !file.settings.mode().uses_quorum() && former_controller_listeners(file).iter().any(is_to_controllers)
         || name.starts_with("zookeeper.") && !file.settings.mode().uses_zookeeper()
+}
+
+fn former_control_plane(file: NextFile<'_, '_>) -> Option<String> {
+    file.trial.reported(CONTROL_PLANE_LISTENER)?.in_file.clone()
 }
 
 fn former_controller_listeners(file: NextFile<'_, '_>) -> Vec<String> {
