@@ -26,6 +26,7 @@ use crate::kafka::server_properties::settings::{
 };
 use crate::kafka::server_properties::{Obstacle, ServerProperties};
 use crate::kafka::tcp::is_own_host;
+use crate::probe::controller_settings::CONTROLLER_SETTINGS;
 use crate::probe::network::Network;
 use crate::probe::pool::{ConnectionPool, ProbeContext};
 use crate::probe::snapshot::trial::{Directory, SinceStart, Trait, Trial};
@@ -111,8 +112,10 @@ impl Present {
         let (mut settings, is_running) = (file.settings(|name| self.is_public(name)), around.node.is_some());
         let mut reported = self.reported.clone();
         if let Ok(reported) = &mut reported.result {
-            // The default of the protocol version counts if the file has none.
-            reported.retain(|it| settings.has(&it.name) || is_running && it.is_in_file || it.name == PROTOCOL_VERSION);
+            *reported = reported
+                .drain(..)
+                .filter_map(|it| relevant_part(it, &settings, is_running))
+                .collect();
             reported.iter_mut().for_each(ReportedSetting::hide_secret);
             settings.lines.extend(lines_of_image(&file, &settings, reported));
         }
@@ -171,6 +174,19 @@ impl Present {
         let is_denied = |path| fs::File::open(path).is_err_and(|error| error.kind() == io::ErrorKind::PermissionDenied);
         jaas_file_from_env().filter(|path| is_of_node && path.is_absolute() && !is_denied(path.clone()))
     }
+}
+
+/// What a trial keeps of a reported setting. Some defaults also count if the file has no line for them.
+fn relevant_part(setting: ReportedSetting, file: &Settings, is_running: bool) -> Option<ReportedSetting> {
+    if file.has(&setting.name) || is_running && setting.is_in_file || setting.name == PROTOCOL_VERSION {
+        return Some(setting);
+    }
+    let is_taken_over = file.mode().is_controller() && CONTROLLER_SETTINGS.iter().any(|it| it.name == setting.name);
+    is_taken_over.then_some(ReportedSetting {
+        is_in_file: false,
+        in_file: None,
+        ..setting
+    })
 }
 
 /// The lines that the scripts of a container image have added for the running node. The scripts will add them again.

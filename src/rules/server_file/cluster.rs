@@ -9,10 +9,11 @@
 use std::collections::BTreeSet;
 
 use crate::facts::control::all_running_without_flag;
+use crate::facts::migration_state::is_migrated;
 use crate::facts::mode::running_mode;
 use crate::facts::releases::{has_confluent_level, metadata_version};
 use crate::facts::subject::Subject;
-use crate::facts::values::ZookeeperIdentity;
+use crate::facts::values::{BrokerSetting, ZookeeperIdentity};
 use crate::kafka::NodeId;
 use crate::kafka::model::{DEFAULT_CONFIG, controller};
 use crate::kafka::releases::metadata_version::{level, name};
@@ -268,12 +269,23 @@ fn settings_of_brokers(file: NextFile<'_, '_>) -> Vec<Flaw> {
     if broker.value(AUTHORIZER).is_some() {
         needed.push((AUTHORIZER, Some(STANDARD_AUTHORIZER.to_owned())));
     }
-    let critical = broker_settings(file.view).iter().filter(|it| it.setting.is_critical);
-    needed.extend(critical.map(|it| (it.setting.name, it.known_value())));
+    let lost = broker_settings(file.view).iter().filter(|it| would_be_lost(file, it));
+    needed.extend(lost.map(|it| (it.setting.name, it.known_value())));
     let missing = needed.into_iter().filter(|(name, _)| !file.settings.has(name));
     missing
         .map(|(name, value)| file.flaw(name, "is missing, but the brokers have it").set(name, value))
         .collect()
+}
+
+/// What `controller-has-settings` would report without a line for this setting. Before the metadata migration, it blocks
+/// the next gate for any setting. Later, only a critical one is worth a closed gate.
+fn would_be_lost(file: NextFile<'_, '_>, broker: &BrokerSetting<'_>) -> bool {
+    let setting = broker.setting;
+    let default = file.trial.reported(setting.name).and_then(|it| it.default.as_deref());
+    let is_default = default.is_some() && broker.values.contains_key(&default);
+    let has_former_name = setting.former_name.is_some_and(|name| file.settings.has(name));
+    let blocks_next_gate = file.is_provisioning() && !is_migrated(file.view).is_proven();
+    (setting.is_critical || blocks_next_gate) && !is_default && !has_former_name
 }
 
 /// A KRaft broker opens its listeners before it loads its dynamic settings.

@@ -226,7 +226,7 @@ async fn jaas_file_of_a_running_broker_only_proves_the_logins_that_it_uses() {
 async fn controller_needs_a_login_at_the_brokers_also_if_it_runs_without_one() {
     let bare = format!(
         "process.roles=controller\nnode.id=3001\nlisteners=CONTROLLER://c1:9093\n\
-        default.replication.factor=3\n{COMMON}{QUORUM}"
+        default.replication.factor=3\nmin.insync.replicas=2\n{COMMON}{QUORUM}"
     );
     let file = format!("{bare}{}", login(AT_CONTROLLERS));
     for (phase, running) in [("nothing-begun", None), ("quorum-up", Some(file.as_str()))] {
