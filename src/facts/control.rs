@@ -1,7 +1,7 @@
 //! Who controls the cluster while it can still use ZooKeeper.
 
 use crate::facts::brokers::{REPORTED_CONTROLLER, zookeeper_controller};
-use crate::facts::migration_state::migration_state;
+use crate::facts::migration_state::{is_migrated, migration_state};
 use crate::facts::mode::{any_broker, any_in_mode, is_on_zookeeper, uses_plain_zookeeper};
 use crate::facts::subject::Subject;
 use crate::facts::truth::Truth;
@@ -145,9 +145,10 @@ pub(crate) fn all_running_without_flag(view: &ClusterView<'_>) -> Truth {
     Truth::all(running.map(|id| uses_plain_zookeeper(view, *id)))
 }
 
-/// Whether the question tries the file of a controller that isn't running yet, and that no broker would use. The first
-/// controllers can already be running.
+/// Whether the question tries the file of a controller that isn't running yet, while the controllers have no metadata
+/// to lose. The first controllers can already be running, and a broker can have joined them.
 pub(crate) fn sets_up_controller(view: &ClusterView<'_>) -> bool {
     let is_new = |node: Subject| matches!(node, Subject::Controller(_)) && view.node(node).is_err();
-    view.proposal.file_of.is_some_and(is_new) && all_running_without_flag(view).is_proven()
+    view.proposal.file_of.is_some_and(is_new)
+        && (all_running_without_flag(view).is_proven() || is_migrated(view).is_ruled_out())
 }
