@@ -7,10 +7,11 @@ use std::rc::Rc;
 use crate::engine::check_result::{CheckResult, causes, finding, without_value};
 use crate::engine::compare::{Outcome, compare};
 use crate::engine::placeholders::fill_finding;
+use crate::facts::identity::node_error;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::framework::check::Check;
-use crate::probe::snapshot::{Error, ErrorKind};
+use crate::probe::snapshot::{Error, ErrorKind, Node};
 use crate::report::{Finding, FindingStatus};
 
 const ONE_PROBE: Error = Error {
@@ -64,7 +65,11 @@ fn evaluate_guard(guard: &'static Check, last: &ClusterView<'_>, subject: Subjec
         (_, Some(true)) => return None,
         (None, None) if is_doubt => (
             FindingStatus::Unknown,
-            format!("{}: {}", fill_finding(guard.unknown, subject, &now), now.reason()),
+            format!(
+                "{}: {}",
+                fill_finding(guard.unknown, subject, &now),
+                reason(&now, subject, last)
+            ),
             None,
         ),
         _ => (
@@ -93,6 +98,16 @@ fn evaluate_guard(guard: &'static Check, last: &ClusterView<'_>, subject: Subjec
         is_doubt,
         is_unconfirmed: false,
     })
+}
+
+/// Names the node that didn't respond, if that isn't the subject of the guard.
+fn reason(outcome: &Outcome, subject: Subject, view: &ClusterView<'_>) -> String {
+    let is_source = |node: &Node| outcome.error.is_some() && node_error(node) == outcome.error;
+    let source = view.nodes().find(|(_, node)| is_source(node));
+    match source {
+        Some((Some(other), _)) if view.node(subject).is_ok() => format!("{other}: {}", outcome.reason()),
+        _ => outcome.reason().to_owned(),
+    }
 }
 
 /// A broker that was removed can be registered forever, and doesn't respond any more.

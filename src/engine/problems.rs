@@ -33,8 +33,8 @@ use crate::report::text::sentence;
 use crate::report::{Blame, FindingStatus, Fix, Presence, Problem, Verdict};
 use crate::rules::purposes::{self, MixUp};
 use crate::rules::restarts::outages::{
-    CHECK_METRICS_ENDPOINT, CHECK_START_OR_FIREWALL, CORRECT_ID_OF_ADDRESS, NAME_BROKER_ADDRESSES,
-    REACH_CONTROLLER_PORT, RESTART_HANGING_NODE, SEPARATE_ADDRESSES, START,
+    CHECK_METRICS_ENDPOINT, CHECK_START_OR_FIREWALL, CONFIGURE_FOR_CONTROLLERS, CORRECT_ID_OF_ADDRESS,
+    NAME_BROKER_ADDRESSES, REACH_CONTROLLER_PORT, RESTART_HANGING_NODE, SEPARATE_ADDRESSES, START,
 };
 use crate::rules::restarts::start_obstacles::if_start_fails;
 use crate::rules::restarts::transition::WAIT_FOR_PROCESS;
@@ -338,6 +338,11 @@ fn group_fix(first: &Outage, group: &[&Outage], nodes: &[Subject], view: &Cluste
         ErrorKind::NoAddress => Action::new(&START, nodes, view).into(),
         ErrorKind::Ambiguous if first.node.is_some() => Action::plain(&SEPARATE_ADDRESSES).into(),
         ErrorKind::Ambiguous => Action::plain(&CORRECT_ID_OF_ADDRESS).into(),
+        ErrorKind::TlsExpected | ErrorKind::TlsNotSpoken | ErrorKind::SaslExpected | ErrorKind::SaslNotSpoken
+            if first.kind == NodeKind::Controller && view.any_responds(NodeKind::Broker) =>
+        {
+            Action::plain(&CONFIGURE_FOR_CONTROLLERS).into()
+        }
         kind => Fix::Error(kind),
     }
 }

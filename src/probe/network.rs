@@ -121,7 +121,8 @@ impl Network for TcpNetwork {
         let ZookeeperSecurity { is_enabled, tls } = &self.security.zookeeper;
         let tls = tls.clone().filter(|_| is_enabled.unwrap_or(uses_tls));
         if tls.is_none() && is_enabled.unwrap_or(uses_tls) {
-            let message = "ZooKeeper requires TLS, but zookeeper.ssl.truststore.location isn't set";
+            let message =
+                "ZooKeeper requires TLS, so set zookeeper.ssl.truststore.location in the file for --command-config";
             return Err(Error::new(ErrorKind::TlsExpected, message));
         }
         // A firewall drops the connection, while a server that hangs accepts it at first. So the two timeouts differ.

@@ -67,6 +67,12 @@ pub(crate) const REACH_CONTROLLER_PORT: Remedy = Remedy::fix(
      network. Or publish this port, and add -C ID@HOST:PORT.",
 );
 
+/// A change of `--command-config` would lose the brokers, which respond.
+pub(crate) const CONFIGURE_FOR_CONTROLLERS: Remedy = Remedy::fix(
+    "Set security.protocol and the login of the controllers' listener in the file for \
+     --controller-command-config, because the brokers use other settings.",
+);
+
 pub(crate) const CHECK_START_OR_FIREWALL: Remedy =
     Remedy::fix("Check whether the broker hangs in its start, or a firewall rejects the connections to it.");
 
