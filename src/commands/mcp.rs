@@ -12,6 +12,7 @@ use std::io::{self, BufRead, BufReader, Read};
 use std::process::{Child, ChildStdout, Command, Stdio};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread::Scope;
+use std::time::Duration;
 use std::{env, thread};
 
 use serde::Deserialize;
@@ -73,6 +74,8 @@ struct Params {
 struct Meta {
     #[serde(rename = "io.modelcontextprotocol/protocolVersion")]
     revision: Option<String>,
+    #[serde(rename = "io.modelcontextprotocol/clientCapabilities")]
+    capabilities: Option<Map<String, Value>>,
     #[serde(rename = "progressToken")]
     progress_token: Option<Value>,
 }
@@ -157,6 +160,13 @@ impl Server {
                 json!({ "code": UNSUPPORTED_REVISION, "message": "unsupported protocol version", "data": data });
             return send(&json!({ "jsonrpc": "2.0", "id": id, "error": error }));
         }
+        if params.meta.revision.as_deref() == Some(NEWEST_REVISION) && params.meta.capabilities.is_none() {
+            return send_error(
+                &id,
+                INVALID_PARAMS,
+                "_meta lacks io.modelcontextprotocol/clientCapabilities",
+            );
+        }
         match method.as_str() {
             "server/discover" => send_result(
                 &id,
@@ -229,14 +239,17 @@ impl Server {
 /// Turns the events of a wait into notifications, and returns the report.
 fn last_document(stdout: ChildStdout, wait_seconds: u64, token: Option<&Value>) -> io::Result<Map<String, Value>> {
     let mut document = Map::new();
+    let mut progress = Duration::ZERO;
     for line in BufReader::new(stdout).lines() {
         document = serde_json::from_str(&line?)?;
         let Some(token) = token.filter(|_| document.get("event").is_some_and(|event| event == "sample")) else {
             continue;
         };
         let elapsed_ms = document.get("elapsed_ms").and_then(Value::as_u64).unwrap_or_default();
+        // The specification requires a higher value in each notification.
+        progress = Duration::from_millis(elapsed_ms).max(progress + Duration::from_millis(1));
         let params = json!({
-            "progressToken": token, "progress": elapsed_ms / 1000, "total": wait_seconds,
+            "progressToken": token, "progress": progress.as_secs_f64(), "total": wait_seconds,
             "message": document.get("summary"),
         });
         send(&json!({ "jsonrpc": "2.0", "method": "notifications/progress", "params": params }))?;
