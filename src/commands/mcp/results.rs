@@ -1,16 +1,22 @@
 //! Turns the JSON document of a command into the result of a tool.
 
+use std::collections::HashSet;
+
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
 use crate::cli::usage::{Usage, parameter_name};
-use crate::commands::mcp::tools::{Call, Tools};
+use crate::commands::mcp::tools::{Call, Length, Tools};
 use crate::render::sanitize;
 
 /// The maximum size of a result, in bytes. It doesn't apply if complete lists are requested.
 const RESULT_MAX: usize = 4096;
+/// The same with `details`.
+const DETAILS_MAX: usize = 64 * 1024;
 /// The field of an action with the arguments of `kraft_check` that mean the same as its `only_if`.
 const PRECONDITION: &str = "only_if_check";
+/// The same for the question that continues the advice.
+const REFERRAL: &str = "refers_to_check";
 
 /// An unfinished migration isn't an error.
 pub(super) fn tool_result(mut document: Map<String, Value>, call: &Call, tools: &Tools) -> Value {
@@ -34,14 +40,16 @@ pub(super) fn tool_result(mut document: Map<String, Value>, call: &Call, tools: 
         let Value::Object(action) = action else { continue };
         let question = action.remove("only_if_question").filter(Value::is_object);
         action.extend(question.map(|question| (PRECONDITION.to_owned(), check_arguments(&question, tools))));
-        if call.may_be_shortened {
+        let referral = action.get("refers_to").filter(|question| can_be_asked(question));
+        action.extend(referral.map(|question| (REFERRAL.to_owned(), check_arguments(question, tools))));
+        if call.length == Length::Brief {
             without_repetitions(action);
         }
     }
-    let document = if call.may_be_shortened {
-        shortened(with_brief_steps(with_brief_clusters(document)))
-    } else {
-        document
+    let document = match call.length {
+        Length::Brief => shortened(with_brief_steps(with_brief_clusters(document)), RESULT_MAX),
+        Length::Detailed => shortened(document, DETAILS_MAX),
+        Length::Complete => document,
     };
     let text = answer_first(&Value::Object(document.clone()));
     json!({ "content": [{ "type": "text", "text": text }], "structuredContent": document })
@@ -99,6 +107,16 @@ fn check_arguments(question: &Value, tools: &Tools) -> Value {
     arguments.map(|(name, value)| (name, value.clone())).collect()
 }
 
+/// No tool takes the file of a node, and only a person can replace a placeholder such as `ID`.
+fn can_be_asked(question: &Value) -> bool {
+    let is_placeholder = |word: &str| {
+        word.split(['@', ':', '='])
+            .any(|it| ["ID", "FILE", "HOST"].contains(&it))
+    };
+    let command = question.get("command").and_then(Value::as_array);
+    command.is_some_and(|words| !words.iter().filter_map(Value::as_str).any(is_placeholder))
+}
+
 fn is_unset(value: &Value) -> bool {
     value.is_null() || value == false || value.as_array().is_some_and(Vec::is_empty)
 }
@@ -146,10 +164,13 @@ pub(super) fn tool_error(message: &str) -> Value {
     json!({ "content": [{ "type": "text", "text": message }], "isError": true })
 }
 
-/// Shortens lists until the result is small enough, and then omits the last actions.
-fn shortened(mut document: Map<String, Value>) -> Map<String, Value> {
-    let is_long = |document: &Map<String, Value>| Value::Object(document.clone()).to_string().len() > RESULT_MAX;
-    for length in [20, 10, 5, 3, 2, 1] {
+/// Shortens lists until the result has at most `bytes`, and then omits the last actions.
+fn shortened(mut document: Map<String, Value>, bytes: usize) -> Map<String, Value> {
+    let is_long = |document: &Map<String, Value>| Value::Object(document.clone()).to_string().len() > bytes;
+    if is_long(&document) {
+        put_troubled_nodes_first(&mut document);
+    }
+    for length in [200, 100, 50, 20, 10, 5, 3, 2, 1] {
         if is_long(&document) {
             for (key, value) in &mut document {
                 truncate(key, value, length);
@@ -166,6 +187,20 @@ fn shortened(mut document: Map<String, Value>) -> Map<String, Value> {
     document
 }
 
+/// Problems and findings already begin with the worst.
+fn put_troubled_nodes_first(document: &mut Map<String, Value>) {
+    let problems = document.get("problems").and_then(Value::as_array).into_iter().flatten();
+    let faults = problems.filter(|problem| problem.get("severity").is_some_and(|it| it != "pending"));
+    let names = faults.filter_map(|problem| problem.get("nodes")?.as_array()).flatten();
+    let troubled: HashSet<Value> = names.cloned().collect();
+    if let Some(Value::Array(nodes)) = document.get_mut("nodes") {
+        nodes.sort_by_key(|node| {
+            let has_problem = node.get("node").is_some_and(|name| troubled.contains(name));
+            !has_problem && node.get("reachable").is_some_and(|it| it == true)
+        });
+    }
+}
+
 fn truncate(key: &str, value: &mut Value, length: usize) {
     match value {
         // A part of a configuration, of a command or of a plan could do harm.
@@ -175,6 +210,7 @@ fn truncate(key: &str, value: &mut Value, length: usize) {
             "cautions",
             "only_if",
             PRECONDITION,
+            REFERRAL,
             "plan",
             "next",
         ]

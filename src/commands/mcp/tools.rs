@@ -11,7 +11,7 @@ const TOOLS: &str = include_str!("tools.json");
 const REPORT: &str = include_str!("report.json");
 const EXPLAIN: &str = "kraft_explain";
 /// The values of `check` that are commands.
-const COMMANDS: [&str; 4] = [HEALTH, "clients", "doctor", "plan"];
+const COMMANDS: [&str; 5] = ["status", HEALTH, "clients", "doctor", "plan"];
 /// The longest wait, in seconds. Clients give up after a minute.
 const WAIT_MAX: u64 = 55;
 
@@ -26,7 +26,15 @@ pub(super) struct Call {
     pub(super) args: Vec<String>,
     /// How long the call waits, or 0 if it doesn't wait.
     pub(super) wait_seconds: u64,
-    pub(super) may_be_shortened: bool,
+    pub(super) length: Length,
+}
+
+/// How long a result may be.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Length {
+    Brief,
+    Detailed,
+    Complete,
 }
 
 impl Tools {
@@ -158,10 +166,17 @@ impl Tools {
                 .chain(only.as_deref())
                 .map(ToOwned::to_owned),
         );
+        let length = if complete_lists || tool == EXPLAIN {
+            Length::Complete
+        } else if details {
+            Length::Detailed
+        } else {
+            Length::Brief
+        };
         Ok(Call {
             args,
             wait_seconds,
-            may_be_shortened: !details && !complete_lists && tool != EXPLAIN,
+            length,
         })
     }
 }

@@ -74,6 +74,7 @@ fn question<'a>(question: &'a Question, tools: Tools<'a>) -> impl Serialize {
         },
         only: operands(question),
         to: question.release.map(|release| release.to_string()),
+        health: question.with_health,
         any_order: question.any_order,
         at_once: question.at_once,
         controllers_stopped: question.controllers_stopped,
