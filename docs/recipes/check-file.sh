@@ -12,6 +12,8 @@ Returns 0 if FILE may replace the properties file of NODE, and otherwise the exi
   --repair       accepts a correct file although no node may restart, as in an outage.
                  The file must keep the mode of the node
   --first-file   the same for a new node, whose directories are still empty
+  --any-order    accepts the file for a new phase before the turn of the node.
+                 Only for automation that restarts one node at a time
 
 Example:
   check-file.sh brokers-migrated broker/2 /tmp/rendered --strict --installed-as /etc/kafka/server.properties

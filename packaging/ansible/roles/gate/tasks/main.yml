@@ -6,7 +6,7 @@
     at_once: "{{ kraft_at_once }}"
     args: >-
       {{ kraft_args + kraft_gate_args + (['--without-interruption'] if kraft_without_interruption | bool else [])
-         + (['--snapshot', kraft_snapshot] if kraft_snapshot else []) }}
+         + (['--any-order'] if kraft_any_order | bool else []) + (['--snapshot', kraft_snapshot] if kraft_snapshot else []) }}
     executable: "{{ kraft_check_executable }}"
   delegate_to: "{{ kraft_check_host }}"
   become: false

@@ -4,6 +4,8 @@ kraft_node: null
 kraft_properties: /etc/kafka/server.properties
 kraft_restart: systemctl restart kafka
 kraft_at_once: 1
+# With serial: 1, the play decides the order. A play with a single host can be one of many, so it waits for its turn.
+kraft_any_order: "{{ ansible_play_batch | length == 1 and ansible_play_hosts_all | length > 1 and kraft_at_once | int == 1 }}"
 kraft_args: []
 kraft_check_host: localhost
 kraft_check_executable: kraft-check

@@ -21,6 +21,9 @@ argument_specs:
         description: How many brokers may restart at the same time, if they share no partition. Replaces at-once in the config file.
         type: int
         default: 1
+      kraft_any_order:
+        description: Whether the play restarts one node at a time, in its own order. The default is true if it has serial 1.
+        type: raw
       kraft_args:
         description: How kraft-check reaches the cluster, with one item for each word.
         type: list

@@ -10,7 +10,7 @@
       - >-
         ansible_play_batch | length == ansible_play_hosts_all | length
         or kraft_is_alone | bool and (kraft_at_once | int == 1 or kraft_tries_controller | bool)
-    fail_msg: Set kraft_node for each host, and remove serial from the play.
+    fail_msg: Set kraft_node for each host. The play needs either no serial, or serial 1 without kraft_at_once.
     quiet: true
 
 - name: Inspect this host
