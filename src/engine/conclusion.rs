@@ -369,7 +369,7 @@ fn lasting_warnings(case: &Case<'_>, verdict: Verdict) -> Vec<Warning> {
         _ => case.coverage.has_health,
     };
     if covers_cluster {
-        lasting::warnings(&case.results, case.view())
+        lasting::warnings(&case.results, &case.coverage, case.view())
     } else {
         Vec::new()
     }

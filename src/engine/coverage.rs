@@ -20,6 +20,8 @@ pub(crate) struct Coverage {
     pub(crate) notices: Vec<&'static Notice>,
     pub(crate) has_health: bool,
     pub(crate) has_soak_period: bool,
+    /// Whether the question confirms a restart of the finalization.
+    pub(crate) is_finalizing: bool,
 }
 
 impl Coverage {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::engine::check_result::{CheckResult, evaluate_subject, fails};
+use crate::engine::coverage::Coverage;
 use crate::facts::period::Period;
 use crate::facts::view::ClusterView;
 use crate::framework::check::Check;
@@ -13,20 +14,21 @@ use crate::report::text::sentence;
 use crate::rules::lasting::{is_in_force, warning_checks};
 
 /// Returns one warning for each lasting check that fails, unless it already closes the gate in `results`.
-pub(super) fn warnings(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Warning> {
+pub(super) fn warnings(results: &[CheckResult], coverage: &Coverage, view: &ClusterView<'_>) -> Vec<Warning> {
     let reported: BTreeSet<&str> = results
         .iter()
         .filter(|it| it.closes_gate())
         .map(|it| it.check.id)
         .collect();
     let checks = warning_checks()
-        .filter(|check| is_in_force(check, view) && !reported.contains(check.id) && !is_ending(check, view));
+        .filter(|check| is_in_force(check, view) && !reported.contains(check.id) && !is_ending(check, coverage, view));
     checks.filter_map(|check| warning(check, "status", view)).collect()
 }
 
 /// The finalization ends the dual write on purpose, so the checks of that period need no warning.
-fn is_ending(check: &Check, view: &ClusterView<'_>) -> bool {
-    view.proposal.mode == Some(Mode::Controller) && check.span == Span::Between(Period::DualWrite, Period::DualWrite)
+fn is_ending(check: &Check, coverage: &Coverage, view: &ClusterView<'_>) -> bool {
+    let is_finalizing = coverage.is_finalizing || view.proposal.mode == Some(Mode::Controller);
+    is_finalizing && check.span == Span::Between(Period::DualWrite, Period::DualWrite)
 }
 
 /// `command` prints the repair.

@@ -82,6 +82,7 @@ fn answer<'a>(stage: &'static Stage, Options { only, with_health }: Options, eva
         }
     };
     coverage.stage = stage_status_from(stage, &results, view);
+    coverage.is_finalizing = stage.id == FINALIZED.id && matches!(only, Some(Subject::Controller(_)));
     let mut addendum = Addendum::default();
     if with_health && can_precede_migration(stage) && is_migrated(view).is_ruled_out() {
         coverage.notices.extend([&VALUES_NOT_CHECKED, &TOPIC_IDS_NOT_CHECKED]);
