@@ -105,7 +105,11 @@ fn other_id(file: NextFile<'_, '_>) -> Option<Flaw> {
 
 fn other_mode(file: NextFile<'_, '_>, needed: Mode) -> Flaw {
     let mode = file.settings.mode();
-    let reason = format!(" for {needed}, but the file starts {mode}");
+    let reason = if mode == Mode::Combined && needed == Mode::KraftBroker {
+        ", because a broker only becomes a controller through kraft-check gate add-controller".to_owned()
+    } else {
+        format!(" for {needed}, but the file starts {mode}")
+    };
     match needed.roles() {
         Some(roles) if mode.roles() != Some(roles) => file.must_be(ROLES, roles, &reason),
         None if mode.is_kraft() => file.must_go(ROLES, &reason),
@@ -114,7 +118,8 @@ fn other_mode(file: NextFile<'_, '_>, needed: Mode) -> Flaw {
     }
 }
 
-/// A restart keeps the mode, unless this mode doesn't work in the cluster. Empty if the mode is unknown.
+/// A restart keeps the mode, unless this mode doesn't work in the cluster. A controller can also become a broker, which
+/// only needs a registration. Empty if the mode is unknown.
 fn allowed_modes(file: NextFile<'_, '_>) -> Vec<Mode> {
     if let Some(mode) = file.view.proposal.mode {
         return vec![mode];
@@ -123,6 +128,7 @@ fn allowed_modes(file: NextFile<'_, '_>) -> Vec<Mode> {
     match running_mode(file.view, file.node) {
         // After the finalization, the migration flag of a controller is only left over.
         Some(Mode::MigratingController) if working.contains(&Mode::Controller) => working,
+        Some(Mode::Controller) if working.contains(&Mode::Combined) => vec![Mode::Controller, Mode::Combined],
         Some(mode) if working.is_empty() || working.contains(&mode) => vec![mode],
         running => working.into_iter().chain(running).collect(),
     }
