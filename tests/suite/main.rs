@@ -87,6 +87,7 @@ mod verdicts {
         mod replacements;
     }
     pub(crate) mod migration {
+        mod any_order;
         mod checks;
         mod config_changes;
         mod defects;
