@@ -105,6 +105,10 @@ fn every_message_is_answered() {
     let refused = server.ask("tools/list", &meta);
     assert_eq!(refused["error"]["code"], -32022);
     assert_eq!(refused["error"]["data"]["supported"][0], "2026-07-28");
+    let mut meta = json!({ "_meta": { "io.modelcontextprotocol/protocolVersion": "2026-07-28" } });
+    assert_eq!(server.ask("tools/list", &meta)["error"]["code"], -32602);
+    meta["_meta"]["io.modelcontextprotocol/clientCapabilities"] = json!({});
+    assert!(server.ask("tools/list", &meta)["result"]["tools"].is_array());
     assert_eq!(
         server.ask("server/discover", &json!({}))["result"]["supportedVersions"][0],
         "2026-07-28"
@@ -127,7 +131,7 @@ fn mcp_tool_schema_lists_every_stage_and_gate() {
     let names = every_stage().map(|stage| stage.id);
     let all = names
         .chain(GATES.iter().map(|gate| gate.id))
-        .chain(["health", "clients", "doctor", "plan"]);
+        .chain(["status", "health", "clients", "doctor", "plan"]);
     let check = &answer["result"]["tools"][1]["inputSchema"]["properties"]["check"]["enum"];
     assert_eq!(check, &json!(all.collect::<Vec<_>>()));
     server.end();
@@ -144,6 +148,8 @@ fn cancelled_mcp_call_gets_no_response() {
         (&progress["method"], &progress["params"]["progressToken"]),
         (&"notifications/progress".into(), &7.into())
     );
+    let values = [progress, server.receive(), server.receive()].map(|it| it["params"]["progress"].as_f64());
+    assert!(values[0] < values[1] && values[1] < values[2], "{values:?}");
     server.send(json!({ "method": "notifications/cancelled", "params": { "requestId": "long" } }).to_string());
     assert!(server.ask("ping", &json!({}))["result"].is_object());
     let unreachable = server.ask("tools/call", &json!({ "name": "kraft_status" }));
@@ -183,8 +189,7 @@ fn mcp_wait_does_not_run_hooks() {
 fn shortened_mcp_result_keeps_complete_actions() {
     let held = HeldRehearsal::at("nothing-begun", "--brokers 2 --controllers 5");
     let whole = held.ask("gate quorum-provisioned");
-    let config = std::fs::read_to_string(held.host.path("work/kraft-check.toml")).expect("a config file");
-    let mut server = Server::with(Host::with(&config), &[]);
+    let mut server = serve(&held);
     let gate = json!({ "name": "kraft_check", "arguments": { "check": "gate:quorum-provisioned" } });
     let answer = server.ask("tools/call", &gate);
     let result = &answer["result"]["structuredContent"];
@@ -204,8 +209,7 @@ fn shortened_mcp_result_keeps_complete_actions() {
 #[test]
 fn mcp_status_leads_with_cause_and_impact() {
     let held = HeldRehearsal::at("finalized", "--brokers 3 --fault 2=down --fault 3=down");
-    let config = std::fs::read_to_string(held.host.path("work/kraft-check.toml")).expect("a config file");
-    let mut server = Server::with(Host::with(&config), &[]);
+    let mut server = serve(&held);
     let result = server.call("kraft_status", &json!({}))["structuredContent"].take();
     let summary = result["summary"].as_str().expect("a summary");
     assert!(
@@ -213,6 +217,71 @@ fn mcp_status_leads_with_cause_and_impact() {
         "{result}"
     );
     assert_eq!(result["impact"]["read_only"]["partitions"], 3, "{result}");
+    server.end();
+}
+
+fn serve(held: &HeldRehearsal) -> Server {
+    let config = std::fs::read_to_string(held.host.path("work/kraft-check.toml")).expect("a config file");
+    Server::with(Host::with(&config), &[])
+}
+
+#[test]
+fn shortened_mcp_results_keep_the_node_with_the_problem() {
+    let held = HeldRehearsal::at("finalized", "--brokers 150 --fault 150=down");
+    let mut server = serve(&held);
+    for (details, limit) in [(false, 4096), (true, 64 * 1024)] {
+        let result = server.call("kraft_status", &json!({ "details": details }))["structuredContent"].take();
+        assert!(
+            result["shortened"] == true && result.to_string().len() <= limit,
+            "{result}"
+        );
+        assert_eq!(result["nodes"][0]["node"], "broker/150", "{result}");
+    }
+    server.end();
+}
+
+/// Returns the action that an agent without any understanding of text takes next.
+fn next_action(server: &mut Server, question: &Value) -> Value {
+    let action = server.call("kraft_check", question)["structuredContent"]["next_actions"][0].clone();
+    if action["refers_to_check"].is_object() {
+        return next_action(server, &action["refers_to_check"]);
+    }
+    if action["only_if_check"].is_object() {
+        let permission = server.call("kraft_check", &action["only_if_check"]);
+        assert_eq!(permission["structuredContent"]["verdict"], "open", "{action}");
+    }
+    action
+}
+
+#[test]
+fn agent_finishes_a_migration_with_only_the_fields_of_mcp_results() {
+    let mut held = HeldRehearsal::at("nothing-begun", "--brokers 2 --controllers 1");
+    let mut server = serve(&held);
+    let flag = "zookeeper.metadata.migration.enable";
+    let mut action = next_action(&mut server, &json!({ "check": "status" }));
+    while action["config"].is_object() {
+        // The simulation takes the step that the fields describe, and fails if it has another one next.
+        let (node, config) = (action["nodes"][0].as_str().expect("a node"), &action["config"]);
+        let node = node.replace('/', "-");
+        let phase = match (config["set"]["process.roles"].as_str(), config["set"][flag].as_str()) {
+            (Some("controller"), _) => "quorum-up".to_owned(),
+            (Some(_), _) => format!("{node}-on-kraft"),
+            (None, Some(_)) => format!("{node}-in-migration-mode"),
+            (None, None) => "finalized".to_owned(),
+        };
+        assert_eq!(
+            action["irreversible"],
+            config["remove"][0] == flag && node.starts_with("controller")
+        );
+        held.go_on_to(&phase);
+        if phase == "broker-2-in-migration-mode" {
+            held.go_on_to("metadata-copied");
+        }
+        server.call("kraft_check", &json!({ "check": "health", "wait_seconds": 55 }));
+        action = next_action(&mut server, &json!({ "check": "status" }));
+    }
+    let stage = server.call("kraft_check", &json!({ "check": "finalized", "health": true }));
+    assert_eq!(stage["structuredContent"]["verdict"], "complete", "{action}");
     server.end();
 }
 
@@ -306,8 +375,7 @@ fn every_kind_of_mcp_result_fits_the_schema() {
 #[test]
 fn mcp_takes_a_node_in_every_spelling_and_begins_with_the_answer() {
     let held = HeldRehearsal::at("finalized", "--brokers 3");
-    let config = std::fs::read_to_string(held.host.path("work/kraft-check.toml")).expect("a config file");
-    let mut server = Server::with(Host::with(&config), &[]);
+    let mut server = serve(&held);
     for (name, node) in [("node", json!("2")), ("node", json!(2)), ("only", json!("broker/2"))] {
         let result = server.call("kraft_check", &json!({ "check": "health", name: node }));
         let text = result["content"][0]["text"].as_str().expect("a text");

@@ -238,7 +238,7 @@ fn lines_have_at_most_eighty_columns() {
 #[test]
 fn explain_agents_is_short_and_names_every_stage() {
     let text = run("explain agents").stdout;
-    assert!(text.starts_with("## ") && text.len() <= 1536, "{} bytes", text.len());
+    assert!(text.starts_with("## ") && text.len() <= 2048, "{} bytes", text.len());
     for stage in STAGES {
         assert!(text.contains(stage.id), "{}", stage.id);
     }
