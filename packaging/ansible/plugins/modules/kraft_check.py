@@ -11,6 +11,7 @@ description:
   - Runs the installed kraft-check and returns its report. It only reads, so it also runs in check mode.
   - The task fails unless the answer is yes (exit code 0) or already done (4). To retry what can change by itself,
     use C(until) with RV(retryable).
+  - A task that succeeds prints the warnings of the report.
 options:
   command:
     description: Command of kraft-check with its argument, such as C(gate brokers-migrated) or C(status).
@@ -129,6 +130,8 @@ def main() -> None:
     }
     if code not in (0, 4):
         module.fail_json(msg=explain(report), **result)
+    for warning in report.get("warnings", []):
+        module.warn(warning["message"])
     module.exit_json(changed=False, **result)
 
 
