@@ -5,6 +5,7 @@ mod at_once;
 mod manual;
 mod monitor;
 pub(crate) mod role;
+mod serial;
 mod templates;
 
 use crate::harness::site::{BROKERS, Site};
