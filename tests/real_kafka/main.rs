@@ -44,6 +44,7 @@ mod node_identity;
 mod pager;
 mod pasted_logins;
 mod plans;
+mod procedures;
 mod quorum_health;
 mod record;
 mod replacements;

@@ -177,16 +177,22 @@ impl Site {
         is_behind_log(zookeeper, install::CHROOT, &Distribution::fetch(KAFKA), &data)
     }
 
+    /// The active controller, once the cluster is healthy.
+    pub(crate) fn leader(&self) -> i32 {
+        let answer = self.until("health", 0);
+        let mut nodes = answer["nodes"].as_array().expect("nodes").iter();
+        let leader = nodes.find(|it| it["role"] == "leader").expect("a leader");
+        let id = CONTROLLERS.into_iter().find(|id| leader["node"] == name(*id));
+        id.expect("a controller")
+    }
+
     /// A loop in the order of the ids would stall.
     pub(crate) fn put_leader_in_the_middle(&self) {
         for _ in 0..20 {
-            let answer = self.until("health", 0);
-            let mut nodes = answer["nodes"].as_array().expect("nodes").iter();
-            let leader = nodes.find(|it| it["role"] == "leader").expect("a leader");
-            let Some(other) = [3001, 3003].into_iter().find(|id| leader["node"] == name(*id)) else {
-                return;
-            };
-            self.systemctl("restart", other);
+            match self.leader() {
+                3002 => return,
+                other => self.systemctl("restart", other),
+            }
         }
         panic!("controller 3002 never leads");
     }

@@ -1,6 +1,7 @@
 //! A ZooKeeper that requires a login or a client certificate. The test harness can always read without either.
 
 use std::fs;
+use std::net::SocketAddr;
 use std::path::Path;
 
 use super::certificates::{Certificates, Form, STORE};
@@ -21,17 +22,20 @@ const MODULE: &str = "org.apache.zookeeper.server.auth.DigestLoginModule require
 pub(crate) fn server(node: &Node, neighbours: &Neighbours) -> String {
     match (neighbours.zookeeper_access, &neighbours.certificates) {
         (Access::Login, _) => "authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider\n".to_owned(),
-        (Access::Certificate, Some(certificates)) => {
-            format!(
-                "secureClientPort={}\n\
-                 secureClientPortAddress={}\n\
-                 serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory\n",
-                node.second_listener.port(),
-                node.second_listener.ip(),
-            ) + &stores("ssl.keyStore", "ssl.trustStore", certificates)
-        }
+        (Access::Certificate, Some(certificates)) => secure_port(node.second_listener, certificates),
         _ => String::new(),
     }
+}
+
+/// The lines of the server for a port that requires a client certificate.
+pub(crate) fn secure_port(address: SocketAddr, certificates: &Certificates) -> String {
+    format!(
+        "secureClientPort={}\n\
+         secureClientPortAddress={}\n\
+         serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory\n",
+        address.port(),
+        address.ip(),
+    ) + &stores("ssl.keyStore", "ssl.trustStore", certificates)
 }
 
 /// Additional lines in the configuration of a broker or controller.
