@@ -19,6 +19,7 @@ use std::ops::Range;
 use std::path::Path;
 
 use crate::kafka::client_properties::java_properties::{Properties, latin1, parse};
+use crate::kafka::client_properties::kafka_opts::JvmOptions;
 use crate::kafka::client_properties::keys::is_secret;
 use crate::kafka::client_properties::parse_file;
 use crate::kafka::files::read_limited;
@@ -42,6 +43,8 @@ pub struct ServerProperties {
     entries: ByName<Entry>,
     /// The environment of the running node.
     variables: BTreeMap<String, String>,
+    /// The options of the JVM with which the node will start.
+    jvm: JvmOptions,
     /// Set for a file of environment variables.
     variable_file: Option<VariableFile>,
 }
@@ -111,6 +114,7 @@ impl ServerProperties {
             bytes,
             entries: entries.into_iter().collect(),
             variables: BTreeMap::new(),
+            jvm: JvmOptions::default(),
             variable_file,
         })
     }
@@ -147,6 +151,11 @@ impl ServerProperties {
                 .map(|(name, value)| Entry::new(name.clone(), value.trim(), OVERRIDE, 0..0)),
         );
         Self { variables, ..self }
+    }
+
+    /// As with [`Self::started_with`], an edit would lose the options.
+    pub(crate) fn in_jvm(self, jvm: JvmOptions) -> Self {
+        Self { jvm, ..self }
     }
 
     /// The entries that count, in the order of the file.

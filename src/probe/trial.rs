@@ -3,24 +3,20 @@
 mod connections;
 mod disks;
 mod host;
+mod jvm;
 mod listeners;
 mod own_file;
 mod partitions;
 mod process;
 mod user;
 
-use std::fs;
-use std::io;
-use std::path::PathBuf;
 use std::sync::Arc;
 
 use tokio::time::{Instant, timeout_at};
 
-use crate::kafka::client_properties::login::{has_jaas_file_of, has_zookeeper_section, jaas_file_from_env};
 use crate::kafka::connection::Limits;
 use crate::kafka::model::topics::IdentifiedTopic;
 use crate::kafka::model::{DYNAMIC_BROKER_CONFIG, DYNAMIC_DEFAULT_BROKER_CONFIG, ReportedSetting};
-use crate::kafka::server_properties::logins::is_in_jaas_file;
 use crate::kafka::server_properties::settings::{
     FROM_IMAGE, LOG_DIR, LOG_DIRS, Line, METADATA_DIR, PROTOCOL_VERSION, Settings, items, of_listener, without_listener,
 };
@@ -31,6 +27,7 @@ use crate::probe::network::Network;
 use crate::probe::pool::{ConnectionPool, ProbeContext};
 use crate::probe::snapshot::trial::{Directory, SinceStart, Trait, Trial};
 use crate::probe::snapshot::{Endpoint, Node, NodeId, Response};
+use crate::probe::trial::jvm::NextJvm;
 use crate::probe::trial::process::Process;
 use crate::probe::{Plan, Stopwatch};
 
@@ -63,6 +60,7 @@ pub struct Present {
     reported: Response<Vec<ReportedSetting>>,
     directories: Vec<Directory>,
     process: Option<Process>,
+    jvm: NextJvm,
 }
 
 impl Present {
@@ -91,6 +89,7 @@ impl Present {
         Self {
             reported,
             directories,
+            jvm: NextJvm::of(process.as_ref()),
             process,
         }
     }
@@ -108,7 +107,8 @@ impl Present {
         let variables = process.map(Process::variables).unwrap_or_default();
         let file = file
             .clone()
-            .started_with(overrides.as_deref().unwrap_or_default(), variables);
+            .started_with(overrides.as_deref().unwrap_or_default(), variables)
+            .in_jvm(self.jvm.options.clone());
         let (mut settings, is_running) = (file.settings(|name| self.is_public(name)), around.node.is_some());
         let mut reported = self.reported.clone();
         if let Ok(reported) = &mut reported.result {
@@ -129,14 +129,12 @@ impl Present {
         };
         let traits = [
             file.has_user_without_type().then_some(Trait::SuperUserWithoutType),
-            self.jaas_file().map(|_| Trait::JaasFileOfNode),
-            has_zookeeper_section().then_some(Trait::ZookeeperLogin),
             (overrides.is_some() || file.is_of_container()).then_some(Trait::OverridesKnown),
             file.is_of_container().then_some(Trait::Container),
         ];
         let trial = Trial {
             id: around.id,
-            in_jaas_file: listeners.filter(|listener| is_in_jaas_file(listener)).collect(),
+            in_jaas_file: listeners.filter(|listener| file.is_in_jaas_file(listener)).collect(),
             unprivileged_user: file.unprivileged_node_user(&settings),
             settings,
             reported,
@@ -146,7 +144,7 @@ impl Present {
                 .and_then(Process::started_file)
                 .map(compare),
             unresolved: file.unresolved(),
-            traits: traits.into_iter().flatten().collect(),
+            traits: traits.into_iter().flatten().chain(self.jvm.traits()).collect(),
             ..Trial::default()
         };
         (trial, file)
@@ -165,14 +163,6 @@ impl Present {
             .flatten()
             .filter(|setting| setting.is_public());
         settings.any(|setting| setting.name == name || Some(setting.name.as_str()) == without_listener(name))
-    }
-
-    /// The JAAS file in `KAFKA_OPTS`, if the running node uses it and this user may read it. `KAFKA_OPTS` can also name
-    /// a file that only has the login of kraft-check.
-    fn jaas_file(&self) -> Option<PathBuf> {
-        let is_of_node = has_jaas_file_of(&self.process.as_ref()?.arguments);
-        let is_denied = |path| fs::File::open(path).is_err_and(|error| error.kind() == io::ErrorKind::PermissionDenied);
-        jaas_file_from_env().filter(|path| is_of_node && path.is_absolute() && !is_denied(path.clone()))
     }
 }
 

@@ -81,6 +81,8 @@ pub(crate) enum Cure {
     AskOnHost,
     NameAddress,
     CopyUsers,
+    AddZookeeperLogin,
+    NameJaasFile,
     NameImage,
     NameReader,
     NameStores,

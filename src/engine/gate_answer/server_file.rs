@@ -110,6 +110,7 @@ pub(crate) fn reach_with_file(view: &ClusterView<'_>, tried: TriedFile) -> Reach
             }
             reach.not_tried.extend(unreported_file(file));
             reach.not_tried.extend(access::not_compared(file));
+            reach.not_tried.extend(logins::other_jaas_file(file));
             reach.not_tried.extend(images::not_tried(file));
             reach.not_tried.extend(host::unreadable_draft(file));
             let incoming = format!("connections of other nodes to {}", file.node);

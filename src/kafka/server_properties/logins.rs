@@ -77,7 +77,12 @@ impl ServerProperties {
         self.of_mechanism(listener, mechanism).login(listener, mechanism)
     }
 
-    /// The user of that login. `None` if the JAAS configuration names none, or can't be read.
+    /// Whether the JAAS file has a section for this listener.
+    pub(crate) fn is_in_jaas_file(&self, listener: &str) -> bool {
+        login::server_section(&self.jvm, listener).is_some()
+    }
+
+    /// The user of [`Self::client_login`]. `None` if the JAAS configuration names none, or can't be read.
     pub(super) fn username(&self, listener: &str, mechanism: &str) -> Option<String> {
         let (modules, _) = self.of_mechanism(listener, mechanism).modules(listener).ok()?;
         // A JAAS file can have a module for each mechanism.
@@ -150,7 +155,7 @@ impl Scoped<'_> {
     }
 
     fn properties(&self, names: &[&str], mechanism: Option<&str>) -> Result<ClientProperties, Obstacle> {
-        let mut properties = ClientProperties::of_server();
+        let mut properties = ClientProperties::of_server(self.file.jvm.clone());
         for (name, entry) in names.iter().filter_map(|name| Some((name, self.entry(name)?))) {
             properties.insert(name, self.file.resolve(entry)?, entry.place());
         }
@@ -244,14 +249,11 @@ impl Scoped<'_> {
             ));
         }
         let prefix = self.prefixes.first().map_or("", String::as_str);
-        match login::server_section(listener) {
+        match login::server_section(&self.file.jvm, listener) {
             Some(modules) if modules.iter().any(Module::has_references) => Err(Obstacle::NotTried(
                 "only the JVM can resolve the references in its JAAS file".to_owned(),
             )),
-            Some(modules) => Ok((
-                modules,
-                format!("{prefix}{JAAS} is missing, and the JAAS file in KAFKA_OPTS"),
-            )),
+            Some(modules) => Ok((modules, format!("{prefix}{JAAS} is missing, and the JAAS file"))),
             None => Err(Obstacle::NotTried(format!(
                 "without {prefix}{JAAS}, the JVM needs a JAAS file"
             ))),
@@ -286,11 +288,6 @@ impl Scoped<'_> {
             .map(Arc::new)
             .map_err(not_tried)
     }
-}
-
-/// Whether the JAAS file in `KAFKA_OPTS` has a section for this listener.
-pub(crate) fn is_in_jaas_file(listener: &str) -> bool {
-    login::server_section(listener).is_some()
 }
 
 fn fault(PropertiesError(reason): PropertiesError) -> Obstacle {

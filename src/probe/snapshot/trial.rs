@@ -30,7 +30,7 @@ pub struct Trial {
     /// The properties that either file has. If the node doesn't run, they are from a broker, which knows their types.
     pub reported: Response<Vec<ReportedSetting>>,
     pub is_running: bool,
-    /// The listeners that take a login from the JAAS file in `KAFKA_OPTS`.
+    /// The listeners that take a login from the JAAS file.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub in_jaas_file: BTreeSet<String>,
     /// The results on the node's host. `None` if kraft-check runs on another host.
@@ -56,9 +56,11 @@ pub struct Trial {
 #[serde(rename_all = "snake_case")]
 pub enum Trait {
     SuperUserWithoutType,
-    /// `KAFKA_OPTS` names the JAAS file of the running process, and this user may read it.
+    /// The JAAS file is that of the running process, and this user may read it.
     JaasFileOfNode,
-    /// The JAAS file in `KAFKA_OPTS` has a section for ZooKeeper.
+    /// `KAFKA_OPTS` names another JAAS file than that of the running process. Since format 12.
+    OtherJaasFile,
+    /// The JAAS file has a section for ZooKeeper.
     ZookeeperLogin,
     /// The overrides are known, from `--override` or from the running process.
     OverridesKnown,

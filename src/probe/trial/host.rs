@@ -7,7 +7,6 @@ use std::path::{Path, PathBuf};
 use super::process::Process;
 use super::user::{READ, User, account_of_kafka};
 use super::{Present, Surroundings, connections, disks, is_here, is_own, limits, listeners, own_file, partitions};
-use crate::kafka::client_properties::login::jaas_file_from_env;
 use crate::kafka::connection::Limits;
 use crate::kafka::server_properties::ServerProperties;
 use crate::kafka::server_properties::settings::{LOG_DIRS, Listener, Settings, ZOOKEEPER_TLS, items};
@@ -143,11 +142,11 @@ impl Present {
         if mode.uses_zookeeper() && settings.is_true(ZOOKEEPER_TLS) {
             files.extend(file.zookeeper_stores());
         }
+        files.extend(self.jvm.file_of_node().map(Path::to_owned));
         // For a running node, `KAFKA_OPTS` can name a copy of its file.
-        files.extend(
-            self.jaas_file()
-                .or_else(|| jaas_file_from_env().filter(|_| !trial.is_running && !trial.in_jaas_file.is_empty())),
-        );
+        if !trial.is_running && !trial.in_jaas_file.is_empty() {
+            files.extend(self.jvm.options.jaas_file());
+        }
         files
     }
 }

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use rustix::fs::{major, minor};
 
 use super::user::User;
+use crate::kafka::client_properties::kafka_opts::JvmOptions;
 use crate::kafka::server_properties::ServerProperties;
 use crate::probe::snapshot::Timestamp;
 use crate::probe::snapshot::trial::NodeProcess;
@@ -21,7 +22,7 @@ pub(super) struct Process {
     folder: PathBuf,
     /// When the lock file was created, in seconds and nanoseconds since the epoch.
     locked: (i64, i64),
-    pub(super) arguments: Vec<String>,
+    arguments: Vec<String>,
 }
 
 impl Process {
@@ -115,6 +116,22 @@ impl Process {
         after_file
             .filter_map(|word| assignment(word.strip_prefix("--override=").unwrap_or(word)))
             .collect()
+    }
+
+    /// The JAAS file gets its path on this host. It is left out if only a container has that file.
+    pub(super) fn jvm_options(&self) -> JvmOptions {
+        let options = JvmOptions::among(&self.arguments);
+        let Some(name) = options.jaas_file().map(|file| file.display().to_string()) else {
+            return options;
+        };
+        // A file that is gone must be found as missing.
+        let is_taken_as_is = name.starts_with('/') && !self.path_in_proc(&name).exists();
+        let path = if is_taken_as_is {
+            Some(name)
+        } else {
+            self.path_on_host(&name)
+        };
+        options.with_jaas_file(path.as_deref())
     }
 
     /// The arguments after the main class.

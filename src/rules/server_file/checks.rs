@@ -263,8 +263,7 @@ pub(crate) const HAS_LOGINS: Check = check(Definition {
 
 const ADD_LOGIN: Remedy = Remedy::new(
     "add-node-login",
-    "Add the login to the file of {nodes}, with a user that the other nodes accept. Or ask again \
-     with the JAAS file of the node in KAFKA_OPTS=-Djava.security.auth.login.config=FILE.",
+    "Add the missing login on the host of {nodes}, with a user that its peers accept.",
 )
 .config(|view, node| repair(view, node, logins::flaws));
 

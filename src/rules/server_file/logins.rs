@@ -6,7 +6,7 @@ use crate::facts::mode::running_mode;
 use crate::facts::subject::join;
 use crate::facts::{Signal, signal, unknown};
 use crate::kafka::server_properties::image::Image;
-use crate::kafka::server_properties::settings::{ListenerLogin, MECHANISMS, Mode, ZOOKEEPER_ACLS};
+use crate::kafka::server_properties::settings::{ListenerLogin, MECHANISMS, Mode, ZOOKEEPER, ZOOKEEPER_ACLS};
 use crate::probe::snapshot::ErrorKind;
 use crate::probe::snapshot::trial::Trait;
 use crate::rules::server_file::{Cure, Flaw, NAMES, NextFile, SASL, count_flaws};
@@ -26,7 +26,7 @@ pub(crate) const MISSING_LOGINS: Signal<u64> = signal("number of missing logins"
     let reason = if file.is_of_container() {
         "only the container can read a JAAS file with this login"
     } else {
-        "KAFKA_OPTS names no JAAS file with this login"
+        "no JAAS file with this login was read"
     };
     let message = format!("the file lacks {}, and {reason}", join(&lines));
     unknown(ErrorKind::JaasFileUnread, message, count.evidence)
@@ -78,17 +78,22 @@ fn zookeeper(file: NextFile<'_, '_>) -> Vec<Flaw> {
     if has_login || !settings.mode().uses_zookeeper() || !settings.is_true(ZOOKEEPER_ACLS) {
         return Vec::new();
     }
-    let flaw = file.flaw(
-        ZOOKEEPER_ACLS,
-        "needs a JAAS file with the section Client in KAFKA_OPTS",
-    );
-    let is_unproved = traits.contains(&Trait::JaasFileOfNode) || file.is_new(ZOOKEEPER_ACLS).is_proven();
-    Vec::from_iter(is_unproved.then(|| flaw.doubt()))
+    let flaw = file.flaw(ZOOKEEPER_ACLS, "needs the section Client in the JAAS file of the node");
+    if traits.contains(&Trait::JaasFileOfNode) {
+        return vec![flaw.doubt().cure(Cure::AddZookeeperLogin)];
+    }
+    let shows_process = file.trial.process().is_some_and(|process| process.pid.is_some());
+    let is_unproved = file.is_new(ZOOKEEPER_ACLS).is_proven() || shows_process && file.is_new(ZOOKEEPER).is_proven();
+    Vec::from_iter(is_unproved.then(|| flaw.doubt().cure(Cure::NameJaasFile)))
 }
 
 fn lines(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let to_flaw = |name: String| file.flaw(&name, "is missing").set(&name, None);
-    missing(file).iter().map(ListenerLogin::property).map(to_flaw).collect()
+    let mut flaws: Vec<Flaw> = missing(file).iter().map(ListenerLogin::property).map(to_flaw).collect();
+    if let Some(first) = flaws.first_mut().filter(|_| has_jaas_file(file)) {
+        first.cure = Some(Cure::NameJaasFile);
+    }
+    flaws
 }
 
 fn missing(file: NextFile<'_, '_>) -> Vec<ListenerLogin> {
@@ -138,8 +143,21 @@ fn awaits_migration(file: NextFile<'_, '_>) -> bool {
     file.view.live_leader().is_ok() && !is_migrated(file.view).is_proven()
 }
 
-/// Names the assumption that the node starts with the JAAS file that was read. The text follows `Not tried:`.
+/// Names the assumption that a node whose process isn't known starts with the JAAS file that was read. The text follows
+/// `Not tried:`.
 pub(crate) fn not_tried(file: NextFile<'_, '_>) -> Option<String> {
-    let is_assumed = !file.trial.in_jaas_file.is_empty() && !file.trial.traits.contains(&Trait::JaasFileOfNode);
+    let is_compared = [Trait::JaasFileOfNode, Trait::OtherJaasFile]
+        .iter()
+        .any(|it| file.trial.traits.contains(it));
+    let is_assumed = !file.trial.in_jaas_file.is_empty() && !is_compared;
     is_assumed.then(|| format!("whether {} starts with the JAAS file in KAFKA_OPTS", file.node))
+}
+
+/// The text follows `Not tried:`.
+pub(crate) fn other_jaas_file(file: NextFile<'_, '_>) -> Option<String> {
+    let text = "the JAAS file of the running process, because KAFKA_OPTS names another one";
+    file.trial
+        .traits
+        .contains(&Trait::OtherJaasFile)
+        .then(|| text.to_owned())
 }

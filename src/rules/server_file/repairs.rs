@@ -74,6 +74,15 @@ fn caution(cure: Cure) -> Caution {
             "copy-users",
             "Set KAFKA_CONTROLLER_USER, KAFKA_INTER_BROKER_USER and their _PASSWORD variables as on the other nodes.",
         ),
+        Cure::AddZookeeperLogin => (
+            "add-zookeeper-login",
+            "Copy the section Client from the JAAS file of a node that uses ZooKeeper. Without it, the node exits.",
+        ),
+        Cure::NameJaasFile => (
+            "name-jaas-file",
+            "If the node starts with a JAAS file that has the login, ask again with \
+             sudo KAFKA_OPTS=-Djava.security.auth.login.config=FILE kraft-check.",
+        ),
         Cure::NameImage => (
             "name-image",
             "Name the image of the next start in a line such as \"# kraft-check image: bitnami\", or confluent, or \

@@ -45,7 +45,7 @@ fn written_files_log_in_over_tls() {
 
 #[test]
 #[ignore = "needs a cluster of its own, so only the release tier runs it"]
-fn login_in_a_jaas_file_is_tried_or_accepted() {
+fn login_in_the_jaas_file_of_the_process_is_tried() {
     let mut bench = Bench::new(plan(&[1, 2]), Login::PlainOverTls, ACL_AUTHORIZER, "");
     for id in [1, 2] {
         fs::write(
@@ -76,26 +76,9 @@ fn login_in_a_jaas_file_is_tried_or_accepted() {
     script.until("gate brokers-in-migration 1", 0);
 
     script.lab.jvm_option = None;
-    let unknown = script.ask_with_file("brokers-in-migration", 1);
-    assert_eq!(
-        (&unknown["exit_code"], ids(&unknown["problems"])),
-        (&3.into(), vec!["jaas-file-unread"])
-    );
-    assert!(
-        unknown["next_actions"][0]["config"]["set"]
-            .get(AT_CONTROLLERS)
-            .is_some(),
-        "{unknown:#}"
-    );
-    assert_eq!(
-        script.ask_with_file("brokers-in-migration --accept node-has-logins", 1)["exit_code"],
-        0
-    );
-    assert_eq!(
-        script.ask_with_file("restart", 1)["exit_code"],
-        0,
-        "the running broker proves its present login"
-    );
+    let open = script.ask_with_file("brokers-in-migration", 1);
+    assert_eq!(open["exit_code"], 0, "{open:#}");
+    assert!(!open["not_tried"].to_string().contains("JAAS"), "{open:#}");
     script.lab.jvm_option = wrong;
     assert_eq!(
         ids(&script.ask_with_file("brokers-in-migration", 1)["problems"]),
