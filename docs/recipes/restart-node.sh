@@ -103,6 +103,7 @@ dry_run() { # flags
         fact answer
     elif [ "$(fact file)" = fits ] && is_open_or_waiting; then
         show_changes
+        fact also-not-tried 'Not tried: '
     else
         cat "$work/answer"
         exit "$BLOCKED"

@@ -274,6 +274,7 @@ follow_command() { # node, host
         '') ;;
         'roll.sh: ready '*) reply_to_host "$1" "${line#roll.sh: ready }" ;;
         'roll.sh: tried') set_result "$1" tried ;;
+        'Not tried: '*) log_once "$line" ;;
         'roll.sh: exit '*)
             record_exit "$1" "$2" "${line#roll.sh: exit }"
             return

@@ -34,6 +34,9 @@ pub(super) fn report(report: &Report) -> String {
     for part in &report.reach.not_tried {
         text += &line("not-tried", part);
     }
+    for part in &report.reach.background {
+        text += &line("also-not-tried", part);
+    }
     for node in responding_nodes(report) {
         text += &line("responds", &next::name(node));
     }

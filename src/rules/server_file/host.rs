@@ -8,7 +8,7 @@ use crate::kafka::server_properties::settings::{
     AUTHORIZER, BROKER_MECHANISM, CONTROLLER_MECHANISM, Mode, VOTERS, ZOOKEEPER, ZOOKEEPER_ACLS, of_listener,
 };
 use crate::probe::contact::Contact;
-use crate::probe::snapshot::trial::{Attempt, Directory, DirectoryContent, FilePurpose, Host, Outcome, Peer};
+use crate::probe::snapshot::trial::{Attempt, Directory, DirectoryContent, FilePurpose, Host, Outcome, Peer, Trait};
 use crate::probe::snapshot::{Error, ErrorKind};
 use crate::rules::server_file::other_nodes::of_other_nodes;
 use crate::rules::server_file::{Cure, Flaw, NAMES, NextFile, SASL};
@@ -276,7 +276,7 @@ fn untried(file: NextFile<'_, '_>, attempt: &Attempt, part: String) -> Result {
     }
 }
 
-const ZOOKEEPER_LOGIN: &str = "the login at ZooKeeper, which is in a JAAS file of the JVM";
+const ZOOKEEPER_LOGIN: &str = "whether ZooKeeper accepts the password or keytab in the JAAS file";
 
 /// Whether a peer that doesn't respond is a flaw of the file. A node that is down says nothing about the file. In a
 /// list without ids, one address that responds is enough.
@@ -324,9 +324,21 @@ pub(crate) fn not_tried(file: NextFile<'_, '_>) -> Vec<String> {
             None
         }
     }));
-    if file.settings.mode().uses_zookeeper() && file.settings.is_true(ZOOKEEPER_ACLS) {
+    if logs_in_at_zookeeper(file) {
         parts.push(ZOOKEEPER_LOGIN.to_owned());
     }
     parts.dedup();
+    parts.retain(|part| Some(part) != new_zookeeper_login(file).as_ref());
     parts
+}
+
+fn logs_in_at_zookeeper(file: NextFile<'_, '_>) -> bool {
+    let has_login = file.settings.is_true(ZOOKEEPER_ACLS) || file.trial.traits.contains(&Trait::ZookeeperLogin);
+    file.settings.mode().uses_zookeeper() && has_login
+}
+
+/// No running process proves this login, so the default output names it. The text follows `Not tried:`.
+pub(crate) fn new_zookeeper_login(file: NextFile<'_, '_>) -> Option<String> {
+    let is_new = logs_in_at_zookeeper(file) && file.is_new(ZOOKEEPER).is_proven();
+    is_new.then(|| ZOOKEEPER_LOGIN.to_owned())
 }
