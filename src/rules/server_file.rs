@@ -83,6 +83,7 @@ pub(crate) enum Cure {
     CopyUsers,
     AddZookeeperLogin,
     NameJaasFile,
+    ReplaceCertificate,
     NameImage,
     NameReader,
     NameStores,

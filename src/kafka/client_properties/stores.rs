@@ -27,15 +27,19 @@ pub(crate) fn tls(properties: &ClientProperties, notes: &mut PropertyNotes) -> P
     properties.in_either_encoding("ssl.", notes, read_settings)
 }
 
-fn read_settings(properties: &ClientProperties, notes: &mut PropertyNotes) -> PropertiesResult<Arc<ClientConfig>> {
-    let settings = TlsSettings {
+pub(crate) fn settings(properties: &ClientProperties, notes: &mut PropertyNotes) -> PropertiesResult<TlsSettings> {
+    Ok(TlsSettings {
         truststore: truststore(properties)?,
         keystore: keystore(properties)?,
         verifies_hostname: verifies_hostname(properties, notes)?,
         enabled_protocols: enabled_protocols(properties)?,
         cipher_suites: properties.list("ssl.cipher.suites"),
         observations: notes.observations.clone(),
-    };
+    })
+}
+
+fn read_settings(properties: &ClientProperties, notes: &mut PropertyNotes) -> PropertiesResult<Arc<ClientConfig>> {
+    let settings = settings(properties, notes)?;
     let (config, warnings) =
         client_config(&settings).map_err(|error| refuse(properties, error.property, &error.why))?;
     for warning in warnings {

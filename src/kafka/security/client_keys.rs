@@ -46,6 +46,10 @@ impl ClientKeys {
         Expiry::of(self.0.first()?.cert.first())
     }
 
+    pub(crate) fn chains(&self) -> impl Iterator<Item = &[CertificateDer<'static>]> {
+        self.0.iter().map(|key| key.cert.as_slice())
+    }
+
     /// Whether the choice of the key decides who logs in.
     pub(crate) fn has_several_users(&self) -> bool {
         let mut subjects = self

@@ -50,13 +50,7 @@ pub fn client_config(settings: &TlsSettings) -> Result<(ClientConfig, Vec<String
     provider.cipher_suites = ciphers(settings.cipher_suites.as_deref(), provider.cipher_suites, &mut warnings)?;
     let provider = Arc::new(provider);
     let versions = versions(settings.enabled_protocols.as_deref(), &mut warnings)?;
-    let (chain, trusted) = trust(settings.truststore.as_ref(), &provider, &mut warnings)?;
-    let verifier = Verifier {
-        chain,
-        trusted,
-        verifies_hostname: settings.verifies_hostname,
-        observations: settings.observations.clone(),
-    };
+    let verifier = verifier(settings, &provider, &mut warnings)?;
     let builder = ClientConfig::builder_with_provider(provider)
         .with_protocol_versions(&versions)
         .map_err(|_| {
@@ -85,6 +79,20 @@ pub fn client_config(settings: &TlsSettings) -> Result<(ClientConfig, Vec<String
             .map(|warning| format!("{KEYSTORE}: {warning}")),
     );
     Ok((builder.with_client_cert_resolver(Arc::new(keys)), warnings))
+}
+
+pub(super) fn verifier(
+    settings: &TlsSettings,
+    provider: &Arc<CryptoProvider>,
+    warnings: &mut Vec<String>,
+) -> Result<Verifier, TlsConfigError> {
+    let (chain, trusted) = trust(settings.truststore.as_ref(), provider, warnings)?;
+    Ok(Verifier {
+        chain,
+        trusted,
+        verifies_hostname: settings.verifies_hostname,
+        observations: settings.observations.clone(),
+    })
 }
 
 /// Returns when the certificate expires. `None` without a keystore, or if it has several keys.

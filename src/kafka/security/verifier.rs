@@ -47,7 +47,31 @@ pub(crate) struct Verifier {
 }
 
 impl Verifier {
-    /// Verifies everything except the name, which webpki compares last.
+    /// Verifies everything except the name.
+    pub(super) fn verify_trust(
+        &self,
+        end_entity: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        server_name: &ServerName<'_>,
+        ocsp_response: &[u8],
+        now: UnixTime,
+    ) -> Result<(), Error> {
+        if self.trusted.contains(end_entity) {
+            return Ok(());
+        }
+        let result = match Version1::of(end_entity) {
+            Some(certificate) => certificate
+                .verify(&self.trusted, now)
+                .map_err(|error| with_issuer(error, end_entity)),
+            None => self.verify_chain(end_entity, intermediates, server_name, ocsp_response, now),
+        };
+        result.map_err(|error| {
+            let chain: Vec<_> = std::iter::once(end_entity).chain(intermediates).collect();
+            with_short_key(error, "the certificate's issuer", self.issuers(&chain))
+        })
+    }
+
+    /// Ignores a wrong name, which webpki compares last.
     fn verify_chain(
         &self,
         end_entity: &CertificateDer<'_>,
@@ -78,7 +102,11 @@ impl Verifier {
         candidates.filter(move |candidate| Names::of(candidate).is_some_and(|names| issuers.contains(&names.subject)))
     }
 
-    fn verify_name(&self, end_entity: &CertificateDer<'_>, server_name: &ServerName<'_>) -> Result<(), Error> {
+    pub(super) fn verify_name(
+        &self,
+        end_entity: &CertificateDer<'_>,
+        server_name: &ServerName<'_>,
+    ) -> Result<(), Error> {
         if !self.verifies_hostname {
             return Ok(());
         }
@@ -110,18 +138,7 @@ impl ServerCertVerifier for Verifier {
         ocsp_response: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        if !self.trusted.contains(end_entity) {
-            let result = match Version1::of(end_entity) {
-                Some(certificate) => certificate
-                    .verify(&self.trusted, now)
-                    .map_err(|error| with_issuer(error, end_entity)),
-                None => self.verify_chain(end_entity, intermediates, server_name, ocsp_response, now),
-            };
-            result.map_err(|error| {
-                let chain: Vec<_> = std::iter::once(end_entity).chain(intermediates).collect();
-                with_short_key(error, "the certificate's issuer", self.issuers(&chain))
-            })?;
-        }
+        self.verify_trust(end_entity, intermediates, server_name, ocsp_response, now)?;
         self.verify_name(end_entity, server_name)?;
         Ok(ServerCertVerified::assertion())
     }

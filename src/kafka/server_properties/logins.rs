@@ -5,12 +5,13 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use crate::kafka::Error;
 use crate::kafka::client_properties::jaas::{self, JAAS, Module};
 use crate::kafka::client_properties::keys::{KeySupport, class};
 use crate::kafka::client_properties::notes::{PropertiesError, PropertyNotes};
 use crate::kafka::client_properties::{ClientProperties, login, stores};
-use crate::kafka::security::Login;
 use crate::kafka::security::expiry::Expiry;
+use crate::kafka::security::{Login, own_certificate};
 use crate::kafka::server_properties::login_modules::{fault_of_keytab, refusal_of_own_user, require_classes};
 use crate::kafka::server_properties::settings::{BROKER_MECHANISM, DEFAULT_MECHANISM, Settings, of_listener};
 use crate::kafka::server_properties::{Entry, Obstacle, ServerProperties};
@@ -70,6 +71,14 @@ impl ServerProperties {
     /// What the node uses to connect to this listener of another node.
     pub(crate) fn client_tls(&self, listener: &str) -> Result<Arc<rustls::ClientConfig>, Obstacle> {
         self.of_listener(listener).tls()
+    }
+
+    /// Why other nodes with the same settings would reject the certificate of this listener. `None` also if its stores
+    /// can't be opened, which [`Self::open_listener`] reports.
+    pub(crate) fn certificate_error(&self, listener: &str, host: Option<&str>) -> Option<Error> {
+        let properties = self.of_listener(listener).tls_properties().ok()?;
+        let settings = stores::settings(&properties, &mut PropertyNotes::default()).ok()?;
+        own_certificate::verify(&settings, host).err()
     }
 
     /// What the node uses to log in at this listener of another node.

@@ -355,6 +355,14 @@ impl Settings {
         name.is_some_and(|name| name.eq_ignore_ascii_case(listener))
     }
 
+    /// Whether other nodes connect to this listener of the node.
+    pub(crate) fn is_between_nodes(&self, listener: &str) -> bool {
+        let mode = self.mode();
+        let is_of_brokers = listener == self.inter_broker_listener() || self.is_control_plane(listener);
+        let is_of_controllers = self.controller_listeners().first().is_some_and(|it| it == listener);
+        mode.is_broker() && is_of_brokers || mode.is_controller() && is_of_controllers
+    }
+
     /// The names of the controller listeners. Nodes connect to the first one.
     pub fn controller_listeners(&self) -> Vec<String> {
         self.list(CONTROLLER_LISTENERS)

@@ -205,6 +205,9 @@ pub struct OwnListener {
     pub obstacle: Option<Obstacle>,
     /// When the certificate of the listener expires.
     pub expiry: Option<Expiry>,
+    /// For a listener between the nodes: why a node with the same truststore rejects the certificate. Since format 12.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub certificate_error: Option<Error>,
 }
 
 /// One connection that the node will need.

@@ -6,10 +6,10 @@ use std::net::{Ipv4Addr, SocketAddr};
 use tokio::net::TcpSocket;
 use tokio::time::timeout_at;
 
-use super::{Surroundings, is_here, require_static};
+use super::{Surroundings, connections, is_here, require_static};
 use crate::kafka::connection::Limits;
 use crate::kafka::dns::resolve;
-use crate::kafka::server_properties::settings::{LISTENERS, Listener, Settings, items};
+use crate::kafka::server_properties::settings::{ADVERTISED_LISTENERS, LISTENERS, Listener, Settings, items};
 use crate::kafka::server_properties::{Obstacle, ServerProperties};
 use crate::probe::snapshot::Endpoint;
 use crate::probe::snapshot::trial::OwnListener;
@@ -37,13 +37,45 @@ pub(super) async fn open(
             _ => require_static(settings, &listener.name, around)
                 .and_then(|()| file.open_listener(settings, &listener.name)),
         };
+        let is_verified = require_static(settings, &listener.name, around).is_ok()
+            && settings.uses_tls(&listener.name)
+            && settings.is_between_nodes(&listener.name);
+        let verify = || file.certificate_error(&listener.name, name_for_peers(&listener, settings, around).as_deref());
         listeners.push(OwnListener {
+            certificate_error: is_verified.then(verify).flatten(),
             name: listener.name,
             expiry: result.clone().ok().flatten(),
             obstacle: result.err(),
         });
     }
     listeners
+}
+
+/// The host name or address under which the other nodes connect to this listener.
+fn name_for_peers(listener: &Listener, settings: &Settings, around: &Surroundings<'_>) -> Option<String> {
+    let is_of_quorum = settings.mode().is_controller() && settings.controller_listeners().contains(&listener.name);
+    let mut voters = connections::controllers(settings).into_iter();
+    if is_of_quorum && let Some((_, own)) = voters.find(|(id, _)| *id == Some(around.id)) {
+        return Some(own.host);
+    }
+    let mut advertised = settings
+        .list(ADVERTISED_LISTENERS)
+        .into_iter()
+        .filter_map(Listener::parse);
+    let advertised = advertised.find(|it| it.name == listener.name);
+    let endpoint = advertised.as_ref().unwrap_or(listener).endpoint();
+    endpoint.map(|it| it.host).or_else(|| canonical_name(settings, around))
+}
+
+/// For a listener without a host, the JVM advertises the canonical name of its host. The list of brokers shows that name
+/// if kraft-check uses such a listener, too.
+fn canonical_name(settings: &Settings, around: &Surroundings<'_>) -> Option<String> {
+    let metadata = around.node?.metadata.result.as_ref().ok()?;
+    let (_, listed) = metadata.brokers.iter().find(|(id, _)| *id == around.id)?;
+    let mut advertised = settings.advertised_listeners().into_iter();
+    advertised
+        .any(|it| it.host.is_empty() && it.port == listed.port)
+        .then(|| listed.host.clone())
 }
 
 /// The node can have another network than kraft-check, which only shares its disks.

@@ -200,7 +200,7 @@ const FILE_MODES: &ManualStep = &ManualStep {
 
 const LISTENERS_OPEN: Check = check(Definition {
     passed: "no listener of {node} is known to fail",
-    failed: "{node} couldn't open a listener{examples}",
+    failed: "a listener of {node} wouldn't work{examples}",
     because: "A node reads its keystores only at the start, so a file that was moved or has \
         expired stays unnoticed until then.",
     source: "DefaultSslEngineFactory.java, JaasContext.java",

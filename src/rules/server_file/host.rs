@@ -5,10 +5,12 @@ use crate::facts::mode::running_mode;
 use crate::facts::subject::Subject;
 use crate::kafka::server_properties::Obstacle;
 use crate::kafka::server_properties::settings::{
-    AUTHORIZER, BROKER_MECHANISM, CONTROLLER_MECHANISM, Mode, VOTERS, ZOOKEEPER, ZOOKEEPER_ACLS, of_listener,
+    AUTHORIZER, BROKER_MECHANISM, CONTROLLER_MECHANISM, KEYSTORE, Mode, VOTERS, ZOOKEEPER, ZOOKEEPER_ACLS, of_listener,
 };
 use crate::probe::contact::Contact;
-use crate::probe::snapshot::trial::{Attempt, Directory, DirectoryContent, FilePurpose, Host, Outcome, Peer, Trait};
+use crate::probe::snapshot::trial::{
+    Attempt, Directory, DirectoryContent, FilePurpose, Host, Outcome, OwnListener, Peer, Trait,
+};
 use crate::probe::snapshot::{Error, ErrorKind};
 use crate::rules::server_file::other_nodes::of_other_nodes;
 use crate::rules::server_file::{Cure, Flaw, NAMES, NextFile, SASL};
@@ -129,9 +131,34 @@ fn listeners(file: NextFile<'_, '_>) -> Vec<Flaw> {
                 &name,
                 format!("has an expired certificate for the listener {}", listener.name),
             ));
+        } else {
+            flaws.extend(rejected_certificate(file, listener));
         }
     }
     flaws
+}
+
+/// The file of this node stands for those of its peers. That is only a doubt if the node has no peer of its kind, and
+/// for the issuer of a controller: Kafka only requires of a broker that it trusts itself (`SslFactory.java`).
+fn rejected_certificate(file: NextFile<'_, '_>, listener: &OwnListener) -> Option<Flaw> {
+    let error = listener.certificate_error.as_ref()?;
+    let is_of_controller = file.settings.controller_listeners().contains(&listener.name);
+    let is_certain = match error.kind {
+        ErrorKind::NotTried => return None,
+        ErrorKind::TlsUnknownIssuer => !is_of_controller,
+        ErrorKind::TlsWrongHostname if is_of_controller => file.settings.list(file.settings.quorum_name()).len() > 1,
+        ErrorKind::TlsWrongHostname => file.view.known_brokers.iter().any(|id| *id != file.id()),
+        _ => true,
+    };
+    let clause = format!(
+        "has a certificate that other nodes reject on the listener {}: {}",
+        listener.name, error.message
+    );
+    let flaw = file.flaw(&file.settings.name_for(&listener.name, KEYSTORE), clause);
+    Some(Flaw {
+        is_doubt: !is_certain,
+        ..flaw.cure(Cure::ReplaceCertificate)
+    })
 }
 
 pub(crate) fn unreached(file: NextFile<'_, '_>) -> Vec<Flaw> {
@@ -315,6 +342,11 @@ pub(crate) fn not_tried(file: NextFile<'_, '_>) -> Vec<String> {
     for listener in &host.listeners {
         if let Some(Obstacle::NotTried(reason)) = &listener.obstacle {
             parts.push(format!("the listener {}: {reason}", listener.name));
+        } else if let Some(error) = &listener.certificate_error {
+            parts.push(format!(
+                "the certificate of the listener {}: {}",
+                listener.name, error.message
+            ));
         }
     }
     parts.extend(results(file).filter_map(|result| {

@@ -83,6 +83,10 @@ fn caution(cure: Cure) -> Caution {
             "If the node starts with a JAAS file that has the login, ask again with \
              sudo KAFKA_OPTS=-Djava.security.auth.login.config=FILE kraft-check.",
         ),
+        Cure::ReplaceCertificate => (
+            "replace-certificate",
+            "Install a certificate for the advertised host name, from an authority in the truststores of all nodes.",
+        ),
         Cure::NameImage => (
             "name-image",
             "Name the image of the next start in a line such as \"# kraft-check image: bitnami\", or confluent, or \
