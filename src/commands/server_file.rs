@@ -25,6 +25,7 @@ use crate::probe::snapshot::trial::Trial;
 use crate::probe::snapshot::{NodeId, Snapshot};
 use crate::probe::trial::{Present, Surroundings, node_id};
 use crate::report::{Report, exit};
+use crate::rules::restarts::cut_off_leader::leads_alone;
 
 #[derive(Debug, Clone)]
 pub(super) struct ServerFile {
@@ -168,6 +169,7 @@ impl ServerFile {
         Surroundings {
             addresses: probed.chain(registered).collect(),
             is_absent: !matches!(view.life(node), Life::Runs(_) | Life::SeemsToRun),
+            leads_alone: leads_alone(&view, self.id),
             id: self.id,
             node: view.node(node).ok(),
             brokers: brokers.collect(),

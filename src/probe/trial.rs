@@ -45,6 +45,8 @@ pub struct Surroundings<'a> {
     pub addresses: Vec<&'a Endpoint>,
     /// Whether the cluster has lost the node. Its process can still hang.
     pub is_absent: bool,
+    /// Whether the broker is the only in-sync replica of a partition whose followers run.
+    pub leads_alone: bool,
 }
 
 impl Surroundings<'_> {

@@ -34,6 +34,7 @@ use crate::rules::documentation;
 use crate::rules::manual_steps::{CONTROLLER_ZNODE, REPLICATION, TOPIC_REPLICAS};
 use crate::rules::migration::skipped::TOPICS_MIGRATED;
 use crate::rules::migration::takeover::CONTROLLERS_OUTDATED;
+use crate::rules::restarts::cut_off_leader::FOLLOWERS_CONNECT;
 use crate::rules::restarts::interruptions::NO_SHARED_PARTITION;
 use crate::rules::restarts::majority::MAJORITY_REMAINS;
 use crate::rules::restarts::permission::{MAY_RESTART, REPLICAS_CAN_RETURN};
@@ -105,6 +106,7 @@ static RESTART: Step = Step {
         CONTROLLERS_CURRENT,
         TOPICS_MIGRATED,
         ZOOKEEPER_HAS_CLUSTER.when(&STARTS_WITH_ZOOKEEPER),
+        FOLLOWERS_CONNECT,
         MAY_RESTART,
         ZOOKEEPER_NOT_RESTORED.when(&LEADERS_MOVE_THROUGH_ZOOKEEPER),
         DUAL_WRITE_WORKS.when(&LEADERS_MOVE_THROUGH_ZOOKEEPER),

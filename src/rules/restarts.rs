@@ -2,6 +2,7 @@
 //!
 //! Every gate that stops a node, and all advice for a restart, uses this one model of a stop.
 
+pub(crate) mod cut_off_leader;
 pub mod harms;
 pub mod interruptions;
 pub mod majority;

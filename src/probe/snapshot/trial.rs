@@ -85,6 +85,9 @@ pub struct Host {
     pub former_directories: Vec<Directory>,
     pub listeners: Vec<OwnListener>,
     pub attempts: Vec<Attempt>,
+    /// The connection of a follower to the running broker. `None` unless a partition has lost all its followers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub attempt_at_itself: Option<Attempt>,
     /// The user of the running process, or else the owner of the data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,

@@ -88,7 +88,7 @@ pub(super) async fn try_all(
     let to_zookeeper = Client {
         transport: transport(tls),
         sasl: None,
-        cluster_id,
+        cluster_id: cluster_id.clone(),
         chroot,
         limits,
     };
@@ -97,7 +97,25 @@ pub(super) async fn try_all(
         try_peers(to_brokers, other_brokers(settings, around), plan.concurrency),
         try_peers(to_zookeeper, servers, plan.concurrency),
     );
-    [of_controllers, of_brokers, of_zookeeper].concat()
+    // After a rejected login, no further node gets it.
+    let is_accepted = of_brokers.iter().any(|it| it.outcome == Outcome::Works);
+    let itself = own_address(settings, around).filter(|_| around.leads_alone && is_accepted);
+    let mut of_itself = Vec::new();
+    if let Some(endpoint) = itself {
+        let client = client(&settings.inter_broker_listener(), BROKER_MECHANISM);
+        of_itself = try_peers(client, vec![(Peer::Broker(around.id), endpoint)], 1).await;
+    }
+    [of_controllers, of_brokers, of_zookeeper, of_itself].concat()
+}
+
+/// Where followers connect to the running broker. The file is only used if the broker doesn't report its settings.
+fn own_address(settings: &Settings, around: &Surroundings<'_>) -> Option<Endpoint> {
+    let listener = settings.inter_broker_listener();
+    let reported = around
+        .node
+        .and_then(|node| address(node, node.configs.result.as_ref().ok()?, &listener));
+    let mut in_file = settings.advertised_listeners().into_iter();
+    reported.or_else(|| in_file.find(|it| it.name == listener)?.endpoint())
 }
 
 fn transport(tls: Option<Result<Arc<rustls::ClientConfig>, Obstacle>>) -> Result<Security, Obstacle> {

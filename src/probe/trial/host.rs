@@ -12,7 +12,7 @@ use crate::kafka::server_properties::ServerProperties;
 use crate::kafka::server_properties::settings::{LOG_DIRS, Listener, Settings, ZOOKEEPER_TLS, items};
 use crate::probe::Plan;
 use crate::probe::snapshot::Endpoint;
-use crate::probe::snapshot::trial::{Directory, DirectoryContent, Host, NodeProcess, Trial, cluster_id_of};
+use crate::probe::snapshot::trial::{Directory, DirectoryContent, Host, NodeProcess, Peer, Trial, cluster_id_of};
 
 impl Present {
     /// Adds nothing on another host, whose disks, keys and firewall prove nothing. `path` is where `file` was read.
@@ -58,11 +58,15 @@ impl Present {
         let is_stopped = around.is_absent && directories.iter().all(|it| disks::is_locked(it) == Some(false));
         let files = self.needed_files(file, trial);
         let log_dirs = settings.log_directories();
+        let attempts = connections::try_all(plan, file, settings, around, cluster_id_of(&directories), limits).await;
+        let (own_attempts, attempts): (Vec<_>, _) =
+            attempts.into_iter().partition(|it| it.peer == Peer::Broker(around.id));
         trial.host = Some(Host {
             foreign_replicas: partitions::foreign_replicas(&log_dirs, around.id, around.topics),
             strays: partitions::strays(&log_dirs),
             listeners: listeners::open(file, settings, around, is_stopped, limits).await,
-            attempts: connections::try_all(plan, file, settings, around, cluster_id_of(&directories), limits).await,
+            attempts,
+            attempt_at_itself: own_attempts.into_iter().next(),
             unreadable: files
                 .iter()
                 .filter_map(|path| user.as_ref()?.obstacle(path, READ))

@@ -11,6 +11,7 @@ use crate::rules::brokers::control::{BROKER_FOLLOWS_QUORUM, BROKER_GETS_METADATA
 use crate::rules::brokers::epochs::LEADER_OBEYS;
 use crate::rules::manual_steps::{REPLICATION, TOPICS};
 use crate::rules::replicas::placement::REPLACE_REMOVED_REPLICA;
+use crate::rules::restarts::cut_off_leader::ask_on_host;
 use crate::rules::restarts::harms::{MAY_STOP, NEEDED_FOR_GOOD};
 
 /// Although its scope is the brokers, this check also applies to a controller that stops.
@@ -33,6 +34,7 @@ pub(crate) const MAY_RESTART: Check = check(Definition {
         "Don't restart {nodes} yet. {question} shows what must be done first.",
     )
     .kind(RemedyKind::Wait)
+    .cautions(ask_on_host)
     .refers_to(|_| Question::status()),
 })
 .symptom_of(&[BROKER_FOLLOWS_QUORUM, BROKER_GETS_METADATA, LEADER_OBEYS]);

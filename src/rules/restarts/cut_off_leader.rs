@@ -1,0 +1,113 @@
+//! A leader to which its followers can't connect. They never catch up, and the restart that helps stops the last in-sync
+//! replica. So a person decides.
+//!
+//! Kafka's responses look the same for a slow follower. The proof is a connection that kraft-check opens on the host of
+//! the leader, with the file of that broker: it works with another broker, but not with the running leader.
+
+use crate::facts::subject::{Subject, join};
+use crate::facts::view::ClusterView;
+use crate::facts::{Measurement, Signal, measured, signal};
+use crate::framework::caution::Caution;
+use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::remedy::Remedy;
+use crate::framework::risk::Risk;
+use crate::framework::scope::Scope;
+use crate::framework::severity::Severity;
+use crate::framework::span::{Moment, Span};
+use crate::probe::contact::Contact;
+use crate::probe::snapshot::trial::{Outcome, Peer};
+use crate::probe::snapshot::{ErrorKind, NodeId, Partition, Waiver};
+use crate::rules::manual_steps::TOPICS;
+use crate::rules::restarts::interruptions::Interruptions;
+use crate::rules::server_file::NextFile;
+use crate::rules::topics::reported::reported_topics;
+
+pub(crate) const FOLLOWERS_CONNECT: Check = check(Definition {
+    id: "followers-connect",
+    scope: Scope::Nodes,
+    span: Span::Only(Moment::Stop),
+    assertion: IS_CUT_OFF.is(false),
+    failure: Failure::Blocker(Severity::Error),
+    predicate: "aren't known to refuse their followers",
+    passed: "{node} isn't known to refuse its followers",
+    failed: "followers can't connect to {node}{examples}, so waiting doesn't help",
+    unknown: "can't tell whether followers can connect to {node}",
+    because: "A leader with a wrong certificate, login or address loses all its followers, and keeps its partitions.",
+    source: "a connection to the inter-broker listener, with --server-properties; observed on 3.9.2",
+    manual_steps: &[TOPICS],
+    remedy: Remedy::new(
+        "repair-leader",
+        "Correct the certificate, login or address of {nodes}, unless you already have. The broker then \
+         needs a restart, which a person must accept.",
+    )
+    .cautions(name_interruptions),
+})
+.acceptable(Risk::of_failure(
+    Waiver::FollowersConnect,
+    "Partitions without another in-sync replica are offline until the broker is back. With \
+     unclean.leader.election.enable, they can lose records.",
+));
+
+const IS_CUT_OFF: Signal<bool> = signal("leader that refuses its followers", |view, node| {
+    let is_needed = node.id().is_some_and(|id| leads_alone(view, id));
+    match refusal(view, node).filter(|_| is_needed) {
+        Some(reason) => Ok(Measurement::new(true, None).with_examples([reason])),
+        None => measured(false, None),
+    }
+});
+
+/// Whether the broker is the only in-sync replica of a partition whose followers run.
+pub(crate) fn leads_alone(view: &ClusterView<'_>, id: NodeId) -> bool {
+    let (responses, _) = reported_topics(view);
+    let mut degraded = responses.into_iter().flat_map(|(_, topics)| &topics.degraded);
+    degraded.any(|partition| is_led_alone(view, partition, id))
+}
+
+fn is_led_alone(view: &ClusterView<'_>, partition: &Partition, id: NodeId) -> bool {
+    let mut followers = partition.replicas.iter().filter(|other| **other != id);
+    partition.leader == id && partition.isr == [id] && followers.any(|other| view.broker(*other).is_ok())
+}
+
+/// Whether a person has accepted that this partition is offline while the broker restarts.
+pub(super) fn is_accepted(view: &ClusterView<'_>, partition: &Partition, id: NodeId) -> bool {
+    view.declared.accepts(Waiver::FollowersConnect)
+        && is_led_alone(view, partition, id)
+        && refusal(view, Subject::Broker(id)).is_some()
+}
+
+/// Why the running broker doesn't accept the connection of a follower.
+fn refusal(view: &ClusterView<'_>, node: Subject) -> Option<String> {
+    let host = NextFile::of(view, node)?.trial.host.as_ref()?;
+    let own = host.attempt_at_itself.as_ref()?;
+    let Outcome::Failed(error) = &own.outcome else {
+        return None;
+    };
+    let is_lasting = match error.kind {
+        ErrorKind::TlsWrongHostname | ErrorKind::TlsUnknownIssuer | ErrorKind::TlsExpired => true,
+        // A broker that starts or stops refuses connections, too.
+        kind if Contact::after(kind).is_vacant() => view.node(node).is_ok(),
+        kind => kind.is_access_denied(),
+    };
+    let mut others = host.attempts.iter().filter(|it| matches!(it.peer, Peer::Broker(_)));
+    let works_elsewhere = others.any(|it| it.outcome == Outcome::Works);
+    (is_lasting && works_elsewhere).then(|| format!("{}: {}", own.endpoint, error.message))
+}
+
+fn name_interruptions(view: &ClusterView<'_>, nodes: &[Subject]) -> Vec<Caution> {
+    let topics = nodes.iter().flat_map(|node| Interruptions::of(view, *node).topics());
+    let topics: Vec<String> = topics.map(ToOwned::to_owned).collect();
+    let caution = Caution::repair("restart-interrupts", "The restart interrupts {topics}.");
+    Vec::from_iter((!topics.is_empty()).then(|| caution.with("topics", join(&topics))))
+}
+
+/// Leads to the proof, if the question doesn't have it.
+pub(super) fn ask_on_host(view: &ClusterView<'_>, nodes: &[Subject]) -> Vec<Caution> {
+    let lacks_proof = |node: &Subject| {
+        let is_tried = NextFile::of(view, *node).is_some_and(|file| file.trial.host.is_some());
+        !is_tried && node.id().is_some_and(|id| leads_alone(view, id))
+    };
+    let template = "If its followers don't catch up, ask on its host with --server-properties FILE, which \
+        tries whether they can connect.";
+    let caution = Caution::repair("try-followers", template);
+    Vec::from_iter(nodes.iter().any(lacks_proof).then_some(caution))
+}
