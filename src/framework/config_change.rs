@@ -14,6 +14,9 @@ pub struct ConfigChange {
     /// Maps the old name of a property to its new name. The value stays.
     pub rename: BTreeMap<&'static str, &'static str>,
     pub remove: Vec<&'static str>,
+    /// Maps a new property to the property whose value it gets. Only `-o properties` can copy a secret.
+    #[serde(skip)]
+    pub copy: BTreeMap<String, String>,
     /// Whether `set` is a complete new file instead of changes to an existing one.
     #[serde(skip)]
     pub is_new_file: bool,
@@ -44,7 +47,9 @@ impl ConfigChange {
             .filter(|(_, value)| !value.contains('<'))
             .map(|(name, value)| Edit::Set { name, value });
         let renames = self.rename.iter().map(|(from, to)| Edit::Rename { from, to });
+        let copies = self.copy.clone().into_iter().map(|(to, from)| Edit::Copy { from, to });
         renames
+            .chain(copies)
             .chain(self.remove.iter().map(|name| Edit::Remove(name)))
             .chain(assignments)
             .collect()

@@ -1,5 +1,6 @@
 //! The migration from ZooKeeper to KRaft: its four stages, their gates, and `status`.
 
+mod broker_copy;
 pub mod changes;
 pub mod checks;
 pub(crate) mod clean_up;

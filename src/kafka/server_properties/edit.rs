@@ -26,13 +26,14 @@ use crate::kafka::server_properties::{Entry, ServerProperties, physical_lines, w
 pub enum Edit {
     Set { name: String, value: String },
     Rename { from: &'static str, to: &'static str },
+    Copy { from: String, to: String },
     Remove(&'static str),
 }
 
 impl Edit {
     pub(crate) fn touches(&self, setting: &str) -> bool {
         match self {
-            Self::Set { name, .. } => name == setting,
+            Self::Set { name, .. } | Self::Copy { to: name, .. } => name == setting,
             Self::Rename { from, to } => [*from, *to].contains(&setting),
             Self::Remove(name) => *name == setting,
         }
@@ -54,6 +55,11 @@ impl Settings {
                 }
                 Edit::Rename { from, to } => {
                     if let Some(value) = values.remove(from) {
+                        values.insert(to, value);
+                    }
+                }
+                Edit::Copy { from, to } => {
+                    if let Some(value) = values.get(from.as_str()).copied() {
                         values.insert(to, value);
                     }
                 }
@@ -98,6 +104,7 @@ impl ServerProperties {
         match edit {
             Edit::Set { name, value } => self.set_entry(name, value),
             Edit::Rename { from, to } => self.rename_entry(from, to),
+            Edit::Copy { from, to } => self.copy_entry(from, to),
             Edit::Remove(name) => self.remove_entries(name),
         }
     }
@@ -105,7 +112,7 @@ impl ServerProperties {
     fn set_entry(self, name: &str, value: &str) -> Result<Self, String> {
         let Some(entry) = self.entry(name) else {
             let line = self.line_for(name, value)?;
-            return self.append(&line);
+            return self.append(line.as_bytes());
         };
         if entry.value == value && !entry.is_padded && !entry.is_unknown {
             return Ok(self);
@@ -119,11 +126,24 @@ impl ServerProperties {
         let Some(entry) = self.entry(from) else {
             return Ok(self);
         };
-        let line = match &entry.variable {
-            Some(variable) => self.with_other_variable(entry, variable, &self.variable_for(to)?),
-            None => escaped_line(to, &entry.value).into_bytes(),
-        };
+        let line = self.line_with_name(entry, to)?;
         self.remove_entries(to)?.replace(from, Some(&line))
+    }
+
+    /// Does nothing if `from` isn't set, or if `to` is.
+    fn copy_entry(self, from: &str, to: &str) -> Result<Self, String> {
+        let (Some(entry), None) = (self.entry(from), self.entry(to)) else {
+            return Ok(self);
+        };
+        let line = self.line_with_name(entry, to)?;
+        self.append(&line)
+    }
+
+    fn line_with_name(&self, entry: &Entry, name: &str) -> Result<Vec<u8>, String> {
+        Ok(match &entry.variable {
+            Some(variable) => self.with_other_variable(entry, variable, &self.variable_for(name)?),
+            None => escaped_line(name, &entry.value).into_bytes(),
+        })
     }
 
     /// The lines of the entry with another name. Its quotes and placeholders remain unchanged.
@@ -185,7 +205,7 @@ impl ServerProperties {
         span.start..span.start + without_end(lines).len()
     }
 
-    fn append(self, text: &str) -> Result<Self, String> {
+    fn append(self, text: &[u8]) -> Result<Self, String> {
         let line_end = self.line_end();
         let mut bytes = self.bytes.clone();
         let lacks_final_line_end = bytes.last().is_some_and(|byte| !b"\r\n".contains(byte));
@@ -198,7 +218,7 @@ impl ServerProperties {
         if without_end(&bytes).ends_with(b"\\") {
             bytes.extend_from_within(text_length..);
         }
-        bytes.extend([text.as_bytes(), line_end].concat());
+        bytes.extend([text, line_end].concat());
         self.with_content(bytes)
     }
 

@@ -15,6 +15,7 @@ use crate::kafka::server_properties::settings::{
 };
 use crate::probe::certificates::inter_broker_listener;
 use crate::probe::snapshot::{Endpoint, NodeId, NodeKind};
+use crate::questions::migration::broker_copy;
 use crate::rules::commands::format_storage;
 use crate::rules::security::sasl::Accepted;
 use crate::rules::server_file::NextFile;
@@ -165,7 +166,7 @@ fn add_authorizer(view: &ClusterView<'_>, set: &mut Assignments, cautions: &mut 
     }
 }
 
-/// What the file of a new controller lacks. Its own lines stay, unless they are a sample with the id of another node.
+/// What the file of a new controller lacks. Its own lines stay, unless they are the copy of another node's file.
 pub(crate) fn complete_controller(file: NextFile<'_, '_>, controllers: &[(NodeId, &Endpoint)]) -> ConfigChange {
     let (settings, id) = (file.settings, file.id());
     let own = controllers.iter().copied().find(|(other, _)| *other == id);
@@ -193,7 +194,8 @@ pub(crate) fn complete_controller(file: NextFile<'_, '_>, controllers: &[(NodeId
             settings.value(BROKER_MECHANISM).map(ToOwned::to_owned).or(of_brokers),
         );
     }
-    let is_sample = settings.id().is_some_and(|other| other != id);
+    let is_of_broker = broker_copy::is_of_broker(settings);
+    let is_sample = is_of_broker || settings.id().is_some_and(|other| other != id);
     let is_due = |name: &str| match name {
         ROLES | NODE_ID | MIGRATION_FLAG => true,
         VOTERS | LISTENERS | CONTROLLER_LISTENERS if is_sample => true,
@@ -206,17 +208,21 @@ pub(crate) fn complete_controller(file: NextFile<'_, '_>, controllers: &[(NodeId
         }
         _ => !settings.is_explicit(name) && without_listener(name).is_none_or(|name| !settings.is_explicit(name)),
     };
-    let set = whole.into_iter().filter(|(name, _)| is_due(name)).collect();
+    let set = whole.clone().into_iter().filter(|(name, _)| is_due(name)).collect();
     let remove = if is_sample && own.is_some() {
         vec![BOOTSTRAP_SERVERS, ADVERTISED_LISTENERS, BROKER_ID]
     } else {
         Vec::new()
     };
-    ConfigChange {
+    let mut change = ConfigChange {
         set,
         remove,
         ..ConfigChange::default()
+    };
+    if is_of_broker {
+        broker_copy::adapt(file, &whole, &mut change);
     }
+    change
 }
 
 /// Formats the data directory of a new controller. People and agents run this command, so it contains no other text

@@ -53,7 +53,7 @@ fn due(file: NextFile<'_, '_>, edit: &Edit) -> Option<Flaw> {
         Edit::Rename { from, to } => {
             (!file.settings.has(to)).then(|| file.flaw(from, format!("must be renamed to {}", file.name_in_file(to))))
         }
-        Edit::Remove(_) => None,
+        Edit::Copy { .. } | Edit::Remove(_) => None,
     }
 }
 

@@ -2,6 +2,8 @@
 //!
 //! Values come from the nodes' own configurations, never from the command line.
 
+use std::collections::BTreeMap;
+
 use crate::facts::subject::{Subject, join_first};
 use crate::facts::view::ClusterView;
 use crate::framework::caution::Caution;
@@ -10,7 +12,7 @@ use crate::framework::scope::Scope;
 use crate::kafka::model::DEFAULT_CONFIG;
 use crate::kafka::server_properties::settings::{
     AUTHORIZER, BROKER_MECHANISM, CONTROLLER_LISTENERS, CONTROLLER_MECHANISM, ListenerLogin, MECHANISMS,
-    MIGRATION_FLAG, PROTOCOL_MAP, ZOOKEEPER, of_listener,
+    MIGRATION_FLAG, PROTOCOL_MAP, Settings, TRUSTSTORE, ZOOKEEPER, of_listener,
 };
 use crate::probe::node::ZOOKEEPER_PROPERTIES;
 use crate::probe::snapshot::{Configs, Endpoint, NodeKind};
@@ -79,6 +81,11 @@ pub(crate) fn join_quorum(view: &ClusterView<'_>, broker: Subject, member: Optio
         change
             .cautions
             .extend(protocol.ends_with("SSL").then(|| tls_at_controllers(name)));
+        if let Some(file) = NextFile::of(view, broker).filter(|_| protocol.ends_with("SSL"))
+            && !file.settings.has(&file.settings.name_for(name, TRUSTSTORE))
+        {
+            change.copy = copies_for_listener(file.settings, name, |setting| setting.starts_with("ssl."));
+        }
         if protocol.starts_with("SASL") {
             add_login_at_controllers(&mut change, view, broker, name, member);
         }
@@ -90,6 +97,23 @@ pub(crate) fn join_quorum(view: &ClusterView<'_>, broker: Subject, member: Optio
         change.cautions.push(caution.about(Scope::Controllers.resolve(view)));
     }
     change
+}
+
+/// Gives `listener` the lines that the file only has for the listener between the brokers. `is_wanted` gets their names
+/// without the prefix of the listener.
+pub(crate) fn copies_for_listener(
+    settings: &Settings,
+    listener: &str,
+    is_wanted: impl Fn(&str) -> bool,
+) -> BTreeMap<String, String> {
+    let prefix = of_listener(&settings.inter_broker_listener(), "");
+    let mut copies = BTreeMap::new();
+    for line in settings.lines.iter() {
+        if let Some(setting) = line.name.strip_prefix(&prefix).filter(|it| is_wanted(it)) {
+            copies.insert(of_listener(listener, setting), line.name.clone());
+        }
+    }
+    copies
 }
 
 fn tls_at_controllers(listener: &str) -> Caution {
