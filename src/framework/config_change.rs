@@ -14,6 +14,9 @@ pub struct ConfigChange {
     /// Maps the old name of a property to its new name. The value stays.
     pub rename: BTreeMap<&'static str, &'static str>,
     pub remove: Vec<&'static str>,
+    /// For unknown values in `set` that no other node has: their form, with placeholders such as `<password>`.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub templates: BTreeMap<String, &'static str>,
     /// Maps a new property to the property whose value it gets. Only `-o properties` can copy a secret.
     #[serde(skip)]
     pub copy: BTreeMap<String, String>,

@@ -5,3 +5,4 @@ pub mod certificates;
 pub mod mechanisms;
 pub mod passwords;
 pub mod sasl;
+pub(crate) mod templates;

@@ -57,6 +57,8 @@ pub(crate) struct Flaw {
     clause: String,
     /// The settings to write. A value is `None` if only the operator knows it.
     pub(crate) set: Vec<(String, Option<String>)>,
+    /// The form of the unknown values in `set`.
+    pub(crate) template: Option<&'static str>,
     pub(crate) remove: Vec<&'static str>,
     /// A repair that isn't a change of a line.
     pub(crate) cure: Option<Cure>,
@@ -305,6 +307,14 @@ impl Flaw {
         Self {
             cure: Some(cure),
             ..self
+        }
+    }
+
+    /// The repair is a line that a person fills in.
+    fn fill_in(self, name: &str, template: Option<&'static str>) -> Self {
+        Self {
+            template,
+            ..self.set(name, None)
         }
     }
 

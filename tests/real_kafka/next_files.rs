@@ -315,6 +315,7 @@ pub(crate) fn filled_in(set: &Value, bench: &Bench, id: i32) -> String {
     file.concat()
         .replace("<empty directory>", &bench.lab.data(id).display().to_string())
         .replace("<user>", "node")
-        .replace("<password of each controller and broker>", "hushhush")
+        .replace("<user of kraft-check>", "probe")
+        .replace("<its password>", "hushhush")
         .replace("<password>", "hushhush")
 }

@@ -8,20 +8,21 @@ use crate::kafka::server_properties::edit::Edit;
 use crate::kafka::server_properties::settings::{LISTENERS, LOG_DIRS, Mode};
 use crate::probe::certificates::{address, inter_broker_listener};
 use crate::report::{FindingStatus, Reach, TriedFile};
-use crate::rules::server_file::checks::{GROUPS, RULES_OF_LINES};
+use crate::rules::server_file::checks::{GROUPS, RULES_OF_LINES, hides};
 use crate::rules::server_file::delivery::{self, Readiness};
 use crate::rules::server_file::differences::{not_compared, unreported_file};
 use crate::rules::server_file::{NextFile, access, disks, host, image_format, images, logins};
 use crate::rules::settings::dynamic::add_lines;
 
-/// Evaluates the checks of the file, group by group, until one fails. Empty if the question has no file.
+/// Evaluates the checks of the file, group by group, until a failure hides the rest. Empty if the question has no file.
 pub(crate) fn check_file(view: &ClusterView<'_>) -> Vec<CheckResult> {
     let Some(file) = NextFile::of_question(view) else {
         return Vec::new();
     };
     let mut results: Vec<CheckResult> = Vec::new();
     for group in GROUPS {
-        if results.iter().all(|it| it.finding.status >= FindingStatus::Unknown) {
+        let mut failures = results.iter().filter(|it| it.finding.status < FindingStatus::Unknown);
+        if !failures.any(|failure| hides(failure.check, group, file)) {
             results.extend(group.iter().map(|check| evaluate_subject(check, view, file.node)));
         }
     }

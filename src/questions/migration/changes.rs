@@ -18,6 +18,7 @@ use crate::probe::snapshot::{Endpoint, NodeId, NodeKind};
 use crate::questions::migration::broker_copy;
 use crate::rules::commands::format_storage;
 use crate::rules::security::sasl::Accepted;
+use crate::rules::security::templates::{PLAIN_LISTENER_TEMPLATE, SUPER_USERS_TEMPLATE};
 use crate::rules::server_file::NextFile;
 use crate::rules::settings::changes::{
     CONTROLLER_LISTENER, ENCODER_SECRET, EXIT_WITH_OTHER_SECRET, is_listener, mechanism_of_brokers, with_entry,
@@ -100,12 +101,21 @@ pub fn new_controller(
         );
     }
     add_listener_security(view, name, protocol, &mut set, &mut cautions);
+    if !cautions.is_empty() {
+        cautions.insert(0, start_from_copy());
+    }
     ConfigChange {
         set,
         is_new_file: true,
         cautions,
         ..ConfigChange::default()
     }
+}
+
+fn start_from_copy() -> Caution {
+    let template = "The gate writes most of this file if you pass the copy of a broker's file on the host of the \
+        controller: kraft-check gate quorum-provisioned ID --server-properties COPY -o properties=FILE.";
+    Caution::requirement("start-from-copy", "file-fits-cluster", template)
 }
 
 /// Classes that don't come with Kafka must also be installed on the controllers.
@@ -154,14 +164,14 @@ fn add_authorizer(view: &ClusterView<'_>, set: &mut Assignments, cautions: &mut 
         Some(other) => set.insert(AUTHORIZER, Some(format!("<the KRaft version of {other}>"))),
     }
     if set.contains_key(AUTHORIZER) {
-        let users = value(SUPER_USERS).unwrap_or_else(|| "<users of the controllers and brokers>".to_owned());
+        let users = value(SUPER_USERS).unwrap_or_else(|| SUPER_USERS_TEMPLATE.to_owned());
         set.insert(SUPER_USERS, Some(users));
         // Until the controllers have a leader, they accept only super users, also from each other.
         cautions.push(Caution::requirement(
             "set-super-users",
             "file-fits-cluster",
-            "super.users must contain the users of all controllers and brokers. Without a login, \
-             that is User:ANONYMOUS.",
+            "super.users must keep all super users of the brokers, or your administrators lose their rights. \
+             It also needs the user of the nodes, which is User:ANONYMOUS without a login.",
         ));
     }
 }
@@ -268,12 +278,6 @@ fn protocol_at_migration<'a>(view: &ClusterView<'a>) -> Option<&'a str> {
     after_upgrade.or_else(|| broker_configs(view).ok()?.value("inter.broker.protocol.version"))
 }
 
-/// The listener accepts the logins in the `user_` options. The controller itself logs in with `username` and
-/// `password`.
-const PLAIN_LOGIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required \
-    username=\"<user>\" password=\"<password>\" user_<user>=\"<password of each controller and \
-    broker>\";";
-
 /// The brokers' `zookeeper.connect`, or a placeholder if it names localhost and a node runs on another host. There,
 /// localhost would be another ZooKeeper, or none.
 pub(crate) fn zookeeper_address(view: &ClusterView<'_>, controllers: &[(NodeId, &Endpoint)]) -> Option<String> {
@@ -298,7 +302,7 @@ pub(crate) fn add_login(listener: &str, set: &mut Assignments) {
     set.insert(of_listener(listener, MECHANISMS), Some("PLAIN".to_owned()));
     set.insert(
         of_listener(listener, "plain.sasl.jaas.config"),
-        Some(PLAIN_LOGIN.to_owned()),
+        Some(PLAIN_LISTENER_TEMPLATE.to_owned()),
     );
 }
 

@@ -181,12 +181,15 @@ pub(crate) fn instructions(text: &mut Text, label: &str, action: &Action, wordin
             .iter()
             .filter(|(key, value)| value.is_some() || **key != "authorizer.class.name")
         {
-            let key = change.name_in_file(key);
-            let entry = value.as_ref().map_or_else(
-                || format!("{key} (unknown value: see server.properties of another node)"),
-                |value| format!("{key}={value}"),
-            );
-            text.literal("        set     ", &entry);
+            let name = change.name_in_file(key);
+            match (value, change.templates.get(key)) {
+                (Some(value), _) => text.literal("        set     ", &format!("{name}={value}")),
+                (None, Some(template)) => text.literal("        fill in ", &format!("{name}={template}")),
+                (None, None) => text.literal(
+                    "        set     ",
+                    &format!("{name} (unknown value: see server.properties of another node)"),
+                ),
+            }
         }
         for (from, to) in rename {
             text.literal("        rename  ", &format!("{from} to {to}, and keep the value"));

@@ -81,7 +81,10 @@ fn lines(
         format!(
             "{sign}{}={}",
             change.name_in_file(name),
-            value.as_deref().unwrap_or("<unknown value>")
+            value
+                .as_deref()
+                .or(change.templates.get(name).copied())
+                .unwrap_or("<unknown value>")
         )
     });
     removed.chain(renamed).chain(added).collect()

@@ -38,6 +38,13 @@ pub(crate) static GROUPS: [&[Check]; 6] = [
     &[PLUG_INS_LOAD, CLIENTS_KEEP_ACCESS],
 ];
 
+/// Whether this failure leaves a later group without meaning. A person writes the file of a new controller by hand, and
+/// gets all missing lines in one answer.
+pub(crate) fn hides(failed: &Check, group: &[Check], file: NextFile<'_, '_>) -> bool {
+    let needs_stores = group.iter().any(|check| check.id == LOGINS_WORK.id);
+    !file.is_new_controller() || needs_stores || [FITS_STEP.id, IS_VALID.id].contains(&failed.id)
+}
+
 /// The rules that judge the lines of the file. Their doubts can also be listed on another host than that of the node.
 pub(crate) const RULES_OF_LINES: [FindFlaws; 5] = [
     mode::flaws,

@@ -19,12 +19,14 @@ use crate::kafka::model::{DEFAULT_CONFIG, controller};
 use crate::kafka::releases::metadata_version::{level, name};
 use crate::kafka::server_properties::settings::{
     ADVERTISED_LISTENERS, AUTHORIZER, CLUSTER_ID, CONTROLLER_MECHANISM, INTER_BROKER_LISTENER, LISTENERS, Listener,
-    Mode, NODE_ID, PROTOCOL_MAP, PROTOCOL_VERSION, STANDARD_AUTHORIZER, VOTERS, ZOOKEEPER, without_listener,
+    Mode, NODE_ID, PROTOCOL_MAP, PROTOCOL_VERSION, STANDARD_AUTHORIZER, SUPER_USERS, VOTERS, ZOOKEEPER,
+    without_listener,
 };
 use crate::probe::ConnectString;
 use crate::probe::certificates::{address, inter_broker_listener};
 use crate::probe::snapshot::{Configs, Endpoint, Node, NodeKind};
 use crate::rules::security::sasl::{Accepted, property};
+use crate::rules::security::templates::SUPER_USERS_TEMPLATE;
 use crate::rules::server_file::other_nodes::{
     configurations, map_with, of_controllers, of_other_nodes, protocol_elsewhere,
 };
@@ -272,9 +274,15 @@ fn settings_of_brokers(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let lost = broker_settings(file.view).iter().filter(|it| would_be_lost(file, it));
     needed.extend(lost.map(|it| (it.setting.name, it.known_value())));
     let missing = needed.into_iter().filter(|(name, _)| !file.settings.has(name));
-    missing
-        .map(|(name, value)| file.flaw(name, "is missing, but the brokers have it").set(name, value))
-        .collect()
+    let to_flaw = |(name, value): (&str, Option<String>)| {
+        let flaw = file.flaw(name, "is missing, but the brokers have it");
+        if name == SUPER_USERS && value.is_none() {
+            flaw.fill_in(name, Some(SUPER_USERS_TEMPLATE))
+        } else {
+            flaw.set(name, value)
+        }
+    };
+    missing.map(to_flaw).collect()
 }
 
 /// What `controller-has-settings` would report without a line for this setting. Before the metadata migration, it blocks

@@ -9,6 +9,7 @@ use crate::kafka::server_properties::image::Image;
 use crate::kafka::server_properties::settings::{ListenerLogin, MECHANISMS, Mode, ZOOKEEPER, ZOOKEEPER_ACLS};
 use crate::probe::snapshot::ErrorKind;
 use crate::probe::snapshot::trial::Trait;
+use crate::rules::security::templates::login_template;
 use crate::rules::server_file::{Cure, Flaw, NAMES, NextFile, SASL, count_flaws};
 
 /// The number of missing logins is unknown if the node has a JAAS file that kraft-check hasn't read.
@@ -88,8 +89,13 @@ fn zookeeper(file: NextFile<'_, '_>) -> Vec<Flaw> {
 }
 
 fn lines(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let to_flaw = |name: String| file.flaw(&name, "is missing").set(&name, None);
-    let mut flaws: Vec<Flaw> = missing(file).iter().map(ListenerLogin::property).map(to_flaw).collect();
+    let to_flaw = |login: &ListenerLogin| {
+        let accepts_logins = file.settings.listeners().iter().any(|it| it.name == login.listener);
+        let name = login.property();
+        file.flaw(&name, "is missing")
+            .fill_in(&name, login_template(&login.mechanism, accepts_logins))
+    };
+    let mut flaws: Vec<Flaw> = missing(file).iter().map(to_flaw).collect();
     if let Some(first) = flaws.first_mut().filter(|_| has_jaas_file(file)) {
         first.cure = Some(Cure::NameJaasFile);
     }

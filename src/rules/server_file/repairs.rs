@@ -16,6 +16,11 @@ pub(crate) fn repair_of(flaws: Vec<Flaw>) -> ConfigChange {
         }
         let cure = flaw.cure.map(caution).filter(|cure| !change.cautions.contains(cure));
         change.cautions.extend(cure);
+        if let Some(template) = flaw.template {
+            change
+                .templates
+                .extend(flaw.set.iter().map(|(name, _)| (name.clone(), template)));
+        }
         change.set.extend(flaw.set);
         change.remove.extend(flaw.remove);
     }
