@@ -17,6 +17,7 @@ use tokio::time::{Instant, timeout_at};
 use crate::kafka::connection::Limits;
 use crate::kafka::model::topics::IdentifiedTopic;
 use crate::kafka::model::{DYNAMIC_BROKER_CONFIG, DYNAMIC_DEFAULT_BROKER_CONFIG, ReportedSetting};
+use crate::kafka::security::Login;
 use crate::kafka::server_properties::settings::{
     FROM_IMAGE, LOG_DIR, LOG_DIRS, Line, METADATA_DIR, PROTOCOL_VERSION, Settings, items, of_listener, without_listener,
 };
@@ -25,8 +26,8 @@ use crate::kafka::tcp::is_own_host;
 use crate::probe::controller_settings::CONTROLLER_SETTINGS;
 use crate::probe::network::Network;
 use crate::probe::pool::{ConnectionPool, ProbeContext};
-use crate::probe::snapshot::trial::{Directory, SinceStart, Trait, Trial};
-use crate::probe::snapshot::{Endpoint, Node, NodeId, Response};
+use crate::probe::snapshot::trial::{Directory, OwnLogin, SinceStart, Trait, Trial};
+use crate::probe::snapshot::{Endpoint, Node, NodeId, NodeKind, Response};
 use crate::probe::trial::jvm::NextJvm;
 use crate::probe::trial::process::Process;
 use crate::probe::{Plan, Stopwatch};
@@ -63,6 +64,8 @@ pub struct Present {
     directories: Vec<Directory>,
     process: Option<Process>,
     jvm: NextJvm,
+    /// The login of kraft-check at the controllers.
+    own_login: Option<Arc<Login>>,
 }
 
 impl Present {
@@ -91,6 +94,7 @@ impl Present {
         Self {
             reported,
             directories,
+            own_login: pool.network.security(NodeKind::Controller).login.clone(),
             jvm: NextJvm::of(process.as_ref()),
             process,
         }
@@ -138,6 +142,7 @@ impl Present {
             id: around.id,
             in_jaas_file: listeners.filter(|listener| file.is_in_jaas_file(listener)).collect(),
             unprivileged_user: file.unprivileged_node_user(&settings),
+            own_login: self.describe_own_login(&file, &settings),
             settings,
             reported,
             is_running,
@@ -155,6 +160,15 @@ impl Present {
     /// The settings of the node, or of another broker if the node doesn't respond. Empty if they couldn't be read.
     pub fn reported(&self) -> &[ReportedSetting] {
         self.reported.result.as_deref().unwrap_or_default()
+    }
+
+    fn describe_own_login(&self, file: &ServerProperties, settings: &Settings) -> Option<OwnLogin> {
+        let login = self.own_login.as_ref()?;
+        let user = login.user().filter(|_| login.mechanism() == "PLAIN");
+        Some(OwnLogin {
+            mechanism: login.mechanism().to_owned(),
+            unprivileged_user: user.and_then(|user| file.unprivileged(settings, user)),
+        })
     }
 
     fn is_public(&self, name: &str) -> bool {

@@ -22,22 +22,26 @@ impl ServerProperties {
 
     /// The user with which nodes log in at this controller, if it is known and isn't a super user.
     pub(crate) fn unprivileged_node_user(&self, settings: &Settings) -> Option<String> {
+        self.unprivileged(settings, &self.user_at_controllers(settings)?)
+    }
+
+    /// The entry that `super.users` of this controller lacks for the user.
+    pub(crate) fn unprivileged(&self, settings: &Settings, user: &str) -> Option<String> {
         let is_enforced = settings.mode().is_controller()
             && settings.value(AUTHORIZER) == Some(STANDARD_AUTHORIZER)
             && !self.allows_everyone();
-        if !is_enforced || self.entry(SUPER_USERS).is_some_and(|entry| entry.is_unknown) {
+        let listener = settings.controller_listeners().into_iter().next()?;
+        let has_plug_in = settings.has(&settings.name_for(&listener, PRINCIPAL_BUILDER));
+        if !is_enforced || has_plug_in || self.entry(SUPER_USERS).is_some_and(|entry| entry.is_unknown) {
             return None;
         }
-        let user = format!("User:{}", self.user_at_controllers(settings)?);
+        let user = format!("User:{user}");
         (!self.super_users().contains(user.as_str())).then_some(user)
     }
 
-    /// `None` if rules or a plug-in derive the name, as from a certificate or a Kerberos principal.
+    /// `None` if rules derive the name, as from a certificate or a Kerberos principal.
     fn user_at_controllers(&self, settings: &Settings) -> Option<String> {
         let listener = settings.controller_listeners().into_iter().next()?;
-        if settings.has(&settings.name_for(&listener, PRINCIPAL_BUILDER)) {
-            return None;
-        }
         let mechanism = settings.mechanism(CONTROLLER_MECHANISM);
         if settings.protocol(&listener)? == "PLAINTEXT" {
             Some("ANONYMOUS".to_owned())

@@ -49,6 +49,18 @@ pub struct Trial {
     /// For a controller, the user of the nodes if `super.users` lacks it. `None` before format 12.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unprivileged_user: Option<String>,
+    /// `None` without SASL, and before format 12.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub own_login: Option<OwnLogin>,
+}
+
+/// How kraft-check logs in at the controllers.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct OwnLogin {
+    pub mechanism: String,
+    /// The entry that `super.users` in the file of a controller lacks. Only known for PLAIN.
+    pub unprivileged_user: Option<String>,
 }
 
 /// A fact that follows from secrets and other files, which the trial itself doesn't contain.

@@ -172,13 +172,48 @@ fn node_user(file: NextFile<'_, '_>) -> Vec<Flaw> {
 
 /// Names the rights that might have changed unnoticed. The text follows `Not tried:`.
 pub(crate) fn not_compared(file: NextFile<'_, '_>) -> Option<String> {
-    if file.running_settings().is_none() || !file.settings.has(AUTHORIZER) {
+    if !file.settings.has(AUTHORIZER) {
         return None;
+    }
+    if file.running_settings().is_none() {
+        return unknown_super_users(file);
     }
     let name = RIGHTS.into_iter().find(|name| file.is_new(name) == Truth::Unknown)?;
     Some(format!(
         "whether {name} still allows all nodes, because Kafka hides its former value and the file of \
          the last start isn't here"
+    ))
+}
+
+/// Only the copy of a broker's file is known to have the super users of the brokers.
+fn unknown_super_users(file: NextFile<'_, '_>) -> Option<String> {
+    let mut changes = file.trial.changes.iter().flatten();
+    let is_copy = changes.any(|it| it.name == AUTHORIZER && it.before.as_deref() == Some(ACL_AUTHORIZER));
+    let text = "whether super.users has all super users of the brokers, which Kafka hides";
+    (file.is_new_controller() && file.is_provisioning() && !is_copy).then(|| text.to_owned())
+}
+
+/// Why kraft-check couldn't query a new controller with this file.
+pub(crate) fn own_login_refused(file: NextFile<'_, '_>) -> Option<String> {
+    let login = file.trial.own_login.as_ref()?;
+    let listener = file.settings.controller_listeners().into_iter().next()?;
+    if !file.is_new_controller() || !file.is_provisioning() || !file.settings.uses_sasl(&listener) {
+        return None;
+    }
+    if !file
+        .settings
+        .enabled_mechanisms(&listener)
+        .contains(&login.mechanism.as_str())
+    {
+        return Some(format!(
+            "kraft-check needs another login for the controllers in --controller-command-config, because they \
+             don't enable {}",
+            login.mechanism
+        ));
+    }
+    let user = login.unprivileged_user.as_ref()?;
+    Some(format!(
+        "add {user} to super.users, or kraft-check can't query the controllers before the metadata migration"
     ))
 }
 

@@ -390,13 +390,28 @@ fn repair_of_disk(file: NextFile<'_, '_>) -> Option<Caution> {
     })
 }
 
-pub(crate) const NOTICES: [&Notice; 5] = [
+pub(crate) const NOTICES: [&Notice; 6] = [
+    &OWN_LOGIN_REFUSED,
     &STRAY_RECORDS,
     &DIRECTORY_OF_IMAGE,
     &DIRECTORY_OF_ROOT,
     &FILE_DIFFERS,
     &DIRECTORY_FORMATTED,
 ];
+
+const OWN_LOGIN_REFUSED: Notice = Notice {
+    id: "own-login-refused",
+    bearing: Bearing::Effect,
+    find: |view, _| {
+        let reason = NextFile::of_question(view).and_then(access::own_login_refused);
+        reason.map(warn).unwrap_or_default()
+    },
+    meaning: "Until the metadata migration, the controllers have neither SCRAM users nor ACLs. They only \
+        respond to a super user with another login.",
+    manual_steps: &[NEW_CONFIGURATION],
+    advice: "Give kraft-check a login that the controllers accept, and add its user to their super.users.",
+    documentation: documentation::SASL,
+};
 
 const FILE_DIFFERS: Notice = Notice {
     id: "file-differs",
