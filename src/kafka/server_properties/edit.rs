@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 use crate::kafka::client_properties::keys::is_secret;
 use crate::kafka::security::secret::{MASK, embeds_secret};
 use crate::kafka::server_properties::readers::assignment;
-use crate::kafka::server_properties::settings::Settings;
+use crate::kafka::server_properties::settings::{ADDED, Settings};
 use crate::kafka::server_properties::{Entry, ServerProperties, physical_lines, without_end};
 
 #[derive(Debug, Clone)]
@@ -97,7 +97,16 @@ impl Difference {
 impl ServerProperties {
     /// Applies the edits in their order. An edit that the file already has changes nothing.
     pub fn edited(&self, edits: &[Edit]) -> Result<Self, String> {
-        edits.iter().try_fold(self.clone(), Self::apply)
+        let mut edited = edits.iter().try_fold(self.clone(), Self::apply)?;
+        // A closed gate doesn't write the result, so its messages must name the lines of this file.
+        if !edits.is_empty() && self.variable_file.is_none() {
+            let renumber = |entry: &Entry| Entry {
+                number: self.entry(&entry.name).map_or(ADDED, |original| original.number),
+                ..entry.clone()
+            };
+            edited.entries = edited.entries.iter().map(renumber).collect();
+        }
+        Ok(edited)
     }
 
     fn apply(self, edit: &Edit) -> Result<Self, String> {

@@ -133,10 +133,14 @@ pub const OVERRIDE: usize = 0;
 /// The line number of a value that a container image adds.
 pub const FROM_IMAGE: usize = u32::MAX as usize;
 
+/// The line number of a value that `-o properties` adds.
+pub const ADDED: usize = FROM_IMAGE - 1;
+
 pub(crate) fn place(number: usize) -> String {
     match number {
         OVERRIDE => "--override".to_owned(),
         FROM_IMAGE => "the image".to_owned(),
+        ADDED => "a line that this step adds".to_owned(),
         _ => format!("line {number}"),
     }
 }
