@@ -133,13 +133,19 @@ pub(crate) fn with_connection(report: Report, expected: &Expected, settings: &Se
 }
 
 pub(super) fn run_doctor(probe: &ProbeArgs, settings: Settings, listener: &mut dyn Listener) -> RunResult {
+    // These requests need the permissions of the gates.
+    let needs = Needs {
+        plans_restarts: true,
+        topic_ids: true,
+        ..Needs::of(Depth::Health)
+    };
     let Observation {
         snapshot,
         recording,
         warnings,
         access,
         ..
-    } = observe_or_load(probe, Needs::of(Depth::Health), None, &settings, listener)?;
+    } = observe_or_load(probe, needs, None, &settings, listener)?;
     let Some(access) = access else {
         return Err(Usage::invalid("from", "doctor needs a live cluster").into());
     };

@@ -18,9 +18,10 @@ use crate::framework::notice::Occasion;
 use crate::kafka::security::{Login, Security};
 use crate::probe::contact::Contact;
 use crate::probe::security::ClientSecurity;
-use crate::probe::snapshot::{Error, ErrorKind, Gauge, Generation, Node, NodeKind, Scrape, Snapshot};
-use crate::questions::doctor::permissions::{Attempt, LOG, METADATA, PERMISSIONS, Permission};
+use crate::probe::snapshot::{Error, ErrorKind, Gauge, Generation, Node, NodeKind, Role, Scrape, Snapshot};
+use crate::questions::doctor::permissions::{Attempt, LOG, METADATA, PERMISSIONS, Permission, Resource};
 use crate::report::diagnosis::{Diagnosis, Hop, HopStatus, NodeDiagnosis};
+use crate::rules::security::authorizer::any_broker_has_authorizer;
 use crate::rules::security::certificates::CERTIFICATE_EXPIRES;
 use crate::rules::topics::visibility::{TOPICS_SHOWN, missing_topics};
 use crate::rules::zookeeper::availability::ZOOKEEPER_SERVER_FAILS;
@@ -53,6 +54,7 @@ pub fn examine(snapshot: &Snapshot, access: &ClientSecurity) -> Diagnosis {
         cluster_name: None,
         label: None,
         nodes: Vec::new(),
+        migration_grants: Vec::new(),
         warnings: Vec::new(),
         began: snapshot.probes.first().map(|probe| probe.began).unwrap_or_default(),
         ended: snapshot.probes.last().map(|probe| probe.ended).unwrap_or_default(),
@@ -121,7 +123,40 @@ pub fn examine(snapshot: &Snapshot, access: &ClientSecurity) -> Diagnosis {
         }
     }
     diagnosis.nodes.extend(zookeeper_without_cluster(&view));
+    let security = access.of(NodeKind::Broker);
+    diagnosis.migration_grants = unconfirmed_permissions(&view, &diagnosis)
+        .into_iter()
+        .map(|permission| grant(permission, security, &bootstrap_server))
+        .filter(|grant| !diagnosis.grants().contains(&grant.as_str()))
+        .collect();
     diagnosis
+}
+
+/// What the migration will need, unless a broker has shown that the user has it. A missing permission hides whether
+/// others are missing, too. Empty without ACLs, and once no broker uses ZooKeeper.
+fn unconfirmed_permissions(view: &ClusterView<'_>, diagnosis: &Diagnosis) -> Vec<&'static Permission> {
+    let has_acls = any_broker_has_authorizer(view).unwrap_or(false) || !diagnosis.grants().is_empty();
+    let is_due = has_acls && view.brokers().any(|node| node.role() == Some(Role::ZookeeperBroker));
+    let brokers = diagnosis
+        .nodes
+        .iter()
+        .filter(|node| matches!(node.subject, Some(Subject::Broker(_))));
+    let hops: Vec<&Hop> = brokers.flat_map(|node| &node.hops).collect();
+    let is_confirmed = |permission: &Permission| {
+        if permission.apis.contains(&LOG) {
+            let ids = view.probe.topic_ids.result.as_ref();
+            return ids.is_ok_and(|ids| ids.brokers.values().any(Result::is_ok));
+        }
+        let sees_topics = permission.resource == Resource::Cluster || hidden_topics(view).is_none();
+        let name = permission.name();
+        sees_topics
+            && hops
+                .iter()
+                .any(|hop| hop.name == name && hop.outcome == HopStatus::Passed)
+    };
+    let mut permissions: Vec<&Permission> = PERMISSIONS.iter().collect();
+    permissions.retain(|permission| is_due && permission.is_for_migration() && !is_confirmed(permission));
+    permissions
 }
 
 fn planned_controller(subject: Option<Subject>, node: &Node) -> NodeDiagnosis {
@@ -282,7 +317,7 @@ fn rights(node: &Node, security: &Security, bootstrap_server: &str, missing: &Mi
         .collect();
     for permission in &PERMISSIONS {
         for (&api, attempt) in permission.apis.iter().zip((permission.attempts)(node)) {
-            let name = format!("{} on {}", permission.operation, permission.resource.words());
+            let name = permission.name();
             let attempt = match (attempt, &missing.topics) {
                 // Kafka silently omits topics that the user isn't allowed to describe.
                 (Attempt::Asked(Ok(())), Some(error)) if api == METADATA => Attempt::Asked(Err(error)),
@@ -293,6 +328,10 @@ fn rights(node: &Node, security: &Security, bootstrap_server: &str, missing: &Mi
                 Attempt::Asked(Err(error)) if failed_step(error.kind) == ConnectStep::Sasl => {}
                 Attempt::Asked(Err(error)) if api == LOG && error.kind == ErrorKind::Denied && !missing.state => {
                     let message = "the migration state is known without the metadata log";
+                    hops.push(hop(name, HopStatus::NotNeeded, message.to_owned()));
+                }
+                Attempt::Asked(Err(error)) if is_only_for_gates(permission, error, node) => {
+                    let message = "only plan and the gates need it while all replicas are in sync";
                     hops.push(hop(name, HopStatus::NotNeeded, message.to_owned()));
                 }
                 Attempt::Asked(Err(error)) => {
@@ -318,6 +357,16 @@ fn rights(node: &Node, security: &Security, bootstrap_server: &str, missing: &Mi
         }
     }
     hops
+}
+
+fn is_only_for_gates(permission: &Permission, error: &Error, node: &Node) -> bool {
+    let is_in_sync = node
+        .topics
+        .result
+        .as_ref()
+        .is_ok_and(|topics| topics.degraded.is_empty());
+    let is_for_settings = permission.resource == Resource::Topics && !permission.apis.contains(&METADATA);
+    is_for_settings && is_in_sync && error.kind == ErrorKind::Denied
 }
 
 fn is_super_user(node: &Node, security: &Security) -> bool {
@@ -352,28 +401,35 @@ fn acl_name(login: &Login) -> Option<&str> {
     }
 }
 
-fn with_grant(mut hop: Hop, permission: &Permission, security: &Security, bootstrap_server: &str) -> Hop {
-    // The principal is unknown for client certificates (ssl.principal.mapping.rules) and for OAuth tokens.
+/// The principal is unknown for client certificates (`ssl.principal.mapping.rules`) and for OAuth tokens.
+fn principal(security: &Security) -> String {
     let login = security
         .login
         .as_deref()
         .filter(|login| login.mechanism() != "OAUTHBEARER");
-    let principal = format!("User:{}", login.and_then(acl_name).unwrap_or("NAME"));
+    format!("User:{}", login.and_then(acl_name).unwrap_or("NAME"))
+}
+
+fn grant(permission: &Permission, security: &Security, bootstrap_server: &str) -> String {
+    format!(
+        "kafka-acls.sh --bootstrap-server {bootstrap_server} --command-config admin.properties \
+         --add --allow-principal {} --operation {} {}",
+        shell::quote(&principal(security)),
+        permission.operation,
+        permission.resource.flag()
+    )
+}
+
+fn with_grant(mut hop: Hop, permission: &Permission, security: &Security, bootstrap_server: &str) -> Hop {
     // A user who lacks permissions usually can't read the brokers' rules either.
-    if login.is_some_and(Login::is_kerberos) {
+    if security.login.as_deref().is_some_and(Login::is_kerberos) {
         hop.words.extend([
             " (as ",
-            &principal,
+            &principal(security),
             ", unless sasl.kerberos.principal.to.local.rules is set)",
         ]);
     }
-    hop.grant = Some(format!(
-        "kafka-acls.sh --bootstrap-server {bootstrap_server} --command-config admin.properties \
-         --add --allow-principal {} --operation {} {}",
-        shell::quote(&principal),
-        permission.operation,
-        permission.resource.flag()
-    ));
+    hop.grant = Some(grant(permission, security, bootstrap_server));
     hop
 }
 

@@ -46,6 +46,7 @@ impl Document for Diagnosis {
             }
         }
         next(&mut text, self);
+        migration_grants(&mut text, self);
         for warning in &self.warnings {
             text.line("Warning: ", &warning.message);
         }
@@ -69,6 +70,7 @@ impl Document for Diagnosis {
             cluster: object! { name: &self.cluster_name },
             nodes: self.nodes.iter().map(node).collect::<Vec<_>>(),
             grants: self.grants().into_iter().map(sanitize).collect::<Vec<_>>(),
+            migration_grants: self.migration_grants.iter().map(|it| sanitize(it)).collect::<Vec<_>>(),
             warnings: notes(&self.warnings),
             #[serde(flatten)]
             times: times(self.began, self.ended),
@@ -126,6 +128,24 @@ fn next(text: &mut Text, diagnosis: &Diagnosis) {
         }
     }
     for grant in grants {
+        text.literal("        ", grant);
+    }
+}
+
+fn migration_grants(text: &mut Text, diagnosis: &Diagnosis) {
+    if diagnosis.migration_grants.is_empty() {
+        return;
+    }
+    let label = if diagnosis.failed().next().is_some() {
+        "Then: "
+    } else {
+        "Next: "
+    };
+    text.line(
+        label,
+        "for the migration, also grant these permissions, unless the user has them:",
+    );
+    for grant in &diagnosis.migration_grants {
         text.literal("        ", grant);
     }
 }

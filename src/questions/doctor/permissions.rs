@@ -24,6 +24,17 @@ pub struct Permission {
     pub(crate) attempts: fn(&Node) -> Vec<Attempt<'_>>,
 }
 
+impl Permission {
+    pub(crate) fn name(&self) -> String {
+        format!("{} on {}", self.operation, self.resource.words())
+    }
+
+    /// Without Alter, an answer only has a warning.
+    pub(crate) fn is_for_migration(&self) -> bool {
+        self.operation != "Alter"
+    }
+}
+
 /// Kafka's `ResourceType`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Resource {
