@@ -13,6 +13,8 @@ pub enum SettingsWarning {
     VariableIgnored,
     /// Two clusters of the config file have the same cluster id.
     ClusterRepeated,
+    /// `-b` names a broker of a cluster in the config file, whose login then doesn't apply.
+    LoginBypassed,
     /// A long duration was given as a number without a unit, which means seconds.
     PauseWithoutUnit,
     #[strum(transparent)]

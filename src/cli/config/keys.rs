@@ -2,6 +2,7 @@
 
 pub(crate) const ADDRESS: &str = "bootstrap-server";
 pub(crate) const CONTROLLER_ADDRESS: &str = "bootstrap-controller";
+pub(crate) const LOGIN: &str = "command-config";
 pub(crate) const OUTPUT: &str = "output";
 pub(crate) const PROOF: &str = "soak-proof";
 /// These durations are usually days, so a number without a unit is unlikely to mean seconds.

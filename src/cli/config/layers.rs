@@ -9,8 +9,8 @@ use clap::ArgAction;
 
 use crate::cli::args::FileArgs;
 use crate::cli::config::file::selection::Selection;
-use crate::cli::config::file::{self, ConfigCache, Values};
-use crate::cli::config::keys::{ADDRESS, CONTROLLER_ADDRESS, FOR_ONE_RUN, FOR_REHEARSE, PAUSES, PROOF, is_key};
+use crate::cli::config::file::{self, ConfigCache, ConfigFile, Values};
+use crate::cli::config::keys::{ADDRESS, CONTROLLER_ADDRESS, FOR_ONE_RUN, FOR_REHEARSE, LOGIN, PAUSES, PROOF, is_key};
 use crate::cli::config::{CliError, config_error, error_at, usage_error};
 use crate::cli::earlier_names::{self, KEY};
 use crate::cli::flags::{self, Flag};
@@ -21,6 +21,7 @@ use crate::report::Warning;
 use crate::report::settings::{Origin, PROPERTY, Setting, Settings, Value};
 use crate::report::text::sentence;
 use crate::report::warning::SettingsWarning;
+use crate::text::shell;
 
 /// Flags that select a cluster of the config file. They aren't keys of that file.
 const SELECTION: [&str; 2] = ["cluster", "config"];
@@ -130,7 +131,8 @@ fn merge(
     };
     // No cluster is needed with an address, with `--from`, or for commands that probe no cluster.
     let needs_cluster = unset(flags).any(|flag| flag.setting.key == ADDRESS);
-    let (mut settings, mut values) = match (file::read(config.as_deref(), flags, cache)?, selection.text()) {
+    let file = file::read(config.as_deref(), flags, cache)?;
+    let (mut settings, mut values) = match (file, selection.text()) {
         (Some(file), _) => file.select(&selection, needs_cluster)?,
         (None, Some(name)) => {
             let flag = if matches!(selection, Selection::All) {
@@ -160,6 +162,7 @@ fn merge(
     settings.cluster = settings.cluster.filter(|_| needs_cluster && is_from_file);
     settings.warnings = ignored_variables(flags)
         .chain(short_pauses(flags))
+        .chain(file.and_then(|file| bypassed_login(file, flags)))
         .chain(settings.warnings)
         .collect();
     Ok(settings)
@@ -242,6 +245,30 @@ fn read_variable(Flag { setting, action, .. }: &mut Flag) -> Result<(), CliError
     });
     setting.origin = Origin::Environment(name);
     Ok(())
+}
+
+/// An address selects no cluster, so the connection would fail without a hint at the config file.
+fn bypassed_login(file: &ConfigFile, flags: &[Flag]) -> Option<Warning> {
+    let value = |key: &str| {
+        let mut settings = flags.iter().map(|flag| &flag.setting);
+        settings
+            .find(|it| it.key == key && it.origin != Origin::Default)?
+            .value
+            .as_ref()
+    };
+    if value(LOGIN).is_some() || value(PROPERTY).is_some() || value("cluster").is_some() {
+        return None;
+    }
+    let mut settings = flags.iter().map(|flag| &flag.setting);
+    let address = settings.find(|it| it.key == ADDRESS && !matches!(it.origin, Origin::Default | Origin::File(_)))?;
+    let cluster = shell::quote(file.secured_cluster_with(address.value.as_ref()?)?);
+    Some(Warning {
+        id: SettingsWarning::LoginBypassed.id(),
+        subject: None,
+        message: format!(
+            "With -b, the login of cluster {cluster} in the config file doesn't apply. Omit -b, or add --cluster {cluster}."
+        ),
+    })
 }
 
 /// Warns of a pause such as `--soak 72`, which was accepted before the config file had this key.

@@ -36,6 +36,12 @@ pub(crate) fn of_warning(kind: SettingsWarning) -> Texts {
             "Correct the address of the copied table in the config file.",
             None,
         ),
+        SettingsWarning::LoginBypassed => texts(
+            "With -b, no cluster of the config file is selected, so its command-config doesn't apply.",
+            &[SETTINGS],
+            "Omit -b, or add --cluster NAME.",
+            None,
+        ),
         SettingsWarning::PauseWithoutUnit => texts(
             "A number without a unit means seconds, which is too short for this setting.",
             &[],

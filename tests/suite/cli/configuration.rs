@@ -789,6 +789,26 @@ fn another_address_resets_settings_of_the_configured_cluster() {
 }
 
 #[test]
+fn address_of_a_secured_cluster_names_the_login_that_it_bypasses() {
+    let host =
+        Host::with("[clusters.east]\nbootstrap-server = '1@127.0.0.1:1,2@127.0.0.1:2'\ncommand-config = '/dev/null'\n");
+    for (typed, is_bypassed) in [
+        ("-b 127.0.0.1:2", true),
+        ("-b 127.0.0.1:3", false),
+        ("-b 127.0.0.1:2 --cluster east", false),
+        ("", false),
+    ] {
+        let ran = host.run(&[], &format!("health {typed}"));
+        assert_eq!(ran.code, 3, "{typed}: {ran:?}");
+        assert_eq!(
+            ran.stdout.contains("add --cluster east"),
+            is_bypassed,
+            "{typed}: {ran:?}"
+        );
+    }
+}
+
+#[test]
 fn cluster_name_is_shown_only_if_its_addresses_are_used() {
     let name = |config: &str, args: &str| Host::with(config).show(&[], args)["cluster"]["name"].clone();
     let east = "[clusters.east]\nbootstrap-server = 'e:1'\nbootstrap-controller = '3001@e:2'\n";

@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use crate::cli::config::CliError;
 use crate::cli::config::file::local::{drop_unsafe, ignored_keys};
 use crate::cli::config::file::{ConfigFile, DEFAULT_CLUSTER, Values, refuse};
-use crate::cli::config::keys::{ADDRESS, CONTROLLER_ADDRESS, FOR_REPORTS, OUTPUT};
+use crate::cli::config::keys::{ADDRESS, CONTROLLER_ADDRESS, FOR_REPORTS, LOGIN, OUTPUT};
 use crate::cli::values::did_you_mean;
 use crate::report::Warning;
-use crate::report::settings::Settings;
+use crate::report::settings::{Settings, Value};
 use crate::report::text::sentence;
 use crate::report::warning::SettingsWarning;
 use crate::text::shell;
@@ -37,6 +37,16 @@ impl ConfigFile {
     /// Whether the cluster's table has `output`.
     pub(crate) fn has_own_output(&self, cluster: &str) -> bool {
         self.clusters.get(cluster).is_some_and(|own| own.contains_key(OUTPUT))
+    }
+
+    /// The name of a cluster that has a login, and one of these brokers.
+    pub(crate) fn secured_cluster_with(&self, brokers: &Value) -> Option<&str> {
+        let brokers = endpoints(brokers);
+        let has_broker = |own: &Value| !endpoints(own).is_disjoint(&brokers);
+        let mut clusters = self.clusters.iter();
+        let (name, _) =
+            clusters.find(|(_, own)| own.contains_key(LOGIN) && own.get(ADDRESS).is_some_and(has_broker))?;
+        Some(name)
     }
 
     /// If `probes` is true and the file has several clusters, one must be selected.
@@ -145,6 +155,19 @@ impl ConfigFile {
             ),
         ))
     }
+}
+
+/// The addresses in a value of `bootstrap-server`, without their ids.
+fn endpoints(value: &Value) -> BTreeSet<&str> {
+    let texts = match value {
+        Value::Text(text) => std::slice::from_ref(text),
+        Value::List(texts) => texts,
+        Value::Truth(_) => &[],
+    };
+    let addresses = texts.iter().flat_map(|text| text.split(','));
+    addresses
+        .filter_map(|address| address.trim().rsplit('@').next())
+        .collect()
 }
 
 /// Whether the name matches a pattern such as `prod-*`.
