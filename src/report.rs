@@ -495,6 +495,9 @@ pub struct TriedFile {
     pub changes: Option<Vec<Difference>>,
     #[serde(skip)]
     pub readiness: Readiness,
+    /// The parts that the checks have covered.
+    #[serde(skip)]
+    pub checked: &'static str,
     /// The process of the node. `None` unless this host shows it.
     pub pid: Option<u32>,
 }

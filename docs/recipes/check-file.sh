@@ -65,15 +65,15 @@ check_without_restart() { # flags
     trap 'rm -f "$lines"' EXIT
     ask_gate restart "$@" --no-wait -o "lines=$lines"
     case $purpose,$(sed -n 's/^file //p' "$lines") in
-    *,fits) echo "No flaw was found in the file." ;;
-    *,needs-peers) echo "No flaw was found in the file, but this host can't reach every node that it names." ;;
-    --first-file,needs-format) echo "No flaw was found in the file. Its log directories are still empty." ;;
+    *,fits) echo "The file passes." ;;
+    *,needs-peers) echo "The file passes, but this host can't reach every node that it names." ;;
+    --first-file,needs-format) echo "The file passes. Its log directories are still empty." ;;
     *)
         printf '%s\n' "$answer"
         exit "$BLOCKED"
         ;;
     esac
-    sed -n 's/^warning /Warning: /p' "$lines"
+    sed -n 's/^checked \(.*\)/Checked: \1./p; s/^warning /Warning: /p' "$lines"
     echo "That doesn't allow a restart. kraft-check status shows what to do next."
 }
 

@@ -44,6 +44,7 @@ use crate::report::{
 };
 use crate::rules::migration::reversibility::Rollback;
 use crate::rules::quorum::releases::UpgradeLimit;
+use crate::rules::server_file::checks::NOTICES as FILE_NOTICES;
 
 pub(crate) use crate::render::human::actions::instructions;
 pub use crate::render::human::event::event;
@@ -219,6 +220,7 @@ fn tried_file(text: &mut Text, report: &Report) {
         fits,
         image,
         changes,
+        checked,
         ..
     }) = &report.reach.file
     else {
@@ -238,9 +240,20 @@ fn tried_file(text: &mut Text, report: &Report) {
     }
     // The log can show a flaw for which no rule exists.
     let has_error = report.server_log.as_ref().is_some_and(ServerLog::has_error);
-    if *fits == Some(true) && !report.is_open_gate() && !has_error {
-        text.line("", &format!("No flaw was found in {path}."));
+    if *fits != Some(true) || report.is_open_gate() {
+        return;
     }
+    if has_error || may_show_flaw(report) {
+        text.line("", &format!("Checked in {path}: {checked}."));
+    } else {
+        text.line("", &format!("No flaw was found in {path}. Checked: {checked}."));
+    }
+}
+
+/// Whether a problem or warning of the report can come from the file, like a wrong certificate of the running node.
+fn may_show_flaw(report: &Report) -> bool {
+    let is_about_file = |warning: &Warning| FILE_NOTICES.iter().any(|notice| notice.id == warning.id);
+    report.faults().next().is_some() || report.warnings.iter().any(is_about_file)
 }
 
 /// Lists the parts that weren't tried. Only `-v` includes those that are background information.

@@ -63,6 +63,7 @@ fn responding_nodes(report: &Report) -> impl Iterator<Item = Subject> {
 
 fn tried_file(file: &TriedFile) -> String {
     let mut text = line("file", file.readiness.into());
+    text += &line("checked", file.checked);
     if let Some(pid) = file.pid {
         text += &line("pid", &pid.to_string());
     }

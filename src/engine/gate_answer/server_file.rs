@@ -60,6 +60,11 @@ pub(crate) fn tried_file(view: &ClusterView<'_>, results: &[CheckResult], is_don
             Some(false) => readiness(file),
             None => Readiness::Untried,
         },
+        checked: if file.trial.host.is_some() {
+            "its lines, and the directories, stores and connections that they name"
+        } else {
+            "only its lines"
+        },
         pid: file.trial.process().and_then(|process| process.pid),
         changes: file.trial.changes.clone(),
     })
