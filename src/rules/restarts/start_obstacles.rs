@@ -32,7 +32,9 @@ pub(crate) fn obstacles(nodes: &[Subject], mode: Option<Mode>, view: &ClusterVie
         .filter(|_| count_nodes(nodes) == 1);
     let mut cautions = disk_obstacles(nodes, single, view);
     let may_be_full = !cautions.is_empty() && single.is_some_and(|id| view.knows_broker(id));
-    if mode.is_some_and(|mode| !mode.is_kraft()) {
+    if nodes.iter().all(|node| has_intact_disk(*node, view)) {
+        cautions.retain(|caution| caution.when != Some(When::DiskLost));
+    } else if mode.is_some_and(|mode| !mode.is_kraft()) {
         // A ZooKeeper broker can start with an empty directory. A directory that is formatted for KRaft would break the
         // end of a rollback.
         cautions.retain(|caution| !formats_disk(caution));
@@ -46,6 +48,15 @@ pub(crate) fn obstacles(nodes: &[Subject], mode: Option<Mode>, view: &ClusterVie
     cautions.extend(may_be_full.then(|| full_disk.when(When::StartFails)));
 
     cautions
+}
+
+/// Whether the host of the node shows its id in every log directory.
+fn has_intact_disk(node: Subject, view: &ClusterView<'_>) -> bool {
+    let Some(host) = NextFile::of(view, node).and_then(|file| file.trial.host.as_ref()) else {
+        return false;
+    };
+    let mut ids = host.directories.iter().map(|directory| directory.meta()?.node_id);
+    !host.directories.is_empty() && ids.all(|id| id == node.id())
 }
 
 /// The format is the only command among the [`disk_obstacles`].

@@ -69,6 +69,33 @@ fn log_is_found_and_quoted_as_text_and_changes_nothing_else() {
     );
 }
 
+#[test]
+fn intact_disk_gets_no_format_command() {
+    let held = HeldRehearsal::at("finalized", "--brokers 3 --fault 3=down --files nodes");
+    let file = fs::read_to_string(held.host.path("work/nodes/3.properties")).expect("a file");
+    let data = held.host.path("work/data");
+    let without_file = held.ask("status");
+    let cluster_id = without_file["cluster"]["id"].as_str().expect("an id");
+    held.host.write(
+        "work/data/meta.properties",
+        format!("version=1\nnode.id=3\ncluster.id={cluster_id}\n"),
+    );
+    held.host.write(
+        "work/config/server.properties",
+        format!(
+            "{file}\nlisteners=PLAINTEXT://127.0.0.1:1\nlog.dirs={}\n",
+            data.display()
+        ),
+    );
+    assert!(without_file["next_actions"].to_string().contains("kafka-storage.sh"));
+    let ran = held.host.run(&[], STATUS);
+    assert!(ran.stdout.contains("Next: start broker 3"), "{ran:?}");
+    assert!(
+        !ran.stdout.contains("kafka-storage.sh") && !ran.stdout.contains("No flaw"),
+        "{ran:?}"
+    );
+}
+
 /// The file is sparse. No test would end if its terabyte were read.
 #[test]
 fn only_the_end_of_a_log_is_read() {
