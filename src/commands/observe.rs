@@ -158,7 +158,7 @@ pub(super) fn observe_or_load(
         }
     };
     soak::refuse_replacement(args, Some(&snapshot))?;
-    soak::create_directory_of_proof(args);
+    soak::create_directory_of_proof(args)?;
     let recording = args.snapshot.clone().map(|file| (file, recording::write(&snapshot)));
     Ok(Observation {
         snapshot,

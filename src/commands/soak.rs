@@ -12,6 +12,7 @@ use crate::engine::addendum::{Addendum, SoakState};
 use crate::framework::tool_command::{Tool, ToolCommand};
 use crate::probe::snapshot::{Depth, Snapshot};
 use crate::questions::migration::soak::{SoakPeriod, without_period, without_proof};
+use crate::report::exit;
 use crate::report::settings::{Origin, Settings};
 
 #[derive(Debug, Clone)]
@@ -102,12 +103,18 @@ fn of_other_cluster(name: &str, reason: &str) -> CliError {
 }
 
 /// No package creates the directory of the proof, and the printed command must work on a new host.
-pub(crate) fn create_directory_of_proof(args: &ProbeArgs) {
+pub(crate) fn create_directory_of_proof(args: &ProbeArgs) -> Result<(), CliError> {
     let proof = args.soak_proof.as_deref().filter(|_| args.snapshot == args.soak_proof);
-    if let Some(directory) = proof.and_then(Path::parent) {
-        // If this fails, writing the snapshot reports the error.
-        let _ = fs::create_dir_all(directory);
-    }
+    let Some(directory) = proof.and_then(Path::parent) else {
+        return Ok(());
+    };
+    fs::create_dir_all(directory).map_err(|error| {
+        let message = format!(
+            "can't create {} for soak-proof ({error}). Run this command with sudo, or set another path",
+            directory.display()
+        );
+        CliError::new(&exit::OUTPUT, message)
+    })
 }
 
 /// Rejects a `--snapshot` that would replace the proof, because the soak period would begin again. The proof may only

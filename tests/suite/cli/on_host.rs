@@ -96,6 +96,19 @@ fn intact_disk_gets_no_format_command() {
     );
 }
 
+#[test]
+fn directory_of_the_soak_proof_has_its_own_error() {
+    let held = HeldRehearsal::at("broker-2-on-kraft", "--brokers 2");
+    held.host.write("work/file", "");
+    let ran = held
+        .host
+        .run(&[], "status --soak-proof file/below/proof --snapshot file/below/proof");
+    assert!(
+        ran.code == 74 && ran.stderr.contains("can't create file/below"),
+        "{ran:?}"
+    );
+}
+
 /// The file is sparse. No test would end if its terabyte were read.
 #[test]
 fn only_the_end_of_a_log_is_read() {
