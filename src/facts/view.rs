@@ -19,6 +19,7 @@ use crate::facts::values::{
 };
 use crate::facts::{Known, SignalResult, api_versions_evidence, not_applicable, unavailable, unknown};
 use crate::kafka::releases::Minor;
+use crate::kafka::server_properties::settings::{ADVERTISED_LISTENERS, LISTENERS, Listener, items};
 use crate::probe::contact::Contact;
 use crate::probe::snapshot::{
     ApiVersions, BrokerList, Error, ErrorKind, Expected, Gauge, LeaderEpochs, Node, NodeId, NodeKind, Probe, Role,
@@ -316,7 +317,7 @@ impl<'a> ClusterView<'a> {
         let Some(node) = responding.next().or(nodes.first()) else {
             return unavailable(self.unlisted(), None);
         };
-        if let Some(other) = responding.next() {
+        if let Some(other) = responding.find(|other| !are_listeners_of_one_broker(node, other)) {
             let message = format!("{} and {} both respond as this broker", node.endpoint, other.endpoint);
             return unknown(ErrorKind::Ambiguous, message, api_versions_evidence(node, "ApiKeys"));
         }
@@ -435,4 +436,20 @@ pub(crate) fn earlier<'v, 'a>(view: &'v ClusterView<'a>) -> Known<&'v ClusterVie
         Some(earlier) => Ok(earlier),
         None => unknown(ErrorKind::NotConfirmed, "the second probe didn't run", None),
     }
+}
+
+/// A fenced broker is probed at a listener of its registration, which can be another one than that in `Metadata`.
+fn are_listeners_of_one_broker(one: &Node, other: &Node) -> bool {
+    let Ok(configs) = &one.configs.result else { return false };
+    let entries = configs.value(ADVERTISED_LISTENERS).or_else(|| configs.value(LISTENERS));
+    let listeners: Vec<Listener> = items(entries.unwrap_or_default())
+        .into_iter()
+        .filter_map(Listener::parse)
+        .collect();
+    let position = |node: &Node| {
+        let is_at =
+            |it: &Listener| it.port == node.endpoint.port && (it.host.is_empty() || it.host == node.endpoint.host);
+        listeners.iter().position(is_at)
+    };
+    matches!((position(one), position(other)), (Some(first), Some(second)) if first != second)
 }
