@@ -132,7 +132,9 @@ ask_for_next_nodes() { # flags
 
 log_warnings() {
     fact warning | while read -r warning; do
-        log_once "Warning: $warning"
+        if ! calls_host_script || ! fact settled-on-host | grep -Fqx -e "$warning"; then
+            log_once "Warning: $warning"
+        fi
     done
 }
 

@@ -8,7 +8,8 @@ use crate::kafka::server_properties::edit::Difference;
 use crate::render::headline::headline;
 use crate::render::human::shown_warnings;
 use crate::render::{Style, escape, next};
-use crate::report::{Report, TriedFile};
+use crate::report::{Report, TriedFile, Warning};
+use crate::rules::migration::formatted_disks::DISK_FORMAT_NOT_READ;
 
 /// Addresses and files differ between hosts, but the expected nodes don't.
 const PORTABLE_FLAGS: [&str; 2] = ["expect-brokers", "expect-controllers"];
@@ -27,6 +28,9 @@ pub(super) fn report(report: &Report) -> String {
     }
     for warning in shown_warnings(report, Style::default()) {
         text += &line("warning", &warning.message);
+        if is_settled_by_disk(warning) {
+            text += &line("settled-on-host", &warning.message);
+        }
     }
     for assumption in report.stated_assumptions(false) {
         text += &line("warning", &assumption.message);
@@ -55,6 +59,11 @@ pub(super) fn report(report: &Report) -> String {
         text += &tried_file(file);
     }
     text
+}
+
+/// Whether the warning only says that the gate hasn't read the disk of a node.
+fn is_settled_by_disk(warning: &Warning) -> bool {
+    warning.id == DISK_FORMAT_NOT_READ.id
 }
 
 fn responding_nodes(report: &Report) -> impl Iterator<Item = Subject> {

@@ -66,6 +66,8 @@ fn go_there_and_back_again(site: &Site, run: Runner) {
         let mut back = run(site, &of_manual("## Rollback"));
         back.restarts.sort_unstable();
         back.ended(0, &BROKERS).concluded("Done: ");
+        let (log, _last_answer) = back.output.rsplit_once("Restarting Kafka").expect("a restart");
+        assert!(!log.contains("Only --server-properties reads disks"));
 
         site.start_controllers();
         run(site, r#"roll.sh brokers-in-migration "$restart""#).ended(0, &BROKERS);
