@@ -37,7 +37,7 @@ fn let_certificates_expire(release: &str) {
     lab.create_topics(&[("orders".to_owned(), vec![vec![1, 2]], None)]);
     lab.stop(&BROKERS);
     lab.stop(&[CONTROLLER]);
-    let authority = authority();
+    let authority = authority("ca");
     let login = switch_to_tls(&mut lab, &authority);
     let end = SystemTime::now() + LIFETIME;
     for id in NODES {
@@ -121,9 +121,9 @@ fn switch_to_tls(lab: &mut Lab, authority: &CertifiedIssuer<'_, KeyPair>) -> Str
     format!("--controller-command-config {}", file.display())
 }
 
-fn authority() -> CertifiedIssuer<'static, KeyPair> {
+pub(crate) fn authority(name: &str) -> CertifiedIssuer<'static, KeyPair> {
     let mut params = CertificateParams::new([]).expect("no names");
-    params.distinguished_name.push(DnType::CommonName, "ca");
+    params.distinguished_name.push(DnType::CommonName, name);
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     CertifiedIssuer::self_signed(params, KeyPair::generate().expect("a key")).expect("a certificate")
 }

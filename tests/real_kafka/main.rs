@@ -41,6 +41,7 @@ mod networks;
 mod new_brokers;
 mod next_files;
 mod node_identity;
+mod own_certificates;
 mod pager;
 mod pasted_logins;
 mod plans;
