@@ -51,6 +51,7 @@ mod record;
 mod replacements;
 mod sampling;
 mod secured;
+mod secured_migration;
 mod secured_zookeeper;
 mod sidecar;
 mod single_nodes;

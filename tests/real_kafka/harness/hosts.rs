@@ -222,7 +222,7 @@ fn start_script(kafka: &Distribution, class: &str) -> String {
     let options = command.get_args().skip_while(|word| *word != "java").skip(1);
     let options = shlex::try_join(options.map(|word| word.to_str().expect("text"))).expect("plain words");
     format!(
-        "#!/bin/sh\nexec {} {options} -Dlog4j.configuration=file:/etc/log4j.properties -cp '{}' {class} \"$@\"\n",
+        "#!/bin/sh\nexec {} {options} $KAFKA_OPTS -Dlog4j.configuration=file:/etc/log4j.properties -cp '{}' {class} \"$@\"\n",
         java().display(),
         kafka.class_path().display()
     )

@@ -1,6 +1,6 @@
 //! A cluster on real hosts with a producer, and the shell of its operator.
 
-mod install;
+pub(crate) mod install;
 
 use std::fs::{self, File};
 use std::net::SocketAddr;
@@ -29,7 +29,7 @@ const PATIENCE: Duration = Duration::from_mins(3);
 /// For a whole script.
 pub(crate) const RUN_MAX: Duration = Duration::from_mins(15);
 /// In a secured cluster, the port of the listener without a login.
-const PLAIN_PORT: u16 = 9094;
+pub(crate) const PLAIN_PORT: u16 = 9094;
 
 #[derive(Clone, Copy)]
 pub(crate) struct Layout {

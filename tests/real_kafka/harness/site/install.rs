@@ -11,7 +11,7 @@ use crate::harness::polling::{eventually, require};
 
 pub(crate) const CHROOT: &str = "/kafka/production";
 
-const SMALL: &str = "\
+pub(crate) const SMALL: &str = "\
 num.io.threads=8
 num.network.threads=2
 log.cleaner.enable=false
