@@ -143,6 +143,7 @@ mod unknown {
 
 /// Arguments, configuration, exit codes, hooks, signals and saved snapshots.
 mod cli {
+    mod broker_copy;
     mod check_kraft;
     mod cloned;
     mod command_line;
