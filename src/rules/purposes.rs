@@ -24,7 +24,7 @@ use crate::rules::restarts::majority::MAJORITY_REMAINS;
 use crate::rules::restarts::next_start::NAME_SURVIVES_RESTART;
 use crate::rules::restarts::permission::MAY_RESTART;
 use crate::rules::restarts::silent_nodes::{
-    OTHER_VOTER_RESPONDS, SUCCESSOR_RESPONDS, silent_successors, silent_voters,
+    LEADER_RESPONDS, OTHER_VOTER_RESPONDS, SUCCESSOR_RESPONDS, silent_leader, silent_successors, silent_voters,
 };
 use crate::rules::restarts::stopping;
 use crate::rules::restarts::transition::PROCESS_SETTLED;
@@ -160,12 +160,14 @@ pub(crate) fn of_controller_lists(view: &ClusterView<'_>) -> Vec<(&'static Check
 pub(crate) fn of_silent_stand_ins(view: &ClusterView<'_>) -> Vec<(&'static Check, Subject)> {
     let brokers = silent_successors(view).into_iter().map(|it| (&SUCCESSOR_RESPONDS, it));
     let voters = silent_voters(view).into_iter().map(|it| (&OTHER_VOTER_RESPONDS, it));
-    brokers.chain(voters).collect()
+    let leader = silent_leader(view).map(|it| (&LEADER_RESPONDS, it));
+    brokers.chain(voters).chain(leader).collect()
 }
 
 /// Whether the check is one of [`of_silent_stand_ins`]. Its remedy also applies if the result is unknown.
 pub(crate) fn is_of_stand_in(check: &Check) -> bool {
-    std::ptr::eq(check, &raw const SUCCESSOR_RESPONDS) || std::ptr::eq(check, &raw const OTHER_VOTER_RESPONDS)
+    let all = [&SUCCESSOR_RESPONDS, &OTHER_VOTER_RESPONDS, &LEADER_RESPONDS];
+    all.into_iter().any(|it| std::ptr::eq(check, it))
 }
 
 /// A known failure of these checks forbids the restart of that node, except in a way out.

@@ -4,6 +4,8 @@
 //! known to take nothing away once the cluster has dropped it. Until then, a person must name each other silent node in
 //! `--accept`. So two nodes that hang don't wait for each other forever, and a timeout never opens a gate.
 
+use crate::facts::course::Leadership;
+use crate::facts::node::Life;
 use crate::facts::standing::{is_fenced, is_useless, unsettled_brokers};
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
@@ -15,7 +17,7 @@ use crate::rules::brokers::members::BROKER_RESPONDS;
 use crate::rules::quorum::voters::CONTROLLER_ANSWERS;
 use crate::rules::replicas::placement::HAS_REPLICAS;
 use crate::rules::restarts::harms::do_both_hang;
-use crate::rules::restarts::permission::MAY_RESTART;
+use crate::rules::restarts::permission::{ASK_AGAIN, MAY_RESTART};
 
 pub(crate) static SUCCESSOR_RESPONDS: Check = Check {
     unknown: "can't tell whether {node} can take over",
@@ -37,6 +39,17 @@ pub(crate) static OTHER_VOTER_RESPONDS: Check = Check {
     Waiver::ControllerAnswers(None),
     "Make sure that each controller in --accept runs, and has controller.quorum.voters. Otherwise the \
      quorum can stay without a leader.",
+));
+
+pub(crate) static LEADER_RESPONDS: Check = Check {
+    unknown: "can't tell whether the other controllers keep up with {node}",
+    remedy: ASK_AGAIN.worded("Wait a minute, and ask again. The other controllers replace {nodes} if it really hangs."),
+    ..CONTROLLER_ANSWERS
+}
+.acceptable(Risk::of_both(
+    Waiver::ControllerAnswers(None),
+    "The other controllers might still follow this one. If they lag behind, the quorum can stay without a \
+     leader until it is back.",
 ));
 
 const REACH_STAND_IN: Remedy = MAY_RESTART
@@ -74,4 +87,19 @@ pub(crate) fn silent_voters(view: &ClusterView<'_>) -> Vec<Subject> {
     };
     let voters = in_service.iter().copied().filter(stands_in);
     voters.map(Subject::Controller).collect()
+}
+
+/// The stopping controller that doesn't respond, and that the others might still follow. They replace a leader that
+/// really hangs within seconds, or report that they have no leader.
+pub(crate) fn silent_leader(view: &ClusterView<'_>) -> Option<Subject> {
+    let may_lead = |id: &NodeId| match view.leadership() {
+        Leadership::Leader(leader, _) => leader == *id && view.live_leader().is_err(),
+        Leadership::Vacant(witness) => witness.is_none(),
+        Leadership::NoMajority(_) | Leadership::Unknown => false,
+    };
+    let has_others = view.known_controllers.len() > 1;
+    let controllers = view.known_controllers.iter().copied();
+    let mut candidates = controllers.filter(|id| has_others && view.proposal.stop.includes(*id) && may_lead(id));
+    let silent = candidates.find(|id| view.life(Subject::Controller(*id)) == Life::Hangs);
+    silent.map(Subject::Controller)
 }

@@ -404,6 +404,10 @@ fn hidden_nodes(phases: &[(String, Cluster)]) -> Vec<Case<'_>> {
             ..case("broker-2-back-on-zookeeper", &[], &node(3))
         },
         case("finalized", &[(1, Fault::Silent)], &node(2)),
+        Case {
+            addresses: Addresses::Bootstrap,
+            ..case("broker-1-in-migration-mode", &[(3001, Fault::EpochMoves)], &node(3001))
+        },
         case("broker-1-on-kraft", &[(3003, Fault::Silent)], &node(3001)),
         case(
             "broker-3-back-in-migration-mode",

@@ -11,7 +11,7 @@ use kraft_check::engine::advice::stage_order::EARLIER_STAGE_FIRST;
 use kraft_check::facts::subject::Subject;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
-use kraft_check::probe::snapshot::{Expected, NodeId, Snapshot};
+use kraft_check::probe::snapshot::{Expected, NodeId, Snapshot, Waiver};
 use kraft_check::questions::health::cluster;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
@@ -279,7 +279,9 @@ impl World {
         let report: Report = match words[1..] {
             ["gate", "rollback", node, ..] if !node.starts_with('-') => rollback(Some(only(node)), &snapshot),
             ["gate", "rollback", ..] => rollback(None, &snapshot),
-            ["gate", "restart", nodes] => restart(&nodes.split(',').map(only).collect::<Vec<_>>(), &snapshot),
+            ["gate", "restart", nodes] => {
+                restart_with_a_person(&nodes.split(',').map(only).collect::<Vec<_>>(), snapshot)
+            }
             ["gate", id] => gate(stage(id), None, &snapshot),
             ["gate", id, node] => gate(stage(id), Some(only(node)), &snapshot),
             _ => panic!("{words:?}"),
@@ -503,4 +505,17 @@ fn review(way: Way, cases: &[(usize, Vec<Accident>)]) {
         cases.len(),
         failures.join("\n")
     );
+}
+
+/// A silent controller of the simulator keeps leading, so only a person can give it up. That person follows the printed
+/// `--accept`, if it only names the node that restarts.
+fn restart_with_a_person(nodes: &[Subject], mut snapshot: Snapshot) -> Report {
+    let report = restart(nodes, &snapshot);
+    let own = Waiver::ControllerAnswers(nodes[0].id());
+    let mut referrals = report.actions.iter().filter_map(|action| action.refers_to.as_ref());
+    if !referrals.any(|question| question.accepted == [own].into()) {
+        return report;
+    }
+    snapshot.expected.accepted.insert(own);
+    restart(nodes, &snapshot)
 }
