@@ -34,7 +34,7 @@ use crate::framework::tool_command::{Tool, ToolCommand};
 use crate::kafka::model::topics::AssignedReplica;
 use crate::probe::snapshot::topic_ids::{SuspectTopic, TopicAssignment, TopicIds, TopicZnode};
 use crate::probe::snapshot::trial::ForeignReplica;
-use crate::probe::snapshot::{Error, ErrorKind, NodeId, Response, Waiver};
+use crate::probe::snapshot::{Error, ErrorKind, Node, NodeId, NodeKind, Response, Waiver};
 use crate::probe::zookeeper::as_zookeeper_error;
 use crate::rules::commands::{is_topic_name, log_directories};
 use crate::rules::documentation;
@@ -523,6 +523,16 @@ static CONTROLLER_STOPS_OVER_HIDDEN_TOPICS: Condition = applies(
     "to the stop of the active controller, if topics are known to be hidden",
     |view, subject| {
         let stops = (CONTROLLER_STOPS.holds)(view, subject)?.value;
-        measured(stops && missing_topics(view).is_some(), None)
+        measured(stops && (missing_topics(view).is_some() || are_topics_lost(view)), None)
     },
 );
+
+/// Whether brokers respond, but their lists of topics have all been lost.
+fn are_topics_lost(view: &ClusterView<'_>) -> bool {
+    let mut brokers = view.responding(NodeKind::Broker);
+    let has_lost_list = |node: &Node| {
+        let errors = [node.metadata.result.as_ref().err(), node.topics.result.as_ref().err()];
+        errors.into_iter().flatten().any(|error| error.kind.is_lost())
+    };
+    view.topics().is_err() && brokers.any(has_lost_list)
+}
