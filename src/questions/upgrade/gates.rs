@@ -1,14 +1,17 @@
 //! The gates of an upgrade to a newer release of Kafka.
 
-use crate::engine::advice::gate::remaining_actions;
-use crate::engine::gate::{Gate, GateQuery, Parameter, Steps};
+use crate::engine::advice::gate::{actions_while_closed, remaining_actions};
+use crate::engine::gate::{Gate, GateQuery, Parameter, Refusal, Steps};
+use crate::facts::subject::Subject;
 use crate::framework::caution::Caution;
 use crate::framework::question::Question;
 use crate::framework::remedy::RemedyKind;
+use crate::framework::span::{Moment, Span};
 use crate::kafka::releases::changed_settings::defect;
 use crate::probe::snapshot::Depth;
 use crate::questions::upgrade::old_clients::{last_chance_for_old_clients, old_clients};
 use crate::questions::upgrade::patch::unread_patch;
+use crate::questions::upgrade::signals::LEFT_ZOOKEEPER;
 use crate::questions::upgrade::to_kafka_3_9::UPGRADE_TO_3_9;
 use crate::questions::upgrade::to_kafka_4::{RAISE_FEATURES, UPGRADE_TO_4};
 use crate::report::action::Action;
@@ -19,6 +22,7 @@ pub static UPGRADE: Gate = Gate {
     depth: Depth::Upgrade,
     addendum: |query, verdict| old_clients(query, verdict).and(unread_patch(query, verdict)),
     documentation: documentation::UPGRADE,
+    other_actions: Some(other_actions),
     ..Gate::new(
         "gate:upgrade",
         Steps::Variants {
@@ -47,6 +51,16 @@ pub static FINALIZE_UPGRADE: Gate = Gate {
     documentation: documentation::UPGRADE,
     ..Gate::new("gate:finalize-upgrade", Steps::One(&RAISE_FEATURES), remaining_actions)
 };
+
+/// The repairs for Kafka 4 are for KRaft nodes, and can stop a ZooKeeper broker. So they wait until it is known that the
+/// cluster has left ZooKeeper.
+fn other_actions(query: &GateQuery<'_>, refusal: Refusal<'_>) -> Vec<Action> {
+    let is_to_4 = std::ptr::eq(query.step, &raw const UPGRADE_TO_4);
+    let are_premature = is_to_4 && LEFT_ZOOKEEPER.read(query.view(), Subject::Quorum).is_err();
+    actions_while_closed(query, refusal, |check| {
+        !(are_premature && matches!(check.span, Span::Only(Moment::Upgrade)))
+    })
+}
 
 /// Adds the patch release and the precondition to an action that installs the new release.
 fn complete_installation(mut action: Action, query: &GateQuery<'_>) -> Action {

@@ -354,6 +354,7 @@ fn what_is_hidden_never_opens_a_gate() {
     cases.extend(hidden_nodes(&phases));
     cases.extend(unlisted_brokers(&phases));
     cases.extend(wrong_topic_ids(&phases));
+    cases.push(early_upgrade(&phases));
     compare_all(&cases);
 }
 
@@ -388,6 +389,20 @@ fn wrong_topic_ids(phases: &[(String, Cluster)]) -> Vec<Case<'_>> {
         &lists,
     ));
     cases
+}
+
+/// The migration isn't finalized, which only the controllers know.
+fn early_upgrade(phases: &[(String, Cluster)]) -> Case<'_> {
+    let denied = [Hidden::Permission(Permission::DescribeCluster)];
+    Case {
+        addresses: Addresses::Bootstrap,
+        ..Case::new(
+            phases,
+            "controller-3002-without-the-flag",
+            &[(2, Fault::SmallSegments)],
+            &denied,
+        )
+    }
 }
 
 /// Running nodes that this host can't query.
