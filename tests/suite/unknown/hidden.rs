@@ -292,7 +292,12 @@ pub(crate) fn difference(before: &Answer, after: &Answer) -> Option<String> {
         format!(" New actions: {}.", new.join(", "))
     };
     let is_wrong = !before.is_green() && after.is_green() || !new.is_empty();
-    is_wrong.then(|| format!("{} -> {}: {}{actions}", before.code, after.code, after.summary))
+    is_wrong.then(|| {
+        format!(
+            "{} ({}) -> {}: {}{actions}",
+            before.code, before.summary, after.code, after.summary
+        )
+    })
 }
 
 /// For each question and each wrong answer, what was hidden.
@@ -313,6 +318,15 @@ async fn compare(case: &Case<'_>, questions: &[Question], findings: &Mutex<Findi
     let repairs = [health(&complete), status(&complete, None)].map(|report| Answer::of(&report).dangerous);
     for answer in &mut answers {
         answer.dangerous.extend(repairs.iter().flatten());
+    }
+    // A node that has its upgrade gets no advice, but may repeat that for the whole cluster, which comes first here.
+    let mut of_cluster = BTreeSet::new();
+    for (question, answer) in questions.iter().zip(&mut answers) {
+        if question.command.starts_with("gate upgrade") && question.has_node() {
+            answer.dangerous.extend(&of_cluster);
+        } else {
+            of_cluster.clone_from(&answer.dangerous);
+        }
     }
     let faults: Vec<String> = faults
         .iter()
