@@ -270,7 +270,9 @@ fn known_cases(phases: &[(String, Cluster)]) -> Vec<Case<'_>> {
 /// Hides something in a random phase with up to two random faults.
 fn random_cases(phases: &[(String, Cluster)]) -> Vec<Case<'_>> {
     let mut random = fastrand::Rng::with_seed(seed());
-    let (faults, things) = (every_fault(), hidden_things());
+    let (mut faults, things) = (every_fault(), hidden_things());
+    // These faults only hide a response, so the first answer wouldn't see everything.
+    faults.retain(|(_, fault)| ![Fault::ReassignmentsSilent, Fault::ReassignmentsDenied].contains(fault));
     let case = |_| {
         let count = random.usize(0..=2);
         Case {
