@@ -62,7 +62,7 @@ impl Verifier {
         let result = match Version1::of(end_entity) {
             Some(certificate) => certificate
                 .verify(&self.trusted, now)
-                .map_err(|error| with_issuer(error, end_entity)),
+                .map_err(|error| with_issuer(error, end_entity, &[])),
             None => self.verify_chain(end_entity, intermediates, server_name, ocsp_response, now),
         };
         result.map_err(|error| {
@@ -88,7 +88,7 @@ impl Verifier {
             | Err(Error::InvalidCertificate(
                 CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. },
             )) => Ok(()),
-            Err(error) => Err(with_issuer(error, intermediates.last().unwrap_or(end_entity))),
+            Err(error) => Err(with_issuer(error, end_entity, intermediates)),
         }
     }
 
@@ -178,10 +178,13 @@ impl ServerCertVerifier for Verifier {
     }
 }
 
-fn with_issuer(error: Error, last: &CertificateDer<'_>) -> Error {
+fn with_issuer(error: Error, end_entity: &CertificateDer<'_>, intermediates: &[CertificateDer<'_>]) -> Error {
     match error {
         Error::InvalidCertificate(CertificateError::UnknownIssuer) => {
-            CertificateError::Other(OtherError(Arc::new(untrusted(last)))).into()
+            let mut issuer = untrusted(intermediates.last().unwrap_or(end_entity));
+            // A chain can end with its root, which signs itself.
+            issuer.is_self_signed &= intermediates.is_empty();
+            CertificateError::Other(OtherError(Arc::new(issuer))).into()
         }
         error => error,
     }
