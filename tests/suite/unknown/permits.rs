@@ -111,6 +111,14 @@ fn claims(yes: &Report, cluster: &Cluster) -> Vec<(String, bool)> {
                 .map(|(id, broker)| (format!("broker {id} uses ZooKeeper"), broker.mode != Mode::Kraft))
                 .collect()
         }
+        (QuestionKind::Gate("upgrade"), node) => {
+            let nodes = cluster.brokers.keys().chain(cluster.quorum.controllers.keys());
+            let has_release = |id: NodeId| cluster.kafka_4 && !cluster.faults.has(id, Fault::OtherRelease);
+            nodes
+                .filter(|id| node.is_none_or(|it| it == **id))
+                .map(|id| (format!("node {id} runs Kafka 4"), has_release(*id)))
+                .collect()
+        }
         (QuestionKind::Gate(stage @ ("brokers-in-migration" | "brokers-migrated")), None) => {
             of_nodes(stage, "broker ", cluster)
         }
