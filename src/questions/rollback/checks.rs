@@ -170,6 +170,11 @@ const BROKER_IS_GONE: Risk = Risk::of_both(
     "Make sure that each broker that doesn't respond is stopped, and starts only with a file from this gate.",
 );
 
+/// While a broker is the active controller, the stop of the KRaft controllers changes nothing in ZooKeeper.
+pub(super) static STOP_ENDS_CONTROL: Condition = applies("unless a broker is the active controller", |view, _| {
+    measured(!is_controlled_by(view, Control::Broker).is_proven(), None)
+});
+
 /// A broker that a person has given up can't report its cluster.
 pub(super) const BROKER_OF_CLUSTER: Check = BROKER_IN_EXPECTED_CLUSTER.when(&DECLARED_AND_NOT_GIVEN_UP);
 

@@ -396,6 +396,9 @@ fn wrong_topic_ids(phases: &[(String, Cluster)]) -> Vec<Case<'_>> {
     cases.extend(["quorum-up", "broker-1-on-kraft"].map(|phase| Case::new(phases, phase, &all[1..2], &denied)));
     let topics = [Permission::DescribeTopics, Permission::DescribeOtherTopics].map(Hidden::Permission);
     cases.push(Case::new(phases, "broker-2-on-kraft", &lost, &topics));
+    let settings = [Hidden::Permission(Permission::DescribeConfigsOfCluster)];
+    let unmigrated = [(1, Fault::TopicIdLost), (3003, Fault::NotFetching)];
+    cases.push(Case::new(phases, "broker-3-in-migration-mode", &unmigrated, &settings));
     let without_leader = [(3002, Fault::NoLeader), (1, Fault::TopicIdLost)];
     let lists = [Hidden::Api(ApiKey::Metadata, None)];
     cases.push(Case::new(
