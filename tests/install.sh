@@ -5,7 +5,7 @@
 #
 #   sh tests/install.sh             for `sh tests/run.sh`: Java, Maven, OpenSSL, Kafka's jars
 #   sh tests/install.sh full        for `sh tests/run.sh full`: also linters, jq, Ansible, Nagios, Prometheus, MCP, cargo-deny,
-#                                   old Kafka clients, a Kerberos server, sshd, sudo and Docker Compose
+#                                   old Kafka clients, a Kerberos server, systemd, sshd, sudo and Docker Compose
 #   sh tests/install.sh networks    the first group, and a firewall for network namespaces
 #   sh tests/install.sh puppet      the first group, and Puppet
 #   sh tests/install.sh packages    the first group, and what builds, tests and measures the packages
@@ -263,21 +263,28 @@ unpack prometheus prometheus prometheus-node-exporter
 unpack_with_libraries() { # folder, Debian packages...
     folder=$1
     shift
-    [ ! -d "$cache/$folder" ] || return 0
+    [ "$(cat "$cache/$folder/packages" 2>/dev/null)" != "$*" ] || return 0
     echo "unpacking: $*"
     partial=$(mktemp -d)
-    mkdir "$partial/partial"
+    mkdir "$partial/partial" "$partial/unpacked"
     as_root apt-get update -q
     as_root apt-get install -qy --no-install-recommends --reinstall --download-only -o Dir::Cache::archives="$partial" "$@"
-    for package in "$partial"/*.deb; do
-        dpkg-deb --extract "$package" "$partial/unpacked"
+    # As on an installed system, these directories are links into /usr.
+    for name in bin lib sbin; do
+        mkdir -p "$partial/unpacked/usr/$name"
+        ln -s "usr/$name" "$partial/unpacked/$name"
     done
+    for package in "$partial"/*.deb; do
+        dpkg-deb --fsys-tarfile "$package" | tar -x --keep-directory-symlink -C "$partial/unpacked"
+    done
+    echo "$*" >"$partial/unpacked/packages"
+    rm -rf "${cache:?}/$folder"
     mv "$partial/unpacked" "$cache/$folder"
     as_root rm -r "$partial"
 }
 unpack_with_libraries krb5 krb5-kdc krb5-admin-server krb5-user
 # Only the hosts of the tests get these files, so this machine gets no user, key or server.
-unpack_with_libraries hosts openssh-server sudo
+unpack_with_libraries hosts openssh-server sudo systemd acl attr procps
 
 if wants release && [ ! -d "$cache/inspector" ]; then
     echo "installing: the MCP inspector"

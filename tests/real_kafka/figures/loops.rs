@@ -51,7 +51,9 @@ fn mean_gap(site: &Site, script: &str) -> f64 {
         watcher.join().expect("no panic")
     });
     let restarts = site.hosts.restarts().into_iter().skip(earlier + 1);
-    let gaps = restarts.map(|(_, time)| time - recoveries.iter().rfind(|it| **it < time).expect("a recovery"));
+    let gaps = restarts
+        .map(|stop| stop.time)
+        .map(|time| time - recoveries.iter().rfind(|it| **it < time).expect("a recovery"));
     mean(&gaps.collect::<Vec<_>>())
 }
 

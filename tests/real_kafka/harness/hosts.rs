@@ -1,10 +1,11 @@
-//! Hosts with Debian's sshd and sudo, separate users, Kafka's scripts and the files of our package.
+//! Hosts with Debian's systemd, journald, sshd and sudo, separate users, Kafka's scripts and the files of our package.
 //!
-//! Each host has its own network, processes, `/etc`, `/usr`, `/var` and `/tmp`, so no user, key or rule for sudo
-//! reaches the machine. Only systemd is a model. The users are `sre` and `deputy`, who can log in on every host,
-//! `kafka` and `nagios`. All hosts share `/srv/share`. Needs root, inside [`network::isolated`].
+//! Each host has its own network, processes, cgroup, `/etc`, `/usr`, `/var` and `/tmp`, so no user, key, service or
+//! rule for sudo reaches the machine. The users are `sre` and `deputy`, who can log in on every host, `kafka` and
+//! `nagios`. All hosts share `/srv/share`. Needs root, inside [`network::isolated`].
 
-use std::collections::BTreeMap;
+mod cgroup;
+
 use std::fmt::Write as _;
 use std::net::{Ipv4Addr, TcpStream};
 use std::os::unix::fs::PermissionsExt;
@@ -17,6 +18,7 @@ use support::programs::cache_folder;
 use support::project;
 
 use crate::harness::distribution::Distribution;
+use crate::harness::hosts::cgroup::Cgroup;
 use crate::harness::jvm::{self, Jvm};
 use crate::harness::lab::new_folder;
 use crate::harness::polling::{eventually, require};
@@ -24,6 +26,9 @@ use crate::harness::{binary, network, tools};
 
 const PATIENCE: Duration = Duration::from_mins(1);
 const PATH: &str = "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+/// Options of `unshare` and `nsenter`.
+const NAMESPACES: [&str; 5] = ["--net", "--mount", "--uts", "--ipc", "--cgroup"];
+pub(crate) const UNITS: &str = "/etc/systemd/system";
 const SERVERS: [(&str, &str); 2] = [
     ("kafka-server-start.sh", "kafka.Kafka"),
     (
@@ -39,62 +44,78 @@ log4j.appender.stdout.layout.ConversionPattern=[%d] %p %m (%c)%n
 ";
 
 struct Host {
+    /// The first name is that of the host, and the others also lead to it.
+    names: Vec<String>,
     address: Ipv4Addr,
     /// `unshare`, whose end kills every process of the host.
     parent: Jvm,
+    _cgroup: Cgroup,
+}
+
+/// The end of the process of a service.
+#[derive(Debug)]
+pub(crate) struct Stop {
+    pub(crate) node: String,
+    /// In seconds since the epoch.
+    pub(crate) time: f64,
+    /// Whether systemd starts the service again in the same job.
+    pub(crate) is_restart: bool,
 }
 
 pub(crate) struct Hosts {
     folder: PathBuf,
-    running: BTreeMap<String, Host>,
+    running: Vec<Host>,
 }
 
 impl Hosts {
-    pub(crate) fn boot(names: &[String], kafka: &Distribution) -> Self {
+    /// Each item has all names of one host.
+    pub(crate) fn boot(names: &[Vec<String>], kafka: &Distribution) -> Self {
         assert!(network::is_isolated(), "the bridge would change this machine");
         let packages = cache_folder().join("hosts");
         assert!(
-            packages.is_dir(),
-            "sshd is missing; install it with: sh tests/install.sh full"
+            packages.join("usr/bin/systemctl").exists(),
+            "systemd is missing; install it with: sh tests/install.sh full"
         );
         let mut hosts = Self {
             folder: new_folder(),
-            running: BTreeMap::new(),
+            running: Vec::new(),
         };
-        let addresses: Vec<(&String, Ipv4Addr)> =
+        let addresses: Vec<(&Vec<String>, Ipv4Addr)> =
             names.iter().zip((1..).map(|it| Ipv4Addr::new(10, 77, 0, it))).collect();
         hosts.build_image(&addresses, kafka);
-        for (name, address) in addresses {
-            let mut unshare = jvm::mortal("unshare");
-            unshare.args([
-                "--net",
-                "--mount",
-                "--uts",
-                "--pid",
-                "--mount-proc",
-                "--kill-child",
-                "sh",
-            ]);
-            unshare
-                .arg(script("boot.sh"))
-                .arg(&hosts.folder)
-                .arg(name)
-                .arg(&packages);
-            let parent = Jvm::start(unshare, &hosts.boot_log(name));
-            hosts.running.insert(name.clone(), Host { address, parent });
+        for (names, address) in addresses {
+            let name = &names[0];
+            let cgroup = Cgroup::create(name);
+            let mut unshare = cgroup.command("unshare");
+            unshare.args(NAMESPACES).args(["--pid", "--mount-proc", "--kill-child"]);
+            unshare.arg("sh").arg(script("boot.sh"));
+            unshare.arg(&hosts.folder).arg(name).arg(&packages);
+            hosts.running.push(Host {
+                names: names.clone(),
+                address,
+                parent: Jvm::start(unshare, &hosts.boot_log(name)),
+                _cgroup: cgroup,
+            });
         }
-        for name in names {
-            hosts.connect(name);
+        for host in &hosts.running {
+            hosts.connect(host);
         }
         hosts
     }
 
-    fn build_image(&self, addresses: &[(&String, Ipv4Addr)], kafka: &Distribution) {
-        let mut names = "127.0.0.1 localhost\n".to_owned();
-        for (name, address) in addresses {
-            let _ = writeln!(names, "{address} {name}");
+    fn host(&self, name: &str) -> &Host {
+        let mut hosts = self.running.iter();
+        hosts
+            .find(|host| host.names.iter().any(|it| it == name))
+            .expect("a host")
+    }
+
+    fn build_image(&self, addresses: &[(&Vec<String>, Ipv4Addr)], kafka: &Distribution) {
+        let mut lines = "127.0.0.1 localhost\n".to_owned();
+        for (names, address) in addresses {
+            let _ = writeln!(lines, "{address} {}", names.join(" "));
         }
-        self.add_to_image("etc/hosts", &names, 0o644);
+        self.add_to_image("etc/hosts", &lines, 0o644);
         self.add_to_image("etc/log4j.properties", LOGGING, 0o644);
         for (name, class) in tools::scripts(kafka).into_iter().chain(SERVERS) {
             self.add_to_image(&format!("usr/local/bin/{name}"), &start_script(kafka, class), 0o755);
@@ -114,11 +135,15 @@ impl Hosts {
         fs::set_permissions(file, fs::Permissions::from_mode(mode)).expect("a mode");
     }
 
-    fn connect(&self, name: &str) {
-        let Host { address, parent } = &self.running[name];
+    fn connect(&self, host: &Host) {
+        let Host { address, parent, .. } = host;
+        let name = &host.names[0];
+        // Until the boot has mounted its own /run, a command would reach the systemd of this machine.
+        let own_journal = self.folder.join(name).join("journal");
         eventually(PATIENCE, || {
-            let log = fs::read_to_string(self.boot_log(name)).unwrap_or_default();
-            require(log.contains("Server listening"), || {
+            let has_journal = fs::read_dir(&own_journal).is_ok_and(|mut files| files.next().is_some());
+            require(has_journal, || {
+                let log = fs::read_to_string(self.boot_log(name)).unwrap_or_default();
                 format!("{name} doesn't boot: {log}")
             })
         });
@@ -141,7 +166,7 @@ impl Hosts {
     }
 
     pub(crate) fn address(&self, name: &str) -> Ipv4Addr {
-        self.running[name].address
+        self.host(name).address
     }
 
     /// The path of a file in `/srv/share` for the test.
@@ -151,15 +176,15 @@ impl Hosts {
 
     /// The path of `/var/lib/kafka` for the test.
     pub(crate) fn data(&self, name: &str) -> PathBuf {
-        self.folder.join(name).join("data")
+        self.folder.join(&self.host(name).names[0]).join("data")
     }
 
     /// A shell of this user, in their home directory. Like on a terminal, it has its own process group.
     pub(crate) fn shell(&self, user: &str, name: &str, script: &str) -> Command {
-        let pid = self.running[name].parent.pid();
+        let pid = self.host(name).parent.pid();
         let path = format!("PATH={PATH}:{}", cache_folder().join("python/bin").display());
         let mut shell = jvm::mortal("nsenter");
-        shell.args(["--target", &pid.to_string(), "--net", "--mount", "--uts"]);
+        shell.args(["--target", &pid.to_string()]).args(NAMESPACES);
         shell.arg(format!("--pid=/proc/{pid}/ns/pid_for_children"));
         shell.args([
             "setsid",
@@ -188,13 +213,40 @@ impl Hosts {
         self.as_root(name, &format!("printf %s {text} >{path}"));
     }
 
-    /// Each `systemctl restart` so far: the host, and the seconds since the epoch.
-    pub(crate) fn restarts(&self) -> Vec<(String, f64)> {
-        let journal = fs::read_to_string(self.shared("journal")).expect("the journal");
-        let entries = journal.lines().filter_map(|line| line.split_once(' '));
-        entries
-            .map(|(name, time)| (name.to_owned(), time.parse().expect("a time")))
-            .collect()
+    /// Installs a service of the user `kafka` on the host with the name of the node.
+    pub(crate) fn add_service(&self, node: &str, service: &str, command: &str) {
+        let unit = format!(
+            "[Service]\nUser=kafka\nExecStart={command}\nSuccessExitStatus=143\n\
+             ExecStop=+note-stop {node} %n\nExecStopPost=+note-stop {node} --if-failed\n"
+        );
+        self.write(node, &format!("{UNITS}/{service}.service"), &unit);
+        self.as_root(node, "systemctl daemon-reload");
+    }
+
+    /// Adds lines to a unit, instead of those that an earlier call has added.
+    pub(crate) fn amend_service(&self, name: &str, service: &str, lines: &str) {
+        let directory = format!("{UNITS}/{service}.service.d");
+        self.as_root(name, &format!("mkdir -p {directory}"));
+        self.write(name, &format!("{directory}/test.conf"), lines);
+        self.as_root(name, "systemctl daemon-reload");
+    }
+
+    /// Each stop of a service so far.
+    pub(crate) fn stops(&self) -> Vec<Stop> {
+        let notes = fs::read_to_string(self.shared("stops")).expect("the notes");
+        let read = |line: &str| match line.split(' ').collect::<Vec<_>>()[..] {
+            [node, time, job] => Stop {
+                node: node.to_owned(),
+                time: time.parse().expect("a time"),
+                is_restart: job == "restart",
+            },
+            _ => panic!("{line}"),
+        };
+        notes.lines().map(read).collect()
+    }
+
+    pub(crate) fn restarts(&self) -> Vec<Stop> {
+        self.stops().into_iter().filter(|stop| stop.is_restart).collect()
     }
 }
 
@@ -202,7 +254,10 @@ impl Drop for Hosts {
     fn drop(&mut self) {
         self.running.clear();
         if thread::panicking() {
-            eprintln!("the logs of the hosts are kept: {}", self.folder.display());
+            eprintln!(
+                "the journals of the hosts are kept, for journalctl -D: {}",
+                self.folder.display()
+            );
         } else {
             // The kernel needs a moment to end the processes.
             eventually(PATIENCE, || {
@@ -221,6 +276,8 @@ fn start_script(kafka: &Distribution, class: &str) -> String {
     let command = kafka.java(256);
     let options = command.get_args().skip_while(|word| *word != "java").skip(1);
     let options = shlex::try_join(options.map(|word| word.to_str().expect("text"))).expect("plain words");
+    // Java fails on the cgroups of the machine, whose mounts it finds but can't enter.
+    let options = options + " -XX:-UseContainerSupport";
     format!(
         "#!/bin/sh\nexec {} {options} $KAFKA_OPTS -Dlog4j.configuration=file:/etc/log4j.properties -cp '{}' {class} \"$@\"\n",
         java().display(),

@@ -39,6 +39,8 @@ pub(crate) struct Layout {
     pub(crate) controllers: &'static [i32],
     /// With `SASL_SSL` and ACLs.
     pub(crate) is_secured: bool,
+    /// Whether a host has a broker, a controller and a ZooKeeper server, each with its own name for that host.
+    pub(crate) is_shared: bool,
 }
 
 pub(crate) const USUAL: Layout = Layout {
@@ -46,6 +48,7 @@ pub(crate) const USUAL: Layout = Layout {
     brokers: &BROKERS,
     controllers: &CONTROLLERS,
     is_secured: false,
+    is_shared: false,
 };
 
 pub(crate) const ONE_CONTROLLER: Layout = Layout {
@@ -67,12 +70,38 @@ impl Layout {
         self.nodes().into_iter().chain([self.last_broker() + 1]).map(host)
     }
 
-    fn hosts(self) -> Vec<String> {
+    fn names(self) -> Vec<String> {
         let zookeepers = (1..=self.zookeepers).map(|number| format!("zk{number}"));
         self.kafka_hosts()
             .chain(zookeepers)
             .chain([OPERATOR.to_owned()])
             .collect()
+    }
+
+    /// The names of each host.
+    fn hosts(self) -> Vec<Vec<String>> {
+        let mut hosts: Vec<Vec<String>> = Vec::new();
+        for name in self.names() {
+            let has_same_number = |host: &&mut Vec<String>| host[0].chars().last() == name.chars().last();
+            match hosts.iter_mut().find(has_same_number) {
+                Some(host) if self.is_shared => host.push(name),
+                _ => hosts.push(vec![name]),
+            }
+        }
+        hosts
+    }
+
+    /// Below `/var/lib/kafka`.
+    fn directory_of_controller(self) -> &'static str {
+        if self.is_shared { "metadata" } else { "data" }
+    }
+
+    pub(crate) fn service(self, id: i32) -> &'static str {
+        if self.is_shared && is_controller(id) {
+            "kafka-controller"
+        } else {
+            "kafka"
+        }
     }
 }
 
@@ -143,7 +172,8 @@ impl Site {
     }
 
     pub(crate) fn systemctl(&self, verb: &str, id: i32) {
-        self.hosts.as_root(&host(id), &format!("systemctl {verb} kafka"));
+        let service = self.layout.service(id);
+        self.hosts.as_root(&host(id), &format!("systemctl {verb} {service}"));
     }
 
     pub(crate) fn ask_on(&self, name: &str, question: &str) -> Value {
@@ -173,7 +203,7 @@ impl Site {
     /// Whether a partition has a lower epoch in ZooKeeper than in the metadata log, judged without kraft-check.
     pub(crate) fn is_zookeeper_behind(&self) -> Option<bool> {
         let zookeeper = (self.hosts.address("zk1"), 2181).into();
-        let data = self.hosts.data("c1").join("data");
+        let data = self.hosts.data("c1").join(self.layout.directory_of_controller());
         is_behind_log(zookeeper, install::CHROOT, &Distribution::fetch(KAFKA), &data)
     }
 
@@ -253,10 +283,10 @@ impl Run<'_> {
     }
 
     fn restarts(&self) -> Vec<i32> {
-        let (journal, nodes) = (self.site.hosts.restarts(), self.site.layout.nodes());
-        let names = journal.iter().skip(self.earlier_restarts).map(|(name, _)| name);
-        names
-            .map(|name| *nodes.iter().find(|id| host(**id) == *name).expect("a node"))
+        let nodes = self.site.layout.nodes();
+        let restarts = self.site.hosts.restarts().into_iter().skip(self.earlier_restarts);
+        restarts
+            .map(|stop| *nodes.iter().find(|id| host(**id) == stop.node).expect("a node"))
             .collect()
     }
 

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use support::programs::example;
 
+use crate::harness::hosts::UNITS;
 use crate::harness::polling::{eventually, require};
 use crate::harness::site::{BROKERS, ONE_CONTROLLER, OPERATOR, Run, Site, USUAL, host};
 
@@ -19,21 +20,18 @@ fn settings_reach_the_hosts_and_a_dry_run_finds_mistakes() {
         let files = site.files();
         dry_run_finds_each_mistake(site);
 
-        // From here on, every host has a second cluster, and the service has another name.
+        // From here on, every host has a second cluster.
         for name in ["b1", "b2", "b3", OPERATOR] {
             let staging =
                 r#"printf '[clusters.staging]\nbootstrap-server = "b4:9092"\n' >>/etc/kraft-check/config.toml"#;
             site.hosts.as_root(name, staging);
         }
-        for id in BROKERS {
-            let rename = "mv /etc/services.d/kafka /etc/services.d/broker; mv /run/kafka.pid /run/broker.pid";
-            site.hosts.as_root(&host(id), rename);
-        }
         let join = format!("{JOIN} --cluster production");
-        site.run(&format!("{join} --dry-run"))
+        let renamed = format!(r#"restart="$restart --service broker"; {join}"#);
+        site.run(&format!("{renamed} --dry-run"))
             .ended(2, &[])
-            .printed("The service kafka isn't active");
-        let failed = site.run(&join);
+            .printed("The service broker isn't active");
+        let failed = site.run(&renamed);
         failed
             .ended(2, &[])
             .printed("the old file is back")
@@ -41,10 +39,12 @@ fn settings_reach_the_hosts_and_a_dry_run_finds_mistakes() {
         assert_eq!(site.files(), files);
 
         // Only the gate on a host can object to an unused file, so that shows whether `--accept` arrives.
-        let join = format!(r#"restart="$restart --service broker"; {join} --ignore-topic old --accept file-in-use"#);
+        let join = format!("{renamed} --ignore-topic old --accept file-in-use");
         let copy = "cp -p /etc/kafka/server.properties /tmp/unused";
+        let alias = format!("ln -s kafka.service {UNITS}/broker.service; systemctl daemon-reload");
         for id in BROKERS {
             site.hosts.as_root(&host(id), copy);
+            site.hosts.as_root(&host(id), &alias);
         }
         let unused = r#"restart=$(echo "$restart" | sed s,/etc/kafka/server.properties,/tmp/unused,)"#;
         site.run(&format!("{unused}; {join} --dry-run"))
@@ -116,7 +116,7 @@ fn no_restart_begins_after_a_cancellation() {
         run.finish().ended(130, &[]).concluded("Cancelled: ");
         site.systemctl("start", 3);
         site.until("health", 0);
-        assert_eq!((site.hosts.restarts(), site.files()), (Vec::new(), files));
+        assert_eq!((site.hosts.restarts().len(), site.files()), (0, files));
 
         for (id, signal, code, result) in [
             (1, "INT", 130, "has finished"),
@@ -180,13 +180,13 @@ fn lose_the_connection(site: &Site) {
 fn diagnose_a_node_that_stays_down(site: &Site) {
     site.until("health", 0);
     site.hosts
-        .as_root("b3", "cp /etc/services.d/kafka /tmp; echo false >/etc/services.d/kafka");
+        .amend_service("b3", "kafka", "[Service]\nExecStart=\nExecStart=false\n");
     let command = "run this on b3: sudo kraft-check status --server-properties /etc/kafka/server.properties";
     site.run(&format!("{JOIN} --timeout 20s"))
         .ended(124, &[3])
         .printed(command);
-    site.hosts
-        .as_root("b3", "cp /tmp/kafka /etc/services.d; systemctl start kafka");
+    site.hosts.amend_service("b3", "kafka", "");
+    site.systemctl("start", 3);
     site.run(JOIN).ended(0, &[]);
 }
 

@@ -54,7 +54,11 @@ pub(super) struct Secured {
 impl Secured {
     pub(super) fn start(login: Login, kafka: &Distribution) -> Self {
         let others = ["zk1", OPERATOR];
-        let names: Vec<String> = NODE_HOSTS.into_iter().chain(others).map(ToOwned::to_owned).collect();
+        let names: Vec<Vec<String>> = NODE_HOSTS
+            .into_iter()
+            .chain(others)
+            .map(|name| vec![name.to_owned()])
+            .collect();
         let site = Site {
             hosts: Hosts::boot(&names, kafka),
             layout: Layout {
@@ -79,14 +83,12 @@ impl Secured {
         for id in BROKERS.into_iter().chain(CONTROLLERS) {
             let name = host(id);
             hosts.write(&name, "/etc/kafka/jaas.conf", &block("## The cluster", "text"));
-            let script = format!(
-                "cp /srv/share/ca.pem /etc/kafka
-                 chown root:kafka /etc/kafka/jaas.conf
-                 chmod 640 /etc/kafka/jaas.conf
-                 echo env {JAAS_OPTION} kafka-server-start.sh {} >/etc/services.d/kafka",
-                file(id)
-            );
-            hosts.as_root(&name, &script);
+            let script = "cp /srv/share/ca.pem /etc/kafka
+                          chown root:kafka /etc/kafka/jaas.conf
+                          chmod 640 /etc/kafka/jaas.conf";
+            hosts.as_root(&name, script);
+            let command = format!("env {JAAS_OPTION} kafka-server-start.sh {}", file(id));
+            hosts.add_service(&name, "kafka", &command);
             self.install_keystore(&name, &name);
         }
         hosts.as_root(OPERATOR, "cp /srv/share/ca.pem /etc/kafka");
@@ -120,11 +122,9 @@ impl Secured {
                      user_kafka=\"zookeeper-hushhush\"; };";
         hosts.write("zk1", "/etc/kafka/zookeeper.properties", settings);
         hosts.write("zk1", "/etc/kafka/jaas.conf", users);
-        let start = format!(
-            "echo env {JAAS_OPTION} zookeeper-server-start.sh /etc/kafka/zookeeper.properties >/etc/services.d/zookeeper
-             systemctl start zookeeper"
-        );
-        hosts.as_root("zk1", &start);
+        let command = format!("env {JAAS_OPTION} zookeeper-server-start.sh /etc/kafka/zookeeper.properties");
+        hosts.add_service("zk1", "zookeeper", &command);
+        hosts.as_root("zk1", "systemctl start zookeeper");
         let mut script = format!(
             "export {JAAS_OPTION}
              timeout 60 sh -c 'until zookeeper-shell.sh zk1:2181 ls /; do sleep 1; done'

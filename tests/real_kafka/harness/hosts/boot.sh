@@ -1,5 +1,5 @@
 #!/bin/sh
-# Turns new namespaces into a host, and becomes its sshd. Every write goes to FOLDER, or to a layer in memory.
+# Turns new namespaces into a host, and becomes its systemd. Every write goes to FOLDER, or to a layer in memory.
 #
 #   boot.sh FOLDER NAME PACKAGES
 set -eu
@@ -8,6 +8,7 @@ folder=$1
 name=$2
 packages=$3
 own=$folder/$name
+units=/etc/systemd/system
 
 if [ $$ != 1 ]; then
     echo "boot.sh would change this machine, because it doesn't have its own namespaces." >&2
@@ -39,6 +40,57 @@ add_operator() { # name
     install -o "$1" -m 600 "$folder/user-key.pub" "/srv/$1/.ssh/authorized_keys"
 }
 
+# systemd must reach neither the devices of this machine nor the settings of its kernel.
+hide_machine() {
+    mkdir "$own/layers/dev"
+    mount -t tmpfs -o mode=755 tmpfs "$own/layers/dev"
+    (
+        cd "$own/layers/dev"
+        for device in null zero full random urandom tty; do
+            cp -a "/dev/$device" .
+        done
+        cp -a null console
+        mkdir pts shm
+        mount -t devpts -o newinstance,ptmxmode=666,mode=620 devpts pts
+        ln -s pts/ptmx ptmx
+    )
+    mount --move "$own/layers/dev" /dev
+    mount --bind -o ro /proc/sys /proc/sys
+    mount -t sysfs -o ro sysfs /sys
+    mount -t cgroup2 cgroup2 /sys/fs/cgroup
+}
+
+# systemd only reads this directory, so none of Debian's units sets a clock, cleans a directory or checks a disk.
+write_units() {
+    rm -rf "$units"
+    mkdir -p "$units"
+    cd "$units"
+    for target in sysinit basic shutdown; do
+        printf '[Unit]\nDefaultDependencies=no\n' >"$target.target"
+    done
+    cp /usr/lib/systemd/system/systemd-journald.socket .
+    cat >systemd-journald.service <<'END'
+[Unit]
+DefaultDependencies=no
+Requires=systemd-journald.socket
+[Service]
+Type=notify
+ExecStart=/usr/lib/systemd/systemd-journald
+ExecStartPost=journalctl --flush
+StandardOutput=null
+END
+    cat >sshd.service <<'END'
+[Unit]
+After=systemd-journald.service
+[Service]
+ExecStart=/usr/sbin/sshd -D -e
+END
+    printf '[Unit]\nAllowIsolate=yes\nWants=systemd-journald.service sshd.service\n' >default.target
+    printf '[Journal]\nStorage=persistent\nReadKMsg=no\nAudit=\nSystemMaxFileSize=16M\n' >/etc/systemd/journald.conf
+    rm -f /etc/machine-id
+    tr -d - </proc/sys/kernel/random/uuid >/etc/machine-id
+}
+
 hostname "$name"
 mkdir -p "$own/layers"
 mount -t tmpfs tmpfs "$own/layers"
@@ -57,7 +109,7 @@ mkdir /run/sshd
 bind "$folder/share" /srv/share
 
 printf '%s: files\n' passwd group shadow hosts >/etc/nsswitch.conf
-rm -f /etc/environment
+rm -f /etc/environment /etc/hostname
 chmod 440 /etc/sudoers
 add_operator sre
 add_operator deputy
@@ -65,11 +117,15 @@ for user in kafka nagios sshd; do
     add_user "$user" --system --shell /usr/sbin/nologin
 done
 bind "$own/data" /var/lib/kafka
-bind "$own/log" /var/log/kafka
-chown kafka:kafka /var/lib/kafka /var/log/kafka
+bind "$own/journal" /var/log/journal
+chown kafka:kafka /var/lib/kafka
 chmod 750 /var/lib/kafka
-mkdir -p /etc/kafka /etc/kraft-check /etc/services.d
+mkdir -p /etc/kafka /etc/kraft-check
+write_units
+hide_machine
 
 cd /
 mount -t tmpfs -o mode=1777 tmpfs /tmp
-exec /usr/sbin/sshd -D -e
+exec setpriv --bounding-set=-sys_boot,-sys_time,-sys_module,-audit_control,-audit_read \
+    env -i container=other SYSTEMD_UNIT_PATH="$units" SYSTEMD_GENERATOR_PATH=/nonexistent \
+    /usr/lib/systemd/systemd --system --log-target=journal

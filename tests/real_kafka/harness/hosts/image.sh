@@ -14,7 +14,7 @@ collections=$image/usr/share/ansible/collections/ansible_collections/kraft_check
 mkdir -p "$collections" "$image/usr/share/doc/kraft-check/docs"
 cp -r "$project/packaging/ansible" "$collections/migration"
 cp -r "$project/docs/recipes" "$image/usr/share/doc/kraft-check/docs"
-install "$here/systemctl.sh" "$image/usr/bin/systemctl"
+install -D "$here/note-stop.sh" "$image/usr/local/bin/note-stop"
 mkdir -p "$image/etc/ssh"
 chmod -R a+rX "$image"
 
@@ -30,7 +30,7 @@ UsePAM no
 Subsystem sftp internal-sftp
 END
 install -d -m 1777 "$folder/share"
-touch "$folder/share/journal"
+touch "$folder/share/stops"
 
 ip link add hosts type bridge
 ip address add 10.77.0.254/24 dev hosts

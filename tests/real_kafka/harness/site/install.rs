@@ -29,7 +29,7 @@ const TRUST: &str = "ssl.truststore.type=PEM\nssl.truststore.location=/srv/share
 /// the restart.
 const BEFORE_RESTART: &str = r#"
 for address in $(cat /srv/share/nodes); do
-    (: </dev/tcp/$address) || echo "$(hostname) restarts while $address is down" >>/srv/share/overlaps
+    (: </dev/tcp/$address) || echo "$1 restarts while $address is down" >>/srv/share/overlaps
 done
 while [ -e /srv/share/hold ]; do sleep 0.1; done
 "#;
@@ -41,7 +41,7 @@ impl Site {
             self.make_certificate();
         }
         let rule = example("docs/loop.md", "## Setup", "text");
-        for name in self.layout.hosts() {
+        for name in self.layout.names() {
             self.hosts.write(&name, "/etc/sudoers.d/kraft-check", &rule);
             self.configure_kraft_check(&name);
         }
@@ -56,7 +56,7 @@ impl Site {
     }
 
     fn make_certificate(&self) {
-        let names: Vec<String> = self.layout.hosts().iter().map(|name| format!("DNS:{name}")).collect();
+        let names: Vec<String> = self.layout.names().iter().map(|name| format!("DNS:{name}")).collect();
         let script = format!(
             "cd /srv/share
              openssl req -x509 -newkey rsa:2048 -nodes -days 400 -subj /CN=node -addext subjectAltName={} \
@@ -100,7 +100,7 @@ impl Site {
     }
 
     fn start_zookeeper(&self, number: u8) {
-        let mut text = "dataDir=/var/lib/kafka\nclientPort=2181\ntickTime=1000\ninitLimit=30\nsyncLimit=10\n\
+        let mut text = "dataDir=/var/lib/kafka/zookeeper\nclientPort=2181\ntickTime=1000\ninitLimit=30\nsyncLimit=10\n\
                         admin.enableServer=false\n"
             .to_owned();
         if self.layout.zookeepers > 1 {
@@ -110,9 +110,11 @@ impl Site {
         }
         let name = format!("zk{number}");
         self.hosts.write(&name, "/etc/kafka/zookeeper.properties", &text);
+        let command = "zookeeper-server-start.sh /etc/kafka/zookeeper.properties";
+        self.hosts.add_service(&name, "zookeeper", command);
         let start = format!(
-            "echo {number} >/var/lib/kafka/myid
-             echo zookeeper-server-start.sh /etc/kafka/zookeeper.properties >/etc/services.d/zookeeper
+            "install -d -o kafka /var/lib/kafka/zookeeper
+             echo {number} >/var/lib/kafka/zookeeper/myid
              systemctl start zookeeper"
         );
         self.hosts.as_root(&name, &start);
@@ -150,13 +152,11 @@ impl Site {
     }
 
     fn start_kafka(&self, id: i32) {
-        let start = format!(
-            "chown root:kafka {0}; chmod 640 {0}
-             echo kafka-server-start.sh {0} >/etc/services.d/kafka
-             systemctl start kafka",
-            file(id)
-        );
-        self.hosts.as_root(&host(id), &start);
+        let command = format!("kafka-server-start.sh {}", file(id));
+        self.hosts.add_service(&host(id), self.layout.service(id), &command);
+        let protect = format!("chown root:kafka {0}; chmod 640 {0}", file(id));
+        self.hosts.as_root(&host(id), &protect);
+        self.systemctl("start", id);
     }
 
     fn create_topic(&self) {
@@ -176,22 +176,23 @@ impl Site {
 
     /// Gives the controllers empty disks, and the files and format commands of the first gate.
     pub(crate) fn start_controllers(&self) {
+        let directory = format!("/var/lib/kafka/{}", self.layout.directory_of_controller());
         // A busy machine must not move the leader.
-        let mut lines = "log.dirs=/var/lib/kafka/data\ncontroller.quorum.fetch.timeout.ms=8000\n".to_owned();
+        let mut lines = format!("log.dirs={directory}\ncontroller.quorum.fetch.timeout.ms=8000\n");
         if self.layout.is_secured {
             lines += &security();
         }
         for id in self.layout.controllers.iter().copied() {
             let name = host(id);
             self.hosts.write(&name, "/tmp/lines", &lines);
-            self.hosts.as_root(&name, "rm -rf /var/lib/kafka/data");
+            self.hosts.as_root(&name, &format!("rm -rf {directory}"));
             let gate = format!(
                 "gate quorum-provisioned {id} --server-properties /tmp/lines -o properties={}",
                 file(id)
             );
             let answer = self.until_on(&name, &gate, 0);
             self.run_commands(&name, &answer["next_actions"][0]);
-            self.hosts.as_root(&name, "chown -R kafka:kafka /var/lib/kafka");
+            self.hosts.as_root(&name, &format!("chown -R kafka:kafka {directory}"));
         }
         for id in self.layout.controllers {
             self.start_kafka(*id);
