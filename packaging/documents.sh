@@ -1,9 +1,9 @@
 #!/bin/sh
-# Copies what users read into a folder, with the Ansible collection. Every package contains it.
+# Copies what users read into a folder, with the scripts and the Ansible collection. Every package contains it.
 set -eu
 cd "$(dirname "$0")/.."
 mkdir -p "$1/packaging"
-cp -r CHANGELOG.md SECURITY.md docs "$1"
+cp -r CHANGELOG.md SECURITY.md docs scripts "$1"
 cp -r packaging/ansible "$1/packaging"
 rm -r "$1/packaging/ansible/tests"
 # These pages link to the source.

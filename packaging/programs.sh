@@ -6,10 +6,10 @@ set -eu
 binary=$1
 root=$2
 plugins=$root/$3
-recipes=$(dirname "$0")/../docs/recipes
+scripts=$(dirname "$0")/../scripts
 
 install -D "$binary" "$root/usr/bin/kraft-check"
 ln -s kraft-check "$root/usr/bin/check_kraft"
 install -d "$plugins"
 ln -s ../../../bin/kraft-check "$plugins/check_kraft"
-install -D -t "$root/usr/share/kraft-check" "$recipes/roll.sh" "$recipes/restart-node.sh" "$recipes/check-file.sh"
+install -D -t "$root/usr/share/kraft-check" "$scripts/roll.sh" "$scripts/restart-node.sh" "$scripts/check-file.sh"

@@ -29,7 +29,7 @@ build_binary() {
 
 # A result counts for one binary with its scripts and its collection. Later builds can't replace the copy.
 keep_binary() {
-    id=$(git ls-files -z docs/recipes packaging | xargs -0 cat "$KRAFT_CHECK_TEST_BINARY" | sha256sum | cut -c 1-16)
+    id=$(git ls-files -z docs/recipes scripts packaging | xargs -0 cat "$KRAFT_CHECK_TEST_BINARY" | sha256sum | cut -c 1-16)
     results=$target/release-results/$id
     install -D "$KRAFT_CHECK_TEST_BINARY" "$results/kraft-check"
     export KRAFT_CHECK_TEST_BINARY="$results/kraft-check"

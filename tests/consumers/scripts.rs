@@ -1,4 +1,4 @@
-//! The four scripts of `docs/recipes` work under bash, and with nothing but `BusyBox` and `flock`. All other tests
+//! The four scripts of `scripts/` work under bash, and with nothing but `BusyBox` and `flock`. All other tests
 //! run them under `sh`.
 
 use support::programs::on_path;
@@ -30,6 +30,7 @@ const MIGRATION: &str = r#"
 fn run(setup: &str, script: &str) -> (Option<i32>, String) {
     on_path("busybox");
     let held = HeldSimulation::with_flags("metadata-copied", &["--controllers", "1", "--files", "nodes"]);
+    // People also call them through these links.
     let recipes = project("docs/recipes");
     let ran = held.run(&format!(
         "set -e; exec 2>&1; export recipes='{}'\n{setup}\n{script}",

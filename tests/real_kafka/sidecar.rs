@@ -1,4 +1,4 @@
-//! `docs/recipes/sidecar.sh` on every node of a real cluster, all started at the same time, with everything that people
+//! `scripts/sidecar.sh` on every node of a real cluster, all started at the same time, with everything that people
 //! and machines do meanwhile.
 
 use std::collections::BTreeSet;
@@ -164,7 +164,7 @@ pub(crate) fn nodes(cluster: &Cluster) -> Vec<(i32, PathBuf)> {
 }
 
 pub(crate) fn sidecar(id: i32, folder: &Path, flags: &[String]) -> Output {
-    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/recipes/sidecar.sh");
+    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("scripts/sidecar.sh");
     let kind = if id < 3001 { "broker" } else { "controller" };
     let mut sh = Command::new("sh");
     sh.arg(script)

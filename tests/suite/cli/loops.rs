@@ -17,7 +17,7 @@ fn shell(held: &HeldRehearsal, script: &str) -> (Option<i32>, String, String) {
         .parent()
         .expect("a folder")
         .display();
-    let path = format!("{binaries}:{}/docs/recipes:/usr/bin:/bin", env!("CARGO_MANIFEST_DIR"));
+    let path = format!("{binaries}:{}/scripts:/usr/bin:/bin", env!("CARGO_MANIFEST_DIR"));
     let mut sh = Command::new("sh");
     let output = sh
         .args(["-c", script])

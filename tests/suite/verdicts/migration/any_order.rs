@@ -76,9 +76,13 @@ async fn any_order_opens_no_gate_that_a_fault_closes() {
         let (first, later) = first_and_later(gate, &observe(phase, &[], None).await);
         let snapshot = observe(phase, &[(id, fault)], None).await;
         let in_order = ask_for(gate, &[first], None, &snapshot);
+        let any_order = in_any_order(gate, first, &snapshot);
         assert_eq!(
-            in_any_order(gate, first, &snapshot).verdict.is_yes(),
-            in_order.verdict.is_yes() || is_only_later(&in_order)
+            any_order.verdict.is_yes(),
+            in_order.verdict.is_yes() || is_only_later(&in_order),
+            "{phase}, {id}={fault:?}: {} {}",
+            in_order.summary,
+            any_order.summary
         );
         if first.id() != Some(id) && !in_order.verdict.is_yes() && !is_only_later(&in_order) {
             let report = in_any_order(gate, later, &snapshot);

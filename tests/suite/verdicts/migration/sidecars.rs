@@ -1,4 +1,4 @@
-//! `docs/recipes/sidecar.sh` as a model, on every broker of a simulated cluster. The scripts are delayed, crash at any
+//! `scripts/sidecar.sh` as a model, on every broker of a simulated cluster. The scripts are delayed, crash at any
 //! point, and run twice on a node. They never take two brokers with a common partition down at once, and always
 //! finish.
 

@@ -1,0 +1,308 @@
+#!/bin/sh
+# Writes and tries the next file of the node on this host, keeps the old file, and restarts Kafka.
+#
+# Read main at the end first. Only install_and_restart changes the node. Lines that begin with "roll.sh:" are messages
+# to the loop, which replies on standard input.
+set -euf
+
+usage() {
+    cat <<'END'
+Usage: restart-node.sh STEP NODE FILE [OPTIONS] [FLAGS OF THE GATE]
+
+Asks the gate of STEP with FILE, replaces FILE with the next one, and restarts Kafka. The old file stays next to it.
+Don't use it if Ansible, Chef or Puppet owns FILE, because their next run would undo the step.
+
+  --service NAME              the service in systemd (default: kafka)
+  --controller-service NAME   the service if NODE is a controller
+  --controller-file FILE      the file if NODE is a controller
+  --dry-run                   tries the service and the next file, and changes nothing
+  --loop=VERSION              comes from roll.sh in $FLAGS. The script then doesn't wait for the gate,
+                              and only restarts Kafka if the loop confirms it
+
+Example:
+  restart-node.sh brokers-migrated broker/2 /etc/kafka/server.properties --cluster production
+
+Without systemd, set the variable KAFKA_RESTART to a command that restarts Kafka.
+
+Exit codes: 0 if the node has restarted or needs no restart, 75 if the loop can try again.
+Others are those of the gate or of the restart command.
+END
+}
+
+# Exit codes of kraft-check.
+readonly OPEN=0 NOT_YET=1 BLOCKED=2 UNKNOWN=3 DONE=4 USAGE=64
+readonly TOOL_MISSING=69
+readonly TRY_AGAIN=75
+# A reply that the network has delayed for longer can come from a loop that was cancelled in between.
+readonly REPLY_SECONDS_MAX=5
+
+# A lost connection must not interrupt a restart, so a failed write is no error.
+say() { # text
+    printf '%s\n' "$1" || true
+}
+
+stop() { # exit code, text
+    say "$2" >&2
+    exit "$1"
+}
+
+require_tools() { # names
+    for tool; do
+        if ! command -v "$tool" >/dev/null; then
+            stop "$TOOL_MISSING" "restart-node.sh needs $tool, which isn't in PATH."
+        fi
+    done
+}
+
+# Sets $code. If the gate is open, it writes $next_file.
+ask_gate() { # flags
+    code=0
+    : >"$work/lines"
+    # shellcheck disable=SC2086 # a step can have two words, such as upgrade 4.4
+    kraft-check gate $step "$node" "$@" --server-properties "$file" -o "properties=$next_file" \
+        -o "lines=$work/lines" >"$work/answer" </dev/null || code=$?
+}
+
+# Prints the values with this key in the answer, each after the prefix.
+fact() { # key, prefix
+    sed -n "s/^$1 /${2:-}/p" "$work/lines"
+}
+
+show_changes() {
+    fact change
+    fact warning 'Warning: '
+    fact not-tried 'Not tried: '
+}
+
+try_version() {
+    version=$(kraft-check --version | cut -d ' ' -f 2)
+    if [ -n "$loop_version" ] && [ "$version" != "$loop_version" ]; then
+        stop "$BLOCKED" "This host has kraft-check $version, but the loop has $loop_version. Install the same version."
+    fi
+}
+
+try_service() {
+    if [ -n "${KAFKA_RESTART:-}" ]; then
+        say "Not tried: the command in KAFKA_RESTART"
+    elif [ "$(id -u)" != 0 ]; then
+        stop "$BLOCKED" "Only root may restart the service $service. Run restart-node.sh with sudo."
+    elif ! systemctl is-active "$service" >/dev/null; then
+        stop "$BLOCKED" "The service $service isn't active on this host. If Kafka has another name, add --service NAME."
+    fi
+}
+
+# The gate is closed until the node has its turn, so only its judgement of the file counts.
+dry_run() { # flags
+    try_version
+    try_service
+    if [ ! -w "${file%/*}" ]; then
+        stop "$BLOCKED" "Can't write to the directory of $file."
+    fi
+    ask_gate "$@" --installed-as "$file"
+    if [ "$code" = "$DONE" ]; then
+        fact answer
+    elif [ "$(fact file)" = fits ] && is_open_or_waiting; then
+        show_changes
+        fact also-not-tried 'Not tried: '
+    else
+        cat "$work/answer"
+        exit "$BLOCKED"
+    fi
+    if [ -n "$loop_version" ]; then
+        say "roll.sh: tried"
+    fi
+}
+
+is_open_or_waiting() {
+    case $code in
+    "$OPEN") ;;
+    "$NOT_YET") fact answer ;;
+    *) return 1 ;;
+    esac
+}
+
+require_open_gate() { # flags
+    if [ -n "$loop_version" ]; then
+        ask_gate "$@"
+    else
+        ask_gate "$@" --wait
+    fi
+    case $code in
+    "$OPEN") return ;;
+    "$DONE")
+        fact answer
+        exit 0
+        ;;
+    "$NOT_YET" | "$UNKNOWN")
+        if [ -n "$loop_version" ]; then
+            stop "$TRY_AGAIN" "$(fact answer)"
+        fi
+        ;;
+    esac
+    cat "$work/answer"
+    exit "$code"
+}
+
+lock_node() {
+    exec 9>"$file.lock"
+    if ! flock -n 9; then
+        stop "$TRY_AGAIN" "Another script is restarting this node."
+    fi
+}
+
+# If the loop or its connection has ended, read fails.
+require_confirmation() {
+    asked=$(date +%s)
+    say "roll.sh: ready $file"
+    if ! read -r reply; then
+        stop "$BLOCKED" "Not restarted: the loop doesn't reply. The command must pass on standard input, which ssh -n doesn't."
+    fi
+    if [ "$reply" != go ]; then
+        stop "$TRY_AGAIN" "Not restarted, because the loop was cancelled."
+    fi
+    if [ $(($(date +%s) - asked)) -gt "$REPLY_SECONDS_MAX" ]; then
+        stop "$TRY_AGAIN" "Not restarted, because the reply of the loop came too late."
+    fi
+}
+
+restart_kafka() {
+    if [ -n "${KAFKA_RESTART:-}" ]; then
+        sh -c "$KAFKA_RESTART"
+    else
+        systemctl restart "$service"
+    fi
+}
+
+install_and_restart() {
+    # From here on, the restart finishes. Kafka could inherit an ignored SIGTERM, so that signal gets an empty handler.
+    trap '' HUP INT PIPE
+    trap : TERM
+    old_file=
+    if ! cmp -s "$file" "$next_file"; then
+        old_file=$file.before-${step%% *}-$(date -u +%Y%m%dT%H%M%S)
+        cp -p "$file" "$old_file"
+        mv "$next_file" "$file"
+    fi
+    say "Restarting Kafka.${old_file:+ The old file is $old_file.}"
+    status=0
+    restart_kafka </dev/null >"$work/output" 2>&1 9>&- || status=$?
+    cat "$work/output" || true
+    if [ "$status" != 0 ]; then
+        stop_after_failure "$status"
+    fi
+}
+
+# While the old process runs, the new file would take the step at the next crash, without any gate.
+stop_after_failure() { # exit code
+    pid=$(fact pid)
+    if [ -z "$old_file" ]; then
+        stop "$1" "The restart command has failed. $file is unchanged."
+    elif [ -z "$pid" ]; then
+        stop "$1" "The restart command has failed, and the new file stays. If Kafka hasn't stopped, run: mv $old_file $file"
+    elif [ -d "/proc/$pid" ]; then
+        mv "$old_file" "$file"
+        stop "$1" "The restart command has failed before Kafka stopped, so the old file is back."
+    else
+        say "The restart command has failed after Kafka stopped, so the new file stays."
+        stop "$1" "To find the cause, run: sudo kraft-check status --server-properties $file"
+    fi
+}
+
+set_option() { # name, value
+    case $1,$node in
+    --service,*) service=$2 ;;
+    --controller-service,controller/*) controller_service=$2 ;;
+    --controller-file,controller/*) file=$2 ;;
+    esac
+}
+
+prepare() {
+    require_tools kraft-check realpath mktemp cmp
+    if [ -z "${KAFKA_RESTART:-}" ]; then
+        require_tools systemctl
+    fi
+    if [ -n "$loop_version" ]; then
+        require_tools flock
+    fi
+    if [ ! -r "$file" ]; then
+        stop "$BLOCKED" "Can't read $file. Check the path, and run restart-node.sh with sudo."
+    fi
+    # If the file is a link, its target is replaced.
+    file=$(realpath "$file")
+    next_file=$file.new-$$
+    service=${controller_service:-$service}
+    work=$(mktemp -d)
+    trap 'rm -rf "$work" "$next_file"' EXIT
+    trap 'exit 129' HUP
+    trap 'exit 130' INT
+    trap 'exit 141' PIPE
+    trap 'exit 143' TERM
+}
+
+main() {
+    if [ "${1:-}" = --help ] || [ "${1:-}" = -h ]; then
+        usage
+        exit
+    fi
+    step=${1:-}
+    # ssh splits the step "upgrade 4.4" into two words.
+    case ${2:-} in
+    [0-9]*.[0-9]*)
+        step="$1 $2"
+        shift
+        ;;
+    esac
+    if [ $# -lt 3 ]; then
+        usage >&2
+        exit "$USAGE"
+    fi
+    node=$2
+    file=$3
+    shift 3
+
+    # Keeps the flags of the gate in "$@".
+    service=kafka
+    controller_service=
+    loop_version=
+    is_dry_run=false
+    option=
+    for word; do
+        shift
+        if [ -n "$option" ]; then
+            set_option "$option" "$word"
+            option=
+            continue
+        fi
+        case $word in
+        --service | --controller-service | --controller-file) option=$word ;;
+        --service=* | --controller-service=* | --controller-file=*) set_option "${word%%=*}" "${word#*=}" ;;
+        --loop=*) loop_version=${word#*=} ;;
+        --dry-run) is_dry_run=true ;;
+        *) set -- "$@" "$word" ;;
+        esac
+    done
+    if [ -n "$option" ]; then
+        stop "$USAGE" "$option needs a value."
+    fi
+
+    prepare
+    if [ "$is_dry_run" = true ]; then
+        step=${step#dry-run:}
+        dry_run "$@"
+        return
+    fi
+    if [ "${step%%:*}" = dry-run ]; then
+        stop "$USAGE" "\$FLAGS hasn't reached this host. Check the quotes in the command of roll.sh."
+    fi
+    if [ -n "$loop_version" ]; then
+        lock_node
+    fi
+    require_open_gate "$@"
+    show_changes
+    if [ -n "$loop_version" ]; then
+        require_confirmation
+    fi
+    install_and_restart
+}
+
+main "$@"
