@@ -1,11 +1,11 @@
 //! The process that holds the lock of a log directory, as Linux shows it in `/proc`.
 
 use std::collections::BTreeMap;
-use std::fs;
+use std::fs::{self, File};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use rustix::fs::{major, minor};
+use rustix::process::{FlockType, fcntl_getlk};
 
 use super::user::User;
 use crate::kafka::client_properties::kafka_opts::JvmOptions;
@@ -28,16 +28,11 @@ pub(super) struct Process {
 impl Process {
     /// Finds the process that holds the lock. `None` if there is none, or if the process is in another container.
     pub(super) fn using(directory: &str) -> Option<Self> {
-        let lock = fs::metadata(Path::new(directory).join(".lock")).ok()?;
-        let file = format!(
-            "{:02x}:{:02x}:{}",
-            major(lock.dev() as _),
-            minor(lock.dev() as _),
-            lock.ino()
-        );
-        let locks = fs::read_to_string("/proc/locks").ok()?;
-        let mut rows = locks.lines().map(|line| line.split_whitespace().collect::<Vec<_>>());
-        let folder = Path::new("/proc").join(rows.find(|row| row.get(5) == Some(&file.as_str()))?.get(4)?);
+        // The device numbers in `/proc/locks` differ from those of the file on btrfs.
+        let file = File::open(Path::new(directory).join(".lock")).ok()?;
+        let holder = fcntl_getlk(&file, &FlockType::WriteLock.into()).ok()??;
+        let lock = file.metadata().ok()?;
+        let folder = Path::new("/proc").join(holder.pid?.as_raw_nonzero().to_string());
         let arguments = words(&folder.join("cmdline"))?;
         Some(Self {
             folder,
