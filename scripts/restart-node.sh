@@ -180,7 +180,8 @@ install_and_restart() {
     old_file=
     if ! cmp -s "$file" "$next_file"; then
         old_file=$file.before-${step%% *}-$(date -u +%Y%m%dT%H%M%S)
-        cp -p "$file" "$old_file"
+        # A link keeps the ACL and the label for SELinux. A file system without links has neither.
+        ln -f "$file" "$old_file" 2>/dev/null || cp -p "$file" "$old_file"
         mv "$next_file" "$file"
     fi
     say "Restarting Kafka.${old_file:+ The old file is $old_file.}"

@@ -166,7 +166,9 @@ write_next_file() { # flags
 }
 
 install_and_restart() {
-    cp -p "$file" "$file.before-$stage"
+    # A link keeps the ACL and the label for SELinux. A file system without links has neither.
+    rm -f "$file.before-$stage"
+    ln "$file" "$file.before-$stage" 2>/dev/null || cp -p "$file" "$file.before-$stage"
     mv "$file.new" "$file"
     status=0
     run_service restart || status=$?

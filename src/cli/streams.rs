@@ -1,10 +1,11 @@
 //! All output of the process: standard output, standard error, the status line and files.
 
+mod access;
 pub mod status_line;
 
-use std::fs::{self, File, Metadata, OpenOptions, Permissions};
+use std::fs::{self, File, OpenOptions, Permissions};
 use std::io::{self, IsTerminal, Write};
-use std::os::unix::fs::{FileTypeExt, MetadataExt, OpenOptionsExt, PermissionsExt, fchown};
+use std::os::unix::fs::{FileTypeExt, MetadataExt, OpenOptionsExt, PermissionsExt};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -12,6 +13,7 @@ use rustix::io::Errno;
 use tokio::net::unix::pipe;
 use tokio::time::sleep;
 
+use crate::cli::streams::access::Access;
 use crate::cli::streams::status_line::StatusLine;
 
 /// A closed pipe isn't an error, because the reader can stop reading at any time.
@@ -155,7 +157,7 @@ pub fn write_file(file: &Path, text: &str) -> io::Result<()> {
         (None, Ok(metadata)) if metadata.is_file() => {
             // Replaces the target of a symbolic link instead of the link.
             fs::canonicalize(file)
-                .and_then(|file| replace(&file, text, PRIVATE, |part| copy_owner_and_mode(&metadata, part)))
+                .and_then(|file| replace(&file, text, PRIVATE, |part| Access::of(&file)?.imitate(part)))
         }
         (_, Ok(metadata)) => {
             let is_pipe = metadata.file_type().is_fifo();
@@ -172,17 +174,17 @@ pub fn write_file(file: &Path, text: &str) -> io::Result<()> {
     result.map_err(|error| with_path(file, &error))
 }
 
-/// Writes a file with the owner and the mode of another one. Its content is never readable for others in between.
+/// Writes a file that the same users can read as another one. Its content is never readable for others in between.
 pub(crate) fn write_like(original: Option<&Path>, file: &Path, bytes: &[u8]) -> io::Result<()> {
-    let metadata = original
-        .map(|it| fs::metadata(it).map_err(|error| with_path(it, &error)))
+    let access = original
+        .map(|it| Access::of(it).map_err(|error| with_path(it, &error)))
         .transpose()?;
     let result = match fs::metadata(file) {
         Ok(existing) if !existing.is_file() => Err(io::Error::other("not a regular file")),
         _ => {
             let target = fs::canonicalize(file).unwrap_or_else(|_| file.to_owned());
-            match &metadata {
-                Some(metadata) => replace(&target, bytes, PRIVATE, |part| keep_readers(metadata, part)),
+            match &access {
+                Some(access) => replace(&target, bytes, PRIVATE, |part| access.keep_readers(part)),
                 // Without an original, the file has no secrets. The user of Kafka must read it, whatever the umask is.
                 None => replace(&target, bytes, PRIVATE, |part| {
                     part.set_permissions(fs::Permissions::from_mode(0o644))
@@ -191,19 +193,6 @@ pub(crate) fn write_like(original: Option<&Path>, file: &Path, bytes: &[u8]) -> 
         }
     };
     result.map_err(|error| with_path(file, &error))
-}
-
-/// Copies the owner and mode of the original. Fails if the owner or group changes and not every user can read the file,
-/// because the node might then be unable to read it.
-fn keep_readers(original: &Metadata, part: &File) -> io::Result<()> {
-    copy_owner_and_mode(original, part)?;
-    let new = part.metadata()?;
-    if (new.uid(), new.gid()) == (original.uid(), original.gid()) || original.mode() & 0o004 != 0 {
-        return Ok(());
-    }
-    Err(io::Error::other(
-        "this user can't keep the owner and group of the old file, so run kraft-check as root",
-    ))
 }
 
 /// Whether both paths lead to the same file, directly or through links.
@@ -242,12 +231,6 @@ fn open_pipe(file: &Path) -> io::Result<File> {
             }
         }
     })
-}
-
-fn copy_owner_and_mode(original: &Metadata, part: &File) -> io::Result<()> {
-    // Only root can give a file to another user.
-    let _ = fchown(part, Some(original.uid()), Some(original.gid()));
-    part.set_permissions(original.permissions())
 }
 
 fn with_path(file: &Path, error: &io::Error) -> io::Error {

@@ -140,7 +140,7 @@ impl Site {
         self.on_each_node(|file| format!("stat -c '%n %U %G %a' $(realpath {file})"))
     }
 
-    /// A checksum of each properties file, and of each copy that our scripts leave. Ansible also copies a file whose
+    /// A checksum of each properties file, and of each copy that our scripts leave. The module template also copies a file whose
     /// replacement it refuses.
     pub(crate) fn files(&self) -> Vec<String> {
         self.on_each_node(|file| format!("sha256sum $(realpath {file})* | grep -Ev '[.]lock$|~$'"))

@@ -1,10 +1,4 @@
 # Runs once, on all hosts at the same time, so that the turn of a node needs few tasks.
-- name: Read the owner and the mode of the properties file
-  ansible.builtin.stat:
-    path: "{{ kraft_properties }}"
-    follow: true
-    get_checksum: false
-  register: kraft_former
 
 # Kafka's data directory has the id, too, even if Kafka generated it. This host might not have kraft-check.
 - name: Read the id of this host's node

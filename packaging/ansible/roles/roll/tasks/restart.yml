@@ -1,16 +1,27 @@
-# The diff of this module would print secrets.
-- name: Replace the properties file, and keep a copy
-  ansible.builtin.copy:
-    src: "{{ kraft_next_file }}"
-    dest: "{{ kraft_properties }}"
-    remote_src: true
-    follow: true
-    backup: true
-    owner: "{{ kraft_former.stat.uid }}"
-    group: "{{ kraft_former.stat.gid }}"
-    mode: "{{ kraft_former.stat.mode }}"
-  diff: false
-  register: kraft_replaced
+# The module copy would lose the ACL. ls shows an ACL and a label for SELinux after the mode.
+- name: Replace the properties file, and keep the old one
+  ansible.builtin.shell: |
+    set -e
+    access() { ls -nd "$1" | awk '{ print $1, $3, $4 }'; }
+    file=$(realpath "$FILE")
+    if cmp -s "$file" "$NEXT"; then exit; fi
+    trap 'rm -f "$file.part"' EXIT
+    cp -a "$file" "$file.part"
+    if [ "$(access "$file.part")" != "$(access "$file")" ]; then
+      echo "Can't keep the owner, the ACL and the label of $file." >&2
+      exit 1
+    fi
+    cat "$NEXT" >"$file.part"
+    old=$file.before-$STEP-$(date -u +%Y%m%dT%H%M%S)
+    ln -f "$file" "$old" 2>/dev/null || cp -p "$file" "$old"
+    mv "$file.part" "$file"
+    echo "$old"
+  environment:
+    FILE: "{{ kraft_properties }}"
+    NEXT: "{{ kraft_next_file }}"
+    STEP: "{{ kraft_stage.split() | first }}"
+  register: kraft_old_file
+  changed_when: kraft_old_file.stdout != ''
 
 - name: Restart the node
   block:
@@ -20,15 +31,15 @@
   rescue:
     # While the old process runs, the new file would take the step at the next crash, without any gate.
     - name: Put the old file back if Kafka hasn't stopped
-      ansible.builtin.shell: test -d "/proc/$PID" && cat "$OLD" >"$FILE"
+      ansible.builtin.shell: test -d "/proc/$PID" && mv "$OLD" "$(realpath "$FILE")"
       environment:
         PID: "{{ kraft_tried.report.server_properties.pid | default('unknown', true) }}"
-        OLD: "{{ kraft_replaced.backup_file }}"
+        OLD: "{{ kraft_old_file.stdout }}"
         FILE: "{{ kraft_properties }}"
       register: kraft_restored
       changed_when: kraft_restored.rc == 0
       failed_when: false
-      when: kraft_replaced.backup_file is defined
+      when: kraft_old_file is changed
 
     - name: Stop after the failed restart
       ansible.builtin.fail:
@@ -36,4 +47,4 @@
           The restart command has failed.
           {% if kraft_restored is skipped %}{{ kraft_properties }} is unchanged.
           {% elif kraft_restored.rc == 0 %}Kafka hasn't stopped, so the old file is back.
-          {% else %}The new file stays, and the old one is {{ kraft_replaced.backup_file }}. {{ kraft_diagnosis }}{% endif %}
+          {% else %}The new file stays, and the old one is {{ kraft_old_file.stdout }}. {{ kraft_diagnosis }}{% endif %}
