@@ -77,11 +77,17 @@ async fn any_order_opens_no_gate_that_a_fault_closes() {
         let snapshot = observe(phase, &[(id, fault)], None).await;
         let in_order = ask_for(gate, &[first], None, &snapshot);
         let any_order = in_any_order(gate, first, &snapshot);
+        // A node that must wait for its turn gets no other check, so the gate without a node stands in.
+        let referee = if is_only_later(&in_order) {
+            &ask_for(gate, &[], None, &snapshot)
+        } else {
+            &in_order
+        };
         assert_eq!(
             any_order.verdict.is_yes(),
-            in_order.verdict.is_yes() || is_only_later(&in_order),
+            referee.verdict.is_yes(),
             "{phase}, {id}={fault:?}: {} {}",
-            in_order.summary,
+            referee.summary,
             any_order.summary
         );
         if first.id() != Some(id) && !in_order.verdict.is_yes() && !is_only_later(&in_order) {
