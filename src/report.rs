@@ -33,6 +33,7 @@ use crate::kafka::model::SIMULATED_ID_PREFIX;
 use crate::kafka::server_log::LatestStart;
 use crate::kafka::server_properties::edit::Difference;
 use crate::kafka::server_properties::image::Image;
+use crate::probe::snapshot::trial::Service;
 use crate::probe::snapshot::{Endpoint, Error, ErrorKind, NodeId, Timestamp};
 use crate::report::action::Action;
 use crate::report::connection::Connection;
@@ -500,6 +501,8 @@ pub struct TriedFile {
     pub checked: &'static str,
     /// The process of the node. `None` unless this host shows it.
     pub pid: Option<u32>,
+    /// The service in systemd that has this process. `None` unless `--restart-command` stops it.
+    pub service: Option<Service>,
 }
 
 /// The topics that clients can't use while the nodes of an open gate are down.

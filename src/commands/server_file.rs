@@ -23,7 +23,7 @@ use crate::probe::network::Network;
 use crate::probe::pool::ConnectionPool;
 use crate::probe::snapshot::trial::Trial;
 use crate::probe::snapshot::{NodeId, Snapshot};
-use crate::probe::trial::{Present, Surroundings, node_id};
+use crate::probe::trial::{Present, Surroundings, node_id, restart};
 use crate::report::{Report, exit};
 use crate::rules::restarts::cut_off_leader::leads_alone;
 
@@ -37,6 +37,7 @@ pub(super) struct ServerFile {
     next: Option<PathBuf>,
     /// The values of `--override`, or `None` if that flag isn't set.
     overrides: Option<Vec<(String, String)>>,
+    restart_command: Option<String>,
 }
 
 impl ServerFile {
@@ -77,6 +78,7 @@ impl ServerFile {
             content,
             next,
             overrides: overrides(&step.overrides),
+            restart_command: step.unattended.restart_command.clone(),
         }))
     }
 
@@ -104,6 +106,7 @@ impl ServerFile {
                 content,
                 next: None,
                 overrides,
+                restart_command: None,
             },
             node,
         ))
@@ -144,6 +147,9 @@ impl ServerFile {
         present
             .try_host(plan, &whole, self.path.as_deref(), &mut trial, &around)
             .await;
+        if let Some(command) = &self.restart_command {
+            restart::add_effect(command, &mut trial).await;
+        }
         store(snapshot, trial);
         Ok(file)
     }

@@ -8,6 +8,7 @@ mod listeners;
 mod own_file;
 mod partitions;
 mod process;
+pub mod restart;
 mod user;
 
 use std::sync::Arc;

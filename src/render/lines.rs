@@ -76,6 +76,12 @@ fn tried_file(file: &TriedFile) -> String {
     if let Some(pid) = file.pid {
         text += &line("pid", &pid.to_string());
     }
+    if let Some(service) = &file.service {
+        text += &line("service", &service.name);
+        if let Some(limit) = &service.stop_limit {
+            text += &line("stop-limit", limit);
+        }
+    }
     for change in file.changes.iter().flatten().flat_map(Difference::lines) {
         text += &line("change", &change);
     }

@@ -16,6 +16,7 @@ pub mod mode;
 pub mod other_nodes;
 pub mod plug_ins;
 pub mod repairs;
+pub mod restart_command;
 mod same_effect;
 pub mod validity;
 pub mod values;

@@ -20,6 +20,10 @@ pub struct UnattendedFlags {
     /// Where the file in --server-properties will be installed. Blocks if the running node uses another file
     #[arg(long, value_name = "FILE", help_heading = ADVANCED, hide_short_help = true, requires = "server_properties")]
     pub installed_as: Option<PathBuf>,
+    /// How you will restart the node. The command isn't run. Blocks if it would miss the node, or also stop another one
+    #[arg(long, value_name = "COMMAND", requires = "server_properties")]
+    #[arg(help_heading = ADVANCED, hide_short_help = true)]
+    pub restart_command: Option<String>,
     /// File from --snapshot. Blocks if a node has restarted since then, except those in --own-restarts
     #[arg(long, value_name = "FILE", help_heading = ADVANCED, hide_short_help = true)]
     pub alone_since: Option<PathBuf>,

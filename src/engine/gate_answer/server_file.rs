@@ -11,7 +11,7 @@ use crate::report::{FindingStatus, Reach, TriedFile};
 use crate::rules::server_file::checks::{GROUPS, RULES_OF_LINES, hides};
 use crate::rules::server_file::delivery::{self, Readiness};
 use crate::rules::server_file::differences::{not_compared, unreported_file};
-use crate::rules::server_file::{NextFile, access, disks, host, image_format, images, logins};
+use crate::rules::server_file::{NextFile, access, disks, host, image_format, images, logins, restart_command};
 use crate::rules::settings::dynamic::add_lines;
 
 /// Evaluates the checks of the file, group by group, until a failure hides the rest. Empty if the question has no file.
@@ -27,16 +27,17 @@ pub(crate) fn check_file(view: &ClusterView<'_>) -> Vec<CheckResult> {
         }
     }
     // `--accept` can still waive a failure above, so these checks don't depend on it.
-    results.extend(delivery::requested_checks(view).map(|check| evaluate_subject(check, view, file.node)));
+    results.extend(
+        delivery::requested_checks(file)
+            .into_iter()
+            .map(|check| evaluate_subject(check, view, file.node)),
+    );
     results
 }
 
 /// Evaluates all groups, because a failure that isn't the fault of the file must not hide one that is.
 fn readiness(file: NextFile<'_, '_>) -> Readiness {
-    let checks = GROUPS
-        .into_iter()
-        .flatten()
-        .chain(delivery::requested_checks(file.view));
+    let checks = GROUPS.into_iter().flatten().chain(delivery::requested_checks(file));
     let mut results: Vec<CheckResult> = checks
         .map(|check| evaluate_subject(check, file.view, file.node))
         .collect();
@@ -66,6 +67,7 @@ pub(crate) fn tried_file(view: &ClusterView<'_>, results: &[CheckResult], is_don
             "only its lines"
         },
         pid: file.trial.process().and_then(|process| process.pid),
+        service: restart_command::service_of_node(file).cloned(),
         changes: file.trial.changes.clone(),
     })
 }
@@ -124,6 +126,7 @@ pub(crate) fn reach_with_file(view: &ClusterView<'_>, tried: TriedFile) -> Reach
             let others = [
                 logins::not_tried(file),
                 not_compared(file),
+                restart_command::not_tried(file),
                 Some(incoming),
                 new_release(view),
             ];

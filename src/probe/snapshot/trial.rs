@@ -121,6 +121,64 @@ pub struct Host {
     /// `None` unless a process is known to hold the lock of a log directory of the node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub process: Option<NodeProcess>,
+    /// `None` without `--restart-command`, and before format 12.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restart: Option<RestartEffect>,
+}
+
+/// What the command in `--restart-command` would stop.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct RestartEffect {
+    pub target: RestartTarget,
+    pub neighbours: Vec<Neighbour>,
+}
+
+/// Whether a restart command reaches the process of the node.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+pub enum RestartTarget {
+    /// The command stops this service, which has the process.
+    Own(Service),
+    /// The command names `unit`, but the process is in `service_of_node`, or in no service.
+    Other {
+        unit: String,
+        service_of_node: Option<String>,
+    },
+    /// systemd has no such unit.
+    Missing(String),
+    /// The command names no unit, systemd doesn't respond, or this host doesn't show the process.
+    Unknown,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Service {
+    pub name: String,
+    /// `TimeoutStopSec` as systemd prints it, such as `1min 30s`. `None` without a limit.
+    pub stop_limit: Option<String>,
+}
+
+/// Another server on the host that a restart command would stop.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Neighbour {
+    pub pid: u32,
+    /// The properties file of a Kafka node. `None` for ZooKeeper.
+    pub file: Option<String>,
+    pub link: Link,
+}
+
+/// Why a restart command stops a [`Neighbour`].
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Link {
+    /// It runs in this service, which the command names or which also has the node.
+    SameService(String),
+    /// It runs in this service, which depends on one that stops.
+    DependentService(String),
+    /// This program selects processes by their name.
+    ProcessName(String),
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]

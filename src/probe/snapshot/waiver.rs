@@ -32,6 +32,8 @@ pub enum Waiver {
     FollowersConnect,
     OnlyChangesOfStep,
     FileInUse,
+    RestartReachesNode,
+    RestartStopsOneNode,
     // The following waivers cover doubts about a `server.properties`.
     FileFitsStep,
     FileIsValid,

@@ -84,6 +84,7 @@ impl Present {
             former_directories: self.directories.clone(),
             directories,
             process,
+            restart: None,
         });
     }
 

@@ -129,12 +129,8 @@ impl Process {
         options.with_jaas_file(path.as_deref())
     }
 
-    /// The arguments after the main class.
     fn of_kafka(&self) -> impl Iterator<Item = &String> {
-        self.arguments
-            .iter()
-            .skip_while(|word| *word != "kafka.Kafka" && !word.ends_with(".SupportedKafka"))
-            .skip(1)
+        arguments_of_kafka(&self.arguments)
     }
 
     /// The file with which the process has started. `None` if the file has been written or replaced since the start.
@@ -173,7 +169,15 @@ fn listening_port(row: &str) -> Option<u16> {
     (state == LISTENING).then_some(port)
 }
 
-fn words(path: &Path) -> Option<Vec<String>> {
+/// The arguments after the main class.
+pub(super) fn arguments_of_kafka(arguments: &[String]) -> impl Iterator<Item = &String> {
+    arguments
+        .iter()
+        .skip_while(|word| *word != "kafka.Kafka" && !word.ends_with(".SupportedKafka"))
+        .skip(1)
+}
+
+pub(super) fn words(path: &Path) -> Option<Vec<String>> {
     Some(
         String::from_utf8_lossy(&fs::read(path).ok()?)
             .split('\0')

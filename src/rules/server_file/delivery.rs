@@ -1,12 +1,12 @@
 //! Whether automation may install a file that no person has looked at.
 //!
 //! A gate only warns of a change that isn't part of its step, and doesn't know where the file will be installed.
-//! `--strict` and `--installed-as` add a check for each. A template must also deliver files while no restart is
-//! allowed, so [`Readiness`] separates a wrong file from one that only waits for something else.
+//! `--strict` and `--installed-as` add a check for each, and `--restart-command` adds its own. A template must also
+//! deliver files while no restart is allowed, so [`Readiness`] separates a wrong file from one that only waits for
+//! something else.
 
 use strum::IntoStaticStr;
 
-use crate::facts::view::ClusterView;
 use crate::facts::{Signal, signal, unknown};
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::manual_step::ManualStep;
@@ -15,20 +15,35 @@ use crate::framework::risk::Risk;
 use crate::framework::scope::Scope::Nodes;
 use crate::framework::severity::Severity;
 use crate::framework::span::{Moment, Span};
+use crate::probe::snapshot::trial::RestartTarget;
 use crate::probe::snapshot::{ErrorKind, Waiver};
 use crate::rules::manual_steps::NEW_CONFIGURATION;
 use crate::rules::server_file::checks::{DISK_FITS, PEERS_REACHED};
 use crate::rules::server_file::differences::differences;
 use crate::rules::server_file::disks::has_no_data;
+use crate::rules::server_file::restart_command::{self, REACHES_NODE, STOPS_ONE_NODE};
 use crate::rules::server_file::{Flaw, NextFile, count_flaws};
 
-pub(crate) static CHECKS: [&Check; 2] = [&FILE_IN_USE, &ONLY_CHANGES_OF_STEP];
+pub(crate) static CHECKS: [&Check; 4] = [&FILE_IN_USE, &ONLY_CHANGES_OF_STEP, &REACHES_NODE, &STOPS_ONE_NODE];
 
 /// The checks that the flags of the question add.
-pub(crate) fn requested_checks(view: &ClusterView<'_>) -> impl Iterator<Item = &'static Check> {
-    let in_use = view.declared.installed_as.as_ref().map(|_| &FILE_IN_USE);
-    let only_step = view.declared.is_strict.then_some(&ONLY_CHANGES_OF_STEP);
-    in_use.into_iter().chain(only_step)
+pub(crate) fn requested_checks(file: NextFile<'_, '_>) -> Vec<&'static Check> {
+    let mut checks = Vec::new();
+    if file.view.declared.installed_as.is_some() {
+        checks.push(&FILE_IN_USE);
+    }
+    if file.view.declared.is_strict {
+        checks.push(&ONLY_CHANGES_OF_STEP);
+    }
+    if let Some(effect) = restart_command::effect(file) {
+        checks.push(&REACHES_NODE);
+        // A wrong service holds another node, but needs no change. It counts once its name is accepted.
+        let is_wrong = matches!(effect.target, RestartTarget::Other { .. });
+        if !is_wrong || file.view.declared.accepts(Waiver::RestartReachesNode) {
+            checks.push(&STOPS_ONE_NODE);
+        }
+    }
+    checks
 }
 
 static FILE_IN_USE: Check = check(Definition {

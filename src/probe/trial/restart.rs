@@ -1,0 +1,92 @@
+//! Finds out which processes a restart command would stop, without running it.
+//!
+//! A command stops a process in three ways: through the cgroup of a unit that it names, through a unit that depends on
+//! such a unit, or through a program that selects processes by their name, as `kafka-server-stop.sh` does.
+
+mod command;
+mod servers;
+mod systemd;
+
+use self::command::{named_units, program_that_selects};
+use self::servers::Server;
+use self::systemd::Unit;
+use crate::probe::snapshot::trial::{Link, Neighbour, RestartEffect, RestartTarget, Service, Trial};
+
+/// Adds nothing on another host than that of the node.
+pub async fn add_effect(command: &str, trial: &mut Trial) {
+    if trial.host.is_none() {
+        return;
+    }
+    let effect = effect_of(command, trial).await;
+    if let Some(host) = &mut trial.host {
+        host.restart = Some(effect);
+    }
+}
+
+async fn effect_of(command: &str, trial: &Trial) -> RestartEffect {
+    let pid = trial.process().and_then(|process| process.pid);
+    let is_stopped = !trial.is_running && trial.process().is_none();
+    let names = named_units(command);
+    let units = systemd::units_stopped_with(&names.units).await;
+    let own = pid.and_then(Server::with_pid);
+
+    let missing = units.iter().find(|unit| unit.is_missing() && names.needs_units);
+    let target = match (missing, &own) {
+        (Some(unit), _) => RestartTarget::Missing(unit.name.clone()),
+        (None, Some(own)) => target_among(&units, own),
+        (None, None) => RestartTarget::Unknown,
+    };
+    // Otherwise, any Kafka process could be the node itself.
+    let others = if own.is_some() || is_stopped {
+        Server::all_except(pid)
+    } else {
+        Vec::new()
+    };
+    let to_neighbour = |server: Server| {
+        Some(Neighbour {
+            link: link_to(&server, command, &units, own.as_ref())?,
+            pid: server.pid,
+            file: server.file,
+        })
+    };
+    RestartEffect {
+        target,
+        neighbours: others.into_iter().filter_map(to_neighbour).collect(),
+    }
+}
+
+fn target_among(units: &[Unit], own: &Server) -> RestartTarget {
+    if let Some(unit) = units.iter().find(|unit| unit.holds(own)) {
+        return RestartTarget::Own(Service {
+            name: unit.name.clone(),
+            stop_limit: unit.stop_limit(),
+        });
+    }
+    match units.iter().find(|unit| !unit.is_missing()) {
+        // A service can stop a container through its engine.
+        Some(unit) if !own.is_in_container => RestartTarget::Other {
+            unit: unit.name.clone(),
+            service_of_node: own.service(),
+        },
+        _ => RestartTarget::Unknown,
+    }
+}
+
+fn link_to(server: &Server, command: &str, units: &[Unit], own: Option<&Server>) -> Option<Link> {
+    if let Some(unit) = units.iter().find(|unit| unit.holds(server)) {
+        let is_shared = own.is_some_and(|own| unit.holds(own));
+        return Some(if unit.is_named || is_shared {
+            Link::SameService(unit.name.clone())
+        } else {
+            Link::DependentService(unit.name.clone())
+        });
+    }
+    let is_of_same_user = own.is_none_or(|own| own.user == server.user);
+    let of_units = units.iter().flat_map(Unit::commands_of_restart);
+    of_units
+        .filter(|it| it.runs_as_root || is_of_same_user)
+        .map(|it| it.line)
+        .chain([command])
+        .find_map(|line| program_that_selects(line, server))
+        .map(Link::ProcessName)
+}

@@ -1,0 +1,107 @@
+//! The units that systemd has loaded, from `systemctl show`.
+
+use std::path::Path;
+use std::process::Stdio;
+use std::time::Duration;
+
+use tokio::process::Command;
+use tokio::time::timeout;
+
+use super::servers::Server;
+
+/// The properties of a unit that list the units which stop with it.
+const DEPENDENTS: [&str; 5] = ["RequiredBy", "RequisiteOf", "BoundBy", "ConsistsOf", "PropagatesStopTo"];
+const COMMANDS: [&str; 3] = ["ExecStop", "ExecStopPost", "ExecStartPre"];
+const DETAILS: [&str; 6] = ["Id", "LoadState", "ControlGroup", "MainPID", "User", "TimeoutStopUSec"];
+const TIMEOUT: Duration = Duration::from_secs(5);
+const DEPTH_MAX: usize = 8;
+
+pub(super) struct Unit {
+    pub(super) name: String,
+    /// Whether the restart command names the unit. Otherwise, it only depends on such a unit.
+    pub(super) is_named: bool,
+    properties: String,
+}
+
+pub(super) struct UnitCommand<'a> {
+    pub(super) line: &'a str,
+    pub(super) runs_as_root: bool,
+}
+
+/// The named units, and then all that stop with them. Empty if systemd doesn't respond.
+pub(super) async fn units_stopped_with(names: &[String]) -> Vec<Unit> {
+    let mut units: Vec<Unit> = Vec::new();
+    let mut wanted = names.to_vec();
+    for depth in 0..DEPTH_MAX {
+        if wanted.is_empty() {
+            break;
+        }
+        let known = units.len();
+        let output = show(&wanted).await.unwrap_or_default();
+        units.extend(output.split("\n\n").filter_map(|block| Unit::parse(block, depth == 0)));
+        let dependents = units.iter().skip(known).flat_map(Unit::dependents);
+        wanted = dependents.map(ToOwned::to_owned).collect();
+        wanted.retain(|name| units.iter().all(|unit| unit.name != *name));
+    }
+    units
+}
+
+async fn show(names: &[String]) -> Option<String> {
+    let properties = [&DETAILS[..], &DEPENDENTS, &COMMANDS].concat().join(",");
+    let mut systemctl = Command::new("systemctl");
+    systemctl.args(["show", "--property", &properties, "--"]).args(names);
+    systemctl.stdin(Stdio::null()).kill_on_drop(true);
+    let output = timeout(TIMEOUT, systemctl.output()).await.ok()?.ok()?;
+    Some(String::from_utf8_lossy(&output.stdout).into_owned())
+}
+
+impl Unit {
+    fn parse(properties: &str, is_named: bool) -> Option<Self> {
+        Some(Self {
+            name: values(properties, "Id").next()?.to_owned(),
+            is_named,
+            properties: properties.to_owned(),
+        })
+    }
+
+    fn value(&self, name: &'static str) -> &str {
+        values(&self.properties, name).next().unwrap_or_default()
+    }
+
+    fn dependents(&self) -> impl Iterator<Item = &str> {
+        let lists = DEPENDENTS.into_iter().map(|name| self.value(name));
+        lists.flat_map(str::split_whitespace)
+    }
+
+    pub(super) fn is_missing(&self) -> bool {
+        self.value("LoadState") == "not-found"
+    }
+
+    /// `su` can move the main process of a service to the cgroup of a session.
+    pub(super) fn holds(&self, server: &Server) -> bool {
+        let cgroup = self.value("ControlGroup");
+        let is_inside = !cgroup.is_empty() && server.cgroups.iter().any(|path| Path::new(path).starts_with(cgroup));
+        is_inside || self.value("MainPID").parse() == Ok(server.pid)
+    }
+
+    pub(super) fn stop_limit(&self) -> Option<String> {
+        let limit = self.value("TimeoutStopUSec");
+        (!matches!(limit, "" | "0" | "infinity")).then(|| limit.to_owned())
+    }
+
+    /// systemd prints a command as `{ path=/bin/a ; argv[]=/bin/a b ; ignore_errors=no ; … }`.
+    pub(super) fn commands_of_restart(&self) -> impl Iterator<Item = UnitCommand<'_>> {
+        let runs_as_root = matches!(self.value("User"), "" | "root" | "0");
+        let commands = COMMANDS.into_iter().flat_map(|name| values(&self.properties, name));
+        commands.filter_map(move |command| {
+            let (_, rest) = command.split_once(" ; argv[]=")?;
+            let (line, _) = rest.rsplit_once(" ; ignore_errors=")?;
+            Some(UnitCommand { line, runs_as_root })
+        })
+    }
+}
+
+fn values<'a>(properties: &'a str, name: &'static str) -> impl Iterator<Item = &'a str> {
+    let lines = properties.lines();
+    lines.filter_map(move |line| line.strip_prefix(name)?.strip_prefix('='))
+}
