@@ -35,6 +35,9 @@ readonly TOOL_MISSING=69
 readonly TRY_AGAIN=75
 # A reply that the network has delayed for longer can come from a loop that was cancelled in between.
 readonly REPLY_SECONDS_MAX=5
+readonly SILENCE_SECONDS_MAX=30
+# How long Kafka may still run after the restart command has returned. This is also the default of systemd.
+readonly STOP_SECONDS_MAX=90
 
 # A lost connection must not interrupt a restart, so a failed write is no error.
 say() { # text
@@ -59,8 +62,8 @@ ask_gate() { # flags
     code=0
     : >"$work/lines"
     # shellcheck disable=SC2086 # a step can have two words, such as upgrade 4.4
-    kraft-check gate $step "$node" "$@" --server-properties "$file" -o "properties=$next_file" \
-        -o "lines=$work/lines" >"$work/answer" </dev/null || code=$?
+    kraft-check gate $step "$node" "$@" --server-properties "$file" --restart-command "$restart_command" \
+        -o "properties=$next_file" -o "lines=$work/lines" >"$work/answer" </dev/null || code=$?
 }
 
 # Prints the values with this key in the answer, each after the prefix.
@@ -165,18 +168,27 @@ require_confirmation() {
     fi
 }
 
-restart_kafka() {
-    if [ -n "${KAFKA_RESTART:-}" ]; then
-        sh -c "$KAFKA_RESTART"
-    else
-        systemctl restart "$service"
-    fi
+# A zombie has no command line.
+is_old_process_alive() {
+    grep -qs . "/proc/$pid/cmdline"
+}
+
+await_old_process() {
+    seconds=0
+    while [ -n "$pid" ] && is_old_process_alive; do
+        if [ "$seconds" -ge "$STOP_SECONDS_MAX" ]; then
+            return 1
+        fi
+        seconds=$((seconds + 1))
+        sleep 1
+    done
 }
 
 install_and_restart() {
     # From here on, the restart finishes. Kafka could inherit an ignored SIGTERM, so that signal gets an empty handler.
     trap '' HUP INT PIPE
     trap : TERM
+    pid=$(fact pid)
     old_file=
     if ! cmp -s "$file" "$next_file"; then
         old_file=$file.before-${step%% *}-$(date -u +%Y%m%dT%H%M%S)
@@ -186,21 +198,24 @@ install_and_restart() {
     fi
     say "Restarting Kafka.${old_file:+ The old file is $old_file.}"
     status=0
-    restart_kafka </dev/null >"$work/output" 2>&1 9>&- || status=$?
+    sh -c "$restart_command" </dev/null >"$work/output" 2>&1 9>&- || status=$?
     cat "$work/output" || true
     if [ "$status" != 0 ]; then
         stop_after_failure "$status"
+    fi
+    if ! await_old_process; then
+        say "The restart command has returned 0, but process $pid still runs."
+        stop_after_failure "$BLOCKED"
     fi
 }
 
 # While the old process runs, the new file would take the step at the next crash, without any gate.
 stop_after_failure() { # exit code
-    pid=$(fact pid)
     if [ -z "$old_file" ]; then
         stop "$1" "The restart command has failed. $file is unchanged."
     elif [ -z "$pid" ]; then
         stop "$1" "The restart command has failed, and the new file stays. If Kafka hasn't stopped, run: mv $old_file $file"
-    elif [ -d "/proc/$pid" ]; then
+    elif is_old_process_alive; then
         mv "$old_file" "$file"
         stop "$1" "The restart command has failed before Kafka stopped, so the old file is back."
     else
@@ -232,6 +247,7 @@ prepare() {
     file=$(realpath "$file")
     next_file=$file.new-$$
     service=${controller_service:-$service}
+    restart_command=${KAFKA_RESTART:-"systemctl restart '$service'"}
     work=$(mktemp -d)
     trap 'rm -rf "$work" "$next_file"' EXIT
     trap 'exit 129' HUP

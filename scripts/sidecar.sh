@@ -32,6 +32,8 @@ END
 # Exit codes of kraft-check.
 readonly OPEN=0 NOT_YET=1 BLOCKED=2 DONE=4 USAGE=64 DENIED=77 CONFIG=78
 readonly TOOL_MISSING=69
+# How long Kafka may still run after the restart command has returned. This is also the default of systemd.
+readonly STOP_SECONDS_MAX=90
 
 say() { # text
     printf '%s: %s\n' "$node" "$1"
@@ -158,27 +160,43 @@ write_next_file() { # flags
             stop "$NOT_YET" "The last restart had no effect. Make sure that Kafka uses $file. To try again, delete $file.$stage."
         fi
     elif [ "$code" = "$OPEN" ] || [ "$code" = "$BLOCKED" ]; then
-        ask_gate "$stage" "$@" --server-properties "$file" -o "properties=$file.new"
+        ask_gate "$stage" "$@" --server-properties "$file" --restart-command "$service restart" -o "properties=$file.new"
     fi
     if [ "$code" != "$OPEN" ]; then
         stop "$code" "$(fact answer)"
     fi
 }
 
+# A zombie has no command line.
+is_old_process_alive() {
+    [ -n "$pid" ] && grep -qs . "/proc/$pid/cmdline"
+}
+
+await_old_process() {
+    seconds=0
+    while is_old_process_alive; do
+        if [ "$seconds" -ge "$STOP_SECONDS_MAX" ]; then
+            return "$BLOCKED"
+        fi
+        seconds=$((seconds + 1))
+        sleep 1
+    done
+}
+
 install_and_restart() {
+    pid=$(fact pid)
     # A link keeps the ACL and the label for SELinux. A file system without links has neither.
     rm -f "$file.before-$stage"
     ln "$file" "$file.before-$stage" 2>/dev/null || cp -p "$file" "$file.before-$stage"
     mv "$file.new" "$file"
     status=0
-    run_service restart || status=$?
+    run_service restart && await_old_process || status=$?
     touch "$file.started" "$file.$stage"
     if [ "$status" = 0 ]; then
         return
     fi
     # While the old process runs, the new file would take the step at the next crash, without any gate.
-    pid=$(fact pid)
-    if [ -n "$pid" ] && [ -d "/proc/$pid" ]; then
+    if is_old_process_alive; then
         mv "$file.before-$stage" "$file"
         stop "$status" "The restart has failed before Kafka stopped, so the old file is back. To try again, delete $file.$stage."
     fi

@@ -28,12 +28,26 @@
     - name: Restart Kafka
       ansible.builtin.command: "{{ kraft_restart }}"
       changed_when: true
+
+    # A zombie has no command line. systemd also waits for 90 seconds by default.
+    - name: Wait for the end of the old process
+      ansible.builtin.shell: |
+        for _ in $(seq 90); do
+          grep -qs . "/proc/$PID/cmdline" || exit 0
+          sleep 1
+        done
+        echo "The restart command has returned 0, but process $PID still runs." >&2
+        exit 1
+      environment:
+        PID: "{{ kraft_old_pid }}"
+      changed_when: false
+      when: kraft_old_pid != 'unknown'
   rescue:
     # While the old process runs, the new file would take the step at the next crash, without any gate.
     - name: Put the old file back if Kafka hasn't stopped
-      ansible.builtin.shell: test -d "/proc/$PID" && mv "$OLD" "$(realpath "$FILE")"
+      ansible.builtin.shell: grep -qs . "/proc/$PID/cmdline" && mv "$OLD" "$(realpath "$FILE")"
       environment:
-        PID: "{{ kraft_tried.report.server_properties.pid | default('unknown', true) }}"
+        PID: "{{ kraft_old_pid }}"
         OLD: "{{ kraft_old_file.stdout }}"
         FILE: "{{ kraft_properties }}"
       register: kraft_restored
