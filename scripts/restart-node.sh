@@ -107,6 +107,7 @@ dry_run() { # flags
     elif [ "$(fact file)" = fits ] && is_open_or_waiting; then
         show_changes
         fact also-not-tried 'Not tried: '
+        fact stop-limit 'systemd kills Kafka if its stop takes longer than TimeoutStopSec, which is '
     else
         cat "$work/answer"
         exit "$BLOCKED"
@@ -197,6 +198,7 @@ install_and_restart() {
         mv "$next_file" "$file"
     fi
     say "Restarting Kafka.${old_file:+ The old file is $old_file.}"
+    began=$(date '+%F %T')
     status=0
     sh -c "$restart_command" </dev/null >"$work/output" 2>&1 9>&- || status=$?
     cat "$work/output" || true
@@ -207,6 +209,20 @@ install_and_restart() {
         say "The restart command has returned 0, but process $pid still runs."
         stop_after_failure "$BLOCKED"
     fi
+    if was_killed_since "$began"; then
+        say "systemd has killed Kafka before it had stopped, so the node now recovers its logs." >&2
+        stop "$BLOCKED" "Raise TimeoutStopSec on all hosts with systemctl edit $(fact service). It is $(fact stop-limit) here."
+    fi
+}
+
+# systemctl returns 0 after a kill, and the start resets the result of the unit. Only the journal shows it.
+was_killed_since() { # time
+    unit=$(fact service)
+    if [ -z "$unit" ]; then
+        return 1
+    fi
+    journalctl --sync 2>/dev/null || true
+    journalctl --quiet --unit "$unit" --since "$1" | grep -Eq "Killing process $pid |stop-sigterm.* timed out. Killing"
 }
 
 # While the old process runs, the new file would take the step at the next crash, without any gate.

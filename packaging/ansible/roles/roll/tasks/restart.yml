@@ -28,6 +28,7 @@
     - name: Restart Kafka
       ansible.builtin.command: "{{ kraft_restart }}"
       changed_when: true
+      register: kraft_restarted
 
     # A zombie has no command line. systemd also waits for 90 seconds by default.
     - name: Wait for the end of the old process
@@ -62,3 +63,18 @@
           {% if kraft_restored is skipped %}{{ kraft_properties }} is unchanged.
           {% elif kraft_restored.rc == 0 %}Kafka hasn't stopped, so the old file is back.
           {% else %}The new file stays, and the old one is {{ kraft_old_file.stdout }}. {{ kraft_diagnosis }}{% endif %}
+
+# systemctl returns 0 after a kill, and the start resets the result of the unit. Only the journal shows it.
+- name: Stop if systemd had to kill Kafka
+  ansible.builtin.shell: |
+    journalctl --sync 2>/dev/null
+    if journalctl --quiet --unit "$UNIT" --since "$SINCE" | grep -Eq "Killing process $PID |stop-sigterm.* timed out. Killing"; then
+      echo "systemd has killed Kafka before it had stopped. Raise TimeoutStopSec on all hosts with systemctl edit $UNIT." >&2
+      exit 1
+    fi
+  environment:
+    UNIT: "{{ kraft_tried.report.server_properties.service.name }}"
+    SINCE: "{{ kraft_restarted.start.split('.') | first }}"
+    PID: "{{ kraft_old_pid }}"
+  changed_when: false
+  when: kraft_tried.report.server_properties.service | default(none) is not none
