@@ -44,6 +44,12 @@ say() { # text
     printf '%s\n' "$1" || true
 }
 
+# The banner of sshd can lack its last line end.
+tell_loop() { # message
+    say ""
+    say "roll.sh: $1"
+}
+
 stop() { # exit code, text
     say "$2" >&2
     exit "$1"
@@ -113,7 +119,8 @@ dry_run() { # flags
         exit "$BLOCKED"
     fi
     if [ -n "$loop_version" ]; then
-        say "roll.sh: tried"
+        ask_loop
+        tell_loop tried
     fi
 }
 
@@ -154,13 +161,31 @@ lock_node() {
     fi
 }
 
-# If the loop or its connection has ended, read fails.
-require_confirmation() {
-    asked=$(date +%s)
-    say "roll.sh: ready $file"
-    if ! read -r reply; then
+cancel_alarm() {
+    if [ -n "$alarm" ]; then
+        kill -KILL "$alarm" 2>/dev/null || true
+        wait "$alarm" 2>/dev/null || true
+        alarm=
+    fi
+}
+
+# Sets $reply. If the loop or its connection has ended, read fails.
+ask_loop() {
+    trap 'stop "$BLOCKED" "Not restarted: the loop is silent. The command must not buffer its output, as sed does."' ALRM
+    sh -c "sleep $SILENCE_SECONDS_MAX && kill -ALRM $$" </dev/null >/dev/null 2>&1 9>&- &
+    alarm=$!
+    tell_loop "ready $file"
+    reply=
+    read -r reply || true
+    cancel_alarm
+    if [ -z "$reply" ]; then
         stop "$BLOCKED" "Not restarted: the loop doesn't reply. The command must pass on standard input, which ssh -n doesn't."
     fi
+}
+
+require_confirmation() {
+    asked=$(date +%s)
+    ask_loop
     if [ "$reply" != go ]; then
         stop "$TRY_AGAIN" "Not restarted, because the loop was cancelled."
     fi
@@ -265,7 +290,8 @@ prepare() {
     service=${controller_service:-$service}
     restart_command=${KAFKA_RESTART:-"systemctl restart '$service'"}
     work=$(mktemp -d)
-    trap 'rm -rf "$work" "$next_file"' EXIT
+    alarm=
+    trap 'cancel_alarm; rm -rf "$work" "$next_file"' EXIT
     trap 'exit 129' HUP
     trap 'exit 130' INT
     trap 'exit 141' PIPE

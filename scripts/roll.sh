@@ -292,12 +292,13 @@ follow_command() { # node, host
 
 reply_to_host() { # node, its properties file
     printf '%s\n' "$2" >"$work/file-${1#*/}"
+    reply=cancel
     if [ -e "$work/may-restart" ] && kill -0 $$ 2>/dev/null; then
         set_result "$1" begun
-        echo go >&3
-    else
-        echo cancel >&3
+        reply=go
     fi
+    # If the command has already ended, SIGPIPE ends only this subshell.
+    (echo "$reply" >&3) || true
 }
 
 record_exit() { # node, host, exit code
