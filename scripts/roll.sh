@@ -35,6 +35,7 @@ readonly OPEN=0 NOT_YET=1 BLOCKED=2 UNKNOWN=3 DONE=4 USAGE=64 TIMEOUT=124
 readonly TOOL_MISSING=69
 # restart-node.sh returns this code if it has changed nothing, and can try again.
 readonly TRY_AGAIN=75
+readonly RESUME_MINUTES_MAX=$((72 * 60))
 
 # ---- Output
 
@@ -206,16 +207,18 @@ open_state() {
     done
 }
 
+# Only an everyday restart takes its progress from the state. An old one would leave out the nodes that it has restarted.
 resume_run() {
     oldest=$state/restarted
     if [ "$STEP" = restart ] && [ -e "$state/start" ]; then
         oldest=$state/start
     fi
-    began=$(date -r "$oldest" +%s)
-    now=$(date +%s)
-    minutes=$(((now - began) / 60))
-    age="$((minutes / 60))h $((minutes % 60))m"
-    log "Continuing the run in $state, which is $age old. To start over, cancel, and delete that directory."
+    minutes=$((($(date +%s) - $(date -r "$oldest" +%s)) / 60))
+    run="the run in $state, which is $((minutes / 60))h $((minutes % 60))m old"
+    if [ "$minutes" -gt "$RESUME_MINUTES_MAX" ] && [ "$oldest" = "$state/start" ]; then
+        stop "$BLOCKED" "Stopped: found $run. To start over, delete that directory. To continue: touch $oldest"
+    fi
+    log "Continuing $run. To start over, cancel, and delete that directory."
     open_state
     own_restarts=$(cat "$state/restarted" "$state/next" | ids)
 }
@@ -329,8 +332,7 @@ nodes_with() { # result
 restart_round() {
     FLAGS=$(flags_for_host | join_with ' ')
     position=$(fact 'done' | count_lines)
-    remaining=$(fact remaining | count_lines)
-    total=$((position + remaining))
+    total=$((position + $(fact remaining | count_lines)))
     cp "$work/next" "$state/next"
     : >"$work/results"
     while read -r node host; do
@@ -340,8 +342,7 @@ restart_round() {
     done <"$work/next"
     wait
     own_restarts=$(grep ' restarted$' "$work/results" | ids)
-    succeeded=$(grep ' restarted$' "$work/results" | count_lines)
-    restarts=$((restarts + succeeded))
+    restarts=$((restarts + $(grep ' restarted$' "$work/results" | count_lines)))
     failed=$(nodes_with failed)
     if [ -n "$failed" ]; then
         stop "$BLOCKED" "Stopped: the command failed: $failed. Correct the cause above, and run the loop again."

@@ -134,7 +134,7 @@ pub struct GateArgs {
     #[command(flatten)]
     pub step: StepArgs,
     /// With --wait, also wait until the cluster is healthy
-    #[arg(long, hide_short_help = true)]
+    #[arg(long, hide_short_help = true, overrides_with = "health")]
     pub health: bool,
     #[command(flatten)]
     pub probe: ProbeArgs,

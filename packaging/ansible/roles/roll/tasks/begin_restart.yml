@@ -17,6 +17,14 @@
         get_checksum: false
       register: kraft_earlier
 
+    # The play would leave out the nodes that have restarted since then.
+    - name: Refuse the snapshot of a play from days ago
+      ansible.builtin.assert:
+        that: now().timestamp() - kraft_earlier.stat.mtime < 72 * 3600
+        fail_msg: "{{ kraft_start }} is more than 72 hours old. To start over, delete it. To continue that restart, touch it."
+        quiet: true
+      when: kraft_earlier.stat.exists
+
     - name: Save the snapshot
       kraft_check.migration.kraft_check:
         command: status
