@@ -120,9 +120,9 @@ ask_gate() { # flags
 ask_for_next_nodes() { # flags
     if [ -e "$work/previous" ]; then
         set -- "$@" --alone-since "$work/previous"
-        if [ -n "$own_restarts" ]; then
-            set -- "$@" --own-restarts "$own_restarts"
-        fi
+    fi
+    if [ -n "$own_restarts" ]; then
+        set -- "$@" --own-restarts "$own_restarts"
     fi
     ask_gate "$@" --strict -o "next=$work/next" --snapshot "$work/snapshot"
     # A rollback must continue while brokers crash, or while a person starts them.

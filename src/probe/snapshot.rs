@@ -120,6 +120,7 @@ impl Expected {
     pub(crate) fn accepts(&self, waiver: Waiver) -> bool {
         match waiver {
             _ if self.accepted.contains(&waiver) => true,
+            Waiver::BrokerAnswers(Some(id)) if self.own_restarts.contains(&id) => false,
             Waiver::BrokerAnswers(_) => self.accepted.contains(&Waiver::BrokerAnswers(None)),
             // A person who has stopped the controllers also knows about one whose host is off.
             Waiver::ControllersStopped => self.controllers_stopped,

@@ -58,7 +58,7 @@ pub enum Waiver {
     ZookeeperKnowsReplicas,
     NoReassignment,
     ReplicasCaughtUp,
-    /// Without an id, this waiver covers every broker that doesn't respond, also one that has just restarted.
+    /// Without an id, this waiver covers every broker that doesn't respond, except those in `--own-restarts`.
     BrokerAnswers(Option<NodeId>),
     /// This waiver only counts with an id.
     ControllerAnswers(Option<NodeId>),
