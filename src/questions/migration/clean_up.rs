@@ -7,7 +7,12 @@ use crate::framework::remedy::Remedy;
 pub(crate) const CLEAN_UP: &[&str] = &[
     "Find what else uses ZooKeeper, such as other clusters, Cruise Control or scripts with --zookeeper.",
     "Take a last backup of ZooKeeper's data. It is only a record, and can't undo the finalization.",
-    "Stop ZooKeeper if it has no other users, and remove its alerts and the dependency of Kafka's service on it.",
+    "On each host of ZooKeeper, list the services that would stop or start with it: \
+     systemctl show zookeeper -p RequiredBy,RequisiteOf,BoundBy,ConsistsOf,WantedBy",
+    "Remove ZooKeeper from the units of Kafka in that list. Then run systemctl daemon-reload, \
+     which restarts nothing. Otherwise, the next step stops the brokers.",
+    "Stop and disable ZooKeeper if it has no other users, and remove its alerts. Take one host at a \
+     time, and run kraft-check health after each.",
     "Remove the firewall rules from the brokers and the controllers to ZooKeeper.",
     "Remove leftover settings such as zookeeper.connection.timeout.ms from all files and \
      templates. That needs no restart.",
@@ -18,6 +23,6 @@ pub(crate) const CLEAN_UP: &[&str] = &[
 
 pub(crate) const STOP_ZOOKEEPER: Remedy = Remedy::new(
     "stop-zookeeper",
-    "If ZooKeeper still runs, check what else uses it, and then stop it. Run {question} for the whole clean-up.",
+    "If ZooKeeper still runs, follow the clean-up in {question}. Stopping ZooKeeper also stops every service that requires it.",
 )
 .refers_to(|_| Question::new(QuestionKind::Plan));
