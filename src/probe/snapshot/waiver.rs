@@ -66,7 +66,8 @@ pub enum Waiver {
     ControllersStoppedOnPurpose,
     ZookeeperIsQuiet,
     NewDiskChecked,
-    /// This waiver counts only for the one broker that the question names.
+    /// This waiver counts for the one broker that the question names. Without a broker, it only allows writes to fail
+    /// for lack of a broker that has been given up.
     MayRestart,
 }
 

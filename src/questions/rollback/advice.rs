@@ -208,7 +208,8 @@ fn around_needed_brokers(query: &GateQuery<'_>, wait: Action) -> Vec<Action> {
             accepted: [Waiver::MayRestart].into(),
             ..about_next
         };
-        let anyway = Action::new(&RESTART_ANYWAY, &[next], query.view());
+        let mut anyway = Action::new(&RESTART_ANYWAY, &[next], query.view());
+        anyway.cautions.extend(for_all_brokers(query));
         return vec![
             wait,
             Action {
@@ -227,6 +228,15 @@ fn around_needed_brokers(query: &GateQuery<'_>, wait: Action) -> Vec<Action> {
         ..action
     });
     restart.into_iter().chain([wait]).collect()
+}
+
+fn for_all_brokers(query: &GateQuery<'_>) -> Option<Caution> {
+    let view = query.view();
+    let has_dead_broker = view.known_brokers.iter().any(|id| is_given_up(view, *id));
+    let template = "For a loop, pass that --accept without the broker. Writes with acks=all can then fail during \
+        each restart, but the gate waits for every running replica, and takes no partition offline.";
+    let is_news = query.nodes.is_empty() && !view.declared.accepts(Waiver::MayRestart);
+    (has_dead_broker && is_news).then(|| Caution::repair("accept-for-loop", template))
 }
 
 pub(crate) const RESTART_ANYWAY: Remedy = Remedy::new(

@@ -19,6 +19,7 @@ use crate::facts::life::require_reached;
 use crate::facts::migration_state::{IN_DUAL_WRITE, MIGRATION_STATE, POST_MIGRATION_OBSERVED};
 use crate::facts::mode::{BROKER_MODE, LAST_KNOWN_BROKER_MODE, ZK_MIGRATION_READY, is_on_zookeeper};
 use crate::facts::node::Life;
+use crate::facts::proposal::Stop;
 use crate::facts::roles::roles;
 use crate::facts::standing::{is_fenced, is_shutting_down, is_useless, unsettled_brokers};
 use crate::facts::subject::Subject;
@@ -27,7 +28,7 @@ use crate::facts::values::{BrokerMode, ClusterMatch, Control, MinIsrs, ZkMigrati
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::ZOOKEEPER_REFUSES;
 use crate::facts::{Signal, SignalResult, generation, is_hidden, measured, signal, unavailable, unknown};
-use crate::probe::snapshot::{ErrorKind, Generation, NodeId, Partition};
+use crate::probe::snapshot::{ErrorKind, Generation, NodeId, Partition, Waiver};
 use crate::rules::brokers::old_metadata::has_old_metadata;
 use crate::rules::content::unstorable;
 use crate::rules::migration::flag::REGISTERED_MIGRATION_FLAG;
@@ -361,12 +362,24 @@ fn loses_replica(view: &ClusterView<'_>, partition: &Partition, broker: NodeId) 
     if in_sync == 1 {
         return reason();
     }
+    if may_refuse_writes(view, partition) {
+        return measured(false, None);
+    }
     let others = partition.isr.iter().copied().filter(|id| *id != broker);
     if MinIsrs::of(view).required(partition.replica_set(), others)? == in_sync {
         reason()
     } else {
         measured(false, None)
     }
+}
+
+/// Whether a person has accepted that writes fail during each restart of a rolling step, because a broker is dead.
+/// Waiting can't bring that replica back, but the gate still waits for every other one.
+fn may_refuse_writes(view: &ClusterView<'_>, partition: &Partition) -> bool {
+    let is_rolling = !matches!(view.proposal.stop, Stop::Together(_));
+    let is_dead = |id: &NodeId| view.declared.gives_up(*id) && view.broker(*id).is_err();
+    let mut missing = partition.replicas.iter().filter(|id| !partition.isr.contains(id));
+    is_rolling && view.declared.accepts(Waiver::MayRestart) && missing.all(is_dead)
 }
 
 /// The first elected controller without the migration flag finalizes the migration. So no stop may cause an election

@@ -132,6 +132,42 @@ fn loop_continues_a_run_of_version_0_4() {
 }
 
 #[test]
+#[ignore = "needs flock"]
+fn loop_refuses_an_everyday_restart_from_weeks_ago() {
+    let held = HeldRehearsal::at("nothing-begun", "--brokers 2");
+    let roll = format!("roll.sh restart '{RESTART}' --health");
+    assert_eq!(shell(&held, "roll.sh restart false").0, Some(2));
+    let (code, ids, errors) = shell(&held, &format!("touch -d '40 days ago' .roll-restart/*; {roll}"));
+    assert_eq!((code, ids.as_str()), (Some(2), ""));
+
+    let (_, repair) = errors.split_once("To continue: ").expect("a command");
+    let (code, ids, _) = shell(&held, &format!("{repair}{roll}"));
+    assert_eq!((code, ids.as_str()), (Some(0), "2 1"));
+}
+
+#[test]
+#[ignore = "needs flock"]
+fn loop_rolls_back_beside_a_dead_broker() {
+    let held = HeldRehearsal::at("again-all-on-kraft", "--brokers 3 --fault 3=down --files nodes");
+    let restart = r#"restart-node.sh "$STEP" "$NODE" "nodes/${NODE#*/}.properties" $FLAGS"#;
+    let with_file = format!(r#"KAFKA_RESTART='{RESTART} --server-properties "nodes/${{NODE#*/}}.properties"'"#);
+    let roll = format!("{with_file} roll.sh rollback '{restart}' --accept broker-answers:3");
+    let (code, ids, _) = shell(&held, &format!("{roll} --timeout 2s"));
+    assert_eq!((code, ids.as_str()), (Some(124), ""), "writes would fail");
+    let (code, ids, errors) = shell(&held, &format!("{roll},may-restart"));
+    assert_eq!((code, ids.as_str()), (Some(2), "1 2"));
+    assert!(errors.contains("Paused: "), "{errors}");
+}
+
+#[test]
+fn acceptance_without_an_id_never_covers_an_own_restart() {
+    let held = HeldRehearsal::at("again-all-on-kraft", "--brokers 6 --fault 1=down");
+    let gate = "gate rollback --accept broker-answers,may-restart";
+    let codes = ["", "--own-restarts 1"].map(|flag| held.host.run(&[], &format!("{gate} {flag}")).code);
+    assert_eq!(codes, [0, 1]);
+}
+
+#[test]
 fn restart_by_somebody_else_blocks_the_gate() {
     let held = HeldRehearsal::at("metadata-copied", "--brokers 2");
     held.host.run(&[], "status --snapshot before");
