@@ -162,7 +162,10 @@ write_next_file() { # flags
     elif [ "$code" = "$OPEN" ] || [ "$code" = "$BLOCKED" ]; then
         ask_gate "$stage" "$@" --server-properties "$file" --restart-command "$service restart" -o "properties=$file.new"
     fi
-    if [ "$code" != "$OPEN" ]; then
+    if [ "$code" = "$BLOCKED" ]; then
+        say_facts answer ''
+        stop "$code" "Next: $(fact advice)"
+    elif [ "$code" != "$OPEN" ]; then
         stop "$code" "$(fact answer)"
     fi
 }

@@ -5,6 +5,7 @@
 use crate::facts::subject::Subject;
 use crate::framework::step::Progress;
 use crate::kafka::server_properties::edit::Difference;
+use crate::render::advice::Wording;
 use crate::render::headline::headline;
 use crate::render::human::shown_warnings;
 use crate::render::{Style, escape, next};
@@ -25,6 +26,9 @@ pub(super) fn report(report: &Report) -> String {
     }
     for problem in &report.problems {
         text += &line("problem", problem.id);
+    }
+    if let Some(action) = report.actions.first() {
+        text += &line("advice", &Wording::of(report).text(action));
     }
     for warning in shown_warnings(report, Style::default()) {
         text += &line("warning", &warning.message);
