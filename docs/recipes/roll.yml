@@ -29,6 +29,7 @@
 # file stays next to the new one. --check --diff previews the changes of all hosts.
 #
 # If Kafka's file isn't /etc/kafka/server.properties, or its service isn't kafka, also set kraft_properties and kraft_restart there.
+# A host with kraft-check refuses a kraft_restart that would miss its node, or stop another one.
 #
 # If a file has a change that isn't part of the step, the play stops before that restart. To consent, as for an everyday restart
 # after an edit, add -e kraft_accept=only-changes-of-step.

@@ -6,6 +6,8 @@ mod manual;
 mod monitor;
 pub(crate) mod role;
 mod serial;
+mod services;
+mod shared_hosts;
 mod templates;
 
 use crate::harness::site::{BROKERS, Site};

@@ -109,11 +109,8 @@ pub(super) static STOPS_ONE_NODE: Check = check(Definition {
     because: "No gate has allowed the stop of the other server, and its service might not start it again.",
     source: "systemd.unit(5): Requires, BindsTo, PartOf; bin/kafka-server-stop.sh",
     manual_steps: &[EFFECT_OF_STOP],
-    remedy: Remedy::new(
-        "separate-services",
-        "Let the service of {nodes} stop only that node.",
-    )
-    .cautions(|view, nodes| nodes.iter().filter_map(|node| separate(view, *node)).collect()),
+    remedy: Remedy::new("separate-services", "Let the service of {nodes} stop only that node.")
+        .cautions(|view, nodes| nodes.iter().filter_map(|node| separate(view, *node)).collect()),
 })
 .acceptable(Risk::of_failure(
     Waiver::RestartStopsOneNode,

@@ -51,6 +51,13 @@ pub(crate) const USUAL: Layout = Layout {
     is_shared: false,
 };
 
+/// What small clusters have: three hosts for everything.
+pub(crate) const SHARED: Layout = Layout {
+    zookeepers: 3,
+    is_shared: true,
+    ..USUAL
+};
+
 pub(crate) const ONE_CONTROLLER: Layout = Layout {
     controllers: &[3001],
     ..USUAL
@@ -111,19 +118,26 @@ pub(crate) struct Site {
 }
 
 impl Site {
-    /// Starts the brokers on ZooKeeper, and the controllers. During `work`, no write may fail, no record may be lost,
-    /// no two nodes may be down together, and every file must keep its owner, its mode and its link.
+    /// Like [`Site::with_client`], and no write may fail.
     pub(crate) fn with_producer(layout: Layout, work: impl FnOnce(&Self)) {
+        Self::with_client(layout, |site, client| {
+            let began = Instant::now();
+            work(site);
+            site.until("health", 0);
+            client.assert_undisturbed(began);
+        });
+    }
+
+    /// Starts the brokers on ZooKeeper, and the controllers. During `work`, no two nodes may be down together, and
+    /// every file must keep its owner, its mode and its link.
+    pub(crate) fn with_client(layout: Layout, work: impl FnOnce(&Self, &Client)) {
         network::isolated(&[KAFKA], || {
             let hosts = Hosts::boot(&layout.hosts(), &Distribution::fetch(KAFKA));
             let site = Self { hosts, layout };
             site.install();
             let owners = site.owners();
-            let began = Instant::now();
             let client = Client::start(&site.brokers(), &[("orders", layout.last_broker())]);
-            work(&site);
-            site.until("health", 0);
-            client.assert_undisturbed(began);
+            work(&site, &client);
             assert_eq!(fs::read_to_string(site.hosts.shared("overlaps")).ok(), None);
             assert_eq!(site.owners(), owners);
         });
@@ -146,11 +160,10 @@ impl Site {
         self.on_each_node(|file| format!("sha256sum $(realpath {file})* | grep -Ev '[.]lock$|~$'"))
     }
 
-    /// Tells the referee of restarts which controllers must be running, in addition to the brokers.
-    pub(crate) fn expect_running(&self, controllers: &[i32]) {
-        let brokers = self.layout.brokers.iter().map(|id| format!("{}/9092", host(*id)));
-        let controllers = controllers.iter().map(|id| format!("{}/9093", host(*id)));
-        let addresses: Vec<String> = controllers.chain(brokers).collect();
+    /// Tells the referee of restarts which nodes must be running.
+    pub(crate) fn expect_running(&self, nodes: &[i32]) {
+        let address = |id: &i32| format!("{}/{}", host(*id), if is_controller(*id) { 9093 } else { 9092 });
+        let addresses: Vec<String> = nodes.iter().map(address).collect();
         fs::write(self.hosts.shared("nodes"), addresses.join("\n")).expect("a file");
     }
 

@@ -32,10 +32,13 @@ fn settings_reach_the_hosts_and_a_dry_run_finds_mistakes() {
             .ended(2, &[])
             .printed("The service broker isn't active");
         let failed = site.run(&renamed);
-        failed
-            .ended(2, &[])
-            .printed("the old file is back")
-            .printed("exit code 5");
+        failed.ended(2, &[]).printed("systemd has no unit broker.service");
+        site.run(&format!(
+            "{renamed} --accept restart-reaches-node,restart-stops-one-node"
+        ))
+        .ended(2, &[])
+        .printed("the old file is back")
+        .printed("exit code 5");
         assert_eq!(site.files(), files);
 
         // Only the gate on a host can object to an unused file, so that shows whether `--accept` arrives.

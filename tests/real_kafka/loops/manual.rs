@@ -15,7 +15,7 @@ const TWICE: [i32; 6] = [1, 2, 3, 1, 2, 3];
 /// How a test runs a command of the manual.
 type Runner = fn(&Site, &str) -> Outcome;
 
-fn of_manual(heading: &str) -> String {
+pub(super) fn of_manual(heading: &str) -> String {
     example("docs/loop.md", heading, "sh")
 }
 
@@ -61,7 +61,7 @@ fn go_there_and_back_again(site: &Site, run: Runner) {
         run(site, &of_manual("## Rollback"))
     });
     paused.ended(2, &BROKERS);
-    remove_controllers(site, paused);
+    remove_controllers(site, paused, &of_manual("## Rollback"), &BROKERS);
     without_alarm(site, || {
         let mut back = run(site, &of_manual("## Rollback"));
         back.restarts.sort_unstable();
@@ -83,19 +83,19 @@ fn go_there_and_back_again(site: &Site, run: Runner) {
     lose_the_quorum(site);
 }
 
-/// Takes steps 2 and 3 of the rollback with the commands that the loop has printed.
-fn remove_controllers(site: &Site, mut paused: Outcome) {
+/// Takes steps 2 and 3 of the rollback with the commands that the loop has printed. `brokers` keep running.
+pub(super) fn remove_controllers(site: &Site, mut paused: Outcome, rollback: &str, brokers: &[i32]) {
     if paused.output.contains("--output=zookeeper-shell") {
         assert_eq!(site.is_zookeeper_behind(), Some(true), "the repair is needless");
         paste_commands(site, &paused);
         assert_eq!(site.is_zookeeper_behind(), Some(false));
-        paused = site.run(&of_manual("## Rollback"));
+        paused = site.run(rollback);
     }
     paused.printed("step 2 of 4").concluded("Paused: ");
     for id in CONTROLLERS {
         site.systemctl("stop", id);
     }
-    site.expect_running(&[]);
+    site.expect_running(brokers);
     paste_commands(site, &paused);
 }
 

@@ -197,7 +197,7 @@ impl Site {
         for id in self.layout.controllers {
             self.start_kafka(*id);
         }
-        self.expect_running(self.layout.controllers);
+        self.expect_running(&self.layout.nodes());
         self.until("stage quorum-provisioned --health", 0);
     }
 }
