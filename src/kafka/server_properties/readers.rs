@@ -131,15 +131,19 @@ fn is_comment(line: &[u8], reader: Option<Reader>) -> bool {
 }
 
 fn read_with_all(bytes: &[u8]) -> (Reading<'_>, Option<Doubt>) {
-    let [docker, compose, systemd] = READERS.map(|reader| reader.read(bytes));
-    let line = latin1(split_line(bytes).0.trim_ascii());
-    // systemd also skips a line without a value, and a name with a dot. Neither can set anything for Kafka.
-    if agree(&docker, &compose) && (systemd.is_none() || agree(&docker, &systemd)) {
-        return (docker, None);
+    let [docker, compose] = [Reader::Docker, Reader::Compose].map(|reader| reader.read(bytes));
+    // systemd can read all further lines as one value. Doing that for each of them would take quadratic time.
+    let systemd = || Reader::Systemd.read(bytes);
+    if agree(&docker, &compose) {
+        // systemd also skips a line without a value, and a name with a dot. Neither can set anything for Kafka.
+        let systemd = systemd();
+        if systemd.is_none() || agree(&docker, &systemd) {
+            return (docker, None);
+        }
     }
-    match difference(&line) {
-        Doubt::Continued => (systemd, Some(Doubt::Continued)),
-        doubt => (compose.or(systemd).or(docker), Some(doubt)),
+    match difference(&latin1(split_line(bytes).0.trim_ascii())) {
+        Doubt::Continued => (systemd(), Some(Doubt::Continued)),
+        doubt => (compose.or_else(systemd).or(docker), Some(doubt)),
     }
 }
 
