@@ -25,6 +25,8 @@ pub enum Basis {
     CommentAgainstNode,
     /// No image makes the settings of the running node from these variables.
     NoMatch,
+    /// The comment names none of the known images. Since format 12.
+    UnknownImage,
     Guess,
 }
 

@@ -41,6 +41,8 @@ pub enum Doubt {
     Dollar,
     #[strum(to_string = "ends with a backslash, so systemd joins the next line, but Docker and Compose don't")]
     Continued,
+    #[strum(to_string = "follows a comment that ends with a backslash, so systemd before version 254 skips it")]
+    ContinuedComment,
     #[strum(to_string = "has a backslash, which systemd removes, but Docker and Compose keep in the value")]
     Backslash,
     #[strum(to_string = "isn't NAME=VALUE, so it is skipped, or the whole file is refused")]
@@ -89,9 +91,12 @@ pub(super) fn without_byte_order_mark(bytes: &[u8]) -> &[u8] {
 pub(super) fn statements(bytes: &[u8], reader: Option<Reader>) -> Vec<Statement> {
     let (mut statements, mut number) = (Vec::new(), 1);
     let mut rest = without_byte_order_mark(bytes);
+    let may_be_systemd = reader.is_none_or(|reader| reader == Reader::Systemd);
+    let mut continues_comment = false;
     while !rest.is_empty() {
         let (line, next_line) = split_line(rest);
         if is_comment(line, reader) {
+            continues_comment = may_be_systemd && line.ends_with(b"\\");
             (rest, number) = (next_line, number + 1);
             continue;
         }
@@ -106,11 +111,14 @@ pub(super) fn statements(bytes: &[u8], reader: Option<Reader>) -> Vec<Statement>
             .get(span.clone())
             .unwrap_or_default()
             .split_inclusive(|byte| *byte == b'\n');
-        let doubt = if variable.is_some() {
-            doubt
-        } else {
+        let doubt = if variable.is_none() {
             Some(Doubt::NoAssignment)
+        } else if continues_comment {
+            Some(Doubt::ContinuedComment)
+        } else {
+            doubt
         };
+        continues_comment = false;
         statements.push(Statement {
             number,
             span,

@@ -56,6 +56,7 @@ pub(super) struct VariableFile {
     pub(super) image: Image,
     basis: Basis,
     image_in_comment: Option<Image>,
+    names_unknown_image: bool,
     pub(super) reader: Option<Reader>,
     statements: Vec<Statement>,
 }
@@ -73,6 +74,7 @@ impl VariableFile {
         let reader = comment(&text, READER_COMMENT).map(reader_named).transpose()?;
         let file = Self {
             image_in_comment: image.and_then(Image::named),
+            names_unknown_image: image.is_some_and(|name| Image::named(name).is_none()),
             reader,
             ..Self::empty()
         };
@@ -84,6 +86,7 @@ impl VariableFile {
             image: Image::ApacheOrConfluent,
             basis: Basis::Names,
             image_in_comment: None,
+            names_unknown_image: false,
             reader: None,
             statements: Vec::new(),
         }
@@ -99,6 +102,11 @@ impl VariableFile {
     fn for_node(self, reported: &[ReportedSetting], is_running: bool) -> Self {
         let names: Vec<&str> = self.variables().map(|variable| variable.name.as_str()).collect();
         let (image, basis) = Candidates::new(&names).choose(self.image_in_comment, reported, is_running);
+        let basis = if self.names_unknown_image {
+            Basis::UnknownImage
+        } else {
+            basis
+        };
         Self { image, basis, ..self }
     }
 

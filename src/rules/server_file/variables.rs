@@ -19,6 +19,9 @@ pub(crate) fn image(file: NextFile<'_, '_>) -> Option<Flaw> {
             container.image
         ))
         .doubt_on_any_host(),
+        Basis::UnknownImage => {
+            Flaw::new("the file names an image whose scripts kraft-check doesn't know").doubt_on_any_host()
+        }
         Basis::Guess => Flaw::new("the images read these variables differently, and no node shows which one runs")
             .doubt_on_any_host(),
     };
@@ -52,7 +55,7 @@ pub(crate) fn doubtful_lines(file: NextFile<'_, '_>) -> Vec<Flaw> {
 
 fn cure(doubt: Doubt) -> Option<Cure> {
     match doubt {
-        Doubt::NoAssignment | Doubt::LineBreak => None,
+        Doubt::NoAssignment | Doubt::LineBreak | Doubt::ContinuedComment => None,
         Doubt::Placeholder | Doubt::Command => Some(Cure::WriteValue),
         _ => Some(Cure::NameReader),
     }

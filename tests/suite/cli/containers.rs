@@ -43,6 +43,30 @@ fn next_file(held: &HeldRehearsal, gate: &str, file: &str, words: &str) -> Strin
 }
 
 #[test]
+fn unknown_image_and_continued_comment_are_doubts() {
+    let held = HeldRehearsal::at("nothing-begun", "");
+    assert_answer(&held, RESTART, BROKER, 0, "Open");
+    let unknown = BROKER.replace("confluentinc/cp-", "wurstmeister/");
+    assert_answer(&held, RESTART, &unknown, 3, "whose scripts kraft-check doesn't know");
+    let skipped = format!("{BROKER}# old \\\nKAFKA_NUM_IO_THREADS=4\n");
+    assert_answer(&held, RESTART, &skipped, 3, "follows a comment");
+}
+
+/// With quadratic time, this test would take minutes.
+#[test]
+fn lines_that_only_systemd_continues_are_read_once() {
+    let held = HeldRehearsal::at("nothing-begun", "");
+    let line = format!("A=\"a\" #{}\\\n", "x".repeat(80));
+    assert_answer(
+        &held,
+        RESTART,
+        &format!("{BROKER}{}", line.repeat(9_900)),
+        3,
+        "line 6 has quotes",
+    );
+}
+
+#[test]
 fn yaml_gets_the_command_that_converts_it() {
     let host = Host::new();
     for (yaml, command) in [
