@@ -130,6 +130,13 @@ fn add_class_caution(set: &Assignments, cautions: &mut Vec<Caution>) {
             "Install the classes of these settings on the controllers, too.",
         ));
     }
+    if set.contains_key("alter.config.policy.class.name") {
+        cautions.push(Caution::effect(
+            "policy-sees-result",
+            "In KRaft, the policy gets the whole list after an APPEND or SUBTRACT, so it can refuse a change \
+             that it has allowed so far (KAFKA-19026).",
+        ));
+    }
 }
 
 /// What the controller listener `name` needs for its security protocol.

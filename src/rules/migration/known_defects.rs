@@ -85,7 +85,8 @@ pub fn release_advice(minor: u8) -> Option<&'static str> {
         7 => Some("the migration has known defects in 3.7.0. Use 3.7.1 or later, preferably 3.9"),
         8 => Some(
             "after a failover, changes can be missing in ZooKeeper (KAFKA-16667). In 3.8.0, the \
-             migration can also fail to start (KAFKA-17506). Upgrade to Kafka 3.9 first",
+             migration can also fail to start (KAFKA-17506). Afterward, the controllers ignore \
+             unclean.leader.election.enable until 3.9 (KAFKA-12670). Upgrade to Kafka 3.9 first",
         ),
         _ => None,
     }
