@@ -82,7 +82,13 @@ fn replacement_steps(query: &GateQuery<'_>) -> Vec<Action> {
     let is_running = is_true(FETCHES, query);
     let is_new = is_true(OBSERVES, query);
     let votes = is_true(VOTES, query);
-    let stop = is_running.then_some(if votes { &STOP_UNLESS_REPLACED } else { &STOP_CONTROLLER });
+    // The leader still reports a recent fetch of a controller that has just exited.
+    let seems_replaced = votes && !view.contact(node).is_vacant();
+    let stop = is_running.then_some(if seems_replaced {
+        &STOP_UNLESS_REPLACED
+    } else {
+        &STOP_CONTROLLER
+    });
     let member = Member {
         id,
         endpoint: view.proposal.stop.new_address().cloned(),

@@ -43,6 +43,7 @@ pub(crate) fn obstacles(nodes: &[Subject], mode: Option<Mode>, view: &ClusterVie
     }
     cautions.extend(single.and_then(|_| older_release(view)));
     cautions.extend(single.and_then(|id| lost_host(id, view)));
+    cautions.extend(single.and_then(|id| damaged_metadata(id, view)));
     // A broker that is down doesn't report its free space.
     let full_disk = Caution::background("check-free-space", "If it exits again, check whether its disk is full.");
     cautions.extend(may_be_full.then(|| full_disk.when(When::StartFails)));
@@ -76,6 +77,19 @@ pub(crate) fn if_start_fails(nodes: &[Subject], view: &ClusterView<'_>) -> Cauti
         Caution::repair("check-file", template).refers_to(Question::status_of_file())
     };
     caution.when(When::StartFails)
+}
+
+/// Only an answer on the host of the controller quotes the error. A leader proves that the others have a majority.
+fn damaged_metadata(id: NodeId, view: &ClusterView<'_>) -> Option<Caution> {
+    let node = Subject::Controller(id);
+    if !view.voters.contains(&id) || view.live_leader().is_err() || NextFile::of(view, node).is_none() {
+        return None;
+    }
+    let template = "If it can't load its metadata log, every start fails. The other controllers have that log, so \
+        follow {question}.";
+    let question = Question::gate("replace-controller").about_id(Some(node));
+    let caution = Caution::repair("replace-damaged-controller", template);
+    Some(caution.when(When::StartFails).refers_to(question))
 }
 
 /// The way out for a broker that never comes back. Only `--expect-brokers` can suggest that.
