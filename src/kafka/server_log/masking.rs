@@ -5,7 +5,7 @@
 use std::cmp::Reverse;
 
 use crate::kafka::client_properties::keys::is_secret;
-use crate::kafka::security::secret::{MASK, Secret, redact_url};
+use crate::kafka::security::secret::{MASK, SECRET_WORDS, Secret, redact_url};
 
 /// The texts around a part of a login in the errors of `JaasConfig.java`, `ConfigFile.java` and `ConfigDef.java`, and
 /// the beginnings of a PEM section and of a JWT. If the second text is empty or missing, the whole rest is masked.
@@ -50,7 +50,7 @@ impl Secrets {
             text = mask_between(text, "Invalid value ", " for configuration ");
         }
         // A value can contain blanks and quotes, so nothing shows where it ends.
-        let first_value = secret_assignments(&text).next();
+        let first_value = secret_assignments(&text).chain(words_after_hint(&text)).min();
         if let Some(start) = first_value {
             text.replace_range(start.., MASK);
         }
@@ -81,6 +81,25 @@ fn secret_assignments(text: &str) -> impl Iterator<Item = usize> {
         let name = before.rsplit(|it| !is_in_name(it)).next()?;
         (is_secret(name) || name.starts_with("user_")).then_some(position + 1)
     })
+}
+
+/// The position of each word that follows `password:`, `--password` or the scheme of an HTTP login.
+fn words_after_hint(text: &str) -> impl Iterator<Item = usize> {
+    let (mut position, mut previous) = (0, "");
+    text.split_inclusive(' ').filter_map(move |word| {
+        position += word.len();
+        // `ConfigDef.java` puts its reason after the name of the setting.
+        let is_setting = std::mem::replace(&mut previous, word) == "configuration ";
+        (position < text.len() && !is_setting && is_hint(word.trim_end())).then_some(position)
+    })
+}
+
+fn is_hint(word: &str) -> bool {
+    let word = word.trim_start_matches(['"', '\'', '[', '(']);
+    let name = word.strip_suffix(':').or_else(|| word.strip_prefix("--"));
+    let name = name.unwrap_or_default().to_ascii_lowercase();
+    // The name of an exception can contain these words, but doesn't end with one.
+    matches!(word, "Basic" | "Bearer") || SECRET_WORDS.iter().any(|secret| name.ends_with(secret))
 }
 
 /// The value of a JAAS option, from the text after its equals sign.

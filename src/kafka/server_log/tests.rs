@@ -124,6 +124,9 @@ fn secrets_are_masked_and_the_rest_stays() {
         "Invalid value *** for configuration ssl.key.password: no",
         "Invalid value 1ssl.key.password=***",
         "response {\"access_token\":***",
+        "login with password: ***",
+        "agent.jar --keystore-password ***",
+        "Authorization: Basic ***",
         "GET https://***@host/path?secret=***",
     ] {
         assert_eq!(secrets.mask(&template.replace("***", "hush'hush")), template);
@@ -132,8 +135,12 @@ fn secrets_are_masked_and_the_rest_stays() {
         secrets.mask("kafka.Kafka in /opt/kafka: two words, kafka."),
         "kafka.Kafka in /opt/kafka: ***, ***."
     );
-    let harmless = "Could not find a 'KafkaServer' entry in the JAAS configuration: keystore password was incorrect";
-    assert_eq!(secrets.mask(harmless), harmless);
+    for harmless in [
+        "Could not find a 'KafkaServer' entry in the JAAS configuration: keystore password was incorrect",
+        "a.InvalidTokenException: expired",
+    ] {
+        assert_eq!(secrets.mask(harmless), harmless);
+    }
 }
 
 proptest! {
