@@ -468,8 +468,7 @@ finish() { # flags
 # A rollback can end in a cluster that isn't healthy, so the last broker only gets a short time to catch up. The answer
 # then has what a person must still do, such as removing the controllers.
 finish_rollback() { # flags
-    export KRAFT_CHECK_TIMEOUT=1m
-    ask_gate "$@" --wait --health
+    ask_gate "$@" --wait --health --timeout 1m
     ask_gate "$@" --no-wait
     cat "$work/answer"
     remove_state

@@ -291,7 +291,8 @@ pub struct ProbeArgs {
     pub soak: Option<Duration>,
     /// Timeout of the whole command
     #[arg(
-        short = 't', long, value_name = "DURATION", help_heading = TIMING, default_value = "30s", value_parser = duration
+        short = 't', long, value_name = "DURATION", help_heading = TIMING, default_value = "30s", value_parser = duration,
+        overrides_with = "timeout"
     )]
     pub timeout: Duration,
     /// Save all responses to this file. --from can use them again

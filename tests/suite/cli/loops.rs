@@ -160,6 +160,12 @@ fn loop_rolls_back_beside_a_dead_broker() {
 }
 
 #[test]
+fn last_timeout_counts() {
+    let ran = run("rehearse --hold metadata-copied gate finalized --wait --timeout 1h --timeout 2s");
+    assert_eq!(ran.code, 124, "{ran:?}");
+}
+
+#[test]
 fn acceptance_without_an_id_never_covers_an_own_restart() {
     let held = HeldRehearsal::at("again-all-on-kraft", "--brokers 6 --fault 1=down");
     let gate = "gate rollback --accept broker-answers,may-restart";
