@@ -30,7 +30,7 @@ use crate::framework::question::{Question, QuestionKind};
 use crate::framework::severity::Severity;
 use crate::framework::step::Queue;
 use crate::kafka::model::SIMULATED_ID_PREFIX;
-use crate::kafka::server_log::LatestStart;
+use crate::kafka::server_log::{LatestStart, Quote};
 use crate::kafka::server_properties::edit::Difference;
 use crate::kafka::server_properties::image::Image;
 use crate::probe::snapshot::trial::Service;
@@ -457,8 +457,24 @@ pub struct ServerLog {
     pub path: Option<String>,
     /// Whether the node has no process, and kraft-check has chosen a file that an error of the JVM might not reach.
     pub may_lack_a_start: bool,
-    /// The error is a clause that says why there is nothing to quote.
-    pub start: Result<LatestStart, String>,
+    pub start: Result<LatestStart, UnreadLog>,
+}
+
+#[derive(Debug, Clone)]
+pub struct UnreadLog {
+    /// A clause that says why the latest start is unknown.
+    pub reason: String,
+    /// The end of a log in an unknown layout.
+    pub last_lines: Vec<Quote>,
+}
+
+impl From<String> for UnreadLog {
+    fn from(reason: String) -> Self {
+        Self {
+            reason,
+            last_lines: Vec::new(),
+        }
+    }
 }
 
 impl ServerLog {

@@ -14,11 +14,11 @@ use crate::facts::subject::Subject;
 use crate::facts::transition::process;
 use crate::facts::view::ClusterView;
 use crate::kafka::server_log::masking::Secrets;
-use crate::kafka::server_log::{LatestStart, Unusable, latest_start};
-use crate::probe::snapshot::Snapshot;
+use crate::kafka::server_log::{LatestStart, Unusable, lasting_error, latest_start};
 use crate::probe::snapshot::trial::{NodeProcess, Trial};
+use crate::probe::snapshot::{NodeId, Snapshot};
 use crate::questions::migration::status_file::is_down_or_stuck;
-use crate::report::{Report, ServerLog};
+use crate::report::{Report, ServerLog, UnreadLog};
 
 /// How much of a log is kept, in bytes.
 const TAIL_BYTES: u32 = 4 * 1024 * 1024;
@@ -39,16 +39,18 @@ pub(super) struct LogRequest<'a> {
 }
 
 impl LogRequest<'_> {
-    /// Without `--server-log`, this returns `None` for a node that works, and on another host.
+    /// Without `--server-log`, this returns `None` on another host, and for a node that works and repeats no error.
     pub(super) fn read(&self, report: &Report, snapshot: &Snapshot) -> Option<ServerLog> {
         let view = ClusterView::latest(snapshot);
         let (trial, process) = (view.probe.trial.as_deref()?, process(&view, self.node));
         let paths = match self.path {
             Some(path) => vec![path.to_owned()],
             None if trial.host.is_none() && !trial.is_host_unknown => return None,
-            None if !is_down_or_stuck(self.node, report, &view) => return None,
             None => usual_logs(Path::new(&trial.path), process),
         };
+        if self.path.is_none() && !is_down_or_stuck(self.node, report, &view) {
+            return paths.iter().find_map(|path| self.read_lasting_error(path, trial));
+        }
         let may_lack_a_start = self.path.is_none() && process.is_none() && !trial.is_running;
         let mut first_failure = None;
         for path in paths {
@@ -65,25 +67,40 @@ impl LogRequest<'_> {
         Some(first_failure.unwrap_or_else(|| ServerLog {
             path: None,
             may_lack_a_start,
-            start: Err(format!("no server.log was found, so {NAME_ANOTHER}")),
+            start: Err(format!("no server.log was found, so {NAME_ANOTHER}").into()),
         }))
     }
 
-    fn read_start(&self, path: &Path, trial: &Trial, process: Option<&NodeProcess>) -> Result<LatestStart, String> {
+    fn read_lasting_error(&self, path: &Path, trial: &Trial) -> Option<ServerLog> {
+        let silence = modified(path)?.elapsed().unwrap_or_default();
+        let bytes = tail_within(path, self.timeout).ok()?;
+        let start = lasting_error(&String::from_utf8_lossy(&bytes), &ids(trial), &self.secrets, silence)?;
+        Some(ServerLog {
+            path: Some(path.display().to_string()),
+            may_lack_a_start: false,
+            start: Ok(start),
+        })
+    }
+
+    fn read_start(&self, path: &Path, trial: &Trial, process: Option<&NodeProcess>) -> Result<LatestStart, UnreadLog> {
         let shown = path.display().to_string();
         let name = ServerLog::name(&shown);
         if process.is_some_and(|process| is_older(path, process)) {
-            return Err(format!(
-                "{name} has nothing from the running process, so {NAME_ANOTHER}"
-            ));
+            return Err(format!("{name} has nothing from the running process, so {NAME_ANOTHER}").into());
         }
         let bytes = tail_within(path, self.timeout).map_err(|error| format!("can't read {name}: {error}"))?;
-        let ids: Vec<_> = trial.settings.id().into_iter().chain([trial.id]).collect();
-        latest_start(&String::from_utf8_lossy(&bytes), &ids, &self.secrets).map_err(|reason| match reason {
-            Unusable::UnknownLayout => format!("{name} has no entry in the default layout of Kafka"),
-            Unusable::OfOtherNode(id) => format!("{name} is the log of node {id}, so {NAME_ANOTHER}"),
+        latest_start(&String::from_utf8_lossy(&bytes), &ids(trial), &self.secrets).map_err(|reason| match reason {
+            Unusable::UnknownLayout(last_lines) => UnreadLog {
+                reason: format!("{name} has no entry in the default layout of Kafka"),
+                last_lines,
+            },
+            Unusable::OfOtherNode(id) => format!("{name} is the log of node {id}, so {NAME_ANOTHER}").into(),
         })
     }
+}
+
+fn ids(trial: &Trial) -> Vec<NodeId> {
+    trial.settings.id().into_iter().chain([trial.id]).collect()
 }
 
 /// The logs in the usual directories, with the newest first. An earlier installation can have left the others.

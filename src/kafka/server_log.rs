@@ -1,44 +1,51 @@
 //! Finds out from `server.log` what became of the latest start of a node. It knows the form of a log, but no errors.
 //!
 //! 1. `lines.rs` removes what journald or a container runtime has put before each line.
-//! 2. `entries.rs` joins each message with its stack trace.
-//! 3. The entries are split into runs, one for each start. Only the last run of this node is current.
-//! 4. The error of a run is its first fatal entry, because later ones come from the shutdown. Otherwise, it is the last
-//!    error. A fatal entry is often only a timeout, so an earlier error and a repeated complaint come with it.
+//! 2. `entries.rs` joins each message with its stack trace. `systemd.rs` reads the messages of systemd.
+//! 3. The entries are split into runs, one for each start. Only the last run of this node is current. Two nodes can
+//!    share a log, so the start of another node doesn't end that run.
+//! 4. `run.rs` finds the error of a run, and the entries that explain it.
 //!
 //! Text only leaves this module as a [`Quote`], after `masking.rs` has removed the secrets.
 
 mod entries;
 mod lines;
 pub mod masking;
+mod run;
+mod systemd;
 #[cfg(test)]
 mod tests;
+
+use std::time::Duration;
 
 use serde::Serialize;
 
 use crate::kafka::NodeId;
 use crate::kafka::server_log::entries::{Entry, Role};
 use crate::kafka::server_log::masking::Secrets;
+use crate::kafka::server_log::run::Run;
 
 /// The limit for each text of a quote, in characters.
 pub const TEXT_MAX: usize = 500;
 /// A quote keeps the outermost exception and the deepest ones.
 pub const CAUSES_MAX: usize = 4;
-/// A complaint counts as repeated if it occurs this often among the last [`RECENT_COMPLAINTS`].
-const REPEATS_MIN: usize = 3;
-const RECENT_COMPLAINTS: usize = 50;
+const LAST_LINES_MAX: usize = 5;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct LatestStart {
     /// `None` if the text doesn't have the time of the start, as after a rotation of the log.
     pub started_at: Option<String>,
     pub error: Option<Quote>,
+    /// Whether the error keeps coming back, in this run or at each start.
+    pub error_repeats: bool,
     /// The entries that have led to the error. Without an error, they show what the node did last.
     pub context: Vec<Quote>,
     /// Why the start before has failed, while the latest one has no result. A node in a crash loop is mostly starting.
     pub previous_error: Option<Quote>,
     /// The last line, if it isn't from Kafka. A start script that fails leaves no other trace of a later start.
     pub later_output: Option<String>,
+    /// Another node that writes to this log. An entry without an id can be from that node.
+    pub other_node: Option<NodeId>,
 }
 
 /// One entry of the log, without secrets.
@@ -53,117 +60,96 @@ pub struct Quote {
     pub causes: Vec<String>,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Unusable {
-    UnknownLayout,
+    /// Has the last lines.
+    UnknownLayout(Vec<Quote>),
     OfOtherNode(NodeId),
 }
 
 /// `ids` are the ids that the node can have used. There are two if its file and its disk disagree.
 pub fn latest_start(text: &str, ids: &[NodeId], secrets: &Secrets) -> Result<LatestStart, Unusable> {
-    let entries = entries::parse(text);
-    let runs = entries.chunk_by(|_, next| !next.begins_run()).rev().map(Run);
-    let mut own_runs = runs.filter(|run| run.node_id().is_none_or(|id| ids.contains(&id)));
-    let Some(latest) = own_runs.next() else {
-        return Err(Run(&entries)
-            .node_id()
-            .map_or(Unusable::UnknownLayout, Unusable::OfOtherNode));
-    };
-    let (error, context) = latest.outcome();
-    let is_undecided = error.is_none() && !latest.has(Role::Ready);
-    let previous = own_runs.find(|run| run.has_output_of_node()).filter(|_| is_undecided);
+    let text = with_tabs(text);
+    let (entries, other_node) = entries_of_node(entries::parse(&text), ids)?;
     let quote = |entry: &Entry<'_>| Quote::of(entry, secrets);
+    let mut runs = Run::all(&entries).rev();
+    let Some(latest) = runs.next().filter(|_| !is_unknown_layout(&entries)) else {
+        let last_lines = entries.iter().skip(entries.len().saturating_sub(LAST_LINES_MAX));
+        return Err(Unusable::UnknownLayout(last_lines.map(quote).collect()));
+    };
+    let (error, mut context) = latest.outcome();
+    if other_node.is_some() {
+        // The first fatal entry can be that of the other node.
+        let is_new = |last: &&Entry<'_>| error.iter().chain(&context).all(|it| !it.resembles(last));
+        let last_error = latest.last_error().filter(is_new);
+        context.extend(last_error);
+    }
+    let previous = runs.find(|run| run.says_something()).and_then(Run::failure);
+    let fails_again = latest
+        .failure()
+        .zip(previous)
+        .is_some_and(|(one, other)| one.resembles(other));
+    let is_undecided = error.is_none() && !latest.has(Role::Ready) || latest.is_refused();
     Ok(LatestStart {
         started_at: latest.beginning().and_then(|entry| quote(entry).time),
         error: error.map(quote),
+        error_repeats: fails_again || error.is_some_and(|error| latest.repeats(error)),
         context: context.into_iter().map(quote).collect(),
-        previous_error: previous.and_then(Run::failure).map(quote),
+        previous_error: previous.filter(|_| is_undecided).map(quote),
         later_output: latest.later_output().map(|line| shortened(secrets.mask(line))),
+        other_node,
     })
 }
 
-/// The entries from one start up to the next one.
-#[derive(Clone, Copy)]
-struct Run<'a>(&'a [Entry<'a>]);
-
-impl<'a> Run<'a> {
-    fn beginning(self) -> Option<&'a Entry<'a>> {
-        self.0.first().filter(|entry| entry.begins_run())
-    }
-
-    fn has(self, role: Role) -> bool {
-        self.0.iter().any(|entry| entry.role == role)
-    }
-
-    fn has_output_of_node(self) -> bool {
-        self.0.iter().any(|entry| entry.level.is_some() || entry.is_error())
-    }
-
-    fn node_id(self) -> Option<NodeId> {
-        self.0.iter().find_map(Entry::node_id)
-    }
-
-    fn is_unfinished_start(self) -> bool {
-        self.beginning().is_some() && !self.has(Role::Ready)
-    }
-
-    fn later_output(self) -> Option<&'a str> {
-        self.0.iter().rfind(|entry| entry.role != Role::Exit)?.foreign_line()
-    }
-
-    /// The one entry that best explains why the process has ended.
-    fn failure(self) -> Option<&'a Entry<'a>> {
-        let (error, context) = self.outcome();
-        let error = error.filter(|error| error.is_fatal() || self.is_unfinished_start())?;
-        let mut candidates = [error].into_iter().chain(context);
-        candidates.find(|it| !it.causes().is_empty()).or(Some(error))
-    }
-
-    /// Returns the error and its context.
-    fn outcome(self) -> (Option<&'a Entry<'a>>, Vec<&'a Entry<'a>>) {
-        let signal = self.0.iter().rfind(|entry| entry.role == Role::Signal);
-        if let Some(signal) = signal.filter(|_| !self.is_unfinished_start() && !self.has(Role::Fatal)) {
-            // The node has survived all errors of this run, until a signal stopped it.
-            let last = self.0.last().filter(|last| last.role != Role::Signal);
-            return (None, [signal].into_iter().chain(last).collect());
-        }
-        let Some((error, before)) = self.error_position().and_then(|it| self.0.get(..=it)?.split_last()) else {
-            let mut context: Vec<_> = repeated_complaint(self.0).into_iter().chain(self.0.last()).collect();
-            context.dedup_by(|one, other| one.resembles(other));
-            return (None, context);
-        };
-        let mut others = before.iter().filter(|it| it.is_error() && !it.resembles(error));
-        let earlier = if self.is_unfinished_start() {
-            others.next()
-        } else {
-            others.next_back()
-        };
-        // Only a fatal error ends the complaints.
-        let complaint = repeated_complaint(if error.is_fatal() { before } else { self.0 });
-        (
-            Some(error),
-            earlier.into_iter().chain(complaint).chain(signal).collect(),
-        )
-    }
-
-    fn error_position(self) -> Option<usize> {
-        let fatal = if self.beginning().is_some() {
-            self.0.iter().position(Entry::is_fatal)
-        } else {
-            // A log without the level INFO shows no starts, so these entries can be from several.
-            self.0.iter().rposition(Entry::is_fatal)
-        };
-        fatal.or_else(|| self.0.iter().rposition(Entry::is_error))
-    }
+/// For a node that seems to work: an error that it still repeats. `silence` is the time since the end of the log.
+pub fn lasting_error(text: &str, ids: &[NodeId], secrets: &Secrets, silence: Duration) -> Option<LatestStart> {
+    let text = with_tabs(text);
+    let (entries, other_node) = entries_of_node(entries::parse(&text), ids).ok()?;
+    let latest = Run::all(&entries).next_back()?;
+    let quote = |entry: &Entry<'_>| Quote::of(entry, secrets);
+    Some(LatestStart {
+        started_at: latest.beginning().and_then(|entry| quote(entry).time),
+        error: Some(quote(latest.lasting_error(silence)?)),
+        error_repeats: true,
+        other_node,
+        ..LatestStart::default()
+    })
 }
 
-/// A node logs a failure below the level ERROR if it tries again. A complete start has overcome the earlier ones.
-fn repeated_complaint<'a>(entries: &'a [Entry<'a>]) -> Option<&'a Entry<'a>> {
-    let current = entries.iter().rev().take_while(|entry| entry.role != Role::Ready);
-    let complaints = current.filter(|entry| entry.role == Role::Complaint);
-    let recent: Vec<&Entry<'_>> = complaints.take(RECENT_COMPLAINTS).collect();
-    let repeats = |entry: &Entry<'_>| recent.iter().filter(|other| other.resembles(entry)).count();
-    recent.iter().copied().find(|entry| repeats(entry) >= REPEATS_MIN)
+/// Syslog writes a tab in octal.
+fn with_tabs(text: &str) -> String {
+    text.replace("#011", "\t")
+}
+
+/// The start and the end of a service say nothing about the lines in between.
+fn is_unknown_layout(entries: &[Entry<'_>]) -> bool {
+    !Run::all(entries).any(Run::says_something)
+}
+
+/// Removes the entries that are known to be from another node, and returns its id.
+fn entries_of_node<'a>(
+    mut entries: Vec<Entry<'a>>,
+    ids: &[NodeId],
+) -> Result<(Vec<Entry<'a>>, Option<NodeId>), Unusable> {
+    let other_id = |entry: &Entry<'_>| entry.node_id().filter(|id| !ids.contains(id));
+    let Some(other) = entries.iter().rev().find_map(other_id) else {
+        return Ok((entries, None));
+    };
+    let mut has_own_run = false;
+    for run in entries.chunk_by_mut(|_, next| !next.begins_run) {
+        let names_this_node = run.iter().filter_map(Entry::node_id).any(|id| ids.contains(&id));
+        if names_this_node || run.iter().all(|entry| entry.node_id().is_none()) {
+            has_own_run = true;
+        } else if let Some(start) = run.first_mut() {
+            start.begins_run = false;
+        }
+    }
+    if !has_own_run {
+        return Err(Unusable::OfOtherNode(other));
+    }
+    // A signal has no id, and would excuse all errors before it.
+    entries.retain(|entry| other_id(entry).is_none() && entry.role != Role::Signal);
+    Ok((entries, Some(other)))
 }
 
 impl Quote {

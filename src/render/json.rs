@@ -13,6 +13,7 @@ use std::time::Duration;
 use serde::Serialize;
 
 use crate::facts::evidence::Source;
+use crate::kafka::server_log::LatestStart;
 use crate::probe::snapshot::Timestamp;
 use crate::questions::migration::stages::STAGES;
 use crate::render::advice::{Wording, fix_text};
@@ -169,9 +170,12 @@ fn impact(impact: &Impact) -> impl Serialize {
 fn server_log(log: &ServerLog) -> impl Serialize {
     object! {
         path: &log.path,
-        unread: log.start.as_ref().err(),
+        unread: log.start.as_ref().err().map(|unread| &unread.reason),
         #[serde(flatten)]
-        start: log.start.clone().unwrap_or_default(),
+        start: log.start.clone().unwrap_or_else(|unread| LatestStart {
+            context: unread.last_lines,
+            ..LatestStart::default()
+        }),
     }
 }
 

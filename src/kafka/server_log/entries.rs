@@ -1,7 +1,10 @@
 //! Joins the lines of a log to entries, and reads the causes in their stack traces.
 
+use std::cell::OnceCell;
+
 use crate::kafka::NodeId;
 use crate::kafka::server_log::lines::{Header, Line};
+use crate::kafka::server_log::systemd::{Event, Journal};
 
 /// Kafka 2.8 to 4.4 log this before they read their properties file.
 const FIRST_MESSAGE: &str = "kafka:type=kafka.Log4jController";
@@ -25,6 +28,8 @@ const JVM_FAILURES: [&str; 9] = [
     "# There is insufficient memory",
     "# A fatal error",
 ];
+/// With `-XX:+ExitOnOutOfMemoryError` and `-XX:+CrashOnOutOfMemoryError`, the JVM ends a running node with these words.
+const JVM_EXITS: [&str; 2] = ["Terminating due to java.", "Aborting due to java."];
 /// The limit for the lines that continue one message.
 const FURTHER_LINES_MAX: usize = 2;
 
@@ -32,9 +37,12 @@ pub(super) struct Entry<'a> {
     pub(super) time: Option<&'a str>,
     pub(super) level: Option<&'static str>,
     pub(super) role: Role,
+    /// Whether this is the first entry of an attempt to start the node.
+    pub(super) begins_run: bool,
     message: &'a str,
     /// The lines up to the next entry.
     body: Vec<&'a str>,
+    gist: OnceCell<Vec<u8>>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -44,10 +52,16 @@ pub(super) enum Role {
     Ready,
     /// The process has received a signal to stop.
     Signal,
-    /// systemd reports the end of the process.
+    /// systemd reports an end of the process that isn't a failure.
     Exit,
-    /// The JVM itself has failed. Such an entry begins a new run.
+    /// systemd reports that the process has exited with an error. Its reason is usually in an earlier entry.
+    FailedExit,
+    /// systemd reports any other failure, such as a kill or a missing file.
+    ServiceFailure,
+    /// The JVM itself has failed before Kafka ran.
     JvmFailure,
+    /// A line of a script or of the JVM before Kafka's first entry, or a line in an unknown layout.
+    Output,
     Fatal,
     Error,
     /// A warning, or a failure at a lower level.
@@ -57,39 +71,58 @@ pub(super) enum Role {
 
 pub(super) fn parse(text: &str) -> Vec<Entry<'_>> {
     let mut entries: Vec<Entry<'_>> = Vec::new();
-    // If systemd waits for a service, it logs "Starting" first, and "Started" only after the output of the start.
-    let mut first_word = "Started ";
-    for line in text.lines().map(Line::parse) {
-        if line.is_of_systemd {
-            if line.text.starts_with("Starting ") {
-                first_word = "Starting ";
-            }
-            entries.extend(role_of_systemd(line.text, first_word).map(|role| Entry::without_header(&line, role)));
+    let mut journal = Journal::default();
+    // Whether Java has written something since the latest start.
+    let mut has_run = false;
+    for line in text
+        .lines()
+        .map(Line::parse)
+        .filter(|line| !line.text.trim().is_empty())
+    {
+        let entry = if line.is_of_systemd {
+            journal.read(line.text).map(|event| Entry::of_systemd(&line, event))
         } else if let Some(header) = Header::parse(line.text) {
-            entries.push(Entry::of(&header));
-        } else if let Some(role) = role_of_jvm(line.text, entries.last()) {
-            entries.push(Entry::without_header(&line, role));
-        } else if let Some(entry) = entries.last_mut().filter(|_| !line.text.trim().is_empty()) {
-            entry.body.push(line.text);
+            Some(Entry::of(&header))
+        } else if let Some(role) = role_without_header(line.text, entries.last()) {
+            let begins_run = role == Role::JvmFailure && has_run;
+            Some(Entry::without_header(&line, role, begins_run))
+        } else {
+            if let Some(entry) = entries.last_mut() {
+                entry.body.push(line.text);
+            }
+            None
+        };
+        if let Some(entry) = entry {
+            has_run = has_run && !entry.begins_run || entry.level.is_some() || entry.role == Role::JvmFailure;
+            entries.push(entry);
         }
     }
     entries
 }
 
-/// `None` for a line that says nothing about the beginning or the end of the process.
-fn role_of_systemd(text: &str, first_word: &str) -> Option<Role> {
-    if text.starts_with(first_word) {
-        return Some(Role::Start);
-    }
-    text.contains("Main process exited").then_some(Role::Exit)
-}
-
 /// `None` if the line continues the previous entry.
-fn role_of_jvm(text: &str, previous: Option<&Entry<'_>>) -> Option<Role> {
+fn role_without_header(text: &str, previous: Option<&Entry<'_>>) -> Option<Role> {
     if JVM_FAILURES.iter().any(|start| text.starts_with(start)) {
         return (!previous.is_some_and(|it| it.is_continued_by(text))).then_some(Role::JvmFailure);
     }
-    text.starts_with("Exception in thread ").then_some(Role::Error)
+    if JVM_EXITS.iter().any(|start| text.starts_with(start)) {
+        return Some(Role::Fatal);
+    }
+    if text.starts_with("Exception in thread ") {
+        return Some(Role::Error);
+    }
+    let is_continuation = match previous {
+        None => false,
+        Some(entry) if entry.role == Role::Output => is_frame(text) || exception(text).is_some(),
+        Some(entry) => !entry.is_of_systemd(),
+    };
+    (!is_continuation).then_some(Role::Output)
+}
+
+/// The name of a topic can contain any of these words.
+fn announces_exit(message: &str) -> bool {
+    let mut words = message.split(|it: char| !it.is_alphanumeric() && !"._-".contains(it));
+    words.any(|word| ["fatal", "exiting", "halting"].contains(&word.trim_end_matches('.')))
 }
 
 fn role_of_kafka(Header { level, message, .. }: &Header<'_>) -> Role {
@@ -97,7 +130,7 @@ fn role_of_kafka(Header { level, message, .. }: &Header<'_>) -> Role {
     let has_any = |words: &[&str]| words.iter().any(|word| lowercase.contains(word));
     match *level {
         "FATAL" => Role::Fatal,
-        "ERROR" if has_any(&["fatal", "exiting", "halting"]) => Role::Fatal,
+        "ERROR" if announces_exit(&lowercase) => Role::Fatal,
         "ERROR" => Role::Error,
         "WARN" => Role::Complaint,
         _ if message.contains(FIRST_MESSAGE) => Role::Start,
@@ -112,33 +145,53 @@ fn role_of_kafka(Header { level, message, .. }: &Header<'_>) -> Role {
 
 impl<'a> Entry<'a> {
     fn of(header: &Header<'a>) -> Self {
+        let role = role_of_kafka(header);
         Self {
             time: Some(header.time),
             level: Some(header.level),
-            role: role_of_kafka(header),
+            role,
+            begins_run: role == Role::Start,
             message: without_logger(header.message),
             body: Vec::new(),
+            gist: OnceCell::new(),
         }
     }
 
-    fn without_header(line: &Line<'a>, role: Role) -> Self {
+    fn without_header(line: &Line<'a>, role: Role, begins_run: bool) -> Self {
         Self {
             time: line.time,
             level: None,
             role,
+            begins_run,
             message: line.text,
             body: Vec::new(),
+            gist: OnceCell::new(),
         }
+    }
+
+    fn of_systemd(line: &Line<'a>, event: Event) -> Self {
+        let (role, begins_run) = match event {
+            Event::Start => (Role::Start, true),
+            Event::Refusal => (Role::ServiceFailure, true),
+            Event::Failure => (Role::ServiceFailure, false),
+            Event::FailedExit => (Role::FailedExit, false),
+            Event::Exit => (Role::Exit, false),
+        };
+        Self::without_header(line, role, begins_run)
+    }
+
+    pub(super) fn is_of_systemd(&self) -> bool {
+        self.level.is_none()
+            && matches!(
+                self.role,
+                Role::Start | Role::Exit | Role::FailedExit | Role::ServiceFailure
+            )
     }
 
     /// The JVM reports one failure in up to three lines, and several of them can look like a beginning.
     fn is_continued_by(&self, text: &str) -> bool {
         let is_complete = self.body.len() >= FURTHER_LINES_MAX || self.body.iter().any(|it| exception(it).is_some());
         self.role == Role::JvmFailure && self.message != text && !is_complete
-    }
-
-    pub(super) fn begins_run(&self) -> bool {
-        matches!(self.role, Role::Start | Role::JvmFailure)
     }
 
     pub(super) fn is_fatal(&self) -> bool {
@@ -149,6 +202,10 @@ impl<'a> Entry<'a> {
         self.is_fatal() || self.role == Role::Error
     }
 
+    pub(super) fn is_failure_of_service(&self) -> bool {
+        matches!(self.role, Role::FailedExit | Role::ServiceFailure)
+    }
+
     /// A ZooKeeper broker has the id -1 until it has generated one.
     pub(super) fn node_id(&self) -> Option<NodeId> {
         let (_, rest) = SERVERS.iter().find_map(|prefix| self.message.split_once(prefix))?;
@@ -157,20 +214,18 @@ impl<'a> Entry<'a> {
 
     /// Whether both entries have the same deepest cause, or else the same message. Numbers don't count.
     pub(super) fn resembles(&self, other: &Self) -> bool {
-        self.gist().eq(other.gist())
+        self.gist() == other.gist()
     }
 
-    fn gist(&self) -> impl Iterator<Item = u8> {
+    fn gist(&self) -> &[u8] {
         /// Bounds the work for a huge entry, in lines and in bytes.
         const COMPARED_MAX: usize = 300;
-        let deepest = self
-            .body
-            .iter()
-            .rev()
-            .take(COMPARED_MAX)
-            .find_map(|line| exception(line));
-        let bytes = deepest.unwrap_or(self.message).bytes().take(COMPARED_MAX);
-        bytes.filter(u8::is_ascii_alphabetic).take(COMPARED_MAX / 3)
+        self.gist.get_or_init(|| {
+            let mut last_lines = self.body.iter().rev().take(COMPARED_MAX);
+            let deepest = last_lines.find_map(|line| exception(line));
+            let bytes = deepest.unwrap_or(self.message).bytes().take(COMPARED_MAX);
+            bytes.filter(u8::is_ascii_alphabetic).take(COMPARED_MAX / 3).collect()
+        })
     }
 
     /// The last line of the body, unless it belongs to the message, to a stack trace or to the last words of the JVM.

@@ -1,5 +1,7 @@
 //! The beginning of a line in a log: the prefix of the tool that prints it, and the header of Log4j.
 
+use std::time::UNIX_EPOCH;
+
 const LEVELS: [&str; 6] = ["TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL"];
 
 /// A line without the prefix of `journalctl`, `docker logs`, `docker compose logs` or `kubectl logs`.
@@ -31,7 +33,8 @@ impl<'a> Line<'a> {
             pid.parse::<u32>().is_ok() && is_time(time.trim_start_matches(char::is_alphabetic).trim_start());
         is_prefix.then_some(Self {
             time: Some(time),
-            is_of_systemd: program == "systemd",
+            // Until it has started the program, the child of systemd has that name in parentheses.
+            is_of_systemd: program == "systemd" || program.starts_with('('),
             text,
         })
     }
@@ -85,4 +88,10 @@ fn is_time(text: &str) -> bool {
 
 fn is_in_time(character: char) -> bool {
     character.is_ascii_digit() || " -+:,.TZ".contains(character)
+}
+
+/// The seconds since an arbitrary day, for a time such as `2026-01-02 03:04:05,678`. The zone doesn't count.
+pub(super) fn seconds(time: &str) -> Option<u64> {
+    let time = humantime::parse_rfc3339_weak(time.get(.."2026-01-02 03:04:05".len())?).ok()?;
+    Some(time.duration_since(UNIX_EPOCH).ok()?.as_secs())
 }

@@ -104,10 +104,78 @@ fn failure_of_the_jvm_is_a_start_of_its_own() {
 }
 
 #[test]
-fn other_layouts_and_other_nodes_are_not_quoted() {
+fn unknown_layout_yields_its_last_lines_and_another_node_nothing() {
     let read = |text| latest_start(text, &[1], &Secrets::default());
-    assert_eq!(read("{\"level\":\"ERROR\"}\nroot:x:0:0"), Err(Unusable::UnknownLayout));
+    let json = "Jan 02 03:04:09 b2 systemd[1]: Started kafka.service.\n{\"level\":\"ERROR\"}\n";
+    let Err(Unusable::UnknownLayout(lines)) = read(json) else {
+        panic!("a known layout");
+    };
+    assert_eq!(lines[1].message, "{\"level\":\"ERROR\"}");
     assert_eq!(read(FAILURE), Err(Unusable::OfOtherNode(2)));
+}
+
+#[test]
+fn restart_of_another_node_in_the_same_log_hides_no_error() {
+    let signal = entry("INFO Terminating process due to signal SIGTERM");
+    let of_controller = entry("INFO [KafkaRaftServer nodeId=3001] Kafka Server started");
+    let error = entry("ERROR Shutdown broker because all log dirs have failed");
+    let start = read(&[START, READY, &signal, START, &of_controller, &error]);
+    assert!(start.error.expect("an error").message.contains("all log dirs"));
+    assert_eq!(start.other_node, Some(3001));
+}
+
+#[test]
+fn name_of_a_topic_makes_no_error_fatal() {
+    let start = read(&[
+        START,
+        READY,
+        &entry("ERROR Error processing append operation on partition fatal-alerts-0"),
+        &entry("ERROR No space left on device"),
+    ]);
+    assert_eq!(start.error.expect("an error").message, "No space left on device");
+}
+
+#[test]
+fn lack_of_memory_ends_the_run_and_begins_none() {
+    let line = "Terminating due to java.lang.OutOfMemoryError: Java heap space";
+    let start = read(&[START, READY, line]);
+    assert_eq!(start.error.expect("an error").message, line);
+    assert!(start.later_output.is_none() && start.started_at.is_some());
+}
+
+#[test]
+fn tab_of_syslog_begins_a_frame() {
+    assert_eq!(read(&[START, &FAILURE.replace('\t', "#011")]), read(&[START, FAILURE]));
+}
+
+#[test]
+fn error_repeats_at_each_start_or_within_a_run() {
+    let error = entry("ERROR Error processing data for partition a-0");
+    assert!(!read(&[START, FAILURE]).error_repeats);
+    assert!(read(&[START, FAILURE, START, FAILURE]).error_repeats);
+    assert!(!read(&[START, READY, &error]).error_repeats);
+    assert!(read(&[START, READY, &error.repeat(3)]).error_repeats);
+}
+
+#[test]
+fn error_of_a_working_node_must_last_until_now() {
+    let lasts = |seconds: &[u32], silence| {
+        let line = |it: &u32| format!("[2026-01-02 04:{:02}:{:02},000] ERROR no snappy\n", it / 60, it % 60);
+        let log = [START, READY].concat() + &seconds.iter().map(line).collect::<String>();
+        lasting_error(&log, &[2], &Secrets::default(), Duration::from_secs(silence)).is_some()
+    };
+    assert!(lasts(&[0, 10, 20], 5));
+    assert!(!lasts(&[0, 10, 20], 120), "it has ended");
+    assert!(!lasts(&[0, 0, 0, 1, 2, 3], 0), "one moment");
+    assert!(!lasts(&[0, 100, 200, 300], 0), "one for each restart of another node");
+}
+
+/// With quadratic time, this test wouldn't end.
+#[test]
+fn huge_line_is_compared_once() {
+    let errors = entry("ERROR x\na.B: c").repeat(55_000);
+    let huge = format!("{}{}\n", entry("ERROR Fatal"), "a".repeat(2 << 20));
+    assert!(read(&[&errors, &huge]).error.is_some());
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use crate::kafka::server_log::Quote;
 use crate::render::human::Text;
-use crate::report::ServerLog;
+use crate::report::{ServerLog, UnreadLog};
 
 const LABEL: &str = "Log: ";
 const INDENT: &str = "     ";
@@ -11,7 +11,7 @@ const MARK: &str = "     | ";
 pub(super) fn write(text: &mut Text, log: &ServerLog) {
     let start = match &log.start {
         Ok(start) => start,
-        Err(reason) => return text.line(LABEL, &format!("{reason}.")),
+        Err(unread) => return write_unread(text, unread),
     };
     let name = ServerLog::name(log.path.as_deref().unwrap_or_default());
     let heading = match (&start.error, &start.started_at) {
@@ -30,6 +30,18 @@ pub(super) fn write(text: &mut Text, log: &ServerLog) {
     for entry in &start.context {
         quote(text, entry);
     }
+    if let Some(id) = start.other_node {
+        text.line(
+            INDENT,
+            &format!("Node {id} writes to this log, too, so an entry can be from that node."),
+        );
+    }
+    if start.error_repeats {
+        text.line(
+            INDENT,
+            "This error repeats, so don't just wait or start the node again. Fix its cause first.",
+        );
+    }
     if let Some(error) = &start.previous_error {
         text.line(INDENT, "The start before that one has failed:");
         quote(text, error);
@@ -45,6 +57,14 @@ pub(super) fn write(text: &mut Text, log: &ServerLog) {
             INDENT,
             "If Java itself fails, pipe the journal or the log of the container into --server-log -",
         );
+    }
+}
+
+fn write_unread(text: &mut Text, UnreadLog { reason, last_lines }: &UnreadLog) {
+    let end = if last_lines.is_empty() { "" } else { " It ends with:" };
+    text.line(LABEL, &format!("{reason}.{end}"));
+    for line in last_lines {
+        quote(text, line);
     }
 }
 
