@@ -10,6 +10,7 @@ mod content;
 mod controller_epochs;
 pub mod controller_settings;
 pub mod discovery;
+mod followers;
 mod former_zookeeper;
 pub mod groups;
 pub mod history;

@@ -17,6 +17,7 @@
 //!    second probe. The others are discarded, so an early probe never confirms that the writes have stopped.
 //! 4. Otherwise, the second probe follows after the whole delay. If it shows repeated elections and has no content, a
 //!    third probe reads the content, which can show their cause. Only that content is kept.
+//! 5. If a leader seems to be stuck, a later probe replaces the second one.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -41,7 +42,8 @@ use crate::probe::snapshot::{Depth, Expected, Probe, Snapshot, recording};
 use crate::probe::{ContentPlan, Plan, probe};
 use crate::questions::health::node::is_other_node;
 use crate::questions::second_probe::{
-    confirmation_delay, early_probe_delay, is_dual_write_settled, lacks_cause_of_elections, second_probe_delay,
+    confirmation_delay, early_probe_delay, is_dual_write_settled, lacks_cause_of_elections, later_probe_delay,
+    second_probe_delay,
 };
 use crate::questions::wait::event::Listener;
 use crate::report::settings::Settings;
@@ -298,8 +300,27 @@ async fn probe_once<N: Network>(
     }
 }
 
-/// Adds the second probe to a snapshot that needs one.
+/// Adds the second probe to a snapshot that needs one, and replaces it if it was too early.
 async fn confirm<N: Network>(
+    first: Snapshot,
+    network: &Arc<ConnectionPool<N>>,
+    plan: &Plan,
+    deadline: Instant,
+    always_twice: bool,
+) -> Snapshot {
+    let mut snapshot = Box::pin(add_second_probe(first, network, plan, deadline, always_twice)).await;
+    let Some(delay) = later_probe_delay(&snapshot) else {
+        return snapshot;
+    };
+    if Instant::now() + delay + plan.request_timeout < deadline {
+        sleep(delay).await;
+        snapshot.probes.pop();
+        snapshot.probes.push(Box::pin(probe(network, plan, deadline)).await);
+    }
+    snapshot
+}
+
+async fn add_second_probe<N: Network>(
     mut snapshot: Snapshot,
     network: &Arc<ConnectionPool<N>>,
     plan: &Plan,

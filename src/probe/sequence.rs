@@ -25,8 +25,9 @@ use crate::probe::snapshot::{
 };
 use crate::probe::topic_configs::TopicConfigs;
 use crate::probe::{
-    Nodes, certificates, cluster_identity, content, controller_epochs, discovery, former_zookeeper, groups, has_leader,
-    leader_epochs, leaderless, leaving, mechanisms, metadata_log, reassignments, topic_ids, topics, upgrade, zookeeper,
+    Nodes, certificates, cluster_identity, content, controller_epochs, discovery, followers, former_zookeeper, groups,
+    has_leader, leader_epochs, leaderless, leaving, mechanisms, metadata_log, reassignments, topic_ids, topics,
+    upgrade, zookeeper,
 };
 
 /// A response to `DescribeQuorum` that is older is requested again. A silent node delays the rest of the probe.
@@ -82,6 +83,7 @@ pub(super) async fn run<N: Network>(context: &Arc<ProbeContext<N>>) -> Probe {
         configs.read_min_isr(&mut nodes).await;
         configs.read_throttled_replicas(&mut nodes).await;
         leaderless::read(context, &mut nodes).await;
+        followers::read(context, &mut nodes).await;
         ids = Box::pin(topic_ids::read(context, &nodes, target.as_ref(), &zookeeper)).await;
     }
     if let Some(id) = plan.leaving {

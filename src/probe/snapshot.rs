@@ -279,6 +279,12 @@ pub struct Node {
     /// Requested at health depth, for this broker's replicas of partitions without a leader.
     #[serde(default, skip_serializing_if = "Response::was_skipped")]
     pub log_ends: Response<Vec<LogEnd>>,
+    /// Requested at health depth during a migration, for this broker's replicas that aren't in sync. Since format 12.
+    #[serde(default, skip_serializing_if = "Response::was_skipped")]
+    pub ends_as_follower: Response<Vec<LogEnd>>,
+    /// The same partitions on their leader, which is asked after the followers.
+    #[serde(default, skip_serializing_if = "Response::was_skipped")]
+    pub ends_as_leader: Response<Vec<LogEnd>>,
     /// Requested from the active controller and from the ZooKeeper controller, at health depth.
     #[serde(default, skip_serializing_if = "Response::was_skipped")]
     pub reassignments: Response<Vec<Reassignment>>,

@@ -38,6 +38,7 @@ use crate::rules::restarts::cut_off_leader::FOLLOWERS_CONNECT;
 use crate::rules::restarts::interruptions::NO_SHARED_PARTITION;
 use crate::rules::restarts::majority::MAJORITY_REMAINS;
 use crate::rules::restarts::permission::{MAY_RESTART, REPLICAS_CAN_RETURN};
+use crate::rules::restarts::stuck_leader::STUCK_LEADER_HANDS_OVER;
 use crate::rules::settings::dynamic::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UNCONFIRMED};
 use crate::rules::topics::ids::{
     ALL_IDS_COMPARED, CONTROLLER_STOPS, REPLICAS_HAVE_TOPIC_ID, TOPIC_IDS_NOT_CHECKED, ZOOKEEPER_HAS_TOPIC_IDS,
@@ -107,6 +108,7 @@ static RESTART: Step = Step {
         TOPICS_MIGRATED,
         ZOOKEEPER_HAS_CLUSTER.when(&STARTS_WITH_ZOOKEEPER),
         FOLLOWERS_CONNECT,
+        STUCK_LEADER_HANDS_OVER,
         MAY_RESTART,
         ZOOKEEPER_NOT_RESTORED.when(&LEADERS_MOVE_THROUGH_ZOOKEEPER),
         DUAL_WRITE_WORKS.when(&LEADERS_MOVE_THROUGH_ZOOKEEPER),

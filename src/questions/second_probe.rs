@@ -17,6 +17,7 @@ use crate::report::Verdict;
 use crate::rules::guards::GUARDS;
 use crate::rules::health::health_checks;
 use crate::rules::quorum::elections::{REPEATED_ELECTIONS, has_resigned};
+use crate::rules::replicas::stuck_leader;
 
 /// Delay before the second probe, which confirms a guard.
 const CONFIRM_GUARD_AFTER: Duration = Duration::from_secs(2);
@@ -103,6 +104,11 @@ fn is_unconfirmed(signal: Signal<bool>, view: &ClusterView<'_>) -> bool {
 
 fn has_danger(view: &ClusterView<'_>) -> bool {
     GUARDS.iter().any(|guard| dangers::triggers_for_any(guard, view))
+}
+
+/// How long after the second probe another one must replace it, to confirm a stuck leader. `None` without a sign of one.
+pub(crate) fn later_probe_delay(snapshot: &Snapshot) -> Option<Duration> {
+    stuck_leader::needs_later_probe(&ClusterView::latest(snapshot)).then_some(stuck_leader::PROOF_TIME)
 }
 
 /// A migrated value can make every leader resign, and only ZooKeeper still shows that value.

@@ -27,6 +27,7 @@ use crate::rules::replicas::leaders::NO_OFFLINE_PARTITION;
 use crate::rules::replicas::placement::NO_REPLICA_ON_REMOVED_BROKER;
 use crate::rules::replicas::reassignments::NO_REASSIGNMENT;
 use crate::rules::replicas::stray_directories::STRAYS_RENAMED;
+use crate::rules::replicas::stuck_leader::LEADER_ADDS_FOLLOWERS;
 use crate::rules::replicas::throttles::NO_THROTTLED_REPLICA;
 use crate::rules::security::authorizer::ACLS_ENFORCED;
 use crate::rules::security::certificates::CERTIFICATES_VALID;
@@ -108,6 +109,7 @@ static PARTITIONS: &[Check] = &[
     NO_OFFLINE_PARTITION,
     NO_REPLICA_ON_REMOVED_BROKER,
     NO_THROTTLED_REPLICA,
+    LEADER_ADDS_FOLLOWERS,
     NO_UNDER_REPLICATED,
     NO_UNDER_MIN_ISR,
     NO_TOPIC_DELETION,

@@ -1,6 +1,7 @@
 //! Rules about partitions and their replicas: leaders, in-sync replicas, placement and disks.
 
 pub mod disks;
+mod followers;
 pub mod in_sync;
 pub mod last_copy;
 pub mod leaders;
@@ -9,4 +10,5 @@ pub mod reassignments;
 pub mod rescue;
 pub mod stray_directories;
 pub mod stray_records;
+pub mod stuck_leader;
 pub mod throttles;

@@ -13,6 +13,7 @@ pub mod process;
 pub(crate) mod silent_nodes;
 pub mod start_obstacles;
 pub(crate) mod step_by_start;
+pub mod stuck_leader;
 pub mod transition;
 pub mod turn;
 

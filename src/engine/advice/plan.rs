@@ -216,8 +216,9 @@ fn avert_dangers(results: &[CheckResult], outages: &[Outage], view: &ClusterView
     let mut nodes = restarts.iter().flat_map(|restart| &restart.nodes);
     if repairs.is_empty() && nodes.any(|node| MAY_STOP.truth(view, *node).is_ruled_out()) {
         repairs = cure_failures(results, view);
-    } else if repairs.is_empty() {
-        // No harm is known, so no other repair is known to help.
+    }
+    if repairs.is_empty() {
+        // No other repair is known to help.
         repairs = restarts
             .into_iter()
             .filter(|it| !it.nodes.is_empty())

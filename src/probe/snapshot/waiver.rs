@@ -30,6 +30,7 @@ pub enum Waiver {
     ProcessSettled,
     /// The broker is the last in-sync replica, because its followers can't connect to it.
     FollowersConnect,
+    StuckLeaderHandsOver,
     OnlyChangesOfStep,
     FileInUse,
     RestartReachesNode,

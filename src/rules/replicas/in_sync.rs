@@ -1,24 +1,23 @@
 //! All replicas are in sync, and every partition accepts writes with `acks=all`.
 
-use crate::facts::brokers::REPORTED_CONTROLLER;
-use crate::facts::mode::BROKER_MODE;
-use crate::facts::standing::is_fenced;
 use crate::facts::subject::{Subject, list};
-use crate::facts::values::{BrokerMode, MinIsrs, ReportedController};
+use crate::facts::values::MinIsrs;
 use crate::facts::view::ClusterView;
 use crate::facts::{Measurement, Signal, SignalResult, signal};
-use crate::framework::caution::{Caution, When};
+use crate::framework::caution::Caution;
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::question::Question;
-use crate::framework::remedy::Remedy;
+use crate::framework::remedy::{Alternative, Remedy};
 use crate::framework::scope::Scope::Cluster;
 use crate::framework::severity::Severity;
 use crate::framework::span::Span;
-use crate::probe::snapshot::{Node, NodeId, Partition, Topics};
+use crate::probe::snapshot::{Node, Partition, Topics};
 use crate::rules::brokers::control::BROKERS_NOT_COMMANDED;
 use crate::rules::brokers::protocol::has_misunderstood_protocol;
 use crate::rules::manual_steps::TOPICS;
-use crate::rules::topics::reported::{brokers_without_replicas, is_online, reported_topics, tally, worst_response};
+use crate::rules::replicas::followers::{has_commanded_leader, is_catching_up};
+use crate::rules::replicas::stuck_leader::{RESTART_STUCK_LEADER, read_about_stuck_leader, stuck_leaders};
+use crate::rules::topics::reported::{brokers_without_replicas, tally, worst_response};
 use crate::rules::topics::visibility::{ALL_TOPICS_SHOWN, missing_topics};
 
 pub(crate) const NO_UNDER_REPLICATED: Check = check(Definition {
@@ -76,7 +75,11 @@ pub(crate) const WAIT_FOR_REPLICAS: Remedy = Remedy::new("wait-for-replicas", "W
             .chain(ask_on_lagging_host(view))
             .chain(read_about_stuck_leader(view))
             .collect()
-    });
+    })
+    .unless(&[Alternative {
+        only_where: |view| !stuck_leaders(view).is_empty(),
+        remedy: RESTART_STUCK_LEADER,
+    }]);
 
 /// If all missing replicas are on one running broker, its file and its log are likely to show the cause.
 fn ask_on_lagging_host(view: &ClusterView<'_>) -> Option<Caution> {
@@ -89,27 +92,6 @@ fn ask_on_lagging_host(view: &ClusterView<'_>) -> Option<Caution> {
     let template = "Only {nodes} is behind, so {question} on its host can show the cause.";
     let caution = Caution::repair("check-file", template).refers_to(Question::status_of_file());
     Some(caution.about(vec![Subject::Broker(id)]))
-}
-
-/// The responses don't distinguish a stuck leader from a slow follower, and a needless restart of the leader can take
-/// partitions offline. So the advice refers to the guide, which confirms the cause first.
-fn read_about_stuck_leader(view: &ClusterView<'_>) -> Option<Caution> {
-    let (responses, _) = reported_topics(view);
-    let mut degraded = responses.into_iter().flat_map(|(_, topics)| &topics.degraded);
-    let template = "If you find no cause, check for a stuck leader (kraft-check explain stuck-leader).";
-    degraded
-        .any(|partition| may_have_stuck_leader(view, partition))
-        .then(|| Caution::repair("read-stuck-leader", template).when(When::NoCauseFound))
-}
-
-/// When the controllers take over, a broker in migration mode drops its connection to the old controller
-/// (`NodeToControllerChannelManager.scala`: `maybeResetNetworkClient`). If an `AlterPartition` request is pending, the
-/// broker never sends another one (observed on 3.9.2).
-fn may_have_stuck_leader(view: &ClusterView<'_>, partition: &Partition) -> bool {
-    let leader = Subject::Broker(partition.leader);
-    has_commanded_leader(view, partition)
-        && BROKER_MODE.is(BrokerMode::Migration).truth(view, leader).is_proven()
-        && partition.replicas.iter().any(|id| is_catching_up(view, partition, *id))
 }
 
 /// Replaces the advice to wait, because replicas never catch up if the brokers don't understand each other.
@@ -189,18 +171,3 @@ pub const CATCHING_UP: Signal<u64> = signal(
         })
     },
 );
-
-/// If the KRaft controllers have never reached the leader, it changes no state through them, and waiting doesn't help.
-fn has_commanded_leader(view: &ClusterView<'_>, partition: &Partition) -> bool {
-    let follows_quorum = REPORTED_CONTROLLER
-        .is(ReportedController::AnyBroker)
-        .truth(view, Subject::Broker(partition.leader));
-    partition.leader >= 0 && follows_quorum.may_be()
-}
-
-/// A replica on a failed disk is offline, and never catches up. So is every replica of a broker that has just started,
-/// until the controllers unfence that broker.
-fn is_catching_up(view: &ClusterView<'_>, partition: &Partition, broker: NodeId) -> bool {
-    let is_starting = view.broker(broker).is_ok() && is_fenced(view, broker).is_proven();
-    !partition.isr.contains(&broker) && (is_online(view, partition, broker) || is_starting)
-}

@@ -4,7 +4,7 @@
 //! Kafka's responses look the same for a slow follower. The proof is a connection that kraft-check opens on the host of
 //! the leader, with the file of that broker: it works with another broker, but not with the running leader.
 
-use crate::facts::subject::{Subject, join};
+use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::facts::{Measurement, Signal, measured, signal};
 use crate::framework::caution::Caution;
@@ -18,7 +18,7 @@ use crate::probe::contact::Contact;
 use crate::probe::snapshot::trial::{Outcome, Peer};
 use crate::probe::snapshot::{ErrorKind, NodeId, Partition, Waiver};
 use crate::rules::manual_steps::TOPICS;
-use crate::rules::restarts::interruptions::Interruptions;
+use crate::rules::restarts::interruptions::name_interruptions;
 use crate::rules::server_file::NextFile;
 use crate::rules::topics::reported::reported_topics;
 
@@ -91,13 +91,6 @@ fn refusal(view: &ClusterView<'_>, node: Subject) -> Option<String> {
     let mut others = host.attempts.iter().filter(|it| matches!(it.peer, Peer::Broker(_)));
     let works_elsewhere = others.any(|it| it.outcome == Outcome::Works);
     (is_lasting && works_elsewhere).then(|| format!("{}: {}", own.endpoint, error.message))
-}
-
-fn name_interruptions(view: &ClusterView<'_>, nodes: &[Subject]) -> Vec<Caution> {
-    let topics = nodes.iter().flat_map(|node| Interruptions::of(view, *node).topics());
-    let topics: Vec<String> = topics.map(ToOwned::to_owned).collect();
-    let caution = Caution::repair("restart-interrupts", "The restart interrupts {topics}.");
-    Vec::from_iter((!topics.is_empty()).then(|| caution.with("topics", join(&topics))))
 }
 
 /// Leads to the proof, if the question doesn't have it.

@@ -37,7 +37,7 @@ use crate::rules::quorum::metadata_log::{LOST_RECORDS, METADATA_EXISTS, TOPICS_O
 use crate::rules::quorum::voters::KNOWS_VOTERS;
 use crate::rules::replicas::placement::{HAS_REPLICAS, on_removed_brokers};
 use crate::rules::restarts::majority::{has_no_majority_to_lose, is_entry_of, majority_is_lost};
-use crate::rules::restarts::{cut_off_leader, harmful};
+use crate::rules::restarts::{cut_off_leader, harmful, stuck_leader};
 use crate::rules::settings::reported::{VOTERS, configs};
 use crate::rules::topics::reported::reported_topics;
 use crate::rules::topics::visibility::ALL_TOPICS_SHOWN;
@@ -354,8 +354,9 @@ pub const NEEDED_FOR_GOOD: Signal<u64> = signal("topics that wait for a removed 
 /// A restart keeps the disk, so a partition without a leader has nothing to lose.
 fn loses_replica(view: &ClusterView<'_>, partition: &Partition, broker: NodeId) -> SignalResult<bool> {
     let in_sync = partition.isr.len();
-    if partition.leader < 0 || !partition.isr.contains(&broker) || cut_off_leader::is_accepted(view, partition, broker)
-    {
+    let is_accepted =
+        || cut_off_leader::is_accepted(view, partition, broker) || stuck_leader::is_accepted(view, partition, broker);
+    if partition.leader < 0 || !partition.isr.contains(&broker) || is_accepted() {
         return measured(false, None);
     }
     let reason = || harmful(format!("{partition} has too few other in-sync replicas"));

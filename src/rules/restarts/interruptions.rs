@@ -5,11 +5,12 @@ use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
 use crate::facts::standing::is_useless;
-use crate::facts::subject::{Subject, list};
+use crate::facts::subject::{Subject, join, list};
 use crate::facts::values::MinIsrs;
 use crate::facts::view::ClusterView;
 use crate::facts::{Measurement, Signal, measured, response_evidence, signal, unavailable};
 use crate::framework::bearing::Bearing;
+use crate::framework::caution::Caution;
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::notice::{Notice, WarningText, warn};
 use crate::framework::remedy::{Pace, Remedy};
@@ -334,4 +335,11 @@ fn names<'a>(topics: impl Iterator<Item = &'a str>) -> String {
         (_, Some((last, first @ [_, ..]))) => format!("{} and {last}", first.join(", ")),
         _ => topics.concat(),
     }
+}
+
+pub(super) fn name_interruptions(view: &ClusterView<'_>, nodes: &[Subject]) -> Vec<Caution> {
+    let topics = nodes.iter().flat_map(|node| Interruptions::of(view, *node).topics());
+    let topics: Vec<String> = topics.map(ToOwned::to_owned).collect();
+    let caution = Caution::repair("restart-interrupts", "The restart interrupts {topics}.");
+    Vec::from_iter((!topics.is_empty()).then(|| caution.with("topics", join(&topics))))
 }

@@ -70,6 +70,8 @@ fn node(kind: NodeKind, given: Option<NodeId>, port: u16, keys: &[i16], flag: bo
         min_isr: Response::default(),
         eligible_leaders: Response::default(),
         log_ends: Response::default(),
+        ends_as_follower: Response::default(),
+        ends_as_leader: Response::default(),
         reassignments: Response::default(),
         log_dirs: Response::default(),
         upgrade: None,

@@ -310,6 +310,8 @@ fn baseline_is_healthy_and_every_check_has_a_case() {
         .map(|(id, ..)| *id)
         .chain(elsewhere)
         .chain(recorded)
+        // This one needs records that arrive between two probes, which `tests/real_kafka/stuck_leaders.rs` has.
+        .chain(["leader-adds-followers"])
         .collect();
     assert_eq!(tried, health_checks().map(|check| check.id).collect());
 }
@@ -396,6 +398,7 @@ fn silent_cluster_has_unknown_health() {
             | "broker-addresses-known"
             | "broker-of-cluster"
             | "all-topics-shown"
+            | "leader-adds-followers"
             | "same-cluster" => FindingStatus::Skipped,
             _ if !check.is_optional => FindingStatus::Unknown,
             _ => FindingStatus::Skipped,
@@ -557,5 +560,5 @@ fn health_does_not_require_expected_nodes() {
     let undeclared = after(|it| it.expected = Expected::default());
     assert_eq!(undeclared.verdict, Verdict::Complete, "{}", undeclared.summary);
     let whole = health_checks().filter(|check| check.scope == Scope::Cluster).count();
-    assert_eq!(whole, 18, "checks for the entire cluster");
+    assert_eq!(whole, 19, "checks for the entire cluster");
 }

@@ -1,0 +1,58 @@
+//! The restart of a stuck leader. Its followers never come back while it runs, so a person decides about the partitions
+//! that it can't hand over.
+
+use crate::facts::subject::Subject;
+use crate::facts::view::ClusterView;
+use crate::facts::{Signal, measured, signal};
+use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::condition::{Condition, applies};
+use crate::framework::remedy::Remedy;
+use crate::framework::risk::Risk;
+use crate::framework::scope::Scope;
+use crate::framework::severity::Severity;
+use crate::framework::span::{Moment, Span};
+use crate::probe::snapshot::{NodeId, Partition, Waiver};
+use crate::rules::manual_steps::TOPICS;
+use crate::rules::replicas::stuck_leader::stuck_leaders;
+use crate::rules::restarts::interruptions::{Interruptions, name_interruptions};
+
+pub(crate) const STUCK_LEADER_HANDS_OVER: Check = check(Definition {
+    id: "stuck-leader-hands-over",
+    scope: Scope::Nodes,
+    span: Span::Only(Moment::Stop),
+    assertion: INTERRUPTS.is(false),
+    failure: Failure::Blocker(Severity::Error),
+    predicate: "can restart without an interruption, although they are stuck",
+    passed: "{node} is a stuck leader, and its restart interrupts no topic",
+    failed: "{node} is a stuck leader, and the restart that frees it interrupts clients",
+    unknown: "can't tell whether the restart of {node} interrupts clients",
+    because: "A stuck leader adds no follower to the in-sync replicas, so waiting doesn't make its restart harmless.",
+    source: "ListOffsets of the follower and the leader; observed on 3.9.2",
+    manual_steps: &[TOPICS],
+    remedy: Remedy::new(
+        "choose-time",
+        "Choose a time for the restart of {nodes}, which a person must accept.",
+    )
+    .cautions(name_interruptions),
+})
+.when(&IS_STUCK)
+.acceptable(Risk::of_failure(
+    Waiver::StuckLeaderHandsOver,
+    "These topics are offline or refuse writes until the broker is back. With unclean.leader.election.enable, \
+     a partition without another in-sync replica can lose records.",
+));
+
+static IS_STUCK: Condition = applies("to a stuck leader", |view, node| measured(is_stuck(view, node), None));
+
+const INTERRUPTS: Signal<bool> = signal("interruption by the restart", |view, node| {
+    measured(!Interruptions::of(view, node).topics().is_empty(), None)
+});
+
+fn is_stuck(view: &ClusterView<'_>, node: Subject) -> bool {
+    node.id().is_some_and(|id| stuck_leaders(view).contains(&id))
+}
+
+/// Whether a person has accepted that this partition is interrupted while its leader restarts.
+pub(super) fn is_accepted(view: &ClusterView<'_>, partition: &Partition, id: NodeId) -> bool {
+    view.declared.accepts(Waiver::StuckLeaderHandsOver) && partition.leader == id && is_stuck(view, Subject::Broker(id))
+}
