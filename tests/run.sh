@@ -62,7 +62,8 @@ esac
 
 scratch=$(mktemp -d)
 began=$(date +%s)
-touch "$scratch/steps" "$scratch/tests" "$scratch/reasons"
+export TALLY_OF_TESTS="$scratch/tally"
+touch "$scratch/steps" "$scratch/tests" "$scratch/reasons" "$scratch/tally"
 print_times() {
     printf '\n== Time in seconds\n'
     cat "$scratch/steps"
@@ -70,6 +71,10 @@ print_times() {
     if [ -s "$scratch/tests" ]; then
         printf '\n== Tests over 10 seconds\n'
         sort -rn "$scratch/tests"
+    fi
+    if [ -s "$scratch/tally" ]; then
+        printf '\n== Repairs and excuses on real Kafka\n'
+        sort "$scratch/tally" | uniq -c
     fi
     if [ -s "$scratch/reasons" ]; then
         printf '\n== Failures\n'

@@ -92,6 +92,7 @@ mod harness {
     pub(crate) mod security;
     pub(crate) mod settings;
     pub(crate) mod site;
+    pub(crate) mod tally;
     pub(crate) mod tools;
     pub(crate) mod verdict;
     pub(crate) mod waiter;

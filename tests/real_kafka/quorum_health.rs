@@ -83,8 +83,8 @@ fn controller_without_the_static_voters_is_reported() {
     });
     // Kafka sometimes stops such a controller: "Expected to be Follower, but the current state is Unattached".
     let sick = eventually(Duration::from_mins(1), || {
-        cluster.start_if_exited(standby);
         let document = run(&["health"], &flags);
+        cluster.start_if_advised(standby, &document);
         let is_found = findings(&document, "controller-knows-voters") == [format!("controller {standby} not_yet")];
         if is_found {
             Ok(document)

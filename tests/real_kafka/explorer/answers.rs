@@ -71,16 +71,22 @@ impl Answer {
         problems.flat_map(|it| strings(&it["topics"])).collect()
     }
 
-    /// The topics that clients can't use during the step. `None` if the answer says that it can't name all of them.
+    pub(super) fn names_all_interruptions(&self) -> bool {
+        self.document["interrupted_topics"]["complete"] == true
+    }
+
+    pub(super) fn mentions(&self, text: &str) -> bool {
+        self.document["problems"].to_string().contains(text)
+    }
+
+    /// The topics that clients can't use during the step.
     ///
     /// Releases without the field `interrupted_topics` name them only in a warning.
-    pub(super) fn interrupted_topics(&self) -> Option<BTreeSet<String>> {
+    pub(super) fn interrupted_topics(&self) -> BTreeSet<String> {
         let field = &self.document["interrupted_topics"];
         if field.is_object() {
-            let topics = ["offline", "read_only"]
-                .into_iter()
-                .flat_map(|key| strings(&field[key]));
-            return (field["complete"] == true).then(|| topics.collect());
+            let lists = ["offline", "read_only"].map(|key| strings(&field[key]));
+            return lists.into_iter().flatten().collect();
         }
         let warnings = list(&self.document["warnings"])
             .iter()
@@ -88,6 +94,6 @@ impl Answer {
         let words = warnings
             .filter_map(|it| it["message"].as_str())
             .flat_map(|message| message.split([' ', ',']));
-        Some(words.map(String::from).collect::<BTreeSet<_>>()).filter(|words| !words.contains("more"))
+        words.map(String::from).collect()
     }
 }

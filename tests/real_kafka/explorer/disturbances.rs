@@ -5,6 +5,7 @@ use std::io;
 use bytes::Bytes;
 use fastrand::Rng;
 
+use super::answers::Answer;
 use super::content::{self, Content};
 use super::cuts::Cut;
 use super::layouts::USER;
@@ -244,6 +245,15 @@ impl Disturbance {
             Self::Frozen(id) => site.frozen.contains(id),
             Self::ZookeeperDown | Self::ZookeeperFrozen => !site.zookeeper_servers().iter().all(|id| site.is_up(*id)),
             Self::Killed(_) | Self::FullDisk(_) | Self::LostDisk(_) | Self::Stopping(_) => false,
+        }
+    }
+
+    /// Whether it can be the reason for this closed gate. A node that is back is no reason.
+    pub(super) fn explains(&self, closed: &Answer, site: &Site) -> bool {
+        match self {
+            Self::Killed(id) | Self::FullDisk(id) | Self::LostDisk(id) | Self::Stopping(id) => !site.is_up(*id),
+            Self::Reassignment { topic, .. } => closed.mentions(topic) || closed.mentions("reassign"),
+            _ => self.needs_person(site),
         }
     }
 

@@ -17,6 +17,7 @@ use super::questions::{Emergency, Intent, Question};
 use super::referees::{OUTAGE, Referees};
 use super::site::{PATIENCE, Site};
 use crate::harness::operator::Action;
+use crate::harness::tally;
 
 /// An answer that asks for a person can be transient, so it must last this long.
 const GRACE: Duration = Duration::from_secs(10);
@@ -152,7 +153,7 @@ impl<'a> Operator<'a> {
             self.note(&monitor.words, report);
         }
         let nothing = BTreeSet::new();
-        if let Some((_, harm)) = before.and_then(|it| self.referees.find_harm(self.site, it, Some(&nothing), OUTAGE)) {
+        if let Some((_, harm)) = before.and_then(|it| self.referees.find_harm(self.site, it, &nothing, OUTAGE)) {
             self.history.fault(Fault::AskingHarms, &harm);
         }
         if reports.iter().any(|report| report.code == OPEN) && self.yardstick() == "status" {
@@ -218,7 +219,7 @@ impl<'a> Operator<'a> {
         self.site.stop(nodes);
         let harm = self
             .referees
-            .find_harm(self.site, before, Some(&unavoidable), OUTAGE / 2)
+            .find_harm(self.site, before, &unavoidable, OUTAGE / 2)
             .map(|(_, harm)| harm);
         match self.start(nodes).err().or(harm) {
             Some(harm) => {
@@ -381,7 +382,7 @@ impl<'a> Operator<'a> {
             let is_excused = if words == self.yardstick() {
                 !says_wait && (self.site.is_deserted() || self.trouble.iter().any(|it| it.needs_person(self.site)))
             } else {
-                !self.trouble.is_empty()
+                self.trouble.iter().any(|it| it.explains(&answer, self.site))
             };
             let limit = if is_excused || answer.code == BLOCKED {
                 GRACE
@@ -390,7 +391,11 @@ impl<'a> Operator<'a> {
             };
             match idle_since.elapsed() {
                 idle if idle < limit => sleep(POLL),
-                _ if is_excused || !says_wait => return Ok(answer),
+                _ if is_excused => {
+                    tally::excuse("closed gate during a disturbance");
+                    return Ok(answer);
+                }
+                _ if !says_wait => return Ok(answer),
                 idle => {
                     let advice = answer.actions();
                     return Err(self.fail(Fault::EndlessAdvice, &format!("no change in {idle:.0?}: {advice:?}")));

@@ -75,12 +75,12 @@ impl Referees {
         records::forget_without_copy(&mut self.clients.acknowledged, site);
     }
 
-    /// What worked before and doesn't work now, apart from the `excused` topics. `None` excuses all topics.
+    /// What worked before and doesn't work now, apart from the `excused` topics.
     pub(super) fn find_harm(
         &mut self,
         site: &Site,
         before: Baseline,
-        excused: Option<&BTreeSet<String>>,
+        excused: &BTreeSet<String>,
         limit: Duration,
     ) -> Option<(Fault, String)> {
         // The restart of the only controller is unavoidable.
@@ -91,7 +91,7 @@ impl Referees {
             ));
         }
         let mut promised = before.partitions;
-        promised.retain(|(topic, _)| excused.is_some_and(|excused| !excused.contains(topic)));
+        promised.retain(|(topic, _)| !excused.contains(topic));
         self.clients
             .await_writes(site, promised, limit)
             .err()

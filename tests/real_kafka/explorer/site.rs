@@ -8,9 +8,9 @@ use std::{fs, io};
 
 use super::layouts::{Layout, Origin};
 use super::mistakes::WrongLine;
-use crate::harness::ask;
 use crate::harness::lab::{Lab, ZOOKEEPER_IDS};
 use crate::harness::polling::within;
+use crate::harness::{ask, tally};
 
 /// For what takes seconds on an idle machine. Only a fault uses it up.
 pub(super) const PATIENCE: Duration = Duration::from_mins(2);
@@ -293,6 +293,7 @@ impl Site {
                         self.last_error(id)
                     )));
                 }
+                tally::excuse("start of a node that has exited");
                 *starts += 1;
                 self.lab.start(id);
             }

@@ -23,6 +23,7 @@ use crate::harness::operator::{self, Action};
 use crate::harness::polling::eventually;
 use crate::harness::security::properties::first_scram_user;
 use crate::harness::security::zookeeper::Access;
+use crate::harness::tally;
 use crate::harness::{ask, security};
 use crate::{MIGRATION, PRE_MIGRATION};
 
@@ -345,9 +346,11 @@ impl Cluster {
         self.launch(id);
     }
 
-    /// Does what a supervisor such as systemd does.
-    pub(crate) fn start_if_exited(&mut self, id: i32) {
-        if self.lab.exit_status(id).is_some() {
+    /// Starts a node that has exited, if the answer says so.
+    pub(crate) fn start_if_advised(&mut self, id: i32, answer: &Value) {
+        let is_start = |action: &Action| action.id() == "start-node" && action.nodes().contains(&id);
+        if Action::all(answer).iter().any(is_start) && self.lab.exit_status(id).is_some() {
+            tally::repair("start-node");
             self.lab.kill(id);
             self.launch(id);
         }

@@ -18,7 +18,7 @@ pub(crate) use self::rollback::{Outcome, Rollback};
 use crate::harness::binary::kraft_check;
 use crate::harness::lab::{Lab, ZOOKEEPER_IDS};
 use crate::harness::polling::{require, within};
-use crate::harness::{ask, partition_epochs};
+use crate::harness::{ask, partition_epochs, tally};
 
 /// For an answer that leads nowhere.
 pub(crate) const PATIENCE: Duration = Duration::from_mins(3);
@@ -196,6 +196,7 @@ pub(crate) fn await_open(lab: &Lab, gate: &str) -> Option<Value> {
 pub(crate) fn repair_epochs(lab: &Lab, answer: &Value) -> bool {
     let is_advised = answer["next_actions"][0]["id"] == "rewrite-partition-states";
     if is_advised {
+        tally::repair("rewrite-partition-states");
         assert_ne!(
             partition_epochs::repair(lab, &Action::first(answer)),
             Some(false),
@@ -203,6 +204,29 @@ pub(crate) fn repair_epochs(lab: &Lab, answer: &Value) -> bool {
         );
     }
     is_advised
+}
+
+/// If the answer names a stuck leader, restarts it as soon as its gate is open. A person accepts the interruption.
+pub(crate) fn free_stuck_leader(lab: &mut Lab, answer: &Value) -> bool {
+    let Some(action) = Action::all(answer)
+        .into_iter()
+        .find(|it| it.id() == "restart-stuck-leader")
+    else {
+        return false;
+    };
+    let mut question = action.precondition().expect("a gate");
+    lab.eventually(|| {
+        let output = kraft_check(&[&question[..], &["--output=json".to_owned()]].concat());
+        let gate: Value = serde_json::from_slice(&output.stdout).expect("an answer");
+        let acceptance = Action::all(&gate).into_iter().find(|it| it.id() == "accept-risk");
+        if let Some(accepted) = acceptance.and_then(|it| it.next_question()) {
+            question = accepted;
+        }
+        require(output.status.success(), || format!("{gate:#}"))
+    });
+    tally::repair(action.id());
+    assert!(restart(lab, &action.due_nodes()));
+    true
 }
 
 /// Replaces the file of the node by the one that the gate writes from it. Returns the open answer.

@@ -16,6 +16,7 @@ use crate::explorer::referees::OUTAGE;
 use crate::explorer::site::{PATIENCE, join};
 use crate::harness::distribution::{Distribution, last_lines};
 use crate::harness::operator::{self, Action};
+use crate::harness::tally;
 
 const INSTALLATIONS: [&str; 2] = ["upgrade-node", "install-release"];
 /// Restarts that are advised if a person finds no other cause.
@@ -173,9 +174,13 @@ impl Operator<'_> {
         if answers.is_empty() {
             return;
         }
-        let named: Option<Vec<BTreeSet<String>>> = answers.iter().map(|it| it.interrupted_topics()).collect();
-        let named: Option<BTreeSet<String>> = named.map(|lists| lists.into_iter().flatten().collect());
-        if let Some((fault, harm)) = self.referees.find_harm(self.site, before, named.as_ref(), OUTAGE) {
+        let mut named: BTreeSet<String> = answers.iter().flat_map(|it| it.interrupted_topics()).collect();
+        if !answers.iter().all(|it| it.names_all_interruptions()) {
+            // What an answer can miss is the `min.insync.replicas` of a topic that it can't read.
+            tally::excuse("incomplete list of interrupted topics");
+            named.extend(self.referees.content().fragile_topics());
+        }
+        if let Some((fault, harm)) = self.referees.find_harm(self.site, before, &named, OUTAGE) {
             self.report_harm(fault, &harm);
         }
     }
@@ -426,9 +431,9 @@ impl Operator<'_> {
             .try_for_each(|command| self.paste(host, command))
     }
 
-    /// A command gets a second attempt, because an election can fail the first.
-    pub(super) fn paste(&mut self, host: i32, command: &str) -> Result<(), Stuck> {
-        let mut command = command.to_owned();
+    /// An election can fail a command. It gets a second attempt if the next answer still prints it.
+    pub(super) fn paste(&mut self, host: i32, printed: &str) -> Result<(), Stuck> {
+        let mut command = printed.to_owned();
         // The administrator needs no permission on the other listener.
         if self.trouble.iter().any(|it| matches!(it, Disturbance::Denied { .. })) {
             command = command.replace("/client.properties", "/controller-client.properties");
@@ -441,9 +446,20 @@ impl Operator<'_> {
             return Ok(());
         };
         std::thread::sleep(GRACE / 2);
-        self.site.lab.try_paste(host, &command).map_err(|_| {
-            let cause: Vec<&str> = first.lines().skip(1).filter(|line| !line.starts_with('\t')).collect();
-            self.fail(Fault::CommandFails, &last_lines(&cause.join("\n"), 3))
+        if self.is_still_printed(printed) {
+            tally::repair("second attempt at a command that is printed again");
+            if self.site.lab.try_paste(host, &command).is_ok() {
+                return Ok(());
+            }
+        }
+        let cause: Vec<&str> = first.lines().skip(1).filter(|line| !line.starts_with('\t')).collect();
+        Err(self.fail(Fault::CommandFails, &last_lines(&cause.join("\n"), 3)))
+    }
+
+    fn is_still_printed(&mut self, command: &str) -> bool {
+        [self.gate.clone(), "status".to_owned()].iter().any(|question| {
+            let actions = self.ask(question).actions();
+            actions.iter().flat_map(Action::commands).any(|it| it == command)
         })
     }
 }

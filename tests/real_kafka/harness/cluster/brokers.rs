@@ -7,9 +7,10 @@ use kafka_protocol::messages::MetadataResponse;
 use kafka_protocol::messages::metadata_response::MetadataResponsePartition;
 
 use super::Cluster;
-use crate::harness::ask;
 use crate::harness::node::{Node, ZOOKEEPER};
+use crate::harness::operator::Action;
 use crate::harness::zookeeper::ZooKeeper;
+use crate::harness::{ask, tally};
 
 /// A replica is back in sync about a second after its broker is listed. A takeover is faster.
 const PATIENCE_WITH_LEADERS: Duration = Duration::from_secs(15);
@@ -58,6 +59,13 @@ impl Cluster {
     pub(crate) fn await_deregistration(&mut self, id: i32) {
         if !self.lab.is_running(ZOOKEEPER) {
             return;
+        }
+        if self
+            .zookeeper()
+            .children("/brokers/ids")
+            .is_ok_and(|ids| ids.contains(&id.to_string()))
+        {
+            tally::excuse("wait for the former session of a broker");
         }
         self.wait_for("the end of a broker's ZooKeeper session", |cluster| {
             let registered = cluster.zookeeper().children("/brokers/ids");
@@ -126,20 +134,15 @@ impl Cluster {
         });
     }
 
-    /// Restarts leaders that can't add a replica to the ISR, which happens when the controllers take over.
-    ///
-    /// A broker closes its connection to the old controller and loses the response to a pending ISR change. Kafka 3.9
-    /// then sends no further ISR change until the broker restarts.
-    /// Returns whether a leader was restarted.
+    /// If replicas stay out of sync, restarts each leader that kraft-check names. Returns whether there was one.
     pub(crate) fn free_stuck_leaders(&mut self) -> bool {
         let mut has_restarted = false;
         for _each_may_be_stuck in self.broker_ids() {
             self.wait_for("all running brokers listed", Self::brokers_listed);
             let in_sync = self.attempt(PATIENCE_WITH_LEADERS, "in sync", Self::brokers_in_sync);
-            let Some(stuck) = in_sync.err().and_then(|_| self.stuck_leader()) else {
+            let Some(stuck) = in_sync.err().and_then(|_| self.named_stuck_leader()) else {
                 break;
             };
-            println!("broker {stuck} is restarted: it takes no replica back into an ISR");
             self.stop(stuck);
             self.await_deregistration(stuck);
             self.launch(stuck);
@@ -148,14 +151,21 @@ impl Cluster {
         has_restarted
     }
 
-    fn stuck_leader(&self) -> Option<i32> {
-        let running = self.running_broker_ids();
-        self.running_brokers().map(|node| node.id).find(|&id| {
-            ask::metadata(self.endpoint(id)).is_ok_and(|metadata| {
-                let mut led = ask::partitions(&metadata).filter(|led| led.leader_id.0 == id);
-                led.any(|partition| out_of_sync(partition, &running))
-            })
-        })
+    /// Most of these clusters get no records, so the answer can only suspect the leader.
+    fn named_stuck_leader(&self) -> Option<i32> {
+        let addresses: Vec<String> = self
+            .running_brokers()
+            .map(|node| self.endpoint(node.id).to_string())
+            .collect();
+        let answer = self.lab.ask(&format!("health -b {}", addresses.join(",")));
+        let actions = Action::all(&answer);
+        if let Some(restart) = actions.iter().find(|it| it.id() == "restart-stuck-leader") {
+            tally::repair("restart-stuck-leader");
+            return restart.nodes().first().copied();
+        }
+        let suspicion = actions.iter().find_map(|it| it.caution("read-stuck-leader"))?;
+        tally::repair("read-stuck-leader");
+        suspicion.nodes().first().copied()
     }
 
     fn running_brokers(&self) -> impl Iterator<Item = &Node> {

@@ -5,10 +5,11 @@ use std::time::{Duration, UNIX_EPOCH};
 use kafka_protocol::messages::describe_quorum_response::ReplicaState;
 
 use super::Cluster;
-use crate::harness::ask;
+use crate::harness::binary::kraft_check;
 use crate::harness::exporter::Flavour;
 use crate::harness::jvm::Jvm;
 use crate::harness::node::{BrokerMode, ControllerMode, Node, Role, ZOOKEEPER};
+use crate::harness::{ask, tally};
 
 /// Accepted lag behind the high watermark, in records. No-op records alone can cause this lag.
 const CLOSE: i64 = 20;
@@ -92,20 +93,27 @@ impl Cluster {
 
     /// Waits for the quorum after its controllers were started together.
     ///
-    /// Restarts all controllers if a migration driver is stuck or the leader will never find the others ready.
+    /// Before Kafka 3.7.1, such a start can meet two defects. The logs show which one, and kraft-check has the workaround.
     pub(super) fn await_quorum_begun(&mut self) {
         self.await_quorum();
-        let stuck = self.stuck_drivers();
-        let trouble = if stuck.is_empty() {
-            self.unready()
+        let defect = if !self.stuck_drivers().is_empty() {
+            "KAFKA-16563"
+        } else if self.unready().is_some() {
+            "KAFKA-15369"
         } else {
-            Some(format!("the migration drivers of {stuck:?} have stopped polling"))
+            return;
         };
-        if let Some(trouble) = trouble {
-            println!("the controllers are restarted: {trouble}");
-            self.stop_controllers();
-            self.start_controllers();
-        }
+        let page = String::from_utf8(kraft_check(&["explain", "driver-stalled"]).stdout).expect("text");
+        let words = page.split_whitespace().collect::<Vec<_>>().join(" ");
+        let (_, rest) = words.split_once(defect).expect("the defect");
+        let entry = rest.split("KAFKA-").next().unwrap_or_default();
+        assert!(
+            entry.contains("Stop all controllers, and start them together"),
+            "{entry}"
+        );
+        tally::repair(defect);
+        self.stop_controllers();
+        self.start_controllers();
     }
 
     /// The last log line of the leader's migration driver, if it will never find every controller ready.

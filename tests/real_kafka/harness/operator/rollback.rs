@@ -6,10 +6,10 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-use super::{Action, BEFORE_ACTING, LAST_RESORTS, STEPS_MAX, list, perform, restart, run_commands};
+use super::{Action, BEFORE_ACTING, LAST_RESORTS, STEPS_MAX, free_stuck_leader, list, perform, restart, run_commands};
 use crate::harness::binary::{Snapshot, kraft_check};
 use crate::harness::lab::{Lab, ZOOKEEPER_IDS};
-use crate::harness::{ask, partition_epochs};
+use crate::harness::{ask, partition_epochs, tally};
 
 const BEFORE_FORCING: Duration = Duration::from_secs(50);
 /// A node that is down again after this many starts needs a person.
@@ -77,7 +77,11 @@ impl Rollback {
                         return Ok(());
                     };
                     let leader = action.nodes()[0];
-                    waited > BEFORE_FORCING && restarted_leaders.insert(leader) && restart(lab, &[leader])
+                    let is_due = waited > BEFORE_FORCING && restarted_leaders.insert(leader);
+                    if is_due {
+                        tally::repair(action.id());
+                    }
+                    is_due && restart(lab, &[leader])
                 }
                 Some(0) => self.take(lab, &actions[0]),
                 _ => actions.iter().any(|it| self.react(lab, it, &answer, waited)),
@@ -130,7 +134,9 @@ impl Rollback {
             "confirm-stop" if self.has_stopped_controllers => {
                 self.question = action.cautions().find_map(|it| it.next_question()).expect("a question");
             }
+            "restart-stuck-leader" => return free_stuck_leader(lab, answer),
             "rewrite-partition-states" => {
+                tally::repair(action.id());
                 if partition_epochs::repair(lab, action) == Some(true) && !self.outcome.has_repaired_epochs {
                     self.outcome.has_repaired_epochs = true;
                 } else {
@@ -148,7 +154,10 @@ impl Rollback {
                 return open["exit_code"] == 0 && self.take(lab, &Action::first(&open));
             }
             // The operator knows the brokers that have just started.
-            "start-node" if action.nodes().iter().any(|id| lab.is_running(*id)) => return false,
+            "start-node" if action.nodes().iter().any(|id| lab.is_running(*id)) => {
+                tally::excuse("ignored advice to start a broker that is starting");
+                return false;
+            }
             _ => return action.config().is_some() && action.precondition().is_some() && self.take(lab, action),
         }
         true
