@@ -48,6 +48,7 @@ mod plans;
 mod procedures;
 mod quorum_health;
 mod record;
+mod repeated_migrations;
 mod replacements;
 mod sampling;
 mod secured;

@@ -4,15 +4,23 @@
 
 use std::io;
 use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::sleep;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use kafka_protocol::messages::ApiKey;
+use serde_json::Value;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
+use crate::KAFKA;
 use crate::emergencies::site::Site;
 use crate::everyday::ids;
+use crate::harness::ask;
+use crate::harness::ask::content::set;
+use crate::harness::client::Client;
+use crate::harness::operator::{self, Action};
 use crate::harness::polling::require;
 use crate::harness::ports::serve;
 
@@ -21,6 +29,10 @@ const FOLLOWER: i32 = 2;
 const TIME_PER_BYTE: Duration = Duration::from_secs(1);
 /// Long enough for a restart of the follower and the metadata migration.
 const REQUEST_TIMEOUT: Duration = Duration::from_mins(1);
+
+/// With the throttle, the follower needs over a minute for these records.
+const THROTTLED_RECORDS: usize = 40;
+const RECORD_BYTES: usize = 500_000;
 
 /// Includes the size at its beginning.
 async fn read_frame(stream: &mut TcpStream) -> io::Result<Vec<u8>> {
@@ -75,43 +87,106 @@ fn migrate_during_an_isr_change(site: &mut Site) -> impl Sized + use<> {
     relay
 }
 
-fn count_refused_changes(site: &Site) -> usize {
-    let log = site.log(LEADER);
-    let failures = log.lines().filter(|line| line.contains("Failed to alter partition"));
-    failures.filter(|line| line.contains("OPERATION_NOT_ATTEMPTED")).count()
+fn has_restart_of_leader(answer: &Value) -> bool {
+    ids(&answer["next_actions"]).contains(&"restart-stuck-leader")
 }
 
 #[test]
 #[ignore = "needs a cluster, so only the release tier runs it"]
-fn answers_lead_to_the_guide_whose_restart_frees_a_stuck_leader() {
+fn operator_frees_a_stuck_leader_whose_partitions_get_records() {
     let mut site = Site::on_zookeeper("stuck-leader");
-    site.lab.is_verbose = true;
     site.provision_for_gates();
     let _relay = migrate_during_an_isr_change(&mut site);
 
     // A request that is only slow has ended after this time.
     sleep(REQUEST_TIMEOUT);
-    let refused = count_refused_changes(&site);
-    site.lab.eventually(|| {
-        require(count_refused_changes(&site) > refused, || {
-            "the leader doesn't log what the guide quotes".to_owned()
-        })
-    });
-    for (question, problem) in [
-        ("status", "no-under-replicated"),
-        ("health", "no-under-replicated"),
-        ("gate brokers-migrated", "no-under-replicated"),
-        ("gate rollback", "replicas-caught-up"),
-    ] {
-        let answer = site.until(question, problem);
-        let cautions = ids(&answer["next_actions"][0]["cautions"]);
-        assert_eq!(answer["exit_code"], 1, "{answer:#}");
-        assert!(cautions.contains(&"read-stuck-leader"), "{answer:#}");
+    for question in ["status", "health", "gate brokers-migrated"] {
+        let answer = site.until(question, "leader-adds-followers");
+        assert!(answer["exit_code"] == 2 && has_restart_of_leader(&answer), "{answer:#}");
+        assert_eq!(Action::first(&answer).nodes(), [LEADER]);
     }
-    // The leader has the only in-sync replicas, so its restart is the decision of a person.
-    site.until(&format!("gate restart {LEADER}"), "may-restart");
+    assert!(has_restart_of_leader(
+        &site.until("gate rollback", "replicas-caught-up")
+    ));
+    site.until(&format!("gate restart {LEADER}"), "stuck-leader-hands-over");
 
-    site.restart(&[LEADER]);
-    site.lab.until(&format!("gate brokers-migrated {}", site.flags), 0);
+    // Without records, nothing shows that the follower is connected.
     assert!(site.finish().is_empty());
+    sleep(Duration::from_secs(1));
+    let idle = site.until("status", "no-under-replicated");
+    let suspicion = Action::first(&idle).caution("read-stuck-leader");
+    assert_eq!(
+        (&idle["exit_code"], suspicion.map(|it| it.nodes())),
+        (&1.into(), Some(vec![LEADER]))
+    );
+
+    let client = Client::start(&[LEADER, FOLLOWER].map(|id| site.lab.broker(id)), &[("orders", 2)]);
+    let answer = site.until("status", "leader-adds-followers");
+    assert!(operator::free_stuck_leader(&mut site.lab, &answer));
+    site.lab.until(&format!("gate brokers-migrated {}", site.flags), 0);
+    client.assert_kept();
+}
+
+/// Ends each connection of the follower with its first request.
+async fn relay_without_follower(mut client: TcpStream, broker: SocketAddr, is_cut: Arc<AtomicBool>) -> io::Result<()> {
+    let mut server = TcpStream::connect(broker).await?;
+    loop {
+        let request = read_frame(&mut client).await?;
+        let is_of_follower = request.windows(b"fetcher".len()).any(|it| it == b"fetcher");
+        if is_of_follower && is_cut.load(Ordering::Relaxed) {
+            return Ok(());
+        }
+        server.write_all(&request).await?;
+        client.write_all(&read_frame(&mut server).await?).await?;
+    }
+}
+
+#[test]
+#[ignore = "needs a cluster, so only the release tier runs it"]
+fn leader_of_a_disconnected_or_throttled_follower_gets_no_restart() {
+    let mut site = Site::of_release("slow-follower", KAFKA, "replica.lag.time.max.ms=4000");
+    let (own, advertised) = (site.lab.broker(LEADER), site.lab.ports.take_local());
+    let is_cut = Arc::new(AtomicBool::new(false));
+    let switch = Arc::clone(&is_cut);
+    let _relay = serve(advertised, move |client| {
+        relay_without_follower(client, own, Arc::clone(&switch))
+    });
+    site.lab
+        .append(LEADER, &format!("advertised.listeners=PLAINTEXT://{advertised}"));
+    site.provision_for_gates();
+    site.enter_migration_mode();
+    site.lab.until("stage brokers-in-migration --health", 0);
+
+    is_cut.store(true, Ordering::Relaxed);
+    assert_only_lags(&site);
+
+    for _ in 0..THROTTLED_RECORDS {
+        ask::produce_value(own, "orders", 0, vec![0; RECORD_BYTES].into()).expect("a record");
+    }
+    set(
+        own,
+        ask::TOPIC,
+        "orders",
+        "follower.replication.throttled.replicas",
+        "*",
+    );
+    set(own, ask::BROKER, "", "follower.replication.throttled.rate", "200000");
+    is_cut.store(false, Ordering::Relaxed);
+    assert_only_lags(&site);
+}
+
+/// Asks for three times as long as a proof takes.
+fn assert_only_lags(site: &Site) {
+    site.lab.eventually(|| {
+        let partitions = site.lab.partitions("orders");
+        require(partitions[0].isr_nodes.len() == 1, || format!("{partitions:?}"))
+    });
+    let began = Instant::now();
+    while began.elapsed() < Duration::from_secs(30) {
+        let answer = site.lab.ask(&format!("status {}", site.flags));
+        assert!(
+            answer["exit_code"] != 0 && !has_restart_of_leader(&answer),
+            "{answer:#}"
+        );
+    }
 }
