@@ -1,5 +1,6 @@
 //! A restart has failed. On the host of the node, `status` shows the cause, from the process, the disk or the log.
 
+mod journal;
 mod permissions;
 mod processes;
 mod restarts;

@@ -1,0 +1,89 @@
+//! Failures under systemd, read with the pipe of the manual. They share one journal, so each answer must skip the
+//! earlier ones.
+
+use std::time::Duration;
+
+use support::programs::example;
+
+use crate::KAFKA;
+use crate::harness::binary;
+use crate::harness::distribution::Distribution;
+use crate::harness::exporter::Flavour;
+use crate::harness::polling::{eventually, require};
+use crate::harness::site::{ONE_CONTROLLER, Site};
+
+const HOST: &str = "b3";
+const START: &str = "kafka-server-start.sh /etc/kafka/server.properties";
+/// What `kafka-run-class.sh` does with `LOG_DIR`.
+const WITH_LOG_DIR: &str = "mkdir -p /opt/logs; export KAFKA_OPTS=-Xlog:gc*:file=/opt/logs/gc.log";
+
+#[test]
+#[ignore = "needs root, so only the release tier runs it"]
+fn journal_shows_the_cause_of_each_failure() {
+    let exporter = Distribution::fetch(KAFKA).agent(Flavour::Lowercase.agent());
+    Site::with_client(ONE_CONTROLLER, |site, _| {
+        site.hosts.as_root(HOST, "systemctl kill --signal=KILL kafka");
+        shows(site, &["status=9/KILL"]);
+
+        site.hosts.write(HOST, "/etc/kafka/exporter.yml", "rules: []\n");
+        let on_port_of_sshd = format!("-javaagent:{}=22:/etc/kafka/exporter.yml", exporter.display());
+        let command = |line: &str| format!("ExecStart=\nExecStart={line}");
+        for (lines, causes) in [
+            (
+                command("sh -c 'exec /opt/jdk/bin/java'"),
+                &["/opt/jdk/bin/java: not found"][..],
+            ),
+            (command("/opt/kafka/start.sh"), &["/opt/kafka/start.sh: No such file"]),
+            (
+                format!("Environment=KAFKA_OPTS={on_port_of_sshd}\nAmbientCapabilities=CAP_NET_BIND_SERVICE"),
+                &["Address already in use"],
+            ),
+            (
+                "ExecStartPre=ls /data/kafka".to_owned(),
+                &["cannot access '/data/kafka'", "Control process exited"],
+            ),
+            (
+                command(&format!("sh -c '{WITH_LOG_DIR}; exec {START}'")),
+                &["cannot create directory", "Permission denied"],
+            ),
+            (
+                "Environment=KAFKA_OPTS=-XX:+Old".to_owned(),
+                &["Unrecognized VM option 'Old'"],
+            ),
+            (
+                command(&format!("{START} --override num.io.threads=many")),
+                &["num.io.threads"],
+            ),
+            (
+                "EnvironmentFile=/etc/default/kafka".to_owned(),
+                &["Failed to load environment files"],
+            ),
+            (
+                command("sh -c 'echo No license; exit 1'\nRestart=on-failure"),
+                &["repeated too quickly", "No license"],
+            ),
+        ] {
+            site.hosts
+                .amend_service(HOST, "kafka", &format!("[Service]\n{lines}\n"));
+            site.hosts
+                .as_root(HOST, "systemctl reset-failed; systemctl start kafka || true");
+            shows(site, causes);
+        }
+    });
+}
+
+/// Waits until the answer has an error, and quotes all these texts.
+fn shows(site: &Site, causes: &[&str]) {
+    let heading = "`docker logs` or `kubectl logs`:";
+    let command = example("docs/operations.md", heading, "sh");
+    let text = eventually(Duration::from_mins(1), || {
+        let output = binary::output(&mut site.hosts.shell("root", HOST, &command));
+        let text = String::from_utf8(output.stdout).expect("text");
+        let (_, log) = text.split_once("\nLog: ").unwrap_or_default();
+        let (log, _) = log.split_once("\nNext: ").unwrap_or_default();
+        let is_shown = log.contains("has this error") && causes.iter().all(|cause| log.contains(cause));
+        require(is_shown, || format!("{causes:?} in {text}")).map(|()| log.to_owned())
+    });
+    println!("{text}");
+    assert!(!text.contains("A later start"));
+}
