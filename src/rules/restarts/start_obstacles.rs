@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::facts::generation;
-use crate::facts::mode::is_registered_in;
+use crate::facts::mode::{is_on_zookeeper, is_registered_in};
 use crate::facts::releases::{NEWEST_LEVEL_FINALIZED, metadata_version};
 use crate::facts::subject::{Subject, count_nodes, join};
 use crate::facts::values::{BrokerMode, Phase};
@@ -44,6 +44,7 @@ pub(crate) fn obstacles(nodes: &[Subject], mode: Option<Mode>, view: &ClusterVie
     cautions.extend(single.and_then(|_| older_release(view)));
     cautions.extend(single.and_then(|id| lost_host(id, view)));
     cautions.extend(single.and_then(|id| damaged_metadata(id, view)));
+    cautions.extend(single.and_then(|id| former_session(id, view)));
     // A broker that is down doesn't report its free space.
     let full_disk = Caution::background("check-free-space", "If it exits again, check whether its disk is full.");
     cautions.extend(may_be_full.then(|| full_disk.when(When::StartFails)));
@@ -77,6 +78,18 @@ pub(crate) fn if_start_fails(nodes: &[Subject], view: &ClusterView<'_>) -> Cauti
         Caution::repair("check-file", template).refers_to(Question::status_of_file())
     };
     caution.when(When::StartFails)
+}
+
+/// The other brokers list a broker that was killed until its session in ZooKeeper has expired.
+fn former_session(id: NodeId, view: &ClusterView<'_>) -> Option<Caution> {
+    let broker = Subject::Broker(id);
+    let is_listed = view.standing(broker).is_listed.is_proven();
+    if !is_listed || !view.contact(broker).is_vacant() || !is_on_zookeeper(view, id).is_proven() {
+        return None;
+    }
+    let template = "If it exits with NodeExists, ZooKeeper still has its former session. That expires after \
+        zookeeper.session.timeout.ms, so then start it again.";
+    Some(Caution::repair("await-former-session", template).when(When::StartFails))
 }
 
 /// Only an answer on the host of the controller quotes the error. A leader proves that the others have a majority.
