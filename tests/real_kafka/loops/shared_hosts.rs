@@ -3,7 +3,7 @@
 
 use std::time::Instant;
 
-use crate::harness::hosts::UNITS;
+use crate::harness::hosts::{Stop, UNITS};
 use crate::harness::site::{BROKERS, CONTROLLERS, Outcome, SHARED, Site, host};
 use crate::loops::manual::{of_manual, remove_controllers};
 
@@ -40,9 +40,9 @@ fn shared_hosts_migrate_roll_back_with_a_dead_broker_and_clean_up() {
         client.assert_undisturbed(began);
 
         let (restarts, others): (Vec<_>, Vec<_>) = site.hosts.stops().into_iter().partition(|it| it.is_restart);
-        assert_eq!(Vec::from_iter(restarts.into_iter().map(|it| it.node)), named);
-        let by_hand = ["b3", "c1", "c2", "c3", "zk1", "zk2", "zk3"];
-        assert_eq!(Vec::from_iter(others.into_iter().map(|it| it.node)), by_hand);
+        let nodes = |stops: Vec<Stop>| stops.into_iter().map(|stop| stop.node).collect::<Vec<_>>();
+        assert_eq!(nodes(restarts), named);
+        assert_eq!(nodes(others), ["b3", "c1", "c2", "c3", "zk1", "zk2", "zk3"]);
     });
 }
 
