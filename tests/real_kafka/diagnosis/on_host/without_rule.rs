@@ -69,6 +69,8 @@ fn controller_with_a_damaged_log_gets_its_replacement() {
     let mut lab = Lab::plan_kraft(&kafka, &[1], &[3001, 3002, DAMAGED], Quorum::Static, |_| String::new());
     lab.is_verbose = true;
     lab.boot();
+    lab.await_brokers();
+    lab.until("health", 0);
     lab.stop(&[DAMAGED]);
     let snapshot = "__cluster_metadata-0/00000000000000000003-0000000001.checkpoint";
     fs::write(lab.data(DAMAGED).join(snapshot), [7; 200]).expect("a file");
