@@ -5,7 +5,7 @@
 //! broker never sends another one (observed on 3.9.2).
 //!
 //! A working leader adds a follower as soon as it fetches at the end of the log. So the proof is one partition whose
-//! follower stays outside, although two probes that are [`PROOF_TIME`] apart show both of these:
+//! follower stays outside, although two probes that are `PROOF_TIME` apart show both of these:
 //!
 //! - It has all records of the leader. A slow or throttled follower doesn't.
 //! - It has got new records in between. A follower that can't connect doesn't.
