@@ -4,14 +4,18 @@
 #   sh tests/run.sh                 what every change needs
 #   sh tests/run.sh full            what CI runs. It needs root
 #   sh tests/run.sh full PART       one part of it: lints, suite, consumers or kafka
-#   sh tests/run.sh release         the rest, which is all slices of tests/slices.txt. It can resume
+#   sh tests/run.sh release         all slices of tests/slices.txt, and the full tier. It can resume
 #   sh tests/run.sh release NAME    one slice, or several
 #   sh tests/run.sh slices          lists the slices
+#   sh tests/run.sh slices random   lists those that take a seed
 set -eu
 cd "$(dirname "$0")/.."
 
-list_slices() {
-    awk '/^[a-z]/ && !seen[$1]++ { print $1 }' tests/slices.txt
+# The seed of a release, so that a repair doesn't bring new cases. .github/workflows/seeds.yml tries others.
+release_seed=1798867488
+
+list_slices() { # the first word of their command, or nothing for all
+    awk -v word="${1:-}" '/^[a-z]/ && (word == "" || $3 == word) && !seen[$1]++ { print $1 }' tests/slices.txt
 }
 
 usage_error() {
@@ -36,7 +40,7 @@ tier=${1:-default}
 [ $# -eq 0 ] || shift
 case $tier in
 slices)
-    list_slices
+    list_slices "$@"
     exit
     ;;
 default) [ $# -eq 0 ] || usage_error "only the release tier has slices" ;;
@@ -243,8 +247,9 @@ tests() { # test program, its arguments
 
 # For tests/slices.txt.
 random() ( # command
-    export KRAFT_CHECK_TEST_CASES="${KRAFT_CHECK_TEST_CASES:-100}" KRAFT_CHECK_TEST_SEED="${KRAFT_CHECK_TEST_SEED:-$began}"
+    export KRAFT_CHECK_TEST_CASES="${KRAFT_CHECK_TEST_CASES:-100}" KRAFT_CHECK_TEST_SEED="${KRAFT_CHECK_TEST_SEED:-$release_seed}"
     echo "KRAFT_CHECK_TEST_SEED=$KRAFT_CHECK_TEST_SEED"
+    [ "$1" != sh ] || set -- step "$@"
     "$@"
 )
 

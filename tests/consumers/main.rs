@@ -14,6 +14,7 @@ mod mcp;
 mod nagios;
 mod openssl_stores;
 mod prometheus;
+mod release_script;
 mod releases;
 mod scripts;
 mod server_files;

@@ -114,7 +114,7 @@ for target; do
     log=$work/$target.log
     # 64 MB are the limit of the code that is tested (tests/fuzz/memory.rs); the corpus is the driver's own.
     TMPDIR=$scratch/tmp RUST_BACKTRACE=0 "$built/$target" -max_total_time="$seconds" -timeout=10 -rss_limit_mb=512 \
-        -dict=tests/fuzz/words.dict -artifact_prefix="$work/found/$target-" -print_final_stats=1 \
+        -seed="${KRAFT_CHECK_TEST_SEED:-0}" -dict=tests/fuzz/words.dict -artifact_prefix="$work/found/$target-" -print_final_stats=1 \
         "$work/corpus/$target" "$scratch/seeds/$target" >"$log" 2>&1 || failed=$?
     if [ "${failed:-0}" -ne 0 ]; then
         grep -av '^#\|NEW_FUNC\|^INFO\|^WARNING' "$log" | tail -n 40

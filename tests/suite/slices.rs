@@ -60,7 +60,7 @@ fn every_fuzz_target_is_in_a_slice() {
     assert_eq!(sliced.collect::<BTreeSet<_>>(), targets.collect());
 }
 
-/// The release workflow builds its matrix from this list.
+/// The workflow builds its matrix from this list.
 #[test]
 fn script_lists_every_slice_once() {
     let table = read("tests/slices.txt");
@@ -73,7 +73,7 @@ fn script_lists_every_slice_once() {
             .collect::<Vec<_>>(),
         names
     );
-    assert!(read(".github/workflows/release.yml").contains("sh tests/run.sh slices"));
+    assert!(read(".github/workflows/slices.yml").contains("sh tests/run.sh slices"));
 }
 
 #[test]
