@@ -75,7 +75,7 @@ fn journal_shows_the_cause_of_each_failure() {
 /// Waits until the answer has an error, and quotes all these texts.
 fn shows(site: &Site, causes: &[&str]) {
     let heading = "`docker logs` or `kubectl logs`:";
-    let command = example("docs/operations.md", heading, "sh");
+    let command = example("docs/troubleshooting.md", heading, "sh");
     let text = eventually(Duration::from_mins(1), || {
         let output = binary::output(&mut site.hosts.shell("root", HOST, &command));
         let text = String::from_utf8(output.stdout).expect("text");
