@@ -112,7 +112,8 @@ impl<T: Copy> Measurement<T> {
 impl<T: Copy + PartialOrd> Measurement<T> {
     /// `None` if only a part of the possible values passes.
     pub(crate) fn passes(&self, test: Test<T>) -> Option<bool> {
-        let (lower, upper) = (self.value, self.upper_bound());
+        let lower = self.value;
+        let upper = self.upper_bound();
         let decide = |always: bool, never: bool| if always || never { Some(always) } else { None };
         match test {
             Test::Is(value) => decide(lower == value && upper == value, value < lower || value > upper),

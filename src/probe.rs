@@ -155,7 +155,9 @@ impl Plan {
         } else {
             (Vec::new(), address)
         };
-        let (scrapes, broker_metrics_url, controller_metrics_url) = (BTreeMap::new(), None, None);
+        let scrapes = BTreeMap::new();
+        let broker_metrics_url = None;
+        let controller_metrics_url = None;
         Some(Self {
             alone: true,
             brokers,

@@ -64,7 +64,8 @@ fn main() {
 }
 
 fn recorded() -> Vec<(String, Situation)> {
-    let (root, mut all) = (support::project("protocol-fixtures"), Vec::new());
+    let root = support::project("protocol-fixtures");
+    let mut all = Vec::new();
     for file in recordings(&root) {
         let name = file.strip_prefix(&root).expect("a file of the project").display();
         for (index, line) in fs::read_to_string(&file).expect("a text file").lines().enumerate() {

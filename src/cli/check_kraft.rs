@@ -31,7 +31,8 @@ pub fn translate(args: Vec<OsString>) -> Result<Vec<OsString>, String> {
     {
         return Ok(args);
     }
-    let (mut host, mut port) = (None, "9092".to_owned());
+    let mut host = None;
+    let mut port = "9092".to_owned();
     let mut flags: Vec<OsString> = Vec::new();
     let mut args = args.into_iter().skip(1);
     while let Some(arg) = args.next() {

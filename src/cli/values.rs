@@ -244,7 +244,8 @@ pub(crate) fn property(text: &str) -> Result<(String, String), InvalidValue> {
     let Some((key, value)) = text.split_once('=') else {
         return error("use KEY=VALUE, such as ssl.protocol=TLSv1.2");
     };
-    let (key, value) = (key.trim(), value.trim());
+    let key = key.trim();
+    let value = value.trim();
     if key.is_empty() || key.contains(|c: char| c.is_whitespace() || c.is_control()) {
         return error("invalid key. Use KEY=VALUE, such as ssl.protocol=TLSv1.2");
     }

@@ -52,10 +52,8 @@ pub(crate) fn run(args: &ClientsArgs, settings: Settings, listener: &mut dyn Lis
             return Err(CliError::new(&exit::CONFIG, format!("{flag}: {message}")));
         }
     }
-    let (last, to) = (
-        snapshot.probes.last(),
-        args.release.or(args.to).unwrap_or_else(TargetRelease::newest),
-    );
+    let last = snapshot.probes.last();
+    let to = args.release.or(args.to).unwrap_or_else(TargetRelease::newest);
     let clients = find_old_clients(&snapshot, earlier.as_ref(), to, args.observed);
     let report = ClientsReport {
         action: client_advice::action(&clients),

@@ -43,7 +43,8 @@ pub(crate) fn check(
     let results = check_all(clusters, |name| check_one(args, name, file));
     let is_usage_error = |checked: &Checked| checked.answer.as_ref().is_err_and(|error| error.exit == &exit::USAGE);
     let is_command_wrong = results.iter().all(is_usage_error);
-    let (mut members, mut reports) = (Vec::new(), BTreeMap::new());
+    let mut members = Vec::new();
+    let mut reports = BTreeMap::new();
     let is_replaced = matches!(settings.origin("output"), Origin::Flag | Origin::Environment(_));
     for (name, Checked { answer, output }) in clusters.iter().zip(results) {
         let document: Box<dyn Document> = match answer {
@@ -125,7 +126,8 @@ fn answers_of(command: &Command) -> Result<Answers, CliError> {
 
 /// Returns the answers in the order of the names.
 fn check_all(names: &[String], check: impl Fn(&str) -> Checked + Sync) -> Vec<Checked> {
-    let (next, ended_by) = (AtomicUsize::new(0), OnceLock::<&'static Exit>::new());
+    let next = AtomicUsize::new(0);
+    let ended_by = OnceLock::<&'static Exit>::new();
     let work = || {
         let mut answers = Vec::new();
         loop {

@@ -483,7 +483,8 @@ impl Goal {
     }
 
     fn find(&self, id: NodeId, snapshot: &Snapshot) -> Result<Subject, CliError> {
-        let (broker, controller) = (Subject::Broker(id), Subject::Controller(id));
+        let broker = Subject::Broker(id);
+        let controller = Subject::Controller(id);
         let (is_broker, is_controller) = snapshot.probes.last().map_or((false, false), |probe| {
             let view = ClusterView::new(snapshot, probe);
             (view.known_brokers.contains(&id), view.known_controllers.contains(&id))

@@ -116,7 +116,8 @@ fn refuse_misplaced(
         _ => String::new(),
     };
     let name = fault.name();
-    let (brokers, controllers) = (format_range(brokers), format_range(controllers));
+    let brokers = format_range(brokers);
+    let controllers = format_range(controllers);
     Err(config::usage_error(format!(
         "--fault: {name} requires {expected}, not {node}. The brokers are {brokers}, the controllers {controllers}"
     )))
@@ -165,7 +166,9 @@ async fn walk(args: &RehearseArgs, phases: &[Phase], hold_from: Option<usize>) -
             }
         }
         let snapshot = take_snapshot(&network, &plan, expected.clone(), Instant::now() + timeout, false).await;
-        let (id, title, stages) = (phase.id.clone(), phase.title.clone(), evaluate_stages(&snapshot));
+        let id = phase.id.clone();
+        let title = phase.title.clone();
+        let stages = evaluate_stages(&snapshot);
         reports.push(PhaseReport { id, title, stages });
         if let Some((file, input_lines, restarts)) = &mut hold {
             let socket = restarts.as_ref().map(Restarts::config_line).unwrap_or_default();

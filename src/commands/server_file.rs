@@ -44,7 +44,8 @@ impl ServerFile {
     /// Reads the file for a gate. Returns `None` if neither `--server-properties` nor `-o properties` is set. `id` is
     /// the only node in the question.
     pub(super) fn read(gate: &Gate, step: &StepArgs, id: Option<NodeId>) -> Result<Option<Self>, CliError> {
-        let (path, next) = (step.server_properties.clone(), step.next_file.clone());
+        let path = step.server_properties.clone();
+        let next = step.next_file.clone();
         match (&path, &next) {
             (None, None) => return Ok(None),
             (None, Some(_)) if !gate.starts_controllers => return Err(Usage::invalid("output", NEEDS_FILE).into()),
@@ -84,10 +85,8 @@ impl ServerFile {
 
     /// Reads the file and finds the node that it belongs to, because the question of `status` names no node.
     pub(super) fn with_node(path: &Path, flags: &[Override]) -> Result<(Self, Subject), CliError> {
-        let (content, overrides) = (
-            ServerProperties::read(path).map_err(|reason| unusable(path, &reason))?,
-            overrides(flags),
-        );
+        let content = ServerProperties::read(path).map_err(|reason| unusable(path, &reason))?;
+        let overrides = overrides(flags);
         let settings = content
             .clone()
             .started_with(overrides.as_deref().unwrap_or_default(), BTreeMap::new())

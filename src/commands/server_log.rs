@@ -42,7 +42,8 @@ impl LogRequest<'_> {
     /// Without `--server-log`, this returns `None` on another host, and for a node that works and repeats no error.
     pub(super) fn read(&self, report: &Report, snapshot: &Snapshot) -> Option<ServerLog> {
         let view = ClusterView::latest(snapshot);
-        let (trial, process) = (view.probe.trial.as_deref()?, process(&view, self.node));
+        let trial = view.probe.trial.as_deref()?;
+        let process = process(&view, self.node);
         let paths = match self.path {
             Some(path) => vec![path.to_owned()],
             None if trial.host.is_none() && !trial.is_host_unknown => return None,
@@ -149,7 +150,8 @@ fn is_older(log: &Path, process: &NodeProcess) -> bool {
 
 /// A pipe might never end, as with `journalctl -f`. The thread that reads it then ends with the process.
 fn tail_within(path: &Path, timeout: Duration) -> io::Result<Vec<u8>> {
-    let (path, (sender, receiver)) = (path.to_owned(), mpsc::channel());
+    let path = path.to_owned();
+    let (sender, receiver) = mpsc::channel();
     thread::Builder::new().spawn(move || sender.send(tail(&path)))?;
     receiver
         .recv_timeout(timeout)

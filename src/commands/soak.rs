@@ -130,7 +130,8 @@ pub(crate) fn refuse_replacement(args: &ProbeArgs, current: Option<&Snapshot>) -
     if current.is_some_and(|current| period.is_stale(current)) {
         return Ok(());
     }
-    let (file, id) = (file.display(), period.cluster_id);
+    let file = file.display();
+    let id = period.cluster_id;
     let message = "To restart its soak period, delete this file first. For another cluster, set another soak-proof";
     Err(CliError::from(Usage::invalid(
         "snapshot",

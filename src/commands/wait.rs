@@ -186,7 +186,8 @@ impl Waiter {
         }
         report.warnings.extend(self.waiting.live.notices.all_warnings());
         let nodes = snapshot.probes.last().map_or(0, |probe| probe.nodes.len());
-        let (ended, chance) = (self.began.elapsed(), fastrand::f64());
+        let ended = self.began.elapsed();
+        let chance = fastrand::f64();
         let sample = ProbeTaken {
             began,
             ended,
@@ -278,8 +279,10 @@ impl Waiter {
         hooks: &mut Hooks,
         listener: &mut dyn Listener,
     ) -> (T, Duration) {
-        let (mut work, mut ticks) = (pin!(work), interval(TICK));
-        let (mut woke, mut suspended) = (Instant::now(), Duration::ZERO);
+        let mut work = pin!(work);
+        let mut ticks = interval(TICK);
+        let mut woke = Instant::now();
+        let mut suspended = Duration::ZERO;
         loop {
             let output = tokio::select! {
                 output = &mut work => Some(output),

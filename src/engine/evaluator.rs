@@ -37,7 +37,8 @@ impl<'a> Evaluator<'a> {
 
     /// One result for each subject of each check, in the order of the checks and without the guards.
     pub(crate) fn results(&self, checks: impl IntoIterator<Item = &'static Check>) -> Vec<CheckResult> {
-        let (mut cache, mut results) = (self.checks.borrow_mut(), Vec::new());
+        let mut cache = self.checks.borrow_mut();
+        let mut results = Vec::new();
         for check in checks {
             if let Some((_, known)) = cache.iter().find(|(other, _)| is_same(check, other)) {
                 results.extend_from_slice(known);

@@ -256,7 +256,8 @@ fn quorum_contradiction(view: &ClusterView<'_>, leader: &Leader<'_>) -> Option<S
         return None;
     }
     if broker_quorum.leader != leader.id() {
-        let (broker_leader, leader_id) = (broker_quorum.leader, leader.id());
+        let broker_leader = broker_quorum.leader;
+        let leader_id = leader.id();
         return Some(format!(
             "controller {broker_leader} leads the brokers' quorum, but controller {leader_id} leads the probed one"
         ));

@@ -37,7 +37,8 @@ const APPLIED_A_SECOND_MAX: u64 = 20;
 
 impl<'a> Gauges<'a> {
     pub(crate) fn new(probe: &'a Probe, names: &[MetricName], index: &NodeIndex<'a>) -> Self {
-        let (mut readings, mut first_of) = (Vec::new(), BTreeMap::new());
+        let mut readings = Vec::new();
+        let mut first_of = BTreeMap::new();
         for scrape in &probe.scrapes {
             if let Some(owner) = index.scrape_owner(scrape) {
                 first_of.entry(owner).or_insert(readings.len());

@@ -33,7 +33,8 @@ impl ClusterView<'_> {
 }
 
 fn decide(view: &ClusterView<'_>, node: Subject) -> Life {
-    let (life, contact) = (seen_from_outside(view, node), view.contact(node));
+    let life = seen_from_outside(view, node);
+    let contact = view.contact(node);
     // A KRaft broker already fetches the metadata log while it recovers its logs. The other witnesses see it work.
     let works = matches!(life, Life::Runs(witness) if witness != Witness::Controllers);
     if works || contact == Contact::Unusable {

@@ -19,7 +19,8 @@ pub(crate) struct LeaderLog<'a> {
 impl<'a> LeaderLog<'a> {
     /// The log counts only if its leader, epoch and high watermark fit the leader's quorum information.
     pub(crate) fn new(leader: &Leader<'a>) -> Known<Self> {
-        let (node, quorum_info) = (leader.node, leader.quorum_info);
+        let node = leader.node;
+        let quorum_info = leader.quorum_info;
         let log = match &node.log.result {
             Ok(records) => Self { node, records },
             Err(error) => return unavailable(error.clone(), response_evidence(node, &node.log, "Fetch", "Records")),

@@ -40,7 +40,8 @@ fn read_migration_state(view: &ClusterView<'_>) -> SignalResult<ZkMigrationState
         // Neither the log nor inference can resolve contradicting gauges.
         (_, Err(failure)) if failure.error.kind == ErrorKind::Ambiguous => Err(failure),
         (Ok(log_state), Ok(gauge)) if !may_be_behind(gauge.value, log_state.value) => {
-            let (gauge, log_state) = (state_name(gauge.value), state_name(log_state.value));
+            let gauge = state_name(gauge.value);
+            let log_state = state_name(log_state.value);
             let message =
                 format!("the metadata log reports {log_state}, but a controller's metrics reported {gauge} earlier");
             unknown(ErrorKind::Ambiguous, message, None)
@@ -339,13 +340,15 @@ pub fn differing_gauges(view: &ClusterView<'_>) -> Vec<(NodeId, String)> {
         if let Ok(gauge) = view.gauges.state(*id)
             && gauge.value != expected
         {
-            let (state, expected) = (state_name(gauge.value), state_name(expected));
+            let state = state_name(gauge.value);
+            let expected = state_name(expected);
             let message = format!("ZkMigrationState is {state}, but {expected} {source}");
             differences.push((*id, message));
         }
     }
     if let (Some(log), Ok(gauge)) = (log, view.leader_gauge(Gauge::MigratingZkBrokerCount)) {
-        let (count, log_count) = (gauge.value, log.migrating_brokers(|_| false).value);
+        let count = gauge.value;
+        let log_count = log.migrating_brokers(|_| false).value;
         if count != log_count {
             let message = format!("MigratingZkBrokerCount is {count}, but {log_count} in the metadata log");
             differences.push((leader.id(), message));

@@ -141,7 +141,8 @@ pub(crate) fn outages(view: &ClusterView<'_>) -> Vec<Outage> {
 
 fn broker_outage(view: &ClusterView<'_>, id: NodeId) -> Option<Outage> {
     let nodes = view.index.brokers.get(&id).map(Vec::as_slice).unwrap_or_default();
-    let (node, kind) = (Some(Subject::Broker(id)), NodeKind::Broker);
+    let node = Some(Subject::Broker(id));
+    let kind = NodeKind::Broker;
     let is_ambiguous = view
         .index
         .unidentified
@@ -180,7 +181,8 @@ fn broker_outage(view: &ClusterView<'_>, id: NodeId) -> Option<Outage> {
 }
 
 fn controller_outage(view: &ClusterView<'_>, id: NodeId) -> Option<Outage> {
-    let (node, kind) = (Some(Subject::Controller(id)), NodeKind::Controller);
+    let node = Some(Subject::Controller(id));
+    let kind = NodeKind::Controller;
     if view.replaced_controllers().any(|(replaced, ..)| replaced == id) {
         return None;
     }

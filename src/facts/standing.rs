@@ -28,10 +28,8 @@ impl ClusterView<'_> {
 }
 
 fn votes_actively(view: &ClusterView<'_>, node: Subject) -> Option<bool> {
-    let (id, leader) = (
-        node.id().filter(|id| view.voters.contains(id))?,
-        view.live_leader().ok()?,
-    );
+    let id = node.id().filter(|id| view.voters.contains(id))?;
+    let leader = view.live_leader().ok()?;
     Some(!leader.has_lost(id) || leader.has_new_disk(id))
 }
 

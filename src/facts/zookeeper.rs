@@ -210,6 +210,7 @@ pub(super) fn hidden_writer(view: &ClusterView<'_>) -> Option<NodeId> {
             .is_none_or(|node| node.quorum.result.is_err());
         is_hidden.then_some((id, znodes.written_offset()?))
     };
-    let ((former, before), (id, now)) = (last_write(view.earlier.as_deref()?)?, last_write(view)?);
+    let (former, before) = last_write(view.earlier.as_deref()?)?;
+    let (id, now) = last_write(view)?;
     (former == id && now > before).then_some(id)
 }

@@ -160,7 +160,8 @@ impl Item {
             .into_iter()
             .filter_map(part);
         let is_of_user = entity.iter().any(|(kind, _)| *kind == "user");
-        let (entity, name) = (parts.collect::<Vec<_>>().join(" with ").into(), name.into());
+        let entity = parts.collect::<Vec<_>>().join(" with ").into();
+        let name = name.into();
         if is_of_user {
             Self::UserQuota { entity, name }
         } else {

@@ -17,7 +17,8 @@ pub async fn connect_any(addresses: Vec<SocketAddr>) -> Result<TcpStream, Error>
     if let [only] = *addresses {
         return connect_to(only).await;
     }
-    let (mut waiting, mut attempts) = (addresses.into_iter(), JoinSet::new());
+    let mut waiting = addresses.into_iter();
+    let mut attempts = JoinSet::new();
     let mut failure = Error::new(ErrorKind::UnknownHost, "unknown host");
     loop {
         if let Some(address) = waiting.next() {

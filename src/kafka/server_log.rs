@@ -175,9 +175,7 @@ fn shortened(text: String) -> String {
     if count <= TEXT_MAX {
         return text;
     }
-    let (head, tail) = (
-        text.chars().take(TEXT_MAX / 2 - 1),
-        text.chars().skip(count - TEXT_MAX / 2),
-    );
+    let head = text.chars().take(TEXT_MAX / 2 - 1);
+    let tail = text.chars().skip(count - TEXT_MAX / 2);
     head.chain(['…']).chain(tail).collect()
 }

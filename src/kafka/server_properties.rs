@@ -218,7 +218,8 @@ fn is_number(name: &str) -> bool {
 
 /// Whether the value is a number, a fixed word or a class.
 fn is_known(name: &str) -> bool {
-    let (newest, (_, setting)) = (releases::newest(), split_prefix(name));
+    let newest = releases::newest();
+    let (_, setting) = split_prefix(name);
     releases::limits(setting, newest).is_some()
         || !releases::refused(setting, newest).is_empty()
         || is_name(name) && has_classes(name)

@@ -17,7 +17,8 @@ const CONTROLLER_LISTENERS: &str = "controller.listener.names";
 /// A handshake costs more CPU than all requests to a broker. So unless a node is about to stop, only the first and the
 /// last broker get one. The others follow if one of these two certificates expires soon.
 pub(super) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) {
-    let (mut sample, mut others) = (Vec::new(), Vec::new());
+    let mut sample = Vec::new();
+    let mut others = Vec::new();
     let controller_listener = controller_listener(nodes);
     for (key, node) in nodes.iter_mut() {
         let endpoint = match node.node_kind {
@@ -52,7 +53,9 @@ pub(super) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut
 
 async fn shake_hands<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes, targets: &[(NodeKey, Endpoint)]) {
     let tasks = targets.iter().filter_map(|(key, endpoint)| {
-        let (context, mut node, endpoint) = (Arc::clone(context), nodes.get(key)?.clone(), endpoint.clone());
+        let context = Arc::clone(context);
+        let mut node = nodes.get(key)?.clone();
+        let endpoint = endpoint.clone();
         Some(async move {
             let stopwatch = Stopwatch::start();
             let result = context.pool.network.certificate(&endpoint, context.limits).await;

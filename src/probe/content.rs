@@ -90,7 +90,8 @@ fn is_migration_due(log: &MetadataLog, nodes: &Nodes) -> bool {
 
 /// Compares only topics with the same id and replicas on both sides, because no other state would fit into ZooKeeper.
 fn take_outdated_states(zookeeper: &mut ZookeeperContent, kraft: &mut KraftContent) -> Vec<OutdatedState> {
-    let (mut of_kraft, mut outdated) = (take(&mut kraft.states), Vec::new());
+    let mut of_kraft = take(&mut kraft.states);
+    let mut outdated = Vec::new();
     for (topic, znodes) in take(&mut zookeeper.states) {
         let item = Item::Topic(Arc::clone(&topic));
         let is_same_topic = zookeeper.items.get(&item) == kraft.items.get(&item);

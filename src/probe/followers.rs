@@ -26,7 +26,8 @@ pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut
 
 /// The partitions by follower, and by leader.
 fn lagging_replicas(nodes: &Nodes) -> (Replicas, Replicas) {
-    let (mut followers, mut leaders) = (Replicas::new(), Replicas::new());
+    let mut followers = Replicas::new();
+    let mut leaders = Replicas::new();
     let mut degraded = nodes
         .values()
         .flat_map(|node| &node.topics.result)

@@ -35,7 +35,8 @@ async fn compare<N: Network>(
     target: Target,
 ) -> Result<FormerZookeeper, Error> {
     let znodes = zookeeper::read(context, Some(&Ok(target.clone()))).await.result?;
-    let (mut shared_topics, mut own_topics) = (0, Vec::new());
+    let mut shared_topics = 0;
+    let mut own_topics = Vec::new();
     let of_brokers = metadata_log::cluster_id(nodes);
     let is_same_cluster = znodes
         .cluster_id

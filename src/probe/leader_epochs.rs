@@ -75,7 +75,8 @@ fn names(topics: &Topics) -> impl Iterator<Item = &Arc<str>> {
 
 async fn read_node<N: Network>(context: Arc<ProbeContext<N>>, mut node: Node, topics: Arc<[Arc<str>]>) -> Node {
     let stopwatch = Stopwatch::start();
-    let (own_id, mut led) = (node.own_id().filter(|_| may_have_migrated(&node)), Vec::new());
+    let own_id = node.own_id().filter(|_| may_have_migrated(&node));
+    let mut led = Vec::new();
     let keep_led = |leader, epoch| led.extend((Some(leader) == own_id && led.len() < LED_MAX).then_some(epoch));
     let response = context
         .with_connection(&node, async |connection| {

@@ -81,7 +81,8 @@ async fn eligible_leaders<S: ByteStream>(
     connection: &mut Connection<S>,
     topics: &[Arc<str>],
 ) -> Result<Vec<EligibleLeaders>, Error> {
-    let (mut partitions, mut pages) = (Vec::new(), 0);
+    let mut partitions = Vec::new();
+    let mut pages = 0;
     for topics in topics.chunks(TOPICS_PER_REQUEST) {
         let mut cursor = None;
         loop {

@@ -28,7 +28,8 @@ pub(crate) async fn read<N: Network>(context: &ProbeContext<N>, nodes: &mut Node
         return;
     };
     let stopwatch = Stopwatch::start();
-    let (key, result) = (key.clone(), partitions_with_sizes(context, nodes, source, id).await);
+    let key = key.clone();
+    let result = partitions_with_sizes(context, nodes, source, id).await;
     nodes
         .entry(key)
         .and_modify(|node| node.leaving = stopwatch.finish(0, result));
@@ -43,7 +44,8 @@ async fn partitions_with_sizes<N: Network>(
     let partitions = context
         .with_connection(source, async |connection| connection.partitions_of(id).await)
         .await?;
-    let (partitions, mut sizes) = (partitions.result?, Vec::new());
+    let partitions = partitions.result?;
+    let mut sizes = Vec::new();
     let responding = nodes.values().filter(|node| node.metadata.result.is_ok());
     let brokers: BTreeMap<NodeId, &Node> = responding.filter_map(|node| Some((node.own_id()?, node))).collect();
     let mut requests: BTreeMap<NodeId, Vec<(Arc<str>, i32)>> = BTreeMap::new();

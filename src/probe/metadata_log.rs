@@ -60,7 +60,8 @@ pub(crate) async fn read<N: Network>(context: &ProbeContext<N>, nodes: &mut Node
         return true;
     };
     let stopwatch = Stopwatch::start();
-    let (mut key, mut leader) = (first_key.clone(), first_leader);
+    let mut key = first_key.clone();
+    let mut leader = first_leader;
     let mut cursor: Option<Box<LogCursor>> = None;
     let mut result = Err(Error::new(
         ErrorKind::ErrorCode,
@@ -416,7 +417,8 @@ impl<S: ByteStream> LogReader<'_, S> {
             self.cursor
                 .replay
                 .apply_log(&partition.records, partition.high_watermark)?;
-            let (next, end) = (self.cursor.replay.next(), partition.high_watermark);
+            let next = self.cursor.replay.next();
+            let end = partition.high_watermark;
             if next >= end {
                 return Ok(ReadOutcome::CaughtUp);
             }
@@ -482,7 +484,8 @@ impl<S: ByteStream> LogReader<'_, S> {
     /// Reads a snapshot in parts. The leader can replace it at any time. Returns the records after it, which arrive
     /// with its first part.
     async fn read_snapshot(&mut self, snapshot: SnapshotId) -> Result<Option<Response<FetchBody>>, Error> {
-        let (mut position, mut records) = (0, None);
+        let mut position = 0;
+        let mut records = None;
         let mut next_request = Some(self.fetch_request(snapshot.end_offset, snapshot.epoch));
         // Start of a batch that continues in the next part.
         let mut pending: Vec<u8> = Vec::new();

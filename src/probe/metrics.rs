@@ -149,7 +149,8 @@ fn json(text: &str) -> Result<Option<Value>, Error> {
     match serde_json::from_str(text) {
         Ok(value) => Ok(Some(value)),
         Err(error) => {
-            let (line, column) = (error.line(), error.column());
+            let line = error.line();
+            let column = error.column();
             Err(not_metrics(format!(
                 "the response isn't valid JSON (line {line}, column {column})"
             )))

@@ -342,7 +342,8 @@ async fn read_broker<N: Network>(
     node: &mut Node,
     listed_id: Option<NodeId>,
 ) {
-    let (plan, last) = (&context.plan, &context.pool.last_brokers);
+    let plan = &context.plan;
+    let last = &context.pool.last_brokers;
     let is_first = plan
         .brokers
         .first()

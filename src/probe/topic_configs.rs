@@ -46,7 +46,8 @@ impl<N: Network> TopicConfigs<'_, N> {
     /// Reads `min.insync.replicas` of the topics with a replica out of sync. Before a stop, reads it for all topics
     /// that can lose a replica and stay online.
     pub(crate) async fn read_min_isr(&self, nodes: &mut Nodes) {
-        let (mut topics, mut degraded) = (BTreeSet::new(), BTreeSet::new());
+        let mut topics = BTreeSet::new();
+        let mut degraded = BTreeSet::new();
         for set in nodes
             .values()
             .flat_map(|node| &node.topics.result)
@@ -62,7 +63,8 @@ impl<N: Network> TopicConfigs<'_, N> {
         if topics.is_empty() {
             return;
         }
-        let (history, began) = (&self.context.pool.history, Instant::now());
+        let history = &self.context.pool.history;
+        let began = Instant::now();
         let reusable = history.min_isr().clone().filter(|(until, _)| began < *until);
         let is_reused = reusable.is_some();
         let mut known = reusable.map(|(_, values)| values).unwrap_or_default();
@@ -93,7 +95,8 @@ impl<N: Network> TopicConfigs<'_, N> {
         if has_reassignment(nodes) || !nodes.values().flat_map(|node| &node.configs.result).any(has_rate) {
             return;
         }
-        let (history, are_all) = (&self.context.pool.history, self.context.plan.interruptions);
+        let history = &self.context.pool.history;
+        let are_all = self.context.plan.interruptions;
         let sets = nodes
             .values()
             .flat_map(|node| &node.topics.result)
@@ -103,7 +106,8 @@ impl<N: Network> TopicConfigs<'_, N> {
         if topics.is_empty() {
             return;
         }
-        let (stopwatch, began) = (Stopwatch::start(), Instant::now());
+        let stopwatch = Stopwatch::start();
+        let began = Instant::now();
         let reusable = history.throttled_replicas().clone().filter(|(until, _)| began < *until);
         let result = if let Some((_, settings)) = reusable {
             Ok(settings)
@@ -201,7 +205,8 @@ impl<N: Network> TopicConfigs<'_, N> {
             Ok(pooled) => pooled,
             Err(error) => return stopwatch.error(error),
         };
-        let (mut values, mut version) = (Values::default(), 0);
+        let mut values = Values::default();
+        let mut version = 0;
         for topics in topics.chunks(TOPICS_PER_REQUEST) {
             match values.add(&mut pooled.connection, topics, request).await {
                 Ok(used) => version = used,

@@ -38,7 +38,8 @@ pub(super) async fn read<N: Network>(
     let (Some(source), Some(target), true) = (source(nodes), target, is_wanted(&context.plan, nodes, znodes)) else {
         return Response::default();
     };
-    let (history, began) = (&context.pool.history, Instant::now());
+    let history = &context.pool.history;
+    let began = Instant::now();
     if let Some((_, response)) = history.topic_ids().clone().filter(|(until, _)| began < *until) {
         return response;
     }
@@ -163,12 +164,15 @@ async fn ask_brokers<N: Network>(
                 .push((topic.id, replica.index));
         }
     }
-    let (mut running, mut refusals) = (JoinSet::new(), Refusals::new());
+    let mut running = JoinSet::new();
+    let mut refusals = Refusals::new();
     for (id, broker) in brokers {
         if running.len() >= context.running_max() {
             refusals.extend(running.join_next().await.and_then(Result::ok));
         }
-        let (context, broker, partitions) = (Arc::clone(context), broker.clone(), assigned.remove(&id));
+        let context = Arc::clone(context);
+        let broker = broker.clone();
+        let partitions = assigned.remove(&id);
         running.spawn(async move { (id, ask_broker(&context, &broker, &partitions.unwrap_or_default()).await) });
     }
     refusals.extend(running.join_all().await);

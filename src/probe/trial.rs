@@ -116,7 +116,8 @@ impl Present {
             .clone()
             .started_with(overrides.as_deref().unwrap_or_default(), variables)
             .in_jvm(self.jvm.options.clone());
-        let (mut settings, is_running) = (file.settings(|name| self.is_public(name)), around.node.is_some());
+        let mut settings = file.settings(|name| self.is_public(name));
+        let is_running = around.node.is_some();
         let mut reported = self.reported.clone();
         if let Ok(reported) = &mut reported.result {
             *reported = reported

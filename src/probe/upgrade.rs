@@ -41,7 +41,8 @@ pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, configs: &T
     let Some((key, node)) = nodes.iter().find(|(_, node)| node.topics.result.is_ok()) else {
         return;
     };
-    let (key, (responses, led)) = (key.clone(), read_settings(configs, nodes, node).await);
+    let key = key.clone();
+    let (responses, led) = read_settings(configs, nodes, node).await;
     nodes
         .entry(key)
         .and_modify(|node| node.upgrade = Some(Box::new(responses)));
@@ -89,7 +90,8 @@ async fn highest_timestamps<S: ByteStream>(
     connection: &mut Connection<S>,
     led: &[(Arc<str>, i32)],
 ) -> Result<(i16, Vec<HighestTimestamp>), Error> {
-    let (mut version, mut timestamps) = (0, Vec::new());
+    let mut version = 0;
+    let mut timestamps = Vec::new();
     for partitions in led.chunks(PARTITIONS_PER_REQUEST) {
         let response = connection.highest_timestamps(partitions).await;
         version = response.version;

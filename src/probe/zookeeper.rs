@@ -228,14 +228,13 @@ async fn read_any_server<N: Network>(
     target: &Target,
 ) -> Response<Znodes> {
     let stopwatch = Stopwatch::start();
-    let (mut attempts, turn) = (JoinSet::new(), Arc::new(Semaphore::new(1)));
+    let mut attempts = JoinSet::new();
+    let turn = Arc::new(Semaphore::new(1));
     for server in target.address.servers.iter().take(SERVERS_MAX).cloned() {
-        let (context, target, turn, start) = (
-            Arc::clone(context),
-            target.clone(),
-            Arc::clone(&turn),
-            Arc::clone(start),
-        );
+        let context = Arc::clone(context);
+        let target = target.clone();
+        let turn = Arc::clone(&turn);
+        let start = Arc::clone(start);
         attempts.spawn(async move { (read_server(&context, &server, &target, &turn, &start).await, server) });
     }
     let mut errors = Vec::new();
@@ -310,7 +309,8 @@ pub(crate) async fn controller_epochs<N: Network>(
         .chain(["/controller_epoch", "/controller"])
         .collect();
     let mut data = get(context, server, connect(context, server, target).await?, target, &paths).await?;
-    let (controller, epoch) = (data.pop().flatten(), data.pop().flatten().ok_or_else(malformed)?);
+    let controller = data.pop().flatten();
+    let epoch = data.pop().flatten().ok_or_else(malformed)?;
     let found = partitions.into_iter().zip(data).filter_map(|((topic, index), stored)| {
         Some(StateEpoch {
             topic,
@@ -548,7 +548,8 @@ async fn finish<S: ByteStream>(
         .iter()
         .map(|path| format!("{}{path}", target.address.chroot))
         .collect();
-    let (mut batches, mut data) = (paths.chunks(REQUESTS_AT_ONCE), Vec::new());
+    let mut batches = paths.chunks(REQUESTS_AT_ONCE);
+    let mut data = Vec::new();
     let last = batches.next_back().unwrap_or_default();
     for paths in batches {
         data.extend(session.get(paths).await?);
@@ -566,7 +567,8 @@ async fn open_first<N: Network>(
     stream: N::Stream,
     target: &Target,
 ) -> Result<(Session<N::Stream>, Vec<Option<Stored>>), Error> {
-    let (history, began) = (&context.pool.history, Instant::now());
+    let history = &context.pool.history;
+    let began = Instant::now();
     let opening = within_limit(context, open(context, server, stream, target, "/cluster/id"));
     let silence = history.silences().error(None, server);
     let limit = history.silences().second_chance();
@@ -601,7 +603,8 @@ async fn open<N: Network>(
     target: &Target,
     path: &str,
 ) -> Result<(Session<N::Stream>, Vec<Option<Stored>>), Error> {
-    let (network, paths) = (&context.pool.network, [format!("{}{path}", target.address.chroot)]);
+    let network = &context.pool.network;
+    let paths = [format!("{}{path}", target.address.chroot)];
     let mut session = Session::open(stream).await?;
     let login = network
         .security(NodeKind::Broker)

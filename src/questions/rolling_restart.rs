@@ -106,7 +106,8 @@ const IS_FINISHED: Signal<bool> = signal("restart since the snapshot", |view, no
 
 /// With ZooKeeper, the active controller comes last, so that it moves only once.
 fn queue_to_restart(view: &ClusterView<'_>) -> Known<Queue> {
-    let (mut nodes, controller) = (all_nodes(view), zookeeper_controller(view));
+    let mut nodes = all_nodes(view);
+    let controller = zookeeper_controller(view);
     nodes.retain(|node| takes_part(view, *node));
     nodes.sort_by_key(|node| node.id() == controller);
     queue(view, nodes, |node| {

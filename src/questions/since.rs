@@ -204,7 +204,8 @@ struct Process<'a> {
 
 /// The process of each broker and of each voter.
 fn processes<'a>(view: &ClusterView<'a>) -> Result<BTreeMap<Subject, Process<'a>>, Box<Unavailable>> {
-    let (log, leader) = (view.log()?, view.live_leader()?);
+    let log = view.log()?;
+    let leader = view.live_leader()?;
     let brokers = log.records.brokers.iter().map(|broker| {
         let directories = broker.log_dirs.iter().map(String::as_str).collect();
         (

@@ -70,7 +70,8 @@ impl Document for ClientsReport {
             .outage
             .as_ref()
             .is_some_and(|(_, error)| error.kind.is_timeout());
-        let (message, warnings) = (sanitize(&summary(&self.clients)), about_settings(&self.warnings));
+        let message = sanitize(&summary(&self.clients));
+        let warnings = about_settings(&self.warnings);
         Row {
             message,
             has_timed_out,
@@ -264,7 +265,8 @@ fn old_requests(old: &OldRequests) -> String {
     };
     let none_since = none_since.map_or_else(String::new, |since| format!(", none since {} UTC", minute(since)));
     let brokers = list(&brokers.iter().copied().map(Subject::Broker).collect::<Vec<_>>());
-    let (name, effect) = (request.name, request.effect);
+    let name = request.name;
+    let effect = request.effect;
     format!("{name} {version}: {count} request{plural}{from} to {brokers}{none_since}. {effect}")
 }
 

@@ -393,7 +393,8 @@ fn of_check(check: &'static Check) -> Article {
             brief: stage.title.to_owned(),
         })
         .collect();
-    let (id, of) = (check.id, check.scope);
+    let id = check.id;
+    let of = check.scope;
     let causes = check.causes.iter().map(|cause| TopicCause {
         id: cause.driver_condition.map(|condition| condition.remedy.id),
         text: sentence(cause.text, of, ""),

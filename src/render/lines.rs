@@ -94,7 +94,8 @@ fn tried_file(file: &TriedFile) -> String {
 
 /// The flags with which a gate on another host asks the same cluster, and knows the decisions of the operator.
 fn flags_for_other_hosts(report: &Report) -> Vec<String> {
-    let (question, connection) = (&report.question, &report.connection);
+    let question = &report.question;
+    let connection = &report.connection;
     let mut values: Vec<(&str, String)> = Vec::new();
     values.extend(report.cluster_name.clone().map(|name| ("cluster", name)));
     values.extend(report.cluster_id.clone().map(|id| ("expect-cluster-id", id)));

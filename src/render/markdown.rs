@@ -20,7 +20,8 @@ pub(crate) fn document(document: &dyn Document, command: &[String]) -> String {
     let field = |name| json.get(name).and_then(Value::as_str);
     let time = field("probed_at").map_or_else(String::new, |time| format!("- Time: {time}\n"));
     let command = code_span(&format!("kraft-check {}", shell::command(command)));
-    let (exit, version) = (document.exit(), env!("CARGO_PKG_VERSION"));
+    let exit = document.exit();
+    let version = env!("CARGO_PKG_VERSION");
     let meaning = field("verdict").filter(|_| exit.code == 0).unwrap_or(exit.name);
     let mut page = Page(format!(
         "- Command: {command}\n{time}- Exit code: {} ({meaning})\n- Version: kraft-check {version}\n",
@@ -106,7 +107,8 @@ fn plain(text: &str) -> String {
 
 fn code_span(text: &str) -> String {
     let (text, backticks) = (escape(text), longest_backticks(text));
-    let (fence, space) = ("`".repeat(backticks + 1), if backticks > 0 { " " } else { "" });
+    let fence = "`".repeat(backticks + 1);
+    let space = if backticks > 0 { " " } else { "" };
     format!("{fence}{space}{text}{space}{fence}")
 }
 

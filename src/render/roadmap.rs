@@ -18,10 +18,8 @@ pub(crate) fn effort(restarts: usize, rounds: usize) -> String {
 }
 
 pub(crate) fn total(roadmap: &Roadmap) -> String {
-    let (steps, restarts) = (
-        counted(roadmap.steps.len(), "step"),
-        counted(roadmap.restarts(), "restart"),
-    );
+    let steps = counted(roadmap.steps.len(), "step");
+    let restarts = counted(roadmap.restarts(), "restart");
     let time = roadmap
         .duration()
         .map(|time| format!(", which take {} without the soak period", format_duration(time)));

@@ -221,7 +221,8 @@ impl Cluster {
 
     pub fn restart_broker(&mut self, id: NodeId, mode: Mode) {
         if let Some(broker) = self.brokers.get_mut(&id) {
-            let (endpoint, rack) = (broker.endpoint.clone(), broker.rack.take());
+            let endpoint = broker.endpoint.clone();
+            let rack = broker.rack.take();
             *broker = Broker {
                 rack,
                 restarts: broker.restarts + 1,

@@ -72,7 +72,8 @@ pub(crate) fn znodes(topics: &[Topic]) -> Znodes {
                 .map(|number| (format!("{path}/partitions/{number}"), String::new())),
         );
         for (number, partition) in (0..).zip(&topic.partitions) {
-            let (leader, isr) = (partition.leader.unwrap_or(-1), &partition.in_sync);
+            let leader = partition.leader.unwrap_or(-1);
+            let isr = &partition.in_sync;
             let state = json!({ "controller_epoch": 1, "leader": leader, "leader_epoch": partition.epoch, "isr": isr });
             znodes.insert(StateZnode::path(topic.name, number), state.to_string());
         }

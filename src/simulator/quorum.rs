@@ -267,7 +267,9 @@ impl Quorum {
     pub(crate) fn lead(&mut self, id: NodeId) {
         self.epoch += 1;
         self.leader_discovered = false;
-        let (epoch, end, state) = (self.epoch, self.log.end(), self.state());
+        let epoch = self.epoch;
+        let end = self.log.end();
+        let state = self.state();
         let Some(flag) = self.controllers.get(&id).map(|controller| controller.flag) else {
             return;
         };
@@ -291,7 +293,9 @@ impl Quorum {
     pub(crate) fn fetch(&mut self, observers: &[NodeId], faults: &Faults, random: &mut fastrand::Rng) {
         let Some(leader) = self.active_id() else { return };
         self.append(vec![Record::NoOp]);
-        let (now, epoch, end) = (self.now, self.epoch, self.log.end());
+        let now = self.now;
+        let epoch = self.epoch;
+        let end = self.log.end();
         let mut fetchers: Vec<NodeId> = self.connected().map(|(id, _)| id).filter(|id| *id != leader).collect();
         for (&id, controller) in self
             .controllers

@@ -37,7 +37,8 @@ pub(crate) async fn serve<S: ByteStream>(
     send(&mut stream, &response).await?;
     loop {
         let mut request = receive(&mut stream).await?;
-        let (request_id, operation) = (request.try_get_i32()?, request.try_get_i32()?);
+        let request_id = request.try_get_i32()?;
+        let operation = request.try_get_i32()?;
         let length = usize::try_from(request.try_get_i32().unwrap_or(0))
             .unwrap_or(0)
             .min(request.len());

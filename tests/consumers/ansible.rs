@@ -136,7 +136,8 @@ fn collection_example_reports_that_kraft_check_is_missing() {
 
 /// Runs `roll.yml` on five hosts with `rounds.py`. Returns whether it succeeded, and the events of each round.
 fn roll(stage: &str, args: &[&str]) -> (bool, Vec<String>) {
-    let (folder, script) = (Recorded::absent(), project("tests/consumers/rounds.py"));
+    let folder = Recorded::absent();
+    let script = project("tests/consumers/rounds.py");
     let host = |id: i32| {
         let file = folder.file(&format!("{id}.properties"));
         fs::write(&file, format!("broker.id={id}\n")).expect("a file");

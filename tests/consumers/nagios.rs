@@ -139,7 +139,8 @@ fn nagios_shows_the_expected_state_for_every_result() {
 fn nagios_pages_for_an_outage_but_not_for_a_restart() {
     // A script chooses the flags. The host `restarting` is WARNING, except for two unknown answers.
     let folder = Recorded::absent();
-    let (counter, script) = (folder.file("checks"), folder.file("choose"));
+    let counter = folder.file("checks");
+    let script = folder.file("choose");
     let choose = format!(
         r#"[ "$1" != restarting ] || echo >>{0}
         case $1,$(cat {0} | wc -l) in

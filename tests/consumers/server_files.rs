@@ -118,7 +118,8 @@ fn compare(version: &str, kinds: &[&[&str]]) {
     }
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("files-{version}"));
     let by_kafka = refusals(version, &folder, files.keys().map(String::as_str));
-    let (mut missed, mut stricter) = (Vec::new(), Vec::new());
+    let mut missed = Vec::new();
+    let mut stricter = Vec::new();
     for ((file, name), refusal) in files.iter().zip(&by_kafka) {
         match (objection(file, version), refusal) {
             (None, Some(error)) => missed.push(format!("{name}: {error}")),

@@ -193,7 +193,8 @@ fn keystores_log_in_the_same_user_as_in_java() {
 fn truststores_trust_the_same_nodes_as_in_java() {
     let mut lab = Lab::new("truststores");
     lab.folder.sh("issue lonely lonely CA:TRUE");
-    let (port, self_signed) = (lab.listen("node", ""), lab.listen("lonely", ""));
+    let port = lab.listen("node", "");
+    let self_signed = lab.listen("lonely", "");
     for (command, properties, port) in [
         ("add_trusted root PKCS12", TRUSTSTORE, port),
         ("write bouncy-castle", TRUSTSTORE, port),
@@ -301,10 +302,8 @@ fn unsupported_keys_and_ciphers_are_named() {
     ] {
         let command = format!("issue old old CA:TRUE {authority}; issue node2 old CA:FALSE {node}");
         lab.make(&command);
-        let (port, client) = (
-            lab.listen("node2", properties),
-            format!("{OWN_KEY} ssl.truststore.location=old.crt"),
-        );
+        let port = lab.listen("node2", properties);
+        let client = format!("{OWN_KEY} ssl.truststore.location=old.crt");
         assert_eq!(lab.user_of_java(&client, port), USER, "{command}");
         lab.assert_refused(&command, &client, port, words);
     }

@@ -28,7 +28,8 @@ fuzz_target!(init: { write_seeds(); read_long_logs() }, |bytes: &[u8]| -> Corpus
 });
 
 fn read_all(bytes: &mut [u8]) -> usize {
-    let (mut left, mut whole) = (bytes, 0);
+    let mut left = bytes;
+    let mut whole = 0;
     while let Ok(Some(size)) = batch_size(left) {
         let Some((one, rest)) = left.split_at_mut_checked(size) else {
             break;

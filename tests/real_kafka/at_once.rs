@@ -35,20 +35,23 @@ const POLL: Duration = Duration::from_millis(50);
 fn sidecars_migrate_two_brokers_at_once() {
     migrate_under_load(|hosts| {
         let config = hosts.cluster.folder().join("config.toml");
-        let (brokers, controllers) = (hosts.cluster.bootstrap_servers(), hosts.cluster.controllers());
+        let brokers = hosts.cluster.bootstrap_servers();
+        let controllers = hosts.cluster.controllers();
         let text = format!(
             "bootstrap-server = '{brokers}'\nbootstrap-controller = '{controllers}'\n\
              expect-brokers = '1-{BROKERS}'\nat-once = {AT_ONCE}\n"
         );
         fs::write(&config, text).expect("a config file");
         let flags = ["--config".to_owned(), config.display().to_string()];
-        let (nodes, has_ended) = (hosts.nodes.clone(), AtomicBool::new(false));
+        let nodes = hosts.nodes.clone();
+        let has_ended = AtomicBool::new(false);
         fs::write(nodes[BROKERS].1.join("FINALIZE"), "").expect("a mark");
         scope(|scope| {
             let _end = EndOnDrop(&has_ended);
             let _release = ReleaseOnDrop(&nodes);
             for (id, folder) in &nodes {
-                let (flags, has_ended) = (&flags, &has_ended);
+                let flags = &flags;
+                let has_ended = &has_ended;
                 scope.spawn(move || {
                     let mut previous = Vec::new();
                     while !has_ended.load(Ordering::Relaxed) {

@@ -61,7 +61,9 @@ fn every_login_method_works_and_failures_are_explained() {
 
 /// Client properties that work, each with the address of a listener.
 fn ways_in(cluster: &Cluster) -> [(&'static str, SocketAddr, Client); 11] {
-    let (main, mtls, doors) = (cluster.own_address(1), cluster.second_endpoint(1), cluster.doors(1));
+    let main = cluster.own_address(1);
+    let mtls = cluster.second_endpoint(1);
+    let doors = cluster.doors(1);
     let certificates = cluster.certificates();
     let sasl = |form| Client::of("SASL_SSL").trusting(certificates, form);
     let owner = |form| {
@@ -173,7 +175,9 @@ const WRONG_BY_PLAIN: &str = "Invalid username or password";
 const WRONG_BY_SCRAM: &str = "invalid credentials with SASL mechanism SCRAM-SHA-512";
 
 fn rejected_logins(cluster: &Cluster) -> Vec<Refusal> {
-    let (main, mtls, doors) = (cluster.own_address(1), cluster.second_endpoint(1), cluster.doors(1));
+    let main = cluster.own_address(1);
+    let mtls = cluster.second_endpoint(1);
+    let doors = cluster.doors(1);
     let certificates = cluster.certificates();
     let tls = || Client::of("SSL").trusting(certificates, Form::Pem);
     let sasl = || Client::of("SASL_SSL").trusting(certificates, Form::Jks);
@@ -192,7 +196,8 @@ fn rejected_logins(cluster: &Cluster) -> Vec<Refusal> {
             codes,
         }
     };
-    let (rejected, unknown) = (of(LOGIN), of(NO_LOGIN));
+    let rejected = of(LOGIN);
+    let unknown = of(NO_LOGIN);
     vec![
         rejected(
             "wrong-plain",
@@ -248,7 +253,9 @@ fn rejected_logins(cluster: &Cluster) -> Vec<Refusal> {
 }
 
 fn broken_handshakes(cluster: &Cluster) -> Vec<Refusal> {
-    let (main, mtls, doors) = (cluster.own_address(1), cluster.second_endpoint(1), cluster.doors(1));
+    let main = cluster.own_address(1);
+    let mtls = cluster.second_endpoint(1);
+    let doors = cluster.doors(1);
     let certificates = cluster.certificates();
     let tls = || Client::of("SSL").trusting(certificates, Form::Pem);
     let shown = |owner, form| tls().showing(certificates, owner, form);
@@ -266,7 +273,8 @@ fn broken_handshakes(cluster: &Cluster) -> Vec<Refusal> {
             codes,
         }
     };
-    let (ours, theirs) = (of(TLS), of(TURNED_AWAY));
+    let ours = of(TLS);
+    let theirs = of(TURNED_AWAY);
     vec![
         ours("expired", doors.expired, tls(), "tls-expired", "2021-01-01"),
         ours(
@@ -313,7 +321,8 @@ fn rejected_controller_logins(cluster: &Cluster) -> Vec<Refusal> {
             codes,
         }
     };
-    let (rejected, ours) = (of(TURNED_AWAY), of(TLS));
+    let rejected = of(TURNED_AWAY);
+    let ours = of(TLS);
     let wrong = sasl().login("PLAIN", "admin", "not-hushhush");
     vec![
         rejected("controllers-wrong-plain", wrong, "sasl-failed", WRONG_BY_PLAIN),

@@ -218,7 +218,8 @@ fn clients_work_after_the_settings_in_the_warnings() {
             .flat_map(|text| text.split(' '))
             .filter(|word| word.contains('='));
         lines.for_each(|line| lab.append(id, line.trim_end_matches('.')));
-        let (own, bound) = (format!("PLAINTEXT://{}", lab.broker(id)), lab.ports.take_local());
+        let own = format!("PLAINTEXT://{}", lab.broker(id));
+        let bound = lab.ports.take_local();
         let controller = if id == 1 {
             format!(",CONTROLLER://{}", lab.controller(1))
         } else {
@@ -274,7 +275,8 @@ fn run(command: &mut Command) -> String {
 #[test]
 #[ignore = "the suite covers its verdicts, so only the release tier runs it"]
 fn topics_can_be_changed_after_the_upgrade() {
-    let (kafka_3, kafka_4) = (Distribution::fetch(KAFKA), Distribution::fetch("4.0.2"));
+    let kafka_3 = Distribution::fetch(KAFKA);
+    let kafka_4 = Distribution::fetch("4.0.2");
     let mut cluster = Cluster::born_in_kraft(&kafka_3, SMALLEST);
     let server = cluster.any_broker();
     let topics = [
@@ -346,10 +348,8 @@ fn old_zookeeper_and_plugins_are_named_before_the_upgrade() {
         .args(["tests/jars.sh", "2.0.1"])
         .status();
     assert!(download.expect("a shell").success());
-    let (address, file) = (
-        lab.ports.take_local(),
-        lab.file(1).with_file_name("zookeeper.properties"),
-    );
+    let address = lab.ports.take_local();
+    let file = lab.file(1).with_file_name("zookeeper.properties");
     let data = file.with_extension("data").display().to_string();
     let lines = format!(
         "dataDir={data}\nclientPortAddress=127.0.0.1\nclientPort={}\ntickTime=1000\n",

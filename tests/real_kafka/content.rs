@@ -72,7 +72,8 @@ impl Soak {
         set(broker, TOPIC, "jobs", "retention.ms", "86400000");
         set(broker, OF_BROKER, "", "log.retention.ms", "604800001");
         set(broker, OF_BROKER, "", "plugin.pin", "hushhush");
-        let (etl, app) = (("client-id", Some("etl")), ("user", Some("CN=app 1,O=x+y")));
+        let etl = ("client-id", Some("etl"));
+        let app = ("user", Some("CN=app 1,O=x+y"));
         for entity in [
             &[etl][..],
             &[("client-id", Some("batch"))],
@@ -385,7 +386,8 @@ fn busy_cluster_shows_no_difference() {
     let mut soak = Soak::begin(1);
     soak.cluster.restart_brokers(BrokerMode::Kraft);
     soak.await_equal();
-    let (broker, is_over) = (soak.cluster.any_broker(), AtomicBool::new(false));
+    let broker = soak.cluster.any_broker();
+    let is_over = AtomicBool::new(false);
     let (answers, rounds) = thread::scope(|scope| {
         let changes = scope.spawn(|| {
             let round = |number: &u32| {

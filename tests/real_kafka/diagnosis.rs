@@ -84,10 +84,8 @@ fn controller_with_a_wrong_file_or_disk() {
     format_again(&mut rescuer);
     rescuer.restore(CONTROLLER, &good);
     let in_migration = rescuer.bench.next_file("brokers-in-migration", 1);
-    let (map, path) = (
-        format!("{MAP}=CONTROLLER:PLAINTEXT"),
-        format!("zookeeper.connect={}/other", rescuer.zookeeper),
-    );
+    let map = format!("{MAP}=CONTROLLER:PLAINTEXT");
+    let path = format!("zookeeper.connect={}/other", rescuer.zookeeper);
     rescuer.repairs(
         CONTROLLER,
         &good,
@@ -108,10 +106,8 @@ fn controller_with_a_wrong_file_or_disk() {
 fn broker_with_a_wrong_file_for_migration_mode() {
     let mut rescuer = provisioned();
     let good = rescuer.bench.next_file("brokers-in-migration", 1);
-    let (controller, data) = (
-        rescuer.bench.lab.controller(CONTROLLER),
-        rescuer.bench.lab.data(1).display().to_string(),
-    );
+    let controller = rescuer.bench.lab.controller(CONTROLLER);
+    let data = rescuer.bench.lab.data(1).display().to_string();
     rescuer.repairs(
         1,
         &good,
@@ -159,7 +155,8 @@ fn broker_with_a_wrong_file_for_migration_mode() {
 #[ignore = "restarts a node for each mistake, so only the release tier runs it"]
 fn broker_with_a_wrong_file_for_kraft() {
     let mut rescuer = migrated();
-    let (in_migration, good) = (rescuer.bench.file(1), rescuer.bench.next_file("brokers-migrated", 1));
+    let in_migration = rescuer.bench.file(1);
+    let good = rescuer.bench.next_file("brokers-migrated", 1);
     let controller = rescuer.bench.lab.controller(CONTROLLER);
     rescuer.repairs(
         1,
@@ -209,11 +206,9 @@ fn broker_with_a_wrong_listener_plug_in_or_disk() {
         .lines()
         .rfind(|line| line.starts_with("listeners="))
         .expect("listeners");
-    let (port, data, meta) = (
-        lab.ports.take_local(),
-        lab.data(1).display().to_string(),
-        lab.data(1).join("meta.properties"),
-    );
+    let port = lab.ports.take_local();
+    let data = lab.data(1).display().to_string();
+    let meta = lab.data(1).join("meta.properties");
     rescuer.explains(
         1,
         &good,
@@ -308,7 +303,8 @@ fn passwords_that_only_zookeeper_has() {
     )
     .expect("a keystore");
     let password = "listener.name.secured.ssl.keystore.password=hushhush";
-    let (port, original) = (lab.ports.take_local(), rescuer.bench.file(1));
+    let port = lab.ports.take_local();
+    let original = rescuer.bench.file(1);
     let listeners = original
         .lines()
         .rfind(|line| line.starts_with("listeners="))
@@ -348,7 +344,8 @@ fn passwords_that_only_zookeeper_has() {
 #[ignore = "restarts a node for each mistake, so only the release tier runs it"]
 fn empty_znode_and_a_disk_that_was_formatted_for_kraft() {
     let (mut rescuer, good) = planned("");
-    let (original, meta) = (rescuer.bench.file(1), rescuer.bench.lab.data(1).join("meta.properties"));
+    let original = rescuer.bench.file(1);
+    let meta = rescuer.bench.lab.data(1).join("meta.properties");
     rescuer.stop(1);
     rescuer.bench.lab.paste(
         1,
@@ -388,7 +385,8 @@ fn new_broker_without_the_flag_and_a_power_failure() {
     let original = rescuer.bench.file(1);
     migrate(&mut rescuer);
     let lab = &mut rescuer.bench.lab;
-    let (address, inner) = (lab.ports.take_local(), lab.ports.take_local());
+    let address = lab.ports.take_local();
+    let inner = lab.ports.take_local();
     let file = format!(
         "{original}\nbroker.id=4\nlog.dirs={}\nlisteners=PLAINTEXT://{address},INTERNAL://{inner}\n",
         lab.data(4).display()

@@ -28,7 +28,8 @@ fn with_own_mounts(test: fn(&Path)) {
     if let Some(folder) = env::var_os(DISKS) {
         return test(Path::new(&folder));
     }
-    let (folder, mut unshare) = (new_folder(), mortal("unshare"));
+    let folder = new_folder();
+    let mut unshare = mortal("unshare");
     unshare
         .args(["--map-root-user", "--mount"])
         .arg(env::current_exe().expect("the test program"))
@@ -112,7 +113,8 @@ fn advised(lab: &Lab, question: &str, action: &str) -> Value {
 
 /// Takes the steps of an open gate, and returns their ids.
 fn finish_removal(lab: &mut Lab, id: i32) -> Vec<String> {
-    let (question, address) = (format!("gate remove-broker {id}"), lab.broker(id).to_string());
+    let question = format!("gate remove-broker {id}");
+    let address = lab.broker(id).to_string();
     let open = lab.until(&question, 0);
     assert!(!open["next_actions"].to_string().contains(&address), "{open:#}");
     for action in open["next_actions"].as_array().expect("a list") {
@@ -143,7 +145,8 @@ fn assert_no_throttle(lab: &Lab, broker: i32) {
 #[ignore = "needs small disks, so only the release tier runs it"]
 fn replicas_only_move_to_disks_with_room() {
     with_own_mounts(|folder| {
-        let (first, second) = (small_disk(folder, "first"), small_disk(folder, "second"));
+        let first = small_disk(folder, "first");
+        let second = small_disk(folder, "second");
         let lines = |id| match id {
             2 => format!("broker.rack=a\nlog.dirs={},{}\n", first.display(), second.display()),
             3 => "broker.rack=a\n".to_owned(),

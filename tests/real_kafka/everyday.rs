@@ -43,7 +43,8 @@ fn kraft_cluster_is_operated_by_the_printed_steps() {
 fn replace_disks(kafka: &Distribution, cluster: &mut Cluster) {
     cluster.stop(2);
     cluster.replace_data(2);
-    let (first, second) = (cluster.lab().data(2), cluster.lab().home(2).join("second"));
+    let first = cluster.lab().data(2);
+    let second = cluster.lab().home(2).join("second");
     fs::create_dir(&second).expect("a second directory");
     cluster.edit(2, |file| {
         format!(

@@ -290,13 +290,12 @@ fn ask_elsewhere(site: &Site, question: &str) -> Value {
 #[ignore = "needs a cluster, so only the release tier runs it"]
 fn other_log_directory_closes_the_gate_on_every_host() {
     let mut site = Site::in_dual_write("other-directory", &[CONTROLLER]);
-    let (data, moved, next) = (
-        site.lab.data(1),
-        site.lab.folder().join("1/moved"),
-        site.lab.folder().join("next"),
-    );
+    let data = site.lab.data(1);
+    let moved = site.lab.folder().join("1/moved");
+    let next = site.lab.folder().join("next");
     let file = fs::read_to_string(site.lab.file(1)).expect("a file");
-    let (data_name, moved_name) = (data.display().to_string(), moved.display().to_string());
+    let data_name = data.display().to_string();
+    let moved_name = moved.display().to_string();
     let restart = format!("gate restart 1 --server-properties {}", next.display());
     fs::write(&next, file.replace(&data_name, &moved_name)).expect("a written file");
     for answer in [ask_elsewhere(&site, &restart), site.lab.ask(&restart)] {
@@ -319,7 +318,8 @@ fn other_log_directory_closes_the_gate_on_every_host() {
     let variables: Vec<String> = settings
         .map(|(name, value)| format!("KAFKA_{}={value}\n", name.to_uppercase().replace('.', "_")))
         .collect();
-    let (old, new) = (site.lab.folder().join("old.env"), site.lab.folder().join("new.env"));
+    let old = site.lab.folder().join("old.env");
+    let new = site.lab.folder().join("new.env");
     fs::write(&old, variables.concat()).expect("a written file");
     assert_eq!(
         ask_elsewhere(&site, &format!("gate restart 1 --server-properties {}", old.display()))["exit_code"],

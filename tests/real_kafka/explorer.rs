@@ -84,7 +84,8 @@ fn explore_at_random(run: Run, clusters: u64) {
 
 /// A fault doesn't end the run, so that one run can find several kinds.
 fn explore(run: Run, seeds: impl IntoIterator<Item = u64>, steps: u64) {
-    let (mut failures, mut closed) = (Vec::new(), Vec::new());
+    let mut failures = Vec::new();
+    let mut closed = Vec::new();
     for seed in seeds {
         let mut history = History::begin(seed);
         if let Err(panic) = catch_unwind(AssertUnwindSafe(|| run(seed, steps, &mut history))) {

@@ -125,7 +125,8 @@ fn await_calm(cluster: &Cluster) {
 
 /// The time and the exit code.
 fn ask(cluster: &Cluster, question: &str) -> (Duration, Option<i32>) {
-    let (began, words) = (Instant::now(), format!("{question} -b {}", cluster.endpoint(1)));
+    let began = Instant::now();
+    let words = format!("{question} -b {}", cluster.endpoint(1));
     let output = kraft_check(&words.split(' ').collect::<Vec<_>>());
     (began.elapsed(), output.status.code())
 }

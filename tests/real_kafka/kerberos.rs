@@ -30,7 +30,8 @@ fn cluster_that_only_knows_kerberos_is_migrated_by_its_advice() {
     let mut cluster = Cluster::new();
     cluster.start(ZOOKEEPER);
     cluster.start(BROKER);
-    let (keytab, cache) = (cluster.client("keytab"), cluster.client("cache"));
+    let keytab = cluster.client("keytab");
+    let cache = cluster.client("cache");
     cluster.await_open("quorum-provisioned", &keytab);
     cluster.format_controller();
     let tried = cluster.await_open(

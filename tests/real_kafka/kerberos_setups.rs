@@ -361,16 +361,15 @@ fn assert_printed_acls_take_effect(broker: &Broker) {
 
 /// Delays each TCP connection to the KDC. UDP is quick, but too small for the tickets of Active Directory.
 fn start_slow_relay(address: SocketAddr, kdc: SocketAddr) {
-    let (tcp, udp) = (
-        TcpListener::bind(address).expect("a port"),
-        UdpSocket::bind(address).expect("a port"),
-    );
+    let tcp = TcpListener::bind(address).expect("a port");
+    let udp = UdpSocket::bind(address).expect("a port");
     thread::spawn(move || {
         for mut client in tcp.incoming().flatten() {
             thread::spawn(move || -> io::Result<()> {
                 sleep(Duration::from_millis(900));
                 let mut server = TcpStream::connect(kdc)?;
-                let (mut from, mut to) = (client.try_clone()?, server.try_clone()?);
+                let mut from = client.try_clone()?;
+                let mut to = server.try_clone()?;
                 thread::spawn(move || io::copy(&mut from, &mut to));
                 io::copy(&mut server, &mut client)?;
                 client.flush()
@@ -378,7 +377,8 @@ fn start_slow_relay(address: SocketAddr, kdc: SocketAddr) {
         }
     });
     thread::spawn(move || -> io::Result<()> {
-        let (server, mut message) = (UdpSocket::bind((address.ip(), 0))?, vec![0; 65_536]);
+        let server = UdpSocket::bind((address.ip(), 0))?;
+        let mut message = vec![0; 65_536];
         server.connect(kdc)?;
         loop {
             let (length, client) = udp.recv_from(&mut message)?;

@@ -29,7 +29,8 @@ fn combined_nodes_of_kafka_3_follow_the_printed_steps() {
 
 /// Node 3 advertises another name for its controller than the others know.
 fn make_dynamic(lab: &mut Lab) {
-    let (broker, port) = (lab.broker(3), lab.controller(3).port());
+    let broker = lab.broker(3);
+    let port = lab.controller(3).port();
     lab.stop(&[3]);
     lab.append(
         3,

@@ -48,7 +48,8 @@ fn assert_no_side_effects(version: &str) {
         let before = cluster.quorum_state();
         let looked = catch_unwind(AssertUnwindSafe(|| run_fifty_probes(&cluster, version, before.0)));
         let after = cluster.quorum_state();
-        let (epoch_before, epoch) = (before.1, after.1);
+        let epoch_before = before.1;
+        let epoch = after.1;
         if epoch != epoch_before {
             println!("{version}: an election, from epoch {epoch_before} to {epoch}");
             return false;
@@ -86,7 +87,8 @@ fn run_fifty_probes(cluster: &Cluster, version: &str, leader: i32) {
 /// Records per second by which the high watermark advances during `doing`.
 fn records_per_second(cluster: &Cluster, leader: i32, doing: impl FnOnce()) -> f64 {
     let high_watermark = || ask::log::high_watermark(cluster.endpoint(leader)).expect("a high watermark");
-    let (began, first) = (Instant::now(), high_watermark());
+    let began = Instant::now();
+    let first = high_watermark();
     doing();
     let records = i32::try_from(high_watermark() - first).expect("a few records");
     f64::from(records) / began.elapsed().as_secs_f64()

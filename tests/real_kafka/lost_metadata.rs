@@ -27,8 +27,10 @@ fn lost_metadata_is_reported_and_restored_from_a_broker() {
         },
     );
     tools::produce(&kafka, &cluster, "orders", RECORDS);
-    let (broker, controller) = (cluster.lab().home(1), cluster.lab().home(3001));
-    let (copy, recording) = (cluster.folder().join("copy"), cluster.folder().join("before.json"));
+    let broker = cluster.lab().home(1);
+    let controller = cluster.lab().home(3001);
+    let copy = cluster.folder().join("copy");
+    let recording = cluster.folder().join("before.json");
     let recording = recording.to_str().expect("a path");
     let (code, open) = ask(&cluster, &["gate", "restart", "--only", "controller/3001"]);
     assert_eq!((code, ids(&open["warnings"])), (0, vec!["only-metadata-copy"]));

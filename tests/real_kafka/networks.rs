@@ -41,7 +41,8 @@ impl Answers {
             let output = kraft_check(&format!("{words} -o json").split(' ').collect::<Vec<_>>());
             let answer: Value = serde_json::from_slice(&output.stdout).expect("a document");
             require(answer["next_actions"].is_array(), || format!("{words}: {answer}"))?;
-            let (summary, actions) = (&answer["summary"], ids(&answer["next_actions"]));
+            let summary = &answer["summary"];
+            let actions = ids(&answer["next_actions"]);
             let main = format!("{summary} {} {actions:?} {}", answer["problems"][0], answer["warnings"]);
             let has = |text: &&str| {
                 text.strip_prefix('!')
@@ -70,10 +71,8 @@ fn named_cluster() -> Lab {
     let mut lab = Lab::plan_zookeeper(&Distribution::fetch(KAFKA), 1, &BROKERS, "");
     name_hosts(HOSTS, lab.folder());
     for id in BROKERS {
-        let (port, inner) = (
-            lab.broker(id).port(),
-            format!("INTERNAL://b{id}:{}", lab.ports.take_local().port()),
-        );
+        let port = lab.broker(id).port();
+        let inner = format!("INTERNAL://b{id}:{}", lab.ports.take_local().port());
         let lines = format!(
             "listeners=PLAINTEXT://:{port},{inner}\nadvertised.listeners=PLAINTEXT://b{id}:{port},{inner}\n\
              listener.security.protocol.map=PLAINTEXT:PLAINTEXT,INTERNAL:PLAINTEXT\ninter.broker.listener.name=INTERNAL\n\
@@ -99,7 +98,8 @@ fn advertised(lab: &Lab, id: i32) -> String {
 #[ignore = "needs root, so only the release tier runs it"]
 fn wrong_addresses_get_their_cause() {
     isolated(&[KAFKA], || {
-        let (mut lab, mut answers) = (named_cluster(), Answers::default());
+        let mut lab = named_cluster();
+        let mut answers = Answers::default();
         let [one, two, three]: [SocketAddr; 3] = BROKERS.map(|_| lab.ports.take_local());
         let _tunnels = [
             relay(one, lab.broker(1)),
@@ -170,8 +170,10 @@ fn wrong_addresses_get_their_cause() {
 #[ignore = "needs root, so only the release tier runs it"]
 fn firewalls_and_dns_of_a_zookeeper_cluster() {
     isolated(&[KAFKA], || {
-        let (lab, mut answers) = (named_cluster(), Answers::default());
-        let (brokers, port) = (format!("-b {}", advertised(&lab, 1)), lab.broker(1).port());
+        let lab = named_cluster();
+        let mut answers = Answers::default();
+        let brokers = format!("-b {}", advertised(&lab, 1));
+        let port = lab.broker(1).port();
         let zookeeper = lab.ports_of(ZOOKEEPER).pop_first().expect("a port");
         answers.expect(&format!("health {brokers} --zookeeper 127.0.0.1:{zookeeper},"), 0, &[]);
 
@@ -208,7 +210,8 @@ fn firewalls_and_dns_of_a_zookeeper_cluster() {
         );
 
         let controller = ask::metadata(lab.broker(1)).expect("metadata").controller_id.0;
-        let (stale, stopping) = (controller % 3 + 1, (controller + 1) % 3 + 1);
+        let stale = controller % 3 + 1;
+        let stopping = (controller + 1) % 3 + 1;
         cut(controller, lab.ports_of(stale), Filter::Drop);
         ask::create_placed_topics(
             lab.broker(controller),
@@ -258,7 +261,8 @@ fn serve_dns(delay: Duration) {
 #[ignore = "needs root, so only the release tier runs it"]
 fn cuts_around_the_controllers() {
     isolated(&[KAFKA], || {
-        let (mut site, mut answers) = (Site::in_dual_write("networks", &CONTROLLERS), Answers::default());
+        let mut site = Site::in_dual_write("networks", &CONTROLLERS);
+        let mut answers = Answers::default();
         site.move_to_kraft(&[1]);
         let lab = &site.lab;
         let flags = format!("-b {},{} --expect-brokers 1,2", lab.broker(1), lab.broker(2));

@@ -153,10 +153,8 @@ fn enter_migration_mode(bench: &mut Bench) {
 fn move_to_kraft(bench: &mut Bench) {
     const GATE: &str = "brokers-migrated";
     // Y1: the certificate was renewed with a dynamic setting, and the file names the former one.
-    let (name, renewed) = (
-        "listener.name.internal.ssl.keystore.location",
-        bench.keystore("node", 2),
-    );
+    let name = "listener.name.internal.ssl.keystore.location";
+    let renewed = bench.keystore("node", 2);
     set(bench.lab.broker(1), BROKER, "1", name, &renewed);
     let lacking = bench.until(&format!("gate {GATE} 1"), 2);
     assert_eq!(lacking["next_actions"][0]["config"]["set"][name], renewed.as_str());
@@ -239,7 +237,8 @@ fn line_that_only_the_next_release_refuses_closes_the_upgrade() {
         (KAFKA, "4.4.0", "advertised.listeners="),
     ] {
         let mut bench = Bench::on_kraft(running, Login::None);
-        let (good, gate) = (bench.file(CONTROLLER), format!("upgrade {next}"));
+        let good = bench.file(CONTROLLER);
+        let gate = format!("upgrade {next}");
         let line = line.replace("PORT", &bench.lab.controller(CONTROLLER).port().to_string());
         let wrong = format!("{good}\n{line}\n");
         bench.restart_with(CONTROLLER, &wrong);
@@ -295,7 +294,8 @@ fn wait_ends_after_one_rejected_login(bench: &Bench) {
         let logs = [1, 2].map(|id| fs::read_to_string(bench.lab.log(id)).expect("a log"));
         logs.concat().matches("Failed authentication").count()
     };
-    let (before, file) = (rejections(), bench.lab.folder().join("rejected.properties"));
+    let before = rejections();
+    let file = bench.lab.folder().join("rejected.properties");
     fs::write(&file, bench.file(CONTROLLER).replace("hushhush", "hushhush-other")).expect("a file");
     let wait = format!(
         "gate quorum-provisioned {CONTROLLER} --server-properties {} --wait",

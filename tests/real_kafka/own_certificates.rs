@@ -20,7 +20,8 @@ type Authority = CertifiedIssuer<'static, KeyPair>;
 #[test]
 #[ignore = "needs a cluster of its own, so only the release tier runs it"]
 fn gate_and_kafka_agree_about_certificates() {
-    let (of_servers, of_clients) = (authority("servers"), authority("clients"));
+    let of_servers = authority("servers");
+    let of_clients = authority("clients");
     let mut lab = start(&of_servers, &of_clients);
     // The truststore of the listener for clients lacks the issuer of its own certificate.
     assert_eq!(ask_gate(&lab, "")["exit_code"], 0);
@@ -83,7 +84,8 @@ fn start(of_servers: &Authority, of_clients: &Authority) -> Lab {
         fs::write(format!("{folder}/{name}.pem"), authority.pem()).expect("a written file");
     }
     for id in BROKERS {
-        let (inner, outer) = (lab.ports.take_local(), lab.ports.take_local());
+        let inner = lab.ports.take_local();
+        let outer = lab.ports.take_local();
         let lines = format!(
             "listeners=PLAINTEXT://{},INNER://{inner},OUTER://{outer}\ninter.broker.listener.name=INNER\n\
              listener.security.protocol.map=CONTROLLER:PLAINTEXT,INNER:SSL,OUTER:SSL,PLAINTEXT:PLAINTEXT\n\

@@ -106,10 +106,8 @@ fn add_odd_values(bench: &Bench) {
     ] {
         set(bench.lab.broker(1), kind, entity, name, value);
     }
-    let (shell, quota) = (
-        format!("zookeeper-shell.sh {}", bench.zookeeper()),
-        r#"{"version":1,"config":{"owner":"etl"}}"#,
-    );
+    let shell = format!("zookeeper-shell.sh {}", bench.zookeeper());
+    let quota = r#"{"version":1,"config":{"owner":"etl"}}"#;
     bench
         .lab
         .paste(1, &format!("{shell} create /config/clients/etl '{quota}'"));

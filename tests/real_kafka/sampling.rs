@@ -25,7 +25,8 @@ pub(crate) struct Probe {
 
 /// Probes at least `least` times while `happen` runs. Each thread then probes again to record the final state.
 pub(crate) fn probe_while(flags: &[String], least: usize, happen: impl FnOnce()) -> Vec<Probe> {
-    let (over, taken) = (AtomicBool::new(false), AtomicUsize::new(0));
+    let over = AtomicBool::new(false);
+    let taken = AtomicUsize::new(0);
     let look_on = |index: u32| {
         let mut probes = Vec::new();
         sleep(DELAY * index);

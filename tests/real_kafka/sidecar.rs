@@ -58,10 +58,13 @@ fn sidecars_finish_the_migration_on_every_node() {
     }
     let owners_before = owners(&nodes);
     let flags = without(&whole(&cluster), "--metrics");
-    let (has_ended, reasons) = (AtomicBool::new(false), Mutex::new(BTreeSet::new()));
+    let has_ended = AtomicBool::new(false);
+    let reasons = Mutex::new(BTreeSet::new());
     scope(|scope| {
         for (id, folder) in &nodes {
-            let (flags, has_ended, reasons) = (&flags, &has_ended, &reasons);
+            let flags = &flags;
+            let has_ended = &has_ended;
+            let reasons = &reasons;
             scope.spawn(move || {
                 while !has_ended.load(Ordering::Relaxed) {
                     // Somebody has copied the line of broker 1 to every host.
@@ -129,7 +132,8 @@ impl Drop for EndOnDrop<'_> {
 /// They belong to another user, and Kafka's folder only has a link.
 pub(crate) fn prepare(nodes: &[(i32, PathBuf)]) {
     for (_, folder) in nodes {
-        let (link, file) = (folder.join("server.properties"), folder.join("linked.properties"));
+        let link = folder.join("server.properties");
+        let file = folder.join("linked.properties");
         let properties = fs::read_to_string(&link).expect("the node has been started");
         let spaced: Vec<String> = properties
             .lines()

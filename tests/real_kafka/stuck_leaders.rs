@@ -61,7 +61,8 @@ async fn relay_with_slow_isr_changes(mut client: TcpStream, broker: SocketAddr) 
 
 /// Returns the relay, which is the advertised listener of the leader.
 fn migrate_during_an_isr_change(site: &mut Site) -> impl Sized + use<> {
-    let (own, advertised) = (site.lab.broker(LEADER), site.lab.ports.take_local());
+    let own = site.lab.broker(LEADER);
+    let advertised = site.lab.ports.take_local();
     let relay = serve(advertised, move |client| relay_with_slow_isr_changes(client, own));
     let timeout = REQUEST_TIMEOUT.as_millis();
     let lines = format!("advertised.listeners=PLAINTEXT://{advertised}\ncontroller.socket.timeout.ms={timeout}");
@@ -145,7 +146,8 @@ async fn relay_without_follower(mut client: TcpStream, broker: SocketAddr, is_cu
 #[ignore = "needs a cluster, so only the release tier runs it"]
 fn leader_of_a_disconnected_or_throttled_follower_gets_no_restart() {
     let mut site = Site::of_release("slow-follower", KAFKA, "replica.lag.time.max.ms=4000");
-    let (own, advertised) = (site.lab.broker(LEADER), site.lab.ports.take_local());
+    let own = site.lab.broker(LEADER);
+    let advertised = site.lab.ports.take_local();
     let is_cut = Arc::new(AtomicBool::new(false));
     let switch = Arc::clone(&is_cut);
     let _relay = serve(advertised, move |client| {

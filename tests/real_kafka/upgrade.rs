@@ -151,7 +151,8 @@ impl<'a> Traffic<'a> {
 #[test]
 #[ignore = "takes minutes and isn't about the migration, so only the release tier runs it"]
 fn advice_followed_literally_upgrades_to_kafka_4() {
-    let (kafka, kafka_4) = (Distribution::fetch(KAFKA), Distribution::fetch(TO));
+    let kafka = Distribution::fetch(KAFKA);
+    let kafka_4 = Distribution::fetch(TO);
     let mut cluster = Cluster::born_in_kraft(
         &kafka,
         Shape {

@@ -116,7 +116,10 @@ impl PhaseTable {
     /// Judges the next phase in the table. Repeats that if an election interferes, which happens on slow machines.
     pub(crate) fn judge(&mut self, phase: &str, cluster: &Cluster) {
         for attempt in 1.. {
-            let (next, complete, wrong, epoch) = (self.next, self.complete, self.wrong.len(), cluster.epoch());
+            let next = self.next;
+            let complete = self.complete;
+            let wrong = self.wrong.len();
+            let epoch = cluster.epoch();
             self.judge_once(phase, cluster);
             // A KRaft broker may still name the former leader after the new leader responds.
             let elects = cluster.epoch() != epoch || self.wrong[wrong..].iter().any(|it| it.contains(ELECTION_SEEN));
@@ -229,7 +232,8 @@ impl PhaseTable {
         let snapshot = Snapshot::new();
         let stage = self.live_stage();
         let document = ask(stage, &[flags, &[snapshot.flag()]].concat());
-        let (replayed, live) = (without_connection(snapshot.replay(stage)), without_connection(document));
+        let replayed = without_connection(snapshot.replay(stage));
+        let live = without_connection(document);
         assert_eq!(replayed, live, "the replay differs from the live report");
         snapshot
     }

@@ -209,7 +209,8 @@ pub(crate) fn assert_wait_ends_without_progress(cluster: &mut Cluster) {
     let leader = cluster.leader();
     let controller = cluster.endpoint(leader);
     let high_watermark = || ask::quorum(controller).expect("the quorum").high_watermark;
-    let (from, began) = (high_watermark(), Instant::now());
+    let from = high_watermark();
+    let began = Instant::now();
     let more = ["--interval", "1s", "--no-progress", "15s", "--timeout", "1m"];
     let over = Waiter::begin(STAGES[1], &whole(cluster), &more).over();
     let grown = high_watermark() - from;

@@ -10,7 +10,8 @@ const NAME: &str = "kraft-check";
 
 fn main() -> io::Result<()> {
     let folder = PathBuf::from(env::args_os().nth(1).expect("the folder to write to"));
-    let (man, completions) = (folder.join("man"), folder.join("completions"));
+    let man = folder.join("man");
+    let completions = folder.join("completions");
     fs::create_dir_all(&man)?;
     fs::create_dir_all(&completions)?;
     let mut command = kraft_check::cli::grammar().disable_help_subcommand(true);

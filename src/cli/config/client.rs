@@ -212,7 +212,8 @@ fn find<'a>(
     resolve_path(file).metadata().map_err(|error| {
         let directory = env::current_dir().ok().filter(|_| file.is_relative());
         let directory = directory.map_or_else(String::new, |directory| format!(" in {}", directory.display()));
-        let (name, file) = (settings.origin(key).name(key), file.display());
+        let name = settings.origin(key).name(key);
+        let file = file.display();
         PropertiesError(format!("{name}: can't read the file {file}{directory} ({error})"))
     })?;
     Ok(Some((file, scope(settings, key))))

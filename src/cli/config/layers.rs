@@ -47,7 +47,8 @@ pub fn load(
     cluster: Option<&str>,
     cache: &ConfigCache,
 ) -> Result<(Cli, Result<Settings, CliError>), EarlyExit> {
-    let (mut grammar, args) = (cli::grammar(), spellings::normalize(args));
+    let mut grammar = cli::grammar();
+    let args = spellings::normalize(args);
     if args.get(1..).is_some_and(|words| words == ["gate"]) {
         let hint = "Ask one of them, such as: kraft-check gate restart 2 -b HOST:PORT";
         return Err(EarlyExit::NoCommand(format!("{}\n{hint}\n", help::gates())));

@@ -120,7 +120,9 @@ pub(crate) fn scrapes(
     let mut owners: BTreeMap<&String, &MetricsOwner> = BTreeMap::new();
     for (owner, url) in &url_by_owner {
         if let Some(other) = owners.insert(url, owner) {
-            let (other, owner, url) = (words(other), words(owner), redact_url(url));
+            let other = words(other);
+            let owner = words(owner);
+            let url = redact_url(url);
             return Err(config_error(format!(
                 "{name}: {other} and {owner} have the same URL, {url}"
             )));

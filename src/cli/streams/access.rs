@@ -42,7 +42,8 @@ impl Access {
     pub(super) fn keep_readers(&self, file: &File) -> io::Result<()> {
         self.imitate(file)?;
         self.keep_label(file)?;
-        let (old, new) = (&self.metadata, file.metadata()?);
+        let old = &self.metadata;
+        let new = file.metadata()?;
         let is_public = old.mode() & 0o004 != 0;
         if (new.uid(), new.gid()) == (old.uid(), old.gid()) || is_public {
             return Ok(());

@@ -60,14 +60,12 @@ impl Words {
 
 /// Returns the arguments of the gate, and the nodes that restart.
 pub(super) fn of_gate(gate: &Gate, step: &StepArgs) -> Result<(Arguments, Vec<Selector>), CliError> {
-    let (
-        name,
-        Words {
-            nodes,
-            address,
-            releases,
-        },
-    ) = (gate.name(), Words::of(step));
+    let name = gate.name();
+    let Words {
+        nodes,
+        address,
+        releases,
+    } = Words::of(step);
     if step.controllers_stopped && gate.id != rollback::gate::GATE.id {
         return Err(without_rollback());
     }

@@ -124,7 +124,8 @@ impl Tools {
             (None, only) => ("only", only),
             (node, _) => ("node", node),
         };
-        let (details, complete_lists) = (take("details") == true, take("complete_lists") == true);
+        let details = take("details") == true;
+        let complete_lists = take("complete_lists") == true;
         let wait_seconds = take("wait_seconds")
             .as_u64()
             .filter(|_| check.is_some())

@@ -128,7 +128,8 @@ fn exchange(request: &str) -> io::Result<String> {
         .lines()
         .find_map(|line| line.strip_prefix(SOCKET_LINE))
         .ok_or(io::ErrorKind::NotFound)?;
-    let (mut stream, mut response) = (std::os::unix::net::UnixStream::connect(socket)?, String::new());
+    let mut stream = std::os::unix::net::UnixStream::connect(socket)?;
+    let mut response = String::new();
     stream.set_read_timeout(Some(PATIENCE))?;
     writeln!(stream, "{request}")?;
     stream.read_to_string(&mut response)?;

@@ -232,7 +232,8 @@ fn add_results_of_due_step(
 /// Evaluates the gate for a node that joins or leaves. The step's checks are about this node, and the health checks
 /// about the others.
 fn evaluate_member(query: &GateQuery<'_>, node: Subject) -> GateEvaluation {
-    let (step, view) = (query.step, query.view());
+    let step = query.step;
+    let view = query.view();
     let (node_checks, other_checks): (Vec<_>, Vec<_>) = step
         .requirements()
         .into_iter()
@@ -304,7 +305,8 @@ fn names(node: Subject, view: &ClusterView<'_>) -> Vec<Subject> {
 /// Evaluates the gate for nodes that stop together. Each node must be able to stop alone, and the cluster must keep its
 /// partitions and its quorum without all of them.
 fn evaluate_stop(query: &GateQuery<'_>) -> GateEvaluation {
-    let (step, view) = (query.step, query.view());
+    let step = query.step;
+    let view = query.view();
     let (set_checks, node_checks): (Vec<_>, Vec<_>) = step
         .checks
         .iter()

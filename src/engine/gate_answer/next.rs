@@ -15,7 +15,8 @@ pub(super) fn next_nodes(query: &GateQuery<'_>, rounds: Option<&Rounds>) -> Vec<
     if !query.nodes.is_empty() || query.gate.parameter == Parameter::Nodes {
         return query.nodes.clone();
     }
-    let (step, view) = (query.step, query.view());
+    let step = query.step;
+    let view = query.view();
     let first = || Vec::from_iter(step.turn.and_then(|turn| head(view, &(turn.queue)(view).ok()?)));
     let mut nodes = rounds.map_or_else(first, |rounds| rounds.next().to_vec());
     // The other nodes of a round share no partition with the first one, so one turn stands for all.

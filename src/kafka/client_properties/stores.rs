@@ -55,7 +55,8 @@ fn read_settings(properties: &ClientProperties, notes: &mut PropertyNotes) -> Pr
 /// Opens both stores without the tolerance of [`tls`] (`DefaultSslEngineFactory.java`). Returns when the certificate of
 /// the keystore expires.
 pub(crate) fn open_as_java(properties: &ClientProperties) -> PropertiesResult<Option<Expiry>> {
-    let (truststore, keystore) = (truststore(properties)?, keystore(properties)?);
+    let truststore = truststore(properties)?;
+    let keystore = keystore(properties)?;
     require_type_and_password(properties, "ssl.truststore", truststore.as_ref())?;
     require_type_and_password(properties, "ssl.keystore", keystore.as_ref())?;
     if keystore

@@ -77,10 +77,8 @@ impl<S: ByteStream> Connection<S> {
         id: NodeId,
         properties: &[&'static str],
     ) -> (Response<Metadata>, Response<Configs>) {
-        let (metadata, configs) = (
-            self.queue(&named_topics(&[])),
-            self.queue(&node_configs([id], properties)),
-        );
+        let metadata = self.queue(&named_topics(&[]));
+        let configs = self.queue(&node_configs([id], properties));
         (
             self.receive_metadata(metadata, last).await,
             self.receive(configs, decode::configs).await,
@@ -106,10 +104,8 @@ impl<S: ByteStream> Connection<S> {
         id: NodeId,
         properties: &[&'static str],
     ) -> (Response<Quorum>, Response<Configs>) {
-        let (quorum, configs) = (
-            self.queue(&describe_quorum()),
-            self.queue(&node_configs([id], properties)),
-        );
+        let quorum = self.queue(&describe_quorum());
+        let configs = self.queue(&node_configs([id], properties));
         (
             self.receive(quorum, decode::quorum).await,
             self.receive(configs, decode::configs).await,
@@ -349,7 +345,8 @@ impl<S: ByteStream> Connection<S> {
         request: &FetchSnapshotRequest,
         then: Option<&FetchRequest>,
     ) -> (Response<FetchSnapshotBody>, Option<Response<FetchBody>>) {
-        let (part, then) = (self.queue(request), then.map(|request| self.queue(request)));
+        let part = self.queue(request);
+        let then = then.map(|request| self.queue(request));
         let limit = FetchSnapshotRequest::MAX_RESPONSE_BYTES;
         let part = self
             .receive_up_to(part, limit, |reader, _, frame| fetch::fetch_snapshot(reader, frame))

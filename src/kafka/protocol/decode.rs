@@ -103,7 +103,9 @@ fn quorum_partition(reader: &mut Reader<'_>, version: i16) -> Result<(i16, Quoru
     if version >= 2 {
         reader.raw_text()?; // ErrorMessage
     }
-    let (leader, epoch, high_watermark) = (reader.int()?, reader.int()?, reader.long()?);
+    let leader = reader.int()?;
+    let epoch = reader.int()?;
+    let high_watermark = reader.long()?;
     let mut directories = Vec::new();
     let voters = reader.array(|voter| replica(voter, version, &mut directories))?;
     let observers = reader.array(|observer| replica(observer, version, &mut Vec::new()))?;
@@ -269,14 +271,18 @@ fn resources<'a>(reader: &mut Reader<'a>, version: i16) -> Result<Vec<Resource<'
 }
 
 fn property<'a>(reader: &mut Reader<'a>, version: i16) -> Result<Property<'a>, Malformed> {
-    let (name, value) = (reader.text()?, reader.nullable_text()?);
+    let name = reader.text()?;
+    let value = reader.nullable_text()?;
     reader.take(1)?; // ReadOnly
     let source = reader.byte()?;
     reader.take(1)?; // IsSensitive
     let mut synonyms = Synonyms::default();
-    let (mut own_line, mut own_default) = (None, None);
+    let mut own_line = None;
+    let mut own_default = None;
     reader.array(|synonym| {
-        let (synonym_name, value, source) = (synonym.raw_text()?, synonym.nullable_text()?, synonym.byte()?);
+        let synonym_name = synonym.raw_text()?;
+        let value = synonym.nullable_text()?;
+        let source = synonym.byte()?;
         match source {
             _ if synonym_name != Some(name.as_bytes()) => {}
             STATIC_BROKER_CONFIG => own_line = Some(OwnLine(value)),
@@ -439,7 +445,8 @@ pub fn topic_settings(reader: &mut Reader<'_>, version: i16) -> Result<Vec<Topic
             .iter()
             .filter(|property| property.source == TOPIC_CONFIG);
         settings.extend(changed.filter_map(|property| {
-            let (name, value) = (property.name.to_owned(), property.value?.to_owned());
+            let name = property.name.to_owned();
+            let value = property.value?.to_owned();
             Some(TopicSetting {
                 topic: topic.name.into(),
                 name,

@@ -23,7 +23,8 @@ pub fn consumer_groups(reader: &mut Reader<'_>, version: i16) -> Result<Vec<Stri
     }
     ListGroupsRequest::check(reader.short()?)?;
     let groups = reader.array(|group| {
-        let (id, protocol_type) = (group.text()?, group.raw_text()?);
+        let id = group.text()?;
+        let protocol_type = group.raw_text()?;
         if version >= 4 {
             group.raw_text()?; // GroupState
         }
@@ -51,7 +52,9 @@ pub fn old_members(reader: &mut Reader<'_>, version: i16) -> Result<Vec<GroupMem
             if version >= 4 {
                 member.raw_text()?; // GroupInstanceId
             }
-            let (client_id, address, metadata) = (member.text()?, member.text()?, member.bytes()?);
+            let client_id = member.text()?;
+            let address = member.text()?;
+            let metadata = member.bytes()?;
             member.bytes()?; // MemberAssignment
             if metadata.starts_with(OLD_SUBSCRIPTION) && old_members.len() < MEMBERS_MAX {
                 let address = address.trim_start_matches('/').to_owned();

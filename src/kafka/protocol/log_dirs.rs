@@ -27,10 +27,13 @@ pub(crate) fn unused_directories(reader: &mut Reader<'_>, version: i16) -> Resul
 }
 
 fn replicas(reader: &mut Reader<'_>, version: i16, keeps_topics: bool) -> Result<LogDirs, Error> {
-    let (mut topics, mut unused) = (BTreeSet::new(), Vec::new());
+    let mut topics = BTreeSet::new();
+    let mut unused = Vec::new();
     let log_dirs = directories(reader, version, |log_dir, name, partitions| {
         partitions.array(|partition| {
-            let (index, _size, lag) = (partition.int()?, partition.long()?, partition.long()?);
+            let index = partition.int()?;
+            let _size = partition.long()?;
+            let lag = partition.long()?;
             let is_future = partition.byte()? != 0;
             if lag == WITHOUT_PARTITION && !is_future && unused.len() < UNUSED_MAX {
                 unused.push(PartitionDirectory {
@@ -63,7 +66,8 @@ pub fn replica_sizes(reader: &mut Reader<'_>, version: i16) -> Result<Vec<Replic
     directories(reader, version, |_, name, partitions| {
         let topic = topic_name(name);
         let read = |partition: &mut Reader<'_>| {
-            let (index, bytes) = (partition.int()?, partition.long()?);
+            let index = partition.int()?;
+            let bytes = partition.long()?;
             partition.take(8)?; // OffsetLag
             if let (0, Ok(bytes)) = (partition.byte()?, u64::try_from(bytes)) {
                 sizes.push(ReplicaSize {
@@ -92,7 +96,8 @@ fn directories<'a>(
     }
     let mut log_dirs = LogDirs::default();
     let directories = reader.array(|directory| {
-        let (error_code, path) = (directory.short()?, directory.text()?);
+        let error_code = directory.short()?;
+        let path = directory.text()?;
         let log_dir = Arc::from(path);
         directory.array(|topic| read(&log_dir, topic.raw_text()?, topic))?;
         let (total, usable) = if version >= 4 {

@@ -79,7 +79,8 @@ pub fn metadata(reader: &mut Reader<'_>, version: i16, last: &Mutex<LastBrokers>
         .lock()
         .unwrap_or_else(PoisonError::into_inner)
         .read(reader, version)?;
-    let (cluster_id, controller_id) = (reader.nullable_text()?, reader.int()?);
+    let cluster_id = reader.nullable_text()?;
+    let controller_id = reader.int()?;
     topics_after_controller_id(reader, version, &mut BTreeSet::new())?;
     Ok(Metadata {
         brokers,
@@ -216,7 +217,9 @@ pub fn leader_epochs(
     mut visit: impl FnMut(NodeId, PartitionEpoch),
 ) -> Result<LeaderEpochs, Error> {
     skip_to_topics(reader)?;
-    let (mut partitions, mut sum, mut is_denied) = (0, 0, false);
+    let mut partitions = 0;
+    let mut sum = 0;
+    let mut is_denied = false;
     each_topic(reader, version, |reader| {
         let (error_code, name) = topic_start(reader, version)?;
         let topic = topic_name(name);
@@ -325,7 +328,8 @@ fn topic_start<'a>(reader: &mut Reader<'a>, version: i16) -> Result<(i16, Option
 type TopicStart<'a> = (i16, Option<&'a [u8]>, [u8; 16]);
 
 fn topic_start_with_id<'a>(reader: &mut Reader<'a>, version: i16) -> Result<TopicStart<'a>, Malformed> {
-    let (error_code, name) = (reader.short()?, reader.raw_text()?);
+    let error_code = reader.short()?;
+    let name = reader.raw_text()?;
     let id = if version >= FIRST_WITH_TOPIC_ID {
         reader.uuid()?
     } else {
@@ -351,13 +355,16 @@ fn partition(reader: &mut Reader<'_>, version: i16) -> Result<Partition, Malform
 }
 
 fn partition_with_epoch(reader: &mut Reader<'_>, version: i16) -> Result<(Partition, Option<i32>), Malformed> {
-    let (error_code, index, leader) = (reader.short()?, reader.int()?, reader.int()?);
+    let error_code = reader.short()?;
+    let index = reader.int()?;
+    let leader = reader.int()?;
     let epoch = if version >= FIRST_WITH_EPOCH {
         Some(reader.int()?)
     } else {
         None
     };
-    let (replicas, isr) = (reader.ints()?, reader.ints()?);
+    let replicas = reader.ints()?;
+    let isr = reader.ints()?;
     let offline = if version >= 5 { reader.ints()? } else { Vec::new() };
     reader.tags()?;
     Ok((

@@ -102,8 +102,10 @@ fn listed(reader: &mut Reader<'_>) -> Result<impl Iterator<Item = Listed> + use<
     let topics = reader.array(|topic| {
         let name = topic_name(topic.raw_text()?);
         topic.array(|partition| {
-            let (index, error_code) = (partition.int()?, partition.short()?);
-            let (timestamp, offset) = (partition.long()?, partition.long()?);
+            let index = partition.int()?;
+            let error_code = partition.short()?;
+            let timestamp = partition.long()?;
+            let offset = partition.long()?;
             Ok(Listed {
                 topic: Arc::clone(&name),
                 index,
@@ -132,7 +134,8 @@ pub fn eligible_leaders(reader: &mut Reader<'_>, _: i16) -> Result<EligibleLeade
     reader.take(4)?; // ThrottleTimeMs
     let mut partitions = Vec::new();
     let errors = reader.array(|topic| {
-        let (error_code, name) = (topic.short()?, topic_name(topic.raw_text()?));
+        let error_code = topic.short()?;
+        let name = topic_name(topic.raw_text()?);
         topic.take(17)?; // TopicId, IsInternal
         topic.array(|partition| {
             partition.short()?; // ErrorCode, which only repeats that there is no leader
@@ -140,7 +143,8 @@ pub fn eligible_leaders(reader: &mut Reader<'_>, _: i16) -> Result<EligibleLeade
             partition.take(8)?; // LeaderId, LeaderEpoch
             partition.ints()?; // ReplicaNodes
             let isr = partition.ints()?;
-            let (eligible, last_known) = (nullable_ids(partition)?, nullable_ids(partition)?);
+            let eligible = nullable_ids(partition)?;
+            let last_known = nullable_ids(partition)?;
             partition.ints()?; // OfflineReplicas
             if isr.is_empty() {
                 partitions.push(EligibleLeaders {

@@ -57,7 +57,8 @@ pub fn refused(reader: &mut Reader<'_>, frame: &Bytes) -> Result<Vec<PartitionId
     reader.take(4)?; // ThrottleTimeMs
     FetchRequest::check(reader.short()?)?;
     reader.take(4)?; // SessionId
-    let (mut refused, mut is_denied) = (Vec::new(), false);
+    let mut refused = Vec::new();
+    let mut is_denied = false;
     reader.array(|topic| {
         let id = topic.uuid()?;
         let partitions = topic.tagged_array(|partition| {

@@ -25,7 +25,9 @@ impl RawRequest {
     /// `frame` starts after the length prefix.
     pub fn read(mut frame: Bytes) -> Result<Self, Malformed> {
         let mut reader = Reader::new(&frame);
-        let (key, version, correlation_id) = (reader.short()?, reader.short()?, reader.int()?);
+        let key = reader.short()?;
+        let version = reader.short()?;
+        let correlation_id = reader.int()?;
         reader.raw_text()?; // ClientId
         let body = frame.split_off(frame.len() - reader.left());
         Ok(Self {

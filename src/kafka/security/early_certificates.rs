@@ -61,7 +61,8 @@ impl<'a> Version1<'a> {
     pub(crate) fn verify(&self, trusted: &HashSet<CertificateDer<'_>>, now: UnixTime) -> Result<(), Error> {
         let to_time = |time: x509_cert::time::Time| UnixTime::since_unix_epoch(time.to_unix_duration());
         let validity = self.certificate.tbs_certificate().validity();
-        let (not_before, not_after) = (to_time(validity.not_before), to_time(validity.not_after));
+        let not_before = to_time(validity.not_before);
+        let not_after = to_time(validity.not_after);
         if now < not_before {
             return Err(CertificateError::NotValidYetContext { time: now, not_before }.into());
         }

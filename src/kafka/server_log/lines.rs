@@ -65,7 +65,8 @@ impl<'a> Header<'a> {
             inner.split_once("] ")?
         } else {
             let end = text.get(..text.find(|it| !is_in_time(it))?)?.rfind(' ')?;
-            let (time, rest) = (text.get(..end)?, text.get(end + 1..)?);
+            let time = text.get(..end)?;
+            let rest = text.get(end + 1..)?;
             let thread = rest.strip_prefix('[').and_then(|inner| inner.split_once("] "));
             (
                 time,

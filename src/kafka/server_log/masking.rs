@@ -85,7 +85,8 @@ fn secret_assignments(text: &str) -> impl Iterator<Item = usize> {
 
 /// The position of each word that follows `password:`, `--password` or the scheme of an HTTP login.
 fn words_after_hint(text: &str) -> impl Iterator<Item = usize> {
-    let (mut position, mut previous) = (0, "");
+    let mut position = 0;
+    let mut previous = "";
     text.split_inclusive(' ').filter_map(move |word| {
         position += word.len();
         // `ConfigDef.java` puts its reason after the name of the setting.

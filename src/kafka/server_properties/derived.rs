@@ -109,7 +109,8 @@ fn bitnami_stores(settings: &Settings) -> Vec<Entry> {
 /// Bitnami's image writes logins for the SASL listeners in the protocol map. A login only has a user if its listener is
 /// that of the controllers, or that between the brokers.
 fn bitnami_logins(settings: &Settings) -> Vec<Entry> {
-    let (own, of_controllers) = (settings.listeners(), settings.controller_listeners());
+    let own = settings.listeners();
+    let of_controllers = settings.controller_listeners();
     let between_brokers = settings.value(INTER_BROKER_LISTENER).unwrap_or("INTERNAL");
     let mapped = settings
         .list(PROTOCOL_MAP)

@@ -198,7 +198,8 @@ impl ServerProperties {
         if let Some(last) = spans.last_mut().filter(|_| text.is_some()) {
             *last = self.without_line_end(last);
         }
-        let (mut bytes, mut position) = (Vec::new(), 0);
+        let mut bytes = Vec::new();
+        let mut position = 0;
         for span in spans {
             bytes.extend(self.bytes.get(position..span.start).unwrap_or_default());
             position = span.end;
@@ -243,7 +244,8 @@ impl ServerProperties {
 
     /// The settings that have another value in `next`, in the order of this file. Those that `next` adds come last.
     pub fn differences(&self, next: &Self) -> Vec<Difference> {
-        let (mut differences, mut names) = (Vec::new(), BTreeSet::new());
+        let mut differences = Vec::new();
+        let mut names = BTreeSet::new();
         for Entry { name, .. } in self.entries.iter().chain(next.entries.iter()) {
             let before = self.entry(name).map(|entry| entry.value.as_str());
             let after = next.entry(name).map(|entry| entry.value.as_str());

@@ -89,7 +89,8 @@ pub(super) fn without_byte_order_mark(bytes: &[u8]) -> &[u8] {
 }
 
 pub(super) fn statements(bytes: &[u8], reader: Option<Reader>) -> Vec<Statement> {
-    let (mut statements, mut number) = (Vec::new(), 1);
+    let mut statements = Vec::new();
+    let mut number = 1;
     let mut rest = without_byte_order_mark(bytes);
     let may_be_systemd = reader.is_none_or(|reader| reader == Reader::Systemd);
     let mut continues_comment = false;

@@ -230,7 +230,8 @@ mod tests {
 
     #[test]
     fn every_change_raises_the_partition_epoch_and_a_named_leader_the_leader_epoch() {
-        let (topic, index) = ([1; 16], 0);
+        let topic = [1; 16];
+        let index = 0;
         let state = PartitionState {
             leader: 1,
             isr: vec![1, 2],

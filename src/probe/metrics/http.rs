@@ -171,7 +171,9 @@ fn sensitive(authorization: &Secret) -> Result<HeaderValue, Error> {
 /// Returns the relevant lines of Prometheus text, or the complete JSON.
 async fn read(mut response: Response, request: &HttpRequest) -> Result<String, Error> {
     let lines = Lines::new(&request.metric_names, request.requests);
-    let (mut received_bytes, mut json, mut lines) = (0, Vec::new(), lines);
+    let mut received_bytes = 0;
+    let mut json = Vec::new();
+    let mut lines = lines;
     while let Some(chunk) = response.chunk().await.map_err(|error| from_reqwest_error(&error))? {
         let mark = if received_bytes == 0 { BYTE_ORDER_MARK } else { &[] };
         let chunk = chunk.strip_prefix(mark).unwrap_or(&chunk);

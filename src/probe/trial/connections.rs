@@ -60,10 +60,8 @@ pub(super) async fn try_all(
     // A node compares the ids of its peers with that on its disk, which is all there is if the cluster shows none.
     let cluster_id = around.cluster_id.or(id_on_disk).map(ToOwned::to_owned);
     let client = |listener: &str, mechanism: &str| {
-        let (protocol, mechanism) = (
-            settings.protocol(listener).unwrap_or_default(),
-            settings.mechanism(mechanism),
-        );
+        let protocol = settings.protocol(listener).unwrap_or_default();
+        let mechanism = settings.mechanism(mechanism);
         let is_static = require_static(settings, listener, around);
         let tls = protocol
             .ends_with("SSL")
@@ -135,7 +133,8 @@ fn other_controllers(settings: &Settings, id: NodeId) -> Vec<(Peer, Endpoint)> {
 
 /// A controller only connects to brokers that use ZooKeeper.
 fn other_brokers(settings: &Settings, around: &Surroundings<'_>) -> Vec<(Peer, Endpoint)> {
-    let (mode, listener) = (settings.mode(), settings.inter_broker_listener());
+    let mode = settings.mode();
+    let listener = settings.inter_broker_listener();
     let mut peers = Vec::new();
     for (id, node) in around.brokers.iter().filter(|(id, _)| *id != around.id) {
         let is_needed = mode.is_broker() || mode.has_flag() && node.role() == Some(Role::ZookeeperBroker);
@@ -162,14 +161,14 @@ fn zookeeper(settings: &Settings) -> (Vec<(Peer, Endpoint)>, String) {
 
 /// Only one login is under way until a peer has accepted it. After a rejection, the others aren't tried.
 async fn try_peers(client: Client, peers: Vec<(Peer, Endpoint)>, concurrency: usize) -> Vec<Attempt> {
-    let (client, slots, logins) = (
-        Arc::new(client),
-        Arc::new(Semaphore::new(concurrency)),
-        Arc::new(Semaphore::new(1)),
-    );
+    let client = Arc::new(client);
+    let slots = Arc::new(Semaphore::new(concurrency));
+    let logins = Arc::new(Semaphore::new(1));
     let mut tasks = JoinSet::new();
     for (index, (peer, endpoint)) in peers.into_iter().enumerate() {
-        let (client, slots, logins) = (Arc::clone(&client), Arc::clone(&slots), Arc::clone(&logins));
+        let client = Arc::clone(&client);
+        let slots = Arc::clone(&slots);
+        let logins = Arc::clone(&logins);
         tasks.spawn(async move {
             let _slot = slots.acquire().await;
             let outcome = client

@@ -66,7 +66,8 @@ pub(super) fn usage(directory: &Path, user: Option<&User>) -> DiskUsage {
     else {
         return DiskUsage::default();
     };
-    let (children, log) = (entries(directory), directory.join(METADATA_LOG));
+    let children = entries(directory);
+    let log = directory.join(METADATA_LOG);
     let denied = user.filter(|user| user.id != 0).and_then(|user| {
         user.obstacle(existing, READ | WRITE | SEARCH)
             .or_else(|| first_denied(&children, user))

@@ -24,7 +24,8 @@ impl Present {
         trial: &mut Trial,
         around: &Surroundings<'_>,
     ) {
-        let (settings, limits) = (&trial.settings, limits(plan));
+        let settings = &trial.settings;
+        let limits = limits(plan);
         let mut directories = disks::identify(&settings.directories());
         let is_outside = file.is_of_container()
             && directories
@@ -135,7 +136,8 @@ impl Present {
     }
 
     fn needed_files(&self, file: &ServerProperties, trial: &Trial) -> BTreeSet<PathBuf> {
-        let (settings, mode) = (&trial.settings, trial.settings.mode());
+        let settings = &trial.settings;
+        let mode = trial.settings.mode();
         let names = settings
             .listeners()
             .into_iter()

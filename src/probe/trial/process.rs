@@ -77,7 +77,8 @@ impl Process {
     fn path_on_host(&self, name: &str) -> Option<String> {
         let in_proc = self.path_in_proc(name);
         let on_host = fs::canonicalize(&in_proc).ok()?;
-        let (one, other) = (fs::metadata(&in_proc).ok()?, fs::metadata(&on_host).ok()?);
+        let one = fs::metadata(&in_proc).ok()?;
+        let other = fs::metadata(&on_host).ok()?;
         ((one.dev(), one.ino()) == (other.dev(), other.ino())).then(|| on_host.display().to_string())
     }
 
@@ -147,10 +148,8 @@ impl Process {
     /// The start time, in seconds since the epoch. It is rounded up, and the time of the boot is only known to the
     /// second.
     fn started(&self) -> Option<i64> {
-        let (own, of_host) = (
-            fs::read_to_string(self.folder.join("stat")).ok()?,
-            fs::read_to_string("/proc/stat").ok()?,
-        );
+        let own = fs::read_to_string(self.folder.join("stat")).ok()?;
+        let of_host = fs::read_to_string("/proc/stat").ok()?;
         let ticks: i64 = own.rsplit_once(')')?.1.split_whitespace().nth(19)?.parse().ok()?;
         let boot: i64 = of_host
             .lines()
@@ -164,7 +163,8 @@ impl Process {
 /// A row of `/proc/net/tcp` begins with its number, the local address, the remote address and the state.
 fn listening_port(row: &str) -> Option<u16> {
     let mut fields = row.split_whitespace();
-    let (local, state) = (fields.nth(1)?, fields.nth(1)?);
+    let local = fields.nth(1)?;
+    let state = fields.nth(1)?;
     let port = u16::from_str_radix(local.rsplit_once(':')?.1, 16).ok()?;
     (state == LISTENING).then_some(port)
 }

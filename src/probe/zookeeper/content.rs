@@ -295,7 +295,8 @@ impl<S: ByteStream> ContentReader<'_, S> {
             })
             .await?;
         }
-        let (parent, kinds) = ("/config/users", &[Kind::UserQuotas, Kind::ScramUsers]);
+        let parent = "/config/users";
+        let kinds = &[Kind::UserQuotas, Kind::ScramUsers];
         let users = self.children(parent, kinds).await?;
         self.parse_each(parent, &users, kinds, |found, user, data| {
             found.add_quotas(&[("user", user)], data)

@@ -34,7 +34,8 @@ pub(super) async fn failing_servers<N: Network>(
     }
     let mut attempts = JoinSet::new();
     for server in target.address.servers.iter().take(SERVERS_MAX).cloned() {
-        let (context, target) = (Arc::clone(context), target.clone());
+        let context = Arc::clone(context);
+        let target = target.clone();
         attempts.spawn(async move {
             let deadline = context.limits.request_deadline().min(Instant::now() + PATIENCE);
             let error = match timeout_at(deadline, try_server(&context, &server, &target)).await {

@@ -90,9 +90,16 @@ impl Stored {
     fn read(mut body: Bytes) -> Result<Self, Error> {
         let data = buffer(&mut body)?;
         let stat = &mut body;
-        let (_created_by, zxid, created, modified) = (long(stat)?, long(stat)?, time(stat)?, time(stat)?);
-        let (version, child_changes, _acl_version) = (number(stat)?, number(stat)?, number(stat)?);
-        let (_owner, _length, children) = (long(stat)?, number(stat)?, number(stat)?);
+        let _created_by = long(stat)?;
+        let zxid = long(stat)?;
+        let created = time(stat)?;
+        let modified = time(stat)?;
+        let version = number(stat)?;
+        let child_changes = number(stat)?;
+        let _acl_version = number(stat)?;
+        let _owner = long(stat)?;
+        let _length = number(stat)?;
+        let children = number(stat)?;
         // Each creation and each deletion of a child is one change.
         let children_created = i64::midpoint(child_changes.into(), children.into());
         Ok(Self {
@@ -138,7 +145,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
         request.put_u8(0); // Not read-only: a server without a majority can have old data.
         session.send(&request).await?;
         let mut response = session.receive().await?;
-        let (_, timeout) = (number(&mut response)?, number(&mut response)?);
+        let _ = number(&mut response)?;
+        let timeout = number(&mut response)?;
         if timeout <= 0 {
             return Err(Error::new(ErrorKind::ErrorCode, "ZooKeeper rejects new sessions"));
         }
@@ -209,7 +217,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
     /// Returns the ids of the requests, for [`Session::znode`].
     pub(crate) async fn request_all(&mut self, operation: Operation, paths: &[String]) -> Result<Range<i32>, Error> {
         const NO_WATCH: u8 = 0;
-        let (first, mut frames) = (self.request_id + 1, BytesMut::new());
+        let first = self.request_id + 1;
+        let mut frames = BytesMut::new();
         for path in paths {
             let mut request = self.request(operation as i32, path.as_bytes());
             request.put_u8(NO_WATCH);

@@ -41,7 +41,8 @@ pub(crate) fn replace_static_list(view: &ClusterView<'_>, node: Subject) -> Conf
 /// The change keeps the other advertised listeners, because a combined node doesn't start without those of its broker.
 pub(crate) fn advertise_listed_address(view: &ClusterView<'_>, controller: Subject) -> ConfigChange {
     let value = controller_id(controller).ok().and_then(|id| {
-        let (name, listed) = (listener_name(view), listed_address(view, id)?);
+        let name = listener_name(view);
+        let listed = listed_address(view, id)?;
         let own = configs(view, controller)
             .ok()
             .and_then(|(configs, _)| configs.value(ADVERTISED_LISTENERS));

@@ -209,7 +209,8 @@ const OTHERS_SUFFICE: Signal<bool> = signal("enough other brokers for the replic
         let is_too_wide = |replicas: u32| usize::try_from(replicas).is_ok_and(|replicas| replicas > remaining);
         match loads.get(&id).filter(|load| is_too_wide(load.replicas)) {
             Some(load) => {
-                let (topic, needed) = (&load.widest, load.replicas);
+                let topic = &load.widest;
+                let needed = load.replicas;
                 let brokers = if remaining == 1 { "broker" } else { "brokers" };
                 let reason =
                     format!("{topic} needs {needed} replicas, but only {remaining} {brokers} would remain{apart}");

@@ -37,7 +37,8 @@ pub const VOTES: Signal<bool> = signal("vote in the quorum", |view, subject| {
 
 /// Whether the controller fetches from the leader, or its former disk still seems to.
 pub const FETCHES: Signal<bool> = signal("fetches from the leader", |view, subject| {
-    let (id, leader) = (controller_id(subject)?, view.live_leader()?);
+    let id = controller_id(subject)?;
+    let leader = view.live_leader()?;
     let is_running = if view.voters.contains(&id) {
         view.standing(subject).is_member.is_proven() && !leader.has_new_disk(id)
     } else {
@@ -49,13 +50,15 @@ pub const FETCHES: Signal<bool> = signal("fetches from the leader", |view, subje
 /// Whether the controller could become a voter. The leader still lists a removed one after it has stopped, so only a
 /// fetch between the two probes counts.
 pub const OBSERVES: Signal<bool> = signal("fetches as an observer", |view, subject| {
-    let (id, leader) = (controller_id(subject)?, view.live_leader()?);
+    let id = controller_id(subject)?;
+    let leader = view.live_leader()?;
     let observes = leader.is_live_observer(id) && leader.has_new_observer_fetch(earlier(view)?.live_leader()?, id);
     measured(observes, leader.evidence("Observers"))
 });
 
 pub const OTHER_VOTERS: Signal<u64> = signal("number of other voters", |view, subject| {
-    let (id, leader) = (node_id(subject)?, view.live_leader()?);
+    let id = node_id(subject)?;
+    let leader = view.live_leader()?;
     let others = view.voters.iter().filter(|voter| **voter != id).count();
     measured(
         u64::try_from(others).unwrap_or(u64::MAX),

@@ -185,7 +185,8 @@ fn add_authorizer(view: &ClusterView<'_>, set: &mut Assignments, cautions: &mut 
 
 /// What the file of a new controller lacks. Its own lines stay, unless they are the copy of another node's file.
 pub(crate) fn complete_controller(file: NextFile<'_, '_>, controllers: &[(NodeId, &Endpoint)]) -> ConfigChange {
-    let (settings, id) = (file.settings, file.id());
+    let settings = file.settings;
+    let id = file.id();
     let own = controllers.iter().copied().find(|(other, _)| *other == id);
     let mut whole = new_controller(file.view, own, controllers).set;
     whole.insert(NODE_ID, Some(id.to_string()));

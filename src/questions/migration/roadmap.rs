@@ -303,7 +303,8 @@ impl<'a> Planner<'a> {
 
     /// The connections that the migration needs, and that no node has used before the metadata migration.
     pub(crate) fn connections(&self) -> Vec<NeededConnection> {
-        let (controller, broker) = (self.controller(), broker_configs(&self.view).ok());
+        let controller = self.controller();
+        let broker = broker_configs(&self.view).ok();
         let of_broker = |name| broker.and_then(|configs| configs.value(name));
         let permission = of_broker(AUTHORIZER).map(|_| "super.users of the controllers");
         let to_controllers = |from| NeededConnection {
@@ -362,10 +363,8 @@ fn unplanned(gate: &'static Gate, nodes: Vec<Subject>) -> PlannedStep {
     let confirmation = gate
         .stage
         .map_or(QuestionKind::Health, |stage| QuestionKind::Stage(stage.id));
-    let (before, after) = (
-        Question::gate(gate.name()).about_any("NODE"),
-        Question::new(confirmation),
-    );
+    let before = Question::gate(gate.name()).about_any("NODE");
+    let after = Question::new(confirmation);
     let is_rolling_stage = gate.stage.is_some() && !gate.starts_controllers;
     PlannedStep {
         id: gate.name(),

@@ -62,7 +62,8 @@ fn repairs_before(start: &Action, evaluator: &Evaluator<'_>) -> Option<Vec<Actio
 
 /// Gives each broker that needs its old file a separate action, after the start of the other nodes.
 fn with_old_files(start: Action, evaluator: &Evaluator<'_>) -> Vec<Action> {
-    let (mut others, mut own_starts) = (Vec::new(), Vec::new());
+    let mut others = Vec::new();
+    let mut own_starts = Vec::new();
     for node in start.nodes.iter().copied() {
         match start_with_old_file(node, evaluator) {
             Some(own) => own_starts.push(Action {

@@ -85,7 +85,8 @@ fn await_restart() -> Caution {
 
 /// The actions of a gate that is closed or done.
 pub(super) fn other_actions(query: &GateQuery<'_>, refusal: Refusal<'_>) -> Vec<Action> {
-    let (view, verdict) = (query.view(), refusal.verdict);
+    let view = query.view();
+    let verdict = refusal.verdict;
     if verdict == Verdict::Done {
         let actions = [remove_controllers(view), restart_leaders(view)];
         // These brokers have missed the rollback, so their files can still be those of KRaft mode.

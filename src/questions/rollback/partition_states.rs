@@ -108,7 +108,8 @@ static STATES_COMPARED: Condition = applies(
 );
 
 const OUTDATED_STATES: Signal<u64> = signal("number of partitions with old epochs in ZooKeeper", |view, _| {
-    let (confirmed, (_, evidence)) = (confirmed(view), zookeeper_content(view)?);
+    let confirmed = confirmed(view);
+    let (_, evidence) = zookeeper_content(view)?;
     match outdated(view) {
         Some([first, ..]) if confirmed.is_empty() => unknown(
             ErrorKind::NotConfirmed,

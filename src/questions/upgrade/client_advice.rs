@@ -28,7 +28,8 @@ pub(super) fn describe_found(clients: &OldClients) -> String {
     } else {
         "will"
     };
-    let (senders, brokers) = (senders(requests), names(clients.brokers()));
+    let senders = senders(requests);
+    let brokers = names(clients.brokers());
     format!("some {senders} {will} stop working on Kafka {target}: {brokers} received {count} old request{plural}")
 }
 
@@ -45,7 +46,8 @@ pub fn summary(clients: &OldClients) -> String {
         }
         ClientVerdict::Unknown => match clients.shortest() {
             Some((id, time)) => {
-                let (time, required) = (format_age(time), format_age(clients.required));
+                let time = format_age(time);
+                let required = format_age(clients.required);
                 format!("Unknown: broker {id} has counted requests for {time}, but --observed requires {required}.")
             }
             None if clients.observed.is_empty() => "Unknown: no broker responded.".to_owned(),
@@ -62,7 +64,8 @@ pub fn summary(clients: &OldClients) -> String {
 pub fn not_checked(clients: &OldClients) -> Option<String> {
     let command = format!("kraft-check clients {}", clients.target);
     if let Some((id, time)) = clients.shortest() {
-        let (time, required) = (format_age(time), format_age(clients.required));
+        let time = format_age(time);
+        let required = format_age(clients.required);
         return Some(format!(
             "Old clients were only checked for {time}, since the start of broker {id}. Run \
              {command} when all brokers have been running for {required}."

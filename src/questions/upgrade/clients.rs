@@ -318,7 +318,8 @@ struct Responses<'a> {
 
 impl<'a> Responses<'a> {
     fn new(probe: &'a Probe) -> Self {
-        let (mut nodes, mut scrapes) = (BTreeMap::new(), BTreeMap::new());
+        let mut nodes = BTreeMap::new();
+        let mut scrapes = BTreeMap::new();
         for (id, node) in probe.brokers() {
             if let Some(id) = id {
                 nodes.entry(id).or_insert(node);

@@ -96,7 +96,8 @@ pub(super) fn actions() -> Vec<Article> {
     };
     let checks = every_check();
     for (check, remedy) in checks.iter().copied().chain(GUARDS).flat_map(remedies) {
-        let (id, of) = (check.id, check.scope);
+        let id = check.id;
+        let of = check.scope;
         let is_other = |check: &&Check| check.remedy.id == remedy.id && one("the", check.scope) != one("the", of);
         let nodes = if checks.iter().any(is_other) { Scope::Nodes } else { of };
         let advice = advice(remedy, &one("the", nodes), of);

@@ -14,7 +14,8 @@ pub fn event(event: &Event) -> String {
         .map_or_else(String::new, |probe| probe.summary.clone());
     let message = match &event.kind {
         EventKind::Started(rules) if rules.is_interval_fixed => {
-            let (timeout, interval) = (format_duration(rules.timeout), format_duration(rules.interval));
+            let timeout = format_duration(rules.timeout);
+            let interval = format_duration(rules.interval);
             format!("waiting for up to {timeout}, one probe every {interval}")
         }
         EventKind::Started(rules) => format!("waiting for up to {}", format_duration(rules.timeout)),

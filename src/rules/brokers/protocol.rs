@@ -59,7 +59,8 @@ pub const PROTOCOL_UNDERSTOOD: Signal<bool> = signal("protocol that all brokers 
     if oldest_release(view).is_some_and(|oldest| own <= oldest) {
         return Ok(Measurement::new(true, None));
     }
-    let (mut older, mut failure) = (Vec::new(), None);
+    let mut older = Vec::new();
+    let mut failure = None;
     for other in view
         .known_brokers
         .iter()

@@ -58,7 +58,9 @@ pub(crate) const BROKER_REGISTERED: Check = check(Definition {
 
 /// Before the metadata migration, a registration outlives its process. So it only counts while the broker fetches.
 const IS_REGISTERED: Signal<bool> = signal("registration as a ZooKeeper broker", |view, subject| {
-    let (log, leader, id) = (view.log()?, view.live_leader()?, broker_id(subject)?);
+    let log = view.log()?;
+    let leader = view.live_leader()?;
+    let id = broker_id(subject)?;
     if !leader.observed_within(id, FETCH_MAX) {
         let reason = "it isn't connected to them".to_owned();
         return Ok(Measurement::new(false, leader.evidence("Observers")).with_examples([reason]));

@@ -14,7 +14,8 @@ use crate::probe::snapshot::log::MIGRATION;
 
 /// Whether a broker has used ZooKeeper since `then`, when all brokers ran KRaft.
 pub(crate) fn has_broker_returned(then: &ClusterView<'_>, now: &ClusterView<'_>) -> Truth {
-    let (in_zookeeper, in_log) = (has_new_session(then, now), has_new_registration(then, now));
+    let in_zookeeper = has_new_session(then, now);
+    let in_log = has_new_registration(then, now);
     let uses_zookeeper = any_broker(now, |id| is_on_zookeeper(now, id));
     if Truth::any([in_zookeeper, in_log, uses_zookeeper]).is_proven() {
         Truth::True
@@ -63,7 +64,8 @@ fn has_new_registration(then: &ClusterView<'_>, now: &ClusterView<'_>) -> Truth 
     let (Ok(then), Ok(now)) = (then.log(), now.log()) else {
         return Truth::Unknown;
     };
-    let (then, now) = (then.records, now.records);
+    let then = then.records;
+    let now = now.records;
     if now.last_migrating_registration.is_some_and(|at| at > then.last_append) {
         return Truth::True;
     }

@@ -61,7 +61,8 @@ static JOINS_STATIC_QUORUM: Condition = applies(
 const HAS_VOTERS: Signal<bool> = signal(
     "controller.quorum.voters like that of the controllers",
     |view, subject| {
-        let ((own, evidence), leader) = (configs(view, subject)?, view.live_leader()?);
+        let (own, evidence) = configs(view, subject)?;
+        let leader = view.live_leader()?;
         let Some(value) = own.value(VOTERS) else {
             return measured(true, evidence);
         };
@@ -108,7 +109,8 @@ static LACKS_CONNECTION: Condition = applies(
 );
 
 const HAS_PROTOCOL: Signal<bool> = signal("security protocol like that of the controllers", |view, subject| {
-    let ((own, evidence), leader) = (configs(view, subject)?, leader_configs(view)?);
+    let (own, evidence) = configs(view, subject)?;
+    let leader = leader_configs(view)?;
     let Some(((name, used), (_, expected))) = controller_listener(own).zip(controller_listener(leader)) else {
         return unknown(
             ErrorKind::NotShown,

@@ -199,10 +199,8 @@ pub(crate) const NO_LOST_METADATA: Check = check(Definition {
 pub const LOST_RECORDS: Signal<u64> = signal(
     "number of applied metadata records that the controllers have lost",
     |view, subject| {
-        let (id, last_offset) = (
-            broker_id(subject)?,
-            view.live_leader()?.quorum_info.high_watermark.saturating_sub(1),
-        );
+        let id = broker_id(subject)?;
+        let last_offset = view.live_leader()?.quorum_info.high_watermark.saturating_sub(1);
         let lost = |applied: i64| u64::try_from(applied.saturating_sub(last_offset)).unwrap_or(0);
         let applied = brokers::applied(view, id)?;
         // The quorum can write some records between the two responses.

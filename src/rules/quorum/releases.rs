@@ -94,10 +94,8 @@ pub(crate) fn upgrade_limit(view: &ClusterView<'_>) -> Option<UpgradeLimit> {
         .filter(|broker| mode_of(broker) == BrokerMode::Kraft);
     let brokers = brokers.map(|it| Some((Subject::Broker(it.id), it.metadata_version?.1)));
     let supported: Vec<(Subject, i16)> = controllers.chain(brokers).collect::<Option<_>>()?;
-    let (highest, newest) = (
-        supported.iter().map(|it| it.1).min()?,
-        supported.iter().map(|it| it.1).max()?,
-    );
+    let highest = supported.iter().map(|it| it.1).min()?;
+    let newest = supported.iter().map(|it| it.1).max()?;
     let limits = supported.iter().filter(|it| it.1 == highest && highest < newest);
     Some(UpgradeLimit {
         current: log.metadata_version()?,

@@ -100,6 +100,7 @@ pub(crate) fn two_leaders(view: &ClusterView<'_>) -> SignalResult<bool> {
 pub(crate) fn all_controllers_respond(view: &ClusterView<'_>) -> bool {
     let controllers = || view.probe.nodes_of(NodeKind::Controller);
     let responding = controllers().filter(|node| node.quorum.result.is_ok()).count();
-    let (total, former) = (controllers().count(), former_addresses(view.probe));
+    let total = controllers().count();
+    let former = former_addresses(view.probe);
     responding > 1 && responding >= (total - former).max(former).max(view.known_controllers.len())
 }

@@ -194,7 +194,8 @@ pub(crate) const VOTER_HAS_DISK: Check = check(Definition {
 
 /// A voter with a new disk is only an observer, while the quorum waits for its former directory.
 pub const HAS_NEW_DISK: Signal<bool> = signal("new disk of a voter", |view, subject| {
-    let (id, leader) = (controller_id(subject)?, view.live_leader()?);
+    let id = controller_id(subject)?;
+    let leader = view.live_leader()?;
     measured(leader.has_new_disk(id), leader.evidence("Observers"))
 });
 
@@ -254,7 +255,8 @@ pub const REPLACED_CONTROLLERS: Signal<u64> =
 /// Controllers that are registered but neither vote nor fetch. A new controller of a dynamic quorum is a live observer
 /// before it votes.
 pub fn replaced<'a>(view: &ClusterView<'a>) -> Known<Vec<&'a ControllerRegistration>> {
-    let (leader, log) = (view.live_leader()?, view.log()?);
+    let leader = view.live_leader()?;
+    let log = view.log()?;
     let is_replaced = |id: NodeId| !view.voters.contains(&id) && !leader.is_live_observer(id);
     Ok(log
         .records

@@ -172,7 +172,9 @@ pub(crate) const NO_FAILED_DISK: Check = check(Definition {
 
 /// Kafka stops using a log directory after an error of its disk.
 pub const FAILED_LOG_DIRS: Signal<u64> = signal("failed log directories", |view, _| {
-    let (mut failed, mut evidence, mut failure) = (Vec::new(), None, None);
+    let mut failed = Vec::new();
+    let mut evidence = None;
+    let mut failure = None;
     for (id, node) in view
         .known_brokers
         .iter()

@@ -126,7 +126,8 @@ pub const UNDER_MIN_ISR: Signal<u64> = signal("number of partitions under min.in
 
 /// Only partitions with an out-of-sync replica can be below `min.insync.replicas`.
 fn under_min_isr(view: &ClusterView<'_>, node: &Node, topics: &Topics) -> SignalResult<u64> {
-    let (mut under_min, mut failure) = (Vec::new(), None);
+    let mut under_min = Vec::new();
+    let mut failure = None;
     for partition in topics
         .degraded
         .iter()
@@ -152,7 +153,8 @@ pub const CATCHING_UP: Signal<u64> = signal(
             ALL_TOPICS_SHOWN.read(view, Subject::Cluster)?;
         }
         worst_response(view, |node, topics| {
-            let (mut partitions, mut examples) = (Vec::new(), Vec::new());
+            let mut partitions = Vec::new();
+            let mut examples = Vec::new();
             for partition in topics
                 .degraded
                 .iter()

@@ -105,7 +105,8 @@ pub const LAST_COPIES: Signal<u64> = signal(
         if !view.knows_broker(id) {
             return measured(0, None);
         }
-        let (partitions, (node, _)) = (held_by(view, id)?, view.topics()?);
+        let partitions = held_by(view, id)?;
+        let (node, _) = view.topics()?;
         Ok(Measurement::count(
             &partitions,
             response_evidence(node, &node.topics, "Metadata", "IsrNodes"),

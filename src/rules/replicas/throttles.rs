@@ -309,7 +309,8 @@ fn throttles_before_stop(view: &ClusterView<'_>, occasion: Occasion<'_>) -> Vec<
         Ok(throttles) => throttles,
         Err(failure) if failure.error.kind == ErrorKind::NotAsked => return Vec::new(),
         Err(failure) => {
-            let (brokers, reason) = (list(&brokers_with_rate(view)), &failure.error.message);
+            let brokers = list(&brokers_with_rate(view));
+            let reason = &failure.error.message;
             return warn(format!(
                 "a throttle is left over on {brokers}, but its topics are unknown: {reason}"
             ));

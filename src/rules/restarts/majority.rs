@@ -47,7 +47,8 @@ pub(crate) const MAJORITY_REMAINS: Check = check(Definition {
 /// restarted in any other way, so it may stop alone.
 pub const ENOUGH_VOTERS_REMAIN: Signal<bool> = signal("majority of the other voters", |view, subject| {
     let stopping = stopping(view, subject);
-    let (voters, down) = (view.voters.len(), view.voters.intersection(&stopping).count());
+    let voters = view.voters.len();
+    let down = view.voters.intersection(&stopping).count();
     let is_only_voter_alone = voters == 1
         && stopping
             .difference(&view.voters)
@@ -83,7 +84,9 @@ fn with_leader(
     stopping: &BTreeSet<NodeId>,
 ) -> SignalResult<bool> {
     let voters = &leader.quorum_info.voters;
-    let (mut running, mut maybe_running, mut failure) = (BTreeSet::new(), BTreeSet::new(), None);
+    let mut running = BTreeSet::new();
+    let mut maybe_running = BTreeSet::new();
+    let mut failure = None;
     for voter in voters {
         match keeps_running(view, leader, voter, id) {
             Ok(runs) => running.extend(runs.value.then_some(voter.id)),
@@ -129,7 +132,8 @@ fn keeps_running(view: &ClusterView<'_>, leader: &Leader<'_>, voter: &Replica, a
 fn is_needed(leader: &Leader<'_>, running: &BTreeSet<NodeId>, id: NodeId, stopping: &BTreeSet<NodeId>) -> bool {
     let voters = leader.quorum_info.voters.len();
     let caught_up: BTreeSet<NodeId> = running.iter().copied().filter(|id| leader.is_caught_up(*id)).collect();
-    let (still_running, still_caught_up) = ((running - stopping).len(), (&caught_up - stopping).len());
+    let still_running = (running - stopping).len();
+    let still_caught_up = (&caught_up - stopping).len();
     let loses_leader = running.contains(&id) && !is_majority(still_running, voters);
     let stops_commits = caught_up.contains(&id) && !is_majority(still_caught_up, voters);
     loses_leader || stops_commits

@@ -51,7 +51,8 @@ fn listeners(file: NextFile<'_, '_>) -> Vec<Flaw> {
 
 /// Clients know a listener by its port, not by its name.
 fn lost_listener(file: NextFile<'_, '_>, before: &Settings, old: &Listener) -> Option<Flaw> {
-    let (after, Listener { name, port, .. }) = (file.settings, old);
+    let after = file.settings;
+    let Listener { name, port, .. } = old;
     let restore = |setting: &'static str, clause: String| {
         let flaw = file.flaw(setting, clause);
         Some(if before.has(setting) {
@@ -258,7 +259,8 @@ pub(crate) fn other_values(file: NextFile<'_, '_>, is_critical: bool) -> Vec<Fla
             .settings
             .value(broker.setting.name)
             .filter(|own| !broker.values.keys().flatten().any(|it| it.eq_ignore_ascii_case(own)))?;
-        let (name, value) = (broker.setting.name, broker.known_value()?);
+        let name = broker.setting.name;
+        let value = broker.known_value()?;
         Some(
             file.flaw(name, format!("is {own}, but the brokers have {value}"))
                 .set(name, Some(value)),

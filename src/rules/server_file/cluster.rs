@@ -174,7 +174,8 @@ fn listener_instead_of(file: NextFile<'_, '_>, broker: &Node, own: &str) -> Opti
 }
 
 fn protocols(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let (settings, mode) = (file.settings, file.settings.mode());
+    let settings = file.settings;
+    let mode = file.settings.mode();
     let to_brokers = (mode != Mode::Controller).then(|| settings.inter_broker_listener());
     let mut flaws = Vec::new();
     for listener in settings.controller_listeners().into_iter().take(1).chain(to_brokers) {

@@ -157,7 +157,8 @@ pub(crate) fn directories_for_image(file: NextFile<'_, '_>) -> Option<String> {
         return Some(running.logs.join(","));
     }
     // A running broker stands in for a stopped node, and confirms the default that kraft-check assumes.
-    let (assumed, of_broker) = (file.settings.value(LOG_DIRS)?, file.trial.reported(LOG_DIRS)?);
+    let assumed = file.settings.value(LOG_DIRS)?;
+    let of_broker = file.trial.reported(LOG_DIRS)?;
     (of_broker.in_file.as_deref() == Some(assumed)).then(|| assumed.to_owned())
 }
 

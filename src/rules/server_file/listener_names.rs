@@ -45,7 +45,8 @@ pub(crate) fn unknown_name(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let of_controllers = of_controllers(file, CONTROLLER_LISTENERS)
         .unwrap_or_default()
         .to_ascii_uppercase();
-    let (known, own) = (items(&of_controllers), file.settings.controller_listeners());
+    let known = items(&of_controllers);
+    let own = file.settings.controller_listeners();
     let Some((needed, own)) = known
         .first()
         .zip(own.first())
@@ -67,7 +68,8 @@ pub(crate) fn unknown_name(file: NextFile<'_, '_>) -> Vec<Flaw> {
 /// Finds a listener of a broker that has the name of the controllers' listener. In migration mode, Kafka silently omits
 /// such a listener, unless it is the control plane (`KafkaConfig.dataPlaneListeners`). In KRaft mode, the broker exits.
 pub(crate) fn clash(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let (settings, mode) = (file.settings, file.settings.mode());
+    let settings = file.settings;
+    let mode = file.settings.mode();
     if mode.is_controller() {
         return Vec::new();
     }

@@ -63,7 +63,8 @@ fn default_password(file: NextFile<'_, '_>) -> Vec<Flaw> {
 
 /// Bitnami's image creates its SCRAM users at the start of any node, and the brokers then accept them.
 pub(crate) fn default_scram_user(file: NextFile<'_, '_>) -> Option<String> {
-    let (settings, container) = (file.settings, file.container()?);
+    let settings = file.settings;
+    let container = file.container()?;
     let creates_users = container.image == Image::Bitnami
         && settings.value(MECHANISMS)?.contains("SCRAM")
         && settings.listeners().iter().any(|it| settings.uses_sasl(&it.name));
@@ -74,7 +75,8 @@ pub(crate) fn default_scram_user(file: NextFile<'_, '_>) -> Option<String> {
 
 /// A node with `zookeeper.set.acl` exits unless it has a login or a certificate for ZooKeeper.
 fn zookeeper(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let (settings, traits) = (file.settings, &file.trial.traits);
+    let settings = file.settings;
+    let traits = &file.trial.traits;
     let has_login = traits.contains(&Trait::ZookeeperLogin) || settings.has("zookeeper.ssl.keystore.location");
     if has_login || !settings.mode().uses_zookeeper() || !settings.is_true(ZOOKEEPER_ACLS) {
         return Vec::new();
@@ -103,7 +105,8 @@ fn lines(file: NextFile<'_, '_>) -> Vec<Flaw> {
 }
 
 fn missing(file: NextFile<'_, '_>) -> Vec<ListenerLogin> {
-    let (mode, in_use) = (file.settings.mode(), in_use(file));
+    let mode = file.settings.mode();
+    let in_use = in_use(file);
     // A controller only connects to brokers that use ZooKeeper.
     let is_left_over = mode == Mode::MigratingController && any_on_zookeeper(file.view).is_ok_and(|it| !it.value);
     let mut logins = file

@@ -22,7 +22,8 @@ pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
 }
 
 fn step(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let (mode, allowed) = (file.settings.mode(), allowed_modes(file));
+    let mode = file.settings.mode();
+    let allowed = allowed_modes(file);
     match (allowed.first(), file.view.proposal.mode) {
         (Some(needed), _) if !allowed.contains(&mode) => vec![other_mode(file, *needed)],
         (_, Some(Mode::KraftBroker)) if file.settings.is_true(MIGRATION_FLAG) => {

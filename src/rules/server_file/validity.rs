@@ -124,7 +124,8 @@ fn has_empty_value(file: NextFile<'_, '_>, name: &str) -> bool {
 
 /// Kafka reads these lists more strictly than the others.
 fn spellings(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let (settings, mut flaws) = (file.settings, Vec::new());
+    let settings = file.settings;
+    let mut flaws = Vec::new();
     for name in [ROLES, VOTERS, BOOTSTRAP_SERVERS] {
         if settings
             .value(name)
@@ -263,7 +264,8 @@ fn has_duplicate<T: Ord>(mut items: impl Iterator<Item = T>) -> bool {
 }
 
 fn ids(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let (settings, id) = (file.settings, file.id());
+    let settings = file.settings;
+    let id = file.id();
     let number = |name| settings.value(name).and_then(|value| value.parse::<NodeId>().ok());
     if number(NODE_ID)
         .zip(number(BROKER_ID))
@@ -364,8 +366,10 @@ fn own_id_in_voters(file: NextFile<'_, '_>) -> Option<Flaw> {
 }
 
 fn controller_listeners(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let (settings, mode) = (file.settings, file.settings.mode());
-    let (names, listeners) = (settings.controller_listeners(), settings.listeners());
+    let settings = file.settings;
+    let mode = file.settings.mode();
+    let names = settings.controller_listeners();
+    let listeners = settings.listeners();
     let mut flaws = Vec::new();
     if mode.is_kraft() && settings.has(CONTROL_PLANE_LISTENER) && file.release() < (4, 0) {
         flaws.push(file.must_go(CONTROL_PLANE_LISTENER, ", because KRaft refuses it"));
@@ -465,7 +469,8 @@ fn broker_listeners(file: NextFile<'_, '_>) -> Vec<Flaw> {
     if !settings.mode().is_broker() {
         return Vec::new();
     }
-    let (listeners, advertised) = (settings.listeners(), settings.advertised_listeners());
+    let listeners = settings.listeners();
+    let advertised = settings.advertised_listeners();
     let name = if settings.has(ADVERTISED_LISTENERS) {
         ADVERTISED_LISTENERS
     } else {
@@ -532,7 +537,8 @@ fn mechanisms(file: NextFile<'_, '_>) -> Vec<Flaw> {
     }
     let mut flaws = Vec::new();
     for (listener, name) in logins {
-        let (mechanism, enabled) = (settings.mechanism(name), settings.enabled_mechanisms(&listener));
+        let mechanism = settings.mechanism(name);
+        let enabled = settings.enabled_mechanisms(&listener);
         if !settings.protocol(&listener).is_some_and(|it| it.starts_with("SASL")) || enabled.contains(&mechanism) {
             continue;
         }

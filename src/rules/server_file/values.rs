@@ -152,10 +152,8 @@ fn minimum(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> {
 
 /// Kafka uses a number without a range unchecked. For example, a negative buffer size fails in every new connection.
 fn without_range(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> {
-    let (number, (_, refused)) = (
-        value.parse::<i64>().ok()?,
-        releases::limits(setting(file, name), file.release())?,
-    );
+    let number = value.parse::<i64>().ok()?;
+    let (_, refused) = releases::limits(setting(file, name), file.release())?;
     // -1 usually means a default or no limit.
     let is_unusual = number < -1 || number == 0 && matches!(name.rsplit('.').next(), Some("bytes" | "size"));
     let is_unchecked = !refused.iter().any(|it| it.contains("-1000")) && !name.contains("retention");
@@ -197,7 +195,8 @@ fn number(file: NextFile<'_, '_>, (name, default): (&str, i64)) -> Option<i64> {
 }
 
 fn order(file: NextFile<'_, '_>, order: &Order) -> Option<Flaw> {
-    let (low, high) = (number(file, order.low)?, number(file, order.high)?);
+    let low = number(file, order.low)?;
+    let high = number(file, order.high)?;
     let is_new = needs_proof(file, order.low.0) || needs_proof(file, order.high.0);
     let relation = if order.gap > 0 { "be below" } else { "not be above" };
     let flaw = || {

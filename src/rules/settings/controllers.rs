@@ -73,10 +73,8 @@ pub fn add_settings(view: &ClusterView<'_>, controller: Subject) -> ConfigChange
 pub(crate) fn differences<'v>(view: &'v ClusterView<'_>, controller: Subject) -> Known<Vec<Difference<'v>>> {
     let (configs, _) = configs_with_sources(view, controller)?;
     let difference = |broker: &'v BrokerSetting<'_>| {
-        let (value, is_missing) = (
-            broker.setting.value(configs),
-            broker.setting.is_default(configs) == Some(true),
-        );
+        let value = broker.setting.value(configs);
+        let is_missing = broker.setting.is_default(configs) == Some(true);
         let differs = if value.is_none() {
             is_missing
         } else {

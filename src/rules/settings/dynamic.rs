@@ -245,7 +245,8 @@ pub(crate) const DYNAMIC_SETTINGS_UNCONFIRMED: Notice = Notice {
             }
         }
         let describe = |(lines, nodes): &(Vec<String>, Vec<Subject>)| {
-            let (nodes, lines) = (list(nodes), join(lines));
+            let nodes = list(nodes);
+            let lines = join(lines);
             WarningText::new(
                 None,
                 format!("before a start in KRaft mode, server.properties of {nodes} must have {lines}"),

@@ -53,7 +53,8 @@ pub const MIN_ISR_OF_FILE_APPLIES: Signal<bool> = signal("min.insync.replicas of
 pub(crate) fn replaced_min_isr(view: &ClusterView<'_>) -> Option<(u32, NodeId, u32)> {
     let replaced = |id: &NodeId| {
         let configs = view.broker(*id).ok()?.0.configs.result.as_ref().ok()?;
-        let (in_file, applied) = (configs.min_isr_in_file?, configs.value(MIN_ISR)?.parse().ok()?);
+        let in_file = configs.min_isr_in_file?;
+        let applied = configs.value(MIN_ISR)?.parse().ok()?;
         (applied < in_file).then_some((in_file, *id, applied))
     };
     view.known_brokers.iter().filter_map(replaced).max()

@@ -70,7 +70,8 @@ pub(crate) fn worst_response(
 
 /// The topics that each queried broker returned, and the error of one that returned none.
 pub(crate) fn reported_topics<'a>(view: &ClusterView<'a>) -> (Vec<(&'a Node, &'a Topics)>, Option<Box<Unavailable>>) {
-    let (mut responses, mut failure) = (Vec::new(), None);
+    let mut responses = Vec::new();
+    let mut failure = None;
     for node in view.brokers().filter(|node| !node.topics.was_skipped()) {
         match &node.topics.result {
             Ok(topics) => responses.push((node, topics)),

@@ -72,7 +72,8 @@ static UNDER_CONTROLLERS: Condition = applies(
 );
 
 const IS_REGISTERED: Signal<bool> = signal("entry in /brokers/ids", |view, subject| {
-    let (id, node) = (broker_id(subject)?, view.node(subject)?);
+    let id = broker_id(subject)?;
+    let node = view.node(subject)?;
     let (znodes, evidence) = znodes(view, "/brokers/ids")?;
     // ZooKeeper was read before the metadata log revealed the address of such a broker.
     let was_asked =

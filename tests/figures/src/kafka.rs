@@ -110,7 +110,8 @@ fn ask(places: &Places, cluster: &HashMap<&str, &str>) -> String {
         command.args(JVM).args(["-cp", result("classes")]).args(words);
         command
     };
-    let (broker, controller) = (result("broker"), result("controller"));
+    let broker = result("broker");
+    let controller = result("controller");
     let status = [
         "org.apache.kafka.tools.MetadataQuorumCommand",
         "--bootstrap-controller",

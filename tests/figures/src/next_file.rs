@@ -46,7 +46,8 @@ fn write_host(places: &Places) -> String {
         .find_map(|line| line.strip_prefix("bootstrap-controller = "))
         .expect("a list");
     let voters = controllers.replace(['[', ']', '"', ' '], "");
-    let (directory, file) = (places.scratch.display(), places.scratch.join("server.properties"));
+    let directory = places.scratch.display();
+    let file = places.scratch.join("server.properties");
     let meta = format!("version=1\nnode.id=2\ncluster.id={cluster_id}\n");
     fs::write(places.scratch.join("meta.properties"), meta).expect("a file");
     let properties = format!(

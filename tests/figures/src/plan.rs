@@ -17,8 +17,8 @@ pub(crate) fn table(places: &Places, sizes: &[u16], repetitions: usize) -> Strin
         let (plans, gates): (Vec<Spent>, Vec<Spent>) = (0..repetitions)
             .map(|_| (plan(), run(places.command("gate quorum-provisioned"))))
             .unzip();
-        let (Summary { cpu_ms, peak_mb, .. }, ratio) =
-            (Summary::of(&plans), ratio(&plans, &gates, |spent| spent.cpu_ms));
+        let Summary { cpu_ms, peak_mb, .. } = Summary::of(&plans);
+        let ratio = ratio(&plans, &gates, |spent| spent.cpu_ms);
         let _ = writeln!(
             text,
             "| {brokers} | {topics} | {cpu_ms:.0} | {peak_mb:.0} | {ratio:.2} |"

@@ -9,7 +9,8 @@ const DOCUMENTS: [&str; 2] = ["docs/performance.md", "docs/developers/benchmarks
 pub(crate) fn write(tables: &[(&str, String)]) {
     for (name, table) in tables {
         println!("{table}");
-        let (begin, end) = (format!("<!-- {name} -->\n"), format!("<!-- /{name} -->"));
+        let begin = format!("<!-- {name} -->\n");
+        let end = format!("<!-- /{name} -->");
         let replace = |path| {
             let text = fs::read_to_string(path).expect("the document");
             let (before, rest) = text.split_once(&begin)?;

@@ -60,7 +60,8 @@ fn table(places: &Places, gate: &str, topics: fn(u32) -> Topics, counts: &[u32],
             cpu_ms,
             peak_mb,
         } = Summary::of(runs);
-        let (partitions, ratio) = (count * 10, ratio(runs, &measured[0], |spent| spent.cpu_ms));
+        let partitions = count * 10;
+        let ratio = ratio(runs, &measured[0], |spent| spent.cpu_ms);
         let _ = writeln!(
             text,
             "| {count} | {partitions} | {wall_ms:.0} | {cpu_ms:.0} | {peak_mb:.0} | {ratio:.1} |"

@@ -142,7 +142,8 @@ impl Rescuer {
     }
 
     fn ask(&self, file_of: Option<i32>) -> Diagnosis {
-        let (lab, mut words) = (&self.bench.lab, "status".to_owned());
+        let lab = &self.bench.lab;
+        let mut words = "status".to_owned();
         words.extend(file_of.map(|id| format!(" --server-properties {}", lab.file(id).display())));
         let page = lab.folder().join("status.txt");
         let answer = self.bench.ask(&format!("{words} -o human={}", page.display()));
@@ -183,7 +184,8 @@ impl Rescuer {
             self.bench.lab.run_commands(2, action);
             return !list(&action["commands"]).is_empty();
         };
-        let (mut config, of_peer) = (action["config"].clone(), self.bench.file(2));
+        let mut config = action["config"].clone();
+        let of_peer = self.bench.file(2);
         if let Some(values) = config["set"].as_object_mut() {
             // The answer says to copy a hidden value from another node.
             for (name, value) in values.iter_mut().filter(|(_, value)| value.is_null()) {

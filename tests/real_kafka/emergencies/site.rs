@@ -207,7 +207,8 @@ impl Site {
 
     /// The brokers will reach the only controller through the returned relay, and kraft-check without it.
     pub(crate) fn relay_controller(&mut self) -> impl Sized + use<> {
-        let (own, of_relay) = (self.lab.controller(CONTROLLER), self.lab.ports.take_local());
+        let own = self.lab.controller(CONTROLLER);
+        let of_relay = self.lab.ports.take_local();
         self.voters = format!("{CONTROLLER}@{of_relay}");
         self.lab
             .append(CONTROLLER, &format!("controller.quorum.voters={}", self.voters));

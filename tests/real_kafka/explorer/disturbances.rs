@@ -72,11 +72,14 @@ pub(super) fn choose_many(count: u8, random: &mut Rng, site: &Site, content: &Co
 
 /// A disturbance that is listed twice is twice as likely.
 fn candidates(random: &mut Rng, site: &Site, content: &Content) -> Vec<Disturbance> {
-    let (mut nodes, mut brokers, controllers) = (site.nodes(), site.brokers(), site.controllers());
+    let mut nodes = site.nodes();
+    let mut brokers = site.brokers();
+    let controllers = site.controllers();
     nodes.retain(|id| site.is_up(*id));
     random.shuffle(&mut nodes);
     random.shuffle(&mut brokers);
-    let (node, broker) = (nodes[0], brokers[0]);
+    let node = nodes[0];
+    let broker = brokers[0];
     let mut candidates = vec![
         Disturbance::Killed(node),
         Disturbance::Killed(broker),

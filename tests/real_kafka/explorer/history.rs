@@ -108,7 +108,9 @@ struct Step {
 
 impl Step {
     fn new(number: u64) -> Self {
-        let (plan, events, faults) = ("\t".to_owned(), Vec::new(), Vec::new());
+        let plan = "\t".to_owned();
+        let events = Vec::new();
+        let faults = Vec::new();
         Self {
             number,
             began: Instant::now(),
@@ -231,7 +233,9 @@ impl History {
             faults,
             ..
         } = &self.step;
-        let (seed, folder, exit_code) = (self.seed, self.step_folder(), join(exit_code));
+        let seed = self.seed;
+        let folder = self.step_folder();
+        let exit_code = join(exit_code);
         let kinds = join(faults.iter().map(|fault| format!("{fault:?}")));
         let line = format!(
             "{seed}\t{number}\t{}\t{outcome:?}\t{kinds}\t{exit_code}\t{plan}",
@@ -247,7 +251,9 @@ impl History {
             _ = fs::remove_dir(&self.folder);
             return;
         }
-        let (cluster, steps, events) = (&self.cluster, self.earlier_steps.join("\n"), events.join("\n"));
+        let cluster = &self.cluster;
+        let steps = self.earlier_steps.join("\n");
+        let events = events.join("\n");
         let report = format!(
             "{kinds} in step {number} of KRAFT_CHECK_TEST_SEED={seed}\n{cluster}\n{steps}\n{events}\nSnapshots and logs: {}",
             folder.display()

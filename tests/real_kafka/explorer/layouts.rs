@@ -215,7 +215,8 @@ impl Layout {
             (true, false) => "SASL_PLAINTEXT",
             (false, _) => "SSL",
         };
-        let (mut lines, mut client) = (String::new(), Client::of(protocol));
+        let mut lines = String::new();
+        let mut client = Client::of(protocol);
         if self.acls {
             let _ = writeln!(
                 lines,

@@ -106,7 +106,8 @@ impl Question {
 
     /// The gate for the next step towards the newest release, according to the files of the nodes.
     pub(super) fn migrate(site: &mut Site) -> Self {
-        let (brokers, controllers) = (site.brokers(), site.controllers());
+        let brokers = site.brokers();
+        let controllers = site.controllers();
         let gate = if controllers.is_empty() {
             for id in site.layout.controllers.clone() {
                 site.planned_controllers
@@ -171,7 +172,8 @@ fn restart(random: &mut Rng, site: &Site, trouble: &[Disturbance]) -> Question {
 
 /// Leaves enough brokers for the replicas, and for two disturbances.
 fn remove(random: &mut Rng, site: &Site, content: &Content) -> Option<Question> {
-    let (brokers, controllers) = (site.brokers(), site.controllers());
+    let brokers = site.brokers();
+    let controllers = site.controllers();
     let has_spare_broker = brokers.len() > content.most_replicas() && content.filler_topics == 0;
     let may_leave = |id: &i32| {
         if brokers.contains(id) {

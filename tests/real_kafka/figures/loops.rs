@@ -42,7 +42,8 @@ fn time_of_gate(site: &Site) -> f64 {
 
 /// The script must restart all brokers. The first restart follows no recovery.
 fn mean_gap(site: &Site, script: &str) -> f64 {
-    let (earlier, has_ended) = (site.hosts.restarts().len(), AtomicBool::new(false));
+    let earlier = site.hosts.restarts().len();
+    let has_ended = AtomicBool::new(false);
     let recoveries = scope(|scope| {
         let end = EndOnDrop(&has_ended);
         let watcher = scope.spawn(|| recoveries(site, &has_ended));
@@ -59,7 +60,8 @@ fn mean_gap(site: &Site, script: &str) -> f64 {
 
 /// The moments at which all replicas are in sync again, in seconds since the epoch.
 fn recoveries(site: &Site, has_ended: &AtomicBool) -> Vec<f64> {
-    let (mut moments, mut was_in_sync) = (Vec::new(), true);
+    let mut moments = Vec::new();
+    let mut was_in_sync = true;
     while !has_ended.load(Ordering::Relaxed) {
         let is_in_sync = site.is_in_sync();
         if is_in_sync && !was_in_sync {

@@ -18,11 +18,9 @@ const PATIENCE: Duration = Duration::from_mins(1);
 pub(crate) fn create(kafka: &Distribution, folder: &Path) -> io::Result<()> {
     let mut ports = Ports::claim();
     let [broker, controller] = [ports.take_local(), ports.take_local()];
-    let (data, configuration, log) = (
-        folder.join("data"),
-        folder.join("server.properties"),
-        folder.join("server.log"),
-    );
+    let data = folder.join("data");
+    let configuration = folder.join("server.properties");
+    let log = folder.join("server.log");
     fs::write(
         &configuration,
         format!(

@@ -68,7 +68,8 @@ impl Client {
             consumed,
             responses: Mutex::default(),
         });
-        let (weak, brokers) = (Arc::downgrade(&shared), shared.brokers.clone());
+        let weak = Arc::downgrade(&shared);
+        let brokers = shared.brokers.clone();
         thread::spawn(move || {
             for (number, broker) in (1..).zip(brokers.iter().cycle()) {
                 let Some(shared) = weak.upgrade() else { return };
@@ -123,10 +124,8 @@ impl Client {
             assert!(lost.is_empty(), "acknowledged by {topic}-{index}, but lost: {lost:?}");
         }
         if let Some(topic) = self.0.consumed {
-            let (stored, committed) = (
-                self.ask_any_broker(|broker| groups::committed(broker, GROUP, topic)),
-                responses.committed,
-            );
+            let stored = self.ask_any_broker(|broker| groups::committed(broker, GROUP, topic));
+            let committed = responses.committed;
             assert!(
                 committed > 0 && stored >= committed,
                 "the group is at offset {stored}, but has committed {committed}"

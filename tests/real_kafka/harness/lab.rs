@@ -110,7 +110,8 @@ impl Lab {
             );
         }
         for (id, address) in &servers {
-            let (data, port) = (lab.data(*id), address.port());
+            let data = lab.data(*id);
+            let port = address.port();
             let file = format!(
                 "dataDir={}\nclientPortAddress=127.0.0.1\nclientPort={port}\ntickTime=1000\ninitLimit=20\nsyncLimit=5\n\
                  maxSessionTimeout=40000\nmaxClientCnxns=0\nadmin.enableServer=false\n{ensemble}",
@@ -187,10 +188,8 @@ impl Lab {
         let initial = list(|id, address| format!("{id}@{address}:kraft-check-disk-{id:04}A"));
         let ids: BTreeSet<i32> = brokers.iter().chain(controllers).copied().collect();
         for id in ids {
-            let (broker, controller) = (
-                brokers.contains(&id).then(|| lab.ports.take_local()),
-                voters.get(&id).copied(),
-            );
+            let broker = brokers.contains(&id).then(|| lab.ports.take_local());
+            let controller = voters.get(&id).copied();
             let roles = [broker.map(|_| "broker"), controller.map(|_| "controller")];
             let listeners = [
                 broker.map(|it| format!("PLAINTEXT://{it}")),
@@ -285,7 +284,8 @@ impl Lab {
 
     /// A JVM on the host of this node. The caller adds a class.
     pub(crate) fn java(&self, id: i32) -> Command {
-        let (kafka, folder) = (self.software(id), self.home(id));
+        let kafka = self.software(id);
+        let folder = self.home(id);
         let mut java: Command = kafka.java(256);
         java.args(self.is_verbose.then(|| logging::configure(kafka, &folder)));
         let mut jars = kafka.class_path();
@@ -567,7 +567,8 @@ impl Lab {
 
     /// Whether every partition accepts a record with `acks=all`.
     pub(crate) fn write(&self, topic: &str) -> bool {
-        let (partitions, brokers) = (self.partitions(topic), self.running_brokers());
+        let partitions = self.partitions(topic);
+        let brokers = self.running_brokers();
         let accepts = |it: &MetadataResponsePartition| {
             let leader = brokers.get(&it.leader_id.0);
             leader.is_some_and(|leader| ask::produce(*leader, topic, it.partition_index).is_ok_and(|error| error == 0))

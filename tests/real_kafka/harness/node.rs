@@ -120,7 +120,8 @@ impl Node {
     pub(crate) fn jvm_options(&self, kafka: &Distribution, neighbours: &Neighbours) -> Vec<String> {
         let mut options = Vec::new();
         if self.role != Role::ZooKeeper {
-            let (agent, rules) = (kafka.agent(self.flavour.agent()), self.folder.join("exporter.yml"));
+            let agent = kafka.agent(self.flavour.agent());
+            let rules = self.folder.join("exporter.yml");
             write(&rules, &self.flavour.configuration());
             options.push(format!(
                 "-javaagent:{}={}:{}",
@@ -133,7 +134,8 @@ impl Node {
             options.push(agent.argument(kafka, &self.folder, self.second_listener));
         }
         if self.jmx {
-            let (host, port) = (self.second_listener.ip(), self.second_listener.port());
+            let host = self.second_listener.ip();
+            let port = self.second_listener.port();
             options.extend([
                 format!("-Dcom.sun.management.jmxremote.port={port}"),
                 format!("-Dcom.sun.management.jmxremote.rmi.port={port}"),

@@ -231,7 +231,8 @@ pub(crate) fn free_stuck_leader(lab: &mut Lab, answer: &Value) -> bool {
 
 /// Replaces the file of the node by the one that the gate writes from it. Returns the open answer.
 pub(crate) fn write_file(lab: &Lab, gate: &str, id: i32) -> Value {
-    let (file, next) = (lab.file(id), lab.file(id).with_extension("new"));
+    let file = lab.file(id);
+    let next = lab.file(id).with_extension("new");
     let question = format!(
         "{gate} {id} --server-properties {} -o properties={}",
         file.display(),
@@ -259,7 +260,8 @@ pub(crate) fn take_step(lab: &mut Lab, gate: &str) -> Vec<i32> {
 
 /// Takes the first action of each answer if it is a repair, until the answer is yes. Returns the ids of the actions.
 pub(crate) fn repair(lab: &mut Lab, question: &str, flags: &str, before: impl Fn(&Lab, &Action)) -> Vec<String> {
-    let (mut steps, mut acted_at) = (Vec::new(), Instant::now());
+    let mut steps = Vec::new();
+    let mut acted_at = Instant::now();
     loop {
         let mut answer = lab.ask(&format!("{question} {flags}"));
         if answer["next_actions"][0]["id"] == "find-topic-id" {

@@ -67,7 +67,8 @@ fn epochs_by_znode(kafka: &Distribution, data: &Path) -> Option<BTreeMap<String,
     let records = tools::dump(kafka, &folder.join(segment));
     fs::remove_dir_all(folder).expect("the folder can be deleted");
 
-    let (mut names, mut epochs) = (BTreeMap::new(), BTreeMap::new());
+    let mut names = BTreeMap::new();
+    let mut epochs = BTreeMap::new();
     for (_, payload) in records.lines().filter_map(|line| line.split_once("payload: ")) {
         let record: Value = serde_json::from_str(payload).ok()?;
         let data = &record["data"];

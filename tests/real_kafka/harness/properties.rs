@@ -90,7 +90,8 @@ fn broker_listeners(node: &Node, mode: BrokerMode, neighbours: &Neighbours) -> S
     if neighbours.settings {
         return settings::of_broker(node);
     }
-    let (address, outside) = (node.address, node.second_listener);
+    let address = node.address;
+    let outside = node.second_listener;
     // The advertised external address refuses connections. Each broker needs a different port.
     let nowhere = node.id;
     format!(

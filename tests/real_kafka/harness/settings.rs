@@ -141,11 +141,9 @@ pub(crate) fn printed_file(actions: &Value, id: i32, data: &Path) -> String {
 pub(crate) fn observe(kafka: &Distribution, cluster: &Cluster, when: &str) -> BTreeMap<&'static str, String> {
     let client = Client::of("SASL_PLAINTEXT").by_password("SCRAM-SHA-256", "nobody");
     let client = client.write_file(cluster.folder(), "nobody");
-    let (server, topic, forbidden) = (
-        cluster.second_endpoint(1).to_string(),
-        format!("plain-{when}"),
-        format!("forbidden-{when}"),
-    );
+    let server = cluster.second_endpoint(1).to_string();
+    let topic = format!("plain-{when}");
+    let forbidden = format!("forbidden-{when}");
     let run = |class: &str, words: &[&str]| {
         let login = [
             "--bootstrap-server",

@@ -65,7 +65,8 @@ pub(crate) fn produce(kafka: &Distribution, cluster: &Cluster, topic: &str, reco
 
 /// Reads a topic from the beginning, and returns the number of records. Stops after this many.
 pub(crate) fn consume(kafka: &Distribution, cluster: &Cluster, topic: &str, most: u32) -> u32 {
-    let (servers, most) = (cluster.bootstrap_servers(), most.to_string());
+    let servers = cluster.bootstrap_servers();
+    let most = most.to_string();
     let words = [
         "--bootstrap-server",
         &servers,

@@ -29,7 +29,8 @@ pub(super) fn without_alarm<T>(site: &Site, work: impl FnOnce() -> T) -> T {
     scope(|scope| {
         let _end = EndOnDrop(&has_ended);
         scope.spawn(|| {
-            let (mut last_known, mut counts) = (Instant::now(), [0; 4]);
+            let mut last_known = Instant::now();
+            let mut counts = [0; 4];
             while !has_ended.load(Ordering::Relaxed) {
                 let (state, text) = check(site);
                 if state != UNKNOWN {

@@ -127,7 +127,8 @@ impl Bench {
         parameters.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         let authority = CertifiedIssuer::self_signed(parameters, KeyPair::generate().expect("a key")).expect("a CA");
         fs::write(lab.folder().join("ca.pem"), authority.pem()).expect("a file");
-        let (folder, address) = (lab.folder().join("kdc"), lab.ports.take_local());
+        let folder = lab.folder().join("kdc");
+        let address = lab.ports.take_local();
         let kdc = (login == Login::Kerberos).then(|| Kdc::start(&folder, address, &[PRINCIPAL]));
         lab.jvm_option = kdc.as_ref().map(Kdc::jvm_option);
         let mut bench = Self {
@@ -216,7 +217,8 @@ impl Bench {
     }
 
     fn tls_lines(&self) -> String {
-        let (keystore, authority) = (self.keystore("node", 1), self.lab.folder().join("ca.pem"));
+        let keystore = self.keystore("node", 1);
+        let authority = self.lab.folder().join("ca.pem");
         format!(
             "ssl.keystore.type=PEM\nssl.keystore.location={keystore}\nssl.truststore.type=PEM\nssl.truststore.location={}\n",
             authority.display()
@@ -247,7 +249,8 @@ impl Bench {
 
     /// Returns its file.
     pub(crate) fn add_controller(&mut self, id: i32) -> String {
-        let (address, protocol) = (self.lab.ports.take_local(), protocol(self.login));
+        let address = self.lab.ports.take_local();
+        let protocol = protocol(self.login);
         let file = format!(
             "process.roles=controller\nnode.id={id}\nlog.dirs={}\nlisteners=CONTROLLER://{address}\n\
              controller.quorum.voters={id}@{address}\ncontroller.listener.names=CONTROLLER\n\
@@ -348,7 +351,8 @@ impl Bench {
 
     /// Waits until the gate is open. The step alone must not count as another difference.
     pub(crate) fn next_file(&self, gate: &str, id: i32) -> String {
-        let (file, next) = (self.lab.file(id), self.lab.folder().join("next.properties"));
+        let file = self.lab.file(id);
+        let next = self.lab.folder().join("next.properties");
         let before = self.file(id);
         let files = format!(
             "--server-properties {} -o properties={}",
@@ -390,7 +394,8 @@ impl Bench {
                 )
             };
             assert_eq!(answer["server_properties"]["fits"], false);
-            let (config, is_whole_repair) = (&action["config"], !mistake.is_empty() && !mistake.contains(" + "));
+            let config = &action["config"];
+            let is_whole_repair = !mistake.is_empty() && !mistake.contains(" + ");
             let values = config["set"].as_object().expect("an object");
             let has_lines = !values.is_empty() || config["remove"] != serde_json::json!([]);
             if is_whole_repair && has_lines && values.values().all(Value::is_string) {

@@ -155,7 +155,8 @@ fn new_controller_gets_its_file_and_needs_its_own_disk() {
     const GATE: &str = "quorum-provisioned";
     let mut bench = Bench::on_zookeeper(Login::None);
     bench.add_controller(CONTROLLER);
-    let (path, data) = (bench.lab.file(CONTROLLER), bench.lab.data(CONTROLLER));
+    let path = bench.lab.file(CONTROLLER);
+    let data = bench.lab.data(CONTROLLER);
     let write = format!("gate {GATE} {CONTROLLER} -o properties={}", path.display());
     bench.until(&write, 0);
     assert!(
@@ -168,7 +169,8 @@ fn new_controller_gets_its_file_and_needs_its_own_disk() {
         "process.roles=controller\nnode.id=1\ncontroller.quorum.voters=1@localhost:9093\nlisteners=CONTROLLER://:9093";
     fs::write(&sample, format!("{lines}\nlog.dirs={}", data.display())).expect("a file");
     let written = bench.until(&format!("{write} --server-properties {}", sample.display()), 0);
-    let (format, file) = (&written["next_actions"][0], bench.file(CONTROLLER));
+    let format = &written["next_actions"][0];
+    let file = bench.file(CONTROLLER);
     bench.lab.run_commands(CONTROLLER, format);
     assert!(ids(&bench.ask_with(GATE, CONTROLLER, &file)["warnings"]).contains(&"directory-of-root"));
     let port_of_broker = file.replace(

@@ -59,10 +59,8 @@ fn login_in_the_jaas_file_of_the_process_is_tried() {
         fs::write(&file, format!("KafkaServer {{ {module} }};")).expect("a file");
         Some(format!("-Djava.security.auth.login.config={}", file.display()))
     };
-    let (right, wrong) = (
-        jaas_option("right", PLAIN),
-        jaas_option("wrong", &PLAIN.replace("hushhush", "hushhush2")),
-    );
+    let right = jaas_option("right", PLAIN);
+    let wrong = jaas_option("wrong", &PLAIN.replace("hushhush", "hushhush2"));
     bench.lab.jvm_option.clone_from(&right);
     let mut bench = bench.boot();
     let client = start_client(&bench.lab, &[1, 2]);
@@ -165,7 +163,8 @@ fn plan(brokers: &[i32]) -> Lab {
 /// The controller has started without a gate, with these further lines. Also returns the flags for kraft-check.
 fn single_broker_and_controller(lines: &str) -> (Lab, String) {
     let mut lab = plan(&[1]);
-    let (internal, address) = (lab.ports.take_local(), lab.ports.take_local());
+    let internal = lab.ports.take_local();
+    let address = lab.ports.take_local();
     let common = "inter.broker.listener.name=INTERNAL\n\
         listener.security.protocol.map=PLAINTEXT:PLAINTEXT,INTERNAL:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT";
     let of_broker = format!(
@@ -222,7 +221,8 @@ impl Script<'_> {
     }
 
     fn ask_with_file(&self, gate: &str, id: i32) -> Value {
-        let (file, next) = (self.lab.file(id), self.lab.file(id).with_extension("next"));
+        let file = self.lab.file(id);
+        let next = self.lab.file(id).with_extension("next");
         let files = format!(
             "--server-properties {} -o properties={}",
             file.display(),

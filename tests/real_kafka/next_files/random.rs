@@ -123,7 +123,8 @@ fn judge(mut bench: Bench, version: &str) {
     assert!(works(&mut bench, &good), "the referee can't say yes");
     let unchanged = bench.lab.eventually(|| bench.require_open("restart", BROKER, &good));
     assert!(!ids(&unchanged["warnings"]).contains(&"file-differs"), "{unchanged:#}");
-    let (mut cases, mut known) = (Vec::new(), BTreeSet::from([(good.clone(), "true")]));
+    let mut cases = Vec::new();
+    let mut known = BTreeSet::from([(good.clone(), "true")]);
     while cases.len() < CHANGES {
         let case = Case::random(&good, &mut chance);
         if known.insert((case.file.clone(), case.on_host.0)) {
@@ -143,7 +144,9 @@ fn judge(mut bench: Bench, version: &str) {
         &bench.lab.folder().join("files"),
         cases.iter().map(|it| it.0.file.as_str()),
     );
-    let (mut false_opens, mut refused, mut working) = (Vec::new(), Vec::new(), 0_usize);
+    let mut false_opens = Vec::new();
+    let mut refused = Vec::new();
+    let mut working = 0_usize;
     for ((case, is_open), refusal) in cases.iter().zip(by_parser) {
         // A ZooKeeper broker creates any other directory, and joins without its data.
         let is_hopeless = refusal.is_some() || !is_open && case.name.starts_with("log.dirs");

@@ -14,7 +14,8 @@ use crate::harness::properties::edited;
 fn upgrade_needs_the_changes_of_its_step() {
     let old = "authorizer.class.name=kafka.security.auth.SimpleAclAuthorizer\nallow.everyone.if.no.acl.found=true\n";
     let mut lab = Lab::plan_zookeeper(&Distribution::fetch("2.8.2"), 1, &[1, 2], old);
-    let (path, address) = (lab.file(1), lab.broker(1));
+    let path = lab.file(1);
+    let address = lab.broker(1);
     let file = fs::read_to_string(&path).expect("a file");
     let file = file.replace(
         &format!("listeners=PLAINTEXT://{address}"),

@@ -123,7 +123,8 @@ impl Fleet {
     fn add_broker(&mut self, id: i32) {
         self.expected.insert(id);
         let model = model_of(&self.await_action(&format!("gate restart {id}"), "start-new-broker"));
-        let (old, new) = (self.addresses[&model], self.addresses[&id]);
+        let old = self.addresses[&model];
+        let new = self.addresses[&id];
         let copy = self.copy_of(model, id).replace(&old.to_string(), &new.to_string());
         self.lab.add_host(id, Some(new), None, &copy);
         self.prepare_host("gate restart", id);

@@ -79,7 +79,8 @@ fn user() -> Host {
 
 #[test]
 fn hosts_that_only_the_file_names_get_no_readable_login() {
-    let (user, visited) = (user(), Visited::new());
+    let user = user();
+    let visited = Visited::new();
     let address = format!("127.0.0.1:{}", visited.port);
     let server = format!("bootstrap-server = '{address}'\n");
     let plain = "--command-config ../home/plain";
@@ -129,7 +130,8 @@ fn hosts_that_only_the_file_names_get_no_readable_login() {
 
 #[test]
 fn other_logins_and_trusted_sources_keep_working() {
-    let (user, visited) = (user(), Visited::new());
+    let user = user();
+    let visited = Visited::new();
     let address = format!("127.0.0.1:{}", visited.port);
     let server = format!("bootstrap-server = '{address}'\n");
     user.write("work/team", format!("security.protocol=SASL_PLAINTEXT\n{PLAIN}"));
@@ -231,7 +233,8 @@ fn metrics_endpoints_that_only_the_file_names_get_no_readable_login() {
 
 #[test]
 fn properties_of_the_file_never_weaken_a_login() {
-    let (user, visited) = (user(), Visited::new());
+    let user = user();
+    let visited = Visited::new();
     let ca = "ssl.truststore.location=team.pem";
     user.write("work/team.pem", Authority::new("team").pem());
     user.write("work/nothing", "empty=\nlower=SASL_PLAINTEXT\n");
@@ -277,7 +280,8 @@ fn properties_of_the_file_never_weaken_a_login() {
 fn another_token_endpoint_never_gets_the_client_secret() {
     let user = user();
     let tokens = |name: &'static str| Server::new(move |_| (200, format!("{{\"access_token\": \"{name}.x.y\"}}")));
-    let (own, other) = (tokens("own"), tokens("other"));
+    let own = tokens("own");
+    let other = tokens("other");
     let url = |server: &Server| format!("http://127.0.0.1:{}/token", server.port);
     let login = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER\n";
     let secret = "OAuthBearerLoginModule required clientId=me clientSecret=hushhush;";

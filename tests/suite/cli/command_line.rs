@@ -560,7 +560,8 @@ fn short_help_names_the_way_to_all_flags() {
 fn long_help_of_a_gate_names_the_way_to_the_rare_flags() {
     let help = run("gate --help").stdout;
     assert!(help.contains("kraft-check stage --help"), "{help}");
-    let (of_stage, of_wait) = (run("stage --help").stdout, run("wait --help").stdout);
+    let of_stage = run("stage --help").stdout;
+    let of_wait = run("wait --help").stdout;
     for flag in ["--on-slow", "--metrics", "--request-timeout", "--all"] {
         assert!(
             !flags(&help).contains(&flag) && flags(&of_stage).contains(&flag),
@@ -712,7 +713,8 @@ fn long_help_has_every_flag_under_a_heading() {
     listed.sort_unstable();
     own.sort_unstable();
     assert_eq!(listed, own, "{help}");
-    let (shown, help) = (Host::new().show(&[], ""), run("config --help").stdout);
+    let shown = Host::new().show(&[], "");
+    let help = run("config --help").stdout;
     for setting in shown["settings"].as_array().expect("settings") {
         let flag = format!("--{}", setting["key"].as_str().expect("a key"));
         assert!(flags(&help).iter().any(|known| *known == flag), "{flag}: {help}");

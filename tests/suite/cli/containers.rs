@@ -150,7 +150,8 @@ fn placeholder_in_any_line_can_be_accepted() {
 
 #[test]
 fn brokers_follow_the_rules_of_their_image() {
-    let (held, bitnami) = (HeldRehearsal::at("nothing-begun", ""), for_bitnami(BROKER));
+    let held = HeldRehearsal::at("nothing-begun", "");
+    let bitnami = for_bitnami(BROKER);
     for (file, code, words) in [
         (
             format!("KAFKA_BROKER_ID=2\n{bitnami}"),

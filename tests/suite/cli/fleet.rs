@@ -35,7 +35,8 @@ const BROKEN: [(&str, u8); 5] = [
 
 async fn start(name: &str, phase: &str, faults: &str) -> (Rehearsal, String) {
     let rehearsal = rehearse(2, phase, faults, &format!("{name:-<22}")).await;
-    let (brokers, controllers) = (rehearsal.brokers(), rehearsal.controllers());
+    let brokers = rehearsal.brokers();
+    let controllers = rehearsal.controllers();
     // All of them share one thread, so they can be slow.
     let addresses = format!(
         "bootstrap-server = '{}'\nbootstrap-controller = '{}'\nrequest-timeout = '20s'\n",

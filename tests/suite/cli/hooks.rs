@@ -92,7 +92,8 @@ fn hook_receives_its_event_and_its_output_goes_to_stderr() {
 #[test]
 fn on_change_and_on_slow_run_for_their_own_events() {
     let mut held = HeldRehearsal::at("broker-1-on-kraft", "--brokers 2");
-    let (change, slow) = (held.host.path("change.json"), held.host.path("slow.json"));
+    let change = held.host.path("change.json");
+    let slow = held.host.path("slow.json");
     let [on_change, on_slow] = [&change, &slow].map(|file| format!("tee '{}'", file.display()));
     let flags = [
         "--on-change",

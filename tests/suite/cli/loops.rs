@@ -179,10 +179,8 @@ fn restart_by_somebody_else_blocks_the_gate() {
     held.host.run(&[], "status --snapshot before");
     held.host.run(&[], "rehearse --restart 2");
     let gate = "gate brokers-migrated --wait --alone-since before -o lines";
-    let (own, foreign) = (
-        held.host.run(&[], &format!("{gate} --own-restarts 2")),
-        held.host.run(&[], gate),
-    );
+    let own = held.host.run(&[], &format!("{gate} --own-restarts 2"));
+    let foreign = held.host.run(&[], gate);
     assert_eq!((own.code, foreign.code), (0, 2), "{own:?} {foreign:?}");
     assert!(foreign.stdout.contains("\nproblem no-other-restart\n"), "{foreign:?}");
 }
@@ -296,10 +294,8 @@ fn only_an_open_gate_names_nodes() {
 
 #[test]
 fn snapshot_without_the_processes_proves_no_restart() {
-    let (held, other) = (
-        HeldRehearsal::at("nothing-begun", ""),
-        HeldRehearsal::at("nothing-begun", ""),
-    );
+    let held = HeldRehearsal::at("nothing-begun", "");
+    let other = HeldRehearsal::at("nothing-begun", "");
     held.host.run(&[], "stage finalized --snapshot shallow");
     assert_eq!(
         held.ask("gate restart --restarted-since shallow")["problems"][0]["id"],

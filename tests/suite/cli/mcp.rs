@@ -261,7 +261,8 @@ fn agent_finishes_a_migration_with_only_the_fields_of_mcp_results() {
     let mut action = next_action(&mut server, &json!({ "check": "status" }));
     while action["config"].is_object() {
         // The simulation takes the step that the fields describe, and fails if it has another one next.
-        let (node, config) = (action["nodes"][0].as_str().expect("a node"), &action["config"]);
+        let node = action["nodes"][0].as_str().expect("a node");
+        let config = &action["config"];
         let node = node.replace('/', "-");
         let phase = match (config["set"]["process.roles"].as_str(), config["set"][flag].as_str()) {
             (Some("controller"), _) => "quorum-up".to_owned(),

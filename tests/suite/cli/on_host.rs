@@ -136,10 +136,8 @@ fn standard_input_is_read_to_its_end_or_until_the_timeout() {
 #[test]
 fn signal_during_the_start_and_a_later_script_are_quoted() {
     let held = stopped_broker();
-    let (signal, script) = (
-        "Terminating process due to signal SIGTERM",
-        "start.sh: line 7: bad substitution",
-    );
+    let signal = "Terminating process due to signal SIGTERM";
+    let script = "start.sh: line 7: bad substitution";
     held.host.write(
         "work/console",
         format!("{LOG}[2026-01-02 03:04:08,000] INFO {signal}\n{script}\n"),

@@ -47,7 +47,8 @@ fn each_gate_prints_the_changes_that_the_plan_had() {
         .into_iter()
         .enumerate()
     {
-        let (held, step) = (HeldRehearsal::at(phase, "--brokers 2"), &steps[index]);
+        let held = HeldRehearsal::at(phase, "--brokers 2");
+        let step = &steps[index];
         let gate = held.ask(&format!("gate {}", step["id"].as_str().expect("an id")));
         // Each rehearsal has other ports.
         let lines = |actions: &Value| {

@@ -102,10 +102,8 @@ fn invalid_recordings_are_rejected_with_a_reason() {
 #[test]
 fn nodes_are_not_compared_with_those_of_another_cluster() {
     let recording = |name| format!("{}/protocol-fixtures/3.9.2/{name}.json", env!("CARGO_MANIFEST_DIR"));
-    let (own, other) = (
-        recording("forward/10-all-brokers-on-kraft"),
-        recording("back/01-all-brokers-on-kraft"),
-    );
+    let own = recording("forward/10-all-brokers-on-kraft");
+    let other = recording("back/01-all-brokers-on-kraft");
     let ran = run(&format!("status --from {own} --since {other}"));
     let message = "--since: this is a snapshot of another cluster, N5LlOIKGSayCPya8PyO7Iw";
     assert!(ran.code == 64 && ran.error().contains(message), "{ran:?}");

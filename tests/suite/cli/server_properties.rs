@@ -41,7 +41,8 @@ fn next_file_keeps_all_other_bytes_and_the_mode() {
         &format!("{GATE_WITH_OWN_DATA} --server-properties server.properties -o properties=new --snapshot s.json"),
     );
     assert_eq!(ran.code, 0, "{ran:?}");
-    let (new, old) = (held.host.path("work/new"), held.host.path("work/server.properties"));
+    let new = held.host.path("work/new");
+    let old = held.host.path("work/server.properties");
     assert_eq!(fs::read(old).expect("a file"), FILE);
     assert_eq!(fs::metadata(&new).expect("a file").permissions().mode() & 0o777, 0o640);
     let added = latin1(
@@ -212,10 +213,8 @@ fn host_with_the_data_of_the_node_tries_its_disk_and_connections() {
 
 /// Returns the port of a controller with `SASL_SSL`.
 fn listening_controller(leaf: &Leaf, guard: Arc<Guard>) -> u16 {
-    let (listener, acceptor) = (
-        support::ports::blocking_listener(),
-        TlsAcceptor::from(Arc::new(server(leaf))),
-    );
+    let listener = support::ports::blocking_listener();
+    let acceptor = TlsAcceptor::from(Arc::new(server(leaf)));
     let port = listener.local_addr().expect("an address").port();
     listener.set_nonblocking(true).expect("a socket for Tokio");
     std::thread::spawn(move || {
@@ -227,7 +226,9 @@ fn listening_controller(leaf: &Leaf, guard: Arc<Guard>) -> u16 {
             let cluster = SharedCluster::new(migrated_metadata(&[]));
             let listener = tokio::net::TcpListener::from_std(listener).expect("a listener");
             while let Ok((tcp, _)) = listener.accept().await {
-                let (tls, guard, cluster) = (acceptor.accept(tcp), Arc::clone(&guard), cluster.clone());
+                let tls = acceptor.accept(tcp);
+                let guard = Arc::clone(&guard);
+                let cluster = cluster.clone();
                 tokio::spawn(async move { serve(tls.await?, guard, cluster, 3001).await });
             }
         });
@@ -238,10 +239,8 @@ fn listening_controller(leaf: &Leaf, guard: Arc<Guard>) -> u16 {
 #[test]
 fn mechanism_and_login_of_a_jaas_file_are_tried_over_tls() {
     const PLAIN: &str = "sasl.mechanism.controller.protocol=PLAIN";
-    let (held, authority) = (
-        HeldRehearsal::at("quorum-up", "--brokers 2"),
-        Authority::new("authority"),
-    );
+    let held = HeldRehearsal::at("quorum-up", "--brokers 2");
+    let authority = Authority::new("authority");
     let guard = Arc::new(Guard::with(&["PLAIN"]));
     let port = listening_controller(&authority.issue(&["127.0.0.1"]), Arc::clone(&guard));
     let cluster_id = held.ask("status")["cluster"]["id"].as_str().expect("an id").to_owned();

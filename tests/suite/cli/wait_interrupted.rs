@@ -103,10 +103,8 @@ fn signal_ends_a_wait_at_once_with_one_document() {
             .collect()
     });
     ended.sort();
-    let (at, before) = (
-        |percent: usize| ended[(RUNS - 1) * percent / 100].0,
-        ended.iter().filter(|it| !it.1).count(),
-    );
+    let at = |percent: usize| ended[(RUNS - 1) * percent / 100].0;
+    let before = ended.iter().filter(|it| !it.1).count();
     println!(
         "{RUNS} runs, {before} before the first look was over: min {:?}, median {:?}, p99 {:?}, max {:?}",
         at(0),

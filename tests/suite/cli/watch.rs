@@ -73,7 +73,8 @@ async fn watch_asks_the_other_brokers_once_its_address_fails() {
     listener.set_nonblocking(true).expect("a socket");
     let address = listener.local_addr().expect("an address").to_string();
     let tunnel = tokio::spawn(async move {
-        let (listener, mut connections) = (TcpListener::from_std(listener).expect("a socket"), JoinSet::new());
+        let listener = TcpListener::from_std(listener).expect("a socket");
+        let mut connections = JoinSet::new();
         while let Ok((mut client, _)) = listener.accept().await {
             let mut server = TcpStream::connect(&broker).await.expect("a broker");
             connections.spawn(async move { tokio::io::copy_bidirectional(&mut client, &mut server).await });

@@ -19,6 +19,7 @@ fn a_recording_grows_with_the_number_of_brokers_not_with_its_square() {
         );
         text.len()
     };
-    let (few, many) = (written(50), written(500));
+    let few = written(50);
+    let many = written(500);
     assert!(many < 12 * few, "{few} and {many} bytes");
 }

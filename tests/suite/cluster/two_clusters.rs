@@ -41,7 +41,8 @@ impl Network for Both {
     type Stream = DuplexStream;
 
     async fn connect(&self, _: NodeKind, endpoint: &Endpoint, _: Limits) -> Result<DuplexStream, kafka::Error> {
-        let (cluster, id) = (self.cluster(&endpoint.host), NodeId::from(endpoint.port));
+        let cluster = self.cluster(&endpoint.host);
+        let id = NodeId::from(endpoint.port);
         if !cluster.with(|cluster| cluster.is_listening(id)) {
             return Err(refused());
         }

@@ -127,7 +127,8 @@ pub(crate) fn total_response_size() -> usize {
 
 fn answer(request: &[u8], brokers: &[(NodeId, u16)]) -> Bytes {
     let number = |at: usize| i16::from_be_bytes([request[at], request[at + 1]]);
-    let (key, version) = (number(0), number(2));
+    let key = number(0);
+    let version = number(2);
     let correlation_id = i32::from_be_bytes([request[4], request[5], request[6], request[7]]);
     let mut body = BytesMut::new();
     let header = ResponseHeader::default().with_correlation_id(correlation_id);

@@ -105,7 +105,8 @@ fn respond(request: &[u8], error: &dyn Fn(&str) -> Option<i32>) -> Option<(Strin
             names: read_names(body.get(1)?)?,
             realm: body.text(2)?,
         };
-        let (name, user_key) = (format!("AS {}", user.names.join("/")), key(&user.names.join("/")));
+        let name = format!("AS {}", user.names.join("/"));
+        let user_key = key(&user.names.join("/"));
         if let Some(code) = error(&name) {
             return failed(name, code);
         }
@@ -306,7 +307,8 @@ pub(crate) fn ticket_cache(user: &str, ends: SystemTime) -> Vec<u8> {
         ]
         .concat()
     };
-    let (user, server) = (Principal::new(&[user], REALM), Principal::kdc(REALM, REALM));
+    let user = Principal::new(&[user], REALM);
+    let server = Principal::kdc(REALM, REALM);
     let ends = ends
         .duration_since(SystemTime::UNIX_EPOCH)
         .expect("a time after 1970")

@@ -282,7 +282,8 @@ fn next(guard: &Guard, step: Step, said: &[u8], id: NodeId) -> Outcome {
             let Some(keys) = guard.keys(mechanism, &user, id) else {
                 return invalid(mechanism);
             };
-            let (salt, count) = (STANDARD.encode(guard.salt(id)), guard.iterations);
+            let salt = STANDARD.encode(guard.salt(id));
+            let count = guard.iterations;
             let challenge = format!("{nonce}of-the-server,s={salt},i={count}");
             let bytes = challenge.clone().into_bytes();
             Outcome::Goes(

@@ -70,7 +70,8 @@ fn command_after<'a>(ran: &'a RunOutput, text: &str) -> &'a str {
 fn printed_commands_select_the_same_cluster_and_files() {
     let host = Host::new();
     host.write("work/My Clusters/$(echo hi).toml", config());
-    let (folder, recording) = (host.path("work"), recording());
+    let folder = host.path("work");
+    let recording = recording();
     let file = "My Clusters/$(echo hi).toml";
     for name in NAMES {
         let selection = ["--cluster", name, "--config", file];

@@ -379,7 +379,8 @@ fn filters_for_real_kafka_match_a_test() {
 
 #[test]
 fn security_page_lists_every_request() {
-    let (source, page) = (read("src/kafka/protocol.rs"), read("docs/security.md"));
+    let source = read("src/kafka/protocol.rs");
+    let page = read("docs/security.md");
     let requests = source
         .lines()
         .filter_map(|line| line.trim().split_once("Request: \"")?.1.split('"').next());

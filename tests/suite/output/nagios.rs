@@ -78,7 +78,8 @@ fn parse_datum(text: &str) -> Datum {
         )
     });
     assert_eq!(fields.next().unwrap_or(""), "", "no critical ranges: {text}");
-    let (min, max) = (fields.next().unwrap_or(""), fields.next().unwrap_or(""));
+    let min = fields.next().unwrap_or("");
+    let max = fields.next().unwrap_or("");
     assert!(min == "0" && fields.next().is_none(), "{text}");
     let unit = value[end..].to_owned();
     assert!(matches!(unit.as_str(), "" | "s"), "{text}");

@@ -44,7 +44,8 @@ fn tried(line: &str) -> CommandResult {
 
 #[test]
 fn reports_can_be_written_to_stdout_and_files() {
-    let (json, nagios) = (file("report.json"), file("report.txt"));
+    let json = file("report.json");
+    let nagios = file("report.txt");
     let files = format!("-o json={} --output=nagios={}", json.display(), nagios.display());
     for (typed, code, begins) in [
         ("", 1, "Not yet: "),
@@ -205,7 +206,8 @@ fn quiet_prints_only_one_line_errors() {
 
 #[test]
 fn verbose_lists_passed_checks_and_response_times() {
-    let (brief, verbose) = (run(NOT_YET).stdout, run(&format!("{NOT_YET} -vv")).stdout);
+    let brief = run(NOT_YET).stdout;
+    let verbose = run(&format!("{NOT_YET} -vv")).stdout;
     assert!(!brief.contains("  ok       ") && !brief.contains(" ms: "), "{brief}");
     let all = run(&format!("{NOT_YET} --findings")).stdout;
     let (_, checks) = all.split_once("\nChecks:\n").expect("the checks");
@@ -337,7 +339,8 @@ fn named_pipe_without_a_reader_exits_74() {
             .success()
     );
     // `timeout` ends a run that hangs.
-    let (tool, path) = (env!("CARGO_BIN_EXE_kraft-check"), pipe.display());
+    let tool = env!("CARGO_BIN_EXE_kraft-check");
+    let path = pipe.display();
     let (code, stderr) = in_shell(&format!("timeout 60 {tool} {NOT_YET} -q -o json={path}"));
     assert_eq!(code, Some(74), "{stderr}");
     assert!(stderr.contains("unread-pipe: no program reads this pipe"), "{stderr}");
@@ -351,10 +354,12 @@ fn in_shell(line: &str) -> (Option<i32>, String) {
 
 #[test]
 fn output_to_a_descriptor_keeps_the_file_behind_it() {
-    let (log, alias) = (file("log"), file("link-to-stdout"));
+    let log = file("log");
+    let alias = file("link-to-stdout");
     std::os::unix::fs::symlink("/dev/stdout", &alias).expect("a link");
     let alias = alias.display().to_string();
-    let (tool, path) = (env!("CARGO_BIN_EXE_kraft-check"), log.display());
+    let tool = env!("CARGO_BIN_EXE_kraft-check");
+    let path = log.display();
     for (flag, redirect) in [
         ("-o json=/dev/stdout", ">>"),
         ("-o json=/dev/stdout", ">"),
@@ -420,7 +425,8 @@ fn overwritten_file_keeps_its_owner() {
 
 #[test]
 fn overwritten_file_keeps_permissions_and_symlink() {
-    let (private, link) = (file("private.json"), file("link.json"));
+    let private = file("private.json");
+    let link = file("link.json");
     fs::write(&private, "old").expect("a file");
     fs::set_permissions(&private, fs::Permissions::from_mode(0o640)).expect("a file of ours");
     std::os::unix::fs::symlink(&private, &link).expect("a link");

@@ -1094,7 +1094,8 @@ fn cause_and_next_step_are_the_first_two_lines() {
     let mut text = String::new();
     for (Transcript { head, output, .. }, cause) in answers.iter().zip(causes.clone().chain(causes)) {
         let mut lines = output.lines();
-        let (first, second) = (lines.next().unwrap_or_default(), lines.next().unwrap_or_default());
+        let first = lines.next().unwrap_or_default();
+        let second = lines.next().unwrap_or_default();
         assert!(first.contains(cause) && second.starts_with("Next: "), "{head}{output}");
         // Without a controller, the rest depends on the broker that answers first.
         text.extend([head, first, "\n", second, "\n\n"]);
@@ -1358,12 +1359,11 @@ fn listen_with_login() -> u16 {
         BEGIN_MS,
         0,
     );
-    let (cluster, guard) = (
-        SharedCluster::new(cluster),
-        Arc::new(Guard::with(&["PLAIN", "SCRAM-SHA-512"])),
-    );
+    let cluster = SharedCluster::new(cluster);
+    let guard = Arc::new(Guard::with(&["PLAIN", "SCRAM-SHA-512"]));
     accept(listener, move |tcp| {
-        let (guard, cluster) = (Arc::clone(&guard), cluster.clone());
+        let guard = Arc::clone(&guard);
+        let cluster = cluster.clone();
         async move { serve(tcp, guard, cluster, 1).await }
     });
     port

@@ -146,7 +146,8 @@ fn broker_quorum_info_proves_or_disproves_the_same_cluster() {
         let placed = |node: &mut Node, port: Option<u16>| {
             leadership(node).nodes = port.map(|port| (3001, place(port))).into_iter().collect();
         };
-        let (mut leading, mut reported) = (leader(3001, &[]), leader(3001, &[]));
+        let mut leading = leader(3001, &[]);
+        let mut reported = leader(3001, &[]);
         placed(&mut leading, Some(ours));
         placed(&mut reported, theirs);
         cluster_match([leading, asking(reported)])

@@ -61,7 +61,8 @@ fn the_responding_endpoint_counts_and_two_are_ambiguous() {
 #[test]
 fn two_listeners_of_one_broker_are_not_ambiguous() {
     let lists = [(1, 1), (1, 11)];
-    let (mut one, other) = (broker_at(1, &lists), broker_at(11, &lists));
+    let mut one = broker_at(1, &lists);
+    let other = broker_at(11, &lists);
     let listeners = format!("INTERNAL://{},CLIENT://{}", one.endpoint, other.endpoint);
     one.configs = support::answers::probe_response(Ok(kraft_check::probe::snapshot::Configs {
         id: 1,

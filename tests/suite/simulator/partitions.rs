@@ -350,7 +350,8 @@ fn only_isr_members_ever_lead_a_partition() {
         let mut random = fastrand::Rng::with_seed(seed);
         let mut was = Arc::clone(&cluster.topics);
         for _ in 0..30 {
-            let (id, mode) = (random.i32(1..=5), cluster.brokers[&1].mode);
+            let id = random.i32(1..=5);
+            let mode = cluster.brokers[&1].mode;
             match random.u8(0..5) {
                 0 => cluster.stop(id),
                 1 => cluster.restart_broker(id, mode),

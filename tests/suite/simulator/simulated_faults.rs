@@ -66,7 +66,8 @@ async fn simulated_nodes_list_reassignments_like_real_ones() {
         cluster.advance(SETTLE_MS);
         cluster
     };
-    let (n, other) = (NOTHING, NOT_CONTROLLER);
+    let n = NOTHING;
+    let other = NOT_CONTROLLER;
     // Only the ZooKeeper controller knows the reassignment. The KRaft controllers have no metadata yet.
     assert_eq!(
         list_reassignments_on_all_nodes(with_controllers()).await,
@@ -356,7 +357,8 @@ fn other_release_fault_changes_the_supported_versions() {
         let finalized = said.finalized_features.first().map(|it| it.max_version_level);
         (highest, feature(supported.map(|it| it.max_version)), feature(finalized))
     };
-    let (new, old) = ((Some(17), 21, 20), (Some(16), 20, 20));
+    let new = (Some(17), 21, 20);
+    let old = (Some(16), 20, 20);
     assert_eq!([1, 2, 3001, 3002].map(|id| fetch(&mut mixed, id)), [new, old, new, old]);
 }
 

@@ -404,7 +404,8 @@ fn fetch_responses_are_limited_to_whole_batches() {
     let (leader, epoch) = leader(&cluster);
     for most in [1, 100, 500, 2_000] {
         cluster.quorum.fetch_max = most;
-        let (mut next, mut last) = (0, 0);
+        let mut next = 0;
+        let mut last = 0;
         let mut read = Vec::new();
         while next < i64::try_from(all.len()).expect("few") {
             let said = fetch(&mut cluster, leader, (next, last, epoch));

@@ -227,10 +227,12 @@ async fn simulated_probe_matches_the_recorded_probe() {
             for configs in found.nodes.iter_mut().flat_map(|node| &mut node.configs.result) {
                 configs.properties.retain(|(name, _)| names.contains(name));
             }
-            let (recorded, found) = (form(recorded), form(&found));
+            let recorded = form(recorded);
+            let found = form(&found);
             let all: BTreeSet<&String> = recorded.keys().chain(found.keys()).collect();
             for what in all {
-                let (recorded, found) = (recorded.get(what), found.get(what));
+                let recorded = recorded.get(what);
+                let found = found.get(what);
                 if recorded != found && !(is_old && what.ends_with("DescribeConfigs")) {
                     wrong.push(format!(
                         "{name}: {what}\n  recorded  {recorded:?}\n  simulated {found:?}"
@@ -245,7 +247,8 @@ async fn simulated_probe_matches_the_recorded_probe() {
 /// Snapshots don't contain the features, so this test compares raw `ApiVersions` responses of every version.
 #[test]
 fn simulated_features_match_recorded_features() {
-    let (mut wrong, mut compared) = (Vec::new(), 0);
+    let mut wrong = Vec::new();
+    let mut compared = 0;
     for (version, series, brokers, controllers, walk) in SERIES {
         let mut cluster = cluster_with_recorded_leader(series, version, brokers, controllers);
         for (phase, act) in walk {
@@ -290,7 +293,8 @@ fn features(said: &ApiVersionsResponse) -> String {
         .finalized_features
         .iter()
         .map(|it| (it.name.as_str(), it.max_version_level));
-    let (supported, finalized) = (supported.collect::<BTreeSet<_>>(), finalized.collect::<BTreeSet<_>>());
+    let supported = supported.collect::<BTreeSet<_>>();
+    let finalized = finalized.collect::<BTreeSet<_>>();
     let epoch = said.finalized_features_epoch.signum();
     format!(
         "supported {supported:?}, finalized {finalized:?}, epoch {epoch}, flag {}",

@@ -163,21 +163,23 @@ fn assert_honest(report: &Report, view: &ClusterView<'_>, context: &str) -> usiz
 
 #[tokio::test(start_paused = true)]
 async fn no_fact_is_wrong_in_random_histories() {
-    let (phases, questions, mut random) = (clusters(), questions(), fastrand::Rng::with_seed(seed()));
-    let (mut reached, mut claims) = (BTreeSet::new(), 0);
+    let phases = clusters();
+    let questions = questions();
+    let mut random = fastrand::Rng::with_seed(seed());
+    let mut reached = BTreeSet::new();
+    let mut claims = 0;
     for _ in 0..cases(10_000) {
         let (phase, mut cluster) = random.choice(&phases).expect("a phase").clone();
-        let (events, hidden) = (disturb(&mut cluster, &mut random), hide(&mut random));
+        let events = disturb(&mut cluster, &mut random);
+        let hidden = hide(&mut random);
         let addresses = random
             .choice([Addresses::All, Addresses::Bootstrap])
             .expect("one of two");
         let Some(snapshot) = snapshot(&cluster, addresses, hidden).await else {
             continue;
         };
-        let (view, history) = (
-            ClusterView::latest(&snapshot),
-            format!("{phase} {events:?} {hidden:?} {addresses:?}"),
-        );
+        let view = ClusterView::latest(&snapshot);
+        let history = format!("{phase} {events:?} {hidden:?} {addresses:?}");
         assert_nodes(&view, &cluster, &history);
         assert_leadership(&view, &cluster, &history);
         for question in random.choose_multiple(&questions, 6).into_iter().chain(&questions[..1]) {
@@ -369,7 +371,8 @@ async fn controller_in_the_middle_of_a_large_change_is_not_restarted() {
         }
         assert_eq!(status(&busy, None).verdict, Verdict::Unknown, "{phase}");
         for question in questions() {
-            let (report, context) = ((question.ask)(&busy), format!("{phase}: {}", question.command));
+            let report = (question.ask)(&busy);
+            let context = format!("{phase}: {}", question.command);
             assert!(!restarts(&report), "{context}");
             assert!(
                 !report.verdict.is_yes() || (question.ask)(&stopped).verdict.is_yes(),

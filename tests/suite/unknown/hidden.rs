@@ -270,7 +270,8 @@ fn known_cases(phases: &[(String, Cluster)]) -> Vec<Case<'_>> {
 /// Hides something in a random phase with up to two random faults.
 fn random_cases(phases: &[(String, Cluster)]) -> Vec<Case<'_>> {
     let mut random = fastrand::Rng::with_seed(seed());
-    let (mut faults, things) = (every_fault(), hidden_things());
+    let mut faults = every_fault();
+    let things = hidden_things();
     // These faults only hide a response, so the first answer wouldn't see everything.
     faults.retain(|(_, fault)| ![Fault::ReassignmentsSilent, Fault::ReassignmentsDenied].contains(fault));
     let case = |_| {
@@ -538,13 +539,15 @@ async fn stopped_controller_without_the_flag_closes_the_rollback() {
 }
 
 fn compare_all(cases: &[Case<'_>]) {
-    let (findings, next) = (Mutex::new(Findings::default()), AtomicUsize::new(0));
+    let findings = Mutex::new(Findings::default());
+    let next = AtomicUsize::new(0);
     let work = || {
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_time()
             .start_paused(true)
             .build();
-        let (runtime, questions) = (runtime.expect("a runtime"), questions());
+        let runtime = runtime.expect("a runtime");
+        let questions = questions();
         while let Some(case) = cases.get(next.fetch_add(1, Ordering::Relaxed)) {
             runtime.block_on(compare(case, &questions, &findings));
         }
@@ -555,7 +558,8 @@ fn compare_all(cases: &[Case<'_>]) {
         }
     });
     let findings = findings.into_inner().expect("the findings");
-    let (mut text, mut last) = (String::new(), "");
+    let mut text = String::new();
+    let mut last = "";
     for ((question, answer), hidden) in &findings {
         if question != last {
             let _ = writeln!(text, "{question}");
@@ -604,7 +608,8 @@ async fn answer(command: &str, phase: &str, faults: &[(NodeId, Fault)], hidden: 
 
 #[tokio::test(start_paused = true)]
 async fn broker_only_starts_in_migration_mode_if_the_controllers_have_the_flag() {
-    let (start, down) = ("gate rollback --only broker/2", (2, Fault::Down));
+    let start = "gate rollback --only broker/2";
+    let down = (2, Fault::Down);
     for hidden in [
         None,
         Some(Hidden::Api(ApiKey::Fetch, None)),
@@ -644,7 +649,8 @@ async fn no_broker_counts_as_removed_while_the_only_one_in_migration_mode_hangs(
         &[(3002, Fault::ZookeeperDown)],
         &[],
     );
-    let (cluster, hidden) = (happen(&case.faults, &case.phase.1), Hidden::Node(3, Failure::Silent));
+    let cluster = happen(&case.faults, &case.phase.1);
+    let hidden = Hidden::Node(3, Failure::Silent);
     let less = snapshot(&cluster, Addresses::Bootstrap, Some(hidden))
         .await
         .expect("a snapshot");

@@ -56,7 +56,8 @@ async fn probe(
 
 /// Returns the stages that are complete only because a response was lost.
 async fn stages_completed_by_a_lost_response(cluster: &SharedCluster, name: &str) -> Vec<String> {
-    let (brokers, controllers) = ([1, 2].into(), [3001, 3002, 3003].into());
+    let brokers = [1, 2].into();
+    let controllers = [3001, 3002, 3003].into();
     let declared = Expected {
         brokers: Some([1, 2].into()),
         ..Expected::default()

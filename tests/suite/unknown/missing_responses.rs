@@ -220,7 +220,8 @@ fn unhealthy_cluster_gets_no_stage_actions() {
     let mut withheld = 0;
     for (name, snapshot) in all_or_some(snapshots()) {
         for (number, stage) in STAGES.iter().enumerate() {
-            let (health, together) = (evaluated(snapshot), both(number, None, snapshot));
+            let health = evaluated(snapshot);
+            let together = both(number, None, snapshot);
             let has_advice = !together.actions.is_empty() || !together.problems.is_empty();
             assert!(
                 has_advice || together.verdict < Verdict::NotYet,
@@ -257,7 +258,8 @@ fn node_is_complete_only_in_a_healthy_cluster() {
     let migrated = 2;
     let mut held_back = 0;
     for (name, snapshot) in all_or_some(snapshots()) {
-        let (health, node) = (evaluated(snapshot), Subject::Broker(2));
+        let health = evaluated(snapshot);
+        let node = Subject::Broker(2);
         let alone = evaluate_with(
             STAGES[migrated],
             Options {

@@ -51,8 +51,10 @@ fn remove(value: &mut Value, parent: &str, field: &Field) {
 
 #[tokio::test(start_paused = true)]
 async fn a_field_that_a_recording_lacks_never_opens_a_gate() {
-    let (phases, questions) = (clusters(), questions());
-    let (mut removed, mut findings) = (BTreeSet::new(), BTreeSet::new());
+    let phases = clusters();
+    let questions = questions();
+    let mut removed = BTreeSet::new();
+    let mut findings = BTreeSet::new();
     for (phase, faults) in all_or_some(sample(&SITUATIONS)) {
         let (_, cluster) = phases.iter().find(|(id, _)| id == phase).expect("a phase");
         let complete = snapshot(&happen(faults, cluster), Addresses::All, None)

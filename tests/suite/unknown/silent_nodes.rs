@@ -225,7 +225,8 @@ async fn silence_never_improves_an_answer() {
         .chain(wrong_ids)
         .chain(nodes().map(|node| Silence::Of(node, Fault::Refuse)))
         .collect();
-    let (mut number, mut wrong) = (0, Vec::new());
+    let mut number = 0;
+    let mut wrong = Vec::new();
     for fault in all_or_some(sample(&faults())) {
         let cluster = faulty_cluster(Version::V3_9, &[*fault]);
         for phase in phases(&BROKERS, &CONTROLLERS) {

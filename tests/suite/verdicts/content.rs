@@ -206,7 +206,8 @@ async fn what_only_zookeeper_has_is_a_warning_without_secrets() {
     })
     .await;
     support::secrets::search("the snapshot", format!("{snapshot:?}").as_bytes());
-    let (back, forward) = (rollback(None, &snapshot), gate(STAGES[3], None, &snapshot));
+    let back = rollback(None, &snapshot);
+    let forward = gate(STAGES[3], None, &snapshot);
     let items = [
         "Extra setting listener.name.in.ssl.key.password of broker 1",
         "Extra ACL Deny User:x from h Write on Topic prefix pay",
@@ -325,7 +326,8 @@ async fn since_lists_what_the_migration_has_lost() {
         // Before Kafka 2.8, topics have no id.
         replace(znodes, ORDERS, "topic_id", "other");
     });
-    let (mut before, after) = (before.await, snapshot("finalized", |_| ()).await);
+    let mut before = before.await;
+    let after = snapshot("finalized", |_| ()).await;
     let report = status_with(&after, None, changes(&before, &after));
     assert_eq!(
         differences(&report),

@@ -38,7 +38,8 @@ fn old_epochs_block_the_stop_of_the_controllers_until_a_person_accepts_them() {
     assert_eq!(steps(&report), ["rewrite-partition-states", "accept-risk"]);
     assert_eq!(risks(&report), [Waiver::ZookeeperHasEpochs].into());
     matches_schema(&report, "rollback");
-    let (advice, writes) = (report.actions[0].text(), shell_input(&report).lines().count());
+    let advice = report.actions[0].text();
+    let writes = shell_input(&report).lines().count();
     assert!(
         advice.contains(&format!("makes {writes} write")) && advice.contains("is harmless"),
         "{advice}"

@@ -79,10 +79,8 @@ async fn new_gate_is_safe_without_further_code() {
             .iter()
             .all(|it| it.verdict == Verdict::Complete);
         for gate in [&ORDERLY, &CARELESS] {
-            let (report, context) = (
-                ask(gate, &Arguments::default(), &snapshot),
-                format!("{name}: {}", gate.id),
-            );
+            let report = ask(gate, &Arguments::default(), &snapshot);
+            let context = format!("{name}: {}", gate.id);
             assert_eq!(
                 report.verdict == Verdict::Complete,
                 is_ready,

@@ -7,7 +7,8 @@ use support::simulated::situations::{Addresses, SITUATIONS, clusters, happen, sn
 
 #[tokio::test(start_paused = true)]
 async fn next_node_has_an_open_gate() {
-    let (clusters, mut named) = (clusters(), 0);
+    let clusters = clusters();
+    let mut named = 0;
     let healthy = clusters.iter().map(|(name, cluster)| (name.clone(), cluster.clone()));
     let broken = SITUATIONS.iter().filter_map(|(phase, faults)| {
         let (_, cluster) = clusters.iter().find(|(name, _)| name == phase)?;

@@ -145,8 +145,8 @@ struct World {
 impl World {
     fn new(phase: usize, accidents: &[Accident]) -> Self {
         let mut cluster = cluster(Version::V3_9, BROKERS, 3, 1);
-        let (brokers, controllers): (BTreeSet<NodeId>, BTreeSet<NodeId>) =
-            ((1..=BROKERS).collect(), (3001..=3003).collect());
+        let brokers: BTreeSet<NodeId> = (1..=BROKERS).collect();
+        let controllers: BTreeSet<NodeId> = (3001..=3003).collect();
         let ids = |ids: &BTreeSet<NodeId>| ids.iter().copied().collect::<Vec<_>>();
         for phase in phases(&ids(&brokers), &ids(&controllers)).iter().take(phase + 1) {
             phase.enter(&mut cluster);
@@ -321,7 +321,8 @@ impl World {
         };
         let config = action.config.clone().unwrap_or_default();
         let flag = "zookeeper.metadata.migration.enable";
-        let (sets_flag, removes_flag) = (config.set.contains_key(flag), config.remove.contains(&flag));
+        let sets_flag = config.set.contains_key(flag);
+        let removes_flag = config.remove.contains(&flag);
         let accidents = self.accidents.clone();
         self.cluster.with(|cluster| {
             let (Subject::Broker(id) | Subject::Controller(id)) = node else {
@@ -393,7 +394,8 @@ fn damage_of_stop(cluster: &Cluster, id: NodeId) -> Option<String> {
         .iter()
         .flat_map(|topic| topic.partitions.iter().map(move |it| (topic, it)));
     let mut lost = partitions.filter(|(topic, partition)| {
-        let (before, min) = (partition.in_sync.len(), topic.min_in_sync);
+        let before = partition.in_sync.len();
+        let min = topic.min_in_sync;
         partition.leader.is_some() && partition.in_sync.contains(&id) && before >= min && before - 1 < min
     });
     if let Some((topic, _)) = lost.next() {

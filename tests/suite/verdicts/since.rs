@@ -130,7 +130,8 @@ async fn changed_nodes_are_named() {
 
 #[tokio::test(start_paused = true)]
 async fn missing_topics_are_lost_only_if_the_metadata_log_has_begun_again() {
-    let (mut recorded, current) = (recorded(20).await, snapshot("broker-3-on-kraft").await);
+    let mut recorded = recorded(20).await;
+    let current = snapshot("broker-3-on-kraft").await;
     let change = |recorded: &mut Snapshot, change: fn(&mut Node)| {
         recorded
             .probes

@@ -106,10 +106,8 @@ fn controllers_can_have_their_own_properties_file() {
         "controllers",
         "client.id=of-controllers\nbootstrap.controllers=c:1\nbootstrap.servers=x:1\n",
     );
-    let (brokers, controllers) = (
-        host.path("brokers").display().to_string(),
-        host.path("controllers").display().to_string(),
-    );
+    let brokers = host.path("brokers").display().to_string();
+    let controllers = host.path("controllers").display().to_string();
     let asked = live(&[
         "-b",
         "b:1",

@@ -68,7 +68,8 @@ impl Nodes {
     fn accept(&self, id: NodeId, stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static) {
         self.connected.lock().expect("the count").push(id);
         self.open.fetch_add(1, Ordering::Relaxed);
-        let (nodes, open) = (self.clone(), Arc::clone(&self.open));
+        let nodes = self.clone();
+        let open = Arc::clone(&self.open);
         let task = tokio::spawn(async move {
             let _ = nodes.serve(id, stream).await;
             open.fetch_sub(1, Ordering::Relaxed);

@@ -52,7 +52,8 @@ async fn listener_without_tls_is_an_error() {
 #[test]
 fn earliest_certificate_counts_unless_it_is_self_signed() {
     let root = Authority::new("Test CA");
-    let (valid, expired) = (root.issue(&[HOST]).certificate, expired(&root).certificate);
+    let valid = root.issue(&[HOST]).certificate;
+    let expired = expired(&root).certificate;
     assert_eq!(Expiry::of([&valid, &expired, &root.certificate()]), Some(YEAR_2021));
     assert_eq!(Expiry::of([&root.as_version_1(&expired)]), Some(YEAR_2021));
     assert_eq!(Expiry::of([&root.certificate()]), Some(Expiry::Never));

@@ -189,7 +189,8 @@ fn number_of_registrations_without_addresses_is_limited() {
             port: 0,
             security_protocol: 0,
         };
-        let (id, endpoints) = (i32::try_from(number / 2).expect("an id"), vec![place; 64]);
+        let id = i32::try_from(number / 2).expect("an id");
+        let endpoints = vec![place; 64];
         match number % 2 {
             0 => Record::RegisterBroker(RegisterBroker {
                 id,

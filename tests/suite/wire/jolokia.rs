@@ -199,10 +199,8 @@ fn jolokia_responses_are_matched_by_mbean_name() {
         let agent = Server::new(move |_| (200, replies.to_string()));
         state(&agent.url("/jolokia")).map_err(|error| error.kind)
     };
-    let (state_of, count) = (
-        read("ZkMigrationState", &json!(1)),
-        read("MigratingZkBrokerCount", &json!(3)),
-    );
+    let state_of = read("ZkMigrationState", &json!(1));
+    let count = read("MigratingZkBrokerCount", &json!(3));
     let mut unsorted = state_of.clone();
     unsorted["request"]["mbean"] = json!(Gauge::ZkMigrationState.object_name());
     let mut foreign = read("ZkMigrationState", &json!(3));

@@ -79,13 +79,15 @@ async fn slow_kdc_is_awaited_if_its_response_is_too_large_for_udp() {
 async fn unavailable_kdc_is_skipped_and_can_be_retried() {
     let unavailable = |bytes: usize| {
         let by_tcp = move |mut client: TcpStream| {
-            let (_, error) = (receive(&mut client), krb_error(29));
+            let _ = receive(&mut client);
+            let error = krb_error(29);
             let length = u32::try_from(error.len()).expect("a small response").to_be_bytes();
             let _ = client.write_all(&[&length[..], &error[..bytes.min(error.len())]].concat());
         };
         server(|_| krb_error(29), by_tcp).port()
     };
-    let (starting, stopping) = (unavailable(usize::MAX), unavailable(9));
+    let starting = unavailable(usize::MAX);
+    let stopping = unavailable(9);
     assert_logs_in(&[starting, stopping, Kdc::start(|_| None).port]).await;
     let files = Files::new(&[starting]);
     let error = error_of(files.login(Source::Keytab)).await;

@@ -310,7 +310,8 @@ fn damaged_files_and_responses_never_panic() {
     for original in [keytab, cache, response] {
         for _ in 0..500 {
             let mut bytes = original.clone();
-            let (position, byte) = (random.usize(..bytes.len()), random.u8(..));
+            let position = random.usize(..bytes.len());
+            let byte = random.u8(..);
             if random.bool() {
                 bytes.truncate(position);
             } else {
@@ -405,7 +406,8 @@ pub(crate) fn listening_broker() -> u16 {
                 gssapi: Some(accept_ticket),
                 ..Guard::with(&["GSSAPI"])
             };
-            let (cluster, guard) = (SharedCluster::new(cluster), Arc::new(guard));
+            let cluster = SharedCluster::new(cluster);
+            let guard = Arc::new(guard);
             let listener = tokio::net::TcpListener::from_std(listener).expect("a listener");
             while let Ok((tcp, _)) = listener.accept().await {
                 tokio::spawn(crate::harness::sasl_server::serve(

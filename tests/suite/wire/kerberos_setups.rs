@@ -180,7 +180,8 @@ fn wrong_options_are_named() {
 #[test]
 fn kdcs_are_found_as_in_java() {
     let setup = Setup::new(Kdc::start(|_| None));
-    let (port, usual) = (setup.kdc.port, krb5_conf(&[setup.kdc.port]));
+    let port = setup.kdc.port;
+    let usual = krb5_conf(&[setup.kdc.port]);
     let unavailable = Kdc::start(|_| Some(29)).port;
     for level in 1..8 {
         setup.write(
@@ -237,7 +238,8 @@ fn unusable_krb5_conf_is_named() {
 #[test]
 fn way_to_another_realm_comes_from_capaths() {
     let setup = Setup::new(Kdc::start(|request| (request == "TGS krbtgt/FAR.TEST").then_some(7)));
-    let (hub, far) = (Kdc::start(|_| None), Kdc::start(|_| None));
+    let hub = Kdc::start(|_| None);
+    let far = Kdc::start(|_| None);
     let realm = |name: &str, kdc: &Kdc| format!("[realms]\n{name} = {{\nkdc = 127.0.0.1:{}\n}}\n", kdc.port);
     let realms = [
         krb5_conf(&[setup.kdc.port]),

@@ -70,7 +70,8 @@ async fn node_that_rejected_is_asked_again_after_another_one_accepted() {
 
 #[test]
 fn watch_uses_rejected_credentials_again_only_after_their_file_has_changed() {
-    let (host, kdc) = (Host::new(), Kdc::start(|_| None));
+    let host = Host::new();
+    let kdc = Kdc::start(|_| None);
     let metrics = Server::new(|_| (401, String::new()));
     let write_secrets = |secret: &str| {
         host.write(
@@ -109,7 +110,8 @@ fn watch_uses_rejected_credentials_again_only_after_their_file_has_changed() {
         }
         (kdc.requests().len(), metrics.questions().len())
     };
-    let (first, second) = (round(), round());
+    let first = round();
+    let second = round();
     write_secrets("hushhush2");
     let third = round();
     watch.kill().and_then(|()| watch.wait()).expect("an end");

@@ -128,7 +128,8 @@ async fn seen(guarded: Guarded, plan: &Plan) -> (Probe, Arc<Guard>) {
 }
 
 fn snapshot(probe: Probe, brokers: impl IntoIterator<Item = NodeId>, plan: &Plan) -> Snapshot {
-    let (brokers, controllers) = (Some(brokers.into_iter().collect()), Some(CONTROLLERS.into()));
+    let brokers = Some(brokers.into_iter().collect());
+    let controllers = Some(CONTROLLERS.into());
     let expected = Expected {
         brokers,
         controllers,
@@ -161,7 +162,8 @@ pub(crate) fn first_errors(probe: &Probe, kind: NodeKind) -> Vec<&Error> {
 
 #[tokio::test(start_paused = true)]
 async fn sasl_login_does_not_change_verdicts_in_any_phase() {
-    let (brokers, controllers) = ((1..=3).collect::<Vec<_>>(), CONTROLLERS);
+    let brokers = (1..=3).collect::<Vec<_>>();
+    let controllers = CONTROLLERS;
     let plan = plan(&brokers.iter().copied().collect(), &controllers.into(), true);
     let logins = || {
         [
@@ -351,7 +353,8 @@ async fn unsupported_login_error_lists_enabled_mechanisms() {
             .expect("no login")
             .clone();
         let controllers = first_errors(&probe, NodeKind::Controller).len();
-        let (brokers, heard) = (probe.nodes.len() - 3, guard.with_stats(|heard| heard.requests.clone()));
+        let brokers = probe.nodes.len() - 3;
+        let heard = guard.with_stats(|heard| heard.requests.clone());
         assert_eq!((brokers, controllers), (5, 3));
         let reports = verdicts(&snapshot(probe, 1..=5, &whole_plan()));
         (error, reports[2].1, heard[&(1, HANDSHAKE)])
@@ -494,7 +497,8 @@ async fn scram_login_works_over_tls() {
     let (acceptor, certificate) = acceptor();
     let mut cluster = cluster(Version::V3_9, 1, 1, 0);
     cluster.advance(5_000);
-    let (cluster, guard) = (SharedCluster::new(cluster), Arc::new(Guard::with(&["SCRAM-SHA-512"])));
+    let cluster = SharedCluster::new(cluster);
+    let guard = Arc::new(Guard::with(&["SCRAM-SHA-512"]));
     let listener = async_listener();
     let port = listener.local_addr().expect("an address").port();
     let served = Arc::clone(&guard);
@@ -545,7 +549,8 @@ async fn restarted_broker_is_authenticated_again() {
         Guard::with(&["PLAIN"]),
         Some(plain("hushhush")),
     );
-    let (cluster, guard) = (guarded.cluster.clone(), Arc::clone(&guarded.brokers));
+    let cluster = guarded.cluster.clone();
+    let guard = Arc::clone(&guarded.brokers);
     let network = Arc::new(ConnectionPool::new(guarded));
     let _ = probe_at(&network, &whole_plan()).await;
     cluster.with(|cluster| cluster.restart_broker(2, Mode::Migration));

@@ -105,7 +105,8 @@ fn largest_responses_fit_in_64_mb() {
     for (flag, own) in [("-b", &[0, 4, 5, 6][..]), ("-C", &[52])] {
         let heavy = HEAVY.iter().map(|heavy| (heavy.key, heavy.version));
         let all: Vec<(i16, i16)> = own.iter().map(|key| (*key, 0)).chain(heavy).collect();
-        let (bodies, listed) = (Arc::clone(&bodies), listed(&all));
+        let bodies = Arc::clone(&bodies);
+        let listed = listed(&all);
         let port = peer(move |mut stream| {
             while let Some((key, correlation_id)) = request(&mut stream) {
                 let heavy = bodies.iter().find(|(heavy, _)| *heavy == key).map(|(_, body)| body);

@@ -191,7 +191,8 @@ fn old_metrics_are_refused() {
         .as_secs();
     let taken = |at: String| format!("kafka_controller_kafkacontroller_zkmigrationstate 1.0 {at}\n");
     for ago in [0, 30] {
-        let (milliseconds, seconds) = (taken(format!("{}000", now - ago)), taken(format!("{}.5", now - ago)));
+        let milliseconds = taken(format!("{}000", now - ago));
+        let seconds = taken(format!("{}.5", now - ago));
         assert_eq!(
             (state(&milliseconds), state(&seconds)),
             (Ok(ZkMigrationState::Migration), Ok(ZkMigrationState::Migration))

@@ -81,7 +81,8 @@ fn chained() -> (Leaf, String, [CertificateDer<'static>; 2]) {
 
 #[test]
 fn pem_truststore_allows_many_certificates_and_comments() {
-    let (one, two) = (Authority::new("One").pem(), Authority::new("Two").pem());
+    let one = Authority::new("One").pem();
+    let two = Authority::new("Two").pem();
     let text = format!("# One\n{one}\nsubject=CN = Two\n{two}{two}");
     assert_eq!(trusting(store(text)), Ok(Vec::new()));
     // In `client.properties`, PEM has no line feeds.
@@ -220,10 +221,8 @@ fn empty_pkcs12(algorithm: &[u8], rounds: i32) -> Store {
 
 #[test]
 fn integrity_check_that_cannot_be_done_is_named() {
-    let (sha1, pbmac1) = (
-        b"\x06\x05\x2b\x0e\x03\x02\x1a",
-        b"\x06\x09\x2a\x86\x48\x86\xf7\x0d\x01\x05\x0e",
-    );
+    let sha1 = b"\x06\x05\x2b\x0e\x03\x02\x1a";
+    let pbmac1 = b"\x06\x09\x2a\x86\x48\x86\xf7\x0d\x01\x05\x0e";
     let location = "ssl.truststore.location";
     assert_tls_config_error(
         trusting(empty_pkcs12(sha1, i32::MAX)),

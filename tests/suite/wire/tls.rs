@@ -294,7 +294,8 @@ fn showing(authority: &Authority, keystore: Store) -> TlsSettings {
 
 #[tokio::test]
 async fn rejected_client_certificate_error_shows_the_tls_alert() {
-    let (authority, stranger) = (Authority::new("Test CA"), Authority::new("Other CA"));
+    let authority = Authority::new("Test CA");
+    let stranger = Authority::new("Other CA");
     let node = authority.issue(&[HOST]);
     let expired = authority.issue_with(&["probe"], |params| params.not_after = date_time_ymd(2020, 1, 2));
     for versions in [[&TLS12], [&TLS13]] {

@@ -133,8 +133,10 @@ async fn invalid_sasl_extensions_are_rejected() {
 fn endpoint(answer: String) -> (String, Arc<AtomicUsize>, Arc<Mutex<String>>) {
     let listener = async_listener();
     let port = listener.local_addr().expect("an address").port();
-    let (asked, last) = (Arc::new(AtomicUsize::new(0)), Arc::new(Mutex::new(String::new())));
-    let (count, heard) = (Arc::clone(&asked), Arc::clone(&last));
+    let asked = Arc::new(AtomicUsize::new(0));
+    let last = Arc::new(Mutex::new(String::new()));
+    let count = Arc::clone(&asked);
+    let heard = Arc::clone(&last);
     tokio::spawn(async move {
         while let Ok((mut stream, _)) = listener.accept().await {
             let mut request = String::new();

@@ -279,10 +279,8 @@ fn slow_dns_makes_no_node_unreachable() {
         dlsym(RTLD_NEXT, \"getaddrinfo\");\nsleep(1);\nreturn next(\"127.0.0.1\", s, h, r);\n}\n";
     let held = HeldRehearsal::at("metadata-copied", "--brokers 1");
     held.host.write("slow.c", SLOW);
-    let (source, library) = (
-        held.host.path("slow.c"),
-        held.host.path("slow.so").display().to_string(),
-    );
+    let source = held.host.path("slow.c");
+    let library = held.host.path("slow.so").display().to_string();
     let compiled = Command::new("cc")
         .args(["-shared", "-fPIC", "-o", &library])
         .arg(source)

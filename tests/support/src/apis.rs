@@ -101,7 +101,8 @@ fn make_metadata(n: &[u8], version: i16) -> Bytes {
     };
     // Covers healthy partitions, and partitions with an error, a missing in-sync replica or offline replicas.
     let partition = |number: &u8| {
-        let (leader, in_sync) = (i32::from(*number), ids().into_iter().skip(usize::from(number % 3 == 1)));
+        let leader = i32::from(*number);
+        let in_sync = ids().into_iter().skip(usize::from(number % 3 == 1));
         let partition = MetadataResponsePartition::default()
             .with_replica_nodes(ids())
             .with_leader_id(BrokerId(leader));

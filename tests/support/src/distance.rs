@@ -14,7 +14,8 @@ pub fn relay(target: SocketAddr, delay: Duration) -> SocketAddr {
     let address = listener.local_addr().expect("an address");
     thread::spawn(move || -> io::Result<()> {
         loop {
-            let (client, server) = (listener.accept()?.0, TcpStream::connect(target)?);
+            let client = listener.accept()?.0;
+            let server = TcpStream::connect(target)?;
             forward(client.try_clone()?, server.try_clone()?, Duration::ZERO);
             forward(server, client, delay);
         }

@@ -72,7 +72,9 @@ pub fn frames_of(path: &Path) -> impl Iterator<Item = ((String, i16), Bytes)> {
     lines.into_iter().map(|line| {
         let mut words = line.split(' ');
         let mut word = || words.next().expect("API, version, bytes");
-        let (api, version, hex) = (word().to_owned(), word().parse().expect("a version"), word());
+        let api = word().to_owned();
+        let version = word().parse().expect("a version");
+        let hex = word();
         let byte = |at: usize| u8::from_str_radix(&hex[at..at + 2], 16).expect("hex");
         ((api, version), (0..hex.len()).step_by(2).map(byte).collect())
     })

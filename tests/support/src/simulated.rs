@@ -255,7 +255,9 @@ pub fn content_plan(brokers: &BTreeSet<NodeId>, controllers: &BTreeSet<NodeId>, 
 
 /// Two probes, 1 s apart, or longer to confirm a danger.
 pub async fn two_probes<N: Network>(network: &Arc<ConnectionPool<N>>, plan: &Plan, expected: &Expected) -> Snapshot {
-    let (depth, expected, began) = (plan.depth, expected.clone(), Instant::now());
+    let depth = plan.depth;
+    let expected = expected.clone();
+    let began = Instant::now();
     let mut seen = Snapshot {
         depth,
         expected,

@@ -141,11 +141,10 @@ impl Source {
         }
         toml::from_str(text).map_err(|error| {
             let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or_default();
-            let (line, column) = (
-                before.matches('\n').count() + 1,
-                before.chars().rev().take_while(|c| *c != '\n').count() + 1,
-            );
-            let (reason, hint) = (error.message(), pasted(text, line));
+            let line = before.matches('\n').count() + 1;
+            let column = before.chars().rev().take_while(|c| *c != '\n').count() + 1;
+            let reason = error.message();
+            let hint = pasted(text, line);
             refuse(
                 &self.path,
                 &format!("invalid TOML: {reason} at line {line} column {column}{hint}"),

@@ -83,7 +83,8 @@ impl ConfigFile {
         } else {
             Vec::new()
         };
-        let (file, has_several_clusters) = (Some(self.path.clone()), self.clusters.len() > 1);
+        let file = Some(self.path.clone());
+        let has_several_clusters = self.clusters.len() > 1;
         let mut settings = Settings {
             cluster,
             clusters: selected,

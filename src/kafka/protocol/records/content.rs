@@ -65,7 +65,9 @@ impl ContentRecord {
     /// `None` for any other record. `raw` must not be a control record. Later fields of a record aren't read.
     pub fn read(raw: &RawRecord<'_>) -> Result<Option<Self>, Malformed> {
         let fields = &mut Reader::flexible(raw.value.unwrap_or_default());
-        let (_, key, version) = (fields.varint()?, fields.varint()?, fields.varint()?);
+        let _ = fields.varint()?;
+        let key = fields.varint()?;
+        let version = fields.varint()?;
         let (newest, read): (u32, ReadFields) = match key {
             TOPIC => (0, topic),
             PARTITION => (2, partition),
@@ -101,7 +103,10 @@ fn topic(fields: &mut Reader<'_>) -> Parsed {
 }
 
 fn partition(fields: &mut Reader<'_>) -> Parsed {
-    let (index, topic, replicas, isr) = (fields.int()?, fields.uuid()?, fields.ints()?, fields.ints()?);
+    let index = fields.int()?;
+    let topic = fields.uuid()?;
+    let replicas = fields.ints()?;
+    let isr = fields.ints()?;
     fields.ints()?; // RemovingReplicas
     fields.ints()?; // AddingReplicas
     let state = PartitionState {
@@ -119,12 +124,11 @@ fn partition(fields: &mut Reader<'_>) -> Parsed {
 }
 
 fn partition_change(fields: &mut Reader<'_>) -> Parsed {
-    let (index, topic) = (fields.int()?, fields.uuid()?);
+    let index = fields.int()?;
+    let topic = fields.uuid()?;
     let [isr, leader, replicas] = fields.tagged([ISR_TAG, LEADER_TAG, REPLICAS_TAG])?;
-    let (isr, replicas) = (
-        Reader::field(isr, Reader::ints)?,
-        Reader::field(replicas, Reader::ints)?,
-    );
+    let isr = Reader::field(isr, Reader::ints)?;
+    let replicas = Reader::field(replicas, Reader::ints)?;
     Ok(Some(ContentRecord::PartitionChange {
         topic,
         index,
@@ -135,7 +139,9 @@ fn partition_change(fields: &mut Reader<'_>) -> Parsed {
 }
 
 fn config(fields: &mut Reader<'_>) -> Parsed {
-    let (kind, resource, name) = (fields.byte()?, fields.text()?, fields.text()?.into());
+    let kind = fields.byte()?;
+    let resource = fields.text()?;
+    let name = fields.text()?.into();
     let item = match kind {
         TOPIC_RESOURCE => Item::TopicSetting {
             topic: resource.into(),
@@ -175,11 +181,9 @@ fn scram_user(fields: &mut Reader<'_>) -> Result<Item, Malformed> {
 
 fn quota(fields: &mut Reader<'_>) -> Parsed {
     let entity = fields.array(|part| Ok((part.text()?, part.nullable_text()?)))?;
-    let (name, limit, is_removed) = (
-        fields.text()?,
-        f64::from_bits(fields.long()?.cast_unsigned()),
-        fields.bool()?,
-    );
+    let name = fields.text()?;
+    let limit = f64::from_bits(fields.long()?.cast_unsigned());
+    let is_removed = fields.bool()?;
     Ok(Some(ContentRecord::Set(
         Item::quota(&entity, name),
         (!is_removed).then(|| Value::quota(limit)),

@@ -55,10 +55,8 @@ impl<'a> Fields<'a> {
     pub fn time(&self, number: u8) -> Option<SystemTime> {
         let text = std::str::from_utf8(read(self.get(number)?, GENERALIZED_TIME)?.0).ok()?;
         let part = |start: usize, end: usize| text.get(start..end);
-        let (date, time) = (
-            [part(0, 4)?, part(4, 6)?, part(6, 8)?],
-            [part(8, 10)?, part(10, 12)?, part(12, 14)?],
-        );
+        let date = [part(0, 4)?, part(4, 6)?, part(6, 8)?];
+        let time = [part(8, 10)?, part(10, 12)?, part(12, 14)?];
         humantime::parse_rfc3339(&format!("{}T{}Z", date.join("-"), time.join(":"))).ok()
     }
 }

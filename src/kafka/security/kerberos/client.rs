@@ -61,7 +61,8 @@ impl Client<'_> {
         fingerprint
             .refusal()
             .map_or(Ok(()), |message| Err(no_ticket(message)))?;
-        let (last, first) = (newest_keys(entries.iter().rev()), newest_keys(entries.iter()));
+        let last = newest_keys(entries.iter().rev());
+        let first = newest_keys(entries.iter());
         let mut outcome = self.log_in_with(client, &last).await?;
         // A KDC counts each wrong key, so the same key isn't sent twice.
         if let Outcome::WrongKey(kind, _) = outcome
@@ -86,7 +87,8 @@ impl Client<'_> {
             .filter(|kind| key_of(keys, *kind).is_some())
             .collect();
         let server = Principal::kdc(&client.realm, &client.realm);
-        let (mut proof, mut used) = (None, None);
+        let mut proof = None;
+        let mut used = None;
         loop {
             let request = KdcRequest {
                 kind: AS_REQ,

@@ -57,7 +57,8 @@ impl Credentials {
 
     /// The ticket for the KDC of the user's realm.
     pub(crate) fn first_ticket(&self) -> Result<Ticket, String> {
-        let (display, kinit) = (self.file.display(), self.kinit());
+        let display = self.file.display();
+        let kinit = self.kinit();
         let is_first = |ticket: &Ticket| ticket.server.kdc_realm() == Some(&ticket.client.realm);
         match self.tickets()?.into_iter().rfind(is_first) {
             Some(ticket) if ticket.is_valid() => Ok(ticket),

@@ -45,7 +45,8 @@ impl Krb5Conf {
     pub fn read(source: &ConfSource) -> Result<Self, String> {
         let mut conf = Self::default();
         if let Some((realm, kdcs)) = &source.realm_and_kdcs {
-            let (defaults, realms) = (conf.block(0, "libdefaults"), conf.block(0, "realms"));
+            let defaults = conf.block(0, "libdefaults");
+            let realms = conf.block(0, "realms");
             let block = conf.block(realms, realm);
             conf.values
                 .insert((defaults, "default_realm".to_owned()), vec![realm.clone()]);
@@ -105,7 +106,8 @@ impl Krb5Conf {
         let mut last_name = "";
         let lines = text.lines().flat_map(|line| line.split('\r')).map(str::trim).zip(1..);
         for (line, number) in lines.filter(|(line, _)| !line.is_empty() && !line.starts_with(['#', ';'])) {
-            let (parent, mut flaw) = (open.last().map(|(block, _)| *block), None);
+            let parent = open.last().map(|(block, _)| *block);
+            let mut flaw = None;
             if let Some(section) = line.strip_prefix('[') {
                 open.get(1).inspect(|(_, number)| self.note(|| unclosed(*number)));
                 let name = section.trim_end_matches(['*', ']']);

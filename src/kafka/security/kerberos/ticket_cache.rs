@@ -34,7 +34,8 @@ pub fn read(bytes: &[u8]) -> Result<Vec<Ticket>, &'static str> {
 
 /// Returns `None` if the file is damaged.
 fn add_ticket(tickets: &mut Vec<Ticket>, reader: &mut Reader<'_>, version: u32) -> Option<()> {
-    let (client, server) = (principal(reader)?, principal(reader)?);
+    let client = principal(reader)?;
+    let server = principal(reader)?;
     let kind = i32::try_from(reader.number(2)?).ok()?;
     if version == VERSION_3 {
         let _repeated_kind = reader.take(2)?;

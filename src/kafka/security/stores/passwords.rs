@@ -114,10 +114,8 @@ impl Rounds {
         for password in encodings(password) {
             self.add(iterations.unsigned_abs().into())?;
             let derive = |purpose, size| derive_key::<Sha1>(&password, salt.as_bytes(), purpose, iterations, size);
-            let (key, iv) = (
-                derive(Pkcs12KeyType::EncryptionKey, key_bytes)?,
-                derive(Pkcs12KeyType::Iv, 8)?,
-            );
+            let key = derive(Pkcs12KeyType::EncryptionKey, key_bytes)?;
+            let iv = derive(Pkcs12KeyType::Iv, 8)?;
             if let Some(value) = cipher(encrypted, &key, &iv).as_deref().and_then(&read) {
                 return Ok(value);
             }

@@ -39,7 +39,8 @@ struct EncryptedContent {
 
 /// As in Java, integrity isn't verified without a password.
 pub(crate) fn open(store: &Store, purpose: StorePurpose) -> Result<Contents, StoreError> {
-    let (rounds, password) = (Rounds::default(), store.password.as_ref().map(Secret::expose));
+    let rounds = Rounds::default();
+    let password = store.password.as_ref().map(Secret::expose);
     let pfx: Pfx = decode(&store.bytes).map_err(|failure| store_error(failure, store))?;
     let content = data(&pfx.auth_safe).map_err(|failure| store_error(failure, store))?;
     let mac = pfx.mac_data.as_ref().zip(password);
@@ -158,7 +159,8 @@ fn joined(string: &Any) -> der::Result<Vec<u8>> {
     if !string.tag().is_constructed() {
         return Ok(string.value().to_vec());
     }
-    let (mut pieces, mut bytes) = (SliceReader::new(string.value())?, Vec::new());
+    let mut pieces = SliceReader::new(string.value())?;
+    let mut bytes = Vec::new();
     while !pieces.is_finished() {
         bytes.extend(OctetString::decode(&mut pieces)?.as_bytes());
     }

@@ -96,13 +96,15 @@ fn room(disk: &Disk) -> u64 {
 type Targets<'a> = BTreeMap<NodeId, Target<'a>>;
 
 pub(super) fn plan<'a>(view: &ClusterView<'a>, id: NodeId) -> Known<Outcome<'a>> {
-    let (leaving, mut targets) = (leaving_broker(view, id)?, targets(view, id)?);
+    let leaving = leaving_broker(view, id)?;
+    let mut targets = targets(view, id)?;
     let sizes: BTreeMap<(&str, i32), u64> = leaving
         .sizes
         .iter()
         .map(|it| ((&*it.topic, it.index), it.bytes))
         .collect();
-    let (listed, mut replicas) = (listed_brokers(view), Vec::new());
+    let listed = listed_brokers(view);
+    let mut replicas = Vec::new();
     // The reassignment of a partition without a leader never ends.
     for partition in leaving.partitions.iter().filter(|partition| partition.leader >= 0) {
         if let Some(other) = partition
@@ -259,7 +261,9 @@ fn shortage(partition: &Partition, needed: u64, candidates: &BTreeSet<NodeId>, t
     if needed < free.saturating_sub(reserved) {
         return format!("{partition} must move to {brokers}, but is too large for the rest of each broker's disks");
     }
-    let (needed, free, reserved) = (Size(needed), Size(free), Size(reserved));
+    let needed = Size(needed);
+    let free = Size(free);
+    let reserved = Size(reserved);
     format!("{needed} must move to {brokers}, where {free} are free and {reserved} must stay free")
 }
 
@@ -272,7 +276,8 @@ fn full_directory(
     let fullest = targets
         .get(to)
         .and_then(|target| target.disks.iter().min_by_key(|disk| room(disk)));
-    let (size, free) = (Size(*bytes), fullest.map(|disk| free_space(disk)).unwrap_or_default());
+    let size = Size(*bytes);
+    let free = fullest.map(|disk| free_space(disk)).unwrap_or_default();
     format!("{partition} has {size}, and broker {to} might choose its fullest directory, with {free}")
 }
 

@@ -183,7 +183,8 @@ impl Neighbours {
         }
         view.topics()?;
         ALL_TOPICS_SHOWN.read(view, Subject::Cluster)?;
-        let (mut members, mut previous) = (Vec::new(), None);
+        let mut members = Vec::new();
+        let mut previous = None;
         for (_, topics) in reported_topics(view).0 {
             if !topics.has_all_replicas() {
                 return unavailable(WITHOUT_PLACEMENT, None);

@@ -22,7 +22,8 @@ fn run_printed_chown(bench: &Bench, answer: &Value) {
 }
 
 fn segments_of_root(bench: &mut Bench) {
-    let (file, gate) = (bench.file(2), with_file(bench, "gate restart 2", 2));
+    let file = bench.file(2);
+    let gate = with_file(bench, "gate restart 2", 2);
     bench.until(&gate, 0);
     bench.lab.give_data(2);
     bench.lab.paste(2, &format!("chown root 2/data/{TOPIC}-0/*"));
@@ -42,7 +43,8 @@ fn segments_of_root(bench: &mut Bench) {
 }
 
 fn properties_of_root(bench: &mut Bench) {
-    let (file, gate) = (bench.file(2), with_file(bench, "gate restart 2", 2));
+    let file = bench.file(2);
+    let gate = with_file(bench, "gate restart 2", 2);
     bench.lab.paste(2, "install -m 600 FILE .source.properties");
     let draft = bench.lab.folder().join(".source.properties");
     let with_draft = format!("gate restart 2 --server-properties {}", draft.display());
@@ -62,7 +64,8 @@ fn controller_that_root_has_set_up(bench: &mut Bench) {
     bench.add_controller(CONTROLLER);
     bench.lab.drop_privileges(CONTROLLER);
     bench.lab.paste(CONTROLLER, "grep log.dirs FILE >sample");
-    let (sample, path) = (bench.lab.folder().join("sample"), bench.lab.file(CONTROLLER));
+    let sample = bench.lab.folder().join("sample");
+    let path = bench.lab.file(CONTROLLER);
     let gate = format!("gate quorum-provisioned {CONTROLLER}");
     let write = format!(
         "{gate} --server-properties {} -o properties={}",
@@ -71,7 +74,8 @@ fn controller_that_root_has_set_up(bench: &mut Bench) {
     );
     let written = bench.until(&write, 0);
     bench.lab.run_commands(CONTROLLER, &written["next_actions"][0]);
-    let (file, gate) = (bench.file(CONTROLLER), with_file(bench, &gate, CONTROLLER));
+    let file = bench.file(CONTROLLER);
+    let gate = with_file(bench, &gate, CONTROLLER);
     bench.exits_with(CONTROLLER, &file);
     status_shows(bench, CONTROLLER, "belongs to root");
     run_printed_chown(bench, &written);

@@ -90,11 +90,10 @@ fn wrong_password_lost_topic_id_and_empty_zookeeper() {
 #[ignore = "needs a cluster, so only the release tier runs it"]
 fn lost_login_for_zookeeper_is_quoted() {
     let mut bench = planned_on_zookeeper(Login::None);
-    let (without_login, lab) = (bench.file(2), &mut bench.lab);
-    let (jaas, module) = (
-        lab.folder().join("jaas.conf"),
-        "org.apache.zookeeper.server.auth.DigestLoginModule required",
-    );
+    let without_login = bench.file(2);
+    let lab = &mut bench.lab;
+    let jaas = lab.folder().join("jaas.conf");
+    let module = "org.apache.zookeeper.server.auth.DigestLoginModule required";
     let sections = format!(
         "Server {{ {module} user_node=\"hushhush\"; }};\n\
          Client {{ {module} username=\"node\" password=\"hushhush\"; }};"

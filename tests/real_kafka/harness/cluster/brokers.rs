@@ -191,7 +191,9 @@ impl Cluster {
         self.brokers_listed()?;
         self.check_every_broker(|metadata, running| {
             for partition in ask::partitions(metadata) {
-                let (leader, replicas, isr) = (partition.leader_id.0, &partition.replica_nodes, &partition.isr_nodes);
+                let leader = partition.leader_id.0;
+                let replicas = &partition.replica_nodes;
+                let isr = &partition.isr_nodes;
                 // Only replicas in the ISR can lead a partition. If all of them are down, the partition has to wait.
                 let could_lead = !ask::ids(isr).is_disjoint(running);
                 if could_lead && (!running.contains(&leader) || out_of_sync(partition, running)) {

@@ -32,7 +32,8 @@ impl Cluster {
     fn all_alive(&mut self, goal: &str) {
         for node in self.nodes.values() {
             if let Some(exit) = self.lab.exit_status(node.id) {
-                let (name, words) = (node.name(), self.lab.last_log_lines(node.id, 25));
+                let name = node.name();
+                let words = self.lab.last_log_lines(node.id, 25);
                 panic!("{name} exited ({exit}) while waiting for {goal}; last log lines:\n{words}");
             }
         }

@@ -58,7 +58,8 @@ impl Rollback {
         patience: Duration,
         mut on_action: impl FnMut(&Snapshot, &str),
     ) -> Result<(), Value> {
-        let (mut closed_since, steps_max) = (Instant::now(), self.outcome.steps.len() + STEPS_MAX);
+        let mut closed_since = Instant::now();
+        let steps_max = self.outcome.steps.len() + STEPS_MAX;
         let mut restarted_leaders = BTreeSet::new();
         self.starts.clear();
         loop {
@@ -67,7 +68,8 @@ impl Rollback {
             let mut question = self.question.clone();
             question.extend(snapshot.flag().split(' ').map(String::from));
             let answer = self.ask(&question);
-            let (actions, waited) = (Action::all(&answer), closed_since.elapsed());
+            let actions = Action::all(&answer);
+            let waited = closed_since.elapsed();
             let has_acted = match answer["exit_code"].as_i64() {
                 Some(4) => {
                     let Some(action) = actions.iter().find(|it| it.id() == "restart-stuck-leaders") else {

@@ -66,7 +66,8 @@ fn stores(keystore: &str, truststore: &str, certificates: &Certificates) -> Stri
 /// The option of a JVM with the login of the server and of its clients.
 pub(crate) fn jaas(folder: &Path) -> String {
     let file = folder.join("zookeeper.jaas");
-    let (user, password) = ("kafka", super::password("kafka"));
+    let user = "kafka";
+    let password = super::password("kafka");
     let text = format!(
         "Server {{ {MODULE} user_{user}=\"{password}\"; }};\n\
          Client {{ {MODULE} username=\"{user}\" password=\"{password}\"; }};\n"

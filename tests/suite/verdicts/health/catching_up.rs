@@ -110,10 +110,8 @@ async fn only_a_disk_with_little_space_left_is_a_warning() {
 
 #[tokio::test(start_paused = true)]
 async fn earlier_snapshot_names_the_full_disk_of_a_stopped_broker() {
-    let (before, down) = (
-        snapshot(3, 0, |_| ()).await,
-        snapshot(3, 0, |cluster| cluster.stop(3)).await,
-    );
+    let before = snapshot(3, 0, |_| ()).await;
+    let down = snapshot(3, 0, |cluster| cluster.stop(3)).await;
     assert!(
         health(&down).actions[0]
             .text()

@@ -96,7 +96,8 @@ fn export(probe: &mut Probe, scrape: usize, bean: &str, value: &str) {
 }
 
 fn partition(leader: i32, isr: &[i32]) -> Partition {
-    let (replicas, isr) = (vec![1, 2], isr.to_vec());
+    let replicas = vec![1, 2];
+    let isr = isr.to_vec();
     Partition {
         topic: "orders".into(),
         index: 0,
@@ -164,7 +165,8 @@ const CASES: [(&str, Option<Change>, Change, FindingStatus); 41] = [
     // `verdicts::emergencies` has a recording in which it fails.
     ("cluster-has-controller", None, |_| (), FindingStatus::Skipped),
     ("certificates-valid", Some(|it| both(it, |probe| {
-        let (endpoint, expiry) = (probe.nodes[BROKER].endpoint.clone(), probe_response(Ok(Expiry::At(Timestamp(0)))));
+        let endpoint = probe.nodes[BROKER].endpoint.clone();
+let expiry = probe_response(Ok(Expiry::At(Timestamp(0))));
         (probe.nodes[BROKER].inner_listener, probe.ended) = (Some(Box::new(InnerListener { endpoint, expiry })), Timestamp(1));
     })), |_| (), FindingStatus::Skipped),
     ("no-lost-topics", None, |it| both(it, |probe| if let Ok(Quorum::Leader(quorum)) = &mut probe.nodes[LEADER].quorum.result {
@@ -500,7 +502,9 @@ fn broker_may_lag_two_records_behind_the_previous_probe() {
 #[test]
 fn reassignments_reported_by_any_node_count() {
     let moved = || {
-        let (replicas, adding, removing) = (vec![1, 2], vec![2], Vec::new());
+        let replicas = vec![1, 2];
+        let adding = vec![2];
+        let removing = Vec::new();
         vec![Reassignment {
             topic: Arc::from("orders"),
             index: 0,

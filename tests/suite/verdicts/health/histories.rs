@@ -55,7 +55,8 @@ impl History {
     fn new(seed: u64) -> Self {
         let mut random = fastrand::Rng::with_seed(seed);
         let version = Version::ALL[random.usize(0..Version::ALL.len())];
-        let (brokers, controllers) = (random.i32(1..=4), [1, 3, 3][random.usize(0..3)]);
+        let brokers = random.i32(1..=4);
+        let controllers = [1, 3, 3][random.usize(0..3)];
         let storm = Arc::new(Mutex::new(Storm {
             percent: 0,
             random: random.fork(),
@@ -138,7 +139,9 @@ impl History {
     async fn watch(&mut self) -> (Report, ObservedState) {
         let held = Arc::new(Mutex::new(ObservedState::new(&self.cluster, self.watched())));
         let task = {
-            let (held, cluster, watched) = (Arc::clone(&held), self.cluster.clone(), self.watched());
+            let held = Arc::clone(&held);
+            let cluster = self.cluster.clone();
+            let watched = self.watched();
             tokio::spawn(async move {
                 loop {
                     sleep(Duration::from_millis(STEP_MS / 2)).await;

@@ -30,7 +30,8 @@ fn with_stopped(phase: &str, nodes: &[NodeId]) -> Cluster {
 
 /// The true numbers of partitions that are offline, and that refuse writes.
 fn losses(cluster: &Cluster) -> (usize, usize) {
-    let (mut offline, mut read_only) = (0, 0);
+    let mut offline = 0;
+    let mut read_only = 0;
     for topic in cluster.topics.iter() {
         for partition in &topic.partitions {
             if partition.leader.is_none() {
@@ -200,7 +201,8 @@ fn fleet_is_critical_for_an_outage() {
     let held = HeldRehearsal::at("finalized", TWO_DOWN);
     let config = std::fs::read_to_string(held.host.path("work/kraft-check.toml")).expect("a config file");
     let host = Host::with(&format!("[clusters.a]\n{config}\n[clusters.b]\n{config}"));
-    let (human, plugin) = (host.run(&[], "status --all"), host.run(&[], "status --all -o nagios"));
+    let human = host.run(&[], "status --all");
+    let plugin = host.run(&[], "status --all -o nagios");
     assert_eq!((human.code, plugin.code), (1, 2), "{human:?} {plugin:?}");
     assert_eq!(human.stdout.matches(CAUSE_AND_IMPACT).count(), 2, "{human:?}");
     let first = plugin.stdout.lines().next().expect("a line");

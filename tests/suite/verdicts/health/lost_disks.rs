@@ -24,7 +24,9 @@ async fn without_leader(down: &[NodeId], replicas: &[NodeId], isr: &[NodeId]) ->
 
 pub(crate) fn add_leaderless(snapshot: &mut Snapshot, down: &[NodeId], replicas: &[NodeId], isr: &[NodeId]) {
     for topics in nodes(snapshot).flat_map(|node| &mut node.topics.result) {
-        let (replicas, isr, offline) = (replicas.to_vec(), isr.to_vec(), down.to_vec());
+        let replicas = replicas.to_vec();
+        let isr = isr.to_vec();
+        let offline = down.to_vec();
         topics.degraded.push(Partition {
             topic: "ledger".into(),
             index: 0,
@@ -126,7 +128,8 @@ async fn newest_copy_is_elected() {
         ["start-node"],
         "the copies weren't read"
     );
-    let (first, second) = (&["save-copies"][..], &["save-copies", "restore-replicas"][..]);
+    let first = &["save-copies"][..];
+    let second = &["save-copies", "restore-replicas"][..];
     for (case, copies, expected) in [
         ("equal", [(9, 1, 90), (9, 1, 90)], first),
         ("longer", [(8, 1, 80), (9, 1, 90)], second),

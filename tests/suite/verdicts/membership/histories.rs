@@ -234,7 +234,8 @@ async fn history(seed: u64) {
     let mut world = World::at("quorum-up");
     let mut gates = vec!["finalized", "brokers-migrated", "brokers-in-migration"];
     let turning_point = random.bool().then(|| random.usize(1..8));
-    let (mut steps, mut changes) = (0, 0);
+    let mut steps = 0;
+    let mut changes = 0;
     while let Some(gate) = gates.last().copied() {
         let report = world.open(gate).await;
         let is_whole = world

@@ -497,7 +497,10 @@ fn controllers_without_a_login_for_zookeeper_are_the_cause() {
                 host: "zk.example".to_owned(),
                 port: 2181,
             };
-            let (cluster_id, controller, controller_epoch, reassignments) = (None, None, None, None);
+            let cluster_id = None;
+            let controller = None;
+            let controller_epoch = None;
+            let reassignments = None;
             probe.zookeeper = probe_response(Ok(Znodes {
                 other_brokers: std::collections::BTreeMap::new(),
                 brokers: None,

@@ -52,7 +52,8 @@ impl History {
     fn new(seed: u64) -> Self {
         let mut random = fastrand::Rng::with_seed(seed);
         let version = Version::ALL[random.usize(0..Version::ALL.len())];
-        let (brokers, controllers) = (random.i32(1..=4), [1, 3, 3][random.usize(0..3)]);
+        let brokers = random.i32(1..=4);
+        let controllers = [1, 3, 3][random.usize(0..3)];
         let storm = Arc::new(Mutex::new(Storm {
             percent: 0,
             random: random.fork(),
@@ -63,8 +64,8 @@ impl History {
         let network = Simulated::new(cluster.clone(), Box::new(fate));
         let changes = Arc::clone(&network.changes);
         let network = Arc::new(ConnectionPool::new(network));
-        let (brokers, controllers): (BTreeSet<NodeId>, BTreeSet<NodeId>) =
-            ((1..=brokers).collect(), (3001..=3000 + controllers).collect());
+        let brokers: BTreeSet<NodeId> = (1..=brokers).collect();
+        let controllers: BTreeSet<NodeId> = (3001..=3000 + controllers).collect();
         let with_pages = random.u8(0..5) > 0;
         let declared = random.u8(0..4) > 0;
         let plan = plan(&brokers, &controllers, with_pages);
@@ -170,7 +171,8 @@ impl History {
         let declared = self.expected.brokers.is_some();
         let sampled = Arc::new(Mutex::new(ObservedState::new(&self.cluster, declared)));
         let task = {
-            let (sampled, cluster) = (Arc::clone(&sampled), self.cluster.clone());
+            let sampled = Arc::clone(&sampled);
+            let cluster = self.cluster.clone();
             tokio::spawn(async move {
                 loop {
                     sleep(Duration::from_millis(STEP_MS / 2)).await;
@@ -454,7 +456,8 @@ pub(crate) fn run_with_paused_clock(history: impl Future<Output = ()>) {
 
 /// Runs random histories on every core. `full` is their number in a full run.
 pub(crate) fn try_random(full: u32, run: impl Fn(u64) + Sync) {
-    let (first, count) = (seed() << 20, u64::from(cases(full)));
+    let first = seed() << 20;
+    let count = u64::from(cases(full));
     println!("{count} histories, starting with seed {first}");
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
     std::thread::scope(|scope| {

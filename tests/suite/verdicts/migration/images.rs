@@ -100,7 +100,8 @@ fn cluster_id(snapshot: &Snapshot) -> String {
 
 #[test]
 fn running_node_shows_the_image() {
-    let (plain, prefixed) = (variables("KAFKA_", &[BROKER]), variables("KAFKA_CFG_", &[BROKER]));
+    let plain = variables("KAFKA_", &[BROKER]);
+    let prefixed = variables("KAFKA_CFG_", &[BROKER]);
     let stray = format!("{plain}KAFKA_CFG_NUM_PARTITIONS=1");
     let tuned = variables("KAFKA_", &[BROKER, ADDED_BY_BITNAMI]);
     for (file, added, is_running, expected) in [
@@ -193,7 +194,8 @@ async fn controller_with_tls_needs_stores_that_reach_kafka() {
 async fn zookeeper_broker_needs_a_keystore_unless_it_runs_with_a_dynamic_one() {
     const TLS: &str = "listeners=PLAINTEXT://0.0.0.0:9092,SSL://:9094\nlog.dirs=/var/lib/kafka\n\
         listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL\n";
-    let (snapshot, file) = (in_phase("quorum-up").await, [BROKER, QUORUM, FLAG, TLS].concat());
+    let snapshot = in_phase("quorum-up").await;
+    let file = [BROKER, QUORUM, FLAG, TLS].concat();
     let after = |running| ask(&snapshot, 1, Broker(1), running, &file);
     assert_closed(
         &after(&[BROKER, "log.dirs=/var/lib/kafka"]),
@@ -251,7 +253,8 @@ async fn bitnami_reads_the_cluster_id_from_the_disk_and_refuses_a_leftover_zooke
         ),
         ("broker-3-on-kraft", 3, Controller(3001), CONTROLLER, ""),
     ] {
-        let (snapshot, own) = (in_phase(phase).await, own.replace("=/data", "=/bitnami/kafka/data"));
+        let snapshot = in_phase(phase).await;
+        let own = own.replace("=/data", "=/bitnami/kafka/data");
         let running = [&own, QUORUM, FLAG, ADDED_BY_BITNAMI];
         let file = variables("KAFKA_CFG_", &[&own, QUORUM, added]);
         let refused = ask(&snapshot, stage, node, &running, &file);

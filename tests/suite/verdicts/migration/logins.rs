@@ -84,7 +84,8 @@ fn with_file(snapshot: &Snapshot, id: NodeId, running: Option<&str>, next: &str)
             in_file: line.value,
             default: None,
         });
-    let (settings, reported) = (settings(next), probe_response(Ok(reported.collect())));
+    let settings = settings(next);
+    let reported = probe_response(Ok(reported.collect()));
     let trial = Trial {
         id,
         settings,
@@ -194,7 +195,8 @@ async fn class_isnt_a_list() {
 
 #[tokio::test(start_paused = true)]
 async fn jaas_file_of_a_running_broker_only_proves_the_logins_that_it_uses() {
-    let (snapshot, running) = (with_sasl("quorum-up").await, format!("broker.id=1\n{COMMON}"));
+    let snapshot = with_sasl("quorum-up").await;
+    let running = format!("broker.id=1\n{COMMON}");
     for reported in [Some(running.as_str()), None] {
         let unchanged = with_file(&snapshot, 1, reported, &running);
         assert_eq!(restart(&[Broker(1)], &unchanged).verdict, Verdict::Complete);

@@ -80,7 +80,8 @@ impl World {
         cluster.start_controllers();
         let cluster = SharedCluster::new(cluster);
         let network = Simulated::new(cluster.clone(), Box::new(|| Fate::Calm));
-        let (brokers, controllers) = ((1..=fleet.brokers).collect(), (3001..=3003).collect());
+        let brokers = (1..=fleet.brokers).collect();
+        let controllers = (3001..=3003).collect();
         Self {
             fleet,
             cluster,

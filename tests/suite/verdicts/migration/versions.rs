@@ -244,7 +244,8 @@ fn api_versions_identify_the_recorded_kafka_release() {
         .chain(accidents)
     {
         let mut parts = name.split('/');
-        let (folder, series) = (parts.next().expect("a version"), parts.next().expect("a series"));
+        let folder = parts.next().expect("a version");
+        let series = parts.next().expect("a series");
         let recorded = release_of(folder);
         for node in snapshot.probes.iter().flat_map(|probe| &probe.nodes) {
             let Ok(said) = &node.api_versions.result else { continue };

@@ -117,7 +117,9 @@ async fn expired_certificate_of_the_leader_is_not_blamed_on_the_network() {
     let expired = Error::new(ErrorKind::TlsExpired, "the certificate expired");
     for id in CONTROLLERS {
         edit(&mut snapshot, id, |node| {
-            let (node_kind, configured_id, endpoint) = (node.node_kind, node.configured_id, node.endpoint.clone());
+            let node_kind = node.node_kind;
+            let configured_id = node.configured_id;
+            let endpoint = node.endpoint.clone();
             let api_versions = probe_response(Err(expired.clone()));
             *node = Node {
                 node_kind,
@@ -155,7 +157,8 @@ async fn certificates_that_expire_soon_or_are_unread_are_warnings() {
         (Err(ErrorKind::Refused), false, true),
     ] {
         set_certificate(&mut snapshot, 1, days);
-        let (health, gate) = (health(&snapshot), restart(&[Broker(2)], &snapshot));
+        let health = health(&snapshot);
+        let gate = restart(&[Broker(2)], &snapshot);
         for report in [&health, &gate] {
             assert_eq!(
                 (report.verdict, warns(report, "certificate-expires")),
@@ -225,10 +228,8 @@ async fn address_of_a_load_balancer_is_only_a_warning() {
         let follower = probe
             .nodes_of(NodeKind::Controller)
             .find(|node| node.quorum_info().is_none());
-        let (follower, found) = (
-            follower.expect("a follower").clone(),
-            Some(DiscoveredVia::Configuration),
-        );
+        let follower = follower.expect("a follower").clone();
+        let found = Some(DiscoveredVia::Configuration);
         probe.nodes.push(Node {
             endpoint: address.clone(),
             configured_id: None,

@@ -22,7 +22,8 @@ const BROKERS: [NodeId; 4] = [1, 2, 3, 4];
 const CONTROLLERS: [NodeId; 3] = [3001, 3002, 3003];
 
 fn topic(name: String, replicas: &[NodeId], min_in_sync: usize) -> Topic {
-    let (leader, replicas) = (Some(replicas[0]), replicas.to_vec());
+    let leader = Some(replicas[0]);
+    let replicas = replicas.to_vec();
     let partitions = vec![Partition {
         leader,
         in_sync: replicas.clone(),
@@ -199,7 +200,9 @@ async fn frozen_node_uses_up_one_timeout() {
         node: 2,
         fault: Fault::Silent,
     });
-    let (pool, plan, began) = (pool(cluster), plan(), Instant::now());
+    let pool = pool(cluster);
+    let plan = plan();
+    let began = Instant::now();
     let probes = [probe_at(&pool, &plan).await, probe_at(&pool, &plan).await];
     assert!(
         began.elapsed() < plan.request_timeout * 3 / 2,

@@ -48,7 +48,8 @@ type Expected = (Verdict, Option<&'static str>, &'static [Subject], Option<&'sta
 #[tokio::test(start_paused = true)]
 async fn each_step_to_3_9_is_printed() {
     let ready = snapshot("nothing-begun", &[]).await;
-    let (default, file) = (DEFAULT_CONFIG, STATIC_BROKER_CONFIG);
+    let default = DEFAULT_CONFIG;
+    let file = STATIC_BROKER_CONFIG;
     let cases: [(Brokers, Expected); 5] = [
         (
             [("2.8", "2.8-IV1", default); 3],

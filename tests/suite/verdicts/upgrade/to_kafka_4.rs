@@ -755,7 +755,8 @@ async fn advice_names_the_metrics_endpoint_that_does_not_respond() {
 }
 
 async fn with_two_voters(phase: &str) -> Snapshot {
-    let (mut cluster, voters) = (cluster(Version::V3_9, 3, 2, 1), [3001, 3002]);
+    let mut cluster = cluster(Version::V3_9, 3, 2, 1);
+    let voters = [3001, 3002];
     let phases = phases(&BROKERS, &voters);
     let last = phases.iter().position(|it| it.id == phase).expect("a phase");
     phases.iter().take(last + 1).for_each(|phase| phase.enter(&mut cluster));

@@ -157,7 +157,8 @@ async fn wait_with(
     let mut waiter = Waiter::new(Goal::stage(STAGES[stage], false), waiting, words());
     let ended_by = waiter.run(&network, &mut watch).await.expect("no ambiguous node");
     let (report, snapshot) = waiter.into_report(ended_by).expect("a probe");
-    let (confirmed, ticks) = (snapshot.probes.len() > 1, watch.ticks);
+    let confirmed = snapshot.probes.len() > 1;
+    let ticks = watch.ticks;
     FinishedWait {
         confirmed,
         ticks,
@@ -234,7 +235,8 @@ fn patient_plan(request_timeout: Duration) -> Plan {
 /// While a node restarts, something else can accept its connections, such as a load balancer.
 #[tokio::test(start_paused = true)]
 async fn connections_that_never_get_a_response_do_not_delay_the_end() {
-    let (began, silence) = (Instant::now(), 7 * SECOND);
+    let began = Instant::now();
+    let silence = 7 * SECOND;
     let weather = move || {
         if began.elapsed() < silence {
             Fate::Lost(0)
@@ -242,13 +244,11 @@ async fn connections_that_never_get_a_response_do_not_delay_the_end() {
             Fate::Calm
         }
     };
-    let (rules, act) = (
-        Rules {
-            interval: SECOND,
-            ..RULES
-        },
-        Box::new(|_: &mut Cluster, _| ()),
-    );
+    let rules = Rules {
+        interval: SECOND,
+        ..RULES
+    };
+    let act = Box::new(|_: &mut Cluster, _| ());
     let over = wait_with(2, rules, patient_plan(5 * SECOND), &migrated(), Box::new(weather), act).await;
     assert_eq!(over.waited.ended_by, WaitEnd::Complete);
     assert!(over.waited.elapsed <= silence + 2 * SECOND, "{:?}", over.waited);
@@ -264,7 +264,8 @@ async fn slow_broker_does_not_require_a_second_probe() {
             fault: Fault::Slow(6 * SECOND),
         });
     });
-    let (rules, act) = (Rules { samples: 1, ..RULES }, Box::new(|_: &mut Cluster, _| ()));
+    let rules = Rules { samples: 1, ..RULES };
+    let act = Box::new(|_: &mut Cluster, _| ());
     let over = wait_with(
         2,
         rules,
@@ -284,7 +285,8 @@ async fn slow_broker_does_not_require_a_second_probe() {
 
 #[tokio::test(start_paused = true)]
 async fn suspension_during_a_probe_is_not_stable_time() {
-    let (shared, suspended) = (migrated(), 12 * SECOND);
+    let shared = migrated();
+    let suspended = 12 * SECOND;
     shared.with(|cluster| {
         cluster.faults.add(NodeFault {
             node: 2,
@@ -721,7 +723,8 @@ fn wait_progress_is_updated_during_slow_probes() {
         *times.last().expect("a tick") + SECOND / 2 >= over.waited.elapsed,
         "the last tick comes shortly before the end"
     );
-    let (seen, blind) = (Some(true), Some(false));
+    let seen = Some(true);
+    let blind = Some(false);
     assert!(
         answered.contains(&seen) && answered.ends_with(&[blind]),
         "ticks report whether nodes responded"

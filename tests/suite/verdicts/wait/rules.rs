@@ -107,13 +107,11 @@ fn complete_requires_enough_samples_and_time() {
 #[test]
 fn large_clusters_are_probed_less_often_by_default() {
     let progress = Some(Progress { passed: 1, of: 3 });
-    let (complete, not_yet) = (
-        report(Verdict::Complete),
-        Report {
-            progress,
-            ..report(Verdict::NotYet)
-        },
-    );
+    let complete = report(Verdict::Complete);
+    let not_yet = Report {
+        progress,
+        ..report(Verdict::NotYet)
+    };
     let pauses = |rules: Rules, nodes: usize| {
         let mut wait = Wait::new(rules);
         let mut at = Duration::ZERO;
@@ -202,7 +200,8 @@ fn gaps_over_three_intervals_restart_the_complete_streak() {
         );
     }
     // A slow probe isn't a gap.
-    let (mut driver, began) = (WaitDriver::by(RULES), Duration::from_secs(5));
+    let mut driver = WaitDriver::by(RULES);
+    let began = Duration::from_secs(5);
     driver.at(0, &complete);
     let slow = ProbeTaken {
         ended: began + Duration::from_secs(25),
@@ -244,7 +243,8 @@ fn suspension_during_a_probe_is_not_stable_time() {
         ..RULES
     });
     driver.at(0, &complete);
-    let (began, suspended) = (Duration::from_secs(5), Duration::from_secs(12));
+    let began = Duration::from_secs(5);
+    let suspended = Duration::from_secs(12);
     let probe = ProbeTaken {
         ended: began + Duration::from_secs(15),
         suspended,
@@ -299,7 +299,8 @@ fn pauses_grow_only_without_responses() {
         interval: INTERVAL,
         ..RULES
     });
-    let (mut at, mut pauses) = (0, Vec::new());
+    let mut at = 0;
+    let mut pauses = Vec::new();
     for seen in [
         &blind,
         &blind,

@@ -213,7 +213,8 @@ fn fetch_requests_have_no_replica_id() {
         }
         // From version 15 on, the replica id would be a tagged field.
         assert_eq!(body.last(), Some(&0), "version {version}");
-        let (topic, partition) = (&request.topics[0], &request.topics[0].partitions[0]);
+        let topic = &request.topics[0];
+        let partition = &request.topics[0].partitions[0];
         assert_eq!(topic.topic_id.as_u128(), 1);
         assert_eq!(
             (

@@ -58,7 +58,8 @@ fn frames_by_length() -> Vec<(String, Api, Bytes)> {
 
 /// Returns the offsets to cut at or change. The middle of a long Fetch response is skipped: it is log content.
 fn offsets(api: &Api, frame: &Bytes) -> impl Iterator<Item = usize> + use<> {
-    let (length, is_log) = (frame.len(), api.name.starts_with("Fetch"));
+    let length = frame.len();
+    let is_log = api.name.starts_with("Fetch");
     (4..length).filter(move |at| !is_log || *at < 300 || at + 300 > length)
 }
 

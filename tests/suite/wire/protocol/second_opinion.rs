@@ -426,7 +426,8 @@ fn topic_settings(response: &DescribeConfigsResponse) -> Option<Vec<TopicSetting
     let settings = topics().flat_map(|topic| {
         let changed = topic.configs.iter().filter(|it| it.config_source == TOPIC_CONFIG);
         changed.filter_map(|it| {
-            let (name, value) = (it.name.to_string(), it.value.as_ref()?.to_string());
+            let name = it.name.to_string();
+            let value = it.value.as_ref()?.to_string();
             Some(TopicSetting {
                 topic: topic.resource_name.as_str().into(),
                 name,
@@ -488,7 +489,8 @@ fn log_dirs(response: &DescribeLogDirsResponse) -> Option<LogDirs> {
         .iter()
         .filter(|it| it.error_code == NO_ERROR && it.total_bytes > 0)
         .filter_map(|it| {
-            let (total, usable) = (it.total_bytes.unsigned_abs(), it.usable_bytes.try_into().ok()?);
+            let total = it.total_bytes.unsigned_abs();
+            let usable = it.usable_bytes.try_into().ok()?;
             Some(Disk {
                 path: it.log_dir.to_string(),
                 total,
@@ -506,7 +508,8 @@ fn log_dirs(response: &DescribeLogDirsResponse) -> Option<LogDirs> {
             .iter()
             .filter(|it| it.offset_lag == -1 && !it.is_future_key)
         {
-            let (log_dir, topic) = (result.log_dir.as_str().into(), topic.name.as_str().into());
+            let log_dir = result.log_dir.as_str().into();
+            let topic = topic.name.as_str().into();
             unused.push(PartitionDirectory {
                 log_dir,
                 topic,
@@ -514,7 +517,9 @@ fn log_dirs(response: &DescribeLogDirsResponse) -> Option<LogDirs> {
             });
         }
     }
-    let (failed, disks, topics) = (failed.collect(), disks.collect(), topics.collect());
+    let failed = failed.collect();
+    let disks = disks.collect();
+    let topics = topics.collect();
     is_allowed.then(|| LogDirs {
         failed,
         disks,
