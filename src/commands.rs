@@ -107,8 +107,10 @@ fn explain_topic(name: Option<&str>) -> RunResult {
             Ok(topic) => Ok(topic.into()),
             Err(nearest) => {
                 // No word is similar to an unknown exit code.
-                let nearest = nearest.first().filter(|_| name.parse::<u32>().is_err());
-                let nearest = nearest.map_or_else(String::new, |nearest| format!("Did you mean '{nearest}'? "));
+                let nearest = match nearest.first() {
+                    Some(nearest) if name.parse::<u32>().is_err() => format!("Did you mean '{nearest}'? "),
+                    _ => String::new(),
+                };
                 let message = format!("unknown topic '{name}'. {nearest}kraft-check explain -v lists all topics");
                 Err(config::usage_error(message))
             }

@@ -56,7 +56,7 @@ pub(crate) fn check(
             name: name.clone(),
             document,
         });
-        for output in output.into_iter().filter(|_| !is_replaced) {
+        if !is_replaced && let Some(output) = output {
             let style = output.style();
             for Output { format, file } in output.output {
                 let Some(file) = file else { continue };
@@ -72,7 +72,9 @@ pub(crate) fn check(
     let mut files = Vec::new();
     for (file, (format, style, names)) in reports {
         let mut words = command.words();
-        words.extend(settings.typed_args().into_iter().filter(|_| format == Format::Markdown));
+        if format == Format::Markdown {
+            words.extend(settings.typed_args());
+        }
         let (chosen, rest): (Vec<_>, Vec<_>) = members.into_iter().partition(|member| names.contains(&member.name));
         members = rest;
         // Clusters with the same file share it, as at the top of the config file.

@@ -336,7 +336,7 @@ impl Goal {
                 .zip(STAGES.last())
                 .is_some_and(|(it, last)| it.id == last.id);
         Self {
-            soak: soak.filter(|_| is_last),
+            soak: if is_last { soak } else { None },
             ..self
         }
     }
@@ -398,11 +398,8 @@ impl Goal {
             return None;
         };
         let removes_broker = gate.for_combined_node.unwrap_or(gate).parameter == Parameter::Broker;
-        arguments
-            .member
-            .as_ref()
-            .filter(|_| removes_broker)
-            .map(|member| member.id)
+        let member = arguments.member.as_ref()?;
+        removes_broker.then_some(member.id)
     }
 
     pub(crate) fn is_membership(&self) -> bool {

@@ -72,7 +72,9 @@ fn start_watchdog() -> io::Result<()> {
     thread::Builder::new().spawn(move || {
         while receiver.read_exact(&mut [0]).is_ok() {
             thread::sleep(GRACE);
-            if let Some(exit) = received().filter(|_| PROBES.load(Ordering::SeqCst) > 0) {
+            if let Some(exit) = received()
+                && PROBES.load(Ordering::SeqCst) > 0
+            {
                 end_by_signal(exit);
             }
         }
@@ -90,7 +92,9 @@ fn received() -> Option<&'static Exit> {
 
 /// Ends the process by the signal of this exit code, so that a shell also stops its script.
 pub fn end_by_signal(exit: &Exit) -> ! {
-    if let Some(signal) = exit.signal().filter(|_| !is_pid_1()) {
+    if let Some(signal) = exit.signal()
+        && !is_pid_1()
+    {
         // If this returns, the exit code below still reports the signal.
         let _ = low_level::emulate_default_handler(signal);
     }

@@ -242,9 +242,12 @@ fn last_document(stdout: ChildStdout, wait_seconds: u64, token: Option<&Value>) 
     let mut progress = Duration::ZERO;
     for line in BufReader::new(stdout).lines() {
         document = serde_json::from_str(&line?)?;
-        let Some(token) = token.filter(|_| document.get("event").is_some_and(|event| event == "sample")) else {
+        let Some(token) = token else {
             continue;
         };
+        if document.get("event").is_none_or(|event| event != "sample") {
+            continue;
+        }
         let elapsed_ms = document.get("elapsed_ms").and_then(Value::as_u64).unwrap_or_default();
         // The specification requires a higher value in each notification.
         progress = Duration::from_millis(elapsed_ms).max(progress + Duration::from_millis(1));

@@ -74,7 +74,9 @@ pub(super) fn run_status(args: &StatusArgs, settings: &Settings, listener: &mut 
     );
     report.alerts_only_outages = args.outages_only;
     // A line of `--watch` has no room for a quote.
-    if let Some((file, node)) = file.filter(|_| !args.watch) {
+    if !args.watch
+        && let Some((file, node)) = file
+    {
         let request = LogRequest {
             node,
             path: args.server_log.as_deref(),

@@ -191,9 +191,12 @@ impl ServerFile {
     /// Writes the next file only if the gate is open. A script that ignores the exit code must not find a file for a
     /// step that is forbidden.
     pub(super) fn write_if_open(&self, tried: &ServerProperties, report: &Report) -> Result<(), CliError> {
-        let Some(next) = self.next.as_ref().filter(|_| report.is_open_gate()) else {
+        let Some(next) = self.next.as_ref() else {
             return Ok(());
         };
+        if !report.is_open_gate() {
+            return Ok(());
+        }
         write_like(self.path.as_deref(), next, tried.bytes())
             .map_err(|error| CliError::new(&exit::OUTPUT, format!("can't write the output: {error}")))
     }

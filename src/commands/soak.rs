@@ -104,8 +104,10 @@ fn of_other_cluster(name: &str, reason: &str) -> CliError {
 
 /// No package creates the directory of the proof, and the printed command must work on a new host.
 pub(crate) fn create_directory_of_proof(args: &ProbeArgs) -> Result<(), CliError> {
-    let proof = args.soak_proof.as_deref().filter(|_| args.snapshot == args.soak_proof);
-    let Some(directory) = proof.and_then(Path::parent) else {
+    if args.snapshot != args.soak_proof {
+        return Ok(());
+    }
+    let Some(directory) = args.soak_proof.as_deref().and_then(Path::parent) else {
         return Ok(());
     };
     fs::create_dir_all(directory).map_err(|error| {

@@ -59,10 +59,8 @@ pub(crate) fn run(args: &WaitArgs, settings: &Settings, listener: &mut dyn Liste
         Ok(ended_by) => ended_by?,
         Err(exit) => Some(waiter.interrupted(exit, listener)),
     };
-    if let Some((report, _)) = waiter
-        .last
-        .as_ref()
-        .filter(|_| ended_by.is_some_and(|end| exit::for_wait(end) == &exit::COMPLETE))
+    if let Some((report, _)) = waiter.last.as_ref()
+        && ended_by.is_some_and(|end| exit::for_wait(end) == &exit::COMPLETE)
     {
         waiter.goal.write_file(waiter.tried.as_ref(), report)?;
     }
@@ -180,7 +178,7 @@ impl Waiter {
         self.waiting.live.expected.zookeeper |= has_znodes;
         self.brokers.remember(&snapshot);
         // Nothing lists a controller that somebody wants to add.
-        let listed = report.only.filter(|_| !self.goal.is_membership());
+        let listed = if self.goal.is_membership() { None } else { report.only };
         for problem in self.addresses.after(&snapshot, listed) {
             listener.note(0, &problem);
         }

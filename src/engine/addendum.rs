@@ -66,8 +66,10 @@ impl Objection {
 
     /// The objection of a check that no step lists, because it needs an argument. `None` unless the check blocks.
     pub(crate) fn of_failure(result: &CheckResult, weight: Weight, view: &ClusterView<'_>) -> Option<Self> {
-        let is_blocked = result.finding.status == FindingStatus::Blocked;
-        let severity = result.check.severity().filter(|_| is_blocked)?;
+        if result.finding.status != FindingStatus::Blocked {
+            return None;
+        }
+        let severity = result.check.severity()?;
         let action = Action::new(&result.check.remedy, &[], view).explained_by(result.finding.id);
         let mut objection = Self::new((*result.finding).clone(), severity, action, weight);
         objection.problem.check = Some(result.check.id);

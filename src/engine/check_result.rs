@@ -148,7 +148,11 @@ pub(crate) fn evaluate_subject(check: &'static Check, view: &ClusterView<'_>, su
         is_unconfirmed: error
             .as_ref()
             .is_some_and(|error| error.kind == ErrorKind::NotConfirmed),
-        error: error.filter(|_| status == FindingStatus::Unknown).map(Rc::new),
+        error: if status == FindingStatus::Unknown {
+            error.map(Rc::new)
+        } else {
+            None
+        },
         is_doubt: false,
         before_outage: before_outage(check, view, subject),
     }

@@ -104,11 +104,11 @@ fn compare_signal<T: ReportValue>(
     match signal.read(view, subject) {
         Ok(measurement) => {
             let holds = measurement.passes(*test);
-            let error = measurement
-                .upper
-                .as_ref()
-                .map(|(_, error)| error)
-                .filter(|_| holds.is_none());
+            let error = if holds.is_none() {
+                measurement.upper.as_ref().map(|(_, error)| error)
+            } else {
+                None
+            };
             Outcome {
                 holds,
                 expected,

@@ -308,7 +308,11 @@ fn report(case: Case<'_>, inquiry: &impl Inquiry, conclusion: Conclusion, addend
         rollback: rollback(view),
         metadata_state: metadata_state(view),
         upgrade_limit: upgrade_limit(view),
-        only: case.nodes.first().copied().filter(|_| case.question.nodes.len() == 1),
+        only: if case.question.nodes.len() == 1 {
+            case.nodes.first().copied()
+        } else {
+            None
+        },
         interrupted: permit.interrupted,
         rounds: permit.rounds,
         next: permit.next,

@@ -94,7 +94,10 @@ fn evaluate_guard(guard: &'static Check, last: &ClusterView<'_>, subject: Subjec
         }),
         check: guard,
         before_outage: None,
-        error: is_unknown.then(|| Rc::new(now.error.filter(|_| is_doubt).unwrap_or(ONE_PROBE))),
+        error: is_unknown.then(|| match now.error {
+            Some(error) if is_doubt => Rc::new(error),
+            _ => Rc::new(ONE_PROBE),
+        }),
         is_doubt,
         is_unconfirmed: false,
     })

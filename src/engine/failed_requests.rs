@@ -66,12 +66,9 @@ pub(crate) fn request_warnings(problems: &[Problem], view: &ClusterView<'_>) -> 
         let owner = view.scrape_owner(scrape);
         let is_expected = matches!(owner, Some(Subject::Controller(_)) | None) && view.phase() == Phase::OnZookeeper;
         // A problem doesn't name the URL, so it doesn't replace this warning.
-        if let Some(error) = scrape
-            .metrics
-            .result
-            .as_ref()
-            .err()
-            .filter(|_| !is_expected && !is_down(owner))
+        if let Some(error) = scrape.metrics.result.as_ref().err()
+            && !is_expected
+            && !is_down(owner)
         {
             scrapes.push((owner, scrape.url.clone(), error));
         }
@@ -181,5 +178,6 @@ pub(crate) fn latencies(view: &ClusterView<'_>) -> Vec<NodeLatency> {
 /// `None` if no node reports an id, or if the ids differ.
 pub(crate) fn cluster_id(view: &ClusterView<'_>) -> Option<String> {
     let mut ids = cluster_ids(view).keys().copied();
-    ids.next().filter(|_| ids.next().is_none()).map(ToOwned::to_owned)
+    let first = ids.next()?;
+    ids.next().is_none().then(|| first.to_owned())
 }

@@ -227,7 +227,10 @@ impl<'a> GateQuery<'a> {
         let view = &mut evaluator.view;
         let member = arguments.member.as_ref();
         let is_combined = member.is_some_and(|member| roles(view, member.id).is_combined());
-        let gate = gate.for_combined_node.filter(|_| is_combined).unwrap_or(gate);
+        let gate = match gate.for_combined_node {
+            Some(other) if is_combined => other,
+            _ => gate,
+        };
         let mut nodes = match member {
             Some(member) if gate.parameter == Parameter::Broker => vec![Subject::Broker(member.id)],
             Some(member) => vec![Subject::Controller(member.id)],

@@ -325,10 +325,11 @@ pub fn differing_gauges(view: &ClusterView<'_>) -> Vec<(NodeId, String)> {
     let Ok(leader) = view.live_leader() else {
         return Vec::new();
     };
-    let log = view
-        .log()
-        .ok()
-        .filter(|_| generation(leader.node) == Some(Generation::Migrating));
+    let log = if generation(leader.node) == Some(Generation::Migrating) {
+        view.log().ok()
+    } else {
+        None
+    };
     let log_state = log.as_ref().and_then(|log| log.state().ok());
     let (expected, source) = match (log_state, view.gauges.state(leader.id())) {
         (Some(log_state), _) => (log_state.value, "in the metadata log"),

@@ -176,12 +176,8 @@ impl BrokerSetting<'_> {
     /// The value that all brokers have. `None` if Kafka hides it, or if the brokers differ.
     pub(crate) fn known_value(&self) -> Option<String> {
         let mut values = self.values.keys();
-        values
-            .next()
-            .copied()
-            .flatten()
-            .filter(|_| values.next().is_none())
-            .map(ToOwned::to_owned)
+        let first = values.next().copied().flatten()?;
+        values.next().is_none().then(|| first.to_owned())
     }
 }
 

@@ -119,14 +119,10 @@ impl<'a> ClusterView<'a> {
             .iter()
             .flat_map(|node| &node.topics.result)
             .flat_map(|topics| &topics.assigned);
-        let with_replicas = topics
-            .flat_map(BTreeMap::keys)
-            .filter(|_| declared.brokers.is_none() && !has_log);
-        let discovered: BTreeSet<NodeId> = listed
-            .chain(index.brokers.keys())
-            .chain(with_replicas)
-            .copied()
-            .collect();
+        let mut discovered: BTreeSet<NodeId> = listed.chain(index.brokers.keys()).copied().collect();
+        if declared.brokers.is_none() && !has_log {
+            discovered.extend(topics.flat_map(BTreeMap::keys));
+        }
         // The leader also knows a controller that can't be reached from here and doesn't vote. One that has just been
         // removed and stopped is still an observer, but refuses connections.
         let observes = |id, node: &Node| {

@@ -199,9 +199,10 @@ pub(crate) fn given_address<'a>(view: &ClusterView<'a>) -> Option<&'a str> {
 /// The controller that has written to ZooKeeper between two probes, in which no node reported a leader to this host.
 pub(super) fn hidden_writer(view: &ClusterView<'_>) -> Option<NodeId> {
     let last_write = |view: &ClusterView<'_>| {
-        let (znodes, _) = znodes(view, "/migration")
-            .ok()
-            .filter(|_| view.live_leader().is_err())?;
+        let (znodes, _) = znodes(view, "/migration").ok()?;
+        if view.live_leader().is_ok() {
+            return None;
+        }
         let id = znodes.controller.filter(|znode| znode.kraft_epoch >= 0)?.id;
         let is_hidden = view
             .index

@@ -61,8 +61,10 @@ impl ResolvConf {
     /// Finds the names that Java resolves, but musl doesn't. musl adds no search domain to a name with a dot, and
     /// gives up if only the query for IPv6 fails.
     pub async fn addresses(&self, host: &str) -> Vec<IpAddr> {
-        let domains = self.search_domains.iter().filter(|_| !host.ends_with('.'));
-        let mut names: Vec<String> = domains.map(|domain| format!("{host}.{domain}")).collect();
+        let mut names = Vec::new();
+        if !host.ends_with('.') {
+            names.extend(self.search_domains.iter().map(|domain| format!("{host}.{domain}")));
+        }
         names.insert(if host.contains('.') { 0 } else { names.len() }, host.to_owned());
         for name in names {
             for kind in [RecordType::A, RecordType::AAAA] {

@@ -246,7 +246,10 @@ impl ApiVersions {
 
     /// The release of a ZooKeeper broker before 3.4, the first that can migrate.
     pub fn release_before_migration(&self) -> Option<Release> {
-        let (release, _) = self.releases().filter(|_| self.role() == Some(Role::ZookeeperBroker))?;
+        let (release, _) = self.releases()?;
+        if self.role() != Some(Role::ZookeeperBroker) {
+            return None;
+        }
         (release.minor() < (3, 4)).then_some(release)
     }
 
@@ -489,7 +492,7 @@ impl Configs {
         for ((name, value), source) in properties {
             let is_named = names.contains(&name.as_str());
             if is_named || source != DEFAULT_CONFIG {
-                let value = value.filter(|_| is_named || needs_value(&name));
+                let value = if is_named || needs_value(&name) { value } else { None };
                 self.properties.push((name, value));
                 self.sources.push(source);
             }

@@ -95,7 +95,7 @@ pub fn latest_start(text: &str, ids: &[NodeId], secrets: &Secrets) -> Result<Lat
         error: error.map(quote),
         error_repeats: fails_again || error.is_some_and(|error| latest.repeats(error)),
         context: context.into_iter().map(quote).collect(),
-        previous_error: previous.filter(|_| is_undecided).map(quote),
+        previous_error: if is_undecided { previous.map(quote) } else { None },
         later_output: latest.later_output().map(|line| shortened(secrets.mask(line))),
         other_node,
     })

@@ -165,7 +165,10 @@ impl<'a, N: Network> Collector<'a, N> {
     pub(super) async fn read_unlisted_metrics(&mut self) {
         let plan = &self.context.plan;
         let is_needed = plan.depth >= Depth::Health && self.nodes.values().any(Node::responds);
-        let Some(template) = plan.broker_metrics_url.as_ref().filter(|_| is_needed) else {
+        if !is_needed {
+            return;
+        }
+        let Some(template) = plan.broker_metrics_url.as_ref() else {
             return;
         };
         let regular = std::mem::take(&mut self.scrapes);

@@ -95,7 +95,10 @@ fn take_outdated_states(zookeeper: &mut ZookeeperContent, kraft: &mut KraftConte
     for (topic, znodes) in take(&mut zookeeper.states) {
         let item = Item::Topic(Arc::clone(&topic));
         let is_same_topic = zookeeper.items.get(&item) == kraft.items.get(&item);
-        let mut states = of_kraft.remove(&topic).filter(|_| is_same_topic).unwrap_or_default();
+        let mut states = of_kraft.remove(&topic).unwrap_or_default();
+        if !is_same_topic {
+            continue;
+        }
         for (index, znode) in znodes {
             let kraft = states.remove(&index).filter(|state| is_behind(&znode.state, state));
             outdated.extend(kraft.map(|kraft| OutdatedState {

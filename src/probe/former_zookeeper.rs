@@ -18,9 +18,9 @@ pub(super) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &Nod
         .values()
         .flat_map(|node| &node.log.result)
         .any(|log| has_brokers_without_migration(log));
-    match zookeeper::former_target(nodes, &context.plan).filter(|_| is_unmigrated) {
-        Some(target) => stopwatch.finish(0, Box::pin(compare(context, nodes, target)).await),
-        None => Response::default(),
+    match zookeeper::former_target(nodes, &context.plan) {
+        Some(target) if is_unmigrated => stopwatch.finish(0, Box::pin(compare(context, nodes, target)).await),
+        _ => Response::default(),
     }
 }
 

@@ -28,10 +28,13 @@ pub(super) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut
         return;
     }
     let topics = sample(nodes, PARTITIONS_MAX / brokers.len());
+    if topics.is_empty() {
+        return;
+    }
     let tasks = brokers
         .into_iter()
-        .map(|node| read_node(Arc::clone(context), node.clone(), Arc::clone(&topics)));
-    let tasks = tasks.filter(|_| !topics.is_empty()).collect();
+        .map(|node| read_node(Arc::clone(context), node.clone(), Arc::clone(&topics)))
+        .collect();
     store_updates(context, nodes, tasks).await;
 }
 
@@ -75,7 +78,7 @@ fn names(topics: &Topics) -> impl Iterator<Item = &Arc<str>> {
 
 async fn read_node<N: Network>(context: Arc<ProbeContext<N>>, mut node: Node, topics: Arc<[Arc<str>]>) -> Node {
     let stopwatch = Stopwatch::start();
-    let own_id = node.own_id().filter(|_| may_have_migrated(&node));
+    let own_id = if may_have_migrated(&node) { node.own_id() } else { None };
     let mut led = Vec::new();
     let keep_led = |leader, epoch| led.extend((Some(leader) == own_id && led.len() < LED_MAX).then_some(epoch));
     let response = context

@@ -24,9 +24,12 @@ pub(crate) async fn read<N: Network>(context: &ProbeContext<N>, nodes: &mut Node
         .iter()
         .filter(|(_, node)| has_replicas(node))
         .min_by_key(|(_, node)| node.own_id() == Some(id));
-    let Some((key, source)) = source.filter(|_| !has_reassignment(nodes)) else {
+    let Some((key, source)) = source else {
         return;
     };
+    if has_reassignment(nodes) {
+        return;
+    }
     let stopwatch = Stopwatch::start();
     let key = key.clone();
     let result = partitions_with_sizes(context, nodes, source, id).await;

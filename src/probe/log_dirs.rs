@@ -34,7 +34,11 @@ pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut
 
 async fn read_node<N: Network>(context: Arc<ProbeContext<N>>, mut node: Node, keeps_topics: bool) -> Node {
     let stopwatch = Stopwatch::start();
-    let owner_of_strays = node.own_id().filter(|_| needs_strays(&node, context.plan.content));
+    let owner_of_strays = if needs_strays(&node, context.plan.content) {
+        node.own_id()
+    } else {
+        None
+    };
     let response = context.with_connection(&node, async |connection| {
         let mut response = if owner_of_strays.is_some() && !keeps_topics {
             connection.unused_directories().await
@@ -45,7 +49,9 @@ async fn read_node<N: Network>(context: Arc<ProbeContext<N>>, mut node: Node, ke
             return response;
         };
         let unused = std::mem::take(&mut log_dirs.unused);
-        if let Some(id) = owner_of_strays.filter(|_| !unused.is_empty()) {
+        if let Some(id) = owner_of_strays
+            && !unused.is_empty()
+        {
             match strays(connection, id, unused).await {
                 Ok(strays) => log_dirs.strays = strays,
                 Err(error) => response.result = Err(error),

@@ -357,7 +357,9 @@ async fn read_node<S: ByteStream>(
     .await;
     // Brokers don't compare the cluster id of a `Fetch`.
     let is_controller = versions.role() == Some(Role::Controller);
-    if let Some((matches, leader)) = cursor.identity.take().filter(|_| is_controller) {
+    if let Some((matches, leader)) = cursor.identity.take()
+        && is_controller
+    {
         let cluster_id = cursor.cluster_id.as_ref().map(ToString::to_string);
         let check = ClusterCheck {
             matches: cluster_id.as_ref().map(|_| matches),

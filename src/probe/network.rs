@@ -119,7 +119,11 @@ impl Network for TcpNetwork {
         connect_timeout: Duration,
     ) -> Result<Self::Stream, Error> {
         let ZookeeperSecurity { is_enabled, tls } = &self.security.zookeeper;
-        let tls = tls.clone().filter(|_| is_enabled.unwrap_or(uses_tls));
+        let tls = if is_enabled.unwrap_or(uses_tls) {
+            tls.clone()
+        } else {
+            None
+        };
         if tls.is_none() && is_enabled.unwrap_or(uses_tls) {
             let message =
                 "ZooKeeper requires TLS, so set zookeeper.ssl.truststore.location in the file for --command-config";

@@ -193,12 +193,8 @@ impl Node {
 
     /// The id that a broker without metadata has reported.
     pub(crate) fn unlisted_id(&self) -> Option<NodeId> {
-        self.configs
-            .result
-            .as_ref()
-            .ok()
-            .filter(|_| self.lists_no_broker())
-            .map(|configs| configs.id)
+        let configs = self.configs.result.as_ref().ok()?;
+        self.lists_no_broker().then_some(configs.id)
     }
 
     /// The IP address that the connection has reached.
@@ -241,7 +237,11 @@ impl Node {
     pub(crate) fn named_controllers(&self) -> Vec<(NodeId, Endpoint)> {
         let configured = self.configs.result.iter().flat_map(Configs::voters);
         let quorum = self.quorum_info();
-        let own_quorum = quorum.filter(|_| self.node_kind == NodeKind::Controller);
+        let own_quorum = if self.node_kind == NodeKind::Controller {
+            quorum
+        } else {
+            None
+        };
         let leader = own_quorum.map(|quorum| (quorum.leader, self.endpoint.clone()));
         let voters = quorum.iter().flat_map(|quorum| &quorum.nodes);
         let controllers = voters.chain(self.cluster.result.iter().flat_map(|cluster| &cluster.controllers));
@@ -350,7 +350,7 @@ async fn read_broker<N: Network>(
         .is_some_and(|first| first.endpoint == node.endpoint);
     let needs_configs = node.needs_configs(plan.depth) || is_first && plan.must_find_controllers();
     let request = ConfigRequest::new(plan.depth, plan.all_settings);
-    if let Some(id) = node.configured_id.or(listed_id).filter(|_| needs_configs) {
+    if needs_configs && let Some(id) = node.configured_id.or(listed_id) {
         let configs;
         (node.metadata, configs) = connection.metadata_and_configs(last, id, request.names()).await;
         // `listed_id` can be wrong, because the node that reported it can have an old list.
@@ -371,7 +371,9 @@ async fn read_broker<N: Network>(
     {
         node.configs = request.shorten(connection.configs([id], request.names()).await);
     }
-    if let Some(id) = id_if_passwords_matter(node, plan).filter(|_| !request.is_whole) {
+    if !request.is_whole
+        && let Some(id) = id_if_passwords_matter(node, plan)
+    {
         node.configs = ConfigRequest::new(plan.depth, true).shorten(connection.configs([id], &[]).await);
     }
     node.missing_topics = internal_topics::read_missing(connection, node).await;
@@ -391,10 +393,9 @@ async fn read_controller<S: ByteStream>(
     listed_id: Option<NodeId>,
     depth: Depth,
 ) {
-    if let Some(id) = node
-        .configured_id
-        .or(listed_id)
-        .filter(|_| node.needs_configs(depth) && !pooled.is_denied)
+    if let Some(id) = node.configured_id.or(listed_id)
+        && node.needs_configs(depth)
+        && !pooled.is_denied
     {
         let request = ConfigRequest::new(depth, false);
         let configs;

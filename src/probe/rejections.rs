@@ -46,7 +46,11 @@ impl Record {
     }
 
     fn objection(&self, peer: &str) -> Option<Error> {
-        let of_others = self.errors.values().next().filter(|_| self.strikes >= REJECTIONS_MAX);
+        let of_others = if self.strikes >= REJECTIONS_MAX {
+            self.errors.values().next()
+        } else {
+            None
+        };
         let untried = |error: &Error| Error::new(error.kind, format!("not tried, because elsewhere {}", error.message));
         self.errors.get(peer).cloned().or_else(|| of_others.map(untried))
     }

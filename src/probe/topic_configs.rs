@@ -116,11 +116,10 @@ impl<N: Network> TopicConfigs<'_, N> {
                 .settings(nodes, &topics, &[LEADER.replicas, FOLLOWER.replicas])
                 .await;
             let until = Instant::now() + began.elapsed() * REUSE_FACTOR;
-            *history.throttled_replicas() = result
-                .clone()
-                .ok()
-                .filter(|_| are_all)
-                .map(|settings| (until, settings));
+            *history.throttled_replicas() = match &result {
+                Ok(settings) if are_all => Some((until, settings.clone())),
+                _ => None,
+            };
             result
         };
         if let Some(node) = nodes.values_mut().find(|node| node.topics.result.is_ok()) {
@@ -211,7 +210,9 @@ impl<N: Network> TopicConfigs<'_, N> {
             match values.add(&mut pooled.connection, topics, request).await {
                 Ok(used) => version = used,
                 Err(error) => {
-                    if let Some(registration) = registration.filter(|_| error.kind == ErrorKind::TimedOut) {
+                    if let Some(registration) = registration
+                        && error.kind == ErrorKind::TimedOut
+                    {
                         self.context
                             .pool
                             .history

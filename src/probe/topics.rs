@@ -18,7 +18,7 @@ pub(crate) async fn read_for_stage<N: Network>(context: &Arc<ProbeContext<N>>, n
         return read_for_health(context, nodes).await;
     }
     let has_metrics = !context.plan.scrapes.is_empty() || context.plan.controller_metrics_url.is_some();
-    let broker = waiting_broker(nodes).or_else(|| witness(nodes).filter(|_| has_metrics));
+    let broker = waiting_broker(nodes).or_else(|| if has_metrics { witness(nodes) } else { None });
     let task = broker.map(|node| read_node(Arc::clone(context), node.clone(), None));
     store_updates(context, nodes, task.into_iter().collect()).await;
 }
@@ -82,7 +82,11 @@ fn waiting_broker(nodes: &Nodes) -> Option<&Node> {
     let broker = nodes
         .values()
         .find(|node| on_zookeeper(node) && broker_metadata(node).is_some());
-    broker.filter(|_| !is_done && nodes.values().any(in_migration))
+    if !is_done && nodes.values().any(in_migration) {
+        broker
+    } else {
+        None
+    }
 }
 
 /// Without the metadata log, metrics claim that no broker is missing. The replicas that a KRaft broker reports can
@@ -91,7 +95,7 @@ fn witness(nodes: &Nodes) -> Option<&Node> {
     let has_log = nodes.values().any(|node| node.log.result.is_ok());
     let is_on_zookeeper = nodes.values().any(|node| node.role() == Some(Role::ZookeeperBroker));
     let broker = nodes.values().find(|node| broker_metadata(node).is_some());
-    broker.filter(|_| !has_log && !is_on_zookeeper)
+    if !has_log && !is_on_zookeeper { broker } else { None }
 }
 
 /// Selects two brokers, because the metadata of one can be stale. If possible, the second broker gets its metadata from

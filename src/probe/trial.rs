@@ -148,10 +148,11 @@ impl Present {
             settings,
             reported,
             is_running,
-            since_start: process
-                .filter(|_| !file.is_of_container())
-                .and_then(Process::started_file)
-                .map(compare),
+            since_start: if file.is_of_container() {
+                None
+            } else {
+                process.and_then(Process::started_file).map(compare)
+            },
             unresolved: file.unresolved(),
             traits: traits.into_iter().flatten().chain(self.jvm.traits()).collect(),
             ..Trial::default()
@@ -166,7 +167,11 @@ impl Present {
 
     fn describe_own_login(&self, file: &ServerProperties, settings: &Settings) -> Option<OwnLogin> {
         let login = self.own_login.as_ref()?;
-        let user = login.user().filter(|_| login.mechanism() == "PLAIN");
+        let user = if login.mechanism() == "PLAIN" {
+            login.user()
+        } else {
+            None
+        };
         Some(OwnLogin {
             mechanism: login.mechanism().to_owned(),
             unprivileged_user: user.and_then(|user| file.unprivileged(settings, user)),
@@ -257,7 +262,9 @@ fn require_static(settings: &Settings, listener: &str, around: &Surroundings<'_>
         .lines
         .iter()
         .find(|line| line.number == FROM_IMAGE && line.value.is_none());
-    if let Some(line) = secret_of_image.filter(|_| settings.protocol(listener) != Some("PLAINTEXT")) {
+    if let Some(line) = secret_of_image
+        && settings.protocol(listener) != Some("PLAINTEXT")
+    {
         return Err(Obstacle::NotTried(format!("only the image knows {}", line.name)));
     }
     let Some(configs) = around.node.and_then(|node| node.configs.result.as_ref().ok()) else {

@@ -219,7 +219,7 @@ fn connection_hops(node: &Node, security: &Security) -> Vec<Hop> {
     ];
     let mut hops = Vec::new();
     for (step, name, is_used, message) in steps {
-        let step_error = error.filter(|_| failed_at == Some(step));
+        let step_error = if failed_at == Some(step) { error } else { None };
         if !is_used && step_error.is_none() {
             continue;
         }

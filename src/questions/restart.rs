@@ -272,7 +272,11 @@ const ACTIVE_CONTROLLER: Notice = Notice {
     id: "active-controller",
     bearing: Bearing::Effect,
     find: |view, occasion| {
-        let controller = zookeeper_controller(view).filter(|_| view.known_brokers.len() > 1);
+        let controller = if view.known_brokers.len() > 1 {
+            zookeeper_controller(view)
+        } else {
+            None
+        };
         let active = occasion
             .nodes
             .iter()

@@ -93,9 +93,12 @@ fn takes_part(view: &ClusterView<'_>, node: Subject) -> bool {
 }
 
 const IS_FINISHED: Signal<bool> = signal("restart since the snapshot", |view, node| {
-    let Some(id) = node.id().filter(|_| takes_part(view, node)) else {
+    let Some(id) = node.id() else {
         return measured(true, None);
     };
+    if !takes_part(view, node) {
+        return measured(true, None);
+    }
     match view.declared.former_processes.get(&id) {
         Some(former) => view
             .node(node)

@@ -180,15 +180,16 @@ pub fn other_cluster(recorded: &Snapshot, current: &Snapshot) -> Option<String> 
 /// After a rollback, they do, and ZooKeeper has the metadata until they migrate it again.
 fn has_lost_metadata(recorded: &ClusterView<'_>, current: &ClusterView<'_>) -> bool {
     let quorum = |view: &ClusterView<'_>| {
-        let leader = view
-            .live_leader()
-            .ok()
-            .filter(|_| any_in_mode(view, BrokerMode::Kraft).is_proven())?;
+        let leader = view.live_leader().ok()?;
+        if !any_in_mode(view, BrokerMode::Kraft).is_proven() {
+            return None;
+        }
         Some((leader.quorum_info.epoch, leader.quorum_info.high_watermark))
     };
-    let quorums = quorum(recorded)
-        .zip(quorum(current))
-        .filter(|_| cluster_id(recorded) == cluster_id(current));
+    if cluster_id(recorded) != cluster_id(current) {
+        return false;
+    }
+    let quorums = quorum(recorded).zip(quorum(current));
     quorums.is_some_and(|(before, now)| now.0 < before.0 || now.1 < before.1)
         && !has_migrated_again(recorded, current).is_proven()
 }

@@ -249,9 +249,10 @@ impl Wait {
             ..
         } = self.rules;
         // A complete stage only needs to stay complete, so missing progress doesn't matter.
-        let stalls_at = no_progress
-            .filter(|_| self.series.is_none())
-            .map(|time| self.movement.since() + time);
+        let stalls_at = match no_progress {
+            Some(time) if self.series.is_none() => Some(self.movement.since() + time),
+            _ => None,
+        };
         let remaining = stalls_at.map(|at| at.saturating_sub(ended));
         let pause = self.pause(probe).min(remaining.unwrap_or(Duration::MAX));
         if probe.report.verdict == Verdict::Done {

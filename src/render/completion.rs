@@ -47,7 +47,10 @@ pub(crate) fn rows(report: &Report) -> Vec<[String; 4]> {
     let stage = STAGES
         .iter()
         .find(|stage| report.question.kind == QuestionKind::Stage(stage.id));
-    let Some(stage) = stage.filter(|_| report.any_response) else {
+    if !report.any_response {
+        return Vec::new();
+    }
+    let Some(stage) = stage else {
         return Vec::new();
     };
     CHECKS
@@ -154,7 +157,8 @@ fn source_of_flag(finding: &Finding) -> String {
 }
 
 fn migration_state(finding: &Finding) -> Cells {
-    let origin = match source(finding).filter(|_| finding.observed.is_some()) {
+    let origin = match source(finding) {
+        _ if finding.observed.is_none() => String::new(),
         None => String::new(),
         Some(Source::Api { api: "Fetch", .. }) => " (metadata log)".to_owned(),
         Some(Source::Metrics { .. }) => " (metrics)".to_owned(),

@@ -43,9 +43,12 @@ pub(crate) fn headline(report: &Report) -> Headline<'_> {
         cause: None,
         answer: None,
     };
-    let Some(cause) = cause(report).filter(|_| !report.verdict.is_yes()) else {
+    let Some(cause) = cause(report) else {
         return only_answer;
     };
+    if report.verdict.is_yes() {
+        return only_answer;
+    }
     if !report.any_response {
         // The answer is about the brokers.
         let is_about_brokers = |it: &&Problem| !matches!(it.nodes.first(), Some(Subject::Controller(_)));
@@ -94,7 +97,11 @@ pub(crate) fn summary(report: &Report) -> String {
 
 /// The problem that the next step solves, because others can be its consequences. A danger always comes first.
 fn cause(report: &Report) -> Option<&Problem> {
-    let solved = report.actions.first().filter(|_| report.verdict != Verdict::Blocked);
+    let solved = if report.verdict == Verdict::Blocked {
+        None
+    } else {
+        report.actions.first()
+    };
     let solved = solved.and_then(|action| report.faults().find(|problem| action.solves.contains(&problem.id)));
     solved.or(report.faults().next())
 }

@@ -93,7 +93,11 @@ pub(crate) fn error(exit: &Exit, message: &str, usage: impl Serialize) -> impl S
 }
 
 pub(crate) fn report(report: &Report, exit: &Exit, with_findings: bool) -> impl Serialize {
-    let findings = report.findings.iter().filter(|_| with_findings);
+    let findings = if with_findings {
+        report.findings.iter()
+    } else {
+        [].iter()
+    };
     object! {
         verdict: report.verdict_word(),
         retry_after_seconds: exit.retryable.then_some(RETRY_AFTER_SECONDS),

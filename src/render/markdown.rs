@@ -22,7 +22,10 @@ pub(crate) fn document(document: &dyn Document, command: &[String]) -> String {
     let command = code_span(&format!("kraft-check {}", shell::command(command)));
     let exit = document.exit();
     let version = env!("CARGO_PKG_VERSION");
-    let meaning = field("verdict").filter(|_| exit.code == 0).unwrap_or(exit.name);
+    let meaning = match field("verdict") {
+        Some(verdict) if exit.code == 0 => verdict,
+        _ => exit.name,
+    };
     let mut page = Page(format!(
         "- Command: {command}\n{time}- Exit code: {} ({meaning})\n- Version: kraft-check {version}\n",
         exit.code
@@ -106,7 +109,8 @@ fn plain(text: &str) -> String {
 }
 
 fn code_span(text: &str) -> String {
-    let (text, backticks) = (escape(text), longest_backticks(text));
+    let backticks = longest_backticks(text);
+    let text = escape(text);
     let fence = "`".repeat(backticks + 1);
     let space = if backticks > 0 { " " } else { "" };
     format!("{fence}{space}{text}{space}{fence}")

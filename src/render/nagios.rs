@@ -46,11 +46,8 @@ pub(crate) fn report(report: &Report, exit: &Exit, is_verbose: bool) -> String {
     } else {
         format!("{}{impact}{answer}", truncated(&lead, lead_max))
     };
-    let problems = headline
-        .cause
-        .filter(|_| is_cut)
-        .into_iter()
-        .chain(headline.other_problems(report));
+    let cut_cause = if is_cut { headline.cause } else { None };
+    let problems = cut_cause.into_iter().chain(headline.other_problems(report));
     let problems = problems.map(|problem| format!("Problem: {}\n", plain(&problem.message)));
     let losses = impact::without_cause(report);
     let losses = (is_cut && !losses.is_empty()).then(|| format!("Impact:{}\n", plain(&losses)));
@@ -61,7 +58,11 @@ pub(crate) fn report(report: &Report, exit: &Exit, is_verbose: bool) -> String {
     let nodes = nodes::groups(&report.nodes, nodes::DOWN)
         .into_iter()
         .map(|(state, nodes)| format!("{state}: {nodes}\n"));
-    let details = warnings.chain(nodes).filter(|_| is_verbose);
+    let details = if is_verbose {
+        warnings.chain(nodes).collect()
+    } else {
+        Vec::new()
+    };
     let assumptions = report
         .stated_assumptions(is_verbose)
         .map(|assumption| plain(&assumption.message) + "\n");
@@ -178,7 +179,7 @@ fn perfdata(report: &Report) -> String {
     let mut data = Vec::new();
     // Before the migration, status has no stage to measure.
     let is_measured = !report.is_status() || report.stage.is_some();
-    if let Some(Progress { passed, of: total }) = report.progress.filter(|_| is_measured) {
+    if is_measured && let Some(Progress { passed, of: total }) = report.progress {
         data.push(format!(
             "{}={passed};{total}:;;0;{total}",
             report.subject_id().replace('-', "_")

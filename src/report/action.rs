@@ -110,7 +110,7 @@ impl Action {
     /// Applies the remedy to these nodes. The first one determines the configuration and the commands.
     pub(crate) fn new(remedy: &Remedy, roles: &[Subject], view: &ClusterView<'_>) -> Self {
         let first = roles.first().copied();
-        let only = first.filter(|_| count_nodes(roles) == 1);
+        let only = if count_nodes(roles) == 1 { first } else { None };
         let subject = first.unwrap_or(Subject::Cluster);
         let mut nodes = roles.to_vec();
         dedup_nodes(&mut nodes);

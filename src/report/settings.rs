@@ -58,7 +58,11 @@ pub struct Settings {
 impl Settings {
     /// The name with which each answer begins, if the config file has several clusters.
     pub fn label(&self) -> Option<&str> {
-        self.cluster.as_deref().filter(|_| self.has_several_clusters)
+        if self.has_several_clusters {
+            self.cluster.as_deref()
+        } else {
+            None
+        }
     }
 
     pub fn origin(&self, key: &str) -> &Origin {

@@ -19,7 +19,7 @@ pub(crate) fn capitalize(clause: impl Into<String>) -> String {
     let mut text: String = clause.into();
     let word = text.split(' ').next().unwrap_or_default();
     let is_address = word.trim_end_matches([':', ',', '.']).contains([':', '.']);
-    if let Some(first) = text.get_mut(..1).filter(|_| !is_address) {
+    if !is_address && let Some(first) = text.get_mut(..1) {
         first.make_ascii_uppercase();
     }
     text

@@ -63,8 +63,10 @@ pub(crate) fn format_storage(view: &ClusterView<'_>, file: &str) -> ToolCommand 
 
 /// The properties file that the question tries, or a placeholder.
 pub(crate) fn file_of_question<'a>(view: &ClusterView<'a>) -> &'a str {
-    let trial = view.probe.trial.as_deref().filter(|_| view.proposal.file_of.is_some());
-    trial.map_or("FILE", |trial| &trial.path)
+    match &view.probe.trial {
+        Some(trial) if view.proposal.file_of.is_some() => &trial.path,
+        _ => "FILE",
+    }
 }
 
 /// The caution for every format command. After `sudo kafka-storage.sh format`, only root could start the node.

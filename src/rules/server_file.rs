@@ -202,13 +202,10 @@ impl<'v, 'a> NextFile<'v, 'a> {
 
     /// The file with which the node has started. Kafka reports the name of a line with a password, but not its value.
     fn running_settings(self) -> Option<Settings> {
-        let reported = self
-            .trial
-            .reported
-            .result
-            .as_ref()
-            .ok()
-            .filter(|_| self.trial.is_running)?;
+        if !self.trial.is_running {
+            return None;
+        }
+        let reported = self.trial.reported.result.as_ref().ok()?;
         let in_file = reported
             .iter()
             .filter(|it| it.is_in_file)
@@ -250,7 +247,7 @@ impl<'v, 'a> NextFile<'v, 'a> {
     fn release(self) -> Minor {
         let of_cluster =
             || newest_level(self.view).map(|level| crate::probe::snapshot::Release::of_level(level).minor());
-        let own = || Some(running(self.view, self.node)).filter(|_| self.trial.is_running);
+        let own = || self.trial.is_running.then(|| running(self.view, self.node));
         self.view
             .proposal
             .upgrade_to

@@ -581,7 +581,7 @@ impl Cluster {
             .map(|id| self.new_metadata_cache(MetadataSource::Broker(id)));
         for (id, broker) in self.brokers.iter_mut().filter(|(_, broker)| broker.up) {
             let cache = match broker.mode {
-                Mode::Kraft => Some(&quorum_cache).filter(|_| has_leader && self.quorum.is_registered(*id, false)),
+                Mode::Kraft => (has_leader && self.quorum.is_registered(*id, false)).then_some(&quorum_cache),
                 Mode::Migration if is_kraft_controlled => Some(&quorum_cache),
                 Mode::Zookeeper | Mode::Migration => zookeeper_cache.as_ref(),
             };

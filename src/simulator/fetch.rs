@@ -121,9 +121,12 @@ fn partition_data(cluster: &Cluster, id: NodeId, max_wait_ms: i32, requested: &F
         return data.with_error_code(protocol::INVALID_REQUEST);
     }
     let error_code = epoch_error(cluster, id, requested.current_leader_epoch);
-    let Some(controller) = quorum.controllers.get(&id).filter(|_| error_code == protocol::NO_ERROR) else {
+    let Some(controller) = quorum.controllers.get(&id) else {
         return data.with_error_code(error_code);
     };
+    if error_code != protocol::NO_ERROR {
+        return data.with_error_code(error_code);
+    }
     let data = data.with_high_watermark(quorum.high_watermark(id));
     // Before 3.6, controllers return the log from offset 0 if they still have it.
     let is_first = requested.fetch_offset == 0 && cluster.release(id) >= Version::V3_6;

@@ -120,8 +120,8 @@ impl Quorum {
 
     pub fn active_id(&self) -> Option<NodeId> {
         let mut candidates = self.connected_voters();
-        let leader = candidates.find(|(_, controller)| controller.leads == Some(self.epoch));
-        leader.filter(|_| self.has_majority()).map(|(id, _)| id)
+        let (id, _) = candidates.find(|(_, controller)| controller.leads == Some(self.epoch))?;
+        self.has_majority().then_some(id)
     }
 
     /// The migration state at the end of the log.

@@ -108,7 +108,11 @@ pub(crate) fn write_behind(last_offset: i64) -> i64 {
 /// The znodes of the migration. `None` if the znode doesn't exist.
 fn znode(cluster: &Cluster, path: &str) -> Option<String> {
     let quorum = &cluster.quorum;
-    let leader = quorum.active_id().filter(|_| cluster.is_kraft_controlled());
+    let leader = if cluster.is_kraft_controlled() {
+        quorum.active_id()
+    } else {
+        None
+    };
     // Nothing deletes the znodes of controllers that are stopped.
     let is_left = leader.is_none() && quorum.state() == Some(MigrationState::Migration) && !quorum.znodes_deleted;
     let has_stopped = leader.is_some_and(|id| cluster.faults.has(id, Fault::DualWriteStopped));

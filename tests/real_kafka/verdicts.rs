@@ -131,7 +131,9 @@ impl PhaseTable {
             self.wrong.truncate(wrong);
             (self.next, self.complete) = (next, complete);
         }
-        if let Some(by_hand) = self.by_hand.as_ref().filter(|_| cluster.is_running()) {
+        if let Some(by_hand) = self.by_hand.as_ref()
+            && cluster.is_running()
+        {
             let found = by_hand.judge(cluster);
             let verdicts = self.table[self.next - 1]
                 .verdicts

@@ -210,8 +210,10 @@ fn find<'a>(
 ) -> Result<Option<(&'a Path, Scope)>, PropertiesError> {
     let Some(file) = file else { return Ok(None) };
     resolve_path(file).metadata().map_err(|error| {
-        let directory = env::current_dir().ok().filter(|_| file.is_relative());
-        let directory = directory.map_or_else(String::new, |directory| format!(" in {}", directory.display()));
+        let directory = match env::current_dir() {
+            Ok(directory) if file.is_relative() => format!(" in {}", directory.display()),
+            _ => String::new(),
+        };
         let name = settings.origin(key).name(key);
         let file = file.display();
         PropertiesError(format!("{name}: can't read the file {file}{directory} ({error})"))

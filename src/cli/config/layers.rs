@@ -160,7 +160,9 @@ fn merge(
         [ADDRESS, CONTROLLER_ADDRESS].contains(&setting.key.as_str()) && setting.origin != Origin::Default
     });
     let is_from_file = address.is_none_or(|setting| matches!(setting.origin, Origin::File(_)));
-    settings.cluster = settings.cluster.filter(|_| needs_cluster && is_from_file);
+    if !needs_cluster || !is_from_file {
+        settings.cluster = None;
+    }
     settings.warnings = ignored_variables(flags)
         .chain(short_pauses(flags))
         .chain(file.and_then(|file| bypassed_login(file, flags)))

@@ -35,9 +35,10 @@ impl StatusLine {
 /// Maximum length of the line, or None if standard error isn't a terminal that can erase text.
 /// The last column stays free, because some terminals wrap the line when that column is written.
 pub(crate) fn max_width() -> Option<usize> {
-    width(&io::stderr())
-        .filter(|_| !is_dumb())
-        .map(|columns| columns.saturating_sub(1))
+    if is_dumb() {
+        return None;
+    }
+    width(&io::stderr()).map(|columns| columns.saturating_sub(1))
 }
 
 /// The number of columns, or None if the stream isn't a terminal.

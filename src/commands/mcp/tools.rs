@@ -126,10 +126,10 @@ impl Tools {
         };
         let details = take("details") == true;
         let complete_lists = take("complete_lists") == true;
-        let wait_seconds = take("wait_seconds")
-            .as_u64()
-            .filter(|_| check.is_some())
-            .unwrap_or_default();
+        let wait_seconds = match take("wait_seconds").as_u64() {
+            Some(seconds) if check.is_some() => seconds,
+            _ => 0,
+        };
         let (command, name) = match tool {
             "kraft_status" => ("status", None),
             EXPLAIN => ("explain", Some(id.as_deref().ok_or("id is missing")?)),

@@ -90,7 +90,10 @@ impl Rounds {
     fn limit_one(&self, mut action: Action, view: &ClusterView<'_>) -> Option<Action> {
         let planned: BTreeSet<_> = self.nodes.iter().flatten().map(|node| node.id()).collect();
         let is_planned = action.stops_nodes && action.nodes.iter().all(|node| planned.contains(&node.id()));
-        let Some(only_if) = action.only_if.as_mut().filter(|_| is_planned) else {
+        if !is_planned {
+            return Some(action);
+        }
+        let Some(only_if) = action.only_if.as_mut() else {
             return Some(action);
         };
         only_if.at_once = view.declared.at_once;

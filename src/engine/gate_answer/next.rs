@@ -31,6 +31,8 @@ pub(super) fn next_nodes(query: &GateQuery<'_>, rounds: Option<&Rounds>) -> Vec<
 /// All nodes of the step with their progress. Only a loop needs them.
 pub(super) fn queue(query: &GateQuery<'_>) -> Queue {
     let view = query.view();
-    let turn = query.step.turn.filter(|_| view.declared.needs_next);
-    turn.and_then(|turn| (turn.queue)(view).ok()).unwrap_or_default()
+    match query.step.turn {
+        Some(turn) if view.declared.needs_next => (turn.queue)(view).unwrap_or_default(),
+        _ => Queue::new(),
+    }
 }

@@ -49,7 +49,10 @@ fn readiness(file: NextFile<'_, '_>) -> Readiness {
 
 /// What the report says about the file. `None` if the question has no file, or if the step is done.
 pub(crate) fn tried_file(view: &ClusterView<'_>, results: &[CheckResult], is_done: bool) -> Option<TriedFile> {
-    let file = NextFile::of_question(view).filter(|_| !is_done)?;
+    if is_done {
+        return None;
+    }
+    let file = NextFile::of_question(view)?;
     let of_file: Vec<&CheckResult> = results.iter().filter(|it| is_of_file(it)).collect();
     let fits = (!of_file.is_empty()).then(|| of_file.iter().all(|result| !result.closes_gate()));
     Some(TriedFile {

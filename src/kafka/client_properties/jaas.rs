@@ -143,7 +143,8 @@ fn module(tokens: &mut Tokens<'_>) -> Result<Module, String> {
             Some(_) => return Err("options must have the form NAME=\"VALUE\"".to_owned()),
         }
     }
-    let (class, full_class) = (class.rsplit(['.', '$']).next().unwrap_or_default().to_owned(), class);
+    let full_class = class;
+    let class = full_class.rsplit(['.', '$']).next().unwrap_or_default().to_owned();
     Ok(Module {
         class,
         full_class,

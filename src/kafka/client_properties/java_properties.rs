@@ -20,8 +20,11 @@ pub fn latin1(bytes: &[u8]) -> String {
 
 /// Reverses [`latin1`] for text that was saved as UTF-8. Returns `None` if this makes no difference.
 pub(crate) fn as_utf8(text: &str) -> Option<String> {
+    if text.is_ascii() {
+        return None;
+    }
     let bytes: Option<Vec<u8>> = text.chars().map(|c| u8::try_from(c).ok()).collect();
-    String::from_utf8(bytes?).ok().filter(|_| !text.is_ascii())
+    String::from_utf8(bytes?).ok()
 }
 
 /// An invalid `\u` escape is the only possible error.
@@ -140,8 +143,10 @@ fn unescaped(text: &str) -> Option<Vec<u16>> {
             ('u', true) => {
                 let digits: String = rest.by_ref().take(4).collect();
                 let is_number = digits.len() == 4 && digits.chars().all(|c| c.is_ascii_hexdigit());
-                let unit = u16::from_str_radix(&digits, 16).ok().filter(|_| is_number);
-                units.push(unit?);
+                if !is_number {
+                    return None;
+                }
+                units.push(u16::from_str_radix(&digits, 16).ok()?);
                 continue;
             }
             ('t', true) => '\t',

@@ -26,7 +26,9 @@ impl ClientKeys {
         for (key, chain) in &contents.keys {
             match certified(key, chain, &contents.others) {
                 Ok(mut key) => {
-                    if let Some((issuers, leaf)) = issuers.as_ref().zip(key.cert.first()).filter(|_| chain.is_empty()) {
+                    if let Some((issuers, leaf)) = issuers.as_ref().zip(key.cert.first())
+                        && chain.is_empty()
+                    {
                         key.cert = issuers.chain(leaf);
                     }
                     keys.push(key);

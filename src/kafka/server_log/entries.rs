@@ -230,7 +230,10 @@ impl<'a> Entry<'a> {
 
     /// The last line of the body, unless it belongs to the message, to a stack trace or to the last words of the JVM.
     pub(super) fn foreign_line(&self) -> Option<&'a str> {
-        let line = *self.body.last().filter(|_| self.role != Role::JvmFailure)?;
+        if self.role == Role::JvmFailure {
+            return None;
+        }
+        let line = *self.body.last()?;
         let is_of_kafka = line.starts_with(char::is_whitespace)
             || is_frame(line)
             || exception(line).is_some()

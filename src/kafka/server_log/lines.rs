@@ -25,7 +25,10 @@ impl<'a> Line<'a> {
 
     /// Parses `TIME HOST PROGRAM[PID]: TEXT`. The time can begin with the name of the month.
     fn of_journal(line: &'a str) -> Option<Self> {
-        let (prefix, text) = line.split_once("]: ").filter(|_| Header::parse(line).is_none())?;
+        let (prefix, text) = line.split_once("]: ")?;
+        if Header::parse(line).is_some() {
+            return None;
+        }
         let (prefix, pid) = prefix.rsplit_once('[')?;
         let (prefix, program) = prefix.rsplit_once(' ')?;
         let (time, _host) = prefix.rsplit_once(' ')?;
@@ -73,7 +76,10 @@ impl<'a> Header<'a> {
                 thread.filter(|(name, _)| !is_time(name)).map_or(rest, |(_, rest)| rest),
             )
         };
-        let (level, message) = rest.split_once(' ').filter(|_| is_time(time))?;
+        let (level, message) = rest.split_once(' ')?;
+        if !is_time(time) {
+            return None;
+        }
         Some(Self {
             time,
             level: LEVELS.into_iter().find(|known| *known == level)?,

@@ -79,7 +79,7 @@ impl<'a> Run<'a> {
         let signal = self.0.iter().rfind(|entry| entry.role == Role::Signal);
         let of_service = self.0.iter().find(|entry| entry.is_failure_of_service());
         let has_failed = self.is_unfinished_start() || self.has(Role::Fatal) || of_service.is_some();
-        if let Some(signal) = signal.filter(|_| !has_failed) {
+        if !has_failed && let Some(signal) = signal {
             // The node has survived all errors of this run, until a signal stopped it.
             let last = self.0.last().filter(|last| last.role != Role::Signal);
             return (None, [signal].into_iter().chain(last).collect());
@@ -99,7 +99,9 @@ impl<'a> Run<'a> {
         let complaint = repeated_complaint(if error.is_fatal() { before } else { self.0 });
         let mut context = self.output_of_start();
         context.extend(earlier.into_iter().chain(complaint).chain(signal));
-        context.extend(of_service.filter(|_| !error.is_failure_of_service()));
+        if !error.is_failure_of_service() {
+            context.extend(of_service);
+        }
         (Some(error), context)
     }
 

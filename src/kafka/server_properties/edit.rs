@@ -195,7 +195,9 @@ impl ServerProperties {
         let entries = self.entries.iter().filter(|entry| entry.name == name);
         let mut spans: Vec<Range<usize>> = entries.map(|entry| entry.span.clone()).collect();
         spans.sort_by_key(|span| span.start);
-        if let Some(last) = spans.last_mut().filter(|_| text.is_some()) {
+        if let Some(last) = spans.last_mut()
+            && text.is_some()
+        {
             *last = self.without_line_end(last);
         }
         let mut bytes = Vec::new();

@@ -59,7 +59,7 @@ impl Candidates {
         is_running: bool,
     ) -> (Image, Basis) {
         let of_node = self.image_of_node(reported);
-        let of_running_node = of_node.filter(|_| is_running);
+        let of_running_node = if is_running { of_node } else { None };
         if let Some(image) = comment {
             let differs = of_running_node.is_some_and(|own| (own == Image::Bitnami) != (image == Image::Bitnami));
             return (

@@ -141,13 +141,11 @@ impl ServerProperties {
         } else {
             None
         };
-        for mechanism in settings
-            .enabled_mechanisms(listener)
-            .into_iter()
-            .filter(|_| protocol.starts_with("SASL"))
-        {
-            self.of_mechanism(listener, mechanism)
-                .open_login(settings, listener, mechanism)?;
+        if protocol.starts_with("SASL") {
+            for mechanism in settings.enabled_mechanisms(listener) {
+                self.of_mechanism(listener, mechanism)
+                    .open_login(settings, listener, mechanism)?;
+            }
         }
         Ok(expiry)
     }

@@ -198,7 +198,10 @@ impl Reader {
             bytes = without_blanks(rest);
         }
         let length = bytes.iter().take_while(|byte| self.allows_in_name(**byte)).count();
-        let (name, rest) = bytes.split_at_checked(length).filter(|_| length > 0)?;
+        let (name, rest) = bytes.split_at_checked(length)?;
+        if length == 0 {
+            return None;
+        }
         let rest = if self == Self::Docker {
             rest
         } else {

@@ -35,9 +35,10 @@ impl ServerProperties {
         value.match_indices("${").filter_map(move |(start, _)| {
             let text = value.get(start..)?.split_inclusive('}').next()?;
             let (name, argument) = text.strip_prefix("${")?.strip_suffix('}')?.split_once(':')?;
-            let class = self
-                .entry(&format!("config.providers.{name}.class"))
-                .filter(|_| declared.contains(&name))?;
+            let class = self.entry(&format!("config.providers.{name}.class"))?;
+            if !declared.contains(&name) {
+                return None;
+            }
             let (path, key) = argument.split_once(':').unwrap_or(("", argument));
             Some(Reference {
                 text,

@@ -96,10 +96,11 @@ pub(crate) fn without_listener(name: &str) -> Option<&str> {
 pub(crate) fn split_prefix(name: &str) -> (&str, &str) {
     let rest = without_listener(name).unwrap_or(name);
     let mechanisms = ["gssapi.", "plain.", "scram-sha-256.", "scram-sha-512.", "oauthbearer."];
-    let base = mechanisms
-        .iter()
-        .find_map(|it| rest.strip_prefix(it))
-        .filter(|_| rest.len() < name.len());
+    let base = if rest.len() < name.len() {
+        mechanisms.iter().find_map(|it| rest.strip_prefix(it))
+    } else {
+        None
+    };
     name.split_at(name.len() - base.unwrap_or(rest).len())
 }
 
@@ -213,10 +214,10 @@ impl Listener {
         let (name, address) = text.split_once("://")?;
         let (host, port) = address.rsplit_once(':')?;
         let host = host.trim_start_matches('[').trim_end_matches(']');
-        let port = port
-            .parse()
-            .ok()
-            .filter(|_| host.is_empty() || Endpoint::of_peer(host, 1).is_some())?;
+        let port = port.parse().ok()?;
+        if !host.is_empty() && Endpoint::of_peer(host, 1).is_none() {
+            return None;
+        }
         Some(Self {
             name: name.to_ascii_uppercase(),
             host: host.to_ascii_lowercase(),
@@ -226,7 +227,11 @@ impl Listener {
 
     /// `None` if the listener accepts connections at every address.
     pub fn endpoint(&self) -> Option<Endpoint> {
-        Endpoint::of_peer(&self.host, self.port).filter(|_| !["0.0.0.0", "::"].contains(&self.host.as_str()))
+        if ["0.0.0.0", "::"].contains(&self.host.as_str()) {
+            None
+        } else {
+            Endpoint::of_peer(&self.host, self.port)
+        }
     }
 }
 

@@ -32,7 +32,11 @@ impl LogCursor {
     pub(crate) fn to_metadata_log(&self, leader: Leader) -> MetadataLog {
         let log = self.replay.to_metadata_log();
         // The start of the epoch is unknown until a new leader has committed a record.
-        let epoch_began = log.epoch_began.filter(|_| self.replay.last_epoch() == leader.epoch);
+        let epoch_began = if self.replay.last_epoch() == leader.epoch {
+            log.epoch_began
+        } else {
+            None
+        };
         MetadataLog {
             leader: leader.id,
             epoch: leader.epoch,

@@ -103,7 +103,7 @@ impl Http {
             .unwrap_or_default()
             .trim_matches(['[', ']']);
         let is_trusted = self.security.hosts.include(host);
-        if let Some(authorization) = self.security.authorization.as_ref().filter(|_| is_trusted) {
+        if is_trusted && let Some(authorization) = self.security.authorization.as_ref() {
             builder = builder.header(AUTHORIZATION, sensitive(authorization)?);
         }
         let response = builder.send().await.map_err(|error| from_reqwest_error(&error))?;

@@ -97,7 +97,11 @@ pub(super) async fn try_all(
     );
     // After a rejected login, no further node gets it.
     let is_accepted = of_brokers.iter().any(|it| it.outcome == Outcome::Works);
-    let itself = own_address(settings, around).filter(|_| around.leads_alone && is_accepted);
+    let itself = if around.leads_alone && is_accepted {
+        own_address(settings, around)
+    } else {
+        None
+    };
     let mut of_itself = Vec::new();
     if let Some(endpoint) = itself {
         let client = client(&settings.inter_broker_listener(), BROKER_MECHANISM);
@@ -124,9 +128,10 @@ fn transport(tls: Option<Result<Arc<rustls::ClientConfig>, Obstacle>>) -> Result
 }
 
 fn other_controllers(settings: &Settings, id: NodeId) -> Vec<(Peer, Endpoint)> {
-    let all = controllers(settings)
-        .into_iter()
-        .filter(|_| settings.mode().uses_quorum());
+    if !settings.mode().uses_quorum() {
+        return Vec::new();
+    }
+    let all = controllers(settings).into_iter();
     let others = all.filter(|(other, _)| !settings.mode().is_controller() || *other != Some(id));
     others.map(|(id, endpoint)| (Peer::Controller(id), endpoint)).collect()
 }
@@ -138,7 +143,11 @@ fn other_brokers(settings: &Settings, around: &Surroundings<'_>) -> Vec<(Peer, E
     let mut peers = Vec::new();
     for (id, node) in around.brokers.iter().filter(|(id, _)| *id != around.id) {
         let is_needed = mode.is_broker() || mode.has_flag() && node.role() == Some(Role::ZookeeperBroker);
-        let configs = node.configs.result.as_ref().ok().filter(|_| is_needed);
+        let configs = if is_needed {
+            node.configs.result.as_ref().ok()
+        } else {
+            None
+        };
         let endpoint = configs.and_then(|configs| address(node, configs, &listener));
         peers.extend(endpoint.map(|endpoint| (Peer::Broker(*id), endpoint)));
     }
@@ -146,10 +155,10 @@ fn other_brokers(settings: &Settings, around: &Surroundings<'_>) -> Vec<(Peer, E
 }
 
 fn zookeeper(settings: &Settings) -> (Vec<(Peer, Endpoint)>, String) {
-    let address = settings
-        .value(ZOOKEEPER)
-        .filter(|_| settings.mode().uses_zookeeper())
-        .and_then(ConnectString::parse);
+    if !settings.mode().uses_zookeeper() {
+        return Default::default();
+    }
+    let address = settings.value(ZOOKEEPER).and_then(ConnectString::parse);
     let Some(ConnectString { servers, chroot }) = address else {
         return Default::default();
     };

@@ -49,10 +49,11 @@ impl Present {
         let user = holder.as_ref().and_then(Process::user).or_else(owner);
         // After a start with `sudo`, the service starts the node as its usual user again.
         let runs_as_root = user.as_ref().is_some_and(|user| user.id == 0);
-        let former_user = own
-            .iter()
-            .filter(|_| runs_as_root)
-            .find_map(|it| disks::former_user(it));
+        let former_user = if runs_as_root {
+            own.iter().find_map(|it| disks::former_user(it))
+        } else {
+            None
+        };
         for directory in &mut directories {
             directory.usage = disks::usage(Path::new(&directory.path), former_user.as_ref().or(user.as_ref()));
         }
@@ -72,10 +73,10 @@ impl Present {
                 .iter()
                 .filter_map(|path| user.as_ref()?.obstacle(path, READ))
                 .collect(),
-            unreadable_file: user
-                .as_ref()
-                .filter(|_| !file.is_of_container())
-                .and_then(|user| own_file::unreadable(user, process.as_ref(), path)),
+            unreadable_file: match &user {
+                Some(user) if !file.is_of_container() => own_file::unreadable(user, process.as_ref(), path),
+                _ => None,
+            },
             likely_user: if user.is_none() && is_stopped {
                 likely_user(trial, around)
             } else {

@@ -53,9 +53,12 @@ pub(super) fn strays(log_dirs: &[&str]) -> Vec<Stray> {
     let mut strays = Vec::new();
     for directory in subdirectories(log_dirs) {
         let name = name(&directory);
-        let Some(former_name) = former_name(&name).filter(|_| segment_bytes(&directory) > 0) else {
+        let Some(former_name) = former_name(&name) else {
             continue;
         };
+        if segment_bytes(&directory) == 0 {
+            continue;
+        }
         let Some((topic, _)) = partition(former_name) else {
             continue;
         };

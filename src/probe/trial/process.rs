@@ -141,7 +141,10 @@ impl Process {
         let read_at = self.locked.max((self.started()?, 0));
         let is_older = |file: fs::Metadata| (file.ctime(), file.ctime_nsec()) <= read_at;
         let is_unchanged = is_older(fs::metadata(&path).ok()?) && is_older(fs::symlink_metadata(&path).ok()?);
-        let file = ServerProperties::read(&path).ok().filter(|_| is_unchanged)?;
+        if !is_unchanged {
+            return None;
+        }
+        let file = ServerProperties::read(&path).ok()?;
         Some(file.started_with(&self.overrides(), BTreeMap::new()))
     }
 

@@ -49,9 +49,12 @@ impl User {
     }
 
     pub(super) fn lacks(&self, path: &Path, rights: u32) -> bool {
-        let Some(file) = fs::metadata(path).ok().filter(|_| self.id != 0) else {
+        let Ok(file) = fs::metadata(path) else {
             return false;
         };
+        if self.id == 0 {
+            return false;
+        }
         let mode = file.mode();
         let granted = match &self.groups {
             _ if file.uid() == self.id => mode >> 6,

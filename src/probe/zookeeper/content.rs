@@ -427,10 +427,10 @@ pub(super) fn state_znode(stored: &Stored) -> Result<StateZnode, Error> {
 
 /// The name of a quota entity, or `None` for the default entity. Names are URL-encoded (`Sanitizer.java`).
 fn entity_name(znode: &str) -> Option<Cow<'_, str>> {
-    form_urlencoded::parse(znode.as_bytes())
-        .next()
-        .map(|(name, _)| name)
-        .filter(|_| znode != DEFAULT_ENTITY)
+    if znode == DEFAULT_ENTITY {
+        return None;
+    }
+    form_urlencoded::parse(znode.as_bytes()).next().map(|(name, _)| name)
 }
 
 /// Kafka also accepts these words in upper case (`SecurityUtils.java`).

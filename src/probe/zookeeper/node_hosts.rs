@@ -26,7 +26,10 @@ impl NodeHosts {
     /// A tunnel also begins on this host, but the name that its node advertises belongs to another host. An advertised
     /// `localhost` proves nothing, unless ZooKeeper has such an address too.
     pub(super) async fn include_own(&self, network: &impl Network, zookeeper: &Endpoint) -> bool {
-        for (peer, advertised) in self.hosts.iter().filter(|_| !self.are_mixed_up) {
+        if self.are_mixed_up {
+            return false;
+        }
+        for (peer, advertised) in &self.hosts {
             // The address comes first, because it needs no DNS.
             if (!is_local(advertised) || is_local(&zookeeper.host))
                 && network.is_own_host(&peer.to_string()).await

@@ -75,16 +75,19 @@ fn internal_topic(topic: &InternalTopic, brokers: usize, view: &ClusterView<'_>)
 /// The controllers' value applies to `CreateTopics`, and a broker's value to topics that are created automatically.
 fn new_topics(brokers: usize, view: &ClusterView<'_>) -> Option<String> {
     let controllers_decide = is_migrated(view).is_proven() || view.phase().is_without_zookeeper();
-    let controllers = view
-        .known_controllers
-        .iter()
-        .filter(|_| controllers_decide)
-        .copied()
-        .map(Subject::Controller);
-    let nodes = controllers.chain(view.known_brokers.iter().copied().map(Subject::Broker));
-    let factors = nodes.filter_map(|node| Some((node, replicas(configs(view, node).ok()?.0, REPLICATION_FACTOR)?)));
+    let mut nodes = Vec::new();
+    if controllers_decide {
+        nodes.extend(view.known_controllers.iter().copied().map(Subject::Controller));
+    }
+    nodes.extend(view.known_brokers.iter().copied().map(Subject::Broker));
+    let factors = nodes
+        .into_iter()
+        .filter_map(|node| Some((node, replicas(configs(view, node).ok()?.0, REPLICATION_FACTOR)?)));
     let (nodes, factors): (Vec<Subject>, Vec<usize>) = factors.filter(|(_, factor)| *factor > brokers).unzip();
-    let needed = factors.into_iter().max().filter(|_| brokers > 0)?;
+    let needed = factors.into_iter().max()?;
+    if brokers == 0 {
+        return None;
+    }
     Some(format!(
         "new topics with default settings can't be created, because they need {needed} brokers, \
          and the cluster has {brokers}. Start more brokers, or set {REPLICATION_FACTOR}={brokers} \

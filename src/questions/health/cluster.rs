@@ -114,7 +114,11 @@ fn describe(view: &ClusterView<'_>) -> String {
     };
     let brokers = count(&view.expected_brokers, "broker");
     // Before the migration, the addresses in -C can belong to controllers that don't exist yet.
-    let controllers = count(&view.expected_controllers, "controller").filter(|_| view.phase() != Phase::OnZookeeper);
+    let controllers = if view.phase() == Phase::OnZookeeper {
+        None
+    } else {
+        count(&view.expected_controllers, "controller")
+    };
     let nodes = brokers.into_iter().chain(controllers).collect::<Vec<_>>().join(" and ");
     let responds = if nodes == "1 broker" { "responds" } else { "respond" };
     let has_topics = view.topics().is_ok_and(|(_, topics)| topics.topics > 0);

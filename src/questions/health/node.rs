@@ -138,8 +138,10 @@ impl Inquiry for NodeHealth {
             _ => first_clause(problems).unwrap_or_default(),
         };
         let is_unidentified = case.outages.iter().all(|outage| outage.node.is_none());
-        let silence = no_response(case.view()).filter(|_| is_unidentified);
-        silence.unwrap_or_else(|| summarize_health(*verdict, clause))
+        if is_unidentified && let Some(silence) = no_response(case.view()) {
+            return silence;
+        }
+        summarize_health(*verdict, clause)
     }
 
     fn advise(&self, case: &Case<'_>, _: &Judgement) -> Vec<Action> {

@@ -118,7 +118,7 @@ fn replacement_steps(query: &GateQuery<'_>) -> Vec<Action> {
     let start = start.map(|start| with_file(start, node, view));
     let add = behind(Some(Question::gate(ADD.name()).about_member(member)), &ADD_VOTER);
     number(
-        [stop.filter(|_| !is_new), remove, start, Some(add)]
+        [if is_new { None } else { stop }, remove, start, Some(add)]
             .into_iter()
             .flatten()
             .collect(),
@@ -156,8 +156,10 @@ fn apply<const N: usize>(remedies: [Option<&Remedy>; N], query: &GateQuery<'_>) 
 /// Numbers the actions, unless there is only one.
 fn number(mut actions: Vec<Action>) -> Vec<Action> {
     let count = actions.len();
-    for (index, action) in actions.iter_mut().enumerate().filter(|_| count > 1) {
-        action.step = Some((index + 1, count));
+    if count > 1 {
+        for (index, action) in actions.iter_mut().enumerate() {
+            action.step = Some((index + 1, count));
+        }
     }
     actions
 }

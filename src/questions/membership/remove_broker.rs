@@ -189,7 +189,9 @@ const EMPTY: Check = check(Definition {
 const OTHERS_SUFFICE: Signal<bool> = signal("enough other brokers for the replicas", |view, subject| {
     let id = broker_id(subject)?;
     let (responses, failure) = reported_topics(view);
-    if let Some(failure) = failure.filter(|_| responses.is_empty()) {
+    if let Some(failure) = failure
+        && responses.is_empty()
+    {
         return Err(failure);
     }
     let remaining = remaining_brokers(view, id).len();

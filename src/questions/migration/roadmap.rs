@@ -232,10 +232,8 @@ impl<'a> Planner<'a> {
         self.actions(remedy, &self.brokers, |view, broker| {
             let mut change = change(view, broker);
             // The brokers still report their version from before the planned upgrade.
-            if let Some(release) = view
-                .proposal
-                .upgrade_to
-                .filter(|_| change.set.get(PROTOCOL_VERSION).is_some())
+            if let Some(release) = view.proposal.upgrade_to
+                && change.set.get(PROTOCOL_VERSION).is_some()
             {
                 change.set.insert(PROTOCOL_VERSION, Some(release.to_string()));
             }

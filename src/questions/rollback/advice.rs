@@ -92,12 +92,10 @@ pub(super) fn other_actions(query: &GateQuery<'_>, refusal: Refusal<'_>) -> Vec<
         // These brokers have missed the rollback, so their files can still be those of KRaft mode.
         let given_up = view.known_brokers.iter().copied().filter(|id| is_given_up(view, *id));
         let starts = given_up.filter_map(|id| start_behind_gate(id, query));
-        return actions
-            .into_iter()
-            .flatten()
-            .chain(starts)
-            .filter(|_| query.nodes.is_empty())
-            .collect();
+        if !query.nodes.is_empty() {
+            return Vec::new();
+        }
+        return actions.into_iter().flatten().chain(starts).collect();
     }
     let starts = prescribed_starts(query);
     if !starts.is_empty() && verdict != Verdict::Blocked {
@@ -109,7 +107,11 @@ pub(super) fn other_actions(query: &GateQuery<'_>, refusal: Refusal<'_>) -> Vec<
     let mut repairs = actions_while_closed(query, refusal, |check| check.remedy.kind != RemedyKind::Start);
     let needs_brokers =
         failures(refusal.results).any(|it| matches!(it.check.remedy.kind, RemedyKind::Start | RemedyKind::Wait));
-    let start = recover_brokers(query).filter(|_| needs_brokers && verdict != Verdict::Blocked);
+    let start = if needs_brokers && verdict != Verdict::Blocked {
+        recover_brokers(query)
+    } else {
+        None
+    };
     if let (
         None,
         [
@@ -126,11 +128,12 @@ pub(super) fn other_actions(query: &GateQuery<'_>, refusal: Refusal<'_>) -> Vec<
         .take_while(|action| matches!(action.kind, RemedyKind::StartZookeeper | RemedyKind::UrgentRestart))
         .count();
     repairs.splice(urgent..urgent, start);
-    let by_hand = read_zookeeper_by_hand(view).filter(|_| verdict == Verdict::Unknown);
-    repairs.splice(
-        0..0,
-        by_hand.or_else(|| name_zookeeper(view).filter(|_| verdict != Verdict::Blocked)),
-    );
+    let reach_zookeeper = match verdict {
+        Verdict::Unknown => read_zookeeper_by_hand(view).or_else(|| name_zookeeper(view)),
+        Verdict::Blocked => None,
+        _ => name_zookeeper(view),
+    };
+    repairs.splice(0..0, reach_zookeeper);
     repairs
 }
 

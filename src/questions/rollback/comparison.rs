@@ -19,14 +19,16 @@ pub(super) fn comparison(query: &GateQuery<'_>, verdict: Verdict) -> Addendum {
         return Addendum::default();
     }
     let mut addendum = comparison_with_zookeeper(query, verdict);
-    let served = served_topics(query.view()).ok().filter(|_| verdict != Verdict::Done);
-    let Some(ServedTopics { count, lacking }) = served else {
+    if verdict == Verdict::Done {
+        return addendum;
+    }
+    let Ok(ServedTopics { count, lacking }) = served_topics(query.view()) else {
         return addendum;
     };
-    let of_log = addendum
-        .comparisons
-        .pop()
-        .filter(|_| with_zookeeper(query.view()).is_ok());
+    let mut of_log = addendum.comparisons.pop();
+    if with_zookeeper(query.view()).is_err() {
+        of_log = None;
+    }
     let mut comparison = of_log.unwrap_or_else(|| Comparison {
         with: Counterpart::Zookeeper,
         compared: Some(BTreeMap::from([(Kind::Topics, count)])),

@@ -72,9 +72,10 @@ pub fn not_checked(clients: &OldClients) -> Option<String> {
         ));
     }
     let errors = || clients.observed.values().filter_map(|time| time.as_ref().err());
-    let error = errors()
-        .next()
-        .filter(|_| errors().all(|error| error.kind != ErrorKind::WrongTarget))?;
+    if errors().any(|error| error.kind == ErrorKind::WrongTarget) {
+        return None;
+    }
+    let error = errors().next()?;
     let brokers = names(unobserved(clients));
     Some(format!(
         "Old clients weren't checked on {brokers}: {}. Run {command} before the upgrade.",

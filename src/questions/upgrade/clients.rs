@@ -296,10 +296,11 @@ pub fn find_old_clients(
     let has_responded = probe.nodes_of(NodeKind::Broker).any(Node::responds);
     let failure = |node: &Node| Some((node.endpoint.clone(), node.api_versions.result.as_ref().err()?.clone()));
     OldClients {
-        outage: probe
-            .nodes_of(NodeKind::Broker)
-            .find_map(failure)
-            .filter(|_| !has_responded),
+        outage: if has_responded {
+            None
+        } else {
+            probe.nodes_of(NodeKind::Broker).find_map(failure)
+        },
         members: possible_members(probe, &requests),
         connections: connections(&responses, &requests),
         log_via: log_via(&responses, &requests),

@@ -64,15 +64,15 @@ fn other_actions(query: &GateQuery<'_>, refusal: Refusal<'_>) -> Vec<Action> {
 
 /// Adds the patch release and the precondition to an action that installs the new release.
 fn complete_installation(mut action: Action, query: &GateQuery<'_>) -> Action {
-    let Some(to) = query
-        .view()
-        .proposal
-        .upgrade_to
-        .filter(|_| action.kind == RemedyKind::Install)
-    else {
+    let Some(to) = query.view().proposal.upgrade_to else {
         return action;
     };
-    if let Some(defect) = defect(to).filter(|_| to.patch.is_none()) {
+    if action.kind != RemedyKind::Install {
+        return action;
+    }
+    if let Some(defect) = defect(to)
+        && to.patch.is_none()
+    {
         let caution = Caution::requirement(
             "install-patch-release",
             "release-sound",

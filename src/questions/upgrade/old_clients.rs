@@ -28,7 +28,7 @@ pub(crate) fn old_clients(query: &GateQuery<'_>, verdict: Verdict) -> Addendum {
     let clients = find_old_clients(query.snapshot, None, to, OBSERVED);
     let is_about_cluster = query.nodes.is_empty();
     let decides = is_about_cluster && !view.declared.accepted.contains(&Waiver::OldClients);
-    if let Some(objection) = objection(&clients).filter(|_| decides) {
+    if decides && let Some(objection) = objection(&clients) {
         return Addendum {
             objections: vec![objection],
             ..Addendum::default()
@@ -36,9 +36,9 @@ pub(crate) fn old_clients(query: &GateQuery<'_>, verdict: Verdict) -> Addendum {
     }
     let warning = match clients.answer() {
         _ if verdict != Verdict::Complete => None,
-        ClientVerdict::NoneFound => None,
         ClientVerdict::Found => Some(client_advice::summary(&clients)),
-        ClientVerdict::Unknown => client_advice::not_checked(&clients).filter(|_| is_about_cluster),
+        ClientVerdict::Unknown if is_about_cluster => client_advice::not_checked(&clients),
+        ClientVerdict::NoneFound | ClientVerdict::Unknown => None,
     };
     let warning = warning.map(|message| Warning {
         id: OLD_CLIENTS,

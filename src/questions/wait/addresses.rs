@@ -24,7 +24,10 @@ impl AddressCheck {
     /// Returns new problems, up to and including the first probe with a response. Later, a missing node is probably
     /// restarting.
     pub fn after(&mut self, snapshot: &Snapshot, only: Option<Subject>) -> Vec<String> {
-        let Some(probe) = snapshot.probes.last().filter(|_| !self.has_response) else {
+        if self.has_response {
+            return Vec::new();
+        }
+        let Some(probe) = snapshot.probes.last() else {
             return Vec::new();
         };
         self.has_response = probe.nodes.iter().any(Node::responds);

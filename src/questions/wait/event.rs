@@ -100,10 +100,10 @@ pub struct FailingCheck {
 impl FailingCheck {
     fn of(report: &Report) -> Option<Self> {
         // Findings are sorted worst first.
-        let first = report
-            .findings
-            .first()
-            .filter(|_| !matches!(report.verdict, Verdict::Complete | Verdict::Done))?;
+        let first = report.findings.first()?;
+        if matches!(report.verdict, Verdict::Complete | Verdict::Done) {
+            return None;
+        }
         let is_same_check = |finding: &&Finding| (finding.id, finding.status) == (first.id, first.status);
         let subjects = report
             .findings

@@ -230,13 +230,9 @@ fn more(text: &mut String, topic: &Article) {
                 .map(|see_also| (see_also.id, ' ', see_also.brief.clone())),
         );
     }
-    let related: Vec<&str> = topic
-        .see
-        .iter()
-        .map(|see_also| see_also.id)
-        .filter(|_| heading.is_empty())
-        .collect();
-    let related = (!related.is_empty()).then(|| format!("See also: kraft-check explain {}", related.join(", ")));
+    let related: Vec<&str> = topic.see.iter().map(|see_also| see_also.id).collect();
+    let related = (heading.is_empty() && !related.is_empty())
+        .then(|| format!("See also: kraft-check explain {}", related.join(", ")));
     let source = topic.source.map(|source| format!("Source: {source}"));
     let entries = [topic.documentation.map(ToOwned::to_owned), source, related];
     if entries.iter().any(Option::is_some) {

@@ -55,11 +55,8 @@ fn commands(text: &mut Text, lines: &[String]) {
 /// `problems` are those that the first line doesn't name. Each stands before the action that solves it.
 pub(super) fn next(text: &mut Text, report: &Report, mut problems: Vec<&Problem>, style: Style) {
     let wording = Wording::of(report).with_background(style.times);
-    match (
-        report.actions.as_slice(),
-        report.gate_with_steps().filter(|_| !style.times),
-    ) {
-        (_, Some(gate)) => {
+    match (report.actions.as_slice(), report.gate_with_steps()) {
+        (_, Some(gate)) if !style.times => {
             text.literal(
                 "Next: ask the gate for the steps: ",
                 &shell::command(&wording.tools.ask(gate)),

@@ -37,7 +37,7 @@ pub(crate) fn groups(nodes: &[NodeStatus], down: &str) -> Vec<(String, String)> 
     let has_several = versions.iter().any(|version| Some(version) != versions.first());
     let mut groups: BTreeMap<(Group, Option<&String>), Vec<&NodeStatus>> = BTreeMap::new();
     for node in nodes {
-        let version = node.kafka_version.as_ref().filter(|_| has_several);
+        let version = if has_several { node.kafka_version.as_ref() } else { None };
         groups.entry((group(node), version)).or_default().push(node);
     }
     let to_text = |((group, version), nodes): ((Group, Option<&String>), Vec<&NodeStatus>)| {

@@ -127,11 +127,10 @@ pub(crate) const NO_MIGRATION_ZNODE: Check = check(Definition {
 
 /// A controller reads the znode once, but retries while the znode is empty.
 fn forget_znode(view: &ClusterView<'_>) -> Option<Caution> {
-    znodes(view, "/migration")
-        .ok()?
-        .0
-        .written_offset()
-        .filter(|_| view.any_responds(NodeKind::Controller))?;
+    znodes(view, "/migration").ok()?.0.written_offset()?;
+    if !view.any_responds(NodeKind::Controller) {
+        return None;
+    }
     let restart = Caution::repair(
         "restart-controllers",
         "Then restart {nodes}, because a controller keeps the old offset.",

@@ -64,11 +64,8 @@ pub(crate) fn on_removed_brokers(view: &ClusterView<'_>, is_counted: impl Fn(&Pa
         .into_iter()
         .flat_map(|(_, topics)| &topics.degraded)
     {
-        if let Some(id) = partition
-            .replicas
-            .iter()
-            .find(is_removed)
-            .filter(|_| is_counted(partition))
+        if let Some(id) = partition.replicas.iter().find(is_removed)
+            && is_counted(partition)
         {
             topics.insert(format!("{} on broker {id}", partition.topic), partition.topic.clone());
         }

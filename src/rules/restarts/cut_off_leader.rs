@@ -50,9 +50,9 @@ pub(crate) const FOLLOWERS_CONNECT: Check = check(Definition {
 
 const IS_CUT_OFF: Signal<bool> = signal("leader that refuses its followers", |view, node| {
     let is_needed = node.id().is_some_and(|id| leads_alone(view, id));
-    match refusal(view, node).filter(|_| is_needed) {
-        Some(reason) => Ok(Measurement::new(true, None).with_examples([reason])),
-        None => measured(false, None),
+    match refusal(view, node) {
+        Some(reason) if is_needed => Ok(Measurement::new(true, None).with_examples([reason])),
+        _ => measured(false, None),
     }
 });
 

@@ -50,11 +50,14 @@ pub const MAY_STOP: Signal<bool> = signal("no harm by a restart", |view, subject
         Subject::Quorum | Subject::Cluster => return unknown(ErrorKind::NotAsked, "only a node can restart", None),
     };
     // A combined node stops in both roles. No harm of a broker applies if clients can't use that broker anyway.
-    let of_broker = BROKER_HARMS
-        .iter()
-        .filter(|_| is_broker && !is_useless(view, id).is_proven());
-    let of_controller = CONTROLLER_HARMS.iter().filter(|_| is_controller);
-    not(any(of_broker.chain(of_controller).map(|harm| harm(view, id))))
+    let mut harms: Vec<&Harm> = Vec::new();
+    if is_broker && !is_useless(view, id).is_proven() {
+        harms.extend(BROKER_HARMS.iter());
+    }
+    if is_controller {
+        harms.extend(CONTROLLER_HARMS.iter());
+    }
+    not(any(harms.into_iter().map(|harm| harm(view, id))))
 });
 
 /// True with the reason as an example, if the restart of this node would do harm.

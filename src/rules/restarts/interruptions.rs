@@ -313,9 +313,10 @@ static TOPICS_UNAVAILABLE: Notice = Notice {
             let of_nodes = first.map(|_| format!(" of {nodes}")).unwrap_or_default();
             clauses.push(format!("can't check all topics{of_nodes}: {}", error.message));
         }
+        let only = if occasion.nodes.len() == 1 { first } else { None };
         clauses
             .into_iter()
-            .map(|clause| WarningText::new(first.filter(|_| occasion.nodes.len() == 1), clause))
+            .map(|clause| WarningText::new(only, clause))
             .collect()
     },
     meaning: "A topic with a single replica is offline while its broker is down. A topic with too \

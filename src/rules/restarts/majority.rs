@@ -101,7 +101,9 @@ fn with_leader(
         measured(false, None)
     } else if is_needed(leader, &(&running | &maybe_running), id, stopping) {
         harmful(WITHOUT_MAJORITY)
-    } else if let Some(failure) = failure.filter(|_| is_needed(leader, &running, id, stopping)) {
+    } else if let Some(failure) = failure
+        && is_needed(leader, &running, id, stopping)
+    {
         Err(failure)
     } else {
         measured(false, None)

@@ -17,11 +17,15 @@ pub(crate) fn incarnation(view: &ClusterView<'_>, id: NodeId) -> Known<Incarnati
         .ok()
         .and_then(|znodes| znodes.brokers.as_ref()?.get(&id).cloned());
     // A broker without the migration flag doesn't renew the registration that it may still have.
-    let log = view.log().ok().filter(|_| !uses_plain_zookeeper(view, id).is_proven());
-    let of_broker = log
-        .as_ref()
-        .filter(|_| view.knows_broker(id))
-        .and_then(|log| Some(log.broker(id)?.incarnation.clone()));
+    let log = if uses_plain_zookeeper(view, id).is_proven() {
+        None
+    } else {
+        view.log().ok()
+    };
+    let of_broker = match &log {
+        Some(log) if view.knows_broker(id) => log.broker(id).map(|broker| broker.incarnation.clone()),
+        _ => None,
+    };
     let in_log = of_broker.or_else(|| log?.controller(id)?.incarnation.clone());
     if in_zookeeper.is_some() || in_log.is_some() {
         return Ok(Incarnation { in_zookeeper, in_log });

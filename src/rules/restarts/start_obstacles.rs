@@ -26,10 +26,11 @@ const READ_LOST_DISK: &str = "read-lost-disk";
 /// What to beware of when these nodes start. `mode` is `None` if they keep their mode.
 pub(crate) fn obstacles(nodes: &[Subject], mode: Option<Mode>, view: &ClusterView<'_>) -> Vec<Caution> {
     // If several nodes are down at once, they have a common cause, such as a power failure.
-    let single = nodes
-        .first()
-        .and_then(|node| node.id())
-        .filter(|_| count_nodes(nodes) == 1);
+    let single = if count_nodes(nodes) == 1 {
+        nodes.first().and_then(|node| node.id())
+    } else {
+        None
+    };
     let mut cautions = disk_obstacles(nodes, single, view);
     let may_be_full = !cautions.is_empty() && single.is_some_and(|id| view.knows_broker(id));
     if nodes.iter().all(|node| has_intact_disk(*node, view)) {
@@ -257,7 +258,10 @@ fn new_disk(id: NodeId, view: &ClusterView<'_>) -> Option<Caution> {
 fn older_release(view: &ClusterView<'_>) -> Option<Caution> {
     let may_have_upgraded = matches!(view.phase(), Phase::Finalized | Phase::OnKraft | Phase::Unknown)
         && NEWEST_LEVEL_FINALIZED.truth(view, Subject::Quorum).is_proven();
-    let level = metadata_version(view).filter(|_| may_have_upgraded)?;
+    if !may_have_upgraded {
+        return None;
+    }
+    let level = metadata_version(view)?;
     let template = "If it was installed again, it needs Kafka {release} or later for metadata.version {level}.";
     let caution = Caution::repair("install-release", template).when(When::Reinstalled);
     Some(

@@ -105,12 +105,10 @@ fn if_node_stays_down(view: &ClusterView<'_>) -> Option<Caution> {
 pub(crate) fn all_nodes(view: &ClusterView<'_>) -> Vec<Subject> {
     let leader = view.live_leader().ok().map(Leader::id);
     // Before the migration, the addresses in `-C` can belong to controllers that don't exist yet.
-    let mut controllers: Vec<NodeId> = view
-        .known_controllers
-        .iter()
-        .copied()
-        .filter(|_| view.phase() != Phase::OnZookeeper)
-        .collect();
+    let mut controllers: Vec<NodeId> = Vec::new();
+    if view.phase() != Phase::OnZookeeper {
+        controllers.extend(&view.known_controllers);
+    }
     controllers.sort_by_key(|id| (Some(*id) == leader, *id));
     let brokers = view
         .known_brokers

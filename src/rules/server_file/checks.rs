@@ -475,9 +475,11 @@ const DIRECTORY_OF_ROOT: Notice = Notice {
     id: "directory-of-root",
     bearing: Bearing::Effect,
     find: |view, occasion| {
-        let directory = NextFile::of_question(view)
-            .and_then(disks::formatted_by_root)
-            .filter(|_| occasion.problems.is_empty());
+        let directory = if occasion.problems.is_empty() {
+            NextFile::of_question(view).and_then(disks::formatted_by_root)
+        } else {
+            None
+        };
         directory.map_or_else(Vec::new, |it| {
             warn(format!(
                 "{} belongs to root, so only root can start the controller",

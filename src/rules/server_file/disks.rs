@@ -81,8 +81,9 @@ fn may_be_empty(file: NextFile<'_, '_>) -> bool {
 /// The node must keep each directory that it uses now. It reports them, so any host can check this. Kafka's own check
 /// doesn't protect a container, because the image formats an empty directory.
 fn lost_directories(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let Some(running) = running_directories(file).filter(|_| !is_move_accepted(file)) else {
-        return Vec::from_iter(unknown_default_of_image(file));
+    let running = match running_directories(file) {
+        Some(running) if !is_move_accepted(file) => running,
+        _ => return Vec::from_iter(unknown_default_of_image(file)),
     };
     let needs_metadata = file.settings.mode().uses_quorum();
     let (name, paths) = match running.metadata {
@@ -112,10 +113,11 @@ fn running_directories(file: NextFile<'_, '_>) -> Option<RunningDirectories> {
     };
     Some(RunningDirectories {
         logs: running.log_directories().into_iter().map(ToOwned::to_owned).collect(),
-        metadata: running
-            .value(METADATA_DIR)
-            .filter(|_| running.mode().uses_quorum())
-            .map(ToOwned::to_owned),
+        metadata: if running.mode().uses_quorum() {
+            running.value(METADATA_DIR).map(ToOwned::to_owned)
+        } else {
+            None
+        },
     })
 }
 
@@ -427,7 +429,11 @@ fn missing_data(file: NextFile<'_, '_>) -> Vec<Flaw> {
 
 /// The directory of a new controller that only root can use, as after `sudo kafka-storage.sh format`.
 pub(crate) fn formatted_by_root<'a>(file: NextFile<'a, '_>) -> Option<&'a Directory> {
-    directory_of_root(file).filter(|_| file.is_new_controller())
+    if file.is_new_controller() {
+        directory_of_root(file)
+    } else {
+        None
+    }
 }
 
 pub(crate) fn directory_of_root<'a>(file: NextFile<'a, '_>) -> Option<&'a Directory> {
@@ -440,7 +446,11 @@ fn owner(file: NextFile<'_, '_>) -> Vec<Flaw> {
     // If a node has already written to a directory of root, it runs as root.
     let is_unused =
         file.settings.mode().is_kraft() && directories(file).all(|it| it.usage.metadata_bytes.unwrap_or(0) == 0);
-    let directory = directory_of_root(file).filter(|_| is_unused || file.is_new_controller());
+    let directory = if is_unused || file.is_new_controller() {
+        directory_of_root(file)
+    } else {
+        None
+    };
     let Some((directory, user)) = directory.zip(user) else {
         return Vec::new();
     };

@@ -285,13 +285,15 @@ fn with_working_voters(flaw: Flaw, file: NextFile<'_, '_>, attempt: &Attempt) ->
         .filter(|node| node.endpoint != attempt.endpoint)
         .and_then(|node| {
             let configs = node.configs.result.as_ref().ok()?;
-            configs
-                .value(VOTERS)
-                .filter(|_| configs.voters().any(|voter| voter == (id, node.endpoint.clone())))
+            if configs.voters().any(|voter| voter == (id, node.endpoint.clone())) {
+                configs.value(VOTERS)
+            } else {
+                None
+            }
         });
-    match voters.filter(|_| file.settings.quorum_name() == VOTERS) {
-        Some(voters) => flaw.set(VOTERS, Some(voters.to_owned())),
-        None => flaw,
+    match voters {
+        Some(voters) if file.settings.quorum_name() == VOTERS => flaw.set(VOTERS, Some(voters.to_owned())),
+        _ => flaw,
     }
 }
 

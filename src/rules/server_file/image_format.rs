@@ -16,7 +16,7 @@ const ID_OF_APACHE: &str = "5L6g3nShT-eMCtK--X86sw";
 /// The settings for the format that a written file of variables gets.
 pub(crate) fn settings(file: NextFile<'_, '_>) -> Vec<(&'static str, Option<String>)> {
     let needs_id = file.view.proposal.mode.is_some_and(|mode| image_formats(file, mode));
-    let id = required_cluster_id(file.view).filter(|_| needs_id);
+    let id = if needs_id { required_cluster_id(file.view) } else { None };
     [(CLUSTER_ID, id), (PROTOCOL_VERSION, needed_version(file))]
         .into_iter()
         .filter_map(|(name, value)| Some((name, Some(value?.to_owned()))))

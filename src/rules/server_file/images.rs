@@ -32,9 +32,11 @@ pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
         return Vec::new();
     };
     let image = container.image;
-    let running = file
-        .running_settings()
-        .filter(|_| container.basis != Basis::CommentAgainstNode);
+    let running = if container.basis == Basis::CommentAgainstNode {
+        None
+    } else {
+        file.running_settings()
+    };
     let running = running.as_ref().map(|settings| NextFile { settings, ..file });
     let rules = if image == Image::Bitnami { OF_BITNAMI } else { OF_OTHERS };
     rules
@@ -70,7 +72,11 @@ fn zookeeper_without_flag(file: NextFile<'_, '_>, image: Image) -> Option<Flaw> 
 }
 
 fn node_id(file: NextFile<'_, '_>, image: Image) -> Option<Flaw> {
-    required(file, NODE_ID, image, Some(file.id().to_string())).filter(|_| file.settings.mode().is_kraft())
+    if file.settings.mode().is_kraft() {
+        required(file, NODE_ID, image, Some(file.id().to_string()))
+    } else {
+        None
+    }
 }
 
 fn controller_mechanism(file: NextFile<'_, '_>, image: Image) -> Option<Flaw> {
@@ -79,13 +85,11 @@ fn controller_mechanism(file: NextFile<'_, '_>, image: Image) -> Option<Flaw> {
         .controller_listeners()
         .iter()
         .any(|it| file.settings.uses_sasl(it));
-    required(
-        file,
-        CONTROLLER_MECHANISM,
-        image,
-        of_controllers(file, CONTROLLER_MECHANISM),
-    )
-    .filter(|_| has_sasl)
+    if !has_sasl {
+        return None;
+    }
+    let mechanism = of_controllers(file, CONTROLLER_MECHANISM);
+    required(file, CONTROLLER_MECHANISM, image, mechanism)
 }
 
 /// The images format a controller without an option for a dynamic quorum. Bitnami's also checks the voters of a broker.
@@ -116,7 +120,11 @@ fn advertising_controller(file: NextFile<'_, '_>, image: Image) -> Option<Flaw> 
 
 fn unadvertised_broker(file: NextFile<'_, '_>, image: Image) -> Option<Flaw> {
     let flaw = required(file, ADVERTISED_LISTENERS, Image::Confluent, None)?;
-    only_for_confluent(flaw, image).filter(|_| file.settings.mode().is_broker())
+    if file.settings.mode().is_broker() {
+        only_for_confluent(flaw, image)
+    } else {
+        None
+    }
 }
 
 /// Kubernetes sets `KAFKA_PORT` automatically if a service has the name `kafka`.

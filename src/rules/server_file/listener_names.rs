@@ -59,7 +59,11 @@ pub(crate) fn unknown_name(file: NextFile<'_, '_>) -> Vec<Flaw> {
         needed,
         &format!(", because the controllers have no listener {own}"),
     );
-    let protocol = protocol_elsewhere(file, needed).filter(|_| file.settings.has(PROTOCOL_MAP));
+    let protocol = if file.settings.has(PROTOCOL_MAP) {
+        protocol_elsewhere(file, needed)
+    } else {
+        None
+    };
     vec![protocol.into_iter().fold(flaw, |flaw, it| {
         flaw.set(PROTOCOL_MAP, Some(map_with(file, needed, &it)))
     })]
@@ -106,15 +110,12 @@ pub(crate) fn is_former_control_plane(file: NextFile<'_, '_>, listener: &str) ->
 }
 
 fn taken_by_brokers(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let Some(name) = file
-        .settings
-        .controller_listeners()
-        .into_iter()
-        .next()
-        .filter(|_| file.is_provisioning())
-    else {
+    let Some(name) = file.settings.controller_listeners().into_iter().next() else {
         return Vec::new();
     };
+    if !file.is_provisioning() {
+        return Vec::new();
+    }
     let mut brokers = file.view.brokers().flat_map(|node| &node.configs.result);
     let serves_clients = |configs: &Configs| {
         let control_plane = configs.value(CONTROL_PLANE_LISTENER).unwrap_or_default();

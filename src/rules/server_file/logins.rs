@@ -98,7 +98,9 @@ fn lines(file: NextFile<'_, '_>) -> Vec<Flaw> {
             .fill_in(&name, login_template(&login.mechanism, accepts_logins))
     };
     let mut flaws: Vec<Flaw> = missing(file).iter().map(to_flaw).collect();
-    if let Some(first) = flaws.first_mut().filter(|_| has_jaas_file(file)) {
+    if let Some(first) = flaws.first_mut()
+        && has_jaas_file(file)
+    {
         first.cure = Some(Cure::NameJaasFile);
     }
     flaws

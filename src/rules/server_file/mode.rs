@@ -69,12 +69,12 @@ pub(crate) fn lacks_edits(file: NextFile<'_, '_>) -> bool {
 
 /// An override would replace the line that the step has added.
 fn hidden_overrides(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let Some(running) = file
-        .running_settings()
-        .filter(|_| !file.trial.traits.contains(&Trait::OverridesKnown))
-    else {
+    let Some(running) = file.running_settings() else {
         return Vec::new();
     };
+    if file.trial.traits.contains(&Trait::OverridesKnown) {
+        return Vec::new();
+    }
     let is_other = |it: &&Difference| {
         it.before.is_none() && running.has(&it.name) && running.value(&it.name) != it.after.as_deref()
     };

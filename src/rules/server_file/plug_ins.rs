@@ -34,11 +34,11 @@ fn unproved_class(file: NextFile<'_, '_>, line: &Line) -> Option<Flaw> {
 }
 
 fn is_proved(file: NextFile<'_, '_>, name: &str, class: &str) -> bool {
-    let before = file
-        .trial
-        .reported(name)
-        .and_then(|it| it.in_file.as_deref())
-        .filter(|_| !file.is_new_controller());
+    let before = if file.is_new_controller() {
+        None
+    } else {
+        file.trial.reported(name).and_then(|it| it.in_file.as_deref())
+    };
     let is_loaded = match file.is_new(name) {
         Truth::True => before.is_some_and(|before| items(before).contains(&class)),
         Truth::False => true,

@@ -42,13 +42,18 @@ fn used_listeners(settings: &Settings) -> impl Iterator<Item = String> {
 
 fn has_same_value(file: NextFile<'_, '_>, before: &Settings, name: &str) -> bool {
     // Without its own line, a listener gets the value of the line for all listeners, and not the default.
-    let reported = file
-        .trial
-        .reported(name)
-        .filter(|_| !name.starts_with("listener.name."));
+    let reported = if name.starts_with("listener.name.") {
+        None
+    } else {
+        file.trial.reported(name)
+    };
     let default = reported.and_then(|it| it.default.as_deref());
     // A newer release can have another default.
-    let next_default = default.filter(|_| file.view.proposal.upgrade_to.is_none());
+    let next_default = if file.view.proposal.upgrade_to.is_none() {
+        default
+    } else {
+        None
+    };
     let effective = |settings: &Settings, default: Option<&str>| match settings.line(name) {
         Some(line) => line.value.clone(),
         None => default.map(ToOwned::to_owned),

@@ -90,9 +90,11 @@ fn kind(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> {
 /// Releases before 3.9 accept more, so only their new values are judged.
 fn range(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> {
     let release = file.release();
-    let limits = releases::limits(setting(file, name), release)
-        .map(|(_, refused)| refused)
-        .filter(|_| release >= (3, 9) || file.is_new(name).is_proven());
+    let limits = if release >= (3, 9) || file.is_new(name).is_proven() {
+        releases::limits(setting(file, name), release).map(|(_, refused)| refused)
+    } else {
+        None
+    };
     let of_lists = releases::refused(setting(file, name), release)
         .iter()
         .filter(|it| !matches!(it, Refused::Outside(_)));

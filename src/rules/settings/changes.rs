@@ -67,9 +67,8 @@ pub(crate) fn join_quorum(view: &ClusterView<'_>, broker: Subject, member: Optio
         _ => change.set.insert(PROTOCOL_MAP, None),
     }
     // Kafka refuses a generated id in migration mode, and a configured id in the generated range.
-    if let Some(id) = broker
-        .id()
-        .filter(|_| own_configs(view, broker).is_some_and(Configs::has_generated_id))
+    if let Some(id) = broker.id()
+        && own_configs(view, broker).is_some_and(Configs::has_generated_id)
     {
         change.set.insert("broker.id", Some(id.to_string()));
         change
@@ -81,7 +80,8 @@ pub(crate) fn join_quorum(view: &ClusterView<'_>, broker: Subject, member: Optio
         change
             .cautions
             .extend(protocol.ends_with("SSL").then(|| tls_at_controllers(name)));
-        if let Some(file) = NextFile::of(view, broker).filter(|_| protocol.ends_with("SSL"))
+        if let Some(file) = NextFile::of(view, broker)
+            && protocol.ends_with("SSL")
             && !file.settings.has(&file.settings.name_for(name, TRUSTSTORE))
         {
             change.copy = copies_for_listener(file.settings, name, |setting| setting.starts_with("ssl."));

@@ -225,16 +225,16 @@ pub(crate) const DYNAMIC_SETTINGS_UNCONFIRMED: Notice = Notice {
     id: "dynamic-settings-unconfirmed",
     bearing: Bearing::Requirement("dynamic-settings-kept"),
     find: |view, occasion| {
+        if !view.declared.accepted.contains(&Waiver::DynamicSettingsKept) {
+            return Vec::new();
+        }
         let nodes = if occasion.nodes.is_empty() {
             Nodes.resolve(view)
         } else {
             occasion.nodes.to_vec()
         };
         let mut groups: Vec<(Vec<String>, Vec<Subject>)> = Vec::new();
-        for node in nodes
-            .into_iter()
-            .filter(|_| view.declared.accepted.contains(&Waiver::DynamicSettingsKept))
-        {
+        for node in nodes {
             let lines = missing_lines(view, node)
                 .iter()
                 .map(|(name, value)| format!("{name}={value}"))

@@ -92,8 +92,11 @@ pub(crate) fn min_isr_change(view: &ClusterView<'_>) -> Known<(u32, Option<u32>)
     if let Some((_, value)) = defaults.iter().find(|(name, _)| name == MIN_ISR) {
         return Ok((now, Some(parse(Some(value)))));
     }
+    if now == 1 {
+        return Ok((now, Some(now)));
+    }
     let mut after = now;
-    for id in view.known_controllers.iter().filter(|_| now > 1) {
+    for id in &view.known_controllers {
         match configs(view, Subject::Controller(*id)) {
             Ok((configs, _)) => after = after.min(parse(configs.value(MIN_ISR))),
             Err(unavailable) if unavailable.error.kind == ErrorKind::NotListed => return Ok((now, None)),

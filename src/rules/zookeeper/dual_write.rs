@@ -146,9 +146,11 @@ pub(crate) fn is_in_large_change(view: &ClusterView<'_>) -> bool {
 fn is_writing(view: &ClusterView<'_>) -> bool {
     let last_write = |view: &ClusterView<'_>| {
         let (znodes, _) = znodes(view, "/migration").ok()?;
-        znodes
-            .last_write
-            .filter(|_| znodes.written_offset().is_some() && znodes.controlling_broker().is_none())
+        if znodes.written_offset().is_some() && znodes.controlling_broker().is_none() {
+            znodes.last_write
+        } else {
+            None
+        }
     };
     view.earlier
         .as_deref()

@@ -148,11 +148,10 @@ impl Layout {
     }
 
     pub(super) fn rack(&self, broker: i32) -> Option<&'static str> {
-        let index = self
-            .brokers
-            .iter()
-            .position(|id| *id == broker)
-            .filter(|_| self.racks)?;
+        if !self.racks {
+            return None;
+        }
+        let index = self.brokers.iter().position(|id| *id == broker)?;
         Some(RACKS[index % RACKS.len()])
     }
 

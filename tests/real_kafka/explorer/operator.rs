@@ -433,11 +433,11 @@ impl<'a> Operator<'a> {
             " --timeout=90s"
         };
         let takes_disk = words.starts_with("gate remove-") || words.starts_with("gate replace-");
-        let node = words
-            .split([' ', '@'])
-            .nth(2)
-            .and_then(|word| word.parse().ok())
-            .filter(|_| takes_disk);
+        let node = if takes_disk {
+            words.split([' ', '@']).nth(2).and_then(|word| word.parse().ok())
+        } else {
+            None
+        };
         let lost = self
             .lost_topics
             .iter()

@@ -53,9 +53,11 @@ fn schema_lists_all_stages_and_exit_codes() {
 fn every_property_is_described() {
     fn check(schema: &Value, path: &str) {
         let Some(object) = schema.as_object() else { return };
-        let properties = schema["properties"]
-            .as_object()
-            .filter(|_| object.contains_key("required"));
+        let properties = if object.contains_key("required") {
+            schema["properties"].as_object()
+        } else {
+            None
+        };
         for (name, property) in properties.into_iter().flatten() {
             // Each kind of document repeats these, to restrict their values.
             let is_described = property["description"].as_str().is_some_and(|text| text.ends_with('.'));

@@ -46,7 +46,9 @@ impl Screen {
         let mut rest = std::str::from_utf8(bytes).expect("text");
         while let Some(c) = rest.chars().next() {
             rest = &rest[c.len_utf8()..];
-            if let Some(sequence) = rest.strip_prefix('[').filter(|_| c == '\u{1b}') {
+            if let Some(sequence) = rest.strip_prefix('[')
+                && c == '\u{1b}'
+            {
                 let end = sequence
                     .find(|c: char| c.is_ascii_alphabetic())
                     .expect("a whole sequence");

@@ -26,7 +26,11 @@ async fn next_node_has_an_open_gate() {
         {
             for (needs_next, at_once) in [(false, None), (true, None), (true, Some(2))] {
                 (snapshot.expected.needs_next, snapshot.expected.at_once) = (needs_next, at_once);
-                let to = "4.4".parse().ok().filter(|_| gate.parameter == Parameter::Release);
+                let to = if gate.parameter == Parameter::Release {
+                    "4.4".parse().ok()
+                } else {
+                    None
+                };
                 let report = ask(
                     gate,
                     &Arguments {

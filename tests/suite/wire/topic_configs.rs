@@ -118,7 +118,10 @@ async fn serve(
                 .decode_body::<DescribeConfigsRequest>()
                 .is_ok_and(|it| it.resources[0].resource_type == 2);
         let uses_zookeeper = cluster.with(|cluster| cluster.brokers.get(&id).is_some_and(|it| it.mode != Mode::Kraft));
-        if let Some(blocked) = blocked.as_ref().filter(|_| is_about_topics && uses_zookeeper) {
+        if let Some(blocked) = blocked.as_ref()
+            && is_about_topics
+            && uses_zookeeper
+        {
             blocked.fetch_add(1, Ordering::Relaxed);
             return std::future::pending().await;
         }

@@ -74,9 +74,12 @@ impl ConfigFile {
         let address = [ADDRESS, CONTROLLER_ADDRESS]
             .into_iter()
             .find(|key| own.contains_key(*key) || values.contains_key(*key));
-        let cluster = cluster
-            .filter(|_| address.is_none_or(|key| own.contains_key(key)))
-            .map(ToOwned::to_owned);
+        let has_own_address = address.is_none_or(|key| own.contains_key(key));
+        let cluster = if has_own_address {
+            cluster.map(ToOwned::to_owned)
+        } else {
+            None
+        };
         values.extend(own);
         let ignored = if self.is_local {
             drop_unsafe(&mut values)
@@ -143,9 +146,12 @@ impl ConfigFile {
                 ));
             }
         }
-        let selected = cluster.or(default.filter(|_| probes));
-        if selected.is_some() || !probes || self.clusters.len() < 2 {
-            return Ok(selected.or_else(|| names().next().filter(|_| probes)));
+        if !probes {
+            return Ok(cluster);
+        }
+        let selected = cluster.or(default);
+        if selected.is_some() || self.clusters.len() < 2 {
+            return Ok(selected.or_else(|| names().next()));
         }
         let names: Vec<String> = names().map(shell::quote).collect();
         Err(refuse(

@@ -121,8 +121,11 @@ impl Client<'_> {
                     used = Some(Outcome::WrongKey(key.kind, salt));
                 }
                 KdcResponse::Error(error) => {
-                    let wrong_key = used.filter(|_| [PREAUTH_FAILED, BAD_INTEGRITY].contains(&error.code));
-                    return wrong_key.ok_or_else(|| no_ticket(describe(&error, client, client)));
+                    let is_wrong_key = [PREAUTH_FAILED, BAD_INTEGRITY].contains(&error.code);
+                    return match used {
+                        Some(key) if is_wrong_key => Ok(key),
+                        _ => Err(no_ticket(describe(&error, client, client))),
+                    };
                 }
             }
         }

@@ -121,7 +121,9 @@ impl Krb5Conf {
                     .try_for_each(|file| include(self, file))?;
             } else if line.starts_with('}') && open.len() > 1 {
                 open.pop();
-            } else if let Some(parent) = parent.filter(|_| line == "{") {
+            } else if let Some(parent) = parent
+                && line == "{"
+            {
                 open.push((self.block(parent, std::mem::take(&mut last_name)), number));
             } else if let Some((parent, (name, value))) = parent.zip(line.split_once('=')) {
                 last_name = name.trim();
@@ -139,7 +141,9 @@ impl Krb5Conf {
                 flaw = Some(INVALID);
             }
             flaw.inspect(|flaw| self.note(|| describe(number, flaw)));
-            if let Some((_, number)) = open.get(1).filter(|_| open.len() > DEPTH_MAX) {
+            if let Some((_, number)) = open.get(1)
+                && open.len() > DEPTH_MAX
+            {
                 return Err(unclosed(*number));
             }
         }

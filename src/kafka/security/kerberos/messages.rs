@@ -257,7 +257,11 @@ impl SealedTicket {
 fn encryption_types(data: &[u8]) -> Option<Vec<(EncryptionType, Option<String>)>> {
     let info = elements(data)?.into_iter().find_map(|element| {
         let fields = Fields::of_sequence(element)?;
-        fields.bytes(2).filter(|_| fields.number(1) == Some(PA_ETYPE_INFO2))
+        if fields.number(1) == Some(PA_ETYPE_INFO2) {
+            fields.bytes(2)
+        } else {
+            None
+        }
     })?;
     let entries = elements(info)?.into_iter().filter_map(Fields::of_sequence);
     Some(

@@ -157,10 +157,8 @@ pub(super) fn plan<'a>(view: &ClusterView<'a>, id: NodeId) -> Known<Outcome<'a>>
             shared_rack,
         });
     }
-    if let Some(smallest) = moves
-        .iter()
-        .min_by_key(|it| it.bytes)
-        .filter(|_| moves.iter().all(|it| !it.is_safe_now))
+    if let Some(smallest) = moves.iter().min_by_key(|it| it.bytes)
+        && moves.iter().all(|it| !it.is_safe_now)
     {
         return Ok(Outcome::TooLarge(full_directory(smallest, &targets)));
     }

@@ -41,7 +41,11 @@ pub(crate) struct Place<'a> {
 impl<'a> Line<'a> {
     pub(crate) fn new(view: &ClusterView<'a>, queue: &Queue, at_once: usize) -> Known<Self> {
         // No broker is the controller once brokers move to KRaft, even if one still is when the plan is made.
-        let controller = zookeeper_controller(view).filter(|_| view.proposal.mode != Some(Mode::KraftBroker));
+        let controller = if view.proposal.mode == Some(Mode::KraftBroker) {
+            None
+        } else {
+            zookeeper_controller(view)
+        };
         let out_of_sync = out_of_sync(view);
         let mut line = Self {
             places: Vec::new(),

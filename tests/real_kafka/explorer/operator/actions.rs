@@ -305,9 +305,12 @@ impl Operator<'_> {
             .trouble
             .iter()
             .position(|it| matches!(it, Disturbance::Reassignment { .. }));
-        let Some(index) = index.filter(|_| self.site.has_controller()) else {
+        let Some(index) = index else {
             return false;
         };
+        if !self.site.has_controller() {
+            return false;
+        }
         self.history.note("lift the throttle");
         self.trouble.remove(index).repair(self.site);
         true

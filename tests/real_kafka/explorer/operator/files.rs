@@ -16,7 +16,9 @@ impl Operator<'_> {
                 None
             }
         });
-        if let Some(mistake) = mistake.filter(|_| self.site.wrong_line.is_none()) {
+        if let Some(mistake) = mistake
+            && self.site.wrong_line.is_none()
+        {
             self.site.wrong_line = mistake.make(self.site, id);
             self.history.note(&format!("{:?}", self.site.wrong_line));
         }

@@ -78,9 +78,12 @@ impl Operator<'_> {
             "status --server-properties={}",
             self.site.lab.file(id).display()
         ));
-        let Some(repair) = answer.actions().into_iter().next().filter(|_| answer.refuses_file()) else {
+        let Some(repair) = answer.actions().into_iter().next() else {
             return false;
         };
+        if !answer.refuses_file() {
+            return false;
+        }
         self.site.stop(&[id]);
         self.configure(id, &repair);
         // The next answer deals with a node that doesn't start.

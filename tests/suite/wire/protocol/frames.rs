@@ -18,7 +18,9 @@ fn frames() -> Vec<(String, Api, Bytes)> {
             let api = all()
                 .into_iter()
                 .find(|api| (api.name, api.version) == (&name, version));
-            if let Some(api) = api.filter(|_| known.insert((name.clone(), version, bytes.clone()))) {
+            if let Some(api) = api
+                && known.insert((name.clone(), version, bytes.clone()))
+            {
                 frames.push((format!("{file}: {name} v{version}"), api, bytes));
             }
         }
