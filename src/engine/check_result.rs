@@ -14,6 +14,7 @@ use crate::framework::condition::Condition;
 use crate::framework::risk::{Covers, Risk};
 use crate::probe::snapshot::{Error, ErrorKind};
 use crate::report::{Finding, FindingCause, FindingStatus, Verdict};
+use crate::rules::purposes;
 
 #[derive(Clone)]
 pub(crate) struct CheckResult {
@@ -222,7 +223,8 @@ fn decide(check: &Check, applies: &Applies, outcome: &Outcome, view: &ClusterVie
         }
         // The value is unknown.
         Applies::Yes | Applies::Unknown(..) => {
-            let is_lost = matches!(applies, Applies::Yes) && outcome.error_kind().is_some_and(|it| is_needed(view, it));
+            let is_lost =
+                matches!(applies, Applies::Yes) && outcome.error_kind().is_some_and(|it| is_needed(check, view, it));
             let status = if check.is_optional && !is_lost {
                 FindingStatus::Skipped
             } else {
@@ -244,12 +246,13 @@ fn with_confirmed_cause(message: String, causes: &[FindingCause], subject: Subje
 }
 
 /// Whether an unreadable optional check makes the verdict unknown. For example, a metrics endpoint is
-/// optional, but must respond if it is configured. `--expect-brokers` replaces what a user isn't allowed to read.
-fn is_needed(view: &ClusterView<'_>, kind: ErrorKind) -> bool {
+/// optional, but must respond if it is configured. `--expect-brokers` replaces what a user isn't allowed to read
+/// about the nodes, but not the address of ZooKeeper.
+fn is_needed(check: &Check, view: &ClusterView<'_>, kind: ErrorKind) -> bool {
     match kind {
         // `quorum-has-leader` reports that no controller leads.
         ErrorKind::NotConfirmed | ErrorKind::NotLoaded | ErrorKind::Unreachable => false,
-        ErrorKind::Denied => view.declared.brokers.is_none(),
+        ErrorKind::Denied => view.declared.brokers.is_none() || purposes::needs_zookeeper_address(check),
         kind => is_hidden(kind),
     }
 }

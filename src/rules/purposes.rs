@@ -61,6 +61,11 @@ pub(crate) fn needs_quorum(check: &Check) -> bool {
     check.id == QUORUM_HAS_LEADER.id
 }
 
+/// Whether the check can only be made with the address of ZooKeeper, which is in the settings of the nodes.
+pub(crate) fn needs_zookeeper_address(check: &Check) -> bool {
+    check.id == ZOOKEEPER_RUNS.id
+}
+
 /// Whether the problem with this id already explains why TLS connections fail with an expired certificate.
 pub(crate) fn explains_expired_certificate(problem: &str) -> bool {
     problem == CERTIFICATES_VALID.id

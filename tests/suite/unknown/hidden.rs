@@ -465,6 +465,11 @@ fn hidden_nodes(phases: &[(String, Cluster)]) -> Vec<Case<'_>> {
             &[Hidden::Permission(Permission::DescribeConfigsOfCluster)],
         ),
         case(
+            "broker-2-in-migration-mode",
+            &[(1, Fault::ZookeeperDown)],
+            &[Permission::DescribeConfigsOfCluster, Permission::Any].map(Hidden::Permission),
+        ),
+        case(
             "broker-1-in-migration-mode",
             &[],
             &[Hidden::Controllers(Failure::Refused)],
