@@ -18,18 +18,20 @@ use crate::engine::addendum::Addendum;
 use crate::engine::advice::acceptance::accept_risks;
 use crate::engine::advice::actions::merge_remedies;
 use crate::engine::advice::gate::actions_while_closed;
+use crate::engine::advice::last_resort::ASK_STATUS;
 use crate::engine::advice::rounds::{Rounds, restarting};
 use crate::engine::check_result::evaluate_subject;
 use crate::engine::conclusion::{Case, ColdStart, Inquiry, Judgement, Permit, conclude};
 use crate::engine::coverage::Coverage;
 use crate::engine::gate::{Arguments, GateQuery, Refusal};
-use crate::engine::gate_answer::evaluation::GateEvaluation;
+use crate::engine::gate_answer::evaluation::{GateEvaluation, may_be_done};
 use crate::engine::gate_answer::server_file::{is_of_file, not_tried_without_file, reach_with_file, tried_file};
 use crate::engine::gate_answer::summary::{summarize_closed, summarize_done, summarize_open};
 use crate::engine::nodes::nodes;
 use crate::engine::summary::progress;
 use crate::facts::subject::Subject;
 use crate::framework::question::Question;
+use crate::framework::remedy::RemedyKind;
 use crate::framework::step::Queue;
 use crate::kafka::error::Error;
 use crate::probe::snapshot::{Endpoint, Snapshot};
@@ -146,6 +148,20 @@ fn settle_doubts(case: &Case<'_>) -> Vec<Action> {
         .filter(|it| it.finding.status == FindingStatus::Unknown);
     let doubts = unknown.filter(|it| is_of_file(it) || purposes::is_of_stand_in(it.check));
     merge_remedies(doubts, case.view())
+}
+
+/// A step that has been taken needs no repair. So while that is possible, the advice ends before its first command.
+fn hold_back_repairs(actions: &mut Vec<Action>, query: &GateQuery<'_>) {
+    let is_repair = |action: &Action| action.kind != RemedyKind::Start && !action.commands.is_empty();
+    if let Some(first) = actions.iter().position(is_repair)
+        && may_be_done(query)
+    {
+        let solves = actions.drain(first..).flat_map(|action| action.solves).collect();
+        actions.push(Action {
+            solves,
+            ..Action::plain(&ASK_STATUS)
+        });
+    }
 }
 
 impl Schedule {
@@ -281,6 +297,9 @@ impl Inquiry for GateInquiry<'_> {
             Some(plan) => plan(self.query, refusal),
             None => actions_while_closed(self.query, refusal, |_| true),
         };
+        if self.query.step.way_out.is_none() {
+            hold_back_repairs(&mut actions, self.query);
+        }
         if self.verdict == Verdict::Unknown {
             actions.extend(settle_doubts(case));
         }

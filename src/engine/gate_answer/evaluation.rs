@@ -23,6 +23,7 @@ use crate::engine::summary::stage_clause;
 use crate::facts::outages::{Outage, outages};
 use crate::facts::roles::roles;
 use crate::facts::subject::Subject;
+use crate::facts::truth::Truth;
 use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
 use crate::framework::check::Check;
@@ -472,6 +473,22 @@ fn unread_proofs(query: &GateQuery<'_>) -> Vec<CheckResult> {
     }
     proofs.retain(|result| result.finding.status == FindingStatus::Unknown);
     proofs
+}
+
+/// Whether the nodes that can't be read might have taken the step, and no other node shows that it is due. A node that
+/// is proven to be stopped must start through this gate in any case.
+pub(super) fn may_be_done(query: &GateQuery<'_>) -> bool {
+    let view = query.view();
+    let Some(turn) = query.step.turn else {
+        return false;
+    };
+    let unread: Vec<Subject> = match query.node() {
+        Some(node) if turn.done.truth(view, node) == Truth::Unknown => vec![node],
+        Some(_) => Vec::new(),
+        None => unread_proofs(query).iter().map(|it| it.finding.subject).collect(),
+    };
+    let is_stopped = |node: &Subject| node.id().is_some() && view.life(*node).is_stopped().is_proven();
+    !unread.is_empty() && !unread.iter().any(is_stopped)
 }
 
 /// Returns the checks about interrupted topics that don't pass.

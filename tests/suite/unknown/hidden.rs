@@ -372,6 +372,7 @@ fn what_is_hidden_never_opens_a_gate() {
     cases.extend(unlisted_brokers(&phases));
     cases.extend(wrong_topic_ids(&phases));
     cases.push(early_upgrade(&phases));
+    cases.extend(finished_steps(&phases));
     compare_all(&cases);
 }
 
@@ -423,6 +424,17 @@ fn early_upgrade(phases: &[(String, Cluster)]) -> Case<'_> {
             &denied,
         )
     }
+}
+
+/// A fault would have closed the gate of a step that all nodes have taken.
+fn finished_steps(phases: &[(String, Cluster)]) -> Vec<Case<'_>> {
+    let broker = [Failure::Refused, Failure::Silent].map(|failure| Hidden::Node(3, failure));
+    let controllers = [Failure::Refused, Failure::Silent].map(Hidden::Controllers);
+    vec![
+        Case::new(phases, "kafka-4-installed", &[(2, Fault::SmallSegments)], &controllers),
+        Case::new(phases, "controllers-removed", &[(1, Fault::OtherTopicId)], &broker),
+        Case::new(phases, "controllers-removed", &[(1, Fault::TopicIdLost)], &broker),
+    ]
 }
 
 /// Running nodes that this host can't query.
