@@ -18,6 +18,8 @@ use crate::harness::verdict::Verdict;
 use crate::record::{Recordings, min_incident_probes};
 use crate::sampling::probe_while;
 
+const CONTROLLERS_UNKNOWN: &str = "no broker knows the controllers yet";
+
 pub(crate) const STAGES: [&str; 4] = [
     "quorum-provisioned",
     "brokers-in-migration",
@@ -204,7 +206,7 @@ impl PhaseTable {
         } else {
             (
                 [Verdict::Unknown, Verdict::NotYet, Verdict::NotYet, Verdict::NotYet],
-                "no broker knows the controllers yet",
+                CONTROLLERS_UNKNOWN,
             )
         };
         self.hold("  by one address", verdicts, why, |stage| {
@@ -278,7 +280,11 @@ impl PhaseTable {
                     found.word()
                 ));
             }
-            assert_eq!(document["exit_code"], found.code());
+            if found == Verdict::Unknown && why == CONTROLLERS_UNKNOWN {
+                assert_eq!(document["exit_code"], 64, "only -C can help: {document:#}");
+            } else {
+                assert_eq!(document["exit_code"], found.code(), "{document:#}");
+            }
         }
         println!("{line}  {:.1}", self.began.elapsed().as_secs_f64());
         complete
