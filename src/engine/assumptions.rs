@@ -37,7 +37,7 @@ pub(crate) fn assumptions(
     view: &ClusterView<'_>,
 ) -> Vec<Assumption> {
     let allows_step = verdict.is_yes() && matches!(question.kind, QuestionKind::Gate(_) | QuestionKind::Stage(_));
-    let (planned, nodes): (Vec<_>, Vec<_>) = relevant_nodes(question, view)
+    let (planned, nodes): (Vec<_>, Vec<_>) = relevant_nodes(question, verdict, view)
         .into_iter()
         .partition(|node| is_planned_controller(*node, view));
     let has_no_controllers =
@@ -122,14 +122,14 @@ const NOT_READ: Predicates = [
     "can't be fully queried, and are assumed to work",
 ];
 
-fn relevant_nodes(question: &Question, view: &ClusterView<'_>) -> Vec<Subject> {
+fn relevant_nodes(question: &Question, verdict: Verdict, view: &ClusterView<'_>) -> Vec<Subject> {
+    let mut brokers = view.known_brokers.clone();
+    // A closed gate can wait for a broker that only its replicas show.
+    if matches!(question.kind, QuestionKind::Gate(_)) && !verdict.is_yes() {
+        brokers.extend(view.brokers_with_replicas());
+    }
     let controllers = view.known_controllers.iter().copied().map(Subject::Controller);
-    let nodes = view
-        .known_brokers
-        .iter()
-        .copied()
-        .map(Subject::Broker)
-        .chain(controllers);
+    let nodes = brokers.into_iter().map(Subject::Broker).chain(controllers);
     // `health NODE` doesn't query the other nodes.
     let is_about_one = question.kind == QuestionKind::Health && !question.nodes.is_empty();
     nodes

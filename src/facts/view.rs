@@ -2,6 +2,7 @@
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::sync::LazyLock;
 
 use crate::facts::course::{Direction, Leadership, RollbackStep};
@@ -231,11 +232,17 @@ impl<'a> ClusterView<'a> {
 
     /// Whether the brokers list this id, or assign replicas to it. A broker that is down is in no list.
     pub(crate) fn knows_broker(&self, id: NodeId) -> bool {
-        let mut assigned = self
-            .brokers()
+        self.known_brokers.contains(&id) || self.assignments().any(|assigned| assigned.contains_key(&id))
+    }
+
+    pub(crate) fn brokers_with_replicas(&self) -> impl Iterator<Item = NodeId> {
+        self.assignments().flat_map(BTreeMap::keys).copied()
+    }
+
+    fn assignments(&self) -> impl Iterator<Item = &BTreeMap<NodeId, Vec<Arc<str>>>> {
+        self.brokers()
             .flat_map(|node| &node.topics.result)
-            .flat_map(|topics| &topics.assigned);
-        self.known_brokers.contains(&id) || assigned.any(|assigned| assigned.contains_key(&id))
+            .flat_map(|topics| &topics.assigned)
     }
 
     pub(crate) fn contact(&self, node: Subject) -> Contact {
