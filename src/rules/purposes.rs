@@ -24,7 +24,8 @@ use crate::rules::restarts::majority::MAJORITY_REMAINS;
 use crate::rules::restarts::next_start::NAME_SURVIVES_RESTART;
 use crate::rules::restarts::permission::MAY_RESTART;
 use crate::rules::restarts::silent_nodes::{
-    LEADER_RESPONDS, OTHER_VOTER_RESPONDS, SUCCESSOR_RESPONDS, silent_leader, silent_successors, silent_voters,
+    LEADER_RESPONDS, OTHER_VOTER_RESPONDS, OWN_REPLICAS_SEEN, SUCCESSOR_RESPONDS, silent_leader, silent_successors,
+    silent_voters, unseen_brokers,
 };
 use crate::rules::restarts::stopping;
 use crate::rules::restarts::transition::PROCESS_SETTLED;
@@ -166,12 +167,18 @@ pub(crate) fn of_silent_stand_ins(view: &ClusterView<'_>) -> Vec<(&'static Check
     let brokers = silent_successors(view).into_iter().map(|it| (&SUCCESSOR_RESPONDS, it));
     let voters = silent_voters(view).into_iter().map(|it| (&OTHER_VOTER_RESPONDS, it));
     let leader = silent_leader(view).map(|it| (&LEADER_RESPONDS, it));
-    brokers.chain(voters).chain(leader).collect()
+    let unseen = unseen_brokers(view).into_iter().map(|it| (&OWN_REPLICAS_SEEN, it));
+    brokers.chain(voters).chain(leader).chain(unseen).collect()
 }
 
 /// Whether the check is one of [`of_silent_stand_ins`]. Its remedy also applies if the result is unknown.
 pub(crate) fn is_of_stand_in(check: &Check) -> bool {
-    let all = [&SUCCESSOR_RESPONDS, &OTHER_VOTER_RESPONDS, &LEADER_RESPONDS];
+    let all = [
+        &SUCCESSOR_RESPONDS,
+        &OTHER_VOTER_RESPONDS,
+        &LEADER_RESPONDS,
+        &OWN_REPLICAS_SEEN,
+    ];
     all.into_iter().any(|it| std::ptr::eq(check, it))
 }
 

@@ -8,6 +8,7 @@ use crate::facts::course::Leadership;
 use crate::facts::node::Life;
 use crate::facts::standing::{is_fenced, is_useless, unsettled_brokers};
 use crate::facts::subject::Subject;
+use crate::facts::values::BrokerMode;
 use crate::facts::view::ClusterView;
 use crate::framework::check::Check;
 use crate::framework::remedy::Remedy;
@@ -18,6 +19,7 @@ use crate::rules::quorum::voters::CONTROLLER_ANSWERS;
 use crate::rules::replicas::placement::HAS_REPLICAS;
 use crate::rules::restarts::harms::do_both_hang;
 use crate::rules::restarts::permission::{ASK_AGAIN, MAY_RESTART};
+use crate::rules::topics::ids::broker_on_this_host;
 
 pub(crate) static SUCCESSOR_RESPONDS: Check = Check {
     unknown: "can't tell whether {node} can take over",
@@ -52,6 +54,16 @@ pub(crate) static LEADER_RESPONDS: Check = Check {
      leader until it is back.",
 ));
 
+pub(crate) static OWN_REPLICAS_SEEN: Check = Check {
+    unknown: "can't check the topic ids of the replicas on {node}",
+    remedy: REACH_STAND_IN,
+    ..BROKER_RESPONDS
+}
+.acceptable(Risk::of_both(
+    Waiver::BrokerAnswers(None),
+    "If a replica of that broker has another id than its topic, it stays offline after the restart.",
+));
+
 const REACH_STAND_IN: Remedy = MAY_RESTART
     .remedy
     .worded("Wait with the restart until this host gets a response from {nodes}. {question} shows what is wrong.");
@@ -68,6 +80,23 @@ pub(crate) fn silent_successors(view: &ClusterView<'_>) -> Vec<Subject> {
     };
     let successors = unsettled_brokers(view).iter().copied().filter(takes_over);
     successors.map(Subject::Broker).collect()
+}
+
+/// The stopping brokers that work with ZooKeeper, although this host can't reach them. Only their own response, or their
+/// disk, shows the topic ids of their replicas.
+pub(crate) fn unseen_brokers(view: &ClusterView<'_>) -> Vec<Subject> {
+    let is_unseen = |id: &NodeId| {
+        let broker = Subject::Broker(*id);
+        let works = matches!(view.life(broker), Life::Runs(_) | Life::SeemsToRun);
+        let runs_kraft = view.phase().is_without_zookeeper() || view.mode(*id).last() == Some(BrokerMode::Kraft);
+        works && !runs_kraft && view.node(broker).is_err() && broker_on_this_host(view) != Some(*id)
+    };
+    let stopping = view
+        .known_brokers
+        .iter()
+        .copied()
+        .filter(|id| view.proposal.stop.includes(*id));
+    stopping.filter(is_unseen).map(Subject::Broker).collect()
 }
 
 /// The voters that this host can't query, and that must stand in for a stopping voter. A controller of a static quorum

@@ -261,7 +261,7 @@ fn unread_brokers(ids: &TopicIds) -> impl Iterator<Item = (NodeId, &Error)> {
     results.filter_map(|(broker, result)| Some((*broker, result.as_ref().err()?)))
 }
 
-fn broker_on_this_host(view: &ClusterView<'_>) -> Option<NodeId> {
+pub(crate) fn broker_on_this_host(view: &ClusterView<'_>) -> Option<NodeId> {
     let trial = view.probe.trial.as_ref()?;
     trial.host.is_some().then_some(trial.id)
 }

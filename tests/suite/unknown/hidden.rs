@@ -396,6 +396,8 @@ fn wrong_topic_ids(phases: &[(String, Cluster)]) -> Vec<Case<'_>> {
         Vec::from([&all[..1], &all[..2], &all, &lost].map(|it| Case::new(phases, "nothing-begun", it, &hidden)));
     let denied = [Hidden::Permission(Permission::ClusterAction)];
     cases.extend(["quorum-up", "broker-1-on-kraft"].map(|phase| Case::new(phases, phase, &all[1..2], &denied)));
+    let unreached = [Failure::Refused, Failure::TimedOut].map(|failure| Hidden::Node(2, failure));
+    cases.extend(["nothing-begun", "broker-1-on-kraft"].map(|phase| Case::new(phases, phase, &all[1..2], &unreached)));
     let topics = [Permission::DescribeTopics, Permission::DescribeOtherTopics].map(Hidden::Permission);
     cases.push(Case::new(phases, "broker-2-on-kraft", &lost, &topics));
     let settings = [Hidden::Permission(Permission::DescribeConfigsOfCluster)];
