@@ -10,7 +10,8 @@ use crate::kafka::model::topics::Reassignment;
 use crate::kafka::response::{Response, Timestamp};
 use crate::kafka::{Endpoint, Error, NodeId};
 
-/// The znodes of the migration.
+/// The znodes of the migration. Every format has `controller` and `migration`, so a recording without them is damaged.
+/// Otherwise, it would claim that these znodes are deleted.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Znodes {
@@ -22,8 +23,10 @@ pub struct Znodes {
     /// From `/cluster/id`. `None` if there is no such znode.
     pub cluster_id: Option<String>,
     /// `None` without an active controller.
+    #[serde(deserialize_with = "Option::deserialize")]
     pub controller: Option<ControllerZnode>,
     /// `None` before the first migration.
+    #[serde(deserialize_with = "Option::deserialize")]
     pub migration: Option<MigrationZnode>,
     /// From `/controller_epoch`, which every election increases. `None` in recordings of format 4 and older.
     #[serde(default, skip_serializing_if = "Option::is_none")]
