@@ -391,6 +391,12 @@ impl Cluster {
     }
 
     /// The finalized `metadata.version`.
+    /// Whether no higher `metadata.version` is supported by all nodes.
+    pub fn has_highest_level(&self) -> bool {
+        let mut nodes = self.brokers.keys().chain(self.quorum.controllers.keys());
+        nodes.any(|id| self.supported_level(*id) <= self.finalized_level())
+    }
+
     pub(crate) fn finalized_level(&self) -> i16 {
         if self.is_dynamic {
             KAFKA_4_LEVEL

@@ -81,6 +81,10 @@ fn only_starts(gate: &str, yes: &Report) -> bool {
 }
 
 fn is_out_of_service(id: NodeId, cluster: &Cluster) -> bool {
+    let is_foreign = cluster.faults.has(id, Fault::OtherCluster) || cluster.faults.has(id, Fault::TwoLeaders);
+    if is_foreign {
+        return true;
+    }
     if !cluster.brokers.contains_key(&id) {
         return !keeps_up(cluster, id);
     }
@@ -118,6 +122,12 @@ fn claims(yes: &Report, cluster: &Cluster) -> Vec<(String, bool)> {
                 .filter(|id| node.is_none_or(|it| it == **id))
                 .map(|id| (format!("node {id} runs Kafka 4"), has_release(*id)))
                 .collect()
+        }
+        (QuestionKind::Gate("finalize-upgrade"), _) => {
+            vec![(
+                "metadata.version can't be raised".to_owned(),
+                cluster.has_highest_level(),
+            )]
         }
         (QuestionKind::Gate(stage @ ("brokers-in-migration" | "brokers-migrated")), None) => {
             of_nodes(stage, "broker ", cluster)

@@ -11,13 +11,15 @@ use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
 use kraft_check::render::{Format, Style, render};
-use kraft_check::report::Verdict;
+use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::{Cluster, Fault, FaultTarget, NodeFault, SharedCluster, Version, phases};
 use support::random::{all_or_some, sample};
+use support::simulated::limited::{Failure, Hidden};
 use support::simulated::{BEGIN_MS, Fate, Simulated, content_plan, endpoint, two_probes};
 
 use crate::harness::gates::{gate, rollback};
 use crate::unknown::hidden::{Question, questions};
+use crate::unknown::permits::require_rule;
 
 const BROKERS: [NodeId; 2] = [1, 2];
 const CONTROLLERS: [NodeId; 3] = [3001, 3002, 3003];
@@ -75,57 +77,20 @@ enum Silence {
     WrongId(NodeId, NodeId),
 }
 
-struct Exception {
-    reason: &'static str,
-    covers: fn(NodeFault, Silence, &str) -> bool,
-    /// A fault, a phase, a silence and the question whose answer gets better.
-    example: (NodeFault, &'static str, Silence, &'static str),
-}
-
 const fn of(node: NodeId, fault: Fault) -> NodeFault {
     NodeFault { node, fault }
 }
 
-const EXCEPTIONS: [Exception; 3] = [
-    Exception {
-        reason: "a rollback must work with a broken controller, and only its response shows that it leads a quorum",
-        covers: |fault, silence, question| {
-            let is_own = matches!(silence, Silence::Lost(node, 1) if node == fault.node);
-            fault.fault == Fault::TwoLeaders && is_own && question == "gate rollback"
-        },
-        example: (
-            of(3003, Fault::TwoLeaders),
-            "broker-2-back-in-migration-mode",
-            Silence::Lost(3003, 1),
-            "gate rollback",
-        ),
-    },
-    Exception {
-        reason: "a node of another cluster is harmless while it is switched off",
-        covers: |fault, silence, _| {
-            matches!(fault.fault, Fault::OtherCluster | Fault::TwoLeaders)
-                && matches!(silence, Silence::Of(node, _) if node == fault.node)
-        },
-        example: (
-            of(3003, Fault::OtherCluster),
-            "metadata-copied",
-            Silence::Of(3003, Fault::Refuse),
-            "stage brokers-in-migration",
-        ),
-    },
-    Exception {
-        reason: "without controllers, only Metadata shows that two brokers belong to different clusters",
-        covers: |fault, silence, question| {
-            fault.fault == Fault::OtherCluster && matches!(silence, Silence::Lost(_, 0)) && question == "gate rollback"
-        },
-        example: (
-            of(2, Fault::OtherCluster),
-            "nothing-begun",
-            Silence::Lost(2, 0),
-            "gate rollback",
-        ),
-    },
-];
+/// Only responses show that nodes belong to different clusters or quorums. Without one of them, an answer can be yes,
+/// under the rules of `permits.rs`.
+fn obeys_rules(yes: &Report, fault: NodeFault, silence: Silence, cluster: &SharedCluster) -> bool {
+    let (Silence::Of(node, _) | Silence::Lost(node, _)) = silence else {
+        return false;
+    };
+    let hidden = Hidden::Node(node, Failure::Silent);
+    matches!(fault.fault, Fault::OtherCluster | Fault::TwoLeaders)
+        && cluster.with(|cluster| require_rule(yes, hidden, cluster)).is_ok()
+}
 
 fn faulty_cluster(version: Version, faults: &[NodeFault]) -> SharedCluster {
     let stranger = faults.iter().map(|it| it.node).filter(|node| *node == STRANGER);
@@ -183,21 +148,19 @@ fn verdicts(snapshot: &Snapshot) -> Vec<Verdict> {
         .collect()
 }
 
-/// The questions whose answer is better than before.
-fn improved(before: &[Verdict], after: &Snapshot) -> Vec<String> {
-    let open_questions = cluster_questions()
-        .into_iter()
-        .zip(before)
-        .filter(|(_, before)| **before != Verdict::Complete);
-    let is_better = |(question, before): &(Question, &Verdict)| match (question.ask)(after).verdict {
-        Verdict::Complete => true,
-        Verdict::Done => **before != Verdict::Done,
-        Verdict::NotYet | Verdict::Blocked | Verdict::Unknown => false,
-    };
-    open_questions
-        .filter(is_better)
-        .map(|(question, _)| question.command)
-        .collect()
+/// The questions whose answer is better than before, with that answer.
+fn improved(before: &[Verdict], after: &Snapshot) -> Vec<(String, Report)> {
+    let mut improved = Vec::new();
+    for (question, before) in cluster_questions().into_iter().zip(before) {
+        if *before == Verdict::Complete {
+            continue;
+        }
+        let report = (question.ask)(after);
+        if report.verdict.is_yes() && report.verdict != *before {
+            improved.push((question.command, report));
+        }
+    }
+    improved
 }
 
 /// Every fault that isn't a kind of silence, once for each type of node that can have it.
@@ -242,11 +205,14 @@ async fn silence_never_improves_an_answer() {
                 let Some(after) = observe_with(silence, &cluster, &plan, &before).await else {
                     continue;
                 };
-                let is_excused = |question: &String| EXCEPTIONS.iter().any(|it| (it.covers)(*fault, silence, question));
-                let questions = improved(&verdicts, &after)
-                    .into_iter()
-                    .filter(|question| !is_excused(question));
-                wrong.extend(questions.map(|question| format!("{question}: {fault:?}, {}, {silence:?}", phase.id)));
+                for (question, yes) in improved(&verdicts, &after) {
+                    if !obeys_rules(&yes, *fault, silence, &cluster) {
+                        wrong.push(format!(
+                            "{question}: {fault:?}, {}, {silence:?}: {}",
+                            phase.id, yes.summary
+                        ));
+                    }
+                }
             }
             number += 1;
         }
@@ -268,27 +234,6 @@ fn in_phase(id: &str, version: Version, faults: &[NodeFault]) -> SharedCluster {
         }
     }
     panic!("no phase {id}");
-}
-
-#[tokio::test(start_paused = true)]
-async fn every_exception_still_occurs() {
-    for Exception {
-        reason,
-        covers,
-        example: (fault, phase, silence, question),
-    } in EXCEPTIONS
-    {
-        let cluster = in_phase(phase, Version::V3_9, &[fault]);
-        let before = observe(&cluster, &plan(true)).await;
-        let after = observe_with(silence, &cluster, &plan(true), &before)
-            .await
-            .expect("a response to lose");
-        assert!(
-            improved(&verdicts(&before), &after).iter().any(|it| it == question),
-            "remove this exception: {reason}"
-        );
-        assert!(covers(fault, silence, question), "{reason}");
-    }
 }
 
 /// The election of this controller would finalize the migration while brokers use ZooKeeper.
