@@ -272,7 +272,7 @@ impl Goal {
     }
 
     /// Limits the question to one node, or that of a restart to some.
-    pub(crate) fn only(self, only: &[Selector]) -> Result<Self, CliError> {
+    pub fn only(self, only: &[Selector]) -> Result<Self, CliError> {
         let is_restart = self.is_restart();
         match only {
             [] if is_restart => Err(Usage::NeedsNode {

@@ -36,6 +36,7 @@ mod wire {
         pub(crate) mod second_opinion;
     }
     mod requests_sent;
+    mod round_trips;
     mod saved_files;
     mod stores;
     mod timeouts;
