@@ -90,10 +90,12 @@ fn ask_everything(lab: &Lab, flags: &str) {
                 };
                 scope.spawn(move || {
                     let output = kraft_check(&words);
-                    assert!(
-                        matches!(output.status.code(), Some(0..=4 | 124)),
-                        "{words:?}: {output:?}"
-                    );
+                    let is_answer = match output.status.code() {
+                        // The cluster has no controllers, so some questions need their address.
+                        Some(64) => String::from_utf8_lossy(&output.stdout).contains(r#""id":"add-flag""#),
+                        code => matches!(code, Some(0..=4 | 124)),
+                    };
+                    assert!(is_answer, "{words:?}: {output:?}");
                 });
             }
         });
