@@ -309,6 +309,7 @@ fn stages_document() -> String {
         "# Stages and gates\n\n{GENERATED}\n`kraft-check explain ID` lists the checks of a stage or gate, and describes how to fix each problem. \
          [Verify each step](verify.md) shows how\nto check the stages with Kafka's own tools.\n"
     );
+    text.push_str("\nThe first four stages are those of the migration. The fifth is optional, and lets you add and remove controllers.\n");
     text.push_str("\n| stage | complete when |\n|---|---|\n");
     for stage in every_stage() {
         let _ = writeln!(text, "| `{}` | {} |", stage.id, stage.complete_when);
