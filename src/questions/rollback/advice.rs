@@ -19,6 +19,7 @@ use crate::framework::check::Check;
 use crate::framework::question::Question;
 use crate::framework::remedy::{Alternative, Pace, Remedy, RemedyKind};
 use crate::framework::step::Progress;
+use crate::probe::contact::Contact;
 use crate::probe::snapshot::{ErrorKind, NodeId, Partition, Waiver};
 use crate::questions::rollback::changes::{commands_to_leave_controllers, start_in_rollback};
 use crate::questions::rollback::checks::{
@@ -144,6 +145,8 @@ fn recover_brokers(query: &GateQuery<'_>) -> Option<Action> {
     let is_needed = |id| !is_given_up(view, id) && !seems_out_of_service(view, id);
     let mut failed = outages(view);
     failed.retain(|it| it.life.seems_failed() && matches!(it.node, Some(Subject::Broker(id)) if is_needed(id)));
+    // One lost response is no reason to restart a broker that has answered the request before it.
+    failed.retain(|it| it.node.is_some_and(|broker| view.contact(broker) != Contact::Responds));
     if query.step.start.is_some() {
         return start_brokers(&failed, view);
     }

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use kafka_protocol::messages::ApiKey;
 use kraft_check::facts::course::{Leadership, Sign};
 use kraft_check::facts::node::{KnownMode, Life};
 use kraft_check::facts::subject::Subject;
@@ -451,6 +452,28 @@ async fn removed_broker_is_not_started_because_its_topics_are_hidden() {
     assert!(
         report.actions.iter().all(|action| action.kind != RemedyKind::Start),
         "{:?}",
+        report.actions
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn rollback_restarts_no_broker_for_one_lost_response() {
+    let phases = clusters();
+    let (_, cluster) = phases
+        .iter()
+        .find(|(id, _)| id == "broker-2-back-in-migration-mode")
+        .expect("a phase");
+    let hidden = Hidden::Api(ApiKey::Metadata, Some(1));
+    let snapshot = snapshot(&happen(&[(2, Fault::Silent)], cluster), Addresses::All, Some(hidden))
+        .await
+        .expect("a lost response");
+
+    let report = rollback(None, &snapshot);
+    let starts = report.actions.iter().filter(|action| action.kind == RemedyKind::Start);
+    let started: Vec<Subject> = starts.flat_map(|action| action.nodes.clone()).collect();
+    assert!(
+        !report.verdict.is_yes() && !started.contains(&Subject::Broker(1)),
+        "{:#?}",
         report.actions
     );
 }
