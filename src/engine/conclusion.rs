@@ -21,7 +21,7 @@ use crate::engine::symptoms::add_causes;
 use crate::facts::brokers::metadata_lags;
 use crate::facts::cluster::kafka_versions;
 use crate::facts::leader::Leader;
-use crate::facts::outages::Outage;
+use crate::facts::outages::{Outage, outages};
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::framework::question::{Question, QuestionKind};
@@ -339,7 +339,7 @@ fn report(case: Case<'_>, inquiry: &impl Inquiry, conclusion: Conclusion, addend
             inquiry.is_way_out(),
             verdict,
             &case.results,
-            &case.outages,
+            &with_started_nodes(&case.outages, &actions, view),
             &|node| reports_outage(node, &problems, &actions),
             view,
         ),
@@ -390,8 +390,21 @@ fn findings(results: Vec<CheckResult>, objections: Vec<Objection>) -> Vec<Findin
 }
 
 fn reports_outage(node: Subject, problems: &[Problem], actions: &[Action]) -> bool {
-    problems.iter().any(|it| it.nodes.contains(&node))
-        || actions
-            .iter()
-            .any(|it| it.kind == RemedyKind::Start && it.nodes.contains(&node))
+    problems.iter().any(|it| it.nodes.contains(&node)) || is_started(node, actions)
+}
+
+fn is_started(node: Subject, actions: &[Action]) -> bool {
+    actions
+        .iter()
+        .any(|it| it.kind == RemedyKind::Start && it.nodes.contains(&node))
+}
+
+/// Adds the outages of the nodes that the advice starts, because a gate only reports those that close it.
+fn with_started_nodes(reported: &[Outage], actions: &[Action], view: &ClusterView<'_>) -> Vec<Outage> {
+    let mut all = reported.to_vec();
+    if actions.iter().any(|action| action.kind == RemedyKind::Start) {
+        let is_advised = |outage: &Outage| outage.node.is_some_and(|node| is_started(node, actions));
+        all.extend(outages(view).into_iter().filter(is_advised));
+    }
+    all
 }

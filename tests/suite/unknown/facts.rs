@@ -477,3 +477,35 @@ async fn rollback_restarts_no_broker_for_one_lost_response() {
         report.actions
     );
 }
+
+#[tokio::test(start_paused = true)]
+async fn start_with_the_old_file_states_the_stop_that_it_assumes() {
+    let phases = clusters();
+    let (_, cluster) = phases
+        .iter()
+        .find(|(id, _)| id == "broker-3-in-migration-mode")
+        .expect("a phase");
+    let mut cluster = cluster.clone();
+    cluster.stop(3);
+    cluster.faults.add(NodeFault {
+        node: 1,
+        fault: Fault::Cut,
+    });
+    cluster.advance(2_000);
+    let hidden = Hidden::Api(ApiKey::Metadata, None);
+    let snapshot = snapshot(&cluster, Addresses::All, Some(hidden))
+        .await
+        .expect("a lost response");
+
+    let questions = questions();
+    let restart = questions
+        .iter()
+        .find(|it| it.command == "gate restart --only broker/1")
+        .expect("a question");
+    let claims = assert_honest(
+        &(restart.ask)(&snapshot),
+        &ClusterView::latest(&snapshot),
+        "two lost brokers",
+    );
+    assert_eq!(claims, 2);
+}
