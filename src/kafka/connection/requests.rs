@@ -248,7 +248,7 @@ impl<S: ByteStream> Connection<S> {
     /// Returns those of the partitions whose replica on this broker has another topic id.
     pub async fn refused_ids(&mut self, partitions: &[PartitionId]) -> Response<Vec<PartitionId>> {
         let version = common_version::<FetchRequest>(&self.versions).unwrap_or_default();
-        // The request needs ten times the memory of its encoding, so it is dropped before all brokers are awaited.
+        // The request needs more memory than its encoding, so it is dropped before all brokers are awaited.
         let pending = self.queue(&replica_ids::request(partitions, version));
         self.receive_up_to(pending, FetchRequest::MAX_RESPONSE_BYTES, |reader, _, frame| {
             replica_ids::refused(reader, frame)
