@@ -145,7 +145,7 @@ fn recover_brokers(query: &GateQuery<'_>) -> Option<Action> {
     let is_needed = |id| !is_given_up(view, id) && !seems_out_of_service(view, id);
     let mut failed = outages(view);
     failed.retain(|it| it.life.seems_failed() && matches!(it.node, Some(Subject::Broker(id)) if is_needed(id)));
-    // One lost response is no reason to restart a broker that has answered the request before it.
+    // A broker that has answered the first request doesn't need a restart because a later response is lost.
     failed.retain(|it| it.node.is_some_and(|broker| view.contact(broker) != Contact::Responds));
     if query.step.start.is_some() {
         return start_brokers(&failed, view);
