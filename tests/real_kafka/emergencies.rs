@@ -12,6 +12,7 @@ use self::site::{CONTROLLER, CONTROLLERS, Site};
 use crate::everyday::ids;
 use crate::harness::ask::content::{OF_SUBSCRIPTION, set};
 use crate::harness::ask::{self, TOPIC};
+use crate::harness::operator::await_dual_write;
 use crate::harness::polling::require;
 use crate::harness::ports::drop_connections;
 
@@ -296,7 +297,7 @@ fn principal_without_a_type_stops_the_writes_to_zookeeper() {
         &authorizer("org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
     );
     site.enter_migration_mode();
-    site.lab.until("stage brokers-in-migration --health", 0);
+    await_dual_write(&mut site.lab, "");
     ask::allow(site.lab.controller(CONTROLLER), "alice", TOPIC, "orders", READ).expect("an ACL");
 
     let answer = site.until("gate rollback", "zookeeper-can-store");

@@ -6,6 +6,7 @@ use serde_json::Value;
 
 use crate::emergencies::site::{BROKERS, CONTROLLER, Site};
 use crate::everyday::ids;
+use crate::harness::operator::await_dual_write;
 use crate::harness::polling::require;
 
 const NOTHING: [&str; 0] = [];
@@ -73,8 +74,7 @@ fn half_done_rollback_ends_before_the_next_migration_begins() {
     site.controllers.clear();
     site.provision(&[CONTROLLER], "");
     site.enter_migration_mode();
-    site.lab
-        .until("stage brokers-in-migration --health --expect-brokers 1,2", 0);
+    await_dual_write(&mut site.lab, " --expect-brokers 1,2");
     assert!(has_records(&site, "late"));
 }
 
@@ -104,7 +104,7 @@ fn with_backup(name: &'static str, later_sessions: usize) -> Site {
     site.advance_zookeeper(later_sessions);
     site.provision(&[CONTROLLER], "");
     site.enter_migration_mode();
-    site.lab.until("stage brokers-in-migration --health", 0);
+    await_dual_write(&mut site.lab, "");
     create_filled_topic(&mut site, "late");
     site
 }

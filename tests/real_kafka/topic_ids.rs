@@ -8,6 +8,7 @@ use crate::KAFKA;
 use crate::emergencies::site::{BROKERS, CONTROLLER, Site};
 use crate::everyday::ids;
 use crate::harness::ask;
+use crate::harness::operator::await_dual_write;
 use crate::harness::operator::{self, Action};
 use crate::harness::polling::require;
 use crate::takeovers::{create_filled_topic, fill, has_records};
@@ -202,7 +203,7 @@ fn records_that_the_migration_has_put_aside_come_back() {
     site.provision(&[CONTROLLER], "");
     site.enter_migration_mode();
     site.await_migration();
-    site.lab.until("stage brokers-in-migration --health", 0);
+    await_dual_write(&mut site.lab, "");
     assert_eq!(site.lab.records(PARCELS), 0);
 
     let question = format!("status {}", on_host(&site, 1));

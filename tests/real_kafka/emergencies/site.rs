@@ -16,6 +16,7 @@ use crate::harness::binary::Snapshot;
 use crate::harness::client::Client;
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::{Lab, ZOOKEEPER_IDS};
+use crate::harness::operator::await_dual_write;
 use crate::harness::polling::require;
 use crate::harness::ports::relay;
 use crate::record::Recordings;
@@ -86,7 +87,7 @@ impl Site {
         let mut site = Self::on_zookeeper(name);
         site.provision(controllers, "");
         site.enter_migration_mode();
-        site.lab.until("stage brokers-in-migration --health", 0);
+        await_dual_write(&mut site.lab, "");
         site
     }
 

@@ -206,6 +206,21 @@ pub(crate) fn repair_epochs(lab: &Lab, answer: &Value) -> bool {
     is_advised
 }
 
+/// Waits for a healthy cluster after the metadata migration, which can leave a leader stuck.
+pub(crate) fn await_dual_write(lab: &mut Lab, flags: &str) {
+    let question = format!("stage brokers-in-migration --health{flags}");
+    loop {
+        let answer = lab.eventually(|| {
+            let answer = lab.ask(&question);
+            let is_stuck = Action::all(&answer).iter().any(|it| it.id() == "restart-stuck-leader");
+            require(answer["exit_code"] == 0 || is_stuck, || format!("{answer:#}")).map(|()| answer)
+        });
+        if !free_stuck_leader(lab, &answer) {
+            return;
+        }
+    }
+}
+
 /// If the answer names a stuck leader, restarts it as soon as its gate is open. A person accepts the interruption.
 pub(crate) fn free_stuck_leader(lab: &mut Lab, answer: &Value) -> bool {
     let Some(action) = Action::all(answer)
