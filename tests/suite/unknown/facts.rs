@@ -458,15 +458,8 @@ async fn removed_broker_is_not_started_because_its_topics_are_hidden() {
 
 #[tokio::test(start_paused = true)]
 async fn rollback_restarts_no_broker_for_one_lost_response() {
-    let phases = clusters();
-    let (_, cluster) = phases
-        .iter()
-        .find(|(id, _)| id == "broker-2-back-in-migration-mode")
-        .expect("a phase");
     let hidden = Hidden::Api(ApiKey::Metadata, Some(1));
-    let snapshot = snapshot(&happen(&[(2, Fault::Silent)], cluster), Addresses::All, Some(hidden))
-        .await
-        .expect("a lost response");
+    let snapshot = situation("broker-2-back-in-migration-mode", &[(2, Fault::Silent)], Some(hidden)).await;
 
     let report = rollback(None, &snapshot);
     let starts = report.actions.iter().filter(|action| action.kind == RemedyKind::Start);
