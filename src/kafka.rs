@@ -20,6 +20,7 @@ pub mod sasl;
 pub mod security;
 pub mod server_log;
 pub mod server_properties;
+pub mod stream;
 pub mod tcp;
 
 pub use endpoint::{Endpoint, NodeId};

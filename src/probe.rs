@@ -46,7 +46,6 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use crate::kafka::connection::Limits;
-use crate::probe::network::Network;
 use crate::probe::pool::{ConnectionPool, ProbeContext};
 use crate::probe::snapshot::{Depth, Endpoint, MetricName, MetricsOwner, Node, NodeId, NodeKind, Probe};
 
@@ -199,7 +198,7 @@ impl UrlTemplate {
 pub(crate) type NodeKey = (NodeKind, Endpoint);
 pub(crate) type Nodes = BTreeMap<NodeKey, Node>;
 
-pub async fn probe<N: Network>(pool: &Arc<ConnectionPool<N>>, plan: &Plan, deadline: Instant) -> Probe {
+pub async fn probe(pool: &Arc<ConnectionPool>, plan: &Plan, deadline: Instant) -> Probe {
     pool.evict_stale();
     let limits = Limits {
         deadline,

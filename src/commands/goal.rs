@@ -25,7 +25,6 @@ use crate::facts::subject::{Subject, list};
 use crate::facts::view::ClusterView;
 use crate::framework::step::Stage;
 use crate::kafka::server_properties::ServerProperties;
-use crate::probe::network::Network;
 use crate::probe::pool::ConnectionPool;
 use crate::probe::snapshot::{Depth, Error, Expected, Incarnation, NodeId, NodeKind, Snapshot};
 use crate::probe::{ContentPlan, Plan};
@@ -206,10 +205,10 @@ impl Goal {
     }
 
     /// Adds the file in `--server-properties` to the snapshot, and returns the file that was tried.
-    pub(super) async fn try_file<N: Network>(
+    pub(super) async fn try_file(
         &self,
         snapshot: &mut Snapshot,
-        pool: &Arc<ConnectionPool<N>>,
+        pool: &Arc<ConnectionPool>,
         plan: &Plan,
     ) -> Result<Option<ServerProperties>, CliError> {
         let (Some(file), Question::Gate(gate, arguments)) = (&self.file, &self.question) else {

@@ -33,7 +33,7 @@ use crate::commands::server_file::ServerFile;
 use crate::commands::{Goal, soak, watch};
 use crate::facts::subject::Subject;
 use crate::kafka::server_properties::ServerProperties;
-use crate::probe::network::{Network, TcpNetwork};
+use crate::probe::network::TcpNetwork;
 use crate::probe::pool::ConnectionPool;
 use crate::probe::security::ClientSecurity;
 use crate::probe::silences::Silences;
@@ -192,9 +192,9 @@ pub(super) enum Purpose {
 }
 
 /// Takes a snapshot with only as much data as the goal needs.
-pub(super) async fn snapshot_for<N: Network>(
+pub(super) async fn snapshot_for(
     goal: Option<&Goal>,
-    network: &Arc<ConnectionPool<N>>,
+    network: &Arc<ConnectionPool>,
     plan: &Plan,
     expected: Expected,
     deadline: Instant,
@@ -275,8 +275,8 @@ fn forget_configured_ids(snapshot: &mut Snapshot) {
 }
 
 /// Probes the cluster, and probes it again if the first result needs confirmation and the deadline allows it.
-pub(super) async fn take_snapshot<N: Network>(
-    network: &Arc<ConnectionPool<N>>,
+pub(super) async fn take_snapshot(
+    network: &Arc<ConnectionPool>,
     plan: &Plan,
     expected: Expected,
     deadline: Instant,
@@ -286,12 +286,7 @@ pub(super) async fn take_snapshot<N: Network>(
     confirm(first, network, plan, deadline, always_twice).await
 }
 
-async fn probe_once<N: Network>(
-    network: &Arc<ConnectionPool<N>>,
-    plan: &Plan,
-    expected: Expected,
-    deadline: Instant,
-) -> Snapshot {
+async fn probe_once(network: &Arc<ConnectionPool>, plan: &Plan, expected: Expected, deadline: Instant) -> Snapshot {
     Snapshot {
         depth: plan.depth,
         expected,
@@ -301,9 +296,9 @@ async fn probe_once<N: Network>(
 }
 
 /// Adds the second probe to a snapshot that needs one, and replaces it if it was too early.
-async fn confirm<N: Network>(
+async fn confirm(
     first: Snapshot,
-    network: &Arc<ConnectionPool<N>>,
+    network: &Arc<ConnectionPool>,
     plan: &Plan,
     deadline: Instant,
     always_twice: bool,
@@ -320,9 +315,9 @@ async fn confirm<N: Network>(
     snapshot
 }
 
-async fn add_second_probe<N: Network>(
+async fn add_second_probe(
     mut snapshot: Snapshot,
-    network: &Arc<ConnectionPool<N>>,
+    network: &Arc<ConnectionPool>,
     plan: &Plan,
     deadline: Instant,
     always_twice: bool,
@@ -375,9 +370,9 @@ async fn add_second_probe<N: Network>(
 ///
 /// Returns true if an early probe has settled it. That probe is then the second one of the snapshot. Otherwise, the
 /// snapshot is unchanged.
-async fn poll_dual_write<N: Network>(
+async fn poll_dual_write(
     snapshot: &mut Snapshot,
-    network: &Arc<ConnectionPool<N>>,
+    network: &Arc<ConnectionPool>,
     plan: &Plan,
     interval: Duration,
     due: Instant,

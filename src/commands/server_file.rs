@@ -19,7 +19,6 @@ use crate::facts::view::ClusterView;
 use crate::kafka::server_log::masking::Secrets;
 use crate::kafka::server_properties::ServerProperties;
 use crate::probe::Plan;
-use crate::probe::network::Network;
 use crate::probe::pool::ConnectionPool;
 use crate::probe::snapshot::trial::Trial;
 use crate::probe::snapshot::{NodeId, Snapshot};
@@ -112,12 +111,12 @@ impl ServerFile {
     }
 
     /// Returns the file that was tried.
-    pub(super) async fn add_to<N: Network>(
+    pub(super) async fn add_to(
         &self,
         snapshot: &mut Snapshot,
         node: Option<Subject>,
         step: Option<(&'static Gate, &Arguments)>,
-        pool: &Arc<ConnectionPool<N>>,
+        pool: &Arc<ConnectionPool>,
         plan: &Plan,
     ) -> Result<ServerProperties, CliError> {
         let node = node.unwrap_or(Subject::Controller(self.id));

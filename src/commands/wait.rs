@@ -16,7 +16,7 @@ use crate::commands::{CommandOutput, Goal, RunResult, soak};
 use crate::facts::migration_state::is_migrated;
 use crate::facts::view::ClusterView;
 use crate::kafka::server_properties::ServerProperties;
-use crate::probe::network::{Network, TcpNetwork};
+use crate::probe::network::TcpNetwork;
 use crate::probe::pool::ConnectionPool;
 use crate::probe::snapshot::{Depth, Snapshot, recording};
 use crate::probe::{ContentPlan, Plan};
@@ -113,9 +113,9 @@ impl Waiter {
 
     /// Probes until the wait ends, and then waits for running hooks.
     /// Returns None if no configured host can be resolved. The last report then decides the exit code.
-    pub async fn run<N: Network>(
+    pub async fn run(
         &mut self,
-        network: &Arc<ConnectionPool<N>>,
+        network: &Arc<ConnectionPool>,
         listener: &mut dyn Listener,
     ) -> Result<Option<WaitEnd>, CliError> {
         let mut hooks = Hooks::new(&self.waiting.hooks, &self.waiting.live.notices.secret_variables);
@@ -158,9 +158,9 @@ impl Waiter {
             .map(|(report, snapshot)| (Report { wait, ..report }, snapshot))
     }
 
-    async fn probe<N: Network>(
+    async fn probe(
         &mut self,
-        network: &Arc<ConnectionPool<N>>,
+        network: &Arc<ConnectionPool>,
         hooks: &mut Hooks,
         listener: &mut dyn Listener,
     ) -> Result<(Next, Vec<Event>), CliError> {
@@ -208,9 +208,9 @@ impl Waiter {
     }
 
     /// Trying the file logs in as the node. So it only happens in the first probe, and if it can change the answer.
-    async fn judge_with_file<N: Network>(
+    async fn judge_with_file(
         &self,
-        network: &Arc<ConnectionPool<N>>,
+        network: &Arc<ConnectionPool>,
     ) -> Result<(Report, Snapshot, Option<ServerProperties>), CliError> {
         let (report, mut snapshot) = self.judge(network).await?;
         let is_due = self.last.is_none() || !matches!(report.verdict, Verdict::NotYet | Verdict::Unknown);
@@ -225,7 +225,7 @@ impl Waiter {
     }
 
     /// Reading all topics, settings and ACLs is expensive, so it only happens once the answer is yes without them.
-    async fn judge<N: Network>(&self, network: &Arc<ConnectionPool<N>>) -> Result<(Report, Snapshot), CliError> {
+    async fn judge(&self, network: &Arc<ConnectionPool>) -> Result<(Report, Snapshot), CliError> {
         let Waiting {
             live:
                 Live {

@@ -6,7 +6,7 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::StrBytes;
 
-use crate::kafka::connection::{ByteStream, Connection};
+use crate::kafka::connection::Connection;
 use crate::kafka::protocol::{self, ApiRequest, decode, fetch_request};
 use crate::kafka::{Error, ErrorKind};
 
@@ -15,7 +15,7 @@ const CLUSTER_ACTION: i32 = 1 << 9;
 /// The space makes this topic name illegal, so no topic and no ACL for a single topic has this name.
 const NO_TOPIC: &str = "kraft-check permission";
 
-impl<S: ByteStream> Connection<S> {
+impl Connection {
     /// A controller checks the permission, then the cluster id, and then refuses the epoch. So it sends no records.
     pub(crate) async fn require_action_at_controller(&mut self, cluster_id: Option<&str>) -> Result<(), Error> {
         let cluster_id = cluster_id.map(|id| StrBytes::from_string(id.to_owned()));

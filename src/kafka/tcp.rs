@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rustls::pki_types::ServerName;
-use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio::time::timeout_at;
 use tokio_rustls::TlsConnector;
@@ -19,16 +18,8 @@ use crate::kafka::io_errors::{from_io_error, not_tls};
 use crate::kafka::read_tracker::ReadTracker;
 use crate::kafka::security::Security;
 use crate::kafka::security::expiry::Expiry;
+use crate::kafka::stream::Stream;
 use crate::kafka::{Endpoint, Error, ErrorKind};
-
-pub trait Stream: AsyncRead + AsyncWrite + Unpin + Send {
-    fn peer(&self) -> Option<SocketAddr>;
-
-    /// When the peer's certificates expire. `None` without TLS.
-    fn expiry(&self) -> Option<Expiry> {
-        None
-    }
-}
 
 impl Stream for TcpStream {
     fn peer(&self) -> Option<SocketAddr> {

@@ -6,7 +6,6 @@ use crate::kafka::endpoint::is_local;
 use crate::kafka::security::expiry::WARNING_DAYS;
 use crate::probe::collector::store_updates;
 use crate::probe::contact::Contact;
-use crate::probe::network::Network;
 use crate::probe::node::ADVERTISED_LISTENERS;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{Configs, Endpoint, Error, ErrorKind, Expiry, InnerListener, Node, NodeKind, Timestamp};
@@ -16,7 +15,7 @@ const CONTROLLER_LISTENERS: &str = "controller.listener.names";
 
 /// A handshake costs more CPU than all requests to a broker. So unless a node is about to stop, only the first and the
 /// last broker get one. The others follow if one of these two certificates expires soon.
-pub(super) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) {
+pub(super) async fn read(context: &Arc<ProbeContext>, nodes: &mut Nodes) {
     let mut sample = Vec::new();
     let mut others = Vec::new();
     let controller_listener = controller_listener(nodes);
@@ -51,7 +50,7 @@ pub(super) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut
     }
 }
 
-async fn shake_hands<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes, targets: &[(NodeKey, Endpoint)]) {
+async fn shake_hands(context: &Arc<ProbeContext>, nodes: &mut Nodes, targets: &[(NodeKey, Endpoint)]) {
     let tasks = targets.iter().filter_map(|(key, endpoint)| {
         let context = Arc::clone(context);
         let mut node = nodes.get(key)?.clone();

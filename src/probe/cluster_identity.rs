@@ -13,7 +13,6 @@ use std::time::Duration;
 
 use crate::probe::collector::store_updates;
 use crate::probe::discovery::is_quorum_complete;
-use crate::probe::network::Network;
 use crate::probe::node::configs;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{
@@ -43,7 +42,7 @@ pub(crate) struct BrokerProof {
 ///
 /// If the quorum is complete and the reference broker follows its leader, the requests to that broker can't lead to
 /// further controllers. They are then returned, so that the caller can send them in parallel with others.
-pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) -> Option<BrokerProof> {
+pub(crate) async fn read(context: &Arc<ProbeContext>, nodes: &mut Nodes) -> Option<BrokerProof> {
     let plan = &context.plan;
     let is_quorum_incomplete = !is_quorum_complete(nodes);
     let may_use_former_leader = has_leader(nodes) && nodes.values().any(is_silent_controller);
@@ -79,7 +78,7 @@ fn follows_leader(broker: &Node, nodes: &Nodes) -> bool {
 }
 
 /// If an advertised address doesn't work, its broker might be the one that responds at an address in `-b`.
-pub(crate) async fn identify_aliases<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) {
+pub(crate) async fn identify_aliases(context: &Arc<ProbeContext>, nodes: &mut Nodes) {
     let has_unreachable_listed_broker = nodes
         .values()
         .any(|node| node.found == Some(DiscoveredVia::Metadata) && node.versions().is_none());
@@ -99,7 +98,7 @@ fn is_alias(node: &Node) -> bool {
     node.found.is_none() && node.metadata.result.is_ok() && node.own_id().is_none()
 }
 
-async fn read_id<N: Network>(context: Arc<ProbeContext<N>>, mut node: Node) -> Node {
+async fn read_id(context: Arc<ProbeContext>, mut node: Node) -> Node {
     let response = context
         .with_connection(&node, async |connection| connection.broker_id().await)
         .await;
@@ -108,7 +107,7 @@ async fn read_id<N: Network>(context: Arc<ProbeContext<N>>, mut node: Node) -> N
 }
 
 /// Reads the ids of discovered controllers, unless another node already reports them.
-pub(crate) async fn identify_discovered<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) {
+pub(crate) async fn identify_discovered(context: &Arc<ProbeContext>, nodes: &mut Nodes) {
     let reported_endpoints: BTreeSet<Endpoint> = nodes
         .values()
         .flat_map(Node::named_controllers)
@@ -170,7 +169,7 @@ fn recent_fetchers(quorum: &QuorumInfo) -> Vec<NodeId> {
 
 impl BrokerProof {
     /// The timeout for the forwarded `DescribeQuorum`. It is shorter if the broker is unlikely to reach a leader.
-    fn forwarding_timeout<N: Network>(&self, context: &ProbeContext<N>) -> Duration {
+    fn forwarding_timeout(&self, context: &ProbeContext) -> Duration {
         let silences = context.pool.history.silences();
         let usual = if self.follows_leader {
             context.plan.request_timeout
@@ -186,7 +185,7 @@ impl BrokerProof {
     }
 
     /// Returns whether the responses tie the broker to the quorum.
-    pub(crate) async fn read<N: Network>(self, context: &ProbeContext<N>, nodes: &mut Nodes) -> bool {
+    pub(crate) async fn read(self, context: &ProbeContext, nodes: &mut Nodes) -> bool {
         let Some(node) = nodes.get_mut(&self.broker) else {
             return false;
         };
@@ -244,8 +243,8 @@ fn names_all_controllers(configs: &Configs, plan: &Plan) -> bool {
 }
 
 /// Sends `DescribeCluster`, and `DescribeConfigs` to controllers whose id is still unknown.
-pub(crate) async fn read_from_controllers<N: Network>(
-    context: &Arc<ProbeContext<N>>,
+pub(crate) async fn read_from_controllers(
+    context: &Arc<ProbeContext>,
     nodes: &mut Nodes,
     is_selected: impl Fn(&Node) -> bool,
 ) {
@@ -258,11 +257,7 @@ pub(crate) async fn read_from_controllers<N: Network>(
     store_updates(context, nodes, tasks).await;
 }
 
-async fn read_from_controller<N: Network>(
-    context: Arc<ProbeContext<N>>,
-    mut node: Node,
-    ids: BTreeSet<NodeId>,
-) -> Node {
+async fn read_from_controller(context: Arc<ProbeContext>, mut node: Node, ids: BTreeSet<NodeId>) -> Node {
     let Ok(mut pooled) = context.connection(&node).await else {
         return node;
     };
@@ -294,7 +289,7 @@ fn is_identified(controller: &Node) -> bool {
 ///
 /// Also reads the leader's configuration if no other response distinguishes a cloned cluster with the same cluster id.
 /// That is the case while every broker uses ZooKeeper, and before 3.9, where `DescribeQuorum` has no voter addresses.
-pub(crate) async fn read_controller_configs<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) {
+pub(crate) async fn read_controller_configs(context: &Arc<ProbeContext>, nodes: &mut Nodes) {
     let has_broker_configs = nodes
         .values()
         .any(|node| node.node_kind == NodeKind::Broker && node.configs.result.is_ok());
@@ -332,7 +327,7 @@ fn is_needed_to_detect_clone(node: &Node, has_kraft_broker: bool) -> bool {
     !has_other_proof && node.log.result.is_ok()
 }
 
-async fn read_own_configs<N: Network>(context: Arc<ProbeContext<N>>, mut node: Node, id: NodeId) -> Node {
+async fn read_own_configs(context: Arc<ProbeContext>, mut node: Node, id: NodeId) -> Node {
     let Ok(mut pooled) = context.connection(&node).await else {
         return node;
     };

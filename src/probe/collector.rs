@@ -20,7 +20,6 @@ use crate::kafka::model::SharedLists;
 use crate::kafka::security::secret::redact_url;
 use crate::probe::contact::Contact;
 use crate::probe::metrics::{self, Requests};
-use crate::probe::network::Network;
 use crate::probe::node::probe_node;
 use crate::probe::pool::ProbeContext;
 use crate::probe::rejections::Audience;
@@ -46,8 +45,8 @@ enum TargetResult {
     Metrics(Scrape),
 }
 
-pub(super) struct Collector<'a, N: Network> {
-    pub(super) context: &'a Arc<ProbeContext<N>>,
+pub(super) struct Collector<'a> {
+    pub(super) context: &'a Arc<ProbeContext>,
     waiting: VecDeque<Target>,
     running: JoinSet<TargetResult>,
     running_targets: HashMap<task::Id, Target>,
@@ -67,8 +66,8 @@ pub(super) struct Collector<'a, N: Network> {
     pub(super) scrapes: Vec<Scrape>,
 }
 
-impl<'a, N: Network> Collector<'a, N> {
-    pub(super) fn new(context: &'a Arc<ProbeContext<N>>) -> Self {
+impl<'a> Collector<'a> {
+    pub(super) fn new(context: &'a Arc<ProbeContext>) -> Self {
         Self {
             context,
             waiting: VecDeque::new(),
@@ -346,8 +345,8 @@ fn names_controllers(node: &Node) -> bool {
 }
 
 /// A node that has just used up a whole timeout keeps that error, unless it responds at once.
-async fn probe_unless_silent<N: Network>(
-    context: &ProbeContext<N>,
+async fn probe_unless_silent(
+    context: &ProbeContext,
     kind: NodeKind,
     address: Address,
     found: Option<DiscoveredVia>,
@@ -370,7 +369,7 @@ async fn probe_unless_silent<N: Network>(
     })
 }
 
-async fn read_metrics<N: Network>(context: &ProbeContext<N>, url: &str) -> Response<Metrics> {
+async fn read_metrics(context: &ProbeContext, url: &str) -> Response<Metrics> {
     let ProbeContext { pool, plan, limits } = context;
     let requests = match plan.depth {
         _ if plan.clients => Requests::Required,
@@ -383,7 +382,7 @@ async fn read_metrics<N: Network>(context: &ProbeContext<N>, url: &str) -> Respo
         ..*limits
     };
     let request = Box::pin(async {
-        let reading = metrics::read(&pool.network, url, &plan.metric_names, requests);
+        let reading = metrics::read(pool.network.as_ref(), url, &plan.metric_names, requests);
         let timed_out = |_| Err(Error::new(ErrorKind::TimedOut, limits.timeout_reason("answer")));
         timeout_at(limits.request_deadline(), reading)
             .await
@@ -405,8 +404,8 @@ fn is_unauthorized(error: &Error) -> bool {
 }
 
 /// Stores the nodes that these tasks return. If a task panics, its node stays unchanged.
-pub(crate) async fn store_updates<N: Network>(
-    context: &ProbeContext<N>,
+pub(crate) async fn store_updates(
+    context: &ProbeContext,
     nodes: &mut Nodes,
     tasks: Vec<impl Future<Output = Node> + Send + 'static>,
 ) {

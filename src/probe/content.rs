@@ -5,7 +5,6 @@ use std::mem::take;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::content::{Contents, Item, KraftContent, OutdatedState, PartitionState, ZookeeperContent};
 use crate::probe::snapshot::{ApiVersions, Depth, Error, MetadataLog, Node, Response, Znodes};
@@ -13,8 +12,8 @@ use crate::probe::zookeeper::Target;
 use crate::probe::{ContentPlan, Nodes, Stopwatch, metadata_log, zookeeper};
 
 /// `znodes` were read earlier in this probe. Only the server that returned them is asked.
-pub(crate) async fn read<N: Network>(
-    context: &ProbeContext<N>,
+pub(crate) async fn read(
+    context: &ProbeContext,
     nodes: &Nodes,
     target: Option<&Result<Target, Error>>,
     znodes: &Response<Znodes>,

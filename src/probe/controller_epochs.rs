@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::probe::leader_epochs::{may_have_migrated, sample};
-use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{ControllerEpochs, Response, Znodes};
 use crate::probe::zookeeper::{self, Target};
@@ -36,8 +35,8 @@ pub(super) fn partitions(nodes: &Nodes) -> BTreeSet<(Arc<str>, i32)> {
 }
 
 /// `znodes` were read earlier in this probe. Only the server that returned them is asked.
-pub(super) async fn read<N: Network>(
-    context: &ProbeContext<N>,
+pub(super) async fn read(
+    context: &ProbeContext,
     partitions: BTreeSet<(Arc<str>, i32)>,
     target: Option<&Target>,
     znodes: &Response<Znodes>,

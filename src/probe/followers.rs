@@ -7,7 +7,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crate::probe::collector::store_updates;
-use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{LogEnd, Node, NodeId, Response, Role};
 use crate::probe::{Nodes, Stopwatch, has_leader};
@@ -18,7 +17,7 @@ const PARTITIONS_PER_BROKER_MAX: usize = 1_000;
 type Replicas = BTreeMap<NodeId, BTreeSet<(Arc<str>, i32)>>;
 type Field = fn(&mut Node) -> &mut Response<Vec<LogEnd>>;
 
-pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) {
+pub(crate) async fn read(context: &Arc<ProbeContext>, nodes: &mut Nodes) {
     let (followers, leaders) = lagging_replicas(nodes);
     read_ends(context, nodes, followers, |node| &mut node.ends_as_follower).await;
     read_ends(context, nodes, leaders, |node| &mut node.ends_as_leader).await;
@@ -49,12 +48,7 @@ fn lagging_replicas(nodes: &Nodes) -> (Replicas, Replicas) {
     (followers, leaders)
 }
 
-async fn read_ends<N: Network>(
-    context: &Arc<ProbeContext<N>>,
-    nodes: &mut Nodes,
-    mut replicas: Replicas,
-    field: Field,
-) {
+async fn read_ends(context: &Arc<ProbeContext>, nodes: &mut Nodes, mut replicas: Replicas, field: Field) {
     if replicas.is_empty() {
         return;
     }
@@ -68,8 +62,8 @@ async fn read_ends<N: Network>(
     store_updates(context, nodes, tasks).await;
 }
 
-async fn read_from<N: Network>(
-    context: Arc<ProbeContext<N>>,
+async fn read_from(
+    context: Arc<ProbeContext>,
     mut broker: Node,
     partitions: Vec<(Arc<str>, i32)>,
     field: Field,

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::content::{Item, Items, Value};
 use crate::probe::snapshot::log::NONE;
@@ -12,7 +11,7 @@ use crate::probe::{ContentPlan, Nodes, Stopwatch, metadata_log};
 
 /// The response is stored separately from [`crate::probe::snapshot::Probe::zookeeper`], because no node needs this
 /// ZooKeeper.
-pub(super) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &Nodes) -> Response<FormerZookeeper> {
+pub(super) async fn read(context: &Arc<ProbeContext>, nodes: &Nodes) -> Response<FormerZookeeper> {
     let stopwatch = Stopwatch::start();
     let is_unmigrated = nodes
         .values()
@@ -29,11 +28,7 @@ fn has_brokers_without_migration(log: &MetadataLog) -> bool {
     log.states.iter().all(|record| record.state == NONE) && log.brokers.iter().any(|broker| !broker.migrating)
 }
 
-async fn compare<N: Network>(
-    context: &Arc<ProbeContext<N>>,
-    nodes: &Nodes,
-    target: Target,
-) -> Result<FormerZookeeper, Error> {
+async fn compare(context: &Arc<ProbeContext>, nodes: &Nodes, target: Target) -> Result<FormerZookeeper, Error> {
     let znodes = zookeeper::read(context, Some(&Ok(target.clone()))).await.result?;
     let mut shared_topics = 0;
     let mut own_topics = Vec::new();

@@ -2,9 +2,8 @@
 
 use std::sync::Arc;
 
-use crate::kafka::connection::{ByteStream, Connection};
+use crate::kafka::connection::Connection;
 use crate::probe::collector::store_updates;
-use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{Error, GroupMember, Node, NodeKind};
 use crate::probe::{Nodes, Stopwatch};
@@ -15,7 +14,7 @@ const GROUPS_MAX: usize = 2_000;
 const GROUPS_PER_REQUEST: usize = 20;
 
 /// Each broker describes the groups that it coordinates.
-pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) {
+pub(crate) async fn read(context: &Arc<ProbeContext>, nodes: &mut Nodes) {
     let brokers = nodes
         .values()
         .filter(|node| node.node_kind == NodeKind::Broker && node.metadata.result.is_ok());
@@ -25,7 +24,7 @@ pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut
     store_updates(context, nodes, tasks).await;
 }
 
-async fn read_broker<N: Network>(context: Arc<ProbeContext<N>>, mut node: Node) -> Node {
+async fn read_broker(context: Arc<ProbeContext>, mut node: Node) -> Node {
     let stopwatch = Stopwatch::start();
     let members = context
         .with_connection(&node, async |connection| old_members(connection).await)
@@ -35,7 +34,7 @@ async fn read_broker<N: Network>(context: Arc<ProbeContext<N>>, mut node: Node) 
     node
 }
 
-async fn old_members<S: ByteStream>(connection: &mut Connection<S>) -> Result<Vec<GroupMember>, Error> {
+async fn old_members(connection: &mut Connection) -> Result<Vec<GroupMember>, Error> {
     let groups = connection.consumer_groups().await.result?;
     let mut members = Vec::new();
     for groups in groups.get(..GROUPS_MAX).unwrap_or(&groups).chunks(GROUPS_PER_REQUEST) {

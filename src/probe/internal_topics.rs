@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::kafka::connection::{ByteStream, Connection};
+use crate::kafka::connection::Connection;
 use crate::probe::snapshot::{Configs, Node, Response};
 
 #[derive(Debug)]
@@ -38,10 +38,7 @@ pub fn replicas(configs: &Configs, setting: &str) -> Option<usize> {
 
 /// Returns the topics that don't exist, among those that need more brokers than this broker lists. So most clusters get
 /// no request.
-pub(crate) async fn read_missing<S: ByteStream>(
-    connection: &mut Connection<S>,
-    node: &Node,
-) -> Response<Vec<Arc<str>>> {
+pub(crate) async fn read_missing(connection: &mut Connection, node: &Node) -> Response<Vec<Arc<str>>> {
     let (Ok(metadata), Ok(configs)) = (&node.metadata.result, &node.configs.result) else {
         return Response::default();
     };

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::probe::collector::store_updates;
-use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{Node, Role, Topics};
 use crate::probe::{Nodes, Stopwatch};
@@ -17,7 +16,7 @@ const TOPICS_MAX: usize = 1_000;
 /// Keeps the response to `ListOffsets` below its limit.
 const LED_MAX: usize = 2_000;
 
-pub(super) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) {
+pub(super) async fn read(context: &Arc<ProbeContext>, nodes: &mut Nodes) {
     let is_on_zookeeper = |node: &Node| node.role() == Some(Role::ZookeeperBroker);
     let is_asked = |node: &&Node| {
         let has_metadata = node.metadata.result.is_ok() && !node.lists_no_broker();
@@ -76,7 +75,7 @@ fn names(topics: &Topics) -> impl Iterator<Item = &Arc<str>> {
     healthy.chain(topics.degraded.iter().map(|partition| &partition.topic))
 }
 
-async fn read_node<N: Network>(context: Arc<ProbeContext<N>>, mut node: Node, topics: Arc<[Arc<str>]>) -> Node {
+async fn read_node(context: Arc<ProbeContext>, mut node: Node, topics: Arc<[Arc<str>]>) -> Node {
     let stopwatch = Stopwatch::start();
     let own_id = if may_have_migrated(&node) { node.own_id() } else { None };
     let mut led = Vec::new();

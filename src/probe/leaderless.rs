@@ -3,12 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::kafka::connection::{ByteStream, Connection};
+use crate::kafka::connection::Connection;
 use crate::kafka::model::topics::LogEnd;
 use crate::kafka::protocol::DEGRADED_MAX;
 use crate::kafka::response::Response;
 use crate::probe::collector::store_updates;
-use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{EligibleLeaders, Error, ErrorKind, Node, NodeId, Partition, Role};
 use crate::probe::{Nodes, Stopwatch};
@@ -20,7 +19,7 @@ const PAGES_MAX: usize = 200;
 /// The limit for the log ends that are read. It is enough for several answers, each of which repairs some partitions.
 const LOG_ENDS_MAX: usize = 1_000;
 
-pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) {
+pub(crate) async fn read(context: &Arc<ProbeContext>, nodes: &mut Nodes) {
     let kraft_broker = nodes
         .values_mut()
         .find(|node| node.role() == Some(Role::KraftBroker) && node.topics.result.is_ok());
@@ -63,7 +62,7 @@ fn leaderless(node: &Node) -> impl Iterator<Item = &Partition> {
 }
 
 /// Only with eligible leader replicas can a partition have no in-sync replica at all (KIP-966).
-async fn read_eligible_leaders<N: Network>(context: &ProbeContext<N>, broker: &mut Node) {
+async fn read_eligible_leaders(context: &ProbeContext, broker: &mut Node) {
     let without_isr = leaderless(broker).filter(|partition| partition.isr.is_empty());
     let topics: BTreeSet<Arc<str>> = without_isr.map(|partition| Arc::clone(&partition.topic)).collect();
     if topics.is_empty() {
@@ -77,10 +76,7 @@ async fn read_eligible_leaders<N: Network>(context: &ProbeContext<N>, broker: &m
     broker.eligible_leaders = stopwatch.finish(0, result.flatten());
 }
 
-async fn eligible_leaders<S: ByteStream>(
-    connection: &mut Connection<S>,
-    topics: &[Arc<str>],
-) -> Result<Vec<EligibleLeaders>, Error> {
+async fn eligible_leaders(connection: &mut Connection, topics: &[Arc<str>]) -> Result<Vec<EligibleLeaders>, Error> {
     let mut partitions = Vec::new();
     let mut pages = 0;
     for topics in topics.chunks(TOPICS_PER_REQUEST) {
@@ -105,11 +101,7 @@ async fn eligible_leaders<S: ByteStream>(
     Ok(partitions)
 }
 
-async fn read_log_ends<N: Network>(
-    context: Arc<ProbeContext<N>>,
-    mut broker: Node,
-    partitions: Vec<(Arc<str>, i32)>,
-) -> Node {
+async fn read_log_ends(context: Arc<ProbeContext>, mut broker: Node, partitions: Vec<(Arc<str>, i32)>) -> Node {
     let stopwatch = Stopwatch::start();
     let response = context
         .with_connection(&broker, async |connection| log_ends(connection, &partitions).await)
@@ -118,10 +110,7 @@ async fn read_log_ends<N: Network>(
     broker
 }
 
-async fn log_ends<S: ByteStream>(
-    connection: &mut Connection<S>,
-    partitions: &[(Arc<str>, i32)],
-) -> Response<Vec<LogEnd>> {
+async fn log_ends(connection: &mut Connection, partitions: &[(Arc<str>, i32)]) -> Response<Vec<LogEnd>> {
     let mut response = connection.log_ends(partitions).await;
     if let Ok(ends) = &mut response.result {
         let newest = connection.newest_records(partitions).await.result.unwrap_or_default();

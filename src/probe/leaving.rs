@@ -3,13 +3,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
 use crate::probe::reassignments::has_reassignment;
 use crate::probe::snapshot::{Error, LeavingBroker, Node, NodeId, Partition};
 use crate::probe::{Nodes, Stopwatch};
 
-pub(crate) async fn read<N: Network>(context: &ProbeContext<N>, nodes: &mut Nodes, id: NodeId) {
+pub(crate) async fn read(context: &ProbeContext, nodes: &mut Nodes, id: NodeId) {
     let has_replicas = |node: &Node| {
         let assigned = node
             .topics
@@ -38,8 +37,8 @@ pub(crate) async fn read<N: Network>(context: &ProbeContext<N>, nodes: &mut Node
         .and_modify(|node| node.leaving = stopwatch.finish(0, result));
 }
 
-async fn partitions_with_sizes<N: Network>(
-    context: &ProbeContext<N>,
+async fn partitions_with_sizes(
+    context: &ProbeContext,
     nodes: &Nodes,
     source: &Node,
     id: NodeId,

@@ -4,10 +4,9 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::kafka::connection::{ByteStream, Connection};
+use crate::kafka::connection::Connection;
 use crate::kafka::model::topics::PartitionDirectory;
 use crate::probe::collector::store_updates;
-use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{Error, Node, NodeId, NodeKind, Role};
 use crate::probe::{ContentPlan, Nodes, Stopwatch};
@@ -16,7 +15,7 @@ use crate::probe::{ContentPlan, Nodes, Stopwatch};
 const STRAYS_MAX: usize = 1_000;
 
 /// Returns the topics that exist. `None` if the brokers have no authorizer, because they hide nothing then.
-pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) -> Option<BTreeSet<Arc<str>>> {
+pub(crate) async fn read(context: &Arc<ProbeContext>, nodes: &mut Nodes) -> Option<BTreeSet<Arc<str>>> {
     let is_asked = |node: &&Node| node.node_kind == NodeKind::Broker && node.metadata.result.is_ok();
     let brokers = || nodes.values().filter(is_asked);
     let has_authorizer = !brokers().all(Node::has_no_authorizer);
@@ -32,7 +31,7 @@ pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut
     has_authorizer.then_some(topics)
 }
 
-async fn read_node<N: Network>(context: Arc<ProbeContext<N>>, mut node: Node, keeps_topics: bool) -> Node {
+async fn read_node(context: Arc<ProbeContext>, mut node: Node, keeps_topics: bool) -> Node {
     let stopwatch = Stopwatch::start();
     let owner_of_strays = if needs_strays(&node, context.plan.content) {
         node.own_id()
@@ -78,8 +77,8 @@ fn needs_strays(node: &Node, content: ContentPlan) -> bool {
 }
 
 /// A broker that has just started doesn't use any directory yet, so the assignment decides.
-async fn strays<S: ByteStream>(
-    connection: &mut Connection<S>,
+async fn strays(
+    connection: &mut Connection,
     broker: NodeId,
     mut unused: Vec<PartitionDirectory>,
 ) -> Result<Vec<PartitionDirectory>, Error> {

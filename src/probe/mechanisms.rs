@@ -5,13 +5,12 @@ use std::sync::Arc;
 use crate::kafka::server_properties::settings::{CONTROLLER_LISTENERS, MECHANISMS, items, of_listener};
 use crate::probe::certificates::{inter_broker_listener, protocol};
 use crate::probe::collector::store_updates;
-use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{Configs, Error, ErrorKind, Mechanisms, Node, NodeId, Response, Role};
 use crate::probe::{Nodes, Stopwatch};
 
 /// Asks one broker and one controller, and only if the listener uses SASL.
-pub(super) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) {
+pub(super) async fn read(context: &Arc<ProbeContext>, nodes: &mut Nodes) {
     let first = |role| {
         let mut of_role = nodes.values().filter(|node| node.role() == Some(role));
         of_role.find_map(|node| Some((node, node.configs.result.as_ref().ok()?)))
@@ -41,7 +40,7 @@ fn sasl_listener(node: &Node, configs: &Configs) -> Option<String> {
         .then(|| listener.to_ascii_uppercase())
 }
 
-async fn read_node<N: Network>(context: Arc<ProbeContext<N>>, mut node: Node, id: NodeId, listener: String) -> Node {
+async fn read_node(context: Arc<ProbeContext>, mut node: Node, id: NodeId, listener: String) -> Node {
     let stopwatch = Stopwatch::start();
     let response = context
         .with_connection(&node, async |connection| connection.configs([id], &[]).await)

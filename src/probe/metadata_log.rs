@@ -14,12 +14,11 @@ use kafka_protocol::messages::{FetchRequest, FetchSnapshotRequest};
 use kafka_protocol::protocol::StrBytes;
 use tokio::time::Instant;
 
-use crate::kafka::connection::{ByteStream, Connection, common_version};
+use crate::kafka::connection::{Connection, common_version};
 use crate::kafka::protocol::{self, ApiRequest, FetchBody, FetchPartitionBody, Leader, SnapshotId};
 use crate::probe::collector::store_updates;
 use crate::probe::metadata_log::cursor::LogCursor;
 use crate::probe::metadata_log::replay::{malformed, next_batch};
-use crate::probe::network::Network;
 use crate::probe::pool::{PooledConnection, ProbeContext};
 use crate::probe::snapshot::content::KraftContent;
 use crate::probe::snapshot::{ClusterCheck, Endpoint, Error, ErrorKind, Node, NodeId, NodeKind, Response, Role};
@@ -54,7 +53,7 @@ impl Names {
 }
 
 /// Returns whether [`check_controllers`] can add something.
-pub(crate) async fn read<N: Network>(context: &ProbeContext<N>, nodes: &mut Nodes, names: &Names) -> bool {
+pub(crate) async fn read(context: &ProbeContext, nodes: &mut Nodes, names: &Names) -> bool {
     let cluster_id = &names.cluster_id;
     let Some((first_key, first_leader)) = leader(nodes) else {
         return true;
@@ -147,11 +146,7 @@ fn is_log_denied(node: &Node) -> bool {
 
 /// Reads the log that [`read`] has found, with all content. ZooKeeper has got the records up to the offset `written`.
 /// The first call on a connection starts again from the first record, and the next probe continues from there.
-pub(crate) async fn read_content<N: Network>(
-    context: &ProbeContext<N>,
-    nodes: &Nodes,
-    written: i64,
-) -> Response<KraftContent> {
+pub(crate) async fn read_content(context: &ProbeContext, nodes: &Nodes, written: i64) -> Response<KraftContent> {
     let stopwatch = Stopwatch::start();
     let Some(node) = nodes.values().find(|node| !node.log.was_skipped()) else {
         return Response::default();
@@ -194,7 +189,7 @@ fn no_log() -> Error {
 }
 
 /// Returns the cursor for this read, which continues where the last probe stopped.
-fn start<S>(pooled: &mut PooledConnection<S>, cluster_id: Option<&StrBytes>) -> Box<LogCursor> {
+fn start(pooled: &mut PooledConnection, cluster_id: Option<&StrBytes>) -> Box<LogCursor> {
     let mut cursor = pooled.log.take().unwrap_or_default();
     (cursor.bytes, cursor.restarts) = (0, 0);
     cursor.cluster_id = cluster_id.cloned();
@@ -212,11 +207,7 @@ pub(super) fn cluster_id(nodes: &Nodes) -> Option<StrBytes> {
 
 /// Checks whether the other configured controllers belong to the brokers' cluster, and which leader they know.
 /// The cluster itself has reported discovered controllers, so they are only asked while there is no leader.
-pub(crate) async fn check_controllers<N: Network>(
-    context: &Arc<ProbeContext<N>>,
-    nodes: &mut Nodes,
-    cluster_id: Option<&StrBytes>,
-) {
+pub(crate) async fn check_controllers(context: &Arc<ProbeContext>, nodes: &mut Nodes, cluster_id: Option<&StrBytes>) {
     let has_leader = has_leader(nodes);
     let is_unchecked = |node: &Node| {
         let is_asked = node.node_kind == NodeKind::Controller && (node.found.is_none() || !has_leader);
@@ -240,11 +231,7 @@ pub(crate) async fn check_controllers<N: Network>(
     }
 }
 
-async fn check_controller<N: Network>(
-    context: Arc<ProbeContext<N>>,
-    mut node: Node,
-    cluster_id: Option<StrBytes>,
-) -> Node {
+async fn check_controller(context: Arc<ProbeContext>, mut node: Node, cluster_id: Option<StrBytes>) -> Node {
     // No quorum uses epoch 0, so the response contains no records.
     let no_leader = Leader { id: -1, epoch: 0 };
     let stopwatch = Stopwatch::start();
@@ -304,7 +291,7 @@ fn unknown_leader(leader: Leader) -> String {
 }
 
 /// Repeats `DescribeQuorum`. An election during the probe is left to [`read`], which finds the new leader.
-pub(crate) async fn refresh_leader<N: Network>(context: &ProbeContext<N>, nodes: &mut Nodes) {
+pub(crate) async fn refresh_leader(context: &ProbeContext, nodes: &mut Nodes) {
     let Some((key, _)) = leader(nodes) else { return };
     let Some(mut node) = nodes.get(&key).cloned() else {
         return;
@@ -316,7 +303,7 @@ pub(crate) async fn refresh_leader<N: Network>(context: &ProbeContext<N>, nodes:
 }
 
 /// Asks the followers again. While the probe has waited for a leader that hangs, they have elected another one.
-pub(crate) async fn find_new_leader<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) {
+pub(crate) async fn find_new_leader(context: &Arc<ProbeContext>, nodes: &mut Nodes) {
     let followers = nodes
         .values()
         .filter(|node| node.node_kind == NodeKind::Controller && node.quorum.result.is_ok());
@@ -331,7 +318,7 @@ pub(crate) async fn find_new_leader<N: Network>(context: &Arc<ProbeContext<N>>, 
     store_updates(context, nodes, tasks).await;
 }
 
-async fn refresh_quorum<N: Network>(context: &ProbeContext<N>, node: Option<&mut Node>) {
+async fn refresh_quorum(context: &ProbeContext, node: Option<&mut Node>) {
     if let Some(node) = node
         && let Ok(mut pooled) = context.connection(node).await
     {
@@ -340,8 +327,8 @@ async fn refresh_quorum<N: Network>(context: &ProbeContext<N>, node: Option<&mut
     }
 }
 
-async fn read_node<S: ByteStream>(
-    connection: &mut Connection<S>,
+async fn read_node(
+    connection: &mut Connection,
     node: &mut Node,
     cursor: &mut LogCursor,
     leader: Leader,
@@ -374,13 +361,13 @@ async fn read_node<S: ByteStream>(
 }
 
 /// Reads the log on one connection.
-struct LogReader<'a, S> {
-    connection: &'a mut Connection<S>,
+struct LogReader<'a> {
+    connection: &'a mut Connection,
     cursor: &'a mut LogCursor,
     leader: Leader,
 }
 
-impl<S: ByteStream> LogReader<'_, S> {
+impl LogReader<'_> {
     /// Reads up to the high watermark, or until the response reports another leader or epoch.
     async fn read(&mut self) -> Result<ReadOutcome, Error> {
         if let Some((since, error)) = &self.cursor.denied

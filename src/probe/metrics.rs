@@ -37,8 +37,8 @@ pub(crate) enum Requests {
 }
 
 /// Reads the metrics at this URL. Jolokia can need further requests.
-pub(crate) async fn read<N: Network>(
-    network: &N,
+pub(crate) async fn read(
+    network: &dyn Network,
     url: &str,
     names: &[MetricName],
     requests: Requests,
@@ -79,7 +79,7 @@ pub(crate) async fn read<N: Network>(
     prometheus::read(&response.text, names, with_requests, Timestamp::now())
 }
 
-async fn read_jolokia<N: Network>(network: &N, base: &str, requests: Requests) -> Result<Metrics, Error> {
+async fn read_jolokia(network: &dyn Network, base: &str, requests: Requests) -> Result<Metrics, Error> {
     let gauges = jolokia::read_all(network, base).await?;
     let requests = match requests {
         Requests::No => None,

@@ -1,17 +1,18 @@
-//! The network interface of a probe. Tests replace it.
+//! The network interface of a probe. Tests replace it. It is a trait object, so that the probe is compiled only once.
 
 use std::net::SocketAddr;
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use tokio::io::{AsyncRead, AsyncWrite};
+use async_trait::async_trait;
 use tokio::time::timeout_at;
 
 use crate::kafka::connection::Limits;
 use crate::kafka::security::Security;
 use crate::kafka::security::expiry::{self, Expiry};
 use crate::kafka::security::refused::Fingerprint;
-use crate::kafka::tcp::{self, Stream};
+use crate::kafka::stream::Stream;
+use crate::kafka::tcp;
 use crate::probe::metrics::http::Http;
 pub use crate::probe::metrics::http::{HttpRequest, HttpResponse};
 use crate::probe::security::{ClientSecurity, ZookeeperSecurity};
@@ -23,61 +24,48 @@ pub(crate) const INNER_CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 const INNER_HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The methods that connect return within their limits.
+#[async_trait]
 pub trait Network: Send + Sync + 'static {
-    type Stream: AsyncRead + AsyncWrite + Unpin + Send;
-
-    fn connect(
-        &self,
-        node_kind: NodeKind,
-        endpoint: &Endpoint,
-        limits: Limits,
-    ) -> impl Future<Output = Result<Self::Stream, Error>> + Send;
+    async fn connect(&self, node_kind: NodeKind, endpoint: &Endpoint, limits: Limits)
+    -> Result<Box<dyn Stream>, Error>;
 
     /// Adds TLS to a new connection if it is configured for this kind of node.
-    fn secure(
-        &self,
-        stream: Self::Stream,
-        _: NodeKind,
-        _: &Endpoint,
-    ) -> impl Future<Output = Result<Self::Stream, Error>> + Send {
-        std::future::ready(Ok(stream))
+    async fn secure(&self, stream: Box<dyn Stream>, _: NodeKind, _: &Endpoint) -> Result<Box<dyn Stream>, Error> {
+        Ok(stream)
     }
 
     /// `uses_tls` is whether the brokers connect to ZooKeeper with TLS. The settings for ZooKeeper have precedence.
-    fn zookeeper(
+    async fn zookeeper(
         &self,
         _server: &Endpoint,
         _uses_tls: bool,
         _limits: Limits,
         _connect_timeout: Duration,
-    ) -> impl Future<Output = Result<Self::Stream, Error>> + Send {
-        std::future::ready(Err(Error::new(ErrorKind::Refused, "connection refused")))
+    ) -> Result<Box<dyn Stream>, Error> {
+        Err(Error::new(ErrorKind::Refused, "connection refused"))
     }
 
     /// Whether this name or address is one of the host that kraft-check runs on.
-    fn is_own_host(&self, _host: &str) -> impl Future<Output = bool> + Send {
-        std::future::ready(false)
+    async fn is_own_host(&self, _host: &str) -> bool {
+        false
     }
 
     /// Reads the certificates of a TLS listener, without trusting them and without a login.
-    fn certificate(&self, _listener: &Endpoint, _limits: Limits) -> impl Future<Output = Result<Expiry, Error>> + Send {
-        std::future::ready(Err(Error::new(ErrorKind::Refused, "connection refused")))
+    async fn certificate(&self, _listener: &Endpoint, _limits: Limits) -> Result<Expiry, Error> {
+        Err(Error::new(ErrorKind::Refused, "connection refused"))
     }
 
     /// Returns responses with any HTTP status. The body has at most `RESPONSE_LIMIT` bytes.
-    fn scrape(&self, request: &HttpRequest) -> impl Future<Output = Result<HttpResponse, Error>> + Send;
+    async fn scrape(&self, request: &HttpRequest) -> Result<HttpResponse, Error>;
 
     /// The fingerprint of what [`Network::scrape`] sends as `Authorization`.
     fn metrics_credentials(&self) -> Option<Fingerprint> {
         None
     }
 
-    fn peer(_: &Self::Stream) -> Option<SocketAddr> {
-        None
-    }
-
-    fn expiry(_: &Self::Stream) -> Option<Expiry> {
-        None
+    /// The address that a connection has reached.
+    fn peer(&self, stream: &dyn Stream) -> Option<SocketAddr> {
+        stream.peer()
     }
 
     fn security(&self, _: NodeKind) -> &Security {
@@ -98,16 +86,20 @@ impl TcpNetwork {
     }
 }
 
+#[async_trait]
 impl Network for TcpNetwork {
-    type Stream = Box<dyn Stream>;
-
-    async fn connect(&self, _: NodeKind, endpoint: &Endpoint, limits: Limits) -> Result<Self::Stream, Error> {
+    async fn connect(&self, _: NodeKind, endpoint: &Endpoint, limits: Limits) -> Result<Box<dyn Stream>, Error> {
         Ok(Box::new(
             tcp::connect_within(endpoint, limits, limits.request_timeout).await?,
         ))
     }
 
-    async fn secure(&self, tcp: Self::Stream, node_kind: NodeKind, endpoint: &Endpoint) -> Result<Self::Stream, Error> {
+    async fn secure(
+        &self,
+        tcp: Box<dyn Stream>,
+        node_kind: NodeKind,
+        endpoint: &Endpoint,
+    ) -> Result<Box<dyn Stream>, Error> {
         tcp::secure(tcp, endpoint, self.security.of(node_kind)).await
     }
 
@@ -117,7 +109,7 @@ impl Network for TcpNetwork {
         uses_tls: bool,
         limits: Limits,
         connect_timeout: Duration,
-    ) -> Result<Self::Stream, Error> {
+    ) -> Result<Box<dyn Stream>, Error> {
         let ZookeeperSecurity { is_enabled, tls } = &self.security.zookeeper;
         let tls = if is_enabled.unwrap_or(uses_tls) {
             tls.clone()
@@ -155,14 +147,6 @@ impl Network for TcpNetwork {
         };
         let expiry = timeout_at(limits.request_deadline(), expiry::read(tcp, &listener.host)).await;
         expiry.map_err(|_| Error::new(ErrorKind::TimedOut, "the TLS handshake timed out"))?
-    }
-
-    fn expiry(stream: &Self::Stream) -> Option<Expiry> {
-        stream.expiry()
-    }
-
-    fn peer(stream: &Self::Stream) -> Option<SocketAddr> {
-        stream.peer()
     }
 
     fn security(&self, node_kind: NodeKind) -> &Security {

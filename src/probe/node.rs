@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use tokio::time::{Instant, interval_at, timeout};
 
-use crate::kafka::connection::{ByteStream, Connection};
+use crate::kafka::connection::Connection;
 use crate::kafka::dynamic_settings::{CLEANER_ENABLE, LISTENERS, RETENTION, THREAD_COUNTS};
 use crate::kafka::model::STATIC_BROKER_CONFIG;
 use crate::kafka::protocol::LastBrokers;
@@ -15,7 +15,6 @@ use crate::kafka::releases::changed_settings;
 use crate::kafka::tcp::with_client_cert_hint;
 use crate::probe::controller_settings::CONTROLLER_SETTINGS;
 use crate::probe::internal_topics::{self, INTERNAL_TOPICS};
-use crate::probe::network::Network;
 use crate::probe::pool::{PooledConnection, ProbeContext};
 use crate::probe::snapshot::{
     ApiVersions, Configs, Depth, DiscoveredVia, Endpoint, Error, ErrorKind, Metadata, Node, NodeId, NodeKind, Peer,
@@ -151,8 +150,8 @@ impl ConfigRequest {
     }
 }
 
-pub(crate) async fn configs<S: ByteStream>(
-    connection: &mut Connection<S>,
+pub(crate) async fn configs(
+    connection: &mut Connection,
     ids: impl IntoIterator<Item = NodeId>,
     depth: Depth,
 ) -> Response<Configs> {
@@ -268,8 +267,8 @@ impl Node {
 }
 
 /// `listed_id` is the id that another node reports for the address.
-pub(crate) async fn probe_node<N: Network>(
-    context: &ProbeContext<N>,
+pub(crate) async fn probe_node(
+    context: &ProbeContext,
     kind: NodeKind,
     address: Address,
     discovered_via: Option<DiscoveredVia>,
@@ -288,13 +287,13 @@ pub(crate) async fn probe_node<N: Network>(
     };
     let (api_versions, pooled) = connect(context, &node).await;
     node.api_versions = api_versions;
-    node.certificate = pooled.as_ref().and_then(|pooled| N::expiry(pooled.connection.stream()));
+    node.certificate = pooled.as_ref().and_then(|pooled| pooled.connection.stream().expiry());
     let (Ok(versions), Some(mut pooled)) = (&node.api_versions.result, pooled) else {
         return node;
     };
     pooled.connection.limits = context.limits;
     let security = context.security(&node);
-    node.peer = N::peer(pooled.connection.stream()).map(|address| {
+    node.peer = context.pool.network.peer(pooled.connection.stream()).map(|address| {
         // SNI can't contain an IP address (RFC 6066).
         let has_name = security.tls.is_some() && node.endpoint.host.parse::<IpAddr>().is_err();
         Peer {
@@ -336,12 +335,7 @@ pub(crate) async fn probe_node<N: Network>(
 }
 
 /// `DescribeConfigs` needs the id of the broker. If that is known, the request doesn't wait for `Metadata`.
-async fn read_broker<N: Network>(
-    context: &ProbeContext<N>,
-    connection: &mut Connection<N::Stream>,
-    node: &mut Node,
-    listed_id: Option<NodeId>,
-) {
+async fn read_broker(context: &ProbeContext, connection: &mut Connection, node: &mut Node, listed_id: Option<NodeId>) {
     let plan = &context.plan;
     let last = &context.pool.last_brokers;
     let is_first = plan
@@ -387,12 +381,7 @@ fn id_if_passwords_matter(broker: &Node, plan: &Plan) -> Option<NodeId> {
     (has_secret && may_migrate).then_some(configs.id)
 }
 
-async fn read_controller<S: ByteStream>(
-    pooled: &mut PooledConnection<S>,
-    node: &mut Node,
-    listed_id: Option<NodeId>,
-    depth: Depth,
-) {
+async fn read_controller(pooled: &mut PooledConnection, node: &mut Node, listed_id: Option<NodeId>, depth: Depth) {
     if let Some(id) = node.configured_id.or(listed_id)
         && node.needs_configs(depth)
         && !pooled.is_denied
@@ -410,7 +399,7 @@ async fn read_controller<S: ByteStream>(
 }
 
 /// A broker that has no metadata doesn't even list itself, so it is asked for its id.
-async fn broker_id<S: ByteStream>(connection: &mut Connection<S>, node: &Node) -> Option<NodeId> {
+async fn broker_id(connection: &mut Connection, node: &Node) -> Option<NodeId> {
     match node.own_id() {
         None if node.lists_no_broker() => connection.broker_id().await.result.ok(),
         id => id,
@@ -418,13 +407,13 @@ async fn broker_id<S: ByteStream>(connection: &mut Connection<S>, node: &Node) -
 }
 
 /// The response to `ApiVersions`, and the connection if there is one.
-type Opened<S> = (Response<ApiVersions>, Option<PooledConnection<S>>);
+type Opened = (Response<ApiVersions>, Option<PooledConnection>);
 
 /// Sends `ApiVersions`.
 ///
 /// A node that restarts may never respond on a connection that came too early. While a node is silent, newer
 /// connections are tried as well. The first one keeps the whole timeout, because a slow node needs it.
-async fn connect<N: Network>(context: &ProbeContext<N>, node: &Node) -> Opened<N::Stream> {
+async fn connect(context: &ProbeContext, node: &Node) -> Opened {
     let newer = async {
         let interval = if context.security(node).tls.is_some() {
             TLS_RETRY_INTERVAL
@@ -449,7 +438,7 @@ async fn connect<N: Network>(context: &ProbeContext<N>, node: &Node) -> Opened<N
 }
 
 /// Uses an idle connection if there is one.
-async fn reuse_or_open<N: Network>(context: &ProbeContext<N>, node: &Node) -> Opened<N::Stream> {
+async fn reuse_or_open(context: &ProbeContext, node: &Node) -> Opened {
     let stopwatch = Stopwatch::start();
     if let Some(mut pooled) = context.acquire(node) {
         let response = stopwatch.answer(pooled.connection.api_versions().await);
@@ -466,7 +455,7 @@ async fn reuse_or_open<N: Network>(context: &ProbeContext<N>, node: &Node) -> Op
     open(context, node).await
 }
 
-async fn open<N: Network>(context: &ProbeContext<N>, node: &Node) -> Opened<N::Stream> {
+async fn open(context: &ProbeContext, node: &Node) -> Opened {
     let stopwatch = Stopwatch::start();
     let mut pooled = match context.connect(node).await {
         Ok(pooled) => pooled,
@@ -481,11 +470,7 @@ async fn open<N: Network>(context: &ProbeContext<N>, node: &Node) -> Opened<N::S
 
 /// Repeats `Metadata` for a ZooKeeper broker in migration mode, until the controller id changes or is −1. In a large
 /// cluster, the first repetition usually decides. The others need one round trip together.
-async fn add_controller_ids<S: ByteStream>(
-    connection: &mut Connection<S>,
-    metadata: &mut Metadata,
-    last: &Mutex<LastBrokers>,
-) {
+async fn add_controller_ids(connection: &mut Connection, metadata: &mut Metadata, last: &Mutex<LastBrokers>) {
     let versions = &connection.versions;
     if versions.role() != Some(Role::ZookeeperBroker) || !versions.has_migration_flag() || metadata.brokers.len() < 2 {
         return;

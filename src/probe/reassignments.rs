@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{ApiVersions, Node, NodeId, NodeKind, Reassignment, Response, Role};
 use crate::probe::topics::broker_metadata;
@@ -52,7 +51,7 @@ pub(super) fn broker<'a>(nodes: &'a Nodes, plan: &Plan) -> Option<&'a Node> {
 }
 
 /// A missing response breaks the connection, so other requests to these nodes come first.
-pub(super) async fn read<N: Network>(context: &ProbeContext<N>, sources: Vec<Node>) -> Responses {
+pub(super) async fn read(context: &ProbeContext, sources: Vec<Node>) -> Responses {
     let mut responses = Vec::new();
     for node in sources {
         let stopwatch = Stopwatch::start();

@@ -18,7 +18,6 @@ use tokio::sync::SetOnce;
 use crate::probe::cluster_identity::BrokerProof;
 use crate::probe::collector::{Collector, Target};
 use crate::probe::metadata_log::Names;
-use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{
     Depth, DiscoveredVia, Endpoint, Error, Node, NodeKind, Probe, Response, Timestamp, Znodes,
@@ -36,7 +35,7 @@ const LEADER_AGE_MAX: Duration = Duration::from_secs(1);
 /// A discovered controller can report further controllers that the broker doesn't know.
 const DISCOVERY_ROUNDS_MAX: usize = 3;
 
-pub(super) async fn run<N: Network>(context: &Arc<ProbeContext<N>>) -> Probe {
+pub(super) async fn run(context: &Arc<ProbeContext>) -> Probe {
     let plan = &context.plan;
     let began = Timestamp::now();
     let mut collector = Collector::new(context);
@@ -116,7 +115,7 @@ pub(super) async fn run<N: Network>(context: &Arc<ProbeContext<N>>) -> Probe {
 }
 
 /// Also probes the brokers that the responses list, and reads the configured metrics endpoints.
-async fn probe_configured_addresses<N: Network>(collector: &mut Collector<'_, N>) {
+async fn probe_configured_addresses(collector: &mut Collector<'_>) {
     let context = collector.context;
     for address in &context.plan.brokers {
         collector.add(Target::Node(NodeKind::Broker, address.clone(), None));
@@ -131,7 +130,7 @@ async fn probe_configured_addresses<N: Network>(collector: &mut Collector<'_, N>
 }
 
 /// The remaining requests of a probe with `Plan::alone`.
-async fn complete_single_node<N: Network>(collector: &mut Collector<'_, N>) {
+async fn complete_single_node(collector: &mut Collector<'_>) {
     let context = collector.context;
     metadata_log::check_controllers(context, &mut collector.nodes, None).await;
     cluster_identity::read_controller_configs(context, &mut collector.nodes).await;
@@ -139,7 +138,7 @@ async fn complete_single_node<N: Network>(collector: &mut Collector<'_, N>) {
 }
 
 /// Finds the remaining controllers and their current leader. Returns the [`BrokerProof`] if its requests can wait.
-async fn complete_quorum<N: Network>(collector: &mut Collector<'_, N>) -> Option<BrokerProof> {
+async fn complete_quorum(collector: &mut Collector<'_>) -> Option<BrokerProof> {
     let context = collector.context;
     if is_quorum_old(collector) && !has_leader(&collector.nodes) {
         metadata_log::find_new_leader(context, &mut collector.nodes).await;
@@ -155,8 +154,8 @@ async fn complete_quorum<N: Network>(collector: &mut Collector<'_, N>) -> Option
 }
 
 /// Reads from the brokers in parallel with the controllers and ZooKeeper, because neither side depends on the other.
-async fn read_side_by_side<N: Network>(
-    context: &Arc<ProbeContext<N>>,
+async fn read_side_by_side(
+    context: &Arc<ProbeContext>,
     nodes: &mut Nodes,
     proof: Option<BrokerProof>,
     target: Option<&Result<zookeeper::Target, Error>>,
@@ -185,7 +184,7 @@ async fn read_side_by_side<N: Network>(
     znodes
 }
 
-async fn read_partitions<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes, controller: Option<Node>) {
+async fn read_partitions(context: &Arc<ProbeContext>, nodes: &mut Nodes, controller: Option<Node>) {
     if context.plan.depth >= Depth::Health {
         topics::read_for_health(context, nodes).await;
         let running = reassignments::read(context, Vec::from_iter(controller)).await;
@@ -195,8 +194,8 @@ async fn read_partitions<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut
 
 /// Reads the metadata log and then the znodes, which must have what the log has. The ZooKeeper session opens while the
 /// log is being read.
-async fn read_controllers<N: Network>(
-    context: &Arc<ProbeContext<N>>,
+async fn read_controllers(
+    context: &Arc<ProbeContext>,
     controllers: &mut Nodes,
     names: &Names,
     target: Option<&Result<zookeeper::Target, Error>>,
@@ -227,7 +226,7 @@ async fn read_controllers<N: Network>(
 
 /// Probes the brokers that `Metadata` doesn't list, at their addresses in the metadata log or in ZooKeeper. If a broker
 /// from the log responds, the topics are read again, because that broker can know other topics.
-async fn probe_registered_brokers<N: Network>(collector: &mut Collector<'_, N>, zookeeper: &Response<Znodes>) {
+async fn probe_registered_brokers(collector: &mut Collector<'_>, zookeeper: &Response<Znodes>) {
     let security = collector.context.pool.network.security(NodeKind::Broker);
     for (id, endpoint) in discovery::brokers(&collector.nodes, &collector.lists, security) {
         collector.add_broker(id, endpoint, DiscoveredVia::Log);
@@ -256,7 +255,7 @@ async fn probe_registered_brokers<N: Network>(collector: &mut Collector<'_, N>, 
 
 /// Probes the leader that a follower names. The name alone proves nothing: a controller of Kafka 4 keeps naming its
 /// last leader until another one is elected (KIP-996).
-async fn probe_named_leader<N: Network>(collector: &mut Collector<'_, N>) {
+async fn probe_named_leader(collector: &mut Collector<'_>) {
     let followers = collector.nodes.values().filter(|node| node.quorum_info().is_none());
     let Some(leader) = followers
         .flat_map(|node| &node.cluster_check.result)
@@ -273,7 +272,7 @@ async fn probe_named_leader<N: Network>(collector: &mut Collector<'_, N>) {
 }
 
 /// Probes the controllers that the responses report, in rounds, until a round finds no new node.
-async fn discover_controllers<N: Network>(collector: &mut Collector<'_, N>) {
+async fn discover_controllers(collector: &mut Collector<'_>) {
     cluster_identity::identify_discovered(collector.context, &mut collector.nodes).await;
     for _ in 0..DISCOVERY_ROUNDS_MAX {
         let count_before = collector.nodes.len();
@@ -287,7 +286,7 @@ async fn discover_controllers<N: Network>(collector: &mut Collector<'_, N>) {
 }
 
 /// Whether the first response of a controller is older than [`LEADER_AGE_MAX`].
-fn is_quorum_old<N: Network>(collector: &Collector<'_, N>) -> bool {
+fn is_quorum_old(collector: &Collector<'_>) -> bool {
     collector
         .first_controller
         .is_some_and(|responded| responded.elapsed() > LEADER_AGE_MAX)

@@ -8,10 +8,9 @@ use bytes::Bytes;
 use kafka_protocol::messages::DescribeConfigsRequest;
 use tokio::time::Instant;
 
-use crate::kafka::connection::{ByteStream, Connection};
+use crate::kafka::connection::Connection;
 use crate::kafka::protocol::{ApiRequest, TOPIC_AUTHORIZATION_FAILED};
 use crate::probe::history::REUSE_FACTOR;
-use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
 use crate::probe::reassignments::has_reassignment;
 use crate::probe::snapshot::{Error, ErrorKind, MinIsr, Node, Response, Role, TopicSetting, Topics, Znodes};
@@ -35,14 +34,14 @@ struct Values {
 }
 
 /// The only sender of `DescribeConfigs` for topics.
-pub(crate) struct TopicConfigs<'a, N: Network> {
-    pub(crate) context: &'a ProbeContext<N>,
+pub(crate) struct TopicConfigs<'a> {
+    pub(crate) context: &'a ProbeContext,
     /// ZooKeeper, and what it returned in this probe.
     pub(crate) zookeeper: Option<&'a Target>,
     pub(crate) znodes: &'a Response<Znodes>,
 }
 
-impl<N: Network> TopicConfigs<'_, N> {
+impl TopicConfigs<'_> {
     /// Reads `min.insync.replicas` of the topics with a replica out of sync. Before a stop, reads it for all topics
     /// that can lose a replica and stay online.
     pub(crate) async fn read_min_isr(&self, nodes: &mut Nodes) {
@@ -230,12 +229,7 @@ impl<N: Network> TopicConfigs<'_, N> {
 
 impl Values {
     /// Returns the version of the request.
-    async fn add<S: ByteStream>(
-        &mut self,
-        connection: &mut Connection<S>,
-        topics: &[Arc<str>],
-        request: Request,
-    ) -> Result<i16, Error> {
+    async fn add(&mut self, connection: &mut Connection, topics: &[Arc<str>], request: Request) -> Result<i16, Error> {
         match request {
             Request::MinIsr => {
                 let response = connection.min_isr(topics).await;

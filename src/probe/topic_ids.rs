@@ -14,7 +14,6 @@ use crate::kafka::protocol::metadata::FIRST_WITH_TOPIC_ID;
 use crate::kafka::protocol::replica_ids::PartitionId;
 use crate::kafka::protocol::uuid;
 use crate::probe::history::REUSE_FACTOR;
-use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::topic_ids::{SuspectTopic, TopicIds, TopicZnode};
 use crate::probe::snapshot::{Error, ErrorKind, Node, NodeId, Response, Role, Znodes};
@@ -29,8 +28,8 @@ const REPLICAS_PER_REQUEST: usize = 5_000;
 type Refusals = BTreeMap<NodeId, Result<BTreeSet<PartitionId>, Error>>;
 
 /// `target` is `None` if no node needs ZooKeeper. `znodes` were read earlier in this probe.
-pub(super) async fn read<N: Network>(
-    context: &Arc<ProbeContext<N>>,
+pub(super) async fn read(
+    context: &Arc<ProbeContext>,
     nodes: &Nodes,
     target: Option<&Result<Target, Error>>,
     znodes: &Response<Znodes>,
@@ -80,8 +79,8 @@ fn is_reusable(ids: &TopicIds) -> bool {
     ids.suspects.is_empty() && errors.all(|error| !error.kind.is_lost())
 }
 
-async fn compare<N: Network>(
-    context: &Arc<ProbeContext<N>>,
+async fn compare(
+    context: &Arc<ProbeContext>,
     nodes: &Nodes,
     source: &Node,
     target: &Result<Target, Error>,
@@ -132,7 +131,7 @@ async fn compare<N: Network>(
     })
 }
 
-async fn read_topics<N: Network>(context: &ProbeContext<N>, broker: &Node) -> Result<Vec<IdentifiedTopic>, Error> {
+async fn read_topics(context: &ProbeContext, broker: &Node) -> Result<Vec<IdentifiedTopic>, Error> {
     context
         .with_connection(broker, async |connection| connection.identified_topics().await)
         .await?
@@ -140,11 +139,7 @@ async fn read_topics<N: Network>(context: &ProbeContext<N>, broker: &Node) -> Re
 }
 
 /// A KRaft broker isn't asked, because it renames a replica with another id when it starts.
-async fn ask_brokers<N: Network>(
-    context: &Arc<ProbeContext<N>>,
-    nodes: &Nodes,
-    topics: &[IdentifiedTopic],
-) -> Refusals {
+async fn ask_brokers(context: &Arc<ProbeContext>, nodes: &Nodes, topics: &[IdentifiedTopic]) -> Refusals {
     let mut assigned: BTreeMap<NodeId, Vec<PartitionId>> = BTreeMap::new();
     let is_asked = |node: &&Node| node.role() == Some(Role::ZookeeperBroker) && broker_metadata(node).is_some();
     let brokers: BTreeMap<NodeId, &Node> = nodes
@@ -179,8 +174,8 @@ async fn ask_brokers<N: Network>(
     refusals
 }
 
-async fn ask_broker<N: Network>(
-    context: &ProbeContext<N>,
+async fn ask_broker(
+    context: &ProbeContext,
     broker: &Node,
     partitions: &[PartitionId],
 ) -> Result<BTreeSet<PartitionId>, Error> {

@@ -3,9 +3,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::kafka::connection::{ByteStream, Connection};
+use crate::kafka::connection::Connection;
 use crate::probe::collector::store_updates;
-use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{Error, Metadata, Node, NodeKind, Response, Role, Topics};
 use crate::probe::{ContentPlan, Nodes, Plan, Stopwatch, log_dirs};
@@ -13,7 +12,7 @@ use crate::probe::{ContentPlan, Nodes, Plan, Stopwatch, log_dirs};
 /// With the longest names, the response stays below its limit.
 const TOPICS_PER_REQUEST: usize = 1_000;
 
-pub(crate) async fn read_for_stage<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) {
+pub(crate) async fn read_for_stage(context: &Arc<ProbeContext>, nodes: &mut Nodes) {
     if has_unexpected_broker(nodes, &context.plan) {
         return read_for_health(context, nodes).await;
     }
@@ -34,7 +33,7 @@ fn has_unexpected_broker(nodes: &Nodes, plan: &Plan) -> bool {
 }
 
 /// Replaces the topics that an earlier call has read.
-pub(crate) async fn read_for_health<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) {
+pub(crate) async fn read_for_health(context: &Arc<ProbeContext>, nodes: &mut Nodes) {
     for node in nodes.values_mut() {
         node.topics = Response::default();
     }
@@ -124,11 +123,7 @@ pub(super) fn broker_metadata(node: &Node) -> Option<&Metadata> {
 }
 
 /// `existing` are the topics in the brokers' log directories, if these were read.
-async fn read_node<N: Network>(
-    context: Arc<ProbeContext<N>>,
-    mut node: Node,
-    existing: Option<BTreeSet<Arc<str>>>,
-) -> Node {
+async fn read_node(context: Arc<ProbeContext>, mut node: Node, existing: Option<BTreeSet<Arc<str>>>) -> Node {
     let stopwatch = Stopwatch::start();
     let response = context
         .with_connection(&node, async |connection| topics(connection, existing).await)
@@ -137,10 +132,7 @@ async fn read_node<N: Network>(
     node
 }
 
-async fn topics<S: ByteStream>(
-    connection: &mut Connection<S>,
-    mut existing: Option<BTreeSet<Arc<str>>>,
-) -> Response<Topics> {
+async fn topics(connection: &mut Connection, mut existing: Option<BTreeSet<Arc<str>>>) -> Response<Topics> {
     let mut response = connection
         .topics(existing.as_mut().unwrap_or(&mut BTreeSet::new()))
         .await;
@@ -155,10 +147,7 @@ async fn topics<S: ByteStream>(
 
 /// `unlisted` are in log directories, but not in `Metadata`. A ZooKeeper broker keeps the directory of a topic that was
 /// deleted while it was down (KAFKA-7362), so only a denied request proves that a permission is missing.
-async fn hidden_topics<S: ByteStream>(
-    connection: &mut Connection<S>,
-    unlisted: &[Arc<str>],
-) -> Result<Vec<Arc<str>>, Error> {
+async fn hidden_topics(connection: &mut Connection, unlisted: &[Arc<str>]) -> Result<Vec<Arc<str>>, Error> {
     for topics in unlisted.chunks(TOPICS_PER_REQUEST) {
         let denied = connection.denied_topics(topics).await.result?;
         // One hidden topic decides, and the broker logs each denial.

@@ -25,7 +25,6 @@ use crate::kafka::server_properties::settings::{
 use crate::kafka::server_properties::{Obstacle, ServerProperties};
 use crate::kafka::tcp::is_own_host;
 use crate::probe::controller_settings::CONTROLLER_SETTINGS;
-use crate::probe::network::Network;
 use crate::probe::pool::{ConnectionPool, ProbeContext};
 use crate::probe::snapshot::trial::{Directory, OwnLogin, SinceStart, Trait, Trial};
 use crate::probe::snapshot::{Endpoint, Node, NodeId, NodeKind, Response};
@@ -70,7 +69,7 @@ pub struct Present {
 }
 
 impl Present {
-    pub async fn read<N: Network>(pool: &Arc<ConnectionPool<N>>, plan: &Plan, around: &Surroundings<'_>) -> Self {
+    pub async fn read(pool: &Arc<ConnectionPool>, plan: &Plan, around: &Surroundings<'_>) -> Self {
         let context = ProbeContext {
             pool: Arc::clone(pool),
             plan: plan.clone(),

@@ -3,10 +3,9 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::kafka::connection::{ByteStream, Connection};
+use crate::kafka::connection::Connection;
 use crate::kafka::model::topics::{HighestTimestamp, LedPartitions};
 use crate::probe::collector::store_updates;
-use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{Error, Node, NodeKind, UpgradeResponses};
 use crate::probe::topic_configs::TopicConfigs;
@@ -37,7 +36,7 @@ const TOPIC_SETTINGS: &[&str] = &[
 /// The leader reads one batch of each partition from disk, while it holds a request thread.
 const PARTITIONS_PER_REQUEST: usize = 250;
 
-pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, configs: &TopicConfigs<'_, N>, nodes: &mut Nodes) {
+pub(crate) async fn read(context: &Arc<ProbeContext>, configs: &TopicConfigs<'_>, nodes: &mut Nodes) {
     let Some((key, node)) = nodes.iter().find(|(_, node)| node.topics.result.is_ok()) else {
         return;
     };
@@ -57,11 +56,7 @@ pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, configs: &T
 }
 
 /// Reads the settings, and also returns the partitions of each leader.
-async fn read_settings<N: Network>(
-    configs: &TopicConfigs<'_, N>,
-    nodes: &Nodes,
-    node: &Node,
-) -> (UpgradeResponses, LedPartitions) {
+async fn read_settings(configs: &TopicConfigs<'_>, nodes: &Nodes, node: &Node) -> (UpgradeResponses, LedPartitions) {
     let mut responses = UpgradeResponses::default();
     if let (Some(target), Ok(znodes)) = (configs.zookeeper, &configs.znodes.result) {
         let stopwatch = Stopwatch::start();
@@ -86,8 +81,8 @@ async fn read_settings<N: Network>(
     (responses, led.unwrap_or_default())
 }
 
-async fn highest_timestamps<S: ByteStream>(
-    connection: &mut Connection<S>,
+async fn highest_timestamps(
+    connection: &mut Connection,
     led: &[(Arc<str>, i32)],
 ) -> Result<(i16, Vec<HighestTimestamp>), Error> {
     let mut version = 0;
@@ -100,7 +95,7 @@ async fn highest_timestamps<S: ByteStream>(
     Ok((version, timestamps))
 }
 
-async fn read_timestamps<N: Network>(context: Arc<ProbeContext<N>>, mut node: Node, led: Vec<(Arc<str>, i32)>) -> Node {
+async fn read_timestamps(context: Arc<ProbeContext>, mut node: Node, led: Vec<(Arc<str>, i32)>) -> Node {
     let stopwatch = Stopwatch::start();
     let result = context
         .with_connection(&node, async |connection| highest_timestamps(connection, &led).await)

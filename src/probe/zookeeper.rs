@@ -20,10 +20,10 @@ use tokio::sync::{Semaphore, SetOnce};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
-use crate::kafka::connection::ByteStream;
 use crate::kafka::endpoint::is_local;
 use crate::kafka::model::topics::IdentifiedTopic;
-use crate::probe::network::{INNER_CONNECT_TIMEOUT, Network};
+use crate::kafka::stream::Stream;
+use crate::probe::network::INNER_CONNECT_TIMEOUT;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::content::{StateZnode, ZookeeperContent};
 use crate::probe::snapshot::topic_ids::TopicZnode;
@@ -191,17 +191,14 @@ fn address(nodes: &Nodes, plan: &Plan) -> Option<(ConnectString, bool)> {
         .or_else(|| nodes.values().find_map(configured))
 }
 
-pub(crate) async fn read<N: Network>(
-    context: &Arc<ProbeContext<N>>,
-    target: Option<&Result<Target, Error>>,
-) -> Response<Znodes> {
+pub(crate) async fn read(context: &Arc<ProbeContext>, target: Option<&Result<Target, Error>>) -> Response<Znodes> {
     read_after(&Arc::new(SetOnce::new_with(Some(()))), context, target).await
 }
 
 /// Opens the session at once, but reads the znodes that can change only after `start` is set.
-pub(crate) async fn read_after<N: Network>(
+pub(crate) async fn read_after(
     start: &Arc<SetOnce<()>>,
-    context: &Arc<ProbeContext<N>>,
+    context: &Arc<ProbeContext>,
     target: Option<&Result<Target, Error>>,
 ) -> Response<Znodes> {
     let target = match target {
@@ -222,11 +219,7 @@ pub(crate) async fn read_after<N: Network>(
     response
 }
 
-async fn read_any_server<N: Network>(
-    start: &Arc<SetOnce<()>>,
-    context: &Arc<ProbeContext<N>>,
-    target: &Target,
-) -> Response<Znodes> {
+async fn read_any_server(start: &Arc<SetOnce<()>>, context: &Arc<ProbeContext>, target: &Target) -> Response<Znodes> {
     let stopwatch = Stopwatch::start();
     let mut attempts = JoinSet::new();
     let turn = Arc::new(Semaphore::new(1));
@@ -248,8 +241,8 @@ async fn read_any_server<N: Network>(
 }
 
 /// `/brokers/ids/ID`, which exists while the broker has a session in ZooKeeper. Each new session has other data.
-pub(crate) async fn registration<N: Network>(
-    context: &ProbeContext<N>,
+pub(crate) async fn registration(
+    context: &ProbeContext,
     server: &Endpoint,
     target: &Target,
     broker: NodeId,
@@ -260,8 +253,8 @@ pub(crate) async fn registration<N: Network>(
 }
 
 /// `server` must have just responded.
-pub(crate) async fn content<N: Network>(
-    context: &ProbeContext<N>,
+pub(crate) async fn content(
+    context: &ProbeContext,
     server: &Endpoint,
     target: &Target,
     plan: ContentPlan,
@@ -276,8 +269,8 @@ pub(crate) async fn content<N: Network>(
 
 /// `server` must have just responded. Returns the znodes of those topics that `is_wanted` selects by the id in the
 /// znode.
-pub(crate) async fn topic_znodes<N: Network>(
-    context: &ProbeContext<N>,
+pub(crate) async fn topic_znodes(
+    context: &ProbeContext,
     server: &Endpoint,
     target: &Target,
     topics: &[IdentifiedTopic],
@@ -293,8 +286,8 @@ pub(crate) async fn topic_znodes<N: Network>(
 
 /// `server` must have just responded. The states are read before `/controller_epoch`, so that an election between two
 /// reads doesn't look like a fault.
-pub(crate) async fn controller_epochs<N: Network>(
-    context: &ProbeContext<N>,
+pub(crate) async fn controller_epochs(
+    context: &ProbeContext,
     server: &Endpoint,
     target: &Target,
     partitions: BTreeSet<(Arc<str>, i32)>,
@@ -328,11 +321,7 @@ pub(crate) async fn controller_epochs<N: Network>(
 
 /// Whether `/zookeeper/config` exists, which is outside the chroot. The command `srvr` would name the release, but many
 /// servers don't allow it.
-pub(crate) async fn has_config<N: Network>(
-    context: &ProbeContext<N>,
-    server: &Endpoint,
-    target: &Target,
-) -> Result<bool, Error> {
+pub(crate) async fn has_config(context: &ProbeContext, server: &Endpoint, target: &Target) -> Result<bool, Error> {
     let mut root = target.clone();
     root.address.chroot.clear();
     let stream = connect(context, server, &root).await?;
@@ -343,7 +332,7 @@ pub(crate) async fn has_config<N: Network>(
 }
 
 /// Reads `/cluster/id` without a login. `None` if there is no such znode.
-pub(crate) async fn cluster_id_at(stream: impl ByteStream, chroot: &str) -> Result<Option<String>, Error> {
+pub(crate) async fn cluster_id_at(stream: Box<dyn Stream>, chroot: &str) -> Result<Option<String>, Error> {
     let mut session = Session::open(stream).await?;
     let stored = session.get(&[format!("{chroot}/cluster/id")]).await?;
     session.close().await;
@@ -356,8 +345,8 @@ pub(crate) async fn cluster_id_at(stream: impl ByteStream, chroot: &str) -> Resu
 }
 
 /// The server that connects first gets the first session.
-async fn read_server<N: Network>(
-    context: &ProbeContext<N>,
+async fn read_server(
+    context: &ProbeContext,
     server: &Endpoint,
     target: &Target,
     turn: &Semaphore,
@@ -420,8 +409,8 @@ async fn read_server<N: Network>(
 }
 
 /// Reads the entries of `/brokers/ids` that the target doesn't know. If there are none, no further session is needed.
-async fn other_brokers<N: Network>(
-    context: &ProbeContext<N>,
+async fn other_brokers(
+    context: &ProbeContext,
     server: &Endpoint,
     target: &Target,
     children: Znode,
@@ -440,11 +429,7 @@ async fn other_brokers<N: Network>(
         .collect())
 }
 
-async fn connect<N: Network>(
-    context: &ProbeContext<N>,
-    server: &Endpoint,
-    target: &Target,
-) -> Result<N::Stream, Error> {
+async fn connect(context: &ProbeContext, server: &Endpoint, target: &Target) -> Result<Box<dyn Stream>, Error> {
     let network = &context.pool.network;
     let error = match network
         .zookeeper(server, target.uses_tls, context.limits, connect_timeout(&context.plan))
@@ -456,7 +441,7 @@ async fn connect<N: Network>(
     let is_on_node = async || {
         let is_on_node = timeout_at(
             context.limits.request_deadline(),
-            target.clients.include_own(network, server),
+            target.clients.include_own(network.as_ref(), server),
         );
         is_on_node.await.unwrap_or(false)
     };
@@ -519,10 +504,10 @@ pub(crate) fn as_zookeeper_error(error: &Error) -> Error {
 }
 
 /// Returns the data of each znode, in one session.
-async fn get<N: Network>(
-    context: &ProbeContext<N>,
+async fn get(
+    context: &ProbeContext,
     server: &Endpoint,
-    stream: N::Stream,
+    stream: Box<dyn Stream>,
     target: &Target,
     paths: &[&str],
 ) -> Result<Vec<Option<Stored>>, Error> {
@@ -538,8 +523,8 @@ async fn get<N: Network>(
 }
 
 /// Returns the children of `parent` and the data of each znode, and closes the session.
-async fn finish<S: ByteStream>(
-    mut session: Session<S>,
+async fn finish(
+    mut session: Session,
     target: &Target,
     parent: Option<String>,
     paths: &[&str],
@@ -561,12 +546,12 @@ async fn finish<S: ByteStream>(
 
 /// Returns a session, and the data of `/cluster/id`. A server that has timed out keeps that error, unless it responds
 /// at once.
-async fn open_first<N: Network>(
-    context: &ProbeContext<N>,
+async fn open_first(
+    context: &ProbeContext,
     server: &Endpoint,
-    stream: N::Stream,
+    stream: Box<dyn Stream>,
     target: &Target,
-) -> Result<(Session<N::Stream>, Vec<Option<Stored>>), Error> {
+) -> Result<(Session, Vec<Option<Stored>>), Error> {
     let history = &context.pool.history;
     let began = Instant::now();
     let opening = within_limit(context, open(context, server, stream, target, "/cluster/id"));
@@ -586,23 +571,20 @@ async fn open_first<N: Network>(
     result
 }
 
-async fn within_limit<N: Network, T>(
-    context: &ProbeContext<N>,
-    requests: impl Future<Output = Result<T, Error>>,
-) -> Result<T, Error> {
+async fn within_limit<T>(context: &ProbeContext, requests: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
     let result = timeout_at(context.limits.request_deadline(), Box::pin(requests)).await;
     result.map_err(|_| Error::new(ErrorKind::TimedOut, context.limits.timeout_reason("answer")))?
 }
 
 /// Opens a session and reads the first znode alone, because ZooKeeper closes the connection after it has asked for a
 /// login. Only then, logs in with Kerberos. Without SASL, ZooKeeper would reject the login.
-async fn open<N: Network>(
-    context: &ProbeContext<N>,
+async fn open(
+    context: &ProbeContext,
     server: &Endpoint,
-    stream: N::Stream,
+    stream: Box<dyn Stream>,
     target: &Target,
     path: &str,
-) -> Result<(Session<N::Stream>, Vec<Option<Stored>>), Error> {
+) -> Result<(Session, Vec<Option<Stored>>), Error> {
     let network = &context.pool.network;
     let paths = [format!("{}{path}", target.address.chroot)];
     let mut session = Session::open(stream).await?;

@@ -14,8 +14,8 @@ use tokio::net::{TcpSocket, TcpStream};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep};
 
-use crate::kafka::connection::ByteStream;
 use crate::kafka::protocol::{REQUEST_LIMIT, RawRequest};
+use crate::kafka::stream::Stream;
 use crate::probe::snapshot::{Endpoint, NodeId};
 use crate::simulator::cluster::{Cluster, random_cluster_id};
 use crate::simulator::fault::{Fault, NodeFault};
@@ -76,7 +76,7 @@ impl SharedCluster {
 }
 
 /// Serves one connection until either side closes it or the node restarts.
-pub async fn serve_connection<S: ByteStream>(mut stream: S, cluster: SharedCluster, id: NodeId) -> io::Result<()> {
+pub async fn serve_connection<S: Stream>(mut stream: S, cluster: SharedCluster, id: NodeId) -> io::Result<()> {
     let restarts = cluster.with(|cluster| cluster.restarts(id));
     loop {
         let Ok(request) = RawRequest::read(zookeeper::receive(&mut stream).await?) else {
@@ -130,7 +130,7 @@ pub async fn serve_connection<S: ByteStream>(mut stream: S, cluster: SharedClust
 }
 
 /// Serves the znodes of the cluster, like one ZooKeeper server.
-pub async fn serve_zookeeper<S: ByteStream>(stream: S, shared: SharedCluster) -> io::Result<()> {
+pub async fn serve_zookeeper<S: Stream>(stream: S, shared: SharedCluster) -> io::Result<()> {
     zookeeper::serve(stream, |operation, path| {
         shared.with(|cluster| zookeeper::reply(cluster, operation, path))
     })

@@ -5,8 +5,8 @@ use std::io;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt, BufReader, BufWriter};
 
-use crate::kafka::connection::ByteStream;
 use crate::kafka::protocol::REQUEST_LIMIT;
+use crate::kafka::stream::Stream;
 use crate::simulator::cluster::Cluster;
 use crate::simulator::fault::Fault;
 use crate::simulator::types::{MigrationState, Mode};
@@ -20,10 +20,7 @@ const NO_NODE: i32 = -101;
 const STAT_SIZE: usize = 68;
 
 /// `reply` returns the response to an operation on a path, or an error code.
-pub(crate) async fn serve<S: ByteStream>(
-    stream: S,
-    reply: impl Fn(i32, &str) -> Result<BytesMut, i32>,
-) -> io::Result<()> {
+pub(crate) async fn serve<S: Stream>(stream: S, reply: impl Fn(i32, &str) -> Result<BytesMut, i32>) -> io::Result<()> {
     let mut stream = BufReader::new(BufWriter::new(stream));
     let mut request = receive(&mut stream).await?;
     let session_timeout = request.split_off(request.len().min(12)).try_get_i32()?;
@@ -171,7 +168,7 @@ pub(crate) async fn receive<S: AsyncRead + Unpin>(stream: &mut S) -> io::Result<
 }
 
 /// The responses to a batch of requests are written together.
-async fn send<S: ByteStream>(stream: &mut BufReader<BufWriter<S>>, response: &[u8]) -> io::Result<()> {
+async fn send<S: Stream>(stream: &mut BufReader<BufWriter<S>>, response: &[u8]) -> io::Result<()> {
     let length = u32::try_from(response.len()).unwrap_or(u32::MAX);
     stream.write_all(&[&length.to_be_bytes(), response].concat()).await?;
     if stream.buffer().is_empty() {

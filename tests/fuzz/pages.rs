@@ -11,8 +11,10 @@ use std::str::from_utf8;
 use std::sync::Arc;
 use std::time::Duration;
 
+use async_trait::async_trait;
 use kraft_check::kafka;
 use kraft_check::kafka::connection::Limits;
+use kraft_check::kafka::stream::Stream;
 use kraft_check::probe::network::{HttpRequest, HttpResponse, Network};
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{
@@ -20,7 +22,6 @@ use kraft_check::probe::snapshot::{
 };
 use kraft_check::probe::{ContentPlan, Plan, probe};
 use libfuzzer_sys::{Corpus, fuzz_target};
-use tokio::io::Empty;
 use tokio::runtime::{Builder, Runtime};
 use tokio::time::Instant;
 
@@ -36,10 +37,9 @@ const AGENT: &str = "http://c1.example/jolokia";
 /// Serves one metrics response and refuses Kafka connections.
 struct OnePage(String);
 
+#[async_trait]
 impl Network for OnePage {
-    type Stream = Empty;
-
-    async fn connect(&self, _: NodeKind, _: &Endpoint, _: Limits) -> Result<Empty, kafka::Error> {
+    async fn connect(&self, _: NodeKind, _: &Endpoint, _: Limits) -> Result<Box<dyn Stream>, kafka::Error> {
         Err(kafka::Error::new(kafka::ErrorKind::Refused, "connection refused"))
     }
 

@@ -17,7 +17,7 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::StrBytes;
 
-use crate::kafka::connection::{ByteStream, Connection, Pending, common_version};
+use crate::kafka::connection::{Connection, Pending, common_version};
 use crate::kafka::model::topics::{
     HighestTimestamp, IdentifiedTopic, LeaderEpochs, LedPartitions, LogDirs, LogEnd, MinIsr, Partition, PartitionEpoch,
     Reassignment, ReplicaSize, TopicSetting, Topics,
@@ -47,7 +47,7 @@ const DEBUGGER: BrokerId = BrokerId(-2);
 /// `CONTROLLER` of `org.apache.kafka.clients.admin.EndpointType`.
 const CONTROLLER_ENDPOINTS: i8 = 2;
 
-impl<S: ByteStream> Connection<S> {
+impl Connection {
     /// Requests no topics, so the response is small and requires no permission.
     pub async fn metadata(&mut self, last: &Mutex<LastBrokers>) -> Response<Metadata> {
         let pending = self.queue(&named_topics(&[]));

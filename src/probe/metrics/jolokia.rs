@@ -157,7 +157,7 @@ pub(crate) fn one(reply: &Reply<'_>) -> Result<Metrics, Error> {
 }
 
 /// Reads all gauges with one POST. If the agent's policy denies POST, sends one GET per gauge.
-pub(crate) async fn read_all<N: Network>(network: &N, base: &str) -> Result<Metrics, Error> {
+pub(crate) async fn read_all(network: &dyn Network, base: &str) -> Result<Metrics, Error> {
     if let Some(metrics) = bulk_read(network, base).await? {
         return Ok(metrics);
     }
@@ -179,7 +179,7 @@ pub(crate) async fn read_all<N: Network>(network: &N, base: &str) -> Result<Metr
 }
 
 /// Reads the request metrics of a broker with one POST. Names and labels are those of an exporter without rules.
-pub(crate) async fn request_metrics<N: Network>(network: &N, base: &str) -> Result<RequestMetrics, Error> {
+pub(crate) async fn request_metrics(network: &dyn Network, base: &str) -> Result<RequestMetrics, Error> {
     let reads =
         REQUEST_BEANS.map(|(bean, attribute, _)| json!({"type": "read", "mbean": bean, "attribute": attribute}));
     let request = HttpRequest {
@@ -221,7 +221,7 @@ pub(crate) async fn request_metrics<N: Network>(network: &N, base: &str) -> Resu
 }
 
 /// Returns `None` if the agent rejects the bulk request. Single requests might still work.
-async fn bulk_read<N: Network>(network: &N, base: &str) -> Result<Option<Metrics>, Error> {
+async fn bulk_read(network: &dyn Network, base: &str) -> Result<Option<Metrics>, Error> {
     let to_request = |bean: String| {
         // The response names its bean, even if the agent's default is includeRequest=false.
         let config = json!({"includeRequest": "true"});

@@ -1,7 +1,9 @@
+use async_trait::async_trait;
 use serde_json::{Value, json};
 use tokio::io::DuplexStream;
 
 use crate::kafka::connection::Limits;
+use crate::kafka::stream::Stream;
 use crate::kafka::{Endpoint, Error, ErrorKind};
 use crate::probe::metrics::prometheus::{Lines, read};
 use crate::probe::metrics::{self, Requests, jolokia};
@@ -96,10 +98,9 @@ fn impossible_numbers_are_ignored() {
 /// Returns this JSON to every request.
 struct Agent(Value);
 
+#[async_trait]
 impl Network for Agent {
-    type Stream = DuplexStream;
-
-    async fn connect(&self, _: NodeKind, _: &Endpoint, _: Limits) -> Result<DuplexStream, Error> {
+    async fn connect(&self, _: NodeKind, _: &Endpoint, _: Limits) -> Result<Box<dyn Stream>, Error> {
         Err(Error::new(ErrorKind::Refused, "connection refused"))
     }
 

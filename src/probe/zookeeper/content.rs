@@ -8,7 +8,7 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use tokio::time::timeout_at;
 
-use crate::kafka::connection::{ByteStream, Limits};
+use crate::kafka::connection::Limits;
 use crate::kafka::content::{DEFAULT_ENTITY, OPERATIONS, PERMISSIONS, RESOURCE_TYPES, replicas_checksum};
 use crate::kafka::model::topics::IdentifiedTopic;
 use crate::probe::ContentPlan;
@@ -26,8 +26,8 @@ const NAME_BYTES: usize = 48;
 /// The memory of a parsed assignment, for each character of its JSON.
 const BYTES_PER_CHARACTER: usize = 8;
 
-pub(crate) async fn read<S: ByteStream>(
-    session: &mut Session<S>,
+pub(crate) async fn read(
+    session: &mut Session,
     chroot: &str,
     limits: Limits,
     plan: ContentPlan,
@@ -66,8 +66,8 @@ pub(crate) async fn read<S: ByteStream>(
 }
 
 /// See [`super::topic_znodes`].
-pub(crate) async fn topic_znodes<S: ByteStream>(
-    session: &mut Session<S>,
+pub(crate) async fn topic_znodes(
+    session: &mut Session,
     chroot: &str,
     limits: Limits,
     topics: &[IdentifiedTopic],
@@ -105,8 +105,8 @@ pub(crate) async fn topic_znodes<S: ByteStream>(
     }
 }
 
-struct ContentReader<'a, S> {
-    session: &'a mut Session<S>,
+struct ContentReader<'a> {
+    session: &'a mut Session,
     chroot: &'a str,
     limits: Limits,
     found: Found,
@@ -164,7 +164,7 @@ impl Found {
     }
 }
 
-impl<S: ByteStream> ContentReader<'_, S> {
+impl ContentReader<'_> {
     /// Returns the number of partitions of each topic.
     async fn topics(&mut self) -> Result<BTreeMap<Arc<str>, u32>, Error> {
         let kinds = &[Kind::Topics, Kind::TopicSettings];

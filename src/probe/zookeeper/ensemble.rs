@@ -12,9 +12,8 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout_at};
 
 use super::{SERVERS_MAX, Target, connect};
-use crate::kafka::connection::ByteStream;
 use crate::kafka::io_errors::from_io_error;
-use crate::probe::network::Network;
+use crate::kafka::stream::Stream;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{Endpoint, Error, ErrorKind};
 
@@ -25,10 +24,7 @@ const PATIENCE: Duration = Duration::from_secs(2);
 const NOT_SERVING: &[u8] = b"This ZooKeeper instance is not";
 
 /// Empty for a single server, whose failure is that of the whole ZooKeeper.
-pub(super) async fn failing_servers<N: Network>(
-    context: &Arc<ProbeContext<N>>,
-    target: &Target,
-) -> Vec<(Endpoint, Error)> {
+pub(super) async fn failing_servers(context: &Arc<ProbeContext>, target: &Target) -> Vec<(Endpoint, Error)> {
     if !context.plan.ensemble || target.address.servers.len() < 2 {
         return Vec::new();
     }
@@ -50,7 +46,7 @@ pub(super) async fn failing_servers<N: Network>(
     failing
 }
 
-async fn try_server<N: Network>(context: &ProbeContext<N>, server: &Endpoint, target: &Target) -> Result<(), Error> {
+async fn try_server(context: &ProbeContext, server: &Endpoint, target: &Target) -> Result<(), Error> {
     let stream = connect(context, server, target).await?;
     let reply = ask(stream).await.map_err(|error| from_io_error(&error))?;
     if reply == NOT_SERVING {
@@ -59,7 +55,7 @@ async fn try_server<N: Network>(context: &ProbeContext<N>, server: &Endpoint, ta
     Ok(())
 }
 
-async fn ask(stream: impl ByteStream) -> io::Result<[u8; NOT_SERVING.len()]> {
+async fn ask(stream: Box<dyn Stream>) -> io::Result<[u8; NOT_SERVING.len()]> {
     // The buffer takes the whole reply. Unread bytes would reset the connection, which ZooKeeper logs.
     let mut stream = BufReader::new(stream);
     stream.write_all(b"srvr").await?;

@@ -25,7 +25,7 @@ impl NodeHosts {
 
     /// A tunnel also begins on this host, but the name that its node advertises belongs to another host. An advertised
     /// `localhost` proves nothing, unless ZooKeeper has such an address too.
-    pub(super) async fn include_own(&self, network: &impl Network, zookeeper: &Endpoint) -> bool {
+    pub(super) async fn include_own(&self, network: &dyn Network, zookeeper: &Endpoint) -> bool {
         if self.are_mixed_up {
             return false;
         }

@@ -4,11 +4,12 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
+use tokio::io::{AsyncReadExt, AsyncWriteExt, BufReader};
 
 use crate::kafka::io_errors::from_io_error;
 use crate::kafka::response::Timestamp;
 use crate::kafka::security::SaslExchange;
+use crate::kafka::stream::Stream;
 use crate::kafka::{Error, ErrorKind};
 
 /// ZooKeeper drops the session after this time if closing it fails.
@@ -121,15 +122,15 @@ fn time(body: &mut Bytes) -> Result<Option<Timestamp>, Error> {
     Ok(u64::try_from(long(body)?).ok().filter(|time| *time > 0).map(Timestamp))
 }
 
-pub(crate) struct Session<S> {
-    stream: BufReader<S>,
+pub(crate) struct Session {
+    stream: BufReader<Box<dyn Stream>>,
     request_id: i32,
     /// The limit for one response, in bytes.
     pub(crate) response_max: usize,
 }
 
-impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
-    pub(crate) async fn open(stream: S) -> Result<Self, Error> {
+impl Session {
+    pub(crate) async fn open(stream: Box<dyn Stream>) -> Result<Self, Error> {
         let mut session = Self {
             stream: BufReader::new(stream),
             request_id: 0,

@@ -4,8 +4,10 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use async_trait::async_trait;
 use kraft_check::kafka;
 use kraft_check::kafka::connection::Limits;
+use kraft_check::kafka::stream::Stream;
 use kraft_check::probe::network::{HttpRequest, HttpResponse, Network};
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Endpoint, Error, Expected, Gauge, MetricsOwner, NodeId, NodeKind, Snapshot};
@@ -21,7 +23,7 @@ use kraft_check::simulator::{
 use support::random::sample;
 use support::simulated::limited::{Hidden, Limited, Permission};
 use support::simulated::{self, BEGIN_MS, Fate, Simulated, plan, refused, two_probes};
-use tokio::io::{DuplexStream, duplex};
+use tokio::io::duplex;
 use tokio::time::Instant;
 
 const HOSTS: [&str; 2] = ["production.example", "staging.example"];
@@ -37,10 +39,9 @@ impl Both {
     }
 }
 
+#[async_trait]
 impl Network for Both {
-    type Stream = DuplexStream;
-
-    async fn connect(&self, _: NodeKind, endpoint: &Endpoint, _: Limits) -> Result<DuplexStream, kafka::Error> {
+    async fn connect(&self, _: NodeKind, endpoint: &Endpoint, _: Limits) -> Result<Box<dyn Stream>, kafka::Error> {
         let cluster = self.cluster(&endpoint.host);
         let id = NodeId::from(endpoint.port);
         if !cluster.with(|cluster| cluster.is_listening(id)) {
@@ -48,7 +49,7 @@ impl Network for Both {
         }
         let (ours, theirs) = duplex(64 * 1024);
         tokio::spawn(serve_connection(theirs, cluster.clone(), id));
-        Ok(ours)
+        Ok(Box::new(ours))
     }
 
     async fn scrape(&self, request: &HttpRequest) -> Result<HttpResponse, Error> {

@@ -1,7 +1,9 @@
 //! An in-memory `Network` for silent, slow and broken nodes, under a paused clock.
 
+use async_trait::async_trait;
 use kraft_check::kafka;
 use kraft_check::kafka::connection::Limits;
+use kraft_check::kafka::stream::Stream;
 use std::collections::BTreeMap;
 use std::io;
 use std::time::Duration;
@@ -15,7 +17,7 @@ use kafka_protocol::protocol::{Encodable, StrBytes};
 use kraft_check::probe::Address;
 use kraft_check::probe::network::{HttpRequest, HttpResponse, Network};
 use kraft_check::probe::snapshot::{Endpoint, Error, NodeId, NodeKind};
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, DuplexStream, duplex};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, duplex};
 
 #[derive(Debug, Clone)]
 pub(crate) enum Behavior {
@@ -57,15 +59,14 @@ pub(crate) fn address(port: u16) -> Address {
     }
 }
 
+#[async_trait]
 impl Network for Memory {
-    type Stream = DuplexStream;
-
-    async fn connect(&self, _: NodeKind, endpoint: &Endpoint, _: Limits) -> Result<DuplexStream, kafka::Error> {
+    async fn connect(&self, _: NodeKind, endpoint: &Endpoint, _: Limits) -> Result<Box<dyn Stream>, kafka::Error> {
         let manner = self.nodes.get(&endpoint.port).cloned().ok_or_else(refused)?;
         assert!(!matches!(manner, Behavior::Breaks), "simulated panic during connect");
         let (ours, theirs) = duplex(64 * 1024);
         tokio::spawn(serve(theirs, manner));
-        Ok(ours)
+        Ok(Box::new(ours))
     }
 
     async fn scrape(&self, request: &HttpRequest) -> Result<HttpResponse, Error> {

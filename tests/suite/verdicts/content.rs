@@ -40,7 +40,7 @@ const SOAK: &str = "broker-3-on-kraft";
 const ORDERS: &str = "/brokers/topics/orders";
 const PAYMENT_SETTINGS: &str = "/config/topics/payments";
 
-fn network(phase: &str, edit: impl FnOnce(&mut Znodes)) -> Arc<ConnectionPool<Simulated>> {
+fn network(phase: &str, edit: impl FnOnce(&mut Znodes)) -> Arc<ConnectionPool> {
     let mut cluster = cluster(Version::V3_9, 3, 3, 1);
     let phases = phases(&BROKERS, &CONTROLLERS);
     let last = phases.iter().position(|it| it.id == phase).expect("a phase");

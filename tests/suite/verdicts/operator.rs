@@ -134,7 +134,7 @@ impl fmt::Display for Outcome {
 
 struct World {
     cluster: SharedCluster,
-    network: Arc<ConnectionPool<Simulated>>,
+    network: Arc<ConnectionPool>,
     plan: Plan,
     expected: Expected,
     accidents: Vec<Accident>,

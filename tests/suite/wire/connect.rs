@@ -69,7 +69,7 @@ async fn probe_with_tls(tls: Option<ClientConfig>, port: u16) -> Probe {
     probe_with_pool(&Arc::new(ConnectionPool::new(network(tls))), port).await
 }
 
-async fn probe_with_pool(network: &Arc<ConnectionPool<TcpNetwork>>, port: u16) -> Probe {
+async fn probe_with_pool(network: &Arc<ConnectionPool>, port: u16) -> Probe {
     let endpoint = Endpoint {
         host: "127.0.0.1".to_owned(),
         port,

@@ -1,7 +1,9 @@
 //! Repeated probes reuse connections but repeat every request. Tested in memory and over sockets.
 
+use async_trait::async_trait;
 use kraft_check::kafka;
 use kraft_check::kafka::connection::Limits;
+use kraft_check::kafka::stream::Stream;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -18,7 +20,7 @@ use kraft_check::probe::security::ClientSecurity;
 use kraft_check::probe::snapshot::{Endpoint, Error, ErrorKind, Node, NodeId, NodeKind, Probe};
 use kraft_check::probe::{Plan, probe};
 use kraft_check::simulator::{Cluster, Mode, SharedCluster, Version, answer, phases};
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, DuplexStream, duplex};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, duplex};
 use tokio::task::AbortHandle;
 use tokio::time::{Instant, sleep};
 
@@ -137,11 +139,7 @@ impl Nodes {
     }
 
     /// Runs a probe. Also returns the newly connected nodes and the number of requests.
-    async fn probe<N: Network>(
-        &self,
-        network: &Arc<ConnectionPool<N>>,
-        plan: &Plan,
-    ) -> (Probe, Vec<NodeId>, RequestCounts) {
+    async fn probe(&self, network: &Arc<ConnectionPool>, plan: &Plan) -> (Probe, Vec<NodeId>, RequestCounts) {
         let probe = probe(network, plan, Instant::now() + Duration::from_secs(10)).await;
         sleep(PROBE_INTERVAL).await;
         let mut connected = std::mem::take(&mut *self.connected.lock().expect("the count"));
@@ -154,13 +152,12 @@ impl Nodes {
     }
 }
 
+#[async_trait]
 impl Network for Nodes {
-    type Stream = DuplexStream;
-
-    async fn connect(&self, _: NodeKind, endpoint: &Endpoint, _: Limits) -> Result<DuplexStream, kafka::Error> {
+    async fn connect(&self, _: NodeKind, endpoint: &Endpoint, _: Limits) -> Result<Box<dyn Stream>, kafka::Error> {
         let (ours, theirs) = duplex(256 * 1024);
         self.accept(NodeId::from(endpoint.port), theirs);
-        Ok(ours)
+        Ok(Box::new(ours))
     }
 
     async fn scrape(&self, _: &HttpRequest) -> Result<HttpResponse, Error> {

@@ -21,7 +21,7 @@ use crate::wire::kerberos::listening_broker;
 use crate::wire::login::{Guarded, first_errors, plain, probe_at, scram};
 
 /// A network, and the listeners of its five brokers.
-fn guarded(login: Login) -> (Arc<ConnectionPool<Guarded>>, Arc<Guard>) {
+fn guarded(login: Login) -> (Arc<ConnectionPool>, Arc<Guard>) {
     let guard = Guard::with(&["SCRAM-SHA-512", "PLAIN", "OAUTHBEARER"]);
     let network = Guarded::all(SharedCluster::new(migrated_metadata(&[])), guard, Some(login));
     let guard = Arc::clone(&network.brokers);
@@ -29,7 +29,7 @@ fn guarded(login: Login) -> (Arc<ConnectionPool<Guarded>>, Arc<Guard>) {
 }
 
 /// Returns the number of brokers without a login, after a pause as in a loop.
-async fn round(network: &Arc<ConnectionPool<Guarded>>, brokers: &[i32]) -> usize {
+async fn round(network: &Arc<ConnectionPool>, brokers: &[i32]) -> usize {
     tokio::time::sleep(Duration::from_secs(5)).await;
     let plan = plan(&brokers.iter().copied().collect(), &BTreeSet::new(), false);
     first_errors(&probe_at(network, &plan).await, NodeKind::Broker).len()

@@ -1,9 +1,11 @@
 //! Simulated clusters with SASL listeners: no login, successful logins and failed logins.
 //! The tests run in memory under a paused clock, and once over TLS.
 
+use async_trait::async_trait;
 use kraft_check::kafka;
 use kraft_check::kafka::connection::Limits;
 use kraft_check::kafka::security::{Login, ScramHash, Secret, Security};
+use kraft_check::kafka::stream::Stream;
 use kraft_check::probe::network::{HttpRequest, HttpResponse, Network, TcpNetwork};
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::security::ClientSecurity;
@@ -20,7 +22,7 @@ use std::time::Duration;
 use support::ports::async_listener;
 use support::simulated::{cluster, content_plan, plan, refused};
 
-use tokio::io::{DuplexStream, duplex};
+use tokio::io::duplex;
 use tokio::time::{Instant, sleep};
 
 use crate::harness::sasl_server::{Guard, serve};
@@ -72,17 +74,16 @@ impl Guarded {
     }
 }
 
+#[async_trait]
 impl Network for Guarded {
-    type Stream = DuplexStream;
-
-    async fn connect(&self, _: NodeKind, endpoint: &Endpoint, _: Limits) -> Result<DuplexStream, kafka::Error> {
+    async fn connect(&self, _: NodeKind, endpoint: &Endpoint, _: Limits) -> Result<Box<dyn Stream>, kafka::Error> {
         let id = NodeId::from(endpoint.port);
         if !self.cluster.with(|cluster| cluster.is_listening(id)) {
             return Err(refused());
         }
         let (ours, theirs) = duplex(64 * 1024);
         tokio::spawn(serve(theirs, self.guard(id), self.cluster.clone(), id));
-        Ok(ours)
+        Ok(Box::new(ours))
     }
 
     async fn scrape(&self, request: &HttpRequest) -> Result<HttpResponse, Error> {
@@ -117,7 +118,7 @@ fn whole_plan() -> Plan {
     plan(&(1..=5).collect(), &CONTROLLERS.into(), true)
 }
 
-pub(crate) async fn probe_at<N: Network>(network: &Arc<ConnectionPool<N>>, plan: &Plan) -> Probe {
+pub(crate) async fn probe_at(network: &Arc<ConnectionPool>, plan: &Plan) -> Probe {
     probe(network, plan, Instant::now() + Duration::from_mins(1)).await
 }
 

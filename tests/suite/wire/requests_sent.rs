@@ -1,7 +1,9 @@
 //! Checks which requests each node receives. Nodes return recorded frames, or are simulated where topics are requested.
 
+use async_trait::async_trait;
 use kraft_check::kafka;
 use kraft_check::kafka::connection::Limits;
+use kraft_check::kafka::stream::Stream;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::{Arc, Mutex};
@@ -46,10 +48,9 @@ struct Recorded {
     asked: Arc<Mutex<RequestCounts>>,
 }
 
+#[async_trait]
 impl Network for Recorded {
-    type Stream = DuplexStream;
-
-    async fn connect(&self, _: NodeKind, endpoint: &Endpoint, _: Limits) -> Result<DuplexStream, kafka::Error> {
+    async fn connect(&self, _: NodeKind, endpoint: &Endpoint, _: Limits) -> Result<Box<dyn Stream>, kafka::Error> {
         let (id, frames) = self.nodes.get(endpoint).cloned().ok_or_else(refused)?;
         let (ours, theirs) = duplex(64 * 1024);
         tokio::spawn(serve(
@@ -59,7 +60,7 @@ impl Network for Recorded {
             self.denies == Some(id),
             Arc::clone(&self.asked),
         ));
-        Ok(ours)
+        Ok(Box::new(ours))
     }
 
     async fn scrape(&self, _: &HttpRequest) -> Result<HttpResponse, Error> {
@@ -328,23 +329,22 @@ struct Counting {
     asked: Arc<Mutex<RequestCounts>>,
 }
 
+#[async_trait]
 impl Network for Counting {
-    type Stream = DuplexStream;
-
-    async fn connect(&self, _: NodeKind, endpoint: &Endpoint, _: Limits) -> Result<DuplexStream, kafka::Error> {
+    async fn connect(&self, _: NodeKind, endpoint: &Endpoint, _: Limits) -> Result<Box<dyn Stream>, kafka::Error> {
         let id = NodeId::from(endpoint.port);
         if !self.cluster.with(|cluster| cluster.is_listening(id)) {
             return Err(refused());
         }
         let (ours, theirs) = duplex(64 * 1024);
         tokio::spawn(count(theirs, id, self.cluster.clone(), Arc::clone(&self.asked)));
-        Ok(ours)
+        Ok(Box::new(ours))
     }
 
-    async fn zookeeper(&self, _: &Endpoint, _: bool, _: Limits, _: Duration) -> Result<DuplexStream, kafka::Error> {
+    async fn zookeeper(&self, _: &Endpoint, _: bool, _: Limits, _: Duration) -> Result<Box<dyn Stream>, kafka::Error> {
         let (ours, theirs) = duplex(64 * 1024);
         tokio::spawn(kraft_check::simulator::serve_zookeeper(theirs, self.cluster.clone()));
-        Ok(ours)
+        Ok(Box::new(ours))
     }
 
     async fn scrape(&self, request: &HttpRequest) -> Result<HttpResponse, Error> {

@@ -6,12 +6,14 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use async_trait::async_trait;
 use kraft_check::cli::config::client::ConfigMessages;
 use kraft_check::cli::config::{Live, Waiting};
 use kraft_check::cli::values::Selector;
 use kraft_check::commands::{Goal, Waiter};
 use kraft_check::engine::gate::Arguments;
 use kraft_check::kafka::connection::Limits;
+use kraft_check::kafka::stream::Stream;
 use kraft_check::probe::Plan;
 use kraft_check::probe::network::{HttpRequest, HttpResponse, Network};
 use kraft_check::probe::pool::ConnectionPool;
@@ -26,7 +28,7 @@ use kraft_check::simulator::{SharedCluster, Version, phases};
 use support::answers::RULES;
 use support::simulated::situations::{BROKERS, CONTROLLERS};
 use support::simulated::{Fate, Simulated, cluster, plan};
-use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex, split};
+use tokio::io::{AsyncReadExt, AsyncWriteExt, duplex, split};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until};
 
@@ -42,7 +44,7 @@ struct Distant {
 
 impl Distant {
     /// Responses to requests that are sent together arrive together.
-    fn relay(&self, node: DuplexStream) -> DuplexStream {
+    fn relay(&self, node: Box<dyn Stream>) -> Box<dyn Stream> {
         let (ours, theirs) = duplex(BUFFER_BYTES);
         let (mut from_client, mut to_client) = split(theirs);
         let (mut from_node, mut to_node) = split(node);
@@ -62,14 +64,13 @@ impl Distant {
             }
             io::Result::Ok(())
         });
-        ours
+        Box::new(ours)
     }
 }
 
+#[async_trait]
 impl Network for Distant {
-    type Stream = DuplexStream;
-
-    async fn connect(&self, kind: NodeKind, endpoint: &Endpoint, limits: Limits) -> Result<DuplexStream, Error> {
+    async fn connect(&self, kind: NodeKind, endpoint: &Endpoint, limits: Limits) -> Result<Box<dyn Stream>, Error> {
         Ok(self.relay(self.cluster.connect(kind, endpoint, limits).await?))
     }
 
@@ -79,7 +80,7 @@ impl Network for Distant {
         uses_tls: bool,
         limits: Limits,
         timeout: Duration,
-    ) -> Result<DuplexStream, Error> {
+    ) -> Result<Box<dyn Stream>, Error> {
         Ok(self.relay(self.cluster.zookeeper(server, uses_tls, limits, timeout).await?))
     }
 

@@ -6,11 +6,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU16, AtomicUsize, Ordering};
 use std::time::Duration;
 
+use async_trait::async_trait;
 use bytes::BytesMut;
 use kafka_protocol::messages::DescribeConfigsRequest;
 use kraft_check::facts::subject::Subject;
 use kraft_check::kafka::connection::Limits;
 use kraft_check::kafka::protocol::RawRequest;
+use kraft_check::kafka::stream::Stream;
 use kraft_check::probe::Plan;
 use kraft_check::probe::network::{HttpRequest, HttpResponse, Network};
 use kraft_check::probe::pool::ConnectionPool;
@@ -52,10 +54,9 @@ struct Outage {
     blocked: Arc<AtomicUsize>,
 }
 
+#[async_trait]
 impl Network for Outage {
-    type Stream = DuplexStream;
-
-    async fn connect(&self, _: NodeKind, endpoint: &Endpoint, _: Limits) -> Result<DuplexStream, Error> {
+    async fn connect(&self, _: NodeKind, endpoint: &Endpoint, _: Limits) -> Result<Box<dyn Stream>, Error> {
         let (ours, theirs) = duplex(64 * 1024);
         let blocked = (self.zookeeper != Zookeeper::Running).then(|| Arc::clone(&self.blocked));
         tokio::spawn(serve(
@@ -64,11 +65,11 @@ impl Network for Outage {
             NodeId::from(endpoint.port),
             blocked,
         ));
-        Ok(ours)
+        Ok(Box::new(ours))
     }
 
     /// Each node needs its own port.
-    fn peer(_: &DuplexStream) -> Option<SocketAddr> {
+    fn peer(&self, _: &dyn Stream) -> Option<SocketAddr> {
         static PORT: AtomicU16 = AtomicU16::new(1);
         Some((BROKER_HOST, PORT.fetch_add(1, Ordering::Relaxed)).into())
     }
@@ -77,7 +78,7 @@ impl Network for Outage {
         self.zookeeper == Zookeeper::Overflowed
     }
 
-    async fn zookeeper(&self, _: &Endpoint, _: bool, _: Limits, _: Duration) -> Result<DuplexStream, Error> {
+    async fn zookeeper(&self, _: &Endpoint, _: bool, _: Limits, _: Duration) -> Result<Box<dyn Stream>, Error> {
         let (ours, mut theirs) = duplex(64 * 1024);
         match self.zookeeper {
             Zookeeper::Refuses => return Err(Error::new(ErrorKind::Refused, "connection refused")),
@@ -95,7 +96,7 @@ impl Network for Outage {
                 tokio::spawn(serve_zookeeper(theirs, self.cluster.clone()));
             }
         }
-        Ok(ours)
+        Ok(Box::new(ours))
     }
 
     async fn scrape(&self, _: &HttpRequest) -> Result<HttpResponse, Error> {

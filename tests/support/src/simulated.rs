@@ -3,7 +3,9 @@
 pub mod limited;
 pub mod situations;
 
+use async_trait::async_trait;
 use kraft_check::kafka::connection::Limits;
+use kraft_check::kafka::stream::Stream;
 use kraft_check::kafka::{self, ErrorKind};
 use kraft_check::probe::network::{HttpRequest, HttpResponse, Network};
 use kraft_check::probe::pool::ConnectionPool;
@@ -108,10 +110,9 @@ impl Simulated {
     }
 }
 
+#[async_trait]
 impl Network for Simulated {
-    type Stream = DuplexStream;
-
-    async fn connect(&self, _: NodeKind, endpoint: &Endpoint, _: Limits) -> Result<DuplexStream, kafka::Error> {
+    async fn connect(&self, _: NodeKind, endpoint: &Endpoint, _: Limits) -> Result<Box<dyn Stream>, kafka::Error> {
         let id = NodeId::from(endpoint.port);
         let fate = self.fate();
         let listens = |cluster: &mut Cluster| cluster.is_listening(id) && !cluster.faults.has(id, Fault::Refuse);
@@ -126,7 +127,7 @@ impl Network for Simulated {
             tokio::spawn(serve_connection(node, self.cluster.clone(), id));
             tokio::spawn(relay(theirs, far, fate, Arc::clone(&self.changes)));
         }
-        Ok(ours)
+        Ok(Box::new(ours))
     }
 
     async fn zookeeper(
@@ -135,13 +136,13 @@ impl Network for Simulated {
         _: bool,
         _: Limits,
         _: Duration,
-    ) -> Result<DuplexStream, kafka::Error> {
+    ) -> Result<Box<dyn Stream>, kafka::Error> {
         if endpoint.host == ZOOKEEPER_DOWN || self.cluster.with(|it| it.faults.any(Fault::ZookeeperDown).is_some()) {
             return Err(refused());
         }
         let (ours, theirs) = duplex(64 * 1024);
         tokio::spawn(serve_zookeeper(theirs, self.cluster.clone()));
-        Ok(ours)
+        Ok(Box::new(ours))
     }
 
     async fn scrape(&self, request: &HttpRequest) -> Result<HttpResponse, Error> {
@@ -254,7 +255,7 @@ pub fn content_plan(brokers: &BTreeSet<NodeId>, controllers: &BTreeSet<NodeId>, 
 }
 
 /// Two probes, 1 s apart, or longer to confirm a danger.
-pub async fn two_probes<N: Network>(network: &Arc<ConnectionPool<N>>, plan: &Plan, expected: &Expected) -> Snapshot {
+pub async fn two_probes(network: &Arc<ConnectionPool>, plan: &Plan, expected: &Expected) -> Snapshot {
     let depth = plan.depth;
     let expected = expected.clone();
     let began = Instant::now();
@@ -276,7 +277,7 @@ pub async fn two_probes<N: Network>(network: &Arc<ConnectionPool<N>>, plan: &Pla
     seen
 }
 
-pub async fn probe_at<N: Network>(network: &Arc<ConnectionPool<N>>, plan: &Plan) -> Probe {
+pub async fn probe_at(network: &Arc<ConnectionPool>, plan: &Plan) -> Probe {
     probe(network, plan, Instant::now() + Duration::from_secs(10)).await
 }
 

@@ -43,7 +43,7 @@ struct History {
     seed: u64,
     random: fastrand::Rng,
     cluster: SharedCluster,
-    network: Arc<ConnectionPool<Simulated>>,
+    network: Arc<ConnectionPool>,
     storm: Arc<Mutex<Storm>>,
     changes: Arc<AtomicU32>,
     plan: Plan,

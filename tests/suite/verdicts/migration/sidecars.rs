@@ -46,7 +46,7 @@ struct Fleet {
 struct World {
     fleet: Fleet,
     cluster: SharedCluster,
-    network: Arc<ConnectionPool<Simulated>>,
+    network: Arc<ConnectionPool>,
     plan: Plan,
     expected: Expected,
     /// The lock files, and the modes in the properties files.

@@ -47,7 +47,7 @@ fn cluster_at(phase: &str, topics: Vec<Topic>) -> Cluster {
     cluster
 }
 
-fn pool(cluster: Cluster) -> Arc<ConnectionPool<Simulated>> {
+fn pool(cluster: Cluster) -> Arc<ConnectionPool> {
     Arc::new(ConnectionPool::new(Simulated::new(
         SharedCluster::new(cluster),
         Box::new(|| Fate::Calm),

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use async_trait::async_trait;
 use bytes::Bytes;
 use kafka_protocol::messages::describe_configs_response::DescribeConfigsResult;
 use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
@@ -21,10 +22,11 @@ use kraft_check::kafka;
 use kraft_check::kafka::connection::Limits;
 use kraft_check::kafka::protocol;
 use kraft_check::kafka::protocol::{CLIENT_ID, CLUSTER_AUTHORIZATION_FAILED, RawRequest, TOPIC_AUTHORIZATION_FAILED};
+use kraft_check::kafka::stream::Stream;
 use kraft_check::probe::network::{HttpRequest, HttpResponse, Network};
 use kraft_check::probe::snapshot::{Endpoint, Error, NodeId, NodeKind};
 use kraft_check::simulator::{Cluster, Fault, NodeFault};
-use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, DuplexStream, duplex};
 use tokio::time::timeout_at;
 
 use crate::simulated::{Simulated, refused};
@@ -247,7 +249,7 @@ impl Failure {
         }
     }
 
-    async fn connect(self, limits: Limits) -> Result<DuplexStream, Error> {
+    async fn connect(self, limits: Limits) -> Result<Box<dyn Stream>, Error> {
         if self != Self::Silent {
             return Err(timeout_at(limits.request_deadline(), self.happen())
                 .await
@@ -258,14 +260,18 @@ impl Failure {
             let _open = theirs;
             pending::<()>().await;
         });
-        Ok(ours)
+        Ok(Box::new(ours))
     }
 }
 
+#[async_trait]
 impl Network for Limited {
-    type Stream = DuplexStream;
-
-    async fn connect(&self, kind: NodeKind, endpoint: &Endpoint, limits: Limits) -> Result<DuplexStream, kafka::Error> {
+    async fn connect(
+        &self,
+        kind: NodeKind,
+        endpoint: &Endpoint,
+        limits: Limits,
+    ) -> Result<Box<dyn Stream>, kafka::Error> {
         let Some(hidden) = self.hidden else {
             return self.cluster.connect(kind, endpoint, limits).await;
         };
@@ -280,7 +286,7 @@ impl Network for Limited {
         }
         let (ours, client) = duplex(64 * 1024);
         tokio::spawn(relay(client, node, hidden, id, Arc::clone(&self.has_hidden)));
-        Ok(ours)
+        Ok(Box::new(ours))
     }
 
     async fn zookeeper(
@@ -289,7 +295,7 @@ impl Network for Limited {
         uses_tls: bool,
         limits: Limits,
         timeout: Duration,
-    ) -> Result<DuplexStream, kafka::Error> {
+    ) -> Result<Box<dyn Stream>, kafka::Error> {
         match self.hidden {
             Some(Hidden::Zookeeper) => {
                 self.has_hidden.store(true, Ordering::Relaxed);
@@ -341,7 +347,7 @@ impl Network for Limited {
 /// Forwards all requests but the hidden ones, one at a time like Kafka.
 async fn relay(
     mut client: DuplexStream,
-    mut node: DuplexStream,
+    mut node: Box<dyn Stream>,
     hidden: Hidden,
     id: NodeId,
     has_hidden: Arc<AtomicBool>,
@@ -363,13 +369,13 @@ async fn relay(
     }
 }
 
-async fn exchange(node: &mut DuplexStream, request: &[u8]) -> io::Result<Bytes> {
+async fn exchange(node: &mut (impl AsyncRead + AsyncWrite + Unpin), request: &[u8]) -> io::Result<Bytes> {
     node.write_all(request).await?;
     next_frame(node).await
 }
 
 /// Includes the length prefix.
-async fn next_frame(stream: &mut DuplexStream) -> io::Result<Bytes> {
+async fn next_frame(stream: &mut (impl AsyncRead + Unpin)) -> io::Result<Bytes> {
     let length = stream.read_u32().await?;
     let mut frame = length.to_be_bytes().to_vec();
     stream.take(length.into()).read_to_end(&mut frame).await?;
