@@ -11,8 +11,8 @@
 //!
 //! 1. The first probe is the whole snapshot if it needs no confirmation, or if the second one would be due only after
 //!    the deadline. `questions/second_probe.rs` has the delays.
-//! 2. If the first probe has read the content, and nothing in it needs confirmation, the content moves to the second
-//!    probe instead of being read again.
+//! 2. If only the health of the nodes needs confirmation, the delay begins when their state was read. Reading settings
+//!    and topic ids is then part of the delay. The content moves to the second probe instead of being read again.
 //! 3. While only the dual write is in doubt, early probes poll it. The first one that settles the doubt becomes the
 //!    second probe. The others are discarded, so an early probe never confirms that the writes have stopped.
 //! 4. Otherwise, the second probe follows after the whole delay. If it shows repeated elections and has no content, a
@@ -329,9 +329,14 @@ async fn add_second_probe(
         return snapshot;
     }
 
-    if let Some(content) = take_reusable_content(&mut snapshot, plan) {
-        // The content was read after the nodes, so that time already separates the probes.
-        sleep(delay.saturating_sub(content.latency())).await;
+    let is_calm = is_calm(&snapshot, plan);
+    let due = if is_calm {
+        network.history.state_read_at() + delay
+    } else {
+        Instant::now() + delay
+    };
+    if is_calm && let Some(content) = snapshot.probes.first_mut().and_then(|first| first.content.take()) {
+        sleep_until(due).await;
         let second = probe(network, &with_content(plan, ContentPlan::Kept), deadline).await;
         snapshot.probes.push(Probe {
             content: Some(content),
@@ -340,7 +345,6 @@ async fn add_second_probe(
         return snapshot;
     }
 
-    let due = Instant::now() + delay;
     let mut content = plan.content;
     if let Some(interval) = early_probe_delay(&snapshot) {
         let is_settled = poll_dual_write(&mut snapshot, network, plan, interval, due).await;
@@ -400,14 +404,9 @@ fn with_content(plan: &Plan, content: ContentPlan) -> Plan {
     }
 }
 
-/// Takes the content out of the first probe if the second probe doesn't have to read it again.
-/// Only a difference between ZooKeeper and the metadata log, or a danger, needs the content twice.
-fn take_reusable_content(snapshot: &mut Snapshot, plan: &Plan) -> Option<Contents> {
-    let content = snapshot.probes.first()?.content.as_ref()?;
-    let has_no_difference = content.are_equal() || plan.content == ContentPlan::BeforeMigration;
-    if has_no_difference && confirmation_delay(snapshot).is_none() {
-        snapshot.probes.first_mut()?.content.take()
-    } else {
-        None
-    }
+/// Whether the first probe shows no danger, and no difference between ZooKeeper and the metadata log.
+fn is_calm(snapshot: &Snapshot, plan: &Plan) -> bool {
+    let mut content = snapshot.probes.iter().flat_map(|probe| &probe.content);
+    let has_no_difference = plan.content == ContentPlan::BeforeMigration || content.all(Contents::are_equal);
+    has_no_difference && confirmation_delay(snapshot).is_none()
 }

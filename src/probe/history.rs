@@ -24,6 +24,7 @@ pub(crate) struct History {
     topic_ids: Mutex<Option<(Instant, Response<TopicIds>)>>,
     silences: Mutex<Silences>,
     bootstrap_ids: Mutex<BTreeMap<Endpoint, NodeId>>,
+    state_read_at: Mutex<Option<Instant>>,
 }
 
 impl History {
@@ -40,6 +41,16 @@ impl History {
     /// The ids that the addresses in `-b` had in the last probe. With its id, a broker needs one round trip less.
     pub(crate) fn bootstrap_ids(&self) -> MutexGuard<'_, BTreeMap<Endpoint, NodeId>> {
         self.bootstrap_ids.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn note_state_read(&self) {
+        *self.state_read_at.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
+    }
+
+    /// When the last probe had read the state of the nodes and the partitions, which can change at any moment.
+    pub(crate) fn state_read_at(&self) -> Instant {
+        let at = self.state_read_at.lock().unwrap_or_else(PoisonError::into_inner);
+        at.unwrap_or_else(Instant::now)
     }
 
     /// The throttled replicas of all topics, and until when the values are reused.

@@ -5,7 +5,8 @@
 //! 2. Find the remaining controllers and the active controller ([`complete_quorum`]).
 //! 3. Read the metadata log and the znodes, and the topics in parallel ([`read_side_by_side`]).
 //! 4. Probe the brokers that only the metadata log or ZooKeeper knows ([`probe_registered_brokers`]).
-//! 5. Read the details that the plan requires, one kind after the other.
+//! 5. Read the details that the plan requires, one kind after the other. The state of the partitions comes before
+//!    their settings and ids, which rarely change.
 //!
 //! The znodes of the migration are read after the metadata log, so that ZooKeeper only seems to be behind if it really
 //! is. No step fails: it stores the error in place of the response, and the probe continues.
@@ -79,10 +80,11 @@ pub(super) async fn run(context: &Arc<ProbeContext>) -> Probe {
             &zookeeper,
         ));
         (epochs, ()) = tokio::join!(read_controller_epochs, leader_epochs::read(context, &mut nodes));
-        configs.read_min_isr(&mut nodes).await;
-        configs.read_throttled_replicas(&mut nodes).await;
         leaderless::read(context, &mut nodes).await;
         followers::read(context, &mut nodes).await;
+        context.pool.history.note_state_read();
+        configs.read_min_isr(&mut nodes).await;
+        configs.read_throttled_replicas(&mut nodes).await;
         ids = Box::pin(topic_ids::read(context, &nodes, target.as_ref(), &zookeeper)).await;
     }
     if let Some(id) = plan.leaving {

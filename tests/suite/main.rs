@@ -205,5 +205,6 @@ mod harness {
     pub(crate) mod sasl_server;
     pub(crate) mod schema;
     pub(crate) mod truth;
+    pub(crate) mod waits;
     pub(crate) mod worded;
 }

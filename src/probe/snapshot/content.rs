@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
-use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
@@ -70,11 +69,6 @@ impl Contents {
         zookeeper.items == kraft.items
             && zookeeper.partition_znodes.is_empty()
             && self.outdated_states.as_ref().is_none_or(Vec::is_empty)
-    }
-
-    /// How long it took to read both sides.
-    pub(crate) fn latency(&self) -> Duration {
-        Duration::from_micros(self.zookeeper.latency_us.saturating_add(self.kraft.latency_us))
     }
 }
 

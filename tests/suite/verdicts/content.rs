@@ -4,14 +4,11 @@ use std::fs;
 use std::sync::Arc;
 use std::time::Duration;
 
-use kraft_check::cli::config::client::ConfigMessages;
-use kraft_check::cli::config::{Live, Waiting};
 use kraft_check::cli::streams::{CapturedOutput, Terminal};
 use kraft_check::commands::invoke::invoke;
 use kraft_check::commands::{Goal, Waiter};
 use kraft_check::engine::gate::{Arguments, Gate};
 use kraft_check::probe::pool::ConnectionPool;
-use kraft_check::probe::security::ClientSecurity;
 use kraft_check::probe::snapshot::content::{Contents, Item, Kind};
 use kraft_check::probe::snapshot::{Error, ErrorKind, Expected, NodeId, Snapshot};
 use kraft_check::probe::{ContentPlan, Plan};
@@ -21,7 +18,6 @@ use kraft_check::questions::migration::status::status_with;
 use kraft_check::questions::rollback::gate::GATE;
 use kraft_check::questions::since::changes;
 use kraft_check::questions::wait::Rules;
-use kraft_check::questions::wait::event::{Event, Listener};
 use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::content::Znodes;
 use kraft_check::simulator::{SharedCluster, Version, phases};
@@ -30,6 +26,7 @@ use support::answers::RULES;
 use support::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
 
 use crate::harness::gates::{gate, rollback};
+use crate::harness::waits::{Deaf, waiter};
 use crate::harness::worded::Worded;
 use crate::simulator::rehearsed::HeldRehearsal;
 use crate::verdicts::migration::gates::matches_schema;
@@ -346,26 +343,9 @@ async fn since_lists_what_the_migration_has_lost() {
     );
 }
 
-struct Deaf;
-
-impl Listener for Deaf {
-    fn on_event(&mut self, _: &Event) {}
-}
-
 fn waiter_for(gate: &'static Gate, rules: Rules) -> Waiter {
-    let live = Live {
-        access: ClientSecurity::default(),
-        notices: ConfigMessages::default(),
-        plan: plan(ContentPlan::Never),
-        expected: expected(),
-        timeout: Duration::from_secs(30),
-    };
-    let waiting = Waiting {
-        live,
-        rules,
-        hooks: Vec::new(),
-    };
-    Waiter::new(Goal::of_gate(gate, Arguments::default()), waiting, Vec::new())
+    let goal = Goal::of_gate(gate, Arguments::default());
+    waiter(goal, plan(ContentPlan::Never), expected(), rules)
 }
 
 /// Each round after the first one begins with a preview, which has only one probe.

@@ -7,22 +7,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use kraft_check::cli::config::client::ConfigMessages;
-use kraft_check::cli::config::{Live, Waiting};
 use kraft_check::cli::values::Selector;
-use kraft_check::commands::{Goal, Waiter};
+use kraft_check::commands::Goal;
 use kraft_check::engine::gate::Arguments;
 use kraft_check::kafka::connection::Limits;
 use kraft_check::kafka::stream::Stream;
-use kraft_check::probe::Plan;
 use kraft_check::probe::network::{HttpRequest, HttpResponse, Network};
 use kraft_check::probe::pool::ConnectionPool;
-use kraft_check::probe::security::ClientSecurity;
 use kraft_check::probe::snapshot::{Depth, Endpoint, Error, Expected, NodeKind};
+use kraft_check::probe::{Plan, probe};
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::restart;
 use kraft_check::questions::wait::Rules;
-use kraft_check::questions::wait::event::{Event, Listener};
 use kraft_check::report::Verdict;
 use kraft_check::simulator::{SharedCluster, Version, phases};
 use support::answers::RULES;
@@ -32,8 +28,11 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt, duplex, split};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until};
 
+use crate::harness::waits::{Deaf, waiter};
+
 const SOAK: &str = "broker-3-on-kraft";
-const ROUND_TRIP: Duration = Duration::from_millis(10);
+/// As in the measurement on real Kafka.
+const ROUND_TRIP: Duration = Duration::from_millis(100);
 const BUFFER_BYTES: usize = 64 * 1024;
 
 /// A cluster whose nodes and ZooKeeper respond after a delay.
@@ -89,14 +88,7 @@ impl Network for Distant {
     }
 }
 
-struct Deaf;
-
-impl Listener for Deaf {
-    fn on_event(&mut self, _: &Event) {}
-}
-
-/// How long the answer takes in the soak period, with the address of one broker.
-async fn time_to_answer(goal: Goal, depth: Depth, delay: Duration) -> Duration {
+fn soaking_cluster(delay: Duration) -> Arc<ConnectionPool> {
     let mut soaking = cluster(Version::V3_9, 3, 3, 1);
     let phases = phases(&BROKERS, &CONTROLLERS);
     let last = phases.iter().position(|it| it.id == SOAK).expect("a phase");
@@ -104,27 +96,23 @@ async fn time_to_answer(goal: Goal, depth: Depth, delay: Duration) -> Duration {
         phase.enter(&mut soaking);
     }
     let cluster = Simulated::new(SharedCluster::new(soaking), Box::new(|| Fate::Calm));
-    let network = Arc::new(ConnectionPool::new(Distant { cluster, delay }));
-    let live = Live {
-        access: ClientSecurity::default(),
-        notices: ConfigMessages::default(),
-        plan: Plan {
-            depth,
-            ..plan(&[1].into(), &BTreeSet::new(), false)
-        },
-        expected: Expected::default(),
-        timeout: Duration::from_secs(30),
-    };
-    let waiting = Waiting {
-        live,
-        rules: Rules { samples: 1, ..RULES },
-        hooks: Vec::new(),
-    };
-    let mut waiter = Waiter::new(goal, waiting, Vec::new());
+    Arc::new(ConnectionPool::new(Distant { cluster, delay }))
+}
+
+fn with_one_address(depth: Depth) -> Plan {
+    Plan {
+        depth,
+        ..plan(&[1].into(), &BTreeSet::new(), false)
+    }
+}
+
+async fn time_to_answer(goal: Goal, depth: Depth, delay: Duration) -> Duration {
+    let rules = Rules { samples: 1, ..RULES };
+    let mut waiter = waiter(goal, with_one_address(depth), Expected::default(), rules);
 
     let began = Instant::now();
-    let end = waiter.run(&network, &mut Deaf).await.expect("a valid goal");
-    let (report, _) = waiter.into_report(end).expect("a probe");
+    let end = waiter.run(&soaking_cluster(delay), &mut Deaf).await;
+    let (report, _) = waiter.into_report(end.expect("a valid goal")).expect("a probe");
     assert_eq!(report.verdict, Verdict::Complete, "{}", report.summary);
     began.elapsed()
 }
@@ -150,5 +138,19 @@ async fn common_questions_need_no_further_round_trip() {
         ("health", round_trips(Goal::healthy, Depth::Health).await),
         ("gate restart", round_trips(restart, Depth::Health).await),
     ];
-    assert_eq!(counts, [("stage", 8), ("health", 8), ("gate restart", 27)]);
+    assert_eq!(counts, [("stage", 8), ("health", 8), ("gate restart", 15)]);
+}
+
+/// The pause between the two probes of a gate would hide some of these.
+#[tokio::test(start_paused = true)]
+async fn the_first_probe_of_a_gate_needs_no_further_round_trip() {
+    let plan = Plan {
+        interruptions: true,
+        all_settings: true,
+        topic_ids: true,
+        ..with_one_address(Depth::Health)
+    };
+    let began = Instant::now();
+    probe(&soaking_cluster(ROUND_TRIP), &plan, began + Duration::from_secs(30)).await;
+    assert_eq!(began.elapsed().as_millis() / ROUND_TRIP.as_millis(), 14);
 }
