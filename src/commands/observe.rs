@@ -4,7 +4,8 @@
 //! answer the question:
 //!
 //! 1. For the health of one node, it probes only that node.
-//! 2. For a gate that first asks whose turn it is, it reads only the stage.
+//! 2. For a gate that first asks whose turn it is, it reads only the stage. A wait skips this while it is the node's
+//!    turn.
 //! 3. Otherwise, it reads everything that the goal needs.
 //!
 //! [`take_snapshot`] decides when to probe. A snapshot has one probe or two, however many were sent:
@@ -139,14 +140,14 @@ pub(super) fn observe_or_load(
             let deadline = Instant::now() + timeout;
             let snapshot = with_runtime(async {
                 let mut snapshot =
-                    snapshot_for(goal, &pool, &plan, expected.clone(), deadline, Purpose::Answer).await?;
+                    snapshot_for(goal, &pool, &plan, expected.clone(), deadline, Purpose::Answer, None).await?;
                 if watches && let Some(brokers) = watch::other_brokers(&plan.brokers, &snapshot) {
                     let plan = Plan {
                         brokers,
                         ..plan.clone()
                     };
-                    snapshot =
-                        snapshot_for(goal, &pool, &plan, expected, Instant::now() + timeout, Purpose::Answer).await?;
+                    let deadline = Instant::now() + timeout;
+                    snapshot = snapshot_for(goal, &pool, &plan, expected, deadline, Purpose::Answer, None).await?;
                 }
                 if let Some(goal) = goal {
                     tried = goal.try_file(&mut snapshot, &pool, &plan).await?;
@@ -191,7 +192,7 @@ pub(super) enum Purpose {
     Preview,
 }
 
-/// Takes a snapshot with only as much data as the goal needs.
+/// Takes a snapshot with only as much data as the goal needs. `previous` is from the last round of a wait.
 pub(super) async fn snapshot_for(
     goal: Option<&Goal>,
     network: &Arc<ConnectionPool>,
@@ -199,6 +200,7 @@ pub(super) async fn snapshot_for(
     expected: Expected,
     deadline: Instant,
     purpose: Purpose,
+    previous: Option<&Snapshot>,
 ) -> Result<Snapshot, CliError> {
     // Each round of a wait or a watch gives every node its whole timeout again.
     *network.history.silences() = Silences::default();
@@ -228,7 +230,8 @@ pub(super) async fn snapshot_for(
             return Ok(snapshot);
         }
     }
-    if goal.begins_with_turn() {
+    let had_turn = || previous.map_or(Ok(false), |previous| goal.needs_health(previous));
+    if goal.begins_with_turn() && !had_turn()? {
         let plan = Plan {
             depth: Depth::Stage,
             content: ContentPlan::Never,

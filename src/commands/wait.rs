@@ -237,9 +237,19 @@ impl Waiter {
             rules,
             ..
         } = &self.waiting;
+        let previous = self.last.as_ref().map(|(_, snapshot)| snapshot);
         let judge_with = async |plan: &Plan, purpose| {
             let deadline = self.began + rules.timeout.min(self.began.elapsed() + *timeout);
-            let snapshot = snapshot_for(Some(&self.goal), network, plan, expected.clone(), deadline, purpose).await?;
+            let snapshot = snapshot_for(
+                Some(&self.goal),
+                network,
+                plan,
+                expected.clone(),
+                deadline,
+                purpose,
+                previous,
+            )
+            .await?;
             Ok::<_, CliError>((self.goal.judge(&snapshot)?, snapshot))
         };
         let mut plan = Plan {

@@ -11,17 +11,24 @@ use std::time::Duration;
 
 use bytes::BytesMut;
 use kafka_protocol::messages::{DescribeConfigsRequest, MetadataRequest};
+use kraft_check::cli::values::Selector;
+use kraft_check::commands::Goal;
+use kraft_check::engine::gate::Arguments;
 use kraft_check::kafka::protocol::RawRequest as Request;
 use kraft_check::probe::network::{HttpRequest, HttpResponse, Network};
 use kraft_check::probe::pool::ConnectionPool;
-use kraft_check::probe::snapshot::{Depth, Endpoint, Error, ErrorKind, NodeId, NodeKind, Probe};
+use kraft_check::probe::snapshot::{Depth, Endpoint, Error, ErrorKind, Expected, NodeId, NodeKind, Probe};
 use kraft_check::probe::{Address, ContentPlan, Plan, probe};
+use kraft_check::questions::migration::gates::FINALIZED;
+use kraft_check::questions::wait::Rules;
 use kraft_check::simulator::{Cluster, Fault, Mode, SharedCluster, answer};
+use support::answers::RULES;
 use support::recordings::{Frames, recorded_frames};
 use support::simulated::{content_plan, plan, refused};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
 use tokio::time::Instant;
 
+use crate::harness::waits::{Deaf, waiter};
 use crate::simulator::partitions::{SETTLE_MS, five, leader, migrated_metadata, on_kraft, restart};
 use crate::verdicts::health::cluster::{FIVE, QUORUM, on_zookeeper};
 
@@ -413,6 +420,43 @@ async fn count_requests(plan: &Plan, cluster: Cluster) -> RequestCounts {
     )
     .await;
     count.lock().expect("the count").clone()
+}
+
+/// Only the first round needs a third probe, which finds out whose turn it is.
+#[tokio::test(start_paused = true)]
+async fn a_wait_for_a_closed_gate_probes_twice_in_each_round() {
+    let mut cluster = on_kraft(&[]);
+    let next = QUORUM.into_iter().find(|id| *id != leader(&cluster));
+    cluster.stop(5);
+    cluster.advance(SETTLE_MS);
+    let asked = Arc::new(Mutex::new(RequestCounts::new()));
+    let network = Arc::new(ConnectionPool::new(Counting {
+        cluster: SharedCluster::new(cluster),
+        asked: Arc::clone(&asked),
+    }));
+    let goal = Goal::of_gate(&FINALIZED, Arguments::default());
+    let goal = goal.only(&[Selector::Id(next.expect("a follower"))]).expect("a goal");
+    let (brokers, controllers) = all();
+    let mut waiter = waiter(
+        goal,
+        content_plan(&brokers, &controllers, false),
+        Expected::default(),
+        Rules {
+            timeout: Duration::from_mins(1),
+            ..RULES
+        },
+    );
+
+    let end = waiter.run(&network, &mut Deaf).await.expect("a valid goal");
+
+    let (report, snapshot) = waiter.into_report(end).expect("a probe");
+    assert_eq!(snapshot.depth, Depth::Health, "{}", report.summary);
+    let rounds = usize::try_from(report.wait.expect("a wait").probes).expect("a small number");
+    let probes = asked.lock().expect("the count")[&(1, "ApiVersions")];
+    assert!(
+        rounds > 5 && probes <= 2 * rounds + 1,
+        "{probes} probes in {rounds} rounds"
+    );
 }
 
 fn all() -> (BTreeSet<NodeId>, BTreeSet<NodeId>) {
