@@ -1,6 +1,5 @@
 use async_trait::async_trait;
 use serde_json::{Value, json};
-use tokio::io::DuplexStream;
 
 use crate::kafka::connection::Limits;
 use crate::kafka::stream::Stream;
