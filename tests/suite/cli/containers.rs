@@ -5,6 +5,7 @@ use std::fs;
 use kraft_check::kafka::server_properties::ServerProperties;
 use kraft_check::kafka::server_properties::edit::Edit;
 use proptest::prelude::*;
+use support::random::all_or_some;
 
 use crate::harness::host::Host;
 use crate::harness::schema;
@@ -94,7 +95,7 @@ fn yaml_gets_the_command_that_converts_it() {
 fn line_that_the_readers_disagree_about_is_unknown_until_the_file_names_one() {
     let held = HeldRehearsal::at("nothing-begun", "");
     // The exit codes are for Docker, Compose and systemd.
-    for (line, words, codes) in [
+    let lines = [
         (
             "KAFKA_MIN_INSYNC_REPLICAS=${N:-2}",
             "line 6: KAFKA_MIN_INSYNC_REPLICAS has a $",
@@ -112,7 +113,8 @@ fn line_that_the_readers_disagree_about_is_unknown_until_the_file_names_one() {
         ("KAFKA_BROKER_RACK=a\\\nb", "systemd joins the next line", [3, 3, 0]),
         ("KAFKA_BROKER_RACK=a\\b", "has a backslash", [0, 0, 0]),
         ("hushhush\";", "line 6 isn't NAME=VALUE", [3, 3, 3]),
-    ] {
+    ];
+    for (line, words, codes) in all_or_some(lines) {
         let file = format!("{BROKER}{line}\n");
         assert_answer(&held, RESTART, &file, 3, words);
         assert_answer(

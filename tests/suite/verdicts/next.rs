@@ -3,6 +3,7 @@
 use kraft_check::engine::gate::{Arguments, Parameter};
 use kraft_check::questions::{GATES, ask, restart, rolling_restart};
 use kraft_check::report::Verdict;
+use support::random::all_or_some;
 use support::simulated::situations::{Addresses, SITUATIONS, clusters, happen, snapshot};
 
 #[tokio::test(start_paused = true)]
@@ -14,7 +15,7 @@ async fn next_node_has_an_open_gate() {
         let (_, cluster) = clusters.iter().find(|(name, _)| name == phase)?;
         Some((format!("{phase} {faults:?}"), happen(faults, cluster)))
     });
-    for (name, cluster) in healthy.chain(broken) {
+    for (name, cluster) in healthy.chain(all_or_some(broken)) {
         let mut snapshot = snapshot(&cluster, Addresses::All, None).await.expect("a snapshot");
         snapshot.expected.former_processes = rolling_restart::running_processes(&snapshot);
         let rolling = GATES

@@ -13,6 +13,7 @@ use kraft_check::questions::restart::restart_in_rounds;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::topics::{Partition, Topic};
 use kraft_check::simulator::{Cluster, Fault, Mode, NodeFault, SharedCluster, Version};
+use support::random::all_or_some;
 use support::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
 
 use crate::harness::gates::{gate, rollback, upgrade};
@@ -250,7 +251,7 @@ async fn rollback_and_upgrade_have_rounds() {
 /// another rack. This test has that worst case.
 #[tokio::test(start_paused = true)]
 async fn three_racks_need_at_most_13_rounds_with_a_tenth_at_once() {
-    for brokers in [50, 200] {
+    for brokers in all_or_some([50, 200]) {
         let mut cluster = after_first_broker(brokers);
         cluster.restart_brokers(Mode::Migration);
         cluster.topics = Arc::default();

@@ -3,15 +3,20 @@
 
 use proptest::test_runner::{Config, RngSeed};
 
-/// `KRAFT_CHECK_TEST_CASES` is a percentage of `full`, 3 by default.
+/// `KRAFT_CHECK_TEST_CASES` is a percentage of `full`. The default is 3 if the run [`is_exhaustive`], and otherwise 1.
 pub fn cases(full: u32) -> u32 {
-    let percent = number("KRAFT_CHECK_TEST_CASES").unwrap_or(3);
+    let percent = number("KRAFT_CHECK_TEST_CASES").unwrap_or(if is_exhaustive() { 3 } else { 1 });
     u32::try_from((u64::from(full) * percent).div_ceil(100)).expect("a number of cases")
 }
 
-/// All elements from 100 percent on, otherwise every fifth.
+/// All elements from 100 percent on, every fifth from 3 percent on, and otherwise every thirteenth.
 pub fn sample<T>(all: &[T]) -> impl Iterator<Item = &T> {
-    all.iter().step_by(if cases(100) < 100 { 5 } else { 1 })
+    let step = match cases(100) {
+        ..3 => 13,
+        3..100 => 5,
+        100.. => 1,
+    };
+    all.iter().step_by(step)
 }
 
 /// The full tier and the release tier set `KRAFT_CHECK_TEST_EXHAUSTIVE`.

@@ -14,6 +14,7 @@ use kraft_check::questions::second_probe::second_probe_delay;
 use kraft_check::report::exit::{COMPLETE, DENIED, NOT_YET, UNKNOWN, for_report};
 use kraft_check::report::{FindingStatus, Report, Verdict};
 use kraft_check::simulator::{Broker, Cluster, Fault, Mode, NodeFault, SharedCluster, Version, phases};
+use support::random::all_or_some;
 use support::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
 use tokio::time::Instant;
 
@@ -92,7 +93,7 @@ pub(crate) fn on_zookeeper() -> Cluster {
 
 #[tokio::test(start_paused = true)]
 async fn healthy_cluster_passes_in_every_phase() {
-    for version in Version::ALL {
+    for version in all_or_some(Version::ALL.into_iter().rev()) {
         let shared = SharedCluster::new(cluster(version, 3, 3, 1));
         for phase in phases(&[1, 2, 3], &QUORUM) {
             shared.with(|cluster| phase.enter(cluster));
