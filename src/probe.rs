@@ -106,8 +106,7 @@ pub struct Plan {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ContentPlan {
     Never,
-    /// An earlier probe has read the content, which takes much memory. So this probe receives one list of topics at a
-    /// time.
+    /// An earlier probe has read the content, and this probe takes it over.
     Kept,
     /// Before the migration, to find values in ZooKeeper that the controllers can't read. It also compares the topic ids.
     BeforeMigration,

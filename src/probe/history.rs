@@ -24,6 +24,7 @@ pub(crate) struct History {
     topic_ids: Mutex<Option<(Instant, Response<TopicIds>)>>,
     silences: Mutex<Silences>,
     bootstrap_ids: Mutex<BTreeMap<Endpoint, NodeId>>,
+    partitions: Mutex<u32>,
     state_read_at: Mutex<Option<Instant>>,
 }
 
@@ -41,6 +42,11 @@ impl History {
     /// The ids that the addresses in `-b` had in the last probe. With its id, a broker needs one round trip less.
     pub(crate) fn bootstrap_ids(&self) -> MutexGuard<'_, BTreeMap<Endpoint, NodeId>> {
         self.bootstrap_ids.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The number of partitions in the last probe that has read them.
+    pub(super) fn partitions(&self) -> MutexGuard<'_, u32> {
+        self.partitions.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(super) fn note_state_read(&self) {

@@ -7,10 +7,13 @@ use crate::kafka::connection::Connection;
 use crate::probe::collector::store_updates;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{Error, Metadata, Node, NodeKind, Response, Role, Topics};
-use crate::probe::{ContentPlan, Nodes, Plan, Stopwatch, log_dirs};
+use crate::probe::{Nodes, Plan, Stopwatch, log_dirs};
 
 /// With the longest names, the response stays below its limit.
 const TOPICS_PER_REQUEST: usize = 1_000;
+/// A response with more partitions has over 1 MB. A later probe receives one at a time, because the results of the first
+/// one are still in memory.
+const LONG_LIST: u32 = 20_000;
 
 pub(crate) async fn read_for_stage(context: &Arc<ProbeContext>, nodes: &mut Nodes) {
     if has_unexpected_broker(nodes, &context.plan) {
@@ -42,14 +45,16 @@ pub(crate) async fn read_for_health(context: &Arc<ProbeContext>, nodes: &mut Nod
     let mut tasks: Vec<_> = sources(nodes)
         .map(|node| read_node(Arc::clone(context), node.clone(), existing.clone()))
         .collect();
+    let history = &context.pool.history;
+    let has_long_lists = *history.partitions() > LONG_LIST;
     while !tasks.is_empty() {
-        let at_once = if context.plan.content == ContentPlan::Kept {
-            1
-        } else {
-            tasks.len()
-        };
+        let at_once = if has_long_lists { 1 } else { tasks.len() };
         store_updates(context, nodes, tasks.drain(..at_once).collect()).await;
     }
+    if let Some(topics) = nodes.values().find_map(|node| node.topics.result.as_ref().ok()) {
+        *history.partitions() = topics.partitions;
+    }
+
     share_placement(nodes);
 }
 
