@@ -367,13 +367,13 @@ async fn compare(case: &Case<'_>, questions: &[Question], findings: &Mutex<Findi
 #[test]
 fn what_is_hidden_never_opens_a_gate() {
     let phases = clusters();
-    let mut cases: Vec<Case<'_>> = all_or_some(known_cases(&phases)).collect();
+    let mut cases = known_cases(&phases);
     cases.extend(hidden_nodes(&phases));
     cases.extend(unlisted_brokers(&phases));
     cases.extend(wrong_topic_ids(&phases));
     cases.push(early_upgrade(&phases));
     cases.extend(finished_steps(&phases));
-    compare_all(&cases);
+    compare_all(&all_or_some(cases).collect::<Vec<_>>());
 }
 
 #[test]
