@@ -1,11 +1,12 @@
 //! What the probes of one command remember, so that a loop neither burdens a broker nor locks an account.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
 use tokio::time::Instant;
 
+use crate::kafka::model::topics::Placement;
 use crate::probe::rejections::Rejections;
 use crate::probe::silences::Silences;
 use crate::probe::snapshot::topic_ids::TopicIds;
@@ -24,8 +25,15 @@ pub(crate) struct History {
     topic_ids: Mutex<Option<(Instant, Response<TopicIds>)>>,
     silences: Mutex<Silences>,
     bootstrap_ids: Mutex<BTreeMap<Endpoint, NodeId>>,
-    partitions: Mutex<u32>,
+    last_topics: Mutex<LastTopics>,
     state_read_at: Mutex<Option<Instant>>,
+}
+
+/// From the last list of topics that any broker has returned.
+#[derive(Default)]
+pub(super) struct LastTopics {
+    pub(super) partitions: u32,
+    pub(super) placement: Option<Arc<[Placement]>>,
 }
 
 impl History {
@@ -44,9 +52,8 @@ impl History {
         self.bootstrap_ids.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The number of partitions in the last probe that has read them.
-    pub(super) fn partitions(&self) -> MutexGuard<'_, u32> {
-        self.partitions.lock().unwrap_or_else(PoisonError::into_inner)
+    pub(super) fn last_topics(&self) -> MutexGuard<'_, LastTopics> {
+        self.last_topics.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(super) fn note_state_read(&self) {

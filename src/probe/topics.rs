@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use crate::kafka::connection::Connection;
 use crate::probe::collector::store_updates;
+use crate::probe::history::LastTopics;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{Error, Metadata, Node, NodeKind, Response, Role, Topics};
 use crate::probe::{Nodes, Plan, Stopwatch, log_dirs};
@@ -46,29 +47,23 @@ pub(crate) async fn read_for_health(context: &Arc<ProbeContext>, nodes: &mut Nod
         .map(|node| read_node(Arc::clone(context), node.clone(), existing.clone()))
         .collect();
     let history = &context.pool.history;
-    let has_long_lists = *history.partitions() > LONG_LIST;
+    let has_long_lists = history.last_topics().partitions > LONG_LIST;
     while !tasks.is_empty() {
         let at_once = if has_long_lists { 1 } else { tasks.len() };
         store_updates(context, nodes, tasks.drain(..at_once).collect()).await;
+        share_placement(nodes, &mut history.last_topics());
     }
-    if let Some(topics) = nodes.values().find_map(|node| node.topics.result.as_ref().ok()) {
-        *history.partitions() = topics.partitions;
-    }
-
-    share_placement(nodes);
 }
 
-/// Lets brokers with the same placement share it. The brokers usually agree, and one copy needs 200 bytes for each
-/// topic.
-fn share_placement(nodes: &mut Nodes) {
-    let mut lists = nodes
-        .values_mut()
-        .flat_map(|node| &mut node.topics.result)
-        .flat_map(|it| &mut it.placement);
-    if let (Some(first), Some(second)) = (lists.next(), lists.next())
-        && first == second
-    {
-        *second = Arc::clone(first);
+/// Lets equal placements share their memory, also with the last probe. One copy needs 200 bytes for each topic.
+fn share_placement(nodes: &mut Nodes, last: &mut LastTopics) {
+    for topics in nodes.values_mut().flat_map(|node| &mut node.topics.result) {
+        if topics.placement == last.placement {
+            topics.placement.clone_from(&last.placement);
+        } else {
+            last.placement.clone_from(&topics.placement);
+        }
+        last.partitions = topics.partitions;
     }
 }
 
