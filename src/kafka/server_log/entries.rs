@@ -3,7 +3,7 @@
 use std::cell::OnceCell;
 
 use crate::kafka::NodeId;
-use crate::kafka::server_log::lines::{Header, Line};
+use crate::kafka::server_log::lines::{self, Header, Line};
 use crate::kafka::server_log::systemd::{Event, Journal};
 
 /// Kafka 2.8 to 4.4 log this before they read their properties file.
@@ -74,12 +74,8 @@ pub(super) fn parse(text: &str) -> Vec<Entry<'_>> {
     let mut journal = Journal::default();
     // Whether Java has written something since the latest start.
     let mut has_run = false;
-    for line in text
-        .lines()
-        .map(Line::parse)
-        .filter(|line| !line.text.trim().is_empty())
-    {
-        let entry = if line.is_of_systemd {
+    for line in lines::in_order(text) {
+        let entry = if line.is_of_systemd() {
             journal.read(line.text).map(|event| Entry::of_systemd(&line, event))
         } else if let Some(header) = Header::parse(line.text) {
             Some(Entry::of(&header))

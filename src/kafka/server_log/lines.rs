@@ -3,12 +3,14 @@
 use std::time::UNIX_EPOCH;
 
 const LEVELS: [&str; 6] = ["TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL"];
+const SYSTEMD: &str = "systemd";
 
 /// A line without the prefix of `journalctl`, `docker logs`, `docker compose logs` or `kubectl logs`.
 pub(super) struct Line<'a> {
     /// The time in the prefix.
     pub(super) time: Option<&'a str>,
-    pub(super) is_of_systemd: bool,
+    /// The name of the writer, which only the journal has.
+    program: Option<&'a str>,
     pub(super) text: &'a str,
 }
 
@@ -18,9 +20,40 @@ pub(super) struct Header<'a> {
     pub(super) message: &'a str,
 }
 
+/// The lines that aren't empty. systemd logs "Started" after it has created the process, which can write first. The
+/// announcement is then moved before that output.
+pub(super) fn in_order(text: &str) -> Vec<Line<'_>> {
+    let mut lines: Vec<Line<'_>> = Vec::new();
+    for line in text.lines().map(Line::parse) {
+        if line.text.trim().is_empty() {
+            continue;
+        }
+        let early_output = lines.iter().rev().take_while(|earlier| line.announces(earlier)).count();
+        lines.insert(lines.len() - early_output, line);
+    }
+    lines
+}
+
 impl<'a> Line<'a> {
-    pub(super) fn parse(line: &'a str) -> Self {
+    fn parse(line: &'a str) -> Self {
         Self::of_journal(line).unwrap_or_else(|| Self::of_container(line))
+    }
+
+    /// Until it has started the program, the child of systemd has that name in parentheses.
+    pub(super) fn is_of_systemd(&self) -> bool {
+        self.program
+            .is_some_and(|name| name == SYSTEMD || name.starts_with('('))
+    }
+
+    /// Whether this line announces the process that has written the earlier one. Output from another second can be the
+    /// last words of the former process.
+    fn announces(&self, earlier: &Self) -> bool {
+        let is_announcement = self.program == Some(SYSTEMD) && self.text.starts_with("Started ");
+        is_announcement && earlier.program != Some(SYSTEMD) && earlier.second() == self.second()
+    }
+
+    fn second(&self) -> Option<&'a str> {
+        self.time?.split('.').next()
     }
 
     /// Parses `TIME HOST PROGRAM[PID]: TEXT`. The time can begin with the name of the month.
@@ -36,8 +69,7 @@ impl<'a> Line<'a> {
             pid.parse::<u32>().is_ok() && is_time(time.trim_start_matches(char::is_alphabetic).trim_start());
         is_prefix.then_some(Self {
             time: Some(time),
-            // Until it has started the program, the child of systemd has that name in parentheses.
-            is_of_systemd: program == "systemd" || program.starts_with('('),
+            program: Some(program),
             text,
         })
     }
@@ -54,7 +86,7 @@ impl<'a> Line<'a> {
             .filter(|(time, _)| is_time(time) && Header::parse(line).is_none());
         Self {
             time: stamped.map(|(time, _)| time),
-            is_of_systemd: false,
+            program: None,
             text: stamped.map_or(line, |(_, rest)| rest),
         }
     }

@@ -73,6 +73,22 @@ fn error_of_an_earlier_start_is_never_current() {
 }
 
 #[test]
+fn output_that_overtakes_the_announcement_belongs_to_its_start() {
+    let killed = "Jan 02 03:04:05 b2 systemd[1]: kafka.service: Failed with result 'signal'.\n";
+    let started = "Jan 02 03:04:09 b2 systemd[1]: Started kafka.service.\n";
+    let exited = "Jan 02 03:04:09 b2 systemd[1]: kafka.service: Main process exited, code=exited, status=127/n/a\n";
+    for output in [
+        "Jan 02 03:04:09 b2 sh[223]: sh: 1: exec: /opt/jdk/bin/java: not found\n",
+        "Jan 02 03:04:09 b2 (start.sh)[223]: kafka.service: Failed at step EXEC spawning start.sh: No such file\n",
+    ] {
+        let in_order = read(&[killed, started, output, exited]);
+        assert_eq!(read(&[killed, output, started, exited]), in_order);
+        let of_former_process = output.replace(":09", ":05");
+        assert_ne!(read(&[killed, &of_former_process, started, exited]), in_order);
+    }
+}
+
+#[test]
 fn node_that_was_told_to_stop_has_no_error() {
     let signal = "Terminating process due to signal SIGTERM";
     let start = read(&[
