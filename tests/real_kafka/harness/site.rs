@@ -18,6 +18,7 @@ use crate::harness::distribution::Distribution;
 use crate::harness::hosts::Hosts;
 use crate::harness::partition_epochs::is_behind_log;
 use crate::harness::polling::{eventually, poll, require};
+use crate::harness::security::TELL_TALE;
 use crate::harness::{ask, binary, jvm, network};
 
 pub(crate) const BROKERS: [i32; 3] = [1, 2, 3];
@@ -258,7 +259,8 @@ impl Site {
         let output = File::create(self.hosts.shared(&name)).expect("a file");
         let mut shell = self.hosts.shell(user, host, &whole);
         shell.stderr(output.try_clone().expect("a descriptor")).stdout(output);
-        println!("{user}@{host}$ {script}");
+        // The user types these passwords. The output of the script is searched for them.
+        println!("{user}@{host}$ {}", script.replace(TELL_TALE, "***"));
         Run {
             site: self,
             earlier_restarts: self.hosts.restarts().len(),
