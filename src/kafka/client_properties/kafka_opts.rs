@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 const JAAS_FILE: &str = "-Djava.security.auth.login.config=";
 const ZOOKEEPER_SECTION: &str = "-Dzookeeper.sasl.clientconfig=";
 const KERBEROS: &str = "-Djava.security.krb5.";
+const PRINCIPAL: &str = "-Dsun.security.krb5.principal=";
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct JvmOptions(Vec<String>);
@@ -19,7 +20,7 @@ impl JvmOptions {
     /// Drops all other arguments, which can be secrets.
     pub(crate) fn among(arguments: &[String]) -> Self {
         let is_known = |word: &&String| {
-            [JAAS_FILE, ZOOKEEPER_SECTION, KERBEROS]
+            [JAAS_FILE, ZOOKEEPER_SECTION, KERBEROS, PRINCIPAL]
                 .iter()
                 .any(|name| word.starts_with(name))
         };
@@ -55,6 +56,11 @@ impl JvmOptions {
     /// The name of the section that has the login at ZooKeeper.
     pub(crate) fn zookeeper_section(&self) -> &str {
         self.get(ZOOKEEPER_SECTION).unwrap_or("Client")
+    }
+
+    /// Whether a `Krb5LoginModule` needs no option `principal`.
+    pub(crate) fn has_principal(&self) -> bool {
+        self.get(PRINCIPAL).is_some()
     }
 
     /// `name` is `conf`, `realm` or `kdc`.

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use super::Obstacle;
 use crate::kafka::client_properties::jaas::Module;
+use crate::kafka::client_properties::kafka_opts::JvmOptions;
 
 const CLASSES: [&str; 5] = [
     "org.apache.kafka.common.security.plain.PlainLoginModule",
@@ -31,6 +32,19 @@ pub(super) fn require_classes(modules: &[Module], place: &str) -> Result<(), Obs
     })
 }
 
+/// Unlike kraft-check, Java doesn't take the principal from the keytab.
+pub(super) fn require_principal(modules: &[Module], jvm: &JvmOptions, place: &str) -> Result<(), Obstacle> {
+    let lacks_principal = |module: &Module| {
+        is_true(module, "useKeyTab") && !is_true(module, "useTicketCache") && module.option("principal").is_none()
+    };
+    if !jvm.has_principal() && modules.iter().any(lacks_principal) {
+        return Err(Obstacle::Fault(format!(
+            "{place} needs the option principal for its keytab"
+        )));
+    }
+    Ok(())
+}
+
 /// A broker also connects to itself, as the controller and as the coordinator of transactions.
 pub(super) fn refusal_of_own_user(modules: &[Module]) -> Option<&'static str> {
     let (user, password) = modules
@@ -47,10 +61,32 @@ pub(super) fn fault_of_keytab(module: &Module) -> Option<&'static str> {
     if keytab.is_absolute() && keytab.try_exists().is_ok_and(|exists| !exists) {
         return Some("names a keyTab that doesn't exist");
     }
-    let is_true = |name| {
-        module
-            .option(name)
-            .is_some_and(|value| value.eq_ignore_ascii_case("true"))
-    };
-    (!is_true("useKeyTab") || !is_true("storeKey")).then_some("needs useKeyTab=true and storeKey=true to accept logins")
+    let keeps_keys = is_true(module, "useKeyTab") && is_true(module, "storeKey");
+    (!keeps_keys).then_some("needs useKeyTab=true and storeKey=true to accept logins")
+}
+
+fn is_true(module: &Module, name: &str) -> bool {
+    module
+        .option(name)
+        .is_some_and(|value| value.eq_ignore_ascii_case("true"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::kafka::client_properties::jaas;
+
+    #[test]
+    fn keytab_of_a_node_needs_a_principal() {
+        let is_accepted = |option: &str, of_jvm: &str| {
+            let line = format!("Krb5LoginModule required useKeyTab=true keyTab=\"k\" {option};");
+            let module = jaas::line(&line).expect("a module");
+            require_principal(&[module], &JvmOptions::among(&[of_jvm.to_owned()]), "line 1").is_ok()
+        };
+        assert!(!is_accepted("", ""));
+        assert!(!is_accepted("pricipal=\"kafka/b1\"", ""));
+        assert!(is_accepted("principal=\"kafka/b1\"", ""));
+        assert!(is_accepted("useTicketCache=true", ""));
+        assert!(is_accepted("", "-Dsun.security.krb5.principal=kafka/b1"));
+    }
 }

@@ -12,7 +12,9 @@ use crate::kafka::client_properties::notes::{PropertiesError, PropertyNotes};
 use crate::kafka::client_properties::{ClientProperties, login, stores};
 use crate::kafka::security::expiry::Expiry;
 use crate::kafka::security::{Login, own_certificate};
-use crate::kafka::server_properties::login_modules::{fault_of_keytab, refusal_of_own_user, require_classes};
+use crate::kafka::server_properties::login_modules::{
+    fault_of_keytab, refusal_of_own_user, require_classes, require_principal,
+};
 use crate::kafka::server_properties::settings::{BROKER_MECHANISM, DEFAULT_MECHANISM, Settings, of_listener};
 use crate::kafka::server_properties::{Entry, Obstacle, ServerProperties};
 
@@ -271,6 +273,7 @@ impl Scoped<'_> {
     fn open_login(&self, settings: &Settings, listener: &str, mechanism: &str) -> Result<(), Obstacle> {
         let (modules, place) = self.modules(listener)?;
         require_classes(&modules, &place)?;
+        require_principal(&modules, &self.file.jvm, &place)?;
         let is_between_brokers =
             listener == settings.inter_broker_listener() && mechanism == settings.mechanism(BROKER_MECHANISM);
         let fault = match mechanism {
@@ -285,6 +288,7 @@ impl Scoped<'_> {
     fn login(&self, listener: &str, mechanism: &str) -> Result<Arc<Login>, Obstacle> {
         let (modules, place) = self.modules(listener)?;
         require_classes(&modules, &place)?;
+        require_principal(&modules, &self.file.jvm, &place)?;
         self.refuse_plug_ins(&SASL_PLUG_INS)?;
         if login::lacks_login(&modules, mechanism) {
             return Err(Obstacle::Fault(format!(

@@ -289,3 +289,23 @@ fn start_client(lab: &Lab, brokers: &[i32]) -> Client {
     let addresses: Vec<SocketAddr> = brokers.iter().map(|id| lab.broker(*id)).collect();
     Client::with_group(&addresses, TOPIC, 1)
 }
+
+/// kraft-check itself could take the principal from the keytab.
+#[test]
+#[ignore = "needs a cluster of its own, so only the release tier runs it"]
+fn kerberos_login_without_a_principal_closes_the_gate() {
+    let mut bench = Bench::on_kraft(KAFKA, Login::Kerberos);
+    let good = bench.file(2);
+    let files = ["internal", "controller"].map(|listener| {
+        let name = format!("listener.name.{listener}.gssapi.sasl.jaas.config");
+        let line = good.lines().find(|line| line.starts_with(&name)).expect("a login");
+        good.replace(line, &line.replace("principal=", "pricipal="))
+    });
+    bench.lab.eventually(|| bench.require_open("restart", 2, &good));
+    for file in &files {
+        bench.closed("restart", 2, file, (2, "needs the option principal"));
+    }
+    for file in &files {
+        bench.exits_with(2, file);
+    }
+}
