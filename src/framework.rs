@@ -18,4 +18,5 @@ pub mod scope;
 pub mod severity;
 pub mod span;
 pub mod step;
+pub mod stop_check;
 pub mod tool_command;

@@ -35,14 +35,12 @@ use crate::questions::migration::stages::STAGES;
 use crate::questions::since::RECORDED_TOPICS_KEPT;
 use crate::questions::upgrade::patch::PATCH_KNOWN;
 use crate::report::Report;
-use crate::rules::brokers::controller_lists::{KNOWS_OTHER_CONTROLLER, KNOWS_RUNNING_CONTROLLER};
 use crate::rules::guards::GUARDS;
 use crate::rules::health::health_checks;
 use crate::rules::lasting::lasting_checks;
 use crate::rules::notices::NOTICES;
 use crate::rules::replicas::stray_records::NO_REPLACED_PARTITION;
-use crate::rules::restarts::interruptions::{INTERRUPTIONS_CHECKED, NO_TOPIC_INTERRUPTED, STOP_NOTICES};
-use crate::rules::restarts::transition::PROCESS_SETTLED;
+use crate::rules::restarts::interruptions::STOP_NOTICES;
 use crate::rules::restarts::turn::STEP_RESTARTS;
 use crate::rules::server_file::checks as server_file;
 use crate::rules::server_file::delivery;
@@ -95,26 +93,21 @@ pub fn every_check() -> Vec<&'static Check> {
             .chain(step.checks)
             .chain(step.turn.iter().flat_map(|turn| turn.checks()))
     });
+    let of_stops = every_step().flat_map(Step::stop_checks).map(|it| it.check);
     let others = [
         &RECORDED_TOPICS_KEPT,
-        &NO_TOPIC_INTERRUPTED,
-        &INTERRUPTIONS_CHECKED,
         &STEP_RESTARTS,
         &PATCH_KNOWN,
         &other_restarts::NO_OTHER_RESTART,
         &migration::soak::SOAK_PERIOD_SET,
-    ];
-    let others = others.into_iter().chain([
-        &KNOWS_OTHER_CONTROLLER,
-        &KNOWS_RUNNING_CONTROLLER,
         &NO_REPLACED_PARTITION,
-        &PROCESS_SETTLED,
-    ]);
-    let others = others.chain(server_file::GROUPS.into_iter().flatten());
+    ];
+    let others = others.into_iter().chain(server_file::GROUPS.into_iter().flatten());
     let all = of_stages
         .chain(NODE_CHECKS)
         .chain(RESTARTED_CHECKS)
         .chain(of_steps)
+        .chain(of_stops)
         .chain(others)
         .chain(delivery::CHECKS)
         .chain(lasting_checks());

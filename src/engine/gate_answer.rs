@@ -38,7 +38,6 @@ use crate::probe::snapshot::{Endpoint, Snapshot};
 use crate::report::action::Action;
 use crate::report::summary::Summary;
 use crate::report::{FindingStatus, InterruptedTopics, NodeStatus, Progress, Reach, Report, Verdict};
-use crate::rules::purposes;
 use crate::rules::restarts::interruptions::{Interruptions, STOP_NOTICES};
 use crate::rules::restarts::permission::RESTART_IN_ROUNDS;
 use crate::rules::server_file::NextFile;
@@ -146,7 +145,7 @@ fn settle_doubts(case: &Case<'_>) -> Vec<Action> {
         .results
         .iter()
         .filter(|it| it.finding.status == FindingStatus::Unknown);
-    let doubts = unknown.filter(|it| is_of_file(it) || purposes::is_of_stand_in(it.check));
+    let doubts = unknown.filter(|it| is_of_file(it) || it.check.advises_on_doubt);
     merge_remedies(doubts, case.view())
 }
 

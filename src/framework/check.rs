@@ -72,6 +72,8 @@ pub struct Check {
     pub manual_steps: &'static [&'static ManualStep],
     pub remedy: Remedy,
     pub is_optional: bool,
+    pub is_about_set: bool,
+    pub advises_on_doubt: bool,
     pub when: Option<&'static Condition>,
     pub causes: &'static [Cause],
     /// The checks whose failure can make this one fail.
@@ -121,6 +123,8 @@ pub(crate) const fn check(definition: Definition) -> Check {
         manual_steps: definition.manual_steps,
         remedy: definition.remedy,
         is_optional: false,
+        is_about_set: false,
+        advises_on_doubt: false,
         when: None,
         causes: &[],
         symptom_of: &[],
@@ -155,6 +159,22 @@ impl Check {
     pub(crate) const fn optional(self) -> Self {
         Self {
             is_optional: true,
+            ..self
+        }
+    }
+
+    /// Evaluates the check once for all nodes that stop together, instead of once for each.
+    pub(crate) const fn about_set(self) -> Self {
+        Self {
+            is_about_set: true,
+            ..self
+        }
+    }
+
+    /// Advises the remedy for an unknown result, too, because it also settles the doubt.
+    pub(crate) const fn advises_on_doubt(self) -> Self {
+        Self {
+            advises_on_doubt: true,
             ..self
         }
     }

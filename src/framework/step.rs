@@ -9,6 +9,7 @@ use crate::facts::{Known, Signal};
 use crate::framework::check::Check;
 use crate::framework::notice::Notice;
 use crate::framework::remedy::Remedy;
+use crate::framework::stop_check::StopCheck;
 use crate::kafka::server_properties::settings::Mode;
 
 impl Health {
@@ -91,6 +92,8 @@ pub struct Step {
     pub after: Option<&'static Stage>,
     /// What must be right in addition to `after`, health and the guards.
     pub checks: &'static [Check],
+    /// What must also be right once a node is about to stop, in groups. Empty if the step stops no node.
+    pub stop_checks: &'static [&'static [StopCheck]],
     /// The step has been taken if there are such checks, and all pass. The first one counts the nodes.
     pub done: &'static [Check],
     /// What an open gate warns about.
@@ -120,6 +123,7 @@ impl Step {
             text,
             after: None,
             checks: &[],
+            stop_checks: &[],
             done: &[],
             notices: &[],
             omits: &[],
@@ -129,6 +133,10 @@ impl Step {
             start: None,
             takes: |_, _| None,
         }
+    }
+
+    pub(crate) fn stop_checks(&self) -> impl Iterator<Item = &'static StopCheck> + use<> {
+        self.stop_checks.iter().copied().flatten()
     }
 }
 

@@ -23,6 +23,7 @@ use crate::rules::brokers::members::NO_BROKER_FORGOTTEN;
 use crate::rules::manual_steps::REPLICATION;
 use crate::rules::restarts::permission::MAY_RESTART;
 use crate::rules::restarts::process::{has_restarted, incarnation};
+use crate::rules::restarts::stop_checks::{CLUSTER_COPES, NODE_CAN_RESTART};
 use crate::rules::restarts::turn::{all_nodes, head, node_progress, queue, turn, turn_check};
 use crate::rules::settings::dynamic::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UNCONFIRMED};
 use crate::rules::topics::ids::{REPLICAS_HAVE_TOPIC_ID, ZOOKEEPER_HAS_TOPIC_IDS};
@@ -48,6 +49,7 @@ static ROLL: Step = Step {
         groups: &[Health::Authorizer],
         because: "this restart can add it",
     }],
+    stop_checks: &[CLUSTER_COPES, NODE_CAN_RESTART],
     turn: Some(Turn {
         done: IS_FINISHED,
         outcome: &NODE_RESTARTED,

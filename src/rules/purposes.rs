@@ -1,33 +1,20 @@
 //! Chooses the checks that the engine needs for its algorithm, so that the engine names no check.
 //!
 //! Most checks only appear in the list of health, of a stage or of a step. The checks in this file also play a part in
-//! the algorithm. For example, they stand for a node that is down, or every gate gets them if it stops a node.
+//! the algorithm. For example, they stand for a node that is down.
 
 use crate::facts::cluster::is_one_cluster;
-use crate::facts::subject::Subject;
 use crate::facts::values::BrokerMode;
 use crate::facts::view::ClusterView;
 use crate::framework::check::Check;
-use crate::framework::step::Step;
 use crate::probe::snapshot::NodeKind;
-use crate::rules::brokers::controller_lists::{
-    KNOWS_OTHER_CONTROLLER, KNOWS_RUNNING_CONTROLLER, dependent_brokers, stops_controller,
-};
 use crate::rules::brokers::members::{BROKER_RESPONDS, BROKERS_KNOWN};
 use crate::rules::cluster_id::{OTHER_CLUSTER, SAME_CLUSTER};
 use crate::rules::quorum::leader::QUORUM_HAS_LEADER;
 use crate::rules::quorum::split::SEPARATE_QUORUMS;
 use crate::rules::quorum::voters::{CONTROLLER_ANSWERS, CONTROLLERS_KNOWN};
 use crate::rules::replicas::leaders::NO_OFFLINE_PARTITION;
-use crate::rules::restarts::interruptions::{INTERRUPTIONS_CHECKED, NO_SHARED_PARTITION, NO_TOPIC_INTERRUPTED};
-use crate::rules::restarts::majority::MAJORITY_REMAINS;
-use crate::rules::restarts::next_start::NAME_SURVIVES_RESTART;
 use crate::rules::restarts::permission::MAY_RESTART;
-use crate::rules::restarts::silent_nodes::{
-    LEADER_RESPONDS, OTHER_VOTER_RESPONDS, OWN_REPLICAS_SEEN, SUCCESSOR_RESPONDS, silent_leader, silent_successors,
-    silent_voters, unseen_brokers,
-};
-use crate::rules::restarts::stopping;
 use crate::rules::restarts::transition::PROCESS_SETTLED;
 use crate::rules::restarts::turn::STEP_RESTARTS;
 use crate::rules::security::certificates::CERTIFICATES_VALID;
@@ -121,69 +108,7 @@ pub(crate) fn of_step_without_restart() -> &'static Check {
     &STEP_RESTARTS
 }
 
-/// Whether the step stops a node. Its gate then also gets the checks of [`of_interruptions`], [`of_controller_lists`],
-/// [`of_silent_stand_ins`] and [`OF_NEW_CONNECTIONS`].
-pub(crate) fn stops_node(step: &Step) -> bool {
-    step.turn.is_some() || step.checks.iter().any(|check| check.id == MAY_RESTART.id)
-}
-
 /// The check that becomes unknown if the question names a node that the cluster doesn't know.
 pub(crate) fn of_unknown_node() -> &'static Check {
     &MAY_RESTART
 }
-
-/// Whether the check is about all nodes that stop together, instead of each one.
-pub(crate) fn is_about_whole_set(check: &Check) -> bool {
-    [NO_SHARED_PARTITION.id, MAJORITY_REMAINS.id].contains(&check.id)
-}
-
-/// A gate must know the topics that the stop interrupts. With `--without-interruption`, there must be none.
-pub(crate) fn of_interruptions(node: Subject, view: &ClusterView<'_>) -> Vec<&'static Check> {
-    let mut checks = Vec::new();
-    if stopping(view, node).iter().any(|id| view.knows_broker(*id)) {
-        checks.push(&INTERRUPTIONS_CHECKED);
-    }
-    if view.declared.without_interruption {
-        checks.push(&NO_TOPIC_INTERRUPTED);
-    }
-    checks
-}
-
-/// Each broker that depends on its list of controllers must still find a running one after the stop.
-pub(crate) fn of_controller_lists(view: &ClusterView<'_>) -> Vec<(&'static Check, Subject)> {
-    let loses_controller = stops_controller(view);
-    let mut checks = Vec::new();
-    for broker in dependent_brokers(view) {
-        checks.push((&KNOWS_RUNNING_CONTROLLER, broker));
-        if loses_controller {
-            checks.push((&KNOWS_OTHER_CONTROLLER, broker));
-        }
-    }
-    checks
-}
-
-/// The nodes that don't respond, and that the stop relies on. Each fails its check, unless a person names it.
-pub(crate) fn of_silent_stand_ins(view: &ClusterView<'_>) -> Vec<(&'static Check, Subject)> {
-    let brokers = silent_successors(view).into_iter().map(|it| (&SUCCESSOR_RESPONDS, it));
-    let voters = silent_voters(view).into_iter().map(|it| (&OTHER_VOTER_RESPONDS, it));
-    let leader = silent_leader(view).map(|it| (&LEADER_RESPONDS, it));
-    let unseen = unseen_brokers(view).into_iter().map(|it| (&OWN_REPLICAS_SEEN, it));
-    brokers.chain(voters).chain(leader).chain(unseen).collect()
-}
-
-/// Whether the check is one of [`of_silent_stand_ins`]. Its remedy also applies if the result is unknown.
-pub(crate) fn is_of_stand_in(check: &Check) -> bool {
-    let all = [
-        &SUCCESSOR_RESPONDS,
-        &OTHER_VOTER_RESPONDS,
-        &LEADER_RESPONDS,
-        &OWN_REPLICAS_SEEN,
-    ];
-    all.into_iter().any(|it| std::ptr::eq(check, it))
-}
-
-/// A known failure of these checks forbids the restart of that node, except in a way out.
-pub(crate) static OF_RESTARTING_NODE: &[Check] = &[PROCESS_SETTLED, NAME_SURVIVES_RESTART];
-
-/// A node that restarts needs these checks for its new connections. A failure can be the fault of any other node.
-pub(crate) static OF_NEW_CONNECTIONS: &[Check] = &[CERTIFICATES_VALID];

@@ -6,8 +6,8 @@
 //! - `evaluate_member` is for a node that joins or leaves. The health checks are only about the other nodes.
 //! - `evaluate_cluster` is for the whole cluster, or for the turn of one node in a rolling restart.
 //!
-//! If the step is due and stops a node, the checks of interrupted topics and of new connections follow. The file in
-//! `--server-properties` is evaluated last, but its results come first among those with the same status.
+//! If the step is due, its stop checks follow. The file in `--server-properties` is evaluated last, but its results
+//! come first among those with the same status.
 //!
 //! The verdict is "done" whenever `done` is set, whatever the results are. So whatever forbids that answer must unset
 //! `done`: a danger in `evaluate_cluster`, and a flaw of the file in `try_file`.
@@ -29,6 +29,7 @@ use crate::facts::view::ClusterView;
 use crate::framework::check::Check;
 use crate::framework::scope::Scope;
 use crate::framework::step::{Stage, Step};
+use crate::framework::stop_check::{About, StopCheck};
 use crate::probe::snapshot::NodeKind;
 use crate::report::{FindingStatus, Verdict, Warning};
 use crate::rules::purposes;
@@ -63,44 +64,34 @@ impl GateEvaluation {
                 .retain(|outage| is_in_the_way(outage, &evaluation.results, view));
         }
         let is_due = evaluation.is_next && evaluation.done.is_none();
-        if is_due && purposes::stops_node(query.step) {
+        if is_due && !query.step.stop_checks.is_empty() {
             evaluation.stopping = stopping_subject(query);
         }
         if let Some(node) = evaluation.stopping {
-            evaluation.add_stop_failures(node, view);
-            evaluation.add_node_failures(query);
+            evaluation.add_stop_failures(node, query);
         }
         evaluation.try_file(query);
         worst_first(&mut evaluation.results);
         evaluation
     }
 
-    /// Adds what forbids the stop of the node: interrupted topics, silent nodes that would have to take over, and
-    /// connections that would fail afterward.
-    fn add_stop_failures(&mut self, node: Subject, view: &ClusterView<'_>) {
-        self.results.extend(check_interruptions(node, view));
-        let stand_ins = purposes::of_silent_stand_ins(view).into_iter();
-        let mut failures: Vec<CheckResult> = stand_ins.map(|(check, it)| evaluate_subject(check, view, it)).collect();
-        self.accepted.extend(waive_accepted(&mut failures, view));
-        failures.extend(check_connections(node, view));
-        // The health checks can have reported the same failure.
-        failures.retain(|failure| !self.is_closed_by(failure.check));
-        self.results.extend(failures);
-    }
-
-    /// Adds what is known to speak against the restart of the nodes in the question.
-    fn add_node_failures(&mut self, query: &GateQuery<'_>) {
-        if query.step.way_out.is_some() || query.gate.parameter.is_member() {
-            return;
+    /// Adds the results of the step's stop checks that close the gate.
+    fn add_stop_failures(&mut self, node: Subject, query: &GateQuery<'_>) {
+        let mut of_nodes = Vec::new();
+        let mut of_others = Vec::new();
+        for stop_check in query.step.stop_checks() {
+            let mut results = evaluate_stop_check(stop_check, node, query);
+            self.accepted.extend(waive_accepted(&mut results, query.view()));
+            results.retain(CheckResult::closes_gate);
+            if matches!(stop_check.about, About::NamedNodes) {
+                of_nodes.extend(results);
+            } else if !self.is_closed_by(stop_check.check) {
+                // Otherwise, the health checks have reported the same failure.
+                of_others.extend(results);
+            }
         }
-        let view = query.view();
-        let mut failures = Vec::new();
-        for node in query.nodes.iter().flat_map(|node| names(*node, view)) {
-            let failed = purposes::OF_RESTARTING_NODE.iter().filter(|it| fails(it, view, node));
-            failures.extend(failed.map(|check| evaluate_subject(check, view, node)));
-        }
-        self.accepted.extend(waive_accepted(&mut failures, view));
-        self.results.splice(0..0, failures);
+        self.results.splice(0..0, of_nodes);
+        self.results.extend(of_others);
     }
 
     fn is_closed_by(&self, check: &Check) -> bool {
@@ -308,10 +299,7 @@ fn names(node: Subject, view: &ClusterView<'_>) -> Vec<Subject> {
 fn evaluate_stop(query: &GateQuery<'_>) -> GateEvaluation {
     let step = query.step;
     let view = query.view();
-    let (set_checks, node_checks): (Vec<_>, Vec<_>) = step
-        .checks
-        .iter()
-        .partition(|check| purposes::is_about_whole_set(check));
+    let (set_checks, node_checks): (Vec<_>, Vec<_>) = step.checks.iter().partition(|check| check.is_about_set);
     let known = [Scope::KnownBrokers, Scope::Controllers]
         .map(|scope| scope.resolve(view))
         .concat();
@@ -491,25 +479,21 @@ pub(super) fn may_be_done(query: &GateQuery<'_>) -> bool {
     !unread.is_empty() && !unread.iter().any(is_stopped)
 }
 
-/// Returns the checks about interrupted topics that don't pass.
-fn check_interruptions(node: Subject, view: &ClusterView<'_>) -> Vec<CheckResult> {
-    let checks = purposes::of_interruptions(node, view);
-    let results = checks.into_iter().map(|check| evaluate_subject(check, view, node));
-    results.filter(|result| !result.has_passed()).collect()
-}
-
-/// Every gate that stops a node must know that the nodes can connect again afterwards.
-fn check_connections(node: Subject, view: &ClusterView<'_>) -> Vec<CheckResult> {
-    let mut results = Vec::new();
-    for (check, broker) in purposes::of_controller_lists(view) {
-        results.push(evaluate_subject(check, view, broker));
+/// `stopping` is the node that stops, or the cluster if its nodes restart in turn.
+fn evaluate_stop_check(stop_check: &StopCheck, stopping: Subject, query: &GateQuery<'_>) -> Vec<CheckResult> {
+    let view = query.view();
+    let evaluate = |subject| evaluate_subject(stop_check.check, view, subject);
+    match stop_check.about {
+        About::NamedNodes => {
+            let nodes = query.nodes.iter().flat_map(|node| names(*node, view));
+            let failing = nodes.filter(|node| fails(stop_check.check, view, *node));
+            failing.map(evaluate).collect()
+        }
+        About::Chosen(choose) => choose(view, stopping).into_iter().map(evaluate).collect(),
+        About::Connections => {
+            let mut result = evaluate(stopping);
+            Rc::make_mut(&mut result.finding).subject = Subject::Cluster;
+            vec![result]
+        }
     }
-    for check in purposes::OF_NEW_CONNECTIONS {
-        let mut result = evaluate_subject(check, view, node);
-        // The message names the nodes that are at fault, which can be others than this one.
-        Rc::make_mut(&mut result.finding).subject = Subject::Cluster;
-        results.push(result);
-    }
-    results.retain(CheckResult::closes_gate);
-    results
 }

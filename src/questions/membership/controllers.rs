@@ -36,6 +36,7 @@ use crate::rules::replicas::last_copy::LAST_COPIES;
 use crate::rules::restarts::majority::MAJORITY_REMAINS;
 use crate::rules::restarts::outages::KEEP_DISK;
 use crate::rules::restarts::permission::{MAY_RESTART, gate_restart};
+use crate::rules::restarts::stop_checks::CLUSTER_COPES;
 use crate::rules::settings::dynamic::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UNCONFIRMED};
 
 pub static ADD: Gate = Gate {
@@ -258,6 +259,7 @@ pub static REMOVE_CONTROLLER: Step = Step {
         MAY_RESTART.when(&STOPS_FIRST),
         STOPPED.when(&STOPS_FIRST),
     ],
+    stop_checks: &[CLUSTER_COPES],
     omits: &[DEAD_NODES_MAY_LEAVE],
     ..Step::new("remove {node}")
 };
@@ -289,6 +291,7 @@ pub static REPLACE_CONTROLLER: Step = Step {
         MAY_RESTART,
         DYNAMIC_SETTINGS_KEPT,
     ],
+    stop_checks: &[CLUSTER_COPES],
     notices: &[DYNAMIC_SETTINGS_UNCONFIRMED],
     omits: &[ONLY_QUORUM_MATTERS],
     ..Step::new("replace {node}")

@@ -46,6 +46,7 @@ use crate::rules::replicas::reassignments::{ACTIVE_REASSIGNMENTS, WAIT_FOR_REASS
 use crate::rules::replicas::throttles::REMOVE_THROTTLE;
 use crate::rules::restarts::START_NODE;
 use crate::rules::restarts::permission::MAY_RESTART;
+use crate::rules::restarts::stop_checks::CLUSTER_COPES;
 use crate::rules::topics::ids::{ALL_IDS_COMPARED, CONTROLLER_STOPS, ZOOKEEPER_HAS_TOPIC_IDS};
 use crate::rules::topics::reported::reported_topics;
 use crate::rules::zookeeper::availability::ZOOKEEPER_RUNS;
@@ -87,6 +88,7 @@ static REMOVE_BROKER: Step = Step {
         EMPTY,
         MAY_RESTART,
     ],
+    stop_checks: &[CLUSTER_COPES],
     notices: NOTICES,
     omits: &[DEAD_NODES_MAY_LEAVE],
     ..Step::new("remove {node}")
@@ -105,6 +107,7 @@ static REMOVE_NODE: Step = Step {
         EMPTY,
         MAY_RESTART.when(&STOPS_FIRST),
     ],
+    stop_checks: &[CLUSTER_COPES],
     notices: NOTICES,
     omits: &[DEAD_NODES_MAY_LEAVE],
     ..Step::new("remove {node}")

@@ -37,6 +37,7 @@ use crate::rules::migration::formatted_disks::{
 };
 use crate::rules::migration::skipped::{QUORUM_WITHOUT_MIGRATION, TOPICS_MIGRATED, is_migration_skipped};
 use crate::rules::migration::takeover::{CONTROLLER_HAS_BROKER_ID, CONTROLLERS_OUTDATED};
+use crate::rules::restarts::stop_checks::CLUSTER_COPES;
 use crate::rules::topics::ids::ZOOKEEPER_HAS_TOPIC_IDS;
 use crate::rules::zookeeper::availability::ZOOKEEPER_NEEDED;
 use crate::rules::zookeeper::differences::DELETED_COMES_BACK;
@@ -106,6 +107,7 @@ const fn step(text: &'static str) -> Step {
     Step {
         notices: &[FORMATTED_DIRECTORIES],
         omits: &[HEALTH],
+        stop_checks: &[CLUSTER_COPES],
         turn: Some(TURN),
         way_out: Some(WayOut { cures: CURES }),
         mode: |view| {
@@ -128,6 +130,7 @@ static UNKNOWN_STEP: Step = Step {
 /// The gate never opens for this step. Without a migration, the remedy of `TOPICS_MIGRATED` describes the rollback.
 static UNDO_MOVE: Step = Step {
     checks: &[TOPICS_MIGRATED],
+    stop_checks: &[],
     turn: None,
     ..step("return to ZooKeeper without a migration")
 };
@@ -188,6 +191,7 @@ static LEAVE_KRAFT_TOGETHER: Step = Step {
         BROKER_OF_CLUSTER,
     ],
     notices: &[DELETED_COMES_BACK, FORMATTED_DIRECTORIES, BROKER_FORMATTED],
+    stop_checks: &[],
     turn: None,
     start: Some(&START_IN_ROLLBACK),
     ..step(
@@ -205,6 +209,7 @@ static START_BROKER: Step = Step {
         NEW_DISK_CHECKED,
     ],
     notices: &[DISK_FORMAT_NOT_READ],
+    stop_checks: &[],
     turn: None,
     start: Some(&START_IN_ROLLBACK),
     ..step("start {node}")

@@ -8,11 +8,12 @@ use crate::framework::question::QuestionKind;
 use crate::framework::remedy::{Pace, Remedy, Targets};
 use crate::framework::span::Span;
 use crate::questions::migration::stages::STAGES;
-use crate::questions::{GATES, every_check, every_notice, every_stage};
+use crate::questions::{GATES, every_check, every_notice, every_stage, rolling_restart};
 use crate::report::exit::EXITS;
 use crate::rules::guards::GUARDS;
 use crate::rules::health::health_checks;
 use crate::rules::lasting::lasting_checks;
+use crate::rules::restarts::permission::MAY_RESTART;
 use crate::text::template::{Details, fill, uses};
 
 #[test]
@@ -327,4 +328,13 @@ fn every_check_is_evaluated_throughout_its_span() {
         Span::Only(_) => lists(&mut lasting_checks().chain(health_checks()), check.id),
     });
     assert_eq!(forgotten.map(|check| check.id).collect::<Vec<_>>(), [""; 0]);
+}
+
+#[test]
+fn every_step_that_stops_a_node_has_stop_checks() {
+    let steps = GATES.iter().flat_map(|gate| gate.steps.all());
+    for step in steps.copied().chain(rolling_restart::GATE.steps.all().iter().copied()) {
+        let stops_node = step.turn.is_some() || step.checks.iter().any(|check| check.id == MAY_RESTART.id);
+        assert_eq!(!step.stop_checks.is_empty(), stops_node, "{}", step.text);
+    }
 }

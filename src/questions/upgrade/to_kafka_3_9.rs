@@ -28,6 +28,7 @@ use crate::rules::brokers::protocol::{
 };
 use crate::rules::manual_steps::{BROKER_CONFIGURATION, KAFKA_VERSION};
 use crate::rules::restarts::permission::MAY_RESTART;
+use crate::rules::restarts::stop_checks::{CLUSTER_COPES, NODE_CAN_RESTART};
 use crate::rules::settings::dynamic::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UNCONFIRMED};
 use crate::rules::settings::reported::configs;
 use crate::rules::topics::ids::{REPLICAS_HAVE_TOPIC_ID, ZOOKEEPER_HAS_TOPIC_IDS};
@@ -51,6 +52,7 @@ pub static UPGRADE_TO_3_9: Step = Step {
         groups: &[Health::DualWrite],
         because: "the newer release can be their repair",
     }],
+    stop_checks: &[CLUSTER_COPES, NODE_CAN_RESTART],
     turn: Some(Turn {
         done: RUNS_TARGET,
         outcome: &RUNS_3_9,

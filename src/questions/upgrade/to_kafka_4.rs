@@ -31,6 +31,7 @@ use crate::rules::manual_steps::{
 };
 use crate::rules::restarts::majority::MAJORITY_REMAINS;
 use crate::rules::restarts::permission::{MAY_RESTART, REPLICAS_CAN_RETURN};
+use crate::rules::restarts::stop_checks::{CLUSTER_COPES, NODE_CAN_RESTART};
 use crate::rules::restarts::turn::turn_check;
 use crate::rules::settings::dynamic::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UNCONFIRMED};
 use crate::rules::topics::min_isr::KEEP_MIN_ISR;
@@ -216,6 +217,7 @@ pub static UPGRADE_TO_4: Step = Step {
         .optional(),
     ],
     notices: &[UPGRADES_LIMITED, METRICS_LOST, PLUGINS, DYNAMIC_SETTINGS_UNCONFIRMED],
+    stop_checks: &[CLUSTER_COPES, NODE_CAN_RESTART],
     turn: Some(Turn {
         done: RUNS_TARGET,
         outcome: &NODE_UPGRADED,

@@ -49,7 +49,8 @@ pub(crate) const NO_SHARED_PARTITION: Check = check(Definition {
         "Restart these nodes one at a time, and ask for each of them before its restart.",
     )
     .pace(Pace::InTurn),
-});
+})
+.about_set();
 
 /// Counts the topics with a partition that has several replicas on the stopping nodes. Racks don't matter, because
 /// Kafka doesn't enforce them.

@@ -41,7 +41,8 @@ pub(crate) const MAJORITY_REMAINS: Check = check(Definition {
         "Stop fewer than half of the voters at a time. If the quorum has two voters, add a third \
          one first (kraft-check explain controllers).",
     ),
-});
+})
+.about_set();
 
 /// Whether the other voters are a majority if all of them run. If not, waiting doesn't help. A single voter can't be
 /// restarted in any other way, so it may stop alone.

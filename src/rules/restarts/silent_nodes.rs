@@ -21,44 +21,48 @@ use crate::rules::restarts::harms::do_both_hang;
 use crate::rules::restarts::permission::{ASK_AGAIN, MAY_RESTART};
 use crate::rules::topics::ids::broker_on_this_host;
 
-pub(crate) static SUCCESSOR_RESPONDS: Check = Check {
+pub(super) static SUCCESSOR_RESPONDS: Check = Check {
     unknown: "can't tell whether {node} can take over",
     remedy: REACH_STAND_IN,
     ..BROKER_RESPONDS
 }
+.advises_on_doubt()
 .acceptable(Risk::of_both(
     Waiver::BrokerAnswers(None),
     "Make sure that the broker that you restart hangs, and isn't only slow. Otherwise it hands its \
      partitions to a broker that doesn't respond.",
 ));
 
-pub(crate) static OTHER_VOTER_RESPONDS: Check = Check {
+pub(super) static OTHER_VOTER_RESPONDS: Check = Check {
     unknown: "can't tell whether {node} can take part in an election",
     remedy: REACH_STAND_IN,
     ..CONTROLLER_ANSWERS
 }
+.advises_on_doubt()
 .acceptable(Risk::of_both(
     Waiver::ControllerAnswers(None),
     "Make sure that each controller in --accept runs, and has controller.quorum.voters. Otherwise the \
      quorum can stay without a leader.",
 ));
 
-pub(crate) static LEADER_RESPONDS: Check = Check {
+pub(super) static LEADER_RESPONDS: Check = Check {
     unknown: "can't tell whether the other controllers keep up with {node}",
     remedy: ASK_AGAIN.worded("Wait a minute, and ask again. The other controllers replace {nodes} if it really hangs."),
     ..CONTROLLER_ANSWERS
 }
+.advises_on_doubt()
 .acceptable(Risk::of_both(
     Waiver::ControllerAnswers(None),
     "The other controllers might still follow this one. If they lag behind, the quorum can stay without a \
      leader until it is back.",
 ));
 
-pub(crate) static OWN_REPLICAS_SEEN: Check = Check {
+pub(super) static OWN_REPLICAS_SEEN: Check = Check {
     unknown: "can't check the topic ids of the replicas on {node}",
     remedy: REACH_STAND_IN,
     ..BROKER_RESPONDS
 }
+.advises_on_doubt()
 .acceptable(Risk::of_both(
     Waiver::BrokerAnswers(None),
     "If a replica of that broker has another id than its topic, it stays offline after the restart.",
@@ -69,7 +73,7 @@ const REACH_STAND_IN: Remedy = MAY_RESTART
     .worded("Wait with the restart until this host gets a response from {nodes}. {question} shows what is wrong.");
 
 /// The brokers that hang, and would take over from a stopping broker that the cluster still counts on.
-pub(crate) fn silent_successors(view: &ClusterView<'_>) -> Vec<Subject> {
+pub(super) fn silent_successors(view: &ClusterView<'_>) -> Vec<Subject> {
     let mut in_service = view.proposal.stop.ids();
     in_service.retain(|id| !is_useless(view, *id).is_proven() && !is_fenced(view, *id).is_proven());
     let takes_over = |other: &NodeId| {
@@ -84,7 +88,7 @@ pub(crate) fn silent_successors(view: &ClusterView<'_>) -> Vec<Subject> {
 
 /// The stopping brokers that work with ZooKeeper, although this host can't reach them. Only their own response, or their
 /// disk, shows the topic ids of their replicas.
-pub(crate) fn unseen_brokers(view: &ClusterView<'_>) -> Vec<Subject> {
+pub(super) fn unseen_brokers(view: &ClusterView<'_>) -> Vec<Subject> {
     let is_unseen = |id: &NodeId| {
         let broker = Subject::Broker(*id);
         let works = matches!(view.life(broker), Life::Runs(_) | Life::SeemsToRun);
@@ -101,7 +105,7 @@ pub(crate) fn unseen_brokers(view: &ClusterView<'_>) -> Vec<Subject> {
 
 /// The voters that this host can't query, and that must stand in for a stopping voter. A controller of a static quorum
 /// can fetch the log without its list of voters, but then can't vote. Only its own response shows that list.
-pub(crate) fn silent_voters(view: &ClusterView<'_>) -> Vec<Subject> {
+pub(super) fn silent_voters(view: &ClusterView<'_>) -> Vec<Subject> {
     if !view.live_leader().is_ok_and(|leader| !leader.quorum_info.is_dynamic()) {
         return Vec::new();
     }
@@ -120,7 +124,7 @@ pub(crate) fn silent_voters(view: &ClusterView<'_>) -> Vec<Subject> {
 
 /// The stopping controller that doesn't respond, and that the others might still follow. They replace a leader that
 /// really hangs within seconds, or report that they have no leader.
-pub(crate) fn silent_leader(view: &ClusterView<'_>) -> Option<Subject> {
+pub(super) fn silent_leader(view: &ClusterView<'_>) -> Option<Subject> {
     let may_lead = |id: &NodeId| match view.leadership() {
         Leadership::Leader(leader, _) => leader == *id && view.live_leader().is_err(),
         Leadership::Vacant(witness) => witness.is_none(),

@@ -35,6 +35,7 @@ use crate::rules::quorum::leader::QUORUM_HAS_LEADER;
 use crate::rules::quorum::voters::REPLACED_CONTROLLERS;
 use crate::rules::replicas::stray_directories::NO_STRAY_DIRECTORY;
 use crate::rules::restarts::next_start::LISTENER_NAMES_FIT;
+use crate::rules::restarts::stop_checks::{CLUSTER_COPES, NODE_CAN_RESTART};
 use crate::rules::restarts::turn::turn_check;
 use crate::rules::security::authorizer::CONTROLLER_HAS_AUTHORIZER;
 use crate::rules::security::passwords::CONTROLLER_HAS_SECRET;
@@ -166,6 +167,7 @@ pub static ENTER_MIGRATION: Step = Step {
         groups: &[Health::DualWrite],
         because: "these begin after the last restart of this step",
     }],
+    stop_checks: &[CLUSTER_COPES, NODE_CAN_RESTART],
     turn: Some(Turn {
         done: IN_MIGRATION_MODE,
         outcome: &BROKER_IN_MIGRATION,

@@ -14,6 +14,7 @@ use crate::rules::cluster_id::{BROKER_IN_EXPECTED_CLUSTER, SAME_CLUSTER};
 use crate::rules::migration::joining::{BROKER_HAS_CONTROLLER_PROTOCOL, BROKER_HAS_VOTERS};
 use crate::rules::quorum::leader::QUORUM_HAS_LEADER;
 use crate::rules::restarts::next_start::{AUTHORIZER_FITS, LISTENER_NAMES_FIT};
+use crate::rules::restarts::stop_checks::{CLUSTER_COPES, NODE_CAN_RESTART};
 use crate::rules::restarts::turn::turn_check;
 use crate::rules::settings::dynamic::{DYNAMIC_SETTINGS_KEPT_IN_KRAFT, DYNAMIC_SETTINGS_UNCONFIRMED};
 use crate::rules::topics::ids::{REPLICA_IDS_VISIBLE, REPLICAS_HAVE_TOPIC_ID};
@@ -71,6 +72,7 @@ pub static RUN_KRAFT: Step = Step {
         ZOOKEEPER_BROKERS_MISS,
         DYNAMIC_SETTINGS_UNCONFIRMED,
     ],
+    stop_checks: &[CLUSTER_COPES, NODE_CAN_RESTART],
     turn: Some(Turn {
         done: IN_KRAFT_MODE,
         outcome: &BROKER_RUNS_KRAFT,

@@ -25,6 +25,7 @@ use crate::rules::manual_steps::{CONTROLLER_FLAG, NEW_CONFIGURATION, STATE, STAT
 use crate::rules::quorum::leader::QUORUM_HAS_LEADER;
 use crate::rules::quorum::voters::CONTROLLERS_KNOWN;
 use crate::rules::restarts::next_start::AUTHORIZER_FITS;
+use crate::rules::restarts::stop_checks::{CLUSTER_COPES, NODE_CAN_RESTART};
 use crate::rules::restarts::turn::turn_check;
 use crate::rules::settings::kraft_mode::leave_zookeeper;
 use crate::rules::zookeeper::differences::ONLY_IN_ZOOKEEPER;
@@ -164,6 +165,7 @@ pub static FINALIZE: Step = Step {
         groups: &[Health::DualWrite],
         because: "finalizing is the way out if ZooKeeper is broken",
     }],
+    stop_checks: &[CLUSTER_COPES, NODE_CAN_RESTART],
     turn: Some(Turn {
         done: WITHOUT_MIGRATION_FLAG,
         outcome: &CONTROLLER_FLAG_OFF,
