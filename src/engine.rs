@@ -21,6 +21,7 @@ pub(crate) mod outages;
 pub mod placeholders;
 pub mod premises;
 pub(crate) mod problems;
+pub(crate) mod reliance;
 pub mod safe_remedy;
 pub(crate) mod step_by_start;
 pub mod summary;

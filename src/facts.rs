@@ -2,6 +2,7 @@
 //! The type of a signal limits what it can be compared with, so a meaningless check doesn't compile.
 //! A value that can't be read is [`Unavailable`] with the reason, never a guess.
 
+pub(crate) mod accepted;
 pub mod assertion;
 pub mod brokers;
 pub mod cluster;

@@ -33,6 +33,7 @@ use crate::kafka::model::SIMULATED_ID_PREFIX;
 use crate::kafka::server_log::{LatestStart, Quote};
 use crate::kafka::server_properties::edit::Difference;
 use crate::kafka::server_properties::image::Image;
+use crate::probe::snapshot::Waiver;
 use crate::probe::snapshot::trial::Service;
 use crate::probe::snapshot::{Endpoint, Error, ErrorKind, NodeId, Timestamp};
 use crate::report::action::Action;
@@ -434,6 +435,8 @@ pub struct Report {
     /// The number of metadata records that each KRaft broker has not applied yet.
     pub metadata_lag: Vec<(NodeId, u64)>,
     pub assumptions: Vec<Assumption>,
+    /// The values of `--accept` without which the answer would be another.
+    pub accepted: Vec<Waiver>,
     pub warnings: Vec<Warning>,
     pub actions: Vec<Action>,
     /// The name of the cluster in the config file.

@@ -1,11 +1,14 @@
 //! What doesn't come from the checks of a question: the soak period, `--since` and old clients.
 
+use std::rc::Rc;
+
 use crate::engine::check_result::CheckResult;
+use crate::engine::reliance::Reliance;
 use crate::facts::view::ClusterView;
 use crate::framework::question::QuestionKind;
 use crate::framework::severity::Severity;
 use crate::framework::tool_command::ToolCommand;
-use crate::probe::snapshot::Timestamp;
+use crate::probe::snapshot::{Timestamp, Waiver};
 use crate::report::action::Action;
 use crate::report::comparison::Comparison;
 use crate::report::{Finding, FindingStatus, Problem, Verdict, Warning};
@@ -28,6 +31,18 @@ impl Addendum {
         self.comparisons.extend(other.comparisons);
         self
     }
+
+    /// Moves the objections that a person has accepted to `reliance`. No warning repeats an objection that remains.
+    pub(super) fn waive_accepted(&mut self, reliance: &mut Reliance, view: &ClusterView<'_>) {
+        for objection in std::mem::take(&mut self.objections) {
+            if let Some(acceptance) = objection.waiver.and_then(|waiver| view.accepted.covering(waiver)) {
+                reliance.add(acceptance, Rc::new(objection.finding));
+            } else {
+                self.warnings.retain(|warning| warning.id != objection.finding.id);
+                self.objections.push(objection);
+            }
+        }
+    }
 }
 
 /// A further reason why the answer isn't yes. Unlike a blocked check, it doesn't hide what else is missing.
@@ -37,6 +52,8 @@ pub(crate) struct Objection {
     pub(crate) problem: Problem,
     pub(crate) action: Action,
     pub(crate) weight: Weight,
+    /// What a person can accept instead. The action offers it.
+    pub(crate) waiver: Option<Waiver>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -61,6 +78,7 @@ impl Objection {
             finding,
             problem,
             weight,
+            waiver: None,
         }
     }
 

@@ -12,6 +12,7 @@
 
 use crate::engine::check_result::CheckResult;
 use crate::engine::premises::{HANGING, LOG_HARMLESS, Premise, STOPPED, WORKING, ZOOKEEPER_WORKING};
+use crate::facts::accepted::{self, are_silent_controllers_stopped};
 use crate::facts::direction::needs_no_controllers;
 use crate::facts::is_hidden;
 use crate::facts::node::Life;
@@ -22,7 +23,7 @@ use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::{without_address, znodes};
 use crate::framework::question::{Operand, Question, QuestionKind};
-use crate::probe::snapshot::{ErrorKind, Waiver};
+use crate::probe::snapshot::ErrorKind;
 use crate::report::text::sentence;
 use crate::report::{Assumption, FindingStatus, Verdict};
 
@@ -40,8 +41,7 @@ pub(crate) fn assumptions(
     let (planned, nodes): (Vec<_>, Vec<_>) = relevant_nodes(question, verdict, view)
         .into_iter()
         .partition(|node| is_planned_controller(*node, view));
-    let has_no_controllers =
-        allows_step && (needs_no_controllers(view) || view.declared.accepts(Waiver::ControllersStopped));
+    let has_no_controllers = allows_step && (needs_no_controllers(view) || are_silent_controllers_stopped(view));
     let (stopped, others): (Vec<_>, Vec<_>) = nodes.into_iter().partition(|node| match view.life(*node) {
         Life::SeemsStopped => true,
         life if life.is_stopped() == Truth::Unknown && is_given_up(*node, has_no_controllers, view) => true,
@@ -98,7 +98,7 @@ fn is_planned_controller(node: Subject, view: &ClusterView<'_>) -> bool {
 fn is_given_up(node: Subject, has_no_controllers: bool, view: &ClusterView<'_>) -> bool {
     match node {
         Subject::Controller(_) => has_no_controllers,
-        _ => node.id().is_some_and(|id| view.declared.gives_up(id)),
+        _ => node.id().is_some_and(|id| accepted::is_given_up(view, id)),
     }
 }
 

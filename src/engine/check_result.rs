@@ -11,8 +11,8 @@ use crate::facts::view::ClusterView;
 use crate::framework::cause::{Cause, CauseStatus, Proof};
 use crate::framework::check::{Check, Failure};
 use crate::framework::condition::Condition;
-use crate::framework::risk::{Covers, Risk};
-use crate::probe::snapshot::{Error, ErrorKind};
+use crate::framework::risk::Covers;
+use crate::probe::snapshot::{Error, ErrorKind, Waiver};
 use crate::report::{Finding, FindingCause, FindingStatus, Verdict};
 use crate::rules::purposes;
 
@@ -30,6 +30,8 @@ pub(crate) struct CheckResult {
     /// Whether a broker that doesn't respond passed the check before. `None` for any other subject, and for a check
     /// without [`Check::last_known`].
     pub(crate) before_outage: Option<Truth>,
+    /// The value of `--accept` because of which this result is skipped.
+    pub(crate) accepted_by: Option<Waiver>,
 }
 
 impl CheckResult {
@@ -57,18 +59,23 @@ impl CheckResult {
     }
 
     /// What a person must accept, so that this result no longer closes the gate.
-    pub(crate) fn risk(&self) -> Option<&'static Risk> {
-        let uncovered = match self.finding.status {
-            FindingStatus::Blocked | FindingStatus::NotYet => Covers::Doubt,
-            FindingStatus::Unknown => Covers::Failure,
-            FindingStatus::Skipped | FindingStatus::Pass => return None,
-        };
-        self.check.risk.as_ref().filter(|risk| risk.covers != uncovered)
+    pub(crate) fn waiver(&self) -> Option<Waiver> {
+        waiver(self.check, self.finding.status, self.finding.subject)
     }
 
     pub(crate) fn error_kind(&self) -> Option<ErrorKind> {
         self.error.as_ref().map(|error| error.kind)
     }
+}
+
+fn waiver(check: &Check, status: FindingStatus, subject: Subject) -> Option<Waiver> {
+    let uncovered = match status {
+        FindingStatus::Blocked | FindingStatus::NotYet => Covers::Doubt,
+        FindingStatus::Unknown => Covers::Failure,
+        FindingStatus::Skipped | FindingStatus::Pass => return None,
+    };
+    let risk = check.risk.filter(|risk| risk.covers != uncovered)?;
+    Some(risk.waiver.of_node(subject.id()))
 }
 
 pub(crate) fn evaluate_scope(check: &'static Check, view: &ClusterView<'_>) -> Vec<CheckResult> {
@@ -113,6 +120,7 @@ pub(crate) fn evaluate_node(checks: &[&'static Check], view: &ClusterView<'_>, n
         .collect()
 }
 
+/// A result that a person has accepted is skipped, whichever question evaluates the check.
 pub(crate) fn evaluate_subject(check: &'static Check, view: &ClusterView<'_>, subject: Subject) -> CheckResult {
     let outcome = compare(&check.assertion, view, subject);
     let applies = Applies::read(check, view, subject);
@@ -135,6 +143,8 @@ pub(crate) fn evaluate_subject(check: &'static Check, view: &ClusterView<'_>, su
         Applies::Unknown(_, error) => outcome.error.or(Some(error)),
     };
     let message = with_confirmed_cause(message, &causes, subject);
+    let accepted_by = waiver(check, status, subject).and_then(|waiver| view.accepted.covering(waiver));
+    let status = accepted_by.map_or(status, |_| FindingStatus::Skipped);
     CheckResult {
         finding: Rc::new(Finding {
             expected: outcome.expected,
@@ -156,6 +166,7 @@ pub(crate) fn evaluate_subject(check: &'static Check, view: &ClusterView<'_>, su
         },
         is_doubt: false,
         before_outage: before_outage(check, view, subject),
+        accepted_by,
     }
 }
 
@@ -166,9 +177,12 @@ fn before_outage(check: &Check, view: &ClusterView<'_>, subject: Subject) -> Opt
     view.broker(id).is_err().then(|| (last_known.has_passed)(view, id))
 }
 
-/// Whether the check applies and fails. This is cheaper than `evaluate_subject`, because it words no finding.
+/// Whether the check applies, and has a failure that no person has accepted. This is cheaper than `evaluate_subject`,
+/// because it words no finding.
 pub(crate) fn fails(check: &Check, view: &ClusterView<'_>, subject: Subject) -> bool {
-    matches!(Applies::read(check, view, subject), Applies::Yes)
+    let acceptance = waiver(check, FindingStatus::NotYet, subject).and_then(|waiver| view.accepted.covering(waiver));
+    acceptance.is_none()
+        && matches!(Applies::read(check, view, subject), Applies::Yes)
         && compare(&check.assertion, view, subject).holds == Some(false)
 }
 
@@ -298,6 +312,7 @@ pub(crate) fn without_value(
         is_doubt: false,
         is_unconfirmed: false,
         before_outage: None,
+        accepted_by: None,
     }
 }
 

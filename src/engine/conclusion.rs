@@ -16,6 +16,7 @@ use crate::engine::lasting;
 use crate::engine::metadata_state::metadata_state;
 use crate::engine::nodes::nodes;
 use crate::engine::problems::{add_new, find_problems, finding_problem};
+use crate::engine::reliance::Reliance;
 use crate::engine::summary::{progress, summarize};
 use crate::engine::symptoms::add_causes;
 use crate::facts::brokers::metadata_lags;
@@ -69,6 +70,11 @@ pub(crate) trait Inquiry {
     fn summarize(&self, case: &Case<'_>, judgement: &Judgement) -> Summary;
 
     fn advise(&self, case: &Case<'_>, judgement: &Judgement) -> Vec<Action>;
+
+    /// The acceptances that the results rest on.
+    fn reliance(&self, case: &Case<'_>) -> Reliance {
+        Reliance::of_results(case.results.iter().chain(&case.evaluator.accepted_results()))
+    }
 
     /// Set if the question also says how to start a cluster in which no node responds.
     fn cold_start(&self) -> Option<ColdStart> {
@@ -140,6 +146,7 @@ struct Conclusion {
     problems: Vec<Problem>,
     actions: Vec<Action>,
     lacks_flag: bool,
+    reliance: Reliance,
 }
 
 /// Creates every report. Unless the answer is yes, it has a failing finding, a problem and a next step.
@@ -152,7 +159,9 @@ pub(crate) fn conclude(mut case: Case<'_>, inquiry: &impl Inquiry, mut addendum:
     addendum
         .objections
         .retain(|objection| objection.counts(case.question.kind, judgement.verdict));
-    let mut conclusion = weigh(&case, inquiry, judgement, &addendum);
+    let mut reliance = inquiry.reliance(&case);
+    addendum.waive_accepted(&mut reliance, case.view());
+    let mut conclusion = weigh(&case, inquiry, judgement, &addendum, reliance);
     if conclusion.verdict == Verdict::Unknown
         && let Some(action) = add_flag(&case.question, &case.results, case.view())
     {
@@ -175,7 +184,13 @@ pub(crate) fn conclude(mut case: Case<'_>, inquiry: &impl Inquiry, mut addendum:
 }
 
 /// Combines the judgement of the checks with the objections.
-fn weigh(case: &Case<'_>, inquiry: &impl Inquiry, judgement: Judgement, addendum: &Addendum) -> Conclusion {
+fn weigh(
+    case: &Case<'_>,
+    inquiry: &impl Inquiry,
+    judgement: Judgement,
+    addendum: &Addendum,
+    reliance: Reliance,
+) -> Conclusion {
     let objections = &addendum.objections;
     let overriding = objections
         .iter()
@@ -200,6 +215,7 @@ fn weigh(case: &Case<'_>, inquiry: &impl Inquiry, judgement: Judgement, addendum
         problems,
         actions,
         lacks_flag: false,
+        reliance,
     }
 }
 
@@ -283,6 +299,7 @@ fn report(case: Case<'_>, inquiry: &impl Inquiry, conclusion: Conclusion, addend
         mut problems,
         actions,
         lacks_flag,
+        reliance,
     } = conclusion;
     let view = &case.evaluator.view;
     let is_about_health = case.coverage.has_health && !matches!(case.question.kind, QuestionKind::Gate(_));
@@ -301,7 +318,13 @@ fn report(case: Case<'_>, inquiry: &impl Inquiry, conclusion: Conclusion, addend
         .iter()
         .any(|it| it.error_kind().is_some_and(ErrorKind::is_access_denied));
     let faults: Vec<Problem> = problems.iter().filter(|problem| problem.is_fault()).cloned().collect();
-    let lasting = lasting_warnings(&case, verdict);
+    let accepted = reliance.acceptances();
+    let warnings = [
+        lasting_warnings(&case, verdict),
+        case.coverage.warnings(&case.nodes, &faults, &accepted, view),
+        reliance.warnings(view),
+        addendum.warnings,
+    ];
     Report {
         stage: case.coverage.stage,
         stages: case.coverage.stage_verdicts(),
@@ -343,12 +366,8 @@ fn report(case: Case<'_>, inquiry: &impl Inquiry, conclusion: Conclusion, addend
             &|node| reports_outage(node, &problems, &actions),
             view,
         ),
-        warnings: [
-            lasting,
-            case.coverage.warnings(&case.nodes, &faults, view),
-            addendum.warnings,
-        ]
-        .concat(),
+        accepted,
+        warnings: warnings.concat(),
         problems,
         impact,
         alerts_only_outages: false,

@@ -5,6 +5,7 @@ use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::framework::check::{Check, unique};
 use crate::framework::notice::{self, Notice, Occasion, WarningText};
+use crate::probe::snapshot::Waiver;
 use crate::report::text::sentence;
 use crate::report::{Problem, StageStatus, Verdict, Warning};
 use crate::rules::notices::NOTICES;
@@ -38,12 +39,19 @@ impl Coverage {
         stages.iter().map(|stage| (stage.id, stage.verdict)).collect()
     }
 
-    pub(super) fn warnings(&self, nodes: &[Subject], problems: &[Problem], view: &ClusterView<'_>) -> Vec<Warning> {
+    pub(super) fn warnings(
+        &self,
+        nodes: &[Subject],
+        problems: &[Problem],
+        accepted: &[Waiver],
+        view: &ClusterView<'_>,
+    ) -> Vec<Warning> {
         let ids: Vec<&str> = problems.iter().map(|problem| problem.id).collect();
         let occasion = Occasion {
             nodes,
             checks: &self.checks,
             problems: &ids,
+            accepted,
             has_soak_period: self.has_soak_period,
         };
         let mut warnings = request_warnings(problems, view);

@@ -94,6 +94,7 @@ fn evaluate_guard(guard: &'static Check, last: &ClusterView<'_>, subject: Subjec
         }),
         check: guard,
         before_outage: None,
+        accepted_by: None,
         error: is_unknown.then(|| match now.error {
             Some(error) if is_doubt => Rc::new(error),
             _ => Rc::new(ONE_PROBE),

@@ -5,6 +5,7 @@ use std::rc::Rc;
 
 use crate::engine::check_result::{CheckResult, evaluate_scope, verdict, without_value, worst_first};
 use crate::engine::dangers::find_danger;
+use crate::facts::accepted::Accepted;
 use crate::facts::direction::needs_no_controllers;
 use crate::facts::identity::wrong_id;
 use crate::facts::subject::Subject;
@@ -25,7 +26,11 @@ pub(crate) struct Evaluator<'a> {
 
 impl<'a> Evaluator<'a> {
     pub(crate) fn new(snapshot: &'a Snapshot) -> Self {
-        let view = ClusterView::latest(snapshot);
+        Self::accepting(snapshot, Accepted::of(&snapshot.expected))
+    }
+
+    pub(crate) fn accepting(snapshot: &'a Snapshot, accepted: Accepted) -> Self {
+        let view = ClusterView::latest_accepting(snapshot, accepted);
         let began = snapshot.probes.first().unwrap_or(view.probe).began;
         Self {
             view,
@@ -49,6 +54,13 @@ impl<'a> Evaluator<'a> {
             }
         }
         results
+    }
+
+    /// The results so far that a person has accepted.
+    pub(crate) fn accepted_results(&self) -> Vec<CheckResult> {
+        let cache = self.checks.borrow();
+        let results = cache.iter().flat_map(|(_, results)| results);
+        results.filter(|it| it.accepted_by.is_some()).cloned().collect()
     }
 
     /// The verdict of these checks, without the guards.
@@ -89,7 +101,7 @@ impl<'a> Evaluator<'a> {
 }
 
 /// The id alone doesn't identify a check, because several lists contain a copy of it, and some copies have another
-/// condition or failure.
+/// condition, failure or risk.
 pub(crate) fn is_same(one: &Check, other: &Check) -> bool {
     let variant = |check: &Check| {
         (
@@ -97,6 +109,7 @@ pub(crate) fn is_same(one: &Check, other: &Check) -> bool {
             check.when.map(std::ptr::from_ref),
             check.is_optional,
             check.failure,
+            check.risk.map(|risk| risk.waiver),
         )
     };
     variant(one) == variant(other)

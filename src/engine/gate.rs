@@ -6,6 +6,7 @@ use crate::engine::addendum::Addendum;
 use crate::engine::check_result::{CheckResult, evaluate_subject};
 use crate::engine::conclusion::ColdStart;
 use crate::engine::evaluator::Evaluator;
+use crate::facts::accepted::{Accepted, to_pass_on};
 use crate::facts::outages::Outage;
 use crate::facts::proposal::{Proposal, Stop};
 use crate::facts::roles::roles;
@@ -107,6 +108,7 @@ pub struct GateQuery<'a> {
     pub(crate) nodes: Vec<Subject>,
     pub(crate) snapshot: &'a Snapshot,
     pub(crate) evaluator: Evaluator<'a>,
+    arguments: Arguments,
 }
 
 /// Why a gate isn't open.
@@ -223,7 +225,21 @@ impl Parameter {
 
 impl<'a> GateQuery<'a> {
     pub(crate) fn new(gate: &'static Gate, arguments: &Arguments, snapshot: &'a Snapshot) -> Self {
-        let mut evaluator = Evaluator::new(snapshot);
+        Self::with_acceptances(gate, arguments, snapshot, Accepted::of(&snapshot.expected))
+    }
+
+    /// The same question with other acceptances.
+    pub(crate) fn accepting(&self, accepted: Accepted) -> Self {
+        Self::with_acceptances(self.gate, &self.arguments, self.snapshot, accepted)
+    }
+
+    fn with_acceptances(
+        gate: &'static Gate,
+        arguments: &Arguments,
+        snapshot: &'a Snapshot,
+        accepted: Accepted,
+    ) -> Self {
+        let mut evaluator = Evaluator::accepting(snapshot, accepted);
         let view = &mut evaluator.view;
         let member = arguments.member.as_ref();
         let is_combined = member.is_some_and(|member| roles(view, member.id).is_combined());
@@ -277,6 +293,7 @@ impl<'a> GateQuery<'a> {
             nodes,
             snapshot,
             evaluator,
+            arguments: arguments.clone(),
         };
         if let Some(node) = file_of {
             // The changes leave out what the file already has, so they are determined without the file.
@@ -311,7 +328,7 @@ impl<'a> GateQuery<'a> {
             controllers_stopped: view.declared.controllers_stopped,
             any_order: view.declared.any_order,
             at_once: view.declared.at_once,
-            accepted: view.declared.accepted.clone(),
+            accepted: to_pass_on(view),
             ..Question::gate(self.gate.name())
         };
         match &view.proposal.stop {

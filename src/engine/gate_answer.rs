@@ -10,9 +10,10 @@
 
 pub mod evaluation;
 mod next;
+mod reliance;
 pub(crate) mod server_file;
 mod summary;
-pub(crate) mod way_out;
+mod way_out;
 
 use crate::engine::addendum::Addendum;
 use crate::engine::advice::acceptance::accept_risks;
@@ -28,6 +29,7 @@ use crate::engine::gate_answer::evaluation::{GateEvaluation, may_be_done};
 use crate::engine::gate_answer::server_file::{is_of_file, not_tried_without_file, reach_with_file, tried_file};
 use crate::engine::gate_answer::summary::{summarize_closed, summarize_done, summarize_open};
 use crate::engine::nodes::nodes;
+use crate::engine::reliance::Reliance;
 use crate::engine::summary::progress;
 use crate::facts::subject::Subject;
 use crate::framework::question::Question;
@@ -55,6 +57,7 @@ struct GateInquiry<'a> {
     /// The topics that the step interrupts. `None` unless the gate is open and stops a node.
     interruptions: Option<Interruptions<'a>>,
     schedule: Schedule,
+    reliance: Reliance,
     /// Set if the query leaves out brokers that are restarting.
     whole: Option<WholeCluster>,
 }
@@ -190,6 +193,7 @@ impl<'a> GateInquiry<'a> {
             is_next: evaluation.is_next,
             interruptions: stopping.map(|node| Interruptions::of(query.view(), node)),
             schedule,
+            reliance: reliance::find(query, evaluation),
             whole: None,
         }
     }
@@ -214,11 +218,7 @@ impl<'a> GateInquiry<'a> {
             evaluator: &query.evaluator,
         };
         let gate_addendum = (query.gate.addendum)(query, self.verdict);
-        let accepted = Addendum {
-            warnings: evaluation.accepted,
-            ..Addendum::default()
-        };
-        conclude(case, &self, accepted.and(gate_addendum).and(addendum))
+        conclude(case, &self, gate_addendum.and(addendum))
     }
 
     fn add_notices(&self, coverage: &mut Coverage, evaluation: &GateEvaluation) {
@@ -306,6 +306,10 @@ impl Inquiry for GateInquiry<'_> {
             actions.extend(accept_risks(case.question.clone(), &case.results, case.view()));
         }
         actions
+    }
+
+    fn reliance(&self, _: &Case<'_>) -> Reliance {
+        self.reliance.clone()
     }
 
     fn cold_start(&self) -> Option<ColdStart> {

@@ -11,7 +11,7 @@ use crate::framework::span::Span;
 use crate::kafka::server_properties::settings::Mode;
 use crate::report::Warning;
 use crate::report::text::sentence;
-use crate::rules::lasting::{is_in_force, warning_checks};
+use crate::rules::lasting::warning_checks;
 
 /// Returns one warning for each lasting check that fails, unless it already closes the gate in `results`.
 pub(super) fn warnings(results: &[CheckResult], coverage: &Coverage, view: &ClusterView<'_>) -> Vec<Warning> {
@@ -20,8 +20,9 @@ pub(super) fn warnings(results: &[CheckResult], coverage: &Coverage, view: &Clus
         .filter(|it| it.closes_gate())
         .map(|it| it.check.id)
         .collect();
-    let checks = warning_checks()
-        .filter(|check| is_in_force(check, view) && !reported.contains(check.id) && !is_ending(check, coverage, view));
+    let checks = warning_checks().filter(|check| {
+        check.span.may_apply(view) && !reported.contains(check.id) && !is_ending(check, coverage, view)
+    });
     checks.filter_map(|check| warning(check, "status", view)).collect()
 }
 

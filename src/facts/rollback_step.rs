@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::facts::accepted::{are_silent_controllers_stopped, is_given_up};
 use crate::facts::control::{all_running_without_flag, is_controlled_by};
 use crate::facts::course::RollbackStep;
 use crate::facts::migration_state::{MIGRATION_STATE, is_migrated};
@@ -12,7 +13,7 @@ use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::{ZOOKEEPER_REFUSES, znodes};
 use crate::facts::{Known, Measurement, SignalResult, measured, unknown};
 use crate::probe::contact::Contact;
-use crate::probe::snapshot::{Configs, ErrorKind, NodeId, NodeKind, Waiver, Znodes};
+use crate::probe::snapshot::{Configs, ErrorKind, NodeId, NodeKind, Znodes};
 
 /// The next step of the rollback. The running brokers decide it. A broker that is down must start first only while the
 /// controllers can take it back.
@@ -26,7 +27,7 @@ fn decide(view: &ClusterView<'_>) -> Known<RollbackStep> {
         .iter()
         .partition(|id| BROKER_MODE.read(view, Subject::Broker(**id)).is_ok());
     let has_controller = view.any_responds(NodeKind::Controller);
-    let awaits_broker = missing.iter().any(|id| !view.declared.gives_up(*id));
+    let awaits_broker = missing.iter().any(|id| !is_given_up(view, *id));
     if any_in_mode(view, BrokerMode::Kraft).is_proven() || awaits_broker && has_controller && needs_migration_mode(view)
     {
         return Ok(RollbackStep::LeaveKraft);
@@ -74,7 +75,7 @@ fn step_without_controllers(view: &ClusterView<'_>) -> Known<RollbackStep> {
     };
     // Controllers that are still running could migrate the metadata while a broker restarts.
     let is_unproved = may_be_running && controllers_stopped(view).is_err();
-    let is_stopped = !is_unproved || view.declared.accepts(Waiver::ControllersStopped);
+    let is_stopped = !is_unproved || are_silent_controllers_stopped(view);
     Ok(if is_stopped {
         RollbackStep::LeaveMigration
     } else {

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::LazyLock;
 
+use crate::facts::accepted::Accepted;
 use crate::facts::course::{Direction, Leadership, RollbackStep};
 use crate::facts::gauge::Gauges;
 use crate::facts::identity::NodeIndex;
@@ -30,6 +31,8 @@ use crate::probe::snapshot::{
 pub struct ClusterView<'a> {
     pub(crate) probe: &'a Probe,
     pub(crate) declared: &'a Expected,
+    /// Only the engine reads these acceptances. Rules ask `accepted.rs`.
+    pub(crate) accepted: Accepted,
     pub(crate) index: NodeIndex<'a>,
     pub(crate) gauges: Gauges<'a>,
     pub(crate) leader: LeaderResult<'a>,
@@ -85,7 +88,11 @@ pub(crate) struct Once<'a> {
 
 impl<'a> ClusterView<'a> {
     pub fn new(snapshot: &'a Snapshot, probe: &'a Probe) -> Self {
-        let mut view = Self::with_all_brokers(snapshot, probe);
+        Self::accepting(snapshot, probe, Accepted::of(&snapshot.expected))
+    }
+
+    fn accepting(snapshot: &'a Snapshot, probe: &'a Probe, accepted: Accepted) -> Self {
+        let mut view = Self::with_all_brokers(snapshot, probe, accepted);
         let retired = view.find_retired();
         view.known_brokers.retain(|id| !retired.contains(id));
         view.index.brokers.retain(|id, _| !retired.contains(id));
@@ -95,7 +102,7 @@ impl<'a> ClusterView<'a> {
         view
     }
 
-    fn with_all_brokers(snapshot: &'a Snapshot, probe: &'a Probe) -> Self {
+    fn with_all_brokers(snapshot: &'a Snapshot, probe: &'a Probe, accepted: Accepted) -> Self {
         let declared = &snapshot.expected;
         let index = NodeIndex::new(probe);
         let gauges = Gauges::new(probe, &snapshot.metric_names, &index);
@@ -152,6 +159,7 @@ impl<'a> ClusterView<'a> {
             retired_brokers: BTreeSet::new(),
             probe,
             declared,
+            accepted,
             index,
             gauges,
             leader,
@@ -165,12 +173,19 @@ impl<'a> ClusterView<'a> {
 
     /// The last probe of the snapshot, with the one before it as `earlier`.
     pub fn latest(snapshot: &'a Snapshot) -> Self {
+        Self::latest_accepting(snapshot, Accepted::of(&snapshot.expected))
+    }
+
+    /// Like [`Self::latest`], with other acceptances than those of the question.
+    pub(crate) fn latest_accepting(snapshot: &'a Snapshot, accepted: Accepted) -> Self {
         static NOTHING: LazyLock<Probe> = LazyLock::new(Probe::default);
         let (last, earlier) = snapshot.probes.split_last().unwrap_or((&*NOTHING, &[]));
-        let earlier = earlier.last().map(|probe| Box::new(Self::new(snapshot, probe)));
+        let earlier = earlier
+            .last()
+            .map(|probe| Box::new(Self::accepting(snapshot, probe, accepted.clone())));
         Self {
             earlier,
-            ..Self::new(snapshot, last)
+            ..Self::accepting(snapshot, last, accepted)
         }
     }
 

@@ -7,6 +7,7 @@ use crate::facts::view::ClusterView;
 use crate::framework::bearing::Bearing;
 use crate::framework::check::Check;
 use crate::framework::manual_step::ManualStep;
+use crate::probe::snapshot::Waiver;
 
 #[derive(Debug)]
 pub struct Notice {
@@ -31,6 +32,8 @@ pub struct Occasion<'a> {
     pub checks: &'a [&'static Check],
     /// The ids of the problems, which a warning doesn't repeat.
     pub problems: &'a [&'static str],
+    /// The acceptances that the answer rests on.
+    pub accepted: &'a [Waiver],
     /// Whether `--soak` or the config file requires a soak period.
     pub has_soak_period: bool,
 }

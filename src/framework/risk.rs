@@ -1,4 +1,4 @@
-//! What a person can accept to open a gate: a risk of a way out, or something that kraft-check can't try.
+//! What a person can accept with `--accept`, so that the result of a check no longer counts.
 
 use crate::probe::snapshot::Waiver;
 
@@ -6,8 +6,9 @@ use crate::probe::snapshot::Waiver;
 pub struct Risk {
     pub waiver: Waiver,
     pub covers: Covers,
-    /// What is at stake. `{since}` is the time of the last write to ZooKeeper.
-    pub stake: &'static str,
+    /// What is at stake. `{since}` is the time of the last write to ZooKeeper. `None` if the remedy of the check offers
+    /// the acceptance itself, because it is a usual repair and no last resort.
+    pub stake: Option<&'static str>,
 }
 
 /// Which results `--accept` covers. They are distinct, because accepting a doubt must not accept a loss that becomes
@@ -20,11 +21,19 @@ pub enum Covers {
 }
 
 impl Risk {
+    pub(crate) const fn in_remedy(waiver: Waiver, covers: Covers) -> Self {
+        Self {
+            waiver,
+            covers,
+            stake: None,
+        }
+    }
+
     pub(crate) const fn of_failure(waiver: Waiver, stake: &'static str) -> Self {
         Self {
             waiver,
             covers: Covers::Failure,
-            stake,
+            stake: Some(stake),
         }
     }
 
@@ -32,7 +41,7 @@ impl Risk {
         Self {
             waiver,
             covers: Covers::Doubt,
-            stake,
+            stake: Some(stake),
         }
     }
 
@@ -40,7 +49,7 @@ impl Risk {
         Self {
             waiver,
             covers: Covers::Both,
-            stake,
+            stake: Some(stake),
         }
     }
 }

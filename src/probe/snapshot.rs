@@ -116,24 +116,6 @@ pub struct Expected {
     pub own_restarts: BTreeSet<NodeId>,
 }
 
-impl Expected {
-    pub(crate) fn accepts(&self, waiver: Waiver) -> bool {
-        match waiver {
-            _ if self.accepted.contains(&waiver) => true,
-            Waiver::BrokerAnswers(Some(id)) if self.own_restarts.contains(&id) => false,
-            Waiver::BrokerAnswers(_) => self.accepted.contains(&Waiver::BrokerAnswers(None)),
-            // A person who has stopped the controllers also knows about one whose host is off.
-            Waiver::ControllersStopped => self.controllers_stopped,
-            _ => false,
-        }
-    }
-
-    /// Whether a person has accepted that this broker doesn't respond.
-    pub(crate) fn gives_up(&self, broker: NodeId) -> bool {
-        self.accepts(Waiver::BrokerAnswers(Some(broker)))
-    }
-}
-
 /// Identifies one run of a node: each value changes when the node starts. Both are `None` for a node that is down and
 /// isn't registered.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

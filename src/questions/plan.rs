@@ -10,7 +10,6 @@ use crate::engine::check_result::{CheckResult, verdict, worst_first};
 use crate::engine::conclusion::{Case, Inquiry, Judgement, conclude};
 use crate::engine::coverage::Coverage;
 use crate::engine::evaluator::Evaluator;
-use crate::engine::gate_answer::way_out::waive_accepted;
 use crate::engine::summary::{first_clause, no_response, summarize};
 use crate::facts::migration_state::is_migrated;
 use crate::facts::outages::outages;
@@ -30,7 +29,7 @@ use crate::report::action::Action;
 use crate::report::roadmap::Roadmap;
 use crate::report::summary::{Clause, Label, Summary};
 use crate::report::{FindingStatus, Report, Verdict};
-use crate::rules::lasting::{is_in_force, lasting_checks};
+use crate::rules::lasting::lasting_checks;
 use crate::rules::migration::reversibility::{Rollback, rollback};
 use crate::rules::restarts::permission::gate_restart;
 
@@ -93,7 +92,6 @@ pub fn plan(snapshot: &Snapshot, times: Times) -> Report {
         .flat_map(|step| step.notices)
         .chain(health_coverage().notices);
     let mut results = obstacles(&remaining, evaluator);
-    let warnings = waive_accepted(&mut results, view);
     worst_first(&mut results);
     let case = Case {
         question: Question::new(QuestionKind::Plan),
@@ -108,14 +106,7 @@ pub fn plan(snapshot: &Snapshot, times: Times) -> Report {
         needs_running_nodes: false,
         evaluator,
     };
-    conclude(
-        case,
-        &PlanInquiry { roadmap, is_over },
-        Addendum {
-            warnings,
-            ..Addendum::default()
-        },
-    )
+    conclude(case, &PlanInquiry { roadmap, is_over }, Addendum::default())
 }
 
 /// The obstacles are all that the next gate requires, and what is known to fail in the later gates. A step that is due
@@ -130,7 +121,7 @@ fn obstacles(remaining: &[&'static Step], evaluator: &Evaluator<'_>) -> Vec<Chec
             .filter(|check| check.failure != Failure::StepDue),
     );
     let mut results = evaluator.evaluate(required.clone());
-    let lasting = lasting_checks().filter(|check| is_in_force(check, &evaluator.view));
+    let lasting = lasting_checks().filter(|check| check.span.may_apply(&evaluator.view));
     let others = later.iter().flat_map(|step| step.checks).chain(lasting);
     let others = unique(others.filter(|check| required.iter().all(|known| known.id != check.id)));
     results.extend(evaluator.results(others).into_iter().filter(has_failed_or_blocks));

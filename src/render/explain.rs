@@ -17,9 +17,9 @@ use serde::Serialize;
 use strum::EnumIter;
 
 use crate::engine::gate::{Gate, Steps};
-use crate::engine::gate_answer::way_out::RISK_ACCEPTED;
 use crate::engine::premises::{PREMISES, Premise};
 use crate::engine::problems::add_new;
+use crate::engine::reliance::RISK_ACCEPTED;
 use crate::facts::Test;
 use crate::facts::assertion::Assertion;
 use crate::facts::subject::join;
@@ -439,7 +439,8 @@ fn of_premise(premise: &Premise) -> Article {
 }
 
 fn risk_accepted() -> Article {
-    let meaning = "This finding would close the gate, but a person has waived it with --accept.";
+    let meaning =
+        "The answer rests on something that a person has confirmed with --accept. Without that, it would be another.";
     Article {
         fix: vec!["If this isn't what that person has agreed to, stop, and ask again without --accept.".to_owned()],
         manual_steps: vec![STATUS],

@@ -132,6 +132,7 @@ pub(crate) fn report(report: &Report, exit: &Exit, with_findings: bool) -> impl 
         findings: findings.map(finding).collect::<Vec<_>>(),
         next_actions: report.actions.iter().map(|it| action::action(it, Wording::of(report))).collect::<Vec<_>>(),
         assumptions: report.assumptions.iter().map(assumption).collect::<Vec<_>>(),
+        accepted: report.accepted.iter().map(ToString::to_string).collect::<Vec<_>>(),
         warnings: notes(&report.warnings),
         wait: report.wait.map(|WaitSummary { ended_by, probes, elapsed, stable }| object! {
             ended_by: ended_by.word(),

@@ -2,7 +2,6 @@
 //!
 //! A failure is a problem for `status` and `plan`. Health and the gates warn, unless they list the check themselves.
 
-use crate::facts::view::ClusterView;
 use crate::framework::check::Check;
 use crate::rules::brokers::protocol::{PROTOCOL_FITS, PROTOCOL_FITS_CONTROLLERS};
 use crate::rules::migration::connections::{
@@ -61,9 +60,4 @@ pub fn lasting_checks() -> impl Iterator<Item = &'static Check> {
 /// The lasting checks whose failure needs a warning, because no notice reports it.
 pub(crate) fn warning_checks() -> impl Iterator<Item = &'static Check> {
     WITHOUT_NOTICE.iter().chain(OBSTACLES)
-}
-
-/// Whether the cluster can be in the span of the check, and no person has accepted its failure.
-pub(crate) fn is_in_force(check: &Check, view: &ClusterView<'_>) -> bool {
-    check.span.may_apply(view) && !check.risk.is_some_and(|risk| view.declared.accepts(risk.waiver))
 }

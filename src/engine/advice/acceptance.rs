@@ -6,8 +6,7 @@ use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::znodes;
 use crate::framework::caution::{Caution, Phrase};
 use crate::framework::question::Question;
-use crate::framework::risk::Risk;
-use crate::probe::snapshot::ErrorKind;
+use crate::probe::snapshot::{ErrorKind, Waiver};
 use crate::report::FindingStatus;
 use crate::report::action::{Action, Instruction};
 use crate::report::text::time;
@@ -21,12 +20,10 @@ pub(crate) fn accept_risks(mut question: Question, results: &[CheckResult], view
         return None;
     }
     let mut action = Action::plain(&ACCEPT_RISK);
-    for (result, risk) in results.iter().filter_map(|it| Some((it, it.risk()?))) {
-        question
-            .accepted
-            .insert(risk.waiver.of_node(result.finding.subject.id()));
+    for (result, (waiver, stake)) in results.iter().filter_map(|it| Some((it, offer(it)?))) {
+        question.accepted.insert(waiver);
         add_new(&mut action.solves, [result.finding.id]);
-        add_new(&mut action.cautions, [stake(risk, view)]);
+        add_new(&mut action.cautions, [warn_of(waiver, stake, view)]);
     }
     if view.proposal.file_of.is_some() {
         // A `Question` can't name the file, so the command that it prints would skip the checks of the file.
@@ -38,17 +35,22 @@ pub(crate) fn accept_risks(mut question: Question, results: &[CheckResult], view
     (!action.solves.is_empty()).then_some(action)
 }
 
+/// The acceptance that the action offers for this result, and what is at stake.
+fn offer(result: &CheckResult) -> Option<(Waiver, &'static str)> {
+    Some((result.waiver()?, result.check.risk?.stake?))
+}
+
 /// Whether the result forbids `--accept`: a blocker without a risk, such as a finalized migration, or a wrong address
 /// of ZooKeeper, which doesn't justify a risk.
 fn is_final(result: &CheckResult) -> bool {
-    result.finding.status == FindingStatus::Blocked && result.risk().is_none()
+    result.finding.status == FindingStatus::Blocked && offer(result).is_none()
         || result.error_kind() == Some(ErrorKind::WrongZookeeper)
 }
 
-fn stake(risk: &Risk, view: &ClusterView<'_>) -> Caution {
+fn warn_of(waiver: Waiver, stake: &'static str, view: &ClusterView<'_>) -> Caution {
     let last_write = znodes(view, "/migration")
         .ok()
         .and_then(|(znodes, _)| znodes.last_write);
     let since = last_write.map_or_else(|| "an unknown time".to_owned(), time);
-    Caution::repair(risk.waiver.id(), risk.stake).with("since", since)
+    Caution::repair(waiver.id(), stake).with("since", since)
 }

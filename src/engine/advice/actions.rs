@@ -3,6 +3,7 @@
 use crate::engine::check_result::CheckResult;
 use crate::engine::problems::add_new;
 use crate::engine::safe_remedy::{ChosenRemedy, safe_remedy};
+use crate::facts::accepted::to_pass_on;
 use crate::facts::mode::ZK_MIGRATION_READY;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
@@ -128,14 +129,10 @@ pub(crate) fn pass_on_waivers(action: &mut Action, asked: &Question, view: &Clus
         .iter_mut()
         .chain(of_cautions)
         .filter(|question| question.kind == asked.kind);
-    let lasting = || {
-        view.declared
-            .accepted
-            .iter()
-            .filter(|waiver| is_lasting(**waiver, view))
-    };
+    let mut lasting = to_pass_on(view);
+    lasting.retain(|waiver| is_lasting(*waiver, view));
     for question in referrals.chain(&mut action.only_if) {
-        question.accepted.extend(lasting());
+        question.accepted.extend(&lasting);
         question.controllers_stopped |= asked.controllers_stopped && question.kind == asked.kind;
     }
     if let Some(question) = &mut action.only_if {

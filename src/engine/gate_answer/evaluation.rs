@@ -17,7 +17,7 @@ use std::rc::Rc;
 use crate::engine::check_result::{CheckResult, evaluate_subject, fails, unknown_node, verdict, worst_first};
 use crate::engine::gate::{GateQuery, Parameter, Steps};
 use crate::engine::gate_answer::server_file::check_file;
-use crate::engine::gate_answer::way_out::{excuse_guards, is_in_the_way, waive_accepted};
+use crate::engine::gate_answer::way_out::{excuse_guards, is_in_the_way};
 use crate::engine::step_by_start::obstacles;
 use crate::engine::summary::stage_clause;
 use crate::facts::outages::{Outage, outages};
@@ -31,7 +31,7 @@ use crate::framework::scope::Scope;
 use crate::framework::step::{Stage, Step};
 use crate::framework::stop_check::{About, StopCheck};
 use crate::probe::snapshot::NodeKind;
-use crate::report::{FindingStatus, Verdict, Warning};
+use crate::report::{FindingStatus, Verdict};
 use crate::rules::purposes;
 use crate::rules::restarts::turn::{all_nodes, head};
 
@@ -46,8 +46,6 @@ pub(super) struct GateEvaluation {
     /// The node that stops if the gate is open. If several nodes stop together, this is the first one. If they
     /// restart in turn, this is `Subject::Cluster`.
     pub(super) stopping: Option<Subject>,
-    /// A warning for each result that would close the gate without `--accept`.
-    pub(super) accepted: Vec<Warning>,
 }
 
 impl GateEvaluation {
@@ -81,7 +79,6 @@ impl GateEvaluation {
         let mut of_others = Vec::new();
         for stop_check in query.step.stop_checks() {
             let mut results = evaluate_stop_check(stop_check, node, query);
-            self.accepted.extend(waive_accepted(&mut results, query.view()));
             results.retain(CheckResult::closes_gate);
             if matches!(stop_check.about, About::NamedNodes) {
                 of_nodes.extend(results);
@@ -104,12 +101,11 @@ impl GateEvaluation {
     fn try_file(&mut self, query: &GateQuery<'_>) {
         // Controllers that are already running need their file again for the next step.
         let is_needed = query.gate.starts_controllers || (self.done.is_none() && !self.awaits_earlier_stage(query));
-        let mut results = if is_needed {
+        let results = if is_needed {
             check_file(query.view())
         } else {
             Vec::new()
         };
-        self.accepted.extend(waive_accepted(&mut results, query.view()));
         if results.iter().any(CheckResult::closes_gate) {
             self.done = None;
             self.is_next = true;
@@ -134,6 +130,11 @@ impl GateEvaluation {
         } else {
             verdict(&self.results)
         }
+    }
+
+    /// The results that close the gate. Empty if the step is done.
+    pub(super) fn reasons(&self) -> impl Iterator<Item = &CheckResult> {
+        self.results.iter().filter(|it| self.done.is_none() && it.closes_gate())
     }
 
     pub(super) fn has_failed(&self, check: &Check) -> bool {
@@ -169,12 +170,11 @@ fn evaluate_cluster(query: &GateQuery<'_>, checks: &[&'static Check], mut done: 
     let is_next = turn
         .as_ref()
         .is_none_or(|turn| turn.has_passed() || turn.check.severity().is_some());
-    let mut results = if is_next {
+    let results = if is_next {
         query.evaluator.results(checks.iter().copied())
     } else {
         Vec::new()
     };
-    let accepted = waive_accepted(&mut results, query.view());
     let mut results = query.evaluator.add_guards(results, None);
     if let Some(way_out) = query.step.way_out {
         excuse_guards(way_out, &mut results, query.view());
@@ -195,7 +195,6 @@ fn evaluate_cluster(query: &GateQuery<'_>, checks: &[&'static Check], mut done: 
         done,
         is_next,
         stopping: None,
-        accepted,
     }
 }
 
@@ -233,7 +232,6 @@ fn evaluate_member(query: &GateQuery<'_>, node: Subject) -> GateEvaluation {
     let GateEvaluation {
         mut results,
         mut outages,
-        accepted,
         ..
     } = evaluate_cluster(query, &other_checks, None);
     let names = names(node, view);
@@ -246,7 +244,6 @@ fn evaluate_member(query: &GateQuery<'_>, node: Subject) -> GateEvaluation {
         done: find_member_done(step, node, view),
         is_next: true,
         stopping: None,
-        accepted,
     }
 }
 
@@ -325,7 +322,6 @@ fn evaluate_stop(query: &GateQuery<'_>) -> GateEvaluation {
         .into_iter()
         .filter(|check| !is_own_check(step, check));
     results.extend(query.evaluator.results(cluster_checks));
-    let accepted = waive_accepted(&mut results, view);
     if verdict(&results) == Verdict::Blocked {
         // A failure that waiting would cure has the same cause as the blocker, or doesn't matter yet.
         results.retain(|result| result.finding.status != FindingStatus::NotYet);
@@ -348,7 +344,6 @@ fn evaluate_stop(query: &GateQuery<'_>) -> GateEvaluation {
         done: None,
         is_next: true,
         stopping: None,
-        accepted,
     }
 }
 

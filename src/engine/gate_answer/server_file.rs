@@ -2,7 +2,6 @@
 
 use crate::engine::check_result::{CheckResult, evaluate_subject};
 use crate::engine::gate::GateQuery;
-use crate::engine::gate_answer::way_out::waive_accepted;
 use crate::facts::view::ClusterView;
 use crate::kafka::server_properties::edit::Edit;
 use crate::kafka::server_properties::settings::{LISTENERS, LOG_DIRS, Mode};
@@ -26,7 +25,6 @@ pub(crate) fn check_file(view: &ClusterView<'_>) -> Vec<CheckResult> {
             results.extend(group.iter().map(|check| evaluate_subject(check, view, file.node)));
         }
     }
-    // `--accept` can still waive a failure above, so these checks don't depend on it.
     results.extend(
         delivery::requested_checks(file)
             .into_iter()
@@ -38,10 +36,9 @@ pub(crate) fn check_file(view: &ClusterView<'_>) -> Vec<CheckResult> {
 /// Evaluates all groups, because a failure that isn't the fault of the file must not hide one that is.
 fn readiness(file: NextFile<'_, '_>) -> Readiness {
     let checks = GROUPS.into_iter().flatten().chain(delivery::requested_checks(file));
-    let mut results: Vec<CheckResult> = checks
+    let results: Vec<CheckResult> = checks
         .map(|check| evaluate_subject(check, file.view, file.node))
         .collect();
-    waive_accepted(&mut results, file.view);
     let obstacles = results.iter().filter(|result| result.closes_gate());
     let worst = obstacles.map(|result| Readiness::without(result.check, file)).max();
     worst.unwrap_or(Readiness::Fits)

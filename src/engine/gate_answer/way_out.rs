@@ -1,16 +1,11 @@
-//! What doesn't close a way out of a broken cluster: dangers that it cures, and risks that a person has accepted.
+//! What doesn't close a way out of a broken cluster: dangers that it cures, and outages that its checks don't need.
 
 use crate::engine::check_result::CheckResult;
 use crate::facts::outages::Outage;
 use crate::facts::view::ClusterView;
 use crate::framework::step::WayOut;
 use crate::probe::snapshot::NodeKind;
-use crate::report::Warning;
-use crate::report::text::sentence;
 use crate::rules::quorum::elections::stable_log;
-
-/// The id of the warning that repeats an accepted finding.
-pub(crate) const RISK_ACCEPTED: &str = "risk-accepted";
 
 pub(super) fn excuse_guards(way_out: WayOut, results: &mut [CheckResult], view: &ClusterView<'_>) {
     let is_cured = |it: &CheckResult| way_out.cures.iter().any(|guard| guard.id == it.check.id);
@@ -28,25 +23,6 @@ fn is_part_of_the_trouble(guard: &CheckResult, view: &ClusterView<'_>) -> bool {
     let subject = guard.finding.subject;
     let is_about_silent_node = subject.id().is_some() && view.node(subject).is_err();
     guard.is_doubt && (is_about_silent_node || stable_log(view).is_err())
-}
-
-/// Skips the results that `--accept` covers, and returns a warning for each of them.
-pub(crate) fn waive_accepted(results: &mut [CheckResult], view: &ClusterView<'_>) -> Vec<Warning> {
-    let is_accepted = |it: &&mut CheckResult| {
-        let waiver = it.risk().map(|risk| risk.waiver.of_node(it.finding.subject.id()));
-        waiver.is_some_and(|waiver| view.declared.accepts(waiver))
-    };
-    let waive = |result: &mut CheckResult| {
-        result.skip();
-        let finding = &result.finding;
-        let message = sentence(format!("{} (accepted)", finding.text));
-        Warning {
-            id: RISK_ACCEPTED,
-            subject: finding.subject.id().map(|_| finding.subject),
-            message,
-        }
-    };
-    results.iter_mut().filter(is_accepted).map(waive).collect()
 }
 
 /// In a way out, an outage is only a problem if it is that of a broker that closes the gate, or if no broker responds.

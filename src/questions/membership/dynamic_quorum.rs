@@ -7,6 +7,7 @@ use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
 use crate::framework::question::Question;
 use crate::framework::remedy::{Pace, Remedy};
+use crate::framework::risk::{Covers, Risk};
 use crate::framework::scope::Scope::{Controllers, Nodes, Quorum};
 use crate::framework::severity::Severity;
 use crate::framework::span::{Moment, Span};
@@ -97,7 +98,8 @@ pub(crate) const ADDRESS_ADVERTISED: Check = check(Definition {
     .stops(Pace::LeaderLast),
 })
 .optional()
-.when(&BECOMES_DYNAMIC);
+.when(&BECOMES_DYNAMIC)
+.acceptable(Risk::in_remedy(Waiver::AddressAdvertised, Covers::Both));
 
 const UPGRADE_FIRST: Remedy = Remedy::new(
     "upgrade-for-dynamic-quorum",
@@ -110,11 +112,7 @@ const MAKE_DYNAMIC: Remedy = Remedy::new("make-dynamic", "Run {command}, which c
     .irreversible();
 
 static BECOMES_DYNAMIC: Condition = applies("while the quorum is static and can become dynamic", |view, _| {
-    let is_accepted = view.declared.accepted.contains(&Waiver::AddressAdvertised);
-    measured(
-        !is_accepted && !is_dynamic(view).is_proven() && can_become_dynamic(view),
-        None,
-    )
+    measured(!is_dynamic(view).is_proven() && can_become_dynamic(view), None)
 });
 
 /// Until the quorum can become dynamic, `controller-knows-voters` requires the static list of voters.

@@ -7,10 +7,12 @@ use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
 use crate::framework::config_change::ConfigChange;
 use crate::framework::remedy::{Pace, Remedy};
+use crate::framework::risk::{Covers, Risk};
 use crate::framework::scope::Scope::ExpectedBrokers;
 use crate::framework::severity::Severity;
 use crate::framework::span::{Moment, Span};
 use crate::kafka::server_properties::settings::PROTOCOL_VERSION;
+use crate::probe::snapshot::Waiver;
 use crate::questions::migration::signals::{
     LOG_DIRS_ALLOW_MIGRATION, PROTOCOL_ALLOWS_MIGRATION, RELEASE_CAN_MIGRATE, RELEASE_KEEPS_METADATA,
 };
@@ -52,7 +54,8 @@ pub(crate) const RELEASE_KEEPS_ALL: Check = check(Definition {
         "Upgrade to Kafka 3.9 first. If the cluster doesn't need this metadata, add --accept \
          release-keeps-metadata.",
     ),
-});
+})
+.acceptable(Risk::in_remedy(Waiver::ReleaseKeepsMetadata, Covers::Failure));
 
 pub(crate) const PROTOCOL_IS_NEW_ENOUGH: Check = check(Definition {
     id: "protocol-allows-migration",

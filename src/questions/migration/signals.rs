@@ -9,7 +9,7 @@ use crate::facts::{
 };
 use crate::framework::step::{Progress, Queue};
 use crate::kafka::releases::metadata_version::level;
-use crate::probe::snapshot::{ApiVersions, NodeId, Waiver};
+use crate::probe::snapshot::{ApiVersions, NodeId};
 use crate::rules::brokers::protocol::protocol_version;
 use crate::rules::quorum::lag::is_caught_up;
 use crate::rules::restarts::turn::{HasTaken, broker_progress, queue, registered_brokers, turn, zookeeper_brokers};
@@ -23,8 +23,7 @@ pub const RELEASE_CAN_MIGRATE: Signal<bool> = signal("release that can migrate",
     Ok(Measurement::new(release.is_none(), evidence).with_examples(release.map(|release| format!("Kafka {release}"))))
 });
 
-/// Before Kafka 3.7, the migration loses or damages some metadata. The signal is also true if the operator has accepted
-/// that.
+/// Before Kafka 3.7, the migration loses or damages some metadata.
 pub const RELEASE_KEEPS_METADATA: Signal<bool> = signal("release that migrates all metadata", |view, subject| {
     let node = view.node(subject)?;
     let can_migrate = |api_versions: &&ApiVersions| api_versions.release_before_migration().is_none();
@@ -37,8 +36,7 @@ pub const RELEASE_KEEPS_METADATA: Signal<bool> = signal("release that migrates a
         _ => format!("Kafka 3.{minor} migrates quotas under wrong names, KAFKA-16222"),
     });
     let evidence = response_evidence(node, &node.api_versions, "ApiVersions", "ApiKeys");
-    let is_safe = defect.is_none() || view.declared.accepted.contains(&Waiver::ReleaseKeepsMetadata);
-    Ok(Measurement::new(is_safe, evidence).with_examples(defect))
+    Ok(Measurement::new(defect.is_none(), evidence).with_examples(defect))
 });
 
 /// Whether `inter.broker.protocol.version` is 3.4 or later. Kafka 3.8.1 and 3.9 need 3.6 (KAFKA-17457).

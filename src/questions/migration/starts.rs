@@ -3,7 +3,6 @@
 use crate::engine::advice::actions::merge_remedies;
 use crate::engine::check_result::CheckResult;
 use crate::engine::evaluator::Evaluator;
-use crate::engine::gate_answer::way_out::waive_accepted;
 use crate::engine::step_by_start::obstacles;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
@@ -22,15 +21,12 @@ pub(crate) fn step_by_start(view: &ClusterView<'_>, node: Subject) -> Option<&'s
     }
 }
 
-/// The results that forbid the start of this node, unless a person has accepted them.
+/// The results that forbid the start of this node.
 fn obstacles_of(node: Subject, evaluator: &Evaluator<'_>) -> Vec<CheckResult> {
     let Some(step) = step_by_start(&evaluator.view, node) else {
         return Vec::new();
     };
-    let mut results = obstacles(step, node, evaluator);
-    waive_accepted(&mut results, &evaluator.view);
-    results.retain(CheckResult::closes_gate);
-    results
+    obstacles(step, node, evaluator)
 }
 
 /// `None` unless the node is a stopped broker whose start would take a step that isn't safe.

@@ -48,7 +48,7 @@ use crate::report::action::Action;
 use crate::report::summary::{Clause, Label, Summary};
 use crate::report::{FindingStatus, Position, Problem, Reach, Report, StageStatus, Verdict};
 use crate::rules::brokers::protocol::release_to_replace;
-use crate::rules::lasting::{is_in_force, lasting_checks};
+use crate::rules::lasting::lasting_checks;
 use crate::rules::migration::reversibility::CONTROLLER_KEEPS_FLAG;
 use crate::rules::quorum::releases::RUNS_KAFKA_4;
 use crate::rules::replicas::stray_records::STRAY_RECORDS;
@@ -138,7 +138,7 @@ fn coverage_besides_stages(depth: Depth, view: &ClusterView<'_>) -> Coverage {
         Coverage::default()
     };
     // A lasting check also covers the time before its failure does damage, so it replaces the health check.
-    let lasting: Vec<&Check> = lasting_checks().filter(|check| is_in_force(check, view)).collect();
+    let lasting: Vec<&Check> = lasting_checks().filter(|check| check.span.may_apply(view)).collect();
     coverage
         .checks
         .retain(|check| lasting.iter().all(|other| other.id != check.id));

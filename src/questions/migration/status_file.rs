@@ -5,7 +5,6 @@ use crate::engine::advice::actions::merge_remedies;
 use crate::engine::check_result::{CheckResult, evaluate_subject, verdict};
 use crate::engine::conclusion::{Case, Judgement};
 use crate::engine::gate_answer::server_file::{check_file, reach_with_file, tried_file};
-use crate::engine::gate_answer::way_out::waive_accepted;
 use crate::engine::problems::{add_new, dangers, find_problems};
 use crate::facts::control::all_running_without_flag;
 use crate::facts::subject::Subject;
@@ -38,7 +37,6 @@ impl FileDiagnosis {
         let first_start = file.and_then(|file| check_first_start(file, snapshot));
         let doubts = describe_failures(first_start.as_ref().unwrap_or(&results));
         results.extend(file.map(|file| evaluate_subject(&NO_REPLACED_PARTITION, view, file.node)));
-        waive_accepted(&mut results, view);
         results.extend(file.and_then(|file| unreported_transition(file.node, case)));
         if file.is_some_and(|file| file.trial.is_running) {
             // The node is running, so an unknown result only matters for its next start, which a gate checks.

@@ -7,6 +7,7 @@ use crate::engine::advice::gate::{actions_while_closed, remaining_actions, remai
 use crate::engine::advice::plan::failures;
 use crate::engine::advice::recovery::{start_as, start_brokers};
 use crate::engine::gate::{GateQuery, Refusal};
+use crate::facts::accepted::{is_any_silent_broker_given_up, is_given_up, may_each_restart_stop_writes};
 use crate::facts::course::{RollbackStep, Sign};
 use crate::facts::life::seems_out_of_service;
 use crate::facts::outages::outages;
@@ -25,7 +26,7 @@ use crate::questions::rollback::changes::{commands_to_leave_controllers, start_i
 use crate::questions::rollback::checks::{
     ALL_CONTROLLERS_STOPPED, BROKER_LEFT_KRAFT, BROKER_LEFT_MIGRATION, ZNODES_DELETED,
 };
-use crate::questions::rollback::signals::{asks_about_start, is_given_up, queue_to_go_back};
+use crate::questions::rollback::signals::{asks_about_start, queue_to_go_back};
 use crate::report::Verdict;
 use crate::report::action::Action;
 use crate::rules::brokers::members::BROKER_RESPONDS;
@@ -68,7 +69,7 @@ pub(super) fn actions(query: &GateQuery<'_>) -> Vec<Action> {
     for restart in actions.iter_mut().filter(|action| action.stops_nodes) {
         restart
             .cautions
-            .extend(view.declared.accepts(Waiver::BrokerAnswers(None)).then(await_restart));
+            .extend(is_any_silent_broker_given_up(view).then(await_restart));
         let first = restart.nodes.first().and_then(|node| node.id());
         restart
             .cautions
@@ -242,7 +243,7 @@ fn for_all_brokers(query: &GateQuery<'_>) -> Option<Caution> {
     let has_dead_broker = view.known_brokers.iter().any(|id| is_given_up(view, *id));
     let template = "For a loop, pass that --accept without the broker. Writes with acks=all can then fail during \
         each restart, but the gate waits for every running replica, and takes no partition offline.";
-    let is_news = query.nodes.is_empty() && !view.declared.accepts(Waiver::MayRestart);
+    let is_news = query.nodes.is_empty() && !may_each_restart_stop_writes(view);
     (has_dead_broker && is_news).then(|| Caution::repair("accept-for-loop", template))
 }
 

@@ -1,5 +1,6 @@
 //! The steps of the rollback as checks, and what each needs from the nodes.
 
+use crate::facts::accepted::{is_given_up, is_restart_forced};
 use crate::facts::control::{control, is_controlled_by, must_give_up_controllers};
 use crate::facts::life::seems_out_of_service;
 use crate::facts::migration_state::POST_MIGRATION_OBSERVED;
@@ -23,8 +24,8 @@ use crate::probe::snapshot::{NodeKind, Waiver};
 use crate::questions::rollback::losses::{LATER_CHANGES_LOST, SAVE_CHANGES};
 use crate::questions::rollback::signals::{
     BROKER_RUNS, CONTROLLERS_STOPPED, MIGRATION_ZNODE_UNCHANGED, ROLLBACK_STEP_KNOWN, ROLLING_RESTART_POSSIBLE,
-    STATE_FOR_ROLLBACK, STOP_CONFIRMED, TURN_TO_GO_BACK, WITHOUT_KRAFT_CONTROLLER, are_kraft_brokers_stuck, is_forced,
-    is_given_up, queue_to_go_back,
+    STATE_FOR_ROLLBACK, STOP_CONFIRMED, TURN_TO_GO_BACK, WITHOUT_KRAFT_CONTROLLER, are_kraft_brokers_stuck,
+    queue_to_go_back,
 };
 use crate::rules::brokers::members::BROKER_RESPONDS;
 use crate::rules::cluster_id::BROKER_IN_EXPECTED_CLUSTER;
@@ -159,7 +160,7 @@ pub(super) const BROKER_IS_BACK: Check = Check {
     assertion: BROKER_RUNS.is(true),
     ..BROKER_RESPONDS
 }
-.when(&ABSENCE_IS_REPORTED)
+.when(&NAMES_NO_BROKER)
 .acceptable(BROKER_IS_GONE);
 
 /// A KRaft broker that only this host can't reach would keep serving its clients, without any controller.
@@ -398,16 +399,9 @@ static KRAFT_BROKER_RUNS: Condition = applies("while a broker runs KRaft", |view
     measured(any_in_mode(view, BrokerMode::Kraft).is_proven(), None)
 });
 
-/// A broker that has been given up closes no gate, but each answer warns about it.
-static ABSENCE_IS_REPORTED: Condition = applies(
-    "if the question names no broker, and to brokers that a person has given up",
-    |view, subject| {
-        measured(
-            !matches!(view.proposal.stop, Stop::Together(_)) || is_given_up(view, broker_id(subject)?),
-            None,
-        )
-    },
-);
+static NAMES_NO_BROKER: Condition = applies("if the question names no broker", |view, _| {
+    measured(!matches!(view.proposal.stop, Stop::Together(_)), None)
+});
 
 static NOT_DOWN: Condition = applies("to brokers that clients might still use", |view, subject| {
     measured(!seems_out_of_service(view, broker_id(subject)?), None)
@@ -428,7 +422,10 @@ static DECLARED_AND_NOT_GIVEN_UP: Condition = applies(
 static RESTART_IS_DUE: Condition = applies("to running brokers that the step restarts", |view, subject| {
     let id = broker_id(subject)?;
     let is_due = view.proposal.stop.includes(id) && view.broker(id).is_ok();
-    measured(is_due && !is_forced(view) && !are_kraft_brokers_stuck(view), None)
+    measured(
+        is_due && !is_restart_forced(view) && !are_kraft_brokers_stuck(view),
+        None,
+    )
 });
 
 static NO_CONTROLLER_RESPONDS: Condition = applies("if no controller responds", |view, _| {

@@ -2,6 +2,7 @@
 
 use serde_json::json;
 
+use crate::facts::accepted::to_pass_on;
 use crate::facts::control::is_controlled_by;
 use crate::facts::values::Control;
 use crate::facts::view::ClusterView;
@@ -141,7 +142,7 @@ fn was_the_same(now: &OutdatedState, earlier: &[OutdatedState]) -> bool {
 /// stopped.
 fn rewrite_command(view: &ClusterView<'_>) -> ToolCommand {
     let question = Question {
-        accepted: view.declared.accepted.clone(),
+        accepted: to_pass_on(view),
         ..Question::gate("rollback")
     };
     let rewrites = rewrites(view).collect();

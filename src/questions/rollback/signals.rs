@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use crate::facts::accepted::{are_controllers_given_up, are_znodes_read_by_hand, is_given_up, is_restart_forced};
 use crate::facts::brokers::{self, ANSWERS_AS_BROKER, REPORTED_CONTROLLER};
 use crate::facts::control::is_controlled_by;
 use crate::facts::course::RollbackStep;
@@ -9,7 +10,6 @@ use crate::facts::leadership::LIVE_LEADER;
 use crate::facts::life::seems_out_of_service;
 use crate::facts::migration_state::MIGRATION_STATE;
 use crate::facts::mode::{BROKER_MODE, any_in_mode};
-use crate::facts::proposal::Stop;
 use crate::facts::rollback_step::{belongs_to_controllers, controllers_stopped, rollback_step};
 use crate::facts::standing::{is_fenced, is_shutting_down};
 use crate::facts::subject::Subject;
@@ -21,7 +21,7 @@ use crate::facts::{Known, Measurement, Signal, broker_id, generation, measured, 
 use crate::framework::scope::Scope;
 use crate::framework::step::{Progress, Queue};
 use crate::kafka::model::Generation;
-use crate::probe::snapshot::{ErrorKind, NodeId, NodeKind, Waiver};
+use crate::probe::snapshot::{ErrorKind, NodeId, NodeKind};
 use crate::rules::brokers::old_metadata::MISSES_UPDATES;
 use crate::rules::content::{have_writes_stopped, with_zookeeper};
 use crate::rules::quorum::elections::{REPEATED_ELECTIONS, stable_log};
@@ -39,7 +39,7 @@ pub const ROLLBACK_STEP_KNOWN: Signal<bool> = signal("next step in a rollback", 
 pub const WITHOUT_KRAFT_CONTROLLER: Signal<bool> = signal("no KRaft controller in ZooKeeper", |view, _| {
     match znodes(view, "/controller") {
         Ok((znodes, evidence)) => measured(!belongs_to_controllers(znodes), evidence),
-        Err(_) if view.declared.accepts(Waiver::ZookeeperIsQuiet) => measured(false, None),
+        Err(_) if are_znodes_read_by_hand(view) => measured(false, None),
         Err(failure) => Err(failure),
     }
 });
@@ -185,7 +185,7 @@ fn misses_commands(view: &ClusterView<'_>, id: NodeId) -> bool {
 
 /// Whether a person has accepted that the KRaft brokers restart at the same time, and that is necessary.
 pub(super) fn must_return_together(view: &ClusterView<'_>) -> bool {
-    view.declared.accepts(Waiver::ControllersWork) && are_kraft_brokers_stuck(view)
+    are_controllers_given_up(view) && are_kraft_brokers_stuck(view)
 }
 
 /// Whether brokers run KRaft, but can't return one at a time.
@@ -207,15 +207,6 @@ pub const BROKER_RUNS: Signal<bool> = signal("running broker", |view, subject| {
         ANSWERS_AS_BROKER.read(view, subject)
     }
 });
-
-pub(super) fn is_given_up(view: &ClusterView<'_>, id: NodeId) -> bool {
-    view.declared.gives_up(id) && view.broker(id).is_err()
-}
-
-/// Whether a person has accepted the harm of the one restart that the question names.
-pub(super) fn is_forced(view: &ClusterView<'_>) -> bool {
-    view.declared.accepts(Waiver::MayRestart) && matches!(view.proposal.stop, Stop::Together(_))
-}
 
 /// Counts only records that were already committed in the first probe, at least a second ago.
 pub const MISSING_IN_ZOOKEEPER: Signal<u64> =
@@ -274,7 +265,7 @@ pub const TURN_TO_GO_BACK: Signal<bool> = signal("turn to restart in a rollback"
     let reason = match rollback_step(view)? {
         RollbackStep::StopControllers | RollbackStep::DeleteZnodes => "the controllers and their znodes come first",
         _ if must_return_together(view) => "all KRaft brokers restart together, so ask without a node",
-        _ if is_forced(view) && queue_to_go_back(view)?.contains(&(subject, Progress::NotTaken)) => {
+        _ if is_restart_forced(view) && queue_to_go_back(view)?.contains(&(subject, Progress::NotTaken)) => {
             return measured(true, None);
         }
         _ => return turn(view, subject, &queue_to_go_back(view)?),

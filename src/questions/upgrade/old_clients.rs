@@ -4,6 +4,7 @@
 use crate::engine::addendum::{Addendum, Objection, Weight};
 use crate::engine::check_result::finding;
 use crate::engine::gate::GateQuery;
+use crate::facts::accepted::are_clients_checked;
 use crate::facts::releases::{metadata_version, running};
 use crate::facts::subject::Subject;
 use crate::framework::severity::Severity;
@@ -27,13 +28,13 @@ pub(crate) fn old_clients(query: &GateQuery<'_>, verdict: Verdict) -> Addendum {
     let Some(to) = to else { return Addendum::default() };
     let clients = find_old_clients(query.snapshot, None, to, OBSERVED);
     let is_about_cluster = query.nodes.is_empty();
-    let decides = is_about_cluster && !view.declared.accepted.contains(&Waiver::OldClients);
-    if decides && let Some(objection) = objection(&clients) {
-        return Addendum {
-            objections: vec![objection],
-            ..Addendum::default()
-        };
-    }
+    let objection = is_about_cluster
+        .then(|| objection(&clients))
+        .flatten()
+        .map(|objection| Objection {
+            waiver: Some(Waiver::OldClients),
+            ..objection
+        });
     let warning = match clients.answer() {
         _ if verdict != Verdict::Complete => None,
         ClientVerdict::Found => Some(client_advice::summary(&clients)),
@@ -46,6 +47,7 @@ pub(crate) fn old_clients(query: &GateQuery<'_>, verdict: Verdict) -> Addendum {
         message,
     });
     Addendum {
+        objections: Vec::from_iter(objection),
         warnings: Vec::from_iter(warning),
         ..Addendum::default()
     }
@@ -58,7 +60,7 @@ pub(crate) fn last_chance_for_old_clients(query: &GateQuery<'_>, verdict: Verdic
     let mut brokers = view.known_brokers.iter();
     let leaves_kafka_3 = brokers.any(|id| running(view, Subject::Broker(*id)) >= (4, 0))
         && metadata_version(view).is_none_or(|level| Release::of_level(level).minor() < (4, 0));
-    if verdict != Verdict::Complete || !leaves_kafka_3 || view.declared.accepts(Waiver::OldClients) {
+    if verdict != Verdict::Complete || !leaves_kafka_3 || are_clients_checked(view) {
         return Addendum::default();
     }
     let message = "Kafka 4 refuses old clients, and this step rules out a downgrade. Unless you have checked the \

@@ -24,7 +24,7 @@ use crate::framework::step::Queue;
 use crate::kafka::releases::Minor;
 use crate::kafka::releases::changed_settings::{Change, Defect, Effect, changes, defect, is_set};
 use crate::kafka::releases::metadata_version::{level, level_name};
-use crate::probe::snapshot::{ApiVersions, ErrorKind, Node, NodeId, TopicSetting, Waiver};
+use crate::probe::snapshot::{ApiVersions, ErrorKind, Node, NodeId, TopicSetting};
 use crate::probe::upgrade::{SEGMENT_BYTES, TIMESTAMP_AFTER_MAX, TIMESTAMP_TYPE};
 use crate::rules::restarts::turn::{all_nodes, node_progress, queue, turn};
 use crate::rules::settings::reported::{configs, upgrade_responses};
@@ -47,19 +47,15 @@ pub const LEFT_ZOOKEEPER: Signal<bool> = signal("end of the migration from ZooKe
 });
 
 /// Whether the target release has no known serious defect. The signal is also true if the question names no patch
-/// release, or if the operator has accepted the defect.
+/// release.
 pub const TARGET_IS_SOUND: Signal<bool> = signal("release without a serious defect", |view, _| {
-    let defect = unaccepted_defect(view);
+    let defect = defect_of_target(view);
     let describe = |defect: &Defect| format!("{}. Use {} or later", defect.effect, defect.fixed);
     Ok(Measurement::new(defect.is_none(), None).with_examples(defect.map(describe)))
 });
 
-fn unaccepted_defect(view: &ClusterView<'_>) -> Option<&'static Defect> {
-    let release = view.proposal.upgrade_to?;
-    if release.patch.is_none() || view.declared.accepted.contains(&Waiver::ReleaseSound) {
-        return None;
-    }
-    defect(release)
+fn defect_of_target(view: &ClusterView<'_>) -> Option<&'static Defect> {
+    defect(view.proposal.upgrade_to.filter(|release| release.patch.is_some())?)
 }
 
 pub const RUNS_TARGET: Signal<bool> = signal("release of the upgrade", |view, subject| {
@@ -128,9 +124,6 @@ pub const IGNORED_SETTINGS: Signal<u64> = signal("number of settings that the ne
 
 /// Settings that no node reports, such as a Java property. Only a person can know whether they are right.
 pub const UNCONFIRMED_SETTINGS: Signal<u64> = signal("number of settings to confirm", |view, subject| {
-    if view.declared.accepted.contains(&Waiver::SettingsConfirmed) {
-        return measured(0, None);
-    }
     count_settings(view, subject, Effect::Unreadable)
 });
 

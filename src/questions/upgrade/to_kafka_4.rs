@@ -7,11 +7,13 @@ use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
 use crate::framework::question::Question;
 use crate::framework::remedy::{Pace, Remedy, RemedyKind};
+use crate::framework::risk::{Covers, Risk};
 use crate::framework::scope::Scope::{Cluster, Nodes, Quorum};
 use crate::framework::severity::Severity;
 use crate::framework::span::{Moment, Span};
 use crate::framework::step::{Step, Turn};
 use crate::probe::snapshot::ErrorKind;
+use crate::probe::snapshot::Waiver;
 use crate::questions::health::releases::UPGRADES_LIMITED;
 use crate::questions::membership::dynamic_quorum::{ADDRESS_ADVERTISED, NAME_KNOWN};
 use crate::questions::upgrade::changes::{
@@ -177,7 +179,8 @@ pub static UPGRADE_TO_4: Step = Step {
                 "Check the settings that the report lists on {nodes}. Kafka 3.9.2 accepts the Java \
                  property, too. Then add --accept settings-confirmed.",
             ),
-        }),
+        })
+        .acceptable(Risk::in_remedy(Waiver::SettingsConfirmed, Covers::Both)),
         check(Definition {
             id: "release-sound",
             scope: Cluster,
@@ -195,7 +198,8 @@ pub static UPGRADE_TO_4: Step = Step {
                 "choose-later-release",
                 "Upgrade to a later patch release. If the defect doesn't matter to you, add --accept release-sound.",
             ),
-        }),
+        })
+        .acceptable(Risk::in_remedy(Waiver::ReleaseSound, Covers::Failure)),
         check(Definition {
             id: "java-supported",
             scope: Nodes,

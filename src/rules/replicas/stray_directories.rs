@@ -11,6 +11,7 @@ use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
 use crate::framework::manual_step::ManualStep;
 use crate::framework::remedy::{Pace, Remedy};
+use crate::framework::risk::{Covers, Risk};
 use crate::framework::scope::Scope::ExpectedBrokers;
 use crate::framework::severity::Severity;
 use crate::framework::span::{Moment, Span};
@@ -42,7 +43,8 @@ pub(crate) const NO_STRAY_DIRECTORY: Check = check(Definition {
 })
 .optional()
 .when(&BROKER_ANSWERS)
-.never("Don't move a directory while its broker is running.");
+.never("Don't move a directory while its broker is running.")
+.acceptable(Risk::in_remedy(Waiver::NoStrayDirectory, Covers::Both));
 
 /// A broker that has accepted the list of its partitions has renamed all other directories.
 pub(crate) const STRAYS_RENAMED: Check = Check {
@@ -77,9 +79,6 @@ const TOPIC_ID: &ManualStep = &ManualStep {
 
 /// Counts every directory of a former partition, because no request shows whether a directory has a topic id.
 const STRAY_DIRECTORIES: Signal<u64> = signal("number of directories of former partitions", |view, subject| {
-    if view.declared.accepts(Waiver::NoStrayDirectory) {
-        return measured(0, None);
-    }
     let node = view.node(subject)?;
     let (log_dirs, evidence) = read_response(node, &node.log_dirs, "DescribeLogDirs", "OffsetLag")?;
     // A broker that has missed a partition would take its own replica for a stray. `broker-gets-metadata` reports it.

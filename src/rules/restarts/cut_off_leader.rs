@@ -4,6 +4,7 @@
 //! Kafka's responses look the same for a slow follower. The proof is a connection that kraft-check opens on the host of
 //! the leader, with the file of that broker: it works with another broker, but not with the running leader.
 
+use crate::facts::accepted::may_cut_off_leader_interrupt;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::facts::{Measurement, Signal, measured, signal};
@@ -70,7 +71,7 @@ fn is_led_alone(view: &ClusterView<'_>, partition: &Partition, id: NodeId) -> bo
 
 /// Whether a person has accepted that this partition is offline while the broker restarts.
 pub(super) fn is_accepted(view: &ClusterView<'_>, partition: &Partition, id: NodeId) -> bool {
-    view.declared.accepts(Waiver::FollowersConnect)
+    may_cut_off_leader_interrupt(view)
         && is_led_alone(view, partition, id)
         && refusal(view, Subject::Broker(id)).is_some()
 }

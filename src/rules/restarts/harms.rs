@@ -10,6 +10,7 @@
 //! The rules judge the cluster as if the node had already stopped. The restart of a node that has failed often takes
 //! nothing away, so two failed nodes don't wait for each other. A gate also requires `silent_nodes.rs`.
 
+use crate::facts::accepted::{is_given_up, may_each_restart_stop_writes};
 use crate::facts::brokers::BROKER_ON_ZOOKEEPER;
 use crate::facts::cluster::CLUSTER_MATCH;
 use crate::facts::control::is_controlled_by;
@@ -19,7 +20,6 @@ use crate::facts::life::require_reached;
 use crate::facts::migration_state::{IN_DUAL_WRITE, MIGRATION_STATE, POST_MIGRATION_OBSERVED};
 use crate::facts::mode::{BROKER_MODE, LAST_KNOWN_BROKER_MODE, ZK_MIGRATION_READY, is_on_zookeeper};
 use crate::facts::node::Life;
-use crate::facts::proposal::Stop;
 use crate::facts::roles::roles;
 use crate::facts::standing::{is_fenced, is_shutting_down, is_useless, unsettled_brokers};
 use crate::facts::subject::Subject;
@@ -28,7 +28,7 @@ use crate::facts::values::{BrokerMode, ClusterMatch, Control, MinIsrs, ZkMigrati
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::ZOOKEEPER_REFUSES;
 use crate::facts::{Signal, SignalResult, generation, is_hidden, measured, signal, unavailable, unknown};
-use crate::probe::snapshot::{ErrorKind, Generation, NodeId, Partition, Waiver};
+use crate::probe::snapshot::{ErrorKind, Generation, NodeId, Partition};
 use crate::rules::brokers::old_metadata::has_old_metadata;
 use crate::rules::content::unstorable;
 use crate::rules::migration::flag::REGISTERED_MIGRATION_FLAG;
@@ -116,8 +116,7 @@ fn must_wait_for(view: &ClusterView<'_>, id: NodeId, other: NodeId) -> SignalRes
         }
         Ok(_) => measured(false, None),
         Err(failure) if failure.error.kind.is_access_denied() => Err(failure),
-        // The operator has accepted that a broker doesn't respond.
-        Err(_) if view.declared.gives_up(other) => measured(false, None),
+        Err(_) if is_given_up(view, other) => measured(false, None),
         // A broker without replicas has been emptied for its removal.
         Err(_) if HAS_REPLICAS.truth(view, Subject::Broker(other)).is_ruled_out() => measured(false, None),
         Err(_) if view.life(Subject::Broker(other)) == Life::Hangs => {
@@ -380,10 +379,8 @@ fn loses_replica(view: &ClusterView<'_>, partition: &Partition, broker: NodeId) 
 /// Whether a person has accepted that writes fail during each restart of a rolling step, because a broker is dead.
 /// Waiting can't bring that replica back, but the gate still waits for every other one.
 fn may_refuse_writes(view: &ClusterView<'_>, partition: &Partition) -> bool {
-    let is_rolling = !matches!(view.proposal.stop, Stop::Together(_));
-    let is_dead = |id: &NodeId| view.declared.gives_up(*id) && view.broker(*id).is_err();
     let mut missing = partition.replicas.iter().filter(|id| !partition.isr.contains(id));
-    is_rolling && view.declared.accepts(Waiver::MayRestart) && missing.all(is_dead)
+    may_each_restart_stop_writes(view) && missing.all(|id| is_given_up(view, *id))
 }
 
 /// The first elected controller without the migration flag finalizes the migration. So no stop may cause an election

@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
+use crate::facts::accepted::can_sessions_be_renewed;
 use crate::facts::standing::is_useless;
 use crate::facts::subject::{Subject, join, list};
 use crate::facts::values::MinIsrs;
@@ -18,7 +19,7 @@ use crate::framework::scope::Scope::Nodes;
 use crate::framework::severity::Severity;
 use crate::framework::span::{Moment, Span};
 use crate::probe::node::CONTROLLED_SHUTDOWN;
-use crate::probe::snapshot::{Error, ErrorKind, MinIsr, NodeId, ReplicaSet, Topics, Waiver};
+use crate::probe::snapshot::{Error, ErrorKind, MinIsr, NodeId, ReplicaSet, Topics};
 use crate::rules::brokers::controller_lists::CONTROLLER_LIST_NOT_CHECKED;
 use crate::rules::documentation;
 use crate::rules::manual_steps::{BROKER_CONFIGURATION, TOPIC_REPLICAS, TOPICS};
@@ -225,9 +226,7 @@ pub(crate) const INTERRUPTIONS_CHECKED: Check = check(Definition {
 pub const MIN_ISR_ARRIVED: Signal<bool> = signal("min.insync.replicas of the topics", |view, _| {
     match MinIsrs::of(view).failure() {
         // A broker without a session isn't asked, and only its restart gives it one.
-        Some(_) if view.declared.accepts(Waiver::BrokerHasSession) && view.probe.zookeeper.result.is_ok() => {
-            measured(true, None)
-        }
+        Some(_) if can_sessions_be_renewed(view) && view.probe.zookeeper.result.is_ok() => measured(true, None),
         Some(error) if error.kind.is_lost() => unavailable(error.clone(), None),
         _ => measured(true, None),
     }

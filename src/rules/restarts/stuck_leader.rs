@@ -1,6 +1,7 @@
 //! The restart of a stuck leader. Its followers never come back while it runs, so a person decides about the partitions
 //! that it can't hand over.
 
+use crate::facts::accepted::may_stuck_leader_interrupt;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::facts::{Signal, measured, signal};
@@ -54,5 +55,5 @@ fn is_stuck(view: &ClusterView<'_>, node: Subject) -> bool {
 
 /// Whether a person has accepted that this partition is interrupted while its leader restarts.
 pub(super) fn is_accepted(view: &ClusterView<'_>, partition: &Partition, id: NodeId) -> bool {
-    view.declared.accepts(Waiver::StuckLeaderHandsOver) && partition.leader == id && is_stuck(view, Subject::Broker(id))
+    may_stuck_leader_interrupt(view) && partition.leader == id && is_stuck(view, Subject::Broker(id))
 }

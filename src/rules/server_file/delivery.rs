@@ -7,6 +7,7 @@
 
 use strum::IntoStaticStr;
 
+use crate::facts::accepted::is_service_confirmed;
 use crate::facts::{Signal, signal, unknown};
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::manual_step::ManualStep;
@@ -39,7 +40,7 @@ pub(crate) fn requested_checks(file: NextFile<'_, '_>) -> Vec<&'static Check> {
         checks.push(&REACHES_NODE);
         // A wrong service holds another node, but needs no change. It counts once its name is accepted.
         let is_wrong = matches!(effect.target, RestartTarget::Other { .. });
-        if !is_wrong || file.view.declared.accepts(Waiver::RestartReachesNode) {
+        if !is_wrong || is_service_confirmed(file.view) {
             checks.push(&STOPS_ONE_NODE);
         }
     }

@@ -12,13 +12,14 @@
 
 use std::path::Path;
 
+use crate::facts::accepted::is_data_moved;
 use crate::facts::cluster::trusted_cluster_ids;
 use crate::facts::control::all_running_without_flag;
 use crate::facts::zookeeper::znodes;
 use crate::kafka::server_properties::settings::{LOG_DIRS, METADATA_DIR, Mode};
 use crate::kafka::server_properties::{Meta, Obstacle};
+use crate::probe::snapshot::NodeKind;
 use crate::probe::snapshot::trial::{Directory, DirectoryContent, DiskUsage, Host};
-use crate::probe::snapshot::{NodeKind, Waiver};
 use crate::rules::server_file::{Cure, DIRECTORIES, Flaw, NextFile};
 
 /// A node needs some blocks for its checkpoints and the first records.
@@ -145,7 +146,7 @@ fn keeps_directory(file: NextFile<'_, '_>, path: &str) -> bool {
 
 /// The operator moves the data while the node is stopped, so the new directories can still be empty.
 fn is_move_accepted(file: NextFile<'_, '_>) -> bool {
-    file.trial.is_running && file.view.declared.accepts(Waiver::DirectoriesMoved)
+    file.trial.is_running && is_data_moved(file.view)
 }
 
 /// Whether a file of variables leaves `log.dirs` to the image. Each image has another default.

@@ -12,6 +12,7 @@ use crate::framework::condition::{Condition, applies};
 use crate::framework::config_change::ConfigChange;
 use crate::framework::notice::{Notice, WarningText};
 use crate::framework::remedy::{Pace, Remedy};
+use crate::framework::risk::{Covers, Risk};
 use crate::framework::scope::Scope::{ExpectedBrokers, Nodes};
 use crate::framework::severity::Severity;
 use crate::framework::span::{Moment, Span};
@@ -204,14 +205,14 @@ const KEPT: Check = check(Definition {
          dynamic-settings-kept.",
     )
     .config(add_lines),
-});
+})
+.acceptable(Risk::in_remedy(Waiver::DynamicSettingsKept, Covers::Failure));
 
-/// The count is zero with `--accept`, because a running broker doesn't report changes of its file. If the next file of
-/// one node is given, only that node counts.
+/// If the next file of one node is given, only that node counts.
 pub const MISSING_LINES: Signal<u64> = signal("number of dynamic settings that the file needs", |view, node| {
     let (_, evidence) = broker_configs(view, node)?;
     let is_other_node = view.proposal.file_of.is_some_and(|own| own.id() != node.id());
-    let lines = if is_other_node || view.declared.accepted.contains(&Waiver::DynamicSettingsKept) {
+    let lines = if is_other_node {
         Vec::new()
     } else {
         missing_lines(view, node)
@@ -225,7 +226,7 @@ pub(crate) const DYNAMIC_SETTINGS_UNCONFIRMED: Notice = Notice {
     id: "dynamic-settings-unconfirmed",
     bearing: Bearing::Requirement("dynamic-settings-kept"),
     find: |view, occasion| {
-        if !view.declared.accepted.contains(&Waiver::DynamicSettingsKept) {
+        if !occasion.accepted.contains(&Waiver::DynamicSettingsKept) {
             return Vec::new();
         }
         let nodes = if occasion.nodes.is_empty() {
