@@ -172,7 +172,7 @@ impl ServerFile {
             .map(|it| &it.endpoint);
         Surroundings {
             addresses: probed.chain(registered).collect(),
-            is_absent: !matches!(view.life(node), Life::Runs(_) | Life::SeemsToRun),
+            is_absent: !matches!(view.observed_life(node), Life::Runs(_) | Life::SeemsToRun),
             leads_alone: leads_alone(&view, self.id),
             id: self.id,
             node: view.node(node).ok(),

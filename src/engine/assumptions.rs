@@ -12,7 +12,7 @@
 
 use crate::engine::check_result::CheckResult;
 use crate::engine::premises::{HANGING, LOG_HARMLESS, Premise, STOPPED, WORKING, ZOOKEEPER_WORKING};
-use crate::facts::accepted::{self, are_silent_controllers_stopped};
+use crate::facts::accepted::are_silent_controllers_stopped;
 use crate::facts::direction::needs_no_controllers;
 use crate::facts::is_hidden;
 use crate::facts::node::Life;
@@ -44,7 +44,9 @@ pub(crate) fn assumptions(
     let has_no_controllers = allows_step && (needs_no_controllers(view) || are_silent_controllers_stopped(view));
     let (stopped, others): (Vec<_>, Vec<_>) = nodes.into_iter().partition(|node| match view.life(*node) {
         Life::SeemsStopped => true,
-        life if life.is_stopped() == Truth::Unknown && is_given_up(*node, has_no_controllers, view) => true,
+        life if has_no_controllers && matches!(node, Subject::Controller(_)) && life.is_stopped() == Truth::Unknown => {
+            true
+        }
         _ => (!allows_step || is_reported(*node)) && is_host_silent(*node, outages),
     });
 
@@ -92,14 +94,6 @@ fn as_routine(assumption: Assumption) -> Assumption {
 /// While the cluster is on ZooKeeper, no controller is expected to run.
 fn is_planned_controller(node: Subject, view: &ClusterView<'_>) -> bool {
     view.phase() == Phase::OnZookeeper && matches!(node, Subject::Controller(_))
-}
-
-/// Whether the answer does without this node, so that it counts as stopped if that is unknown.
-fn is_given_up(node: Subject, has_no_controllers: bool, view: &ClusterView<'_>) -> bool {
-    match node {
-        Subject::Controller(_) => has_no_controllers,
-        _ => node.id().is_some_and(|id| accepted::is_given_up(view, id)),
-    }
 }
 
 /// The predicate of a sentence about one node, and about several.

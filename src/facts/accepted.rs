@@ -52,8 +52,8 @@ fn states(view: &ClusterView<'_>, waiver: Waiver) -> bool {
     view.accepted.covering(waiver).is_some()
 }
 
-/// Whether this broker counts as stopped, because a person says so. No rule waits for it, and none counts on its
-/// replicas. The statement ends as soon as the broker responds.
+/// Whether this broker counts as stopped, because a person says so. Its replicas are then out of sync, even while the
+/// controller still lists them. The statement ends as soon as the broker responds.
 pub(crate) fn is_given_up(view: &ClusterView<'_>, broker: NodeId) -> bool {
     states(view, Waiver::BrokerAnswers(Some(broker))) && view.broker(broker).is_err()
 }

@@ -10,10 +10,12 @@
 //! 5. After any other error, the membership in the cluster can suggest an answer. Otherwise the life is unknown.
 //!
 //! The process of the node and its metrics then correct this result: a node that has a process isn't stopped.
+//! Last, a broker that a person has given up seems stopped, and so does the controller in the same process.
 //!
 //! `Life::Runs` and `Life::Stopped` are proofs, and each names its witness. `Life::Stopped` always needs both a refused
 //! connection and a cluster that notices failures.
 
+use crate::facts::accepted::is_given_up;
 use crate::facts::mode::any_in_mode;
 use crate::facts::node::{Life, Witness};
 use crate::facts::standing::are_lists_kept;
@@ -28,8 +30,23 @@ use crate::probe::snapshot::{Endpoint, Error, ErrorKind, Node, NodeId};
 
 impl ClusterView<'_> {
     pub fn life(&self, node: Subject) -> Life {
+        match self.observed_life(node) {
+            life @ (Life::Runs(Witness::Response) | Life::StartsOrStops | Life::Stopped(_)) => life,
+            _ if has_given_up_process(self, node) => Life::SeemsStopped,
+            life => life,
+        }
+    }
+
+    /// The life without the word of a person. The rules about the node that stops use it, so that an acceptance alone
+    /// never makes the stop of a working node look harmless.
+    pub(crate) fn observed_life(&self, node: Subject) -> Life {
         self.once.lives.get_or_init(node, || decide(self, node))
     }
+}
+
+fn has_given_up_process(view: &ClusterView<'_>, node: Subject) -> bool {
+    let is_broker = |id: &NodeId| node == Subject::Broker(*id) || view.known_brokers.contains(id);
+    node.id().filter(is_broker).is_some_and(|id| is_given_up(view, id))
 }
 
 fn decide(view: &ClusterView<'_>, node: Subject) -> Life {

@@ -217,7 +217,7 @@ fn stopping_brokers(view: &ClusterView<'_>) -> impl Iterator<Item = NodeId> {
         .ids()
         .into_iter()
         .filter(|id| view.knows_broker(*id) && !is_fenced(view, *id).is_proven());
-    ids.filter(|id| !is_useless(view, *id).is_proven() && !view.life(Subject::Broker(*id)).seems_offline())
+    ids.filter(|id| !is_useless(view, *id).is_proven() && !view.observed_life(Subject::Broker(*id)).seems_offline())
 }
 
 const ONLY_METADATA_COPY: Notice = Notice {

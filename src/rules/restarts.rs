@@ -6,6 +6,7 @@ pub(crate) mod cut_off_leader;
 pub mod harms;
 pub mod interruptions;
 pub mod majority;
+pub mod needed_replicas;
 pub mod next_start;
 pub mod outages;
 pub mod permission;
@@ -20,6 +21,7 @@ pub mod turn;
 
 use std::collections::BTreeSet;
 
+use crate::facts::node::Life;
 use crate::facts::proposal::Stop;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
@@ -38,6 +40,11 @@ pub(crate) fn stopping(view: &ClusterView<'_>, node: Subject) -> BTreeSet<NodeId
         (Stop::Together(ids), id) if ids.len() > 1 => ids.iter().copied().chain(id).collect(),
         (_, id) => BTreeSet::from_iter(id),
     }
+}
+
+/// Whether both brokers accept connections, but don't respond to this host.
+fn do_both_hang(view: &ClusterView<'_>, one: NodeId, other: NodeId) -> bool {
+    [one, other].map(|id| view.observed_life(Subject::Broker(id))) == [Life::Hangs; 2]
 }
 
 /// The result of a rule that finds a harm. The reason is its example.

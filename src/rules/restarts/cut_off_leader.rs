@@ -70,7 +70,7 @@ fn is_led_alone(view: &ClusterView<'_>, partition: &Partition, id: NodeId) -> bo
 }
 
 /// Whether a person has accepted that this partition is offline while the broker restarts.
-pub(super) fn is_accepted(view: &ClusterView<'_>, partition: &Partition, id: NodeId) -> bool {
+pub(super) fn is_excused(view: &ClusterView<'_>, partition: &Partition, id: NodeId) -> bool {
     may_cut_off_leader_interrupt(view)
         && is_led_alone(view, partition, id)
         && refusal(view, Subject::Broker(id)).is_some()

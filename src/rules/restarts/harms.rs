@@ -10,7 +10,7 @@
 //! The rules judge the cluster as if the node had already stopped. The restart of a node that has failed often takes
 //! nothing away, so two failed nodes don't wait for each other. A gate also requires `silent_nodes.rs`.
 
-use crate::facts::accepted::{is_given_up, may_each_restart_stop_writes};
+use crate::facts::accepted::is_given_up;
 use crate::facts::brokers::BROKER_ON_ZOOKEEPER;
 use crate::facts::cluster::CLUSTER_MATCH;
 use crate::facts::control::is_controlled_by;
@@ -24,23 +24,23 @@ use crate::facts::roles::roles;
 use crate::facts::standing::{is_fenced, is_shutting_down, is_useless, unsettled_brokers};
 use crate::facts::subject::Subject;
 use crate::facts::truth::{all, any, not};
-use crate::facts::values::{BrokerMode, ClusterMatch, Control, MinIsrs, ZkMigrationState};
+use crate::facts::values::{BrokerMode, ClusterMatch, Control, ZkMigrationState};
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::ZOOKEEPER_REFUSES;
 use crate::facts::{Signal, SignalResult, generation, is_hidden, measured, signal, unavailable, unknown};
-use crate::probe::snapshot::{ErrorKind, Generation, NodeId, Partition};
+use crate::probe::snapshot::{ErrorKind, Generation, NodeId};
 use crate::rules::brokers::old_metadata::has_old_metadata;
 use crate::rules::content::unstorable;
 use crate::rules::migration::flag::REGISTERED_MIGRATION_FLAG;
 use crate::rules::quorum::elections::LEADER_UNCHANGED;
 use crate::rules::quorum::metadata_log::{LOST_RECORDS, METADATA_EXISTS, TOPICS_ONLY_ON_BROKERS};
 use crate::rules::quorum::voters::KNOWS_VOTERS;
-use crate::rules::replicas::placement::{HAS_REPLICAS, on_removed_brokers};
+use crate::rules::replicas::placement::HAS_REPLICAS;
 use crate::rules::restarts::majority::{has_no_majority_to_lose, is_entry_of, majority_is_lost};
-use crate::rules::restarts::{cut_off_leader, harmful, stuck_leader};
+use crate::rules::restarts::needed_replicas::replicas_are_needed;
+use crate::rules::restarts::{do_both_hang, harmful};
 use crate::rules::settings::reported::{VOTERS, configs};
 use crate::rules::topics::reported::reported_topics;
-use crate::rules::topics::visibility::ALL_TOPICS_SHOWN;
 
 /// A harm that can't be ruled out leaves the answer unknown.
 pub const MAY_STOP: Signal<bool> = signal("no harm by a restart", |view, subject| {
@@ -102,10 +102,6 @@ fn other_broker_is_down(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool
         .copied()
         .filter(|other| *other != id && !do_both_hang(view, id, *other));
     any(others.map(|other| must_wait_for(view, id, other)))
-}
-
-pub(super) fn do_both_hang(view: &ClusterView<'_>, one: NodeId, other: NodeId) -> bool {
-    [one, other].map(|id| view.life(Subject::Broker(id))) == [Life::Hangs; 2]
 }
 
 /// Whether the broker `id` must keep running because of the state of the broker `other`.
@@ -317,70 +313,6 @@ fn waits_for_quorum(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
         Ok(_) => measured(true, None),
         Err(unknown_mode) => Err(unknown_mode),
     }
-}
-
-/// A partition would lose its last in-sync replica, or fall below `min.insync.replicas`.
-fn replicas_are_needed(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
-    // A broker that has lost the controllers returns old metadata, so every response counts.
-    let (responses, failure) = reported_topics(view);
-    let harms = responses.into_iter().flat_map(|(_, topics)| {
-        let omitted = || {
-            unknown(
-                ErrorKind::NotConfirmed,
-                "only the first degraded partitions were recorded",
-                None,
-            )
-        };
-        let partitions = topics
-            .degraded
-            .iter()
-            .map(move |partition| loses_replica(view, partition, id));
-        partitions.chain((topics.degraded_omitted > 0).then(omitted))
-    });
-    any(harms
-        .chain(failure.map(Err))
-        .chain([not(ALL_TOPICS_SHOWN.read(view, Subject::Cluster))]))
-}
-
-/// Topics that keep this broker from stopping for good, because a missing replica is on a broker that no longer exists.
-pub const NEEDED_FOR_GOOD: Signal<u64> = signal("topics that wait for a removed broker", |view, subject| {
-    let needs_broker = |partition: &Partition| {
-        subject
-            .id()
-            .is_some_and(|id| loses_replica(view, partition, id).is_ok_and(|loses| loses.value))
-    };
-    // This only decides between waiting and acting. `MAY_STOP` keeps the gate closed if something is unknown.
-    on_removed_brokers(view, needs_broker).or_else(|_| measured(0, None))
-});
-
-/// A restart keeps the disk, so a partition without a leader has nothing to lose.
-fn loses_replica(view: &ClusterView<'_>, partition: &Partition, broker: NodeId) -> SignalResult<bool> {
-    let in_sync = partition.isr.len();
-    let is_accepted =
-        || cut_off_leader::is_accepted(view, partition, broker) || stuck_leader::is_accepted(view, partition, broker);
-    if partition.leader < 0 || !partition.isr.contains(&broker) || is_accepted() {
-        return measured(false, None);
-    }
-    let reason = || harmful(format!("{partition} has too few other in-sync replicas"));
-    if in_sync == 1 {
-        return reason();
-    }
-    if may_refuse_writes(view, partition) {
-        return measured(false, None);
-    }
-    let others = partition.isr.iter().copied().filter(|id| *id != broker);
-    if MinIsrs::of(view).required(partition.replica_set(), others)? == in_sync {
-        reason()
-    } else {
-        measured(false, None)
-    }
-}
-
-/// Whether a person has accepted that writes fail during each restart of a rolling step, because a broker is dead.
-/// Waiting can't bring that replica back, but the gate still waits for every other one.
-fn may_refuse_writes(view: &ClusterView<'_>, partition: &Partition) -> bool {
-    let mut missing = partition.replicas.iter().filter(|id| !partition.isr.contains(id));
-    may_each_restart_stop_writes(view) && missing.all(|id| is_given_up(view, *id))
 }
 
 /// The first elected controller without the migration flag finalizes the migration. So no stop may cause an election

@@ -5,6 +5,7 @@ use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
 use crate::facts::accepted::can_sessions_be_renewed;
+use crate::facts::accepted::is_given_up;
 use crate::facts::standing::is_useless;
 use crate::facts::subject::{Subject, join, list};
 use crate::facts::values::MinIsrs;
@@ -152,8 +153,8 @@ impl<'a> Interruptions<'a> {
             for set in topics.replica_sets() {
                 let setting = LazyCell::new(|| min_isrs.of_topic(set.topic));
                 for id in set.in_sync.iter().filter(|id| stopping.contains(id)) {
-                    let is_down =
-                        |other: &NodeId| other == id || !view.proposal.stop.is_in_turn() && stopping.contains(other);
+                    let stops_too = |other: &NodeId| !view.proposal.stop.is_in_turn() && stopping.contains(other);
+                    let is_down = |other: &NodeId| other == id || stops_too(other) || is_given_up(view, *other);
                     interruptions.add(set, is_down, *setting, min_isrs);
                 }
             }
@@ -286,18 +287,23 @@ static TOPICS_UNAVAILABLE: Notice = Notice {
             [_] => (format!("while {nodes} is down"), "it has"),
             _ => (format!("while {nodes} are down"), "they have"),
         };
+        let (replica, needed) = if view.known_brokers.iter().any(|id| is_given_up(view, *id)) {
+            ("the only replica that works", "all replicas that work")
+        } else {
+            ("an only replica", "all replicas")
+        };
         let mut clauses = Vec::new();
         if !offline.is_empty() {
             let topics = names(offline.iter().copied());
             clauses.push(format!(
-                "{while_down}, clients can't read or write {topics}, because {holder} an only replica"
+                "{while_down}, clients can't read or write {topics}, because {holder} {replica}"
             ));
         }
         if !read_only.is_empty() {
             let topics = names(read_only.iter().copied());
             clauses.push(format!(
                 "{while_down}, clients can't write to {topics} with acks=all, because \
-                 min.insync.replicas requires all replicas"
+                 min.insync.replicas requires {needed}"
             ));
         }
         for (topic, users) in [

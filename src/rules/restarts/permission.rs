@@ -12,7 +12,8 @@ use crate::rules::brokers::epochs::LEADER_OBEYS;
 use crate::rules::manual_steps::{REPLICATION, TOPICS};
 use crate::rules::replicas::placement::REPLACE_REMOVED_REPLICA;
 use crate::rules::restarts::cut_off_leader::ask_on_host;
-use crate::rules::restarts::harms::{MAY_STOP, NEEDED_FOR_GOOD};
+use crate::rules::restarts::harms::MAY_STOP;
+use crate::rules::restarts::needed_replicas::NEEDED_FOR_GOOD;
 
 /// Although its scope is the brokers, this check also applies to a controller that stops.
 pub(crate) const MAY_RESTART: Check = check(Definition {

@@ -17,7 +17,8 @@ use crate::probe::snapshot::{NodeId, Waiver};
 use crate::rules::brokers::members::BROKER_RESPONDS;
 use crate::rules::quorum::voters::CONTROLLER_ANSWERS;
 use crate::rules::replicas::placement::HAS_REPLICAS;
-use crate::rules::restarts::harms::do_both_hang;
+use crate::rules::restarts::do_both_hang;
+use crate::rules::restarts::needed_replicas::{other_given_up_brokers, replicas_are_needed};
 use crate::rules::restarts::permission::{ASK_AGAIN, MAY_RESTART};
 use crate::rules::topics::ids::broker_on_this_host;
 
@@ -29,8 +30,18 @@ pub(super) static SUCCESSOR_RESPONDS: Check = Check {
 .advises_on_doubt()
 .acceptable(Risk::of_both(
     Waiver::BrokerAnswers(None),
-    "Make sure that the broker that you restart hangs, and isn't only slow. Otherwise it hands its \
-     partitions to a broker that doesn't respond.",
+    "Make sure that each broker in --accept is stopped or hangs, and that the broker that you restart isn't only \
+     slow. Otherwise, its partitions lose a replica that works.",
+));
+
+pub(super) static LAST_REPLICA_RESPONDS: Check = Check {
+    unknown: "can't tell whether {node} still serves its partitions",
+    ..BROKER_RESPONDS
+}
+.acceptable(Risk::of_both(
+    Waiver::BrokerAnswers(None),
+    "Make sure that the broker that you restart hangs, and isn't only slow. Otherwise, its restart takes \
+     partitions offline.",
 ));
 
 pub(super) static OTHER_VOTER_RESPONDS: Check = Check {
@@ -64,7 +75,7 @@ pub(super) static OWN_REPLICAS_SEEN: Check = Check {
 }
 .advises_on_doubt()
 .acceptable(Risk::of_both(
-    Waiver::BrokerAnswers(None),
+    Waiver::ReplicasHaveTopicId,
     "If a replica of that broker has another id than its topic, it stays offline after the restart.",
 ));
 
@@ -84,6 +95,18 @@ pub(super) fn silent_successors(view: &ClusterView<'_>) -> Vec<Subject> {
     };
     let successors = unsettled_brokers(view).iter().copied().filter(takes_over);
     successors.map(Subject::Broker).collect()
+}
+
+/// The stopping brokers that hang, and whose replicas are needed next to a broker that a person has given up. Waiting
+/// doesn't help unless the cluster drops one of them.
+pub(super) fn silent_last_replicas(view: &ClusterView<'_>) -> Vec<Subject> {
+    let is_last = |id: &NodeId| {
+        view.life(Subject::Broker(*id)) == Life::Hangs
+            && !other_given_up_brokers(view, *id).is_empty()
+            && replicas_are_needed(view, *id).is_ok_and(|is_needed| is_needed.value)
+    };
+    let stopping = view.proposal.stop.ids().into_iter();
+    stopping.filter(is_last).map(Subject::Broker).collect()
 }
 
 /// The stopping brokers that work with ZooKeeper, although this host can't reach them. Only their own response, or their

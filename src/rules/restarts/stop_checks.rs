@@ -10,8 +10,8 @@ use crate::rules::brokers::controller_lists::{
 use crate::rules::restarts::interruptions::{INTERRUPTIONS_CHECKED, NO_TOPIC_INTERRUPTED};
 use crate::rules::restarts::next_start::NAME_SURVIVES_RESTART;
 use crate::rules::restarts::silent_nodes::{
-    LEADER_RESPONDS, OTHER_VOTER_RESPONDS, OWN_REPLICAS_SEEN, SUCCESSOR_RESPONDS, silent_leader, silent_successors,
-    silent_voters, unseen_brokers,
+    LAST_REPLICA_RESPONDS, LEADER_RESPONDS, OTHER_VOTER_RESPONDS, OWN_REPLICAS_SEEN, SUCCESSOR_RESPONDS,
+    silent_last_replicas, silent_leader, silent_successors, silent_voters, unseen_brokers,
 };
 use crate::rules::restarts::stopping;
 use crate::rules::restarts::transition::PROCESS_SETTLED;
@@ -22,6 +22,7 @@ pub(crate) const CLUSTER_COPES: &[StopCheck] = &[
     about(&INTERRUPTIONS_CHECKED, if_broker_stops),
     about(&NO_TOPIC_INTERRUPTED, if_interruptions_are_forbidden),
     about(&SUCCESSOR_RESPONDS, |view, _| silent_successors(view)),
+    about(&LAST_REPLICA_RESPONDS, |view, _| silent_last_replicas(view)),
     about(&OTHER_VOTER_RESPONDS, |view, _| silent_voters(view)),
     about(&LEADER_RESPONDS, |view, _| Vec::from_iter(silent_leader(view))),
     about(&OWN_REPLICAS_SEEN, |view, _| unseen_brokers(view)),

@@ -54,6 +54,6 @@ fn is_stuck(view: &ClusterView<'_>, node: Subject) -> bool {
 }
 
 /// Whether a person has accepted that this partition is interrupted while its leader restarts.
-pub(super) fn is_accepted(view: &ClusterView<'_>, partition: &Partition, id: NodeId) -> bool {
+pub(super) fn is_excused(view: &ClusterView<'_>, partition: &Partition, id: NodeId) -> bool {
     may_stuck_leader_interrupt(view) && partition.leader == id && is_stuck(view, Subject::Broker(id))
 }

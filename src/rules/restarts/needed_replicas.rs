@@ -1,0 +1,121 @@
+//! Whether a partition needs the replica on a broker that stops: as its last in-sync replica, or for
+//! `min.insync.replicas`.
+//!
+//! A partition that has all its replicas in sync needs none of them in this sense. If a restart interrupts it, so does
+//! every later one, and `interruptions.rs` names it. The replica on a broker that a person has given up is out of sync,
+//! although the controller lists it until the session of that broker ends.
+
+use crate::facts::accepted::{is_given_up, may_each_restart_stop_writes};
+use crate::facts::standing::unsettled_brokers;
+use crate::facts::subject::Subject;
+use crate::facts::truth::{any, not};
+use crate::facts::values::MinIsrs;
+use crate::facts::view::ClusterView;
+use crate::facts::{Known, Signal, SignalResult, measured, signal, unavailable, unknown};
+use crate::probe::snapshot::{ErrorKind, NodeId, Partition, ReplicaSet, Topics};
+use crate::rules::replicas::placement::on_removed_brokers;
+use crate::rules::restarts::interruptions::WITHOUT_PLACEMENT;
+use crate::rules::restarts::{cut_off_leader, do_both_hang, harmful, stuck_leader};
+use crate::rules::topics::reported::reported_topics;
+use crate::rules::topics::visibility::ALL_TOPICS_SHOWN;
+
+/// True with the partition or the topic as an example.
+pub(super) fn replicas_are_needed(view: &ClusterView<'_>, broker: NodeId) -> SignalResult<bool> {
+    // A broker that has lost the controllers returns old metadata, so every response counts.
+    let (responses, failure) = reported_topics(view);
+    let harms = responses.into_iter().flat_map(|(_, topics)| {
+        [
+            degraded_partitions_need(view, topics, broker),
+            partitions_of_given_up_brokers_need(view, topics, broker),
+        ]
+    });
+    any(harms
+        .chain(failure.map(Err))
+        .chain([not(ALL_TOPICS_SHOWN.read(view, Subject::Cluster))]))
+}
+
+/// Topics that keep this broker from stopping for good, because a missing replica is on a broker that no longer exists.
+pub const NEEDED_FOR_GOOD: Signal<u64> = signal("topics that wait for a removed broker", |view, subject| {
+    let needs_broker = |partition: &Partition| {
+        subject
+            .id()
+            .is_some_and(|id| partition_needs(view, partition, id).is_ok_and(|needs| needs.value))
+    };
+    // This only decides between waiting and acting. `MAY_STOP` keeps the gate closed if something is unknown.
+    on_removed_brokers(view, needs_broker).or_else(|_| measured(0, None))
+});
+
+fn degraded_partitions_need(view: &ClusterView<'_>, topics: &Topics, broker: NodeId) -> SignalResult<bool> {
+    let omitted = || {
+        unknown(
+            ErrorKind::NotConfirmed,
+            "only the first degraded partitions were recorded",
+            None,
+        )
+    };
+    let partitions = topics.degraded.iter().map(|it| partition_needs(view, it, broker));
+    any(partitions.chain((topics.degraded_omitted > 0).then(omitted)))
+}
+
+fn partition_needs(view: &ClusterView<'_>, partition: &Partition, broker: NodeId) -> SignalResult<bool> {
+    let is_excused =
+        || cut_off_leader::is_excused(view, partition, broker) || stuck_leader::is_excused(view, partition, broker);
+    if !partition.isr.contains(&broker) || is_excused() || !is_needed(view, partition.replica_set(), broker)? {
+        return measured(false, None);
+    }
+    harmful(format!("{partition} has too few other in-sync replicas"))
+}
+
+/// The brokers report these partitions as complete, so a response only has their sets of replicas.
+fn partitions_of_given_up_brokers_need(view: &ClusterView<'_>, topics: &Topics, broker: NodeId) -> SignalResult<bool> {
+    let given_up = other_given_up_brokers(view, broker);
+    if given_up.is_empty() {
+        return measured(false, None);
+    }
+    let needs = |set: ReplicaSet<'_>| match set.in_sync.iter().find(|id| given_up.contains(id)) {
+        Some(lost) if is_needed(view, set, broker)? => harmful(format!(
+            "without broker {lost}, {} has too few other in-sync replicas",
+            set.topic
+        )),
+        _ => measured(false, None),
+    };
+    let may_be_listed = |id: &NodeId| view.standing(Subject::Broker(*id)).is_member.may_be();
+    let is_unread = !topics.has_all_replicas() && given_up.iter().any(may_be_listed);
+    let unread = is_unread.then(|| unavailable(WITHOUT_PLACEMENT, None));
+    any(topics.healthy_replica_sets().map(needs).chain(unread))
+}
+
+pub(super) fn other_given_up_brokers(view: &ClusterView<'_>, broker: NodeId) -> Vec<NodeId> {
+    let unsettled = unsettled_brokers(view).iter().copied();
+    unsettled.filter(|id| *id != broker && is_given_up(view, *id)).collect()
+}
+
+/// A restart keeps the disk, so a partition without a leader has nothing to lose.
+fn is_needed(view: &ClusterView<'_>, set: ReplicaSet<'_>, broker: NodeId) -> Known<bool> {
+    if !set.in_sync.contains(&broker) || is_confirmed_dead(view, broker) {
+        return Ok(false);
+    }
+    let others = set.in_sync.iter().copied().filter(|id| *id != broker);
+    let (lost, remaining): (Vec<_>, Vec<_>) = others.partition(|id| is_given_up(view, *id));
+    if remaining.is_empty() {
+        return Ok(true);
+    }
+    if may_refuse_writes(view, set) {
+        return Ok(false);
+    }
+    // Two brokers that hang would wait for each other forever. So writes may fail then, which the answer names.
+    let hanging = lost.iter().filter(|id| do_both_hang(view, broker, **id)).count();
+    let required = MinIsrs::of(view).required(set, remaining.iter().copied())?;
+    Ok(required == remaining.len() + hanging + 1)
+}
+
+/// Whether this host sees the broker fail, and a person confirms that. Its restart then takes no replica away.
+fn is_confirmed_dead(view: &ClusterView<'_>, broker: NodeId) -> bool {
+    is_given_up(view, broker) && view.observed_life(Subject::Broker(broker)).seems_failed()
+}
+
+/// Waiting can't bring back the replica of a dead broker, but the gate still waits for every other one.
+fn may_refuse_writes(view: &ClusterView<'_>, set: ReplicaSet<'_>) -> bool {
+    let mut missing = set.replicas.iter().filter(|id| !set.in_sync.contains(id));
+    may_each_restart_stop_writes(view) && missing.all(|id| is_given_up(view, *id))
+}
