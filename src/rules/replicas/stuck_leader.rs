@@ -16,7 +16,6 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::facts::mode::BROKER_MODE;
-use crate::facts::standing::is_fenced;
 use crate::facts::subject::Subject;
 use crate::facts::values::BrokerMode;
 use crate::facts::view::{ClusterView, earlier};
@@ -119,17 +118,18 @@ fn followers_that_keep_up<'a>(view: &ClusterView<'a>) -> Vec<Lagging<'a>> {
 }
 
 fn keeps_up(view: &ClusterView<'_>, lagging: Lagging<'_>) -> bool {
-    let Lagging { partition, follower } = lagging;
-    let Some((before, now)) = earlier(view)
-        .ok()
-        .and_then(|earlier| common_end(earlier, lagging))
-        .zip(common_end(view, lagging))
-    else {
+    let Ok(earlier) = earlier(view) else { return false };
+    let Some((before, now)) = common_end(earlier, lagging).zip(common_end(view, lagging)) else {
         return false;
     };
-    // The controllers add no follower that is fenced, and none for a leader that can't reach them.
-    let is_active = |id| is_fenced(view, id).is_ruled_out();
-    now > before && is_active(follower) && is_active(partition.leader) && is_missing_everywhere(view, lagging)
+    now > before && may_join(earlier, lagging) && may_join(view, lagging) && is_missing_everywhere(view, lagging)
+}
+
+/// The controllers add no follower that is fenced or shutting down (`ReplicationControlManager.java`:
+/// `ineligibleReplicasForIsr`), and none for a leader in that state.
+fn may_join(view: &ClusterView<'_>, Lagging { partition, follower }: Lagging<'_>) -> bool {
+    let is_active = |id| view.standing(Subject::Broker(id)).is_in_transit.is_ruled_out();
+    is_active(follower) && is_active(partition.leader)
 }
 
 /// The end of the log, if the follower has the same as the leader.
