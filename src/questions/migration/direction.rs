@@ -2,7 +2,8 @@
 
 use crate::facts::course::Sign;
 use crate::facts::migration_state::may_be_migrating;
-use crate::facts::mode::any_in_mode;
+use crate::facts::mode::{ZK_MIGRATION_READY, any_in_mode};
+use crate::facts::subject::Subject;
 use crate::facts::values::{BrokerMode, Phase};
 use crate::facts::view::ClusterView;
 use crate::framework::caution::{Caution, When};
@@ -62,7 +63,9 @@ fn continue_forward() -> Caution {
 
 /// The rollback, if the controllers fail a cluster that still has ZooKeeper, and no other action refers to it.
 pub(crate) fn way_out(actions: &[Action], problems: &[Problem], view: &ClusterView<'_>) -> Option<Action> {
-    let is_unfinished = matches!(view.phase(), Phase::Migrating | Phase::Unknown) && may_be_migrating(view);
+    let is_unfinished = matches!(view.phase(), Phase::Migrating | Phase::Unknown)
+        && may_be_migrating(view)
+        && !would_any_leader_finalize(view);
     let is_named = actions
         .iter()
         .flat_map(|it| &it.refers_to)
@@ -72,4 +75,12 @@ pub(crate) fn way_out(actions: &[Action], problems: &[Problem], view: &ClusterVi
     let has_begun =
         any_in_mode(view, BrokerMode::Migration).is_proven() || any_in_mode(view, BrokerMode::Kraft).is_proven();
     (is_unfinished && has_begun && has_failed && !is_named && !actions.is_empty()).then(|| Action::plain(&ROLL_BACK))
+}
+
+/// Whether controllers respond, and none of them has the migration flag. Without a leader, nothing reports that they
+/// have finalized the migration.
+fn would_any_leader_finalize(view: &ClusterView<'_>) -> bool {
+    let controllers = view.known_controllers.iter().copied().map(Subject::Controller);
+    let mut responding = controllers.filter(|node| view.node(*node).is_ok()).peekable();
+    responding.peek().is_some() && responding.all(|node| ZK_MIGRATION_READY.truth(view, node).is_ruled_out())
 }
