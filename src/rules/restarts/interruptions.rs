@@ -106,6 +106,12 @@ pub(crate) const NO_TOPIC_INTERRUPTED: Check = check(Definition {
     ),
 });
 
+pub(crate) const NO_TOPIC_INTERRUPTED_IN_TURN: Check = Check {
+    failed: "topics that can't be used during some of the restarts[: {value}]{examples}",
+    unknown: "can't tell whether a topic needs one of the nodes that restart",
+    ..NO_TOPIC_INTERRUPTED
+};
+
 /// The count is a lower bound if something wasn't read.
 pub const INTERRUPTED_TOPICS: Signal<u64> = signal("topics that need these nodes", |view, subject| {
     let interruptions = Interruptions::of(view, subject);

@@ -7,7 +7,9 @@ use crate::framework::stop_check::{About, StopCheck};
 use crate::rules::brokers::controller_lists::{
     KNOWS_OTHER_CONTROLLER, KNOWS_RUNNING_CONTROLLER, dependent_brokers, stops_controller,
 };
-use crate::rules::restarts::interruptions::{INTERRUPTIONS_CHECKED, NO_TOPIC_INTERRUPTED};
+use crate::rules::restarts::interruptions::{
+    INTERRUPTIONS_CHECKED, NO_TOPIC_INTERRUPTED, NO_TOPIC_INTERRUPTED_IN_TURN,
+};
 use crate::rules::restarts::next_start::NAME_SURVIVES_RESTART;
 use crate::rules::restarts::silent_nodes::{
     LAST_REPLICA_RESPONDS, LEADER_RESPONDS, OTHER_VOTER_RESPONDS, OWN_REPLICAS_SEEN, SUCCESSOR_RESPONDS,
@@ -20,7 +22,8 @@ use crate::rules::security::certificates::CERTIFICATES_VALID;
 /// What the rest of the cluster needs while a node is down, and when that node connects again.
 pub(crate) const CLUSTER_COPES: &[StopCheck] = &[
     about(&INTERRUPTIONS_CHECKED, if_broker_stops),
-    about(&NO_TOPIC_INTERRUPTED, if_interruptions_are_forbidden),
+    about(&NO_TOPIC_INTERRUPTED, if_node_must_not_interrupt),
+    about(&NO_TOPIC_INTERRUPTED_IN_TURN, if_no_restart_may_interrupt),
     about(&SUCCESSOR_RESPONDS, |view, _| silent_successors(view)),
     about(&LAST_REPLICA_RESPONDS, |view, _| silent_last_replicas(view)),
     about(&OTHER_VOTER_RESPONDS, |view, _| silent_voters(view)),
@@ -58,8 +61,12 @@ fn if_broker_stops(view: &ClusterView<'_>, node: Subject) -> Vec<Subject> {
     Vec::from_iter(stops_broker.then_some(node))
 }
 
-fn if_interruptions_are_forbidden(view: &ClusterView<'_>, node: Subject) -> Vec<Subject> {
-    Vec::from_iter(view.declared.without_interruption.then_some(node))
+fn if_node_must_not_interrupt(view: &ClusterView<'_>, node: Subject) -> Vec<Subject> {
+    Vec::from_iter((view.declared.without_interruption && node != Subject::Cluster).then_some(node))
+}
+
+fn if_no_restart_may_interrupt(view: &ClusterView<'_>, node: Subject) -> Vec<Subject> {
+    Vec::from_iter((view.declared.without_interruption && node == Subject::Cluster).then_some(node))
 }
 
 /// Each broker that depends on its list of controllers must still find a running one after the stop.
