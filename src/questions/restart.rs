@@ -2,12 +2,14 @@
 
 use crate::engine::addendum::Addendum;
 use crate::engine::advice::gate::actions_while_closed;
+use crate::engine::advice::recovery::start_nodes;
 use crate::engine::advice::rounds::Rounds;
 use crate::engine::gate::{Arguments, Gate, GateQuery, Parameter, Refusal, Steps};
 use crate::engine::gate_answer::answer_in_rounds;
 use crate::facts::brokers::zookeeper_controller;
 use crate::facts::control::BROKER_TOOK_OVER;
 use crate::facts::mode::{any_in_mode, is_on_zookeeper};
+use crate::facts::outages::outages;
 use crate::facts::retired::is_new_broker;
 use crate::facts::roles::roles;
 use crate::facts::standing::{is_fenced, is_useless};
@@ -24,8 +26,8 @@ use crate::framework::notice::{Notice, WarningText, warn};
 use crate::framework::scope::Scope::Voters;
 use crate::framework::span::{Moment, Span};
 use crate::framework::step::{Health, Omission, Step};
-use crate::probe::snapshot::{NodeId, Snapshot};
-use crate::questions::migration::starts::{start_with_old_file, step_by_start};
+use crate::probe::snapshot::{NodeId, NodeKind, Snapshot};
+use crate::questions::migration::starts::{ask_with_old_file, start_with_old_file, step_by_start};
 use crate::report::Report;
 use crate::report::action::Action;
 use crate::rules::brokers::epochs::{CONTROLLER_EPOCH_FITS, CONTROLLER_IS_OBEYED, WITHOUT_QUORUM};
@@ -71,13 +73,22 @@ fn actions(query: &GateQuery<'_>) -> Vec<Action> {
 
 /// A stopped broker needn't wait for the repairs that a step requires, because it can start without taking the step.
 fn other_actions(query: &GateQuery<'_>, refusal: Refusal<'_>) -> Vec<Action> {
-    let with_old_file = |node: &Subject| start_with_old_file(*node, &query.evaluator);
-    let starts: Vec<Action> = query.nodes.iter().filter_map(with_old_file).collect();
-    if starts.is_empty() {
-        actions_while_closed(query, refusal, |_| true)
-    } else {
-        starts
+    let nodes = || query.nodes.iter().copied();
+    let starts = nodes().filter_map(|node| start_with_old_file(node, &query.evaluator));
+    let starts: Vec<Action> = starts.collect();
+    if !starts.is_empty() {
+        return [start_controllers(query.view()), starts].concat();
     }
+    let mut actions = actions_while_closed(query, refusal, |_| true);
+    actions.extend(nodes().filter_map(|node| ask_with_old_file(node, &query.evaluator)));
+    actions
+}
+
+/// The step that the start of a broker would take needs all controllers.
+fn start_controllers(view: &ClusterView<'_>) -> Vec<Action> {
+    let mut stopped = outages(view);
+    stopped.retain(|outage| outage.kind == NodeKind::Controller && outage.is_stopped_node());
+    start_nodes(&stopped, view)
 }
 
 /// A broker whose disk is already prepared starts like any stopped broker.

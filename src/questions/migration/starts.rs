@@ -4,6 +4,7 @@ use crate::engine::advice::actions::merge_remedies;
 use crate::engine::check_result::CheckResult;
 use crate::engine::evaluator::Evaluator;
 use crate::engine::step_by_start::obstacles;
+use crate::facts::node::Life;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::framework::remedy::RemedyKind;
@@ -12,7 +13,7 @@ use crate::questions::migration::stages::brokers_in_migration::ENTER_MIGRATION;
 use crate::questions::migration::stages::brokers_migrated::RUN_KRAFT;
 use crate::report::action::Action;
 use crate::rules::restarts::permission::gate_restart;
-use crate::rules::restarts::step_by_start::StepByStart;
+use crate::rules::restarts::step_by_start::{SHOW_OLD_FILE, StepByStart};
 
 pub(crate) fn step_by_start(view: &ClusterView<'_>, node: Subject) -> Option<&'static Step> {
     match StepByStart::of(node, view)? {
@@ -38,6 +39,16 @@ pub(crate) fn start_with_old_file(node: Subject, evaluator: &Evaluator<'_>) -> O
     let remedy = StepByStart::of(node, &evaluator.view)?.start_with_old_file();
     let start = Action::new(remedy, &[node], &evaluator.view);
     Some(start.with("check", check).solving(check))
+}
+
+/// `None` unless the node is a broker that hangs, and only its unknown file keeps the gate from allowing its restart.
+pub(crate) fn ask_with_old_file(node: Subject, evaluator: &Evaluator<'_>) -> Option<Action> {
+    let view = &evaluator.view;
+    if !matches!(node, Subject::Broker(_)) || view.life(node) != Life::Hangs || view.proposal.file_of.is_some() {
+        return None;
+    }
+    let check = obstacles_of(node, evaluator).first()?.check.id;
+    Some(Action::new(&SHOW_OLD_FILE, &[node], view).solving(check))
 }
 
 /// Replaces each start that would take a step that isn't safe.

@@ -19,6 +19,7 @@ use crate::kafka::server_properties::settings::{
 };
 use crate::probe::snapshot::{NodeId, NodeKind};
 use crate::rules::restarts::START_NODE;
+use crate::rules::restarts::permission::ASK_AGAIN;
 use crate::rules::server_file::NextFile;
 use crate::rules::settings::zookeeper_mode::start_in_migration_mode;
 
@@ -40,13 +41,14 @@ impl StepByStart {
         }
     }
 
-    /// Without its file, a stopped broker is expected to start in migration mode if the others have, as `status` advises.
+    /// Without its file, a broker that has failed is expected to start in migration mode if the others have, as `status`
+    /// advises.
     fn of_broker(id: NodeId, view: &ClusterView<'_>) -> Option<Self> {
         let broker = Subject::Broker(id);
         let mode_in_file = NextFile::of(view, broker).map(|file| file.settings.mode());
         let has_flag = match mode_in_file {
             Some(mode) => mode == Mode::Migration,
-            None => Self::is_stopped(broker, view) && any_in_mode(view, BrokerMode::Migration).is_proven(),
+            None => view.life(broker).may_have_failed() && any_in_mode(view, BrokerMode::Migration).is_proven(),
         };
         if has_flag && awaits_only_stopped_brokers(view) {
             return Some(Self::BeginsMigration);
@@ -91,6 +93,11 @@ fn awaits_only_leader(view: &ClusterView<'_>) -> bool {
         && is_controlled_by(view, Control::Broker).is_proven()
         && all_in_mode(view, BrokerMode::Migration).is_proven()
 }
+
+pub(crate) const SHOW_OLD_FILE: Remedy = ASK_AGAIN.worded(
+    "If {nodes} must restart before that, keep its old file, and ask on its host with --server-properties FILE. \
+     In migration mode, its start would begin the metadata migration.",
+);
 
 const START_WITHOUT_FLAG: Remedy = START_NODE
     .worded(
