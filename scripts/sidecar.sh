@@ -14,7 +14,8 @@ usage() {
     cat <<'END'
 Usage: sidecar.sh NODE FILE SERVICE [FLAGS OF THE GATE]
 
-Restarts NODE with its next properties file if the gate says that it is next. Starts Kafka once if it is down.
+Restarts NODE with its next properties file if the gate says that it is next.
+If Kafka is down, starts it once, unless the gate knows a reason against that.
 Don't use it if Ansible, Chef or Puppet owns FILE, because their next run would undo the step.
 
   SERVICE   a command that takes status, start or restart as its last argument
@@ -85,7 +86,7 @@ lock_node() {
 }
 
 # A node that is down blocks all others. It is started once, and again only after it has responded.
-start_kafka_if_down() {
+start_kafka_if_down() { # flags
     if run_service status >/dev/null 2>&1; then
         if [ -e "$file.done" ]; then
             rm -f "$file.started"
@@ -95,9 +96,36 @@ start_kafka_if_down() {
     if [ -e "$file.started" ]; then
         stop "$NOT_YET" "Kafka is still down. $how_to_continue"
     fi
+    require_consent_to_start "$@"
     touch "$file.started"
     say "Starting Kafka, because it is down."
     run_service start
+}
+
+require_consent_to_start() { # flags
+    require_working_login
+    ask_about_start "$@"
+    case $(fact start) in
+    allowed) return ;;
+    needs-zookeeper) stop "$NOT_YET" "Kafka is down, and can't start before ZooKeeper does." ;;
+    needs-person)
+        say "Kafka is down, and stays down, because a rollback might have stopped the controllers."
+        stop "$BLOCKED" "Next: Start this controller only if kraft-check status says so. Otherwise, remove its cron job."
+        ;;
+    esac
+    say "Kafka is down, and stays down for now."
+    say_facts answer ''
+    say_facts advice 'Next: '
+    exit "$code"
+}
+
+# While no node responds, only ZooKeeper shows a rollback, and only the file has its address.
+ask_about_start() { # flags
+    address=$(values_of 'zookeeper\.connect' "$file" | tail -n 1 | grep -v '[$\]' || true)
+    code=0
+    lines=$(KRAFT_CHECK_ZOOKEEPER=${KRAFT_CHECK_ZOOKEEPER:-$address} \
+        kraft-check gate restart "$node" "$@" --server-properties "$file" -o lines) || code=$?
+    remember_rejected_login
 }
 
 # Sets $code, and keeps the answer for fact.
@@ -106,9 +134,7 @@ ask_gate() { # stage, flags
     shift
     code=0
     lines=$(kraft-check gate "$gate" "$node" "$@" -o lines) || code=$?
-    if is_login_rejected; then
-        touch "$file.rejected"
-    fi
+    remember_rejected_login
 }
 
 # Prints the values with this key in the latest answer.
@@ -122,12 +148,21 @@ say_facts() { # key, prefix
     done
 }
 
-is_login_rejected() {
+remember_rejected_login() {
     problems='node-login-works'
     if [ "$code" = "$DENIED" ]; then
         problems="$problems|sasl-failed|no-ticket"
     fi
-    fact problem | grep -Eqx "$problems"
+    if fact problem | grep -Eqx "$problems"; then
+        touch "$file.rejected"
+    fi
+}
+
+# A wrong password in every minute would lock the account.
+require_working_login() {
+    if [ -e "$file.rejected" ]; then
+        stop "$DENIED" "The login was rejected. Correct it, and delete $file.rejected."
+    fi
 }
 
 # A controller uses its login for the brokers only after the last broker has restarted.
@@ -264,15 +299,12 @@ main() {
     if [ -e "$directory/HOLD" ]; then
         stop 0 "$directory/HOLD exists. To continue, delete it."
     fi
-    start_kafka_if_down
+    start_kafka_if_down "$@"
     # Further probes would load the cluster during the soak period, and the next step would undo a rollback.
     if [ -e "$file.done" ]; then
         stop 0 "$finished"
     fi
-    # A wrong password in every minute would lock the account.
-    if [ -e "$file.rejected" ]; then
-        stop "$DENIED" "The login was rejected. Correct it, and delete $file.rejected."
-    fi
+    require_working_login
 
     case $node in
     broker/*)

@@ -15,6 +15,7 @@ pub mod second_probe;
 pub mod since;
 #[cfg(test)]
 mod tests;
+mod unattended_start;
 pub mod upgrade;
 pub mod wait;
 

@@ -372,6 +372,20 @@ pub struct StageStatus {
     pub next: Option<&'static str>,
 }
 
+/// Whether a script may start a stopped node without a person.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
+pub enum UnattendedStart {
+    /// The gate is open, or only closed because other nodes are silent.
+    Allowed,
+    /// The node would exit, because ZooKeeper refuses connections.
+    NeedsZookeeper,
+    /// The node is a controller that a rollback might have stopped.
+    NeedsPerson,
+    /// The answer has the reason.
+    Refused,
+}
+
 #[derive(Debug, Clone)]
 #[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub struct Report {
@@ -434,6 +448,8 @@ pub struct Report {
     pub latencies: Vec<NodeLatency>,
     /// The number of metadata records that each KRaft broker has not applied yet.
     pub metadata_lag: Vec<(NodeId, u64)>,
+    /// Only `gate restart` with the file of a node sets this.
+    pub unattended_start: Option<UnattendedStart>,
     pub assumptions: Vec<Assumption>,
     /// The values of `--accept` without which the answer would be another.
     pub accepted: Vec<Waiver>,

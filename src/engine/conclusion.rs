@@ -35,7 +35,8 @@ use crate::report::connection::Connection;
 use crate::report::roadmap::Roadmap;
 use crate::report::summary::Summary;
 use crate::report::{
-    Finding, FindingStatus, InterruptedTopics, NodeStatus, Problem, Progress, Reach, Report, Verdict, Warning,
+    Finding, FindingStatus, InterruptedTopics, NodeStatus, Problem, Progress, Reach, Report, UnattendedStart, Verdict,
+    Warning,
 };
 use crate::rules::impact::Impact;
 use crate::rules::migration::reversibility::rollback;
@@ -93,6 +94,10 @@ pub(crate) trait Inquiry {
 
     fn reach(&self, _: &Case<'_>, _: Verdict) -> Reach {
         Reach::default()
+    }
+
+    fn unattended_start(&self, _: &Case<'_>) -> Option<UnattendedStart> {
+        None
     }
 
     /// The nodes of a rolling restart, for a loop.
@@ -340,6 +345,7 @@ fn report(case: Case<'_>, inquiry: &impl Inquiry, conclusion: Conclusion, addend
         rounds: permit.rounds,
         next: permit.next,
         queue: inquiry.queue(),
+        unattended_start: inquiry.unattended_start(&case),
         reach: inquiry.reach(&case, verdict),
         server_log: None,
         comparisons: addendum.comparisons,

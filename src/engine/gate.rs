@@ -20,8 +20,8 @@ use crate::framework::step::{Stage, Step};
 use crate::kafka::TargetRelease;
 use crate::probe::ContentPlan;
 use crate::probe::snapshot::{Depth, NodeId, Snapshot};
-use crate::report::Verdict;
 use crate::report::action::Action;
+use crate::report::{UnattendedStart, Verdict};
 use crate::rules::documentation;
 use crate::rules::restarts::turn::head;
 use crate::text::template::{Details, fill};
@@ -54,6 +54,8 @@ pub struct Gate {
     pub(crate) starts_controllers: bool,
     /// Set if the gate for the whole cluster also says how to start a cluster in which no node responds.
     pub(crate) cold_start: Option<ColdStart>,
+    /// Whether a script may start the node, given the results of the checks.
+    pub(crate) unattended_start: fn(&GateQuery<'_>, &[CheckResult]) -> Option<UnattendedStart>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -139,6 +141,7 @@ impl Gate {
             for_combined_node: None,
             starts_controllers: false,
             cold_start: None,
+            unattended_start: |_, _| None,
         }
     }
 

@@ -39,7 +39,7 @@ use crate::kafka::error::Error;
 use crate::probe::snapshot::{Endpoint, Snapshot};
 use crate::report::action::Action;
 use crate::report::summary::Summary;
-use crate::report::{FindingStatus, InterruptedTopics, NodeStatus, Progress, Reach, Report, Verdict};
+use crate::report::{FindingStatus, InterruptedTopics, NodeStatus, Progress, Reach, Report, UnattendedStart, Verdict};
 use crate::rules::restarts::interruptions::{Interruptions, STOP_NOTICES};
 use crate::rules::restarts::permission::RESTART_IN_ROUNDS;
 use crate::rules::server_file::NextFile;
@@ -322,6 +322,10 @@ impl Inquiry for GateInquiry<'_> {
 
     fn is_way_out(&self) -> bool {
         self.query.step.way_out.is_some()
+    }
+
+    fn unattended_start(&self, case: &Case<'_>) -> Option<UnattendedStart> {
+        (self.query.gate.unattended_start)(self.query, &case.results)
     }
 
     fn queue(&self) -> Queue {

@@ -28,6 +28,7 @@ use crate::framework::span::{Moment, Span};
 use crate::framework::step::{Health, Omission, Step};
 use crate::probe::snapshot::{NodeId, NodeKind, Snapshot};
 use crate::questions::migration::starts::{ask_with_old_file, start_with_old_file, step_by_start};
+use crate::questions::unattended_start;
 use crate::report::Report;
 use crate::report::action::Action;
 use crate::rules::brokers::epochs::{CONTROLLER_EPOCH_FITS, CONTROLLER_IS_OBEYED, WITHOUT_QUORUM};
@@ -55,6 +56,7 @@ pub static GATE: Gate = Gate {
     parameter: Parameter::Nodes,
     documentation: documentation::RESTARTS,
     other_actions: Some(other_actions),
+    unattended_start: unattended_start::judge,
     ..Gate::new(
         "gate:restart",
         Steps::Variants {

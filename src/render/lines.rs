@@ -59,6 +59,9 @@ pub(super) fn report(report: &Report) -> String {
     for flag in flags_for_other_hosts(report) {
         text += &line("flag", &flag);
     }
+    if let Some(start) = report.unattended_start {
+        text += &line("start", start.into());
+    }
     if let Some(file) = &report.reach.file {
         text += &tried_file(file);
     }

@@ -311,7 +311,7 @@ const CLIENTS_KEEP_ACCESS: Check = check(Definition {
     "Clients and nodes that rely on the former setting fail.",
 ));
 
-pub(super) const PEERS_REACHED: Check = check(Definition {
+pub(crate) const PEERS_REACHED: Check = check(Definition {
     failure: Failure::Problem(Severity::Error),
     passed: "no connection of {node} is known to fail",
     failed: "the host of {node} can't open a connection that the node will need{examples}",

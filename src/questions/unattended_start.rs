@@ -1,0 +1,75 @@
+//! Whether a script may start a stopped node, although no person reads the answer of `gate restart`.
+//!
+//! After a power failure, no gate is open, because the nodes that it needs are silent. So the node may also start if
+//! only such silence closes the gate. Two starts need more, because they can't be undone: one that takes a step of the
+//! migration, and that of a controller after a rollback.
+
+use crate::engine::check_result::CheckResult;
+use crate::engine::gate::GateQuery;
+use crate::facts::control::is_controlled_by;
+use crate::facts::course::Sign;
+use crate::facts::mode::{all_in_mode, any_in_mode};
+use crate::facts::subject::Subject;
+use crate::facts::values::{BrokerMode, Control};
+use crate::facts::view::ClusterView;
+use crate::facts::zookeeper::{ZOOKEEPER_REFUSES, znodes};
+use crate::kafka::server_properties::settings::Mode;
+use crate::probe::snapshot::ErrorKind;
+use crate::report::{FindingStatus, UnattendedStart};
+use crate::rules::restarts::step_by_start::StepByStart;
+use crate::rules::server_file::NextFile;
+use crate::rules::server_file::checks::PEERS_REACHED;
+
+/// `None` unless the question has the file of its node.
+pub(super) fn judge(query: &GateQuery<'_>, results: &[CheckResult]) -> Option<UnattendedStart> {
+    let view = query.view();
+    let file = NextFile::of_question(view)?;
+    let mode = file.settings.mode();
+    let mut reasons = results.iter().filter(|result| result.closes_gate());
+    let needs_zookeeper = mode.has_flag() || !mode.is_kraft();
+    let start = if needs_zookeeper && ZOOKEEPER_REFUSES.truth(view, Subject::Cluster).is_proven() {
+        UnattendedStart::NeedsZookeeper
+    } else if mode == Mode::MigratingController && might_undo_rollback(view) {
+        UnattendedStart::NeedsPerson
+    } else if reasons.all(|result| is_silence(result) && !takes_step(file.node, view)) {
+        UnattendedStart::Allowed
+    } else {
+        UnattendedStart::Refused
+    };
+    Some(start)
+}
+
+fn is_silence(result: &CheckResult) -> bool {
+    let is_denied = result.error_kind().is_some_and(ErrorKind::is_access_denied);
+    result.check.id == PEERS_REACHED.id || result.finding.status == FindingStatus::Unknown && !is_denied
+}
+
+/// Kafka only migrates the metadata once all brokers run, so only the start of the last one begins that.
+fn takes_step(node: Subject, view: &ClusterView<'_>) -> bool {
+    let mut brokers = view.known_brokers.iter().copied().chain(view.brokers_with_replicas());
+    match (node, StepByStart::of(node, view)) {
+        (Subject::Broker(id), Some(StepByStart::BeginsMigration)) => {
+            brokers.all(|other| other == id || !view.life(Subject::Broker(other)).seems_stopped())
+        }
+        (Subject::Broker(_), Some(StepByStart::MovesToKraft)) => true,
+        // The gate already ignores what a quorum without a leader can't report.
+        _ => false,
+    }
+}
+
+/// Whether a person might have stopped the controllers for a rollback.
+fn might_undo_rollback(view: &ClusterView<'_>) -> bool {
+    if view.live_leader().is_ok() || any_in_mode(view, BrokerMode::Kraft).is_proven() {
+        return false;
+    }
+    // After a power failure, the brokers have no metadata until a controller sends it.
+    let have_left_brokers = view.direction().shows(Sign::ControllersGone) && view.has_broker_list();
+    match znodes(view, "/controller") {
+        // Controllers that have never migrated the metadata can undo nothing, but their start can begin that.
+        Ok((znodes, _)) if znodes.migration.is_some() && znodes.written_offset().is_none() => {
+            have_left_brokers && all_in_mode(view, BrokerMode::Migration).is_proven()
+        }
+        Ok(_) => have_left_brokers || !is_controlled_by(view, Control::Controllers).is_proven(),
+        Err(_) => have_left_brokers || is_controlled_by(view, Control::Broker).is_proven(),
+    }
+}
