@@ -143,9 +143,55 @@ log_warnings() {
 flags_for_host() {
     echo "--loop=$version"
     fact flag
+    for flag in $host_flags; do
+        echo "$flag"
+    done
     # The gate of this loop requires the soak period, so the hosts need no copy of its proof.
     if [ "$STEP" = finalized ]; then
         echo --soak=0
+    fi
+}
+
+# Remembers a flag that the answer of the gate doesn't repeat. A gate refuses a flag that it gets twice.
+pass_to_host() { # name, value
+    if ! command_has "*$1*"; then
+        host_flags="$host_flags $1${2:+=}$(printf '%s' "${2:-}" | tr -cd 'A-Za-z0-9.')"
+    fi
+}
+
+select_host_flags() { # flags
+    host_flags=
+    while [ $# -gt 0 ]; do
+        name=${1%%=*}
+        case $1 in
+        *=*) value=${1#*=} ;;
+        *) value=${2:-} ;;
+        esac
+        case $name in
+        --strict | --without-interruption | --any-order) pass_to_host "$name" ;;
+        --to | --request-timeout | --page-timeout | --concurrency) pass_to_host "$name" "$value" ;;
+        # The gate on a host sends its probes once.
+        --probe-timeout) pass_to_host --timeout "$value" ;;
+        esac
+        shift
+    done
+}
+
+# Only the gate on a host sees the file, which --strict is about.
+require_way_to_host() {
+    if ! command_has '*restart-node.sh*' || calls_host_script; then
+        return
+    fi
+    case $host_flags in
+    *--strict* | *--to=*) stop "$USAGE" "The hosts need$host_flags. Add \$FLAGS to the command, after the file." ;;
+    esac
+    log "Warning: Without \$FLAGS in the command, neither a cancellation nor your flags reach restart-node.sh."
+}
+
+log_own_flags() {
+    own_flags=$(fact own-flag | join_with ', ')
+    if calls_host_script && [ -n "$own_flags" ]; then
+        log "The hosts don't get $own_flags. They take addresses and logins from their own config file."
     fi
 }
 
@@ -528,9 +574,6 @@ begin_restarts() {
 roll() { # flags
     lock_cluster
     log "Step $STEP of cluster ${cluster:-unknown}, on $(date +%F)."
-    if command_has '*restart-node.sh*' && ! command_has '*FLAGS*'; then
-        log "Warning: Without \$FLAGS in the command, a cancellation doesn't reach restart-node.sh."
-    fi
     if [ -e "$state/restarted" ]; then
         resume_run
     fi
@@ -588,8 +631,10 @@ main() {
     export STEP="$1" FLAGS=
     command=$2
     shift 2
+    select_host_flags "$@"
 
-    # Keeps the flags of the gate in "$@". The loop needs --snapshot itself, so only the last answer gets yours.
+    # Keeps the flags of the gate in "$@". The loop needs --snapshot itself, so only the last answer gets yours. Its
+    # own gate always has --strict.
     is_dry_run=false
     last_snapshot=
     previous=
@@ -615,9 +660,11 @@ main() {
         stop "$code" "Stopped: kraft-check can't ask the cluster. Nothing was changed."
         ;;
     esac
+    log_own_flags
     if [ "$is_dry_run" = true ]; then
         dry_run
     else
+        require_way_to_host
         roll "$@"
     fi
 }

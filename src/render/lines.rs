@@ -2,6 +2,8 @@
 //!
 //! Every value is escaped, so text from a cluster can't begin a new line.
 
+use std::collections::BTreeSet;
+
 use crate::facts::subject::Subject;
 use crate::framework::step::Progress;
 use crate::kafka::server_properties::edit::Difference;
@@ -58,6 +60,9 @@ pub(super) fn report(report: &Report) -> String {
     }
     for flag in flags_for_other_hosts(report) {
         text += &line("flag", &flag);
+    }
+    for name in flags_for_this_host(report) {
+        text += &line("own-flag", name);
     }
     if let Some(start) = report.unattended_start {
         text += &line("start", start.into());
@@ -119,6 +124,14 @@ fn flags_for_other_hosts(report: &Report) -> Vec<String> {
         flags.push("--controllers-stopped".to_owned());
     }
     flags
+}
+
+/// The names of the flags that select or reach the cluster, and that [`flags_for_other_hosts`] doesn't have.
+fn flags_for_this_host(report: &Report) -> BTreeSet<&'static str> {
+    let passed_on = flags_for_other_hosts(report);
+    let is_passed_on = |key: &str| passed_on.iter().any(|flag| flag.starts_with(&format!("--{key}=")));
+    let own = report.connection.flags.iter().filter(|flag| !is_passed_on(flag.key));
+    own.map(|flag| flag.name).collect()
 }
 
 /// Whether the text stays one word without quotes. ssh passes it through a second shell, and a loop uses the id of the
