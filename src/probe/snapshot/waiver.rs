@@ -59,7 +59,8 @@ pub enum Waiver {
     ZookeeperKnowsReplicas,
     NoReassignment,
     ReplicasCaughtUp,
-    /// Without an id, this waiver covers every broker that doesn't respond, except those in `--own-restarts`.
+    /// The broker counts as stopped. Without an id, this waiver covers every broker that doesn't respond, except
+    /// those in `--own-restarts`.
     BrokerAnswers(Option<NodeId>),
     /// This waiver only counts with an id.
     ControllerAnswers(Option<NodeId>),

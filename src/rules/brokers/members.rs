@@ -38,7 +38,8 @@ pub(crate) const BROKER_RESPONDS: Check = check(Definition {
     passed: "{node} responds",
     failed: "{node} doesn't respond",
     unknown: "can't connect to {node}",
-    because: "A step of the migration that starts while a broker is down can be impossible to undo.",
+    because: "A step of the migration that starts while a broker is down can be impossible to undo. With \
+        --accept broker-answers:ID, a silent broker counts as stopped, and its replicas as out of sync.",
     source: "ApiVersions",
     manual_steps: &[BROKERS],
     remedy: START_NODE,
