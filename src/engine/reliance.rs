@@ -17,9 +17,18 @@ pub(crate) const RISK_ACCEPTED: &str = "risk-accepted";
 /// A check can fail for every broker of a large cluster.
 const FINDINGS_MAX: usize = 3;
 
-/// Each acceptance that changes the answer, with the findings that the answer would have without it.
+/// Each acceptance that changes the answer.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Reliance(BTreeMap<Waiver, Vec<Rc<Finding>>>);
+pub(crate) struct Reliance(BTreeMap<Waiver, Effect>);
+
+/// What the answer would report without an acceptance.
+#[derive(Debug, Clone, Default)]
+struct Effect {
+    /// The findings that the acceptance names.
+    waived: Vec<Rc<Finding>>,
+    /// The first finding that only disappears because the acceptance states a fact.
+    consequence: Option<Rc<Finding>>,
+}
 
 impl Reliance {
     pub(crate) fn of_results<'a>(results: impl IntoIterator<Item = &'a CheckResult>) -> Self {
@@ -33,7 +42,7 @@ impl Reliance {
     }
 
     pub(crate) fn add(&mut self, acceptance: Waiver, finding: Rc<Finding>) {
-        let findings = self.0.entry(acceptance).or_default();
+        let findings = &mut self.0.entry(acceptance).or_default().waived;
         if !findings
             .iter()
             .any(|it| it.id == finding.id && it.subject == finding.subject)
@@ -42,16 +51,38 @@ impl Reliance {
         }
     }
 
+    pub(crate) fn add_consequence(&mut self, acceptance: Waiver, finding: Rc<Finding>) {
+        let effect = self.0.entry(acceptance).or_default();
+        effect.consequence.get_or_insert(finding);
+    }
+
     pub(crate) fn acceptances(&self) -> Vec<Waiver> {
         self.0.keys().copied().collect()
     }
 
     pub(crate) fn warnings(&self, view: &ClusterView<'_>) -> Vec<Warning> {
-        let warn = |(acceptance, findings): (&Waiver, &Vec<Rc<Finding>>)| match acceptance {
-            Waiver::BrokerAnswers(_) => about_given_up_brokers(*acceptance, view),
-            _ => findings.chunk_by(|a, b| a.id == b.id).flat_map(about_check).collect(),
-        };
-        self.0.iter().flat_map(warn).collect()
+        let effects = self.0.iter();
+        effects
+            .flat_map(|(acceptance, effect)| repeat(*acceptance, effect, view))
+            .collect()
+    }
+}
+
+fn repeat(acceptance: Waiver, effect: &Effect, view: &ClusterView<'_>) -> Vec<Warning> {
+    match (acceptance, &effect.consequence) {
+        (Waiver::BrokerAnswers(_), _) => about_given_up_brokers(acceptance, view),
+        (_, Some(finding)) if effect.waived.is_empty() => {
+            let clause = format!(
+                "without --accept {acceptance}, this would close the gate: {}",
+                finding.text
+            );
+            vec![warning(finding.subject, clause)]
+        }
+        _ => effect
+            .waived
+            .chunk_by(|a, b| a.id == b.id)
+            .flat_map(about_check)
+            .collect(),
     }
 }
 

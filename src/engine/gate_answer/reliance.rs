@@ -12,7 +12,6 @@ use crate::engine::gate::GateQuery;
 use crate::engine::gate_answer::evaluation::GateEvaluation;
 use crate::engine::reliance::Reliance;
 use crate::facts::subject::Subject;
-use crate::probe::snapshot::Waiver;
 
 pub(super) fn find(query: &GateQuery<'_>, evaluation: &GateEvaluation) -> Reliance {
     let accepted = &query.view().accepted;
@@ -23,12 +22,17 @@ pub(super) fn find(query: &GateQuery<'_>, evaluation: &GateEvaluation) -> Relian
         let rest = needed.without(acceptance);
         let without = GateEvaluation::new(&query.accepting(rest.clone()));
         let further = without.reasons().filter(|it| !known.contains(&identity(it)));
-        let reasons = most_direct(further.collect(), acceptance);
+        let reasons = further.collect::<Vec<_>>();
         if reasons.is_empty() {
             needed = rest;
         }
         for reason in reasons {
-            reliance.add(acceptance, Rc::clone(&reason.finding));
+            let finding = Rc::clone(&reason.finding);
+            if reason.waiver() == Some(acceptance) {
+                reliance.add(acceptance, finding);
+            } else {
+                reliance.add_consequence(acceptance, finding);
+            }
         }
     }
     reliance
@@ -36,10 +40,4 @@ pub(super) fn find(query: &GateQuery<'_>, evaluation: &GateEvaluation) -> Relian
 
 fn identity(result: &CheckResult) -> (&str, Subject, &str) {
     (result.finding.id, result.finding.subject, &result.finding.text)
-}
-
-/// The results that the acceptance names, if there are any. The others are then their consequences.
-fn most_direct(reasons: Vec<&CheckResult>, acceptance: Waiver) -> Vec<&CheckResult> {
-    let (named, others): (Vec<_>, Vec<_>) = reasons.into_iter().partition(|it| it.waiver() == Some(acceptance));
-    if named.is_empty() { others } else { named }
 }
