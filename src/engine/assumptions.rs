@@ -12,11 +12,11 @@
 
 use crate::engine::check_result::CheckResult;
 use crate::engine::premises::{HANGING, LOG_HARMLESS, Premise, STOPPED, WORKING, ZOOKEEPER_WORKING};
-use crate::facts::accepted::are_silent_controllers_stopped;
 use crate::facts::direction::needs_no_controllers;
 use crate::facts::is_hidden;
 use crate::facts::node::Life;
 use crate::facts::outages::{Outage, outages};
+use crate::facts::statements::are_silent_controllers_stopped;
 use crate::facts::subject::{Subject, count_nodes, join, list};
 use crate::facts::truth::Truth;
 use crate::facts::values::Phase;

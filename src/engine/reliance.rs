@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use crate::engine::check_result::CheckResult;
-use crate::facts::accepted::is_given_up;
+use crate::facts::statements::is_given_up;
 use crate::facts::subject::{Subject, list};
 use crate::facts::view::ClusterView;
 use crate::probe::snapshot::Waiver;

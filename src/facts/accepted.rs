@@ -1,15 +1,9 @@
-//! What a person has stated with `--accept`. No rule reads that flag.
-//!
-//! Most acceptances are only about the finding with their id, which the engine then skips. Those in this file also
-//! state something about the cluster, or about the step. Every rule reasons from that like from any other fact.
+//! The values of `--accept` with which a view is judged. Rules ask `statements.rs` instead.
 
 use std::collections::BTreeSet;
 
-use crate::facts::proposal::Stop;
-use crate::facts::view::ClusterView;
 use crate::probe::snapshot::{Expected, NodeId, Waiver};
 
-/// The acceptances with which a view is judged.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Accepted {
     waivers: BTreeSet<Waiver>,
@@ -46,79 +40,4 @@ impl Accepted {
         };
         self.waivers.get(&acceptance).copied()
     }
-}
-
-fn states(view: &ClusterView<'_>, waiver: Waiver) -> bool {
-    view.accepted.covering(waiver).is_some()
-}
-
-/// Whether this broker counts as stopped, because a person says so. Its replicas are then out of sync, even while the
-/// controller still lists them. The statement ends as soon as the broker responds.
-pub(crate) fn is_given_up(view: &ClusterView<'_>, broker: NodeId) -> bool {
-    states(view, Waiver::BrokerAnswers(Some(broker))) && view.broker(broker).is_err()
-}
-
-/// Whether a broker is given up as soon as it doesn't respond, even one that is only restarting.
-pub(crate) fn is_any_silent_broker_given_up(view: &ClusterView<'_>) -> bool {
-    states(view, Waiver::BrokerAnswers(None))
-}
-
-/// Whether the controllers that don't respond are stopped.
-pub(crate) fn are_silent_controllers_stopped(view: &ClusterView<'_>) -> bool {
-    states(view, Waiver::ControllersStopped)
-}
-
-/// Whether the KRaft brokers may restart at the same time, if the controllers can't take them back one at a time.
-pub(crate) fn are_controllers_given_up(view: &ClusterView<'_>) -> bool {
-    states(view, Waiver::ControllersWork)
-}
-
-/// Whether a person has read the znodes of the KRaft controllers, and found them unchanged.
-pub(crate) fn are_znodes_read_by_hand(view: &ClusterView<'_>) -> bool {
-    states(view, Waiver::ZookeeperIsQuiet)
-}
-
-/// Whether the brokers without a session can reach ZooKeeper, so that their restart gives them one.
-pub(crate) fn can_sessions_be_renewed(view: &ClusterView<'_>) -> bool {
-    states(view, Waiver::BrokerHasSession)
-}
-
-/// Whether the restart of the one broker that the question names may take partitions offline.
-pub(crate) fn is_restart_forced(view: &ClusterView<'_>) -> bool {
-    states(view, Waiver::MayRestart) && matches!(view.proposal.stop, Stop::Together(_))
-}
-
-/// Whether writes may fail during each restart of a rolling step, for lack of a broker that has been given up.
-pub(crate) fn may_each_restart_stop_writes(view: &ClusterView<'_>) -> bool {
-    states(view, Waiver::MayRestart) && !matches!(view.proposal.stop, Stop::Together(_))
-}
-
-/// Whether a leader that refuses its followers may restart, although its partitions are offline meanwhile.
-pub(crate) fn may_cut_off_leader_interrupt(view: &ClusterView<'_>) -> bool {
-    states(view, Waiver::FollowersConnect)
-}
-
-/// Whether a stuck leader may restart, although that interrupts its partitions.
-pub(crate) fn may_stuck_leader_interrupt(view: &ClusterView<'_>) -> bool {
-    states(view, Waiver::StuckLeaderHandsOver)
-}
-
-/// Whether a person moves the data of the node to the directories in its next file.
-pub(crate) fn is_data_moved(view: &ClusterView<'_>) -> bool {
-    states(view, Waiver::DirectoriesMoved)
-}
-
-/// Whether `--restart-command` restarts the node, although its process is outside that service.
-pub(crate) fn is_service_confirmed(view: &ClusterView<'_>) -> bool {
-    states(view, Waiver::RestartReachesNode)
-}
-
-/// Whether a person knows that no client needs a request that Kafka 4 refuses.
-pub(crate) fn are_clients_checked(view: &ClusterView<'_>) -> bool {
-    states(view, Waiver::OldClients)
-}
-
-/// The values of `--accept`, for a printed command that asks the same gate again.
-pub(crate) fn to_pass_on(view: &ClusterView<'_>) -> BTreeSet<Waiver> {
-    view.declared.accepted.clone()
 }

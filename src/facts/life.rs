@@ -15,10 +15,10 @@
 //! `Life::Runs` and `Life::Stopped` are proofs, and each names its witness. `Life::Stopped` always needs both a refused
 //! connection and a cluster that notices failures.
 
-use crate::facts::accepted::is_given_up;
 use crate::facts::mode::any_in_mode;
 use crate::facts::node::{Life, Witness};
 use crate::facts::standing::are_lists_kept;
+use crate::facts::statements::is_given_up;
 use crate::facts::subject::Subject;
 use crate::facts::transition;
 use crate::facts::values::BrokerMode;

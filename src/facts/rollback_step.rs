@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use crate::facts::accepted::{are_silent_controllers_stopped, is_given_up};
 use crate::facts::control::{all_running_without_flag, is_controlled_by};
 use crate::facts::course::RollbackStep;
 use crate::facts::migration_state::{MIGRATION_STATE, is_migrated};
 use crate::facts::mode::{BROKER_MODE, any_in_mode};
+use crate::facts::statements::{are_silent_controllers_stopped, is_given_up};
 use crate::facts::subject::Subject;
 use crate::facts::values::{BrokerMode, Control, ZkMigrationState};
 use crate::facts::view::ClusterView;

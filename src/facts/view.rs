@@ -31,7 +31,7 @@ use crate::probe::snapshot::{
 pub struct ClusterView<'a> {
     pub(crate) probe: &'a Probe,
     pub(crate) declared: &'a Expected,
-    /// Only the engine reads these acceptances. Rules ask `accepted.rs`.
+    /// Only the engine reads these acceptances. Rules ask `statements.rs`.
     pub(crate) accepted: Accepted,
     pub(crate) index: NodeIndex<'a>,
     pub(crate) gauges: Gauges<'a>,

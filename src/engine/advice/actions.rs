@@ -3,8 +3,8 @@
 use crate::engine::check_result::CheckResult;
 use crate::engine::problems::add_new;
 use crate::engine::safe_remedy::{ChosenRemedy, safe_remedy};
-use crate::facts::accepted::to_pass_on;
 use crate::facts::mode::ZK_MIGRATION_READY;
+use crate::facts::statements::to_pass_on;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::framework::config_change::ConfigChange;

@@ -7,11 +7,11 @@ use crate::engine::advice::gate::{actions_while_closed, remaining_actions, remai
 use crate::engine::advice::plan::failures;
 use crate::engine::advice::recovery::{start_as, start_brokers};
 use crate::engine::gate::{GateQuery, Refusal};
-use crate::facts::accepted::{is_any_silent_broker_given_up, is_given_up, may_each_restart_stop_writes};
 use crate::facts::course::{RollbackStep, Sign};
 use crate::facts::life::seems_out_of_service;
 use crate::facts::outages::outages;
 use crate::facts::rollback_step::{needs_migration_mode, rollback_step};
+use crate::facts::statements::{is_any_silent_broker_given_up, is_given_up, may_each_restart_stop_writes};
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::{needs_broker_settings, znodes};

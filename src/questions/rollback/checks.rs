@@ -1,12 +1,12 @@
 //! The steps of the rollback as checks, and what each needs from the nodes.
 
-use crate::facts::accepted::{is_given_up, is_restart_forced};
 use crate::facts::control::{control, is_controlled_by, must_give_up_controllers};
 use crate::facts::life::seems_out_of_service;
 use crate::facts::migration_state::POST_MIGRATION_OBSERVED;
 use crate::facts::mode::{BROKER_MODE, any_in_mode, is_on_zookeeper};
 use crate::facts::proposal::Stop;
 use crate::facts::rollback_step::needs_migration_mode;
+use crate::facts::statements::{is_given_up, is_restart_forced};
 use crate::facts::subject::Subject;
 use crate::facts::values::{BrokerMode, Control, ZkMigrationState};
 use crate::facts::view::ClusterView;

@@ -2,8 +2,8 @@
 
 use serde_json::json;
 
-use crate::facts::accepted::to_pass_on;
 use crate::facts::control::is_controlled_by;
+use crate::facts::statements::to_pass_on;
 use crate::facts::values::Control;
 use crate::facts::view::ClusterView;
 use crate::facts::{Measurement, Signal, measured, signal, unknown};

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use crate::facts::accepted::{are_controllers_given_up, are_znodes_read_by_hand, is_given_up, is_restart_forced};
 use crate::facts::brokers::{self, ANSWERS_AS_BROKER, REPORTED_CONTROLLER};
 use crate::facts::control::is_controlled_by;
 use crate::facts::course::RollbackStep;
@@ -12,6 +11,7 @@ use crate::facts::migration_state::MIGRATION_STATE;
 use crate::facts::mode::{BROKER_MODE, any_in_mode};
 use crate::facts::rollback_step::{belongs_to_controllers, controllers_stopped, rollback_step};
 use crate::facts::standing::{is_fenced, is_shutting_down};
+use crate::facts::statements::{are_controllers_given_up, are_znodes_read_by_hand, is_given_up, is_restart_forced};
 use crate::facts::subject::Subject;
 use crate::facts::truth::Truth;
 use crate::facts::values::{BrokerMode, Control, ReportedController, ZkMigrationState};

@@ -4,8 +4,8 @@
 use crate::engine::addendum::{Addendum, Objection, Weight};
 use crate::engine::check_result::finding;
 use crate::engine::gate::GateQuery;
-use crate::facts::accepted::are_clients_checked;
 use crate::facts::releases::{metadata_version, running};
+use crate::facts::statements::are_clients_checked;
 use crate::facts::subject::Subject;
 use crate::framework::severity::Severity;
 use crate::probe::snapshot::{Release, Waiver};

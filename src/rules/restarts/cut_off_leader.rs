@@ -4,7 +4,7 @@
 //! Kafka's responses look the same for a slow follower. The proof is a connection that kraft-check opens on the host of
 //! the leader, with the file of that broker: it works with another broker, but not with the running leader.
 
-use crate::facts::accepted::may_cut_off_leader_interrupt;
+use crate::facts::statements::may_cut_off_leader_interrupt;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::facts::{Measurement, Signal, measured, signal};

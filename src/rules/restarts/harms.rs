@@ -10,7 +10,6 @@
 //! The rules judge the cluster as if the node had already stopped. The restart of a node that has failed often takes
 //! nothing away, so two failed nodes don't wait for each other. A gate also requires `silent_nodes.rs`.
 
-use crate::facts::accepted::is_given_up;
 use crate::facts::brokers::BROKER_ON_ZOOKEEPER;
 use crate::facts::cluster::CLUSTER_MATCH;
 use crate::facts::control::is_controlled_by;
@@ -22,6 +21,7 @@ use crate::facts::mode::{BROKER_MODE, LAST_KNOWN_BROKER_MODE, ZK_MIGRATION_READY
 use crate::facts::node::Life;
 use crate::facts::roles::roles;
 use crate::facts::standing::{is_fenced, is_shutting_down, is_useless, unsettled_brokers};
+use crate::facts::statements::is_given_up;
 use crate::facts::subject::Subject;
 use crate::facts::truth::{all, any, not};
 use crate::facts::values::{BrokerMode, ClusterMatch, Control, ZkMigrationState};

@@ -4,9 +4,9 @@ use std::borrow::Cow;
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
-use crate::facts::accepted::can_sessions_be_renewed;
-use crate::facts::accepted::is_given_up;
 use crate::facts::standing::is_useless;
+use crate::facts::statements::can_sessions_be_renewed;
+use crate::facts::statements::is_given_up;
 use crate::facts::subject::{Subject, join, list};
 use crate::facts::values::MinIsrs;
 use crate::facts::view::ClusterView;

@@ -5,8 +5,8 @@
 //! every later one, and `interruptions.rs` names it. The replica on a broker that a person has given up is out of sync,
 //! although the controller lists it until the session of that broker ends.
 
-use crate::facts::accepted::{is_given_up, may_each_restart_stop_writes};
 use crate::facts::standing::unsettled_brokers;
+use crate::facts::statements::{is_given_up, may_each_restart_stop_writes};
 use crate::facts::subject::Subject;
 use crate::facts::truth::{any, not};
 use crate::facts::values::MinIsrs;

@@ -1,7 +1,7 @@
 //! The restart of a stuck leader. Its followers never come back while it runs, so a person decides about the partitions
 //! that it can't hand over.
 
-use crate::facts::accepted::may_stuck_leader_interrupt;
+use crate::facts::statements::may_stuck_leader_interrupt;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::facts::{Signal, measured, signal};

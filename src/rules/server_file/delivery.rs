@@ -7,7 +7,7 @@
 
 use strum::IntoStaticStr;
 
-use crate::facts::accepted::is_service_confirmed;
+use crate::facts::statements::is_service_confirmed;
 use crate::facts::{Signal, signal, unknown};
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::manual_step::ManualStep;

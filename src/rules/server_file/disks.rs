@@ -12,9 +12,9 @@
 
 use std::path::Path;
 
-use crate::facts::accepted::is_data_moved;
 use crate::facts::cluster::trusted_cluster_ids;
 use crate::facts::control::all_running_without_flag;
+use crate::facts::statements::is_data_moved;
 use crate::facts::zookeeper::znodes;
 use crate::kafka::server_properties::settings::{LOG_DIRS, METADATA_DIR, Mode};
 use crate::kafka::server_properties::{Meta, Obstacle};
