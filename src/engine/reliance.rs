@@ -1,13 +1,13 @@
 //! The acceptances that an answer rests on, and the warnings that repeat them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use crate::engine::check_result::CheckResult;
 use crate::facts::statements::is_given_up;
 use crate::facts::subject::{Subject, list};
 use crate::facts::view::ClusterView;
-use crate::probe::snapshot::Waiver;
+use crate::probe::snapshot::{NodeId, Waiver};
 use crate::report::text::sentence;
 use crate::report::{Finding, Warning};
 
@@ -51,9 +51,9 @@ impl Reliance {
         }
     }
 
-    pub(crate) fn add_consequence(&mut self, acceptance: Waiver, finding: Rc<Finding>) {
+    pub(crate) fn add_fact(&mut self, acceptance: Waiver, consequence: Option<Rc<Finding>>) {
         let effect = self.0.entry(acceptance).or_default();
-        effect.consequence.get_or_insert(finding);
+        effect.consequence = effect.consequence.take().or(consequence);
     }
 
     pub(crate) fn acceptances(&self) -> Vec<Waiver> {
@@ -86,20 +86,25 @@ fn repeat(acceptance: Waiver, effect: &Effect, view: &ClusterView<'_>) -> Vec<Wa
     }
 }
 
-/// The findings would only be symptoms, such as a turn that waits for that broker.
-fn about_given_up_brokers(acceptance: Waiver, view: &ClusterView<'_>) -> Vec<Warning> {
+pub(super) fn brokers_given_up_by(acceptance: Waiver, view: &ClusterView<'_>) -> BTreeSet<NodeId> {
     let mut brokers = view.known_brokers.clone();
     brokers.extend(view.brokers_with_replicas());
     brokers.retain(|id| {
         is_given_up(view, *id) && view.accepted.covering(Waiver::BrokerAnswers(Some(*id))) == Some(acceptance)
     });
+    brokers
+}
+
+/// The findings would only be symptoms, such as a turn that waits for that broker.
+fn about_given_up_brokers(acceptance: Waiver, view: &ClusterView<'_>) -> Vec<Warning> {
     let warn = |broker| {
         warning(
             broker,
             format!("{broker} doesn't respond (accepted), so it counts as stopped"),
         )
     };
-    brokers.into_iter().map(Subject::Broker).map(warn).collect()
+    let brokers = brokers_given_up_by(acceptance, view).into_iter();
+    brokers.map(Subject::Broker).map(warn).collect()
 }
 
 fn about_check(findings: &[Rc<Finding>]) -> Vec<Warning> {
