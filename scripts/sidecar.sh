@@ -109,8 +109,8 @@ require_consent_to_start() { # flags
     allowed) return ;;
     needs-zookeeper) stop "$NOT_YET" "Kafka is down, and can't start before ZooKeeper does." ;;
     needs-person)
-        say "Kafka is down, and stays down, because a rollback might have stopped the controllers."
-        stop "$BLOCKED" "Next: Start this controller only if kraft-check status says so. Otherwise, remove its cron job."
+        say "Kafka is down, and stays down, because the controllers might have outdated metadata, as after a rollback."
+        stop "$BLOCKED" "Next: Run kraft-check status, and only start Kafka here if it says so."
         ;;
     esac
     say "Kafka is down, and stays down for now."

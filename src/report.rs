@@ -380,7 +380,7 @@ pub enum UnattendedStart {
     Allowed,
     /// The node would exit, because ZooKeeper refuses connections.
     NeedsZookeeper,
-    /// The node is a controller that a rollback might have stopped.
+    /// The controllers might have outdated metadata after a rollback, or have lost their metadata.
     NeedsPerson,
     /// The answer has the reason.
     Refused,

@@ -213,7 +213,7 @@ fn broker_cant_register(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool
 }
 
 /// A broker that starts drops the replicas of all topics that the controllers don't have.
-fn metadata_is_lost(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
+pub(crate) fn metadata_is_lost(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
     if is_on_zookeeper(view, id).is_proven() || !view.live_leader().is_ok_and(|leader| !leader.is_followed_by(id)) {
         return measured(false, None);
     }
