@@ -13,7 +13,7 @@ pub mod phases;
 pub mod quorum;
 pub mod records;
 pub mod serve;
-pub(crate) mod settings;
+pub mod settings;
 pub mod topic_responses;
 pub mod topics;
 pub mod types;

@@ -121,7 +121,7 @@ fn hides_topics(cluster: &Cluster, id: NodeId) -> bool {
 }
 
 /// The `server.properties` with which the node would have these settings.
-pub(crate) fn file(cluster: &Cluster, id: NodeId) -> Option<String> {
+pub fn file(cluster: &Cluster, id: NodeId) -> Option<String> {
     let role = role(cluster, id)?;
     let value = settings(cluster, id, role);
     let line = |name: &&str| {

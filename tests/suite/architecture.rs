@@ -183,6 +183,16 @@ fn only_facts_decide_about_nodes_and_the_leader() {
 }
 
 #[test]
+fn only_facts_and_the_engine_read_acceptances() {
+    assert_no_rule_contains(&["declared.accepted"]);
+    for (path, code) in rules() {
+        let is_engine = folder(&path).is_some_and(|folder| folder == "engine");
+        let reads = code.contains("view.accepted") || code.contains("view().accepted");
+        assert!(is_engine || !reads, "{} reads --accept", path.display());
+    }
+}
+
+#[test]
 fn no_rule_finds_an_action_by_its_id() {
     assert_no_rule_contains(&[
         "action.id==",

@@ -64,6 +64,7 @@ mod signals {
 
 /// The answers are right, for recordings and for random clusters. The folders are those of `src/questions`.
 mod verdicts {
+    mod acceptances;
     mod advice;
     mod broker_settings;
     mod confirmation;
@@ -110,6 +111,7 @@ mod verdicts {
         mod one_node;
         mod several_nodes;
         mod step_by_start;
+        mod unattended_start;
     }
     mod epochs;
     mod evidence;
@@ -154,6 +156,7 @@ mod cli {
     mod fleet;
     mod fuzz_argv;
     pub(crate) mod hooks;
+    mod loop_flags;
     mod loops;
     mod mcp;
     mod mixed_cluster_ids;

@@ -12,7 +12,7 @@ use crate::simulator::rehearsed::HeldRehearsal;
 const RESTART: &str = r#"kraft-check rehearse --restart "$NODE""#;
 
 /// Returns the exit code, the nodes that the loop has named, and its errors.
-fn shell(held: &HeldRehearsal, script: &str) -> (Option<i32>, String, String) {
+pub(super) fn shell(held: &HeldRehearsal, script: &str) -> (Option<i32>, String, String) {
     let binaries = Path::new(env!("CARGO_BIN_EXE_kraft-check"))
         .parent()
         .expect("a folder")
@@ -157,6 +157,18 @@ fn loop_rolls_back_beside_a_dead_broker() {
     let (code, ids, errors) = shell(&held, &format!("{roll},may-restart"));
     assert_eq!((code, ids.as_str()), (Some(2), "1 2"));
     assert!(errors.contains("Paused: "), "{errors}");
+}
+
+#[test]
+fn interruptions_of_a_rolling_step_name_no_node() {
+    let gate = "gate rollback --accept broker-answers:3,may-restart --without-interruption -o next";
+    let ran = run(&format!(
+        "rehearse --hold again-all-on-kraft --brokers 3 --fault 3=down {gate}"
+    ));
+    assert!(
+        ran.code == 2 && ran.stderr.contains("used during some of the restarts: 1"),
+        "{ran:?}"
+    );
 }
 
 #[test]

@@ -292,6 +292,41 @@ fn slow_broker_doesnt_stop_while_another_one_hangs() {
 }
 
 #[test]
+fn broker_that_is_given_up_is_no_replica() {
+    for (faults, flags, code) in [
+        ("--fault 3=silent", "--accept broker-answers:3", 1),
+        ("--fault 1=refuse --fault 3=refuse", "--accept broker-answers", 1),
+        (
+            "--fault 3=refuse",
+            "--accept broker-answers:3 --without-interruption",
+            2,
+        ),
+        (
+            "--fault 3=refuse",
+            "--accept broker-answers:3 --ignore-topic payments",
+            0,
+        ),
+    ] {
+        let ran = run(&format!(
+            "rehearse --hold finalized --brokers 3 {faults} gate restart 2 {flags} --json"
+        ));
+        let answer = ran.json();
+        assert_eq!(answer["exit_code"], code, "{faults} {flags}: {answer:#}");
+        assert_eq!(answer["accepted"][0], flags.split(' ').nth(1).expect("an id"));
+    }
+}
+
+#[test]
+fn finalized_cluster_without_a_leader_is_offered_no_rollback() {
+    for faults in ["3001=no-leader", "3002=not-fetching --fault 3003=not-fetching"] {
+        let ran = run(&format!(
+            "rehearse --hold finalized --brokers 3 --fault {faults} status"
+        ));
+        assert!(ran.code != 0 && !ran.stdout.contains("roll back"), "{ran:?}");
+    }
+}
+
+#[test]
 fn acceptance_of_a_dead_broker_doesnt_cover_the_one_that_has_just_restarted() {
     let cluster = "--brokers 6 --fault 6=down";
     let held = HeldRehearsal::at("again-all-on-kraft", cluster);

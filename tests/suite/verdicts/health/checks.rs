@@ -312,7 +312,7 @@ fn baseline_is_healthy_and_every_check_has_a_case() {
         .map(|(id, ..)| *id)
         .chain(elsewhere)
         .chain(recorded)
-        // This one needs records that arrive between two probes, which `tests/real_kafka/stuck_leaders.rs` has.
+        // This one needs records that arrive between two probes, which `stuck_leaders.rs` has.
         .chain(["leader-adds-followers"])
         .collect();
     assert_eq!(tried, health_checks().map(|check| check.id).collect());

@@ -1,5 +1,11 @@
 //! Only a broker that ran in migration mode when the controllers took over can be a stuck leader.
 
+use kraft_check::probe::snapshot::{LogEnd, Snapshot, Timestamp};
+use kraft_check::questions::health::cluster::health;
+use kraft_check::simulator::Fault;
+use support::simulated::endpoint;
+use support::simulated::situations::{Addresses, clusters, happen, snapshot};
+
 use crate::simulator::rehearsed::HeldRehearsal;
 
 #[test]
@@ -16,5 +22,57 @@ fn guide_is_only_recommended_while_the_leader_can_be_stuck() {
         let cautions = action["cautions"].as_array().expect("cautions");
         let is_recommended = cautions.iter().any(|it| it["id"] == "read-stuck-leader");
         assert_eq!(is_recommended, can_be_stuck, "{answer:#}");
+    }
+}
+
+/// Broker 3 is out of sync, although it has all records in two probes that are 20 seconds apart.
+async fn follower_that_keeps_up() -> Snapshot {
+    let (_, cluster) = clusters()
+        .into_iter()
+        .find(|it| it.0 == "metadata-copied")
+        .expect("a phase");
+    let cluster = happen(&[(3, Fault::UnderReplicated)], &cluster);
+    let mut snapshot = snapshot(&cluster, Addresses::All, None).await.expect("a snapshot");
+    let began = snapshot.probes[0].began.0;
+    for (number, probe) in (0_u32..).zip(&mut snapshot.probes) {
+        probe.began = Timestamp(began + 20_000 * u64::from(number));
+        probe.ended = probe.began;
+        let end = LogEnd {
+            topic: "audit".into(),
+            index: 0,
+            offset: 100 + i64::from(number),
+            newest: None,
+        };
+        for node in &mut probe.nodes {
+            let ends = if node.endpoint == endpoint(3) {
+                &mut node.ends_as_follower
+            } else {
+                &mut node.ends_as_leader
+            };
+            ends.result = Ok(vec![end.clone()]);
+        }
+    }
+    snapshot
+}
+
+#[tokio::test(start_paused = true)]
+async fn follower_that_shuts_down_doesnt_make_its_leader_stuck() {
+    let is_stuck = |snapshot: &Snapshot| {
+        health(snapshot)
+            .problems
+            .iter()
+            .any(|it| it.id == "leader-adds-followers")
+    };
+    let stuck = follower_that_keeps_up().await;
+    assert!(is_stuck(&stuck));
+    for probe in [0, 1] {
+        let mut snapshot = stuck.clone();
+        let logs = snapshot.probes[probe]
+            .nodes
+            .iter_mut()
+            .flat_map(|node| &mut node.log.result);
+        let follower = logs.flat_map(|log| &mut log.brokers).find(|it| it.id == 3);
+        follower.expect("a registration").in_controlled_shutdown = true;
+        assert!(!is_stuck(&snapshot), "probe {probe}");
     }
 }

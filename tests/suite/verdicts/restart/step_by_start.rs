@@ -17,6 +17,7 @@ use support::random::all_or_some;
 use support::simulated::situations::{Addresses, clusters, happen, snapshot};
 
 use crate::harness::gates::{gate, restart};
+use crate::harness::worded::Worded;
 use crate::unknown::hidden::every_fault;
 
 const LAST: NodeId = 3;
@@ -35,15 +36,15 @@ const STEPS: [(&str, &Stage, &str); 3] = [
     ("broker-2-on-kraft", STAGES[2], KRAFT),
 ];
 
-fn in_phase(phase: &str) -> Cluster {
+pub(super) fn in_phase(phase: &str) -> Cluster {
     clusters().into_iter().find(|(id, _)| id == phase).expect("a phase").1
 }
 
-async fn observe(cluster: &Cluster) -> Snapshot {
+pub(super) async fn observe(cluster: &Cluster) -> Snapshot {
     snapshot(cluster, Addresses::All, None).await.expect("a snapshot")
 }
 
-fn with_file(mut snapshot: Snapshot, id: NodeId, lines: &str) -> Snapshot {
+pub(super) fn with_file(mut snapshot: Snapshot, id: NodeId, lines: &str) -> Snapshot {
     let file = ServerProperties::parse(lines.into()).expect("a file");
     let trial = Trial {
         id,
@@ -167,4 +168,26 @@ async fn start_of_a_controller_never_finalizes() {
         let answer = restart(&[Subject::Controller(3001)], &snapshot);
         assert_eq!(answer.problems[0].id, "file-fits-step", "{phase}: {}", answer.summary);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn last_broker_that_hangs_needs_the_same_checks_as_one_that_is_down() {
+    let faults = [(1, Fault::TopicIdLost), (LAST, Fault::Silent)];
+    let snapshot = observe(&happen(&faults, &in_phase("broker-2-in-migration-mode"))).await;
+    let gate = restart(&[BROKER], &snapshot);
+    assert_eq!(gate.verdict.word(), "blocked", "{}", gate.summary);
+    assert!(gate.actions.iter().any(|it| it.text().contains("keep its old file")));
+
+    let with_old_file = restart(&[BROKER], &with_file(snapshot, LAST, ZOOKEEPER));
+    assert!(!failures(&with_old_file).contains("zookeeper-has-topic-ids"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn advice_for_the_last_broker_starts_a_controller_that_is_down() {
+    let faults = [(3001, Fault::Down), (LAST, Fault::Down)];
+    let snapshot = observe(&happen(&faults, &in_phase("broker-2-in-migration-mode"))).await;
+    let actions = restart(&[BROKER], &snapshot).actions;
+    let starts: Vec<_> = actions.iter().map(|it| (it.id, it.nodes.clone())).collect();
+    let expected = [Subject::Controller(3001), BROKER].map(|node| ("start-node", vec![node]));
+    assert_eq!(starts, expected);
 }
