@@ -15,7 +15,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 use crate::KAFKA;
-use crate::emergencies::site::Site;
+use crate::emergencies::site::{CONTROLLER, Site};
 use crate::everyday::ids;
 use crate::harness::ask;
 use crate::harness::ask::content::set;
@@ -175,6 +175,34 @@ fn leader_of_a_disconnected_or_throttled_follower_gets_no_restart() {
     set(own, ask::BROKER, "", "follower.replication.throttled.rate", "200000");
     is_cut.store(false, Ordering::Relaxed);
     assert_only_lags(&site);
+}
+
+/// The controller ends a shutdown once all brokers have reported the new leaders in a heartbeat. Until then, the broker
+/// that stops keeps fetching as a follower, but may not join the in-sync replicas.
+#[test]
+#[ignore = "needs a cluster, so only the release tier runs it"]
+fn leader_of_a_follower_that_shuts_down_gets_no_restart() {
+    const STOPPING: i32 = 1;
+    const REMAINING: i32 = 2;
+    let mut site = Site::on_zookeeper("slow-shutdown");
+    site.provision(&[CONTROLLER], "broker.session.timeout.ms=180000");
+    site.enter_migration_mode();
+    site.lab.until("stage brokers-in-migration --health", 0);
+    site.lab.append(REMAINING, "broker.heartbeat.interval.ms=90000");
+    site.restart(&[REMAINING]);
+    site.await_port(REMAINING);
+    site.await_replicas();
+
+    site.lab.jvm(STOPPING).terminate();
+    assert_only_lags(&site);
+    assert!(
+        ask::api_versions(site.lab.broker(STOPPING)).is_ok(),
+        "the shutdown has ended"
+    );
+
+    site.restart(&[STOPPING]);
+    site.await_replicas();
+    assert!(site.finish().is_empty());
 }
 
 /// Asks for three times as long as a proof takes.

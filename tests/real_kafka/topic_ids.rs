@@ -16,14 +16,14 @@ use crate::takeovers::{create_filled_topic, fill, has_records};
 const NOTHING: [&str; 0] = [];
 const PARCELS: &str = "parcels";
 
-fn write_znode(site: &Site, verb: &str, path: &str, data: &Value) {
+pub(crate) fn write_znode(site: &Site, verb: &str, path: &str, data: &Value) {
     site.lab.paste(
         1,
         &format!("zookeeper-shell.sh {} {verb} {path} '{data}'", site.zookeeper),
     );
 }
 
-fn read_znode(site: &Site, path: &str) -> Option<Value> {
+pub(crate) fn read_znode(site: &Site, path: &str) -> Option<Value> {
     site.read_znode(path)
         .map(|data| serde_json::from_str(&data).expect("JSON"))
 }
@@ -48,7 +48,7 @@ fn add_partition(site: &Site, topic: &str) -> Value {
     former["topic_id"].take()
 }
 
-fn drop_id(site: &Site, topic: &str) {
+pub(crate) fn drop_id(site: &Site, topic: &str) {
     let path = format!("/brokers/topics/{topic}");
     let partitions = read_znode(site, &path).expect("a topic")["partitions"].take();
     write_znode(site, "set", &path, &json!({ "version": 1, "partitions": partitions }));

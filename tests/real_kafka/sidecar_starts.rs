@@ -1,0 +1,148 @@
+//! `scripts/sidecar.sh` finds its node down. It must start a node that has crashed, but not one whose start does harm.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+
+use crate::emergencies::site::{BROKERS, CONTROLLER, Site};
+use crate::harness::lab::{Lab, ZOOKEEPER_IDS};
+use crate::harness::operator::await_dual_write;
+use crate::harness::polling::require;
+use crate::sidecar::sidecar;
+use crate::topic_ids::{drop_id, read_znode, write_znode};
+
+/// Kafka is always down, and a start only leaves a mark.
+const SERVICE: &str = "#!/bin/sh\n[ \"$1\" = start ] && touch \"$(dirname \"$0\")/start\"\n";
+const ZOOKEEPER: i32 = ZOOKEEPER_IDS[0];
+
+/// Runs the script once, for a node that has taken its last step. Returns its log if it doesn't start the node.
+fn run_script(lab: &Lab, id: i32) -> Result<(), String> {
+    let folder = lab.file(id).parent().expect("a folder").to_owned();
+    fs::write(folder.join("service"), SERVICE).expect("a script");
+    fs::set_permissions(folder.join("service"), fs::Permissions::from_mode(0o755)).expect("a program");
+    fs::write(folder.join("server.properties.done"), "").expect("a mark");
+    let brokers = BROKERS.map(|id| lab.broker(id).to_string()).join(",");
+    let flags = format!(
+        "-b {brokers} -C {CONTROLLER}@{} --expect-brokers 1,2",
+        lab.controller(CONTROLLER)
+    );
+    let output = sidecar(
+        id,
+        &folder,
+        &flags.split(' ').map(ToOwned::to_owned).collect::<Vec<_>>(),
+    );
+    let log = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    println!("{log}");
+    fs::remove_file(folder.join("start")).map_err(|_| log)?;
+    fs::remove_file(folder.join("server.properties.started")).expect("a mark");
+    Ok(())
+}
+
+/// cron repeats the script until it starts the node.
+fn start_by_script(lab: &mut Lab, id: i32) {
+    lab.eventually(|| run_script(lab, id));
+    lab.start(id);
+}
+
+fn assert_stays_down(lab: &Lab, id: i32, reason: &str) {
+    lab.eventually(|| {
+        let log = run_script(lab, id).expect_err("the script has started the node");
+        require(log.contains(reason), || log)
+    });
+}
+
+fn cut_power(site: &mut Site) {
+    for id in [ZOOKEEPER, CONTROLLER, 1, 2] {
+        site.lab.kill(id);
+    }
+}
+
+fn start_zookeeper(site: &mut Site) {
+    site.lab.start(ZOOKEEPER);
+    site.lab
+        .eventually(|| site.lab.zookeeper().get("/").map_err(|error| error.to_string()));
+    for id in BROKERS {
+        site.lab.await_end_of_session(id);
+    }
+}
+
+#[test]
+#[ignore = "many restarts, so only the release tier runs it"]
+fn sidecars_start_no_node_that_would_do_harm() {
+    let mut site = Site::on_zookeeper("sidecar-starts");
+    site.provision_for_gates();
+    site.edit_for_migration(1);
+    site.lab.stop(&[1]);
+    start_by_script(&mut site.lab, 1);
+    site.await_replicas();
+
+    // The start of the last broker would migrate a topic without its id.
+    site.lab.stop(&[2]);
+    site.edit_for_migration(2);
+    let znode = read_znode(&site, "/brokers/topics/orders").expect("a topic");
+    drop_id(&site, "orders");
+    assert_stays_down(&site.lab, 2, "lost their id");
+    write_znode(&site, "set", "/brokers/topics/orders", &znode);
+    start_by_script(&mut site.lab, 2);
+    await_dual_write(&mut site.lab, "");
+
+    // The disk of a crashed broker isn't mounted.
+    site.lab.kill(2);
+    let data = site.lab.data(2);
+    let unmounted = data.with_extension("unmounted");
+    fs::rename(&data, &unmounted).expect("a directory");
+    fs::create_dir(&data).expect("an empty disk");
+    assert_stays_down(&site.lab, 2, "no meta.properties");
+
+    // The brokers come back first, and look like those of a rollback.
+    cut_power(&mut site);
+    assert_stays_down(&site.lab, CONTROLLER, "before ZooKeeper");
+    start_zookeeper(&mut site);
+    assert_stays_down(&site.lab, 2, "no meta.properties");
+    fs::rename(&unmounted, &data).expect("the old disk");
+    for id in BROKERS {
+        start_by_script(&mut site.lab, id);
+        site.await_port(id);
+    }
+    start_by_script(&mut site.lab, CONTROLLER);
+    site.lab.until(&format!("health {}", site.flags), 0);
+
+    site.lab.stop(&[CONTROLLER]);
+    assert_stays_down(&site.lab, CONTROLLER, "a rollback");
+    site.delete_znode("/controller");
+    site.delete_znode("/migration");
+    assert_stays_down(&site.lab, CONTROLLER, "a rollback");
+    site.revert_files();
+    cut_power(&mut site);
+    start_zookeeper(&mut site);
+    assert_stays_down(&site.lab, CONTROLLER, "a rollback");
+    for id in BROKERS {
+        start_by_script(&mut site.lab, id);
+    }
+    assert!(site.finish().is_empty());
+}
+
+#[test]
+#[ignore = "many restarts, so only the release tier runs it"]
+fn sidecars_bring_back_a_cluster_on_kraft() {
+    let mut site = Site::in_dual_write("sidecar-power", &[CONTROLLER]);
+    site.move_to_kraft(&BROKERS);
+    for is_finalized in [false, true] {
+        cut_power(&mut site);
+        if !is_finalized {
+            start_zookeeper(&mut site);
+        }
+        for id in [1, CONTROLLER, 2] {
+            start_by_script(&mut site.lab, id);
+        }
+        site.lab.until(&format!("health {}", site.flags), 0);
+        site.remove_lines(
+            CONTROLLER,
+            &["zookeeper.metadata.migration.enable", "zookeeper.connect"],
+        );
+        site.restart(&[CONTROLLER]);
+        site.lab.until(&format!("stage finalized --health {}", site.flags), 0);
+    }
+    site.lab.kill(CONTROLLER);
+    start_by_script(&mut site.lab, CONTROLLER);
+    assert!(site.finish().is_empty());
+}
