@@ -137,7 +137,7 @@ fn flags_that_change_the_answer_reach_the_host() {
 #[test]
 #[ignore = "needs flock"]
 fn statement_about_the_controllers_reaches_the_host() {
-    let held = HeldRehearsal::at("brokers-migrated", "--brokers 3");
+    let held = HeldRehearsal::at("broker-3-on-kraft", "--brokers 3");
     let roll = format!("roll.sh rollback ': restart-node.sh; echo $FLAGS >flags; false' {OF_ROLLBACK}");
     let (.., log) = shell(&held, &roll);
     let on_host = fs::read_to_string(held.host.path("work/flags")).unwrap_or_else(|_| panic!("{log}"));

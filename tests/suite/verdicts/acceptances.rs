@@ -279,7 +279,8 @@ async fn acceptance_that_changes_nothing_adds_no_noise() {
     for phase in ["quorum-up", "broker-1-on-kraft", "finalized"] {
         let plain = observe(&in_phase(phase)).await;
         let mut accepting = plain.clone();
-        accepting.expected.accepted = Waiver::iter().collect();
+        // In a rollback, this one changes the order even of a healthy cluster.
+        accepting.expected.accepted = Waiver::iter().filter(|it| *it != Waiver::MayRestart).collect();
         for question in questions()
             .iter()
             .filter(|it| !it.has_node() || it.command.ends_with("/2"))
