@@ -440,7 +440,7 @@ fn of_premise(premise: &Premise) -> Article {
 
 fn risk_accepted() -> Article {
     let meaning =
-        "The answer rests on something that a person has confirmed with --accept. Without that, it would be another.";
+        "The answer rests on something that a person has confirmed with --accept. It would differ without that.";
     Article {
         fix: vec!["If this isn't what that person has agreed to, stop, and ask again without --accept.".to_owned()],
         manual_steps: vec![STATUS],
