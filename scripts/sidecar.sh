@@ -104,32 +104,34 @@ start_kafka_if_down() { # flags
 
 require_consent_to_start() { # flags
     require_working_login
-    ask_about_start "$@"
+    ask_gate restart "$@" --server-properties "$file"
+    stop_if_start_needs_help
+    if [ "$(fact start)" != allowed ]; then
+        say "Kafka is down, and stays down for now."
+        say_facts answer ''
+        say_facts advice 'Next: '
+        exit "$code"
+    fi
+    # While the other nodes are down, only ZooKeeper shows a rollback, and only the file has its address.
+    address=$(values_of 'zookeeper\.connect' "$file" | tail -n 1 | grep -v '[$\]' || true)
+    if [ "$code" != "$OPEN" ] && [ -n "$address" ] && ! fact own-flag | grep -Fqx -e --zookeeper; then
+        ask_gate restart "$@" --server-properties "$file" --zookeeper "$address"
+        stop_if_start_needs_help
+    fi
+}
+
+stop_if_start_needs_help() {
     case $(fact start) in
-    allowed) return ;;
     needs-zookeeper) stop "$NOT_YET" "Kafka is down, and can't start before ZooKeeper does." ;;
     needs-person)
         say "Kafka is down, and stays down, because the controllers might have outdated metadata, as after a rollback."
         stop "$BLOCKED" "Next: Run kraft-check status, and only start Kafka here if it says so."
         ;;
     esac
-    say "Kafka is down, and stays down for now."
-    say_facts answer ''
-    say_facts advice 'Next: '
-    exit "$code"
-}
-
-# While no node responds, only ZooKeeper shows a rollback, and only the file has its address.
-ask_about_start() { # flags
-    address=$(values_of 'zookeeper\.connect' "$file" | tail -n 1 | grep -v '[$\]' || true)
-    code=0
-    lines=$(KRAFT_CHECK_ZOOKEEPER=${KRAFT_CHECK_ZOOKEEPER:-$address} \
-        kraft-check gate restart "$node" "$@" --server-properties "$file" -o lines) || code=$?
-    remember_rejected_login
 }
 
 # Sets $code, and keeps the answer for fact.
-ask_gate() { # stage, flags
+ask_gate() { # gate, flags
     gate=$1
     shift
     code=0
