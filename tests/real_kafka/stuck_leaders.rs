@@ -199,9 +199,6 @@ fn leader_of_a_follower_that_shuts_down_gets_no_restart() {
         ask::api_versions(site.lab.broker(STOPPING)).is_ok(),
         "the shutdown has ended"
     );
-
-    site.restart(&[STOPPING]);
-    site.await_replicas();
     assert!(site.finish().is_empty());
 }
 
