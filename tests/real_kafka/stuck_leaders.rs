@@ -147,14 +147,8 @@ async fn relay_without_follower(mut client: TcpStream, broker: SocketAddr, is_cu
 fn leader_of_a_disconnected_or_throttled_follower_gets_no_restart() {
     let mut site = Site::of_release("slow-follower", KAFKA, "replica.lag.time.max.ms=4000");
     let own = site.lab.broker(LEADER);
-    let advertised = site.lab.ports.take_local();
     let is_cut = Arc::new(AtomicBool::new(false));
-    let switch = Arc::clone(&is_cut);
-    let _relay = serve(advertised, move |client| {
-        relay_without_follower(client, own, Arc::clone(&switch))
-    });
-    site.lab
-        .append(LEADER, &format!("advertised.listeners=PLAINTEXT://{advertised}"));
+    let _relay = put_relay_before_leader(&mut site, &is_cut);
     site.provision_for_gates();
     site.enter_migration_mode();
     site.lab.until("stage brokers-in-migration --health", 0);
@@ -177,29 +171,55 @@ fn leader_of_a_disconnected_or_throttled_follower_gets_no_restart() {
     assert_only_lags(&site);
 }
 
-/// The controller ends a shutdown once all brokers have reported the new leaders in a heartbeat. Until then, the broker
-/// that stops keeps fetching as a follower, but may not join the in-sync replicas.
+/// The controller ends a shutdown once all brokers have reported the new leaders in a heartbeat. Until then, a follower
+/// that was already out of sync keeps fetching, but may not join the in-sync replicas.
 #[test]
 #[ignore = "needs a cluster, so only the release tier runs it"]
 fn leader_of_a_follower_that_shuts_down_gets_no_restart() {
-    const STOPPING: i32 = 1;
-    const REMAINING: i32 = 2;
-    let mut site = Site::on_zookeeper("slow-shutdown");
-    site.provision(&[CONTROLLER], "broker.session.timeout.ms=180000");
+    let mut site = Site::of_release("slow-shutdown", KAFKA, "replica.lag.time.max.ms=4000");
+    let is_cut = Arc::new(AtomicBool::new(false));
+    let _relay = put_relay_before_leader(&mut site, &is_cut);
+    site.provision(&[CONTROLLER], "broker.session.timeout.ms=240000");
     site.enter_migration_mode();
     site.lab.until("stage brokers-in-migration --health", 0);
-    site.lab.append(REMAINING, "broker.heartbeat.interval.ms=90000");
-    site.restart(&[REMAINING]);
-    site.await_port(REMAINING);
+    site.lab.append(LEADER, "broker.heartbeat.interval.ms=150000");
+    site.restart(&[LEADER]);
+    site.await_port(LEADER);
     site.await_replicas();
+    let elect = format!(
+        "kafka-leader-election.sh --bootstrap-server {} --election-type preferred --all-topic-partitions",
+        site.lab.broker(FOLLOWER)
+    );
+    site.lab.paste(FOLLOWER, &elect);
 
-    site.lab.jvm(STOPPING).terminate();
+    is_cut.store(true, Ordering::Relaxed);
+    site.lab.await_isr("orders", &[LEADER]);
+    site.lab.jvm(FOLLOWER).terminate();
+    site.lab.eventually(|| {
+        let partitions = site.lab.partitions("orders");
+        require(partitions.iter().all(|it| it.leader_id.0 == LEADER), || {
+            format!("{partitions:?}")
+        })
+    });
+    is_cut.store(false, Ordering::Relaxed);
     assert_only_lags(&site);
     assert!(
-        ask::api_versions(site.lab.broker(STOPPING)).is_ok(),
+        ask::api_versions(site.lab.broker(FOLLOWER)).is_ok(),
         "the shutdown has ended"
     );
     assert!(site.finish().is_empty());
+}
+
+/// While `is_cut` is set, the follower can't fetch.
+fn put_relay_before_leader(site: &mut Site, is_cut: &Arc<AtomicBool>) -> impl Sized + use<> {
+    let own = site.lab.broker(LEADER);
+    let advertised = site.lab.ports.take_local();
+    site.lab
+        .append(LEADER, &format!("advertised.listeners=PLAINTEXT://{advertised}"));
+    let switch = Arc::clone(is_cut);
+    serve(advertised, move |client| {
+        relay_without_follower(client, own, Arc::clone(&switch))
+    })
 }
 
 /// Asks for three times as long as a proof takes.
