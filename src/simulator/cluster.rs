@@ -295,6 +295,12 @@ impl Cluster {
         }
     }
 
+    /// Whether ZooKeeper has a registration of this broker.
+    pub fn has_session(&self, id: NodeId) -> bool {
+        let is_registered = |broker: &Broker| broker.mode != Mode::Kraft && broker.is_alive(self.now);
+        self.brokers.get(&id).is_some_and(is_registered)
+    }
+
     /// A connection belongs to one process and ends when this number changes.
     pub(crate) fn restarts(&self, id: NodeId) -> u32 {
         let controller = self.quorum.controllers.get(&id).map(|controller| controller.restarts);

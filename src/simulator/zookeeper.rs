@@ -9,7 +9,7 @@ use crate::kafka::protocol::REQUEST_LIMIT;
 use crate::kafka::stream::Stream;
 use crate::simulator::cluster::Cluster;
 use crate::simulator::fault::Fault;
-use crate::simulator::types::{MigrationState, Mode};
+use crate::simulator::types::MigrationState;
 
 // From `ZooDefs.OpCode` and `KeeperException.Code`.
 const GET_DATA: i32 = 4;
@@ -76,7 +76,14 @@ pub(crate) fn reply(cluster: &Cluster, operation: i32, path: &str) -> Result<Byt
                 .znodes
                 .range(prefix.clone()..)
                 .map_while(|(path, _)| path.strip_prefix(&prefix));
-            let children: Vec<&str> = below.filter(|name| !name.contains('/')).collect();
+            let mut children: Vec<String> = below
+                .filter(|name| !name.contains('/'))
+                .map(ToOwned::to_owned)
+                .collect();
+            if path == "/brokers/ids" {
+                let registered = cluster.brokers.keys().filter(|id| cluster.has_session(**id));
+                children.extend(registered.map(ToString::to_string));
+            }
             body.put_i32(
                 i32::try_from(children.len())
                     .ok()
@@ -84,7 +91,7 @@ pub(crate) fn reply(cluster: &Cluster, operation: i32, path: &str) -> Result<Byt
                     .ok_or(NO_NODE)?,
             );
             for name in children {
-                put_text(&mut body, name);
+                put_text(&mut body, &name);
             }
         }
         _ => return Err(UNIMPLEMENTED),
@@ -148,10 +155,9 @@ fn znode(cluster: &Cluster, path: &str) -> Option<String> {
         "/zookeeper/config" => Some(String::new()),
         "/controller_epoch" => Some(quorum.epoch.saturating_add(1).to_string()),
         _ => {
-            let broker = cluster
-                .brokers
-                .get(&path.strip_prefix("/brokers/ids/")?.parse().ok()?)?;
-            (broker.mode != Mode::Kraft).then(|| format!(r#"{{"version":5,"timestamp":"{}"}}"#, broker.started))
+            let id = path.strip_prefix("/brokers/ids/")?.parse().ok()?;
+            let broker = cluster.brokers.get(&id).filter(|_| cluster.has_session(id))?;
+            Some(format!(r#"{{"version":5,"timestamp":"{}"}}"#, broker.started))
         }
     }
 }
