@@ -11,7 +11,7 @@ use crate::cli::usage::Usage;
 use crate::engine::addendum::{Addendum, SoakState};
 use crate::framework::tool_command::{Tool, ToolCommand};
 use crate::probe::snapshot::{Depth, Snapshot};
-use crate::questions::migration::soak::{SoakPeriod, without_period, without_proof};
+use crate::questions::migration::soak::{SoakPeriod, with_useless_proof, without_period, without_proof};
 use crate::report::exit;
 use crate::report::settings::{Origin, Settings};
 
@@ -87,6 +87,7 @@ impl RequiredSoak {
                 Ok(period) => period
                     .addendum(snapshot, renewal)
                     .map_err(|reason| of_other_cluster("soak-proof", &reason)),
+                Err(reason) if file.exists() => Ok(with_useless_proof(&reason, renewal.clone())),
                 Err(reason) => Ok(without_proof(&reason, renewal.clone())),
             },
             Self::Missing => Ok(without_period(snapshot)),

@@ -86,7 +86,7 @@ impl SoakPeriod {
                 "a broker has used ZooKeeper since the snapshot of {}",
                 minute(self.began)
             );
-            return Ok(without_proof(&reason, renewal.clone()));
+            return Ok(with_useless_proof(&reason, renewal.clone()));
         }
         let required = u64::try_from(self.required.as_millis()).unwrap_or(u64::MAX);
         let end = Timestamp(self.began.0.saturating_add(required));
@@ -103,6 +103,7 @@ impl SoakPeriod {
         let reason = format!("all brokers have run KRaft for {age}, and --soak requires {required}");
         Ok(addendum(
             SoakState::Until(end),
+            FindingStatus::NotYet,
             format!("{reason}. Opens on {}", minute(end)),
         ))
     }
@@ -129,12 +130,19 @@ pub(crate) const ATTEMPT_NOT_CHECKED: Notice = Notice {
 /// The id of the finding, and the topic for `explain`.
 pub(crate) const SOAK_PERIOD: &str = "soak-period";
 
-/// Nothing proves when the soak period began, so the gate stays closed. `command` creates the proof.
+/// Another host can still write the file of the proof, so the gate waits for it. `command` creates the proof.
 pub fn without_proof(reason: &str, command: ToolCommand) -> Addendum {
-    addendum(
-        SoakState::Unproved(command),
-        format!("nothing proves how long all brokers have run KRaft ({reason})"),
-    )
+    unproved(FindingStatus::NotYet, reason, command)
+}
+
+/// No time makes this proof count. `command` replaces it.
+pub fn with_useless_proof(reason: &str, command: ToolCommand) -> Addendum {
+    unproved(FindingStatus::Blocked, reason, command)
+}
+
+fn unproved(status: FindingStatus, reason: &str, command: ToolCommand) -> Addendum {
+    let reason = format!("nothing proves how long all brokers have run KRaft ({reason})");
+    addendum(SoakState::Unproved(command), status, reason)
 }
 
 /// With `--strict`, finalizing can't begin without a soak period.
@@ -172,10 +180,15 @@ const FINALIZATION_BEGUN: Signal<bool> = signal("controller without the migratio
     measured(any_controller_lacks_flag(view), None)
 });
 
-fn addendum(state: SoakState, reason: String) -> Addendum {
+fn addendum(state: SoakState, status: FindingStatus, reason: String) -> Addendum {
+    let severity = if status == FindingStatus::Blocked {
+        Severity::Error
+    } else {
+        Severity::Pending
+    };
     let objection = state.action().map(|action| {
-        let finding = finding(SOAK_PERIOD, FindingStatus::NotYet, Subject::Cluster, reason);
-        Objection::new(finding, Severity::Pending, action, Weight::Last)
+        let finding = finding(SOAK_PERIOD, status, Subject::Cluster, reason);
+        Objection::new(finding, severity, action, Weight::Last)
     });
     Addendum {
         objections: Vec::from_iter(objection),
