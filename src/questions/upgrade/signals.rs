@@ -112,6 +112,12 @@ pub(crate) fn can_unregister_controllers(view: &ClusterView<'_>) -> bool {
     metadata_version(view) >= level("4.4")
 }
 
+/// False if the release of a controller lacks `DescribeConfigs`, as before Kafka 3.7. Other checks report any other error.
+pub const CAN_REPORT_SETTINGS: Signal<bool> = signal("release that reports its settings", |view, controller| {
+    let is_too_old = configs(view, controller).is_err_and(|failure| failure.error.kind == ErrorKind::NotListed);
+    measured(!is_too_old, None)
+});
+
 /// Settings with which the node can't start.
 pub const REFUSED_SETTINGS: Signal<u64> = signal("number of settings that the new release refuses", |view, subject| {
     count_settings(view, subject, Effect::Refused)
@@ -258,11 +264,7 @@ pub(crate) fn topic_settings<'a>(view: &ClusterView<'a>) -> Known<(&'a Vec<Topic
 
 pub const MIN_ISR_KEPT: Signal<bool> = signal("min.insync.replicas after the upgrade", |view, _| {
     let (now, after) = min_isr_change(view)?;
-    let change = match after {
-        Some(after) => format!("from {now} to {after}"),
-        None => format!("from {now}, because the controllers don't report their value"),
-    };
-    Ok(Measurement::new(after.is_some_and(|after| after >= now), None).with_examples([change]))
+    Ok(Measurement::new(after >= now, None).with_examples([format!("from {now} to {after}")]))
 });
 
 /// A version of Java that can't be parsed counts as new enough.

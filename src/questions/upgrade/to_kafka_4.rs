@@ -1,6 +1,7 @@
 //! What must be right before the first node gets Kafka 4, and before `metadata.version` is raised.
 
 use crate::facts::releases::{NEWEST_LEVEL_FINALIZED, SUPPORTS_NEWEST_LEVEL, target};
+use crate::facts::subject::Subject;
 use crate::facts::{measured, unknown};
 use crate::framework::caution::When;
 use crate::framework::check::{Check, Definition, Failure, check};
@@ -8,7 +9,7 @@ use crate::framework::condition::{Condition, applies};
 use crate::framework::question::Question;
 use crate::framework::remedy::{Pace, Remedy, RemedyKind};
 use crate::framework::risk::{Covers, Risk};
-use crate::framework::scope::Scope::{Cluster, Nodes, Quorum};
+use crate::framework::scope::Scope::{Cluster, Controllers, Nodes, Quorum};
 use crate::framework::severity::Severity;
 use crate::framework::span::{Moment, Span};
 use crate::framework::step::{Step, Turn};
@@ -21,9 +22,10 @@ use crate::questions::upgrade::changes::{
 };
 use crate::questions::upgrade::notices::{METRICS_LOST, PLUGINS};
 use crate::questions::upgrade::signals::{
-    FUTURE_TOPICS, HAS_JAVA_17, IGNORED_SETTINGS, LEFT_ZOOKEEPER, LEVEL_ALLOWS_UPGRADE, LIMITING_CONTROLLERS,
-    MIN_ISR_KEPT, REFUSED_SETTINGS, RUNS_TARGET, SMALL_SEGMENTS, TARGET_IS_SOUND, TURN_TO_UPGRADE,
-    UNCONFIRMED_SETTINGS, can_unregister_controllers, queue_to_upgrade, runs_only_kafka_4, runs_release_before_3_6,
+    CAN_REPORT_SETTINGS, FUTURE_TOPICS, HAS_JAVA_17, IGNORED_SETTINGS, LEFT_ZOOKEEPER, LEVEL_ALLOWS_UPGRADE,
+    LIMITING_CONTROLLERS, MIN_ISR_KEPT, REFUSED_SETTINGS, RUNS_TARGET, SMALL_SEGMENTS, TARGET_IS_SOUND,
+    TURN_TO_UPGRADE, UNCONFIRMED_SETTINGS, can_unregister_controllers, queue_to_upgrade, runs_only_kafka_4,
+    runs_release_before_3_6,
 };
 use crate::questions::upgrade::topic_settings::TOPIC_SETTINGS_KNOWN;
 use crate::rules::brokers::members::NO_BROKER_FORGOTTEN;
@@ -40,6 +42,11 @@ use crate::rules::topics::min_isr::KEEP_MIN_ISR;
 
 const CURE_FIRST: &str =
     "Don't start a node with the new release before that, because its repair can need the old one.";
+
+/// Until then, the end of the migration comes first.
+static MIGRATION_IS_OVER: Condition = applies("after the migration", |view, _| {
+    measured(LEFT_ZOOKEEPER.truth(view, Subject::Quorum).is_proven(), None)
+});
 
 pub static UPGRADE_TO_4: Step = Step {
     done: &[NODE_UPGRADED, NO_BROKER_FORGOTTEN],
@@ -65,6 +72,27 @@ pub static UPGRADE_TO_4: Step = Step {
             .kind(RemedyKind::Exclusive)
             .refers_to(|_| Question::status()),
         }),
+        check(Definition {
+            id: "controller-reports-settings",
+            scope: Controllers,
+            span: Span::Only(Moment::Upgrade),
+            assertion: CAN_REPORT_SETTINGS.is(true),
+            failure: Failure::Blocker(Severity::Error),
+            predicate: "aren't too old to report their settings",
+            passed: "{node} isn't too old to report its settings",
+            failed: "{node} runs a release before 3.7, which can't report its settings",
+            unknown: "can't tell whether {node} can report its settings",
+            because: "Without the settings of a controller, nothing shows whether it starts with Kafka 4.",
+            source: "KIP-919; observed on 3.6.2",
+            manual_steps: &[KAFKA_VERSION],
+            remedy: Remedy::new(
+                "upgrade-to-3-9-first",
+                "Upgrade to Kafka 3.9 first. {question} shows how.",
+            )
+            .refers_to(|_| Question::upgrade_to("3.9"))
+            .kind(RemedyKind::Exclusive),
+        })
+        .when(&MIGRATION_IS_OVER),
         check(Definition {
             id: "metadata-version-supported",
             scope: Quorum,

@@ -79,9 +79,8 @@ pub(crate) fn keep_min_isr(view: &ClusterView<'_>, _: Subject) -> Vec<ToolComman
 ///
 /// `kafka-features.sh` with `--release-version 4.1` or later writes the value of the active controller for all brokers,
 /// unless there is one, and removes those of single brokers (`ReplicationControlManager.java`, KIP-966). Every
-/// controller can lead by then, so the lowest value counts. `None` if a controller doesn't report it (before Kafka
-/// 3.7).
-pub(crate) fn min_isr_change(view: &ClusterView<'_>) -> Known<(u32, Option<u32>)> {
+/// controller can lead by then, so the lowest value counts.
+pub(crate) fn min_isr_change(view: &ClusterView<'_>) -> Known<(u32, u32)> {
     let (node, responses) = upgrade_responses(view)?;
     let (defaults, _) = read_response(node, &responses.cluster_defaults, "DescribeConfigs", "Configs")?;
     let parse = |value: Option<&str>| value.and_then(|value| value.parse::<u32>().ok()).unwrap_or(1);
@@ -90,20 +89,16 @@ pub(crate) fn min_isr_change(view: &ClusterView<'_>) -> Known<(u32, Option<u32>)
         now = now.max(parse(configs(view, Subject::Broker(*id))?.0.value(MIN_ISR)));
     }
     if let Some((_, value)) = defaults.iter().find(|(name, _)| name == MIN_ISR) {
-        return Ok((now, Some(parse(Some(value)))));
+        return Ok((now, parse(Some(value))));
     }
     if now == 1 {
-        return Ok((now, Some(now)));
+        return Ok((now, now));
     }
     let mut after = now;
     for id in &view.known_controllers {
-        match configs(view, Subject::Controller(*id)) {
-            Ok((configs, _)) => after = after.min(parse(configs.value(MIN_ISR))),
-            Err(unavailable) if unavailable.error.kind == ErrorKind::NotListed => return Ok((now, None)),
-            Err(unavailable) => return Err(unavailable),
-        }
+        after = after.min(parse(configs(view, Subject::Controller(*id))?.0.value(MIN_ISR)));
     }
-    Ok((now, Some(after)))
+    Ok((now, after))
 }
 
 impl<'a> MinIsrs<'a> {

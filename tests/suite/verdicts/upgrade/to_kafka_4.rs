@@ -389,24 +389,6 @@ async fn one_controller_can_lower_min_insync_replicas() {
         let snapshot = snapshot("finalized", &[(id, Fault::SettingsMissing)]).await;
         assert_eq!(problems(&judge("4.1", &snapshot)), ["min-isr-kept"], "{id}");
     }
-    // Kafka before 3.7 doesn't report the configuration of a controller.
-    let mut snapshot = snapshot("finalized", &[]).await;
-    for node in nodes(&mut snapshot, NodeKind::Controller) {
-        node.configs.result = Err(Error::new(
-            ErrorKind::NotListed,
-            "the node doesn't support DescribeConfigs",
-        ));
-    }
-    let report = judge("4.1", &snapshot);
-    assert!(
-        report
-            .summary
-            .to_string()
-            .contains("from 2, because the controllers don't report"),
-        "{}",
-        report.summary
-    );
-    assert_eq!(report.actions[0].commands.len(), 1);
 }
 
 #[tokio::test(start_paused = true)]
