@@ -1,9 +1,6 @@
 //! Broker signals: applied metadata, reported controller, and completeness of the broker list.
 
-use std::collections::BTreeSet;
-use std::sync::Arc;
-
-use crate::facts::mode::{BROKER_MODE, reported_mode, uses_plain_zookeeper};
+use crate::facts::mode::{BROKER_MODE, has_stopped_in_kraft, reported_mode, uses_plain_zookeeper};
 use crate::facts::node::KnownMode;
 use crate::facts::subject::Subject;
 use crate::facts::values::{BrokerMode, ReportedController};
@@ -15,6 +12,8 @@ use crate::facts::{
 use crate::kafka::endpoint::is_local;
 use crate::probe::certificates::{address, inter_broker_listener};
 use crate::probe::snapshot::{BrokerList, Endpoint, ErrorKind, Node, NodeId, Role};
+use std::collections::BTreeSet;
+use std::sync::Arc;
 
 /// Fewer identical responses could be a coincidence, see [`ReportedController::AnyBroker`].
 const SAME_CONTROLLER_CALLS: usize = 12;
@@ -72,6 +71,7 @@ fn find_broker_on_zookeeper(view: &ClusterView<'_>) -> SignalResult<bool> {
         match view.broker(*id) {
             Ok((node, Role::ZookeeperBroker)) => return measured(true, api_versions_evidence(node, "ApiKeys")),
             Ok(_) => {}
+            Err(_) if has_stopped_in_kraft(view, *id) => {}
             Err(mut failure) => {
                 failure.error.message =
                     format!("the mode of broker {id} is unknown ({})", failure.error.message).into();

@@ -2,7 +2,7 @@
 //! Gauges are read before the log, so a gauge can be behind the log. A gauge ahead of the log is a contradiction.
 
 use crate::facts::leader::Leader;
-use crate::facts::mode::{flag, is_registered_in};
+use crate::facts::mode::{flag, has_stopped_in_kraft, is_registered_in};
 use crate::facts::node::KnownMode;
 use crate::facts::subject::Subject;
 use crate::facts::truth::Truth;
@@ -222,7 +222,7 @@ fn all_on_kraft(view: &ClusterView<'_>) -> bool {
         matches!(
             view.mode(*id),
             KnownMode::Reported(BrokerMode::Kraft) | KnownMode::OnlyKraft
-        )
+        ) || has_stopped_in_kraft(view, *id)
     };
     !view.expected_brokers.is_empty()
         && view.known_brokers.iter().all(is_on_kraft)

@@ -12,6 +12,7 @@ use crate::facts::{
 };
 use crate::kafka::releases::metadata_version::level;
 use crate::kafka::server_properties::settings::{MIGRATION_FLAG, Mode};
+use crate::probe::contact::Contact;
 use crate::probe::snapshot::{Error, ErrorKind, Generation, Node, NodeId, Registration, Role};
 
 impl ClusterView<'_> {
@@ -68,6 +69,14 @@ pub(crate) fn mode_of(registration: &Registration) -> BrokerMode {
 /// Whether the last registration of the broker has this mode. The running process can have another one.
 pub(crate) fn is_registered_in(view: &ClusterView<'_>, id: NodeId, mode: BrokerMode) -> Truth {
     view.log_shows(|log| log.broker(id).map(mode_of) == Some(mode))
+}
+
+/// Whether the broker refuses connections, and last ran KRaft in a cluster that can't return to ZooKeeper.
+pub(super) fn has_stopped_in_kraft(view: &ClusterView<'_>, id: NodeId) -> bool {
+    let is_final = view.log_shows(|log| !log.records.is_dual_write() && !log.records.awaits_migration());
+    view.contact(Subject::Broker(id)) == Contact::Refused
+        && is_registered_in(view, id, BrokerMode::Kraft).is_proven()
+        && is_final.is_proven()
 }
 
 /// The mode in the terms of `server.properties`. `None` if the node doesn't respond.
