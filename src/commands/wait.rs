@@ -95,6 +95,13 @@ pub struct Waiter {
     tried: Option<ServerProperties>,
 }
 
+/// When a probe reads the topics, settings and ACLs.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Content {
+    IfDue,
+    Always,
+}
+
 impl Waiter {
     pub fn new(goal: Goal, waiting: Waiting, command: Vec<String>) -> Self {
         let wait = Wait::new(waiting.rules);
@@ -212,11 +219,25 @@ impl Waiter {
         &self,
         network: &Arc<ConnectionPool>,
     ) -> Result<(Report, Snapshot, Option<ServerProperties>), CliError> {
-        let (report, mut snapshot) = self.judge(network).await?;
-        let is_due = self.last.is_none() || !matches!(report.verdict, Verdict::NotYet | Verdict::Unknown);
-        if !self.goal.has_file() || !is_due {
+        let (report, snapshot) = self.judge(network, Content::IfDue).await?;
+        let is_waiting = matches!(report.verdict, Verdict::NotYet | Verdict::Unknown) && !is_node_away(&report);
+        if !self.goal.has_file() || self.last.is_some() && is_waiting {
             return Ok((report, snapshot, None));
         }
+        let with_file = self.try_file(snapshot, network).await?;
+        if report.verdict == Verdict::Complete || with_file.0.verdict != Verdict::Complete {
+            return Ok(with_file);
+        }
+        // Only the file opens the gate, so the snapshot still lacks what an open gate needs.
+        let (_, snapshot) = self.judge(network, Content::Always).await?;
+        self.try_file(snapshot, network).await
+    }
+
+    async fn try_file(
+        &self,
+        mut snapshot: Snapshot,
+        network: &Arc<ConnectionPool>,
+    ) -> Result<(Report, Snapshot, Option<ServerProperties>), CliError> {
         let tried = self
             .goal
             .try_file(&mut snapshot, network, &self.waiting.live.plan)
@@ -224,8 +245,8 @@ impl Waiter {
         Ok((self.goal.judge(&snapshot)?, snapshot, tried))
     }
 
-    /// Reading all topics, settings and ACLs is expensive, so it only happens once the answer is yes without them.
-    async fn judge(&self, network: &Arc<ConnectionPool>) -> Result<(Report, Snapshot), CliError> {
+    /// Reading all topics, settings and ACLs is expensive, so it usually only happens once the answer is yes without them.
+    async fn judge(&self, network: &Arc<ConnectionPool>, content: Content) -> Result<(Report, Snapshot), CliError> {
         let Waiting {
             live:
                 Live {
@@ -267,7 +288,9 @@ impl Waiter {
             plan.brokers = brokers;
             (report, snapshot) = judge_with(&plan, purpose).await?;
         }
-        if is_content_due(&self.goal, &report) && (self.goal.is_gate() || self.needs_last_warnings(&snapshot)) {
+        let is_due =
+            is_content_due(&self.goal, &report) && (self.goal.is_gate() || self.needs_last_warnings(&snapshot));
+        if is_due || content == Content::Always {
             plan.content = self.goal.content();
             return judge_with(&plan, Purpose::Answer).await;
         }
@@ -315,4 +338,10 @@ impl Waiter {
     fn event(&self, kind: EventKind) -> Event {
         self.wait.event(self.began.elapsed(), kind)
     }
+}
+
+/// Whether the node in the question doesn't respond. Only its host then shows whether it may start.
+fn is_node_away(report: &Report) -> bool {
+    let responds = |node| report.nodes.iter().any(|it| it.node == Some(node) && it.reachable);
+    report.only.is_some_and(|node| !responds(node))
 }
