@@ -30,6 +30,7 @@ pub(crate) mod retired;
 pub(crate) mod roles;
 pub mod rollback_step;
 pub mod standing;
+pub(crate) mod start;
 pub(crate) mod statements;
 pub mod subject;
 pub(crate) mod transition;

@@ -42,6 +42,7 @@ use crate::rules::lasting::lasting_checks;
 use crate::rules::notices::NOTICES;
 use crate::rules::replicas::stray_records::NO_REPLACED_PARTITION;
 use crate::rules::restarts::interruptions::STOP_NOTICES;
+use crate::rules::restarts::start::START_CHECKS;
 use crate::rules::restarts::turn::STEP_RESTARTS;
 use crate::rules::server_file::checks as server_file;
 use crate::rules::server_file::delivery;
@@ -103,7 +104,10 @@ pub fn every_check() -> Vec<&'static Check> {
         &migration::soak::SOAK_PERIOD_SET,
         &NO_REPLACED_PARTITION,
     ];
-    let others = others.into_iter().chain(server_file::GROUPS.into_iter().flatten());
+    let others = others
+        .into_iter()
+        .chain(START_CHECKS)
+        .chain(server_file::GROUPS.into_iter().flatten());
     let all = of_stages
         .chain(NODE_CHECKS)
         .chain(RESTARTED_CHECKS)

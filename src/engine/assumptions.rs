@@ -16,6 +16,7 @@ use crate::facts::direction::needs_no_controllers;
 use crate::facts::is_hidden;
 use crate::facts::node::Life;
 use crate::facts::outages::{Outage, outages};
+use crate::facts::start::has_no_process;
 use crate::facts::statements::are_silent_controllers_stopped;
 use crate::facts::subject::{Subject, count_nodes, join, list};
 use crate::facts::truth::Truth;
@@ -43,7 +44,7 @@ pub(crate) fn assumptions(
         .partition(|node| is_planned_controller(*node, view));
     let has_no_controllers = allows_step && (needs_no_controllers(view) || are_silent_controllers_stopped(view));
     let (stopped, others): (Vec<_>, Vec<_>) = nodes.into_iter().partition(|node| match view.life(*node) {
-        Life::SeemsStopped => true,
+        Life::SeemsStopped => !has_no_process(view, *node),
         life if has_no_controllers && matches!(node, Subject::Controller(_)) && life.is_stopped() == Truth::Unknown => {
             true
         }

@@ -12,6 +12,7 @@ use crate::facts::proposal::{Proposal, Stop};
 use crate::facts::roles::roles;
 use crate::facts::statements::to_pass_on;
 use crate::facts::subject::{Member, Subject, dedup_nodes};
+use crate::facts::values::BrokerMode;
 use crate::facts::view::ClusterView;
 use crate::framework::check::Check;
 use crate::framework::config_change::ConfigChange;
@@ -19,6 +20,7 @@ use crate::framework::question::Question;
 use crate::framework::scope::Scope;
 use crate::framework::step::{Stage, Step};
 use crate::kafka::TargetRelease;
+use crate::kafka::server_properties::settings::Mode;
 use crate::probe::ContentPlan;
 use crate::probe::snapshot::{Depth, NodeId, Snapshot};
 use crate::report::action::Action;
@@ -257,6 +259,11 @@ impl<'a> GateQuery<'a> {
             None => arguments.nodes.clone(),
         };
         dedup_nodes(&mut nodes);
+        for node in &arguments.nodes {
+            if let Subject::Broker(id) = node {
+                view.recognize(*id);
+            }
+        }
         let stopping = match member {
             Some(member) => Stop::Membership(member.clone()),
             None if nodes.is_empty() => Stop::Nobody,
@@ -278,6 +285,7 @@ impl<'a> GateQuery<'a> {
             Steps::Variants { choose, .. } | Steps::Sequence { choose, .. } => choose(view, nodes.first().copied()),
         };
         view.proposal.mode = (step.mode)(view);
+        view.proposal.start_of = nodes.first().copied().filter(|node| is_start(step, *node, view));
         if nodes.is_empty() && step.turn.is_some() {
             let mut due = due_restarts(step, view);
             if view.declared.needs_next && step.way_out.is_some() && view.declared.at_once.is_none() {
@@ -339,6 +347,20 @@ impl<'a> GateQuery<'a> {
             Stop::Membership(member) => gate.about_member(member.clone()),
             _ => gate.about(&self.nodes),
         }
+    }
+}
+
+/// Whether the node would take a rolling step by its start. A way out has its own step for that.
+fn is_start(step: &'static Step, node: Subject, view: &ClusterView<'_>) -> bool {
+    let is_rolling = step.turn.is_some() && step.way_out.is_none() && !step.lacks_controllers(view);
+    is_rolling && view.observed_life(node).seems_offline() && !is_out_of_step(node, view)
+}
+
+/// Whether the broker is already past the step, or was left behind by the finalization.
+fn is_out_of_step(node: Subject, view: &ClusterView<'_>) -> bool {
+    match node.id().and_then(|id| view.mode(id).last()) {
+        Some(BrokerMode::Kraft) => view.proposal.mode == Some(Mode::Migration),
+        _ => view.proposal.mode.is_some_and(Mode::is_broker) && view.phase().is_without_zookeeper(),
     }
 }
 

@@ -347,14 +347,19 @@ impl Inquiry for GateInquiry<'_> {
 
     fn reach(&self, case: &Case<'_>, verdict: Verdict) -> Reach {
         let file = tried_file(case.view(), &case.results, self.is_file_unneeded());
-        match file {
+        let mut reach = match file {
             Some(file) => reach_with_file(case.view(), file),
             None if verdict == Verdict::Complete && self.starts_node() => Reach {
                 not_tried: not_tried_without_file(case.view()),
                 ..Reach::default()
             },
             None => Reach::default(),
-        }
+        };
+        let stopped = case.view().proposal.start_of.filter(|_| verdict == Verdict::Complete);
+        reach
+            .not_tried
+            .extend(stopped.map(|node| format!("the release and the dynamic settings of {node}, because it is down")));
+        reach
     }
 
     fn nodes(&self, case: &Case<'_>) -> Vec<NodeStatus> {

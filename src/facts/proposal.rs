@@ -11,6 +11,8 @@ use crate::probe::snapshot::{Endpoint, NodeId};
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Proposal {
     pub(crate) stop: Stop,
+    /// The node that takes a rolling step by its start, because it is already down.
+    pub(crate) start_of: Option<Subject>,
     pub(crate) upgrade_to: Option<TargetRelease>,
     /// The node whose next file the gate tries.
     pub(crate) file_of: Option<Subject>,

@@ -83,7 +83,7 @@ pub(crate) fn is_useless(view: &ClusterView<'_>, id: NodeId) -> Truth {
 
 /// Whether an active controller updates the broker lists. Otherwise, the brokers keep listing a broker that has
 /// stopped.
-pub(super) fn are_lists_kept(view: &ClusterView<'_>) -> Truth {
+pub(crate) fn are_lists_kept(view: &ClusterView<'_>) -> Truth {
     Truth::proven_if(view.live_leader().is_ok() || is_controlled_by(view, Control::Broker).is_proven())
 }
 

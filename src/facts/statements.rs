@@ -34,6 +34,11 @@ pub(crate) fn are_controllers_given_up(view: &ClusterView<'_>) -> bool {
     states(view, Waiver::ControllersWork)
 }
 
+/// Whether the node in the question has no process, although kraft-check doesn't run on its host.
+pub(crate) fn has_process_ended(view: &ClusterView<'_>) -> bool {
+    states(view, Waiver::ProcessEnded)
+}
+
 /// Whether a person has read the znodes of the KRaft controllers, and found them unchanged.
 pub(crate) fn are_znodes_read_by_hand(view: &ClusterView<'_>) -> bool {
     states(view, Waiver::ZookeeperIsQuiet)

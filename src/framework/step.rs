@@ -3,7 +3,7 @@
 use strum::{Display, VariantArray};
 
 use crate::facts::subject::Subject;
-use crate::facts::values::{BrokerMode, ZkMigrationState};
+use crate::facts::values::{BrokerMode, Phase, ZkMigrationState};
 use crate::facts::view::ClusterView;
 use crate::facts::{Known, Signal};
 use crate::framework::check::Check;
@@ -133,6 +133,16 @@ impl Step {
             start: None,
             takes: |_, _| None,
         }
+    }
+
+    /// Whether the step lists the check itself. Its other requirements come from health and from the earlier stage.
+    pub(crate) fn lists(&self, check: &Check) -> bool {
+        self.checks.iter().any(|own| own.id == check.id)
+    }
+
+    /// Whether the step builds on controllers that don't exist yet.
+    pub(crate) fn lacks_controllers(&self, view: &ClusterView<'_>) -> bool {
+        self.after.is_some() && view.phase() == Phase::OnZookeeper
     }
 
     pub(crate) fn stop_checks(&self) -> impl Iterator<Item = &'static StopCheck> + use<> {

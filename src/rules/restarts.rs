@@ -12,6 +12,7 @@ pub mod outages;
 pub mod permission;
 pub mod process;
 mod silent_nodes;
+pub(crate) mod start;
 pub mod start_obstacles;
 pub(crate) mod step_by_start;
 pub(crate) mod stop_checks;

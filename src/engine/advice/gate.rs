@@ -14,8 +14,8 @@ use crate::facts::view::ClusterView;
 use crate::framework::check::{Check, Failure};
 use crate::framework::remedy::RemedyKind;
 use crate::framework::step::Stage;
-use crate::report::Verdict;
 use crate::report::action::Action;
+use crate::report::{FindingStatus, Verdict};
 use crate::rules::purposes;
 use crate::rules::restarts::permission::ASK_AGAIN;
 
@@ -25,7 +25,7 @@ pub(crate) fn remaining_actions(query: &GateQuery<'_>) -> Vec<Action> {
 }
 
 pub(crate) fn remaining_actions_as(query: &GateQuery<'_>, choose: ChooseRemedy<'_>) -> Vec<Action> {
-    let results = match query.node() {
+    let mut results: Vec<CheckResult> = match query.node() {
         Some(node) => {
             let checks = query.step.done.iter().filter(|check| check.scope.includes(node));
             checks
@@ -34,6 +34,10 @@ pub(crate) fn remaining_actions_as(query: &GateQuery<'_>, choose: ChooseRemedy<'
         }
         None => query.evaluator.results(query.step.done),
     };
+    // A node that is down can't report whether it has taken the step, so it starts with the changes in any case.
+    if let Some(step) = results.first_mut().filter(|_| query.view().proposal.start_of.is_some()) {
+        step.set_status(FindingStatus::NotYet);
+    }
     merge_chosen(failures(&results), choose, query.view())
 }
 

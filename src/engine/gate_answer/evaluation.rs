@@ -4,7 +4,8 @@
 //!
 //! - `evaluate_stop` is for nodes that stop together. It evaluates no guards, because a restart can be their remedy.
 //! - `evaluate_member` is for a node that joins or leaves. The health checks are only about the other nodes.
-//! - `evaluate_cluster` is for the whole cluster, or for the turn of one node in a rolling restart.
+//! - `evaluate_cluster` is for the whole cluster, or for the turn of one node in a rolling restart. If that node is
+//!   down, the question is about its start, and the results that only reflect its absence are left out.
 //!
 //! If the step is due, its stop checks follow. The file in `--server-properties` is evaluated last, but its results
 //! come first among those with the same status.
@@ -18,21 +19,22 @@ use crate::engine::check_result::{CheckResult, evaluate_subject, fails, unknown_
 use crate::engine::gate::{GateQuery, Parameter, Steps};
 use crate::engine::gate_answer::server_file::check_file;
 use crate::engine::gate_answer::way_out::{excuse_guards, is_in_the_way};
-use crate::engine::step_by_start::obstacles;
+use crate::engine::step_by_start::{Absence, obstacles};
 use crate::engine::summary::stage_clause;
 use crate::facts::outages::{Outage, outages};
 use crate::facts::roles::roles;
+use crate::facts::start::{has_no_process, is_excused};
 use crate::facts::subject::Subject;
 use crate::facts::truth::Truth;
-use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
 use crate::framework::check::Check;
 use crate::framework::scope::Scope;
-use crate::framework::step::{Stage, Step};
+use crate::framework::step::{Progress, Queue, Stage, Step, Turn};
 use crate::framework::stop_check::{About, StopCheck};
 use crate::probe::snapshot::NodeKind;
 use crate::report::{FindingStatus, Verdict};
 use crate::rules::purposes;
+use crate::rules::restarts::start::START_CHECKS;
 use crate::rules::restarts::turn::{all_nodes, head};
 
 pub(super) struct GateEvaluation {
@@ -68,6 +70,9 @@ impl GateEvaluation {
         if let Some(node) = evaluation.stopping {
             evaluation.add_stop_failures(node, query);
         }
+        if evaluation.done.is_none() && query.gate.takes_file() {
+            evaluation.add_start_failures(query);
+        }
         evaluation.try_file(query);
         worst_first(&mut evaluation.results);
         evaluation
@@ -89,6 +94,19 @@ impl GateEvaluation {
         }
         self.results.splice(0..0, of_nodes);
         self.results.extend(of_others);
+    }
+
+    /// Adds the results about the former process of a named node, if they close the gate.
+    fn add_start_failures(&mut self, query: &GateQuery<'_>) {
+        for check in START_CHECKS {
+            let is_reported = self.is_closed_by(check);
+            let failing = query
+                .nodes
+                .iter()
+                .filter(|node| !is_reported && fails(check, query.view(), **node));
+            self.results
+                .splice(0..0, failing.map(|node| evaluate_subject(check, query.view(), *node)));
+        }
     }
 
     fn is_closed_by(&self, check: &Check) -> bool {
@@ -167,28 +185,41 @@ fn evaluate_cluster(query: &GateQuery<'_>, checks: &[&'static Check], mut done: 
         .node()
         .and_then(|node| evaluate_turn(query.step, node, query.view()));
     // A problem forbids any restart, so it is reported whichever node is next.
-    let is_next = turn
-        .as_ref()
-        .is_none_or(|turn| turn.has_passed() || turn.check.severity().is_some());
-    let results = if is_next {
+    let is_next = query
+        .node()
+        .is_some_and(|node| awaits_itself(query.step, node, query.view()))
+        || is_way_out_blocked(query)
+        || turn
+            .as_ref()
+            .is_none_or(|turn| turn.has_passed() || turn.check.severity().is_some());
+    let absence = Absence::of_start(query.view());
+    let mut results = if is_next {
         query.evaluator.results(checks.iter().copied())
     } else {
         Vec::new()
     };
+    // A failed result would hide the doubts of the guards.
+    results.retain(|result| !absence.explains(result, query.step));
     let mut results = query.evaluator.add_guards(results, None);
+    results.retain(|result| !absence.explains(result, query.step));
     if let Some(way_out) = query.step.way_out {
         excuse_guards(way_out, &mut results, query.view());
+    }
+    if done.is_some() && !query.nodes.is_empty() {
+        // A play must get past the nodes that are done, to reach the one that is down.
+        results.retain(|result| !is_doubt_about_offline_node(result, query.view()));
     }
     if done.is_none() {
         add_results_of_due_step(&mut results, turn, checks, query);
     } else if outweighs_done(&mut results) {
         done = None;
     }
-    let outages = if is_next {
+    let mut outages = if is_next {
         outages(query.view())
     } else {
         blind_spots(&results, query.view())
     };
+    outages.retain(|outage| !outage.node.is_some_and(|node| is_excused(query.view(), node)));
     GateEvaluation {
         results,
         outages,
@@ -196,6 +227,25 @@ fn evaluate_cluster(query: &GateQuery<'_>, checks: &[&'static Check], mut done: 
         is_next,
         stopping: None,
     }
+}
+
+/// Whether the node is the obstacle to its own turn. Waiting for that turn might never end, so the answer must say
+/// what is wrong with the node.
+pub(crate) fn awaits_itself(step: &Step, node: Subject, view: &ClusterView<'_>) -> bool {
+    let is_restarting = |queue: Queue| queue.contains(&(node, Progress::Restarting));
+    let is_own_obstacle = |turn: Turn| view.life(node).seems_failed() || (turn.queue)(view).is_ok_and(is_restarting);
+    step.way_out.is_none() && step.turn.is_some_and(is_own_obstacle)
+}
+
+/// Whether no node can take a way out, as after the finalization. Waiting for the turn then wouldn't end either.
+fn is_way_out_blocked(query: &GateQuery<'_>) -> bool {
+    let of_cluster = query.step.checks.iter().filter(|check| check.scope.is_singleton());
+    query.step.way_out.is_some() && query.evaluator.verdict(of_cluster) == Verdict::Blocked
+}
+
+fn is_doubt_about_offline_node(result: &CheckResult, view: &ClusterView<'_>) -> bool {
+    let subject = result.finding.subject;
+    result.is_doubt && subject.id().is_some() && view.life(subject).seems_offline()
 }
 
 /// Adds the results that only matter while the step hasn't been taken. `checks` have been evaluated already.
@@ -228,7 +278,7 @@ fn evaluate_member(query: &GateQuery<'_>, node: Subject) -> GateEvaluation {
     let (node_checks, other_checks): (Vec<_>, Vec<_>) = step
         .requirements()
         .into_iter()
-        .partition(|check| !check.scope.is_singleton() && is_own_check(step, check));
+        .partition(|check| !check.scope.is_singleton() && step.lists(check));
     let GateEvaluation {
         mut results,
         mut outages,
@@ -245,11 +295,6 @@ fn evaluate_member(query: &GateQuery<'_>, node: Subject) -> GateEvaluation {
         is_next: true,
         stopping: None,
     }
-}
-
-/// Whether the step lists the check itself. Its other requirements come from health and from the earlier stage.
-fn is_own_check(step: &Step, check: &Check) -> bool {
-    step.checks.iter().any(|own| own.id == check.id)
 }
 
 /// Keeps the outages that matter to a node that joins or leaves: those of other nodes of its kind, of nodes that close
@@ -317,10 +362,7 @@ fn evaluate_stop(query: &GateQuery<'_>) -> GateEvaluation {
     if let Some(first) = query.node() {
         results.extend(set_checks.into_iter().map(|check| evaluate_subject(check, view, first)));
     }
-    let cluster_checks = step
-        .requirements()
-        .into_iter()
-        .filter(|check| !is_own_check(step, check));
+    let cluster_checks = step.requirements().into_iter().filter(|check| !step.lists(check));
     results.extend(query.evaluator.results(cluster_checks));
     if verdict(&results) == Verdict::Blocked {
         // A failure that waiting would cure has the same cause as the blocker, or doesn't matter yet.
@@ -357,10 +399,10 @@ fn blind_spots(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Outage> {
     outages
 }
 
-/// The result of the first requirement of the turn that doesn't pass, or else the result of its order check. `None` if
+/// The result of the first requirement of the turn that closes the gate, or else the result of its order check. `None` if
 /// the step isn't a rolling restart, or if the controllers that it builds on don't exist yet.
 pub(crate) fn evaluate_turn(step: &'static Step, node: Subject, view: &ClusterView<'_>) -> Option<CheckResult> {
-    if step.after.is_some() && view.phase() == Phase::OnZookeeper {
+    if step.lacks_controllers(view) {
         return None;
     }
     let turn = step.turn?;
@@ -368,7 +410,7 @@ pub(crate) fn evaluate_turn(step: &'static Step, node: Subject, view: &ClusterVi
         .requires
         .iter()
         .map(|check| evaluate_subject(check, view, node))
-        .find(|result| !result.has_passed());
+        .find(CheckResult::closes_gate);
     Some(failed.unwrap_or_else(|| evaluate_subject(turn.order, view, node)))
 }
 
@@ -396,7 +438,8 @@ fn first_obstacle(step: &'static Step, view: &ClusterView<'_>) -> Option<CheckRe
     results.find(CheckResult::closes_gate)
 }
 
-/// What the node has done, or all nodes, if the gate's last step has been taken.
+/// What the node has done, or all nodes, if the gate's last step has been taken. A node can also be done with the step
+/// that is due.
 fn find_done(query: &GateQuery<'_>) -> Option<String> {
     let last = if let Steps::Sequence { all, .. } = query.gate.steps {
         all.last()?
@@ -404,10 +447,8 @@ fn find_done(query: &GateQuery<'_>) -> Option<String> {
         query.step
     };
     if let Some(node) = query.node() {
-        let turn = last.turn?;
-        if !turn.done.truth(query.view(), node).is_proven() {
-            return None;
-        }
+        let mut turns = last.turn.into_iter().chain(query.step.turn);
+        let turn = turns.find(|turn| turn.done.truth(query.view(), node).is_proven())?;
         return Some(evaluate_subject(turn.outcome, query.view(), node).finding.text.clone());
     }
     if !std::ptr::eq(query.step, last) {
@@ -470,7 +511,9 @@ pub(super) fn may_be_done(query: &GateQuery<'_>) -> bool {
         Some(_) => Vec::new(),
         None => unread_proofs(query).iter().map(|it| it.finding.subject).collect(),
     };
-    let is_stopped = |node: &Subject| node.id().is_some() && view.life(*node).is_stopped().is_proven();
+    let is_stopped = |node: &Subject| {
+        node.id().is_some() && view.life(*node).is_stopped().is_proven() || has_no_process(view, *node)
+    };
     !unread.is_empty() && !unread.iter().any(is_stopped)
 }
 

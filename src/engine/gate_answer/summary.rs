@@ -70,7 +70,11 @@ pub(super) fn summarize_open(inquiry: &GateInquiry<'_>) -> Summary {
 fn describe_step(inquiry: &GateInquiry<'_>) -> String {
     let query = inquiry.query;
     let is_restart = !query.nodes.is_empty() && !query.gate.parameter.is_member() && !uses(query.step.text, "node");
-    let template = if is_restart { "restart {node}" } else { query.step.text };
+    let template = match query.view().proposal.start_of {
+        Some(_) => "start {node}",
+        None if is_restart => "restart {node}",
+        None => query.step.text,
+    };
     let details = if matches!(inquiry.schedule, Schedule::Step(_)) {
         Details::Omit
     } else {

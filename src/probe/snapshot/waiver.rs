@@ -28,6 +28,8 @@ pub enum Waiver {
     DirectoriesMoved,
     /// The process of the node hangs in its start or in its shutdown.
     ProcessSettled,
+    /// The stopped node in the question has no process.
+    ProcessEnded,
     /// The broker is the last in-sync replica, because its followers can't connect to it.
     FollowersConnect,
     StuckLeaderHandsOver,

@@ -4,7 +4,7 @@ use crate::engine::advice::gate::remaining_actions;
 use crate::engine::check_result::CheckResult;
 use crate::engine::coverage::Coverage;
 use crate::engine::gate::{Gate, GateQuery, Parameter, Steps};
-use crate::engine::gate_answer::evaluation::evaluate_turn;
+use crate::engine::gate_answer::evaluation::{awaits_itself, evaluate_turn};
 use crate::facts::control::sets_up_controller;
 use crate::facts::course::Sign;
 use crate::facts::subject::Subject;
@@ -94,7 +94,8 @@ fn restarts(query: &GateQuery<'_>) -> Vec<Action> {
     }
 }
 
-/// Whether a probe at health depth must follow. Only the answer for the next node depends on the cluster's health.
+/// Whether a probe at health depth must follow. Only the answers for the next node and for a restarting one
+/// depend on the cluster's health.
 pub fn needs_health(stage: &'static Stage, only: Subject, snapshot: &Snapshot) -> bool {
     let view = &ClusterView::latest(snapshot);
     // The turn can depend on the partitions, which a probe below health depth doesn't read. They decide the rounds of
@@ -102,8 +103,6 @@ pub fn needs_health(stage: &'static Stage, only: Subject, snapshot: &Snapshot) -
     let may_need_partitions = view.declared.at_once.is_some() || view.declared.brokers.is_none();
     let needs_partitions = |turn: &CheckResult| may_need_partitions && turn.error_kind().is_some();
     let is_next = |turn: CheckResult| turn.has_passed() || needs_partitions(&turn);
-    stage
-        .milestone
-        .as_ref()
-        .is_some_and(|it| evaluate_turn(it.step, only, view).is_none_or(is_next))
+    let needs_checks = |step| evaluate_turn(step, only, view).is_none_or(is_next) || awaits_itself(step, only, view);
+    stage.milestone.as_ref().is_some_and(|it| needs_checks(it.step))
 }

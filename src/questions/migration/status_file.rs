@@ -16,6 +16,7 @@ use crate::report::action::Action;
 use crate::report::{FindingStatus, Reach, Report, Verdict};
 use crate::rules::cluster_id::OTHER_CLUSTER;
 use crate::rules::replicas::stray_records::NO_REPLACED_PARTITION;
+use crate::rules::restarts::start::FORMER_SESSION_ENDED;
 use crate::rules::restarts::transition::PROCESS_SETTLED;
 use crate::rules::server_file::{NextFile, disks};
 use crate::rules::topics::reported::brokers_without_replicas;
@@ -38,6 +39,8 @@ impl FileDiagnosis {
         let doubts = describe_failures(first_start.as_ref().unwrap_or(&results));
         results.extend(file.map(|file| evaluate_subject(&NO_REPLACED_PARTITION, view, file.node)));
         results.extend(file.and_then(|file| unreported_transition(file.node, case)));
+        let session = file.map(|file| evaluate_subject(&FORMER_SESSION_ENDED, view, file.node));
+        results.extend(session.filter(CheckResult::has_failed));
         if file.is_some_and(|file| file.trial.is_running) {
             // The node is running, so an unknown result only matters for its next start, which a gate checks.
             results

@@ -4,6 +4,7 @@
 //! loads it.
 
 use crate::facts::measured;
+use crate::facts::start::settings_of_start;
 use crate::facts::subject::Subject;
 use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
@@ -17,6 +18,7 @@ use crate::framework::span::{Moment, Span};
 use crate::framework::step::{Health, Omission, Step, Turn};
 use crate::kafka::releases::changed_settings::is_set;
 use crate::kafka::server_properties::settings::PROTOCOL_VERSION;
+use crate::kafka::server_properties::settings::Settings;
 use crate::questions::health::releases::UPGRADES_LIMITED;
 use crate::questions::upgrade::changes::correct_settings;
 use crate::questions::upgrade::notices::{METRICS_LOST, OLD_ZOOKEEPER, PLUGINS};
@@ -24,7 +26,7 @@ use crate::questions::upgrade::signals::{RUNS_TARGET, queue_to_upgrade};
 use crate::questions::upgrade::to_kafka_4::TURN;
 use crate::rules::brokers::members::NO_BROKER_FORGOTTEN;
 use crate::rules::brokers::protocol::{
-    PROTOCOL_FITS, SPEAKS_3_9, all_run_3_9, common_protocol, set_protocol, uses_zookeeper,
+    PROTOCOL_FITS, SPEAKS_3_9, all_run_3_9, common_protocol, protocol_in_use, set_protocol, uses_zookeeper,
 };
 use crate::rules::manual_steps::{BROKER_CONFIGURATION, KAFKA_VERSION};
 use crate::rules::restarts::permission::MAY_RESTART;
@@ -127,8 +129,12 @@ static ALL_UPGRADED: Condition = applies("once all brokers run Kafka 3.9", |view
 fn prepare(view: &ClusterView<'_>, node: Subject) -> ConfigChange {
     let mut change = correct_settings(view, node);
     let has_protocol = configs(view, node).is_ok_and(|(configs, _)| is_set(configs, PROTOCOL_VERSION));
+    let lacks_protocol = |file: &Settings| !file.mode().is_kraft() && !file.has(PROTOCOL_VERSION);
     if uses_zookeeper(view, node).is_proven() && !has_protocol {
         change.set.insert(PROTOCOL_VERSION, common_protocol(view));
+    } else if settings_of_start(view, node).is_some_and(lacks_protocol) {
+        // Nothing shows the old release of a broker that is down.
+        change.set.insert(PROTOCOL_VERSION, protocol_in_use(view));
     }
     change
 }

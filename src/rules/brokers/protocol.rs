@@ -125,6 +125,13 @@ pub(crate) fn common_protocol(view: &ClusterView<'_>) -> Option<String> {
     Some(format!("{major}.{minor}"))
 }
 
+/// The lowest protocol that a responding broker uses.
+pub(crate) fn protocol_in_use(view: &ClusterView<'_>) -> Option<String> {
+    let brokers = view.known_brokers.iter().copied().map(Subject::Broker);
+    let (major, minor) = brokers.filter_map(|broker| protocol(view, broker).ok()).min()?;
+    Some(format!("{major}.{minor}"))
+}
+
 pub(crate) fn set_protocol(version: String) -> ConfigChange {
     ConfigChange {
         set: [(PROTOCOL_VERSION, Some(version))].into_iter().collect(),

@@ -43,7 +43,7 @@ const STARTS_OR_STOPS: Signal<bool> = signal("process without an open port", |vi
     Ok(Measurement::new(evidence.is_some(), None).with_examples(evidence))
 });
 
-const LOCK_HOLDER: &ManualStep = &ManualStep {
+pub(super) const LOCK_HOLDER: &ManualStep = &ManualStep {
     command: "lslocks --notruncate | grep $DATA/.lock",
     shows: "Run it as root on the host of the node. The second column is the id of the process.",
 };

@@ -12,6 +12,7 @@ use crate::facts::leader::Leader;
 use crate::facts::life::require_reached;
 use crate::facts::mode::{BROKER_MODE, is_registered_in};
 use crate::facts::node::Life;
+use crate::facts::start::is_excused;
 use crate::facts::subject::Subject;
 use crate::facts::values::{BrokerMode, Phase};
 use crate::facts::view::ClusterView;
@@ -158,6 +159,8 @@ pub(crate) fn turn(view: &ClusterView<'_>, subject: Subject, queue: &Queue) -> S
     }
     queue.iter().try_for_each(|(node, _)| require_reached(view, *node))?;
     let obstacle = match view.declared.at_once {
+        // All other nodes wait for one that is down, so its place in the order doesn't matter.
+        _ if view.proposal.start_of.is_some() => other_restart(view, queue),
         Some(at_once) => Line::new(view, queue, at_once)?.obstacle(view, subject)?,
         None => obstacle_in_single_file(view, subject, queue),
     };
@@ -182,22 +185,24 @@ pub(crate) fn queue(
 }
 
 fn obstacle_in_single_file(view: &ClusterView<'_>, subject: Subject, queue: &Queue) -> Option<String> {
-    let first = |wanted| {
-        queue
-            .iter()
-            .find(|(_, progress)| *progress == wanted)
-            .map(|(node, _)| *node)
-    };
-    match (first(Progress::Restarting), first(Progress::NotTaken)) {
-        (Some(node), _) if view.life(node) == Life::Hangs => Some(format!("{node} isn't responding")),
-        (Some(node), _) if view.life(node).is_stopped().is_ruled_out() => {
-            Some(format!("{node} is starting or stopping"))
-        }
-        (Some(node), _) => Some(format!("{node} is down or starting")),
-        (None, _) if view.declared.any_order && queue.contains(&(subject, Progress::NotTaken)) => None,
-        (None, Some(node)) => (node != subject).then(|| format!("{node} comes first")),
-        (None, None) => Some(NOTHING_DUE.to_owned()),
-    }
+    other_restart(view, queue).or_else(
+        || match queue.iter().find(|(_, progress)| *progress == Progress::NotTaken) {
+            _ if view.declared.any_order && queue.contains(&(subject, Progress::NotTaken)) => None,
+            Some((node, _)) => (*node != subject).then(|| format!("{node} comes first")),
+            None => Some(NOTHING_DUE.to_owned()),
+        },
+    )
+}
+
+/// Describes the first node whose restart must end before another one begins.
+fn other_restart(view: &ClusterView<'_>, queue: &Queue) -> Option<String> {
+    let mut restarting = queue.iter().filter(|(_, progress)| *progress == Progress::Restarting);
+    let (node, _) = restarting.find(|(node, _)| !is_excused(view, *node))?;
+    Some(match view.life(*node) {
+        Life::Hangs => format!("{node} isn't responding"),
+        life if life.is_stopped().is_ruled_out() => format!("{node} is starting or stopping"),
+        _ => format!("{node} is down or starting"),
+    })
 }
 
 /// The first node that hasn't finished the step.

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::facts::start::settings_of_start;
 use crate::facts::subject::{Subject, join_first};
 use crate::facts::view::ClusterView;
 use crate::framework::caution::Caution;
@@ -22,6 +23,8 @@ use crate::rules::settings::reported::{BOOTSTRAP_SERVERS, VOTERS};
 
 /// The name that Kafka's documentation gives to the listener of the controllers.
 pub(crate) const CONTROLLER_LISTENER: &str = "CONTROLLER";
+
+const DEFAULT_PROTOCOL_MAP: &str = "PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL";
 
 /// Kafka never shows this value. The brokers' passwords in ZooKeeper are encrypted with it.
 pub(crate) const ENCODER_SECRET: &str = "password.encoder.secret";
@@ -68,7 +71,7 @@ pub(crate) fn join_quorum(view: &ClusterView<'_>, broker: Subject, member: Optio
     }
     // Kafka refuses a generated id in migration mode, and a configured id in the generated range.
     if let Some(id) = broker.id()
-        && own_configs(view, broker).is_some_and(Configs::has_generated_id)
+        && has_generated_id(view, broker)
     {
         change.set.insert("broker.id", Some(id.to_string()));
         change
@@ -228,9 +231,22 @@ pub(crate) fn restore_zookeeper_login(change: &mut ConfigChange, view: &ClusterV
         .extend(missing.map(|(name, value)| (name, value.map(ToOwned::to_owned))));
 }
 
-/// The value that the node reports. It is empty if the property isn't set, and `None` if it wasn't read.
+/// The value that the node reports, or has in its file if it is down. It is empty if the property isn't set, and `None`
+/// if it wasn't read.
 pub(crate) fn own_value<'a>(view: &ClusterView<'a>, node: Subject, name: &str) -> Option<&'a str> {
-    own_configs(view, node)?.reported(name)
+    match settings_of_start(view, node) {
+        Some(file) if file.has(name) => file.value(name),
+        Some(_) if name == PROTOCOL_MAP => Some(DEFAULT_PROTOCOL_MAP),
+        Some(_) => Some(""),
+        None => own_configs(view, node)?.reported(name),
+    }
+}
+
+fn has_generated_id(view: &ClusterView<'_>, broker: Subject) -> bool {
+    match settings_of_start(view, broker) {
+        Some(file) => file.id().is_none(),
+        None => own_configs(view, broker).is_some_and(Configs::has_generated_id),
+    }
 }
 
 /// The protocol map of the node. The next file comes first, because it can have further entries that a change must

@@ -35,7 +35,7 @@ const WAY_BACK: [(&str, &str, Option<&str>, [&str; 3]); 12] = [
         "finalized",
         "blocked",
         Some("stay-on-kraft"),
-        ["blocked", "not_yet", "not_yet"],
+        ["blocked", "blocked", "blocked"],
     ),
     (
         "again-all-on-kraft",

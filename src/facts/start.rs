@@ -1,0 +1,75 @@
+//! The start of a stopped node that a question names. Its own absence is no reason against that start.
+
+use crate::facts::migration_state::is_migrated;
+use crate::facts::statements::has_process_ended;
+use crate::facts::subject::Subject;
+use crate::facts::view::{ClusterView, Once};
+use crate::kafka::server_properties::settings::Settings;
+use crate::probe::snapshot::NodeId;
+use crate::probe::snapshot::trial::Trial;
+
+impl ClusterView<'_> {
+    /// Counts a stopped broker that no node lists, if its replicas or its disk show it. Before the metadata migration,
+    /// nothing else remembers such a broker. `--expect-brokers` has the last word.
+    pub(crate) fn recognize(&mut self, broker: NodeId) {
+        if self.declared.brokers.is_some() || self.known_brokers.contains(&broker) || is_migrated(self).is_proven() {
+            return;
+        }
+        if self.knows_broker(broker) || has_disk_of_zookeeper_broker(self, broker) {
+            self.add_broker(broker);
+        }
+    }
+
+    fn add_broker(&mut self, broker: NodeId) {
+        self.known_brokers.insert(broker);
+        self.expected_brokers.insert(broker);
+        self.once = Once::default();
+        if let Some(earlier) = &mut self.earlier {
+            earlier.add_broker(broker);
+        }
+    }
+}
+
+fn trial_of<'a>(view: &ClusterView<'a>, node: Subject) -> Option<&'a Trial> {
+    view.probe.trial.as_deref().filter(|trial| Some(trial.id) == node.id())
+}
+
+fn has_disk_of_zookeeper_broker(view: &ClusterView<'_>, id: NodeId) -> bool {
+    let trial = trial_of(view, Subject::Broker(id)).filter(|trial| !trial.settings.mode().is_kraft());
+    let directories = trial
+        .iter()
+        .flat_map(|trial| &trial.host)
+        .flat_map(|host| &host.directories);
+    directories
+        .filter_map(|it| it.meta())
+        .any(|meta| meta.node_id == Some(id))
+}
+
+/// Whether the host of the node shows that no process uses its log directories.
+pub(crate) fn has_no_process(view: &ClusterView<'_>, node: Subject) -> bool {
+    let is_unused = |trial: &Trial| trial.host.is_some() && trial.process().is_none();
+    trial_of(view, node).is_some_and(is_unused) && view.observed_life(node).seems_stopped()
+}
+
+/// Like [`has_no_process`], but the word of a person counts too.
+pub(crate) fn has_ended(view: &ClusterView<'_>, node: Subject) -> bool {
+    has_no_process(view, node) || has_process_ended(view) && view.observed_life(node).seems_stopped()
+}
+
+/// Whether the proposed start excuses the absence of this node. With `--at-once`, the brokers of a round can fail
+/// together, and would otherwise wait for each other.
+pub(crate) fn is_excused(view: &ClusterView<'_>, node: Subject) -> bool {
+    match (view.proposal.start_of, node) {
+        (Some(starting), _) if starting.id() == node.id() => true,
+        (Some(Subject::Broker(_)), Subject::Broker(_)) => {
+            view.declared.at_once.is_some() && view.life(node).seems_offline()
+        }
+        _ => false,
+    }
+}
+
+/// The file of the node that starts. It stands in for the settings that a running node reports.
+pub(crate) fn settings_of_start<'a>(view: &ClusterView<'a>, node: Subject) -> Option<&'a Settings> {
+    let trial = trial_of(view, node).filter(|_| view.proposal.start_of == Some(node))?;
+    Some(&trial.settings)
+}
