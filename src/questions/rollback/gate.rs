@@ -26,7 +26,7 @@ use crate::questions::rollback::losses::{
 };
 use crate::questions::rollback::partition_states::{HAS_EPOCHS, REPLICAS_CAUGHT_UP};
 use crate::questions::rollback::signals::{
-    ON_PLAIN_ZOOKEEPER, asks_about_start, must_return_together, queue_to_go_back,
+    BACK_WITH_FILE, ON_PLAIN_ZOOKEEPER, asks_about_start, must_return_together, queue_to_go_back,
 };
 use crate::rules::brokers::epochs::{CONTROLLER_EPOCH_FITS, CONTROLLER_IS_OBEYED, LEADER_OBEYS};
 use crate::rules::brokers::members::{BROKERS_KNOWN, NO_BROKER_FORGOTTEN, NO_UNEXPECTED_BROKER};
@@ -85,6 +85,21 @@ fn due_step(view: &ClusterView<'_>, node: Option<Subject>) -> &'static Step {
     }
 }
 
+const TURN: Turn = Turn {
+    done: ON_PLAIN_ZOOKEEPER,
+    outcome: &BROKER_LEFT_MIGRATION,
+    queue: queue_to_go_back,
+    requires: &[],
+    order: &BROKER_IS_NEXT,
+};
+
+/// Each broker restarts twice, so only its file shows which restart a question is about.
+const FIRST_TURN: Turn = Turn {
+    done: BACK_WITH_FILE,
+    outcome: &BROKER_LEFT_KRAFT,
+    ..TURN
+};
+
 /// What all steps have in common.
 const fn step(text: &'static str) -> Step {
     const HEALTH: Omission = Omission {
@@ -97,13 +112,6 @@ const fn step(text: &'static str) -> Step {
         CONTROLLER_HAS_BROKER_ID,
         CONTROLLERS_OUTDATED,
     ];
-    const TURN: Turn = Turn {
-        done: ON_PLAIN_ZOOKEEPER,
-        outcome: &BROKER_LEFT_MIGRATION,
-        queue: queue_to_go_back,
-        requires: &[],
-        order: &BROKER_IS_NEXT,
-    };
     Step {
         notices: &[FORMATTED_DIRECTORIES],
         omits: &[HEALTH],
@@ -163,6 +171,7 @@ static LEAVE_KRAFT: Step = Step {
     way_out: Some(WayOut {
         cures: &[CONTROLLER_HAS_BROKER_ID, CONTROLLERS_OUTDATED],
     }),
+    turn: Some(FIRST_TURN),
     start: Some(&START_IN_ROLLBACK),
     ..step("take step 1 of 4 of the rollback: restart the KRaft brokers in migration mode")
 };
@@ -238,6 +247,7 @@ static STOP_CONTROLLERS: Step = Step {
         BROKER_OF_CLUSTER,
     ],
     notices: &[DELETED_COMES_BACK, FORMATTED_DIRECTORIES, BROKER_FORMATTED],
+    turn: Some(FIRST_TURN),
     ..step("take step 2 of 4 of the rollback: stop all controllers")
 };
 

@@ -21,12 +21,14 @@ use crate::facts::{Known, Measurement, Signal, broker_id, generation, measured, 
 use crate::framework::scope::Scope;
 use crate::framework::step::{Progress, Queue};
 use crate::kafka::model::Generation;
+use crate::kafka::server_properties::settings::Mode;
 use crate::probe::snapshot::{ErrorKind, NodeId, NodeKind};
 use crate::rules::brokers::old_metadata::MISSES_UPDATES;
 use crate::rules::content::{have_writes_stopped, with_zookeeper};
 use crate::rules::quorum::elections::{REPEATED_ELECTIONS, stable_log};
 use crate::rules::restarts::turn::rounds::out_of_sync;
 use crate::rules::restarts::turn::{queue, registered_brokers, turn, zookeeper_brokers};
+use crate::rules::server_file::NextFile;
 use crate::rules::zookeeper::dual_write::is_in_large_change;
 
 pub const ROLLBACK_STEP_KNOWN: Signal<bool> = signal("next step in a rollback", |view, _| {
@@ -257,6 +259,18 @@ pub const ON_PLAIN_ZOOKEEPER: Signal<bool> = signal("ZooKeeper mode without the 
     measured(
         mode.upper_bound() == BrokerMode::Zookeeper && is_controlled_by(view, Control::Broker).is_proven(),
         mode.evidence,
+    )
+});
+
+/// Whether the question has a finished file for migration mode, and the broker already runs in that mode.
+pub const BACK_WITH_FILE: Signal<bool> = signal("migration mode, as in the file", |view, subject| {
+    let is_for_first_step =
+        |file: NextFile<'_, '_>| file.trial.changes.is_none() && file.settings.mode() == Mode::Migration;
+    let has_file = NextFile::of(view, subject).is_some_and(is_for_first_step);
+    let is_back = view.mode(broker_id(subject)?).is(BrokerMode::Migration).is_proven();
+    measured(
+        has_file && is_back && !view.standing(subject).is_in_transit.is_proven(),
+        None,
     )
 });
 
