@@ -109,8 +109,10 @@ mod verdicts {
     mod restart {
         mod connections;
         mod one_node;
+        mod reruns;
         mod several_nodes;
         mod step_by_start;
+        mod stopped_node;
         mod unattended_start;
     }
     mod epochs;

@@ -22,6 +22,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::harness::gates::{gate, restart, rollback};
 use crate::harness::worded::Worded;
+use kraft_check::framework::step::Stage;
 
 const BROKERS: NodeId = 3;
 /// The operator starts in one of these phases, up to the last one before the migration is finalized.
@@ -193,10 +194,12 @@ impl World {
         let mut done: BTreeMap<(&str, Option<Subject>), u32> = BTreeMap::new();
         for _ in 0..ROUNDS_MAX {
             let snapshot = self.look().await;
-            let report = if way == Way::Forward {
-                status(&snapshot, None)
-            } else {
-                rollback(None, &snapshot)
+            let report = match way {
+                Way::Forward => status(&snapshot, None),
+                Way::ByTurns => self
+                    .answer_of_a_host(&snapshot)
+                    .unwrap_or_else(|| status(&snapshot, None)),
+                Way::Back => rollback(None, &snapshot),
             };
             if report.verdict == Verdict::Done {
                 return Outcome::BackOnZookeeper;
@@ -257,6 +260,34 @@ impl World {
             }
         }
         Outcome::Stuck("no end".to_owned())
+    }
+
+    /// Every broker asks the gate of the step that is due. Returns an answer that says what to do, or else one that only
+    /// says to wait. `None` if an answer is neither open nor "not yet", or leaves the advice to another question.
+    fn answer_of_a_host(&self, snapshot: &Snapshot) -> Option<Report> {
+        let ask_all = |stage: &&Stage| -> Vec<Report> {
+            let answers = (1..=BROKERS).map(|id| self.ask_on_host(stage, id, snapshot));
+            answers.filter(|it| it.verdict != Verdict::Done).collect()
+        };
+        let mut answers = STAGES[1..3].iter().map(ask_all).find(|it| !it.is_empty())?;
+        let is_direct = |it: &Report| {
+            let is_referral = is_pause(&it.actions[0]) && it.actions[0].refers_to.is_some();
+            matches!(it.verdict, Verdict::Complete | Verdict::NotYet) && !is_referral
+        };
+        answers.sort_by_key(|it| (it.verdict != Verdict::Complete, is_pause(&it.actions[0])));
+        answers.iter().all(is_direct).then(|| answers.remove(0))
+    }
+
+    /// If the answer says so, the operator looks for the process.
+    fn ask_on_host(&self, stage: &Stage, id: NodeId, snapshot: &Snapshot) -> Report {
+        let answer = gate(stage, Some(Subject::Broker(id)), snapshot);
+        let needs_host = answer.actions.iter().any(|action| action.id == "ask-on-host");
+        if !needs_host || self.cluster.with(|cluster| cluster.brokers[&id].up) {
+            return answer;
+        }
+        let mut snapshot = snapshot.clone();
+        snapshot.expected.accepted.insert(Waiver::ProcessEnded);
+        gate(stage, Some(Subject::Broker(id)), &snapshot)
     }
 
     /// Runs the command in `only_if`.
@@ -384,7 +415,7 @@ fn has_stopped(done: &BTreeMap<(&str, Option<Subject>), u32>) -> bool {
 
 /// Actions that ask for patience, not for a command.
 fn is_pause(action: &Action) -> bool {
-    action.id.starts_with("wait-") || action.id == EARLIER_STAGE_FIRST
+    action.id.starts_with("wait-") || action.id == "ask-on-host" || action.id == EARLIER_STAGE_FIRST
 }
 
 /// What the cluster loses while this node is down.
@@ -414,6 +445,8 @@ fn damage_of_stop(cluster: &Cluster, id: NodeId) -> Option<String> {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Way {
     Forward,
+    /// Forward, by the answers that each broker gets from its own gate.
+    ByTurns,
     Back,
 }
 
@@ -447,6 +480,12 @@ const PERSONS: [HandOver; 5] = [
 fn an_operator_without_judgement_finishes_after_every_single_accident() {
     let cases = (0..PHASES).flat_map(|phase| ACCIDENTS.map(|accident| (phase, vec![accident])));
     review(Way::Forward, &cases.collect::<Vec<_>>());
+}
+
+#[test]
+fn every_not_yet_ends_by_time_or_by_its_action() {
+    let cases = (1..PHASES).flat_map(|phase| ACCIDENTS.map(|accident| (phase, vec![accident])));
+    review(Way::ByTurns, &cases.collect::<Vec<_>>());
 }
 
 #[test]
@@ -486,7 +525,7 @@ fn review(way: Way, cases: &[(usize, Vec<Accident>)]) {
     for (phase, accidents) in sample(cases) {
         let (outcome, told) = follow(*phase, way, accidents);
         let is_expected = match &outcome {
-            Outcome::ReadyToFinalize => way == Way::Forward,
+            Outcome::ReadyToFinalize => way != Way::Back,
             Outcome::BackOnZookeeper => way == Way::Back,
             Outcome::Person(id) => PERSONS
                 .iter()

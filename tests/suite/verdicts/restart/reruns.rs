@@ -1,0 +1,298 @@
+//! A playbook with the three lines of `docs/automation.md` breaks at some point, and then runs again unchanged.
+//! `tests/real_kafka/loops/failed_starts.rs` does that on real hosts.
+
+use std::collections::BTreeMap;
+
+use kraft_check::engine::gate::Arguments;
+use kraft_check::facts::subject::Subject;
+use kraft_check::kafka::server_properties::ServerProperties;
+use kraft_check::probe::snapshot::trial::{Host, NodeProcess, Trial};
+use kraft_check::probe::snapshot::{Incarnation, NodeId, Snapshot};
+use kraft_check::questions::health::cluster::health;
+use kraft_check::questions::health::node::node_health;
+use kraft_check::questions::migration::complete::{Options, evaluate_with};
+use kraft_check::questions::migration::stages::STAGES;
+use kraft_check::questions::{ask, rolling_restart};
+use kraft_check::report::{Report, Verdict};
+use kraft_check::simulator::{Cluster, Fault, Mode, NodeFault, settings};
+use support::random::sample;
+use support::simulated::situations::{Addresses, BROKERS, CONTROLLERS, snapshot};
+
+use crate::harness::gates::{gate, rollback, upgrade};
+use crate::verdicts::restart::step_by_start::in_phase;
+
+const PAUSE_MS: u64 = 10_000;
+const QUESTIONS_MAX: usize = 12;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Step {
+    /// The position in `STAGES`.
+    Stage(usize),
+    /// The mode to which the brokers return.
+    Rollback(Mode),
+    Upgrade,
+    Restart,
+}
+
+/// Where the first run ends.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Break {
+    BeforeStop,
+    AfterStop,
+    FailedStart,
+    AfterStart,
+    CrashAfterStep,
+}
+
+const BREAKS: [Break; 5] = [
+    Break::BeforeStop,
+    Break::AfterStop,
+    Break::FailedStart,
+    Break::AfterStart,
+    Break::CrashAfterStep,
+];
+
+pub(super) fn subject(id: NodeId) -> Subject {
+    if BROKERS.contains(&id) {
+        Subject::Broker(id)
+    } else {
+        Subject::Controller(id)
+    }
+}
+
+fn has_process(cluster: &Cluster, id: NodeId) -> bool {
+    match cluster.brokers.get(&id) {
+        Some(broker) => broker.up,
+        None => cluster.quorum.controllers[&id].up,
+    }
+}
+
+/// Adds what the host of the node shows. `of_file` is a cluster in which the node runs with its next file.
+pub(super) fn on_host(mut snapshot: Snapshot, id: NodeId, of_file: &Cluster, now: &Cluster) -> Snapshot {
+    let file = settings::file(of_file, id).expect("a node");
+    let process = has_process(now, id).then(|| NodeProcess {
+        listens: Some(now.is_listening(id)),
+        ..NodeProcess::default()
+    });
+    let trial = Trial {
+        id,
+        settings: ServerProperties::parse(file.into()).expect("a file").settings(|_| true),
+        is_running: now.is_listening(id),
+        host: Some(Host {
+            process,
+            ..Host::default()
+        }),
+        ..Trial::default()
+    };
+    snapshot.probes.last_mut().expect("a probe").trial = Some(trial.into());
+    snapshot
+}
+
+struct Play {
+    step: Step,
+    cluster: Cluster,
+    /// What `--restarted-since` reads.
+    former_processes: BTreeMap<NodeId, Incarnation>,
+    /// The nodes whose running process the play has stopped.
+    stopped: Vec<NodeId>,
+    log: Vec<String>,
+}
+
+impl Play {
+    async fn new(step: Step, phase: &str) -> Self {
+        let mut cluster = in_phase(phase);
+        cluster.migration_delayed = false;
+        if step == Step::Upgrade {
+            cluster.kafka_4 = true;
+            for node in BROKERS.into_iter().chain(CONTROLLERS) {
+                let fault = Fault::OtherRelease;
+                cluster.faults.add(NodeFault { node, fault });
+            }
+        }
+        cluster.advance(PAUSE_MS);
+        let mut play = Self {
+            step,
+            cluster,
+            former_processes: BTreeMap::new(),
+            stopped: Vec::new(),
+            log: Vec::new(),
+        };
+        play.former_processes = rolling_restart::running_processes(&play.look().await);
+        play
+    }
+
+    /// The play has no `--expect-brokers`.
+    async fn look(&self) -> Snapshot {
+        let snapshot = snapshot(&self.cluster, Addresses::All, None).await;
+        let mut snapshot = snapshot.expect("a snapshot");
+        snapshot.expected.brokers = None;
+        snapshot.expected.any_order = true;
+        snapshot.expected.former_processes = self.former_processes.clone();
+        snapshot
+    }
+
+    fn start(&self, cluster: &mut Cluster, id: NodeId) {
+        cluster.faults.clear(id);
+        match (self.step, cluster.brokers.get(&id).map(|broker| broker.mode)) {
+            (Step::Stage(1), _) => cluster.restart_broker(id, Mode::Migration),
+            (Step::Stage(2), _) => cluster.restart_broker(id, Mode::Kraft),
+            (Step::Stage(_), _) => cluster.restart_controller(id, false),
+            (Step::Rollback(mode), _) | (_, Some(mode)) => cluster.restart_broker(id, mode),
+            (_, None) => cluster.restart_controller(id, cluster.quorum.controllers[&id].flag),
+        }
+    }
+
+    fn with_started(&self, id: NodeId) -> Cluster {
+        let mut cluster = self.cluster.clone();
+        self.start(&mut cluster, id);
+        cluster
+    }
+
+    fn line_before(&self, id: NodeId, snapshot: Snapshot) -> Report {
+        let snapshot = &on_host(snapshot, id, &self.with_started(id), &self.cluster);
+        let node = Some(subject(id));
+        match self.step {
+            Step::Stage(position) => gate(STAGES[position], node, snapshot),
+            Step::Rollback(_) => rollback(node, snapshot),
+            Step::Upgrade => upgrade("4.4".parse().ok(), node, snapshot),
+            Step::Restart => {
+                let arguments = Arguments {
+                    nodes: Vec::from_iter(node),
+                    ..Arguments::default()
+                };
+                ask(&rolling_restart::GATE, &arguments, snapshot)
+            }
+        }
+    }
+
+    /// Without a node, this is the line between two steps.
+    fn line_after(&self, only: Option<Subject>, snapshot: &Snapshot) -> Report {
+        match (self.step, only) {
+            (Step::Stage(position), _) => {
+                let with_health = true;
+                evaluate_with(STAGES[position], Options { only, with_health }, snapshot)
+            }
+            (Step::Rollback(_), Some(node)) => node_health(node, snapshot),
+            _ => health(snapshot),
+        }
+    }
+
+    /// Like `--wait`.
+    async fn wait(&mut self, line: impl Fn(&Self, Snapshot) -> Report) -> Verdict {
+        for _ in 0..QUESTIONS_MAX {
+            let report = line(self, self.look().await);
+            self.log.push(report.summary.to_string());
+            if report.verdict.is_yes() {
+                return report.verdict;
+            }
+            assert_ne!(report.verdict, Verdict::Blocked, "{:#?}", self.log);
+            self.cluster.advance(PAUSE_MS);
+        }
+        panic!("the play hangs: {:#?}", self.log);
+    }
+
+    async fn run(&mut self, order: &[NodeId], end: Option<(NodeId, Break)>) {
+        for id in order.iter().copied() {
+            let ends = |point| end == Some((id, point));
+            if self.wait(|play, snapshot| play.line_before(id, snapshot)).await == Verdict::Done {
+                continue;
+            }
+            if ends(Break::BeforeStop) {
+                return;
+            }
+            self.stop(id, order);
+            if ends(Break::AfterStop) {
+                return;
+            }
+            if ends(Break::FailedStart) {
+                return self.cluster.advance(6 * PAUSE_MS);
+            }
+            self.cluster = self.with_started(id);
+            if ends(Break::AfterStart) {
+                return;
+            }
+            let node = Some(subject(id));
+            self.wait(|play, snapshot| play.line_after(node, &snapshot)).await;
+            if ends(Break::CrashAfterStep) {
+                return self.cluster.stop(id);
+            }
+        }
+        if !matches!(self.step, Step::Rollback(_)) {
+            self.wait(|play, snapshot| play.line_after(None, &snapshot)).await;
+        }
+    }
+
+    fn stop(&mut self, id: NodeId, nodes: &[NodeId]) {
+        let mut others = nodes.iter().filter(|other| **other != id);
+        assert!(others.all(|it| self.cluster.is_listening(*it)), "{:#?}", self.log);
+        if has_process(&self.cluster, id) {
+            self.stopped.push(id);
+            self.cluster.stop(id);
+        } else if self
+            .with_started(id)
+            .brokers
+            .get(&id)
+            .is_some_and(|it| it.mode != Mode::Kraft)
+        {
+            assert!(!self.cluster.has_session(id), "NodeExists: {:#?}", self.log);
+        }
+    }
+}
+
+/// Each order of three nodes. An upgrade and an everyday restart also mix brokers and controllers.
+fn orders(step: Step) -> Vec<Vec<NodeId>> {
+    let positions = [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]];
+    let order = |[a, b, c]: [usize; 3]| match step {
+        Step::Stage(3) => vec![CONTROLLERS[a], CONTROLLERS[b], CONTROLLERS[c]],
+        Step::Stage(_) | Step::Rollback(_) => vec![BROKERS[a], BROKERS[b], BROKERS[c]],
+        Step::Upgrade | Step::Restart => {
+            let mut nodes = [a, b, c].map(|it| [CONTROLLERS[it], BROKERS[it]]).concat();
+            nodes.rotate_left(a);
+            nodes
+        }
+    };
+    positions.map(order).into()
+}
+
+/// The second run must finish, and the two runs together must stop each node once.
+async fn break_and_repeat(step: Step, phase: &str) {
+    let orders = orders(step);
+    let mut cases = Vec::new();
+    for point in BREAKS {
+        for order in &orders {
+            cases.extend(order.iter().map(|id| (order, (*id, point))));
+        }
+    }
+    for (order, end) in sample(&cases) {
+        println!("{phase}, {order:?}: {end:?}");
+        let mut play = Play::new(step, phase).await;
+        play.run(order, Some(*end)).await;
+        play.run(order, None).await;
+        assert_eq!(&play.stopped, *order, "{:#?}", play.log);
+        assert!(order.iter().all(|id| play.cluster.is_listening(*id)));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn migration_continues() {
+    break_and_repeat(Step::Stage(1), "quorum-up").await;
+    break_and_repeat(Step::Stage(2), "metadata-copied").await;
+    break_and_repeat(Step::Stage(3), "broker-3-on-kraft").await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn rollback_continues() {
+    break_and_repeat(Step::Rollback(Mode::Migration), "again-all-on-kraft").await;
+    break_and_repeat(Step::Rollback(Mode::Zookeeper), "controllers-removed").await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn upgrade_continues() {
+    break_and_repeat(Step::Upgrade, "finalized").await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn everyday_restart_continues() {
+    break_and_repeat(Step::Restart, "finalized").await;
+    break_and_repeat(Step::Restart, "metadata-copied").await;
+}
