@@ -90,12 +90,17 @@ try_version() {
     fi
 }
 
-try_service() {
+try_user() {
     if [ -n "${KAFKA_RESTART:-}" ]; then
         say "Not tried: the command in KAFKA_RESTART"
     elif [ "$(id -u)" != 0 ]; then
         stop "$BLOCKED" "Only root may restart the service $service. Run restart-node.sh with sudo."
-    elif ! systemctl is-active "$service" >/dev/null; then
+    fi
+}
+
+# The service of a node that is down can't be active.
+try_service() {
+    if [ -z "${KAFKA_RESTART:-}" ] && fact responds | grep -Eqx "(.*/)?$node" && ! systemctl is-active "$service" >/dev/null; then
         stop "$BLOCKED" "The service $service isn't active on this host. If Kafka has another name, add --service NAME."
     fi
 }
@@ -103,11 +108,12 @@ try_service() {
 # The gate is closed until the node has its turn, so only its judgement of the file counts.
 dry_run() { # flags
     try_version
-    try_service
+    try_user
     if [ ! -w "${file%/*}" ]; then
         stop "$BLOCKED" "Can't write to the directory of $file."
     fi
     ask_gate "$@" --installed-as "$file"
+    try_service
     if [ "$code" = "$DONE" ]; then
         fact answer
     elif [ "$(fact file)" = fits ] && is_open_or_waiting; then

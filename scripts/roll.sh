@@ -10,7 +10,7 @@ usage() {
 Usage: roll.sh STEP COMMAND [--dry-run] [FLAGS OF THE GATE]
 
 Waits for the gate of STEP, runs COMMAND for the node that is next, and repeats until no node remains.
-After an interruption, run it again in the same directory.
+After an interruption or a failed start, run it again in the same directory.
 
   STEP        brokers-in-migration, brokers-migrated, finalized, rollback, restart or 'upgrade 4.4'
   COMMAND     a shell command that restarts one node, and doesn't return before Kafka has stopped.
@@ -223,9 +223,10 @@ lock_cluster() {
 # The directory of the state can have other files. A run of version 0.4.0 also leaves answer, json and new.
 #   restarted   the nodes whose command has succeeded
 #   next        the nodes of the latest round
+#   begun       those of them that the command might have stopped
 #   start       the snapshot from the start of an everyday restart
 state_files() {
-    echo restarted next answer json
+    echo restarted next begun answer json
     if [ "$STEP" = restart ]; then
         echo start new
     fi
@@ -245,7 +246,7 @@ refuse_foreign_files() {
 # The commands of a run keep this lock, even if the run itself is killed.
 open_state() {
     mkdir -p "$state"
-    touch -a "$state/restarted" "$state/next"
+    touch -a "$state/restarted" "$state/next" "$state/begun"
     exec 9>>"$state/restarted"
     until flock -n 9; do
         log_once "Waiting for the commands of the earlier run: $(join_with ', ' <"$state/next")."
@@ -300,6 +301,9 @@ calls_host_script() {
 # Runs COMMAND for one node. Its standard input has the replies of follow_command.
 run_command() { # node, host
     set_result "$1" running
+    if ! calls_host_script; then
+        echo "$1 $2" >>"$state/begun"
+    fi
     replies=$work/replies-${1#*/}
     rm -f "$replies"
     mkfifo "$replies"
@@ -323,7 +327,7 @@ follow_command() { # node, host
         line=${line%"$carriage_return"}
         case $line in
         '') ;;
-        'roll.sh: ready '*) reply_to_host "$1" "${line#roll.sh: ready }" ;;
+        'roll.sh: ready '*) reply_to_host "$1" "$2" "${line#roll.sh: ready }" ;;
         'roll.sh: tried') set_result "$1" tried ;;
         'Not tried: '*) log_once "$line" ;;
         'roll.sh: exit '*)
@@ -339,11 +343,12 @@ follow_command() { # node, host
     done
 }
 
-reply_to_host() { # node, its properties file
-    printf '%s\n' "$2" >"$work/file-${1#*/}"
+reply_to_host() { # node, host, its properties file
+    printf '%s\n' "$3" >"$work/file-${1#*/}"
     reply=cancel
     if [ -e "$work/may-restart" ] && kill -0 $$ 2>/dev/null; then
         set_result "$1" begun
+        echo "$1 $2" >>"$state/begun"
         reply=go
     fi
     # If the command has already ended, SIGPIPE ends only this subshell.
@@ -380,6 +385,7 @@ restart_round() {
     position=$(fact 'done' | count_lines)
     total=$((position + $(fact remaining | count_lines)))
     cp "$work/next" "$state/next"
+    : >"$state/begun"
     : >"$work/results"
     while read -r node host; do
         position=$((position + 1))
@@ -388,6 +394,10 @@ restart_round() {
     done <"$work/next"
     wait
     own_restarts=$(grep ' restarted$' "$work/results" | ids)
+    count_results
+}
+
+count_results() {
     restarts=$((restarts + $(grep ' restarted$' "$work/results" | count_lines)))
     failed=$(nodes_with failed)
     if [ -n "$failed" ]; then
@@ -428,6 +438,59 @@ take_next_nodes() {
     else
         attempts=0
     fi
+}
+
+# ---- The nodes that an earlier run has left down
+
+# Prints each with its host. The loop starts no other node, because somebody can have stopped it on purpose.
+own_stopped_nodes() {
+    if [ ! -e "$state/begun" ]; then
+        return
+    fi
+    sort -u "$state/begun" | while read -r node host; do
+        if fact remaining | cut -d ' ' -f 1 | grep -Fqx -e "$node" && ! fact responds | grep -Fqx -e "$node"; then
+            echo "$node $host"
+        fi
+    done
+}
+
+start_own_nodes() { # flags
+    ask_for_next_nodes "$@" --no-wait
+    own_stopped_nodes >"$work/stopped"
+    if [ ! -s "$work/stopped" ]; then
+        return
+    fi
+    # restart-node.sh sees whether a node is still starting. Any other command would interrupt that.
+    if ! calls_host_script && ! fact flag | grep -Fqx -e --accept=process-ended; then
+        log "Down or starting since the earlier run: $(cut -d ' ' -f 1 "$work/stopped" | join_with ', ')."
+        log "If Kafka has ended there, cancel, and repeat this command with --accept process-ended."
+        return
+    fi
+    FLAGS=$(flags_for_host | join_with ' ')
+    touch "$work/may-restart"
+    while read -r node host; do
+        log "$node on ${host:-an unknown host} is down since the earlier run"
+        start_own_node "$@"
+    done <"$work/stopped"
+}
+
+# The host postpones the start while the node has a process. After the last attempt, the loop waits for that process.
+start_own_node() { # flags
+    for _ in $(seq "${ROLL_RETRIES:-30}"); do
+        ask_gate "$node" "$@" --strict --accept process-ended --wait
+        if [ "$code" = "$DONE" ]; then
+            return
+        elif [ "$code" != "$OPEN" ]; then
+            stop_at_closed_gate "$@"
+        fi
+        : >"$work/results"
+        run_command "$node" "$host" 8<&- &
+        wait
+        count_results
+        if [ -z "$(nodes_with postponed)" ]; then
+            return
+        fi
+    done
 }
 
 # ---- The end of a run
@@ -531,7 +594,14 @@ dry_run() {
     # If $FLAGS gets lost on the way, restart-node.sh refuses this step.
     STEP=dry-run:$STEP
     log_warnings
-    fact remaining >"$work/remaining"
+    own_stopped_nodes >"$work/remaining"
+    if [ -s "$work/remaining" ]; then
+        # Their own gates decide, and the other hosts can't try their files until then.
+        log "Only trying the nodes that the earlier run has left down."
+        code=$OPEN
+    else
+        fact remaining >"$work/remaining"
+    fi
     while read -r node host; do
         log "$node on ${host:-an unknown host}, dry run"
         run_command "$node" "$host" &
@@ -576,6 +646,7 @@ roll() { # flags
     log "Step $STEP of cluster ${cluster:-unknown}, on $(date +%F)."
     if [ -e "$state/restarted" ]; then
         resume_run
+        start_own_nodes "$@"
     fi
     ask_for_next_nodes "$@" --wait
     # The first answer has no id if no node has responded.
@@ -597,7 +668,7 @@ roll() { # flags
 }
 
 prepare() {
-    require_tools kraft-check flock mkfifo mktemp awk
+    require_tools kraft-check flock mkfifo mktemp awk seq
     version=$(kraft-check --version | cut -d ' ' -f 2)
     state=${ROLL_STATE:-.roll-${STEP%% *}}
     carriage_return=$(printf '\r')
