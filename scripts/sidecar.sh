@@ -104,6 +104,9 @@ start_kafka_if_down() { # flags
 
 require_consent_to_start() { # flags
     require_working_login
+    if may_continue_finalizing "$@"; then
+        return
+    fi
     ask_gate restart "$@" --server-properties "$file"
     stop_if_start_needs_help
     if [ "$(fact start)" != allowed ]; then
@@ -128,6 +131,15 @@ stop_if_start_needs_help() {
         stop "$BLOCKED" "Next: Run kraft-check status, and only start Kafka here if it says so."
         ;;
     esac
+}
+
+# After a failed start, a controller has the file that finalizes the migration. gate restart would refuse that file.
+may_continue_finalizing() { # flags
+    if [ ! -e "$file.finalized" ] || [ ! -e "$directory/FINALIZE" ]; then
+        return 1
+    fi
+    ask_gate finalized "$@" --server-properties "$file"
+    [ "$code" = "$OPEN" ]
 }
 
 # Sets $code, and keeps the answer for fact.
@@ -293,7 +305,7 @@ main() {
     file=$(realpath "$2")
     service=$3
     shift 3
-    how_to_continue="Find the cause with kraft-check status --server-properties $file, and start Kafka to continue."
+    how_to_continue="Find the cause with kraft-check status --server-properties $file. To start Kafka again, run: rm $file.started"
     finished="Done. To take this node through the migration again, delete $file.done."
 
     require_own_file
