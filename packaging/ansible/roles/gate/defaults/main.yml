@@ -1,6 +1,8 @@
 # ../meta/argument_specs.yml describes these variables.
 kraft_stage: brokers-migrated
 kraft_node: null
+kraft_properties: /etc/kafka/server.properties
+kraft_starts_stopped: true
 kraft_together: []
 kraft_at_once: 1
 # With serial: 1, the play decides the order. A play with a single host can be one of many, so it waits for its turn.

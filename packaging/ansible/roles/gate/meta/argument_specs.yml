@@ -9,6 +9,14 @@ argument_specs:
       kraft_node:
         description: Only this node, such as broker/7.
         type: raw
+      kraft_properties:
+        description: The properties file on the host of the play. If the node is down, its log directories show whether it is starting.
+        type: str
+        default: /etc/kafka/server.properties
+      kraft_starts_stopped:
+        description: Whether the gate of a step of the migration or of an upgrade may open for a node that is down.
+        type: bool
+        default: true
       kraft_together:
         description: Nodes that are down together during an everyday restart. Replaces kraft_node.
         type: list

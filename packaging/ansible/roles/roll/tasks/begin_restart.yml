@@ -35,9 +35,3 @@
       retries: "{{ kraft_retries }}"
       delay: "{{ kraft_delay }}"
       failed_when: not kraft_status.report.nodes | default([])
-
-    - name: Require a node for each host
-      ansible.builtin.assert:
-        that: kraft_play_ids is subset(kraft_cluster_ids)
-        fail_msg: "The cluster doesn't have these nodes: {{ kraft_play_ids | difference(kraft_cluster_ids) | join(', ') }}."
-        quiet: true

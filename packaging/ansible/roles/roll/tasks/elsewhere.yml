@@ -34,6 +34,7 @@
         at_once: "{{ kraft_at_once }}"
         args: >-
           {{ kraft_file_args + ['--server-properties', kraft_copy.path + '/server.properties']
+             + (['--accept', 'process-ended'] if kraft_process.rc | default(1) == 0 else [])
              + (['-o', 'properties=' + kraft_copy.path + '/next.properties'] if kraft_writes_file else []) }}
         executable: "{{ kraft_check_executable }}"
       delegate_to: "{{ kraft_check_host }}"

@@ -18,6 +18,10 @@
          if kraft_plan.next else kraft_gate.msg | default('') }}
     quiet: true
 
+- name: Note that the restart of an earlier play has ended
+  ansible.builtin.import_tasks: unmark.yml
+  when: kraft_unfinished.stat.exists
+
 - name: Mark this node as finished
   ansible.builtin.set_fact:
     kraft_progress: "{{ kraft_progress | combine({'pending': false}) }}"

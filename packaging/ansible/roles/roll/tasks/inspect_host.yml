@@ -31,3 +31,9 @@
   failed_when: false
   check_mode: false
   when: kraft_try_on_host | bool
+
+- name: Find out whether an earlier play has left its restart unfinished
+  ansible.builtin.stat:
+    path: "{{ kraft_mark }}"
+    get_checksum: false
+  register: kraft_unfinished

@@ -26,9 +26,17 @@
     - name: Delete the temporary file
       ansible.builtin.include_tasks: clean_up.yml
 
+- name: Begin or continue an everyday restart
+  ansible.builtin.include_tasks: begin_restart.yml
+  when: kraft_is_resumable | bool and not kraft_only_tries | bool
+
 - name: Restart this node in its turn
   ansible.builtin.include_tasks: node.yml
   when: kraft_is_alone | bool and not kraft_only_tries | bool
+
+- name: Start this node if an earlier play has left it down
+  ansible.builtin.include_tasks: resume.yml
+  when: kraft_unfinished.stat.exists and not kraft_is_alone | bool and not kraft_only_tries | bool
 
 - name: Restart the nodes in the order of the gate
   when: not kraft_is_alone | bool and not kraft_only_tries | bool
@@ -40,17 +48,27 @@
 
     - name: Begin an everyday restart
       ansible.builtin.include_tasks: begin_restart.yml
+      when: kraft_stage == 'restart' and not kraft_is_resumable | bool
+
+    - name: Require a node for each host
+      ansible.builtin.assert:
+        that: kraft_play_ids is subset(kraft_cluster_ids)
+        fail_msg: "The cluster doesn't have these nodes: {{ kraft_play_ids | difference(kraft_cluster_ids) | join(', ') }}."
+        quiet: true
+      run_once: true
       when: kraft_stage == 'restart'
 
     - name: Start the rounds
       ansible.builtin.include_tasks: rounds.yml
 
-    - name: Delete the snapshot from the start
-      ansible.builtin.file:
-        path: "{{ kraft_start }}"
-        state: absent
-      delegate_to: "{{ kraft_check_host }}"
-      become: false
-      run_once: true
-      changed_when: false
-      when: kraft_stage == 'restart'
+- name: Delete the snapshot from the start
+  ansible.builtin.file:
+    path: "{{ kraft_start }}"
+    state: absent
+  delegate_to: "{{ kraft_check_host }}"
+  become: false
+  run_once: true
+  changed_when: false
+  when:
+    - kraft_stage == 'restart' and not kraft_only_tries | bool
+    - not kraft_is_alone | bool or kraft_is_resumable | bool and inventory_hostname == ansible_play_hosts_all | last

@@ -12,7 +12,9 @@
   ansible.builtin.include_role:
     name: kraft_check.migration.gate
   vars:
-    kraft_gate_args: "{{ kraft_decisions + kraft_soak_args }}"
+    kraft_gate_args: "{{ kraft_decisions + kraft_soak_args + kraft_resume_args }}"
+    # Somebody else can have stopped the node on purpose.
+    kraft_starts_stopped: "{{ kraft_unfinished.stat.exists }}"
     kraft_snapshot: "{{ kraft_before.path | default(none) }}"
     kraft_together: "{{ kraft_round if not kraft_is_alone | bool else [] }}"
   when: kraft_is_alone | bool or kraft_stage == 'restart'
@@ -34,6 +36,9 @@
 - name: Wait until the node is back
   ansible.builtin.import_tasks: await_node.yml
   when: kraft_is_due | bool and kraft_tried.verdict in ['open', 'done']
+
+- name: Note that the restart has ended
+  ansible.builtin.import_tasks: unmark.yml
 
 - name: Delete the state before the restart
   ansible.builtin.file:

@@ -25,6 +25,13 @@
 
 - name: Restart the node
   block:
+    - name: Mark the restart, so that the next play can finish it
+      ansible.builtin.file:
+        path: "{{ kraft_mark }}"
+        state: touch
+        mode: "0644"
+      changed_when: false
+
     - name: Restart Kafka
       ansible.builtin.command: "{{ kraft_restart }}"
       changed_when: true

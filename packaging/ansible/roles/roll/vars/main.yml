@@ -8,6 +8,9 @@ kraft_start: "{{ kraft_resume_file or kraft_temporary.path }}"
 kraft_order_args: >-
   {{ ['--restarted-since', kraft_start] + (['--skip', kraft_skipped_ids | join(',')] if kraft_skipped_ids else [])
      + (['--leaders-back'] if kraft_leaders_back | bool else []) if kraft_stage == 'restart' else [] }}
+kraft_is_resumable: "{{ kraft_stage == 'restart' and kraft_resume_file is truthy }}"
+kraft_resume_args: "{{ ['--restarted-since', kraft_start] if kraft_is_resumable | bool and kraft_is_alone | bool else [] }}"
+kraft_mark: "{{ kraft_properties }}.restarting-{{ kraft_stage.split() | first }}"
 kraft_writes_file: "{{ not kraft_tries_controller | bool }}"
 kraft_tried_gate: "{{ kraft_stage if kraft_writes_file else 'quorum-provisioned' }}"
 kraft_only_tries: "{{ ansible_check_mode or not kraft_writes_file }}"
