@@ -2,6 +2,7 @@
 
 mod accidents;
 mod at_once;
+mod failed_starts;
 mod manual;
 mod monitor;
 pub(crate) mod role;

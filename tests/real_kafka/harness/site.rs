@@ -190,6 +190,18 @@ impl Site {
         self.hosts.as_root(&host(id), &format!("systemctl {verb} {service}"));
     }
 
+    /// Returns when systemd reports that the node has no process, and isn't about to start one.
+    pub(crate) fn until_down(&self, id: i32) {
+        let command = format!(
+            "systemctl show --value --property=ActiveState {}",
+            self.layout.service(id)
+        );
+        eventually(PATIENCE, || {
+            let state = self.hosts.as_root(&host(id), &command);
+            require(matches!(state.trim(), "failed" | "inactive"), || state.clone())
+        });
+    }
+
     pub(crate) fn ask_on(&self, name: &str, question: &str) -> Value {
         let command = format!("kraft-check {question} --cluster production -o json");
         let output = binary::output(&mut self.hosts.shell("root", name, &command));

@@ -7,7 +7,7 @@ use crate::harness::site::{BROKERS, CONTROLLERS, OPERATOR, Site, USUAL, file, ho
 use crate::loops::role::set_up_ansible;
 
 /// The role also writes the file.
-const WITH_ROLE: &str = "
+pub(super) const WITH_ROLE: &str = "
 - hosts: \"{{ 'kafka_controllers' if step == 'finalized' else 'kafka_brokers' }}\"
   serial: 1
   become: true
@@ -16,7 +16,7 @@ const WITH_ROLE: &str = "
 ";
 
 /// The edits of a playbook that knows nothing of kraft-check.
-fn edit(site: &Site, step: &str, id: i32) {
+pub(super) fn edit(site: &Site, step: &str, id: i32) {
     let script = match step {
         "brokers-in-migration" => format!(
             "$a zookeeper.metadata.migration.enable=true\\ncontroller.listener.names=CONTROLLER\\n\

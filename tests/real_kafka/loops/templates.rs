@@ -17,7 +17,7 @@ const OLD_PHASE: &str = "the file starts a ZooKeeper broker";
 /// For each node, the lines of its first file that the template doesn't write.
 type OtherLines = BTreeMap<i32, String>;
 
-fn other_lines(site: &Site) -> OtherLines {
+pub(super) fn other_lines(site: &Site) -> OtherLines {
     let template = fs::read_to_string(project("docs/recipes/server.properties.j2")).expect("the template");
     let is_other = |line: &&str| {
         line.split_once('=')
@@ -55,6 +55,11 @@ fn begin_soak_period(site: &Site) {
 }
 
 fn play(site: &Site, stage: &str, lines: &OtherLines, flags: &str) -> Outcome {
+    site.run(&format!("{} {flags}", prepare_play(site, stage, lines)))
+}
+
+/// Writes the inventory, and returns the command of the manual.
+pub(super) fn prepare_play(site: &Site, stage: &str, lines: &OtherLines) -> String {
     let brokers: Vec<i32> = lines.keys().copied().filter(|id| !CONTROLLERS.contains(id)).collect();
     set_up_ansible(site, &brokers, |id| {
         json!({
@@ -67,10 +72,7 @@ fn play(site: &Site, stage: &str, lines: &OtherLines, flags: &str) -> Outcome {
             "kafka_properties": file(id),
         })
     });
-    site.run(&format!(
-        "{} {flags}",
-        example("docs/templates.md", "## Ansible", "sh").trim()
-    ))
+    example("docs/templates.md", "## Ansible", "sh").trim().to_owned()
 }
 
 #[test]
