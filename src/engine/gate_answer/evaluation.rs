@@ -237,10 +237,11 @@ pub(crate) fn awaits_itself(step: &Step, node: Subject, view: &ClusterView<'_>) 
     step.way_out.is_none() && step.turn.is_some_and(is_own_obstacle)
 }
 
-/// Whether no node can take a way out, as after the finalization. Waiting for the turn then wouldn't end either.
+/// Whether no broker can take its restart in a way out, as after the finalization. No turn would then come.
 fn is_way_out_blocked(query: &GateQuery<'_>) -> bool {
     let of_cluster = query.step.checks.iter().filter(|check| check.scope.is_singleton());
-    query.step.way_out.is_some() && query.evaluator.verdict(of_cluster) == Verdict::Blocked
+    let restarts_brokers = query.step.way_out.is_some() && query.step.start.is_some();
+    restarts_brokers && query.evaluator.verdict(of_cluster) == Verdict::Blocked
 }
 
 fn is_doubt_about_offline_node(result: &CheckResult, view: &ClusterView<'_>) -> bool {
