@@ -95,7 +95,7 @@ pub fn every_check() -> Vec<&'static Check> {
             .chain(step.checks)
             .chain(step.turn.iter().flat_map(|turn| turn.checks()))
     });
-    let of_stops = every_step().flat_map(Step::stop_checks).map(|it| it.check);
+    let before_stops = every_step().flat_map(Step::stop_checks).map(|it| it.check);
     let others = [
         &RECORDED_TOPICS_KEPT,
         &STEP_RESTARTS,
@@ -112,7 +112,7 @@ pub fn every_check() -> Vec<&'static Check> {
         .chain(NODE_CHECKS)
         .chain(RESTARTED_CHECKS)
         .chain(of_steps)
-        .chain(of_stops)
+        .chain(before_stops)
         .chain(others)
         .chain(delivery::CHECKS)
         .chain(lasting_checks());

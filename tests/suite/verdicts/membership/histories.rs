@@ -273,6 +273,6 @@ async fn history(seed: u64) {
 #[tokio::test(start_paused = true)]
 async fn advice_never_leads_in_a_circle() {
     for number in 0..cases(600) {
-        history(seed() + u64::from(number)).await;
+        Box::pin(history(seed() + u64::from(number))).await;
     }
 }
