@@ -219,7 +219,7 @@ fn soak_proof_ends_when_a_broker_returns_to_zookeeper() {
     let closed = site.lab.ask(&with_old_proof);
     assert_eq!(ids(&closed["problems"]), ["soak-period"]);
     assert!(!ids(&closed["warnings"]).contains(&"metadata-lost"), "{closed:#}");
-    assert_eq!(site.lab.ask(&with_config)["exit_code"], 1);
+    assert_eq!(site.lab.ask(&with_config)["exit_code"], 2);
     assert_eq!(site.lab.ask(&replace)["exit_code"], 0);
     site.take_step(with_config.trim_start_matches("gate "));
     assert!(has_records(&site, "audit"));

@@ -6,8 +6,8 @@ use serde_json::json;
 use support::programs::example;
 use support::project;
 
-use crate::harness::site::{BROKERS, CONTROLLERS, OPERATOR, Site, USUAL, file, host, name};
-use crate::loops::role::{of_playbook, set_up_ansible, set_up_role};
+use crate::harness::site::{BROKERS, CONTROLLERS, ONE_CONTROLLER, OPERATOR, Site, USUAL, file, host, name};
+use crate::loops::role::{allow_every_command, of_playbook, set_up_ansible, set_up_role};
 use crate::loops::serial::{WITH_ROLE, edit};
 use crate::loops::templates::{other_lines, prepare_play};
 use crate::loops::{LEADER_LAST, migrate};
@@ -17,17 +17,21 @@ const WRONG_OPTION: &str = "[Service]\nEnvironment=KAFKA_OPTS=-XX:+NoSuchOption\
 /// Runs the command twice. The first run must end at the node in this position, whose start fails.
 fn fail_and_repeat(site: &Site, command: &str, order: &[i32], position: usize) {
     let (begun, remaining) = order.split_at(position + 1);
-    let node = order[position];
+    fail_and_repair(site, command, begun);
+    // The start of a node that is down stops nothing, so it is missing here.
+    site.run(command).ended(0, remaining);
+}
+
+/// The start of the last of these nodes fails.
+fn fail_and_repair(site: &Site, command: &str, begun: &[i32]) {
+    let node = *begun.last().expect("a node");
     site.hosts.amend_service(&host(node), "kafka", WRONG_OPTION);
     let mut first = site.start(command);
     first.await_restarts(begun.len());
     site.until_down(node);
     first.signal("INT");
     assert_eq!(first.finish().restarts, begun);
-
     site.hosts.amend_service(&host(node), "kafka", "");
-    // The start of a node that is down stops nothing, so it is missing here.
-    site.run(command).ended(0, remaining);
 }
 
 fn set_up_plays(site: &Site) {
@@ -74,11 +78,42 @@ fn loop_continues_in_each_step() {
             let position = positions.next().expect("three steps");
             fail_and_repeat(site, &format!("{roll} --dry-run && {roll}"), order, position);
         });
+        let everyday =
+            r#"ROLL_WATCH=0 roll.sh restart 'ssh "$HOST" sudo systemctl restart kafka' --skip 3001,3002,3003"#;
+        allow_every_command(site);
+        fail_and_repair(site, everyday, &[1, 2]);
+        let without_word = site.run(&format!("{everyday} --timeout 5s"));
+        without_word.ended(124, &[]).printed("--accept process-ended");
+        site.run(&format!("{everyday} --accept process-ended")).ended(0, &[3]);
+
+        // The loop hasn't stopped this broker.
         site.systemctl("stop", 2);
         let roll = r#"ROLL_WATCH=0 roll.sh restart "$restart" --timeout 15s"#;
         site.run(roll).ended(124, &[]);
         site.until_down(2);
         site.systemctl("start", 2);
+    });
+}
+
+#[test]
+#[ignore = "a further migration, so only the release tier runs it"]
+fn rollback_continues_and_outdates_the_soak_snapshot() {
+    Site::with_producer(ONE_CONTROLLER, |site| {
+        let roll = |step: &str| format!(r#"ROLL_WATCH=0 roll.sh {step} "$restart""#);
+        for step in ["brokers-in-migration", "brokers-migrated"] {
+            site.run(&roll(step)).ended(0, &BROKERS);
+        }
+        site.run("kraft-check status --snapshot soak.json").ended(0, &[]);
+        fail_and_repair(site, &roll("rollback"), &[1, 2]);
+        let with_file = format!("gate rollback 1 --any-order --server-properties {}", file(1));
+        assert_eq!(site.ask_on("b1", &with_file)["exit_code"], 4);
+        site.run(&roll("rollback")).ended(2, &[3]).concluded("Paused: ");
+
+        site.run(&roll("brokers-migrated")).ended(0, &BROKERS);
+        let finalize = site.run(&format!("{} --since soak.json --soak 1s", roll("finalized")));
+        finalize
+            .ended(2, &[])
+            .printed("kraft-check status --snapshot soak.json");
     });
 }
 

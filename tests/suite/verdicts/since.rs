@@ -13,6 +13,8 @@ use kraft_check::questions::migration::soak::SoakPeriod;
 use kraft_check::questions::migration::status::status_with;
 use kraft_check::questions::since::changes;
 use kraft_check::report::Report;
+use kraft_check::simulator::{Cluster, Mode};
+use support::simulated::situations::{self, Addresses, clusters};
 
 use crate::harness::worded::Worded;
 use crate::verdicts::migration::gates::snapshot;
@@ -84,6 +86,29 @@ async fn the_gate_opens_after_the_pause() {
             .addendum(&current, &renewal())
             .expect_err("another cluster")
             .contains("another cluster")
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn snapshot_from_before_a_rollback_blocks() {
+    let (_, mut cluster) = clusters()
+        .into_iter()
+        .find(|(id, _)| id == "broker-3-on-kraft")
+        .expect("a phase");
+    let observe = async |cluster: &Cluster| {
+        situations::snapshot(cluster, Addresses::All, None)
+            .await
+            .expect("a snapshot")
+    };
+    let proof = observe(&cluster).await;
+    for mode in [Mode::Migration, Mode::Kraft] {
+        cluster.restart_broker(1, mode);
+        cluster.advance(20_000);
+    }
+    let answer = soak(&observe(&cluster).await, &proof, THREE_DAYS).expect("the right cluster");
+    assert_eq!(
+        (answer.verdict_word(), &answer.actions[0].commands),
+        ("blocked", &vec![renewal()])
     );
 }
 
