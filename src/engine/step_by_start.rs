@@ -31,6 +31,8 @@ impl<'v, 'a> Absence<'v, 'a> {
     /// Whether the result only closes the gate of this step because these nodes are down.
     pub(crate) fn explains(&self, result: &CheckResult, step: &Step) -> bool {
         match result.finding.status {
+            // One of the two probes has found this danger.
+            FindingStatus::Unknown if result.check.is_guard() && !result.is_doubt => false,
             FindingStatus::Unknown => self.causes(result) || self.leaves_addresses_unnamed(result),
             FindingStatus::NotYet => !step.lists(result.check) && self.causes(result),
             FindingStatus::Blocked | FindingStatus::Pass | FindingStatus::Skipped => false,

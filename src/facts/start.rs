@@ -1,4 +1,4 @@
-//! The start of a stopped node that a question names. Its own absence is no reason against that start.
+//! The start of a stopped node that a question names. Its own absence doesn't count against that start.
 
 use crate::facts::migration_state::is_migrated;
 use crate::facts::statements::has_process_ended;
