@@ -258,6 +258,9 @@ was_killed_since() { # time
 
 # While the old process runs, the new file would take the step at the next crash, without any gate.
 stop_after_failure() { # exit code
+    if [ -n "$loop_version" ] && [ -n "$pid" ] && is_old_process_alive; then
+        tell_loop "still runs"
+    fi
     if [ -z "$old_file" ]; then
         stop "$1" "The restart command has failed. $file is unchanged."
     elif [ -z "$pid" ]; then

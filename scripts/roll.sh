@@ -223,7 +223,7 @@ lock_cluster() {
 # The directory of the state can have other files. A run of version 0.4.0 also leaves answer, json and new.
 #   restarted   the nodes whose command has succeeded
 #   next        the nodes of the latest round
-#   begun       those of them that the command might have stopped
+#   begun       those of them that the command might have stopped, unless a later line says that they still run
 #   start       the snapshot from the start of an everyday restart
 state_files() {
     echo restarted next begun answer json
@@ -328,6 +328,7 @@ follow_command() { # node, host
         case $line in
         '') ;;
         'roll.sh: ready '*) reply_to_host "$1" "$2" "${line#roll.sh: ready }" ;;
+        'roll.sh: still runs') echo "$1 still runs" >>"$state/begun" ;;
         'roll.sh: tried') set_result "$1" tried ;;
         'Not tried: '*) log_once "$line" ;;
         'roll.sh: exit '*)
@@ -447,11 +448,17 @@ own_stopped_nodes() {
     if [ ! -e "$state/begun" ]; then
         return
     fi
-    sort -u "$state/begun" | while read -r node host; do
-        if fact remaining | cut -d ' ' -f 1 | grep -Fqx -e "$node" && ! fact responds | grep -Fqx -e "$node"; then
-            echo "$node $host"
-        fi
-    done
+    awk '{ last[$1] = $0 } END { for (node in last) print last[node] }' "$state/begun" | grep -v ' still runs$' | sort |
+        while read -r node host; do
+            if is_awaited "$node"; then
+                echo "$node $host"
+            fi
+        done
+}
+
+# A broker that a person has given up doesn't remain.
+is_awaited() { # node
+    fact remaining | cut -d ' ' -f 1 | grep -Fqx -e "$1" && ! fact responds | grep -Fqx -e "$1"
 }
 
 start_own_nodes() { # flags

@@ -63,6 +63,14 @@
       failed_when: false
       when: kraft_old_file is changed
 
+    - name: Delete the mark if Kafka hasn't stopped
+      ansible.builtin.shell: grep -qs . "/proc/$PID/cmdline" && rm -f "$MARK"
+      environment:
+        PID: "{{ kraft_old_pid }}"
+        MARK: "{{ kraft_mark }}"
+      changed_when: false
+      failed_when: false
+
     - name: Stop after the failed restart
       ansible.builtin.fail:
         msg: >-
