@@ -98,9 +98,13 @@ try_user() {
     fi
 }
 
+node_responds() {
+    fact responds | grep -Eqx "(.*/)?$node"
+}
+
 # The service of a node that is down can't be active.
 try_service() {
-    if [ -z "${KAFKA_RESTART:-}" ] && fact responds | grep -Eqx "(.*/)?$node" && ! systemctl is-active "$service" >/dev/null; then
+    if [ -z "${KAFKA_RESTART:-}" ] && node_responds && ! systemctl is-active "$service" >/dev/null; then
         stop "$BLOCKED" "The service $service isn't active on this host. If Kafka has another name, add --service NAME."
     fi
 }
@@ -158,6 +162,16 @@ require_open_gate() { # flags
     esac
     cat "$work/answer"
     exit "$code"
+}
+
+# The gate only sees a process once it has locked its log directory, which takes some seconds.
+refuse_new_process() {
+    if [ -n "${KAFKA_RESTART:-}" ] || [ -n "$(fact pid)" ] || node_responds; then
+        return
+    fi
+    if systemctl show --property=MainPID "$service" | grep -q '=[1-9]'; then
+        stop "$TRY_AGAIN" "Not yet: the service $service is starting."
+    fi
 }
 
 lock_node() {
@@ -366,6 +380,9 @@ main() {
         lock_node
     fi
     require_open_gate "$@"
+    if [ -n "$loop_version" ]; then
+        refuse_new_process
+    fi
     show_changes
     if [ -n "$loop_version" ]; then
         require_confirmation

@@ -458,7 +458,11 @@ own_stopped_nodes() {
 
 # A broker that a person has given up doesn't remain.
 is_awaited() { # node
-    fact remaining | cut -d ' ' -f 1 | grep -Fqx -e "$1" && ! fact responds | grep -Fqx -e "$1"
+    fact remaining | cut -d ' ' -f 1 | grep -Fqx -e "$1" && ! responds "$1"
+}
+
+responds() { # node
+    fact responds | grep -Fqx -e "$1"
 }
 
 start_own_nodes() { # flags
@@ -476,27 +480,32 @@ start_own_nodes() { # flags
     FLAGS=$(flags_for_host | join_with ' ')
     touch "$work/may-restart"
     while read -r node host; do
-        log "$node on ${host:-an unknown host} is down since the earlier run"
+        log "$node on ${host:-an unknown host} isn't back from the earlier run"
         start_own_node "$@"
     done <"$work/stopped"
 }
 
-# The host postpones the start while the node has a process. After the last attempt, the loop waits for that process.
+# The node can also come back by itself, and its host postpones the start while it has a process. After the last
+# attempt, the loop waits for it like for any other node.
 start_own_node() { # flags
     for _ in $(seq "${ROLL_RETRIES:-30}"); do
-        ask_gate "$node" "$@" --strict --accept process-ended --wait
-        if [ "$code" = "$DONE" ]; then
+        ask_gate "$node" "$@" --strict --accept process-ended --no-wait
+        if [ "$code" = "$DONE" ] || responds "$node"; then
             return
-        elif [ "$code" != "$OPEN" ]; then
+        elif [ "$code" = "$BLOCKED" ]; then
             stop_at_closed_gate "$@"
+        elif [ "$code" = "$OPEN" ]; then
+            : >"$work/results"
+            run_command "$node" "$host" 8<&- &
+            wait
+            count_results
+            if [ -z "$(nodes_with postponed)" ]; then
+                return
+            fi
+        else
+            log_once "  $(fact answer)"
         fi
-        : >"$work/results"
-        run_command "$node" "$host" 8<&- &
-        wait
-        count_results
-        if [ -z "$(nodes_with postponed)" ]; then
-            return
-        fi
+        pause 1
     done
 }
 
