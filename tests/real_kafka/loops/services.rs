@@ -141,7 +141,8 @@ fn exchange_replies_despite_a_banner(site: &Site) {
 
 /// Java ignores this signal, so the broker seems to need longer than its limit.
 fn stop_after_a_kill(site: &Site) {
-    let slow = "[Service]\nKillSignal=SIGWINCH\nTimeoutStopSec=3s\nRestart=on-failure\n";
+    // Without a pause, systemd gives up after five starts, before the former session in ZooKeeper has expired.
+    let slow = "[Service]\nKillSignal=SIGWINCH\nTimeoutStopSec=3s\nRestart=on-failure\nRestartSec=5s\n";
     site.hosts.amend_service("b1", "kafka", slow);
     on_shared_hosts(site, JOIN)
         .ended(2, &[1])
