@@ -208,6 +208,10 @@ impl Play {
                 return self.cluster.advance(6 * PAUSE_MS);
             }
             self.cluster = self.with_started(id);
+            if CONTROLLERS.contains(&id) {
+                // The simulator only registers a controller when time passes.
+                self.cluster.advance(PAUSE_MS);
+            }
             if ends(Break::AfterStart) {
                 return;
             }
