@@ -1,5 +1,8 @@
 //! Broker signals: applied metadata, reported controller, and completeness of the broker list.
 
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
 use crate::facts::mode::{BROKER_MODE, has_stopped_in_kraft, reported_mode, uses_plain_zookeeper};
 use crate::facts::node::KnownMode;
 use crate::facts::subject::Subject;
@@ -12,8 +15,6 @@ use crate::facts::{
 use crate::kafka::endpoint::is_local;
 use crate::probe::certificates::{address, inter_broker_listener};
 use crate::probe::snapshot::{BrokerList, Endpoint, ErrorKind, Node, NodeId, Role};
-use std::collections::BTreeSet;
-use std::sync::Arc;
 
 /// Fewer identical responses could be a coincidence, see [`ReportedController::AnyBroker`].
 const SAME_CONTROLLER_CALLS: usize = 12;
