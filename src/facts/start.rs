@@ -10,7 +10,7 @@ use crate::probe::snapshot::trial::Trial;
 
 impl ClusterView<'_> {
     /// Counts a stopped broker that no node lists, if its replicas or its disk show it. Before the metadata migration,
-    /// nothing else remembers such a broker. `--expect-brokers` has the last word.
+    /// no node remembers such a broker. If `--expect-brokers` is set, only that list counts.
     pub(crate) fn recognize(&mut self, broker: NodeId) {
         if self.declared.brokers.is_some() || self.known_brokers.contains(&broker) || is_migrated(self).is_proven() {
             return;

@@ -59,7 +59,7 @@ pub(crate) fn may_each_restart_stop_writes(view: &ClusterView<'_>) -> bool {
     states(view, Waiver::MayRestart) && !matches!(view.proposal.stop, Stop::Together(_))
 }
 
-/// Whether a leader that refuses its followers may restart, although its partitions are offline meanwhile.
+/// Whether a leader that refuses its followers may restart, although that takes its partitions offline.
 pub(crate) fn may_cut_off_leader_interrupt(view: &ClusterView<'_>) -> bool {
     states(view, Waiver::FollowersConnect)
 }

@@ -37,7 +37,7 @@ pub(crate) const CLUSTER_COPES: &[StopCheck] = &[
     },
 ];
 
-/// What the node needs to start again as it is. A way out doesn't wait for that, and neither does a node that leaves.
+/// What the node needs to start again unchanged. A way out doesn't wait for that, and neither does a node that leaves.
 pub(crate) const NODE_CAN_RESTART: &[StopCheck] = &[
     StopCheck {
         check: &PROCESS_SETTLED,
