@@ -6,6 +6,7 @@ pub mod cluster;
 pub mod delivery;
 pub mod differences;
 pub mod disks;
+mod flaw;
 pub mod host;
 pub mod image_format;
 pub mod images;
@@ -36,11 +37,12 @@ use crate::kafka::server_properties::settings::{
     ADVERTISED_LISTENERS, BOOTSTRAP_SERVERS, BROKER_ID, BROKER_MECHANISM, CONTROL_PLANE_LISTENER, CONTROLLER_LISTENERS,
     CONTROLLER_MECHANISM, ID_GENERATION, INTER_BROKER_LISTENER, INTER_BROKER_SECURITY, LISTENERS, LOG_DIR, LOG_DIRS,
     MECHANISMS, METADATA_DIR, MIGRATION_FLAG, Mode, NODE_ID, OVERRIDE, PROTOCOL_MAP, RESERVED_ID_MAX, ROLES, Settings,
-    VOTERS, items, place, without_listener,
+    VOTERS, items, without_listener,
 };
 use crate::kafka::server_properties::variables::Container;
 use crate::probe::snapshot::trial::{Trait, Trial};
 use crate::probe::snapshot::{ErrorKind, NodeId};
+pub(crate) use crate::rules::server_file::flaw::{Cure, Flaw};
 
 /// The file of one node, next to its cluster.
 #[derive(Clone, Copy)]
@@ -49,49 +51,6 @@ pub(crate) struct NextFile<'v, 'a> {
     pub(crate) node: Subject,
     pub(crate) trial: &'v Trial,
     pub(crate) settings: &'v Settings,
-}
-
-/// A reason why the node wouldn't work, with the lines that correct it.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct Flaw {
-    line: Option<usize>,
-    clause: String,
-    /// The settings to write. A value is `None` if only the operator knows it.
-    pub(crate) set: Vec<(String, Option<String>)>,
-    /// The form of the unknown values in `set`.
-    pub(crate) template: Option<&'static str>,
-    pub(crate) remove: Vec<&'static str>,
-    /// A repair that isn't a change of a line.
-    pub(crate) cure: Option<Cure>,
-    /// Whether the node only might fail, because something new can't be tried.
-    pub(crate) is_doubt: bool,
-    /// Whether the doubt also counts on another host, because the host of the node couldn't settle it either.
-    pub(crate) is_for_any_host: bool,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Cure {
-    GiveDirectory { user: String, path: String },
-    GiveDirectoryAfterStop { user: String, path: String },
-    AllowReading { user: String, path: String },
-    FreeSpace,
-    MoveDirectory,
-    AcceptMove,
-    RemoveDirectoryId,
-    FormatAgain,
-    ChangeOverride,
-    PassOverrides,
-    AskOnHost,
-    NameAddress,
-    CopyUsers,
-    AddZookeeperLogin,
-    NameJaasFile,
-    ReplaceCertificate,
-    NameImage,
-    NameReader,
-    NameStores,
-    WriteValue,
-    RenameListener,
 }
 
 /// A rule, with the settings whose values it needs. Every rule needs [`MODE`].
@@ -279,53 +238,6 @@ impl<'v, 'a> NextFile<'v, 'a> {
             remove: vec![name],
             ..self.flaw(name, format!("must be removed{reason}"))
         }
-    }
-}
-
-impl Flaw {
-    fn new(clause: impl Into<String>) -> Self {
-        Self {
-            clause: clause.into(),
-            ..Self::default()
-        }
-    }
-
-    fn doubt(self) -> Self {
-        Self { is_doubt: true, ..self }
-    }
-
-    fn doubt_on_any_host(self) -> Self {
-        Self {
-            is_for_any_host: true,
-            ..self.doubt()
-        }
-    }
-
-    fn cure(self, cure: Cure) -> Self {
-        Self {
-            cure: Some(cure),
-            ..self
-        }
-    }
-
-    /// The repair is a line that a person fills in.
-    fn fill_in(self, name: &str, template: Option<&'static str>) -> Self {
-        Self {
-            template,
-            ..self.set(name, None)
-        }
-    }
-
-    fn set(mut self, name: &str, value: Option<String>) -> Self {
-        self.set.push((name.to_owned(), value));
-        self
-    }
-}
-
-impl fmt::Display for Flaw {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.line.map_or(Ok(()), |line| write!(f, "{}: ", place(line)))?;
-        f.write_str(&self.clause)
     }
 }
 
