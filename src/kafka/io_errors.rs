@@ -8,6 +8,7 @@ use std::time::{Duration, UNIX_EPOCH};
 use rustls::pki_types::UnixTime;
 use rustls::{AlertDescription, CertificateError, InvalidMessage};
 
+use crate::kafka::security::early_certificates::OnlyJava;
 use crate::kafka::security::verifier::{ShortKey, UntrustedIssuer};
 use crate::kafka::{Error, ErrorKind};
 
@@ -140,6 +141,9 @@ fn from_other_error(other: &rustls::OtherError) -> Error {
     if let Some(key) = other.0.downcast_ref::<ShortKey>() {
         return Error::new(ErrorKind::TlsUnsupportedKey, key.to_string());
     }
+    if let Some(limit) = other.0.downcast_ref::<OnlyJava>() {
+        return Error::new(ErrorKind::TlsUnsupportedKey, limit.to_string());
+    }
     match other.0.to_string().as_str() {
         "CaUsedAsEndEntity" => Error::new(
             ErrorKind::TlsCaAsServer,
@@ -161,7 +165,12 @@ fn from_other_error(other: &rustls::OtherError) -> Error {
 
 /// Recognizes unsupported signatures and keys by their DER object identifiers.
 fn unsupported(signature: &[u8], key: &[u8]) -> Error {
-    const KINDS: [(&[u8], &str); 5] = [
+    const KINDS: [(&[u8], &str); 7] = [
+        (&[0x06, 0x07, 0x2a, 0x86, 0x48, 0xce, 0x38, 0x04], "with a DSA key"),
+        (
+            &[0x06, 0x09, 0x60, 0x86, 0x48, 0x01, 0x65, 0x03, 0x04, 0x03, 0x02],
+            "with a DSA key",
+        ),
         (&[0x06, 0x05, 0x2b, 0x81, 0x04, 0x00, 0x23], "with a P-521 key"),
         (
             &[0x06, 0x09, 0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 0x01, 0x01, 0x05],

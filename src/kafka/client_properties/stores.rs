@@ -11,7 +11,7 @@ use crate::kafka::files::read_limited;
 use crate::kafka::security::Secret;
 use crate::kafka::security::expiry::Expiry;
 use crate::kafka::security::stores::pem::has_pbes2_key;
-use crate::kafka::security::tls::{Store, TlsSettings, client_config, open_stores};
+use crate::kafka::security::tls::{Store, TlsConfigError, TlsSettings, client_config, open_stores};
 
 const LOCATION_OF_TRUST: &str = "ssl.truststore.location";
 const CERTIFICATES: &str = "ssl.truststore.certificates";
@@ -52,20 +52,56 @@ fn read_settings(properties: &ClientProperties, notes: &mut PropertyNotes) -> Pr
     Ok(Arc::new(config))
 }
 
+/// Why kraft-check can't open the stores of a node.
+pub(crate) enum Unopened {
+    /// Kafka can't open them either.
+    Fault(PropertiesError),
+    /// Java might open them.
+    Limit(PropertiesError),
+}
+
+impl From<PropertiesError> for Unopened {
+    fn from(error: PropertiesError) -> Self {
+        Self::Fault(error)
+    }
+}
+
 /// Opens both stores without the tolerance of [`tls`] (`DefaultSslEngineFactory.java`). Returns when the certificate of
 /// the keystore expires.
-pub(crate) fn open_as_java(properties: &ClientProperties) -> PropertiesResult<Option<Expiry>> {
-    let truststore = truststore(properties)?;
-    let keystore = keystore(properties)?;
+pub(crate) fn open_as_java(properties: &ClientProperties) -> Result<Option<Expiry>, Unopened> {
+    // For Kafka, an empty value is a password like any other.
+    let with_password = |key: &str, store: Store| Store {
+        password: properties.text(key).map(Secret::new),
+        ..store
+    };
+    let truststore = truststore(properties)?.map(|store| with_password("ssl.truststore.password", store));
+    let keystore = keystore(properties)?.map(|store| with_password("ssl.keystore.password", store));
     require_type_and_password(properties, "ssl.truststore", truststore.as_ref())?;
     require_type_and_password(properties, "ssl.keystore", keystore.as_ref())?;
     if keystore
         .as_ref()
         .is_some_and(|store| !store.is_pem() && store.password.is_none())
     {
-        return Err(properties.refuse(LOCATION_OF_KEY, "needs ssl.keystore.password in the file"));
+        let reason = "needs ssl.keystore.password in the file";
+        return Err(properties.refuse(LOCATION_OF_KEY, reason).into());
     }
-    open_stores(truststore.as_ref(), keystore.as_ref()).map_err(|error| refuse(properties, error.property, &error.why))
+    open_stores(truststore.as_ref(), keystore.as_ref()).map_err(|error| unopened(properties, &error))
+}
+
+/// ZooKeeper's client has its own rules for types and passwords, so only the content of the stores counts.
+pub(crate) fn open_for_zookeeper(properties: &ClientProperties) -> Result<Arc<ClientConfig>, Unopened> {
+    let settings = settings(properties, &mut PropertyNotes::default())?;
+    let (config, _) = client_config(&settings).map_err(|error| unopened(properties, &error))?;
+    Ok(Arc::new(config))
+}
+
+fn unopened(properties: &ClientProperties, error: &TlsConfigError) -> Unopened {
+    let refusal = refuse(properties, error.property, &error.why);
+    if error.stops_kafka {
+        Unopened::Fault(refusal)
+    } else {
+        Unopened::Limit(refusal)
+    }
 }
 
 /// Fails if the version of Java decides whether Kafka can load the key.

@@ -2,11 +2,12 @@
 //! Kafka's guide created such certificates until 2.4, with `openssl x509 -req` and without extensions.
 
 use std::collections::HashSet;
+use std::sync::Arc;
 
 use rustls::crypto::ring::default_provider;
 use rustls::crypto::verify_tls13_signature_with_raw_key;
 use rustls::pki_types::{CertificateDer, DnsName, SignatureVerificationAlgorithm, SubjectPublicKeyInfoDer, UnixTime};
-use rustls::{CertificateError, DigitallySignedStruct, Error};
+use rustls::{CertificateError, DigitallySignedStruct, Error, OtherError};
 use x509_cert::Certificate;
 use x509_cert::certificate::Version;
 use x509_cert::der::asn1::ObjectIdentifier;
@@ -15,9 +16,21 @@ use x509_cert::ext::pkix::SubjectAltName;
 use x509_cert::ext::pkix::name::GeneralName;
 use x509_cert::spki::{AlgorithmIdentifierOwned, SubjectPublicKeyInfoOwned};
 
+use crate::kafka::security::stores::chains::is_self_signed;
 use crate::kafka::security::stores::der;
 
 const COMMON_NAME: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.5.4.3");
+
+/// What Java accepts in a certificate, but kraft-check can't verify.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}, which kraft-check doesn't support")]
+pub(crate) struct OnlyJava(pub(crate) &'static str);
+
+impl From<OnlyJava> for Error {
+    fn from(limit: OnlyJava) -> Self {
+        CertificateError::Other(OtherError(Arc::new(limit))).into()
+    }
+}
 
 /// Returns the common name (CN) if it counts: only without a host name in subjectAltName (`HostnameChecker.java`).
 pub(crate) fn common_name(certificate: &CertificateDer<'_>) -> Option<String> {
@@ -57,8 +70,13 @@ impl<'a> Version1<'a> {
         (certificate.tbs_certificate().version() == Version::V1).then_some(Self { certificate, der })
     }
 
-    /// Requires that one of the trusted certificates has issued this one, without an intermediate.
-    pub(crate) fn verify(&self, trusted: &HashSet<CertificateDer<'_>>, now: UnixTime) -> Result<(), Error> {
+    /// Requires that one of the trusted certificates has issued this one. `intermediates` only explain a failure.
+    pub(crate) fn verify(
+        &self,
+        trusted: &HashSet<CertificateDer<'_>>,
+        intermediates: &[CertificateDer<'_>],
+        now: UnixTime,
+    ) -> Result<(), Error> {
         let to_time = |time: x509_cert::time::Time| UnixTime::since_unix_epoch(time.to_unix_duration());
         let validity = self.certificate.tbs_certificate().validity();
         let not_before = to_time(validity.not_before);
@@ -74,26 +92,44 @@ impl<'a> Version1<'a> {
             .filter(|issuer| issuer.tbs_certificate().subject() == self.certificate.tbs_certificate().issuer())
             .peekable();
         if issuers.peek().is_none() {
-            return Err(CertificateError::UnknownIssuer.into());
+            return Err(if intermediates.iter().all(|it| is_self_signed(it)) {
+                CertificateError::UnknownIssuer.into()
+            } else {
+                OnlyJava("the certificate has X.509 version 1 and an intermediate authority").into()
+            });
         }
-        if issuers.any(|issuer| self.is_signed_by(&issuer).is_some()) {
-            Ok(())
-        } else {
-            Err(CertificateError::BadSignature.into())
+        let results = issuers.map(|issuer| self.verify_signature(&issuer));
+        results
+            .min_by_key(Result::is_err)
+            .unwrap_or(Err(CertificateError::UnknownIssuer))
+            .map_err(Error::from)
+    }
+
+    fn verify_signature(&self, issuer: &Certificate) -> Result<(), CertificateError> {
+        let key = issuer.tbs_certificate().subject_public_key_info();
+        let method = content_of(self.certificate.signature_algorithm()).unwrap_or_default();
+        let key_type = content_of(&key.algorithm).unwrap_or_default();
+        let algorithms = default_provider().signature_verification_algorithms.all.iter();
+        let mut algorithms = algorithms
+            .filter(|it| *it.signature_alg_id() == *method && *it.public_key_alg_id() == *key_type)
+            .copied()
+            .peekable();
+        if algorithms.peek().is_none() {
+            return Err(CertificateError::UnsupportedSignatureAlgorithmForPublicKeyContext {
+                signature_algorithm_id: method.clone(),
+                public_key_algorithm_id: key_type.clone(),
+            });
+        }
+        match self.signed_part().zip(self.certificate.signature().as_bytes()) {
+            Some((message, signature)) if is_valid(&mut algorithms, key, message, signature) => Ok(()),
+            _ => Err(CertificateError::BadSignature),
         }
     }
 
-    fn is_signed_by(&self, issuer: &Certificate) -> Option<()> {
+    fn signed_part(&self) -> Option<&[u8]> {
         let (content, _) = der::read(self.der, der::SEQUENCE)?;
         let (_, after) = der::read(content, der::SEQUENCE)?;
-        let message = content.get(..content.len() - after.len())?;
-        let method = content_of(self.certificate.signature_algorithm())?;
-        let algorithms = default_provider().signature_verification_algorithms.all.iter();
-        let mut algorithms = algorithms
-            .filter(|algorithm| *algorithm.signature_alg_id() == *method)
-            .copied();
-        let key = issuer.tbs_certificate().subject_public_key_info();
-        is_valid(&mut algorithms, key, message, self.certificate.signature().as_bytes()?).then_some(())
+        content.get(..content.len() - after.len())
     }
 
     /// Proves that the server has the private key.

@@ -11,8 +11,6 @@ use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 
 use crate::kafka::io_errors::from_tls_error;
 use crate::kafka::security::client_keys::ClientKeys;
-use crate::kafka::security::early_certificates::Version1;
-use crate::kafka::security::stores::chains::is_self_signed;
 use crate::kafka::security::stores::{self, StoreError, StorePurpose};
 use crate::kafka::security::tls::{self, TlsSettings};
 use crate::kafka::security::verifier::Verifier;
@@ -51,16 +49,14 @@ impl Peer<'_> {
             return Ok(());
         };
         if let Some(name) = &self.name {
-            match self.verifier.verify_name(leaf, name) {
-                Err(error) if !has_wildcard_for(&error, &name.to_str()) => return Err(classify(&error)),
-                _ => {}
+            let result = self.verifier.verify_name(leaf, name).map_err(|error| classify(&error));
+            // A wrong issuer is worse than a name that only Java can compare.
+            if result.as_ref().is_err_and(|error| error.kind != ErrorKind::NotTried) {
+                return result;
             }
         }
         if !self.has_truststore {
             return Err(not_tried("only the JVM knows the truststore"));
-        }
-        if Version1::of(leaf).is_some() && !issuers.iter().all(|issuer| is_self_signed(issuer)) {
-            return Err(not_tried("only Java can verify this chain of X.509 version 1"));
         }
         let any_name = ServerName::from(std::net::Ipv4Addr::LOCALHOST);
         let trust = self
@@ -85,40 +81,6 @@ fn classify(error: &rustls::Error) -> Error {
     }
 }
 
-/// Whether Java accepts one of the names that webpki has refused. For a private authority, Java allows a `*` in any
-/// label, and for a part of a label (`HostnameChecker.java`).
-fn has_wildcard_for(error: &rustls::Error, host: &str) -> bool {
-    let rustls::Error::InvalidCertificate(CertificateError::NotValidForNameContext { presented, .. }) = error else {
-        return false;
-    };
-    // webpki formats a name as `DnsName("b1.example")`.
-    let mut names = presented.iter().map(|name| name.split('"').nth(1).unwrap_or(name));
-    names.any(|name| name.contains('*') && matches(&name.to_ascii_lowercase(), &host.to_ascii_lowercase()))
-}
-
-fn matches(pattern: &str, host: &str) -> bool {
-    let fits = |(pattern, label): (&str, &str)| match pattern.split_once('*') {
-        Some((start, end)) => label.strip_prefix(start).is_some_and(|rest| rest.ends_with(end)),
-        None => pattern == label,
-    };
-    pattern.split('.').count() == host.split('.').count() && pattern.split('.').zip(host.split('.')).all(fits)
-}
-
 fn not_tried(reason: impl Into<std::borrow::Cow<'static, str>>) -> Error {
     Error::new(ErrorKind::NotTried, reason)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::matches;
-
-    #[test]
-    fn wildcard_stands_for_a_part_of_one_label() {
-        for pattern in ["*.kafka", "b*.kafka", "*1.kafka", "*.*"] {
-            assert!(matches(pattern, "b1.kafka"), "{pattern}");
-        }
-        for pattern in ["*", "c*.kafka", "*.b1.kafka", "*.other"] {
-            assert!(!matches(pattern, "b1.kafka"), "{pattern}");
-        }
-    }
 }

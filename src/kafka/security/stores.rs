@@ -86,7 +86,10 @@ impl fmt::Debug for Store {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum StoreErrorSource {
+    /// kraft-check can't read the store, but Java might.
     Contents,
+    /// Kafka can't read the store either.
+    Damage,
     Password,
     KeyPassword,
 }
@@ -98,6 +101,11 @@ pub(crate) struct StoreError(pub(crate) StoreErrorSource, pub(crate) String);
 /// Creates an error that isn't about a password.
 fn unusable(message: impl Into<String>) -> StoreError {
     StoreError(StoreErrorSource::Contents, message.into())
+}
+
+/// Like [`unusable`], if Kafka is known to fail too.
+fn broken(message: impl Into<String>) -> StoreError {
+    StoreError(StoreErrorSource::Damage, message.into())
 }
 
 fn too_many_rounds() -> StoreError {
@@ -182,13 +190,13 @@ pub(crate) fn open(store: &Store, purpose: StorePurpose) -> Result<Contents, Sto
         return Err(unusable(message));
     }
     let Some(format) = Format::of(&store.bytes) else {
-        return Err(unusable("isn't a JKS, PKCS12 or PEM file"));
+        return Err(broken("isn't a JKS, PKCS12 or PEM file"));
     };
     let mut contents = match format {
         Format::Jks => jks::open(store, purpose),
         Format::Jceks => Err(unusable(format!("is a JCEKS store, so {CONVERT}"))),
         Format::Pkcs12 => pkcs12::open(store, purpose),
-        Format::Der => Err(unusable(
+        Format::Der => Err(broken(
             "is a DER certificate, so convert it with openssl x509 -inform der -in FILE -out FILE.pem",
         )),
         Format::Bcfks => Err(unusable(format!("is a BCFKS store, so {CONVERT} {BCFKS_OPTIONS}"))),

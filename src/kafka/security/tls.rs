@@ -41,6 +41,8 @@ pub struct TlsConfigError {
     pub property: &'static str,
     /// One line without secrets, to be printed after the property.
     pub why: String,
+    /// Whether Kafka is known to fail too. Any other error can be a limit of kraft-check.
+    pub stops_kafka: bool,
 }
 
 /// Returns the configuration and warnings. Each warning is one line that starts with the property.
@@ -109,7 +111,10 @@ pub(crate) fn open_stores(
     let contents = stores::open(keystore, StorePurpose::Key);
     let contents = contents.map_err(|error| blame(error, KEYSTORE, "ssl.keystore.password"))?;
     match contents.keys.as_slice() {
-        [] => Err(tls_error(KEYSTORE, "contains no private key")),
+        [] => Err(TlsConfigError {
+            stops_kafka: true,
+            ..tls_error(KEYSTORE, "contains no private key")
+        }),
         [_] => Ok(ClientKeys::of(&contents).ok().and_then(|keys| keys.expiry())),
         _ => Ok(None),
     }
@@ -119,16 +124,21 @@ fn tls_error(property: &'static str, reason: impl Into<String>) -> TlsConfigErro
     TlsConfigError {
         property,
         why: reason.into(),
+        stops_kafka: false,
     }
 }
 
 fn blame(StoreError(source, reason): StoreError, location: &'static str, password: &'static str) -> TlsConfigError {
     let property = match source {
-        StoreErrorSource::Contents => location,
+        StoreErrorSource::Contents | StoreErrorSource::Damage => location,
         StoreErrorSource::Password => password,
         StoreErrorSource::KeyPassword => "ssl.key.password",
     };
-    TlsConfigError { property, why: reason }
+    TlsConfigError {
+        property,
+        why: reason,
+        stops_kafka: source != StoreErrorSource::Contents,
+    }
 }
 
 /// Returns the verifier of chains, and the truststore's certificates, which are trusted without a chain.

@@ -11,7 +11,7 @@ use rustls::{CertificateError, DigitallySignedStruct, Error, OtherError, Signatu
 use x509_cert::Certificate;
 use x509_cert::der::Decode;
 
-use crate::kafka::security::early_certificates::{Version1, common_name, is_name_of};
+use crate::kafka::security::early_certificates::{OnlyJava, Version1, common_name, is_name_of};
 use crate::kafka::security::observed::{Observation, Observations};
 use crate::kafka::security::stores::chains::Names;
 use crate::kafka::security::stores::der;
@@ -61,7 +61,7 @@ impl Verifier {
         }
         let result = match Version1::of(end_entity) {
             Some(certificate) => certificate
-                .verify(&self.trusted, now)
+                .verify(&self.trusted, intermediates, now)
                 .map_err(|error| with_issuer(error, end_entity, &[])),
             None => self.verify_chain(end_entity, intermediates, server_name, ocsp_response, now),
         };
@@ -110,6 +110,15 @@ impl Verifier {
         if !self.verifies_hostname {
             return Ok(());
         }
+        match self.compare_names(end_entity, server_name) {
+            Err(error) if has_wildcard_for(&error, &server_name.to_str()) => {
+                Err(OnlyJava("the certificate has a wildcard that only Java matches with this host").into())
+            }
+            result => result,
+        }
+    }
+
+    fn compare_names(&self, end_entity: &CertificateDer<'_>, server_name: &ServerName<'_>) -> Result<(), Error> {
         if let ServerName::DnsName(host) = server_name
             && let Some(name) = common_name(end_entity)
         {
@@ -178,6 +187,25 @@ impl ServerCertVerifier for Verifier {
     }
 }
 
+/// Whether Java accepts one of the names that webpki has refused. For a private authority, Java allows a `*` in any
+/// label, and for a part of a label (`HostnameChecker.java`).
+fn has_wildcard_for(error: &Error, host: &str) -> bool {
+    let Error::InvalidCertificate(CertificateError::NotValidForNameContext { presented, .. }) = error else {
+        return false;
+    };
+    // webpki formats a name as `DnsName("b1.example")`.
+    let mut names = presented.iter().map(|name| name.split('"').nth(1).unwrap_or(name));
+    names.any(|name| name.contains('*') && matches(&name.to_ascii_lowercase(), &host.to_ascii_lowercase()))
+}
+
+fn matches(pattern: &str, host: &str) -> bool {
+    let fits = |(pattern, label): (&str, &str)| match pattern.split_once('*') {
+        Some((start, end)) => label.strip_prefix(start).is_some_and(|rest| rest.ends_with(end)),
+        None => pattern == label,
+    };
+    pattern.split('.').count() == host.split('.').count() && pattern.split('.').zip(host.split('.')).all(fits)
+}
+
 fn with_issuer(error: Error, end_entity: &CertificateDer<'_>, intermediates: &[CertificateDer<'_>]) -> Error {
     match error {
         Error::InvalidCertificate(CertificateError::UnknownIssuer) => {
@@ -239,5 +267,20 @@ fn untrusted(last: &CertificateDer<'_>) -> UntrustedIssuer {
             issuer: None,
             is_self_signed: false,
         },
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::matches;
+
+    #[test]
+    fn wildcard_stands_for_a_part_of_one_label() {
+        for pattern in ["*.kafka", "b*.kafka", "*1.kafka", "*.*"] {
+            assert!(matches(pattern, "b1.kafka"), "{pattern}");
+        }
+        for pattern in ["*", "c*.kafka", "*.b1.kafka", "*.other"] {
+            assert!(!matches(pattern, "b1.kafka"), "{pattern}");
+        }
     }
 }

@@ -9,8 +9,10 @@ use crate::kafka::Error;
 use crate::kafka::client_properties::jaas::{self, JAAS, Module};
 use crate::kafka::client_properties::keys::{KeySupport, class};
 use crate::kafka::client_properties::notes::{PropertiesError, PropertyNotes};
+use crate::kafka::client_properties::stores::Unopened;
 use crate::kafka::client_properties::{ClientProperties, login, stores};
 use crate::kafka::security::expiry::Expiry;
+use crate::kafka::security::tls::STORE_LIMIT;
 use crate::kafka::security::{Login, own_certificate};
 use crate::kafka::server_properties::login_modules::{
     fault_of_keytab, refusal_of_own_user, require_classes, require_principal,
@@ -108,7 +110,7 @@ impl ServerProperties {
             return Err(Obstacle::NotTried("only the JVM knows the truststore".to_owned()));
         }
         scoped.require_access()?;
-        stores::tls(&scoped.properties(&TLS, None)?, &mut PropertyNotes::default()).map_err(fault)
+        Ok(stores::open_for_zookeeper(&scoped.properties(&TLS, None)?)?)
     }
 
     /// The stores and keytabs that the node reads for this listener.
@@ -205,6 +207,9 @@ impl Scoped<'_> {
             let reason = match File::open(&path).map_err(|error| error.kind()) {
                 Err(io::ErrorKind::PermissionDenied) => "this user can't read the file of",
                 Err(_) if Path::new(&path).is_relative() && !path.is_empty() => "the path is relative in",
+                Ok(file) if file.metadata().is_ok_and(|it| it.len() > STORE_LIMIT) => {
+                    "only Java reads a store as large as that of"
+                }
                 _ => continue,
             };
             return Err(Obstacle::NotTried(format!("{reason} {}", entry.place())));
@@ -228,7 +233,7 @@ impl Scoped<'_> {
 
     fn tls(&self) -> Result<Arc<rustls::ClientConfig>, Obstacle> {
         let properties = self.tls_properties()?;
-        stores::open_as_java(&properties).map_err(fault)?;
+        stores::open_as_java(&properties)?;
         // The stores have opened, so what remains is a limit of kraft-check, such as a key with the curve P-521.
         stores::tls(&properties, &mut PropertyNotes::default()).map_err(not_tried)
     }
@@ -243,7 +248,7 @@ impl Scoped<'_> {
             let name = of_listener(listener, "ssl.keystore.location");
             return Err(Obstacle::Fault(format!("{name} is missing")));
         }
-        let expiry = stores::open_as_java(&properties).map_err(fault)?;
+        let expiry = stores::open_as_java(&properties)?;
         stores::require_key_for_any_java(&properties).map_err(not_tried)?;
         Ok(expiry)
     }
@@ -296,13 +301,18 @@ impl Scoped<'_> {
             )));
         }
         login::of_node(&self.properties(&SASL, Some(mechanism))?, modules)
-            .map(Arc::new)
+            .map(|login| Arc::new(login.for_node()))
             .map_err(not_tried)
     }
 }
 
-fn fault(PropertiesError(reason): PropertiesError) -> Obstacle {
-    Obstacle::Fault(reason)
+impl From<Unopened> for Obstacle {
+    fn from(error: Unopened) -> Self {
+        match error {
+            Unopened::Fault(PropertiesError(reason)) => Self::Fault(reason),
+            Unopened::Limit(error) => not_tried(error),
+        }
+    }
 }
 
 fn not_tried(PropertiesError(reason): PropertiesError) -> Obstacle {

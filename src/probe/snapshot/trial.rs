@@ -340,6 +340,17 @@ impl Trial {
     }
 }
 
+impl Peer {
+    /// The name of the listener to which a node with these settings connects. `None` for ZooKeeper.
+    pub(crate) fn listener(self, settings: &Settings) -> Option<String> {
+        match self {
+            Self::Broker(_) => Some(settings.inter_broker_listener()),
+            Self::Controller(_) => Some(settings.controller_listeners().into_iter().next().unwrap_or_default()),
+            Self::Zookeeper => None,
+        }
+    }
+}
+
 impl Directory {
     pub(crate) fn meta(&self) -> Option<&Meta> {
         if let DirectoryContent::Meta(meta) = &self.content {

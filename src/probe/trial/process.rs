@@ -116,7 +116,16 @@ impl Process {
 
     /// The JAAS file gets its path on this host. It is left out if only a container has that file.
     pub(super) fn jvm_options(&self) -> JvmOptions {
-        let options = JvmOptions::among(&self.arguments);
+        let variables = self.variables();
+        let of = |name: &str| variables.get(name).and_then(|it| shlex::split(it)).unwrap_or_default();
+        // The JVM reads its options in this order, and the last one counts.
+        let all = [
+            of("JAVA_TOOL_OPTIONS"),
+            of("JDK_JAVA_OPTIONS"),
+            self.arguments.clone(),
+            of("_JAVA_OPTIONS"),
+        ];
+        let options = JvmOptions::among(&all.concat());
         let Some(name) = options.jaas_file().map(|file| file.display().to_string()) else {
             return options;
         };

@@ -5,7 +5,8 @@ use crate::facts::mode::running_mode;
 use crate::facts::subject::Subject;
 use crate::kafka::server_properties::Obstacle;
 use crate::kafka::server_properties::settings::{
-    AUTHORIZER, BROKER_MECHANISM, CONTROLLER_MECHANISM, KEYSTORE, Mode, VOTERS, ZOOKEEPER, ZOOKEEPER_ACLS, of_listener,
+    AUTHORIZER, BROKER_MECHANISM, CONTROLLER_MECHANISM, KEYSTORE, Mode, TRUSTSTORE, VOTERS, ZOOKEEPER, ZOOKEEPER_ACLS,
+    of_listener,
 };
 use crate::probe::contact::Contact;
 use crate::probe::snapshot::trial::{
@@ -260,7 +261,6 @@ fn result(file: NextFile<'_, '_>, attempt: &Attempt) -> Result {
             )
         }
         ErrorKind::Denied if attempt.peer == Peer::Zookeeper => Result::NotTried(ZOOKEEPER_LOGIN.to_owned()),
-        ErrorKind::TlsUnsupportedKey => untried(file, attempt, format!("the login at {peers}: {message}")),
         ErrorKind::NotShown | ErrorKind::NotListed | ErrorKind::ErrorCode
             if of_other_nodes(file, AUTHORIZER).is_some() =>
         {
@@ -269,8 +269,36 @@ fn result(file: NextFile<'_, '_>, attempt: &Attempt) -> Result {
         ErrorKind::NotShown | ErrorKind::NotListed | ErrorKind::ErrorCode => {
             Result::NotTried(format!("the permission at {peers}: {message}"))
         }
-        _ => Result::Refused(flaw),
+        ErrorKind::TlsUnknownIssuer if !has_truststore(file, attempt.peer) => {
+            let part = format!("the login at {peers}: the file has no truststore, and {message}");
+            untried(file, attempt, part)
+        }
+        _ if REFUSALS.contains(kind) => Result::Refused(flaw),
+        _ => untried(file, attempt, format!("the login at {peers}: {message}")),
     }
+}
+
+/// The errors that the node would get too: the peer or the KDC has refused its login, or Java applies the same rule to
+/// the peer's certificate. Any other error can be a limit of kraft-check.
+const REFUSALS: [ErrorKind; 11] = [
+    ErrorKind::TlsExpected,
+    ErrorKind::TlsUnknownIssuer,
+    ErrorKind::TlsWrongHostname,
+    ErrorKind::TlsExpired,
+    ErrorKind::TlsClientRefused,
+    ErrorKind::SaslExpected,
+    ErrorKind::SaslNotSpoken,
+    ErrorKind::SaslFailed,
+    ErrorKind::NoTicket,
+    ErrorKind::TicketRejected,
+    ErrorKind::Denied,
+];
+
+/// Without a truststore, the JVM has its own authorities, which aren't those of the operating system.
+fn has_truststore(file: NextFile<'_, '_>, peer: Peer) -> bool {
+    let has = |listener: &str, name: &str| file.settings.is_set(&file.settings.name_for(listener, name));
+    let listener = peer.listener(file.settings);
+    listener.is_none_or(|it| has(&it, TRUSTSTORE) || has(&it, "ssl.truststore.certificates"))
 }
 
 /// The list of the controllers is only the repair if this host has just reached the peer at its address there.

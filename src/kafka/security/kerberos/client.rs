@@ -12,11 +12,13 @@ use crate::kafka::security::kerberos::kdc::Kdcs;
 use crate::kafka::security::kerberos::keytab::Entry;
 use crate::kafka::security::kerberos::krb5_conf::Krb5Conf;
 use crate::kafka::security::kerberos::messages::{
-    AS_REP, AS_REQ, Authenticator, KdcRequest, KdcResponse, PA_ENC_TIMESTAMP, PA_TGS_REQ, TGS_REP, TGS_REQ, Ticket,
-    ap_request, encrypted, timestamp,
+    AS_REP, AS_REQ, Authenticator, KdcError, KdcRequest, KdcResponse, PA_ENC_TIMESTAMP, PA_TGS_REQ, TGS_REP, TGS_REQ,
+    Ticket, ap_request, encrypted, timestamp,
 };
 use crate::kafka::security::kerberos::principal::Principal;
-use crate::kafka::security::kerberos::refusal::{BAD_INTEGRITY, PREAUTH_FAILED, PREAUTH_REQUIRED, describe, old_key};
+use crate::kafka::security::kerberos::refusal::{
+    BAD_INTEGRITY, NO_COMMON_ENCRYPTION, PREAUTH_FAILED, PREAUTH_REQUIRED, describe, old_key,
+};
 use crate::kafka::security::refused::Fingerprint;
 use crate::kafka::{Error, ErrorKind};
 
@@ -34,6 +36,20 @@ pub const NEXT_TICKET: u32 = 8;
 
 pub(crate) fn no_ticket(message: impl Into<String>) -> Error {
     Error::new(ErrorKind::NoTicket, message.into())
+}
+
+/// kraft-check gets no ticket, but Java might.
+pub(crate) fn unsupported(message: impl Into<String>) -> Error {
+    Error::new(ErrorKind::NotTried, message.into())
+}
+
+fn refused(error: &KdcError, client: &Principal, server: &Principal) -> Error {
+    let message = describe(error, client, server);
+    if error.code == NO_COMMON_ENCRYPTION {
+        unsupported(message)
+    } else {
+        no_ticket(message)
+    }
 }
 
 pub(crate) struct Client<'a> {
@@ -95,7 +111,7 @@ impl Client<'_> {
                 client: Some(client),
                 server: &server,
                 until: SystemTime::now() + LIFETIME,
-                nonce: random_number().map_err(no_ticket)?,
+                nonce: random_number().map_err(unsupported)?,
                 encryption: &kinds,
             };
             let message = request.encode(proof.as_deref().map(|proof| (PA_ENC_TIMESTAMP, proof)));
@@ -116,7 +132,7 @@ impl Client<'_> {
                     let (key, salt) = accepted.ok_or_else(|| no_ticket(old_key(client, None)))?;
                     let sealed = key
                         .encrypt(TIMESTAMP, &timestamp(SystemTime::now()))
-                        .map_err(no_ticket)?;
+                        .map_err(unsupported)?;
                     proof = Some(encrypted(key.kind, &sealed));
                     used = Some(Outcome::WrongKey(key.kind, salt));
                 }
@@ -124,7 +140,7 @@ impl Client<'_> {
                     let is_wrong_key = [PREAUTH_FAILED, BAD_INTEGRITY].contains(&error.code);
                     return match used {
                         Some(key) if is_wrong_key => Ok(key),
-                        _ => Err(no_ticket(describe(&error, client, client))),
+                        _ => Err(refused(&error, client, client)),
                     };
                 }
             }
@@ -153,7 +169,7 @@ impl Client<'_> {
                 referral.clone_into(&mut target);
             }
         }
-        Err(no_ticket(format!(
+        Err(unsupported(format!(
             "too many realms between {} and {host}, so check krb5.conf",
             ticket.client
         )))
@@ -162,7 +178,7 @@ impl Client<'_> {
     /// As in Java, `capaths` applies if the KDC of `realm` doesn't know a way to the target.
     async fn ticket_towards(&self, target: &str, realm: &str, by: &Ticket) -> Result<Ticket, Error> {
         let error = match self.next_ticket(by, &Principal::kdc(target, realm)).await {
-            Err(error) if error.kind == ErrorKind::NoTicket => error,
+            Err(error) if error.kind != ErrorKind::KdcUnreachable => error,
             result => return result,
         };
         let path = self.conf.realms_between(&by.client.realm, target);
@@ -182,7 +198,7 @@ impl Client<'_> {
             client: None,
             server,
             until: by.ends,
-            nonce: random_number().map_err(no_ticket)?,
+            nonce: random_number().map_err(unsupported)?,
             encryption: &EncryptionType::ALL,
         };
         let checksum = by.key.checksum(REQUEST_CHECKSUM, &request.body());
@@ -192,7 +208,7 @@ impl Client<'_> {
             key: None,
             sequence_number: None,
         };
-        let proof = ap_request(by, &authenticator, REQUEST).map_err(no_ticket)?;
+        let proof = ap_request(by, &authenticator, REQUEST).map_err(unsupported)?;
         match self
             .exchange(&server.realm, &request.encode(Some((PA_TGS_REQ, &proof))), TGS_REP)
             .await?
@@ -200,7 +216,7 @@ impl Client<'_> {
             KdcResponse::Ticket(ticket) => ticket
                 .open(&by.key, NEXT_TICKET, request.nonce)
                 .ok_or_else(|| malformed(&server.realm)),
-            KdcResponse::Error(error) => Err(no_ticket(describe(&error, &by.client, server))),
+            KdcResponse::Error(error) => Err(refused(&error, &by.client, server)),
         }
     }
 
@@ -222,7 +238,7 @@ fn key_of<'a>(keys: &[&'a Key], kind: EncryptionType) -> Option<&'a Key> {
 }
 
 fn malformed(realm: &str) -> Error {
-    no_ticket(format!(
+    unsupported(format!(
         "the KDC of the realm {realm} sent an invalid response, so check its address in krb5.conf"
     ))
 }

@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
+use crate::kafka::Error;
 use crate::kafka::files::read_limited;
+use crate::kafka::security::kerberos::client::{no_ticket, unsupported};
 use crate::kafka::security::kerberos::keytab::{self, Entry};
 use crate::kafka::security::kerberos::krb5_conf::Krb5Conf;
 use crate::kafka::security::kerberos::messages::Ticket;
@@ -31,26 +33,36 @@ pub enum Source {
 
 impl Credentials {
     /// The user and its entries in the keytab. `default` applies if no principal is configured.
-    pub(crate) fn keys(&self, default: Option<&str>, conf: &Krb5Conf) -> Result<(Principal, Vec<Entry>), String> {
+    pub(crate) fn keys(&self, default: Option<&str>, conf: &Krb5Conf) -> Result<(Principal, Vec<Entry>), Error> {
         let display = self.file.display();
-        let entries: Vec<Entry> = self.read(keytab::read)?;
+        let entries: Vec<Entry> = self.read(keytab::read).map_err(|reason| {
+            // Kafka can run as another user, and in another working directory.
+            let is_missing = self.file.is_absolute() && self.file.try_exists().is_ok_and(|exists| !exists);
+            if is_missing {
+                no_ticket(reason)
+            } else {
+                unsupported(reason)
+            }
+        })?;
         let first = entries
             .first()
-            .ok_or_else(|| format!("the keytab {display} is empty, so replace it"))?;
+            .ok_or_else(|| no_ticket(format!("the keytab {display} is empty, so replace it")))?;
         let user = match self.principal.as_deref().or(default) {
             Some(text) => Principal::parse(text, conf.setting("default_realm")).ok_or_else(|| {
                 let advice = format!("write {text}@REALM or set default_realm in {}", conf.name());
-                conf.explain(&format!("the principal {text} needs a realm"), &advice)
+                unsupported(conf.explain(&format!("the principal {text} needs a realm"), &advice))
             })?,
             None => first.principal.clone(),
         };
         let entries = select(entries, |entry| &entry.principal, &user).map_err(|others| {
-            format!("the keytab {display} has no key for {user}, only for {others}, so check the principal")
+            no_ticket(format!(
+                "the keytab {display} has no key for {user}, only for {others}, so check the principal"
+            ))
         })?;
         if entries.iter().all(|entry| entry.key.is_none()) {
-            return Err(format!(
+            return Err(unsupported(format!(
                 "the keytab {display} has no AES key for {user}, so create one with AES"
-            ));
+            )));
         }
         Ok((user, entries))
     }

@@ -9,6 +9,7 @@ use crate::kafka::security::token::sanitize_peer_text;
 use crate::text::shell::quote;
 
 /// Error codes of KDCs (RFC 4120, section 7.5.9).
+pub(crate) const NO_COMMON_ENCRYPTION: i32 = 14;
 pub(crate) const PREAUTH_FAILED: i32 = 24;
 pub(crate) const PREAUTH_REQUIRED: i32 = 25;
 pub(crate) const UNAVAILABLE: i32 = 29;
@@ -23,7 +24,9 @@ pub fn describe(error: &KdcError, client: &Principal, server: &Principal) -> Str
         1 => format!("the account {client} has expired, so ask an administrator to extend it"),
         6 => format!("the KDC doesn't know the user {client}, so check the principal"),
         7 => unknown_server(server),
-        14 => format!("the KDC has no AES key for {server}, so enable AES for this account and renew its password"),
+        NO_COMMON_ENCRYPTION => {
+            format!("the KDC has no AES key for {server}, so enable AES for this account and renew its password")
+        }
         18 => format!("the account {client} is disabled or locked, so ask an administrator to unlock it"),
         23 => format!("the password of {client} has expired, so change it and renew the keytab"),
         PREAUTH_FAILED | BAD_INTEGRITY => old_key(client, None),

@@ -8,7 +8,7 @@ use subtle::ConstantTimeEq;
 use crate::kafka::security::binary::Reader;
 use crate::kafka::security::stores::passwords::Failure;
 use crate::kafka::security::stores::{
-    CONVERT, Contents, ENTRIES_MAX, Store, StoreError, StoreErrorSource, StorePurpose, der, unusable,
+    CONVERT, Contents, ENTRIES_MAX, Store, StoreError, StoreErrorSource, StorePurpose, broken, der, unusable,
 };
 
 /// Java adds this constant to the password in the store's digest.
@@ -74,7 +74,7 @@ pub(crate) fn open(store: &Store, purpose: StorePurpose) -> Result<Contents, Sto
 }
 
 fn damaged() -> StoreError {
-    unusable("is a damaged or incomplete JKS store")
+    broken("is a damaged or incomplete JKS store")
 }
 
 fn key(protected_key: &[u8], store: &Store) -> Result<PrivateKeyDer<'static>, StoreError> {

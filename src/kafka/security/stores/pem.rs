@@ -8,7 +8,7 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs1KeyDer, Priva
 
 use crate::kafka::security::stores::passwords::{Failure, Rounds, private_key};
 use crate::kafka::security::stores::{
-    Contents, ENTRIES_MAX, Store, StoreError, StoreErrorSource, StorePurpose, der, too_many_rounds, unusable,
+    Contents, ENTRIES_MAX, Store, StoreError, StoreErrorSource, StorePurpose, broken, der, too_many_rounds, unusable,
 };
 
 pub(crate) const BEGIN: &str = "-----BEGIN ";
@@ -26,7 +26,7 @@ pub(crate) fn open(store: &Store, purpose: StorePurpose) -> Result<Contents, Sto
         rest = section.after;
         count += 1;
         if count > ENTRIES_MAX {
-            return Err(damaged(&format!("more than {ENTRIES_MAX} sections")));
+            return Err(unusable(format!("isn't valid PEM (more than {ENTRIES_MAX} sections)")));
         }
         match section.label {
             "CERTIFICATE" | "X509 CERTIFICATE" | "TRUSTED CERTIFICATE" => match section.certificate() {
@@ -67,10 +67,10 @@ pub(crate) fn require_key_for_kafka(store: &Store) -> Result<(), StoreError> {
                 .algorithm()
                 .is_some_and(|it| !ALGORITHMS_OF_KAFKA.contains(&it.as_slice())) =>
         {
-            Err(unusable("Kafka only loads RSA, DSA and EC keys from PEM"))
+            Err(broken("Kafka only loads RSA, DSA and EC keys from PEM"))
         }
         "PRIVATE KEY" | "ENCRYPTED PRIVATE KEY" => Ok(()),
-        _ => Err(unusable(
+        _ => Err(broken(
             "Kafka needs the key as PKCS#8, so convert it with openssl pkcs8 -topk8 -nocrypt -in KEY -out NEW",
         )),
     }
@@ -125,7 +125,7 @@ impl<'a> Section<'a> {
 }
 
 fn damaged(problem: &str) -> StoreError {
-    unusable(format!("isn't valid PEM ({problem})"))
+    broken(format!("isn't valid PEM ({problem})"))
 }
 
 fn key(section: &Section, store: &Store, rounds: &Rounds) -> Result<PrivateKeyDer<'static>, StoreError> {

@@ -12,7 +12,8 @@ use crate::kafka::security::Secret;
 use crate::kafka::security::stores::chains::Issuers;
 use crate::kafka::security::stores::passwords::{Failure, Rounds, decode, plain_key, private_key};
 use crate::kafka::security::stores::{
-    CONVERT, Contents, ENTRIES_MAX, Store, StoreError, StoreErrorSource, StorePurpose, too_many_rounds, unusable,
+    CONVERT, Contents, ENTRIES_MAX, Store, StoreError, StoreErrorSource, StorePurpose, ber, broken, too_many_rounds,
+    unusable,
 };
 
 const DATA: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.113549.1.7.1");
@@ -41,7 +42,10 @@ struct EncryptedContent {
 pub(crate) fn open(store: &Store, purpose: StorePurpose) -> Result<Contents, StoreError> {
     let rounds = Rounds::default();
     let password = store.password.as_ref().map(Secret::expose);
-    let pfx: Pfx = decode(&store.bytes).map_err(|failure| store_error(failure, store))?;
+    let pfx: Pfx = decode(&store.bytes).map_err(|failure| match store_error(failure, store) {
+        StoreError(_, reason) if ber::to_der(&store.bytes).is_none() => broken(reason),
+        error => error,
+    })?;
     let content = data(&pfx.auth_safe).map_err(|failure| store_error(failure, store))?;
     let mac = pfx.mac_data.as_ref().zip(password);
     if let Some((mac, password)) = mac {
