@@ -3,6 +3,7 @@
 pub mod access;
 pub mod checks;
 pub mod cluster;
+mod control;
 pub mod delivery;
 pub mod differences;
 pub mod disks;
@@ -42,6 +43,7 @@ use crate::kafka::server_properties::settings::{
 use crate::kafka::server_properties::variables::Container;
 use crate::probe::snapshot::trial::{Trait, Trial};
 use crate::probe::snapshot::{ErrorKind, NodeId};
+use crate::rules::server_file::flaw::Standard;
 pub(crate) use crate::rules::server_file::flaw::{Cure, Flaw};
 
 /// The file of one node, next to its cluster.
@@ -51,6 +53,8 @@ pub(crate) struct NextFile<'v, 'a> {
     pub(crate) node: Subject,
     pub(crate) trial: &'v Trial,
     pub(crate) settings: &'v Settings,
+    /// Whether the running node can rebut a flaw.
+    has_control: bool,
 }
 
 /// A rule, with the settings whose values it needs. Every rule needs [`MODE`].
@@ -91,6 +95,7 @@ impl<'v, 'a> NextFile<'v, 'a> {
             node,
             trial,
             settings: &trial.settings,
+            has_control: true,
         })
     }
 
@@ -103,8 +108,21 @@ impl<'v, 'a> NextFile<'v, 'a> {
         self.trial.id
     }
 
-    /// Runs the rules, except those that need a value which only the node can resolve. `validity` reports such a value.
+    /// Runs the rules, and leaves out the flaws that the running node rebuts.
     fn apply(self, rules: &[Rule]) -> Vec<Flaw> {
+        self.with_control(|file| file.apply_to_file(rules))
+    }
+
+    fn with_control(self, find: impl Fn(NextFile<'_, '_>) -> Vec<Flaw>) -> Vec<Flaw> {
+        let mut flaws = find(self);
+        if self.has_control {
+            control::remove_rebutted(self, &mut flaws, find);
+        }
+        flaws
+    }
+
+    /// Runs the rules, except those that need a value which only the node can resolve. `validity` reports such a value.
+    fn apply_to_file(self, rules: &[Rule]) -> Vec<Flaw> {
         let is_unresolved = |name: &&str| {
             self.settings
                 .unresolved()
@@ -114,6 +132,20 @@ impl<'v, 'a> NextFile<'v, 'a> {
             .iter()
             .filter(|(_, needs)| !needs.iter().copied().flatten().chain(MODE).any(is_unresolved));
         applicable.flat_map(|(rule, _)| rule(self)).collect()
+    }
+
+    /// The objections that only the running node has removed, apart from doubts. Each text follows `Not tried:`.
+    pub(crate) fn rebutted(self, find: FindFlaws) -> Vec<String> {
+        let remaining = find(self);
+        let all = find(Self {
+            has_control: false,
+            ..self
+        });
+        let is_rebutted = |flaw: &Flaw| {
+            !flaw.is_doubt && flaw.rebutted_by == Some(Standard::Proof) && !remaining.iter().any(|it| it.is_same(flaw))
+        };
+        let describe = |flaw| format!("an objection, because {} already works with it ({flaw})", self.node);
+        all.into_iter().filter(is_rebutted).map(describe).collect()
     }
 
     /// Whether kraft-check is known to run on another host than the node.
@@ -159,17 +191,15 @@ impl<'v, 'a> NextFile<'v, 'a> {
         self.view.proposal.mode == Some(Mode::MigratingController)
     }
 
-    /// The file with which the node has started. Kafka reports the name of a line with a password, but not its value.
+    /// The file with which the node has started.
     fn running_settings(self) -> Option<Settings> {
-        if !self.trial.is_running {
-            return None;
-        }
-        let reported = self.trial.reported.result.as_ref().ok()?;
-        let in_file = reported
-            .iter()
-            .filter(|it| it.is_in_file)
-            .map(|it| (it.name.as_str(), it.in_file.as_deref()));
-        Some(Settings::of_values(in_file)).filter(|settings| !settings.lines.is_empty())
+        Some(self.reported_settings()).filter(|settings| self.trial.is_running && !settings.lines.is_empty())
+    }
+
+    /// Kafka reports the name of a line with a password, but not its value.
+    fn reported_settings(self) -> Settings {
+        let in_file = self.trial.reported.result.iter().flatten().filter(|it| it.is_in_file);
+        Settings::of_values(in_file.map(|it| (it.name.as_str(), it.in_file.as_deref())))
     }
 
     /// Whether the setting is added, changed or gone. Another broker stands in for a stopped node.
@@ -195,13 +225,6 @@ impl<'v, 'a> NextFile<'v, 'a> {
         }
     }
 
-    /// Whether a relevant setting is known to be added, changed or gone.
-    fn has_new(self, is_relevant: impl Fn(&str) -> bool) -> bool {
-        let reported = self.trial.reported.result.iter().flatten().map(|it| &it.name);
-        let mut names = self.settings.lines.iter().map(|line| &line.name).chain(reported);
-        names.any(|name| is_relevant(name) && self.is_new(name).is_proven())
-    }
-
     /// The release with which the node will start.
     fn release(self) -> Minor {
         let of_cluster =
@@ -222,6 +245,7 @@ impl<'v, 'a> NextFile<'v, 'a> {
         let cure = (line == Some(OVERRIDE)).then_some(Cure::ChangeOverride);
         Flaw {
             line,
+            value: self.settings.value(name).map(|value| items(value).join(",")),
             cure,
             ..Flaw::new(format!("{} {rest}", self.name_in_file(name)))
         }

@@ -7,7 +7,7 @@ use crate::kafka::server_properties::edit::Edit;
 use crate::kafka::server_properties::settings::{LISTENERS, LOG_DIRS, Mode};
 use crate::probe::certificates::{address, inter_broker_listener};
 use crate::report::{FindingStatus, Reach, TriedFile};
-use crate::rules::server_file::checks::{GROUPS, RULES_OF_LINES, hides};
+use crate::rules::server_file::checks::{GROUPS, RULES_OF_LINES, RULES_WITH_CONTROL, hides};
 use crate::rules::server_file::delivery::{self, Readiness};
 use crate::rules::server_file::differences::{not_compared, unreported_file};
 use crate::rules::server_file::{NextFile, access, disks, host, image_format, images, logins, restart_command};
@@ -132,6 +132,7 @@ pub(crate) fn reach_with_file(view: &ClusterView<'_>, tried: TriedFile) -> Reach
             ];
             reach.background = host::not_tried(file)
                 .into_iter()
+                .chain(RULES_WITH_CONTROL.into_iter().flat_map(|rule| file.rebutted(rule)))
                 .chain(others.into_iter().flatten())
                 .collect();
         }

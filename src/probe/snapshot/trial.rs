@@ -124,7 +124,17 @@ pub struct Host {
     /// `None` without `--restart-command`, and before format 12.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restart: Option<RestartEffect>,
+    /// Whether a file has been written, replaced or given other rights since the start of the process. The key is the
+    /// name of the listener that needs the files, or one of the constants below. It is missing if the answer is
+    /// unknown. Since format 13.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub files_changed: BTreeMap<String, bool>,
 }
+
+// The names of listeners are in upper case.
+pub(crate) const ZOOKEEPER_STORES: &str = "zookeeper";
+pub(crate) const PROVIDER_FILES: &str = "providers";
+pub(crate) const JAAS_FILE: &str = "jaas";
 
 /// What the command in `--restart-command` would stop.
 #[derive(Debug, Clone, Serialize, Deserialize)]

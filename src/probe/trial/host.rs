@@ -1,18 +1,23 @@
 //! Finds out whether this is the host of the node, and tries its disks, listeners and connections. The node's file
 //! can't switch that off.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use super::process::Process;
 use super::user::{READ, User, account_of_kafka};
-use super::{Present, Surroundings, connections, disks, is_here, is_own, limits, listeners, own_file, partitions};
+use super::{
+    Present, Surroundings, connections, disks, is_here, is_own, limits, listeners, own_file, partitions, require_static,
+};
 use crate::kafka::connection::Limits;
 use crate::kafka::server_properties::ServerProperties;
 use crate::kafka::server_properties::settings::{LOG_DIRS, Listener, Settings, ZOOKEEPER_TLS, items};
 use crate::probe::Plan;
 use crate::probe::snapshot::Endpoint;
-use crate::probe::snapshot::trial::{Directory, DirectoryContent, Host, NodeProcess, Peer, Trial, cluster_id_of};
+use crate::probe::snapshot::trial::{
+    Directory, DirectoryContent, Host, JAAS_FILE, NodeProcess, PROVIDER_FILES, Peer, Trial, ZOOKEEPER_STORES,
+    cluster_id_of,
+};
 
 impl Present {
     /// Adds nothing on another host, whose disks, keys and firewall prove nothing. `path` is where `file` was read.
@@ -59,6 +64,15 @@ impl Present {
         }
         let is_stopped = around.is_absent && directories.iter().all(|it| disks::is_locked(it) == Some(false));
         let files = self.needed_files(file, trial);
+        let obstacle = |path: &PathBuf| user.as_ref()?.obstacle(path, READ);
+        let has_changed = |paths: &Vec<PathBuf>| {
+            let obstacles = paths.iter().filter_map(obstacle).map(PathBuf::from);
+            let all = paths.iter().cloned().chain(obstacles);
+            let process = holder.as_ref()?;
+            all.map(|path| process.has_changed(&path))
+                .try_fold(false, |any, one| Some(any | one?))
+        };
+        let all_files: BTreeSet<&PathBuf> = files.values().flatten().collect();
         let log_dirs = settings.log_directories();
         let attempts = connections::try_all(plan, file, settings, around, cluster_id_of(&directories), limits).await;
         let (own_attempts, attempts): (Vec<_>, _) =
@@ -69,9 +83,11 @@ impl Present {
             listeners: listeners::open(file, settings, around, is_stopped, limits).await,
             attempts,
             attempt_at_itself: own_attempts.into_iter().next(),
-            unreadable: files
+            unreadable: all_files.into_iter().filter_map(obstacle).collect(),
+            files_changed: files
                 .iter()
-                .filter_map(|path| user.as_ref()?.obstacle(path, READ))
+                .filter(|(part, _)| require_static(settings, part, around).is_ok())
+                .filter_map(|(part, paths)| Some((part.clone(), has_changed(paths)?)))
                 .collect(),
             unreadable_file: match &user {
                 Some(user) if !file.is_of_container() => own_file::unreadable(user, process.as_ref(), path),
@@ -136,25 +152,38 @@ impl Present {
         }
     }
 
-    fn needed_files(&self, file: &ServerProperties, trial: &Trial) -> BTreeSet<PathBuf> {
+    /// The keys are those of [`Host::files_changed`].
+    fn needed_files(&self, file: &ServerProperties, trial: &Trial) -> BTreeMap<String, Vec<PathBuf>> {
         let settings = &trial.settings;
         let mode = trial.settings.mode();
+        let mut jaas_files = Vec::from_iter(self.jvm.file_of_node().map(Path::to_owned));
+        // For a running node, `KAFKA_OPTS` can name a copy of its file.
+        if !trial.is_running && !trial.in_jaas_file.is_empty() {
+            jaas_files.extend(self.jvm.options.jaas_file());
+        }
+        let of_providers: Vec<PathBuf> = file.referenced_files().collect();
         let names = settings
             .listeners()
             .into_iter()
             .map(|it| it.name)
             .chain(settings.controller_listeners().into_iter().take(1));
-        let names = names.chain(mode.has_flag().then(|| settings.inter_broker_listener()));
-        let mut files: BTreeSet<PathBuf> = names.flat_map(|name| file.files_of_listener(settings, &name)).collect();
-        files.extend(file.referenced_files());
+        let mut files = BTreeMap::new();
+        for name in names.chain(mode.has_flag().then(|| settings.inter_broker_listener())) {
+            let mut own = file.files_of_listener(settings, &name);
+            own.extend_from_slice(&of_providers);
+            if trial.in_jaas_file.contains(&name) {
+                own.extend_from_slice(&jaas_files);
+            }
+            files.insert(name, own);
+        }
         if mode.uses_zookeeper() && settings.is_true(ZOOKEEPER_TLS) {
-            files.extend(file.zookeeper_stores());
+            files.insert(
+                ZOOKEEPER_STORES.to_owned(),
+                [file.zookeeper_stores(), of_providers.clone()].concat(),
+            );
         }
-        files.extend(self.jvm.file_of_node().map(Path::to_owned));
-        // For a running node, `KAFKA_OPTS` can name a copy of its file.
-        if !trial.is_running && !trial.in_jaas_file.is_empty() {
-            files.extend(self.jvm.options.jaas_file());
-        }
+        files.insert(PROVIDER_FILES.to_owned(), of_providers);
+        files.insert(JAAS_FILE.to_owned(), jaas_files);
         files
     }
 }

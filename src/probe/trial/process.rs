@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
+use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
@@ -146,15 +147,23 @@ impl Process {
     /// The file with which the process has started. `None` if the file has been written or replaced since the start.
     pub(super) fn started_file(&self) -> Option<ServerProperties> {
         let path = self.path_in_proc(self.of_kafka().next()?);
-        // A start script can write the file before it becomes the JVM. A killed node leaves its lock file.
-        let read_at = self.locked.max((self.started()?, 0));
-        let is_older = |file: fs::Metadata| (file.ctime(), file.ctime_nsec()) <= read_at;
-        let is_unchanged = is_older(fs::metadata(&path).ok()?) && is_older(fs::symlink_metadata(&path).ok()?);
-        if !is_unchanged {
+        if self.has_changed(Path::new(self.of_kafka().next()?)) != Some(false) {
             return None;
         }
         let file = ServerProperties::read(&path).ok()?;
         Some(file.started_with(&self.overrides(), BTreeMap::new()))
+    }
+
+    /// Whether the file has been written, replaced, removed or given other rights since the start.
+    pub(super) fn has_changed(&self, file: &Path) -> Option<bool> {
+        let path = self.path_in_proc(file.to_str()?);
+        // A start script can write the file before it becomes the JVM. A killed node leaves its lock file.
+        let read_at = self.locked.max((self.started()?, 0));
+        let is_newer = |file: io::Result<fs::Metadata>| match file {
+            Ok(file) => Some((file.ctime(), file.ctime_nsec()) > read_at),
+            Err(error) => (error.kind() == io::ErrorKind::NotFound).then_some(true),
+        };
+        Some(is_newer(fs::metadata(&path))? || is_newer(fs::symlink_metadata(&path))?)
     }
 
     /// The start time, in seconds since the epoch. It is rounded up, and the time of the boot is only known to the

@@ -158,17 +158,13 @@ fn rights(file: NextFile<'_, '_>) -> Vec<Flaw> {
 }
 
 /// Judges `super.users` directly, because an edit in place leaves nothing to compare with. An ACL can replace the entry
-/// in some clusters, so a line that is known to be unchanged passes.
+/// in some clusters.
 fn node_user(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let Some(user) = &file.trial.unprivileged_user else {
         return Vec::new();
     };
-    let is_unchanged = file.trial.is_running && RIGHTS.iter().all(|name| file.is_new(name).is_ruled_out());
-    if is_unchanged {
-        return Vec::new();
-    }
     let clause = format!("lacks {user}, with which nodes log in at the controllers, so brokers can exit");
-    vec![file.flaw(SUPER_USERS, clause)]
+    vec![file.flaw(SUPER_USERS, clause).only_if_new()]
 }
 
 /// Names the rights that might have changed unnoticed. The text follows `Not tried:`.

@@ -54,6 +54,14 @@ pub(crate) const RULES_OF_LINES: [FindFlaws; 5] = [
     plug_ins::flaws,
 ];
 
+/// The rules whose objections the running node can rebut.
+pub(crate) const RULES_WITH_CONTROL: [FindFlaws; 4] = [
+    validity::flaws,
+    cluster::flaws,
+    keystores::listener_flaws,
+    host::refused,
+];
+
 const MIGHT_FAIL: &str = "If that part of the file is wrong, the node doesn't start or doesn't join.";
 
 /// This is a macro, because a constant signal or remedy can't capture the function that finds the flaws.

@@ -145,7 +145,10 @@ fn zookeeper_cluster(file: NextFile<'_, '_>) -> Vec<Flaw> {
         return Vec::new();
     }
     let flaw = file.flaw(ZOOKEEPER, format!("names a ZooKeeper that {}", refusal.message));
-    vec![flaw.set(ZOOKEEPER, of_other_nodes(file, ZOOKEEPER))]
+    vec![
+        flaw.set(ZOOKEEPER, of_other_nodes(file, ZOOKEEPER))
+            .despite_running_node(),
+    ]
 }
 
 fn inter_broker(file: NextFile<'_, '_>) -> Vec<Flaw> {

@@ -9,6 +9,8 @@
 //!
 //! The last two rounds need the host of the node. An empty directory is expected in two cases: a new node
 //! (`may_be_empty`), and a move that the operator has accepted (`is_move_accepted`).
+//!
+//! A disk changes while its node runs, so the node only rebuts the doubt about a directory that couldn't be read.
 
 use std::path::Path;
 
@@ -27,20 +29,21 @@ const FREE_BYTES_MIN: u64 = 1024 * 1024;
 
 pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
     for rule in [lost_directories, identities] {
-        let wrong = file.apply(&[(rule, &[DIRECTORIES])]);
+        let wrong = file.apply_to_file(&[(rule, &[DIRECTORIES])]);
         if !wrong.is_empty() {
             return wrong;
         }
     }
-    file.apply(&[
+    let mut flaws = file.apply_to_file(&[
         (usage, &[]),
         (duplicates, &[]),
         (metadata_log, &[DIRECTORIES]),
         (earlier_attempt, &[]),
-        (unread, &[]),
         (missing_data, &[DIRECTORIES]),
         (owner, &[]),
-    ])
+    ]);
+    flaws.splice(0..0, file.apply(&[(unread, &[])]));
+    flaws
 }
 
 fn directories<'a>(file: NextFile<'a, '_>) -> impl Iterator<Item = &'a Directory> {
@@ -383,7 +386,7 @@ fn is_outside_present_attempt(file: NextFile<'_, '_>) -> bool {
     }
 }
 
-/// Reports the directories that kraft-check couldn't read, unless the running node already uses the same ones.
+/// Reports the directories that kraft-check couldn't read.
 fn unread(file: NextFile<'_, '_>) -> Vec<Flaw> {
     if file.trial.is_host_unknown && !may_be_empty(file) {
         let clause = format!(
@@ -396,10 +399,8 @@ fn unread(file: NextFile<'_, '_>) -> Vec<Flaw> {
                 .cure(Cure::NameAddress),
         ];
     }
-    let former = file.trial.host.iter().flat_map(|host| &host.former_directories);
-    let is_in_use = directories(file).map(|it| &it.path).eq(former.map(|it| &it.path));
     let describe = |it: &Directory| match &it.content {
-        DirectoryContent::Obstacle(Obstacle::NotTried(reason)) if !is_in_use => {
+        DirectoryContent::Obstacle(Obstacle::NotTried(reason)) => {
             Some(flaw(file, it, &format!("but {reason}")).doubt().cure(Cure::AskOnHost))
         }
         _ => None,

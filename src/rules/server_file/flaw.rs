@@ -2,13 +2,18 @@
 
 use std::fmt;
 
+use crate::facts::truth::Truth;
 use crate::kafka::server_properties::settings::place;
 
 /// A reason why the node wouldn't work, with the lines that correct it.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone)]
 pub(crate) struct Flaw {
     pub(super) line: Option<usize>,
     pub(super) clause: String,
+    /// The value that the rule objects to, if it is no secret.
+    pub(super) value: Option<String>,
+    /// `None` if the running node can't rebut the flaw.
+    pub(super) rebutted_by: Option<Standard>,
     /// The settings to write. A value is `None` if only the operator knows it.
     pub(crate) set: Vec<(String, Option<String>)>,
     /// The form of the unknown values in `set`.
@@ -20,6 +25,24 @@ pub(crate) struct Flaw {
     pub(crate) is_doubt: bool,
     /// Whether the doubt also counts on another host, because the host of the node couldn't settle it either.
     pub(crate) is_for_any_host: bool,
+}
+
+/// How well it must be known that the node already works with a flaw. `control.rs` applies this standard.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Standard {
+    /// The node works, and nothing relevant has changed since its start.
+    Proof,
+    /// No relevant change is known.
+    Presumption,
+}
+
+impl Standard {
+    pub(super) fn accepts(self, is_same: Truth) -> bool {
+        match self {
+            Self::Proof => is_same.is_proven(),
+            Self::Presumption => is_same.may_be(),
+        }
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -50,13 +73,52 @@ pub(crate) enum Cure {
 impl Flaw {
     pub(super) fn new(clause: impl Into<String>) -> Self {
         Self {
+            line: None,
             clause: clause.into(),
-            ..Self::default()
+            value: None,
+            rebutted_by: Some(Standard::Proof),
+            set: Vec::new(),
+            template: None,
+            remove: Vec::new(),
+            cure: None,
+            is_doubt: false,
+            is_for_any_host: false,
+        }
+    }
+
+    pub(super) fn is_same(&self, other: &Self) -> bool {
+        (&self.clause, &self.value) == (&other.clause, &other.value)
+    }
+
+    /// For a rule that can be too strict. It only counts for a known change.
+    pub(super) fn only_if_new(self) -> Self {
+        Self {
+            rebutted_by: Some(Standard::Presumption),
+            ..self
+        }
+    }
+
+    /// For a doubt that also counts if a change is only possible.
+    pub(super) fn unless_proven(self) -> Self {
+        Self {
+            rebutted_by: Some(Standard::Proof),
+            ..self
+        }
+    }
+
+    /// For what can have arisen since the start of the node, although its lines and files are the same.
+    pub(super) fn despite_running_node(self) -> Self {
+        Self {
+            rebutted_by: None,
+            ..self
         }
     }
 
     pub(super) fn doubt(self) -> Self {
-        Self { is_doubt: true, ..self }
+        Self {
+            is_doubt: true,
+            ..self.only_if_new()
+        }
     }
 
     pub(super) fn doubt_on_any_host(self) -> Self {

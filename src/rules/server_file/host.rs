@@ -1,12 +1,10 @@
 //! Judges what was tried on the host of the node: reading its files, opening its listeners, and connecting to its
 //! peers.
 
-use crate::facts::mode::running_mode;
 use crate::facts::subject::Subject;
 use crate::kafka::server_properties::Obstacle;
 use crate::kafka::server_properties::settings::{
-    AUTHORIZER, BROKER_MECHANISM, CONTROLLER_MECHANISM, KEYSTORE, Mode, TRUSTSTORE, VOTERS, ZOOKEEPER, ZOOKEEPER_ACLS,
-    of_listener,
+    AUTHORIZER, BROKER_MECHANISM, CONTROLLER_MECHANISM, KEYSTORE, TRUSTSTORE, VOTERS, ZOOKEEPER, ZOOKEEPER_ACLS,
 };
 use crate::probe::contact::Contact;
 use crate::probe::snapshot::trial::{
@@ -72,44 +70,10 @@ fn unreadable_files(file: NextFile<'_, '_>) -> Vec<Flaw> {
     unreadable.iter().map(|path| cant_read(user, path)).collect()
 }
 
-/// Whether the node hasn't used this listener with these TLS settings and logins.
-fn has_new_login(file: NextFile<'_, '_>, listener: &str) -> bool {
-    let prefix = of_listener(listener, "");
-    let is_shared = |name: &str| name.starts_with("ssl.") || name.starts_with("sasl.") && name != CONTROLLER_MECHANISM;
-    (file.trial.is_running || file.is_new_controller())
-        && file.has_new(|name| name.starts_with(&prefix) || is_shared(name))
-}
-
 /// `node-has-logins` decides about a JAAS file that wasn't read.
 fn needs_jaas_file(file: NextFile<'_, '_>, listener: &str) -> bool {
     let logins = file.settings.logins_without_line(file.settings.mode());
     logins.iter().any(|login| login.listener == listener) && !file.trial.in_jaas_file.contains(listener)
-}
-
-fn is_new_listener(file: NextFile<'_, '_>, name: &str) -> bool {
-    let is_added = file
-        .running_settings()
-        .is_some_and(|before| before.listeners().iter().all(|it| it.name != name));
-    (is_added || has_new_login(file, name)) && !needs_jaas_file(file, name)
-}
-
-fn is_new_connection(file: NextFile<'_, '_>, peer: Peer) -> bool {
-    let (listener, is_first) = match peer {
-        Peer::Zookeeper => {
-            return file.is_new_controller()
-                || file.trial.is_running && file.has_new(|name| name.starts_with("zookeeper.ssl."));
-        }
-        Peer::Broker(_) => (file.settings.inter_broker_listener(), false),
-        Peer::Controller(_) => (
-            file.settings
-                .controller_listeners()
-                .into_iter()
-                .next()
-                .unwrap_or_default(),
-            running_mode(file.view, file.node) == Some(Mode::Zookeeper),
-        ),
-    };
-    (is_first || has_new_login(file, &listener)) && !needs_jaas_file(file, &listener)
 }
 
 fn listeners(file: NextFile<'_, '_>) -> Vec<Flaw> {
@@ -118,7 +82,7 @@ fn listeners(file: NextFile<'_, '_>) -> Vec<Flaw> {
         let flaw = |reason: &str| Flaw::new(format!("listener {}: {reason}", listener.name));
         match &listener.obstacle {
             Some(Obstacle::Fault(reason)) => flaws.push(flaw(reason)),
-            Some(Obstacle::NotTried(reason)) if is_new_listener(file, &listener.name) => {
+            Some(Obstacle::NotTried(reason)) if !needs_jaas_file(file, &listener.name) => {
                 flaws.push(flaw(reason).doubt());
             }
             _ => {}
@@ -128,10 +92,13 @@ fn listeners(file: NextFile<'_, '_>) -> Vec<Flaw> {
             .is_some_and(|expiry| expiry.within(0, file.view.probe.ended).is_some())
         {
             let name = file.settings.name_for(&listener.name, "ssl.keystore.location");
-            flaws.push(file.flaw(
-                &name,
-                format!("has an expired certificate for the listener {}", listener.name),
-            ));
+            flaws.push(
+                file.flaw(
+                    &name,
+                    format!("has an expired certificate for the listener {}", listener.name),
+                )
+                .despite_running_node(),
+            );
         } else {
             flaws.extend(rejected_certificate(file, listener));
         }
@@ -156,9 +123,11 @@ fn rejected_certificate(file: NextFile<'_, '_>, listener: &OwnListener) -> Optio
         listener.name, error.message
     );
     let flaw = file.flaw(&file.settings.name_for(&listener.name, KEYSTORE), clause);
-    Some(Flaw {
-        is_doubt: !is_certain,
-        ..flaw.cure(Cure::ReplaceCertificate)
+    let flaw = flaw.cure(Cure::ReplaceCertificate);
+    Some(match error.kind {
+        ErrorKind::TlsExpired => flaw.despite_running_node(),
+        _ if is_certain => flaw,
+        _ => flaw.doubt().unless_proven(),
     })
 }
 
@@ -235,7 +204,8 @@ fn result(file: NextFile<'_, '_>, attempt: &Attempt) -> Result {
         Peer::Zookeeper => file.settings.line(ZOOKEEPER),
         Peer::Broker(_) => None,
     };
-    let flaw = Flaw::new(format!("{peer}: {message}"));
+    // An open connection outlasts a new password, a new certificate and a new rule in a firewall.
+    let flaw = Flaw::new(format!("{peer}: {message}")).despite_running_node();
     let at_line = Flaw {
         line: line.map(|line| line.number),
         ..flaw.clone()
@@ -257,7 +227,8 @@ fn result(file: NextFile<'_, '_>, attempt: &Attempt) -> Result {
             };
             Result::Refused(
                 file.flaw(name, format!("must be a mechanism of {peers}: {message}"))
-                    .set(name, None),
+                    .set(name, None)
+                    .despite_running_node(),
             )
         }
         ErrorKind::Denied if attempt.peer == Peer::Zookeeper => Result::NotTried(ZOOKEEPER_LOGIN.to_owned()),
@@ -326,10 +297,9 @@ fn with_working_voters(flaw: Flaw, file: NextFile<'_, '_>, attempt: &Attempt) ->
 }
 
 fn untried(file: NextFile<'_, '_>, attempt: &Attempt, part: String) -> Result {
-    if is_new_connection(file, attempt.peer) {
-        Result::Refused(Flaw::new(part).doubt())
-    } else {
-        Result::NotTried(part)
+    match attempt.peer.listener(file.settings) {
+        Some(listener) if needs_jaas_file(file, &listener) => Result::NotTried(part),
+        _ => Result::Refused(Flaw::new(part).doubt()),
     }
 }
 
@@ -379,12 +349,10 @@ pub(crate) fn not_tried(file: NextFile<'_, '_>) -> Vec<String> {
             ));
         }
     }
-    parts.extend(results(file).filter_map(|result| {
-        if let Result::NotTried(it) = result {
-            Some(it)
-        } else {
-            None
-        }
+    parts.extend(results(file).filter_map(|result| match result {
+        Result::NotTried(part) => Some(part),
+        Result::Refused(flaw) if flaw.is_doubt => Some(flaw.clause),
+        _ => None,
     }));
     if logs_in_at_zookeeper(file) {
         parts.push(ZOOKEEPER_LOGIN.to_owned());

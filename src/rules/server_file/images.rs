@@ -1,8 +1,7 @@
 //! What the entry scripts of the container images refuse, although Kafka would accept it. These are only the rules that
 //! a migration meets, as the images of Kafka 3.9 have them.
 //!
-//! Images change, and other images use the same names. So a rule doesn't count if the running node has started against
-//! it, and it is only a doubt for Kafka 4.
+//! Images change, and other images use the same names. So a rule is only a doubt for Kafka 4.
 
 use crate::facts::values::BrokerMode;
 use crate::kafka::server_properties::derived::secret_files;
@@ -32,26 +31,34 @@ pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
         return Vec::new();
     };
     let image = container.image;
-    let running = if container.basis == Basis::CommentAgainstNode {
-        None
-    } else {
-        file.running_settings()
+    let weigh = |flaw: Flaw| {
+        if file.release() < (4, 0) {
+            flaw
+        } else {
+            flaw.doubt_on_any_host()
+        }
     };
-    let running = running.as_ref().map(|settings| NextFile { settings, ..file });
+    let shows_file = file.running_settings().is_some();
+    let of_variables = [zookeeper_broker(file, container), jvm_options(file, container)];
     let rules = if image == Image::Bitnami { OF_BITNAMI } else { OF_OTHERS };
     rules
         .iter()
-        .filter(|rule| running.is_none_or(|running| rule(running, image).is_none()))
         .filter_map(|rule| rule(file, image))
-        .chain(zookeeper_broker(file, container))
-        .chain(jvm_options(file, container))
+        .map(weigh)
+        // Only the node's own settings show that its image has started against a rule.
         .map(|flaw| {
-            if file.release() < (4, 0) {
-                flaw
+            if shows_file {
+                flaw.only_if_new()
             } else {
-                flaw.doubt_on_any_host()
+                flaw.despite_running_node()
             }
         })
+        .chain(
+            of_variables
+                .into_iter()
+                .flatten()
+                .map(|flaw| weigh(flaw).despite_running_node()),
+        )
         .collect()
 }
 

@@ -1,7 +1,6 @@
 //! Whether the lines of a file give each TLS listener a keystore. Kafka also starts without one, and then fails every
 //! handshake.
 
-use crate::facts::truth::Truth;
 use crate::kafka::server_properties::settings::{KEYSTORE, KEYSTORE_PASSWORD, Settings, TRUSTSTORE};
 use crate::rules::server_file::{ADDRESSES, Cure, Flaw, NAMES, NextFile, host};
 
@@ -21,18 +20,21 @@ pub(crate) fn listener_flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
 
 fn keystore(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let listeners = file.settings.listeners();
-    Vec::from_iter(listeners.iter().find_map(|listener| keystore_of(file, &listener.name)))
+    listeners.iter().filter_map(|it| keystore_of(file, &it.name)).collect()
 }
 
+/// The keystore can be a dynamic setting, which only a ZooKeeper broker loads before it opens a listener.
 fn keystore_of(file: NextFile<'_, '_>, listener: &str) -> Option<Flaw> {
     let name = missing_setting(file.settings, listener)?;
     let flaw = file
         .flaw(name, format!("is missing, but the listener {listener} uses TLS"))
         .set(name, None);
-    let flaw = match is_dynamic(file, listener) {
-        Truth::True => return None,
-        Truth::Unknown => flaw.doubt_on_any_host(),
-        Truth::False => flaw,
+    let flaw = if file.settings.mode().is_kraft() {
+        flaw.despite_running_node()
+    } else if file.running_settings().is_some() {
+        flaw.only_if_new()
+    } else {
+        flaw.doubt_on_any_host().unless_proven()
     };
     Some(if file.is_of_container() {
         flaw.cure(Cure::NameStores)
@@ -53,19 +55,6 @@ fn missing_setting(settings: &Settings, listener: &str) -> Option<&'static str> 
     }
     // The type can be PEM, which needs no password.
     (!has(KEYSTORE_PASSWORD) && !has("ssl.keystore.type")).then_some(KEYSTORE_PASSWORD)
-}
-
-/// Whether the keystore is a dynamic setting, which only a ZooKeeper broker loads before it opens a listener. That must
-/// be so if the broker already runs this listener without the line.
-fn is_dynamic(file: NextFile<'_, '_>, listener: &str) -> Truth {
-    if file.settings.mode().is_kraft() {
-        return Truth::False;
-    }
-    let Some(running) = file.running_settings() else {
-        return Truth::Unknown;
-    };
-    let has_listener = running.listeners().iter().any(|it| it.name == listener);
-    (has_listener && missing_setting(&running, listener).is_some()).into()
 }
 
 /// A controller that was copied from a broker seems to have a truststore, but only has the default of its JVM.

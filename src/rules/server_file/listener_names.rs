@@ -17,25 +17,19 @@ use crate::rules::server_file::{Cure, FindFlaws, Flaw, NextFile};
 use crate::rules::settings::changes::{own_value, without_entry};
 use crate::rules::settings::reported::configs;
 
-/// A broker that already runs with its names can restart with them, also in a rollback.
 pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
     if !file.settings.mode().is_broker() {
         return taken_by_brokers(file);
     }
-    let is_new = file.trial.is_running && file.has_new(|name| [CONTROLLER_LISTENERS, LISTENERS].contains(&name));
+    // The quorum can have become dynamic since the start of the broker.
     let is_dynamic = file
         .view
         .live_leader()
         .is_ok_and(|leader| leader.quorum_info.is_dynamic());
-    let unknown = if is_new || is_dynamic {
-        unknown_name(file)
-    } else {
-        Vec::new()
-    };
-    if unknown.is_empty() && is_new {
-        clash(file)
-    } else {
-        unknown
+    match unknown_name(file).pop() {
+        Some(flaw) if is_dynamic => vec![flaw.despite_running_node()],
+        Some(flaw) => vec![flaw.only_if_new()],
+        None => clash(file).into_iter().map(Flaw::only_if_new).collect(),
     }
 }
 
@@ -164,6 +158,7 @@ pub(crate) fn without_file(
             node,
             trial,
             settings,
+            has_control: false,
         })
         .into_iter()
         .map(without_line)

@@ -1,29 +1,27 @@
 //! Whether the node has each SASL login that it newly needs, in its file or in a JAAS file.
 
 use crate::facts::brokers::any_on_zookeeper;
-use crate::facts::migration_state::is_migrated;
 use crate::facts::mode::running_mode;
 use crate::facts::subject::join;
 use crate::facts::{Signal, signal, unknown};
 use crate::kafka::server_properties::image::Image;
-use crate::kafka::server_properties::settings::{ListenerLogin, MECHANISMS, Mode, ZOOKEEPER, ZOOKEEPER_ACLS};
+use crate::kafka::server_properties::settings::{ListenerLogin, MECHANISMS, Mode, Settings, ZOOKEEPER, ZOOKEEPER_ACLS};
 use crate::probe::snapshot::ErrorKind;
 use crate::probe::snapshot::trial::Trait;
 use crate::rules::security::templates::login_template;
-use crate::rules::server_file::{Cure, Flaw, NAMES, NextFile, SASL, count_flaws};
+use crate::rules::server_file::{Cure, Flaw, NAMES, NextFile, SASL, control, count_flaws, flaws as found_flaws};
 
 /// The number of missing logins is unknown if the node has a JAAS file that kraft-check hasn't read.
 pub(crate) const MISSING_LOGINS: Signal<u64> = signal("number of missing logins", |view, node| {
     let count = count_flaws(view, node, flaws)?;
-    let Some(file) =
-        NextFile::of(view, node).filter(|file| !missing(*file).is_empty() && count.value > 0 && has_jaas_file(*file))
-    else {
+    let Some(file) = NextFile::of(view, node).filter(|file| count.value > 0 && has_jaas_file(*file)) else {
         return Ok(count);
     };
-    let lines: Vec<String> = missing(file)
-        .iter()
-        .map(|it| file.name_in_file(&it.property()))
-        .collect();
+    let missing = found_flaws(view, node, flaws).into_iter().flat_map(|flaw| flaw.set);
+    let lines: Vec<String> = missing.map(|(name, _)| file.name_in_file(&name)).collect();
+    if lines.is_empty() {
+        return Ok(count);
+    }
     let reason = if file.is_of_container() {
         "only the container can read a JAAS file with this login"
     } else {
@@ -82,60 +80,41 @@ fn zookeeper(file: NextFile<'_, '_>) -> Vec<Flaw> {
         return Vec::new();
     }
     let flaw = file.flaw(ZOOKEEPER_ACLS, "needs the section Client in the JAAS file of the node");
+    let flaw = flaw.doubt().despite_running_node();
     if traits.contains(&Trait::JaasFileOfNode) {
-        return vec![flaw.doubt().cure(Cure::AddZookeeperLogin)];
+        return vec![flaw.cure(Cure::AddZookeeperLogin)];
     }
     let shows_process = file.trial.process().is_some_and(|process| process.pid.is_some());
     let is_unproved = file.is_new(ZOOKEEPER_ACLS).is_proven() || shows_process && file.is_new(ZOOKEEPER).is_proven();
-    Vec::from_iter(is_unproved.then(|| flaw.doubt().cure(Cure::NameJaasFile)))
+    Vec::from_iter(is_unproved.then(|| flaw.cure(Cure::NameJaasFile)))
 }
 
 fn lines(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let to_flaw = |login: &ListenerLogin| {
         let accepts_logins = file.settings.listeners().iter().any(|it| it.name == login.listener);
         let name = login.property();
-        file.flaw(&name, "is missing")
-            .fill_in(&name, login_template(&login.mechanism, accepts_logins))
+        let flaw = file.flaw(&name, "is missing").only_if_new();
+        Flaw {
+            cure: has_jaas_file(file).then_some(Cure::NameJaasFile),
+            ..flaw.fill_in(&name, login_template(&login.mechanism, accepts_logins))
+        }
     };
-    let mut flaws: Vec<Flaw> = missing(file).iter().map(to_flaw).collect();
-    if let Some(first) = flaws.first_mut()
-        && has_jaas_file(file)
-    {
-        first.cure = Some(Cure::NameJaasFile);
-    }
-    flaws
+    missing(file).iter().map(to_flaw).collect()
 }
 
 fn missing(file: NextFile<'_, '_>) -> Vec<ListenerLogin> {
     let mode = file.settings.mode();
-    let in_use = in_use(file);
     // A controller only connects to brokers that use ZooKeeper.
     let is_left_over = mode == Mode::MigratingController && any_on_zookeeper(file.view).is_ok_and(|it| !it.value);
     let mut logins = file
         .settings
         .logins_without_line(if is_left_over { Mode::Controller } else { mode });
-    logins.retain(|login| !in_use.contains(login) && !file.trial.in_jaas_file.contains(&login.listener));
+    logins.retain(|login| !file.trial.in_jaas_file.contains(&login.listener));
     logins
 }
 
-/// The logins that the node already takes from a JAAS file. If the node doesn't report its present file, the next file
-/// stands in for it.
-fn in_use(file: NextFile<'_, '_>) -> Vec<ListenerLogin> {
-    if file.is_new_controller() || file.trial.traits.contains(&Trait::JaasFileOfNode) {
-        return Vec::new();
-    }
-    let running = file.running_settings();
-    let settings = running.as_ref().unwrap_or(file.settings);
-    match running_mode(file.view, file.node).unwrap_or_else(|| settings.mode()) {
-        // A controller also runs without its login at the brokers.
-        Mode::MigratingController if file.is_provisioning() || awaits_migration(file) => {
-            settings.logins_without_line(Mode::Controller)
-        }
-        mode => settings.logins_without_line(mode),
-    }
-}
-
-/// Nothing shows how a new controller starts, so only a file without any login suggests a JAAS file.
+/// Whether the node seems to have a JAAS file that wasn't read. Nothing shows how a new controller starts, so
+/// only a file without any login suggests a JAAS file.
 fn has_jaas_file(file: NextFile<'_, '_>) -> bool {
     if file.container().is_some_and(|container| container.has_jaas_file) {
         return true;
@@ -147,11 +126,8 @@ fn has_jaas_file(file: NextFile<'_, '_>) -> bool {
             .iter()
             .any(|line| line.name.ends_with(".sasl.jaas.config"));
     }
-    !in_use(file).is_empty()
-}
-
-fn awaits_migration(file: NextFile<'_, '_>) -> bool {
-    file.view.live_leader().is_ok() && !is_migrated(file.view).is_proven()
+    let needs_file = |present: Settings| !present.logins_without_line(present.mode()).is_empty();
+    !file.trial.traits.contains(&Trait::JaasFileOfNode) && control::present_settings(file).is_some_and(needs_file)
 }
 
 /// Names the assumption that a node whose process isn't known starts with the JAAS file that was read. The text follows

@@ -11,9 +11,10 @@ use crate::kafka::server_properties::settings::{
 use crate::probe::snapshot::trial::Trait;
 use crate::rules::server_file::{Cure, Flaw, NextFile, variables};
 
+/// A step is due because the running node lacks it, so that node rebuts nothing here.
 pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let mut flaws = Vec::from_iter(variables::image(file));
-    flaws.extend(file.apply(&[
+    flaws.extend(file.apply_to_file(&[
         (|file| Vec::from_iter(other_id(file)), &[]),
         (step, &[]),
         (hidden_overrides, &[]),

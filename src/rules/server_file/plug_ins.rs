@@ -9,43 +9,41 @@ use crate::facts::{Measurement, Signal, signal};
 use crate::kafka::releases::CLASSES;
 use crate::kafka::releases::changed_settings::classes;
 use crate::kafka::server_properties::settings::{
-    ACL_AUTHORIZER, AUTHORIZER, Line, ROLES, STANDARD_AUTHORIZER, ZOOKEEPER, items,
+    ACL_AUTHORIZER, AUTHORIZER, Line, ROLES, STANDARD_AUTHORIZER, ZOOKEEPER,
 };
 use crate::probe::snapshot::Configs;
 use crate::rules::server_file::{Flaw, NextFile};
 use crate::rules::settings::reported::configs;
 
 pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    file.settings
-        .lines
-        .iter()
-        .filter_map(|line| unproved_class(file, line))
-        .chain(return_to_zookeeper(file))
-        .chain(start_without_zookeeper(file))
-        .collect()
+    let mut flaws = file.with_control(foreign_classes);
+    flaws.extend(return_to_zookeeper(file));
+    flaws.extend(start_without_zookeeper(file));
+    flaws
 }
 
-fn unproved_class(file: NextFile<'_, '_>, line: &Line) -> Option<Flaw> {
-    let class = classes(&line.name, line.value.as_deref()?)
-        .into_iter()
-        .find(|class| !is_proved(file, &line.name, class))?;
-    let clause = format!("names {class}, which the node hasn't loaded yet");
-    Some(file.flaw(&line.name, clause).doubt())
+fn foreign_classes(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let mut flaws = Vec::new();
+    for line in file.settings.lines.iter() {
+        let named = classes(&line.name, line.value.as_deref().unwrap_or_default());
+        let foreign = named.into_iter().filter(|class| !CLASSES.contains(class));
+        flaws.extend(foreign.map(|class| foreign_class(file, line, class)));
+    }
+    flaws
 }
 
-fn is_proved(file: NextFile<'_, '_>, name: &str, class: &str) -> bool {
-    let before = if file.is_new_controller() {
-        None
+fn foreign_class(file: NextFile<'_, '_>, line: &Line, class: &str) -> Flaw {
+    let flaw = Flaw {
+        // The other classes in the line don't matter.
+        value: None,
+        ..file.flaw(&line.name, format!("names {class}, which the node hasn't loaded yet"))
+    };
+    // Kafka hides the former value. An unknown class in its own packages is probably misspelled.
+    if class.starts_with("org.apache.kafka.") && file.is_new(&line.name) == Truth::Unknown {
+        flaw.doubt().unless_proven()
     } else {
-        file.trial.reported(name).and_then(|it| it.in_file.as_deref())
-    };
-    let is_loaded = match file.is_new(name) {
-        Truth::True => before.is_some_and(|before| items(before).contains(&class)),
-        Truth::False => true,
-        // Kafka hides the former value. An unknown class in its own packages is probably misspelled.
-        Truth::Unknown => !class.starts_with("org.apache.kafka."),
-    };
-    is_loaded || CLASSES.contains(&class)
+        flaw.doubt()
+    }
 }
 
 fn return_to_zookeeper(file: NextFile<'_, '_>) -> Option<Flaw> {

@@ -11,6 +11,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::facts::truth::Truth;
 use crate::kafka::NodeId;
 use crate::kafka::dynamic_settings::READ_WITH_BLANKS;
 use crate::kafka::model::controller;
@@ -62,7 +63,7 @@ const GROUPS: [&[Rule]; 3] = [
 
 pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let mut flaws = variables::doubtful_lines(file);
-    flaws.extend(references(file));
+    flaws.extend(file.with_control(references));
     for group in GROUPS {
         if flaws.iter().all(|flaw| flaw.is_doubt) {
             flaws.extend(file.apply(group));
@@ -77,9 +78,8 @@ fn references(file: NextFile<'_, '_>) -> Vec<Flaw> {
     lines.filter_map(|line| unresolved_reference(file, line)).collect()
 }
 
-/// A line that the running node has resolved needs no proof, unless a rule needs its value and it might have changed.
+/// If a rule needs the value, it is enough that the line might have changed.
 fn unresolved_reference(file: NextFile<'_, '_>, line: &Line) -> Option<Flaw> {
-    let is_new = file.is_new(&line.name);
     let lacks_needed_value = is_needed(&line.name) && line.value.is_none();
     let flaw = match file.trial.unresolved.get(&line.name) {
         Some(Obstacle::Fault(reason)) if file.trial.host.is_some() => return Some(Flaw::new(reason)),
@@ -89,8 +89,12 @@ fn unresolved_reference(file: NextFile<'_, '_>, line: &Line) -> Option<Flaw> {
         None if lacks_needed_value => file.flaw(&line.name, "has a value that can't be read"),
         None => return None,
     };
-    let needs_proof = is_new.is_proven() || (lacks_needed_value && is_new.may_be());
-    needs_proof.then(|| flaw.doubt())
+    let is_unsure = lacks_needed_value && file.is_new(&line.name) == Truth::Unknown;
+    Some(if is_unsure {
+        flaw.doubt().unless_proven()
+    } else {
+        flaw.doubt()
+    })
 }
 
 fn empty_values(file: NextFile<'_, '_>) -> Vec<Flaw> {

@@ -4,7 +4,7 @@ use crate::kafka::releases::changed_settings::{correction, removed_class};
 use crate::kafka::releases::metadata_version::level;
 use crate::kafka::releases::{self, Minor, Order, Refused};
 use crate::kafka::server_properties::settings::{
-    AUTHORIZER, Line, Mode, PROTOCOL_VERSION, items, split_prefix, without_listener,
+    AUTHORIZER, Line, Mode, PROTOCOL_VERSION, split_prefix, without_listener,
 };
 use crate::rules::server_file::other_nodes::of_controllers;
 use crate::rules::server_file::{Flaw, NextFile};
@@ -48,9 +48,11 @@ const RULES: [JudgeValue; 8] = [
 ];
 
 pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let lines = file.settings.lines.iter().filter(|line| {
-        needs_proof(file, &line.name) && !releases::is_removed(setting(file, &line.name), file.release())
-    });
+    let lines = file
+        .settings
+        .lines
+        .iter()
+        .filter(|line| !releases::is_removed(setting(file, &line.name), file.release()));
     let judge = |line: &Line| {
         RULES
             .iter()
@@ -71,15 +73,6 @@ fn setting<'a>(file: NextFile<'_, '_>, name: &'a str) -> &'a str {
     }
 }
 
-/// Whether the running node doesn't prove that this line works. That includes an unchanged line of a listener, because
-/// the node might use that listener for the first time.
-fn needs_proof(file: NextFile<'_, '_>, name: &str) -> bool {
-    file.is_new(name).may_be()
-        || file.settings.is_of_used_listener(name)
-        || file.view.proposal.upgrade_to.is_some()
-        || file.trial.since_start.is_none()
-}
-
 /// Checks the type of the value. For a setting that the tables lack, such as a vendor's, the node reports the type.
 fn kind(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> {
     let known = releases::limits(setting(file, name), file.release()).map(|(kind, _)| kind);
@@ -90,11 +83,7 @@ fn kind(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> {
 /// Releases before 3.9 accept more, so only their new values are judged.
 fn range(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> {
     let release = file.release();
-    let limits = if release >= (3, 9) || file.is_new(name).is_proven() {
-        releases::limits(setting(file, name), release).map(|(_, refused)| refused)
-    } else {
-        None
-    };
+    let limits = releases::limits(setting(file, name), release).map(|(_, refused)| refused);
     let of_lists = releases::refused(setting(file, name), release)
         .iter()
         .filter(|it| !matches!(it, Refused::Outside(_)));
@@ -104,7 +93,8 @@ fn range(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> {
         .chain(of_lists)
         .find(|refused| refused.contains(value))?;
     let (clause, nearest) = correction(*refused, value);
-    Some(file.flaw(name, clause).set(name, nearest))
+    let flaw = file.flaw(name, clause).set(name, nearest);
+    Some(if release < (3, 9) { flaw.only_if_new() } else { flaw })
 }
 
 /// Java looks up the whole value, so a comma becomes a part of the name.
@@ -114,9 +104,11 @@ fn single_name(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> 
         .iter()
         .any(|end| name.ends_with(end));
     let is_wrong = value.contains(',') || value.is_empty() && name != AUTHORIZER;
-    let before = file.trial.reported(name).and_then(|it| it.in_file.as_deref());
-    let is_new = || before.map_or_else(|| file.is_new(name).is_proven(), |before| before != value);
-    ((is_class || is_algorithm) && is_wrong && is_new()).then(|| file.flaw(name, "must be one name, without a comma"))
+    let flaw = || Flaw {
+        value: Some(value.to_owned()),
+        ..file.flaw(name, "must be one name, without a comma")
+    };
+    ((is_class || is_algorithm) && is_wrong).then(|| flaw().only_if_new())
 }
 
 fn class(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> {
@@ -138,17 +130,16 @@ fn version(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> {
             }
     };
     let is_version = [PROTOCOL_VERSION, "log.message.format.version"].contains(&name) && !value.is_empty();
-    let is_refused = is_version && file.is_new(name).may_be() && !releases::minor(value).is_some_and(is_known);
+    let is_refused = is_version && !releases::minor(value).is_some_and(is_known);
     let (major, minor) = file.release();
     is_refused.then(|| file.flaw(name, format!("must be a release of Kafka up to {major}.{minor}")))
 }
 
 fn minimum(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> {
     let is_used = file.settings.mode().uses_zookeeper() || !name.starts_with("zookeeper.");
-    let is_judged = is_used && file.is_new(name).may_be();
     let (_, minimum) = MINIMUMS
         .iter()
-        .find(|(known, _)| *known == setting(file, name) && is_judged)?;
+        .find(|(known, _)| *known == setting(file, name) && is_used)?;
     (value.parse::<i64>().ok()? < *minimum).then(|| file.flaw(name, format!("must be at least {minimum}")))
 }
 
@@ -166,7 +157,7 @@ fn without_range(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw
         )
         .doubt()
     };
-    (is_unusual && is_unchecked && file.is_new(name).is_proven()).then(flaw)
+    (is_unusual && is_unchecked).then(flaw)
 }
 
 fn of_java(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> {
@@ -178,13 +169,7 @@ fn of_java(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> {
         .listeners()
         .iter()
         .any(|it| file.settings.protocol(&it.name) != Some("PLAINTEXT"));
-    let is_in_use = file
-        .trial
-        .reported(name)
-        .and_then(|it| it.in_file.as_deref())
-        .is_some_and(|it| items(it) == items(value));
-    let is_unproved =
-        is_secured && !is_in_use && file.is_new(name).is_proven() && Refused::OtherThan(words).contains(value);
+    let is_unproved = is_secured && Refused::OtherThan(words).contains(value);
     is_unproved.then(|| file.flaw(name, "has a new value that only Java can try").doubt())
 }
 
@@ -199,7 +184,6 @@ fn number(file: NextFile<'_, '_>, (name, default): (&str, i64)) -> Option<i64> {
 fn order(file: NextFile<'_, '_>, order: &Order) -> Option<Flaw> {
     let low = number(file, order.low)?;
     let high = number(file, order.high)?;
-    let is_new = needs_proof(file, order.low.0) || needs_proof(file, order.high.0);
     let relation = if order.gap > 0 { "be below" } else { "not be above" };
     let flaw = || {
         file.flaw(
@@ -207,7 +191,7 @@ fn order(file: NextFile<'_, '_>, order: &Order) -> Option<Flaw> {
             format!("is {low}, and must {relation} {}, which is {high}", order.high.0),
         )
     };
-    (is_new && high > order.off && low.saturating_add(order.gap) > high).then(flaw)
+    (high > order.off && low.saturating_add(order.gap) > high).then(flaw)
 }
 
 const HEARTBEAT_INTERVAL: (&str, i64) = ("broker.heartbeat.interval.ms", 2_000);
@@ -221,13 +205,8 @@ fn hasty_heartbeat(file: NextFile<'_, '_>) -> Option<Flaw> {
         Mode::Migration | Mode::KraftBroker | Mode::Combined
     );
     let interval = number(file, HEARTBEAT_INTERVAL)?;
-    let is_unproven = interval < HEARTBEAT_INTERVAL_MIN && file.is_new(HEARTBEAT_INTERVAL.0).may_be();
-    (registers && (interval <= 0 || is_unproven)).then(|| {
-        file.flaw(
-            HEARTBEAT_INTERVAL.0,
-            format!("must be at least {HEARTBEAT_INTERVAL_MIN}, or the registration of the broker can time out"),
-        )
-    })
+    let clause = format!("must be at least {HEARTBEAT_INTERVAL_MIN}, or the registration of the broker can time out");
+    (registers && interval < HEARTBEAT_INTERVAL_MIN).then(|| file.flaw(HEARTBEAT_INTERVAL.0, clause))
 }
 
 /// The controllers fence a broker whose heartbeats come too late.
