@@ -300,7 +300,8 @@ pub struct ProbeArgs {
     pub snapshot: Option<PathBuf>,
     /// Waive the finding with this id, after you have checked it yourself. A report says if that is possible
     ///
-    /// broker-answers:ID says that this broker is out of service, so its replicas don't count either.
+    /// broker-answers:ID says that this broker is out of service, so its replicas don't count either. For a flaw in
+    /// --server-properties, the report adds a code after the id, which covers only that flaw.
     #[arg(long, value_name = "ID", value_delimiter = ',', help_heading = ADVANCED, hide_short_help = true, value_parser = waiver)]
     pub accept: Vec<Waiver>,
     /// Waive several findings at once, such as the known defects of a release. Prefer --accept ID, which waives only one

@@ -15,8 +15,9 @@ use crate::facts::subject::{Member, Subject};
 use crate::kafka::TargetRelease;
 use crate::kafka::client_properties::{config_providers, keys};
 use crate::kafka::security::secret::MASK;
-use crate::probe::snapshot::{Endpoint, Gauge, MetricName, NodeId, Waiver};
+use crate::probe::snapshot::{Endpoint, FlawCode, Gauge, MetricName, NodeId, Waiver};
 use crate::probe::{Address, ConnectString};
+use crate::rules::server_file::delivery::with_single_flaws;
 
 /// A program and its arguments.
 pub type Argv = Vec<String>;
@@ -182,10 +183,21 @@ pub(crate) fn gate_argument(text: &str) -> Result<GateArgument, InvalidValue> {
     node(text).map(GateArgument::Node)
 }
 
-/// Parses `ID`, or `ID:NODE` for a waiver that can name a node.
+/// Parses `ID`, `ID:NODE` for a waiver that can name a node, or `ID:CODE` for one flaw of a file.
 pub(crate) fn waiver(text: &str) -> Result<Waiver, InvalidValue> {
     let (id, node) = text.split_once(':').map_or((text, None), |(id, node)| (id, Some(node)));
-    let Some(waiver) = Waiver::iter().find(|waiver| waiver.id() == id) else {
+    let whole = Waiver::iter().find(|waiver| waiver.id() == id);
+    if let Some(check) = with_single_flaws().find(|check| check.id == id)
+        && (node.is_some() || whole.is_none())
+    {
+        let code = node.and_then(FlawCode::parse).ok_or_else(|| {
+            InvalidValue(format!(
+                "'{text}' needs the code that the gate prints, such as {id}:3fa9c1"
+            ))
+        })?;
+        return Ok(Waiver::Flaw { check: check.id, code });
+    }
+    let Some(waiver) = whole else {
         let ids: Vec<&str> = Waiver::iter().map(Waiver::id).collect();
         return Err(InvalidValue(format!(
             "'{text}' can't be waived. Only these can: {}",

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use crate::facts::proposal::Stop;
 use crate::facts::view::ClusterView;
-use crate::probe::snapshot::{NodeId, Waiver};
+use crate::probe::snapshot::{FlawCode, NodeId, Waiver};
 
 fn states(view: &ClusterView<'_>, waiver: Waiver) -> bool {
     view.accepted.covering(waiver).is_some()
@@ -82,6 +82,12 @@ pub(crate) fn is_service_confirmed(view: &ClusterView<'_>) -> bool {
 /// Whether a person knows that no client needs a request that Kafka 4 refuses.
 pub(crate) fn are_clients_checked(view: &ClusterView<'_>) -> bool {
     states(view, Waiver::OldClients)
+}
+
+/// Whether a person knows that the node works despite this flaw of its next file.
+pub(crate) fn is_flaw_accepted(view: &ClusterView<'_>, flaw: FlawCode) -> bool {
+    let mut waivers = view.accepted.waivers();
+    waivers.any(|waiver| matches!(waiver, Waiver::Flaw { code, .. } if code == flaw))
 }
 
 /// The values of `--accept`, for a printed command that asks the same gate again.

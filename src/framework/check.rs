@@ -9,7 +9,7 @@ use crate::framework::cause::Cause;
 use crate::framework::condition::Condition;
 use crate::framework::manual_step::ManualStep;
 use crate::framework::remedy::{Alternative, Remedy};
-use crate::framework::risk::Risk;
+use crate::framework::risk::{Risk, SingleFlaws};
 use crate::framework::scope::Scope;
 use crate::framework::severity::Severity;
 use crate::framework::span::Span;
@@ -81,6 +81,7 @@ pub struct Check {
     pub alternative: Option<Alternative>,
     pub never: Option<&'static str>,
     pub risk: Option<Risk>,
+    pub single_flaws: Option<SingleFlaws>,
     pub last_known: Option<LastKnown>,
 }
 
@@ -131,6 +132,7 @@ pub(crate) const fn check(definition: Definition) -> Check {
         alternative: None,
         never: None,
         risk: None,
+        single_flaws: None,
         last_known: None,
     }
 }
@@ -227,6 +229,14 @@ impl Check {
     pub(crate) const fn acceptable(self, risk: Risk) -> Self {
         Self {
             risk: Some(risk),
+            ..self
+        }
+    }
+
+    /// Lets a person accept each flaw that the check finds, with its code.
+    pub(crate) const fn acceptable_one_by_one(self, flaws: SingleFlaws) -> Self {
+        Self {
+            single_flaws: Some(flaws),
             ..self
         }
     }

@@ -1,6 +1,8 @@
 //! What a person can accept with `--accept`, so that the result of a check no longer counts.
 
-use crate::probe::snapshot::Waiver;
+use crate::facts::subject::Subject;
+use crate::facts::view::ClusterView;
+use crate::probe::snapshot::{FlawCode, Waiver};
 
 #[derive(Debug, Clone, Copy)]
 pub struct Risk {
@@ -9,6 +11,14 @@ pub struct Risk {
     /// What is at stake. `{since}` is the time of the last write to ZooKeeper. `None` if the remedy of the check offers
     /// the acceptance itself, because it is a usual repair and no last resort.
     pub stake: Option<&'static str>,
+}
+
+/// How a person accepts single flaws of a file, which leaves the rest of their check in force.
+#[derive(Debug, Clone, Copy)]
+pub struct SingleFlaws {
+    /// The flaws that close the gate. Empty if one of them can't be accepted.
+    pub(crate) codes: fn(&ClusterView<'_>, Subject) -> Vec<FlawCode>,
+    pub(crate) stake: &'static str,
 }
 
 /// Which results `--accept` covers. They are distinct, because accepting a doubt must not accept a loss that becomes

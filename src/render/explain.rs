@@ -384,6 +384,9 @@ fn of_check(check: &'static Check) -> Article {
     if let Some(risk) = check.risk {
         meaning.extend([" A person can waive it with --accept ", risk.waiver.id(), "."]);
     }
+    if check.single_flaws.is_some() {
+        meaning.push_str(" The gate prints an --accept for each flaw, unless the start could destroy data.");
+    }
     let containing = checklists()
         .into_iter()
         .filter(|stage| stage.checks.iter().any(|other| other.id == check.id));

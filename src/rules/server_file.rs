@@ -29,6 +29,7 @@ use std::fmt;
 use crate::facts::evidence::{Evidence, Source};
 use crate::facts::releases::{newest_level, running};
 use crate::facts::retired::is_new_broker;
+use crate::facts::statements::is_flaw_accepted;
 use crate::facts::subject::Subject;
 use crate::facts::truth::Truth;
 use crate::facts::view::ClusterView;
@@ -42,7 +43,7 @@ use crate::kafka::server_properties::settings::{
 };
 use crate::kafka::server_properties::variables::Container;
 use crate::probe::snapshot::trial::{Trait, Trial};
-use crate::probe::snapshot::{ErrorKind, NodeId};
+use crate::probe::snapshot::{ErrorKind, FlawCode, NodeId};
 use crate::rules::server_file::flaw::Standard;
 pub(crate) use crate::rules::server_file::flaw::{Cure, Flaw};
 
@@ -114,7 +115,7 @@ impl<'v, 'a> NextFile<'v, 'a> {
     }
 
     fn with_control(self, find: impl Fn(NextFile<'_, '_>) -> Vec<Flaw>) -> Vec<Flaw> {
-        let mut flaws = find(self);
+        let mut flaws = self.unaccepted(find(self));
         if self.has_control {
             control::remove_rebutted(self, &mut flaws, find);
         }
@@ -131,7 +132,12 @@ impl<'v, 'a> NextFile<'v, 'a> {
         let applicable = rules
             .iter()
             .filter(|(_, needs)| !needs.iter().copied().flatten().chain(MODE).any(is_unresolved));
-        applicable.flat_map(|(rule, _)| rule(self)).collect()
+        self.unaccepted(applicable.flat_map(|(rule, _)| rule(self)).collect())
+    }
+
+    fn unaccepted(self, mut flaws: Vec<Flaw>) -> Vec<Flaw> {
+        flaws.retain(|flaw| flaw.is_final || !is_flaw_accepted(self.view, flaw.code()));
+        flaws
     }
 
     /// The objections that only the running node has removed, apart from doubts. Each text follows `Not tried:`.
@@ -270,9 +276,19 @@ pub(crate) fn flaws(view: &ClusterView<'_>, node: Subject, find: FindFlaws) -> V
     let Some(file) = NextFile::of(view, node) else {
         return Vec::new();
     };
-    let (mut doubts, certain): (Vec<Flaw>, Vec<Flaw>) = find(file).into_iter().partition(|flaw| flaw.is_doubt);
+    let (mut doubts, certain): (Vec<Flaw>, Vec<Flaw>) =
+        file.unaccepted(find(file)).into_iter().partition(|flaw| flaw.is_doubt);
     doubts.retain(|doubt| doubt.is_for_any_host || !file.is_elsewhere());
     if certain.is_empty() { doubts } else { certain }
+}
+
+/// What a person must accept to get past the [`flaws`]. Empty if that is impossible.
+fn codes(view: &ClusterView<'_>, node: Subject, find: FindFlaws) -> Vec<FlawCode> {
+    let flaws = flaws(view, node, find);
+    if flaws.iter().any(|flaw| flaw.is_final) {
+        return Vec::new();
+    }
+    flaws.iter().map(Flaw::code).collect()
 }
 
 /// Counts the flaws, with the first one as the example. The advice lists the others. A doubt makes the count unknown.

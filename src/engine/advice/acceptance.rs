@@ -16,14 +16,28 @@ const ACCEPT_WITH_FILE: &str = "If you have checked that yourself, repeat this c
 
 /// `None` if no result can be accepted, or if nothing that a person accepts would open the gate.
 pub(crate) fn accept_risks(mut question: Question, results: &[CheckResult], view: &ClusterView<'_>) -> Option<Action> {
-    if results.iter().any(is_final) {
+    // A wrong address of ZooKeeper doesn't justify a risk.
+    if results
+        .iter()
+        .any(|it| it.error_kind() == Some(ErrorKind::WrongZookeeper))
+    {
         return None;
     }
     let mut action = Action::plain(&ACCEPT_RISK);
-    for (result, (waiver, stake)) in results.iter().filter_map(|it| Some((it, offer(it)?))) {
-        question.accepted.insert(waiver);
+    for result in results.iter().filter(|it| it.closes_gate()) {
+        let Some(Offer { waivers, stake }) = single_flaws(result, view).or_else(|| whole_result(result)) else {
+            // A blocker without a risk, such as a finalized migration, forbids `--accept`.
+            if result.finding.status == FindingStatus::Blocked {
+                return None;
+            }
+            continue;
+        };
         add_new(&mut action.solves, [result.finding.id]);
-        add_new(&mut action.cautions, [warn_of(waiver, stake, view)]);
+        add_new(
+            &mut action.cautions,
+            waivers.first().map(|it| warn_of(*it, stake, view)),
+        );
+        question.accepted.extend(waivers);
     }
     if view.proposal.file_of.is_some() {
         // A `Question` can't name the file, so the command that it prints would skip the checks of the file.
@@ -35,16 +49,27 @@ pub(crate) fn accept_risks(mut question: Question, results: &[CheckResult], view
     (!action.solves.is_empty()).then_some(action)
 }
 
-/// The acceptance that the action offers for this result, and what is at stake.
-fn offer(result: &CheckResult) -> Option<(Waiver, &'static str)> {
-    Some((result.waiver()?, result.check.risk?.stake?))
+/// What a person must accept for one result, and what is at stake.
+struct Offer {
+    waivers: Vec<Waiver>,
+    stake: &'static str,
 }
 
-/// Whether the result forbids `--accept`: a blocker without a risk, such as a finalized migration, or a wrong address
-/// of ZooKeeper, which doesn't justify a risk.
-fn is_final(result: &CheckResult) -> bool {
-    result.finding.status == FindingStatus::Blocked && offer(result).is_none()
-        || result.error_kind() == Some(ErrorKind::WrongZookeeper)
+fn whole_result(result: &CheckResult) -> Option<Offer> {
+    Some(Offer {
+        waivers: vec![result.waiver()?],
+        stake: result.check.risk?.stake?,
+    })
+}
+
+fn single_flaws(result: &CheckResult, view: &ClusterView<'_>) -> Option<Offer> {
+    let flaws = result.check.single_flaws?;
+    let check = result.check.id;
+    let codes = (flaws.codes)(view, result.finding.subject);
+    (!codes.is_empty()).then(|| Offer {
+        waivers: codes.into_iter().map(|code| Waiver::Flaw { check, code }).collect(),
+        stake: whole_result(result).map_or(flaws.stake, |offer| offer.stake),
+    })
 }
 
 fn warn_of(waiver: Waiver, stake: &'static str, view: &ClusterView<'_>) -> Caution {

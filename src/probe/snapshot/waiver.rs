@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use ring::digest::{SHA256, digest};
 use strum::{EnumIter, IntoEnumIterator, IntoStaticStr};
 
 use crate::kafka::NodeId;
@@ -73,11 +74,45 @@ pub enum Waiver {
     /// This waiver counts for the one broker that the question names. Without a broker, it only allows writes to fail
     /// for lack of a broker that has been given up.
     MayRestart,
+    /// One flaw in the next file of a node.
+    #[strum(disabled)]
+    Flaw {
+        check: &'static str,
+        code: FlawCode,
+    },
+}
+
+/// Stands for what a flaw says, so that it stays the same from one question to the next.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct FlawCode(u32);
+
+impl FlawCode {
+    const DIGITS: usize = 6;
+
+    pub(crate) fn of(text: &str) -> Self {
+        let digest = digest(&SHA256, text.as_bytes());
+        let bytes = digest.as_ref().iter().take(Self::DIGITS / 2);
+        Self(bytes.fold(0, |code, byte| code << 8 | u32::from(*byte)))
+    }
+
+    pub(crate) fn parse(text: &str) -> Option<Self> {
+        let is_code = text.len() == Self::DIGITS && text.bytes().all(|it| it.is_ascii_hexdigit());
+        u32::from_str_radix(text, 16).ok().filter(|_| is_code).map(Self)
+    }
+}
+
+impl fmt::Display for FlawCode {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:0digits$x}", self.0, digits = Self::DIGITS)
+    }
 }
 
 impl Waiver {
     pub fn id(self) -> &'static str {
-        self.into()
+        match self {
+            Self::Flaw { check, .. } => check,
+            _ => self.into(),
+        }
     }
 
     /// Limits the waiver to this node, if it can name one.
@@ -101,6 +136,7 @@ impl fmt::Display for Waiver {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::BrokerAnswers(Some(node)) | Self::ControllerAnswers(Some(node)) => write!(f, "{}:{node}", self.id()),
+            Self::Flaw { check, code } => write!(f, "{check}:{code}"),
             _ => f.write_str(self.id()),
         }
     }

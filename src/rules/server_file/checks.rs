@@ -10,7 +10,7 @@ use crate::framework::config_change::ConfigChange;
 use crate::framework::manual_step::ManualStep;
 use crate::framework::notice::{Notice, WarningText, warn};
 use crate::framework::remedy::{Alternative, Remedy};
-use crate::framework::risk::Risk;
+use crate::framework::risk::{Risk, SingleFlaws};
 use crate::framework::scope::Scope::Nodes;
 use crate::framework::severity::Severity;
 use crate::framework::span::{Moment, Span};
@@ -24,8 +24,8 @@ use crate::rules::server_file::differences::differences;
 use crate::rules::server_file::disks::has_no_data;
 use crate::rules::server_file::repairs::repair_of;
 use crate::rules::server_file::{
-    FindFlaws, NextFile, access, cluster, count_flaws, disks, flaws, host, keystores, logins, mode, plug_ins, validity,
-    variables,
+    FindFlaws, NextFile, access, cluster, codes, count_flaws, disks, flaws, host, keystores, logins, mode, plug_ins,
+    validity, variables,
 };
 
 /// The checks in the order of their groups. A later group means nothing while an earlier one fails.
@@ -62,6 +62,8 @@ pub(crate) const RULES_WITH_CONTROL: [FindFlaws; 4] = [
     host::refused,
 ];
 
+const FAILS: &str = "If kraft-check is right, the node doesn't start or doesn't join.";
+
 const MIGHT_FAIL: &str = "If that part of the file is wrong, the node doesn't start or doesn't join.";
 
 /// This is a macro, because a constant signal or remedy can't capture the function that finds the flaws.
@@ -71,6 +73,15 @@ macro_rules! rule {
         let remedy = $remedy.config(|view, node| repair(view, node, $find));
         (COUNT.at_most(0), remedy)
     }};
+}
+
+macro_rules! single_flaws {
+    ($find:path, $stake:expr) => {
+        SingleFlaws {
+            codes: |view, node| codes(view, node, $find),
+            stake: $stake,
+        }
+    };
 }
 
 const fn file_check(id: &'static str, (assertion, remedy): (crate::facts::assertion::Assertion, Remedy)) -> Definition {
@@ -107,7 +118,8 @@ const FITS_STEP: Check = check(Definition {
         rule!(mode::flaws, "number of lines that don't fit the step", WRITE_FILE),
     )
 })
-.acceptable(Risk::of_doubt(Waiver::FileFitsStep, MIGHT_FAIL));
+.acceptable(Risk::of_doubt(Waiver::FileFitsStep, MIGHT_FAIL))
+.acceptable_one_by_one(single_flaws!(mode::flaws, FAILS));
 
 const WRITE_FILE: Remedy = Remedy::new(
     "write-next-file",
@@ -129,7 +141,8 @@ const IS_VALID: Check = check(Definition {
         rule!(validity::flaws, "number of lines that Kafka refuses", CORRECT_FILE),
     )
 })
-.acceptable(Risk::of_doubt(Waiver::FileIsValid, MIGHT_FAIL));
+.acceptable(Risk::of_doubt(Waiver::FileIsValid, MIGHT_FAIL))
+.acceptable_one_by_one(single_flaws!(validity::flaws, FAILS));
 
 const FITS_CLUSTER: Check = check(Definition {
     passed: "the file of {node} fits the other nodes",
@@ -145,7 +158,8 @@ const FITS_CLUSTER: Check = check(Definition {
         ),
     )
 })
-.acceptable(Risk::of_doubt(Waiver::FileFitsCluster, MIGHT_FAIL));
+.acceptable(Risk::of_doubt(Waiver::FileFitsCluster, MIGHT_FAIL))
+.acceptable_one_by_one(single_flaws!(cluster::flaws, FAILS));
 
 pub(super) const DISK_FITS: Check = check(Definition {
     passed: "no log directory of {node} is known to be wrong",
@@ -163,7 +177,8 @@ pub(super) const DISK_FITS: Check = check(Definition {
 .acceptable(Risk::of_doubt(
     Waiver::DiskFits,
     "With a wrong directory, the node exits, or loses the records that have no other replica.",
-));
+))
+.acceptable_one_by_one(single_flaws!(disks::flaws, FAILS));
 
 const CORRECT_DISK: Remedy = Remedy::new(
     "correct-directories",
@@ -204,7 +219,8 @@ const FILE_READABLE: Check = check(Definition {
 .acceptable(Risk::of_doubt(
     Waiver::FileReadable,
     "Unless this file is only a copy, the node exits at its start.",
-));
+))
+.acceptable_one_by_one(single_flaws!(host::unreadable_properties, FAILS));
 
 const ALLOW_READING: Remedy = Remedy::new("allow-reading", "Let the user of Kafka read the file of {nodes}.");
 
@@ -224,7 +240,8 @@ const LISTENERS_OPEN: Check = check(Definition {
         rule!(keystores::listener_flaws, "number of listeners that fail", CORRECT_FILE),
     )
 })
-.acceptable(Risk::of_doubt(Waiver::ListenersOpen, MIGHT_FAIL));
+.acceptable(Risk::of_doubt(Waiver::ListenersOpen, MIGHT_FAIL))
+.acceptable_one_by_one(single_flaws!(keystores::listener_flaws, FAILS));
 
 const LOGINS_WORK: Check = check(Definition {
     passed: "no node has refused the login of {node}",
@@ -237,7 +254,8 @@ const LOGINS_WORK: Check = check(Definition {
         rule!(host::refused, "number of refused logins", CORRECT_LOGIN),
     )
 })
-.acceptable(Risk::of_doubt(Waiver::NodeLoginWorks, MIGHT_FAIL));
+.acceptable(Risk::of_doubt(Waiver::NodeLoginWorks, MIGHT_FAIL))
+.acceptable_one_by_one(single_flaws!(host::refused, FAILS));
 
 const CORRECT_LOGIN: Remedy = Remedy::new(
     "correct-node-login",
@@ -274,7 +292,8 @@ pub(crate) const HAS_LOGINS: Check = check(Definition {
     manual_steps: &[JAAS_FILE],
     ..file_check("node-has-logins", (logins::MISSING_LOGINS.at_most(0), ADD_LOGIN))
 })
-.acceptable(Risk::of_doubt(Waiver::NodeHasLogins, MIGHT_FAIL));
+.acceptable(Risk::of_doubt(Waiver::NodeHasLogins, MIGHT_FAIL))
+.acceptable_one_by_one(single_flaws!(logins::flaws, FAILS));
 
 const ADD_LOGIN: Remedy = Remedy::new(
     "add-node-login",
@@ -296,7 +315,8 @@ const PLUG_INS_LOAD: Check = check(Definition {
 .acceptable(Risk::of_doubt(
     Waiver::PlugInsLoad,
     "If the class is missing or doesn't support this mode, the node exits.",
-));
+))
+.acceptable_one_by_one(single_flaws!(plug_ins::flaws, FAILS));
 
 const INSTALL_PLUG_IN: Remedy = Remedy::new(
     "install-plug-in",
@@ -317,7 +337,8 @@ const CLIENTS_KEEP_ACCESS: Check = check(Definition {
 .acceptable(Risk::of_failure(
     Waiver::ClientsKeepAccess,
     "Clients and nodes that rely on the former setting fail.",
-));
+))
+.acceptable_one_by_one(single_flaws!(access::flaws, FAILS));
 
 pub(crate) const PEERS_REACHED: Check = check(Definition {
     failure: Failure::Problem(Severity::Error),
@@ -331,7 +352,11 @@ pub(crate) const PEERS_REACHED: Check = check(Definition {
         "node-reaches-peers",
         rule!(host::unreached, "number of failed connections", OPEN_CONNECTION),
     )
-});
+})
+.acceptable_one_by_one(single_flaws!(
+    host::unreached,
+    "Unless the node has another route than kraft-check, it doesn't join."
+));
 
 const OPEN_CONNECTION: Remedy = Remedy::new(
     "open-connection",

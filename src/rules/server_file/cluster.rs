@@ -61,7 +61,10 @@ pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
 
 fn free_id(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let is_taken = file.settings.mode() == Mode::MigratingController && file.view.knows_broker(file.id());
-    Vec::from_iter(is_taken.then(|| file.flaw(NODE_ID, format!("must not be {}, the id of a broker", file.id()))))
+    Vec::from_iter(is_taken.then(|| {
+        file.flaw(NODE_ID, format!("must not be {}, the id of a broker", file.id()))
+            .without_way_past()
+    }))
 }
 
 /// The file of a new broker is a copy. With the address of its model, it would get none of its requests.
@@ -107,7 +110,11 @@ fn voters(file: NextFile<'_, '_>) -> Vec<Flaw> {
         return Vec::new();
     }
     let flaw = file.flaw(VOTERS, "must list the same controllers as the running quorum");
-    vec![flaw.set(VOTERS, of_controllers(file, VOTERS))]
+    vec![Flaw {
+        // Controllers with different lists can elect two leaders.
+        is_final: file.settings.mode().is_controller(),
+        ..flaw.set(VOTERS, of_controllers(file, VOTERS))
+    }]
 }
 
 /// A voter must listen on the port in its own entry. If the entry has another host than the listeners, that address can
@@ -131,7 +138,10 @@ fn zookeeper_path(file: NextFile<'_, '_>) -> Vec<Flaw> {
         return Vec::new();
     };
     let differs = ConnectString::parse(&running).is_some_and(|running| running.chroot != own.chroot);
-    Vec::from_iter(differs.then(|| file.must_be(ZOOKEEPER, running, ", because the cluster has this path")))
+    Vec::from_iter(differs.then(|| {
+        file.must_be(ZOOKEEPER, running, ", because the cluster has this path")
+            .without_way_past()
+    }))
 }
 
 /// The ZooKeeper in the file must have this cluster. If the running nodes use the same ZooKeeper, it has lost the

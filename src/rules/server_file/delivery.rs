@@ -12,20 +12,26 @@ use crate::facts::{Signal, signal, unknown};
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::manual_step::ManualStep;
 use crate::framework::remedy::Remedy;
-use crate::framework::risk::Risk;
+use crate::framework::risk::{Risk, SingleFlaws};
 use crate::framework::scope::Scope::Nodes;
 use crate::framework::severity::Severity;
 use crate::framework::span::{Moment, Span};
 use crate::probe::snapshot::trial::RestartTarget;
 use crate::probe::snapshot::{ErrorKind, Waiver};
 use crate::rules::manual_steps::NEW_CONFIGURATION;
-use crate::rules::server_file::checks::{DISK_FITS, PEERS_REACHED};
+use crate::rules::server_file::checks::{DISK_FITS, GROUPS, PEERS_REACHED};
 use crate::rules::server_file::differences::differences;
 use crate::rules::server_file::disks::has_no_data;
 use crate::rules::server_file::restart_command::{self, REACHES_NODE, STOPS_ONE_NODE};
-use crate::rules::server_file::{Flaw, NextFile, count_flaws};
+use crate::rules::server_file::{Flaw, NextFile, codes, count_flaws};
 
 pub(crate) static CHECKS: [&Check; 4] = [&FILE_IN_USE, &ONLY_CHANGES_OF_STEP, &REACHES_NODE, &STOPS_ONE_NODE];
+
+/// All checks whose flaws a person can accept one by one.
+pub(crate) fn with_single_flaws() -> impl Iterator<Item = &'static Check> {
+    let all = GROUPS.into_iter().flatten().chain(CHECKS);
+    all.filter(|check| check.single_flaws.is_some())
+}
 
 /// The checks that the flags of the question add.
 pub(crate) fn requested_checks(file: NextFile<'_, '_>) -> Vec<&'static Check> {
@@ -65,10 +71,13 @@ static FILE_IN_USE: Check = check(Definition {
         "Correct the path of the properties file for the host of {nodes}, and ask again.",
     ),
 })
-.acceptable(Risk::of_both(
-    Waiver::FileInUse,
-    "Unless the service uses this file at its next start, the restart has no effect.",
-));
+.acceptable(Risk::of_both(Waiver::FileInUse, NO_EFFECT))
+.acceptable_one_by_one(SingleFlaws {
+    codes: |view, node| codes(view, node, |file| Vec::from_iter(other_file(file))),
+    stake: NO_EFFECT,
+});
+
+const NO_EFFECT: &str = "Unless the service uses this file at its next start, the restart has no effect.";
 
 const COMMAND_LINE: &ManualStep = &ManualStep {
     command: "pgrep -af kafka.Kafka",
@@ -108,19 +117,24 @@ static ONLY_CHANGES_OF_STEP: Check = check(Definition {
         "Undo the changes that you don't want in the file of {nodes}, or in its template.",
     ),
 })
-.acceptable(Risk::of_both(
-    Waiver::OnlyChangesOfStep,
-    "All changes in the file take effect at the next start of the node.",
-));
+.acceptable(Risk::of_both(Waiver::OnlyChangesOfStep, TAKE_EFFECT))
+.acceptable_one_by_one(SingleFlaws {
+    codes: |view, node| codes(view, node, other_changes),
+    stake: TAKE_EFFECT,
+});
+
+const TAKE_EFFECT: &str = "All changes in the file take effect at the next start of the node.";
 
 const OTHER_CHANGES: Signal<u64> = signal("number of changes that aren't part of the step", |view, node| {
     if NextFile::of(view, node).is_some_and(|file| file.trial.is_running && file.running_settings().is_none()) {
         return unknown(ErrorKind::NotTried, "the node doesn't report its file", None);
     }
-    count_flaws(view, node, |file| {
-        differences(file).into_iter().map(Flaw::new).collect()
-    })
+    count_flaws(view, node, other_changes)
 });
+
+fn other_changes(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    differences(file).into_iter().map(Flaw::new).collect()
+}
 
 /// What keeps a node from working with its file, whether or not it may restart. A later value is worse.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, IntoStaticStr)]

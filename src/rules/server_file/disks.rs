@@ -97,7 +97,8 @@ fn lost_directories(file: NextFile<'_, '_>) -> Vec<Flaw> {
     };
     vec![
         file.must_be(name, paths, ", where the node has its data")
-            .cure(Cure::AcceptMove),
+            .cure(Cure::AcceptMove)
+            .without_way_past(),
     ]
 }
 
@@ -172,7 +173,7 @@ pub(crate) fn directories_for_image(file: NextFile<'_, '_>) -> Option<String> {
 fn unknown_default_of_image(file: NextFile<'_, '_>) -> Option<Flaw> {
     let is_written = file.trial.changes.is_some();
     let flaw = Flaw::new("KAFKA_LOG_DIRS must name the volume of the node, because each image has another default");
-    (is_written && relies_on_image(file)).then(|| flaw.set(LOG_DIRS, None))
+    (is_written && relies_on_image(file)).then(|| flaw.set(LOG_DIRS, None).without_way_past())
 }
 
 fn identities(file: NextFile<'_, '_>) -> Vec<Flaw> {
@@ -181,7 +182,7 @@ fn identities(file: NextFile<'_, '_>) -> Vec<Flaw> {
     };
     host.directories
         .iter()
-        .filter_map(|it| Some(flaw(file, it, &problem(file, host, it)?)))
+        .filter_map(|it| Some(flaw(file, it, &problem(file, host, it)?).without_way_past()))
         .collect()
 }
 
@@ -353,7 +354,7 @@ fn metadata_log(file: NextFile<'_, '_>) -> Vec<Flaw> {
             flaw(file, it, "which has a second __cluster_metadata-0").cure(Cure::MoveDirectory)
         }
     };
-    wrong.into_iter().map(describe).collect()
+    wrong.into_iter().map(describe).map(Flaw::without_way_past).collect()
 }
 
 /// A new controller must not start with the metadata log of an earlier attempt to migrate.
@@ -367,7 +368,11 @@ fn earlier_attempt(file: NextFile<'_, '_>) -> Vec<Flaw> {
     }
     directories(file)
         .filter(|directory| directory.usage.metadata_bytes.is_some_and(|bytes| bytes > 0))
-        .map(|directory| flaw(file, directory, "which has the metadata of an earlier attempt").cure(Cure::FormatAgain))
+        .map(|directory| {
+            flaw(file, directory, "which has the metadata of an earlier attempt")
+                .cure(Cure::FormatAgain)
+                .without_way_past()
+        })
         .collect()
 }
 

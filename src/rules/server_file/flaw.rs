@@ -4,6 +4,7 @@ use std::fmt;
 
 use crate::facts::truth::Truth;
 use crate::kafka::server_properties::settings::place;
+use crate::probe::snapshot::FlawCode;
 
 /// A reason why the node wouldn't work, with the lines that correct it.
 #[derive(Debug, Clone)]
@@ -25,6 +26,8 @@ pub(crate) struct Flaw {
     pub(crate) is_doubt: bool,
     /// Whether the doubt also counts on another host, because the host of the node couldn't settle it either.
     pub(crate) is_for_any_host: bool,
+    /// Whether the start could destroy data or can't be undone, so that a person can't accept the flaw.
+    pub(super) is_final: bool,
 }
 
 /// How well it must be known that the node already works with a flaw. `control.rs` applies this standard.
@@ -83,11 +86,25 @@ impl Flaw {
             cure: None,
             is_doubt: false,
             is_for_any_host: false,
+            is_final: false,
         }
     }
 
     pub(super) fn is_same(&self, other: &Self) -> bool {
         (&self.clause, &self.value) == (&other.clause, &other.value)
+    }
+
+    /// The code is the same if the line moves, as it does from one step to the next.
+    pub(super) fn code(&self) -> FlawCode {
+        let parts = self.clause.split("line ");
+        let text: String = parts
+            .map(|it| it.trim_start_matches(|c: char| c.is_ascii_digit()))
+            .collect();
+        FlawCode::of(&format!("{text}\n{}", self.value.as_deref().unwrap_or_default()))
+    }
+
+    pub(super) fn without_way_past(self) -> Self {
+        Self { is_final: true, ..self }
     }
 
     /// For a rule that can be too strict. It only counts for a known change.

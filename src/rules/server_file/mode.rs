@@ -26,7 +26,7 @@ fn step(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let mode = file.settings.mode();
     let allowed = allowed_modes(file);
     match (allowed.first(), file.view.proposal.mode) {
-        (Some(needed), _) if !allowed.contains(&mode) => vec![other_mode(file, *needed)],
+        (Some(needed), _) if !allowed.contains(&mode) => vec![other_mode(file, *needed).without_way_past()],
         (_, Some(Mode::KraftBroker)) if file.settings.is_true(MIGRATION_FLAG) => {
             vec![file.must_go(MIGRATION_FLAG, " from the file of a KRaft broker")]
         }
@@ -92,11 +92,13 @@ fn hidden_overrides(file: NextFile<'_, '_>) -> Vec<Flaw> {
 fn other_id(file: NextFile<'_, '_>) -> Option<Flaw> {
     let other = file.settings.id().filter(|id| *id != file.id())?;
     let name = if file.settings.has(NODE_ID) { NODE_ID } else { BROKER_ID };
-    let flaw = file.must_be(
-        name,
-        file.id(),
-        &format!(" instead of {other}, unless this is the file of another node"),
-    );
+    let flaw = file
+        .must_be(
+            name,
+            file.id(),
+            &format!(" instead of {other}, unless this is the file of another node"),
+        )
+        .without_way_past();
     let may_be_overridden = !file.trial.traits.contains(&Trait::OverridesKnown) && !file.is_new_controller();
     Some(if may_be_overridden {
         flaw.cure(Cure::PassOverrides)
