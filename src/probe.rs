@@ -108,6 +108,8 @@ pub enum ContentPlan {
     Never,
     /// An earlier probe has read the content, and this probe takes it over.
     Kept,
+    /// If a broker has no authorizer, to find the ACLs that a new one would enforce.
+    WithoutAuthorizer,
     /// Before the migration, to find values in ZooKeeper that the controllers can't read. It also compares the topic ids.
     BeforeMigration,
     /// During dual-write, to compare ZooKeeper with KRaft.

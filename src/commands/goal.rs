@@ -382,7 +382,10 @@ impl Goal {
             ContentPlan::Never
         };
         match &self.question {
-            Question::Gate(gate, _) => gate.content.max(of_since),
+            Question::Gate(gate, _) => {
+                let of_file = self.file.as_ref().map_or(ContentPlan::Never, ServerFile::content_plan);
+                gate.content.max(of_since).max(of_file)
+            }
             Question::Stage {
                 stage,
                 with_health: true,

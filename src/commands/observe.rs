@@ -260,8 +260,17 @@ pub(super) async fn snapshot_for(
 /// Whether only the topics, settings and ACLs can still change a report that was made without them.
 pub(super) fn is_content_due(goal: &Goal, report: &Report) -> bool {
     let needs_content = !report.comparisons.is_empty()
-        || matches!(goal.content(), ContentPlan::BeforeMigration | ContentPlan::Rollback);
-    report.verdict == Verdict::Complete && needs_content
+        || matches!(
+            goal.content(),
+            ContentPlan::WithoutAuthorizer | ContentPlan::BeforeMigration | ContentPlan::Rollback
+        );
+    // A defect of an old release only blocks the migration if the content has what it damages.
+    let may_open = goal.is_gate() && goal.content() == ContentPlan::BeforeMigration;
+    match report.verdict {
+        Verdict::Complete => needs_content,
+        Verdict::Blocked => may_open,
+        _ => false,
+    }
 }
 
 /// Whether the user configured every address of `node_plan` exactly like this, including its node id.
@@ -410,6 +419,6 @@ fn with_content(plan: &Plan, content: ContentPlan) -> Plan {
 /// Whether the first probe shows no danger, and no difference between ZooKeeper and the metadata log.
 fn is_calm(snapshot: &Snapshot, plan: &Plan) -> bool {
     let mut content = snapshot.probes.iter().flat_map(|probe| &probe.content);
-    let has_no_difference = plan.content == ContentPlan::BeforeMigration || content.all(Contents::are_equal);
+    let has_no_difference = plan.content <= ContentPlan::BeforeMigration || content.all(Contents::are_equal);
     has_no_difference && confirmation_delay(snapshot).is_none()
 }

@@ -18,11 +18,11 @@ use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::kafka::server_log::masking::Secrets;
 use crate::kafka::server_properties::ServerProperties;
-use crate::probe::Plan;
 use crate::probe::pool::ConnectionPool;
 use crate::probe::snapshot::trial::Trial;
 use crate::probe::snapshot::{NodeId, Snapshot};
 use crate::probe::trial::{Present, Surroundings, node_id, restart};
+use crate::probe::{ContentPlan, Plan};
 use crate::report::{Report, exit};
 use crate::rules::restarts::cut_off_leader::leads_alone;
 
@@ -179,6 +179,15 @@ impl ServerFile {
             brokers: brokers.collect(),
             topics: view.probe.topic_ids.result.as_ref().map_or(&[], |ids| &ids.topics),
             cluster_id: required_cluster_id(&view),
+        }
+    }
+
+    /// An authorizer that allows everyone only changes the rights of clients if the cluster has ACLs.
+    pub(super) fn content_plan(&self) -> ContentPlan {
+        if self.content.allows_everyone() {
+            ContentPlan::WithoutAuthorizer
+        } else {
+            ContentPlan::Never
         }
     }
 

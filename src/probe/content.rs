@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::content::{Contents, Item, KraftContent, OutdatedState, PartitionState, ZookeeperContent};
-use crate::probe::snapshot::{ApiVersions, Depth, Error, MetadataLog, Node, Response, Znodes};
+use crate::probe::snapshot::{ApiVersions, Depth, Error, MetadataLog, Node, NodeKind, Response, Znodes};
 use crate::probe::zookeeper::Target;
 use crate::probe::{ContentPlan, Nodes, Stopwatch, metadata_log, zookeeper};
 
@@ -24,7 +24,11 @@ pub(crate) async fn read(
     let was_migrated = written.is_some() && log.is_none_or(|log| log.awaits_migration());
     let is_dual_write = was_migrated || log.is_some_and(|log| log.is_dual_write());
     let is_due = context.plan.depth >= Depth::Health && log.is_some_and(|log| is_migration_due(log, nodes));
-    let needed = if is_due && context.plan.content == ContentPlan::Never {
+    let needed = if is_due
+        && matches!(
+            context.plan.content,
+            ContentPlan::Never | ContentPlan::WithoutAuthorizer
+        ) {
         ContentPlan::BeforeMigration
     } else {
         context.plan.content
@@ -32,10 +36,9 @@ pub(crate) async fn read(
     match needed {
         ContentPlan::Always | ContentPlan::Rollback => {}
         ContentPlan::DuringDualWrite if is_dual_write => {}
+        ContentPlan::WithoutAuthorizer if nodes.values().any(is_broker_without_authorizer) => {}
         ContentPlan::BeforeMigration if znodes.result.is_ok() && !is_dual_write && written.is_none() => {}
-        ContentPlan::BeforeMigration | ContentPlan::DuringDualWrite | ContentPlan::Kept | ContentPlan::Never => {
-            return None;
-        }
+        _ => return None,
     }
     // Without the metadata log, there is nothing to compare the states of the partitions with.
     let has_log_to_compare = log.is_some_and(|log| log.is_dual_write());
@@ -72,6 +75,10 @@ pub(crate) async fn read(
         kraft,
         outdated_states,
     })
+}
+
+fn is_broker_without_authorizer(node: &Node) -> bool {
+    node.node_kind == NodeKind::Broker && node.has_no_authorizer()
 }
 
 /// Whether all running nodes wait for the metadata migration, and a value in ZooKeeper matters. It can be the reason why

@@ -72,7 +72,7 @@ fn needs_strays(node: &Node, content: ContentPlan) -> bool {
         .result
         .as_ref()
         .is_ok_and(|metadata| !metadata.brokers.is_empty());
-    let is_migrating = has_flag || content != ContentPlan::Never;
+    let is_migrating = has_flag || !matches!(content, ContentPlan::Never | ContentPlan::WithoutAuthorizer);
     is_migrating && node.role() == Some(Role::ZookeeperBroker) && has_metadata
 }
 

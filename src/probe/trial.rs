@@ -138,6 +138,7 @@ impl Present {
             file.has_user_without_type().then_some(Trait::SuperUserWithoutType),
             (overrides.is_some() || file.is_of_container()).then_some(Trait::OverridesKnown),
             file.is_of_container().then_some(Trait::Container),
+            file.allows_everyone().then_some(Trait::AllowsEveryone),
         ];
         let trial = Trial {
             id: around.id,

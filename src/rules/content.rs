@@ -85,6 +85,22 @@ pub(crate) fn extra<'a>(differences: &[Difference<'a>]) -> Vec<Difference<'a>> {
         .collect()
 }
 
+/// Whether the cluster has an item of one of these kinds, according to KRaft, or else to ZooKeeper.
+pub(crate) fn has_items(view: &ClusterView<'_>, kinds: &[Kind]) -> Truth {
+    let Some(content) = &view.probe.content else {
+        return Truth::Unknown;
+    };
+    let has_any = |items: &Items| items.0.iter().any(|(item, _)| kinds.contains(&item.kind()));
+    match (&content.kraft.result, &content.zookeeper.result) {
+        (Ok(kraft), _) => has_any(&kraft.items).into(),
+        (_, Ok(zookeeper)) if kinds.iter().all(|kind| !zookeeper.denied.contains(kind)) => {
+            has_any(&zookeeper.items).into()
+        }
+        (_, Ok(zookeeper)) => Truth::proven_if(has_any(&zookeeper.items)),
+        (Err(_), Err(_)) => Truth::Unknown,
+    }
+}
+
 /// The count leaves out what ZooKeeper can't store, because `zookeeper-can-store` reports that.
 pub const LACKING_IN_ZOOKEEPER: Signal<u64> = signal("number of items that ZooKeeper lacks", |view, _| {
     let Comparison {

@@ -6,6 +6,7 @@ pub mod flag;
 pub mod formatted_disks;
 pub mod joining;
 pub mod known_defects;
+pub mod open_listeners;
 pub mod remedies;
 pub mod reversibility;
 pub mod skipped;

@@ -52,7 +52,7 @@ impl ServerProperties {
         }
     }
 
-    fn allows_everyone(&self) -> bool {
+    pub(crate) fn allows_everyone(&self) -> bool {
         self.entry(ALLOW_EVERYONE)
             .is_some_and(|entry| entry.value.eq_ignore_ascii_case("true"))
     }

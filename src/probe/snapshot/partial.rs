@@ -24,6 +24,14 @@ impl Snapshot {
             if let Ok(reassignments) = &mut node.reassignments.result {
                 reassignments.retain(|reassignment| is_kept(&reassignment.topic));
             }
+            if let Some(upgrade) = &mut node.upgrade {
+                if let Ok(settings) = &mut upgrade.topic_settings.result {
+                    settings.retain(|setting| is_kept(&setting.topic));
+                }
+                if let Ok(timestamps) = &mut upgrade.future_timestamps.result {
+                    timestamps.retain(|timestamp| is_kept(&timestamp.topic));
+                }
+            }
         }
         Cow::Owned(snapshot)
     }

@@ -78,6 +78,8 @@ pub enum Trait {
     OverridesKnown,
     /// The file has the environment variables of a container.
     Container,
+    /// The file has `allow.everyone.if.no.acl.found=true`. Since format 13.
+    AllowsEveryone,
 }
 
 /// A comparison of two files, which includes the values that Kafka hides.

@@ -44,15 +44,15 @@ pub(crate) const RELEASE_KEEPS_ALL: Check = check(Definition {
     failure: Failure::Blocker(Severity::Critical),
     predicate: "run a release that migrates all metadata",
     passed: "{node} runs a release that migrates all metadata",
-    failed: "{node} would damage metadata during the migration{examples}",
+    failed: "{node} can damage metadata during the migration{examples}",
     unknown: "can't tell whether the release of {node} migrates all metadata",
-    because: "Kafka 3.4 doesn't migrate ACLs. Kafka 3.5 and 3.6 migrate quotas under wrong names.",
+    because: "Kafka 3.4 doesn't migrate ACLs. Kafka 3.5 to 3.6.1 migrate quotas under wrong names.",
     source: "KAFKA-16222, KAFKA-16411",
     manual_steps: &[KAFKA_VERSION],
     remedy: Remedy::new(
         "upgrade-or-accept",
-        "Upgrade to Kafka 3.9 first. If the cluster doesn't need this metadata, add --accept \
-         release-keeps-metadata.",
+        "Upgrade to Kafka 3.9 first. If all nodes run 3.6.2, or the cluster doesn't need this metadata, add \
+         --accept release-keeps-metadata.",
     ),
 })
 .acceptable(Risk::in_remedy(Waiver::ReleaseKeepsMetadata, Covers::Failure));

@@ -2,6 +2,7 @@
 
 use crate::facts::mode::ZK_MIGRATION_READY;
 use crate::facts::subject::Subject;
+use crate::facts::truth::Truth;
 use crate::facts::values::BrokerMode;
 use crate::facts::view::ClusterView;
 use crate::facts::{
@@ -9,8 +10,10 @@ use crate::facts::{
 };
 use crate::framework::step::{Progress, Queue};
 use crate::kafka::releases::metadata_version::level;
+use crate::probe::snapshot::content::Kind;
 use crate::probe::snapshot::{ApiVersions, NodeId};
 use crate::rules::brokers::protocol::protocol_version;
+use crate::rules::content::has_items;
 use crate::rules::quorum::lag::is_caught_up;
 use crate::rules::restarts::turn::{HasTaken, broker_progress, queue, registered_brokers, turn, zookeeper_brokers};
 use crate::rules::settings::reported::configs;
@@ -23,7 +26,7 @@ pub const RELEASE_CAN_MIGRATE: Signal<bool> = signal("release that can migrate",
     Ok(Measurement::new(release.is_none(), evidence).with_examples(release.map(|release| format!("Kafka {release}"))))
 });
 
-/// Before Kafka 3.7, the migration loses or damages some metadata.
+/// Before Kafka 3.7, the migration loses or damages some metadata. No node reports whether it has the fix of 3.6.2.
 pub const RELEASE_KEEPS_METADATA: Signal<bool> = signal("release that migrates all metadata", |view, subject| {
     let node = view.node(subject)?;
     let can_migrate = |api_versions: &&ApiVersions| api_versions.release_before_migration().is_none();
@@ -31,9 +34,18 @@ pub const RELEASE_KEEPS_METADATA: Signal<bool> = signal("release that migrates a
     let minor = releases
         .and_then(|(oldest, _)| oldest.minor_of_3())
         .filter(|minor| *minor < 7);
-    let defect = minor.map(|minor| match minor {
-        4 => "Kafka 3.4 doesn't migrate ACLs".to_owned(),
-        _ => format!("Kafka 3.{minor} migrates quotas under wrong names, KAFKA-16222"),
+    let defect = minor.and_then(|minor| {
+        if minor == 4 {
+            return Some("Kafka 3.4 doesn't migrate ACLs".to_owned());
+        }
+        let quotas = match has_items(view, &[Kind::ClientQuotas, Kind::UserQuotas]) {
+            Truth::False => return None,
+            Truth::True => "the cluster has quotas",
+            Truth::Unknown => "the quotas in ZooKeeper weren't read",
+        };
+        Some(format!(
+            "{quotas}, and Kafka before 3.6.2 migrates them under wrong names, KAFKA-16222"
+        ))
     });
     let evidence = response_evidence(node, &node.api_versions, "ApiVersions", "ApiKeys");
     Ok(Measurement::new(defect.is_none(), evidence).with_examples(defect))

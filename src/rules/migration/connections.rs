@@ -9,10 +9,12 @@ use crate::facts::values::{Control, ZkMigrationState};
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::{CONTROLLERS_USE_ZOOKEEPER, MIGRATION_ZNODE_LEFT, znodes};
 use crate::facts::{Measurement, Signal, measured, signal};
+use crate::framework::bearing::Bearing;
 use crate::framework::caution::Caution;
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
 use crate::framework::config_change::ConfigChange;
+use crate::framework::notice::{Notice, WarningText};
 use crate::framework::remedy::{Pace, Remedy, Targets};
 use crate::framework::scope::Scope::{Controllers, Quorum};
 use crate::framework::severity::Severity;
@@ -20,7 +22,10 @@ use crate::framework::span::Span;
 use crate::kafka::server_properties::settings::{INTER_BROKER_LISTENER, INTER_BROKER_SECURITY, PROTOCOL_MAP};
 use crate::probe::certificates::{inter_broker_listener, protocol};
 use crate::probe::snapshot::NodeKind;
+use crate::rules::documentation;
 use crate::rules::manual_steps::{CONTROLLER_CONFIGURATION, MIGRATION_ZNODE, ZOOKEEPER_LOG};
+use crate::rules::migration::open_listeners::is_open_on_all_brokers;
+use crate::rules::server_file::NextFile;
 use crate::rules::settings::changes::{protocol_map, with_entry};
 use crate::rules::settings::reported::{CONFIGURATION_REPORTED, broker_configs, configs};
 use crate::rules::zookeeper::commands::{zookeeper_login, zookeeper_shell};
@@ -34,8 +39,8 @@ pub(crate) const CONTROLLER_KNOWS_LISTENER: Check = check(Definition {
     span: Span::Between(Period::Preparation, Period::DualWrite),
     assertion: INTER_BROKER_LISTENER_MATCHES.is(true),
     failure: Failure::Blocker(Severity::Error),
-    predicate: "have inter.broker.listener.name of the brokers",
-    passed: "{node} has the same inter.broker.listener.name as the brokers",
+    predicate: "have an inter.broker.listener.name that fits the brokers",
+    passed: "{node} has an inter.broker.listener.name that fits the brokers",
     failed: "{node} has another inter.broker.listener.name{examples}",
     unknown: "can't read inter.broker.listener.name of {node}",
     because: "The controllers connect to the brokers through this listener.",
@@ -44,23 +49,62 @@ pub(crate) const CONTROLLER_KNOWS_LISTENER: Check = check(Definition {
     remedy: Remedy::new(
         "correct-listener",
         "Copy inter.broker.listener.name and its entry in listener.security.protocol.map from a \
-         broker to {nodes}. Then {restart}. Otherwise, the controllers reject every broker: Broker \
-         does not have the current inter.broker.listener.",
+         broker to {nodes}. Then {restart}. Otherwise, the controllers reject the brokers that lack their \
+         listener, or get no rights there.",
     )
     .config(name_listener_of_brokers)
     .stops(Pace::LeaderLast),
 })
 .when(&CONFIGURATION_REPORTED);
 
-/// The controllers accept a broker only if it has a listener with this name.
 pub const INTER_BROKER_LISTENER_MATCHES: Signal<bool> =
     signal("inter.broker.listener.name of the brokers", |view, subject| {
         let (configs, evidence) = configs(view, subject)?;
         let of_brokers = inter_broker_listener(broker_configs(view)?);
         let own = inter_broker_listener(configs);
+        let fits = own.eq_ignore_ascii_case(of_brokers) || is_open_on_all_brokers(view, own, &protocol(configs, own));
         let example = format!("{own}, but {of_brokers} on the brokers");
-        Ok(Measurement::new(own.eq_ignore_ascii_case(of_brokers), evidence).with_examples([example]))
+        Ok(Measurement::new(fits, evidence).with_examples([example]))
     });
+
+pub(crate) const CONTROLLER_USES_OTHER_LISTENER: Notice = Notice {
+    id: "controller-uses-other-listener",
+    bearing: Bearing::Effect,
+    find: |view, occasion| {
+        let Some(of_brokers) = broker_configs(view).ok().map(inter_broker_listener) else {
+            return Vec::new();
+        };
+        let describe = |controller: Subject| {
+            let own = listener_at_brokers(view, controller).filter(|own| !own.eq_ignore_ascii_case(of_brokers))?;
+            let clause =
+                format!("{controller} commands the brokers through {own}, but they use {of_brokers} between them");
+            Some(WarningText::new(Some(controller), clause))
+        };
+        let controllers = match view.proposal.file_of {
+            Some(node @ Subject::Controller(_)) => vec![node],
+            _ => Controllers.resolve(view),
+        };
+        Vec::from_iter(
+            controllers
+                .into_iter()
+                .find_map(describe)
+                .filter(|_| occasion.problems.is_empty()),
+        )
+    },
+    meaning: "Every broker has this listener, and none has an authorizer, so the migration works. The commands of the \
+        controllers only get the security of this listener.",
+    manual_steps: &[CONTROLLER_CONFIGURATION],
+    advice: "Unless you want that, copy inter.broker.listener.name and its login from a broker to the controllers.",
+    documentation: documentation::MIGRATION,
+};
+
+/// The next file comes before the settings of the running controller.
+fn listener_at_brokers(view: &ClusterView<'_>, controller: Subject) -> Option<String> {
+    match NextFile::of(view, controller) {
+        Some(file) => Some(file.settings.inter_broker_listener()),
+        None => Some(inter_broker_listener(configs(view, controller).ok()?.0).to_owned()),
+    }
+}
 
 fn name_listener_of_brokers(view: &ClusterView<'_>, controller: Subject) -> ConfigChange {
     let Ok(broker) = broker_configs(view) else {

@@ -10,6 +10,7 @@ use crate::framework::scope::Scope::Controllers;
 use crate::framework::severity::Severity;
 use crate::framework::span::Span;
 use crate::kafka::server_properties::settings::{BROKER_MECHANISM, DEFAULT_MECHANISM, ListenerLogin};
+use crate::probe::certificates::inter_broker_listener;
 use crate::probe::snapshot::{ErrorKind, NodeKind};
 use crate::rules::manual_steps::TO_BROKERS_LOG;
 use crate::rules::security::sasl::Accepted;
@@ -52,7 +53,7 @@ pub const BROKERS_ENABLE_MECHANISM: Signal<bool> =
         }
         let (configs, evidence) = configs(view, controller)?;
         let mechanism = configs.value(BROKER_MECHANISM).unwrap_or(DEFAULT_MECHANISM);
-        let is_excluded = accepted.excludes(&ListenerLogin::new(&accepted.preferred.listener, mechanism));
+        let is_excluded = accepted.excludes(&ListenerLogin::new(inter_broker_listener(configs), mechanism));
         let example = is_excluded.then(|| format!("{mechanism} instead of {}", accepted.preferred.mechanism));
         Ok(Measurement::new(!is_excluded, evidence).with_examples(example))
     });

@@ -8,6 +8,9 @@ use crate::kafka::server_properties::settings::{
     STANDARD_AUTHORIZER, SUPER_USERS, Settings,
 };
 use crate::probe::snapshot::Configs;
+use crate::probe::snapshot::content::Kind;
+use crate::probe::snapshot::trial::Trait;
+use crate::rules::content::has_items;
 use crate::rules::security::authorizer::any_broker_has_authorizer;
 use crate::rules::server_file::{ADDRESSES, Flaw, NAMES, NextFile, SASL};
 use crate::rules::settings::controllers::broker_settings;
@@ -145,16 +148,50 @@ fn rights(file: NextFile<'_, '_>) -> Vec<Flaw> {
         (Some(_), None) if file.view.proposal.mode.is_some() => {
             Some(file.flaw(AUTHORIZER, "is gone, so every user could read and write every topic"))
         }
-        (None, Some(_)) if file.settings.mode().is_broker() => Some(file.flaw(
-            AUTHORIZER,
-            "is new, so every client and node needs an ACL or an entry in super.users",
-        )),
+        (None, Some(_)) if file.settings.mode().is_broker() => new_authorizer(file),
         (Some(_), Some(_)) if loses_rights => Some(file.flaw(
             SUPER_USERS,
             format!("or {ALLOW_EVERYONE} allows fewer users than before"),
         )),
         _ => None,
     })
+}
+
+fn new_authorizer(file: NextFile<'_, '_>) -> Option<Flaw> {
+    if !allows_everyone(file) {
+        return Some(file.flaw(
+            AUTHORIZER,
+            "is new, so every client and node needs an ACL or an entry in super.users",
+        ));
+    }
+    match has_items(file.view, &[Kind::Acls]) {
+        Truth::False => None,
+        Truth::True => Some(file.flaw(
+            AUTHORIZER,
+            "is new, so the ACLs that the cluster has stored take effect",
+        )),
+        Truth::Unknown => {
+            let flaw = file.flaw(AUTHORIZER, "is new, and the ACLs that would take effect weren't read");
+            Some(flaw.doubt_on_any_host())
+        }
+    }
+}
+
+/// Only Kafka's own authorizers are known to read that setting.
+fn allows_everyone(file: NextFile<'_, '_>) -> bool {
+    let is_of_kafka = matches!(
+        file.settings.value(AUTHORIZER),
+        Some(ACL_AUTHORIZER | STANDARD_AUTHORIZER)
+    );
+    is_of_kafka && file.trial.traits.contains(&Trait::AllowsEveryone)
+}
+
+/// Whether the broker gets an authorizer that refuses nothing yet.
+pub(crate) fn gets_idle_authorizer(file: NextFile<'_, '_>) -> bool {
+    let had_none = file
+        .running_settings()
+        .is_some_and(|before| before.value(AUTHORIZER).is_none());
+    had_none && file.settings.mode().is_broker() && new_authorizer(file).is_none()
 }
 
 /// Judges `super.users` directly, because an edit in place leaves nothing to compare with. An ACL can replace the entry

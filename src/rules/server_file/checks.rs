@@ -326,6 +326,7 @@ const INSTALL_PLUG_IN: Remedy = Remedy::new(
 const CLIENTS_KEEP_ACCESS: Check = check(Definition {
     passed: "{node} keeps its listeners and the rights of its clients",
     failed: "the file of {node} changes what clients can do{examples}",
+    unknown: "can't tell whether the file of {node} changes what clients can do",
     because: "A node without a listener or a right starts and looks healthy. A rolling restart \
         then cuts off all its clients.",
     source: "KafkaConfig.scala: dataPlaneListeners; StandardAuthorizer.java",
@@ -334,7 +335,7 @@ const CLIENTS_KEEP_ACCESS: Check = check(Definition {
         rule!(access::flaws, "number of changes for clients", CORRECT_FILE),
     )
 })
-.acceptable(Risk::of_failure(
+.acceptable(Risk::of_both(
     Waiver::ClientsKeepAccess,
     "Clients and nodes that rely on the former setting fail.",
 ))
@@ -423,7 +424,8 @@ fn repair_of_disk(file: NextFile<'_, '_>) -> Option<Caution> {
     })
 }
 
-pub(crate) const NOTICES: [&Notice; 6] = [
+pub(crate) const NOTICES: [&Notice; 7] = [
+    &AUTHORIZER_IS_IDLE,
     &OWN_LOGIN_REFUSED,
     &STRAY_RECORDS,
     &DIRECTORY_OF_IMAGE,
@@ -431,6 +433,21 @@ pub(crate) const NOTICES: [&Notice; 6] = [
     &FILE_DIFFERS,
     &DIRECTORY_FORMATTED,
 ];
+
+const AUTHORIZER_IS_IDLE: Notice = Notice {
+    id: "new-authorizer",
+    bearing: Bearing::Effect,
+    find: |view, _| {
+        if !NextFile::of_question(view).is_some_and(access::gets_idle_authorizer) {
+            return Vec::new();
+        }
+        warn("the new authorizer allows everyone, until the first ACL closes its resource to all other users")
+    },
+    meaning: "The file adds an authorizer with allow.everyone.if.no.acl.found=true, and the cluster has no ACL.",
+    manual_steps: &[CLUSTER_ACLS],
+    advice: "Before you add an ACL for the cluster, add the users of all nodes to super.users.",
+    documentation: documentation::SASL,
+};
 
 const OWN_LOGIN_REFUSED: Notice = Notice {
     id: "own-login-refused",

@@ -25,6 +25,7 @@ use crate::kafka::server_properties::settings::{
 use crate::probe::ConnectString;
 use crate::probe::certificates::{address, inter_broker_listener};
 use crate::probe::snapshot::{Configs, Endpoint, Node, NodeKind};
+use crate::rules::migration::open_listeners::is_open_on_all_brokers;
 use crate::rules::security::sasl::{Accepted, property};
 use crate::rules::security::templates::SUPER_USERS_TEMPLATE;
 use crate::rules::server_file::other_nodes::{
@@ -157,13 +158,16 @@ fn zookeeper_cluster(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let flaw = file.flaw(ZOOKEEPER, format!("names a ZooKeeper that {}", refusal.message));
     vec![
         flaw.set(ZOOKEEPER, of_other_nodes(file, ZOOKEEPER))
-            .despite_running_node(),
+            .despite_running_node()
+            .without_way_past(),
     ]
 }
 
 fn inter_broker(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let own = file.settings.inter_broker_listener();
+    let protocol = file.settings.protocol(&own).unwrap_or("PLAINTEXT");
     let needed = match file.settings.mode() {
+        Mode::MigratingController if is_open_on_all_brokers(file.view, &own, protocol) => None,
         Mode::MigratingController => broker_configs(file.view)
             .ok()
             .map(|it| inter_broker_listener(it).to_owned()),

@@ -20,6 +20,7 @@ use crate::rules::brokers::members::ABSENT_BROKERS_WITH_REPLICAS;
 use crate::rules::brokers::protocol::PROTOCOL_FITS;
 use crate::rules::cluster_id::SAME_CLUSTER;
 use crate::rules::manual_steps::{CONTROLLER_FLAG, REPLICATION, STATE, STATE_RECORDS, TOPICS, ZOOKEEPER_BROKERS};
+use crate::rules::migration::connections::CONTROLLER_USES_OTHER_LISTENER;
 use crate::rules::migration::connections::NO_MIGRATION_ZNODE;
 use crate::rules::migration::flag::RESTART_WITH_FLAG;
 use crate::rules::migration::remedies::{FORMAT_CONTROLLERS, KEEP_CONTROLLER_DATA};
@@ -162,6 +163,7 @@ pub static PROVISION_QUORUM: Step = Step {
     ],
     notices: &[
         BROKER_ID_GENERATED,
+        CONTROLLER_USES_OTHER_LISTENER,
         MIGRATION_ZNODE_NOT_CHECKED,
         VALUES_NOT_CHECKED,
         TOPIC_IDS_NOT_CHECKED,
