@@ -25,6 +25,7 @@ use crate::probe::trial::{Present, Surroundings, node_id, restart};
 use crate::probe::{ContentPlan, Plan};
 use crate::report::{Report, exit};
 use crate::rules::restarts::cut_off_leader::leads_alone;
+use crate::rules::topics::reported::reported_topics;
 
 #[derive(Debug, Clone)]
 pub(super) struct ServerFile {
@@ -178,6 +179,10 @@ impl ServerFile {
             node: view.node(node).ok(),
             brokers: brokers.collect(),
             topics: view.probe.topic_ids.result.as_ref().map_or(&[], |ids| &ids.topics),
+            degraded: reported_topics(&view)
+                .0
+                .first()
+                .map_or(&[], |(_, topics)| &topics.degraded),
             cluster_id: required_cluster_id(&view),
         }
     }

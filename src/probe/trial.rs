@@ -27,7 +27,7 @@ use crate::kafka::tcp::is_own_host;
 use crate::probe::controller_settings::CONTROLLER_SETTINGS;
 use crate::probe::pool::{ConnectionPool, ProbeContext};
 use crate::probe::snapshot::trial::{Directory, OwnLogin, SinceStart, Trait, Trial};
-use crate::probe::snapshot::{Endpoint, Node, NodeId, NodeKind, Response};
+use crate::probe::snapshot::{Endpoint, Node, NodeId, NodeKind, Partition, Response};
 use crate::probe::trial::jvm::NextJvm;
 use crate::probe::trial::process::Process;
 use crate::probe::{Plan, Stopwatch};
@@ -42,6 +42,7 @@ pub struct Surroundings<'a> {
     pub cluster_id: Option<&'a str>,
     /// The topics, sorted by name. Empty unless the probe has compared their ids.
     pub topics: &'a [IdentifiedTopic],
+    pub degraded: &'a [Partition],
     /// The addresses of the node, from the cluster or from the command line.
     pub addresses: Vec<&'a Endpoint>,
     /// Whether the cluster has lost the node. Its process can still hang.

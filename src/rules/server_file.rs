@@ -3,6 +3,7 @@
 pub mod access;
 pub mod checks;
 pub mod cluster;
+mod consequences;
 mod control;
 pub mod delivery;
 pub mod differences;
@@ -14,6 +15,7 @@ pub mod images;
 pub mod keystores;
 pub mod listener_names;
 pub mod logins;
+mod lost_id;
 pub mod mode;
 pub mod other_nodes;
 pub mod plug_ins;

@@ -7,7 +7,7 @@ use crate::kafka::server_properties::edit::Edit;
 use crate::kafka::server_properties::settings::{LISTENERS, LOG_DIRS, Mode};
 use crate::probe::certificates::{address, inter_broker_listener};
 use crate::report::{FindingStatus, Reach, TriedFile};
-use crate::rules::server_file::checks::{GROUPS, RULES_OF_LINES, RULES_WITH_CONTROL, hides};
+use crate::rules::server_file::checks::{GROUPS, RULES_OF_LINES, RULES_WITH_CONTROL, groups, hides};
 use crate::rules::server_file::delivery::{self, Readiness};
 use crate::rules::server_file::differences::{not_compared, unreported_file};
 use crate::rules::server_file::{NextFile, access, disks, host, image_format, images, logins, restart_command};
@@ -19,7 +19,7 @@ pub(crate) fn check_file(view: &ClusterView<'_>) -> Vec<CheckResult> {
         return Vec::new();
     };
     let mut results: Vec<CheckResult> = Vec::new();
-    for group in GROUPS {
+    for group in groups(file) {
         let mut failures = results.iter().filter(|it| it.finding.status < FindingStatus::Unknown);
         if !failures.any(|failure| hides(failure.check, group, file)) {
             results.extend(group.iter().map(|check| evaluate_subject(check, view, file.node)));

@@ -117,6 +117,9 @@ pub struct Host {
     /// The replicas of the broker whose `partition.metadata` has another id than their topic.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub foreign_replicas: Vec<ForeignReplica>,
+    /// The degraded partitions that have a directory here, each as `TOPIC-INDEX`. Since format 13.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub degraded_partitions: BTreeSet<String>,
     /// The `*-stray` directories with records.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub strays: Vec<Stray>,

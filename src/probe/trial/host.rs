@@ -79,6 +79,7 @@ impl Present {
             attempts.into_iter().partition(|it| it.peer == Peer::Broker(around.id));
         trial.host = Some(Host {
             foreign_replicas: partitions::foreign_replicas(&log_dirs, around.id, around.topics),
+            degraded_partitions: partitions::with_directory(&log_dirs, around.degraded),
             strays: partitions::strays(&log_dirs),
             listeners: listeners::open(file, settings, around, is_stopped, limits).await,
             attempts,

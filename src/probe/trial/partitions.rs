@@ -1,5 +1,6 @@
 //! Reads the topic ids in the partition directories of a broker.
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
@@ -8,8 +9,8 @@ use std::sync::Arc;
 use super::disks::{entries, name, segment_bytes};
 use crate::kafka::model::topics::IdentifiedTopic;
 use crate::kafka::protocol::uuid;
-use crate::probe::snapshot::NodeId;
 use crate::probe::snapshot::trial::{ForeignReplica, Stray};
+use crate::probe::snapshot::{NodeId, Partition};
 
 /// The limit for `partition.metadata`, in bytes. Kafka writes 43.
 const FILE_MAX: u64 = 256;
@@ -47,6 +48,15 @@ pub(super) fn foreign_replicas(log_dirs: &[&str], broker: NodeId, topics: &[Iden
         }
     }
     foreign
+}
+
+pub(super) fn with_directory(log_dirs: &[&str], partitions: &[Partition]) -> BTreeSet<String> {
+    if partitions.is_empty() {
+        return BTreeSet::new();
+    }
+    let directories: BTreeSet<String> = subdirectories(log_dirs).iter().map(|it| name(it)).collect();
+    let names = partitions.iter().map(Partition::to_string);
+    names.filter(|name| directories.contains(name)).collect()
 }
 
 pub(super) fn strays(log_dirs: &[&str]) -> Vec<Stray> {

@@ -20,8 +20,10 @@ use crate::rules::documentation;
 use crate::rules::manual_steps::{DIRECTORY_VERSION, JAAS_FILE, NEW_CONFIGURATION};
 use crate::rules::migration::formatted_disks::restore_old_format;
 use crate::rules::replicas::stray_records::STRAY_RECORDS;
+use crate::rules::server_file::consequences::with_consequences;
 use crate::rules::server_file::differences::differences;
 use crate::rules::server_file::disks::has_no_data;
+use crate::rules::server_file::lost_id::{self, RESTORE_ID};
 use crate::rules::server_file::repairs::repair_of;
 use crate::rules::server_file::{
     FindFlaws, NextFile, access, cluster, codes, count_flaws, disks, flaws, host, keystores, logins, mode, plug_ins,
@@ -37,6 +39,17 @@ pub(crate) static GROUPS: [&[Check]; 6] = [
     &[HAS_LOGINS],
     &[PLUG_INS_LOAD, CLIENTS_KEEP_ACCESS],
 ];
+
+/// The groups in their order for this file. If the directories aren't those of the node, the file is probably that of
+/// another one, and the repair of its other lines would be misleading.
+pub(crate) fn groups(file: NextFile<'_, '_>) -> &'static [&'static [Check]] {
+    static OF_OTHER_NODE: [&[Check]; 2] = [&[FITS_STEP], &[DISK_FITS]];
+    if disks::are_of_other_node(file) {
+        &OF_OTHER_NODE
+    } else {
+        &GROUPS
+    }
+}
 
 /// Whether this failure leaves a later group without meaning. A person writes the file of a new controller by hand, and
 /// gets all missing lines in one answer.
@@ -190,14 +203,20 @@ const CORRECT_DISK: Remedy = Remedy::new(
         .filter_map(|node| repair_of_disk(NextFile::of(view, *node)?))
         .collect()
 })
-.unless(&[Alternative {
-    only_where: |view| NextFile::of_question(view).is_some_and(disks::only_lack_rights),
-    remedy: Remedy::new(
-        "correct-directories",
-        "Give the user of Kafka access to the log directories of {nodes}.",
-    )
-    .config(|view, node| repair(view, node, disks::flaws)),
-}]);
+.unless(&[
+    Alternative {
+        only_where: |view| NextFile::of_question(view).and_then(lost_id::find).is_some(),
+        remedy: RESTORE_ID,
+    },
+    Alternative {
+        only_where: |view| NextFile::of_question(view).is_some_and(disks::only_lack_rights),
+        remedy: Remedy::new(
+            "correct-directories",
+            "Give the user of Kafka access to the log directories of {nodes}.",
+        )
+        .config(|view, node| repair(view, node, disks::flaws)),
+    },
+]);
 
 const META_PROPERTIES: &ManualStep = &ManualStep {
     command: "grep -H . $DATA/meta.properties",
@@ -382,7 +401,7 @@ fn repair(view: &ClusterView<'_>, node: Subject, find: FindFlaws) -> ConfigChang
                 .find(|it| it.line == Some(line)),
         );
     }
-    let mut change = repair_of(flaws);
+    let mut change = repair_of(with_consequences(file, flaws));
     let names = change
         .set
         .keys()

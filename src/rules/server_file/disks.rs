@@ -4,7 +4,7 @@
 //! useful about wrong directories.
 //!
 //! 1. `lost_directories`: the file keeps each directory that the running node reports. Any host can check this.
-//! 2. `identities`: the `meta.properties` in each directory belongs to this cluster, this node and this mode.
+//! 2. `lost_id` and `identities`: the `meta.properties` in each directory belongs to this cluster, this node and this mode.
 //! 3. The node can use the directories: permissions, free space, duplicates, and the place of the metadata log.
 //!
 //! The last two rounds need the host of the node. An empty directory is expected in two cases: a new node
@@ -22,13 +22,13 @@ use crate::kafka::server_properties::settings::{LOG_DIRS, METADATA_DIR, Mode};
 use crate::kafka::server_properties::{Meta, Obstacle};
 use crate::probe::snapshot::NodeKind;
 use crate::probe::snapshot::trial::{Directory, DirectoryContent, DiskUsage, Host};
-use crate::rules::server_file::{Cure, DIRECTORIES, Flaw, NextFile};
+use crate::rules::server_file::{Cure, DIRECTORIES, Flaw, NextFile, lost_id};
 
 /// A node needs some blocks for its checkpoints and the first records.
 const FREE_BYTES_MIN: u64 = 1024 * 1024;
 
 pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    for rule in [lost_directories, identities] {
+    for rule in [lost_directories, lost_id::flaws, identities] {
         let wrong = file.apply_to_file(&[(rule, &[DIRECTORIES])]);
         if !wrong.is_empty() {
             return wrong;
@@ -44,6 +44,20 @@ pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
     ]);
     flaws.splice(0..0, file.apply(&[(unread, &[])]));
     flaws
+}
+
+pub(super) fn dropped_directories(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    file.apply_to_file(&[(lost_directories, &[DIRECTORIES])])
+}
+
+/// Whether a directory has the data of another node or cluster, or the file names none of the node's own.
+pub(super) fn are_of_other_node(file: NextFile<'_, '_>) -> bool {
+    let is_foreign = |meta: &Meta| owner_of_meta(file, meta).is_some();
+    let keeps_none = |running: RunningDirectories| !running.logs.iter().any(|path| keeps_directory(file, path));
+    let has_other_data = directories(file).filter_map(Directory::meta).any(is_foreign) || lost_id::find(file).is_some();
+    !file.is_new_controller()
+        && (has_other_data || running_directories(file).is_some_and(keeps_none))
+        && flaws(file).iter().any(|flaw| flaw.is_final)
 }
 
 fn directories<'a>(file: NextFile<'a, '_>) -> impl Iterator<Item = &'a Directory> {
@@ -204,18 +218,25 @@ fn problem(file: NextFile<'_, '_>, host: &Host, directory: &Directory) -> Option
 }
 
 fn problem_of_meta(file: NextFile<'_, '_>, meta: &Meta) -> Option<String> {
+    match owner_of_meta(file, meta) {
+        Some(owner) => Some(format!("which belongs to {owner}")),
+        None => is_refused_without_flag(file, meta).then(|| "which was formatted for KRaft".to_owned()),
+    }
+}
+
+/// `None` if the directory can be that of the node.
+fn owner_of_meta(file: NextFile<'_, '_>, meta: &Meta) -> Option<String> {
     let known = trusted_cluster_ids(file.view);
     if let Some(id) = meta
         .cluster_id
         .as_deref()
         .filter(|id| !known.is_empty() && !known.contains(id))
     {
-        return Some(format!("which belongs to the cluster {id}"));
+        return Some(format!("the cluster {id}"));
     }
-    if let Some(id) = meta.node_id.filter(|id| *id != file.id()) {
-        return Some(format!("which belongs to node {id}"));
-    }
-    is_refused_without_flag(file, meta).then(|| "which was formatted for KRaft".to_owned())
+    meta.node_id
+        .filter(|id| *id != file.id())
+        .map(|id| format!("node {id}"))
 }
 
 fn is_refused_without_flag(file: NextFile<'_, '_>, meta: &Meta) -> bool {

@@ -2,8 +2,9 @@
 
 use std::fmt;
 
+use crate::facts::subject::Subject;
 use crate::facts::truth::Truth;
-use crate::kafka::server_properties::settings::place;
+use crate::kafka::server_properties::settings::{ADDED, place};
 use crate::probe::snapshot::FlawCode;
 
 /// A reason why the node wouldn't work, with the lines that correct it.
@@ -71,6 +72,7 @@ pub(crate) enum Cure {
     NameStores,
     WriteValue,
     RenameListener,
+    RestoreFile,
 }
 
 impl Flaw {
@@ -101,6 +103,28 @@ impl Flaw {
             .map(|it| it.trim_start_matches(|c: char| c.is_ascii_digit()))
             .collect();
         FlawCode::of(&format!("{text}\n{}", self.value.as_deref().unwrap_or_default()))
+    }
+
+    pub(super) fn changes_lines(&self) -> bool {
+        !self.set.is_empty() || !self.remove.is_empty()
+    }
+
+    /// A line that only the repair adds has no number in the file.
+    pub(super) fn after_repair(&self) -> Self {
+        Self {
+            line: self.line.filter(|line| *line != ADDED),
+            ..self.clone()
+        }
+    }
+
+    /// Says first that the file isn't that of this node.
+    pub(super) fn of_other_file(self, node: Subject) -> Self {
+        Self {
+            line: None,
+            clause: format!("this isn't the file that {node} ran with: {self}"),
+            cure: self.cure.clone().or(Some(Cure::RestoreFile)),
+            ..self
+        }
     }
 
     pub(super) fn without_way_past(self) -> Self {

@@ -12,10 +12,14 @@ const OTHER_SOURCES: [&str; 3] = ["ssl.keystore.key", "ssl.engine.factory.class"
 pub(crate) fn listener_flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let mut flaws = Vec::new();
     if file.trial.host.is_none() || file.is_of_container() {
-        flaws = file.apply(&[(keystore, &[NAMES, ADDRESSES]), (truststore, &[NAMES, ADDRESSES])]);
+        flaws = missing_stores(file);
     }
     flaws.extend(host::listener_flaws(file));
     flaws
+}
+
+pub(super) fn missing_stores(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    file.apply(&[(keystore, &[NAMES, ADDRESSES]), (truststore, &[NAMES, ADDRESSES])])
 }
 
 fn keystore(file: NextFile<'_, '_>) -> Vec<Flaw> {

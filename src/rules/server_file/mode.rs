@@ -2,6 +2,7 @@
 
 use crate::facts::migration_state::is_migrated;
 use crate::facts::mode::running_mode;
+use crate::facts::roles::roles;
 use crate::facts::subject::Subject;
 use crate::facts::values::Phase;
 use crate::kafka::server_properties::edit::{Difference, Edit};
@@ -26,6 +27,10 @@ fn step(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let mode = file.settings.mode();
     let allowed = allowed_modes(file);
     match (allowed.first(), file.view.proposal.mode) {
+        (Some(needed), None) if !allowed.iter().any(|it| it.roles() == mode.roles()) && has_run(file) => {
+            let flaw = other_mode(file, *needed).without_way_past();
+            vec![flaw.of_other_file(former_role(file))]
+        }
         (Some(needed), _) if !allowed.contains(&mode) => vec![other_mode(file, *needed).without_way_past()],
         (_, Some(Mode::KraftBroker)) if file.settings.is_true(MIGRATION_FLAG) => {
             vec![file.must_go(MIGRATION_FLAG, " from the file of a KRaft broker")]
@@ -100,11 +105,33 @@ fn other_id(file: NextFile<'_, '_>) -> Option<Flaw> {
         )
         .without_way_past();
     let may_be_overridden = !file.trial.traits.contains(&Trait::OverridesKnown) && !file.is_new_controller();
-    Some(if may_be_overridden {
+    let flaw = if may_be_overridden {
         flaw.cure(Cure::PassOverrides)
     } else {
         flaw
-    })
+    };
+    let is_new = file.is_new_controller() || file.is_new_broker();
+    Some(if is_new { flaw } else { flaw.of_other_file(file.node) })
+}
+
+fn has_run(file: NextFile<'_, '_>) -> bool {
+    let known = roles(file.view, file.id());
+    known.is_broker || known.is_controller
+}
+
+/// `status` takes the role from the file, but the cluster can remember a stopped node in the other role.
+fn former_role(file: NextFile<'_, '_>) -> Subject {
+    let known = roles(file.view, file.id());
+    let former = match (known.is_broker, known.is_controller) {
+        (true, false) => Subject::Broker(file.id()),
+        (false, true) => Subject::Controller(file.id()),
+        _ => return file.node,
+    };
+    if file.view.node(former).is_err() {
+        former
+    } else {
+        file.node
+    }
 }
 
 fn other_mode(file: NextFile<'_, '_>, needed: Mode) -> Flaw {
@@ -139,9 +166,11 @@ fn allowed_modes(file: NextFile<'_, '_>) -> Vec<Mode> {
 }
 
 fn working_modes(file: NextFile<'_, '_>) -> Vec<Mode> {
-    let is_broker = matches!(file.node, Subject::Broker(_));
+    let is_broker = matches!(former_role(file), Subject::Broker(_));
+    let is_only_broker = file.view.live_leader().is_ok() && has_run(file) && !roles(file.view, file.id()).is_controller;
     match file.view.phase() {
         Phase::Unknown => Vec::new(),
+        phase if phase.is_without_zookeeper() && is_broker && is_only_broker => vec![Mode::KraftBroker],
         phase if phase.is_without_zookeeper() && is_broker => vec![Mode::KraftBroker, Mode::Combined],
         phase if phase.is_without_zookeeper() => vec![Mode::Controller, Mode::MigratingController, Mode::Combined],
         _ if !is_broker => vec![Mode::MigratingController],

@@ -9,17 +9,22 @@ use crate::text::shell::quote;
 pub(crate) fn repair_of(flaws: Vec<Flaw>) -> ConfigChange {
     let mut change = ConfigChange::default();
     for (index, flaw) in flaws.into_iter().enumerate() {
-        if index > 0 {
-            change
-                .cautions
-                .push(Caution::repair("further-flaw", "Also: {flaw}.").with("flaw", flaw.to_string()));
+        let also = Caution::repair("further-flaw", "Also: {flaw}.").with("flaw", flaw.to_string());
+        for caution in (index > 0).then_some(also).into_iter().chain(flaw.cure.map(caution)) {
+            if !change.cautions.contains(&caution) {
+                change.cautions.push(caution);
+            }
         }
-        let cure = flaw.cure.map(caution).filter(|cure| !change.cautions.contains(cure));
-        change.cautions.extend(cure);
         if let Some(template) = flaw.template {
             change
                 .templates
                 .extend(flaw.set.iter().map(|(name, _)| (name.clone(), template)));
+        }
+        // A later flaw has the last word about a line.
+        let is_replaced = |name: &str| flaw.set.iter().any(|(other, _)| other == name) || flaw.remove.contains(&name);
+        change.remove.retain(|name| !is_replaced(name));
+        for name in &flaw.remove {
+            change.set.remove(name);
         }
         change.set.extend(flaw.set);
         change.remove.extend(flaw.remove);
@@ -101,6 +106,10 @@ fn caution(cure: Cure) -> Caution {
             "name-reader",
             "Name the program that reads the file in a line such as \"# kraft-check reader: compose\", or docker, \
              or systemd.",
+        ),
+        Cure::RestoreFile => (
+            "restore-file",
+            "If the file was replaced by mistake, as by the sample of a new release, restore the former file instead.",
         ),
         Cure::WriteValue => ("write-value", "Write the value itself into the file."),
         Cure::NameStores => (
