@@ -8,7 +8,7 @@ mod control;
 pub mod delivery;
 pub mod differences;
 pub mod disks;
-mod flaw;
+pub mod flaw;
 pub mod host;
 pub mod image_format;
 pub mod images;
@@ -46,8 +46,7 @@ use crate::kafka::server_properties::settings::{
 use crate::kafka::server_properties::variables::Container;
 use crate::probe::snapshot::trial::{Trait, Trial};
 use crate::probe::snapshot::{ErrorKind, FlawCode, NodeId};
-use crate::rules::server_file::flaw::Standard;
-pub(crate) use crate::rules::server_file::flaw::{Cure, Flaw};
+use crate::rules::server_file::flaw::{Cure, Flaw, Standard};
 
 /// The file of one node, next to its cluster.
 #[derive(Clone, Copy)]

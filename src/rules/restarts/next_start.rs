@@ -19,10 +19,11 @@ use crate::kafka::server_properties::settings::Mode;
 use crate::probe::snapshot::Waiver;
 use crate::rules::manual_steps::BROKER_CONFIGURATION;
 use crate::rules::quorum::dynamic::is_dynamic;
+use crate::rules::server_file::flaw::Flaw;
 use crate::rules::server_file::listener_names::{clash, unknown_name, without_file};
 use crate::rules::server_file::plug_ins::AUTHORIZER_LEAVES_ZOOKEEPER;
 use crate::rules::server_file::repairs::repair_of;
-use crate::rules::server_file::{FindFlaws, Flaw, NextFile};
+use crate::rules::server_file::{FindFlaws, NextFile};
 use crate::rules::settings::changes::enter_migration_mode;
 use crate::rules::settings::reported::reports_configuration;
 

@@ -12,7 +12,8 @@ use crate::probe::snapshot::content::Kind;
 use crate::probe::snapshot::trial::Trait;
 use crate::rules::content::has_items;
 use crate::rules::security::authorizer::any_broker_has_authorizer;
-use crate::rules::server_file::{ADDRESSES, Flaw, NAMES, NextFile, SASL};
+use crate::rules::server_file::flaw::Flaw;
+use crate::rules::server_file::{ADDRESSES, NAMES, NextFile, SASL};
 use crate::rules::settings::controllers::broker_settings;
 use crate::rules::settings::reported::configs;
 

@@ -28,10 +28,11 @@ use crate::probe::snapshot::{Configs, Endpoint, Node, NodeKind};
 use crate::rules::migration::open_listeners::is_open_on_all_brokers;
 use crate::rules::security::sasl::{Accepted, property};
 use crate::rules::security::templates::SUPER_USERS_TEMPLATE;
+use crate::rules::server_file::flaw::Flaw;
 use crate::rules::server_file::other_nodes::{
     configurations, map_with, of_controllers, of_other_nodes, protocol_elsewhere,
 };
-use crate::rules::server_file::{ADDRESSES, Flaw, NAMES, NextFile, QUORUM, Rule, SASL, image_format, listener_names};
+use crate::rules::server_file::{ADDRESSES, NAMES, NextFile, QUORUM, Rule, SASL, image_format, listener_names};
 use crate::rules::settings::controllers::broker_settings;
 use crate::rules::settings::reported::{broker_configs, dynamic_passwords};
 

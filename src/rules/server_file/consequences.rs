@@ -6,7 +6,8 @@
 
 use crate::kafka::server_properties::settings::{ADDED, Line, Settings};
 use crate::probe::snapshot::trial::{Trait, Trial};
-use crate::rules::server_file::{FindFlaws, Flaw, NextFile, access, cluster, disks, keystores, logins, mode, validity};
+use crate::rules::server_file::flaw::Flaw;
+use crate::rules::server_file::{FindFlaws, NextFile, access, cluster, disks, keystores, logins, mode, validity};
 
 /// The rules that only need the lines of the file, in the groups of their checks.
 const GROUPS: [&[FindFlaws]; 5] = [

@@ -27,8 +27,8 @@ use crate::probe::snapshot::trial::{
 };
 use crate::rules::quorum::lag::is_caught_up;
 use crate::rules::restarts::cut_off_leader::leads_alone;
-use crate::rules::server_file::flaw::Standard;
-use crate::rules::server_file::{Flaw, NextFile};
+use crate::rules::server_file::NextFile;
+use crate::rules::server_file::flaw::{Flaw, Standard};
 use crate::rules::topics::reported::brokers_without_replicas;
 
 /// Removes the flaws that `rule` also finds in the control.

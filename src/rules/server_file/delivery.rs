@@ -22,8 +22,9 @@ use crate::rules::manual_steps::NEW_CONFIGURATION;
 use crate::rules::server_file::checks::{DISK_FITS, GROUPS, PEERS_REACHED};
 use crate::rules::server_file::differences::differences;
 use crate::rules::server_file::disks::has_no_data;
+use crate::rules::server_file::flaw::Flaw;
 use crate::rules::server_file::restart_command::{self, REACHES_NODE, STOPS_ONE_NODE};
-use crate::rules::server_file::{Flaw, NextFile, codes, count_flaws};
+use crate::rules::server_file::{NextFile, codes, count_flaws};
 
 pub(crate) static CHECKS: [&Check; 4] = [&FILE_IN_USE, &ONLY_CHANGES_OF_STEP, &REACHES_NODE, &STOPS_ONE_NODE];
 

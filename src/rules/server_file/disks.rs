@@ -22,7 +22,8 @@ use crate::kafka::server_properties::settings::{LOG_DIRS, METADATA_DIR, Mode};
 use crate::kafka::server_properties::{Meta, Obstacle};
 use crate::probe::snapshot::NodeKind;
 use crate::probe::snapshot::trial::{Directory, DirectoryContent, DiskUsage, Host};
-use crate::rules::server_file::{Cure, DIRECTORIES, Flaw, NextFile, lost_id};
+use crate::rules::server_file::flaw::{Cure, Flaw};
+use crate::rules::server_file::{DIRECTORIES, NextFile, lost_id};
 
 /// A node needs some blocks for its checkpoints and the first records.
 const FREE_BYTES_MIN: u64 = 1024 * 1024;

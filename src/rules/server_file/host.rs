@@ -11,8 +11,9 @@ use crate::probe::snapshot::trial::{
     Attempt, Directory, DirectoryContent, FilePurpose, Host, Outcome, OwnListener, Peer, Trait,
 };
 use crate::probe::snapshot::{Error, ErrorKind};
+use crate::rules::server_file::flaw::{Cure, Flaw};
 use crate::rules::server_file::other_nodes::of_other_nodes;
-use crate::rules::server_file::{Cure, Flaw, NAMES, NextFile, SASL};
+use crate::rules::server_file::{NAMES, NextFile, SASL};
 
 /// What became of a connection.
 enum Result {

@@ -7,7 +7,8 @@ use crate::kafka::model::DEFAULT_CONFIG;
 use crate::kafka::releases::metadata_version::level;
 use crate::kafka::server_properties::image::Image;
 use crate::kafka::server_properties::settings::{CLUSTER_ID, Mode, PROTOCOL_VERSION};
-use crate::rules::server_file::{Flaw, NextFile};
+use crate::rules::server_file::NextFile;
+use crate::rules::server_file::flaw::Flaw;
 use crate::rules::settings::reported::broker_configs;
 
 /// The id that Apache's image uses without `CLUSTER_ID`.

@@ -11,8 +11,9 @@ use crate::kafka::server_properties::settings::{
     ADVERTISED_LISTENERS, CONTROLLER_MECHANISM, KEYSTORE, MIGRATION_FLAG, NODE_ID, VOTERS, ZOOKEEPER,
 };
 use crate::kafka::server_properties::variables::Container;
+use crate::rules::server_file::NextFile;
+use crate::rules::server_file::flaw::{Cure, Flaw};
 use crate::rules::server_file::other_nodes::of_controllers;
-use crate::rules::server_file::{Cure, Flaw, NextFile};
 
 type ImageRule = fn(NextFile<'_, '_>, Image) -> Option<Flaw>;
 

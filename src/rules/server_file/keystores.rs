@@ -2,7 +2,8 @@
 //! handshake.
 
 use crate::kafka::server_properties::settings::{KEYSTORE, KEYSTORE_PASSWORD, Settings, TRUSTSTORE};
-use crate::rules::server_file::{ADDRESSES, Cure, Flaw, NAMES, NextFile, host};
+use crate::rules::server_file::flaw::{Cure, Flaw};
+use crate::rules::server_file::{ADDRESSES, NAMES, NextFile, host};
 
 /// With one of these settings, the key isn't in a keystore file.
 const OTHER_SOURCES: [&str; 3] = ["ssl.keystore.key", "ssl.engine.factory.class", "security.providers"];

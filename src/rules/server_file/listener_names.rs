@@ -12,8 +12,9 @@ use crate::kafka::server_properties::settings::{
 use crate::probe::certificates::entry;
 use crate::probe::snapshot::Configs;
 use crate::probe::snapshot::trial::Trial;
+use crate::rules::server_file::flaw::{Cure, Flaw};
 use crate::rules::server_file::other_nodes::{map_with, of_controllers, protocol_elsewhere};
-use crate::rules::server_file::{Cure, FindFlaws, Flaw, NextFile};
+use crate::rules::server_file::{FindFlaws, NextFile};
 use crate::rules::settings::changes::{own_value, without_entry};
 use crate::rules::settings::reported::configs;
 

@@ -9,7 +9,8 @@ use crate::kafka::server_properties::settings::{ListenerLogin, MECHANISMS, Mode,
 use crate::probe::snapshot::ErrorKind;
 use crate::probe::snapshot::trial::Trait;
 use crate::rules::security::templates::login_template;
-use crate::rules::server_file::{Cure, Flaw, NAMES, NextFile, SASL, control, count_flaws, flaws as found_flaws};
+use crate::rules::server_file::flaw::{Cure, Flaw};
+use crate::rules::server_file::{NAMES, NextFile, SASL, control, count_flaws, flaws as found_flaws};
 
 /// The number of missing logins is unknown if the node has a JAAS file that kraft-check hasn't read.
 pub(crate) const MISSING_LOGINS: Signal<u64> = signal("number of missing logins", |view, node| {

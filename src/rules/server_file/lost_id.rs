@@ -11,7 +11,8 @@ use crate::framework::remedy::Remedy;
 use crate::framework::tool_command::{Tool, ToolCommand};
 use crate::kafka::server_properties::settings::BROKER_ID;
 use crate::probe::snapshot::{NodeId, Partition};
-use crate::rules::server_file::{Flaw, NextFile};
+use crate::rules::server_file::NextFile;
+use crate::rules::server_file::flaw::Flaw;
 use crate::rules::topics::reported::reported_topics;
 
 #[derive(Clone, Copy)]

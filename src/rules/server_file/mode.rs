@@ -10,7 +10,8 @@ use crate::kafka::server_properties::settings::{
     BROKER_ID, DEFAULT_LISTENERS, LISTENERS, MIGRATION_FLAG, Mode, NODE_ID, ROLES,
 };
 use crate::probe::snapshot::trial::Trait;
-use crate::rules::server_file::{Cure, Flaw, NextFile, variables};
+use crate::rules::server_file::flaw::{Cure, Flaw};
+use crate::rules::server_file::{NextFile, variables};
 
 /// A step is due because the running node lacks it, so that node rebuts nothing here.
 pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {

@@ -12,7 +12,8 @@ use crate::kafka::server_properties::settings::{
     ACL_AUTHORIZER, AUTHORIZER, Line, ROLES, STANDARD_AUTHORIZER, ZOOKEEPER,
 };
 use crate::probe::snapshot::Configs;
-use crate::rules::server_file::{Flaw, NextFile};
+use crate::rules::server_file::NextFile;
+use crate::rules::server_file::flaw::Flaw;
 use crate::rules::settings::reported::configs;
 
 pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {

@@ -2,7 +2,7 @@
 
 use crate::framework::caution::Caution;
 use crate::framework::config_change::ConfigChange;
-use crate::rules::server_file::{Cure, Flaw};
+use crate::rules::server_file::flaw::{Cure, Flaw};
 use crate::text::shell::quote;
 
 /// Combines the repairs of all flaws. The finding only names the first flaw, so each further flaw becomes a caution.

@@ -13,7 +13,8 @@ use crate::framework::severity::Severity;
 use crate::framework::span::{Moment, Span};
 use crate::probe::snapshot::Waiver;
 use crate::probe::snapshot::trial::{Link, Neighbour, RestartEffect, RestartTarget, Service};
-use crate::rules::server_file::{Flaw, NextFile, count_flaws};
+use crate::rules::server_file::flaw::Flaw;
+use crate::rules::server_file::{NextFile, count_flaws};
 
 /// `None` without `--restart-command`, and on another host.
 pub(crate) fn effect<'v>(file: NextFile<'v, '_>) -> Option<&'v RestartEffect> {

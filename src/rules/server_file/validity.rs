@@ -26,10 +26,11 @@ use crate::kafka::server_properties::settings::{
 };
 use crate::probe::ConnectString;
 use crate::probe::snapshot::trial::Trait;
+use crate::rules::server_file::flaw::{Cure, Flaw};
 use crate::rules::server_file::listener_names::clash;
 use crate::rules::server_file::other_nodes::{of_controllers, of_other_nodes, protocol_elsewhere};
 use crate::rules::server_file::{
-    ADDRESSES, Cure, DIRECTORIES, Flaw, IDS, NAMES, NextFile, QUORUM, Rule, SASL, images, values, variables,
+    ADDRESSES, DIRECTORIES, IDS, NAMES, NextFile, QUORUM, Rule, SASL, images, values, variables,
 };
 
 type IsValid = fn(&str) -> bool;

@@ -6,8 +6,9 @@ use crate::kafka::releases::{self, Minor, Order, Refused};
 use crate::kafka::server_properties::settings::{
     AUTHORIZER, Line, Mode, PROTOCOL_VERSION, split_prefix, without_listener,
 };
+use crate::rules::server_file::NextFile;
+use crate::rules::server_file::flaw::Flaw;
 use crate::rules::server_file::other_nodes::of_controllers;
-use crate::rules::server_file::{Flaw, NextFile};
 
 /// Kafka's tables allow lower values, but the node then doesn't start or loses its connections (observed on 3.9.2).
 const MINIMUMS: [(&str, i64); 7] = [

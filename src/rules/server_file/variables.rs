@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 
 use crate::kafka::server_properties::image_choice::Basis;
 use crate::kafka::server_properties::readers::Doubt;
-use crate::rules::server_file::{Cure, Flaw, NextFile};
+use crate::rules::server_file::NextFile;
+use crate::rules::server_file::flaw::{Cure, Flaw};
 
 pub(crate) fn image(file: NextFile<'_, '_>) -> Option<Flaw> {
     let container = file.container()?;
