@@ -14,6 +14,7 @@ use std::collections::BTreeSet;
 
 use crate::facts::migration_state::is_migrated;
 use crate::facts::mode::running_mode;
+use crate::facts::standing::is_fenced;
 use crate::facts::subject::Subject;
 use crate::facts::truth::Truth;
 use crate::kafka::server_properties::Obstacle;
@@ -37,7 +38,7 @@ pub(super) fn remove_rebutted(
     flaws: &mut Vec<Flaw>,
     rule: impl Fn(NextFile<'_, '_>) -> Vec<Flaw>,
 ) {
-    for standard in [Standard::Proof, Standard::Presumption] {
+    for standard in [Standard::Proof, Standard::Presumption, Standard::AnyNode] {
         let is_concerned = |flaw: &Flaw| flaw.rebutted_by == Some(standard);
         if !flaws.iter().any(is_concerned) {
             continue;
@@ -73,6 +74,7 @@ impl<'v, 'a> Control<'v, 'a> {
         let counts = match standard {
             Standard::Proof => is_proof(file),
             Standard::Presumption => !file.is_new_controller(),
+            Standard::AnyNode => true,
         };
         counts.then(|| Self {
             file,
@@ -230,19 +232,22 @@ fn works(file: NextFile<'_, '_>) -> bool {
     let Subject::Broker(id) = file.node else {
         return is_caught_up(view, file.id()).is_proven();
     };
-    let is_registered = view.log_shows(|log| log.broker(id).is_some_and(|it| !it.fenced));
+    let is_registered = view
+        .log_shows(|log| log.broker(id).is_some())
+        .and(|| !is_fenced(view, id));
     let has_joined = !present_mode(file).uses_quorum() || is_registered.may_be();
     has_joined && !leads_alone(view, id) && brokers_without_replicas(view).all(|other| other != id)
 }
 
-/// The lines that the node reports. Those of the next file replace them if they are the same, because they have the
-/// values that Kafka hides. Another broker stands in for a stopped node.
+/// The lines that the node reports. Where Kafka hides a value, the line of the next file counts if it is the same.
+/// Another broker stands in for a stopped node.
 fn former_lines(file: NextFile<'_, '_>, standard: Standard) -> Vec<Line> {
-    let is_kept = |name: &str| file.settings.has(name) && standard.accepts(!file.is_new(name));
     let reported = file.reported_settings();
-    let others = reported.lines.into_iter().filter(|line| !is_kept(&line.name));
+    let is_hidden = |name: &str| reported.line(name).is_none_or(|line| line.value.is_none());
+    let is_kept = |name: &str| file.settings.has(name) && is_hidden(name) && standard.accepts(!file.is_new(name));
+    let others = reported.lines.iter().filter(|line| !is_kept(&line.name));
     let kept = file.settings.lines.iter().filter(|line| is_kept(&line.name));
-    kept.cloned().chain(others).collect()
+    kept.chain(others).cloned().collect()
 }
 
 /// Before the metadata migration, a controller runs without its logins at the brokers and at ZooKeeper.

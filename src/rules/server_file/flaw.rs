@@ -12,6 +12,8 @@ use crate::probe::snapshot::FlawCode;
 pub(crate) struct Flaw {
     pub(super) line: Option<usize>,
     pub(super) clause: String,
+    /// Set if the flaw shows that this node has run with another file.
+    pub(super) other_file_than: Option<Subject>,
     /// The value that the rule objects to, if it is no secret.
     pub(super) value: Option<String>,
     /// `None` if the running node can't rebut the flaw.
@@ -38,13 +40,15 @@ pub(super) enum Standard {
     Proof,
     /// No relevant change is known.
     Presumption,
+    /// The same, but another node also stands in for a new controller.
+    AnyNode,
 }
 
 impl Standard {
     pub(super) fn accepts(self, is_same: Truth) -> bool {
         match self {
             Self::Proof => is_same.is_proven(),
-            Self::Presumption => is_same.may_be(),
+            Self::Presumption | Self::AnyNode => is_same.may_be(),
         }
     }
 }
@@ -80,6 +84,7 @@ impl Flaw {
         Self {
             line: None,
             clause: clause.into(),
+            other_file_than: None,
             value: None,
             rebutted_by: Some(Standard::Proof),
             set: Vec::new(),
@@ -120,8 +125,7 @@ impl Flaw {
     /// Says first that the file isn't that of this node.
     pub(super) fn of_other_file(self, node: Subject) -> Self {
         Self {
-            line: None,
-            clause: format!("this isn't the file that {node} ran with: {self}"),
+            other_file_than: Some(node),
             cure: self.cure.clone().or(Some(Cure::RestoreFile)),
             ..self
         }
@@ -136,6 +140,17 @@ impl Flaw {
         Self {
             rebutted_by: Some(Standard::Presumption),
             ..self
+        }
+    }
+
+    /// For an objection to a value, whichever node has it.
+    pub(super) fn of_value(self) -> Self {
+        match self.rebutted_by {
+            Some(Standard::Presumption) => Self {
+                rebutted_by: Some(Standard::AnyNode),
+                ..self
+            },
+            _ => self,
         }
     }
 
@@ -192,6 +207,9 @@ impl Flaw {
 
 impl fmt::Display for Flaw {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(node) = self.other_file_than {
+            write!(f, "this isn't the file that {node} ran with: ")?;
+        }
         self.line.map_or(Ok(()), |line| write!(f, "{}: ", place(line)))?;
         f.write_str(&self.clause)
     }

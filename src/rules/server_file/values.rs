@@ -61,7 +61,8 @@ pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
     };
     let orders = releases::orders(file.release()).filter_map(|it| order(file, it));
     let heartbeat = hasty_heartbeat(file).or_else(|| late_heartbeat(file));
-    lines.filter_map(judge).chain(orders).chain(heartbeat).collect()
+    let of_lines = lines.filter_map(judge).map(Flaw::of_value);
+    of_lines.chain(orders).chain(heartbeat).collect()
 }
 
 /// The name of the setting in the tables of the release. Kafka only parses the lines of a listener that it uses

@@ -321,7 +321,7 @@ fn broker_that_is_down_must_not_start_with_a_file_that_has_closed_its_gate() {
             .iter()
             .map(|it| &it["id"])
             .collect();
-        assert_eq!(actions, ["open-connection"], "{answer:#}");
+        assert_eq!(actions, ["open-connection", "accept-risk"], "{answer:#}");
         assert!(
             answer["next_actions"][0]["config"]["set"]["controller.quorum.voters"].is_string(),
             "{answer:#}"

@@ -142,7 +142,11 @@ async fn broker_with_a_line_for_each_login_needs_one_for_the_controllers() {
     let with_default = ask(&QUORUM.replace(MECHANISM, "#"));
     assert_eq!(
         answer(&with_default),
-        (Verdict::Blocked, vec!["file-fits-cluster"], json!({MECHANISM: "PLAIN"}))
+        (
+            Verdict::Blocked,
+            vec!["file-fits-cluster"],
+            json!({MECHANISM: "PLAIN", AT_CONTROLLERS: null})
+        )
     );
     assert_eq!(
         answer(&ask(QUORUM)),
