@@ -6,8 +6,8 @@ use crate::facts::truth::Truth;
 use crate::kafka::model::ReportedSetting;
 use crate::kafka::server_properties::image::is_of_jvm;
 use crate::kafka::server_properties::settings::{
-    BROKER_ID, CLUSTER_ID, CONTROL_PLANE_LISTENER, CONTROLLER_LISTENERS, FROM_IMAGE, Line, Mode, NODE_ID, items,
-    of_listener, place,
+    BROKER_ID, CLUSTER_ID, CONTROL_PLANE_LISTENER, CONTROLLER_LISTENERS, CONTROLLER_MECHANISM, FROM_IMAGE, Line, Mode,
+    NODE_ID, PROTOCOL_MAP, items, of_listener, place,
 };
 use crate::probe::snapshot::trial::Trait;
 use crate::rules::server_file::access::other_values;
@@ -17,6 +17,9 @@ use crate::rules::server_file::{NextFile, QUORUM};
 
 /// Kafka reports both of these settings, whichever of them the file has.
 const SYNONYMS: [&str; 2] = [NODE_ID, BROKER_ID];
+
+/// The edit of the step lacks these settings if the controllers don't report them.
+const OF_CONTROLLERS: [&str; 3] = [CONTROLLER_LISTENERS, PROTOCOL_MAP, CONTROLLER_MECHANISM];
 
 /// The settings in the file of the running node. Empty if the node hasn't reported its file.
 fn running<'a>(file: NextFile<'a, '_>) -> Vec<&'a ReportedSetting> {
@@ -94,7 +97,7 @@ fn is_of_step(file: NextFile<'_, '_>, name: &str) -> bool {
         || file.view.proposal.edits.iter().any(|edit| edit.touches(name))
         || file.trial.changes.iter().flatten().any(|change| change.name == name)
         || joins_quorum && file.settings.controller_listeners().iter().any(is_to_controllers)
-        || joins_quorum && QUORUM.contains(&name)
+        || joins_quorum && (QUORUM.contains(&name) || OF_CONTROLLERS.contains(&name))
         || file.settings.mode().is_kraft() && former_control_plane(file).as_ref().is_some_and(is_to_controllers)
         || !file.settings.mode().uses_quorum() && former_controller_listeners(file).iter().any(is_to_controllers)
         || name.starts_with("zookeeper.") && !file.settings.mode().uses_zookeeper()
