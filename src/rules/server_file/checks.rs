@@ -23,6 +23,7 @@ use crate::rules::replicas::stray_records::STRAY_RECORDS;
 use crate::rules::server_file::consequences::with_consequences;
 use crate::rules::server_file::differences::differences;
 use crate::rules::server_file::disks::has_no_data;
+use crate::rules::server_file::flaw::Flaw;
 use crate::rules::server_file::lost_id::{self, RESTORE_ID};
 use crate::rules::server_file::repairs::repair_of;
 use crate::rules::server_file::{
@@ -97,6 +98,20 @@ macro_rules! single_flaws {
     };
 }
 
+/// Whether nothing is known to be wrong, and no flaw names a way to settle the doubt.
+fn has_only_doubts(view: &ClusterView<'_>, find: FindFlaws) -> bool {
+    let has_no_repair = |flaw: &Flaw| flaw.is_doubt && flaw.cure.is_none() && !flaw.changes_lines();
+    let of_file = |node| flaws(view, node, find).iter().all(has_no_repair);
+    view.proposal.file_of.is_some_and(of_file)
+}
+
+const fn check_yourself(id: &'static str) -> Remedy {
+    Remedy::new(
+        id,
+        "Check that part of the file of {nodes} yourself, such as on a test cluster.",
+    )
+}
+
 const fn file_check(id: &'static str, (assertion, remedy): (crate::facts::assertion::Assertion, Remedy)) -> Definition {
     Definition {
         id,
@@ -155,7 +170,11 @@ const IS_VALID: Check = check(Definition {
     )
 })
 .acceptable(Risk::of_doubt(Waiver::FileIsValid, MIGHT_FAIL))
-.acceptable_one_by_one(single_flaws!(validity::flaws, FAILS));
+.acceptable_one_by_one(single_flaws!(validity::flaws, FAILS))
+.unless(
+    |view| has_only_doubts(view, validity::flaws),
+    check_yourself("correct-file"),
+);
 
 const FITS_CLUSTER: Check = check(Definition {
     passed: "the file of {node} fits the other nodes",
@@ -260,7 +279,11 @@ const LISTENERS_OPEN: Check = check(Definition {
     )
 })
 .acceptable(Risk::of_doubt(Waiver::ListenersOpen, MIGHT_FAIL))
-.acceptable_one_by_one(single_flaws!(keystores::listener_flaws, FAILS));
+.acceptable_one_by_one(single_flaws!(keystores::listener_flaws, FAILS))
+.unless(
+    |view| has_only_doubts(view, keystores::listener_flaws),
+    check_yourself("correct-file"),
+);
 
 const LOGINS_WORK: Check = check(Definition {
     passed: "no node has refused the login of {node}",
@@ -274,7 +297,11 @@ const LOGINS_WORK: Check = check(Definition {
     )
 })
 .acceptable(Risk::of_doubt(Waiver::NodeLoginWorks, MIGHT_FAIL))
-.acceptable_one_by_one(single_flaws!(host::refused, FAILS));
+.acceptable_one_by_one(single_flaws!(host::refused, FAILS))
+.unless(
+    |view| has_only_doubts(view, host::refused),
+    check_yourself("correct-node-login"),
+);
 
 const CORRECT_LOGIN: Remedy = Remedy::new(
     "correct-node-login",
