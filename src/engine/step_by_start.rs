@@ -39,10 +39,14 @@ impl<'v, 'a> Absence<'v, 'a> {
         }
     }
 
-    /// ZooKeeper forgets the address of a stopped broker, so each of these can own one address in `-b` that refuses
-    /// connections.
+    /// ZooKeeper forgets the address of a stopped broker, and `-b` can have another name for it than the cluster. So each
+    /// of these brokers can own one address in `-b` that refuses connections.
     fn leaves_addresses_unnamed(&self, result: &CheckResult) -> bool {
-        let without_address = self.outages.iter().filter(|it| it.endpoint.is_none()).count();
+        let without_address = self
+            .outages
+            .iter()
+            .filter(|it| lacks_configured_address(self.view, it))
+            .count();
         result.check.id == purposes::of_wrong_id(NodeKind::Broker).id
             && result.error_kind().map(Contact::after) == Some(Contact::Refused)
             && self.view.unidentified_silent_brokers().count() <= without_address
@@ -54,6 +58,14 @@ impl<'v, 'a> Absence<'v, 'a> {
         self.outages.iter().filter_map(|outage| outage.node).any(needs)
             || purposes::is_restored_by_start(result.check) && outages_explain(&self.outages, result.check, self.view)
     }
+}
+
+fn lacks_configured_address(view: &ClusterView<'_>, outage: &Outage) -> bool {
+    let Some(Subject::Broker(id)) = outage.node else {
+        return false;
+    };
+    let mut addresses = view.index.brokers.get(&id).into_iter().flatten();
+    addresses.all(|node| node.found.is_some())
 }
 
 /// Another node, ZooKeeper or a metrics endpoint can fail with the same error, so the source must fit too.
