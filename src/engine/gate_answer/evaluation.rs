@@ -125,6 +125,10 @@ impl GateEvaluation {
             Vec::new()
         };
         if results.iter().any(CheckResult::closes_gate) {
+            // The gate would be open despite these outages, so they must not hide the flaw.
+            if verdict(&self.results) == Verdict::Complete {
+                self.outages.clear();
+            }
             self.done = None;
             self.is_next = true;
         }
