@@ -54,6 +54,9 @@ pub(super) fn with_consequences(file: NextFile<'_, '_>, mut flaws: Vec<Flaw>) ->
 
 /// The flaws that other checks report in the same answer, each with its own repair.
 fn reported_next_to(file: NextFile<'_, '_>, own: &[Flaw]) -> Vec<Flaw> {
+    if disks::are_of_other_node(file) {
+        return Vec::new();
+    }
     let is_own = |flaw: &Flaw| own.iter().any(|it| it.is_same(flaw));
     let groups = GROUPS.iter().map(|group| certain_flaws(file, group)).enumerate();
     // Only a wrong mode or an invalid line hides a check of a new controller.

@@ -392,10 +392,16 @@ fn controller_listeners(file: NextFile<'_, '_>) -> Vec<Flaw> {
     } else if mode.is_controller()
         && let Some(name) = names.iter().find(|name| !has_listener(&listeners, name))
     {
-        flaws.push(file.flaw(
+        let flaw = file.flaw(
             LISTENERS,
             format!("must contain {name}, which is in {CONTROLLER_LISTENERS}"),
-        ));
+        );
+        flaws.push(
+            match of_controllers(file, CONTROLLER_LISTENERS).filter(|it| has_listener(&listeners, it)) {
+                Some(name_in_use) => flaw.set(CONTROLLER_LISTENERS, Some(name_in_use)),
+                None => flaw.set(LISTENERS, None),
+            },
+        );
     } else if !mode.is_broker()
         && let Some(other) = listeners.iter().find(|listener| !names.contains(&listener.name))
     {
