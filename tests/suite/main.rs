@@ -99,6 +99,8 @@ mod verdicts {
         mod images;
         mod logins;
         mod nodes;
+        mod refusals;
+        mod repairs;
         mod sidecars;
         mod slow_stage_recorded;
         mod slow_stages;
@@ -207,6 +209,7 @@ mod harness {
     pub(crate) mod in_memory_network;
     pub(crate) mod kdc;
     pub(crate) mod loopback;
+    pub(crate) mod next_file;
     pub(crate) mod sasl_server;
     pub(crate) mod schema;
     pub(crate) mod truth;

@@ -330,6 +330,59 @@ fn broker_that_is_down_must_not_start_with_a_file_that_has_closed_its_gate() {
 }
 
 #[test]
+fn acceptance_with_a_code_covers_one_flaw() {
+    let held = HeldRehearsal::at("quorum-up", "--brokers 2 --files nodes");
+    let file = fs::read_to_string(held.host.path("work/nodes/1.properties")).expect("a file");
+    let ask = |lines: &str, flags: &str| {
+        held.host.write("work/next", format!("{file}\n{lines}\n"));
+        held.host
+            .run(&[], &format!("gate restart 1 --server-properties next {flags}"))
+    };
+    let closed = ask("num.io.threads=0", "");
+    let (_, rest) = closed.stdout.rsplit_once("--accept ").expect("an acceptance");
+    let flag = format!("--accept {}", rest.split('.').next().expect("a code"));
+    assert_eq!(ask("# another line\nnum.io.threads=0", &flag).code, 0);
+    assert_eq!(ask("num.io.threads=-3", &flag).code, 2);
+    assert_eq!(ask("num.io.threads=0\nnum.network.threads=0", &flag).code, 2);
+    assert_eq!(ask("num.io.threads=0", "--accept file-is-valid").code, 2);
+    assert_eq!(ask("", "--accept file-is-valid:zzz").code, 64);
+    for harmful in ["broker.id=2", "process.roles=broker"] {
+        let ran = ask(harmful, "");
+        assert!(
+            ran.code == 2 && !ran.stdout.contains("--accept file-fits-step:"),
+            "{ran:?}"
+        );
+    }
+}
+
+#[test]
+fn controllers_that_have_not_started_dont_hide_a_flaw() {
+    let held = HeldRehearsal::at(
+        "quorum-up",
+        "--brokers 2 --files nodes --fault 3002=down --fault 3003=down",
+    );
+    let file = fs::read_to_string(held.host.path("work/nodes/3002.properties")).expect("a file");
+    held.host.write("work/next", format!("{file}\nnum.io.threads=0\n"));
+    let summary = held.ask("gate quorum-provisioned 3002 --server-properties next")["summary"].to_string();
+    assert!(summary.contains("num.io.threads"), "{summary}");
+}
+
+#[test]
+fn stopped_broker_can_have_another_name_in_the_addresses() {
+    let held = HeldRehearsal::at("metadata-copied", "--brokers 3 --fault 1=down");
+    let status = held.ask("status");
+    let address = |index: usize| status["nodes"][index]["endpoint"].as_str().expect("an address");
+    let alias = address(0).replace("127.0.0.1", "localhost");
+    let ask = |others: &str| {
+        let addresses = format!("-b {alias},{}{others}", address(1));
+        let question = format!("gate brokers-migrated 1 {addresses} --accept process-ended");
+        held.host.run(&[], &question)
+    };
+    assert_eq!(ask("").code, 0, "{:?}", ask(""));
+    assert_eq!(ask(",127.0.0.1:1").code, 3, "a further broker can be down");
+}
+
+#[test]
 fn wrong_use_gets_one_sentence() {
     let held = held("quorum-up");
     symlink("server.properties", held.host.path("work/link")).expect("a link");

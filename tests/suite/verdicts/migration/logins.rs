@@ -1,10 +1,7 @@
 //! The SASL logins between brokers and controllers, and a broker that gets no metadata without them.
 
 use kraft_check::facts::subject::Subject::{Broker, Controller};
-use kraft_check::kafka::model::ReportedSetting;
-use kraft_check::kafka::server_properties::ServerProperties;
-use kraft_check::probe::snapshot::trial::Trial;
-use kraft_check::probe::snapshot::{Mechanisms, Node, NodeId, NodeKind, Snapshot, Topics, Waiver};
+use kraft_check::probe::snapshot::{Mechanisms, Node, NodeKind, Snapshot, Topics, Waiver};
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::{Report, Verdict};
@@ -13,6 +10,7 @@ use support::answers::{probe_response, silent};
 
 use super::gates::snapshot as in_phase;
 use crate::harness::gates::{gate, restart};
+use crate::harness::next_file::with_file;
 
 const MECHANISM: &str = "sasl.mechanism.controller.protocol";
 const AT_BROKERS: &str = "listener.name.plaintext.plain.sasl.jaas.config";
@@ -65,37 +63,6 @@ pub(super) async fn with_sasl(phase: &str) -> Snapshot {
 
 fn login(name: &str) -> String {
     format!("{name}=PlainLoginModule required username=node password=hushhush;\n")
-}
-
-/// `running` is the file with which the node has started.
-fn with_file(snapshot: &Snapshot, id: NodeId, running: Option<&str>, next: &str) -> Snapshot {
-    let settings = |text: &str| {
-        ServerProperties::parse(text.into())
-            .expect("a file")
-            .settings(|_| false)
-    };
-    let reported = settings(running.unwrap_or_default())
-        .lines
-        .into_iter()
-        .map(|line| ReportedSetting {
-            name: line.name,
-            kind: 0,
-            is_in_file: true,
-            in_file: line.value,
-            default: None,
-        });
-    let settings = settings(next);
-    let reported = probe_response(Ok(reported.collect()));
-    let trial = Trial {
-        id,
-        settings,
-        reported,
-        is_running: running.is_some(),
-        ..Trial::default()
-    };
-    let mut snapshot = snapshot.clone();
-    snapshot.probes.last_mut().expect("a probe").trial = Some(Box::new(trial));
-    snapshot
 }
 
 fn enter_migration(snapshot: &Snapshot) -> Report {

@@ -192,6 +192,9 @@ async fn records_from_the_future_are_refused_by_kafka_4() {
         (Verdict::Blocked, vec!["timestamps-accepted"])
     );
     assert_eq!(report.actions[0].commands.len(), 1, "one command for each topic");
+    let mut ignoring = snapshot.clone();
+    ignoring.expected.ignored_topics.insert("audit".to_owned());
+    assert_eq!(problems(&judge("4.0", &ignoring.without_ignored_topics())), [""; 0]);
     // The configuration of the broker allows them.
     nodes(&mut snapshot, NodeKind::Broker).for_each(|node| {
         set(
