@@ -7,6 +7,7 @@ mod apache;
 mod bitnami;
 mod compose;
 mod cp_ansible;
+mod generated;
 mod qubership;
 mod replay;
 mod shell_scripts;

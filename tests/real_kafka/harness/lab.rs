@@ -59,6 +59,8 @@ pub(crate) struct Lab {
     pub(crate) is_verbose: bool,
     /// For the nodes, and in `KAFKA_OPTS` for kraft-check.
     pub(crate) jvm_option: Option<String>,
+    /// The environment of the nodes.
+    pub(crate) variables: Vec<(&'static str, String)>,
     /// The nodes that start as [`OTHER_USER`].
     unprivileged: BTreeSet<i32>,
     /// What follows the file in the next starts, such as `--override`.
@@ -78,6 +80,7 @@ impl Lab {
             unformatted: Vec::new(),
             is_verbose: false,
             jvm_option: None,
+            variables: Vec::new(),
             unprivileged: BTreeSet::new(),
             start_arguments: Vec::new(),
             zookeeper_login: None,
@@ -295,6 +298,7 @@ impl Lab {
         }
         let class_path = format!("{}:{}", jars.display(), self.folder.join(PLUG_INS).display());
         java.args(&self.jvm_option)
+            .envs(self.variables.iter().cloned())
             .current_dir(folder)
             .args(["-cp", &class_path]);
         network::run_on(id, &mut java);

@@ -8,6 +8,7 @@ use std::{env, fs, thread};
 
 use crate::harness::distribution::{Distribution, need};
 use crate::harness::jvm;
+use crate::harness::lab::new_folder;
 
 /// Stands for the host of kraft-check, where the id of a node is expected.
 pub(crate) const ASKER: i32 = 0;
@@ -45,6 +46,16 @@ pub(crate) fn isolated(releases: &[&str], test: impl FnOnce()) {
         status.success(),
         "the test has failed in its network namespace, which needs root: see the output above"
     );
+}
+
+/// The same, for nodes that listen on every address. The name of this machine then leads to 127.0.0.1.
+pub(crate) fn isolated_with_own_name(releases: &[&str], test: impl FnOnce()) {
+    isolated(releases, || {
+        let folder = new_folder();
+        name_hosts("", &folder);
+        test();
+        fs::remove_dir_all(folder).expect("a removed folder");
+    });
 }
 
 pub(crate) fn is_isolated() -> bool {

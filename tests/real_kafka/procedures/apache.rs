@@ -4,7 +4,7 @@
 use serde_json::json;
 
 use crate::everyday::ids;
-use crate::procedures::replay::{Node, Procedure, Replay, Step, TOPIC, line};
+use crate::procedures::replay::{Node, Procedure, Replay, Step, TOPIC, Tls, line};
 
 const BROKER: i32 = 0;
 const CONTROLLER: i32 = 3000;
@@ -12,7 +12,7 @@ const CONTROLLER: i32 = 3000;
 const PROCEDURE: Procedure = Procedure {
     brokers: &[BROKER],
     controllers: &[CONTROLLER],
-    has_tls: false,
+    tls: Tls::Nowhere,
     broker_file,
     controller_file,
 };

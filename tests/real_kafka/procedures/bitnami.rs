@@ -2,7 +2,7 @@
 //! restarts the pod with the highest id first. In the last step, the controllers also become brokers. The listeners
 //! here have no SASL.
 
-use crate::procedures::replay::{Node, Procedure, Replay, Step};
+use crate::procedures::replay::{Node, Procedure, Replay, Step, Tls};
 
 const MAP: &str = "listener.security.protocol.map=CLIENT:PLAINTEXT,INTERNAL:PLAINTEXT";
 
@@ -61,7 +61,7 @@ fn pods_restart_in_reverse_and_controllers_end_as_brokers() {
     let mut replay = Replay::start(Procedure {
         brokers: &[110, 111, 112],
         controllers: &[0, 1, 2],
-        has_tls: false,
+        tls: Tls::Nowhere,
         broker_file,
         controller_file,
     });

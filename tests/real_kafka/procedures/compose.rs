@@ -3,7 +3,7 @@
 
 use serde_json::json;
 
-use crate::procedures::replay::{Node, Procedure, Replay, Step};
+use crate::procedures::replay::{Node, Procedure, Replay, Step, Tls};
 
 const BROKERS: [i32; 3] = [10, 11, 12];
 const CONTROLLERS: [i32; 3] = [100, 200, 300];
@@ -60,7 +60,7 @@ fn demo_loses_a_setting_and_stops_all_nodes_at_once() {
     let mut replay = Replay::start(Procedure {
         brokers: &BROKERS,
         controllers: &CONTROLLERS,
-        has_tls: false,
+        tls: Tls::Nowhere,
         broker_file,
         controller_file,
     });

@@ -1,7 +1,7 @@
 //! `playbooks/ZKtoKraftMigration.yml` of <https://github.com/confluentinc/cp-ansible>, 7.9. It edits the files of all
 //! hosts first, and then restarts them in the order of the inventory. A KRaft broker keeps `broker.id`.
 
-use crate::procedures::replay::{Node, Procedure, Replay, Step};
+use crate::procedures::replay::{Node, Procedure, Replay, Step, Tls};
 
 const BROKERS: [i32; 3] = [1, 2, 3];
 const CONTROLLERS: [i32; 3] = [9991, 9992, 9993];
@@ -55,7 +55,7 @@ fn playbook_keeps_the_order_of_its_inventory() {
     let mut replay = Replay::start(Procedure {
         brokers: &BROKERS,
         controllers: &CONTROLLERS,
-        has_tls: false,
+        tls: Tls::Nowhere,
         broker_file,
         controller_file,
     });

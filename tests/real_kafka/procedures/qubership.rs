@@ -1,7 +1,7 @@
 //! `docs/public/kraft-migration.md` of <https://github.com/Netcracker/qubership-kafka>. A temporary controller does the
 //! migration. The brokers then become controllers, through a longer list in `controller.quorum.voters`.
 
-use crate::procedures::replay::{Node, Procedure, Replay, Step};
+use crate::procedures::replay::{Node, Procedure, Replay, Step, Tls};
 
 const BROKERS: [i32; 3] = [1, 2, 3];
 const CONTROLLER: i32 = 3000;
@@ -60,7 +60,7 @@ fn temporary_controller_migrates_but_cannot_hand_over_a_static_quorum() {
     let mut replay = Replay::start(Procedure {
         brokers: &BROKERS,
         controllers: &[CONTROLLER],
-        has_tls: false,
+        tls: Tls::Nowhere,
         broker_file,
         controller_file,
     });

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::net::{SocketAddr, TcpStream};
+use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 use support::programs::example;
@@ -48,11 +48,18 @@ impl Step {
     }
 }
 
+/// Who requires a client certificate.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Tls {
+    Nowhere,
+    BetweenNodes,
+    AlsoAtZookeeper,
+}
+
 pub(super) struct Procedure {
     pub(super) brokers: &'static [i32],
     pub(super) controllers: &'static [i32],
-    /// Whether ZooKeeper and the controllers require a client certificate.
-    pub(super) has_tls: bool,
+    pub(super) tls: Tls,
     pub(super) broker_file: fn(&Node<'_>, Step) -> String,
     pub(super) controller_file: fn(&Node<'_>, Step) -> String,
 }
@@ -63,6 +70,8 @@ pub(super) struct Ports {
     pub(super) internal: SocketAddr,
     pub(super) controller: SocketAddr,
 }
+
+type Files = Box<dyn Fn(&Node<'_>, Step) -> String>;
 
 /// What the file of a node is made of.
 pub(super) struct Node<'a> {
@@ -77,18 +86,28 @@ impl Node<'_> {
     }
 
     pub(super) fn voters(&self) -> String {
-        self.replay.voters(self.replay.procedure.controllers)
+        self.replay.voters(&self.replay.controllers)
     }
 
     pub(super) fn voters_with_brokers(&self) -> String {
-        let Procedure {
-            brokers, controllers, ..
-        } = self.replay.procedure;
-        self.replay.voters(&[controllers, brokers].concat())
+        self.replay
+            .voters(&[&self.replay.controllers[..], &self.replay.brokers].concat())
+    }
+
+    pub(super) fn is_broker(&self) -> bool {
+        self.replay.brokers.contains(&self.id)
+    }
+
+    pub(super) fn data(&self) -> PathBuf {
+        self.replay.lab.data(self.id)
+    }
+
+    pub(super) fn folder(&self) -> &Path {
+        self.replay.lab.folder()
     }
 
     pub(super) fn first_controller(&self) -> SocketAddr {
-        self.replay.ports[&self.replay.procedure.controllers[0]].controller
+        self.replay.ports[&self.replay.controllers[0]].controller
     }
 
     pub(super) fn certificates(&self) -> &Certificates {
@@ -98,24 +117,64 @@ impl Node<'_> {
 
 pub(super) struct Replay {
     pub(super) lab: Lab,
-    procedure: Procedure,
-    ports: BTreeMap<i32, Ports>,
+    brokers: Vec<i32>,
+    controllers: Vec<i32>,
+    files: Files,
+    pub(super) ports: BTreeMap<i32, Ports>,
     /// The address for Kafka.
-    zookeeper: SocketAddr,
+    pub(super) zookeeper: SocketAddr,
     certificates: Option<Certificates>,
     client: Option<Client>,
+    /// The environment of kraft-check.
+    pub(super) variables: Vec<(&'static str, String)>,
+    pub(super) tally: Tally,
+}
+
+/// What kraft-check has answered about the steps that work.
+#[derive(Debug, Default)]
+pub(super) struct Tally {
+    pub(super) yes: usize,
+    /// The summaries of the answers that were no.
+    pub(super) refusals: Vec<String>,
+    /// The summaries of the answers after which the operator has accepted a doubt.
+    pub(super) doubts: Vec<String>,
     /// The ids of the warnings in all answers that were yes.
-    warnings: BTreeSet<String>,
+    pub(super) warnings: BTreeSet<String>,
 }
 
 impl Replay {
     /// Starts ZooKeeper, the brokers and the producer.
     pub(super) fn start(procedure: Procedure) -> Self {
-        let mut lab = Lab::plan_zookeeper(&Distribution::fetch(KAFKA), 1, &[], "");
+        let files = move |node: &Node<'_>, step| match node.is_broker() {
+            true => (procedure.broker_file)(node, step),
+            false => (procedure.controller_file)(node, step),
+        };
+        let mut replay = Self::plan(KAFKA, procedure.brokers, procedure.controllers, files);
+        if procedure.tls != Tls::Nowhere {
+            replay.certificates = Some(Certificates::make(replay.lab.folder().join("certificates")));
+        }
+        if procedure.tls == Tls::AlsoAtZookeeper {
+            replay.secure_zookeeper();
+        }
+        replay.write_config(&replay.voters(procedure.controllers), replay.tls_clients(procedure.tls));
+        replay.lab.start(ZOOKEEPER_IDS[0]);
+        replay.start_brokers();
+        replay
+    }
+
+    /// Only reserves the ports and the folders.
+    pub(super) fn plan(
+        kafka: &str,
+        brokers: &[i32],
+        controllers: &[i32],
+        files: impl Fn(&Node<'_>, Step) -> String + 'static,
+    ) -> Self {
+        let mut lab = Lab::plan_zookeeper(&Distribution::fetch(kafka), 1, &[], "");
+        lab.is_verbose = std::env::var_os("KRAFT_CHECK_TEST_SETUPS").is_some();
         let mut ports = BTreeMap::new();
-        for id in [procedure.brokers, procedure.controllers].concat() {
+        for id in [brokers, controllers].concat() {
             let [client, internal, controller] = [(); 3].map(|()| lab.ports.take_local());
-            if procedure.brokers.contains(&id) {
+            if brokers.contains(&id) {
                 lab.add_host(id, Some(client), None, "");
             } else {
                 lab.add_host(id, None, Some(controller), "");
@@ -127,27 +186,31 @@ impl Replay {
             };
             ports.insert(id, own);
         }
-        let mut replay = Self {
+        Self {
             zookeeper: lab.zookeeper().server,
-            certificates: procedure
-                .has_tls
-                .then(|| Certificates::make(lab.folder().join("certificates"))),
+            certificates: None,
             lab,
-            procedure,
+            brokers: brokers.to_vec(),
+            controllers: controllers.to_vec(),
+            files: Box::new(files),
             ports,
             client: None,
-            warnings: BTreeSet::new(),
-        };
-        replay.secure_zookeeper();
-        replay.write_config();
-        replay.lab.start(ZOOKEEPER_IDS[0]);
-        for id in replay.procedure.brokers {
-            replay.write(Step::Zookeeper, *id);
-            replay.lab.start(*id);
+            variables: Vec::new(),
+            tally: Tally::default(),
         }
-        replay.lab.await_brokers();
-        replay.start_producer();
-        replay
+    }
+
+    /// Also starts the producer. ZooKeeper generates ids in the order of the starts.
+    pub(super) fn start_brokers(&mut self) {
+        for id in self.brokers.clone() {
+            self.write(Step::Zookeeper, id);
+            self.lab.start(id);
+            if id > 1_000 {
+                self.lab.await_brokers();
+            }
+        }
+        self.lab.await_brokers();
+        self.start_producer();
     }
 
     fn secure_zookeeper(&mut self) {
@@ -157,36 +220,28 @@ impl Replay {
         self.lab.append(ZOOKEEPER_IDS[0], &lines);
     }
 
-    fn voters(&self, ids: &[i32]) -> String {
+    pub(super) fn voters(&self, ids: &[i32]) -> String {
         let voters = ids.iter().map(|id| format!("{id}@{}", self.ports[id].controller));
         voters.collect::<Vec<_>>().join(",")
     }
 
-    fn brokers(&self) -> Vec<SocketAddr> {
-        self.procedure.brokers.iter().map(|id| self.ports[id].client).collect()
+    fn addresses(&self) -> Vec<SocketAddr> {
+        self.brokers.iter().map(|id| self.ports[id].client).collect()
     }
 
     fn config(&self) -> PathBuf {
         self.lab.folder().join("config.toml")
     }
 
-    /// The config file of the manual, with the addresses of this cluster.
-    fn write_config(&self) {
-        let brokers: Vec<String> = self.brokers().iter().map(ToString::to_string).collect();
+    /// The config file of the manual, with the addresses of this cluster. `logins` are for the brokers and for the
+    /// controllers.
+    pub(super) fn write_config(&self, controllers: &str, logins: Option<[clients::Client; 2]>) {
+        let brokers: Vec<String> = self.addresses().iter().map(ToString::to_string).collect();
         let mut config = example("docs/automation.md", "# Add", "toml")
             .replace("b1:9092,b2:9092,b3:9092", &brokers.join(","))
-            .replace(
-                "3001@c1:9093,3002@c2:9093,3003@c3:9093",
-                &self.voters(self.procedure.controllers),
-            );
-        if let Some(certificates) = &self.certificates {
+            .replace("3001@c1:9093,3002@c2:9093,3003@c3:9093", controllers);
+        if let Some([of_brokers, of_controllers]) = logins {
             let folder = self.lab.folder();
-            let of_brokers = clients::Client::of("PLAINTEXT").adding(&zookeeper::tls(certificates));
-            let of_controllers = clients::Client::of("SSL").trusting(certificates, Form::Pkcs12).showing(
-                certificates,
-                "node",
-                Form::Pkcs12,
-            );
             config = format!(
                 "{config}command-config = '{}'\ncontroller-command-config = '{}'\n",
                 of_brokers.write_file(folder, "brokers").display(),
@@ -196,32 +251,49 @@ impl Replay {
         fs::write(self.config(), config).expect("a written file");
     }
 
+    fn tls_clients(&self, tls: Tls) -> Option<[clients::Client; 2]> {
+        let certificates = self.certificates.as_ref()?;
+        let mut of_brokers = clients::Client::of("PLAINTEXT");
+        if tls == Tls::AlsoAtZookeeper {
+            of_brokers = of_brokers.adding(&zookeeper::tls(certificates));
+        }
+        let of_controllers = clients::Client::of("SSL").trusting(certificates, Form::Pkcs12);
+        Some([of_brokers, of_controllers.showing(certificates, "node", Form::Pkcs12)])
+    }
+
     fn start_producer(&mut self) {
-        let brokers = self.procedure.brokers;
+        let brokers = &self.brokers;
         let mut partitions = partitions_on(brokers);
         for replicas in &mut partitions {
             replicas.truncate(brokers.len());
         }
         let count = i32::try_from(partitions.len()).expect("few partitions");
-        let min_isr = (brokers.len() > 1).then_some(2);
+        let min_isr = (brokers.len() > 2).then_some(2);
         self.lab.create_topics(&[(TOPIC.to_owned(), partitions, min_isr)]);
-        self.client = Some(Client::start(&self.brokers(), &[(TOPIC, count)]));
+        self.client = Some(Client::start(&self.addresses(), &[(TOPIC, count)]));
     }
 
-    /// Replaces the file of the node in place, as all these procedures do.
+    /// Replaces the file of the node in place, as most procedures do.
     pub(super) fn write(&self, step: Step, id: i32) {
+        self.write_to(&self.lab.file(id), step, id);
+    }
+
+    fn write_to(&self, path: &Path, step: Step, id: i32) {
         let node = Node {
             id,
             ports: self.ports[&id],
             replay: self,
         };
-        let own = if self.procedure.brokers.contains(&id) {
-            (self.procedure.broker_file)(&node, step)
-        } else {
-            (self.procedure.controller_file)(&node, step)
-        };
-        let text = format!("{own}log.dirs={}\n{SMALL}", self.lab.data(id).display());
-        fs::write(self.lab.file(id), text).expect("a written file");
+        let mut text = (self.files)(&node, step) + SMALL;
+        if !text.contains("log.dir") {
+            text = format!("{text}log.dirs={}\n", node.data().display());
+        }
+        fs::write(path, text).expect("a written file");
+    }
+
+    /// Where the next file waits if it is only installed after its gate.
+    fn draft(&self, id: i32) -> PathBuf {
+        self.lab.file(id).with_extension("properties.new")
     }
 
     /// Runs a command in a shell with the variables of the manual.
@@ -230,9 +302,11 @@ impl Replay {
         let path = format!("{}:/usr/bin:/bin", binary::folder().display());
         shell.args(["-c", command]).env_clear().env("PATH", path);
         shell.env("step", step.name()).env("node", id.to_string());
-        shell.env("file", self.lab.file(id));
+        let file = Some(self.draft(id)).filter(|draft| draft.exists());
+        shell.env("file", file.unwrap_or_else(|| self.lab.file(id)));
+        shell.envs(self.variables.iter().cloned());
         shell.env("KRAFT_CHECK_CONFIG", self.config());
-        shell.env("KRAFT_CHECK_OUTPUT", "json").env("KRAFT_CHECK_TIMEOUT", "2m");
+        shell.env("KRAFT_CHECK_OUTPUT", "json");
         let output = binary::output(&mut shell);
         let answer: Value = serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{command}: {output:?}"));
         println!(
@@ -245,18 +319,43 @@ impl Replay {
         answer
     }
 
+    /// The procedure continues after a refusal, so that Kafka shows whether the step works. [`Self::finish`] then fails.
     fn require_yes(&mut self, command: &str, step: Step, id: i32) {
-        let answer = self.ask(command, step, id);
-        assert_eq!(answer["exit_code"], 0, "{command}: {answer:#}");
+        let answer = self.ask(&format!("{command} --timeout 2m"), step, id);
+        if answer["exit_code"] != 0 {
+            println!("{answer:#}");
+            self.tally
+                .refusals
+                .push(format!("{step:?} {id}: {}", answer["summary"]));
+            return;
+        }
+        self.tally.yes += 1;
         let warnings = ids(&answer["warnings"]);
         // The first one depends on who runs the tests, and only `-v` prints the second one.
         let ignored = ["directory-of-root", "leaders-not-back"];
         let warnings = warnings.into_iter().filter(|id| !ignored.contains(id));
-        self.warnings.extend(warnings.map(ToOwned::to_owned));
+        self.tally.warnings.extend(warnings.map(ToOwned::to_owned));
     }
 
     pub(super) fn require_open(&mut self, step: Step, id: i32) {
-        self.require_yes(&line("before each restart"), step, id);
+        let gate = line("before each restart");
+        let options = self.acceptances_of_doubts(&gate.replace(" --wait", ""), step, id);
+        self.require_yes(&format!("{gate}{options}"), step, id);
+    }
+
+    /// The options that the answers print for their doubts about the file. Waiting wouldn't settle those.
+    fn acceptances_of_doubts(&mut self, gate: &str, step: Step, id: i32) -> String {
+        let mut options = String::new();
+        loop {
+            let answer = self.ask(&format!("{gate}{options}"), step, id);
+            let Some(ids) = printed_acceptance(&answer).filter(|ids| answer["exit_code"] == 3 && ids.contains(':'))
+            else {
+                return options;
+            };
+            assert!(!options.contains(&ids), "{answer:#}");
+            options = format!("{options} --accept {ids}");
+            self.tally.doubts.push(format!("{step:?} {id}: {}", answer["summary"]));
+        }
     }
 
     /// Asks the gate for a step that it must refuse, without waiting long. Returns the answer.
@@ -267,7 +366,7 @@ impl Replay {
     }
 
     pub(super) fn format(&self, id: i32, options: &[&str]) {
-        let metadata = ask::metadata(self.brokers()[0]).expect("metadata");
+        let metadata = ask::metadata(self.addresses()[0]).expect("metadata");
         let options = options.iter().map(ToString::to_string).collect();
         self.lab.format(&metadata.cluster_id.expect("an id"), &[(id, options)]);
     }
@@ -276,13 +375,17 @@ impl Replay {
     pub(super) fn start_controller(&mut self, id: i32) {
         self.require_open(Step::QuorumProvisioned, id);
         self.lab.start(id);
+        // The gate of the next controller tries its login here.
+        let address = self.ports[&id].controller;
+        self.lab
+            .eventually(|| TcpStream::connect(address).map_err(|error| error.to_string()));
     }
 
     pub(super) fn provision(&mut self) {
-        for id in self.procedure.controllers {
-            self.write(Step::QuorumProvisioned, *id);
-            self.format(*id, &[]);
-            self.start_controller(*id);
+        for id in self.controllers.clone() {
+            self.write(Step::QuorumProvisioned, id);
+            self.format(id, &[]);
+            self.start_controller(id);
         }
         self.confirm(Step::QuorumProvisioned);
     }
@@ -291,6 +394,28 @@ impl Replay {
     pub(super) fn restart(&mut self, step: Step, id: i32) {
         self.require_open(step, id);
         self.restart_without_gate(&[id]);
+        self.confirm_node(step, id);
+    }
+
+    /// The gate gets a draft, which only then replaces the file of the running node.
+    pub(super) fn restart_with_draft(&mut self, step: Step, id: i32) {
+        self.write_to(&self.draft(id), step, id);
+        self.require_open(step, id);
+        fs::rename(self.draft(id), self.lab.file(id)).expect("an installed file");
+        self.restart_without_gate(&[id]);
+        self.confirm_node(step, id);
+    }
+
+    /// The node stops before its file changes, so the gate is asked about its start.
+    pub(super) fn stop_edit_and_start(&mut self, step: Step, id: i32) {
+        self.lab.stop(&[id]);
+        self.write(step, id);
+        self.require_open(step, id);
+        self.lab.start(id);
+        self.confirm_node(step, id);
+    }
+
+    fn confirm_node(&mut self, step: Step, id: i32) {
         let after = if step == Step::Combined {
             "kraft-check health --wait".to_owned()
         } else {
@@ -317,7 +442,7 @@ impl Replay {
     }
 
     pub(super) fn confirm(&mut self, step: Step) {
-        self.require_yes(&line("between two steps"), step, self.procedure.brokers[0]);
+        self.require_yes(&line("between two steps"), step, self.brokers[0]);
         self.assert_in_sync();
     }
 
@@ -332,17 +457,31 @@ impl Replay {
     /// The broker that is the controller while ZooKeeper has the metadata.
     pub(super) fn controlling_broker(&self) -> i32 {
         self.lab.eventually(|| {
-            let metadata = ask::metadata(self.brokers()[0]).map_err(|error| error.to_string())?;
+            let metadata = ask::metadata(self.addresses()[0]).map_err(|error| error.to_string())?;
             let id = metadata.controller_id.0;
             require(id >= 0, || "no controller".to_owned()).map(|()| id)
         })
     }
 
-    /// No acknowledged record is lost, and the answers had exactly these warnings.
+    /// No acknowledged record is lost, no step was refused, and the answers had exactly these warnings.
     pub(super) fn finish(self, justified_warnings: &[&str]) {
-        self.client.as_ref().expect("a producer").assert_kept();
-        assert_eq!(Vec::from_iter(&self.warnings), justified_warnings);
+        let tally = self.into_tally();
+        println!("{tally:?}");
+        assert_eq!([tally.refusals, tally.doubts].concat(), [""; 0]);
+        assert_eq!(Vec::from_iter(&tally.warnings), justified_warnings);
     }
+
+    /// No acknowledged record is lost.
+    pub(super) fn into_tally(self) -> Tally {
+        self.client.as_ref().expect("a producer").assert_kept();
+        self.tally
+    }
+}
+
+pub(super) fn printed_acceptance(answer: &Value) -> Option<String> {
+    let action = answer["next_actions"].as_array()?.last()?;
+    let (_, ids) = action["text"].as_str()?.split_once("--accept ")?;
+    Some(ids.split_whitespace().next()?.trim_end_matches('.').to_owned())
 }
 
 /// The line of the manual with this comment.

@@ -2,7 +2,7 @@
 //! restarts its broker, host by host. They go on to Kafka 4 without finalizing.
 
 use crate::everyday::ids;
-use crate::procedures::replay::{Node, Procedure, Replay, Step};
+use crate::procedures::replay::{Node, Procedure, Replay, Step, Tls};
 
 const BROKERS: [i32; 3] = [1, 2, 3];
 const CONTROLLERS: [i32; 3] = [111, 112, 113];
@@ -61,7 +61,7 @@ fn scripts_go_host_by_host_and_must_finalize_before_kafka_4() {
     let mut replay = Replay::start(Procedure {
         brokers: &BROKERS,
         controllers: &CONTROLLERS,
-        has_tls: false,
+        tls: Tls::Nowhere,
         broker_file,
         controller_file,
     });

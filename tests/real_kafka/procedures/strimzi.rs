@@ -3,7 +3,7 @@
 //! restarts last.
 
 use crate::harness::security::zookeeper;
-use crate::procedures::replay::{Node, Ports, Procedure, Replay, Step, mutual_tls};
+use crate::procedures::replay::{Node, Ports, Procedure, Replay, Step, Tls, mutual_tls};
 
 const BROKERS: [i32; 3] = [0, 1, 2];
 const CONTROLLER: i32 = 3;
@@ -85,7 +85,7 @@ fn control_plane_keeps_its_name_until_the_broker_runs_kraft() {
     let mut replay = Replay::start(Procedure {
         brokers: &BROKERS,
         controllers: &[CONTROLLER],
-        has_tls: true,
+        tls: Tls::AlsoAtZookeeper,
         broker_file,
         controller_file,
     });

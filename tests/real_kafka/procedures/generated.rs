@@ -1,0 +1,189 @@
+//! Searches for false refusals. A seed draws a setup that works, and real Kafka takes it through the migration.
+//!
+//! Every answer to the three lines must be yes. Only a setup that needs Java for its TLS may get "unknown", and then
+//! the printed acceptance must open the gate. A warning must be about a feature that the setup has.
+
+mod files;
+mod setup;
+mod stores;
+
+use std::panic::catch_unwind;
+use std::sync::Mutex;
+use std::thread;
+
+use self::setup::{Certificate, Delivery, Directories, LoginPlace, Mechanism, Protocol, Setup, Store, Zookeeper};
+use crate::harness::lab::ZOOKEEPER_IDS;
+use crate::harness::network;
+use crate::procedures::replay::{Replay, Step, Tally};
+
+const SETUPS_PER_TEST: u64 = 20;
+/// Two cores carry this many clusters.
+const CLUSTERS: usize = 3;
+
+#[test]
+#[ignore = "migrates 20 clusters, so only the release tier runs it"]
+fn first_setups_migrate() {
+    migrate_all(0);
+}
+
+#[test]
+#[ignore = "migrates 20 clusters, so only the release tier runs it"]
+fn second_setups_migrate() {
+    migrate_all(1);
+}
+
+#[test]
+#[ignore = "migrates 20 clusters, so only the release tier runs it"]
+fn third_setups_migrate() {
+    migrate_all(2);
+}
+
+/// Features that published procedures have, and that no rule had expected.
+#[test]
+fn empty_password_default_listener_and_jaas_variable_work() {
+    let setup = Setup {
+        between_brokers: Protocol::SaslSsl,
+        at_controllers: Protocol::SaslSsl,
+        store: Store::EmptyPassword,
+        certificate: Certificate::Rsa,
+        mechanism: Mechanism::Plain,
+        login_place: LoginPlace::JaasVariable,
+        controllers_use_plain_listener: true,
+        ..Setup::simplest()
+    };
+    assert_eq!(faults(&setup, &migrate(&setup)), [""; 0]);
+}
+
+/// `KRAFT_CHECK_TEST_SETUPS` replaces the seeds with a list, to repeat single setups. Some listen on every address, so
+/// they get a network of their own.
+fn migrate_all(part: u64) {
+    network::isolated_with_own_name(&setup::RELEASES, || {
+        let first = (support::random::seed() * 3 + part) * SETUPS_PER_TEST;
+        let seeds: Vec<u64> = match std::env::var("KRAFT_CHECK_TEST_SETUPS") {
+            Ok(list) => list.split(',').map(|it| it.parse().expect("a seed")).collect(),
+            Err(_) => (first..first + SETUPS_PER_TEST).collect(),
+        };
+        let seeds = Mutex::new(seeds.into_iter());
+        let next = || seeds.lock().expect("no panic").next();
+        let work = || Vec::from_iter(std::iter::from_fn(next).flat_map(try_seed));
+        let failures: Vec<String> = thread::scope(|scope| {
+            let workers = [(); CLUSTERS].map(|()| scope.spawn(work));
+            workers
+                .into_iter()
+                .flat_map(|it| it.join().expect("no panic"))
+                .collect()
+        });
+        assert!(failures.is_empty(), "{failures:#?}");
+    });
+}
+
+fn try_seed(seed: u64) -> Vec<String> {
+    let setup = Setup::draw(seed);
+    println!("setup {seed}: {setup:?}");
+    let tally = catch_unwind(|| migrate(&setup)).ok();
+    println!("setup {seed} has ended: {tally:?}");
+    let found = tally.map_or_else(|| vec!["the migration has failed".to_owned()], |it| faults(&setup, &it));
+    found.into_iter().map(|it| format!("setup {seed}: {it}")).collect()
+}
+
+fn faults(setup: &Setup, tally: &Tally) -> Vec<String> {
+    let needless = tally.warnings.iter().filter(|id| !setup.justifies(id));
+    let warnings = needless.map(|id| format!("needless warning {id}"));
+    let doubts = tally.doubts.iter().filter(|_| !setup.needs_java());
+    tally.refusals.iter().chain(doubts).cloned().chain(warnings).collect()
+}
+
+fn migrate(setup: &Setup) -> Tally {
+    let mut replay = start(setup);
+    // Only a process shows its JAAS file and its variables, so the operator names those of a new controller.
+    replay.variables = files::variables_of_operator(setup, replay.lab.folder());
+    let options: &[&str] = if setup.has_dynamic_quorum {
+        &["--standalone"]
+    } else {
+        &[]
+    };
+    for id in setup.controllers() {
+        replay.write(Step::QuorumProvisioned, id);
+        replay.format(id, options);
+        replay.start_controller(id);
+    }
+    replay.variables.clear();
+    replay.confirm(Step::QuorumProvisioned);
+    roll(&mut replay, setup.delivery, Step::BrokersInMigration, &setup.brokers());
+    roll(&mut replay, setup.delivery, Step::BrokersMigrated, &setup.brokers());
+    // No gate can check the only controller while it is down.
+    let delivery = match setup.delivery {
+        Delivery::WhileStopped if setup.controllers().len() == 1 => Delivery::InPlace,
+        delivery => delivery,
+    };
+    roll(&mut replay, delivery, Step::Finalized, &setup.controllers());
+    replay.into_tally()
+}
+
+fn roll(replay: &mut Replay, delivery: Delivery, step: Step, order: &[i32]) {
+    for id in order.iter().copied() {
+        match delivery {
+            Delivery::InPlace => {
+                replay.write(step, id);
+                replay.restart(step, id);
+            }
+            Delivery::Draft => replay.restart_with_draft(step, id),
+            Delivery::WhileStopped => replay.stop_edit_and_start(step, id),
+        }
+    }
+    replay.confirm(step);
+}
+
+fn start(setup: &Setup) -> Replay {
+    let own = setup.clone();
+    let mut replay = Replay::plan(
+        setup.kafka,
+        &setup.brokers(),
+        &setup.controllers(),
+        move |node, step| files::of_node(&own, node, step),
+    );
+    let folder = replay.lab.folder().to_owned();
+    stores::make(setup, &folder);
+    files::write_secrets(setup, &folder);
+    replay.lab.variables = files::variables_of_nodes(setup, &folder);
+    replay.lab.jvm_option =
+        files::jaas_option(setup, &folder).filter(|_| setup.login_place != LoginPlace::JaasVariable);
+    if setup.directories == Directories::Link {
+        for id in setup.brokers() {
+            std::os::unix::fs::symlink("data", replay.lab.home(id).join("link")).expect("a link");
+        }
+    }
+    let addresses = setup.controllers().into_iter().map(|id| {
+        let ports = replay.ports[&id];
+        let port = if setup.has_listener_for_tools() {
+            ports.client
+        } else {
+            ports.controller
+        };
+        format!("{id}@{}:{}", setup.host(), port.port())
+    });
+    let controllers = addresses.collect::<Vec<_>>().join(",");
+    replay.write_config(&controllers, Some(files::logins_of_kraft_check(setup, &folder)));
+    start_zookeeper(setup, &mut replay);
+    replay.start_brokers();
+    replay
+}
+
+fn start_zookeeper(setup: &Setup, replay: &mut Replay) {
+    let server = ZOOKEEPER_IDS[0];
+    if setup.zookeeper == Zookeeper::Tls {
+        replay.zookeeper = replay.lab.ports.take_local();
+    }
+    let lines = files::of_zookeeper(setup, replay.zookeeper, replay.lab.folder());
+    replay.lab.append(server, &lines);
+    replay.lab.start(server);
+    if setup.mechanism == Mechanism::Scram {
+        let command = format!(
+            "kafka-configs.sh --zookeeper {} --alter --entity-type users --entity-name node \
+             --add-config 'SCRAM-SHA-512=[password={}]' >/dev/null",
+            replay.zookeeper,
+            files::PASSWORD
+        );
+        replay.lab.eventually(|| replay.lab.try_paste(server, &command));
+    }
+}
