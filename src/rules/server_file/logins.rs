@@ -114,18 +114,16 @@ fn missing(file: NextFile<'_, '_>) -> Vec<ListenerLogin> {
     logins
 }
 
-/// Whether the node seems to have a JAAS file that wasn't read. Nothing shows how a new controller starts, so
-/// only a file without any login suggests a JAAS file.
+/// Whether the node seems to have a JAAS file that wasn't read. Nothing shows how a node without a process starts, so
+/// a file without any login suggests a JAAS file.
 fn has_jaas_file(file: NextFile<'_, '_>) -> bool {
-    if file.container().is_some_and(|container| container.has_jaas_file) {
+    let has_no_login = !file
+        .settings
+        .lines
+        .iter()
+        .any(|line| line.name.ends_with(".sasl.jaas.config"));
+    if file.container().is_some_and(|it| it.has_jaas_file) || !file.trial.is_running && has_no_login {
         return true;
-    }
-    if file.is_new_controller() {
-        return !file
-            .settings
-            .lines
-            .iter()
-            .any(|line| line.name.ends_with(".sasl.jaas.config"));
     }
     let needs_file = |present: Settings| !present.logins_without_line(present.mode()).is_empty();
     !file.trial.traits.contains(&Trait::JaasFileOfNode) && control::present_settings(file).is_some_and(needs_file)
