@@ -42,11 +42,13 @@ use crate::probe::snapshot::content::Contents;
 use crate::probe::snapshot::{Depth, Expected, Probe, Snapshot, recording};
 use crate::probe::{ContentPlan, Plan, probe};
 use crate::questions::health::node::is_other_node;
+use crate::questions::migration::prerequisites::RELEASE_KEEPS_ALL;
 use crate::questions::second_probe::{
     confirmation_delay, early_probe_delay, is_dual_write_settled, lacks_cause_of_elections, later_probe_delay,
     second_probe_delay,
 };
 use crate::questions::wait::event::Listener;
+use crate::report::FindingStatus;
 use crate::report::settings::Settings;
 use crate::report::{Report, Verdict, Warning};
 
@@ -268,7 +270,13 @@ pub(super) fn is_content_due(goal: &Goal, report: &Report) -> bool {
     let may_open = goal.is_gate() && goal.content() == ContentPlan::BeforeMigration;
     match report.verdict {
         Verdict::Complete => needs_content,
-        Verdict::Blocked => may_open,
+        Verdict::Unknown => {
+            may_open
+                && report
+                    .findings
+                    .iter()
+                    .any(|it| it.id == RELEASE_KEEPS_ALL.id && it.status == FindingStatus::Unknown)
+        }
         _ => false,
     }
 }

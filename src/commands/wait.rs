@@ -225,7 +225,8 @@ impl Waiter {
             return Ok((report, snapshot, None));
         }
         let with_file = self.try_file(snapshot, network).await?;
-        if report.verdict == Verdict::Complete || with_file.0.verdict != Verdict::Complete {
+        let may_open = |report: &Report| report.verdict == Verdict::Complete || is_content_due(&self.goal, report);
+        if may_open(&report) || !may_open(&with_file.0) {
             return Ok(with_file);
         }
         // Only the file opens the gate, so the snapshot still lacks what an open gate needs.

@@ -55,7 +55,8 @@ pub(crate) const RELEASE_KEEPS_ALL: Check = check(Definition {
          --accept release-keeps-metadata.",
     ),
 })
-.acceptable(Risk::in_remedy(Waiver::ReleaseKeepsMetadata, Covers::Failure));
+.advises_on_doubt()
+.acceptable(Risk::in_remedy(Waiver::ReleaseKeepsMetadata, Covers::Both));
 
 pub(crate) const PROTOCOL_IS_NEW_ENOUGH: Check = check(Definition {
     id: "protocol-allows-migration",

@@ -3,6 +3,7 @@
 use crate::facts::mode::ZK_MIGRATION_READY;
 use crate::facts::subject::Subject;
 use crate::facts::truth::Truth;
+use crate::facts::unknown;
 use crate::facts::values::BrokerMode;
 use crate::facts::view::ClusterView;
 use crate::facts::{
@@ -11,7 +12,7 @@ use crate::facts::{
 use crate::framework::step::{Progress, Queue};
 use crate::kafka::releases::metadata_version::level;
 use crate::probe::snapshot::content::Kind;
-use crate::probe::snapshot::{ApiVersions, NodeId};
+use crate::probe::snapshot::{ApiVersions, ErrorKind, NodeId};
 use crate::rules::brokers::protocol::protocol_version;
 use crate::rules::content::has_items;
 use crate::rules::quorum::lag::is_caught_up;
@@ -34,20 +35,20 @@ pub const RELEASE_KEEPS_METADATA: Signal<bool> = signal("release that migrates a
     let minor = releases
         .and_then(|(oldest, _)| oldest.minor_of_3())
         .filter(|minor| *minor < 7);
-    let defect = minor.and_then(|minor| {
-        if minor == 4 {
-            return Some("Kafka 3.4 doesn't migrate ACLs".to_owned());
-        }
-        let quotas = match has_items(view, &[Kind::ClientQuotas, Kind::UserQuotas]) {
-            Truth::False => return None,
-            Truth::True => "the cluster has quotas",
-            Truth::Unknown => "the quotas in ZooKeeper weren't read",
-        };
-        Some(format!(
-            "{quotas}, and Kafka before 3.6.2 migrates them under wrong names, KAFKA-16222"
-        ))
-    });
     let evidence = response_evidence(node, &node.api_versions, "ApiVersions", "ApiKeys");
+    let of_quotas = |state| format!("{state}, and Kafka before 3.6.2 migrates them under wrong names, KAFKA-16222");
+    let defect = match (minor, has_items(view, &[Kind::ClientQuotas, Kind::UserQuotas])) {
+        (Some(4), _) => Some("Kafka 3.4 doesn't migrate ACLs".to_owned()),
+        (None, _) | (_, Truth::False) => None,
+        (_, Truth::True) => Some(of_quotas("the cluster has quotas")),
+        (_, Truth::Unknown) => {
+            return unknown(
+                ErrorKind::NotTried,
+                of_quotas("the quotas in ZooKeeper weren't read"),
+                evidence,
+            );
+        }
+    };
     Ok(Measurement::new(defect.is_none(), evidence).with_examples(defect))
 });
 

@@ -231,7 +231,7 @@ const CASES: [(usize, &str, Change); 20] = [
         nodes(it, NodeKind::Controller).for_each(|node| set(node, "controller.listener.names", "PLAINTEXT"));
     }),
     (0, "release-can-migrate", |it| limit_versions(it, &OF_2_8)),
-    (0, "release-keeps-metadata", |it| limit_versions(it, &[(FETCH, 15)])),
+    (0, "release-keeps-metadata", |it| limit_versions(it, &[(FETCH, 13)])),
     (0, "protocol-allows-migration", |it| {
         nodes(it, NodeKind::Broker).for_each(|node| set(node, "inter.broker.protocol.version", "3.3"));
     }),
@@ -392,7 +392,7 @@ async fn old_releases_close_the_first_gate_until_a_person_accepts_their_defects(
     );
     let (verdict, text) = judge(&|it| limit_versions(it, &[(FETCH, 15)]));
     assert!(
-        verdict == "blocked" && text.contains("--accept release-keeps-metadata"),
+        verdict == "unknown" && text.contains("--accept release-keeps-metadata"),
         "{text}"
     );
     let (verdict, text) = judge(&|it| {

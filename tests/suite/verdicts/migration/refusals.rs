@@ -220,7 +220,9 @@ async fn defect_of_quotas_needs_a_quota() {
     let mut snapshot = snapshot("nothing-begun").await;
     for node in nodes(&mut snapshot, NodeKind::Broker) {
         limit_node(node, &[FETCH_OF_3_6]);
+        set(node, "inter.broker.protocol.version", "3.6", STATIC_BROKER_CONFIG);
     }
+    let summary = |it: &Snapshot| gate(STAGES[0], None, it).summary.to_string();
     let has_defect = |it: &Snapshot| problems(&gate(STAGES[0], None, it)).contains(&"release-keeps-metadata");
     set_content(&mut snapshot, None);
     assert!(!has_defect(&snapshot));
@@ -231,7 +233,7 @@ async fn defect_of_quotas_needs_a_quota() {
     set_content(&mut snapshot, Some(&quota));
     assert!(has_defect(&snapshot));
     snapshot.probes.iter_mut().for_each(|probe| probe.content = None);
-    assert!(has_defect(&snapshot), "the quotas weren't read");
+    assert!(summary(&snapshot).starts_with("Can't tell"), "{}", summary(&snapshot));
 }
 
 #[tokio::test(start_paused = true)]
