@@ -160,7 +160,9 @@ pub fn cluster_and_operations(reader: &mut Reader<'_>, version: i16) -> Result<(
     reader.take(4)?; // ThrottleTimeMs
     DescribeClusterRequest::check(reader.short()?)?;
     reader.raw_text()?; // ErrorMessage
-    reader.take(1)?; // EndpointType
+    if version >= 1 {
+        reader.take(1)?; // EndpointType
+    }
     let cluster_id = reader.text()?.to_owned();
     reader.take(4)?; // ControllerId
     let controllers = reader.array(|node| {
