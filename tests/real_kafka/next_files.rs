@@ -2,6 +2,7 @@
 
 pub(crate) mod bench;
 mod hosts;
+mod identity;
 mod logins;
 mod random;
 mod steps;

@@ -95,7 +95,7 @@ fn faults(setup: &Setup, tally: &Tally) -> Vec<String> {
 
 fn migrate(setup: &Setup) -> Tally {
     let mut replay = start(setup);
-    // Only a process shows its JAAS file and its variables, so the operator names those of a new controller.
+    // Only a process shows its JAAS file and its variables, so the operator names those of a node that isn't running.
     replay.variables = files::variables_of_operator(setup, replay.lab.folder());
     let options: &[&str] = if setup.has_dynamic_quorum {
         &["--standalone"]
@@ -107,7 +107,9 @@ fn migrate(setup: &Setup) -> Tally {
         replay.format(id, options);
         replay.start_controller(id);
     }
-    replay.variables.clear();
+    if setup.delivery != Delivery::WhileStopped {
+        replay.variables.clear();
+    }
     replay.confirm(Step::QuorumProvisioned);
     roll(&mut replay, setup.delivery, Step::BrokersInMigration, &setup.brokers());
     roll(&mut replay, setup.delivery, Step::BrokersMigrated, &setup.brokers());
@@ -148,6 +150,10 @@ fn start(setup: &Setup) -> Replay {
     replay.lab.variables = files::variables_of_nodes(setup, &folder);
     replay.lab.jvm_option =
         files::jaas_option(setup, &folder).filter(|_| setup.login_place != LoginPlace::JaasVariable);
+    // Kafka's default. At the metadata migration, a broker can read a TLS alert as the length of a response of 350 MB.
+    for id in setup.brokers() {
+        replay.lab.set_jvm_options(id, vec!["-Xmx1g".to_owned()]);
+    }
     if setup.directories == Directories::Link {
         for id in setup.brokers() {
             std::os::unix::fs::symlink("data", replay.lab.home(id).join("link")).expect("a link");

@@ -345,10 +345,11 @@ impl Replay {
 
     /// The options that the answers print for their doubts about the file. Waiting wouldn't settle those.
     fn acceptances_of_doubts(&mut self, gate: &str, step: Step, id: i32) -> String {
+        let is_lasting = |ids: &str| ids.contains(':') || ids == "release-keeps-metadata";
         let mut options = String::new();
         loop {
             let answer = self.ask(&format!("{gate}{options}"), step, id);
-            let Some(ids) = printed_acceptance(&answer).filter(|ids| answer["exit_code"] == 3 && ids.contains(':'))
+            let Some(ids) = printed_acceptance(&answer).filter(|ids| answer["exit_code"] == 3 && is_lasting(ids))
             else {
                 return options;
             };

@@ -317,12 +317,16 @@ impl Setup {
         self.has_sasl() && self.login_place != LoginPlace::Line || self.zookeeper == Zookeeper::Login
     }
 
-    /// Whether only Java can open the stores, complete a handshake, or parse rules that no broker has used.
+    /// Whether only Java can open the stores, complete a handshake, parse rules that no broker has used, or log in at
+    /// ZooKeeper to read the quotas.
     pub(super) fn needs_java(&self) -> bool {
         let are_rules_new = self.has_principal_rules
             && self.between_brokers == Protocol::Plaintext
             && self.at_controllers != Protocol::Plaintext;
-        are_rules_new || self.has_tls() && (self.store == Store::Jceks || self.has_unusual_certificate())
+        let are_quotas_hidden = self.kafka < "3.7" && self.zookeeper == Zookeeper::Login;
+        are_rules_new
+            || are_quotas_hidden
+            || self.has_tls() && (self.store == Store::Jceks || self.has_unusual_certificate())
     }
 
     fn has_unusual_certificate(&self) -> bool {
@@ -340,7 +344,7 @@ impl Setup {
             "release-with-defects" => self.kafka < "3.9",
             "controllers-not-checked" | "zookeeper-not-checked" => self.kafka < "3.7",
             "address-without-id" => self.delivery == Delivery::WhileStopped && self.host() == "localhost",
-            "risk-accepted" => self.needs_java(),
+            "risk-accepted" | "release-keeps-metadata" => self.needs_java(),
             "controller-uses-other-listener" => self.controllers_use_plain_listener,
             "broker-id-generated" => self.ids == Ids::Generated,
             "new-authorizer" | "brokers-have-authorizer" | "file-differs" => self.authorizer == Authorizer::New,
