@@ -14,6 +14,8 @@ use crate::text::shell;
 
 /// The maximum length of the first line, in characters, including performance data.
 const FIRST_LINE_MAX: usize = 250;
+/// The characters of the first line that the cause keeps next to a long loss.
+const CAUSE_MIN: usize = 20;
 const SEPARATOR: &str = " | ";
 const ELLIPSIS: &str = "...";
 /// The maximum size of the whole output, in bytes.
@@ -38,14 +40,8 @@ pub(crate) fn report(report: &Report, exit: &Exit, is_verbose: bool) -> String {
     if width(&lead) + width(&impact) + width(&answer) > room {
         room = room.saturating_sub(ELLIPSIS.len());
     }
-    // A long cause must leave room for the impact.
-    let lead_max = room.saturating_sub(width(&impact)).max(room * 2 / 3);
     let is_cut = width(&lead) + width(&impact) > room;
-    let summary = if impact.is_empty() {
-        format!("{lead}{answer}")
-    } else {
-        format!("{}{impact}{answer}", truncated(&lead, lead_max))
-    };
+    let summary = shortened(lead, impact, room) + &answer;
     let cut_cause = if is_cut { headline.cause } else { None };
     let problems = cut_cause.into_iter().chain(headline.other_problems(report));
     let problems = problems.map(|problem| format!("Problem: {}\n", plain(&problem.message)));
@@ -73,6 +69,54 @@ pub(crate) fn report(report: &Report, exit: &Exit, is_verbose: bool) -> String {
         .chain(assumptions)
         .chain(details);
     plugin_output(exit, &summary, &perfdata, lines)
+}
+
+/// The loss and its numbers matter most. So the paths of the cause go first, then the names of the topics, then the
+/// other details of the cause, and then its end.
+fn shortened(mut cause: String, mut loss: String, room: usize) -> String {
+    if loss.is_empty() {
+        return cause;
+    }
+    if width(&cause) + width(&loss) > room {
+        cause = without_paths(&cause);
+    }
+    if width(&cause) + width(&loss) > room {
+        loss = without_details(&loss);
+    }
+    if width(&cause) + width(&loss) > room {
+        cause = without_details(&cause);
+    }
+    truncated(&cause, room.saturating_sub(width(&loss)).max(CAUSE_MIN)) + &loss
+}
+
+fn without_paths(text: &str) -> String {
+    let shorten = |word: &str| {
+        let path = word.trim_start_matches('(').trim_end_matches([')', ',', '.']);
+        if path.starts_with('/') {
+            word.replacen(path, ELLIPSIS, 1)
+        } else {
+            word.to_owned()
+        }
+    };
+    Vec::from_iter(text.split(' ').map(shorten)).join(" ")
+}
+
+/// Removes what is in parentheses.
+fn without_details(text: &str) -> String {
+    let mut kept = String::new();
+    let mut depth = 0_usize;
+    for character in text.chars() {
+        match character {
+            '(' => {
+                kept.truncate(kept.trim_end().len());
+                depth += 1;
+            }
+            ')' if depth > 0 => depth -= 1,
+            _ if depth == 0 => kept.push(character),
+            _ => {}
+        }
+    }
+    kept
 }
 
 /// Explains a state that the first line alone wouldn't explain.
