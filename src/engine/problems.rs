@@ -33,7 +33,7 @@ use crate::report::text::sentence;
 use crate::report::{Blame, FindingStatus, Fix, Presence, Problem, Verdict};
 use crate::rules::purposes::{self, MixUp};
 use crate::rules::restarts::outages::{
-    CHECK_METRICS_ENDPOINT, CHECK_START_OR_FIREWALL, CONFIGURE_FOR_CONTROLLERS, CORRECT_ID_OF_ADDRESS,
+    CHECK_METRICS_ENDPOINT, CHECK_SLOW_NODE, CHECK_START_OR_FIREWALL, CONFIGURE_FOR_CONTROLLERS, CORRECT_ID_OF_ADDRESS,
     NAME_BROKER_ADDRESSES, REACH_CONTROLLER_PORT, RESTART_HANGING_NODE, SEPARATE_ADDRESSES, START,
 };
 use crate::rules::restarts::start_obstacles::if_start_fails;
@@ -421,6 +421,14 @@ pub(crate) fn unknown_problem(result: &CheckResult, outages: &[Outage], view: &C
     let Some(kind) = result.error_kind() else {
         return Some(problem);
     };
+    if let Some(node) = slow_node(result, view) {
+        return Some(Problem {
+            nodes: vec![node],
+            message: format!("{} {}", sentence(format!("{node} is slow")), problem.message),
+            fix: Action::new(&CHECK_SLOW_NODE, &[node], view).into(),
+            ..problem.renamed(kind.id())
+        });
+    }
     let fix = match result.finding.evidence.as_ref().map(|evidence| &evidence.source) {
         // The usual fix for this error is about Kafka's listeners, and doesn't fit a metrics endpoint.
         Some(Source::Metrics { url, .. }) if Contact::after(kind).is_connection_failure() => {
@@ -432,6 +440,19 @@ pub(crate) fn unknown_problem(result: &CheckResult, outages: &[Outage], view: &C
         fix,
         ..problem.renamed(kind.id())
     })
+}
+
+/// The node whose response came too late, although it has answered other requests. Its address is right, then.
+fn slow_node(result: &CheckResult, view: &ClusterView<'_>) -> Option<Subject> {
+    let evidence = result
+        .finding
+        .evidence
+        .as_ref()
+        .filter(|_| result.error_kind().map(Contact::after) == Some(Contact::Silent))?;
+    let mut nodes = view.nodes().filter(|(_, node)| node.responds());
+    nodes
+        .find(|(_, node)| Some(&node.endpoint) == evidence.endpoint.as_ref())?
+        .0
 }
 
 /// With a wrong id in an address, the node that has this id is missing too.

@@ -20,6 +20,9 @@ use crate::probe::{NodeKey, Nodes, Stopwatch};
 
 /// A ZooKeeper broker needs one read for each topic. With the longest names, the response stays below its limit.
 const TOPICS_PER_REQUEST: usize = 250;
+/// A ZooKeeper broker reads one znode after the other, so a busy one can't return many topics in time. It gets such short
+/// requests until it has answered one quickly.
+const TOPICS_PER_SHORT_REQUEST: usize = 50;
 
 #[derive(Clone, Copy)]
 enum Request {
@@ -205,9 +208,22 @@ impl TopicConfigs<'_> {
         };
         let mut values = Values::default();
         let mut version = 0;
-        for topics in topics.chunks(TOPICS_PER_REQUEST) {
+        let mut is_quick = registration.is_none();
+        let mut rest = topics;
+        while !rest.is_empty() {
+            let size = if is_quick {
+                TOPICS_PER_REQUEST
+            } else {
+                TOPICS_PER_SHORT_REQUEST
+            };
+            let topics;
+            (topics, rest) = rest.split_at(size.min(rest.len()));
+            let began = Instant::now();
             match values.add(&mut pooled.connection, topics, request).await {
-                Ok(used) => version = used,
+                Ok(used) => {
+                    version = used;
+                    is_quick = began.elapsed() < self.context.limits.request_timeout / 10;
+                }
                 Err(error) => {
                     if let Some(registration) = registration
                         && error.kind == ErrorKind::TimedOut

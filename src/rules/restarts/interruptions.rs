@@ -234,7 +234,13 @@ pub const MIN_ISR_ARRIVED: Signal<bool> = signal("min.insync.replicas of the top
     match MinIsrs::of(view).failure() {
         // A broker without a session isn't asked, and only its restart gives it one.
         Some(_) if can_sessions_be_renewed(view) && view.probe.zookeeper.result.is_ok() => measured(true, None),
-        Some(error) if error.kind.is_lost() => unavailable(error.clone(), None),
+        Some(error) if error.kind.is_lost() => {
+            let asked = view
+                .brokers()
+                .find(|node| node.min_isr.result.as_ref().err() == Some(error));
+            let evidence = asked.map(|node| response_evidence(node, &node.min_isr, "DescribeConfigs", "Configs"));
+            unavailable(error.clone(), evidence)
+        }
         _ => measured(true, None),
     }
 });
