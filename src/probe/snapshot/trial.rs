@@ -228,6 +228,9 @@ pub struct NodeProcess {
     pub server_logs: Option<String>,
     /// Whether a port of the node is open. For a combined node, only the ports of the broker count.
     pub listens: Option<bool>,
+    /// The version of its Java. Since format 13.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub java: Option<String>,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]

@@ -18,6 +18,9 @@ pub enum Waiver {
     AddressAdvertised,
     DynamicSettingsKept,
     NoStrayDirectory,
+    CoordinatorsLoaded,
+    /// The service starts the node with a newer Java than that of its process.
+    JavaSupported,
     /// The brokers without a session can reach ZooKeeper, so their restart gives them one.
     BrokerHasSession,
     AuthorizerFits,

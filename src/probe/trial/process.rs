@@ -53,7 +53,17 @@ impl Process {
             file: self.of_kafka().next().and_then(|name| self.path_on_host(name)),
             server_logs: server_logs.and_then(|name| self.path_on_host(name)),
             listens: self.listens_on_any(ports),
+            java: self.java_version(),
         }
+    }
+
+    /// Reads the file `release` of the JDK. The program is in its `bin`, or for Java 8 in `jre/bin`.
+    fn java_version(&self) -> Option<String> {
+        let program = fs::read_link(self.folder.join("exe")).ok()?;
+        let mut homes = program.ancestors().skip(2).take(2);
+        let text = homes.find_map(|home| fs::read_to_string(self.path_in_proc(home.join("release").to_str()?)).ok())?;
+        let version = text.lines().find_map(|line| line.strip_prefix("JAVA_VERSION="))?;
+        Some(version.trim_matches('"').to_owned())
     }
 
     /// Reads the sockets in the network namespace of the process.

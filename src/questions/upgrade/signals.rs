@@ -269,10 +269,12 @@ pub const MIN_ISR_KEPT: Signal<bool> = signal("min.insync.replicas after the upg
 
 /// A version of Java that can't be parsed counts as new enough.
 pub const HAS_JAVA_17: Signal<bool> = signal("Java 17 or later", |view, subject| {
-    let Some(version) = java_version(view, subject) else {
+    let trial = view.probe.trial.as_deref().filter(|it| Some(it.id) == subject.id());
+    let of_process = trial.and_then(|trial| trial.process()?.java.as_deref());
+    let Some(version) = of_process.or_else(|| java_version(view, subject)) else {
         return unknown(
             ErrorKind::NotAsked,
-            "no metrics endpoint reports the version of Java",
+            "neither a metrics endpoint nor the process on this host shows the version of Java",
             None,
         );
     };

@@ -243,10 +243,12 @@ pub static UPGRADE_TO_4: Step = Step {
             manual_steps: &[JAVA_VERSION],
             remedy: Remedy::new(
                 "install-java",
-                "Install Java 17 or later on the hosts of {nodes}. Kafka 3.9 supports Java 17, too.",
+                "Install Java 17 or later on the hosts of {nodes}. Kafka 3.9 supports Java 17, too. If the service \
+                 already starts Kafka with it, add --accept java-supported.",
             ),
         })
-        .optional(),
+        .optional()
+        .acceptable(Risk::in_remedy(Waiver::JavaSupported, Covers::Failure)),
     ],
     notices: &[UPGRADES_LIMITED, METRICS_LOST, PLUGINS, DYNAMIC_SETTINGS_UNCONFIRMED],
     stop_checks: &[CLUSTER_COPES, NODE_CAN_RESTART],
