@@ -36,6 +36,7 @@ use crate::questions::migration::stages::STAGES;
 use crate::questions::since::RECORDED_TOPICS_KEPT;
 use crate::questions::upgrade::patch::PATCH_KNOWN;
 use crate::report::Report;
+use crate::rules::brokers::other_listeners::LISTENERS_NOT_CHECKED;
 use crate::rules::guards::GUARDS;
 use crate::rules::health::health_checks;
 use crate::rules::lasting::lasting_checks;
@@ -134,6 +135,7 @@ pub fn every_notice() -> Vec<&'static Notice> {
             .iter()
             .chain(of_questions)
             .chain(STOP_NOTICES)
+            .chain([&LISTENERS_NOT_CHECKED])
             .chain(server_file::NOTICES)
             .chain(of_snapshots),
     )

@@ -38,6 +38,7 @@ use crate::report::{
     Finding, FindingStatus, InterruptedTopics, NodeStatus, Problem, Progress, Reach, Report, UnattendedStart, Verdict,
     Warning,
 };
+use crate::rules::brokers::other_listeners::unchecked_listeners;
 use crate::rules::impact::Impact;
 use crate::rules::migration::reversibility::rollback;
 use crate::rules::quorum::releases::upgrade_limit;
@@ -346,7 +347,7 @@ fn report(case: Case<'_>, inquiry: &impl Inquiry, conclusion: Conclusion, addend
         next: permit.next,
         queue: inquiry.queue(),
         unattended_start: inquiry.unattended_start(&case),
-        reach: inquiry.reach(&case, verdict),
+        reach: with_other_listeners(inquiry.reach(&case, verdict), &case),
         server_log: None,
         comparisons: addendum.comparisons,
         roadmap: inquiry.roadmap(),
@@ -432,4 +433,12 @@ fn with_started_nodes(reported: &[Outage], actions: &[Action], view: &ClusterVie
         all.extend(outages(view).into_iter().filter(is_advised));
     }
     all
+}
+
+/// A gate doesn't claim that clients can connect, so only a report on health names their listeners.
+fn with_other_listeners(mut reach: Reach, case: &Case<'_>) -> Reach {
+    if case.coverage.has_health && !matches!(case.question.kind, QuestionKind::Gate(_)) {
+        reach.background.extend(unchecked_listeners(case.view()));
+    }
+    reach
 }

@@ -21,6 +21,7 @@ use crate::probe::security::ClientSecurity;
 use crate::probe::snapshot::{Error, ErrorKind, Gauge, Generation, Node, NodeKind, Role, Scrape, Snapshot};
 use crate::questions::doctor::permissions::{Attempt, LOG, METADATA, PERMISSIONS, Permission, Resource};
 use crate::report::diagnosis::{Diagnosis, Hop, HopStatus, NodeDiagnosis};
+use crate::rules::brokers::other_listeners::LISTENERS_NOT_CHECKED;
 use crate::rules::security::authorizer::any_broker_has_authorizer;
 use crate::rules::security::certificates::CERTIFICATE_EXPIRES;
 use crate::rules::topics::visibility::{TOPICS_SHOWN, missing_topics};
@@ -64,7 +65,7 @@ pub fn examine(snapshot: &Snapshot, access: &ClientSecurity) -> Diagnosis {
     };
     let view = ClusterView::new(snapshot, probe);
     diagnosis.warnings = find_warnings(
-        [&CERTIFICATE_EXPIRES, &ZOOKEEPER_SERVER_FAILS],
+        [&CERTIFICATE_EXPIRES, &ZOOKEEPER_SERVER_FAILS, &LISTENERS_NOT_CHECKED],
         Occasion::default(),
         &view,
     );

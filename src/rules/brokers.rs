@@ -7,6 +7,7 @@ pub mod first_start;
 pub mod listing;
 pub mod members;
 pub mod old_metadata;
+pub mod other_listeners;
 pub mod protocol;
 pub mod registration;
 pub mod retired;
