@@ -11,6 +11,7 @@ use strum::Display;
 
 use crate::kafka::dynamic_settings::DynamicSetting;
 use crate::kafka::releases::{self, Minor, metadata_version};
+use crate::kafka::response::Response;
 use crate::kafka::{Endpoint, NodeId};
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -24,6 +25,23 @@ pub struct ApiVersions {
     /// Empty before version 3 of the response.
     #[serde(default, skip_serializing_if = "Features::is_silent")]
     pub features: Features,
+    /// The finalized level of each feature that is above 0, including `metadata.version`. Empty before format 13.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub finalized_features: Vec<(String, i16)>,
+}
+
+/// Whether the coordinators of a broker are reading their partitions. They refuse their clients meanwhile.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Coordinators {
+    pub loads_groups: Response<bool>,
+    pub loads_transactions: Response<bool>,
+}
+
+impl Coordinators {
+    pub(crate) fn were_skipped(&self) -> bool {
+        self.loads_groups.was_skipped() && self.loads_transactions.was_skipped()
+    }
 }
 
 /// The feature `metadata.version` in `ApiVersions` (KIP-584, KIP-778).

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 #[expect(clippy::unreadable_literal, reason = "generated")]
 mod data;
+pub mod features;
 #[expect(clippy::unreadable_literal, reason = "generated")]
 mod limits;
 pub mod metadata_version;

@@ -36,28 +36,29 @@ pub fn api_versions(reader: &mut Reader<'_>, version: i16) -> Result<Option<ApiV
     let [supported, epoch, finalized, zk_migration_ready] = reader.tagged([0, 1, 2, 3])?;
     let zk_migration_ready = Reader::field(zk_migration_ready, Reader::bool)?.unwrap_or_default();
     // `FinalizedFeatures` has the maximum level first.
-    let finalized = Reader::field(finalized, metadata_version)?
-        .flatten()
-        .map(|(highest, _)| highest);
+    let finalized = Reader::field(finalized, features)?.unwrap_or_default();
+    let supported = Reader::field(supported, features)?.unwrap_or_default();
+    let of_metadata = |all: &[Feature<'_>]| all.iter().find(|it| it.0 == "metadata.version").map(|it| it.1);
     Ok(Some(ApiVersions {
         apis: apis.into(),
         zk_migration_ready: (version >= 3).then_some(zk_migration_ready),
         features: Features {
-            supported: Reader::field(supported, metadata_version)?.flatten(),
-            finalized,
+            supported: of_metadata(&supported),
+            finalized: of_metadata(&finalized).map(|(highest, _)| highest),
             epoch: Reader::field(epoch, Reader::long)?.filter(|epoch| *epoch >= 0),
         },
+        finalized_features: finalized
+            .iter()
+            .map(|(name, (highest, _))| ((*name).to_owned(), *highest))
+            .collect(),
     }))
 }
 
-/// Returns the two levels of `metadata.version`, in wire order. All other features are ignored.
-fn metadata_version(reader: &mut Reader<'_>) -> Result<Option<(i16, i16)>, Malformed> {
-    let features = reader.array(|feature| {
-        let is_metadata_version = feature.raw_text()? == Some(b"metadata.version");
-        let levels = (feature.short()?, feature.short()?);
-        Ok(is_metadata_version.then_some(levels))
-    })?;
-    Ok(features.into_iter().flatten().next())
+/// The name, and the two levels in wire order.
+type Feature<'a> = (&'a str, (i16, i16));
+
+fn features<'a>(reader: &mut Reader<'a>) -> Result<Vec<Feature<'a>>, Malformed> {
+    reader.array(|feature| Ok((feature.text()?, (feature.short()?, feature.short()?))))
 }
 
 pub fn quorum(reader: &mut Reader<'_>, version: i16) -> Result<Quorum, Error> {

@@ -19,7 +19,9 @@ use crate::probe::snapshot::Snapshot;
 use crate::questions::cold_start;
 use crate::questions::health::clients::{SAME_ADVERTISED_ADDRESS, TOO_FEW_BROKERS};
 use crate::questions::health::quorum::{EVEN_VOTERS, QUORUM_STILL_STATIC, STATIC_LIST_LEFT};
-use crate::questions::health::releases::{MIXED_VERSIONS, RELEASE_WITH_DEFECTS, UPGRADE_UNFINISHED, UPGRADES_LIMITED};
+use crate::questions::health::releases::{
+    FEATURES_BELOW_DEFAULT, MIXED_VERSIONS, RELEASE_WITH_DEFECTS, UPGRADE_UNFINISHED, UPGRADES_LIMITED,
+};
 use crate::questions::health::settings::{MIN_ISR_DIFFERS, SETTINGS_DIFFER, TOPICS_WITH_ONE_REPLICA};
 use crate::report::action::Action;
 use crate::report::metadata_state::MetadataState;
@@ -44,6 +46,7 @@ static NOTICES: &[Notice] = &[
     RELEASE_WITH_DEFECTS,
     UPGRADES_LIMITED,
     UPGRADE_UNFINISHED,
+    FEATURES_BELOW_DEFAULT,
     STATIC_LIST_LEFT,
     CONTROLLER_LIST_OUTDATED,
     EVEN_VOTERS,

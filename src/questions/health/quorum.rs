@@ -72,9 +72,9 @@ pub(crate) const QUORUM_STILL_STATIC: Notice = Notice {
         if !is_raised || QUORUM_IS_DYNAMIC.truth(view, Subject::Quorum).may_be() {
             return Vec::new();
         }
-        warn("kraft.version is 1, but the quorum is still static, because Kafka 3.9 can't change it")
+        warn("kraft.version is 1, but the quorum is still static, because Kafka before 4.1 can't change it")
     },
-    meaning: "Kafka 3.9 accepts kraft.version 1, but only Kafka 4.1 and later make the quorum dynamic.",
+    meaning: "Kafka 3.9 and 4.0 accept kraft.version 1, but only Kafka 4.1 and later make the quorum dynamic.",
     manual_steps: &[STATUS],
     advice: "Upgrade all nodes to Kafka 4.1 or later. Then run kraft-check stage quorum-dynamic.",
     documentation: documentation::KRAFT_TOOLS,

@@ -2,13 +2,14 @@
 
 use crate::facts::cluster::kafka_versions;
 use crate::facts::releases::{SUPPORTS_NEWEST_LEVEL, metadata_version, newest_level};
-use crate::facts::subject::{Subject, list};
+use crate::facts::subject::{Subject, join, list};
 use crate::facts::values::Phase;
 use crate::framework::bearing::Bearing;
 use crate::framework::notice::{Notice, WarningText, warn};
 use crate::framework::scope::Scope;
+use crate::kafka::releases::features;
 use crate::kafka::releases::metadata_version::level_name;
-use crate::probe::snapshot::Release;
+use crate::probe::snapshot::{Node, Release};
 use crate::rules::documentation;
 use crate::rules::manual_steps::{FEATURES, KAFKA_VERSION, REPLICATION, STATUS};
 use crate::rules::migration::known_defects::release_advice;
@@ -107,5 +108,40 @@ pub(crate) const UPGRADE_UNFINISHED: Notice = Notice {
     meaning: "All nodes run a new release, but the cluster still uses the features of the old one.",
     manual_steps: &[FEATURES],
     advice: "Run kraft-check gate finalize-upgrade. It shows whether you can finalize the upgrade, and how.",
+    documentation: documentation::UPGRADE,
+};
+
+pub(crate) const FEATURES_BELOW_DEFAULT: Notice = Notice {
+    id: "features-below-default",
+    bearing: Bearing::Effect,
+    find: |view, _| {
+        let mut reported = view.brokers().filter_map(Node::versions);
+        let Some(versions) = reported.find(|it| !it.finalized_features.is_empty()) else {
+            return Vec::new();
+        };
+        let is_reached = |name: &str, default: i16| {
+            let mut finalized = versions.finalized_features.iter();
+            finalized.any(|(known, level)| known == name && *level >= default)
+        };
+        let mut lower = features::defaults(versions.features.finalized.unwrap_or_default());
+        lower.retain(|name, default| !is_reached(name, *default));
+        if lower.is_empty() {
+            return Vec::new();
+        }
+        let options = lower
+            .iter()
+            .map(|(name, default)| format!("--feature {name}={default}"));
+        let options = Vec::from_iter(options).join(" ");
+        let names = join(&Vec::from_iter(lower.keys().map(ToString::to_string)));
+        warn(format!(
+            "features below the default of this release, which clients can't use: {names}. Unless you want that, \
+             run kafka-features.sh upgrade {options}"
+        ))
+    },
+    meaning: "The feature metadata.version has been raised without the other features, as kafka-features.sh upgrade --metadata \
+        does. For example, consumers with group.protocol=consumer fail without group.version.",
+    manual_steps: &[FEATURES],
+    advice: "Raise the features with the printed command. Before you raise eligible.leader.replicas.version, set \
+        min.insync.replicas for all brokers with kafka-configs.sh, because that feature replaces the value of their files.",
     documentation: documentation::UPGRADE,
 };

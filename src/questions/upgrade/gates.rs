@@ -1,19 +1,24 @@
 //! The gates of an upgrade to a newer release of Kafka.
 
+use crate::engine::addendum::Addendum;
 use crate::engine::advice::gate::{actions_while_closed, remaining_actions};
+use crate::engine::coverage::find_warnings;
 use crate::engine::gate::{Gate, GateQuery, Parameter, Refusal, Steps};
 use crate::facts::subject::Subject;
 use crate::framework::caution::Caution;
+use crate::framework::notice::Occasion;
 use crate::framework::question::Question;
 use crate::framework::remedy::RemedyKind;
 use crate::framework::span::{Moment, Span};
 use crate::kafka::releases::changed_settings::defect;
 use crate::probe::snapshot::Depth;
+use crate::questions::health::releases::FEATURES_BELOW_DEFAULT;
 use crate::questions::upgrade::old_clients::{last_chance_for_old_clients, old_clients};
 use crate::questions::upgrade::patch::unread_patch;
 use crate::questions::upgrade::signals::LEFT_ZOOKEEPER;
 use crate::questions::upgrade::to_kafka_3_9::UPGRADE_TO_3_9;
 use crate::questions::upgrade::to_kafka_4::{RAISE_FEATURES, UPGRADE_TO_4};
+use crate::report::Verdict;
 use crate::report::action::Action;
 use crate::rules::documentation;
 
@@ -47,10 +52,19 @@ pub static UPGRADE: Gate = Gate {
 /// The last step, which can't be undone. It is about the newest release that any node runs.
 pub static FINALIZE_UPGRADE: Gate = Gate {
     depth: Depth::Upgrade,
-    addendum: last_chance_for_old_clients,
+    addendum: |query, verdict| last_chance_for_old_clients(query, verdict).and(remaining_features(query, verdict)),
     documentation: documentation::UPGRADE,
     ..Gate::new("gate:finalize-upgrade", Steps::One(&RAISE_FEATURES), remaining_actions)
 };
+
+/// The step is done with `metadata.version`, although other features can be left.
+fn remaining_features(query: &GateQuery<'_>, verdict: Verdict) -> Addendum {
+    let notices = (verdict == Verdict::Done).then_some(&FEATURES_BELOW_DEFAULT);
+    Addendum {
+        warnings: find_warnings(notices, Occasion::default(), query.view()),
+        ..Addendum::default()
+    }
+}
 
 /// The repairs for Kafka 4 are for KRaft nodes, and can stop a ZooKeeper broker. So they wait until it is known that the
 /// cluster has left ZooKeeper.

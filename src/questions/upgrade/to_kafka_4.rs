@@ -317,9 +317,9 @@ const METADATA_VERSION_NEWEST: Check = check(Definition {
     remedy: Remedy::new(
         "raise-features",
         "Once the new release has soaked for a few days, run {command}. You can't roll back \
-         afterward. From Kafka 4.1 on, it also turns a static quorum into a dynamic one \
-         (KAFKA-21426), and switches on new protocols for transactions and consumer groups. To \
-         choose the features yourself, use --feature instead of --release-version.",
+         afterward. It switches on new protocols for transactions and consumer groups. From Kafka 4.1 on, it also \
+         turns a static quorum into a dynamic one (KAFKA-21426). To choose the features yourself, \
+         use --feature instead of --release-version.",
     )
     .commands(raise_features)
     .irreversible()

@@ -54,6 +54,7 @@ fn node(kind: NodeKind, given: Option<NodeId>, port: u16, keys: &[i16], flag: bo
             apis,
             zk_migration_ready: Some(flag),
             features: Features::default(),
+            finalized_features: Vec::new(),
         })),
         metadata: silent(),
         quorum: silent(),

@@ -7,6 +7,7 @@ use kraft_check::kafka::model::{DEFAULT_CONFIG, STATIC_BROKER_CONFIG};
 use kraft_check::kafka::releases::{REFUSED, Refused};
 use kraft_check::kafka::{Error, ErrorKind};
 use kraft_check::probe::pool::ConnectionPool;
+use kraft_check::probe::snapshot::trial::{Host, NodeProcess};
 use kraft_check::probe::snapshot::{
     ControllerRegistration, Depth, Expected, HighestTimestamp, Node, NodeId, NodeKind, Sample, Snapshot, Waiver,
 };
@@ -19,6 +20,7 @@ use kraft_check::simulator::{Cluster, Fault, NodeFault, SharedCluster, Version, 
 use support::simulated::{Fate, Simulated, cluster, content_plan, plan, two_probes};
 
 use crate::harness::gates::{gate, upgrade};
+use crate::harness::next_file::{trial, with_file};
 use crate::harness::worded::Worded;
 use crate::verdicts::migration::gates::matches_schema;
 
@@ -772,4 +774,44 @@ async fn two_voters_block_the_upgrade_but_only_warn_before_finalizing() {
         "{:?}",
         report.warnings
     );
+}
+
+#[tokio::test(start_paused = true)]
+async fn java_of_the_process_closes_the_gate_until_it_is_accepted() {
+    let cluster = snapshot("finalized", &[]).await;
+    let is_refused = |java: &str, accepted: Option<Waiver>| {
+        let mut snapshot = with_file(&cluster, 3001, Some(""), "");
+        let process = NodeProcess {
+            java: Some(java.to_owned()),
+            ..NodeProcess::default()
+        };
+        trial(&mut snapshot).host = Some(Host {
+            process: Some(process),
+            ..Host::default()
+        });
+        snapshot.expected.accepted.extend(accepted);
+        problems(&judge("4.0", &snapshot)).contains(&"java-supported")
+    };
+    assert!(is_refused("11.0.22", None) && is_refused("1.8.0_402", None));
+    assert!(!is_refused("17.0.15", None) && !is_refused("11.0.22", Some(Waiver::JavaSupported)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn features_below_the_default_are_named_after_the_upgrade() {
+    let mut snapshot = snapshot("upgrade-finalized", &[]).await;
+    let warning = |report: Report| {
+        assert!(report.verdict.is_yes(), "{}", report.summary);
+        let mut warnings = report.warnings.into_iter();
+        warnings
+            .find(|it| it.id == "features-below-default")
+            .map(|it| it.message)
+    };
+    assert_eq!(warning(finalize(&snapshot)), None);
+    for versions in nodes(&mut snapshot, NodeKind::Broker).flat_map(|node| &mut node.api_versions.result) {
+        versions.finalized_features.retain(|(name, _)| name != "group.version");
+    }
+    for report in [finalize(&snapshot), status(&snapshot, None)] {
+        let message = warning(report).expect("a warning");
+        assert!(message.ends_with("upgrade --feature group.version=1."), "{message}");
+    }
 }

@@ -174,6 +174,11 @@ fn api_versions(response: &ApiVersionsResponse, version: i16) -> ApiVersions {
             finalized: finalized.map(|it| it.max_version_level),
             epoch: Some(response.finalized_features_epoch).filter(|epoch| *epoch >= 0),
         },
+        finalized_features: response
+            .finalized_features
+            .iter()
+            .map(|it| (it.name.to_string(), it.max_version_level))
+            .collect(),
     }
 }
 
