@@ -15,6 +15,8 @@ const PARTITIONS_MAX: usize = 50_000;
 const TOPICS_MAX: usize = 1_000;
 /// Keeps the response to `ListOffsets` below its limit.
 const LED_MAX: usize = 2_000;
+/// A topic can be deleted or get partitions between the responses of two brokers, so different counts are read again.
+const ROUNDS_MAX: usize = 3;
 
 pub(super) async fn read(context: &Arc<ProbeContext>, nodes: &mut Nodes) {
     let is_on_zookeeper = |node: &Node| node.role() == Some(Role::ZookeeperBroker);
@@ -30,11 +32,21 @@ pub(super) async fn read(context: &Arc<ProbeContext>, nodes: &mut Nodes) {
     if topics.is_empty() {
         return;
     }
-    let tasks = brokers
-        .into_iter()
-        .map(|node| read_node(Arc::clone(context), node.clone(), Arc::clone(&topics)))
-        .collect();
-    store_updates(context, nodes, tasks).await;
+    let brokers: Vec<Node> = brokers.into_iter().cloned().collect();
+    for _ in 0..ROUNDS_MAX {
+        let tasks = brokers
+            .iter()
+            .map(|node| read_node(Arc::clone(context), node.clone(), Arc::clone(&topics)));
+        store_updates(context, nodes, tasks.collect()).await;
+        let responses = nodes
+            .values()
+            .map(|node| &node.leader_epochs)
+            .filter(|it| !it.was_skipped());
+        let counts: Result<BTreeSet<u32>, _> = responses.map(|it| it.result.as_ref().map(|it| it.partitions)).collect();
+        if !counts.is_ok_and(|counts| counts.len() > 1) {
+            return;
+        }
+    }
 }
 
 /// Whether the node uses ZooKeeper, in a release that accepts commands from KRaft controllers.

@@ -18,7 +18,7 @@ use crate::probe::throttles::{FOLLOWER, LEADER, has_rate};
 use crate::probe::zookeeper::{self, Target, as_zookeeper_error};
 use crate::probe::{NodeKey, Nodes, Stopwatch};
 
-/// A ZooKeeper broker needs one read for each topic. With the longest names, the response stays below its limit.
+/// With the longest names, the response stays below its limit.
 const TOPICS_PER_REQUEST: usize = 250;
 /// A ZooKeeper broker reads one znode after the other, so a busy one can't return many topics in time. It gets such short
 /// requests until it has answered one quickly.
@@ -75,9 +75,11 @@ impl TopicConfigs<'_> {
         let Some((key, response)) = self.read(nodes, &topics, Request::MinIsr).await else {
             return;
         };
-        let result = response
-            .result
-            .and_then(|values| any_permitted([known, values.min_isr].concat()));
+        let mut result = response.result.map(|values| values.min_isr);
+        if let Ok(values) = &mut result {
+            self.settle_missing_topics(nodes, &key, &topics, values).await;
+        }
+        let result = result.and_then(|values| any_permitted([known, values].concat()));
         if let (Ok(values), true) = (&result, self.context.plan.interruptions && !is_reused) {
             *history.min_isr() = Some((Instant::now() + began.elapsed() * REUSE_FACTOR, values.clone()));
         }
@@ -88,6 +90,46 @@ impl TopicConfigs<'_> {
                 latency_us: response.latency_us,
                 version: response.version,
             };
+        }
+    }
+
+    /// The broker `asked` hasn't known some of the `topics`, so they have just been created or deleted. Each broker
+    /// that has listed such a topic decides for its own list: it has the value, or no longer has the topic.
+    async fn settle_missing_topics(
+        &self,
+        nodes: &mut Nodes,
+        asked: &NodeKey,
+        topics: &[Arc<str>],
+        values: &mut Vec<MinIsr>,
+    ) {
+        if values.len() == topics.len() {
+            return;
+        }
+        let mut missing: BTreeSet<&Arc<str>> = topics.iter().collect();
+        for value in &*values {
+            missing.remove(&value.topic);
+        }
+        for (key, broker) in nodes {
+            let listed = broker.topics.result.iter().flat_map(Topics::typical_replica_sets);
+            let mut gone: BTreeSet<Arc<str>> = listed
+                .map(|set| set.topic)
+                .filter(|it| missing.contains(it))
+                .cloned()
+                .collect();
+            if key != asked && !gone.is_empty() {
+                let Ok(registration) = self.proof_of_zookeeper(broker).await else {
+                    continue;
+                };
+                let names = Vec::from_iter(gone.iter().cloned());
+                let Ok(found) = self.send(broker, &names, Request::MinIsr, registration).await.result else {
+                    continue;
+                };
+                gone.retain(|topic| found.min_isr.iter().all(|it| it.topic != *topic));
+                values.extend(found.min_isr);
+            }
+            if let (Ok(topics), false) = (&mut broker.topics.result, gone.is_empty()) {
+                topics.retain(|topic| !gone.contains(topic));
+            }
         }
     }
 

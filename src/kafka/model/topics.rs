@@ -50,6 +50,13 @@ impl Topics {
         self.placement.is_some() && self.few_replicas.is_none() && self.degraded_omitted == 0
     }
 
+    /// Removes the partitions of the other topics. The counts and the loads stay.
+    pub(crate) fn retain(&mut self, is_kept: impl Fn(&str) -> bool) {
+        self.degraded.retain(|partition| is_kept(&partition.topic));
+        let placement = self.placement.take();
+        self.placement = placement.map(|all| all.iter().filter(|it| is_kept(&it.topic)).cloned().collect());
+    }
+
     /// The replicas of every partition, except for the omitted ones. Equal sets of one topic can be a single item.
     pub fn replica_sets(&self) -> impl Iterator<Item = ReplicaSet<'_>> {
         let degraded = self.degraded.iter().map(Partition::replica_set);

@@ -17,9 +17,7 @@ impl Snapshot {
         let mut snapshot = self.clone();
         for node in snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes) {
             if let Ok(topics) = &mut node.topics.result {
-                topics.degraded.retain(|partition| is_kept(&partition.topic));
-                let placement = topics.placement.take();
-                topics.placement = placement.map(|all| all.iter().filter(|it| is_kept(&it.topic)).cloned().collect());
+                topics.retain(is_kept);
             }
             if let Ok(reassignments) = &mut node.reassignments.result {
                 reassignments.retain(|reassignment| is_kept(&reassignment.topic));

@@ -46,7 +46,8 @@ pub(crate) const BROKER_APPLIES_METADATA: Check = check(Definition {
 .never("Don't restart another broker before this one has up-to-date metadata.");
 
 /// Records committed in the first probe, at least a second ago, that the broker hasn't applied in the second.
-/// The high watermark never decreases, even with a new leader.
+/// The high watermark never decreases, even with a new leader. A broker that has applied at least as many between
+/// the probes keeps up with a stream of changes.
 pub const METADATA_LAG: Signal<u64> = signal(
     "number of metadata records not applied after a second",
     |view, subject| {
@@ -56,9 +57,12 @@ pub const METADATA_LAG: Signal<u64> = signal(
         if view.earlier.is_none() && behind <= APPLIED_LATE_MAX + written_between(view, id)? {
             return measured(behind.min(APPLIED_LATE_MAX), applied.evidence);
         }
-        let previous = earlier(view)?.live_leader()?;
+        let earlier = earlier(view)?;
+        let late = brokers::behind(earlier.live_leader()?.quorum_info.high_watermark, applied.value);
+        let advance = brokers::applied(earlier, id).map_or(0, |before| applied.value.saturating_sub(before.value));
+        let keeps_up = u64::try_from(advance).is_ok_and(|advance| advance >= late);
         measured(
-            brokers::behind(previous.quorum_info.high_watermark, applied.value),
+            if keeps_up { late.min(APPLIED_LATE_MAX) } else { late },
             applied.evidence,
         )
     },

@@ -101,7 +101,9 @@ const LASTING_STRAYS: Signal<u64> = signal("number of directories of former part
     let lists_no_topic = UNLISTED_TOPICS
         .satisfies(view, subject, |count| count.value > 0)
         .is_proven();
-    if log_dirs.strays.is_empty() || lacks_partitions(earlier, broker_id(subject)?) || lists_no_topic {
+    let mut present = view.node(subject)?.log_dirs.result.iter().flat_map(|it| &it.strays);
+    let is_lasting = present.any(|directory| log_dirs.strays.contains(directory));
+    if !is_lasting || lacks_partitions(earlier, broker_id(subject)?) || lists_no_topic {
         let reason = "the broker may not have known its partitions yet";
         return unknown(ErrorKind::NotConfirmed, reason, strays.evidence);
     }

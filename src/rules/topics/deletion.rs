@@ -1,6 +1,7 @@
 //! No topic is waiting for its deletion.
 
-use crate::facts::{Signal, is_hidden, signal, unavailable};
+use crate::facts::view::ClusterView;
+use crate::facts::{Signal, SignalResult, is_hidden, signal, unavailable};
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::remedy::Remedy;
 use crate::framework::scope::Scope::Cluster;
@@ -30,8 +31,16 @@ pub(crate) const NO_TOPIC_DELETION: Check = check(Definition {
 })
 .optional();
 
-/// Only the ZooKeeper controller counts deletions, so the highest value of all brokers is used.
+/// An ordinary deletion counts for a moment, so both probes must show one, unless a broker is missing.
 pub const TOPICS_TO_DELETE: Signal<u64> = signal("TopicsToDeleteCount", |view, _| {
+    let count = in_probe(view)?;
+    let before = view.earlier.as_deref().and_then(|earlier| in_probe(earlier).ok());
+    let can_end_soon = view.known_brokers.iter().all(|id| view.broker(*id).is_ok());
+    Ok(before.filter(|it| it.value == 0 && can_end_soon).unwrap_or(count))
+});
+
+/// Only the ZooKeeper controller counts deletions, so the highest value of all brokers is used.
+fn in_probe(view: &ClusterView<'_>) -> SignalResult<u64> {
     let responds = |id: &NodeId| view.broker(*id).is_ok();
     let ids = view
         .known_brokers
@@ -54,4 +63,4 @@ pub const TOPICS_TO_DELETE: Signal<u64> = signal("TopicsToDeleteCount", |view, _
         )
     };
     worst.unwrap_or_else(|| unavailable(no_scrape(), None))
-});
+}

@@ -113,17 +113,20 @@ pub const ALL_TOPICS_SHOWN: Signal<bool> = signal("complete topic list", |view, 
 
 /// Describes the topics that this user isn't allowed to see. `None` if no hidden topic was found.
 pub(crate) fn missing_topics(view: &ClusterView<'_>) -> Option<String> {
-    let (count, node) = most_topics(view).ok()?;
-    let uncounted = || {
-        let total = topic_count(view).ok()?.value;
-        let hidden = total.checked_sub(u64::from(count)).filter(|hidden| *hidden > 0)?;
-        Some(format!("this user lacks Describe on {hidden} topics"))
-    };
-    if node.has_no_authorizer() {
-        None
-    } else {
-        hidden_topics(view).or_else(uncounted)
+    if most_topics(view).ok()?.1.has_no_authorizer() {
+        return None;
     }
+    hidden_topics(view).or_else(|| {
+        // A topic can be deleted between the metrics and the list, so the lower difference of both probes counts.
+        let before = view.earlier.as_deref().and_then(uncounted_topics);
+        let hidden = uncounted_topics(view)?.min(before.unwrap_or(u64::MAX));
+        (hidden > 0).then(|| format!("this user lacks Describe on {hidden} topics"))
+    })
+}
+
+fn uncounted_topics(view: &ClusterView<'_>) -> Option<u64> {
+    let (listed, _) = most_topics(view).ok()?;
+    Some(topic_count(view).ok()?.value.saturating_sub(listed.into()))
 }
 
 /// Topics that neither probe has shown, although a broker has replicas of them.
