@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use bytes::Bytes;
 use tokio::time::Instant;
 
-use crate::kafka::model::topics::Placement;
+use crate::kafka::model::topics::{PartitionDirectory, Placement};
 use crate::probe::rejections::Rejections;
 use crate::probe::silences::Silences;
 use crate::probe::snapshot::topic_ids::TopicIds;
@@ -23,6 +23,7 @@ pub(crate) struct History {
     min_isr: Mutex<Option<(Instant, Vec<MinIsr>)>>,
     throttled_replicas: Mutex<Option<(Instant, Vec<TopicSetting>)>>,
     topic_ids: Mutex<Option<(Instant, Response<TopicIds>)>>,
+    strays: Mutex<BTreeMap<NodeId, Vec<PartitionDirectory>>>,
     silences: Mutex<Silences>,
     bootstrap_ids: Mutex<BTreeMap<Endpoint, NodeId>>,
     last_topics: Mutex<LastTopics>,
@@ -50,6 +51,11 @@ impl History {
     /// The ids that the addresses in `-b` had in the last probe. With its id, a broker needs one round trip less.
     pub(crate) fn bootstrap_ids(&self) -> MutexGuard<'_, BTreeMap<Endpoint, NodeId>> {
         self.bootstrap_ids.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The stray directories of each broker that have outlasted the deletion of a topic.
+    pub(super) fn strays(&self) -> MutexGuard<'_, BTreeMap<NodeId, Vec<PartitionDirectory>>> {
+        self.strays.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(super) fn last_topics(&self) -> MutexGuard<'_, LastTopics> {

@@ -1,10 +1,13 @@
 //! Reads the log directories of the brokers, which show failed disks, stray directories, and the topics that `Metadata`
-//! hides.
+//! hides. The same round trip asks the coordinators of each broker.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 
-use crate::kafka::connection::Connection;
+use tokio::time::{Instant, sleep};
+
+use crate::kafka::connection::{Connection, LogDirContent};
 use crate::kafka::model::topics::PartitionDirectory;
 use crate::probe::collector::store_updates;
 use crate::probe::pool::ProbeContext;
@@ -13,6 +16,9 @@ use crate::probe::{ContentPlan, Nodes, Stopwatch};
 
 /// The limit for the stray directories of one broker. After their removal, the next probe finds the rest.
 const STRAYS_MAX: usize = 1_000;
+/// How long a broker may keep the directories of a topic that it no longer lists. It usually needs milliseconds.
+const DELETION_TIME_MAX: Duration = Duration::from_secs(3);
+const RECHECK_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Returns the topics that exist. `None` if the brokers have no authorizer, because they hide nothing then.
 pub(crate) async fn read(context: &Arc<ProbeContext>, nodes: &mut Nodes) -> Option<BTreeSet<Arc<str>>> {
@@ -38,27 +44,28 @@ async fn read_node(context: Arc<ProbeContext>, mut node: Node, keeps_topics: boo
     } else {
         None
     };
-    let response = context.with_connection(&node, async |connection| {
-        let mut response = if owner_of_strays.is_some() && !keeps_topics {
-            connection.unused_directories().await
-        } else {
-            connection.log_dirs(keeps_topics).await
-        };
-        let Ok(log_dirs) = &mut response.result else {
-            return response;
-        };
-        let unused = std::mem::take(&mut log_dirs.unused);
-        if let Some(id) = owner_of_strays
-            && !unused.is_empty()
-        {
-            match strays(connection, id, unused).await {
-                Ok(strays) => log_dirs.strays = strays,
-                Err(error) => response.result = Err(error),
+    let content = match owner_of_strays {
+        _ if keeps_topics => LogDirContent::Everything,
+        Some(_) => LogDirContent::UnusedDirectories,
+        None => LogDirContent::Nothing,
+    };
+    let responses = context.with_connection(&node, async |connection| {
+        let (mut response, coordinators) = connection.log_dirs_and_coordinators(content).await;
+        if let Ok(log_dirs) = &mut response.result {
+            let unused = std::mem::take(&mut log_dirs.unused);
+            if let Some(id) = owner_of_strays {
+                match lasting_strays(&context, connection, id, unused).await {
+                    Ok(strays) => log_dirs.strays = strays,
+                    Err(error) => response.result = Err(error),
+                }
             }
         }
-        response
+        (response, coordinators)
     });
-    node.log_dirs = response.await.unwrap_or_else(|error| stopwatch.error(error));
+    match responses.await {
+        Ok(responses) => (node.log_dirs, node.coordinators) = responses,
+        Err(error) => node.log_dirs = stopwatch.error(error),
+    }
     node
 }
 
@@ -76,12 +83,44 @@ fn needs_strays(node: &Node, content: ContentPlan) -> bool {
     is_migrating && node.role() == Some(Role::ZookeeperBroker) && has_metadata
 }
 
+/// A broker forgets a deleted topic before it removes its directories. So each directory must stay for a while, once in
+/// the run of a command.
+async fn lasting_strays(
+    context: &ProbeContext,
+    connection: &mut Connection,
+    broker: NodeId,
+    unused: Vec<PartitionDirectory>,
+) -> Result<Vec<PartitionDirectory>, Error> {
+    let history = &context.pool.history;
+    let mut strays = unassigned(connection, broker, unused).await?;
+    let known = history.strays().remove(&broker).unwrap_or_default();
+    let end = context
+        .limits
+        .deadline
+        .min(Instant::now() + DELETION_TIME_MAX + RECHECK_INTERVAL);
+    while strays.iter().any(|it| !known.contains(it)) && Instant::now() + RECHECK_INTERVAL < end {
+        sleep(RECHECK_INTERVAL).await;
+        let unused = connection
+            .log_dirs(LogDirContent::UnusedDirectories)
+            .await
+            .result?
+            .unused;
+        let unused = BTreeSet::from_iter(unused);
+        strays.retain(|directory| unused.contains(directory));
+    }
+    history.strays().insert(broker, strays.clone());
+    Ok(strays)
+}
+
 /// A broker that has just started doesn't use any directory yet, so the assignment decides.
-async fn strays(
+async fn unassigned(
     connection: &mut Connection,
     broker: NodeId,
     mut unused: Vec<PartitionDirectory>,
 ) -> Result<Vec<PartitionDirectory>, Error> {
+    if unused.is_empty() {
+        return Ok(unused);
+    }
     let partitions = connection.partitions_of(broker).await.result?;
     let assigned: BTreeSet<(&str, i32)> = partitions.iter().map(|it| (&*it.topic, it.index)).collect();
     unused.retain(|directory| !assigned.contains(&(&*directory.topic, directory.index)));

@@ -23,8 +23,8 @@ pub use crate::kafka::model::topics::{
     Partition, PartitionEpoch, Placement, Reassignment, ReplicaSet, TopicSetting, Topics,
 };
 pub use crate::kafka::model::{
-    ApiVersions, BrokerList, BrokerLists, Cluster, ClusterCheck, Configs, Features, Generation, GroupMember, Metadata,
-    Quorum, QuorumInfo, Release, Replica, Role,
+    ApiVersions, BrokerList, BrokerLists, Cluster, ClusterCheck, Configs, Coordinators, Features, Generation,
+    GroupMember, Metadata, Quorum, QuorumInfo, Release, Replica, Role,
 };
 pub use crate::kafka::response::{Response, Timestamp};
 pub use crate::kafka::security::expiry::Expiry;
@@ -273,6 +273,9 @@ pub struct Node {
     /// Requested from brokers at health depth.
     #[serde(default, skip_serializing_if = "Response::was_skipped")]
     pub log_dirs: Response<LogDirs>,
+    /// Requested with `log_dirs`. Since format 13.
+    #[serde(default, skip_serializing_if = "Coordinators::were_skipped")]
+    pub coordinators: Coordinators,
     /// Requested from one broker like `min_isr`, if a broker has a throttle and no partition is being reassigned.
     #[serde(default, skip_serializing_if = "Response::was_skipped")]
     pub throttled_replicas: Response<Vec<TopicSetting>>,

@@ -41,7 +41,7 @@ use crate::rules::restarts::cut_off_leader::FOLLOWERS_CONNECT;
 use crate::rules::restarts::interruptions::NO_SHARED_PARTITION;
 use crate::rules::restarts::majority::MAJORITY_REMAINS;
 use crate::rules::restarts::permission::{MAY_RESTART, REPLICAS_CAN_RETURN};
-use crate::rules::restarts::stop_checks::{CLUSTER_COPES, NODE_CAN_RESTART};
+use crate::rules::restarts::stop_checks::{CLIENTS_ARE_BACK, CLUSTER_COPES, NODE_CAN_RESTART};
 use crate::rules::restarts::stuck_leader::STUCK_LEADER_HANDS_OVER;
 use crate::rules::settings::dynamic::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UNCONFIRMED};
 use crate::rules::topics::ids::{
@@ -137,7 +137,7 @@ static RESTART: Step = Step {
         NO_SHARED_PARTITION,
         MAJORITY_REMAINS,
     ],
-    stop_checks: &[CLUSTER_COPES, NODE_CAN_RESTART],
+    stop_checks: &[CLUSTER_COPES, NODE_CAN_RESTART, CLIENTS_ARE_BACK],
     notices: &[
         ONLY_METADATA_COPY,
         LEADERS_NOT_BACK,

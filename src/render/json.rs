@@ -163,7 +163,7 @@ fn impact(impact: &Impact) -> impl Serialize {
         object! { partitions: it.count, topics }
     };
     object! {
-        clients_affected: (impact.affects_clients() || impact.doubt.is_none()).then_some(impact.affects_clients()),
+        clients_affected: (impact.affects_clients() || impact.is_complete()).then_some(impact.affects_clients()),
         offline: partitions(&impact.offline),
         read_only: partitions(&impact.read_only),
         groups_can_commit: impact.can_groups_commit().into_known(),

@@ -2,6 +2,7 @@
 
 pub mod control;
 pub mod controller_lists;
+pub mod coordinators;
 pub mod epochs;
 pub mod first_start;
 pub mod listing;

@@ -6,6 +6,7 @@ use crate::framework::check::{Check, unique};
 use crate::framework::condition::Condition;
 use crate::framework::step::{Health, Step};
 use crate::rules::brokers::control::{BROKER_ADDRESS_WORKS, BROKER_GETS_METADATA, CLUSTER_HAS_CONTROLLER};
+use crate::rules::brokers::coordinators::COORDINATORS_LOADED;
 use crate::rules::brokers::epochs::{CONTROLLER_EPOCH_FITS, CONTROLLER_IS_OBEYED, LEADER_OBEYS};
 use crate::rules::brokers::listing::{BROKER_LISTED, BROKER_LISTS_OTHERS, BROKER_LISTS_TOPICS};
 use crate::rules::brokers::members::{BROKER_RESPONDS, BROKERS_KNOWN, NO_FENCED_BROKER, NO_UNEXPECTED_BROKER};
@@ -113,6 +114,7 @@ static PARTITIONS: &[Check] = &[
     NO_UNDER_REPLICATED,
     NO_UNDER_MIN_ISR,
     NO_TOPIC_DELETION,
+    COORDINATORS_LOADED,
 ];
 
 static ZOOKEEPER: &[Check] = &[ZOOKEEPER_RUNS, ZOOKEEPER_HAS_CLUSTER.when(&BROKERS_DEPEND_ON_IT)];

@@ -25,6 +25,7 @@ use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::ZOOKEEPER_REFUSES;
 use crate::probe::contact::Contact;
 use crate::probe::snapshot::{Node, NodeId, NodeKind, Partition, ReplicaSet, Topics};
+use crate::rules::brokers::coordinators::is_any_loading;
 use crate::rules::brokers::old_metadata::{has_old_metadata, ignored_partitions};
 use crate::rules::topics::reported::{holders, reported_topics};
 use crate::rules::topics::visibility::{ALL_TOPICS_SHOWN, TOPICS_COMPARED, TOPICS_SHOWN};
@@ -43,6 +44,9 @@ pub struct Impact {
     pub read_only: Partitions,
     /// Why further partitions might fail. The counts are then lower bounds.
     pub doubt: Option<Doubt>,
+    /// Whether a broker refuses groups or transactions while it loads them. That follows every restart, so it is no
+    /// outage.
+    pub is_loading: bool,
     /// The nodes whose absence causes the losses. It has `Subject::Cluster` if a loss has another cause.
     pub(crate) culprits: BTreeSet<Subject>,
 }
@@ -76,6 +80,7 @@ impl Impact {
         let mut impact = losses
             .max_by_key(|impact| (impact.offline.count + impact.read_only.count, impact.doubt))
             .unwrap_or_else(|| Self::without_losses(controller));
+        impact.is_loading = is_any_loading(view);
         if !are_all_topics_read(view) {
             impact.add_doubt(Doubt::Topics);
         }
@@ -102,13 +107,18 @@ impl Impact {
         self.doubt > Some(Doubt::NeedsAllReplicas)
     }
 
+    /// Whether clients lose nothing apart from what this impact lists.
+    pub(crate) fn is_complete(&self) -> bool {
+        self.doubt.is_none() && !self.is_loading
+    }
+
     /// Whether every consumer group can commit its offsets.
     pub fn can_groups_commit(&self) -> Truth {
         let is_lost = self.offline.topics.contains(OFFSETS_TOPIC) || self.read_only.topics.contains(OFFSETS_TOPIC);
         if is_lost || self.are_all_brokers_down {
             Truth::False
         } else {
-            Truth::proven_if(self.doubt.is_none())
+            Truth::proven_if(self.is_complete())
         }
     }
 
@@ -127,6 +137,7 @@ impl Impact {
             offline: Partitions::default(),
             read_only: Partitions::default(),
             doubt: None,
+            is_loading: false,
             culprits: BTreeSet::new(),
         }
     }

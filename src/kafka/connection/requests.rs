@@ -13,7 +13,8 @@ use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
 use kafka_protocol::messages::{
     BrokerId, DescribeClusterRequest, DescribeConfigsRequest, DescribeGroupsRequest, DescribeLogDirsRequest,
     DescribeQuorumRequest, DescribeTopicPartitionsRequest, FetchRequest, FetchSnapshotRequest, GroupId,
-    ListGroupsRequest, ListOffsetsRequest, ListPartitionReassignmentsRequest, MetadataRequest, TopicName,
+    ListGroupsRequest, ListOffsetsRequest, ListPartitionReassignmentsRequest, ListTransactionsRequest, MetadataRequest,
+    TopicName,
 };
 use kafka_protocol::protocol::StrBytes;
 
@@ -22,7 +23,7 @@ use crate::kafka::model::topics::{
     HighestTimestamp, IdentifiedTopic, LeaderEpochs, LedPartitions, LogDirs, LogEnd, MinIsr, Partition, PartitionEpoch,
     Reassignment, ReplicaSize, TopicSetting, Topics,
 };
-use crate::kafka::model::{Cluster, Configs, GroupMember, Metadata, Quorum, ReportedSetting};
+use crate::kafka::model::{Cluster, Configs, Coordinators, GroupMember, Metadata, Quorum, ReportedSetting};
 use crate::kafka::protocol::partitions::{self, EligibleLeadersPage};
 use crate::kafka::protocol::records::content::TOPIC_RESOURCE;
 use crate::kafka::protocol::replica_ids::{self, PartitionId};
@@ -46,6 +47,28 @@ const CONSUMER: BrokerId = BrokerId(-1);
 const DEBUGGER: BrokerId = BrokerId(-2);
 /// `CONTROLLER` of `org.apache.kafka.clients.admin.EndpointType`.
 const CONTROLLER_ENDPOINTS: i8 = 2;
+
+/// What `DescribeLogDirs` returns next to the state of the disks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum LogDirContent {
+    Nothing,
+    UnusedDirectories,
+    /// The unused directories, and the names of all topics.
+    Everything,
+}
+
+impl LogDirContent {
+    fn request(self) -> DescribeLogDirsRequest {
+        DescribeLogDirsRequest::default().with_topics((self == Self::Nothing).then(Vec::new))
+    }
+
+    fn decoder(self) -> fn(&mut Reader<'_>, i16) -> Result<LogDirs, Error> {
+        match self {
+            Self::UnusedDirectories => log_dirs::unused_directories,
+            Self::Nothing | Self::Everything => log_dirs::log_dirs,
+        }
+    }
+}
 
 impl Connection {
     /// Requests no topics, so the response is small and requires no permission.
@@ -203,18 +226,29 @@ impl Connection {
         self.request(&request, partitions::eligible_leaders).await
     }
 
-    /// With `all_topics`, also returns the topics that the broker has.
-    pub async fn log_dirs(&mut self, all_topics: bool) -> Response<LogDirs> {
-        let request = DescribeLogDirsRequest::default().with_topics((!all_topics).then(Vec::new));
-        self.request(&request, log_dirs::log_dirs).await
+    pub async fn log_dirs(&mut self, content: LogDirContent) -> Response<LogDirs> {
+        let pending = self.queue(&content.request());
+        self.receive(pending, content.decoder()).await
     }
 
-    pub async fn unused_directories(&mut self) -> Response<LogDirs> {
-        self.request(
-            &DescribeLogDirsRequest::default().with_topics(None),
-            log_dirs::unused_directories,
-        )
-        .await
+    /// Sends `DescribeLogDirs`, `ListGroups` and `ListTransactions` in one round trip.
+    ///
+    /// The filters match nothing, so the lists are empty, and need no permission. Before version 4, `ListGroups` has no
+    /// filter, and isn't sent.
+    pub async fn log_dirs_and_coordinators(&mut self, content: LogDirContent) -> (Response<LogDirs>, Coordinators) {
+        let no_state = || vec![StrBytes::from_static_str("Dead")];
+        let log_dirs = self.queue(&content.request());
+        let has_filter = common_version::<ListGroupsRequest>(&self.versions) >= Some(4);
+        let of_groups = has_filter.then(|| self.queue(&ListGroupsRequest::default().with_states_filter(no_state())));
+        let of_transactions = self.queue(&ListTransactionsRequest::default().with_state_filters(no_state()));
+        let log_dirs = self.receive(log_dirs, content.decoder()).await;
+        let mut coordinators = Coordinators::default();
+        if let Some(pending) = of_groups {
+            coordinators.loads_groups = self.receive(pending, groups::is_loading::<ListGroupsRequest>).await;
+        }
+        let decode = groups::is_loading::<ListTransactionsRequest>;
+        coordinators.loads_transactions = self.receive(of_transactions, decode).await;
+        (log_dirs, coordinators)
     }
 
     /// The partitions of a topic must follow each other.

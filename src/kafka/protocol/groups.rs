@@ -6,6 +6,7 @@ use kafka_protocol::messages::{DescribeGroupsRequest, ListGroupsRequest};
 
 use crate::kafka::Error;
 use crate::kafka::model::GroupMember;
+use crate::kafka::protocol;
 use crate::kafka::protocol::reader::Reader;
 use crate::kafka::protocol::{ApiRequest, NO_ERROR};
 
@@ -33,6 +34,17 @@ pub fn consumer_groups(reader: &mut Reader<'_>, version: i16) -> Result<Vec<Stri
     })?;
     reader.tags()?;
     Ok(groups.into_iter().flatten().collect())
+}
+
+/// Reads only the error code, with which the responses to `ListGroups` and `ListTransactions` begin.
+pub(crate) fn is_loading<A: ApiRequest>(reader: &mut Reader<'_>, _: i16) -> Result<bool, Error> {
+    reader.take(4)?; // ThrottleTimeMs
+    let error_code = reader.short()?;
+    reader.take(reader.left())?;
+    if error_code == protocol::COORDINATOR_LOAD_IN_PROGRESS {
+        return Ok(true);
+    }
+    A::check(error_code).map(|()| false)
 }
 
 /// Skips groups with an error. Fails only if no group could be read.

@@ -7,6 +7,7 @@ use crate::framework::stop_check::{About, StopCheck};
 use crate::rules::brokers::controller_lists::{
     KNOWS_OTHER_CONTROLLER, KNOWS_RUNNING_CONTROLLER, dependent_brokers, stops_controller,
 };
+use crate::rules::brokers::coordinators::{COORDINATORS_LOADED, awaited_by_stop};
 use crate::rules::restarts::interruptions::{
     INTERRUPTIONS_CHECKED, NO_TOPIC_INTERRUPTED, NO_TOPIC_INTERRUPTED_IN_TURN,
 };
@@ -48,6 +49,9 @@ pub(crate) const NODE_CAN_RESTART: &[StopCheck] = &[
         about: About::NamedNodes,
     },
 ];
+
+/// For a step that omits the health checks.
+pub(crate) const CLIENTS_ARE_BACK: &[StopCheck] = &[about(&COORDINATORS_LOADED, awaited_by_stop)];
 
 const fn about(check: &'static Check, choose: fn(&ClusterView<'_>, Subject) -> Vec<Subject>) -> StopCheck {
     StopCheck {

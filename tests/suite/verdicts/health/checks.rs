@@ -314,6 +314,8 @@ fn baseline_is_healthy_and_every_check_has_a_case() {
         .chain(recorded)
         // This one needs records that arrive between two probes, which `stuck_leaders.rs` has.
         .chain(["leader-adds-followers"])
+        // `busy.rs` has this one.
+        .chain(["coordinators-loaded"])
         .collect();
     assert_eq!(tried, health_checks().map(|check| check.id).collect());
 }
