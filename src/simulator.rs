@@ -6,6 +6,7 @@ pub mod cluster;
 pub mod content;
 pub mod fault;
 pub mod fetch;
+pub mod life;
 pub mod log;
 pub mod metrics;
 pub mod node;

@@ -5,8 +5,11 @@ use std::fmt::Write as _;
 use bytes::Bytes;
 use kafka_protocol::messages::describe_groups_response::{DescribedGroup, DescribedGroupMember};
 use kafka_protocol::messages::list_groups_response::ListedGroup;
-use kafka_protocol::messages::{DescribeGroupsRequest, DescribeGroupsResponse, GroupId, ListGroupsResponse};
+use kafka_protocol::messages::{
+    DescribeGroupsRequest, DescribeGroupsResponse, GroupId, ListGroupsRequest, ListGroupsResponse,
+};
 
+use crate::kafka::protocol::COORDINATOR_LOAD_IN_PROGRESS;
 use crate::probe::snapshot::NodeId;
 use crate::simulator::cluster::Cluster;
 use crate::simulator::fault::Fault;
@@ -73,11 +76,14 @@ pub(crate) fn metrics(cluster: &Cluster, id: NodeId, format: usize) -> String {
     text
 }
 
-pub(crate) fn list_groups(cluster: &Cluster, id: NodeId) -> ListGroupsResponse {
+pub(crate) fn list_groups(cluster: &Cluster, id: NodeId, request: &ListGroupsRequest) -> ListGroupsResponse {
+    if cluster.life.loading.contains(&id) {
+        return ListGroupsResponse::default().with_error_code(COORDINATOR_LOAD_IN_PROGRESS);
+    }
     let group = ListedGroup::default()
         .with_group_id(GroupId(GROUP.into()))
         .with_protocol_type("consumer".into());
-    let has_group = cluster.faults.has(id, Fault::OldClients);
+    let has_group = cluster.faults.has(id, Fault::OldClients) && request.states_filter.is_empty();
     ListGroupsResponse::default().with_groups(has_group.then_some(group).into_iter().collect())
 }
 

@@ -13,7 +13,7 @@ use crate::probe::snapshot::{Endpoint, NodeId};
 use crate::simulator::content::{self, Znodes};
 use crate::simulator::fault::{Fault, Faults};
 use crate::simulator::quorum::Quorum;
-use crate::simulator::topics::{Partition, Topic, initial_topics};
+use crate::simulator::topics::{Life, Partition, Topic, initial_topics};
 use crate::simulator::types::{MetadataSource, MigrationState, Mode, STEP_MS};
 use crate::simulator::version::{KAFKA_4_LEVEL, Version};
 
@@ -89,12 +89,13 @@ pub struct Cluster {
     /// All brokers, including stopped ones.
     pub brokers: BTreeMap<NodeId, Broker>,
     pub topics: Arc<Vec<Topic>>,
-    /// The topics in ZooKeeper. Like those in the metadata log, they don't follow changes after the metadata migration.
+    /// The topics in ZooKeeper. Like those in the metadata log, they follow no election after the metadata migration.
     pub znodes: Arc<Znodes>,
     pub quorum: Quorum,
     /// `None` once the KRaft controllers have taken over.
     pub zookeeper_controller: Option<NodeId>,
     pub faults: Faults,
+    pub life: Life,
     pub(crate) random: fastrand::Rng,
     /// Time skipped with [`Cluster::advance`], in addition to real time.
     pub(crate) skipped_ms: u64,
@@ -153,6 +154,7 @@ impl Cluster {
             quorum: Quorum::new(controllers),
             zookeeper_controller: None,
             faults: Faults::default(),
+            life: Life::default(),
             random: fastrand::Rng::with_seed(seed),
             skipped_ms: 0,
             kafka_4: false,
@@ -577,14 +579,14 @@ impl Cluster {
         }
     }
 
-    fn has_synced_replicas(&self, id: NodeId) -> bool {
+    pub(crate) fn has_synced_replicas(&self, id: NodeId) -> bool {
         let is_synced =
             |broker: &Broker| broker.is_alive(self.now) && broker.in_sync_from.is_some_and(|from| from <= self.now);
         let is_fenced = self.zookeeper_controller.is_none() && self.faults.has(id, Fault::Fenced);
         self.brokers.get(&id).is_some_and(is_synced) && !is_fenced && !self.faults.has(id, Fault::UnderReplicated)
     }
 
-    fn update_metadata_caches(&mut self) {
+    pub(crate) fn update_metadata_caches(&mut self) {
         let is_kraft_controlled = self.is_kraft_controlled();
         let has_leader = self.quorum.active().is_some();
         let quorum_cache = self.new_metadata_cache(MetadataSource::Quorum);

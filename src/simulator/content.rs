@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::json;
 
 use crate::kafka::protocol::log_encoder::{list, text};
-use crate::kafka::protocol::records::content::{CONFIG, PARTITION, TOPIC, TOPIC_RESOURCE};
+use crate::kafka::protocol::records::content::{CONFIG, PARTITION, REMOVE_TOPIC, TOPIC, TOPIC_RESOURCE};
 use crate::kafka::protocol::{self, Record};
 use crate::probe::snapshot::content::StateZnode;
 use crate::probe::upgrade::MIN_ISR;
@@ -14,13 +14,19 @@ use crate::simulator::topics::Topic;
 /// The data of each znode by its path. A parent needn't exist to have children.
 pub type Znodes = BTreeMap<String, String>;
 
-pub(crate) fn topic_id(index: usize) -> [u8; 16] {
-    (index as u128 + 2).to_be_bytes()
+pub(crate) fn topic_id(name: &str) -> [u8; 16] {
+    (u128::from(crc32c::crc32c(name.as_bytes())) << 32 | name.len() as u128).to_be_bytes()
+}
+
+/// The record that deletes a topic.
+pub(crate) fn removal(topic: &Topic) -> Record {
+    // The last byte is for the tagged fields.
+    Record::Content(REMOVE_TOPIC, [&topic_id(topic.name)[..], &[0]].concat())
 }
 
 /// The records of a topic. Their fields are in the order of `TopicRecord.json`, `PartitionRecord.json` and
 /// `ConfigRecord.json`, in version 0.
-pub(crate) fn records(index: usize, topic: &Topic) -> Vec<Record> {
+pub(crate) fn records(topic: &Topic) -> Vec<Record> {
     let record = |key, write: &dyn Fn(&mut Vec<u8>)| {
         let mut fields = Vec::new();
         write(&mut fields);
@@ -29,12 +35,12 @@ pub(crate) fn records(index: usize, topic: &Topic) -> Vec<Record> {
     };
     let mut records = vec![record(TOPIC, &|fields| {
         text(fields, topic.name);
-        fields.extend(topic_id(index));
+        fields.extend(topic_id(topic.name));
     })];
     records.extend((0_i32..).zip(&topic.partitions).map(|(number, partition)| {
         record(PARTITION, &|fields| {
             fields.extend(number.to_be_bytes());
-            fields.extend(topic_id(index));
+            fields.extend(topic_id(topic.name));
             for ids in [
                 &partition.replicas,
                 &partition.in_sync,
@@ -63,7 +69,7 @@ pub(crate) fn records(index: usize, topic: &Topic) -> Vec<Record> {
 
 pub(crate) fn znodes(topics: &[Topic]) -> Znodes {
     let mut znodes = Znodes::new();
-    for (index, topic) in topics.iter().enumerate() {
+    for topic in topics {
         let path = format!("/brokers/topics/{}", topic.name);
         let partitions: BTreeMap<usize, _> = topic.partitions.iter().map(|it| &it.replicas).enumerate().collect();
         znodes.extend(
@@ -77,7 +83,7 @@ pub(crate) fn znodes(topics: &[Topic]) -> Znodes {
             let state = json!({ "controller_epoch": 1, "leader": leader, "leader_epoch": partition.epoch, "isr": isr });
             znodes.insert(StateZnode::path(topic.name, number), state.to_string());
         }
-        let id = protocol::uuid(topic_id(index));
+        let id = protocol::uuid(topic_id(topic.name));
         znodes.insert(
             path,
             json!({ "version": 3, "topic_id": id, "partitions": partitions }).to_string(),

@@ -87,7 +87,11 @@ pub(crate) fn fetch(cluster: &Cluster, id: NodeId, role: Role, request: &FetchRe
 
 /// The response to the request of `protocol::replica_ids`. A broker compares the id before the epoch.
 fn refuse_epochs(cluster: &Cluster, id: NodeId, topic: &FetchTopic) -> FetchableTopicResponse {
-    let has_other_id = cluster.faults.has(id, Fault::OtherTopicId) && *topic.topic_id.as_bytes() == topic_id(0);
+    let has_other_id = cluster.faults.has(id, Fault::OtherTopicId)
+        && cluster
+            .topics
+            .first()
+            .is_some_and(|first| *topic.topic_id.as_bytes() == topic_id(first.name));
     let code = if has_other_id {
         protocol::INCONSISTENT_TOPIC_ID
     } else {

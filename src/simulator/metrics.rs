@@ -58,6 +58,7 @@ fn zookeeper_broker_gauges(cluster: &Cluster, id: NodeId) -> Vec<(&'static str, 
         .filter(|broker| broker.up && is_controller)
         .count();
     let is_deleting = is_controller && cluster.faults.any(Fault::TopicDeletion).is_some();
+    let is_deleting_briefly = is_controller && cluster.life.former_topics(cluster.now).next().is_some();
     let mut gauges = vec![
         ("ActiveBrokerCount", count(alive_brokers)),
         ("ActiveControllerCount", f64::from(is_controller)),
@@ -68,7 +69,7 @@ fn zookeeper_broker_gauges(cluster: &Cluster, id: NodeId) -> Vec<(&'static str, 
         ("ReplicasToDeleteCount", f64::from(is_deleting)),
         // A replica of the topic is unreachable.
         ("TopicsIneligibleToDeleteCount", f64::from(is_deleting)),
-        ("TopicsToDeleteCount", f64::from(is_deleting)),
+        ("TopicsToDeleteCount", f64::from(is_deleting || is_deleting_briefly)),
     ];
     gauges.extend(topic_gauges(topics));
     if cluster.release(id) >= Version::V3_6 {

@@ -359,6 +359,23 @@ impl Quorum {
         }
     }
 
+    /// The controllers that have the whole log get the records at once.
+    pub(crate) fn commit(&mut self, records: Vec<Record>) {
+        let end = self.log.end();
+        self.append(records);
+        for controller in self
+            .controllers
+            .values_mut()
+            .filter(|it| it.is_connected() && it.log_end == end)
+        {
+            controller.log_end = self.log.end();
+            for follower in controller.followers.values_mut().filter(|it| it.log_end == end) {
+                follower.log_end = controller.log_end;
+            }
+        }
+        self.publish();
+    }
+
     pub(crate) fn migrate_metadata(&mut self, topics: &[Topic]) {
         for batch in records::migration(topics, self.log.image.level) {
             self.append(batch);

@@ -50,11 +50,7 @@ pub(crate) fn activation(leader: NodeId, flag: bool, state: Option<MigrationStat
 pub(crate) fn migration(topics: &[Topic], level: i16) -> Vec<Vec<Record>> {
     /// Keeps a batch far below its size limit.
     const BATCH_RECORDS: usize = 1_000;
-    let records: Vec<Record> = topics
-        .iter()
-        .enumerate()
-        .flat_map(|(index, it)| content::records(index, it))
-        .collect();
+    let records: Vec<Record> = topics.iter().flat_map(content::records).collect();
     let batches = records.chunks(BATCH_RECORDS).map(<[Record]>::to_vec);
     let state = Record::ZkMigrationState(MigrationState::Migration as i8);
     if level >= WITH_TRANSACTIONS {

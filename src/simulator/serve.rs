@@ -71,6 +71,7 @@ impl SharedCluster {
         let elapsed = u64::try_from(start.elapsed().as_millis()).unwrap_or(u64::MAX);
         let skipped_ms = cluster.skipped_ms;
         cluster.advance_to(start_ms.saturating_add(elapsed).saturating_add(skipped_ms));
+        cluster.live();
         probe(&mut cluster)
     }
 }

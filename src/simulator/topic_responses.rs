@@ -92,7 +92,7 @@ fn is_metadata_requested(request: &MetadataRequest, topic: &Topic) -> bool {
 }
 
 fn topic_metadata(cache: &MetadataCache, topic: &Topic) -> MetadataResponseTopic {
-    let id = topic_id(position(cache, topic.name).unwrap_or_default());
+    let id = topic_id(topic.name);
     let partitions = topic
         .partitions
         .iter()
@@ -219,11 +219,15 @@ pub(crate) fn log_dirs(cluster: &Cluster, id: NodeId, request: &DescribeLogDirsR
     }
     let has_request = request.topics.as_ref().is_none_or(|topics| !topics.is_empty());
     let topics = if has_request {
-        cluster
+        let used = cluster
             .topics
             .iter()
+            .filter_map(|topic| topic_in_log_dir(id, topic, request));
+        let former = cluster.life.former_topics(cluster.now);
+        let unused = former
             .filter_map(|topic| topic_in_log_dir(id, topic, request))
-            .collect()
+            .map(without_replica);
+        used.chain(unused).collect()
     } else {
         Vec::new()
     };
@@ -251,6 +255,15 @@ fn topic_in_log_dir(id: NodeId, topic: &Topic, request: &DescribeLogDirsRequest)
     }
     let found = DescribeLogDirsTopic::default().with_name(TopicName(topic.name.into()));
     Some(found.with_partitions(partitions))
+}
+
+/// A directory has no lag if the broker doesn't use it.
+fn without_replica(mut topic: DescribeLogDirsTopic) -> DescribeLogDirsTopic {
+    topic
+        .partitions
+        .iter_mut()
+        .for_each(|partition| partition.offset_lag = -1);
+    topic
 }
 
 /// A request without a list of topics asks for all replicas.

@@ -1,5 +1,7 @@
 //! The topics of a simulated cluster, and how leaders and in-sync replicas change when brokers stop or start.
 
+use std::collections::BTreeSet;
+
 use crate::probe::snapshot::NodeId;
 
 /// Topic names with their `min.insync.replicas`.
@@ -100,5 +102,27 @@ impl Partition {
         self.in_sync.clone_from(&self.replicas);
         self.adding.clear();
         self.removing.clear();
+    }
+}
+
+/// The state of the changes that `life.rs` makes.
+#[derive(Debug, Clone, Default)]
+pub struct Life {
+    /// The chance of a change before each request.
+    pub percent: u8,
+    pub seed: u64,
+    /// The brokers that are loading their groups.
+    pub loading: BTreeSet<NodeId>,
+    /// Topics that only have directories, and until when.
+    pub former: Vec<(Topic, u64)>,
+    pub changes: u64,
+}
+
+impl Life {
+    pub(crate) fn former_topics(&self, now: u64) -> impl Iterator<Item = &Topic> {
+        self.former
+            .iter()
+            .filter(move |(_, end)| now < *end)
+            .map(|(topic, _)| topic)
     }
 }

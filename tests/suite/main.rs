@@ -73,6 +73,7 @@ mod verdicts {
     mod every_gate;
     mod rounds;
     pub(crate) mod health {
+        mod busy;
         pub(crate) mod catching_up;
         mod checks;
         pub(crate) mod cluster;
