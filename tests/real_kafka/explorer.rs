@@ -125,6 +125,7 @@ fn explore_cluster(choose: fn(&mut Rng) -> Layout, seed: u64, mut steps: u64, hi
     let mut last_forward = layout.migration_steps;
     for step in 1.. {
         history.begin_step(step);
+        site.is_busy = step <= last_forward;
         let (disturbances, question) = if step <= last_forward {
             (Vec::new(), Question::migrate(&mut site))
         } else if step <= last_forward + layout.rollback_steps.unwrap_or(0) {

@@ -6,6 +6,7 @@ mod at_once;
 mod authentication;
 mod back;
 mod broker_settings;
+mod busy;
 mod by_actions;
 mod certificates;
 mod clients;
@@ -84,6 +85,7 @@ mod harness {
     pub(crate) mod jolokia;
     pub(crate) mod jvm;
     pub(crate) mod lab;
+    pub(crate) mod life;
     pub(crate) mod logging;
     pub(crate) mod network;
     pub(crate) mod node;

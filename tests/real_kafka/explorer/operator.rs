@@ -16,6 +16,7 @@ use super::history::{Fault, History, Outcome};
 use super::questions::{Emergency, Intent, Question};
 use super::referees::{OUTAGE, Referees};
 use super::site::{PATIENCE, Site};
+use crate::harness::life::Life;
 use crate::harness::operator::Action;
 use crate::harness::tally;
 
@@ -456,7 +457,11 @@ impl<'a> Operator<'a> {
 
     fn run(&mut self, name: &str, arguments: &[String]) -> Answer {
         self.site.lab.reap();
+        let site = &self.site;
+        let is_busy = site.is_busy && site.brokers().into_iter().all(|id| site.is_ready(id));
+        let life = is_busy.then(|| Life::begin(site.lab.broker(site.brokers()[0]), Duration::from_millis(300)));
         let answer = Answer::to(arguments, Some(&self.history.next_snapshot()));
+        life.map(Life::end);
         self.note(name, &answer);
         answer
     }

@@ -29,6 +29,8 @@ pub(super) struct Site {
     /// The controllers of a migration that has been decided on.
     pub(super) planned_controllers: BTreeMap<i32, SocketAddr>,
     pub(super) is_rolling_back: bool,
+    /// Whether topics come and go during each question.
+    pub(super) is_busy: bool,
     /// How many controllers were to get a new host.
     pub(super) new_addresses: i32,
     pub(super) frozen: BTreeSet<i32>,
@@ -49,6 +51,7 @@ impl Site {
             login: String::new(),
             planned_controllers: BTreeMap::new(),
             is_rolling_back: false,
+            is_busy: false,
             new_addresses: 0,
             frozen: BTreeSet::new(),
             lost_disks: BTreeSet::new(),
@@ -304,7 +307,7 @@ impl Site {
         })?
     }
 
-    fn is_ready(&self, id: i32) -> bool {
+    pub(super) fn is_ready(&self, id: i32) -> bool {
         let (broker, controller) = self.lab.listeners(id);
         let lists_itself = |broker| ask::metadata_of(broker, []).is_ok_and(|it| ask::broker_ids(&it).contains(&id));
         self.is_up(id) && controller.is_none_or(|it| ask::api_versions(it).is_ok()) && broker.is_none_or(lists_itself)
