@@ -193,6 +193,7 @@ install_python() { # folder, what it has, pinned versions
     fi
 }
 install_python python "ansible-core, kubernetes-validate" tests/consumers/requirements.txt
+install_python ansible-2.16 "an ansible-core for old hosts" tests/consumers/requirements-ansible-2.16.txt
 install_python sanity "what ansible-test needs" tests/consumers/requirements-sanity.txt
 install_python mcp "the MCP SDK" tests/consumers/requirements-mcp.txt
 install_python mcp-1 "an earlier MCP SDK" tests/consumers/requirements-mcp-1.txt
@@ -226,6 +227,18 @@ if [ ! -x "$cache/compose/docker-compose" ]; then
     echo "installing: docker-compose"
     install_compose
 fi
+
+# The Pythons of RHEL 7 and 8. Debian has neither.
+for version in 2.7 3.6; do
+    if [ ! -x "$cache/python-$version/bin/python" ]; then
+        if ! conda=$(command -v micromamba || command -v conda); then
+            echo "Python $version is missing. Install micromamba, which downloads it." >&2
+            exit 1
+        fi
+        echo "installing: Python $version"
+        "$conda" create --quiet --yes --prefix "$cache/python-$version" --override-channels --channel conda-forge "python=$version"
+    fi
+done
 
 # Kafka clients of several ages. Those for Java are downloaded by the test.
 clients=tests/real_kafka/old_clients

@@ -1,7 +1,7 @@
 //! Plays with `serial: 1` finalize in the order of their inventory, wherever the active controller is in it.
 
 use serde_json::json;
-use support::programs::example;
+use support::programs::{example, old_python, python};
 
 use crate::harness::site::{BROKERS, CONTROLLERS, OPERATOR, Site, USUAL, file, host, name};
 use crate::loops::role::set_up_ansible;
@@ -91,4 +91,21 @@ fn role_finalizes_with_the_active_controller_in_the_middle() {
 #[ignore = "a further migration, so only the release tier runs it"]
 fn playbook_of_the_manual_finalizes_with_the_active_controller_last() {
     migrate_with_leader_at(2, None);
+}
+
+#[test]
+#[ignore = "a further migration, so only the release tier runs it"]
+fn playbook_and_role_work_on_hosts_with_python_2_7_and_3_6() {
+    Site::with_producer(USUAL, |site| {
+        let program = python("ansible-2.16", "requirements-ansible-2.16.txt").join("ansible-playbook");
+        let link = format!("ln -s {} /usr/local/bin", program.display());
+        site.hosts.as_root(OPERATOR, &link);
+        set_up_ansible(site, &BROKERS, |id| {
+            let interpreter = old_python(if id % 2 == 0 { "2.7" } else { "3.6" });
+            json!({"ansible_python_interpreter": interpreter, "ansible_pipelining": true, "node": name(id), "file": file(id)})
+        });
+        take_step(site, None, "brokers-in-migration", BROKERS);
+        take_step(site, Some(WITH_ROLE), "brokers-migrated", BROKERS);
+        take_step(site, Some(WITH_ROLE), "finalized", CONTROLLERS);
+    });
 }

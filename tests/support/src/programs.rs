@@ -23,6 +23,13 @@ pub fn python(environment: &str, pins: &str) -> PathBuf {
     python.join("bin")
 }
 
+/// The interpreter of an old host.
+pub fn old_python(version: &str) -> PathBuf {
+    let program = cache_folder().join(format!("python-{version}/bin/python"));
+    assert!(program.is_file(), "Python {version} is missing; {INSTALL}");
+    program
+}
+
 /// The command line of the official MCP inspector.
 pub fn mcp_inspector() -> PathBuf {
     let program = cache_folder().join("inspector/node_modules/.bin/mcp-inspector");

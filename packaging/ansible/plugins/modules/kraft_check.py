@@ -1,7 +1,9 @@
 #!/usr/bin/python
-"""Runs kraft-check and returns its JSON report."""
+"""Runs kraft-check and returns its JSON report. It also runs on hosts with Python 2.7, so its types are comments."""
 
-from __future__ import annotations
+from __future__ import absolute_import, division, print_function
+
+__metaclass__ = type
 
 DOCUMENTATION = r"""
 module: kraft_check
@@ -80,7 +82,8 @@ from ansible.module_utils.basic import AnsibleModule
 from ansible.module_utils.common.process import get_bin_path
 
 
-def explain(report: dict) -> str:
+def explain(report):
+    # type: (dict) -> str
     """The answer, its reason and the next step. The report of several clusters has only an answer."""
     if "error" in report:
         return report["error"]["message"]
@@ -90,13 +93,14 @@ def explain(report: dict) -> str:
     # The answer can contain the reason, but within a sentence.
     reasons = [reason for reason in reasons if reason[1:] not in summary]
     actions = report.get("next_actions", [])[:1]
-    steps = [f"Next: {action['text']}" for action in actions]
+    steps = ["Next: " + action["text"] for action in actions]
     if any(action.get("config") or action.get("commands") for action in actions):
         steps.append("The details are in report.next_actions.")
-    return " ".join([summary, *reasons, *steps])
+    return " ".join([summary] + reasons + steps)
 
 
-def main() -> None:
+def main():
+    # type: () -> None
     module = AnsibleModule(
         argument_spec={
             "command": {"type": "str", "required": True},
@@ -111,16 +115,16 @@ def main() -> None:
         executable = get_bin_path(module.params["executable"])
     except ValueError as error:
         module.fail_json(msg=str(error), retryable=False, verdict=None)
-    command = [executable, *module.params["command"].split()]
+    command = [executable] + module.params["command"].split()
     if module.params["only"]:
         command += ["--only", module.params["only"]]
     if module.params["at_once"] is not None:
         command += ["--at-once", str(module.params["at_once"])]
-    code, stdout, stderr = module.run_command([*command, *module.params["args"], "-o", "json"])
+    code, stdout, stderr = module.run_command(command + module.params["args"] + ["-o", "json"])
     try:
         report = json.loads(stdout)
     except ValueError:
-        module.fail_json(msg=stderr or f"kraft-check returned no report (exit code {code})", retryable=False, verdict=None)
+        module.fail_json(msg=stderr or "kraft-check returned no report (exit code %d)" % code, retryable=False, verdict=None)
     result = {
         "report": report,
         "verdict": report.get("verdict"),

@@ -26,6 +26,7 @@
   ansible.builtin.debug:
     msg:
       answer: "{{ kraft_tried.msg | default(kraft_tried.report.summary) | default('kraft-check has not answered.') }}"
+      error_of_python: "{{ kraft_tried.module_stderr | default('') ~ kraft_tried.module_stdout | default('') }}"
       changes: "{{ kraft_tried.report.server_properties.changes | default([]) }}"
       not_tried: "{{ kraft_tried.report.not_tried | default([]) }}"
       warnings: "{{ kraft_tried.report.warnings | default([]) | map(attribute='message') | list }}"
