@@ -1,8 +1,9 @@
 //! What the messages of systemd say about a service. systemd doesn't translate them.
 
 /// Other messages that begin with "Failed to", such as those about cgroups, are only warnings.
-const FAILURES: [&str; 12] = [
+const FAILURES: [&str; 13] = [
     "Failed with result",
+    "entered failed state",
     "Failed at step",
     "Failed to start ",
     "Failed to load",
@@ -16,8 +17,10 @@ const FAILURES: [&str; 12] = [
     "code=dumped",
 ];
 /// After these messages, the service has no process.
-const ENDS: [&str; 5] = [
+const ENDS: [&str; 6] = [
     "Failed with result",
+    // systemd 219 has only this one.
+    "entered failed state",
     "Failed to start ",
     "Deactivated successfully",
     "Succeeded.",

@@ -89,6 +89,30 @@ fn output_that_overtakes_the_announcement_belongs_to_its_start() {
 }
 
 #[test]
+fn refused_start_replaces_the_former_error_under_systemd_219() {
+    let of_systemd = |time: &str, messages: &[&str]| {
+        let line = |message: &&str| format!("Jan 02 {time} b2 systemd[1]: {message}\n");
+        messages.iter().map(line).collect::<Vec<_>>().concat()
+    };
+    let failed = [
+        "kafka.service: main process exited, code=exited, status=1/FAILURE",
+        "Unit kafka.service entered failed state.",
+        "kafka.service failed.",
+    ];
+    let refused = [
+        "Failed to load environment files: No such file or directory",
+        "kafka.service failed to run 'start' task: No such file or directory",
+        "Failed to start kafka.service.",
+        "kafka.service failed.",
+    ];
+    let started = of_systemd("03:04:04", &["Started kafka.service."]);
+    let (failed, refused) = (of_systemd("03:04:09", &failed), of_systemd("03:09:00", &refused));
+    let error = |parts: &[&str]| read(parts).error.expect("an error").message;
+    assert!(error(&[&started, START, FAILURE, &failed]).contains("Fatal error"));
+    assert!(error(&[&started, START, FAILURE, &failed, &refused]).contains("environment files"));
+}
+
+#[test]
 fn node_that_was_told_to_stop_has_no_error() {
     let signal = "Terminating process due to signal SIGTERM";
     let start = read(&[
