@@ -52,8 +52,8 @@ impl Server {
             file: arguments_of_kafka(arguments).next().cloned(),
             user: field("Uid:").next()?.to_owned(),
             cgroups: cgroups.lines().filter_map(path_for_systemd).collect(),
-            // The process has one pid for each namespace.
-            is_in_container: field("NSpid:").count() > 1,
+            // The process has one pid for each namespace. Linux before 4.1 doesn't list them.
+            is_in_container: field("NSpid:").count() > 1 || has_other_pid_namespace(pid),
         })
     }
 
@@ -63,6 +63,12 @@ impl Server {
         let service = parts.find(|part| part.ends_with(".service"))?;
         (!service.starts_with("user@")).then(|| service.to_owned())
     }
+}
+
+fn has_other_pid_namespace(pid: u32) -> bool {
+    let namespace = |process: &str| fs::read_link(format!("/proc/{process}/ns/pid")).ok();
+    let both = namespace(&pid.to_string()).zip(namespace("self"));
+    both.is_some_and(|(of_server, own)| of_server != own)
 }
 
 /// A start script can have the name of the class among its arguments, too.
