@@ -156,9 +156,17 @@ build() { # Rust's name of the architecture, that of Debian and Docker
     mkdir "$info"
     printf 'Metadata-Version: 2.1\nName: kraft-check\nVersion: %s\nSummary: %s\nLicense: Apache-2.0\n' \
         "$version" "$description" >"$info/METADATA"
-    # A static binary runs with every C library.
-    printf 'Wheel-Version: 1.0\nGenerator: kraft-check\nRoot-Is-Purelib: false\nTag: %s\nTag: %s\n' \
-        "py3-none-manylinux2014_$1" "py3-none-musllinux_1_1_$1" >"$info/WHEEL"
+    # A static binary runs with every C library. pip before 19.3 only knows manylinux1, which has no aarch64.
+    platforms="manylinux2014_$1 musllinux_1_1_$1"
+    if [ "$1" = x86_64 ]; then
+        platforms="manylinux1_$1 $platforms"
+    fi
+    {
+        printf 'Wheel-Version: 1.0\nGenerator: kraft-check\nRoot-Is-Purelib: false\n'
+        for platform in $platforms; do
+            echo "Tag: py3-none-$platform"
+        done
+    } >"$info/WHEEL"
     normalize "$wheel"
     "$work/python/bin/wheel" pack --dest-dir "$dist" "$wheel" >/dev/null
 

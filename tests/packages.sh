@@ -117,6 +117,8 @@ wheel() {
     (PATH=$work/venv/bin:$PATH && eval "$(documented 'Python, Ansible')") >/dev/null
     has_extras "wheel" "$work/venv/share" "$work/venv/bin/check_kraft"
     answers "wheel" "$work/venv/bin/kraft-check"
+    # pip 9 knows no other tag.
+    ls dist/*manylinux1_x86_64*.whl >/dev/null
 }
 
 image() {
