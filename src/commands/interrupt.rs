@@ -7,6 +7,7 @@
 use std::future::pending;
 use std::io::Read;
 use std::os::unix::net::UnixStream;
+use std::process::Command;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
@@ -29,17 +30,23 @@ static PROBES: AtomicUsize = AtomicUsize::new(0);
 
 /// Signals that weren't ignored at startup.
 static OURS: LazyLock<Vec<i32>> = LazyLock::new(|| {
-    // One bit per signal, starting with signal 1 (proc(5)). Without this file, no signal counts as ignored.
+    // One bit per signal, starting with signal 1 (proc(5)).
     let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let ignored = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
-    let ignored = ignored
-        .and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok())
-        .unwrap_or_default();
+    let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
+    let mask = mask.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok());
+    let is_ignored = |signal: i32| mask.map_or_else(|| shell_survives(signal), |mask| mask >> (signal - 1) & 1 == 1);
     [SIGHUP, SIGINT, SIGTERM]
         .into_iter()
-        .filter(|signal| ignored >> (signal - 1) & 1 == 0)
+        .filter(|signal| !is_ignored(*signal))
         .collect()
 });
+
+/// For a system without `/proc`, such as macOS. A child inherits the ignored signals, and `sigaction` needs unsafe code.
+fn shell_survives(signal: i32) -> bool {
+    let mut shell = Command::new("/bin/sh");
+    shell.args(["-c", &format!("kill -{signal} $$")]);
+    shell.output().is_ok_and(|output| output.status.success())
+}
 
 /// True while no probe handles signals. Signals must then end the process, even if it blocks on a slow reader.
 /// tokio permanently replaces the default action of a signal, so the default action is emulated.
