@@ -1,18 +1,19 @@
 //! Resolves host names, and asks DNS for the hosts of a service (RFC 2782), which the standard library can't.
 
 use std::cmp::Reverse;
+use std::fs;
 use std::net::{IpAddr, SocketAddr};
 use std::pin::pin;
 use std::time::Duration;
-use std::{fs, io};
 
+use dns_lookup::{AddrInfoHints, LookupError, LookupErrorKind, SockType, getaddrinfo};
 use hickory_resolver::Resolver;
 use hickory_resolver::config::{NameServerConfig, ResolveHosts, ResolverConfig};
 use hickory_resolver::lookup::Lookup;
 use hickory_resolver::net::NetError;
 use hickory_resolver::net::runtime::TokioRuntimeProvider;
 use hickory_resolver::proto::rr::{RData, RecordType};
-use tokio::net::lookup_host;
+use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
 use crate::kafka::{Endpoint, Error, ErrorKind};
@@ -84,11 +85,13 @@ impl ResolvConf {
 
 /// Returns the addresses in the order of the resolver.
 pub(crate) async fn resolve(host: &str, port: u16) -> Result<Vec<SocketAddr>, Error> {
+    if let Ok(address) = host.parse() {
+        return Ok(vec![SocketAddr::new(address, port)]);
+    }
+    let name = host.to_owned();
     let mut lookup = pin!(async {
-        lookup_host((host, port))
-            .await
-            .map(Vec::from_iter)
-            .map_err(|it| lookup_error(&it))
+        let result = spawn_blocking(move || ask_c_library(&name, port)).await;
+        result.unwrap_or_else(|error| Err(failure(&error.to_string())))
     });
     if !cfg!(target_env = "musl") {
         return lookup.await;
@@ -120,16 +123,30 @@ async fn second_opinion(host: &str, port: u16) -> Option<Vec<SocketAddr>> {
     (!addresses.is_empty()).then(|| addresses.into_iter().map(|ip| (ip, port).into()).collect())
 }
 
-/// The host is only unknown if the resolver says so (glibc and musl). Any other error can be temporary.
-fn lookup_error(error: &io::Error) -> Error {
-    let text = error.to_string();
-    match text.rsplit(": ").next().unwrap_or_default() {
-        "Name or service not known"
-        | "No address associated with hostname"
-        | "Name does not resolve"
-        | "Name has no usable address" => Error::new(ErrorKind::UnknownHost, "unknown host"),
-        reason => Error::new(ErrorKind::DnsFailed, format!("can't resolve the host name ({reason})")),
+/// The standard library would only return the text of the error, which differs between the systems.
+fn ask_c_library(host: &str, port: u16) -> Result<Vec<SocketAddr>, Error> {
+    let hints = AddrInfoHints {
+        socktype: SockType::Stream.into(),
+        ..AddrInfoHints::default()
+    };
+    let found = getaddrinfo(Some(host), None, Some(hints)).map_err(|error| lookup_error(&error))?;
+    let mut addresses: Vec<SocketAddr> = found.flatten().map(|it| it.sockaddr).collect();
+    for address in &mut addresses {
+        address.set_port(port);
     }
+    Ok(addresses)
+}
+
+/// The host is only unknown if the resolver says so. Any other error can be temporary.
+fn lookup_error(error: &LookupError) -> Error {
+    match error.kind() {
+        LookupErrorKind::NoName | LookupErrorKind::NoData => Error::new(ErrorKind::UnknownHost, "unknown host"),
+        _ => failure(error.to_string().rsplit(": ").next().unwrap_or_default()),
+    }
+}
+
+fn failure(reason: &str) -> Error {
+    Error::new(ErrorKind::DnsFailed, format!("can't resolve the host name ({reason})"))
 }
 
 /// Returns the hosts of a service, sorted by priority and weight. The list is empty if DNS has none.
