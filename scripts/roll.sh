@@ -204,6 +204,16 @@ pause() { # seconds
 
 # ---- Locks and state
 
+# Locks the file on standard input like flock -n, which macOS lacks.
+try_lock() {
+    lock_status=0
+    kraft-check --lock-stdin || lock_status=$?
+    if [ "$lock_status" -gt "$NOT_YET" ]; then
+        stop "$TOOL_MISSING" "Stopped: can't take a lock. roll.sh needs the kraft-check of its own release."
+    fi
+    return "$lock_status"
+}
+
 # The lock is a directory, because every user can open it, whoever has created it.
 lock_cluster() {
     cluster=$(fact cluster)
@@ -214,7 +224,7 @@ lock_cluster() {
     # This fails if an earlier run has created the directory.
     mkdir -m 755 "$lock" 2>/dev/null || true
     exec 8<"$lock"
-    if ! flock -n 8; then
+    if ! try_lock <&8; then
         stop "$BLOCKED" "Stopped: another loop for cluster $cluster runs on this host. To find it: pgrep -af roll.sh"
     fi
     is_locked=true
@@ -248,7 +258,7 @@ open_state() {
     mkdir -p "$state"
     touch -a "$state/restarted" "$state/next" "$state/begun"
     exec 9>>"$state/restarted"
-    until flock -n 9; do
+    until try_lock <&9; do
         log_once "Waiting for the commands of the earlier run: $(join_with ', ' <"$state/next")."
         pause 1
     done
@@ -684,7 +694,7 @@ roll() { # flags
 }
 
 prepare() {
-    require_tools kraft-check flock mkfifo mktemp awk seq
+    require_tools kraft-check mkfifo mktemp awk seq
     version=$(kraft-check --version | cut -d ' ' -f 2)
     state=${ROLL_STATE:-.roll-${STEP%% *}}
     carriage_return=$(printf '\r')

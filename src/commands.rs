@@ -7,7 +7,7 @@ pub mod goal;
 pub mod hooks;
 pub mod interrupt;
 pub mod invoke;
-
+pub mod lock;
 pub mod mcp;
 mod observe;
 mod one_shot;

@@ -6,7 +6,7 @@ use std::process::ExitCode;
 
 use kraft_check::cli::{check_kraft, streams};
 use kraft_check::commands::invoke::invoke;
-use kraft_check::commands::{interrupt, watch};
+use kraft_check::commands::{interrupt, lock, watch};
 use kraft_check::report::exit;
 
 /// The allocator of musl returns memory to the kernel after each response, and asks for it again for the next one.
@@ -15,6 +15,9 @@ use kraft_check::report::exit;
 static ALLOCATOR: dlmalloc::GlobalDlmalloc = dlmalloc::GlobalDlmalloc;
 
 fn main() -> ExitCode {
+    if std::env::args_os().skip(1).eq([lock::FLAG]) {
+        return lock::lock_stdin();
+    }
     interrupt::install();
     let args = match check_kraft::translate(std::env::args_os().collect()) {
         Ok(args) => args,

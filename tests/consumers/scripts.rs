@@ -1,5 +1,5 @@
-//! The four scripts of `scripts/` work under bash, and with nothing but `BusyBox` and `flock`. All other tests
-//! run them under `sh`.
+//! The four scripts of `scripts/` work under bash, and with nothing but `BusyBox`. Only the hosts of the nodes have
+//! `flock`. All other tests run the scripts under `sh`.
 
 use support::programs::on_path;
 use support::project;
@@ -7,9 +7,11 @@ use support::project;
 use crate::shell::HeldSimulation;
 
 const ONLY_BUSYBOX: &str = r#"
-    mkdir tools
+    mkdir tools of_node
     "$(command -v busybox)" --install -s tools
-    ln -sf "$(command -v flock)" "$(command -v kraft-check)" tools
+    ln -sf "$(command -v kraft-check)" tools
+    rm -f tools/flock
+    ln -s "$(command -v flock)" of_node
     PATH=$PWD/tools
     export shell=sh
 "#;
@@ -17,12 +19,13 @@ const ONLY_BUSYBOX: &str = r#"
 const MIGRATION: &str = r#"
     export ROLL_WATCH=0
     export KAFKA_RESTART='kraft-check rehearse --restart "$NODE" --server-properties "nodes/${NODE#*/}.properties"'
-    restart='$shell "$recipes/restart-node.sh" "$STEP" "$NODE" "nodes/${NODE#*/}.properties" $FLAGS'
+    export on_node="env PATH=$PATH:$PWD/of_node $shell"
+    restart='$on_node "$recipes/restart-node.sh" "$STEP" "$NODE" "nodes/${NODE#*/}.properties" $FLAGS'
     $shell "$recipes/roll.sh" brokers-migrated "$restart"
     $shell "$recipes/check-file.sh" brokers-migrated broker/1 nodes/1.properties
     touch nodes/FINALIZE nodes/3001.properties.tried
     echo '[ $1 = status ] || NODE=3001 sh -c "$KAFKA_RESTART"' >service
-    $shell "$recipes/sidecar.sh" controller/3001 nodes/3001.properties 'sh service'
+    $on_node "$recipes/sidecar.sh" controller/3001 nodes/3001.properties 'sh service'
     kraft-check stage finalized --wait
 "#;
 
@@ -51,9 +54,22 @@ fn scripts_migrate_under_bash_and_busybox() {
 }
 
 #[test]
+fn second_loop_stops_on_a_host_without_flock() {
+    let script = r#"
+        export ROLL_WATCH=0
+        sh "$recipes/roll.sh" brokers-migrated 'touch restarting; until [ -e refused ]; do sleep 1; done; false' >first &
+        until [ -e restarting ]; do kill -0 $!; sleep 1; done
+        trap 'touch refused; wait' EXIT
+        ROLL_STATE=other sh "$recipes/roll.sh" brokers-migrated false
+    "#;
+    let (code, output) = run(ONLY_BUSYBOX, script);
+    assert!(code == Some(2) && output.contains("another loop"), "{output}");
+}
+
+#[test]
 fn scripts_have_help_and_name_a_missing_tool() {
     for (script, arguments, tool) in [
-        ("roll.sh", "restart true", "flock"),
+        ("roll.sh", "restart true", "mkfifo"),
         ("restart-node.sh", "restart 1 nodes/1.properties", "systemctl"),
         ("check-file.sh", "zookeeper 1 nodes/1.properties", "kraft-check"),
         ("sidecar.sh", "broker/1 nodes/1.properties true", "flock"),

@@ -111,7 +111,7 @@ fn roll(held: &HeldRehearsal, mode: &str, flags: &str) -> (Option<i32>, String, 
 }
 
 #[test]
-#[ignore = "needs flock"]
+#[ignore = "needs the tools of Linux"]
 fn flags_that_change_the_answer_reach_the_host() {
     let held = held();
     let flags = PASSED_ON.map(|(flag, _)| flag).join(" ");
@@ -135,7 +135,7 @@ fn flags_that_change_the_answer_reach_the_host() {
 }
 
 #[test]
-#[ignore = "needs flock"]
+#[ignore = "needs the tools of Linux"]
 fn statement_about_the_controllers_reaches_the_host() {
     let held = HeldRehearsal::at("broker-3-on-kraft", "--brokers 3");
     let roll = format!("roll.sh rollback ': restart-node.sh; echo $FLAGS >flags; false' {OF_ROLLBACK}");
@@ -145,7 +145,7 @@ fn statement_about_the_controllers_reaches_the_host() {
 }
 
 #[test]
-#[ignore = "needs flock"]
+#[ignore = "needs the tools of Linux"]
 fn other_flags_are_refused_or_named() {
     let held = held();
     for flag in REFUSED {
@@ -165,7 +165,7 @@ fn other_flags_are_refused_or_named() {
 }
 
 #[test]
-#[ignore = "needs flock"]
+#[ignore = "needs the tools of Linux"]
 fn strict_loop_refuses_a_command_without_flags() {
     let (code, ids, errors) = shell(&held(), "roll.sh restart 'restart-node.sh restart $NODE file' --strict");
     assert_eq!((code, ids.as_str()), (Some(64), ""));

@@ -36,7 +36,7 @@ pub(super) fn shell(held: &HeldRehearsal, script: &str) -> (Option<i32>, String,
 }
 
 #[test]
-#[ignore = "needs flock"]
+#[ignore = "needs the tools of Linux"]
 fn loop_of_the_manual_migrates_the_simulation() {
     let held = HeldRehearsal::at("quorum-up", "--brokers 2 --files nodes");
     let (code, ids, _) = shell(&held, &example("docs/rehearsal.md", "## Rehearse your loop", "sh"));
@@ -53,7 +53,7 @@ fn loop_of_the_manual_migrates_the_simulation() {
 }
 
 #[test]
-#[ignore = "needs flock"]
+#[ignore = "needs the tools of Linux"]
 fn loop_stops_at_a_failure_and_resumes() {
     let held = HeldRehearsal::at("broker-3-on-kraft", "--brokers 3");
     for (script, named, reason) in [
@@ -94,7 +94,7 @@ fn loop_stops_at_a_failure_and_resumes() {
 }
 
 #[test]
-#[ignore = "needs flock"]
+#[ignore = "needs the tools of Linux"]
 fn loop_keeps_the_other_files_of_its_directory() {
     let held = HeldRehearsal::at("broker-3-on-kraft", "--brokers 3");
     let roll = "ROLL_STATE=prod roll.sh brokers-migrated true";
@@ -118,7 +118,7 @@ fn loop_keeps_the_other_files_of_its_directory() {
 
 /// That version kept its latest answer in the directory, too.
 #[test]
-#[ignore = "needs flock"]
+#[ignore = "needs the tools of Linux"]
 fn loop_continues_a_run_of_version_0_4() {
     let held = HeldRehearsal::at("nothing-begun", "--brokers 2");
     let interrupted = "mkdir .roll-restart && kraft-check status -q --snapshot .roll-restart/start && \
@@ -132,7 +132,7 @@ fn loop_continues_a_run_of_version_0_4() {
 }
 
 #[test]
-#[ignore = "needs flock"]
+#[ignore = "needs the tools of Linux"]
 fn loop_refuses_an_everyday_restart_from_weeks_ago() {
     let held = HeldRehearsal::at("nothing-begun", "--brokers 2");
     let roll = format!("roll.sh restart '{RESTART}' --health");
@@ -146,7 +146,7 @@ fn loop_refuses_an_everyday_restart_from_weeks_ago() {
 }
 
 #[test]
-#[ignore = "needs flock"]
+#[ignore = "needs the tools of Linux"]
 fn loop_rolls_back_beside_a_dead_broker() {
     let held = HeldRehearsal::at("again-all-on-kraft", "--brokers 3 --fault 3=down --files nodes");
     let restart = r#"restart-node.sh "$STEP" "$NODE" "nodes/${NODE#*/}.properties" $FLAGS"#;
