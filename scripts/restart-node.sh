@@ -38,6 +38,9 @@ readonly REPLY_SECONDS_MAX=5
 readonly SILENCE_SECONDS_MAX=30
 # How long Kafka may still run after the restart command has returned. This is also the default of systemd.
 readonly STOP_SECONDS_MAX=90
+# The same for an init script.
+readonly SCRIPT_STOP_SECONDS_MAX=300
+readonly START_SECONDS_MAX=90
 
 # A lost connection must not interrupt a restart, so a failed write is no error.
 say() { # text
@@ -124,6 +127,7 @@ dry_run() { # flags
         show_changes
         fact also-not-tried 'Not tried: '
         fact stop-limit 'systemd kills Kafka if its stop takes longer than TimeoutStopSec, which is '
+        fact stop-first "The script waits for the end of Kafka's process itself, because systemd doesn't for "
     else
         cat "$work/answer"
         exit "$BLOCKED"
@@ -155,7 +159,8 @@ require_open_gate() { # flags
         exit 0
         ;;
     "$NOT_YET" | "$UNKNOWN")
-        if [ -n "$loop_version" ]; then
+        # What can't be tried needs a person, who must see the whole answer.
+        if [ -n "$loop_version" ] && ! fact problem | grep -qx not-tried; then
             stop "$TRY_AGAIN" "$(fact answer)"
         fi
         ;;
@@ -219,15 +224,32 @@ is_old_process_alive() {
     grep -qs . "/proc/$pid/cmdline"
 }
 
-await_old_process() {
+await_old_process() { # seconds
     seconds=0
     while [ -n "$pid" ] && is_old_process_alive; do
-        if [ "$seconds" -ge "$STOP_SECONDS_MAX" ]; then
+        if [ "$seconds" -ge "$1" ]; then
             return 1
         fi
         seconds=$((seconds + 1))
         sleep 1
     done
+}
+
+# The stop of an init script can return at once. A new process would then fail on the lock of the old one.
+stop_first() {
+    unit=$(fact stop-first)
+    if [ -z "$unit" ]; then
+        return
+    fi
+    sudo=
+    if [ "$(id -u)" != 0 ]; then
+        sudo='sudo -n'
+    fi
+    $sudo systemctl stop "$unit" || return
+    if ! await_old_process "$SCRIPT_STOP_SECONDS_MAX"; then
+        echo "$unit has stopped, but process $pid still runs. If that process ends later, start the service."
+        return "$BLOCKED"
+    fi
 }
 
 install_and_restart() {
@@ -245,12 +267,12 @@ install_and_restart() {
     say "Restarting Kafka.${old_file:+ The old file is $old_file.}"
     began=$(date '+%F %T')
     status=0
-    sh -c "$restart_command" </dev/null >"$work/output" 2>&1 9>&- || status=$?
+    { stop_first && sh -c "$restart_command"; } </dev/null >"$work/output" 2>&1 9>&- || status=$?
     cat "$work/output" || true
     if [ "$status" != 0 ]; then
         stop_after_failure "$status"
     fi
-    if ! await_old_process; then
+    if ! await_old_process "$STOP_SECONDS_MAX"; then
         say "The restart command has returned 0, but process $pid still runs."
         stop_after_failure "$BLOCKED"
     fi
@@ -258,6 +280,25 @@ install_and_restart() {
         say "systemd has killed Kafka before it had stopped, so the node now recovers its logs." >&2
         stop "$BLOCKED" "Raise TimeoutStopSec on all hosts with systemctl edit $(fact service). It is $(fact stop-limit) here."
     fi
+}
+
+# The restart command also returns 0 if the new process exits. In a loop, roll.sh waits for the node instead.
+await_new_process() { # flags
+    trap 'exit 130' INT
+    trap 'exit 143' TERM
+    end=$(($(date +%s) + START_SECONDS_MAX))
+    ask_gate "$@"
+    while ! node_responds && [ "$code" != "$DONE" ]; do
+        if [ "$(date +%s)" -lt "$end" ]; then
+            sleep 2
+            ask_gate "$@"
+        elif [ -n "$(fact pid)" ]; then
+            stop 0 "Kafka is running, but doesn't respond yet."
+        else
+            say "Kafka hasn't started, although the restart command has returned 0." >&2
+            stop "$BLOCKED" "To find the cause, run: sudo kraft-check status --server-properties $file"
+        fi
+    done
 }
 
 # systemctl returns 0 after a kill, and the start resets the result of the unit. Only the journal shows it.
@@ -388,6 +429,10 @@ main() {
         require_confirmation
     fi
     install_and_restart
+    # With another command, Kafka can run in a container whose processes this host doesn't show.
+    if [ -z "$loop_version" ] && { [ -n "$pid" ] || [ -z "${KAFKA_RESTART:-}" ]; }; then
+        await_new_process "$@"
+    fi
 }
 
 main "$@"

@@ -18,7 +18,7 @@ Restarts NODE with its next properties file if the gate says that it is next.
 If Kafka is down, starts it once, unless the gate knows a reason against that.
 Don't use it if Ansible, Chef or Puppet owns FILE, because their next run would undo the step.
 
-  SERVICE   a command that takes status, start or restart as its last argument
+  SERVICE   a command that takes status, start, stop or restart as its last argument
 
 Two files in the directory of FILE control the script:
 
@@ -35,6 +35,8 @@ readonly OPEN=0 NOT_YET=1 BLOCKED=2 DONE=4 USAGE=64 DENIED=77 CONFIG=78
 readonly TOOL_MISSING=69
 # How long Kafka may still run after the restart command has returned. This is also the default of systemd.
 readonly STOP_SECONDS_MAX=90
+# The same for an init script.
+readonly SCRIPT_STOP_SECONDS_MAX=300
 
 say() { # text
     printf '%s: %s\n' "$node" "$1"
@@ -54,7 +56,7 @@ require_tools() { # names
 }
 
 # Kafka must not inherit the lock.
-run_service() { # status, start or restart
+run_service() { # status, start, stop or restart
     $service "$1" 9>&-
 }
 
@@ -211,7 +213,7 @@ write_next_file() { # flags
     elif [ "$code" = "$OPEN" ] || [ "$code" = "$BLOCKED" ]; then
         ask_gate "$stage" "$@" --server-properties "$file" --restart-command "$service restart" -o "properties=$file.new"
     fi
-    if [ "$code" = "$BLOCKED" ]; then
+    if [ "$code" = "$BLOCKED" ] || fact problem | grep -qx not-tried; then
         say_facts answer ''
         stop "$code" "Next: $(fact advice)"
     elif [ "$code" != "$OPEN" ]; then
@@ -224,15 +226,24 @@ is_old_process_alive() {
     [ -n "$pid" ] && grep -qs . "/proc/$pid/cmdline"
 }
 
-await_old_process() {
+await_old_process() { # seconds
     seconds=0
     while is_old_process_alive; do
-        if [ "$seconds" -ge "$STOP_SECONDS_MAX" ]; then
+        if [ "$seconds" -ge "$1" ]; then
             return "$BLOCKED"
         fi
         seconds=$((seconds + 1))
         sleep 1
     done
+}
+
+# The stop of an init script can return at once. A new process would then fail on the lock of the old one.
+restart_service() {
+    if [ -n "$(fact stop-first)" ]; then
+        run_service stop && await_old_process "$SCRIPT_STOP_SECONDS_MAX" && run_service start
+    else
+        run_service restart && await_old_process "$STOP_SECONDS_MAX"
+    fi
 }
 
 install_and_restart() {
@@ -242,7 +253,7 @@ install_and_restart() {
     ln "$file" "$file.before-$stage" 2>/dev/null || cp -p "$file" "$file.before-$stage"
     mv "$file.new" "$file"
     status=0
-    run_service restart && await_old_process || status=$?
+    restart_service || status=$?
     touch "$file.started" "$file.$stage"
     if [ "$status" = 0 ]; then
         return

@@ -93,6 +93,9 @@ fn tried_file(file: &TriedFile) -> String {
         if let Some(limit) = &service.stop_limit {
             text += &line("stop-limit", limit);
         }
+        if service.stop_returns_early {
+            text += &line("stop-first", &service.name);
+        }
     }
     for change in file.changes.iter().flatten().flat_map(Difference::lines) {
         text += &line("change", &change);

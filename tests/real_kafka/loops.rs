@@ -3,6 +3,7 @@
 mod accidents;
 mod at_once;
 mod failed_starts;
+mod init_scripts;
 mod manual;
 mod monitor;
 pub(crate) mod role;

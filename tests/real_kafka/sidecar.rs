@@ -174,6 +174,8 @@ pub(crate) fn sidecar(id: i32, folder: &Path, flags: &[String]) -> Output {
     sh.arg(script)
         .arg(format!("{kind}/{id}"))
         .args([folder.join("server.properties"), folder.join("service")])
+        // All nodes run on this machine, and the service is a script.
+        .args(["--accept", "restart-stops-one-node"])
         .args(flags)
         .env(
             "PATH",

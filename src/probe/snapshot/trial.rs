@@ -172,9 +172,12 @@ pub struct Service {
     pub name: String,
     /// `TimeoutStopSec` as systemd prints it, such as `1min 30s`. `None` without a limit.
     pub stop_limit: Option<String>,
+    /// Whether the stop of the service can return while the process still runs. Since format 13.
+    #[serde(default)]
+    pub stop_returns_early: bool,
 }
 
-/// Another server on the host that a restart command would stop.
+/// Another server on the host that a restart command would or might stop.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Neighbour {
@@ -194,6 +197,14 @@ pub enum Link {
     DependentService(String),
     /// This program selects processes by their name.
     ProcessName(String),
+    /// Nothing shows which processes this program signals. Since format 13.
+    UnknownReach(String),
+}
+
+impl Link {
+    pub(crate) const fn is_certain(&self) -> bool {
+        !matches!(self, Self::UnknownReach(_))
+    }
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]

@@ -2,12 +2,13 @@
 //!
 //! A command stops a process in three ways: through the cgroup of a unit that it names, through a unit that depends on
 //! such a unit, or through a program that selects processes by their name, as `kafka-server-stop.sh` does.
+//! Any other script might do that, too.
 
 mod command;
 mod servers;
 mod systemd;
 
-use self::command::{named_units, program_that_selects};
+use self::command::{links, named_units};
 use self::servers::Server;
 use self::systemd::Unit;
 use crate::probe::snapshot::trial::{Link, Neighbour, RestartEffect, RestartTarget, Service, Trial};
@@ -59,7 +60,8 @@ fn target_among(units: &[Unit], own: &Server) -> RestartTarget {
     if let Some(unit) = units.iter().find(|unit| unit.holds(own)) {
         return RestartTarget::Own(Service {
             name: unit.name.clone(),
-            stop_limit: unit.stop_limit(),
+            stop_limit: unit.stop_limit(own),
+            stop_returns_early: unit.stop_returns_early(own),
         });
     }
     match units.iter().find(|unit| !unit.is_missing()) {
@@ -82,11 +84,11 @@ fn link_to(server: &Server, command: &str, units: &[Unit], own: Option<&Server>)
         });
     }
     let is_of_same_user = own.is_none_or(|own| own.user == server.user);
+    let has_unit = units.iter().any(|unit| !unit.is_missing());
+    let mut found: Vec<Link> = links(command, server, has_unit).collect();
     let of_units = units.iter().flat_map(Unit::commands_of_restart);
-    of_units
-        .filter(|it| it.runs_as_root || is_of_same_user)
-        .map(|it| it.line)
-        .chain([command])
-        .find_map(|line| program_that_selects(line, server))
-        .map(Link::ProcessName)
+    for it in of_units.filter(|it| it.runs_as_root || is_of_same_user) {
+        found.extend(links(it.line, server, true).filter(|link| link.is_certain() || it.stops_named_unit));
+    }
+    found.into_iter().min_by_key(|link| !link.is_certain())
 }

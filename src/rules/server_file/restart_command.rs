@@ -113,9 +113,9 @@ pub(super) static STOPS_ONE_NODE: Check = check(Definition {
     remedy: Remedy::new("separate-services", "Let the service of {nodes} stop only that node.")
         .cautions(|view, nodes| nodes.iter().filter_map(|node| separate(view, *node)).collect()),
 })
-.acceptable(Risk::of_failure(
+.acceptable(Risk::of_both(
     Waiver::RestartStopsOneNode,
-    "The other server stops at the same time, and might stay down.",
+    "If the command reaches the other server, that server stops at the same time, and might stay down.",
 ));
 
 const EFFECT_OF_STOP: &ManualStep = &ManualStep {
@@ -128,10 +128,19 @@ const NEIGHBOURS: Signal<u64> = signal(
     |view, node| {
         count_flaws(view, node, |file| {
             let neighbours = effect(file).into_iter().flat_map(|effect| &effect.neighbours);
-            neighbours.map(|neighbour| Flaw::new(describe(neighbour))).collect()
+            neighbours.map(flaw_of).collect()
         })
     },
 );
+
+fn flaw_of(neighbour: &Neighbour) -> Flaw {
+    let flaw = Flaw::new(describe(neighbour));
+    if neighbour.link.is_certain() {
+        flaw
+    } else {
+        flaw.doubt().despite_running_node()
+    }
+}
 
 fn describe(neighbour: &Neighbour) -> String {
     let server = match &neighbour.file {
@@ -142,11 +151,15 @@ fn describe(neighbour: &Neighbour) -> String {
         Link::SameService(service) => format!("{server} runs in {service}"),
         Link::DependentService(service) => format!("{server} runs in {service}, which depends on this service"),
         Link::ProcessName(program) => format!("{program} also signals {server}"),
+        Link::UnknownReach(program) => format!("{program} might also signal {server}"),
     }
 }
 
 fn separate(view: &ClusterView<'_>, node: Subject) -> Option<Caution> {
-    let neighbour = effect(NextFile::of(view, node)?)?.neighbours.first()?;
+    let neighbour = effect(NextFile::of(view, node)?)?
+        .neighbours
+        .iter()
+        .min_by_key(|it| !it.link.is_certain())?;
     Some(match &neighbour.link {
         Link::SameService(_) => Caution::repair(
             "one-service-each",
@@ -158,6 +171,12 @@ fn separate(view: &ClusterView<'_>, node: Subject) -> Option<Caution> {
              Then run systemctl daemon-reload, which restarts nothing.",
         )
         .with("service", service),
+        Link::UnknownReach(program) => Caution::repair(
+            "read-stop-script",
+            "Read {program}. If it selects processes by their name, as kafka-server-stop.sh or ps with grep do, \
+             let it signal only the process of this node.",
+        )
+        .with("program", program),
         Link::ProcessName(_) => Caution::repair(
             "remove-stop-script",
             "Remove that command from the units of all nodes, and run systemctl daemon-reload, which restarts nothing. \

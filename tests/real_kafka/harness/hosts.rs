@@ -215,11 +215,18 @@ impl Hosts {
 
     /// Installs a service of the user `kafka` on the host with the name of the node.
     pub(crate) fn add_service(&self, node: &str, service: &str, command: &str) {
+        // A script in the unit itself would be one whose reach kraft-check can't know.
         let unit = format!(
             "[Service]\nUser=kafka\nExecStart={command}\nSuccessExitStatus=143\n\
-             ExecStop=+note-stop {node} %n\nExecStopPost=+note-stop {node} --if-failed\n"
+             ExecStop=+systemctl start note-{service}@stop.service\n\
+             ExecStopPost=+systemctl start note-{service}@${{SERVICE_RESULT}}.service\n"
+        );
+        let note = format!(
+            "[Unit]\nStartLimitIntervalSec=0\n\
+             [Service]\nType=oneshot\nKillMode=process\nExecStart=note-stop {node} {service}.service %i\n"
         );
         self.write(node, &format!("{UNITS}/{service}.service"), &unit);
+        self.write(node, &format!("{UNITS}/note-{service}@.service"), &note);
         self.as_root(node, "systemctl daemon-reload");
     }
 

@@ -1,17 +1,29 @@
-//! What a command line says about the units and the processes that it stops. Whatever is unclear is left out.
-
-use std::fs;
+//! What a command line says about the units and the processes that it stops. No script is read.
 
 use super::servers::Server;
+use crate::probe::snapshot::trial::Link;
 
 const STOPPING_VERBS: [&str; 5] = ["restart", "try-restart", "condrestart", "reload-or-restart", "stop"];
 /// With these options, `systemctl` talks to another systemd.
 const OTHER_MANAGER: [&str; 5] = ["--user", "-H", "--host", "-M", "--machine"];
 /// Apache's script, and Confluent's. Both signal every Kafka process on the host.
 const STOP_SCRIPTS: [&str; 2] = ["kafka-server-stop.sh", "kafka-server-stop"];
-/// KIP-979 has added these options to the script.
+/// KIP-979 has added these options to the script, which ignores them before Kafka 3.7.
 const SELECTORS: [&str; 2] = ["--process-role", "--node-id"];
-const SCRIPT_BYTES_MAX: u64 = 65_536;
+/// They run the program that follows.
+const WRAPPERS: [&str; 5] = ["sudo", "env", "sh", "bash", "timeout"];
+/// They signal no process, or only those of the service or the container that they name.
+const NARROW_PROGRAMS: [&str; 9] = [
+    "systemctl",
+    "supervisorctl",
+    "docker",
+    "podman",
+    "kraft-check",
+    "echo",
+    "rm",
+    "sleep",
+    "true",
+];
 
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct NamedUnits {
@@ -46,49 +58,49 @@ pub(super) fn named_units(command: &str) -> NamedUnits {
     named
 }
 
-/// The program that would signal this server because of its name. It can also be in a script that the line calls.
-pub(super) fn program_that_selects(line: &str, server: &Server) -> Option<String> {
-    let commands = simple_commands(line);
-    if let Some(program) = commands.iter().find_map(|words| selector_among(words, server)) {
-        return Some(program.to_owned());
+/// The commands of this line that would or might signal the server. With `has_unit`, `service` stands for `systemctl`.
+pub(super) fn links<'a>(line: &'a str, server: &'a Server, has_unit: bool) -> impl Iterator<Item = Link> + 'a {
+    simple_commands(line).filter_map(move |words| {
+        // A digit begins the time limit of `timeout`, or the rest of `2>&1`.
+        let is_prefix = |word: &&str| {
+            WRAPPERS.contains(&file_name(word)) || word.starts_with(|c: char| c == '-' || c.is_ascii_digit())
+        };
+        let words: Vec<&str> = words.into_iter().skip_while(is_prefix).collect();
+        let (program, arguments) = words.split_first()?;
+        let is_selector = |name: &&str| matches!(*name, "pkill" | "killall") || STOP_SCRIPTS.contains(name);
+        let name = words.iter().copied().map(file_name).find(is_selector);
+        match signals(name.unwrap_or(file_name(program)), arguments, server, has_unit) {
+            Some(true) => name.map(|name| Link::ProcessName(name.to_owned())),
+            Some(false) => None,
+            None => Some(Link::UnknownReach((*program).to_owned())),
+        }
+    })
+}
+
+/// `None` if the command line doesn't show whether the program signals this server.
+fn signals(program: &str, arguments: &[&str], server: &Server, has_unit: bool) -> Option<bool> {
+    let pattern = arguments.last().copied().unwrap_or_default().replace('\\', "");
+    let is_plain = !pattern.contains(['*', '[', '(', '^', '$', '+', '?']);
+    let is_selective = arguments
+        .iter()
+        .any(|word| SELECTORS.iter().any(|it| word.starts_with(it)));
+    match program {
+        "pkill" if arguments.contains(&"-f") => is_plain.then(|| server.command_line.contains(&pattern)),
+        "pkill" | "killall" => is_plain.then_some(pattern == "java"),
+        "kill" => matches!(pattern.as_str(), "$MAINPID" | "${MAINPID}").then_some(false),
+        "service" => has_unit.then_some(false),
+        _ if STOP_SCRIPTS.contains(&program) && server.file.is_none() => Some(false),
+        _ if STOP_SCRIPTS.contains(&program) => (!is_selective).then_some(true),
+        _ => NARROW_PROGRAMS.contains(&program).then_some(false),
     }
-    // An init script also has branches for a restart of other servers, so only Kafka's script counts there.
-    let mut paths = commands.iter().flatten().filter(|word| is_other_script(word));
-    paths.find_map(|path| {
-        let script = fs::read_to_string(path).ok()?;
-        let commands = simple_commands(&script);
-        let mut programs = commands.iter().filter_map(|words| selector_among(words, server));
-        let program = programs.find(|program| STOP_SCRIPTS.contains(program))?;
-        Some(format!("{program} in {path}"))
+}
+
+/// The words of each command, without quotes.
+fn simple_commands(line: &str) -> impl Iterator<Item = Vec<&str>> {
+    line.split([';', '&', '|', '\n']).map(|command| {
+        let words = command.split_whitespace();
+        words.map(|word| word.trim_matches(['"', '\''])).collect()
     })
-}
-
-fn selector_among<'a>(words: &[&'a str], server: &Server) -> Option<&'a str> {
-    let is_selective = words.iter().any(|word| SELECTORS.iter().any(|it| word.starts_with(it)));
-    let pattern = words.last()?.replace('\\', "");
-    words.iter().copied().map(file_name).find(|program| match *program {
-        "pkill" if words.contains(&"-f") => server.command_line.contains(&pattern),
-        "pkill" | "killall" => pattern == "java",
-        _ => STOP_SCRIPTS.contains(program) && !is_selective && server.file.is_some(),
-    })
-}
-
-fn is_other_script(word: &str) -> bool {
-    let is_small_file = || fs::metadata(word).is_ok_and(|file| file.is_file() && file.len() <= SCRIPT_BYTES_MAX);
-    word.starts_with('/') && !STOP_SCRIPTS.contains(&file_name(word)) && is_small_file()
-}
-
-/// The words of each command, without quotes and comments.
-fn simple_commands(text: &str) -> Vec<Vec<&str>> {
-    let code = text.lines().filter(|line| !line.trim_start().starts_with('#'));
-    code.flat_map(|line| line.split([';', '&', '|']))
-        .map(|command| {
-            command
-                .split_whitespace()
-                .map(|word| word.trim_matches(['"', '\'']))
-                .collect()
-        })
-        .collect()
 }
 
 fn file_name(word: &str) -> &str {
@@ -127,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn name_of_a_process_selects_every_node_unless_the_line_narrows_it() {
+    fn command_reaches_another_node_unless_its_line_shows_otherwise() {
         let controller = Server {
             pid: 1,
             command_line: "java kafka.Kafka /etc/controller.properties".to_owned(),
@@ -136,19 +148,39 @@ mod tests {
             cgroups: Vec::new(),
             is_in_container: false,
         };
-        for (line, program) in [
-            ("/opt/kafka/bin/kafka-server-stop.sh", Some("kafka-server-stop.sh")),
+        for (line, expected) in [
+            ("/opt/kafka/bin/kafka-server-stop.sh", "kafka-server-stop.sh"),
             (
                 "/bin/sh -c 'kafka-server-stop /etc/server.properties'",
-                Some("kafka-server-stop"),
+                "kafka-server-stop",
             ),
-            ("/usr/bin/pkill -f kafka\\.Kafka", Some("pkill")),
-            ("killall -w java", Some("killall")),
-            ("kafka-server-stop.sh --node-id=1", None),
-            ("pkill -f server.properties", None),
-            ("/bin/kill -TERM $MAINPID", None),
+            (
+                "su kafka -c /opt/kafka/bin/kafka-server-stop.sh",
+                "kafka-server-stop.sh",
+            ),
+            ("/usr/bin/pkill -f kafka\\.Kafka", "pkill"),
+            ("killall -w java", "killall"),
+            ("/etc/init.d/kafka stop", "/etc/init.d/kafka?"),
+            ("service kafka restart", "service?"),
+            ("ps ax | xargs kill -9", "ps? xargs?"),
+            ("kafka-server-stop.sh --node-id=1", "kafka-server-stop.sh?"),
+            ("pkill -f 'kafka.*Kafka'", "pkill?"),
+            ("pkill -f server.properties", ""),
+            ("/bin/kill -TERM $MAINPID", ""),
+            ("sudo -n timeout 60 docker restart kafka >/dev/null 2>&1 && sleep 1", ""),
         ] {
-            assert_eq!(program_that_selects(line, &controller).as_deref(), program, "{line}");
+            let found = links(line, &controller, false).map(|link| match link {
+                Link::ProcessName(program) => program,
+                Link::UnknownReach(program) => program + "?",
+                other => panic!("{other:?}"),
+            });
+            assert_eq!(Vec::from_iter(found).join(" "), expected, "{line}");
         }
+        let zookeeper = Server {
+            file: None,
+            ..controller
+        };
+        assert_eq!(links("kafka-server-stop.sh", &zookeeper, false).count(), 0);
+        assert_eq!(links("service kafka restart", &zookeeper, true).count(), 0);
     }
 }

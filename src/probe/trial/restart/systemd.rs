@@ -12,7 +12,15 @@ use super::servers::Server;
 /// The properties of a unit that list the units which stop with it.
 const DEPENDENTS: [&str; 5] = ["RequiredBy", "RequisiteOf", "BoundBy", "ConsistsOf", "PropagatesStopTo"];
 const COMMANDS: [&str; 3] = ["ExecStop", "ExecStopPost", "ExecStartPre"];
-const DETAILS: [&str; 6] = ["Id", "LoadState", "ControlGroup", "MainPID", "User", "TimeoutStopUSec"];
+const DETAILS: [&str; 7] = [
+    "Id",
+    "LoadState",
+    "ControlGroup",
+    "MainPID",
+    "User",
+    "TimeoutStopUSec",
+    "KillMode",
+];
 const TIMEOUT: Duration = Duration::from_secs(5);
 const DEPTH_MAX: usize = 8;
 
@@ -26,6 +34,8 @@ pub(super) struct Unit {
 pub(super) struct UnitCommand<'a> {
     pub(super) line: &'a str,
     pub(super) runs_as_root: bool,
+    /// Whether it is `ExecStop` of a unit that the restart command names.
+    pub(super) stops_named_unit: bool,
 }
 
 /// The named units, and then all that stop with them. Empty if systemd doesn't respond.
@@ -84,19 +94,39 @@ impl Unit {
         is_inside || self.value("MainPID").parse() == Ok(server.pid)
     }
 
-    pub(super) fn stop_limit(&self) -> Option<String> {
+    pub(super) fn stop_limit(&self, server: &Server) -> Option<String> {
         let limit = self.value("TimeoutStopUSec");
-        (!matches!(limit, "" | "0" | "infinity")).then(|| limit.to_owned())
+        (self.kills(server) && !matches!(limit, "" | "0" | "infinity")).then(|| limit.to_owned())
+    }
+
+    /// The unit of an init script has no main process, so its stop ends with that of the script.
+    pub(super) fn stop_returns_early(&self, server: &Server) -> bool {
+        self.value("MainPID") == "0" || !self.kills(server)
+    }
+
+    /// systemd only waits for the processes that it would kill (systemd.kill(5)).
+    fn kills(&self, server: &Server) -> bool {
+        match self.value("KillMode") {
+            "none" => false,
+            "process" => self.value("MainPID").parse() == Ok(server.pid),
+            _ => true,
+        }
     }
 
     /// systemd prints a command as `{ path=/bin/a ; argv[]=/bin/a b ; ignore_errors=no ; … }`.
     pub(super) fn commands_of_restart(&self) -> impl Iterator<Item = UnitCommand<'_>> {
         let runs_as_root = matches!(self.value("User"), "" | "root" | "0");
-        let commands = COMMANDS.into_iter().flat_map(|name| values(&self.properties, name));
-        commands.filter_map(move |command| {
+        let commands = COMMANDS
+            .into_iter()
+            .flat_map(|name| values(&self.properties, name).map(move |it| (name, it)));
+        commands.filter_map(move |(name, command)| {
             let (_, rest) = command.split_once(" ; argv[]=")?;
             let (line, _) = rest.rsplit_once(" ; ignore_errors=")?;
-            Some(UnitCommand { line, runs_as_root })
+            Some(UnitCommand {
+                line,
+                runs_as_root,
+                stops_named_unit: self.is_named && name == "ExecStop",
+            })
         })
     }
 }

@@ -1,14 +1,14 @@
 #!/bin/sh
 # Notes each stop of a service, whatever has caused it.
 #
-#   note-stop NODE UNIT           as the first ExecStop
-#   note-stop NODE --if-failed    as ExecStopPost, because systemd skips ExecStop after a crash
+#   note-stop NODE UNIT stop      for the first ExecStop
+#   note-stop NODE UNIT RESULT    for ExecStopPost, because systemd skips ExecStop after a crash
 #
 # A test can watch or delay a restart with the script /srv/share/before-restart.
 set -eu
 
-if [ "$2" = --if-failed ]; then
-    [ "$SERVICE_RESULT" = success ] || echo "$1 $(date +%s.%N) failure" >>/srv/share/stops
+if [ "$3" != stop ]; then
+    [ "$3" = success ] || echo "$1 $(date +%s.%N) failure" >>/srv/share/stops
     exit
 fi
 

@@ -32,6 +32,22 @@
         mode: "0644"
       changed_when: false
 
+    # The stop of an init script can return at once. A new process would then fail on the lock of the old one.
+    - name: Stop a service that doesn't wait for Kafka
+      ansible.builtin.shell: |
+        systemctl stop "$UNIT" || exit
+        for _ in $(seq 300); do
+          grep -qs . "/proc/$PID/cmdline" || exit 0
+          sleep 1
+        done
+        echo "$UNIT has stopped, but process $PID still runs. If that process ends later, start the service." >&2
+        exit 1
+      environment:
+        UNIT: "{{ kraft_tried.report.server_properties.service.name }}"
+        PID: "{{ kraft_old_pid }}"
+      changed_when: true
+      when: kraft_tried.report.server_properties.service.stop_returns_early | default(false)
+
     - name: Restart Kafka
       ansible.builtin.command: "{{ kraft_restart }}"
       changed_when: true
