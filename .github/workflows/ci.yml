@@ -37,3 +37,15 @@ jobs:
         env:
           CARGO_INCREMENTAL: 0
           PART: ${{ matrix.part }}
+
+  # An operator can run kraft-check and roll.sh on a Mac.
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 40
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@9c091bb21b7c1c1d1991bb908d89e4e9dddfe3e0 # v7.0.0
+        with:
+          persist-credentials: false
+      - run: sh quickstart.sh
