@@ -6,8 +6,8 @@ use crate::facts::truth::Truth;
 use crate::kafka::model::ReportedSetting;
 use crate::kafka::server_properties::image::is_of_jvm;
 use crate::kafka::server_properties::settings::{
-    BROKER_ID, CLUSTER_ID, CONTROL_PLANE_LISTENER, CONTROLLER_LISTENERS, CONTROLLER_MECHANISM, FROM_IMAGE, Line, Mode,
-    NODE_ID, PROTOCOL_MAP, items, of_listener, place,
+    BROKER_ID, CLUSTER_ID, CONTROL_PLANE_LISTENER, CONTROLLER_LISTENERS, CONTROLLER_MECHANISM, FROM_IMAGE,
+    ID_GENERATION, Line, Mode, NODE_ID, PROTOCOL_MAP, RESERVED_ID_MAX, items, of_listener, place,
 };
 use crate::probe::snapshot::trial::Trait;
 use crate::rules::server_file::access::other_values;
@@ -100,6 +100,7 @@ fn is_of_step(file: NextFile<'_, '_>, name: &str) -> bool {
         || joins_quorum && (QUORUM.contains(&name) || OF_CONTROLLERS.contains(&name))
         || file.settings.mode().is_kraft() && former_control_plane(file).as_ref().is_some_and(is_to_controllers)
         || !file.settings.mode().uses_quorum() && former_controller_listeners(file).iter().any(is_to_controllers)
+        || file.settings.mode().is_kraft() && [ID_GENERATION, RESERVED_ID_MAX].contains(&name)
         || name.starts_with("zookeeper.") && !file.settings.mode().uses_zookeeper()
 }
 
