@@ -12,6 +12,7 @@ use crate::probe::ContentPlan;
 use crate::probe::snapshot::{Depth, Expected};
 use crate::questions::doctor::examine;
 use crate::questions::migration::status::status_with_file;
+use crate::questions::migration::status_file::add_log;
 use crate::questions::plan::{Times, plan};
 use crate::questions::wait::event::Listener;
 use crate::report::Report;
@@ -83,7 +84,8 @@ pub(super) fn run_status(args: &StatusArgs, settings: &Settings, listener: &mut 
             secrets: file.secrets(),
             timeout: args.probe.timeout,
         };
-        report.server_log = request.read(&report, &observation.snapshot);
+        let log = request.read(&report, &observation.snapshot);
+        add_log(&mut report, log);
     }
     report.begin_with(settings.label());
     Ok(finish(report, observation, settings))

@@ -15,7 +15,7 @@ pub mod images;
 pub mod keystores;
 pub mod listener_names;
 pub mod logins;
-mod lost_id;
+pub(crate) mod lost_id;
 pub mod mode;
 pub mod other_nodes;
 pub mod plug_ins;

@@ -10,10 +10,11 @@ use crate::facts::control::all_running_without_flag;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::ZOOKEEPER_REFUSES;
+use crate::framework::remedy::Remedy;
 use crate::kafka::server_properties::settings::Mode;
 use crate::probe::snapshot::Snapshot;
 use crate::report::action::Action;
-use crate::report::{FindingStatus, Reach, Report, Verdict};
+use crate::report::{FindingStatus, Reach, Report, ServerLog, Verdict};
 use crate::rules::cluster_id::OTHER_CLUSTER;
 use crate::rules::replicas::stray_records::NO_REPLACED_PARTITION;
 use crate::rules::restarts::start::FORMER_SESSION_ENDED;
@@ -163,4 +164,18 @@ pub(crate) fn is_down_or_stuck(node: Subject, report: &Report, view: &ClusterVie
     view.node(node).is_err()
         || report.faults().any(|problem| concerns_node(&problem.nodes))
         || brokers_without_replicas(view).any(|id| node == Subject::Broker(id))
+}
+
+pub(crate) const CORRECT_LOGGED_ERROR: Remedy = Remedy::new(
+    "correct-logged-error",
+    "Find the cause of the quoted error before you take another step. If the error is harmless, status without \
+     --server-properties names that step.",
+);
+
+/// A log changes no verdict. But if nothing else is wrong, its error replaces the advice to go on.
+pub(crate) fn add_log(report: &mut Report, log: Option<ServerLog>) {
+    if log.as_ref().is_some_and(ServerLog::has_error) && report.faults().next().is_none() {
+        report.actions = vec![Action::plain(&CORRECT_LOGGED_ERROR)];
+    }
+    report.server_log = log;
 }

@@ -16,6 +16,7 @@ use crate::questions::migration::clean_up::STOP_ZOOKEEPER;
 use crate::questions::migration::direction::FORWARD_OR_BACK;
 use crate::questions::migration::stages::STAGES;
 use crate::questions::migration::status::CONTINUE_FINALIZING;
+use crate::questions::migration::status_file::CORRECT_LOGGED_ERROR;
 use crate::questions::rollback::advice::{
     NAME_ZOOKEEPER, READ_ZOOKEEPER, REMOVE_CONTROLLERS, RESTART_ANYWAY, RESTART_LEADERS,
 };
@@ -34,6 +35,7 @@ use crate::rules::quorum::missing_flags::ADD_FLAG;
 use crate::rules::replicas::rescue::{ELECT_ONLY_REPLICA, RESTORE_REPLICAS, SAVE_COPIES};
 use crate::rules::restarts::outages::CHOOSE_DIRECTION;
 use crate::rules::restarts::permission::RESTART_IN_ROUNDS;
+use crate::rules::server_file::lost_id::RESTORE_ID;
 use crate::rules::topics::ids::{FIND_FORMER_ID, ID_ON_DISK, REACH_ALL_REPLICAS};
 use crate::rules::zookeeper::sessions::RENEW_TOGETHER;
 
@@ -43,7 +45,9 @@ const ZOOKEEPER_CLIENTS: &ManualStep = &ManualStep {
 };
 
 /// Actions that no check or safety check advises: their nodes, a command that helps to decide, and their chapter.
-const SIMPLE_ACTIONS: [(Remedy, Scope, &ManualStep, Option<&str>); 29] = [
+const SIMPLE_ACTIONS: [(Remedy, Scope, &ManualStep, Option<&str>); 31] = [
+    (RESTORE_ID, Scope::KnownBrokers, ID_ON_DISK, MIGRATION),
+    (CORRECT_LOGGED_ERROR, Scope::Nodes, STATUS, MONITORING),
     (ADD_FLAG, Scope::Controllers, STATUS, MIGRATION),
     (START_NEW_BROKER, Scope::KnownBrokers, BROKERS, MIGRATION),
     (START_CLUSTER, Scope::Nodes, CONTROLLER_ZNODE, RESTARTS),

@@ -53,7 +53,7 @@ pub(super) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
     Vec::from_iter(find(file).map(describe))
 }
 
-pub(super) const RESTORE_ID: Remedy = Remedy::new("restore-broker-id", "Give the broker on this host its former id.")
+pub(crate) const RESTORE_ID: Remedy = Remedy::new("restore-broker-id", "Give the broker on this host its former id.")
     .config(|view, _| restore_line(view).unwrap_or_default())
     .cautions(|view, _| Vec::from_iter(restore_meta(view)));
 
