@@ -1058,7 +1058,7 @@ const AT_NIGHT: [(&str, &str, &str); 12] = [
     (
         "A broker has lost its disk",
         "broker-3-on-kraft 3=offline",
-        "/var/lib/kafka on broker 3",
+        " on broker 3)",
     ),
     ("A broker is fenced", "broker-3-on-kraft 2=fenced", "Broker 2"),
     (

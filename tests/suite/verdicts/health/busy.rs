@@ -229,7 +229,7 @@ async fn pager_keeps_the_numbers_next_to_long_paths() {
     let text = render(&status(&snapshot, None), Format::Nagios, Style::default(), &[]);
     let line = text.lines().next().expect("a line");
     assert!(
-        line.contains("Failed log directories: 3.") && line.contains("4 partitions are offline"),
+        line.contains("Failed log directories: 3 (... on broker 1") && line.contains("4 partitions are offline"),
         "{text}"
     );
 }
