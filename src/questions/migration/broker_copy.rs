@@ -13,6 +13,7 @@ use crate::kafka::server_properties::settings::{
     STANDARD_AUTHORIZER, Settings, ZOOKEEPER, of_listener,
 };
 use crate::rules::commands::log_directories;
+use crate::rules::security::sasl::mechanism_for_controllers;
 use crate::rules::server_file::NextFile;
 use crate::rules::settings::changes::copies_for_listener;
 
@@ -81,12 +82,6 @@ fn secure_listener(settings: &Settings, listener: &str, change: &mut ConfigChang
 }
 
 fn mechanism(settings: &Settings) -> &str {
-    match (
-        settings.value(CONTROLLER_MECHANISM),
-        settings.mechanism(BROKER_MECHANISM),
-    ) {
-        (Some(chosen), _) => chosen,
-        (None, of_brokers) if of_brokers.starts_with("SCRAM-") => "PLAIN",
-        (None, of_brokers) => of_brokers,
-    }
+    let usual = mechanism_for_controllers(settings.mechanism(BROKER_MECHANISM));
+    settings.value(CONTROLLER_MECHANISM).unwrap_or(usual)
 }

@@ -17,7 +17,7 @@ use crate::probe::certificates::inter_broker_listener;
 use crate::probe::snapshot::{Endpoint, NodeId, NodeKind};
 use crate::questions::migration::broker_copy;
 use crate::rules::commands::format_storage;
-use crate::rules::security::sasl::Accepted;
+use crate::rules::security::sasl::{Accepted, mechanism_for_controllers};
 use crate::rules::security::templates::{PLAIN_LISTENER_TEMPLATE, SUPER_USERS_TEMPLATE};
 use crate::rules::server_file::NextFile;
 use crate::rules::settings::changes::{
@@ -153,13 +153,8 @@ fn add_listener_security(
         cautions.push(Caution::requirement("copy-listener-security", "listeners-open", template).with("name", name));
     }
     if protocol.starts_with("SASL") {
-        add_login(name, set);
+        add_login(view, name, set, cautions);
         add_login_at_brokers(view, set, cautions);
-        cautions.push(Caution::requirement(
-            "controller-login",
-            "node-has-logins",
-            "Set sasl.mechanism.controller.protocol, but not to SCRAM: the controllers would never elect a leader.",
-        ));
     }
 }
 
@@ -303,15 +298,25 @@ pub(crate) fn zookeeper_address(view: &ClusterView<'_>, controllers: &[(NodeId, 
     })
 }
 
-/// A template for the login between controllers and brokers.
-pub(crate) fn add_login(listener: &str, set: &mut Assignments) {
-    set.insert("sasl.mechanism.controller.protocol", Some("PLAIN".to_owned()));
+/// The login between controllers and brokers. Only PLAIN needs a new line, because it lists the users.
+fn add_login(view: &ClusterView<'_>, listener: &str, set: &mut Assignments, cautions: &mut Vec<Caution>) {
+    let of_brokers = broker_configs(view).ok().and_then(|it| it.value(BROKER_MECHANISM));
+    let mechanism = of_brokers.map_or("PLAIN", mechanism_for_controllers);
+    set.insert(CONTROLLER_MECHANISM, Some(mechanism.to_owned()));
     // Otherwise, the listener would enable the mechanisms that are copied from the brokers, such as SCRAM.
-    set.insert(of_listener(listener, MECHANISMS), Some("PLAIN".to_owned()));
-    set.insert(
-        of_listener(listener, "plain.sasl.jaas.config"),
-        Some(PLAIN_LISTENER_TEMPLATE.to_owned()),
-    );
+    set.insert(of_listener(listener, MECHANISMS), Some(mechanism.to_owned()));
+    let template = match mechanism {
+        "PLAIN" => {
+            let name = of_listener(listener, "plain.sasl.jaas.config");
+            set.insert(name, Some(PLAIN_LISTENER_TEMPLATE.to_owned()));
+            "Set sasl.mechanism.controller.protocol, but not to SCRAM: the controllers would never elect a leader."
+        }
+        "GSSAPI" => {
+            "Give each controller a Kerberos login like that of a broker, with the principal and the keytab of its own host."
+        }
+        _ => "Give each controller the login and the callback handlers of a broker.",
+    };
+    cautions.push(Caution::requirement("controller-login", "node-has-logins", template));
 }
 
 fn add_login_at_brokers(view: &ClusterView<'_>, set: &mut Assignments, cautions: &mut Vec<Caution>) {

@@ -49,3 +49,13 @@ pub(crate) fn property(kind: NodeKind) -> &'static str {
         NodeKind::Controller => CONTROLLER_MECHANISM,
     }
 }
+
+/// The mechanism of the controllers, if the brokers use this one between them. The controllers only get the SCRAM users
+/// with the metadata, and must log in to each other before that.
+pub(crate) fn mechanism_for_controllers(of_brokers: &str) -> &str {
+    if of_brokers.starts_with("SCRAM-") {
+        "PLAIN"
+    } else {
+        of_brokers
+    }
+}
