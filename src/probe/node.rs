@@ -12,6 +12,7 @@ use crate::kafka::dynamic_settings::{CLEANER_ENABLE, LISTENERS, RETENTION, THREA
 use crate::kafka::model::STATIC_BROKER_CONFIG;
 use crate::kafka::protocol::LastBrokers;
 use crate::kafka::releases::changed_settings;
+use crate::kafka::security::kerberos::local_name;
 use crate::kafka::tcp::with_client_cert_hint;
 use crate::probe::controller_settings::CONTROLLER_SETTINGS;
 use crate::probe::internal_topics::{self, INTERNAL_TOPICS};
@@ -95,7 +96,7 @@ fn properties(depth: Depth) -> &'static [&'static str] {
             .flat_map(|setting| [Some(setting.name), setting.former_name]);
         let others = ZOOKEEPER_PROPERTIES
             .into_iter()
-            .chain([ADVERTISED_LISTENERS, CONTROLLED_SHUTDOWN])
+            .chain([ADVERTISED_LISTENERS, CONTROLLED_SHUTDOWN, local_name::RULES])
             .chain(settings.flatten());
         let dynamic = THREAD_COUNTS
             .into_iter()

@@ -2,6 +2,7 @@
 //!
 //! The snapshot comes from a health probe, so a pass here covers every command with the same flags.
 
+mod grants;
 pub mod permissions;
 
 use std::net::IpAddr;
@@ -15,10 +16,11 @@ use crate::facts::subject::Subject;
 use crate::facts::values::ZookeeperIdentity;
 use crate::facts::view::ClusterView;
 use crate::framework::notice::Occasion;
-use crate::kafka::security::{Login, Security};
+use crate::kafka::security::Security;
 use crate::probe::contact::Contact;
 use crate::probe::security::ClientSecurity;
 use crate::probe::snapshot::{Error, ErrorKind, Gauge, Generation, Node, NodeKind, Role, Scrape, Snapshot};
+use crate::questions::doctor::grants::Grantee;
 use crate::questions::doctor::permissions::{Attempt, LOG, METADATA, PERMISSIONS, Permission, Resource};
 use crate::report::diagnosis::{Diagnosis, Hop, HopStatus, NodeDiagnosis};
 use crate::rules::brokers::other_listeners::LISTENERS_NOT_CHECKED;
@@ -27,7 +29,6 @@ use crate::rules::security::certificates::CERTIFICATE_EXPIRES;
 use crate::rules::topics::visibility::{TOPICS_SHOWN, missing_topics};
 use crate::rules::zookeeper::availability::ZOOKEEPER_SERVER_FAILS;
 use crate::rules::zookeeper::identity::ZOOKEEPER_HAS_CLUSTER;
-use crate::text::shell;
 
 /// The name of the hop to a metrics endpoint.
 pub const METRICS: &str = "metrics";
@@ -69,11 +70,6 @@ pub fn examine(snapshot: &Snapshot, access: &ClientSecurity) -> Diagnosis {
         Occasion::default(),
         &view,
     );
-    // ACLs apply to the whole cluster, so any broker that responds can be used in the grant commands.
-    let broker = view
-        .nodes()
-        .find(|(_, node)| node.node_kind == NodeKind::Broker && node.responds());
-    let bootstrap_server = broker.map_or_else(|| "HOST:PORT".to_owned(), |(_, node)| node.endpoint.quoted());
     let missing = Missing {
         topics: hidden_topics(&view),
         state: !state_is_exact(&view),
@@ -85,7 +81,7 @@ pub fn examine(snapshot: &Snapshot, access: &ClientSecurity) -> Diagnosis {
         }
         let security = access.of(node.node_kind);
         let mut hops = connection_hops(node, security);
-        hops.extend(rights(node, security, &bootstrap_server, &missing));
+        hops.extend(rights(node, &Grantee::of(security, &view), &missing));
         let scrapes = probe
             .scrapes
             .iter()
@@ -124,10 +120,14 @@ pub fn examine(snapshot: &Snapshot, access: &ClientSecurity) -> Diagnosis {
         }
     }
     diagnosis.nodes.extend(zookeeper_without_cluster(&view));
-    let security = access.of(NodeKind::Broker);
+    let grantee = Grantee::of(access.of(NodeKind::Broker), &view);
+    let mut hops = diagnosis.nodes.iter_mut().flat_map(|node| &mut node.hops);
+    if let Some(first) = hops.find(|hop| hop.grant.is_some()) {
+        first.words.extend(grantee.reservation());
+    }
     diagnosis.migration_grants = unconfirmed_permissions(&view, &diagnosis)
         .into_iter()
-        .map(|permission| grant(permission, security, &bootstrap_server))
+        .map(|permission| grantee.grant(permission))
         .filter(|grant| !diagnosis.grants().contains(&grant.as_str()))
         .collect();
     diagnosis
@@ -304,7 +304,7 @@ struct Missing {
     state: bool,
 }
 
-fn rights(node: &Node, security: &Security, bootstrap_server: &str, missing: &Missing) -> Vec<Hop> {
+fn rights(node: &Node, grantee: &Grantee, missing: &Missing) -> Vec<Hop> {
     // Any user can list the nodes, so this error isn't a missing permission.
     let metadata_error = node
         .metadata
@@ -338,12 +338,10 @@ fn rights(node: &Node, security: &Security, bootstrap_server: &str, missing: &Mi
                 Attempt::Asked(Err(error)) => {
                     // A super user may see all topics. If Kafka shows none to such a user, no permission is missing.
                     let is_permission_missing = error.kind == ErrorKind::Denied
-                        || error.kind == ErrorKind::NotShown && !is_super_user(node, security);
-                    let hop = failure(name, error);
-                    hops.push(if is_permission_missing {
-                        with_grant(hop, permission, security, bootstrap_server)
-                    } else {
-                        hop
+                        || error.kind == ErrorKind::NotShown && !is_super_user(node, grantee);
+                    hops.push(Hop {
+                        grant: is_permission_missing.then(|| grantee.grant(permission)),
+                        ..failure(name, error)
                     });
                 }
                 Attempt::Nothing(reason) => {
@@ -370,8 +368,8 @@ fn is_only_for_gates(permission: &Permission, error: &Error, node: &Node) -> boo
     is_for_settings && is_in_sync && error.kind == ErrorKind::Denied
 }
 
-fn is_super_user(node: &Node, security: &Security) -> bool {
-    let user = security.login.as_deref().and_then(acl_name);
+fn is_super_user(node: &Node, grantee: &Grantee) -> bool {
+    let user = grantee.name.as_deref();
     let users = node
         .configs
         .result
@@ -389,49 +387,6 @@ fn hidden_topics(view: &ClusterView<'_>) -> Option<Error> {
         .map(|unavailable| unavailable.error);
     let missing = || missing_topics(view).map(|message| Error::new(ErrorKind::NotShown, message));
     shown.filter(|error| error.kind == ErrorKind::NotShown).or_else(missing)
-}
-
-/// The name after `User:`. Kafka's default rule keeps only the first part of a Kerberos principal
-/// (`KerberosRule.java`).
-fn acl_name(login: &Login) -> Option<&str> {
-    let user = login.user()?;
-    if login.is_kerberos() {
-        user.split(['/', '@']).next()
-    } else {
-        Some(user)
-    }
-}
-
-/// The principal is unknown for client certificates (`ssl.principal.mapping.rules`) and for OAuth tokens.
-fn principal(security: &Security) -> String {
-    let login = security
-        .login
-        .as_deref()
-        .filter(|login| login.mechanism() != "OAUTHBEARER");
-    format!("User:{}", login.and_then(acl_name).unwrap_or("NAME"))
-}
-
-fn grant(permission: &Permission, security: &Security, bootstrap_server: &str) -> String {
-    format!(
-        "kafka-acls.sh --bootstrap-server {bootstrap_server} --command-config admin.properties \
-         --add --allow-principal {} --operation {} {}",
-        shell::quote(&principal(security)),
-        permission.operation,
-        permission.resource.flag()
-    )
-}
-
-fn with_grant(mut hop: Hop, permission: &Permission, security: &Security, bootstrap_server: &str) -> Hop {
-    // A user who lacks permissions usually can't read the brokers' rules either.
-    if security.login.as_deref().is_some_and(Login::is_kerberos) {
-        hop.words.extend([
-            " (as ",
-            &principal(security),
-            ", unless sasl.kerberos.principal.to.local.rules is set)",
-        ]);
-    }
-    hop.grant = Some(grant(permission, security, bootstrap_server));
-    hop
 }
 
 /// Only controllers of Kafka 3.5 to 3.9 must export `ZkMigrationState`.
