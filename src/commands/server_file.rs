@@ -21,7 +21,7 @@ use crate::kafka::server_properties::ServerProperties;
 use crate::probe::pool::ConnectionPool;
 use crate::probe::snapshot::trial::Trial;
 use crate::probe::snapshot::{NodeId, Snapshot};
-use crate::probe::trial::{Present, Surroundings, node_id, restart};
+use crate::probe::trial::{Present, ServiceHints, Surroundings, node_id, restart};
 use crate::probe::{ContentPlan, Plan};
 use crate::report::{Report, exit};
 use crate::rules::restarts::cut_off_leader::leads_alone;
@@ -121,7 +121,11 @@ impl ServerFile {
         plan: &Plan,
     ) -> Result<ServerProperties, CliError> {
         let node = node.unwrap_or(Subject::Controller(self.id));
-        let present = Present::read(pool, plan, &self.surroundings(snapshot, node)).await;
+        let hints = ServiceHints {
+            restart_command: self.restart_command.as_deref(),
+            files: [self.next.as_deref(), self.path.as_deref()],
+        };
+        let present = Present::read(pool, plan, &self.surroundings(snapshot, node), &self.content, hints).await;
         let content = self
             .content
             .for_node(present.reported(), self.surroundings(snapshot, node).node.is_some())

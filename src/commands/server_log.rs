@@ -1,6 +1,7 @@
 //! Finds the `server.log` of a node, and reads its end for `status`.
 //!
-//! This runs after the report has been concluded and the snapshot has been written, so a log can affect neither.
+//! This runs after the report has been concluded and the snapshot has been written, so a log changes no verdict
+//! and no snapshot.
 
 use std::collections::VecDeque;
 use std::fs::{self, File};
@@ -47,7 +48,7 @@ impl LogRequest<'_> {
         let paths = match self.path {
             Some(path) => vec![path.to_owned()],
             None if trial.host.is_none() && !trial.is_host_unknown => return None,
-            None => usual_logs(Path::new(&trial.path), process),
+            None => usual_logs(trial, process),
         };
         if self.path.is_none() && !is_down_or_stuck(self.node, report, &view) {
             return paths.iter().find_map(|path| self.read_lasting_error(path, trial));
@@ -105,9 +106,10 @@ fn ids(trial: &Trial) -> Vec<NodeId> {
 }
 
 /// The logs in the usual directories, with the newest first. An earlier installation can have left the others.
-fn usual_logs(properties: &Path, process: Option<&NodeProcess>) -> Vec<PathBuf> {
-    let of_process = process.and_then(|it| it.server_logs.as_ref()).map(PathBuf::from);
-    let directories = of_process.map_or_else(|| usual_directories(properties), |directory| vec![directory]);
+fn usual_logs(trial: &Trial, process: Option<&NodeProcess>) -> Vec<PathBuf> {
+    let of_service = || trial.host.as_ref()?.logs_of_service.as_ref();
+    let known = process.and_then(|it| it.server_logs.as_ref()).or_else(of_service);
+    let directories = known.map_or_else(|| usual_directories(Path::new(&trial.path)), |it| vec![it.into()]);
     let paths = directories.iter().flat_map(|it| NAMES.map(|name| it.join(name)));
     let mut logs: Vec<(SystemTime, PathBuf)> = paths.filter_map(|path| Some((modified(&path)?, path))).collect();
     logs.sort();

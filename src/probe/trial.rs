@@ -9,7 +9,9 @@ mod own_file;
 mod partitions;
 mod process;
 pub mod restart;
+mod service;
 mod user;
+mod zookeeper_login;
 
 use std::sync::Arc;
 
@@ -30,6 +32,8 @@ use crate::probe::snapshot::trial::{Directory, OwnLogin, SinceStart, Trait, Tria
 use crate::probe::snapshot::{Endpoint, Node, NodeId, NodeKind, Partition, Response};
 use crate::probe::trial::jvm::NextJvm;
 use crate::probe::trial::process::Process;
+pub use crate::probe::trial::service::ServiceHints;
+use crate::probe::trial::service::ServiceStart;
 use crate::probe::{Plan, Stopwatch};
 
 /// What the probe has found out about the cluster.
@@ -64,13 +68,21 @@ pub struct Present {
     reported: Response<Vec<ReportedSetting>>,
     directories: Vec<Directory>,
     process: Option<Process>,
+    /// `None` for a node that responds or has a process.
+    service: Option<ServiceStart>,
     jvm: NextJvm,
     /// The login of kraft-check at the controllers.
     own_login: Option<Arc<Login>>,
 }
 
 impl Present {
-    pub async fn read(pool: &Arc<ConnectionPool>, plan: &Plan, around: &Surroundings<'_>) -> Self {
+    pub async fn read(
+        pool: &Arc<ConnectionPool>,
+        plan: &Plan,
+        around: &Surroundings<'_>,
+        file: &ServerProperties,
+        hints: ServiceHints<'_>,
+    ) -> Self {
         let context = ProbeContext {
             pool: Arc::clone(pool),
             plan: plan.clone(),
@@ -88,15 +100,24 @@ impl Present {
             reported = response.unwrap_or_else(|error| Stopwatch::start().error(error));
         }
         let directories = disks::identify(&former_directories(&reported, around));
+        // A node can respond without reporting its settings, for example if it rejects the login.
+        let is_unreported = around.node.is_some() && directories.is_empty();
+        let in_file = is_unreported.then(|| disks::identify(&file.settings(|_| false).directories()));
         let process = directories
             .iter()
+            .chain(in_file.iter().flatten())
             .filter(|it| is_own(it, around))
             .find_map(|it| Process::using(&it.path));
+        let service = match (&process, around.node) {
+            (None, None) => ServiceStart::find(hints).await,
+            _ => None,
+        };
         Self {
             reported,
             directories,
             own_login: pool.network.security(NodeKind::Controller).login.clone(),
-            jvm: NextJvm::of(process.as_ref()),
+            jvm: NextJvm::of(process.as_ref(), service.as_ref()),
+            service,
             process,
         }
     }

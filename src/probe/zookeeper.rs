@@ -331,9 +331,8 @@ pub(crate) async fn has_config(context: &ProbeContext, server: &Endpoint, target
         .any(Option::is_some))
 }
 
-/// Reads `/cluster/id` without a login. `None` if there is no such znode.
-pub(crate) async fn cluster_id_at(stream: Box<dyn Stream>, chroot: &str) -> Result<Option<String>, Error> {
-    let mut session = Session::open(stream).await?;
+/// Reads `/cluster/id`, and closes the session. `None` if there is no such znode.
+pub(crate) async fn cluster_id_in(mut session: Session, chroot: &str) -> Result<Option<String>, Error> {
     let stored = session.get(&[format!("{chroot}/cluster/id")]).await?;
     session.close().await;
     stored

@@ -121,7 +121,7 @@ pub(crate) fn reach_with_file(view: &ClusterView<'_>, tried: TriedFile) -> Reach
             reach.not_tried.extend(logins::other_jaas_file(file));
             reach.not_tried.extend(images::not_tried(file));
             reach.not_tried.extend(host::unreadable_draft(file));
-            reach.not_tried.extend(host::new_zookeeper_login(file));
+            reach.not_tried.extend(host::untried_zookeeper_login(file));
             let incoming = "whether the other nodes can connect to this one".to_owned();
             let others = [
                 logins::not_tried(file),

@@ -5,6 +5,12 @@ use std::path::{Path, PathBuf};
 
 const JAAS_FILE: &str = "-Djava.security.auth.login.config=";
 const ZOOKEEPER_SECTION: &str = "-Dzookeeper.sasl.clientconfig=";
+/// These options choose the principal of the server, or switch the login off.
+const ZOOKEEPER_SERVER: [&str; 3] = [
+    "-Dzookeeper.sasl.client=",
+    "-Dzookeeper.sasl.client.",
+    "-Dzookeeper.server.",
+];
 const KERBEROS: &str = "-Djava.security.krb5.";
 const PRINCIPAL: &str = "-Dsun.security.krb5.principal=";
 
@@ -22,6 +28,7 @@ impl JvmOptions {
         let is_known = |word: &&String| {
             [JAAS_FILE, ZOOKEEPER_SECTION, KERBEROS, PRINCIPAL]
                 .iter()
+                .chain(&ZOOKEEPER_SERVER)
                 .any(|name| word.starts_with(name))
         };
         Self(arguments.iter().filter(is_known).cloned().collect())
@@ -56,6 +63,17 @@ impl JvmOptions {
     /// The name of the section that has the login at ZooKeeper.
     pub(crate) fn zookeeper_section(&self) -> &str {
         self.get(ZOOKEEPER_SECTION).unwrap_or("Client")
+    }
+
+    /// Whether the login at ZooKeeper has other options than the defaults.
+    pub(crate) fn changes_zookeeper_login(&self) -> bool {
+        let is_usual = |word: &str| {
+            ["client=true", "client.username=zookeeper"]
+                .iter()
+                .any(|it| word.ends_with(it))
+        };
+        let mut changed = self.0.iter().filter(|word| !is_usual(word));
+        changed.any(|word| ZOOKEEPER_SERVER.iter().any(|name| word.starts_with(name)))
     }
 
     /// Whether a `Krb5LoginModule` needs no option `principal`.

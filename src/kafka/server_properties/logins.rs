@@ -113,6 +113,26 @@ impl ServerProperties {
         Ok(stores::open_for_zookeeper(&scoped.properties(&TLS, None)?)?)
     }
 
+    /// What the node uses to log in at ZooKeeper. `None` unless that is Kerberos with the default options.
+    pub(crate) fn zookeeper_login(&self) -> Option<Arc<Login>> {
+        let modules = login::zookeeper_section(&self.jvm)?;
+        if modules.iter().any(Module::has_references) || self.jvm.changes_zookeeper_login() {
+            return None;
+        }
+        let mut properties = ClientProperties::of_server(self.jvm.clone());
+        properties.insert(
+            "sasl.kerberos.service.name",
+            "zookeeper".to_owned(),
+            "the service".to_owned(),
+        );
+        let login = login::of_node(&properties, modules).ok()?;
+        Some(Arc::new(login.for_node()))
+    }
+
+    pub(crate) fn zookeeper_keytabs(&self) -> Vec<PathBuf> {
+        keytabs(&login::zookeeper_section(&self.jvm).unwrap_or_default())
+    }
+
     /// The stores and keytabs that the node reads for this listener.
     pub(crate) fn files_of_listener(&self, settings: &Settings, listener: &str) -> Vec<PathBuf> {
         let mut files = if settings.uses_tls(listener) {
@@ -123,12 +143,7 @@ impl ServerProperties {
         if settings.uses_sasl(listener)
             && let Ok((modules, _)) = self.of_mechanism(listener, DEFAULT_MECHANISM).modules(listener)
         {
-            files.extend(
-                modules
-                    .iter()
-                    .filter_map(|module| module.option("keyTab"))
-                    .map(PathBuf::from),
-            );
+            files.extend(keytabs(&modules));
         }
         files
     }
@@ -304,6 +319,11 @@ impl Scoped<'_> {
             .map(|login| Arc::new(login.for_node()))
             .map_err(not_tried)
     }
+}
+
+fn keytabs(modules: &[Module]) -> Vec<PathBuf> {
+    let names = modules.iter().filter_map(|module| module.option("keyTab"));
+    names.map(PathBuf::from).collect()
 }
 
 impl From<Unopened> for Obstacle {

@@ -126,6 +126,9 @@ pub struct Host {
     /// `None` unless a process is known to hold the lock of a log directory of the node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub process: Option<NodeProcess>,
+    /// For a node without a process: `LOG_DIR` of its service. Since format 13.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub logs_of_service: Option<String>,
     /// `None` without `--restart-command`, and before format 12.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restart: Option<RestartEffect>,
@@ -310,6 +313,9 @@ pub struct OwnListener {
     /// For a listener between the nodes: why a node with the same truststore rejects the certificate. Since format 12.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate_error: Option<Error>,
+    /// For a listener between the nodes: why the node can't read the Kerberos tickets of its peers. Since format 13.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub principal_error: Option<Error>,
 }
 
 /// One connection that the node will need.
@@ -334,6 +340,8 @@ pub enum Peer {
 #[serde(rename_all = "snake_case")]
 pub enum Outcome {
     Works,
+    /// ZooKeeper works, and has also accepted the login of the node. Since format 13.
+    LoggedIn,
     Failed(Error),
     /// The peer was reached, but the file has no usable login.
     Obstacle(Obstacle),

@@ -14,15 +14,17 @@ use crate::kafka::security::{Login, Security};
 use crate::kafka::server_properties::Obstacle;
 use crate::kafka::server_properties::ServerProperties;
 use crate::kafka::server_properties::settings::{
-    BROKER_MECHANISM, CONTROLLER_MECHANISM, Settings, ZOOKEEPER, ZOOKEEPER_TLS,
+    BROKER_MECHANISM, CONTROLLER_MECHANISM, Settings, ZOOKEEPER, ZOOKEEPER_ACLS, ZOOKEEPER_TLS,
 };
+use crate::kafka::stream::Stream;
 use crate::kafka::tcp;
 use crate::kafka::tcp::with_client_cert_hint;
 use crate::probe::certificates::address;
 use crate::probe::snapshot::trial::{Attempt, Outcome, Peer};
 use crate::probe::snapshot::{Endpoint, Error, ErrorKind, NodeId, Role};
-use crate::probe::trial::{Surroundings, require_static};
-use crate::probe::zookeeper::cluster_id_at;
+use crate::probe::trial::{Surroundings, require_static, zookeeper_login};
+use crate::probe::zookeeper::cluster_id_in;
+use crate::probe::zookeeper::session::Session;
 use crate::probe::{ConnectString, Plan};
 
 /// How the node connects to one kind of peer.
@@ -33,7 +35,15 @@ struct Client {
     cluster_id: Option<String>,
     /// The chroot is only used for ZooKeeper.
     chroot: String,
+    /// Only used for ZooKeeper.
+    kerberos: Option<ZookeeperLogin>,
     limits: Limits,
+}
+
+struct ZookeeperLogin {
+    login: Arc<Login>,
+    /// With `zookeeper.set.acl`, a node without a login can't create a znode.
+    is_required: bool,
 }
 
 struct Sasl {
@@ -75,6 +85,7 @@ pub(super) async fn try_all(
             }),
             cluster_id: cluster_id.clone(),
             chroot: String::new(),
+            kerberos: None,
             limits,
         }
     };
@@ -88,6 +99,10 @@ pub(super) async fn try_all(
         sasl: None,
         cluster_id: cluster_id.clone(),
         chroot,
+        kerberos: file.zookeeper_login().map(|login| ZookeeperLogin {
+            login,
+            is_required: settings.is_true(ZOOKEEPER_ACLS),
+        }),
         limits,
     };
     let (of_controllers, of_brokers, of_zookeeper) = tokio::join!(
@@ -221,14 +236,9 @@ impl Client {
             .within_limit("TLS handshake", tcp::secure(Box::new(tcp), endpoint, security))
             .await?;
         if peer == Peer::Zookeeper {
-            return match self.within_limit("answer", cluster_id_at(stream, &self.chroot)).await? {
-                None => Err(Error::new(ErrorKind::WrongZookeeper, "has no /cluster/id")),
-                Some(id) if self.cluster_id.as_ref().is_some_and(|own| *own != id) => Err(Error::new(
-                    ErrorKind::WrongZookeeper,
-                    format!("has another cluster id, {id}"),
-                )),
-                Some(_) => Ok(Outcome::Works),
-            };
+            return self
+                .within_limit("answer", self.try_zookeeper(stream, endpoint, security))
+                .await;
         }
         let mut connection = Connection::new(stream, None, self.limits);
         let versions = connection
@@ -262,7 +272,8 @@ impl Client {
         match connection.log_in(&endpoint.host, &security).await {
             Ok(()) => logins.add_permits(1),
             Err(error) => {
-                if error.kind.is_access_denied() {
+                // A rejected ticket locks no account, and the other peers show whose fault it is.
+                if error.kind.is_access_denied() && error.kind != ErrorKind::TicketRejected {
                     logins.close();
                 }
                 return Err(error);
@@ -270,12 +281,59 @@ impl Client {
         }
         drop(turn);
         let cluster_id = self.cluster_id.as_deref();
-        if is_controller {
-            connection.require_action_at_controller(cluster_id).await?;
+        let permission = if is_controller {
+            connection.require_action_at_controller(cluster_id).await
         } else {
-            connection.require_action_at_broker(cluster_id).await?;
+            connection.require_action_at_broker(cluster_id).await
+        };
+        let user = security.login.as_deref().and_then(Login::user);
+        match (permission, user) {
+            (Err(error), Some(user)) if error.kind == ErrorKind::Denied => {
+                Err(Error::new(error.kind, format!("the user {user} lacks ClusterAction")))
+            }
+            (permission, _) => permission.map(|()| Outcome::Works),
         }
-        Ok(Outcome::Works)
+    }
+
+    async fn try_zookeeper(
+        &self,
+        stream: Box<dyn Stream>,
+        server: &Endpoint,
+        security: &Security,
+    ) -> Result<Outcome, Error> {
+        let mut session = Session::open(stream).await?;
+        let mut outcome = Outcome::Works;
+        if let Some(ZookeeperLogin { login, is_required }) = &self.kerberos {
+            let deadline = self.limits.request_deadline();
+            match zookeeper_login::log_in(&mut session, login, &server.host, deadline).await {
+                Ok(()) => {
+                    zookeeper_login::require_access(&mut session, &self.chroot, login).await?;
+                    outcome = Outcome::LoggedIn;
+                }
+                Err(error) => {
+                    // ZooKeeper closes the connection after a failed login.
+                    let tcp = tcp::connect_within(server, self.limits, self.limits.request_timeout).await?;
+                    session = Session::open(tcp::secure(Box::new(tcp), server, security).await?).await?;
+                    let is_certain = error.kind == ErrorKind::NoTicket;
+                    if is_certain
+                        && (*is_required
+                            || zookeeper_login::require_access(&mut session, &self.chroot, login)
+                                .await
+                                .is_err())
+                    {
+                        return Err(Error::new(ErrorKind::ZookeeperLogin, error.message));
+                    }
+                }
+            }
+        }
+        match cluster_id_in(session, &self.chroot).await? {
+            None => Err(Error::new(ErrorKind::WrongZookeeper, "has no /cluster/id")),
+            Some(id) if self.cluster_id.as_ref().is_some_and(|own| *own != id) => Err(Error::new(
+                ErrorKind::WrongZookeeper,
+                format!("has another cluster id, {id}"),
+            )),
+            Some(_) => Ok(outcome),
+        }
     }
 
     async fn within_limit<T>(&self, awaited: &str, work: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {

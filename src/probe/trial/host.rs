@@ -64,7 +64,8 @@ impl Present {
         }
         let is_stopped = around.is_absent && directories.iter().all(|it| disks::is_locked(it) == Some(false));
         let files = self.needed_files(file, trial);
-        let obstacle = |path: &PathBuf| user.as_ref()?.obstacle(path, READ);
+        let user_of_service = self.service.as_ref().and_then(|it| it.user.as_ref());
+        let obstacle = |path: &PathBuf| user.as_ref().or(user_of_service)?.obstacle(path, READ);
         let has_changed = |paths: &Vec<PathBuf>| {
             let obstacles = paths.iter().filter_map(obstacle).map(PathBuf::from);
             let all = paths.iter().cloned().chain(obstacles);
@@ -95,7 +96,7 @@ impl Present {
                 _ => None,
             },
             likely_user: if user.is_none() && is_stopped {
-                likely_user(trial, around)
+                user_of_service.map(User::name).or_else(|| likely_user(trial, around))
             } else {
                 former_user.as_ref().map(User::name)
             },
@@ -104,6 +105,7 @@ impl Present {
             directories,
             process,
             restart: None,
+            logs_of_service: self.service.as_ref().and_then(|it| it.server_logs.clone()),
         });
     }
 
@@ -177,11 +179,12 @@ impl Present {
             }
             files.insert(name, own);
         }
-        if mode.uses_zookeeper() && settings.is_true(ZOOKEEPER_TLS) {
-            files.insert(
-                ZOOKEEPER_STORES.to_owned(),
-                [file.zookeeper_stores(), of_providers.clone()].concat(),
-            );
+        if mode.uses_zookeeper() {
+            let mut own = file.zookeeper_keytabs();
+            if settings.is_true(ZOOKEEPER_TLS) {
+                own.extend(file.zookeeper_stores().into_iter().chain(of_providers.clone()));
+            }
+            files.insert(ZOOKEEPER_STORES.to_owned(), own);
         }
         files.insert(PROVIDER_FILES.to_owned(), of_providers);
         files.insert(JAAS_FILE.to_owned(), jaas_files);

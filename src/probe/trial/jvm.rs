@@ -1,10 +1,11 @@
-//! The JAAS file with which a node will start. Like its overrides, it comes from the running process, unless the
-//! operator names another one in `KAFKA_OPTS`.
+//! The JAAS file with which a node will start. Like its overrides, it comes from the running process, or else
+//! from the service, unless the operator names another one in `KAFKA_OPTS`.
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use super::process::Process;
+use super::service::ServiceStart;
 use crate::kafka::client_properties::kafka_opts::JvmOptions;
 use crate::kafka::client_properties::login::{has_section_of_node, has_zookeeper_section};
 use crate::probe::snapshot::trial::Trait;
@@ -16,7 +17,7 @@ pub(super) struct NextJvm {
 }
 
 impl NextJvm {
-    pub(super) fn of(process: Option<&Process>) -> Self {
+    pub(super) fn of(process: Option<&Process>, service: Option<&ServiceStart>) -> Self {
         let of_process = process.map(Process::jvm_options).unwrap_or_default();
         let mut of_operator = JvmOptions::from_env();
         // `KAFKA_OPTS` can also name a file that only has the login of kraft-check.
@@ -25,7 +26,9 @@ impl NextJvm {
         }
         Self {
             file_of_process: of_process.jaas_file(),
-            options: of_process.overridden_by(of_operator),
+            options: service
+                .map_or(of_process, |it| it.options.clone())
+                .overridden_by(of_operator),
         }
     }
 

@@ -9,10 +9,12 @@ use tokio::time::timeout_at;
 use super::{Surroundings, connections, is_here, require_static};
 use crate::kafka::connection::Limits;
 use crate::kafka::dns::resolve;
-use crate::kafka::server_properties::settings::{ADVERTISED_LISTENERS, LISTENERS, Listener, Settings, items};
+use crate::kafka::server_properties::settings::{
+    ADVERTISED_LISTENERS, BROKER_MECHANISM, CONTROLLER_MECHANISM, LISTENERS, Listener, Settings, items,
+};
 use crate::kafka::server_properties::{Obstacle, ServerProperties};
-use crate::probe::snapshot::Endpoint;
 use crate::probe::snapshot::trial::OwnListener;
+use crate::probe::snapshot::{Endpoint, Error};
 
 /// `is_stopped` is false if a process of the node might hold its ports.
 pub(super) async fn open(
@@ -42,6 +44,7 @@ pub(super) async fn open(
             && settings.is_between_nodes(&listener.name);
         let verify = || file.certificate_error(&listener.name, name_for_peers(&listener, settings, around).as_deref());
         listeners.push(OwnListener {
+            principal_error: principal_error(file, &listener, settings, around, limits).await,
             certificate_error: is_verified.then(verify).flatten(),
             name: listener.name,
             expiry: result.clone().ok().flatten(),
@@ -49,6 +52,32 @@ pub(super) async fn open(
         });
     }
     listeners
+}
+
+/// Other faults of the login show when the node connects to its peers.
+async fn principal_error(
+    file: &ServerProperties,
+    listener: &Listener,
+    settings: &Settings,
+    around: &Surroundings<'_>,
+    limits: Limits,
+) -> Option<Error> {
+    let name = &listener.name;
+    let is_of_controllers = settings.controller_listeners().contains(name);
+    let mechanism = settings.mechanism(if is_of_controllers {
+        CONTROLLER_MECHANISM
+    } else {
+        BROKER_MECHANISM
+    });
+    if !settings.uses_sasl(name) || !settings.is_between_nodes(name) {
+        return None;
+    }
+    require_static(settings, name, around).ok()?;
+    let login = file.client_login(name, mechanism).ok()?;
+    let host = name_for_peers(listener, settings, around)?;
+    let deadline = limits.request_deadline();
+    let result = timeout_at(deadline, Box::pin(login.as_kerberos()?.require_key_of(&host, deadline))).await;
+    result.ok()?.err()
 }
 
 /// The host name or address under which the other nodes connect to this listener.

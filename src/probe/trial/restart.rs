@@ -4,9 +4,9 @@
 //! such a unit, or through a program that selects processes by their name, as `kafka-server-stop.sh` does.
 //! Any other script might do that, too.
 
-mod command;
+pub(super) mod command;
 mod servers;
-mod systemd;
+pub(super) mod systemd;
 
 use self::command::{links, named_units};
 use self::servers::Server;

@@ -19,16 +19,19 @@ impl User {
     /// The owner of the path. `None` for root, because `sudo` leaves such files on the host of any user.
     pub(super) fn owning(path: &Path) -> Option<Self> {
         let file = fs::metadata(path).ok().filter(|file| file.uid() != 0)?;
-        let groups = account(file.uid()).map(|[name, _, _, primary]| {
-            let further = table("/etc/group")
-                .into_iter()
-                .filter(|[.., members]| members.split(',').any(|it| it == name));
-            let ids = further.map(|[_, _, id, _]| id).chain([primary]);
-            // A service can add the group of the data. The group root only remains from a `chown` without a group.
-            let of_data = Some(file.gid()).filter(|id| *id != 0);
-            ids.flat_map(|id| id.parse()).chain(of_data).collect()
-        });
+        // A service can add the group of the data. The group root only remains from a `chown` without a group.
+        let of_data = Some(file.gid()).filter(|id| *id != 0);
+        let groups = account(file.uid()).map(|account| groups_of(account).chain(of_data).collect());
         Some(Self { id: file.uid(), groups })
+    }
+
+    pub(super) fn named(name: &str) -> Option<Self> {
+        let account = table("/etc/passwd").into_iter().find(|[own, ..]| own == name)?;
+        let [_, _, id, _] = &account;
+        Some(Self {
+            id: id.parse().ok()?,
+            groups: Some(groups_of(account).collect()),
+        })
     }
 
     pub(super) fn name(&self) -> String {
@@ -65,6 +68,16 @@ impl User {
         };
         granted & rights != rights
     }
+}
+
+fn groups_of([name, _, _, primary]: [String; 4]) -> impl Iterator<Item = u32> {
+    let further = table("/etc/group")
+        .into_iter()
+        .filter(move |[.., members]| members.split(',').any(|it| it == name));
+    further
+        .map(|[_, _, id, _]| id)
+        .chain([primary])
+        .flat_map(|id| id.parse())
 }
 
 fn has_acl(path: &Path) -> bool {

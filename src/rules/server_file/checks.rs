@@ -9,7 +9,8 @@ use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::config_change::ConfigChange;
 use crate::framework::manual_step::ManualStep;
 use crate::framework::notice::{Notice, WarningText, warn};
-use crate::framework::remedy::{Alternative, Remedy};
+use crate::framework::remedy::Alternative;
+use crate::framework::remedy::Remedy;
 use crate::framework::risk::{Risk, SingleFlaws};
 use crate::framework::scope::Scope::Nodes;
 use crate::framework::severity::Severity;
@@ -305,8 +306,16 @@ const LOGINS_WORK: Check = check(Definition {
 
 const CORRECT_LOGIN: Remedy = Remedy::new(
     "correct-node-login",
-    "Correct the ssl and sasl lines that {nodes} uses for this listener.",
+    "Correct the login or the ssl and sasl lines that {nodes} uses for this connection.",
 )
+.unless(&[Alternative {
+    only_where: |view| NextFile::of_question(view).is_some_and(host::is_fault_of_peer),
+    remedy: Remedy::new(
+        "correct-node-login",
+        "Repair the node that rejects the login, because the other nodes accept it from {nodes}. On the host of that \
+         node, kraft-check status --server-properties FILE tries its principal and keytab.",
+    ),
+}])
 .cautions(|view, nodes| {
     nodes
         .iter()

@@ -12,6 +12,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::facts::identity::node_error;
 use crate::facts::migration_state::is_migrated;
 use crate::facts::mode::running_mode;
 use crate::facts::standing::is_fenced;
@@ -229,6 +230,9 @@ fn is_proof(file: NextFile<'_, '_>) -> bool {
 /// A node can also run with a flaw that keeps it from its peers.
 fn works(file: NextFile<'_, '_>) -> bool {
     let view = file.view;
+    if view.node(file.node).is_ok_and(|node| node_error(node).is_some()) {
+        return false;
+    }
     let Subject::Broker(id) = file.node else {
         return is_caught_up(view, file.id()).is_proven();
     };

@@ -71,6 +71,8 @@ pub(crate) enum Cure {
     AddZookeeperLogin,
     NameJaasFile,
     ReplaceCertificate,
+    UseOwnPrincipal,
+    RepairZookeeperLogin,
     NameImage,
     NameReader,
     NameStores,

@@ -1,6 +1,8 @@
 //! Judges what was tried on the host of the node: reading its files, opening its listeners, and connecting to its
 //! peers.
 
+use std::mem::discriminant;
+
 use crate::facts::subject::Subject;
 use crate::kafka::server_properties::Obstacle;
 use crate::kafka::server_properties::settings::{
@@ -8,7 +10,7 @@ use crate::kafka::server_properties::settings::{
 };
 use crate::probe::contact::Contact;
 use crate::probe::snapshot::trial::{
-    Attempt, Directory, DirectoryContent, FilePurpose, Host, Outcome, OwnListener, Peer, Trait,
+    Attempt, Directory, DirectoryContent, FilePurpose, Outcome, OwnListener, Peer, Trait,
 };
 use crate::probe::snapshot::{Error, ErrorKind};
 use crate::rules::server_file::flaw::{Cure, Flaw};
@@ -60,15 +62,12 @@ fn cant_read(user: &str, path: &str) -> Flaw {
 }
 
 fn unreadable_files(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let Some(Host {
-        unreadable,
-        user: Some(user),
-        ..
-    }) = &file.trial.host
-    else {
+    let Some(host) = &file.trial.host else {
         return Vec::new();
     };
-    unreadable.iter().map(|path| cant_read(user, path)).collect()
+    let user = host.user.as_ref().or(host.likely_user.as_ref());
+    let flaw = |path: &String| Some(cant_read(user?, path));
+    host.unreadable.iter().filter_map(flaw).collect()
 }
 
 /// `node-has-logins` decides about a JAAS file that wasn't read.
@@ -88,6 +87,11 @@ fn listeners(file: NextFile<'_, '_>) -> Vec<Flaw> {
             }
             _ => {}
         }
+        let principal_error = listener.principal_error.as_ref();
+        flaws.extend(principal_error.and_then(|error| match error.kind {
+            ErrorKind::TicketRejected | ErrorKind::NoTicket => Some(flaw(&error.message).cure(Cure::UseOwnPrincipal)),
+            _ => None,
+        }));
         if listener
             .expiry
             .is_some_and(|expiry| expiry.within(0, file.view.probe.ended).is_some())
@@ -191,7 +195,7 @@ fn result(file: NextFile<'_, '_>, attempt: &Attempt) -> Result {
     };
     let peer = format!("{one} at {}", attempt.endpoint);
     let Error { kind, message } = match &attempt.outcome {
-        Outcome::Works => return Result::Works,
+        Outcome::Works | Outcome::LoggedIn => return Result::Works,
         // The connection works. `file-fits-cluster` or `zookeeper-has-cluster` reports what ZooKeeper lacks.
         Outcome::Failed(error) if error.kind == ErrorKind::WrongZookeeper => return Result::Works,
         Outcome::Obstacle(Obstacle::Fault(reason)) => return Result::Refused(Flaw::new(reason.clone())),
@@ -211,6 +215,7 @@ fn result(file: NextFile<'_, '_>, attempt: &Attempt) -> Result {
         line: line.map(|line| line.number),
         ..flaw.clone()
     };
+    let for_all_peers = || Flaw::new(format!("at {peers}, {message}")).despite_running_node();
     match kind {
         _ if Contact::after(*kind).is_network_failure() && !must_respond(file, attempt) => {
             Result::NotTried(format!("{peer}, which doesn't respond"))
@@ -233,6 +238,10 @@ fn result(file: NextFile<'_, '_>, attempt: &Attempt) -> Result {
             )
         }
         ErrorKind::Denied if attempt.peer == Peer::Zookeeper => Result::NotTried(ZOOKEEPER_LOGIN.to_owned()),
+        // All peers of a kind share these causes, so one flaw stands for them.
+        ErrorKind::ZookeeperLogin => Result::Refused(for_all_peers().cure(Cure::RepairZookeeperLogin)),
+        ErrorKind::Denied if !works_at_other_peer(file, attempt) => Result::Refused(for_all_peers()),
+        ErrorKind::NoTicket => Result::Refused(Flaw::new(message.clone()).despite_running_node()),
         ErrorKind::NotShown | ErrorKind::NotListed | ErrorKind::ErrorCode
             if of_other_nodes(file, AUTHORIZER).is_some() =>
         {
@@ -248,6 +257,22 @@ fn result(file: NextFile<'_, '_>, attempt: &Attempt) -> Result {
         _ if REFUSALS.contains(kind) => Result::Refused(flaw),
         _ => untried(file, attempt, format!("the login at {peers}: {message}")),
     }
+}
+
+fn works_at_other_peer(file: NextFile<'_, '_>, attempt: &Attempt) -> bool {
+    let mut attempts = file.trial.host.iter().flat_map(|host| &host.attempts);
+    attempts.any(|it| discriminant(&it.peer) == discriminant(&attempt.peer) && it.outcome == Outcome::Works)
+}
+
+/// Whether every refusal is that of a peer which rejects a Kerberos ticket, while its own peers accept theirs.
+pub(crate) fn is_fault_of_peer(file: NextFile<'_, '_>) -> bool {
+    let attempts = file.trial.host.iter().flat_map(|host| &host.attempts);
+    let mut refused = attempts
+        .filter(|it| matches!(result(file, it), Result::Refused(_)))
+        .peekable();
+    let rejects_ticket =
+        |it: &Attempt| matches!(&it.outcome, Outcome::Failed(error) if error.kind == ErrorKind::TicketRejected);
+    refused.peek().is_some() && refused.all(|it| rejects_ticket(it) && works_at_other_peer(file, it))
 }
 
 /// The errors that the node would get too: the peer or the KDC has refused its login, or Java applies the same rule to
@@ -349,27 +374,28 @@ pub(crate) fn not_tried(file: NextFile<'_, '_>) -> Vec<String> {
                 listener.name, error.message
             ));
         }
+        if let Some(error) = &listener.principal_error {
+            parts.push(format!(
+                "the principal of the listener {}: {}",
+                listener.name, error.message
+            ));
+        }
     }
     parts.extend(results(file).filter_map(|result| match result {
         Result::NotTried(part) => Some(part),
         Result::Refused(flaw) if flaw.is_doubt => Some(flaw.clause),
         _ => None,
     }));
-    if logs_in_at_zookeeper(file) {
-        parts.push(ZOOKEEPER_LOGIN.to_owned());
-    }
     parts.dedup();
-    parts.retain(|part| Some(part) != new_zookeeper_login(file).as_ref());
+    parts.retain(|part| Some(part) != untried_zookeeper_login(file).as_ref());
     parts
 }
 
-fn logs_in_at_zookeeper(file: NextFile<'_, '_>) -> bool {
+/// A wrong login only shows when the node needs ZooKeeper, so the default output names it. The text follows
+/// `Not tried:`.
+pub(crate) fn untried_zookeeper_login(file: NextFile<'_, '_>) -> Option<String> {
     let has_login = file.settings.is_true(ZOOKEEPER_ACLS) || file.trial.traits.contains(&Trait::ZookeeperLogin);
-    file.settings.mode().uses_zookeeper() && has_login
-}
-
-/// No running process proves this login, so the default output names it. The text follows `Not tried:`.
-pub(crate) fn new_zookeeper_login(file: NextFile<'_, '_>) -> Option<String> {
-    let is_new = logs_in_at_zookeeper(file) && file.is_new(ZOOKEEPER).is_proven();
-    is_new.then(|| ZOOKEEPER_LOGIN.to_owned())
+    let mut attempts = file.trial.host.iter().flat_map(|host| &host.attempts);
+    let is_tried = attempts.any(|it| it.outcome == Outcome::LoggedIn);
+    (file.settings.mode().uses_zookeeper() && has_login && !is_tried).then(|| ZOOKEEPER_LOGIN.to_owned())
 }

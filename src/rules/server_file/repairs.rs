@@ -93,6 +93,14 @@ fn caution(cure: Cure) -> Caution {
             "If the node starts with a JAAS file that has the login, ask again with \
              sudo KAFKA_OPTS=-Djava.security.auth.login.config=FILE kraft-check.",
         ),
+        Cure::UseOwnPrincipal => (
+            "use-own-principal",
+            "In the Kerberos login of the node, name the principal of its advertised host, and a keytab with that key.",
+        ),
+        Cure::RepairZookeeperLogin => (
+            "repair-zookeeper-login",
+            "Correct the section Client in the JAAS file of the node. ZooKeeper must see the same user as for the brokers.",
+        ),
         Cure::ReplaceCertificate => (
             "replace-certificate",
             "Install a certificate for the advertised host name, from an authority in the truststores of all nodes.",

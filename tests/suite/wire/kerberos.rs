@@ -289,7 +289,7 @@ async fn node_that_rejects_a_valid_ticket_is_named_as_the_cause() {
     let network = Guarded::all(SharedCluster::new(cluster), guard, Some(files.login(Source::Keytab)));
     let probe = probe_at(&Arc::new(ConnectionPool::new(network)), &plan_of(1)).await;
     let error = first_errors(&probe, NodeKind::Broker)[0];
-    let words = "GSSAPI login as probe@LAB.TEST was rejected (the ticket is valid, so renew the node's keytab";
+    let words = "GSSAPI login as probe@LAB.TEST was rejected (the ticket is valid, so the node has the principal of";
     assert!(
         error.kind == ErrorKind::TicketRejected && error.message.starts_with(words),
         "{error:?}"

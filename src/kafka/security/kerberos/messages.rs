@@ -15,6 +15,7 @@ pub const TGS_REQ: u8 = 12;
 pub const TGS_REP: u8 = 13;
 pub const AP_REQ: u8 = 14;
 pub const KRB_ERROR: u8 = 30;
+pub const TICKET: u8 = 1;
 pub const AUTHENTICATOR: u8 = 2;
 /// The encrypted parts of `AS_REP` and `TGS_REP`. MIT's KDC uses the second one for both.
 pub const ENCRYPTED_PARTS: [u8; 2] = [25, 26];
@@ -46,6 +47,13 @@ pub struct Ticket {
 impl Ticket {
     pub(crate) fn is_valid(&self) -> bool {
         self.ends > SystemTime::now() + EXPIRY_MARGIN
+    }
+
+    /// Whether a node with one of these keys can read the ticket. `None` for an encryption that only Java has.
+    pub(crate) fn opens_with<'a>(&self, mut keys: impl Iterator<Item = &'a Key>) -> Option<bool> {
+        const USAGE: u32 = 2;
+        let (kind, sealed) = read_encrypted(Fields::of_message(&self.encoded, TICKET)?.get(3)?)?;
+        Some(keys.any(|key| key.kind == kind && key.decrypt(USAGE, &sealed).is_some()))
     }
 }
 

@@ -26,13 +26,13 @@ const NARROW_PROGRAMS: [&str; 9] = [
 ];
 
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct NamedUnits {
-    pub(super) units: Vec<String>,
+pub(crate) struct NamedUnits {
+    pub(crate) units: Vec<String>,
     /// `systemctl` fails without the unit, while `service` also runs a script in `/etc/init.d`.
     pub(super) needs_units: bool,
 }
 
-pub(super) fn named_units(command: &str) -> NamedUnits {
+pub(crate) fn named_units(command: &str) -> NamedUnits {
     let mut named = NamedUnits::default();
     for words in simple_commands(command) {
         let mut words = words

@@ -21,10 +21,17 @@ const DETAILS: [&str; 7] = [
     "TimeoutStopUSec",
     "KillMode",
 ];
+const START: [&str; 5] = [
+    "Environment",
+    "EnvironmentFiles",
+    "ExecStart",
+    "Group",
+    "SupplementaryGroups",
+];
 const TIMEOUT: Duration = Duration::from_secs(5);
 const DEPTH_MAX: usize = 8;
 
-pub(super) struct Unit {
+pub(crate) struct Unit {
     pub(super) name: String,
     /// Whether the restart command names the unit. Otherwise, it only depends on such a unit.
     pub(super) is_named: bool,
@@ -56,8 +63,12 @@ pub(super) async fn units_stopped_with(names: &[String]) -> Vec<Unit> {
     units
 }
 
+pub(crate) async fn unit(name: &str) -> Option<Unit> {
+    Unit::parse(&show(&[name.to_owned()]).await?, true)
+}
+
 async fn show(names: &[String]) -> Option<String> {
-    let properties = [&DETAILS[..], &DEPENDENTS, &COMMANDS].concat().join(",");
+    let properties = [&DETAILS[..], &DEPENDENTS, &COMMANDS, &START].concat().join(",");
     let mut systemctl = Command::new("systemctl");
     systemctl.args(["show", "--property", &properties, "--"]).args(names);
     systemctl.stdin(Stdio::null()).kill_on_drop(true);
@@ -81,6 +92,32 @@ impl Unit {
     fn dependents(&self) -> impl Iterator<Item = &str> {
         let lists = DEPENDENTS.into_iter().map(|name| self.value(name));
         lists.flat_map(str::split_whitespace)
+    }
+
+    pub(crate) fn user(&self) -> &str {
+        self.value("User")
+    }
+
+    pub(crate) fn adds_groups(&self) -> bool {
+        !["", self.user()].contains(&self.value("Group")) || !self.value("SupplementaryGroups").is_empty()
+    }
+
+    /// The words of the variables and of the start command.
+    pub(crate) fn words_of_start(&self) -> Vec<String> {
+        let lines = ["Environment", "ExecStart"].map(|name| self.value(name));
+        lines
+            .iter()
+            .flat_map(|line| line.split_whitespace())
+            .map(ToOwned::to_owned)
+            .collect()
+    }
+
+    /// systemd prints each as `/etc/default/kafka (ignore_errors=no)`, in old versions under a name in singular.
+    pub(crate) fn environment_files(&self) -> impl Iterator<Item = &str> {
+        let lines = ["EnvironmentFiles", "EnvironmentFile"]
+            .into_iter()
+            .flat_map(|name| values(&self.properties, name));
+        lines.filter_map(|line| Some(line.rsplit_once(" (")?.0))
     }
 
     pub(super) fn is_missing(&self) -> bool {

@@ -36,7 +36,7 @@ fn warnings(report: &Report) -> Vec<&str> {
 }
 
 /// The host of a broker whose files have stayed the same since its start.
-fn host(snapshot: &Snapshot, id: i32) -> Host {
+pub(super) fn host(snapshot: &Snapshot, id: i32) -> Host {
     let metadata = snapshot.probes[0]
         .nodes
         .iter()
@@ -70,6 +70,7 @@ async fn running_node_rebuts_an_objection_until_something_changes() {
             obstacle: Some(Obstacle::Fault("the keystore has no key".to_owned())),
             expiry: None,
             certificate_error: None,
+            principal_error: None,
         };
         trial(&mut snapshot).host = Some(Host {
             listeners: vec![listener],
@@ -142,7 +143,7 @@ async fn only_a_refusal_of_the_peer_blocks_a_login() {
         gate(STAGES[1], Some(Broker(1)), &snapshot).verdict == Verdict::Blocked
     };
     let blocking: Vec<&str> = ErrorKind::iter().filter(blocks).map(Into::into).collect();
-    let of_peer = "wrong-zookeeper wrong-target tls-expected tls-unknown-issuer tls-wrong-hostname tls-expired \
+    let of_peer = "zookeeper-login wrong-zookeeper wrong-target tls-expected tls-unknown-issuer tls-wrong-hostname tls-expired \
         tls-client-refused sasl-expected sasl-not-spoken sasl-mechanism sasl-failed no-ticket ticket-rejected \
         not-authorized";
     assert_eq!(blocking.join(" "), of_peer);
