@@ -20,6 +20,7 @@ use crate::facts::course::Leadership;
 use crate::facts::evidence::Source;
 use crate::facts::node::Life;
 use crate::facts::outages::Outage;
+use crate::facts::outages::lone_rejection;
 use crate::facts::subject::{Subject, count_nodes, join, list, list_processes};
 use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
@@ -34,7 +35,7 @@ use crate::report::{Blame, FindingStatus, Fix, Presence, Problem, Verdict};
 use crate::rules::purposes::{self, MixUp};
 use crate::rules::restarts::outages::{
     CHECK_METRICS_ENDPOINT, CHECK_SLOW_NODE, CHECK_START_OR_FIREWALL, CONFIGURE_FOR_CONTROLLERS, CORRECT_ID_OF_ADDRESS,
-    NAME_BROKER_ADDRESSES, REACH_CONTROLLER_PORT, RESTART_HANGING_NODE, SEPARATE_ADDRESSES, START,
+    CORRECT_LISTENER, NAME_BROKER_ADDRESSES, REACH_CONTROLLER_PORT, RESTART_HANGING_NODE, SEPARATE_ADDRESSES, START,
 };
 use crate::rules::restarts::start_obstacles::if_start_fails;
 use crate::rules::restarts::transition::WAIT_FOR_PROCESS;
@@ -327,8 +328,10 @@ fn group_fix(first: &Outage, group: &[&Outage], nodes: &[Subject], view: &Cluste
     if group.iter().all(|outage| outage.responds_as_broker()) {
         return Action::plain(&REACH_CONTROLLER_PORT).into();
     }
+    let rejects_alone = |node: &Subject| matches!(node, Subject::Controller(id) if lone_rejection(view, *id).is_some());
     match first.error.kind {
         _ if first.life == Life::StartsOrStops => Action::new(&WAIT_FOR_PROCESS, nodes, view).into(),
+        _ if nodes.first().is_some_and(rejects_alone) => Action::new(&CORRECT_LISTENER, nodes, view).into(),
         ErrorKind::Unreachable if first.node.is_some_and(|node| may_hang_in_start(node, view)) => {
             Action::plain(&CHECK_START_OR_FIREWALL)
                 .with_cautions([if_start_fails(nodes, view).about(nodes.to_vec())])

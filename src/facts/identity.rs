@@ -347,7 +347,7 @@ pub(crate) fn node_error(node: &Node) -> Option<Error> {
 }
 
 /// `ErrorKind::Denied` is a missing permission after a successful login.
-fn is_login_error(error: &Error) -> bool {
+pub(crate) fn is_login_error(error: &Error) -> bool {
     error.kind.is_access_denied() && error.kind != ErrorKind::Denied
 }
 

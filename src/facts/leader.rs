@@ -14,6 +14,7 @@ use std::collections::BTreeSet;
 use crate::facts::evidence::Evidence;
 use crate::facts::gauge::Gauges;
 use crate::facts::identity::NodeIndex;
+use crate::facts::identity::is_login_error;
 use crate::facts::values::Millis;
 use crate::facts::{SignalResult, generation, measured, response_evidence, unavailable};
 use crate::probe::snapshot::log::{MIGRATION, POST_MIGRATION};
@@ -115,6 +116,15 @@ impl<'a> LeaderSearch<'_, 'a> {
         {
             let message = format!("controller {id} isn't the leader, so add the other controllers with -C");
             return Err(Error::new(ErrorKind::NoAddress, message));
+        }
+        let named = controllers
+            .values()
+            .filter_map(|node| controllers.get(&named_leader(node)?));
+        if let Some(error) = named
+            .filter_map(|leader| leader.quorum.result.as_ref().err())
+            .find(|it| is_login_error(it))
+        {
+            return Err(error.clone());
         }
         let response_count = self
             .probe

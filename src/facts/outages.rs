@@ -1,6 +1,6 @@
 //! Nodes that can't be queried, and why.
 
-use crate::facts::identity::{node_error, unusable, wrong_id};
+use crate::facts::identity::{is_login_error, node_error, unusable, wrong_id};
 use crate::facts::life::{alias, beside_hidden_writer, witness_of_life};
 use crate::facts::node::{Life, Witness};
 use crate::facts::subject::Subject;
@@ -208,4 +208,20 @@ pub(crate) fn is_planned(node: &Node, view: &ClusterView<'_>) -> bool {
         .as_ref()
         .is_err_and(|error| Contact::after(error.kind).is_network_failure());
     node.node_kind == NodeKind::Controller && is_absent && view.phase() == Phase::OnZookeeper
+}
+
+/// The error of a controller that rejects a login which another controller accepts. The user isn't the cause then.
+pub(crate) fn lone_rejection(view: &ClusterView<'_>, id: NodeId) -> Option<String> {
+    let error =
+        node_error(view.controller(id).ok()?).filter(|it| is_login_error(it) && it.kind != ErrorKind::NoTicket)?;
+    let mut others = view.probe.nodes_of(NodeKind::Controller);
+    others
+        .any(|node| node.quorum.result.is_ok())
+        .then(|| error.message.into_owned())
+}
+
+/// The same for a broker.
+pub(crate) fn lone_rejection_of_broker(view: &ClusterView<'_>, id: NodeId) -> Option<Error> {
+    let error = node_error(view.broker(id).ok()?.0).filter(is_login_error)?;
+    view.brokers().any(|node| node.metadata.result.is_ok()).then_some(error)
 }

@@ -2,6 +2,7 @@
 
 use crate::facts::cluster::{BOOTSTRAP_CONTROLLERS_IDENTIFIED, DECLARED};
 use crate::facts::leader::Leader;
+use crate::facts::outages::lone_rejection;
 use crate::facts::subject::Subject;
 use crate::facts::values::QuorumRole;
 use crate::facts::view::ClusterView;
@@ -158,7 +159,11 @@ pub(crate) const CONTROLLER_ANSWERS: Check = check(Definition {
 });
 
 pub const ANSWERS_AS_CONTROLLER: Signal<bool> = signal("response as a controller", |view, subject| {
-    answers(view, controller_id(subject)?)
+    let id = controller_id(subject)?;
+    match lone_rejection(view, id) {
+        Some(reason) => Ok(Measurement::new(false, None).with_examples([reason])),
+        None => answers(view, id),
+    }
 });
 
 /// A controller that neither responds nor fetches from the leader is down.

@@ -19,6 +19,7 @@ use crate::facts::life::require_reached;
 use crate::facts::migration_state::{IN_DUAL_WRITE, MIGRATION_STATE, POST_MIGRATION_OBSERVED};
 use crate::facts::mode::{BROKER_MODE, LAST_KNOWN_BROKER_MODE, ZK_MIGRATION_READY, is_on_zookeeper};
 use crate::facts::node::Life;
+use crate::facts::outages::lone_rejection_of_broker;
 use crate::facts::roles::roles;
 use crate::facts::standing::{is_fenced, is_shutting_down, is_useless, unsettled_brokers};
 use crate::facts::statements::is_given_up;
@@ -65,6 +66,7 @@ type Harm = fn(&ClusterView<'_>, NodeId) -> SignalResult<bool>;
 
 const BROKER_HARMS: &[Harm] = &[
     other_broker_is_down,
+    successor_rejects_logins,
     broker_needs_zookeeper,
     broker_cant_register,
     metadata_is_lost,
@@ -125,6 +127,18 @@ fn must_wait_for(view: &ClusterView<'_>, id: NodeId, other: NodeId) -> SignalRes
             require_reached(view, Subject::Broker(other)).and_then(|()| harmful(format!("broker {other} is down")))
         }
     }
+}
+
+/// Such a broker stays in sync as a follower, but might serve nobody as a leader. Two failed brokers don't wait for each other.
+fn successor_rejects_logins(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
+    if lone_rejection_of_broker(view, id).is_some() || view.broker(id).is_err() {
+        return measured(false, None);
+    }
+    let others = view.known_brokers.iter().copied();
+    // A rejected password only concerns the user of kraft-check.
+    let mut errors = others.filter_map(|other| lone_rejection_of_broker(view, other));
+    let error = errors.find(|it| it.kind == ErrorKind::TicketRejected);
+    error.map_or_else(|| measured(false, None), |error| unavailable(error, None))
 }
 
 /// A broker with old metadata must not take over partitions. If this broker has old metadata itself, its restart can be

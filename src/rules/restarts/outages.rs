@@ -147,3 +147,8 @@ pub(crate) const CHECK_SLOW_NODE: Remedy = Remedy::fix(
     "Ask again, with --wait or a higher --request-timeout. If that doesn't help, check the CPU, disk and garbage \
      collection of {nodes}, and ZooKeeper if it is in use.",
 );
+
+pub(crate) const CORRECT_LISTENER: Remedy = Remedy::fix(
+    "Correct the listener of {nodes}, because the other controllers accept this login. On its host, kraft-check status \
+     --server-properties FILE tries its principal, keytab and stores.",
+);

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::facts::migration_state::migration_state;
+use crate::facts::outages::lone_rejection_of_broker;
 use crate::facts::truth::all;
 use crate::facts::values::ZkMigrationState;
 use crate::facts::view::{ClusterView, earlier};
@@ -58,13 +59,18 @@ pub const TOPICS_SHOWN: Signal<bool> = signal("topic list", |view, _| {
     )
 });
 
-/// Every broker that responds has listed its topics.
+/// Every broker that responds has listed its topics. A broker that rejects every login needs its restart as much as one
+/// that hangs, so it is left out of the question about that restart.
 fn all_log_dirs_read(view: &ClusterView<'_>) -> SignalResult<bool> {
     let read = |node: &Node| {
         let (_, evidence) = read_response(node, &node.log_dirs, "DescribeLogDirs", "Topics")?;
         measured(true, evidence)
     };
-    all(view.brokers().filter(|node| node.responds()).map(read))
+    let stopping = view.proposal.stop.ids().into_iter();
+    let rejecting = stopping.filter(|id| lone_rejection_of_broker(view, *id).is_some());
+    let excused = Vec::from_iter(rejecting.filter_map(|id| Some(&view.broker(id).ok()?.0.endpoint)));
+    let counts = |node: &&Node| node.responds() && !excused.contains(&&node.endpoint);
+    all(view.brokers().filter(counts).map(read))
 }
 
 fn topic_count(view: &ClusterView<'_>) -> SignalResult<u64> {
