@@ -5,6 +5,7 @@ use crate::facts::migration_state::migration_state;
 use crate::facts::subject::Subject;
 use crate::facts::values::{Phase, ZkMigrationState};
 use crate::facts::view::ClusterView;
+use crate::framework::check::Check;
 use crate::report::metadata_state::MetadataState;
 use crate::report::summary::Clause;
 use crate::rules::purposes;
@@ -32,19 +33,20 @@ pub(crate) fn with_state(clause: Clause, state: Option<MetadataState>) -> Clause
 }
 
 fn dual_write(view: &ClusterView<'_>) -> MetadataState {
-    let advances = WRITES_ADVANCE.truth(view, Subject::Quorum);
-    let drops_changes = purposes::OF_DROPPED_WRITES.iter().any(|check| {
-        check
-            .scope
-            .resolve(view)
-            .into_iter()
-            .any(|subject| fails(check, view, subject))
-    });
-    if drops_changes || advances.is_ruled_out() {
+    if !failures_of_dual_write(view).is_empty() {
         MetadataState::DualWriteFails
-    } else if advances.is_proven() {
+    } else if WRITES_ADVANCE.truth(view, Subject::Quorum).is_proven() {
         MetadataState::DualWriteWorks
     } else {
         MetadataState::DualWriteUnknown
     }
+}
+
+/// The failing checks behind [`MetadataState::DualWriteFails`].
+pub(crate) fn failures_of_dual_write(view: &ClusterView<'_>) -> Vec<&'static Check> {
+    let has_failed = |check: &&'static Check| {
+        let mut subjects = check.scope.resolve(view).into_iter();
+        subjects.any(|subject| fails(check, view, subject))
+    };
+    purposes::OF_DUAL_WRITE.iter().filter(has_failed).collect()
 }

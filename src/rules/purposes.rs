@@ -20,6 +20,7 @@ use crate::rules::restarts::turn::STEP_RESTARTS;
 use crate::rules::security::certificates::CERTIFICATES_VALID;
 use crate::rules::topics::deletion::NO_TOPIC_DELETION;
 use crate::rules::zookeeper::availability::ZOOKEEPER_RUNS;
+use crate::rules::zookeeper::dual_write::ZOOKEEPER_GETS_CHANGES;
 use crate::rules::zookeeper::obstacles::{ZOOKEEPER_CAN_STORE, ZOOKEEPER_HAS_PARTITIONS};
 
 /// The check that a node fails by not responding.
@@ -98,8 +99,9 @@ pub(crate) fn against_deletion(view: &ClusterView<'_>) -> Option<&'static Check>
 /// The rescue of a partition whose last copy is lost solves these checks.
 pub(crate) static SOLVED_BY_RESCUE: &[Check] = &[NO_OFFLINE_PARTITION];
 
-/// If one of these checks fails, Kafka drops the changes that ZooKeeper refuses, and `/migration` still advances.
-pub(crate) static OF_DROPPED_WRITES: &[Check] = &[ZOOKEEPER_CAN_STORE, ZOOKEEPER_HAS_PARTITIONS];
+/// If one of these checks fails, the dual write fails. With the first two, Kafka drops the changes that ZooKeeper refuses,
+/// and `/migration` still advances.
+pub(crate) static OF_DUAL_WRITE: &[Check] = &[ZOOKEEPER_CAN_STORE, ZOOKEEPER_HAS_PARTITIONS, ZOOKEEPER_GETS_CHANGES];
 
 /// Whether the check can fail merely because a node is down, and passes again after its start. A deletion would have to
 /// end before the step, and an unstable quorum has other causes.

@@ -78,6 +78,7 @@ mod verdicts {
         mod checks;
         pub(crate) mod cluster;
         mod everyday;
+        mod heading;
         mod histories;
         mod impact;
         pub(crate) mod lost_disks;

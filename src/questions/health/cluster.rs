@@ -4,10 +4,11 @@ use std::collections::BTreeSet;
 
 use crate::engine::addendum::Addendum;
 use crate::engine::advice::stage_order::advise_in_order;
+use crate::engine::check_result::verdict;
 use crate::engine::conclusion::{Case, ColdStart, Inquiry, Judgement, conclude};
 use crate::engine::coverage::Coverage;
 use crate::engine::evaluator::Evaluator;
-use crate::engine::metadata_state::{metadata_state, with_state};
+use crate::engine::metadata_state::{failures_of_dual_write, metadata_state, with_state};
 use crate::engine::summary::{first_clause, no_response, summarize_health};
 use crate::facts::outages::outages;
 use crate::facts::values::Phase;
@@ -29,7 +30,7 @@ use crate::report::summary::{Clause, Summary};
 use crate::report::{Report, Verdict};
 use crate::rules::brokers::controller_lists::CONTROLLER_LIST_OUTDATED;
 use crate::rules::health::health_checks;
-use crate::rules::zookeeper::dual_write::ZOOKEEPER_NOT_REACHED;
+use crate::rules::zookeeper::dual_write::{ZOOKEEPER_GETS_CHANGES, ZOOKEEPER_NOT_REACHED, is_in_large_change};
 
 pub const TITLE: &str = "Cluster healthy";
 /// Informal summary of the health checks.
@@ -73,16 +74,32 @@ pub(crate) fn health_with(checks: &'static [Check], addendum: Addendum, snapshot
     let evaluator = &Evaluator::new(snapshot);
     let mut coverage = health_coverage();
     coverage.checks.extend(checks);
+    let mut results = evaluator.evaluate(coverage.checks.clone());
+    // Once all brokers run KRaft, no step needs the dual write. But the answer must not call its failure healthy.
+    let of_dual_write = checks_of_dual_write(&evaluator.view);
+    if verdict(&results).is_yes() && !of_dual_write.is_empty() {
+        coverage.checks.extend(of_dual_write);
+        results = evaluator.evaluate(coverage.checks.clone());
+    }
     let case = Case {
         question: Question::health(),
         nodes: Vec::new(),
-        results: evaluator.evaluate(coverage.checks.clone()),
+        results,
         coverage,
         outages: outages(&evaluator.view),
         needs_running_nodes: evaluator.view.any_response(),
         evaluator,
     };
     conclude(case, &ClusterHealth, addendum)
+}
+
+/// The checks that fail, or that a large change keeps from showing a failure.
+fn checks_of_dual_write(view: &ClusterView<'_>) -> Vec<&'static Check> {
+    match metadata_state(view) {
+        Some(MetadataState::DualWriteFails) => failures_of_dual_write(view),
+        Some(MetadataState::DualWriteUnknown) if is_in_large_change(view) => vec![&ZOOKEEPER_GETS_CHANGES],
+        _ => Vec::new(),
+    }
 }
 
 struct ClusterHealth;
