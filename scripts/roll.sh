@@ -336,6 +336,13 @@ follow_command() { # node, host
         # With ssh -t, lines end in a carriage return.
         line=${line%"$carriage_return"}
         case $line in
+        '+ '* | '- '*)
+            printf '%s\n' "$line" >>"$work/diff-${1#*/}"
+            continue
+            ;;
+        esac
+        log_diff "$1"
+        case $line in
         '') ;;
         'roll.sh: ready '*) reply_to_host "$1" "$2" "${line#roll.sh: ready }" ;;
         'roll.sh: still runs') echo "$1 still runs" >>"$state/begun" ;;
@@ -352,6 +359,24 @@ follow_command() { # node, host
             ;;
         esac
     done
+}
+
+# Logs the changes of a file, unless they only differ from those of the first node in its id.
+log_diff() { # node
+    diff=$work/diff-${1#*/}
+    if [ ! -e "$diff" ]; then
+        return
+    fi
+    changes=$(sed "s/\\.id=${1#*/}\$//" "$diff")
+    if [ -e "$work/first-diff" ] && [ "$changes" = "$(sed 1d "$work/first-diff")" ]; then
+        log "$1: The changes are those of $(sed 1q "$work/first-diff")."
+    else
+        while IFS= read -r change; do
+            log "$1: $change"
+        done <"$diff"
+        [ -e "$work/first-diff" ] || printf '%s\n' "$1" "$changes" >"$work/first-diff"
+    fi
+    rm "$diff"
 }
 
 reply_to_host() { # node, host, its properties file
@@ -597,7 +622,12 @@ finish() { # flags
         stop "$NOT_YET" "Stopped: no node remains, but the cluster isn't healthy yet."
     fi
     remove_state
-    log "Done: $STEP is complete, and the cluster is healthy. Restarts in this run: $restarts."
+    case $STEP in
+    finalized) result='the migration is finalized' ;;
+    restart) result='the rolling restart is complete' ;;
+    *) result="$STEP is complete" ;;
+    esac
+    log "Done: $result, and the cluster is healthy. Restarts in this run: $restarts."
 }
 
 # A rollback can end in a cluster that isn't healthy, so the last broker only gets a short time to catch up. The answer

@@ -52,7 +52,8 @@ fn go_there_and_back_again(site: &Site, run: Runner) {
     let paused = without_alarm(site, || {
         let migrated = site.run(&of_manual("## Migration"));
         migrated.ended(0, &TWICE).printed("broker/2 on b2, 2 of 3");
-        migrated.printed("broker/3: + process.roles=broker");
+        migrated.printed("broker/1: + process.roles=broker");
+        migrated.printed("broker/3: The changes are those of broker/1.");
         let (log, _status) = migrated
             .output
             .split_once("Done: brokers-migrated")
