@@ -135,6 +135,8 @@ fn compare_signal<T: ReportValue>(
 
 /// Formats the first few examples, such as ` (a, b, c and 3 more)`.
 fn format_examples<T: ReportValue>(measurement: &Measurement<T>) -> String {
+    /// As in `orders-2 without a leader`.
+    const NAME_WORDS_MAX: usize = 4;
     if measurement.examples.is_empty() {
         return String::new();
     }
@@ -142,10 +144,11 @@ fn format_examples<T: ReportValue>(measurement: &Measurement<T>) -> String {
         Value::Number(total) => total.saturating_sub(u64::try_from(measurement.examples.len()).unwrap_or(u64::MAX)),
         Value::Bool(_) | Value::Name(_) | Value::Millis(_) => 0,
     };
-    let suffix = if remaining > 0 {
-        format!(" and {remaining} more")
-    } else {
-        String::new()
+    let suffix = match measurement.examples.as_slice() {
+        _ if remaining == 0 => String::new(),
+        // After a clause, "and 2 more" would seem to continue its last word.
+        [clause] if clause.split(' ').count() > NAME_WORDS_MAX => format!("; {} cases in total", remaining + 1),
+        _ => format!(" and {remaining} more"),
     };
     format!(" ({}{suffix})", measurement.examples.join(", "))
 }

@@ -39,12 +39,9 @@ use crate::render::json::minute;
 use crate::render::layout::aligned;
 use crate::render::{Row, Style, about_settings, completion, escape, impact, sanitize};
 use crate::report::text::{capitalize, sentence};
-use crate::report::{
-    Assumption, Fix, NodeLatency, NodeStatus, Problem, Report, ServerLog, TriedFile, Verdict, Warning,
-};
+use crate::report::{Assumption, Fix, NodeLatency, NodeStatus, Problem, Report, TriedFile, Verdict, Warning};
 use crate::rules::migration::reversibility::Rollback;
 use crate::rules::quorum::releases::UpgradeLimit;
-use crate::rules::server_file::checks::NOTICES as FILE_NOTICES;
 
 pub(crate) use crate::render::human::actions::instructions;
 pub use crate::render::human::event::event;
@@ -238,22 +235,10 @@ fn tried_file(text: &mut Text, report: &Report) {
     for line in changes.iter().flatten().flat_map(Difference::lines) {
         text.literal("  ", &line);
     }
-    // The log can show a flaw for which no rule exists.
-    let has_error = report.server_log.as_ref().is_some_and(ServerLog::has_error);
     if *fits != Some(true) || report.is_open_gate() {
         return;
     }
-    if has_error || may_show_flaw(report) {
-        text.line("", &format!("Checked in {path}: {checked}."));
-    } else {
-        text.line("", &format!("No flaw was found in {path}. Checked: {checked}."));
-    }
-}
-
-/// Whether a problem or warning of the report can come from the file, like a wrong certificate of the running node.
-fn may_show_flaw(report: &Report) -> bool {
-    let is_about_file = |warning: &Warning| FILE_NOTICES.iter().any(|notice| notice.id == warning.id);
-    report.faults().next().is_some() || report.warnings.iter().any(is_about_file)
+    text.line("", &format!("Checked in {path}: {checked}."));
 }
 
 /// Lists the parts that weren't tried. Only `-v` includes those that are background information.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::facts::subject::{Subject, join, ranges};
+use crate::facts::subject::{Subject, ranges};
 use crate::render::layout::{counted, format_duration, list};
 use crate::report::roadmap::{NeededConnection, PlannedStep, Roadmap};
 
@@ -104,6 +104,6 @@ pub(crate) fn details(connection: &NeededConnection) -> String {
     if parts.is_empty() {
         address.to_owned()
     } else {
-        format!("{address} ({})", join(&parts))
+        format!("{address} ({})", parts.join(", "))
     }
 }

@@ -60,7 +60,8 @@ impl Comparison {
         let denied: Vec<String> = denied.iter().map(|kind| kind.nouns().1.to_owned()).collect();
         let has_secrets = items().any(|(item, value)| *value == Value::Present && !matches!(item, Item::Acl(_)));
         let not_compared = [
-            (!denied.is_empty()).then(|| format!("{} (ZooKeeper requires a login)", subject::join(&denied))),
+            (!denied.is_empty())
+                .then(|| format!("{} (ZooKeeper only shows them to the brokers)", subject::join(&denied))),
             has_secrets.then(|| "the values of secrets".to_owned()),
             unconfirmed
                 .first()

@@ -85,8 +85,7 @@ fn there_and_back(kafka: &Distribution, cluster: &mut Cluster) -> Vec<String> {
     }
     let gate = asked(cluster, &["wait", "gate:finalized", "-t", "1m"]);
     let text = String::from_utf8_lossy(&gate.stdout);
-    let hidden =
-        "No difference. Not compared: broker settings, user quotas and SCRAM users (ZooKeeper requires a login)";
+    let hidden = "No difference. Not compared: broker settings, user quotas and SCRAM users (ZooKeeper only shows them to the brokers)";
     assert!(
         text.contains(if cluster.zookeeper_login().is_some() {
             hidden

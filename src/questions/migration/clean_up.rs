@@ -17,8 +17,8 @@ pub(crate) const CLEAN_UP: &[&str] = &[
     "Remove leftover settings such as zookeeper.connection.timeout.ms from all files and \
      templates. That needs no restart.",
     "Delete the old properties files on all hosts, such as server.properties.before-*. They can contain passwords.",
-    "Unless you keep kraft-check for restarts, revoke its ACLs, its logins and the rule for sudo. Remove \
-     its user from super.users of the controllers in any case.",
+    "Unless you keep kraft-check for restarts, revoke its ACLs, its logins and the rule for sudo. If you keep it, keep \
+     ClusterAction too, or it warns that it can't compare the cluster ids. Remove its user from super.users of the controllers in any case.",
 ];
 
 pub(crate) const STOP_ZOOKEEPER: Remedy = Remedy::new(

@@ -193,9 +193,9 @@ pub(crate) static METADATA_MIGRATION_BLOCKERS: &[Cause] = &[
         assess: driver_stalled,
         driver_condition: Some(clause(
             DRIVER_STALLED,
-            "Check whether /migration in ZooKeeper is left over from an earlier attempt. If not, \
-             restart the active controller. Before Kafka 3.7.1, stop all controllers and start \
-             them together.",
+            "Read the log of the active controller. If it shows no cause, such as a wrong login, check whether /migration \
+             in ZooKeeper is from an earlier attempt. If not, restart that controller. Before Kafka 3.7.1, stop all \
+             controllers and start them together.",
         )),
     },
 ];

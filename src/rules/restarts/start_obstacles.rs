@@ -243,9 +243,8 @@ fn new_disk(id: NodeId, view: &ClusterView<'_>) -> Option<Caution> {
         return None;
     }
     let is_only_broker = view.log().is_ok() && view.known_brokers.iter().all(|other| *other == id);
-    let format = Caution::requirement(
+    let format = Caution::background(
         "format-disk",
-        "disk-fits",
         "If a disk was replaced, first run {command}, and chown -R the directory to the user of Kafka.",
     );
     let format = format

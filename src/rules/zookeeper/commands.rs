@@ -48,7 +48,8 @@ pub(crate) fn requires_login(view: &ClusterView<'_>) -> bool {
 }
 
 pub(crate) fn zookeeper_login(view: &ClusterView<'_>) -> Option<Caution> {
-    let template = "Use the login of a broker: export KAFKA_OPTS=-Djava.security.auth.login.config=FILE.";
+    let template = "Run zookeeper-shell.sh on the host of a broker, with the user and the JAAS file of that broker. For that, \
+        put this before each command: sudo -u USER env KAFKA_OPTS=-Djava.security.auth.login.config=FILE.";
     requires_login(view).then(|| Caution::effect("zookeeper-login", template))
 }
 
@@ -56,13 +57,22 @@ fn uses_tls(view: &ClusterView<'_>) -> bool {
     is_enabled(view, "zookeeper.ssl.client.enable")
 }
 
-/// With TLS, the commands name a file, and no node reports where that file is. The shell exits if it is missing.
+/// With TLS, the commands name a file, and no node reports where that file is. The shell exits if it is missing. With
+/// ACLs, only the login of the brokers may list the users.
 pub(crate) fn try_shell_first(view: &ClusterView<'_>) -> Option<Caution> {
-    let template = "Run the commands on the host of a broker, in the directory of its \
-        server.properties. Before the first change, try that with {command}.";
-    uses_tls(view).then(|| {
-        Caution::effect("try-zookeeper-shell", template).command(zookeeper_shell(view, &["get", "/controller"]))
-    })
+    let template = if uses_tls(view) {
+        "Run the commands on the host of a broker, in the directory of its server.properties. Before the first change, try \
+         that with {command}."
+    } else {
+        "Before you stop a controller or change anything, try that login with {command}."
+    };
+    let words = if requires_login(view) {
+        ["ls", "/config/users"]
+    } else {
+        ["get", "/controller"]
+    };
+    (uses_tls(view) || requires_login(view))
+        .then(|| Caution::effect("try-zookeeper-shell", template).command(zookeeper_shell(view, &words)))
 }
 
 /// An upper bound for the elections between the probe and the moment when someone runs a printed command.

@@ -184,7 +184,8 @@ pub(crate) fn are_in_charge(view: &ClusterView<'_>) -> bool {
 
 pub(crate) const RESTART_LEADER: Remedy = Remedy::new(
     "restart-leader",
-    "Restart {leader} without changing its configuration. The next active controller writes the \
+    "Read the log of {leader}, with kraft-check status --server-properties FILE on its host. If that shows no cause, \
+     such as a wrong login, restart {leader} without changing its configuration. The next active controller writes the \
      missing changes to ZooKeeper.",
 )
 .stops(Pace::InTurn)

@@ -90,10 +90,7 @@ fn intact_disk_gets_no_format_command() {
     assert!(without_file["next_actions"].to_string().contains("kafka-storage.sh"));
     let ran = held.host.run(&[], STATUS);
     assert!(ran.stdout.contains("Next: start broker 3"), "{ran:?}");
-    assert!(
-        !ran.stdout.contains("kafka-storage.sh") && !ran.stdout.contains("No flaw"),
-        "{ran:?}"
-    );
+    assert!(!ran.stdout.contains("kafka-storage.sh"), "{ran:?}");
 }
 
 #[test]

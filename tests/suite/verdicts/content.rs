@@ -306,7 +306,7 @@ async fn what_needs_a_login_is_not_compared() {
     assert_eq!(report.verdict_word(), "open");
     assert_eq!(
         report.comparisons[0].not_compared,
-        ["topic settings (ZooKeeper requires a login)"]
+        ["topic settings (ZooKeeper only shows them to the brokers)"]
     );
     assert_eq!(report.comparisons[0].compared, Some([(Kind::Topics, 4)].into()));
 }
@@ -484,7 +484,7 @@ fn real_differences_have_their_cause_and_cure() {
             "04-topic-missing",
             "gate rollback",
             "Blocked: a rollback would lose",
-            "Next: restart controller 3001",
+            "restart controller 3001 without",
         ),
     ];
     for (recording, question, start, text) in cases {
