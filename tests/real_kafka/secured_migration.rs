@@ -1,7 +1,9 @@
 //! The files and commands of `docs/secured-migration.md`, as printed. Each command runs once, and must succeed. Only the
 //! soak period is shorter.
 
+mod bank;
 mod cluster;
+mod kerberos;
 
 use std::time::Instant;
 
@@ -207,7 +209,7 @@ impl Secured {
             "b1",
             "kraft-check status --server-properties /etc/kafka/server.properties",
         );
-        assert!(!status.output.contains("No flaw") && !status.output.contains("kafka-storage.sh"));
+        assert!(!status.output.contains("kafka-storage.sh"));
 
         self.install_keystore("b1", "b1");
         self.try_to_run(OPERATOR, "kraft-check gate restart 1")

@@ -99,6 +99,7 @@ mod verdicts {
         pub(crate) mod gates;
         pub(crate) mod histories;
         mod images;
+        mod kerberos;
         mod logins;
         mod nodes;
         mod refusals;
@@ -152,7 +153,7 @@ mod unknown {
 
 /// Arguments, configuration, exit codes, hooks, signals and saved snapshots.
 mod cli {
-    mod broker_copy;
+    pub(crate) mod broker_copy;
     mod check_kraft;
     mod cloned;
     mod command_line;

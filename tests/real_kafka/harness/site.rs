@@ -213,6 +213,14 @@ impl Site {
         self.until_on(OPERATOR, question, code)
     }
 
+    /// Asks until the answer in JSON has this text.
+    pub(crate) fn until_text(&self, name: &str, question: &str, text: &str) {
+        eventually(PATIENCE, || {
+            let answer = self.ask_on(name, question).to_string();
+            require(answer.contains(text), || format!("{question}: {answer}"))
+        });
+    }
+
     fn until_on(&self, name: &str, question: &str, code: i32) -> Value {
         eventually(PATIENCE, || {
             let answer = self.ask_on(name, question);

@@ -14,11 +14,11 @@ use crate::harness::site::{BROKERS, CONTROLLERS, Layout, OPERATOR, PLAIN_PORT, R
 use crate::harness::site::{file, host, partitions_on};
 
 pub(super) const NODE_HOSTS: [&str; 6] = ["b1", "b2", "b3", "c1", "c2", "c3"];
-const JAAS_OPTION: &str = "KAFKA_OPTS=-Djava.security.auth.login.config=/etc/kafka/jaas.conf";
+pub(super) const JAAS_OPTION: &str = "KAFKA_OPTS=-Djava.security.auth.login.config=/etc/kafka/jaas.conf";
 const AS_ADMIN: &str = "--bootstrap-server b1:9092 --command-config /srv/sre/admin.properties";
 
 /// Issues `NAME.p12` for each node and user, and `foreign.p12` for b3 from another authority.
-const ISSUE: &str = "cd /srv/share
+pub(super) const ISSUE: &str = "cd /srv/share
 for ca in ca foreign-ca; do
     openssl req -x509 -newkey rsa:2048 -nodes -days 400 -subj /CN=$ca -keyout $ca.key -out $ca.pem
 done

@@ -8,7 +8,7 @@ use crate::harness::binary::RunOutput;
 use crate::simulator::rehearsed::HeldRehearsal;
 
 /// Returns the answer, and the file that it has written. The controller runs on another host.
-fn derive(lines: &str) -> (RunOutput, Option<Properties>) {
+pub(crate) fn derive(lines: &str) -> (RunOutput, Option<Properties>) {
     let held = HeldRehearsal::at("nothing-begun", "--brokers 2 --files nodes");
     let of_broker = fs::read_to_string(held.host.path("work/nodes/1.properties")).expect("a file");
     held.host.write("work/copy", format!("{of_broker}\n{lines}\n"));
