@@ -1,5 +1,6 @@
 //! Reads the certificates that the nodes show each other. kraft-check often uses another listener than they do.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::kafka::endpoint::is_local;
@@ -8,7 +9,9 @@ use crate::probe::collector::store_updates;
 use crate::probe::contact::Contact;
 use crate::probe::node::ADVERTISED_LISTENERS;
 use crate::probe::pool::ProbeContext;
-use crate::probe::snapshot::{Configs, Endpoint, Error, ErrorKind, Expiry, InnerListener, Node, NodeKind, Timestamp};
+use crate::probe::snapshot::{
+    Configs, Endpoint, Error, ErrorKind, Expiry, InnerListener, Node, NodeId, NodeKind, Timestamp,
+};
 use crate::probe::{NodeKey, Nodes, Stopwatch};
 
 const CONTROLLER_LISTENERS: &str = "controller.listener.names";
@@ -19,10 +22,14 @@ pub(super) async fn read(context: &Arc<ProbeContext>, nodes: &mut Nodes) {
     let mut sample = Vec::new();
     let mut others = Vec::new();
     let controller_listener = controller_listener(nodes);
+    let configurations = nodes.values().flat_map(|node| &node.configs.result);
+    let voters: BTreeMap<NodeId, Endpoint> = configurations.flat_map(Configs::voters).collect();
     for (key, node) in nodes.iter_mut() {
         let endpoint = match node.node_kind {
             NodeKind::Broker => of_broker(node),
-            NodeKind::Controller => controller_listener.as_deref().map(|name| of_controller(node, name)),
+            NodeKind::Controller => controller_listener
+                .as_deref()
+                .map(|name| of_controller(node, name, &voters)),
         };
         let Some(endpoint) = endpoint else { continue };
         match without_handshake(node, &endpoint) {
@@ -96,7 +103,15 @@ fn of_broker(node: &Node) -> Option<Endpoint> {
     uses_tls(configs, name).then(|| address(node, configs, name))?
 }
 
-fn of_controller(node: &Node, listener: &str) -> Endpoint {
+fn of_controller(node: &Node, listener: &str, voters: &BTreeMap<NodeId, Endpoint>) -> Endpoint {
+    // Before Kafka 3.7, a controller doesn't report its listeners. If kraft-check needs no TLS, it uses another one.
+    if node.configs.result.is_err()
+        && node.responds()
+        && node.certificate.is_none()
+        && let Some(voter) = node.own_id().and_then(|id| voters.get(&id))
+    {
+        return voter.clone();
+    }
     let has_several = |configs: &&Configs| {
         configs
             .value(CONTROLLER_LISTENERS)

@@ -349,6 +349,8 @@ impl Setup {
             "broker-id-generated" => self.ids == Ids::Generated,
             "new-authorizer" | "brokers-have-authorizer" | "file-differs" => self.authorizer == Authorizer::New,
             "common-name-used" => self.certificate == Certificate::Version1,
+            // kraft-check has no cipher for a handshake.
+            "certificate-not-checked" => self.certificate == Certificate::OnlyCbcCiphers,
             "credentials-unencrypted" => self.at_controllers == Protocol::SaslPlaintext,
             _ => false,
         }
