@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use self::bench::{ACL_AUTHORIZER, Bench, CONTROLLER, FLAG, Login, STANDARD_AUTHORIZER};
+use self::bench::{ACL_AUTHORIZER, Bench, CONTROLLER, FLAG, Login, STANDARD_AUTHORIZER, with_mistakes};
 use crate::KAFKA;
 use crate::everyday::ids;
 use crate::harness::ask::BROKER;
@@ -28,6 +28,8 @@ const DISK: &str = "disk-fits";
 const LISTENER: &str = "listeners-open";
 const LOGIN: &str = "node-login-works";
 const NETWORK: &str = "node-reaches-peers";
+/// Only Java knows whether its own authorities include that of the peers.
+const WITHOUT_TRUSTSTORE: (i32, &str) = (3, "the file has no truststore");
 
 /// A mistake is a line, or `-PREFIX` for the lines that are missing. Several are separated by ` + `.
 #[test]
@@ -65,8 +67,7 @@ fn set_up_controller(bench: &mut Bench) {
         (&other_path, CLUSTER),
         ("-authorizer.class.name", CLUSTER),
         ("zookeeper.connect=127.0.0.1:1", NETWORK),
-        // V1: the controller has no TLS settings for the brokers, or their super.users lack its user.
-        ("-listener.name.internal.", LOGIN),
+        // V1: the super.users of the brokers lack the user of the controller.
         (
             &format!(
                 "listener.name.internal.ssl.keystore.location={}",
@@ -76,6 +77,8 @@ fn set_up_controller(bench: &mut Bench) {
         ),
     ];
     bench.refuses(GATE, CONTROLLER, &file, &mistakes);
+    let without_tls = with_mistakes(&file, "-listener.name.internal.");
+    bench.closed(GATE, CONTROLLER, &without_tls, WITHOUT_TRUSTSTORE);
     let taken = bench.ask_with(GATE, 1, &file.replace("id=3001", "id=1").replace("=3001@", "=1@"));
     assert_eq!(ids(&taken["problems"])[0], CLUSTER, "{taken:#}");
     let open = bench.require_open(GATE, CONTROLLER, &file).expect("an open gate");
@@ -101,7 +104,7 @@ fn enter_migration_mode(bench: &mut Bench) {
 
     // V2: the printed lines alone don't let the broker reach the controllers.
     let without_tls = bench.edited(1, &advice["next_actions"][0]["config"]);
-    bench.refuses(GATE, 1, &without_tls, &[("", LOGIN)]);
+    bench.closed(GATE, 1, &without_tls, WITHOUT_TRUSTSTORE);
     bench.restart_with(1, &without_tls);
     for question in [
         "status",

@@ -8,8 +8,9 @@ use crate::KAFKA;
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::{Lab, ZOOKEEPER_IDS};
 
+/// Empty for an error, as while no directory has an id.
 fn summary(answer: &Value) -> &str {
-    answer["summary"].as_str().expect("a summary")
+    answer["summary"].as_str().unwrap_or_default()
 }
 
 #[test]
