@@ -275,7 +275,7 @@ impl Entry {
 
 /// Whether the text looks like the name of a setting. Any other text can be the rest of a secret, whose first line
 /// lacks the backslash.
-fn is_name(text: &str) -> bool {
+pub(crate) fn is_name(text: &str) -> bool {
     let is_word = |word: &str| !word.is_empty() && word.chars().all(|c| c.is_ascii_alphanumeric() || "_-".contains(c));
     text.starts_with(|c: char| c.is_ascii_lowercase()) && text.split('.').all(is_word) && text.contains('.')
         || [settings::LISTENERS, "port"].contains(&text)

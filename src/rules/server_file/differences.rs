@@ -5,6 +5,7 @@ use crate::facts::subject::join_first;
 use crate::facts::truth::Truth;
 use crate::kafka::model::ReportedSetting;
 use crate::kafka::server_properties::image::is_of_jvm;
+use crate::kafka::server_properties::is_name;
 use crate::kafka::server_properties::settings::{
     BROKER_ID, CLUSTER_ID, CONTROL_PLANE_LISTENER, CONTROLLER_LISTENERS, CONTROLLER_MECHANISM, FROM_IMAGE,
     ID_GENERATION, Line, Mode, NODE_ID, PROTOCOL_MAP, RESERVED_ID_MAX, items, of_listener, place,
@@ -48,17 +49,25 @@ pub(crate) fn differences(file: NextFile<'_, '_>) -> Vec<String> {
         .filter_map(|line| describe_change(file, &running, line));
     let removed = running
         .iter()
-        .filter(|it| !file.settings.has(&it.name) && matters(&it.name))
+        .filter(|it| is_name(&it.name) && !file.settings.has(&it.name) && matters(&it.name))
         .filter(|it| !(file.is_of_container() && is_of_jvm(&it.name)));
     let hint = if file.trial.traits.contains(&Trait::OverridesKnown) {
         ""
     } else {
         ", unless it comes from --override"
     };
-    let nameless = file.settings.lines.iter().filter(|line| line.name.is_empty());
+    let mut nameless = Vec::from_iter(file.settings.lines.iter().filter(|line| line.name.is_empty()));
+    // Such a line can be part of a secret, so only its existence can be compared.
+    if nameless.len() <= running.iter().filter(|it| !is_name(&it.name)).count() {
+        nameless.clear();
+    }
     changed
         .chain(removed.map(|setting| format!("{} is gone{hint}", file.name_in_file(&setting.name))))
-        .chain(nameless.map(|line| format!("line {} isn't a setting", line.number)))
+        .chain(
+            nameless
+                .iter()
+                .map(|line| format!("line {} isn't a setting", line.number)),
+        )
         .collect()
 }
 

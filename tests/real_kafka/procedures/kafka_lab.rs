@@ -1,6 +1,6 @@
 //! The lab `kafka3.9.0` of <https://github.com/Saliha067/kafka-lab>. Three controllers start as a dynamic quorum, from
 //! Kafka's sample file. The brokers have a misspelled line and one for log4j, and all get their file before the first
-//! restart.
+//! restart. Their compression is left out, because the consumer of the tests can't read lz4.
 
 use crate::procedures::replay::{Node, Procedure, Replay, Step, Tls};
 
@@ -13,7 +13,7 @@ const DIRECTORY_IDS: [&str; 3] = [
 ];
 
 const OF_BROKERS: &str = "Listeners=PLAINTEXT://localhost:9092\nmin.insync.replicas=2\ndefault.replication.factor=3\n\
-    message.max.bytes=500000\nreplica.fetch.max.bytes=500000\nnum.partitions=10\ncompression.type=lz4\n\
+    message.max.bytes=500000\nreplica.fetch.max.bytes=500000\nnum.partitions=10\n\
     group.initial.rebalance.delay.ms=30000\nlog.retention.hours=24\nauto.create.topics.enable=false\n\
     auto.leader.rebalance.enable=false\nunclean.leader.election.enable=false\n\
     log4j.logger.org.apache.kafka.metadata.migration=TRACE\n";
@@ -101,5 +101,5 @@ fn sample_file_of_the_controllers_lacks_the_settings_of_the_brokers() {
         replay.confirm(step);
     }
     // The controllers have another num.partitions.
-    replay.finish(&["file-differs", "no-soak-period"]);
+    replay.finish(&["controller-settings-differ", "file-differs", "no-soak-period"]);
 }

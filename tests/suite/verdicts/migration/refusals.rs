@@ -249,3 +249,13 @@ async fn file_of_another_node_is_named_before_its_other_flaws() {
         "{summary}"
     );
 }
+
+#[tokio::test(start_paused = true)]
+async fn misspelled_line_of_the_running_node_is_no_change() {
+    let cluster = snapshot("nothing-begun").await;
+    let file = format!("{OF_BROKER}Listeners=PLAINTEXT://localhost:9092");
+    let differs = |running| {
+        warnings(&restart(&[Broker(1)], &with_file(&cluster, 1, Some(running), &file))).contains(&"file-differs")
+    };
+    assert!(!differs(&file) && differs(OF_BROKER));
+}
