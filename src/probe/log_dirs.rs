@@ -44,13 +44,13 @@ async fn read_node(context: Arc<ProbeContext>, mut node: Node, keeps_topics: boo
     } else {
         None
     };
-    let content = match owner_of_strays {
+    let wanted = match owner_of_strays {
         _ if keeps_topics => LogDirContent::Everything,
         Some(_) => LogDirContent::UnusedDirectories,
         None => LogDirContent::Nothing,
     };
     let responses = context.with_connection(&node, async |connection| {
-        let (mut response, coordinators) = connection.log_dirs_and_coordinators(content).await;
+        let (mut response, coordinators) = connection.log_dirs_and_coordinators(wanted).await;
         if let Ok(log_dirs) = &mut response.result {
             let unused = std::mem::take(&mut log_dirs.unused);
             if let Some(id) = owner_of_strays {

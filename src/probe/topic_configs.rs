@@ -120,7 +120,7 @@ impl TopicConfigs<'_> {
                 let Ok(registration) = self.proof_of_zookeeper(broker).await else {
                     continue;
                 };
-                let names = Vec::from_iter(gone.iter().cloned());
+                let names = gone.iter().cloned().collect::<Vec<_>>();
                 let Ok(found) = self.send(broker, &names, Request::MinIsr, registration).await.result else {
                     continue;
                 };

@@ -98,7 +98,7 @@ fn without_paths(text: &str) -> String {
             word.to_owned()
         }
     };
-    Vec::from_iter(text.split(' ').map(shorten)).join(" ")
+    text.split(' ').map(shorten).collect::<Vec<_>>().join(" ")
 }
 
 /// Removes what is in parentheses.

@@ -24,7 +24,7 @@ impl Cluster {
         if chance.u8(..100) >= self.life.percent {
             return;
         }
-        let name = NAMES[chance.usize(..NAMES.len())];
+        let Some(name) = chance.choice(NAMES) else { return };
         let before = self.topics.iter().find(|topic| topic.name == name).cloned();
         let after = match (before.clone(), self.new_partition(), chance.u8(..4)) {
             (None, Some(partition), _) if self.life.former_topics(self.now).all(|it| it.name != name) => Some(Topic {

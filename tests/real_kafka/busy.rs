@@ -27,9 +27,9 @@ const ROUNDS: usize = 25;
 fn deleted_topics_change_no_answer() {
     let shape = Shape { brokers: 3, ..SMALLEST };
     let mut cluster = Cluster::start(&Distribution::fetch(KAFKA), shape);
-    let placed = |first: usize| Vec::from_iter([1, 2, 3].into_iter().cycle().skip(first).take(3));
+    let placed = |first: usize| [1, 2, 3].into_iter().cycle().skip(first).take(3).collect::<Vec<_>>();
     let topic = |number| (format!("team-{number}"), (0..PARTITIONS).map(placed).collect(), Some(2));
-    for some in Vec::from_iter((0..STANDING_TOPICS).map(topic)).chunks(20) {
+    for some in (0..STANDING_TOPICS).map(topic).collect::<Vec<_>>().chunks(20) {
         cluster.lab().create_topics(some);
     }
     cluster.provision_controllers();

@@ -58,7 +58,7 @@ impl ServiceStart {
         };
         let last = |name: &str| words.iter().rev().find_map(|word| word.strip_prefix(name));
         Self {
-            options: JvmOptions::among(&Vec::from_iter(words.iter().map(option))),
+            options: JvmOptions::among(&words.iter().map(option).collect::<Vec<_>>()),
             server_logs: last("LOG_DIR=").map(ToOwned::to_owned),
             user: User::named(user).filter(|user| user.id != 0),
         }
@@ -95,7 +95,7 @@ mod tests {
             "\"KAFKA_OPTS=-Xmx1g -Djava.security.auth.login.config=/b\" LOG_DIR='/log'",
             "LOG_DIR=/log A=-Djava.security.auth.login.config=/a JAVA_TOOL_OPTIONS=\"-Djava.security.auth.login.config=/b\"",
         ] {
-            let start = ServiceStart::of(&Vec::from_iter(text.split(' ').map(ToOwned::to_owned)), "root");
+            let start = ServiceStart::of(&text.split(' ').map(ToOwned::to_owned).collect::<Vec<_>>(), "root");
             assert_eq!(start.options.jaas_file(), Some("/b".into()), "{text}");
             assert!(start.server_logs.as_deref() == Some("/log") && start.user.is_none());
         }

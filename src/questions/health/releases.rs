@@ -131,8 +131,8 @@ pub(crate) const FEATURES_BELOW_DEFAULT: Notice = Notice {
         let options = lower
             .iter()
             .map(|(name, default)| format!("--feature {name}={default}"));
-        let options = Vec::from_iter(options).join(" ");
-        let names = join(&Vec::from_iter(lower.keys().map(ToString::to_string)));
+        let options = options.collect::<Vec<_>>().join(" ");
+        let names = join(&lower.keys().map(ToString::to_string).collect::<Vec<_>>());
         warn(format!(
             "features below the default of this release, which clients can't use: {names}. Unless you want that, \
              run kafka-features.sh upgrade {options}"

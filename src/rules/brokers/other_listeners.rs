@@ -36,7 +36,7 @@ pub(crate) fn unchecked_listeners(view: &ClusterView<'_>) -> Option<String> {
     for (name, is_used) in view.brokers().filter_map(listeners).flatten() {
         if is_used { &mut used } else { &mut names }.insert(name);
     }
-    let names = Vec::from_iter(names.difference(&used).cloned());
+    let names = names.difference(&used).cloned().collect::<Vec<_>>();
     let noun = if names.len() == 1 { "listener" } else { "listeners" };
     (!names.is_empty()).then(|| format!("whether clients can use the {noun} {} of the brokers", join(&names)))
 }

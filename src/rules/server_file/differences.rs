@@ -56,7 +56,12 @@ pub(crate) fn differences(file: NextFile<'_, '_>) -> Vec<String> {
     } else {
         ", unless it comes from --override"
     };
-    let mut nameless = Vec::from_iter(file.settings.lines.iter().filter(|line| line.name.is_empty()));
+    let mut nameless = file
+        .settings
+        .lines
+        .iter()
+        .filter(|line| line.name.is_empty())
+        .collect::<Vec<_>>();
     // Such a line can be part of a secret, so only its existence can be compared.
     if nameless.len() <= running.iter().filter(|it| !is_name(&it.name)).count() {
         nameless.clear();

@@ -33,7 +33,19 @@ pub(crate) fn repair_of(flaws: Vec<Flaw>) -> ConfigChange {
 }
 
 fn caution(cure: Cure) -> Caution {
-    let (id, template) = match &cure {
+    let (id, template) = id_and_text(&cure);
+    match cure {
+        Cure::GiveDirectory { user, path }
+        | Cure::GiveDirectoryAfterStop { user, path }
+        | Cure::AllowReading { user, path } => Caution::repair(id, template)
+            .with("user", quote(&user))
+            .with("path", quote(&path)),
+        _ => Caution::repair(id, template),
+    }
+}
+
+const fn id_and_text(cure: &Cure) -> (&'static str, &'static str) {
+    match cure {
         Cure::GiveDirectory { .. } => (
             "give-directory",
             "Run chown -R {user} {path} as root, and give the owner all rights.",
@@ -131,13 +143,5 @@ fn caution(cure: Cure) -> Caution {
              KRAFT_CONTROLLER. Change it in listeners, controller.listener.names and \
              listener.security.protocol.map of each controller.",
         ),
-    };
-    match cure {
-        Cure::GiveDirectory { user, path }
-        | Cure::GiveDirectoryAfterStop { user, path }
-        | Cure::AllowReading { user, path } => Caution::repair(id, template)
-            .with("user", quote(&user))
-            .with("path", quote(&path)),
-        _ => Caution::repair(id, template),
     }
 }

@@ -68,7 +68,9 @@ fn all_log_dirs_read(view: &ClusterView<'_>) -> SignalResult<bool> {
     };
     let stopping = view.proposal.stop.ids().into_iter();
     let rejecting = stopping.filter(|id| lone_rejection_of_broker(view, *id).is_some());
-    let excused = Vec::from_iter(rejecting.filter_map(|id| Some(&view.broker(id).ok()?.0.endpoint)));
+    let excused = rejecting
+        .filter_map(|id| Some(&view.broker(id).ok()?.0.endpoint))
+        .collect::<Vec<_>>();
     let counts = |node: &&Node| node.responds() && !excused.contains(&&node.endpoint);
     all(view.brokers().filter(counts).map(read))
 }

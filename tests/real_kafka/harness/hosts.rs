@@ -221,12 +221,12 @@ impl Hosts {
              ExecStop=+systemctl start note-{service}@stop.service\n\
              ExecStopPost=+systemctl start note-{service}@${{SERVICE_RESULT}}.service\n"
         );
-        let note = format!(
+        let observer = format!(
             "[Unit]\nStartLimitIntervalSec=0\n\
              [Service]\nType=oneshot\nKillMode=process\nExecStart=note-stop {node} {service}.service %i\n"
         );
         self.write(node, &format!("{UNITS}/{service}.service"), &unit);
-        self.write(node, &format!("{UNITS}/note-{service}@.service"), &note);
+        self.write(node, &format!("{UNITS}/note-{service}@.service"), &observer);
         self.as_root(node, "systemctl daemon-reload");
     }
 

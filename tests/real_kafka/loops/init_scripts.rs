@@ -7,7 +7,7 @@ use crate::loops::role::{of_playbook, set_up_role};
 use crate::loops::services::start_sidecar;
 use crate::loops::shared_hosts::on_shared_hosts;
 
-const INIT_SCRIPT: &str = r#"#!/bin/sh
+const INIT_SCRIPT: &str = r"#!/bin/sh
 ### BEGIN INIT INFO
 # Provides: kafka
 ### END INIT INFO
@@ -18,7 +18,7 @@ start)
     ;;
 stop) sh /etc/kafka/stop ;;
 esac
-"#;
+";
 const KILLS_BY_NAME: &str = "ps ax | grep kafka.Kafka | grep -v grep | awk '{ print $1 }' | xargs kill -9";
 /// Like `kafka-server-stop.sh`, which Maven doesn't have.
 const SIGNALS_BY_NAME: &str = "pkill -f ' kafka[.]Kafka '";

@@ -65,7 +65,7 @@ fn migrate_all(part: u64) {
         };
         let seeds = Mutex::new(seeds.into_iter());
         let next = || seeds.lock().expect("no panic").next();
-        let work = || Vec::from_iter(std::iter::from_fn(next).flat_map(try_seed));
+        let work = || std::iter::from_fn(next).flat_map(try_seed).collect::<Vec<_>>();
         let failures: Vec<String> = thread::scope(|scope| {
             let workers = [(); CLUSTERS].map(|()| scope.spawn(work));
             workers

@@ -73,7 +73,12 @@ fn sample_file_of_the_controllers_lacks_the_settings_of_the_brokers() {
         controller_file,
     });
     let voter = |(id, directory): (&i32, &str)| format!("{id}@{}:{directory}", replay.ports[id].controller);
-    let voters = Vec::from_iter(CONTROLLERS.iter().zip(DIRECTORY_IDS).map(voter)).join(",");
+    let voters = CONTROLLERS
+        .iter()
+        .zip(DIRECTORY_IDS)
+        .map(voter)
+        .collect::<Vec<_>>()
+        .join(",");
     let mut repair = serde_json::Value::Null;
     for id in CONTROLLERS {
         replay.write(Step::QuorumProvisioned, id);

@@ -10,7 +10,11 @@ const COMMON: &str = "inter.broker.listener.name=BROKER\noffsets.topic.replicati
     confluent.license.topic.replication.factor=1\nconfluent.balancer.topic.replication.factor=1\n";
 
 fn quorum(node: &Node<'_>, uses_zookeeper: bool) -> String {
-    let zookeeper = uses_zookeeper.then(|| node.zookeeper().to_string()).unwrap_or_default();
+    let zookeeper = if uses_zookeeper {
+        node.zookeeper().to_string()
+    } else {
+        String::new()
+    };
     format!(
         "controller.quorum.voters={}\ncontroller.listener.names=CONTROLLER\n\
          listener.security.protocol.map=BROKER:PLAINTEXT,HOST:PLAINTEXT,CONTROLLER:PLAINTEXT\n\

@@ -1,4 +1,4 @@
-//! The Korean post "3.9.1 ZooKeeper 클러스터를 KRaft로 (1)" of 2026-06-13. Its listeners have no host, and only its brokers have
+//! The Korean post `3.9.1 ZooKeeper 클러스터를 KRaft로 (1)` of 2026-06-13. Its listeners have no host, and only its brokers have
 //! the settings for replication. It ends with the dual write, and the later files follow Kafka's guide.
 
 use serde_json::json;

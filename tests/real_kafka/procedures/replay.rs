@@ -56,6 +56,7 @@ pub(super) enum Tls {
     AlsoAtZookeeper,
 }
 
+#[derive(Clone, Copy)]
 pub(super) struct Procedure {
     pub(super) brokers: &'static [i32],
     pub(super) controllers: &'static [i32],
@@ -145,9 +146,12 @@ pub(super) struct Tally {
 impl Replay {
     /// Starts ZooKeeper, the brokers and the producer.
     pub(super) fn start(procedure: Procedure) -> Self {
-        let files = move |node: &Node<'_>, step| match node.is_broker() {
-            true => (procedure.broker_file)(node, step),
-            false => (procedure.controller_file)(node, step),
+        let files = move |node: &Node<'_>, step| {
+            if node.is_broker() {
+                (procedure.broker_file)(node, step)
+            } else {
+                (procedure.controller_file)(node, step)
+            }
         };
         let mut replay = Self::plan(KAFKA, procedure.brokers, procedure.controllers, files);
         if procedure.tls != Tls::Nowhere {

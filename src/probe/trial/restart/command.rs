@@ -174,7 +174,7 @@ mod tests {
                 Link::UnknownReach(program) => program + "?",
                 other => panic!("{other:?}"),
             });
-            assert_eq!(Vec::from_iter(found).join(" "), expected, "{line}");
+            assert_eq!(found.collect::<Vec<_>>().join(" "), expected, "{line}");
         }
         let zookeeper = Server {
             file: None,

@@ -71,7 +71,7 @@ pub(super) fn of_node(setup: &Setup, node: &Node<'_>, step: Step) -> String {
 }
 
 impl File<'_> {
-    fn set(&mut self, name: impl Into<String>, value: impl ToString) {
+    fn set(&mut self, name: impl Into<String>, value: impl std::fmt::Display) {
         self.lines.push((name.into(), value.to_string()));
     }
 

@@ -71,7 +71,10 @@ fn outcome(report: &Report) -> (u8, [u8; 2], BTreeSet<&'static str>) {
 async fn differences(quiet: &Cluster, seeds: std::ops::Range<u64>) -> Vec<String> {
     let questions = questions();
     let (snapshot, _) = observe(quiet).await;
-    let expected = Vec::from_iter(questions.iter().map(|it| outcome(&(it.ask)(&snapshot))));
+    let expected = questions
+        .iter()
+        .map(|it| outcome(&(it.ask)(&snapshot)))
+        .collect::<Vec<_>>();
     let mut found = Vec::new();
     for seed in seeds {
         let mut busy = quiet.clone();

@@ -90,7 +90,11 @@ async fn cases() -> [Case; 3] {
 
 impl Case {
     fn ask(&self, file: &Lines) -> Report {
-        let text = Vec::from_iter(file.iter().map(|(name, value)| format!("{name}={value}"))).join("\n");
+        let text = file
+            .iter()
+            .map(|(name, value)| format!("{name}={value}"))
+            .collect::<Vec<_>>()
+            .join("\n");
         let id = self.node.id().expect("a node");
         let mut snapshot = with_file(&self.snapshot, id, Some(&self.running), &text);
         snapshot.expected.any_order = true;
