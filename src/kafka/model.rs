@@ -30,7 +30,7 @@ pub struct ApiVersions {
     pub finalized_features: Vec<(String, i16)>,
 }
 
-/// Whether the coordinators of a broker are reading their partitions. They refuse their clients meanwhile.
+/// Whether the coordinators of a broker are reading their partitions. They refuse their clients until then.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Coordinators {

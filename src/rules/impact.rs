@@ -44,8 +44,8 @@ pub struct Impact {
     pub read_only: Partitions,
     /// Why further partitions might fail. The counts are then lower bounds.
     pub doubt: Option<Doubt>,
-    /// Whether a broker refuses groups or transactions while it loads them. That follows every restart, so it is no
-    /// outage.
+    /// Whether a broker refuses groups or transactions while it loads them. That follows every restart, so it isn't
+    /// an outage.
     pub is_loading: bool,
     /// The nodes whose absence causes the losses. It has `Subject::Cluster` if a loss has another cause.
     pub(crate) culprits: BTreeSet<Subject>,

@@ -1,4 +1,4 @@
-//! What goes on in a healthy cluster: topics come and go, get partitions and change their settings.
+//! The changes in a healthy cluster: topics come and go, get partitions and change their settings.
 
 use std::sync::Arc;
 

@@ -312,7 +312,7 @@ fn add_login(view: &ClusterView<'_>, listener: &str, set: &mut Assignments, caut
             "Set sasl.mechanism.controller.protocol, but not to SCRAM: the controllers would never elect a leader."
         }
         "GSSAPI" => {
-            "Give each controller a Kerberos login like that of a broker, with the principal and the keytab of its own host."
+            "Give each controller a Kerberos login like that of a broker, with the principal and the keytab for its host."
         }
         _ => "Give each controller the login and the callback handlers of a broker.",
     };

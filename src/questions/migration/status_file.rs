@@ -172,7 +172,7 @@ pub(crate) const CORRECT_LOGGED_ERROR: Remedy = Remedy::new(
      --server-properties names that step.",
 );
 
-/// A log changes no verdict. But if nothing else is wrong, its error replaces the advice to go on.
+/// A log changes no verdict. But in a report without faults, its error replaces the advice to go on.
 pub(crate) fn add_log(report: &mut Report, log: Option<ServerLog>) {
     if log.as_ref().is_some_and(ServerLog::has_error) && report.faults().next().is_none() {
         report.actions = vec![Action::plain(&CORRECT_LOGGED_ERROR)];

@@ -129,7 +129,8 @@ fn must_wait_for(view: &ClusterView<'_>, id: NodeId, other: NodeId) -> SignalRes
     }
 }
 
-/// Such a broker stays in sync as a follower, but might serve nobody as a leader. Two failed brokers don't wait for each other.
+/// Such a broker stays in sync as a follower, but might refuse every client as a leader.
+/// Two failed brokers don't wait for each other.
 fn successor_rejects_logins(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
     if lone_rejection_of_broker(view, id).is_some() || view.broker(id).is_err() {
         return measured(false, None);

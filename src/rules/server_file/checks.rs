@@ -99,7 +99,7 @@ macro_rules! single_flaws {
     };
 }
 
-/// Whether nothing is known to be wrong, and no flaw names a way to settle the doubt.
+/// Whether every flaw is a doubt that names no way to settle it.
 fn has_only_doubts(view: &ClusterView<'_>, find: FindFlaws) -> bool {
     let has_no_repair = |flaw: &Flaw| flaw.is_doubt && flaw.cure.is_none() && !flaw.changes_lines();
     let of_file = |node| flaws(view, node, find).iter().all(has_no_repair);

@@ -14,7 +14,7 @@ pub(crate) struct Flaw {
     pub(super) clause: String,
     /// Set if the flaw shows that this node has run with another file.
     pub(super) other_file_than: Option<Subject>,
-    /// The value that the rule objects to, if it is no secret.
+    /// The value that the rule objects to, unless it is a secret.
     pub(super) value: Option<String>,
     /// `None` if the running node can't rebut the flaw.
     pub(super) rebutted_by: Option<Standard>,

@@ -30,7 +30,7 @@ fn image_formats(file: NextFile<'_, '_>, mode: Mode) -> bool {
 
 /// Without the id, an image exits or invents one.
 pub(crate) fn cluster_id(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    // The id is no setting of Kafka, so the running node doesn't report it.
+    // The id isn't a setting of Kafka, so the running node doesn't report it.
     wrong_id(file).into_iter().map(Flaw::despite_running_node).collect()
 }
 
