@@ -10,6 +10,7 @@ use rustix::process::{FlockType, fcntl_getlk};
 
 use super::user::User;
 use crate::kafka::client_properties::kafka_opts::JvmOptions;
+use crate::kafka::files::read_limited;
 use crate::kafka::server_properties::ServerProperties;
 use crate::probe::snapshot::Timestamp;
 use crate::probe::snapshot::trial::NodeProcess;
@@ -53,12 +54,22 @@ impl Process {
             file: self.of_kafka().next().and_then(|name| self.path_on_host(name)),
             server_logs: server_logs.and_then(|name| self.path_on_host(name)),
             listens: self.listens_on_any(ports),
-            java: self.java_version(),
+            java: self.java_in_counters().or_else(|| self.java_on_disk()),
         }
     }
 
-    /// Reads the file `release` of the JDK. The program is in its `bin`, or for Java 8 in `jre/bin`.
-    fn java_version(&self) -> Option<String> {
+    /// Reads the counters that the JVM shares with `jps`. Each has a name and a value, which both end with zeros.
+    fn java_in_counters(&self) -> Option<String> {
+        let maps = fs::read_to_string(self.folder.join("maps")).ok()?;
+        let path = maps.split_whitespace().find(|word| word.contains("/hsperfdata_"))?;
+        let counters = read_limited(&self.path_in_proc(path)).ok()?;
+        let counters = String::from_utf8_lossy(&counters);
+        let (_, rest) = counters.split_once("java.property.java.version\0")?;
+        rest.split('\0').find(|it| !it.is_empty()).map(ToOwned::to_owned)
+    }
+
+    /// Reads the file `release`, which not every JDK has. The program is in its `bin`, or for Java 8 in `jre/bin`.
+    fn java_on_disk(&self) -> Option<String> {
         let program = fs::read_link(self.folder.join("exe")).ok()?;
         let mut homes = program.ancestors().skip(2).take(2);
         let text = homes.find_map(|home| fs::read_to_string(self.path_in_proc(home.join("release").to_str()?)).ok())?;
