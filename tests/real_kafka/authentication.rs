@@ -9,10 +9,10 @@ use support::errors::errors;
 use crate::KAFKA;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
+use crate::harness::phases::{controllers, run};
 use crate::harness::security::certificates::Form;
 use crate::harness::security::clients::Client;
 use crate::harness::tools;
-use crate::verdicts::{controllers, run};
 
 #[test]
 fn every_login_method_works_and_failures_are_explained() {

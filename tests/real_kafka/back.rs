@@ -3,8 +3,8 @@
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::node::{BrokerMode, ControllerMode};
+use crate::harness::phases::{Expected, PhaseTable, whole};
 use crate::harness::verdict::Verdict::{Complete, NotYet, Unknown};
-use crate::verdicts::{Expected, PhaseTable, whole};
 use crate::{KAFKA, MIGRATION, POST_MIGRATION};
 
 const BACK_AND_AGAIN: &[Expected] = &[

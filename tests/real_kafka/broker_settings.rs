@@ -7,8 +7,8 @@ use std::process::Command;
 use serde_json::{Value, json};
 
 use crate::KAFKA;
-use crate::by_actions::{asked, run_commands};
-use crate::everyday::{ids, is_yes, until};
+use crate::harness::advice::run_commands;
+use crate::harness::answers::{asked, ids, is_yes, until};
 use crate::harness::binary::kraft_check;
 use crate::harness::cluster::{Cluster, SMALLEST};
 use crate::harness::distribution::Distribution;

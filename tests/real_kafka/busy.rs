@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use serde_json::Value;
 
 use crate::KAFKA;
-use crate::everyday::ids;
+use crate::harness::answers::ids;
 use crate::harness::ask::groups;
 use crate::harness::binary;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};

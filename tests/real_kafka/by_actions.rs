@@ -1,23 +1,20 @@
 //! Migrates a cluster, and takes it back to ZooKeeper, by following the advice literally.
 
 use std::collections::BTreeMap;
-use std::process::Output;
 use std::thread::sleep;
 use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use crate::harness::binary::kraft_check;
+use crate::KAFKA;
+use crate::harness::advice::{next_restart, next_step_back, provisioning, replace_controller};
+use crate::harness::answers::asked;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::node::BrokerMode;
-use crate::harness::polling::eventually;
-use crate::harness::{ask, operator, settings, tools};
-use crate::{KAFKA, membership};
+use crate::harness::{ask, settings, tools};
 
 const RECORDS: u32 = 5_000;
-/// For the cluster to become healthy after a restart, and for Kafka to migrate the metadata.
-const PATIENCE: Duration = Duration::from_mins(2);
 
 /// The test knows no property: every change comes from `next_actions`. Users notice nothing, although the controllers
 /// take over settings of the brokers.
@@ -75,7 +72,7 @@ fn advice_followed_literally_finalizes_the_migration() {
         if restarts.len() == 4 {
             // Kafka 3.9 can't change the voters, but a controller can get a new disk.
             assert_eq!(
-                membership::replace(&mut cluster, 3002),
+                replace_controller(&mut cluster, 3002),
                 ["stop-controller", "format-again"]
             );
         }
@@ -94,14 +91,6 @@ fn advice_followed_literally_finalizes_the_migration() {
     for name in produced.keys() {
         assert_eq!(tools::consume(&kafka, &cluster, name, RECORDS), RECORDS, "{name}");
     }
-}
-
-/// What `gate quorum-provisioned` prints for controllers that don't exist yet.
-pub(crate) fn provisioning(cluster: &Cluster) -> Value {
-    let output = asked(cluster, &["gate", "quorum-provisioned", "-o", "json"]);
-    let document: Value = serde_json::from_slice(&output.stdout).expect("one document");
-    assert_eq!(output.status.code(), Some(0), "{document:#}");
-    document["next_actions"].clone()
 }
 
 /// Migrates to KRaft, and goes back with the actions of `gate rollback` alone. One script stops the controllers and
@@ -219,92 +208,6 @@ fn saved(cluster: &Cluster, name: &str) -> String {
     let file = cluster.folder().join(name).display().to_string();
     asked(cluster, &["status", "--snapshot", &file]);
     file
-}
-
-pub(crate) fn asked(cluster: &Cluster, words: &[&str]) -> Output {
-    let words = words.iter().copied().map(ToOwned::to_owned);
-    kraft_check(&words.chain(flags(cluster)).collect::<Vec<_>>())
-}
-
-fn flags(cluster: &Cluster) -> Vec<String> {
-    let brokers = format!("1-{}", cluster.broker_ids().end());
-    let addresses = [
-        "--expect-brokers",
-        &brokers,
-        "-b",
-        &cluster.bootstrap_servers(),
-        "-C",
-        &cluster.controllers(),
-    ]
-    .map(ToOwned::to_owned);
-    addresses.into_iter().chain(cluster.client_flags()).collect()
-}
-
-pub(crate) fn run_commands(kafka: &Distribution, cluster: &Cluster, action: &Value) {
-    let commands = action["commands"].as_array().expect("a list");
-    assert!(!commands.is_empty(), "{action:#}");
-    for command in commands {
-        println!("{command}");
-        tools::run(kafka, cluster, command.as_str().expect("a command"));
-    }
-}
-
-/// Waits until the gate is open. None if every broker uses ZooKeeper again.
-pub(crate) fn next_step_back(cluster: &Cluster) -> Option<Value> {
-    let answer = operator::await_open(cluster.lab(), &with_flags(cluster, "gate rollback"))?;
-    Some(answer["next_actions"][0].clone())
-}
-
-pub(crate) fn with_flags(cluster: &Cluster, question: &str) -> String {
-    format!("{question} {}", flags(cluster).join(" "))
-}
-
-/// Waits until the cluster is healthy and the next restart is allowed. None if the migration is finalized.
-pub(crate) fn next_restart(cluster: &Cluster) -> Option<Value> {
-    let json = |question: &[&str]| -> Value {
-        let output = asked(cluster, &[question, &["-o", "json"]].concat());
-        serde_json::from_slice(&output.stdout).expect("one document")
-    };
-    eventually(PATIENCE, || {
-        let document = json(&["status"]);
-        let problems = document["problems"].as_array().expect("a list");
-        // The first restart without the migration flag could be a mistake. Only this gate plans the next one.
-        if problems.iter().any(|problem| problem["id"] == "controller-keeps-flag") {
-            let document = json(&["gate", "finalized"]);
-            if document["verdict"] == "open" {
-                return Ok(Some(document["next_actions"][0].clone()));
-            }
-        } else if document["verdict"] == "ok" {
-            let stage = &document["stage"];
-            if stage["id"] == "finalized" && stage["verdict"] == "complete" {
-                return Ok(None);
-            }
-            let action = &document["next_actions"][0];
-            if !action["config"].is_null() && is_allowed(action) {
-                return Ok(Some(action.clone()));
-            }
-        }
-        Err(format!("no restart is advised: {document:#}"))
-    })
-}
-
-/// Runs the command that must succeed before the action.
-fn is_allowed(action: &Value) -> bool {
-    let words = action["only_if"]
-        .as_array()
-        .unwrap_or_else(|| panic!("no command: {action:#}"));
-    let words: Vec<String> = words
-        .iter()
-        .map(|word| word.as_str().expect("a word").to_owned())
-        .collect();
-    assert_eq!(words[0], "kraft-check", "{action:#}");
-    let output = kraft_check(&words[1..]);
-    match output.status.code() {
-        Some(0) => true,
-        // Not yet, or unknown: both can change without a restart.
-        Some(1 | 3) => false,
-        code => panic!("{words:?}: {code:?}\n{}", String::from_utf8_lossy(&output.stdout)),
-    }
 }
 
 /// Names and numbers of partitions, without Kafka's own topics.

@@ -8,7 +8,7 @@ use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, 
 use serde_json::Value;
 
 use crate::KAFKA;
-use crate::everyday::ids;
+use crate::harness::answers::ids;
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::{Lab, Quorum};
 

@@ -17,8 +17,8 @@ use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::{Distribution, client_class_path, need};
 use crate::harness::exporter::Flavour;
 use crate::harness::jvm::{Jvm, java, mortal};
+use crate::harness::phases::run;
 use crate::harness::polling::{eventually, require, within};
-use crate::verdicts::run;
 
 const SOURCES: &str = "tests/real_kafka/old_clients";
 const LIMIT: Duration = Duration::from_secs(40);

@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use crate::everyday::ids;
-use crate::next_files::bench::{Bench, CONTROLLER, Login};
+use crate::harness::answers::ids;
+use crate::harness::bench::{Bench, CONTROLLER, Login};
 
 use kraft_check::kafka::server_properties::ServerProperties;
 

@@ -9,8 +9,8 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use support::secrets;
 
-use crate::by_actions::{asked, next_step_back, run_commands};
-use crate::everyday::ids;
+use crate::harness::advice::{next_step_back, run_commands};
+use crate::harness::answers::{asked, ids};
 use crate::harness::ask::content::{GROUP, OF_BROKER, OF_SUBSCRIPTION, add_partitions, deny_prefix, set, set_quota};
 use crate::harness::ask::{self, DESCRIBE, TOPIC};
 use crate::harness::binary::Snapshot;
@@ -19,8 +19,8 @@ use crate::harness::distribution::Distribution;
 use crate::harness::node::{BrokerMode, ControllerMode, ZOOKEEPER};
 use crate::harness::operator;
 use crate::harness::polling::eventually;
+use crate::harness::record::Recordings;
 use crate::harness::tools;
-use crate::record::Recordings;
 use crate::{KAFKA, MIGRATION};
 
 const RECORDINGS: Recordings = Recordings {

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 
 use serde_json::Value;
 
-use crate::everyday::ids;
+use crate::harness::answers::ids;
 use crate::harness::binary::kraft_check;
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::{Lab, Quorum};

@@ -8,9 +8,9 @@ use std::time::Duration;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::node::{BrokerMode, ControllerMode};
+use crate::harness::phases;
+use crate::harness::phases::{Expected, LATER, MIGRATES_METADATA, PhaseTable, STAGES, ask, waits, waits_for, whole};
 use crate::harness::verdict::Verdict::{Complete, NotYet, Unknown};
-use crate::verdicts;
-use crate::verdicts::{Expected, LATER, MIGRATES_METADATA, PhaseTable, STAGES, ask, waits, waits_for, whole};
 use crate::waiting::assert_wait_ends_without_progress;
 use crate::{KAFKA, MIGRATION, PRE_MIGRATION};
 
@@ -284,7 +284,7 @@ fn expected_waits(clause: &str) -> [&str; 5] {
 /// Causes of the missing metadata migration, each with its status.
 fn causes(cluster: &Cluster) -> Vec<String> {
     let word = |value: &serde_json::Value| value.as_str().expect("a word").to_owned();
-    let causes = verdicts::causes(&ask(MIGRATES_METADATA, &whole(cluster)));
+    let causes = phases::causes(&ask(MIGRATES_METADATA, &whole(cluster)));
     causes
         .iter()
         .map(|cause| format!("{}: {}", word(&cause["status"]), word(&cause["id"])))

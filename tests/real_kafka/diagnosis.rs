@@ -7,14 +7,14 @@ use std::fs;
 
 use crate::KAFKA;
 use crate::diagnosis::rescuer::Rescuer;
-use crate::everyday::ids;
+use crate::harness::answers::ids;
 use crate::harness::ask;
+use crate::harness::bench::{
+    ACL_AUTHORIZER, Bench, CONTROLLER, FLAG, Login, STANDARD_AUTHORIZER, TOPIC, with_mistakes,
+};
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::{Lab, ZOOKEEPER_IDS};
 use crate::harness::polling::require;
-use crate::next_files::bench::{
-    ACL_AUTHORIZER, Bench, CONTROLLER, FLAG, Login, STANDARD_AUTHORIZER, TOPIC, with_mistakes,
-};
 
 const MAP: &str = "listener.security.protocol.map";
 const VOTERS: &str = "controller.quorum.voters";

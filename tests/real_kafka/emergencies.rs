@@ -2,19 +2,18 @@
 //! cluster.
 
 mod advice;
-pub(crate) mod site;
 
 use std::fs;
 
 use serde_json::Value;
 
-use self::site::{CONTROLLER, CONTROLLERS, Site};
-use crate::everyday::ids;
+use crate::harness::answers::ids;
 use crate::harness::ask::content::{OF_SUBSCRIPTION, set};
 use crate::harness::ask::{self, TOPIC};
 use crate::harness::operator::await_dual_write;
 use crate::harness::polling::require;
 use crate::harness::ports::drop_connections;
+use crate::harness::two_brokers::{CONTROLLER, CONTROLLERS, Site};
 
 const NOTHING: [&str; 0] = [];
 

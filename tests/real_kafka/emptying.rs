@@ -8,8 +8,8 @@ use bytes::Bytes;
 use serde_json::Value;
 
 use crate::KAFKA;
-use crate::by_actions::run_commands;
-use crate::everyday::{ids, is_yes, until};
+use crate::harness::advice::run_commands;
+use crate::harness::answers::{ids, is_yes, until};
 use crate::harness::binary::kraft_check;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;

@@ -3,9 +3,9 @@
 use std::fs;
 use std::time::Duration;
 
-use crate::emergencies::site::{BROKERS, CONTROLLER, Site};
-use crate::everyday::ids;
+use crate::harness::answers::ids;
 use crate::harness::lab::ZOOKEEPER_IDS;
+use crate::harness::two_brokers::{BROKERS, CONTROLLER, Site};
 
 const NOTHING: [&str; 0] = [];
 

@@ -2,21 +2,16 @@
 
 use std::fs;
 use std::process::Command;
-use std::time::Duration;
-
-use serde_json::Value;
 
 use crate::KAFKA;
-use crate::by_actions::{asked, run_commands};
+use crate::harness::advice::run_commands;
+use crate::harness::answers::{ask, asked, ids, is_yes, until};
 use crate::harness::binary::{self, format_command, kraft_check};
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
-use crate::harness::polling::eventually;
 use crate::harness::{ask as client, tools};
-use crate::membership::ask;
 
 const RECORDS: u32 = 1_000;
-const PATIENCE: Duration = Duration::from_mins(1);
 
 #[test]
 #[ignore = "takes minutes and isn't about the migration, so only the release tier runs it"]
@@ -237,28 +232,4 @@ fn older_release_cant_start_after_the_upgrade() {
         cluster.set_software(id, &kafka);
         cluster.start_again(id);
     }
-}
-
-/// Asks until the document fits.
-pub(crate) fn until(cluster: &Cluster, question: &[&str], fits: impl Fn(&Value) -> bool) -> Value {
-    eventually(PATIENCE, || {
-        let (_, document) = ask(cluster, question);
-        if fits(&document) {
-            Ok(document)
-        } else {
-            Err(format!("{question:?}: {document:#}"))
-        }
-    })
-}
-
-pub(crate) fn is_yes(document: &Value) -> bool {
-    document["exit_code"] == 0
-}
-
-pub(crate) fn ids(list: &Value) -> Vec<&str> {
-    list.as_array()
-        .expect("a list")
-        .iter()
-        .map(|entry| entry["id"].as_str().expect("an id"))
-        .collect()
 }

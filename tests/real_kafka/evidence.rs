@@ -7,12 +7,12 @@ use bytes::Bytes;
 use serde_json::{Value, json};
 
 use crate::KAFKA;
-use crate::emergencies::site::{BROKERS, CONTROLLER, Site};
-use crate::everyday::ids;
+use crate::harness::answers::ids;
 use crate::harness::ask::admin::{Owner, configure};
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::Lab;
 use crate::harness::polling::require;
+use crate::harness::two_brokers::{BROKERS, CONTROLLER, Site};
 use crate::harness::{ask, binary};
 use crate::takeovers::{create_filled_topic, has_records};
 

@@ -10,10 +10,10 @@ use crate::harness::binary;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::node::{BrokerMode, ControllerMode};
+use crate::harness::phases::{Expected, PhaseTable, STAGES, ask, findings, whole, without};
+use crate::harness::sampling::ask_without_log;
 use crate::harness::verdict::Verdict;
 use crate::harness::verdict::Verdict::{Complete, NotYet, Unknown};
-use crate::sampling::ask_without_log;
-use crate::verdicts::{Expected, PhaseTable, STAGES, ask, findings, whole, without};
 use crate::{KAFKA, MIGRATION, POST_MIGRATION};
 
 const WHOLE_WAY: &[Expected] = &[

@@ -8,9 +8,9 @@ use serde_json::Value;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::node::{BrokerMode, ZOOKEEPER};
+use crate::harness::phases::{run, whole, without};
 use crate::harness::polling::{eventually, require, within};
 use crate::harness::{ask, tools};
-use crate::verdicts::{run, whole, without};
 use crate::{KAFKA, MIGRATION};
 
 /// Longer than `zookeeper.session.timeout.ms` of the nodes.

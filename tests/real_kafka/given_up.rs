@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use crate::KAFKA;
-use crate::everyday::ids;
+use crate::harness::answers::ids;
 use crate::harness::client::Client;
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::{Lab, Quorum};

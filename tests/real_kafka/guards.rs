@@ -3,8 +3,8 @@
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::node::{BrokerMode, ControllerMode};
+use crate::harness::phases::{Expected, LATER, PhaseTable, STAGES, ask, brokers, by_id, findings, run, waits, whole};
 use crate::harness::verdict::Verdict::{Blocked, Complete, NotYet};
-use crate::verdicts::{Expected, LATER, PhaseTable, STAGES, ask, brokers, by_id, findings, run, waits, whole};
 use crate::{KAFKA, MIGRATION, POST_MIGRATION};
 
 const LOST_FLAGS: &[Expected] = &[

@@ -10,13 +10,13 @@ use crate::harness::binary::without_connection;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::node::{BrokerMode, ControllerMode};
+use crate::harness::phases::{brokers, findings, run, whole};
 use crate::harness::polling::poll;
+use crate::harness::record::Recordings;
 use crate::harness::tools::Move;
 use crate::harness::verdict::Verdict::{Complete, NotYet};
 use crate::harness::{ask, tools};
 use crate::node_identity::{assert_silent_broker_is_expected, verdicts_by_addresses};
-use crate::record::Recordings;
-use crate::verdicts::{brokers, findings, run, whole};
 use crate::{KAFKA, MIGRATION, POST_MIGRATION};
 
 const RECORDINGS: Recordings = Recordings {

@@ -10,8 +10,8 @@ use crate::harness::ask;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::node::BrokerMode;
+use crate::harness::phases::{run, whole};
 use crate::harness::polling::{eventually, poll, require};
-use crate::verdicts::{run, whole};
 use crate::{KAFKA, MIGRATION};
 
 /// Name, replicas and `min.insync.replicas`.

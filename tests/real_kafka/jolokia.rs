@@ -6,10 +6,10 @@ use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::jolokia::Jolokia;
 use crate::harness::node::BrokerMode;
+use crate::harness::phases::{STAGES, brokers, controllers};
+use crate::harness::sampling::ask_without_log;
 use crate::harness::verdict::Verdict;
 use crate::harness::verdict::Verdict::{Complete, NotYet};
-use crate::sampling::ask_without_log;
-use crate::verdicts::{STAGES, brokers, controllers};
 
 /// The two major versions in use. Version 2 doesn't include stack traces in its responses.
 const ONE: &str = "jolokia-jvm-1.7.2.jar";

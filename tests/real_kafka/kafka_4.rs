@@ -4,8 +4,8 @@
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::node::{BrokerMode, ControllerMode};
+use crate::harness::phases::{Expected, PhaseTable, STAGES, ask, by_id, findings, whole};
 use crate::harness::verdict::Verdict::{Blocked, Complete};
-use crate::verdicts::{Expected, PhaseTable, STAGES, ask, by_id, findings, whole};
 use crate::{KAFKA, POST_MIGRATION};
 
 const OLDEST: &str = "4.0.2";

@@ -12,9 +12,8 @@ use crate::harness::lab::Lab;
 use crate::harness::node::ZOOKEEPER;
 use crate::harness::operator::{self, Action};
 use crate::harness::polling::eventually;
-use crate::harness::security::kdc::Kdc;
+use crate::harness::security::kdc::{Kdc, MODULE};
 
-pub(crate) const MODULE: &str = "com.sun.security.auth.module.Krb5LoginModule required";
 const PATIENCE: Duration = Duration::from_mins(1);
 const BROKER: i32 = 1;
 const CONTROLLER: i32 = 3001;

@@ -17,9 +17,9 @@ use crate::harness::distribution::Distribution;
 use crate::harness::jvm::Jvm;
 use crate::harness::lab::{CLUSTER_ID, Lab};
 use crate::harness::polling::{eventually, require};
+use crate::harness::security::kdc::MODULE;
 use crate::harness::security::kdc::{Kdc, program, run};
 use crate::harness::security::samba::{PASSWORD, Samba};
-use crate::kerberos::MODULE;
 
 const PATIENCE: Duration = Duration::from_mins(2);
 const JVM_OPTIONS: [&str; 2] = [

@@ -1,7 +1,7 @@
 //! Combined nodes and dead nodes join, are replaced and leave, by the printed steps alone.
 
 use crate::KAFKA;
-use crate::everyday::ids;
+use crate::harness::answers::ids;
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::{Lab, Quorum};
 use crate::harness::operator::{self, Action};

@@ -10,11 +10,11 @@ use crate::harness::binary::Snapshot;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::node::BrokerMode;
+use crate::harness::phases::{Expected, PhaseTable, STAGES, by_one_address, run};
 use crate::harness::polling::{eventually, require};
+use crate::harness::sampling::probe_while;
 use crate::harness::verdict::Verdict;
 use crate::harness::verdict::Verdict::{Complete, NotYet, Unknown};
-use crate::sampling::probe_while;
-use crate::verdicts::{Expected, PhaseTable, STAGES, by_one_address, run};
 use crate::{KAFKA, PRE_MIGRATION};
 
 /// In half of the probes the log has a snapshot.

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use crate::KAFKA;
-use crate::everyday::ids;
+use crate::harness::answers::ids;
 use crate::harness::ask;
 use crate::harness::binary::format_command;
 use crate::harness::distribution::Distribution;

@@ -4,11 +4,10 @@ use std::fs;
 use std::path::Path;
 
 use crate::KAFKA;
-use crate::everyday::{ids, is_yes, until};
+use crate::harness::answers::{ask, ids, is_yes, until};
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::tools;
-use crate::membership::ask;
 
 const RECORDS: u32 = 100;
 const METADATA: &str = "data/__cluster_metadata-0";

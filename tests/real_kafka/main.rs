@@ -49,10 +49,8 @@ mod pasted_logins;
 mod plans;
 mod procedures;
 mod quorum_health;
-mod record;
 mod repeated_migrations;
 mod replacements;
-mod sampling;
 mod secured;
 mod secured_migration;
 mod secured_zookeeper;
@@ -66,14 +64,16 @@ mod takeovers;
 mod topic_ids;
 mod transients;
 mod upgrade;
-mod verdicts;
 mod versions;
 mod waiting;
 mod zookeeper_outages;
 
 /// Starts clusters and kraft-check, and queries clusters without kraft-check. It imports nothing from the tests.
 mod harness {
+    pub(crate) mod advice;
+    pub(crate) mod answers;
     pub(crate) mod ask;
+    pub(crate) mod bench;
     pub(crate) mod binary;
     pub(crate) mod by_hand;
     pub(crate) mod class_archive;
@@ -91,14 +91,18 @@ mod harness {
     pub(crate) mod node;
     pub(crate) mod operator;
     pub(crate) mod partition_epochs;
+    pub(crate) mod phases;
     pub(crate) mod polling;
     pub(crate) mod ports;
     pub(crate) mod properties;
+    pub(crate) mod record;
+    pub(crate) mod sampling;
     pub(crate) mod security;
     pub(crate) mod settings;
     pub(crate) mod site;
     pub(crate) mod tally;
     pub(crate) mod tools;
+    pub(crate) mod two_brokers;
     pub(crate) mod verdict;
     pub(crate) mod waiter;
     pub(crate) mod zookeeper;

@@ -2,9 +2,8 @@
 
 use std::time::Duration;
 
-use serde_json::Value;
-
-use crate::by_actions::{asked, with_flags};
+use crate::harness::advice::replace_controller;
+use crate::harness::answers::ask;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::{operator, tools};
@@ -47,27 +46,11 @@ fn advice_followed_literally_replaces_every_controller() {
     assert_eq!(restarts, [1, 2, 3001, 3002, 3003]);
 
     for id in cluster.controller_ids() {
-        let steps = replace(&mut cluster, id);
+        let steps = replace_controller(&mut cluster, id);
         assert_eq!(steps, ["stop-controller", "remove-voter", "format-again", "add-voter"]);
     }
     let (code, document) = ask(&cluster, &["stage", "quorum-dynamic"]);
     assert_eq!(code, 0, "{document:#}");
     producer.finish(PATIENCE * 2).expect("no refused record");
     assert_eq!(tools::consume(&kafka, &cluster, "orders", RECORDS), RECORDS);
-}
-
-/// Returns the ids of the actions.
-pub(crate) fn replace(cluster: &mut Cluster, id: i32) -> Vec<String> {
-    let gate = with_flags(cluster, &format!("gate replace-controller {id}"));
-    let open = operator::await_open(cluster.lab(), &gate).expect("a step");
-    let steps = operator::take_all(cluster.hand_over(), &open);
-    cluster.await_quorum();
-    steps
-}
-
-pub(crate) fn ask(cluster: &Cluster, question: &[&str]) -> (i32, Value) {
-    let output = asked(cluster, &[question, &["-o", "json"]].concat());
-    let document: Value = serde_json::from_slice(&output.stdout).expect("one document");
-    println!("{question:?}: {}", document["summary"]);
-    (output.status.code().expect("an exit code"), document)
 }

@@ -6,11 +6,11 @@ use std::time::Duration;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape, Voters};
 use crate::harness::distribution::Distribution;
 use crate::harness::node::{BrokerMode, ControllerMode};
+use crate::harness::phases::{Expected, LAST, LATER, PhaseTable, STAGES, ask, brokers, findings, run, whole, without};
 use crate::harness::polling::{eventually, require};
+use crate::harness::sampling::ask_without_log;
 use crate::harness::verdict::Verdict;
 use crate::harness::verdict::Verdict::{Complete, NotYet, Unknown};
-use crate::sampling::ask_without_log;
-use crate::verdicts::{Expected, LAST, LATER, PhaseTable, STAGES, ask, brokers, findings, run, whole, without};
 use crate::{KAFKA, MIGRATION, POST_MIGRATION};
 
 const LEFTOVER_FLAG: &[Expected] = &[

@@ -11,8 +11,7 @@ use hickory_resolver::proto::rr::{RData, Record, RecordType};
 use serde_json::Value;
 
 use crate::KAFKA;
-use crate::emergencies::site::{CONTROLLER, CONTROLLERS, Site};
-use crate::everyday::ids;
+use crate::harness::answers::ids;
 use crate::harness::ask;
 use crate::harness::binary::kraft_check;
 use crate::harness::distribution::Distribution;
@@ -20,6 +19,7 @@ use crate::harness::lab::{Lab, ZOOKEEPER_IDS};
 use crate::harness::network::{ASKER, Filter, cut, heal, isolated, name_hosts, replace_etc, switch_off};
 use crate::harness::polling::{require, within};
 use crate::harness::ports::relay;
+use crate::harness::two_brokers::{CONTROLLER, CONTROLLERS, Site};
 
 const BROKERS: [i32; 3] = [1, 2, 3];
 const ZOOKEEPER: i32 = ZOOKEEPER_IDS[0];

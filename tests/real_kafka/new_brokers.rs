@@ -6,8 +6,8 @@ use std::time::Duration;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape, Voters};
 use crate::harness::distribution::Distribution;
 use crate::harness::node::{BrokerMode, ControllerMode};
+use crate::harness::phases::{run, whole};
 use crate::harness::polling::eventually;
-use crate::verdicts::{run, whole};
 use crate::{KAFKA, MIGRATION};
 
 #[test]

@@ -1,6 +1,5 @@
 //! `--server-properties` closes the gate for every known mistake, and a real start judges the files that it lets pass.
 
-pub(crate) mod bench;
 mod hosts;
 mod identity;
 mod logins;
@@ -13,11 +12,11 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use self::bench::{ACL_AUTHORIZER, Bench, CONTROLLER, FLAG, Login, STANDARD_AUTHORIZER, with_mistakes};
 use crate::KAFKA;
-use crate::everyday::ids;
+use crate::harness::answers::ids;
 use crate::harness::ask::BROKER;
 use crate::harness::ask::content::set;
+use crate::harness::bench::{ACL_AUTHORIZER, Bench, CONTROLLER, FLAG, Login, STANDARD_AUTHORIZER, with_mistakes};
 use crate::harness::distribution::Distribution;
 use crate::harness::operator;
 

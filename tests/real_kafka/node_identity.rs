@@ -8,10 +8,10 @@ use crate::KAFKA;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::exporter::Flavour;
+use crate::harness::phases::{Expected, PhaseTable, STAGES, ask, brokers, controllers, findings, whole};
+use crate::harness::sampling::ask_without_log;
 use crate::harness::verdict::Verdict;
 use crate::harness::verdict::Verdict::{Blocked, Complete, NotYet, Unknown};
-use crate::sampling::ask_without_log;
-use crate::verdicts::{Expected, PhaseTable, STAGES, ask, brokers, controllers, findings, whole};
 
 const TWO_CLUSTERS: &[Expected] = &[
     Expected {

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use crate::KAFKA;
 use crate::certificates::authority;
-use crate::everyday::ids;
+use crate::harness::answers::ids;
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::{Lab, Quorum};
 use crate::harness::operator;

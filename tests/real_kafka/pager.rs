@@ -12,10 +12,10 @@ use crate::harness::client::Client as Producer;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::node::{BrokerMode, ControllerMode};
+use crate::harness::phases::whole;
 use crate::harness::polling::{eventually, require};
 use crate::harness::security::certificates::Form;
 use crate::harness::security::clients::Client;
-use crate::verdicts::whole;
 use crate::{KAFKA, MIGRATION, POST_MIGRATION};
 
 /// The recipe pages after two of these, so this Nagios is twelve times as impatient as a real one.

@@ -5,12 +5,12 @@ use std::fs;
 use serde_json::Value;
 
 use crate::KAFKA;
-use crate::everyday::ids;
+use crate::harness::answers::ids;
 use crate::harness::ask::content::set;
 use crate::harness::ask::{BROKER, TOPIC as OF_TOPIC};
+use crate::harness::bench::{ACL_AUTHORIZER, Bench, CONTROLLER, Login, STANDARD_AUTHORIZER, TOPIC};
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::Lab;
-use crate::next_files::bench::{ACL_AUTHORIZER, Bench, CONTROLLER, Login, STANDARD_AUTHORIZER, TOPIC};
 use crate::next_files::filled_in;
 
 const BROKERS: [i32; 2] = [1, 2];

@@ -9,8 +9,8 @@ use crate::gates::{assert_problem, exit, until};
 use crate::harness::ask;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape, Voters};
 use crate::harness::distribution::Distribution;
+use crate::harness::phases::{findings, run, whole};
 use crate::harness::polling::eventually;
-use crate::verdicts::{findings, run, whole};
 
 /// More than two empty controllers write within a minute.
 const PARTITIONS: i32 = 500;

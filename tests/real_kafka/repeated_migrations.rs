@@ -6,10 +6,10 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-use crate::emergencies::site::{CONTROLLER, Site};
 use crate::harness::client::Client;
 use crate::harness::lab::Lab;
 use crate::harness::operator::{self, PATIENCE};
+use crate::harness::two_brokers::{CONTROLLER, Site};
 
 const BROKERS: [i32; 2] = [1, 2];
 /// Each partition changes its in-sync replicas when the last broker comes back, which is when the controller takes over.

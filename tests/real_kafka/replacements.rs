@@ -5,15 +5,15 @@ mod fleet;
 use std::time::Instant;
 
 use self::fleet::Fleet;
-use crate::by_actions::with_flags;
-use crate::everyday::ids;
+use crate::KAFKA;
+use crate::harness::advice::replace_controller;
+use crate::harness::answers::{ids, with_flags};
 use crate::harness::client::Client;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape, Voters};
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::{Lab, ZOOKEEPER_IDS};
 use crate::harness::operator::{self, Action};
 use crate::harness::polling::require;
-use crate::{KAFKA, membership};
 
 const STEP_2: &str = "brokers-in-migration";
 const STEP_3: &str = "brokers-migrated";
@@ -162,7 +162,7 @@ fn voter_of_a_dynamic_quorum_is_replaced_in_the_soak_period() {
     operator::take_step(cluster.hand_over(), &third);
     let leader = cluster.leader();
     assert_eq!(
-        membership::replace(&mut cluster, leader),
+        replace_controller(&mut cluster, leader),
         ["stop-controller", "remove-voter", "format-again", "add-voter"]
     );
     operator::take_step(cluster.hand_over(), &last);

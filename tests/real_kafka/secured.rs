@@ -3,12 +3,12 @@
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::node::{BrokerMode, ControllerMode};
+use crate::harness::phases::{Expected, MIGRATES_METADATA, PhaseTable, ask, run, waits_for, whole};
 use crate::harness::security::certificates::Form;
 use crate::harness::security::clients::Client;
 use crate::harness::tools;
 use crate::harness::verdict::Verdict;
 use crate::harness::verdict::Verdict::{Complete, NotYet, Refused, Unknown};
-use crate::verdicts::{Expected, MIGRATES_METADATA, PhaseTable, ask, run, waits_for, whole};
 use crate::{KAFKA, MIGRATION, POST_MIGRATION};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -11,7 +11,7 @@ use serde_json::Value;
 use support::programs::example;
 
 use crate::KAFKA;
-use crate::everyday::ids;
+use crate::harness::answers::ids;
 use crate::harness::client::Client;
 use crate::harness::distribution::Distribution;
 use crate::harness::polling::{eventually, require};

@@ -15,8 +15,8 @@ use crate::KAFKA;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::node::ZOOKEEPER;
+use crate::harness::phases::{ask, run, whole, without};
 use crate::harness::{binary, tools};
-use crate::verdicts::{ask, run, whole, without};
 
 const RECORDS: u32 = 1_000;
 /// For the whole migration.

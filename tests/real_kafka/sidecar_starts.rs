@@ -3,10 +3,10 @@
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
-use crate::emergencies::site::{BROKERS, CONTROLLER, Site};
 use crate::harness::lab::{Lab, ZOOKEEPER_IDS};
 use crate::harness::operator::await_dual_write;
 use crate::harness::polling::require;
+use crate::harness::two_brokers::{BROKERS, CONTROLLER, Site};
 use crate::sidecar::sidecar;
 use crate::topic_ids::{drop_id, read_znode, write_znode};
 

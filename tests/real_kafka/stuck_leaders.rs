@@ -15,14 +15,14 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 use crate::KAFKA;
-use crate::emergencies::site::{CONTROLLER, Site};
-use crate::everyday::ids;
+use crate::harness::answers::ids;
 use crate::harness::ask;
 use crate::harness::ask::content::set;
 use crate::harness::client::Client;
 use crate::harness::operator::{self, Action};
 use crate::harness::polling::require;
 use crate::harness::ports::serve;
+use crate::harness::two_brokers::{CONTROLLER, Site};
 
 const LEADER: i32 = 1;
 const FOLLOWER: i32 = 2;

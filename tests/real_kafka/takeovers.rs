@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use crate::emergencies::site::{BROKERS, CONTROLLER, Site};
-use crate::everyday::ids;
+use crate::harness::answers::ids;
 use crate::harness::operator::await_dual_write;
 use crate::harness::polling::require;
+use crate::harness::two_brokers::{BROKERS, CONTROLLER, Site};
 
 const NOTHING: [&str; 0] = [];
 const RECORDS: i64 = 5;

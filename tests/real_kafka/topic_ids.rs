@@ -5,12 +5,12 @@ use std::fs;
 use serde_json::{Value, json};
 
 use crate::KAFKA;
-use crate::emergencies::site::{BROKERS, CONTROLLER, Site};
-use crate::everyday::ids;
+use crate::harness::answers::ids;
 use crate::harness::ask;
 use crate::harness::operator::await_dual_write;
 use crate::harness::operator::{self, Action};
 use crate::harness::polling::require;
+use crate::harness::two_brokers::{BROKERS, CONTROLLER, Site};
 use crate::takeovers::{create_filled_topic, fill, has_records};
 
 const NOTHING: [&str; 0] = [];

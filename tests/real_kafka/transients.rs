@@ -8,10 +8,10 @@ use std::time::Duration;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::node::{BrokerMode, ControllerMode};
+use crate::harness::phases::{STAGES, whole};
+use crate::harness::record::{Recordings, fingerprint};
+use crate::harness::sampling::probe_while;
 use crate::harness::verdict::Verdict;
-use crate::record::{Recordings, fingerprint};
-use crate::sampling::probe_while;
-use crate::verdicts::{STAGES, whole};
 use crate::{KAFKA, MIGRATION};
 
 const RECORDINGS: Recordings = Recordings {

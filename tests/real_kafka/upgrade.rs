@@ -6,7 +6,8 @@ use std::time::Duration;
 use serde_json::Value;
 
 use crate::KAFKA;
-use crate::by_actions::{asked, next_restart, provisioning, run_commands};
+use crate::harness::advice::{next_restart, provisioning, run_commands};
+use crate::harness::answers::asked;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::jvm::Jvm;

@@ -4,9 +4,9 @@
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::node::{BrokerMode, ControllerMode};
+use crate::harness::phases::{Expected, PhaseTable, STAGES, ask, brokers, controllers, whole};
 use crate::harness::verdict::Verdict;
 use crate::harness::verdict::Verdict::{Blocked, Complete, NotYet, Unknown};
-use crate::verdicts::{Expected, PhaseTable, STAGES, ask, brokers, controllers, whole};
 use crate::{MIGRATION, POST_MIGRATION};
 
 const FORWARD: &[Expected] = &[

@@ -14,9 +14,9 @@ use crate::harness::ask;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::node::{BrokerMode, ControllerMode};
+use crate::harness::phases::{STAGES, whole};
 use crate::harness::verdict::Verdict;
 use crate::harness::waiter::{Probe, WaitResult, Waiter};
-use crate::verdicts::{STAGES, whole};
 use crate::{KAFKA, MIGRATION, POST_MIGRATION};
 
 const PATIENT: [&str; 4] = ["--interval", "2s", "--timeout", "10m"];

@@ -3,7 +3,7 @@
 use std::{fs, thread};
 
 use crate::KAFKA;
-use crate::everyday::ids;
+use crate::harness::answers::ids;
 use crate::harness::binary::kraft_check;
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::{Lab, ZOOKEEPER_IDS};

@@ -12,10 +12,10 @@ use serde_json::Value;
 
 use super::rescuer::Rescuer;
 use crate::KAFKA;
+use crate::harness::bench::{Bench, CONTROLLER, Login};
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::{Lab, Quorum};
 use crate::harness::polling::require;
-use crate::next_files::bench::{Bench, CONTROLLER, Login};
 
 /// Two brokers that log as in production, and don't run yet.
 fn planned_on_zookeeper(login: Login) -> Bench {

@@ -7,10 +7,10 @@ use std::time::Duration;
 use serde_json::Value;
 
 use crate::harness::ask;
+use crate::harness::bench::{Bench, with_mistakes};
 use crate::harness::lab::Lab;
 use crate::harness::operator::{self, Action, list};
 use crate::harness::polling::within;
-use crate::next_files::bench::{Bench, with_mistakes};
 
 /// For Kafka to notice a node that has failed.
 const UNTIL_NAMED: Duration = Duration::from_secs(45);

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::time::Instant;
 
-use super::site::{self, Site};
 use crate::harness::ask;
 use crate::harness::operator::{self, Outcome, PATIENCE, Rollback};
+use crate::harness::two_brokers::{self, Site};
 
 impl Site {
     /// Ends with a healthy ZooKeeper cluster that has every record, and every topic that no answer has named.
@@ -48,7 +48,7 @@ impl Site {
         operator::repair(&mut self.lab, question, &self.flags, |lab, action| {
             if action.id() == "renew-session" {
                 let (_, snapshot) =
-                    site::await_problem(lab, &format!("gate rollback {}", self.flags), "broker-has-session");
+                    two_brokers::await_problem(lab, &format!("gate rollback {}", self.flags), "broker-has-session");
                 self.recordings.keep(&snapshot, &format!("{} renew-session", self.name));
             }
         })

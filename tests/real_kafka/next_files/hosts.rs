@@ -3,9 +3,9 @@
 use std::fs;
 use std::net::TcpListener;
 
-use super::bench::{Bench, CONTROLLER, Login, TOPIC};
 use crate::KAFKA;
-use crate::everyday::ids;
+use crate::harness::answers::ids;
+use crate::harness::bench::{Bench, CONTROLLER, Login, TOPIC};
 use crate::harness::lab::OTHER_USER;
 use crate::harness::properties::edited;
 

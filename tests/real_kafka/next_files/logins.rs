@@ -5,10 +5,10 @@ use std::net::SocketAddr;
 
 use serde_json::Value;
 
-use super::bench::{ACL_AUTHORIZER, Bench, CONTROLLER, FLAG, Login, PLAIN, TOPIC};
 use crate::KAFKA;
-use crate::everyday::ids;
+use crate::harness::answers::ids;
 use crate::harness::ask;
+use crate::harness::bench::{ACL_AUTHORIZER, Bench, CONTROLLER, FLAG, Login, PLAIN, TOPIC};
 use crate::harness::client::Client;
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::Lab;

@@ -7,10 +7,10 @@ use std::time::{Duration, Instant};
 
 use fastrand::Rng;
 
-use super::bench::{Bench, Login, TOPIC};
 use crate::KAFKA;
-use crate::everyday::ids;
+use crate::harness::answers::ids;
 use crate::harness::ask;
+use crate::harness::bench::{Bench, Login, TOPIC};
 use crate::harness::lab::ZOOKEEPER_IDS;
 use crate::harness::polling::poll;
 use crate::harness::properties::edited;

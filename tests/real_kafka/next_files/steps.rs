@@ -2,9 +2,9 @@
 
 use std::fs;
 
-use super::bench::{ACL_AUTHORIZER, Bench, CONTROLLER, Login, STANDARD_AUTHORIZER};
 use crate::KAFKA;
-use crate::everyday::ids;
+use crate::harness::answers::ids;
+use crate::harness::bench::{ACL_AUTHORIZER, Bench, CONTROLLER, Login, STANDARD_AUTHORIZER};
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::Lab;
 use crate::harness::properties::edited;

@@ -3,7 +3,7 @@
 
 use serde_json::json;
 
-use crate::everyday::ids;
+use crate::harness::answers::ids;
 use crate::procedures::replay::{Node, Procedure, Replay, Step, TOPIC, Tls, line};
 
 const BROKER: i32 = 0;

@@ -1,7 +1,7 @@
 //! The scripts of <https://github.com/JANGSEOKHAN/kafka-kraft-migration>. One script starts the controller of a host and
 //! restarts its broker, host by host. They go on to Kafka 4 without finalizing.
 
-use crate::everyday::ids;
+use crate::harness::answers::ids;
 use crate::procedures::replay::{Node, Procedure, Replay, Step, Tls};
 
 const BROKERS: [i32; 3] = [1, 2, 3];

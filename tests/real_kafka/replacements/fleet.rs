@@ -8,7 +8,7 @@ use std::time::Duration;
 use serde_json::Value;
 
 use crate::KAFKA;
-use crate::everyday::ids;
+use crate::harness::answers::ids;
 use crate::harness::client::Client;
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::Lab;

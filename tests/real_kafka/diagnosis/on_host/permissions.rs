@@ -3,8 +3,8 @@
 use serde_json::Value;
 
 use super::{on_zookeeper, shows, status_shows, with_file};
+use crate::harness::bench::{Bench, CONTROLLER, Login, TOPIC};
 use crate::harness::lab::OTHER_USER;
-use crate::next_files::bench::{Bench, CONTROLLER, Login, TOPIC};
 
 #[test]
 #[ignore = "needs root, so only the release tier runs it"]

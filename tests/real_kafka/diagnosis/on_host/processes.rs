@@ -5,8 +5,8 @@ use std::fs;
 use serde_json::Value;
 
 use super::{on_kafka_4, on_zookeeper, shows, status_shows, with_file};
-use crate::everyday::ids;
-use crate::next_files::bench::{Bench, Login, TOPIC};
+use crate::harness::answers::ids;
+use crate::harness::bench::{Bench, Login, TOPIC};
 
 const HOLDS: &str = "ago, holds its log directory but doesn't listen";
 

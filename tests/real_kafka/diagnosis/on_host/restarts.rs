@@ -3,9 +3,9 @@
 use std::fs;
 
 use super::{Rescuer, on_zookeeper, planned_on_zookeeper, status_shows};
+use crate::harness::bench::{Login, TOPIC, with_mistakes};
 use crate::harness::lab::ZOOKEEPER_IDS;
 use crate::harness::polling::require;
-use crate::next_files::bench::{Login, TOPIC, with_mistakes};
 
 #[test]
 #[ignore = "needs a cluster, so only the release tier runs it"]

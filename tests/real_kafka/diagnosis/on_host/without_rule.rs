@@ -6,12 +6,12 @@ use serde_json::Value;
 
 use super::{on_kafka_4, on_zookeeper, status_shows, with_file};
 use crate::KAFKA;
+use crate::harness::bench::{Bench, Login, TOPIC, with_mistakes};
 use crate::harness::distribution::Distribution;
 use crate::harness::jvm::Jvm;
 use crate::harness::lab::{Lab, Quorum};
 use crate::harness::operator::{self, Action};
 use crate::harness::polling::require;
-use crate::next_files::bench::{Bench, Login, TOPIC, with_mistakes};
 
 #[test]
 #[ignore = "needs a cluster, so only the release tier runs it"]

@@ -11,6 +11,7 @@ use support::programs::cache_folder;
 use crate::harness::jvm::{Jvm, mortal};
 use crate::harness::polling::{eventually, require};
 
+pub(crate) const MODULE: &str = "com.sun.security.auth.module.Krb5LoginModule required";
 const PATIENCE: Duration = Duration::from_secs(10);
 
 pub(crate) struct Kdc {

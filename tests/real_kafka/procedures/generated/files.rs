@@ -10,8 +10,8 @@ use super::setup::{
     Zookeeper,
 };
 use super::stores;
+use crate::harness::bench::{ACL_AUTHORIZER, FLAG, STANDARD_AUTHORIZER};
 use crate::harness::security::clients::Client;
-use crate::next_files::bench::{ACL_AUTHORIZER, FLAG, STANDARD_AUTHORIZER};
 use crate::procedures::replay::{Node, Step};
 
 pub(super) const PASSWORD: &str = "hushhush";

@@ -8,8 +8,8 @@ use std::time::Duration;
 use serde_json::Value;
 
 use crate::harness::binary::Snapshot;
+use crate::harness::phases::{STAGES, ask};
 use crate::harness::verdict::Verdict;
-use crate::verdicts::{STAGES, ask};
 
 /// Number of parallel probes. A probe that needs a confirmation takes two seconds, and one in dual write five.
 const AT_ONCE: u32 = 6;

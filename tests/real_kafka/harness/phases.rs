@@ -14,9 +14,9 @@ use crate::harness::binary::without_connection;
 use crate::harness::by_hand::ByHand;
 use crate::harness::cluster::Cluster;
 use crate::harness::distribution::Distribution;
+use crate::harness::record::{Recordings, min_incident_probes};
+use crate::harness::sampling::probe_while;
 use crate::harness::verdict::Verdict;
-use crate::record::{Recordings, min_incident_probes};
-use crate::sampling::probe_while;
 
 const CONTROLLERS_UNKNOWN: &str = "no broker knows the controllers yet";
 

@@ -7,14 +7,13 @@ use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, 
 use serde_json::Value;
 
 use crate::KAFKA;
-use crate::everyday::ids;
+use crate::harness::answers::ids;
 use crate::harness::ask;
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::{Lab, Quorum, ZOOKEEPER_IDS};
 use crate::harness::polling::require;
 use crate::harness::properties::edited;
-use crate::harness::security::kdc::Kdc;
-use crate::kerberos::MODULE;
+use crate::harness::security::kdc::{Kdc, MODULE};
 
 pub(crate) const CONTROLLER: i32 = 3001;
 pub(crate) const FLAG: &str = "zookeeper.metadata.migration.enable";

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use serde_json::{Value, json};
 
 use crate::KAFKA;
-use crate::everyday::ids;
+use crate::harness::answers::ids;
 use crate::harness::ask;
 use crate::harness::binary::Snapshot;
 use crate::harness::client::Client;
@@ -19,7 +19,7 @@ use crate::harness::lab::{Lab, ZOOKEEPER_IDS};
 use crate::harness::operator::await_dual_write;
 use crate::harness::polling::require;
 use crate::harness::ports::relay;
-use crate::record::Recordings;
+use crate::harness::record::Recordings;
 
 pub(crate) const BROKERS: [i32; 2] = [1, 2];
 pub(crate) const CONTROLLER: i32 = 3001;
@@ -45,7 +45,7 @@ pub(crate) struct Site {
     original_files: BTreeMap<i32, String>,
     topics: BTreeSet<String>,
     client: Option<Client>,
-    pub(super) rollback_began: Instant,
+    pub(crate) rollback_began: Instant,
     /// Known after [`Site::finish`]: for how long a partition refused writes since the rollback began.
     pub(crate) longest_refusal: Duration,
 }
@@ -315,7 +315,7 @@ impl Site {
     }
 }
 
-pub(super) fn await_problem(lab: &Lab, question: &str, problem: &str) -> (Value, Snapshot) {
+pub(crate) fn await_problem(lab: &Lab, question: &str, problem: &str) -> (Value, Snapshot) {
     let snapshot = Snapshot::new();
     let answer = lab.eventually(|| {
         let answer = lab.ask(&format!("{question} {}", snapshot.flag()));

@@ -17,9 +17,9 @@ use support::{decoded, secrets};
 use crate::harness::binary::Snapshot;
 use crate::harness::cluster::Cluster;
 use crate::harness::distribution::Distribution;
+use crate::harness::phases::{assert_gives_reasons, failing_findings};
+use crate::harness::sampling::Probe;
 use crate::harness::{ask, tools};
-use crate::sampling::Probe;
-use crate::verdicts::{assert_gives_reasons, failing_findings};
 
 const LOOKS_KEPT: usize = 20;
 
