@@ -241,7 +241,7 @@ for version in 2.7 3.6; do
 done
 
 # Kafka clients of several ages. Those for Java are downloaded by the test.
-clients=tests/real_kafka/old_clients
+clients=tests/real_kafka/upgrade/old_clients
 install_python kafka-python "kafka-python 1.4" "$clients/requirements.txt"
 if ! cmp -s "$clients/sarama/main.go" "$cache/sarama/main.go"; then
     echo "building: a client with Sarama 1.38"

@@ -224,8 +224,8 @@ full_consumers() {
 
 full_kafka() {
     # Two clusters at a time. Alone run those that measure time, or that an election would disturb.
-    step run_tests --test real_kafka -- --test-threads=2 --skip waiting:: --skip transients:: --skip fifty_probes
-    step run_tests --test real_kafka -- --test-threads=1 waiting:: transients:: fifty_probes
+    step run_tests --test real_kafka -- --test-threads=2 --skip monitoring::waiting:: --skip health::transients:: --skip fifty_probes
+    step run_tests --test real_kafka -- --test-threads=1 monitoring::waiting:: health::transients:: fifty_probes
     step run_tests --test real_kafka -- --ignored settings_reach_the_hosts
 }
 

@@ -15,7 +15,7 @@ const EXEMPT_PYTHON: [&str; 7] = [
     "tests/consumers/mcp_agent.py",
     "tests/consumers/mcp_client.py",
     "tests/consumers/rounds.py",
-    "tests/real_kafka/old_clients/client.py",
+    "tests/real_kafka/upgrade/old_clients/client.py",
 ];
 
 /// The packages contain files from these folders.

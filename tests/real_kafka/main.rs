@@ -2,71 +2,106 @@
 
 #![forbid(unsafe_code)]
 
-mod at_once;
-mod authentication;
-mod back;
-mod broker_settings;
-mod busy;
-mod by_actions;
-mod certificates;
-mod clients;
-mod containers;
-mod content;
-mod controller_addresses;
-mod copy_blocked;
-mod diagnosis;
-mod emergencies;
-mod emptying;
-mod epochs;
-mod everyday;
-mod evidence;
 mod explorer;
 mod figures;
-mod forward;
-mod gates;
-mod given_up;
-mod guards;
-mod health;
-mod interruptions;
-mod jolokia;
-mod kafka_4;
-mod kerberos;
-mod kerberos_setups;
-mod leaving_nodes;
-mod log;
 mod loops;
-mod lost_disks;
-mod lost_metadata;
-mod membership;
-mod misconfigured;
-mod networks;
-mod new_brokers;
-mod next_files;
-mod node_identity;
-mod own_certificates;
-mod pager;
-mod pasted_logins;
-mod plans;
 mod procedures;
-mod quorum_health;
-mod repeated_migrations;
-mod replacements;
-mod secured;
-mod secured_migration;
-mod secured_zookeeper;
-mod sidecar;
-mod sidecar_starts;
-mod single_nodes;
+mod server_properties;
 mod slices;
-mod stops;
-mod stuck_leaders;
-mod takeovers;
-mod topic_ids;
-mod transients;
-mod upgrade;
-mod versions;
-mod waiting;
-mod zookeeper_outages;
+
+/// From ZooKeeper to KRaft: every stage, and what can go wrong on the way.
+mod migration {
+    mod all_stages;
+    mod by_advice;
+    pub(crate) mod gates;
+    mod guards;
+    mod metadata_log;
+    mod misconfigured;
+    pub(crate) mod new_brokers;
+    pub(crate) mod node_identity;
+    mod plans;
+    mod repeated;
+    mod replacements;
+    mod stalls;
+    mod stuck_leaders;
+    pub(crate) mod topic_ids;
+    mod versions;
+    mod zookeeper_differs;
+}
+
+/// Back to ZooKeeper, also from broken states.
+mod rollback {
+    mod emergencies;
+    mod epochs;
+    mod foreign_evidence;
+    mod second_migration;
+    pub(crate) mod takeovers;
+}
+
+/// `health` and `status` name each fault, and nothing else.
+mod health {
+    mod busy;
+    pub(crate) mod diagnosis;
+    mod lost_disks;
+    mod lost_metadata;
+    mod networks;
+    mod problems;
+    mod quorum;
+    mod single_nodes;
+    mod transients;
+    mod zookeeper_outages;
+}
+
+/// `gate restart` says who is interrupted.
+mod restarts {
+    mod dead_brokers;
+    mod interruptions;
+    mod random_stops;
+    mod without_migration;
+}
+
+/// Nodes join, move and leave.
+mod membership {
+    mod controller_addresses;
+    mod leaving_nodes;
+    mod removed_brokers;
+    mod replaced_controllers;
+}
+
+/// To Kafka 3.9, and to Kafka 4.
+mod upgrade {
+    mod broker_settings;
+    mod by_advice;
+    mod kafka_4;
+    mod old_clients;
+}
+
+/// Logins, certificates and permissions.
+mod security {
+    pub(crate) mod expired_certificates;
+    pub(crate) mod first_attempt;
+    mod kerberos;
+    mod kerberos_setups;
+    mod logins;
+    mod own_certificates;
+    mod pasted_logins;
+    mod permissions;
+    mod zookeeper;
+}
+
+/// What watches a cluster: waits, Nagios and metrics.
+mod monitoring {
+    mod jolokia;
+    mod pager;
+    pub(crate) mod waiting;
+}
+
+/// `scripts/sidecar.sh` on every node.
+mod sidecars {
+    mod stopped_nodes;
+    pub(crate) mod two_at_once;
+    pub(crate) mod whole_migration;
+}
 
 /// Starts clusters and kraft-check, and queries clusters without kraft-check. It imports nothing from the tests.
 mod harness {

@@ -7,7 +7,7 @@ use std::{env, fs};
 
 use crate::harness::site::{BROKERS, Site, USUAL};
 use crate::loops::role::{of_playbook, set_up_role};
-use crate::sidecar::EndOnDrop;
+use crate::sidecars::whole_migration::EndOnDrop;
 
 const GATE: &str = "gate brokers-migrated 1 --server-properties /etc/kafka/server.properties -o properties=/tmp/next";
 

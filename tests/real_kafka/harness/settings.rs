@@ -61,7 +61,7 @@ pub(crate) fn of_broker(node: &Node) -> String {
 
 pub(crate) fn compile_policy(kafka: &Distribution, cluster: &Path) {
     need(&["javac"], "sh tests/install.sh");
-    let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/real_kafka/TestPolicy.java");
+    let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/real_kafka/harness/TestPolicy.java");
     let mut compiler = Command::new("javac");
     compiler
         .arg("-cp")

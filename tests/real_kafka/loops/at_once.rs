@@ -7,12 +7,12 @@ use std::time::{Duration, Instant};
 
 use kafka_protocol::messages::MetadataResponse;
 
-use crate::at_once::{AT_ONCE, assert_may_be_down};
 use crate::harness::ask;
 use crate::harness::client::Client;
 use crate::harness::polling::eventually;
 use crate::harness::site::{Layout, ONE_CONTROLLER, RUN_MAX, Site, partitions_on};
 use crate::loops::role::{of_playbook, set_up_role};
+use crate::sidecars::two_at_once::{AT_ONCE, assert_may_be_down};
 
 const BROKERS: [i32; 6] = [1, 2, 3, 4, 5, 6];
 const POLL: Duration = Duration::from_millis(250);

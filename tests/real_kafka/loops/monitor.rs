@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use crate::harness::binary;
 use crate::harness::site::{OPERATOR, Site};
-use crate::sidecar::EndOnDrop;
+use crate::sidecars::whole_migration::EndOnDrop;
 
 const PLUGIN: &str = "/usr/lib/nagios/plugins/check_kraft --cluster production";
 const PAUSE: Duration = Duration::from_secs(2);

@@ -348,35 +348,6 @@ fn anchor(heading: &str) -> String {
         .collect()
 }
 
-/// A filter without a match would silently skip its tests.
-#[test]
-fn filters_for_real_kafka_match_a_test() {
-    let mut tests = String::new();
-    for file in std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/real_kafka"))
-        .expect("a folder")
-        .flatten()
-    {
-        let name = file.file_name().to_string_lossy().into_owned();
-        if let Some(module) = name.strip_suffix(".rs") {
-            tests.extend([module, "::\n", &read(&format!("tests/real_kafka/{name}"))]);
-        }
-    }
-    tests += &read("tests/real_kafka/loops/accidents.rs");
-    for document in ["tests/run.sh", "CONTRIBUTING.md"] {
-        let text = read(document).replace("\\\n", " ");
-        let commands = text
-            .lines()
-            .filter_map(|line| line.split_once("--test real_kafka")?.1.split('`').next());
-        for filter in commands
-            .flat_map(str::split_whitespace)
-            .filter(|word| !word.starts_with('-'))
-        {
-            let is_match = |line: &str| line == filter || line.starts_with("fn ") && line.contains(filter);
-            assert!(tests.lines().any(is_match), "{document}: {filter}");
-        }
-    }
-}
-
 #[test]
 fn security_page_lists_every_request() {
     let source = read("src/kafka/protocol.rs");

@@ -61,7 +61,7 @@ fn restart_controller(cluster: &mut Cluster, id: NodeId, flag: bool) {
     settle(cluster);
 }
 
-/// The same steps as in `tests/real_kafka/versions.rs`.
+/// The same steps as in `tests/real_kafka/migration/versions.rs`.
 const BY_THE_BOOK: Walk = &[
     ("01-pure-zookeeper", settle),
     ("02-controllers-up", start_controllers),
@@ -84,7 +84,7 @@ const BY_THE_BOOK: Walk = &[
     ("08-finalized", finalize),
 ];
 
-/// The same steps as in `tests/real_kafka/forward.rs`.
+/// The same steps as in `tests/real_kafka/migration/all_stages.rs`.
 const THE_WHOLE_WAY: Walk = &[
     ("01-pure-zookeeper", settle),
     ("02-controllers-up", start_controllers),
@@ -138,7 +138,7 @@ const THE_WHOLE_WAY: Walk = &[
     ("13-finalized", finalize),
 ];
 
-/// The same steps as in `tests/real_kafka/forward.rs`, with one broker and one controller.
+/// The same steps as in `tests/real_kafka/migration/all_stages.rs`, with one broker and one controller.
 const SMALLEST: Walk = &[
     ("01-pure-zookeeper", settle),
     ("02-controller-up", start_controllers),
@@ -149,8 +149,8 @@ const SMALLEST: Walk = &[
     ("05-finalized", finalize),
 ];
 
-/// The same steps as in `tests/real_kafka/back.rs`. On a real cluster, no broker is the controller until `/controller`
-/// is deleted. This phase isn't simulated.
+/// The same steps as in `tests/real_kafka/rollback/second_migration.rs`. On a real cluster, no broker is the controller
+/// until `/controller` is deleted. This phase isn't simulated.
 const BACK: Walk = &[
     ("01-all-brokers-on-kraft", |cluster| {
         start_controllers(cluster);

@@ -1,4 +1,4 @@
-//! The counters by which brokers reject a controller, in recordings of `tests/real_kafka/epochs.rs`.
+//! The counters by which brokers reject a controller, in recordings of `tests/real_kafka/rollback/epochs.rs`.
 
 use kraft_check::facts::subject::Subject;
 use kraft_check::probe::snapshot::content::OutdatedState;

@@ -1,5 +1,5 @@
-//! Evidence belongs to one topic, one cluster or one attempt. `tests/real_kafka/evidence.rs` and `topic_ids.rs` create
-//! these situations on real Kafka.
+//! Evidence belongs to one topic, one cluster or one attempt. `tests/real_kafka/rollback/foreign_evidence.rs` and
+//! `topic_ids.rs` create these situations on real Kafka.
 
 use kraft_check::facts::subject::Subject;
 use kraft_check::kafka::model::topics::AssignedReplica;

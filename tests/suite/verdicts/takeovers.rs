@@ -1,4 +1,5 @@
-//! ZooKeeper and the controllers disagree about the migration, in recordings of `tests/real_kafka/takeovers.rs`.
+//! ZooKeeper and the controllers disagree about the migration, in recordings of
+//! `tests/real_kafka/rollback/takeovers.rs`.
 
 use kraft_check::facts::subject::Subject;
 use kraft_check::framework::caution::When;

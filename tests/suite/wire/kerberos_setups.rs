@@ -1,5 +1,5 @@
 //! Kerberos setups that Java accepts log in the same user, and the others get a message with the cause.
-//! `tests/real_kafka/kerberos_setups.rs` compares such setups with Java itself.
+//! `tests/real_kafka/security/kerberos_setups.rs` compares such setups with Java itself.
 
 use std::time::{Duration, SystemTime};
 

@@ -1,4 +1,4 @@
-//! The logins of a cluster with Kerberos. `tests/real_kafka/secured_migration` has them with a real KDC.
+//! The logins of a cluster with Kerberos. `tests/real_kafka/security/first_attempt` has them with a real KDC.
 
 use kraft_check::facts::subject::Subject::Broker;
 use kraft_check::kafka::model::STATIC_BROKER_CONFIG;

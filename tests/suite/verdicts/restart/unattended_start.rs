@@ -1,4 +1,4 @@
-//! What `sidecar.sh` may start. `tests/real_kafka/sidecar_starts.rs` runs the script itself.
+//! What `sidecar.sh` may start. `tests/real_kafka/sidecars/stopped_nodes.rs` runs the script itself.
 
 use kraft_check::facts::subject::Subject;
 use kraft_check::probe::snapshot::NodeId;

@@ -6,7 +6,6 @@ mod rescuer;
 use std::fs;
 
 use crate::KAFKA;
-use crate::diagnosis::rescuer::Rescuer;
 use crate::harness::answers::ids;
 use crate::harness::ask;
 use crate::harness::bench::{
@@ -15,6 +14,7 @@ use crate::harness::bench::{
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::{Lab, ZOOKEEPER_IDS};
 use crate::harness::polling::require;
+use crate::health::diagnosis::rescuer::Rescuer;
 
 const MAP: &str = "listener.security.protocol.map";
 const VOTERS: &str = "controller.quorum.voters";

@@ -16,7 +16,7 @@ use crate::harness::record::Recordings;
 use crate::harness::tools::Move;
 use crate::harness::verdict::Verdict::{Complete, NotYet};
 use crate::harness::{ask, tools};
-use crate::node_identity::{assert_silent_broker_is_expected, verdicts_by_addresses};
+use crate::migration::node_identity::{assert_silent_broker_is_expected, verdicts_by_addresses};
 use crate::{KAFKA, MIGRATION, POST_MIGRATION};
 
 const RECORDINGS: Recordings = Recordings {

@@ -11,8 +11,8 @@ use crate::harness::distribution::Distribution;
 use crate::harness::polling::{eventually, require};
 use crate::harness::site::{BROKERS, CONTROLLERS, OPERATOR, Outcome, PLAIN_PORT, RUN_MAX, file, host};
 use crate::harness::{ask, network};
-use crate::secured_migration::bank::{AS_ADMIN, Bank, jaas_file};
-use crate::secured_migration::cluster::block;
+use crate::security::first_attempt::bank::{AS_ADMIN, Bank, jaas_file};
+use crate::security::first_attempt::cluster::block;
 
 const JAAS_FILE: &str = "/etc/kafka/jaas.conf";
 /// Without `KAFKA_OPTS`, so the JAAS file comes from the unit.

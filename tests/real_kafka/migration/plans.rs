@@ -11,7 +11,7 @@ use crate::harness::ask::{BROKER, TOPIC as OF_TOPIC};
 use crate::harness::bench::{ACL_AUTHORIZER, Bench, CONTROLLER, Login, STANDARD_AUTHORIZER, TOPIC};
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::Lab;
-use crate::next_files::filled_in;
+use crate::server_properties::filled_in;
 
 const BROKERS: [i32; 2] = [1, 2];
 

@@ -11,7 +11,7 @@ use crate::harness::node::{BrokerMode, ControllerMode};
 use crate::harness::phases;
 use crate::harness::phases::{Expected, LATER, MIGRATES_METADATA, PhaseTable, STAGES, ask, waits, waits_for, whole};
 use crate::harness::verdict::Verdict::{Complete, NotYet, Unknown};
-use crate::waiting::assert_wait_ends_without_progress;
+use crate::monitoring::waiting::assert_wait_ends_without_progress;
 use crate::{KAFKA, MIGRATION, PRE_MIGRATION};
 
 /// Longer than a metadata migration takes on such a small cluster.

@@ -17,7 +17,7 @@ use crate::harness::distribution::Distribution;
 use crate::harness::polling::{eventually, require};
 use crate::harness::site::{BROKERS, CONTROLLERS, OPERATOR, Outcome, RUN_MAX, host};
 use crate::harness::{ask, network};
-use crate::secured_migration::cluster::{Login, NODE_HOSTS, Secured, block};
+use crate::security::first_attempt::cluster::{Login, NODE_HOSTS, Secured, block};
 
 #[test]
 #[ignore = "a further migration, so only the release tier runs it"]

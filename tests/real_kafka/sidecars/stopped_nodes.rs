@@ -7,8 +7,8 @@ use crate::harness::lab::{Lab, ZOOKEEPER_IDS};
 use crate::harness::operator::await_dual_write;
 use crate::harness::polling::require;
 use crate::harness::two_brokers::{BROKERS, CONTROLLER, Site};
-use crate::sidecar::sidecar;
-use crate::topic_ids::{drop_id, read_znode, write_znode};
+use crate::migration::topic_ids::{drop_id, read_znode, write_znode};
+use crate::sidecars::whole_migration::sidecar;
 
 /// Kafka is always down, and a start only leaves a mark.
 const SERVICE: &str = "#!/bin/sh\n[ \"$1\" = start ] && touch \"$(dirname \"$0\")/start\"\n";

@@ -20,7 +20,7 @@ use crate::harness::jvm::{Jvm, java, mortal};
 use crate::harness::phases::run;
 use crate::harness::polling::{eventually, require, within};
 
-const SOURCES: &str = "tests/real_kafka/old_clients";
+const SOURCES: &str = "tests/real_kafka/upgrade/old_clients";
 const LIMIT: Duration = Duration::from_secs(40);
 const TOPIC: &str = "payments";
 
@@ -80,7 +80,7 @@ fn command(name: &str, classes: &Path) -> Command {
             command
         }
         ("python", _) => {
-            let python = python("kafka-python", "../real_kafka/old_clients/requirements.txt").join("python");
+            let python = python("kafka-python", "../real_kafka/upgrade/old_clients/requirements.txt").join("python");
             let mut command = mortal(python);
             command.arg(project(SOURCES).join("client.py"));
             command

@@ -13,7 +13,7 @@ use crate::harness::polling::{eventually, require};
 use crate::harness::security::kdc::Kdc;
 use crate::harness::site::install::SMALL;
 use crate::harness::site::{BROKERS, Layout, OPERATOR, PLAIN_PORT, RUN_MAX, SHARED, Site, file, host};
-use crate::secured_migration::cluster::{ISSUE, JAAS_OPTION, block};
+use crate::security::first_attempt::cluster::{ISSUE, JAAS_OPTION, block};
 
 pub(super) const AS_ADMIN: &str = "--bootstrap-server b1:9092 --command-config admin.properties";
 /// On the bridge between the hosts.

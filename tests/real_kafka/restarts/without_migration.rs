@@ -147,7 +147,7 @@ fn remove_broker(kafka: &Distribution, cluster: &mut Cluster) {
 
 /// The exit codes of the commands for Compose, Kubernetes and systemd, on broker 1 and controller 3001.
 fn recipes(cluster: &Cluster) -> [i32; 3] {
-    let page = include_str!("../../src/render/explain/readiness.md").replace("\\\n", "");
+    let page = include_str!("../../../src/render/explain/readiness.md").replace("\\\n", "");
     let between = |start, end| {
         page.split_once(start)
             .and_then(|(_, rest)| rest.split(end).next())

@@ -1,5 +1,6 @@
 //! `--server-properties` closes the gate for every known mistake, and a real start judges the files that it lets pass.
 
+mod containers;
 mod hosts;
 mod identity;
 mod logins;

@@ -16,8 +16,8 @@ use crate::harness::client::Client;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::phases::{run, whole};
-use crate::new_brokers::await_success;
-use crate::sidecar::{EndOnDrop, command, nodes, prepare, sidecar};
+use crate::migration::new_brokers::await_success;
+use crate::sidecars::whole_migration::{EndOnDrop, command, nodes, prepare, sidecar};
 
 const BROKERS: usize = 6;
 pub(crate) const AT_ONCE: usize = 2;

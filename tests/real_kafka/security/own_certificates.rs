@@ -6,11 +6,11 @@ use rcgen::{CertificateParams, CertifiedIssuer, ExtendedKeyUsagePurpose, KeyPair
 use serde_json::Value;
 
 use crate::KAFKA;
-use crate::certificates::authority;
 use crate::harness::answers::ids;
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::{Lab, Quorum};
 use crate::harness::operator;
+use crate::security::expired_certificates::authority;
 
 const BROKERS: [i32; 2] = [1, 2];
 const TOPIC: &str = "orders";

@@ -14,7 +14,7 @@ use crate::harness::lab::Lab;
 use crate::harness::polling::require;
 use crate::harness::two_brokers::{BROKERS, CONTROLLER, Site};
 use crate::harness::{ask, binary};
-use crate::takeovers::{create_filled_topic, has_records};
+use crate::rollback::takeovers::{create_filled_topic, has_records};
 
 const NOTHING: [&str; 0] = [];
 

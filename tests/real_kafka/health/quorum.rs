@@ -5,12 +5,12 @@ use std::time::Duration;
 use serde_json::Value;
 
 use crate::KAFKA;
-use crate::gates::{assert_problem, exit, until};
 use crate::harness::ask;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape, Voters};
 use crate::harness::distribution::Distribution;
 use crate::harness::phases::{findings, run, whole};
 use crate::harness::polling::eventually;
+use crate::migration::gates::{assert_problem, exit, until};
 
 /// More than two empty controllers write within a minute.
 const PARTITIONS: i32 = 500;

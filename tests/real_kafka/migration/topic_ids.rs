@@ -11,7 +11,7 @@ use crate::harness::operator::await_dual_write;
 use crate::harness::operator::{self, Action};
 use crate::harness::polling::require;
 use crate::harness::two_brokers::{BROKERS, CONTROLLER, Site};
-use crate::takeovers::{create_filled_topic, fill, has_records};
+use crate::rollback::takeovers::{create_filled_topic, fill, has_records};
 
 const NOTHING: [&str; 0] = [];
 const PARCELS: &str = "parcels";
