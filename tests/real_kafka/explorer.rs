@@ -4,6 +4,7 @@
 mod answers;
 mod content;
 mod cuts;
+mod deployment;
 mod disturbances;
 mod episodes;
 mod history;
@@ -14,7 +15,6 @@ mod outages;
 mod past;
 mod questions;
 mod referees;
-mod site;
 mod stories;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -118,30 +118,30 @@ fn explore_cluster(choose: fn(&mut Rng) -> Layout, seed: u64, mut steps: u64, hi
     }
     let content = Content::choose(&mut random, &layout);
     history.describe(&layout, &content);
-    let mut site = layout.build(&content);
-    content.create(&site);
-    let mut referees = Referees::new(content, &site);
+    let mut deployment = layout.build(&content);
+    content.create(&deployment);
+    let mut referees = Referees::new(content, &deployment);
     // The steps up to this one lead to a random phase of the migration.
     let mut last_forward = layout.migration_steps;
     for step in 1.. {
         history.begin_step(step);
-        site.is_busy = step <= last_forward;
+        deployment.is_busy = step <= last_forward;
         let (disturbances, question) = if step <= last_forward {
-            (Vec::new(), Question::migrate(&mut site))
+            (Vec::new(), Question::migrate(&mut deployment))
         } else if step <= last_forward + layout.rollback_steps.unwrap_or(0) {
-            (Vec::new(), Question::continue_migration(&mut site))
+            (Vec::new(), Question::continue_migration(&mut deployment))
         } else {
             steps = steps.saturating_sub(1);
             // With its own generator, the number of choices in one step doesn't change the next.
             let random = &mut random.fork();
-            let disturbances = disturbances::choose(random, &site, referees.content());
-            let question = Question::choose(random, &mut site, referees.content(), &disturbances);
+            let disturbances = disturbances::choose(random, &deployment, referees.content());
+            let question = Question::choose(random, &mut deployment, referees.content(), &disturbances);
             (disturbances, question)
         };
-        let outcome = Operator::new(&mut site, &mut referees, history).work(disturbances, &question);
-        history.keep_logs(&site);
+        let outcome = Operator::new(&mut deployment, &mut referees, history).work(disturbances, &question);
+        history.keep_logs(&deployment);
         history.end_step(outcome);
-        let is_finalized = !site.controllers().is_empty() && !site.can_roll_back();
+        let is_finalized = !deployment.controllers().is_empty() && !deployment.can_roll_back();
         if steps == 0 || outcome == Outcome::Abandoned || layout.is_rough && is_finalized {
             return;
         }

@@ -5,8 +5,8 @@ use std::io;
 
 use fastrand::Rng;
 
+use super::deployment::Deployment;
 use super::layouts::{Layout, USER};
-use super::site::Site;
 use crate::KAFKA;
 use crate::harness::ask::admin::{self, Owner};
 use crate::harness::ask::{self, groups};
@@ -108,8 +108,8 @@ impl Content {
         topics.filter(needs_all).map(|(name, ..)| name.to_owned()).collect()
     }
 
-    pub(super) fn create(&self, site: &Site) {
-        let brokers = site.brokers();
+    pub(super) fn create(&self, deployment: &Deployment) {
+        let brokers = deployment.brokers();
         let filler = (0..self.filler_topics).map(|index| {
             let replicas = [index, index + 1].map(|index| brokers[index % brokers.len()]);
             (format!("filler-{index}"), vec![replicas.to_vec()], Some(1))
@@ -119,15 +119,15 @@ impl Content {
             .collect::<Vec<_>>()
             .chunks(100)
         {
-            create_topics(site, topics);
+            create_topics(deployment, topics);
         }
-        site.administer(|broker| groups::coordinator(broker, "any"));
+        deployment.administer(|broker| groups::coordinator(broker, "any"));
         for (owner, name, value) in &self.settings {
-            configure(site, owner, name, Some(value));
+            configure(deployment, owner, name, Some(value));
             // A busy ZooKeeper broker would only see the last of two changes.
             for id in brokers.iter().filter(|_| matches!(owner, Owner::AllBrokers)) {
-                site.lab.eventually(|| {
-                    let found = admin::setting(site.lab.broker(*id), &Owner::Broker(*id), name)
+                deployment.lab.eventually(|| {
+                    let found = admin::setting(deployment.lab.broker(*id), &Owner::Broker(*id), name)
                         .ok()
                         .flatten();
                     require(found.as_deref() == Some(*value), || {
@@ -136,13 +136,13 @@ impl Content {
                 });
             }
         }
-        site.layout.past.add_values(site, self);
+        deployment.layout.past.add_values(deployment, self);
         if self.has_quota {
-            site.administer(|broker| admin::limit_producer(broker, LIMITED_CLIENT, 1e6));
+            deployment.administer(|broker| admin::limit_producer(broker, LIMITED_CLIENT, 1e6));
         }
-        if site.layout.acls {
+        if deployment.layout.acls {
             for (resource, name) in [(ask::CLUSTER, "kafka-cluster"), (ask::TOPIC, "*")] {
-                site.administer(|broker| ask::allow(broker, &format!("User:{USER}"), resource, name, ask::ALL));
+                deployment.administer(|broker| ask::allow(broker, &format!("User:{USER}"), resource, name, ask::ALL));
             }
         }
     }
@@ -165,8 +165,8 @@ fn topic(random: &mut Rng, name: String, widest: usize, layout: &Layout) -> ask:
 }
 
 /// A request that has timed out can still have created some of the topics.
-pub(super) fn create_topics(site: &Site, topics: &[ask::Layout]) {
-    site.administer(|broker| {
+pub(super) fn create_topics(deployment: &Deployment, topics: &[ask::Layout]) {
+    deployment.administer(|broker| {
         let existing = ask::metadata_of(broker, topics.iter().map(|(name, ..)| name.as_str()))?.topics;
         let exists = |name: &str| {
             existing
@@ -182,10 +182,10 @@ pub(super) fn create_topics(site: &Site, topics: &[ask::Layout]) {
     });
 }
 
-pub(super) fn configure(site: &Site, owner: &Owner, name: &str, value: Option<&str>) {
-    site.administer(|any| {
+pub(super) fn configure(deployment: &Deployment, owner: &Owner, name: &str, value: Option<&str>) {
+    deployment.administer(|any| {
         let broker = if let Owner::Broker(id) = owner {
-            site.lab.broker(*id)
+            deployment.lab.broker(*id)
         } else {
             any
         };

@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 
 use fastrand::Rng;
 
+use super::deployment::Deployment;
 use super::referees::Referees;
-use super::site::Site;
 use crate::harness::network::{self, ASKER, Filter};
 
 /// Longer than the sessions of the brokers, and than a follower may lag.
@@ -21,9 +21,11 @@ pub(super) struct Cut {
 }
 
 impl Cut {
-    pub(super) fn choose(random: &mut Rng, site: &Site) -> Self {
-        let from = random.choice([site.nodes(), vec![ASKER]].concat()).expect("a host");
-        let mut others = site.lab.ids();
+    pub(super) fn choose(random: &mut Rng, deployment: &Deployment) -> Self {
+        let from = random
+            .choice([deployment.nodes(), vec![ASKER]].concat())
+            .expect("a host");
+        let mut others = deployment.lab.ids();
         others.retain(|id| *id != from);
         let filter = [Filter::Drop, Filter::Drop, Filter::DropNew, Filter::Refuse][random.usize(..4)];
         Self {
@@ -35,14 +37,14 @@ impl Cut {
     }
 
     /// Clients keep writing, because an idle follower stays in sync.
-    pub(super) fn apply(self, site: &Site, referees: &mut Referees) {
-        network::cut(self.from, site.lab.ports_of(self.to), self.filter);
+    pub(super) fn apply(self, deployment: &Deployment, referees: &mut Referees) {
+        network::cut(self.from, deployment.lab.ports_of(self.to), self.filter);
         if self.both_ways {
-            network::cut(self.to, site.lab.ports_of(self.from), self.filter);
+            network::cut(self.to, deployment.lab.ports_of(self.from), self.filter);
         }
         let began = Instant::now();
         while self.from != ASKER && self.filter != Filter::DropNew && began.elapsed() < UNTIL_NOTICED {
-            referees.write(site);
+            referees.write(deployment);
             sleep(Duration::from_secs(2));
         }
     }

@@ -8,10 +8,10 @@ use fastrand::Rng;
 use super::answers::Answer;
 use super::content::{self, Content};
 use super::cuts::Cut;
+use super::deployment::{Deployment, PATIENCE};
 use super::layouts::USER;
 use super::mistakes::Mistake;
 use super::referees::Referees;
-use super::site::{PATIENCE, Site};
 use crate::harness::ask;
 use crate::harness::ask::admin::{self, Owner};
 use crate::harness::network;
@@ -54,15 +54,15 @@ pub(super) enum Disturbance {
 }
 
 /// Up to two, on different nodes.
-pub(super) fn choose(random: &mut Rng, site: &Site, content: &Content) -> Vec<Disturbance> {
+pub(super) fn choose(random: &mut Rng, deployment: &Deployment, content: &Content) -> Vec<Disturbance> {
     let count = random.u8(..=2);
-    choose_many(count, random, site, content)
+    choose_many(count, random, deployment, content)
 }
 
-pub(super) fn choose_many(count: u8, random: &mut Rng, site: &Site, content: &Content) -> Vec<Disturbance> {
+pub(super) fn choose_many(count: u8, random: &mut Rng, deployment: &Deployment, content: &Content) -> Vec<Disturbance> {
     let mut chosen: Vec<Disturbance> = Vec::new();
     for _ in 0..count {
-        let mut candidates = candidates(random, site, content);
+        let mut candidates = candidates(random, deployment, content);
         candidates.retain(|candidate| chosen.iter().all(|other| !candidate.conflicts_with(other)));
         chosen.extend(random.choice(candidates));
     }
@@ -71,11 +71,11 @@ pub(super) fn choose_many(count: u8, random: &mut Rng, site: &Site, content: &Co
 }
 
 /// A disturbance that is listed twice is twice as likely.
-fn candidates(random: &mut Rng, site: &Site, content: &Content) -> Vec<Disturbance> {
-    let mut nodes = site.nodes();
-    let mut brokers = site.brokers();
-    let controllers = site.controllers();
-    nodes.retain(|id| site.is_up(*id));
+fn candidates(random: &mut Rng, deployment: &Deployment, content: &Content) -> Vec<Disturbance> {
+    let mut nodes = deployment.nodes();
+    let mut brokers = deployment.brokers();
+    let controllers = deployment.controllers();
+    nodes.retain(|id| deployment.is_up(*id));
     random.shuffle(&mut nodes);
     random.shuffle(&mut brokers);
     let node = nodes[0];
@@ -92,10 +92,10 @@ fn candidates(random: &mut Rng, site: &Site, content: &Content) -> Vec<Disturban
         .into_iter()
         .filter(|id| !controllers.contains(id) || controllers.len() >= 3);
     candidates.extend(replaceable.map(Disturbance::LostDisk));
-    if site
+    if deployment
         .nodes()
         .into_iter()
-        .any(|id| site.property(id, "zookeeper.connect").is_some())
+        .any(|id| deployment.property(id, "zookeeper.connect").is_some())
     {
         candidates.extend([Disturbance::ZookeeperDown, Disturbance::ZookeeperFrozen]);
     } else {
@@ -106,7 +106,7 @@ fn candidates(random: &mut Rng, site: &Site, content: &Content) -> Vec<Disturban
                 .map(|id| Disturbance::Vanished(*id)),
         );
     }
-    if site.accepts_changes() {
+    if deployment.accepts_changes() {
         let topic = format!("moving-{}", random.u32(..));
         candidates.push(Disturbance::Reassignment {
             topic,
@@ -114,7 +114,7 @@ fn candidates(random: &mut Rng, site: &Site, content: &Content) -> Vec<Disturban
             to: brokers[1],
         });
     }
-    if site.accepts_changes() && site.layout.acls {
+    if deployment.accepts_changes() && deployment.layout.acls {
         let (resource, name) = [
             (ask::CLUSTER, "kafka-cluster"),
             (ask::TOPIC, "*"),
@@ -127,11 +127,11 @@ fn candidates(random: &mut Rng, site: &Site, content: &Content) -> Vec<Disturban
         };
         candidates.extend([ask::DESCRIBE, ask::DESCRIBE_CONFIGS].map(denied));
     }
-    if site.layout.is_rough {
+    if deployment.layout.is_rough {
         candidates.retain(|it| !matches!(it, Disturbance::LostDisk(id) if brokers.contains(id)));
         candidates.extend(controllers.iter().take(2).map(|id| Disturbance::Killed(*id)));
-        candidates.extend((0..8).map(|_| Disturbance::Cut(Cut::choose(random, site))));
-        candidates.extend((0..6).map(|_| Disturbance::WrongFile(Mistake::choose(random, site))));
+        candidates.extend((0..8).map(|_| Disturbance::Cut(Cut::choose(random, deployment))));
+        candidates.extend((0..6).map(|_| Disturbance::WrongFile(Mistake::choose(random, deployment))));
     }
     candidates
 }
@@ -204,82 +204,87 @@ impl Disturbance {
     }
 
     /// Returns when Kafka has noticed the disturbance, if it can.
-    pub(super) fn apply(&self, site: &mut Site, referees: &mut Referees) {
-        let servers = site.zookeeper_servers();
+    pub(super) fn apply(&self, deployment: &mut Deployment, referees: &mut Referees) {
+        let servers = deployment.zookeeper_servers();
         let majority = servers.iter().copied().take(servers.len() / 2 + 1);
         match *self {
-            Self::Reassignment { ref topic, from, to } => begin_reassignment(site, topic, from, to),
+            Self::Reassignment { ref topic, from, to } => begin_reassignment(deployment, topic, from, to),
             Self::Denied {
                 resource,
                 ref name,
                 operation,
             } => {
-                site.administer(|broker| admin::deny(broker, &format!("User:{USER}"), resource, name, operation));
+                deployment.administer(|broker| admin::deny(broker, &format!("User:{USER}"), resource, name, operation));
             }
             Self::Vanished(id) => {
-                site.stop(&[id]);
-                site.administer(|broker| admin::unregister(broker, id));
-                site.vanished.insert(id);
+                deployment.stop(&[id]);
+                deployment.administer(|broker| admin::unregister(broker, id));
+                deployment.vanished.insert(id);
             }
-            Self::Killed(id) => site.lab.kill(id),
-            Self::Frozen(id) => freeze(site, id),
-            Self::FullDisk(id) => fill_disk(site, referees, id),
+            Self::Killed(id) => deployment.lab.kill(id),
+            Self::Frozen(id) => freeze(deployment, id),
+            Self::FullDisk(id) => fill_disk(deployment, referees, id),
             Self::LostDisk(id) => {
-                site.lab.lose_disk(id);
-                site.lost_disks.insert(id);
-                referees.forget_records_without_copy(site);
+                deployment.lab.lose_disk(id);
+                deployment.lost_disks.insert(id);
+                referees.forget_records_without_copy(deployment);
             }
-            Self::ZookeeperDown => majority.for_each(|id| site.lab.kill(id)),
-            Self::ZookeeperFrozen => majority.for_each(|id| freeze(site, id)),
-            Self::Cut(cut) => cut.apply(site, referees),
-            Self::WrongFile(_) => site.wrong_line = None,
-            Self::Stopping(id) => return begin_shutdown(site, referees.content(), id),
+            Self::ZookeeperDown => majority.for_each(|id| deployment.lab.kill(id)),
+            Self::ZookeeperFrozen => majority.for_each(|id| freeze(deployment, id)),
+            Self::Cut(cut) => cut.apply(deployment, referees),
+            Self::WrongFile(_) => deployment.wrong_line = None,
+            Self::Stopping(id) => return begin_shutdown(deployment, referees.content(), id),
         }
         if let Some(id) = self.node() {
-            site.await_absence(id);
+            deployment.await_absence(id);
         }
     }
 
     /// Whether [`Disturbance::repair`] has anything to do. Nodes that are down are left to the advice.
-    pub(super) fn needs_person(&self, site: &Site) -> bool {
+    pub(super) fn needs_person(&self, deployment: &Deployment) -> bool {
         match self {
             Self::Reassignment { .. } | Self::Denied { .. } | Self::Vanished(_) | Self::Cut(_) => true,
-            Self::WrongFile(_) => site.wrong_line.is_some(),
-            Self::Frozen(id) => site.frozen.contains(id),
-            Self::ZookeeperDown | Self::ZookeeperFrozen => !site.zookeeper_servers().iter().all(|id| site.is_up(*id)),
+            Self::WrongFile(_) => deployment.wrong_line.is_some(),
+            Self::Frozen(id) => deployment.frozen.contains(id),
+            Self::ZookeeperDown | Self::ZookeeperFrozen => {
+                !deployment.zookeeper_servers().iter().all(|id| deployment.is_up(*id))
+            }
             Self::Killed(_) | Self::FullDisk(_) | Self::LostDisk(_) | Self::Stopping(_) => false,
         }
     }
 
     /// Whether it can be the reason for this closed gate. A node that is back is no reason.
-    pub(super) fn explains(&self, closed: &Answer, site: &Site) -> bool {
+    pub(super) fn explains(&self, closed: &Answer, deployment: &Deployment) -> bool {
         match self {
-            Self::Killed(id) | Self::FullDisk(id) | Self::LostDisk(id) | Self::Stopping(id) => !site.is_up(*id),
+            Self::Killed(id) | Self::FullDisk(id) | Self::LostDisk(id) | Self::Stopping(id) => !deployment.is_up(*id),
             Self::Reassignment { topic, .. } => closed.mentions(topic) || closed.mentions("reassign"),
-            _ => self.needs_person(site),
+            _ => self.needs_person(deployment),
         }
     }
 
     /// What a person does when an answer asks for one.
-    pub(super) fn repair(&self, site: &mut Site) {
+    pub(super) fn repair(&self, deployment: &mut Deployment) {
         match *self {
-            Self::Reassignment { .. } => content::configure(site, &Owner::AllBrokers, THROTTLE, None),
-            Self::Denied { .. } => site.administer(admin::delete_denials),
+            Self::Reassignment { .. } => content::configure(deployment, &Owner::AllBrokers, THROTTLE, None),
+            Self::Denied { .. } => deployment.administer(admin::delete_denials),
             Self::Vanished(id) => {
-                site.vanished.remove(&id);
-                revive(site, id);
+                deployment.vanished.remove(&id);
+                revive(deployment, id);
             }
-            Self::Frozen(id) => revive(site, id),
+            Self::Frozen(id) => revive(deployment, id),
             Self::Cut(_) => network::heal(),
             Self::WrongFile(_) => {
-                if let Some(line) = site.wrong_line.take().filter(|line| line.exists(site)) {
-                    line.correct(site);
-                    site.stop(&[line.node]);
-                    site.lab.start(line.node);
+                if let Some(line) = deployment.wrong_line.take().filter(|line| line.exists(deployment)) {
+                    line.correct(deployment);
+                    deployment.stop(&[line.node]);
+                    deployment.lab.start(line.node);
                 }
             }
             Self::ZookeeperDown | Self::ZookeeperFrozen => {
-                site.zookeeper_servers().into_iter().for_each(|id| revive(site, id));
+                deployment
+                    .zookeeper_servers()
+                    .into_iter()
+                    .for_each(|id| revive(deployment, id));
             }
             Self::Killed(_) | Self::FullDisk(_) | Self::LostDisk(_) | Self::Stopping(_) => {}
         }
@@ -291,65 +296,65 @@ impl Disturbance {
     }
 }
 
-fn freeze(site: &mut Site, id: i32) {
-    site.lab.jvm(id).hold(true);
-    site.frozen.insert(id);
+fn freeze(deployment: &mut Deployment, id: i32) {
+    deployment.lab.jvm(id).hold(true);
+    deployment.frozen.insert(id);
 }
 
-fn revive(site: &mut Site, id: i32) {
-    if site.frozen.remove(&id) {
-        site.lab.jvm(id).hold(false);
-    } else if !site.lab.is_running(id) {
-        site.lab.start(id);
+fn revive(deployment: &mut Deployment, id: i32) {
+    if deployment.frozen.remove(&id) {
+        deployment.lab.jvm(id).hold(false);
+    } else if !deployment.lab.is_running(id) {
+        deployment.lab.start(id);
     }
 }
 
-fn fill_disk(site: &mut Site, referees: &mut Referees, id: i32) {
-    site.lab.jvm(id).forbid_writes();
+fn fill_disk(deployment: &mut Deployment, referees: &mut Referees, id: i32) {
+    deployment.lab.jvm(id).forbid_writes();
     // A broker without replicas might never write. It is killed instead.
     _ = within(PATIENCE / 4, || {
-        referees.write(site);
-        site.lab.reap();
-        if site.lab.is_running(id) { Err(()) } else { Ok(()) }
+        referees.write(deployment);
+        deployment.lab.reap();
+        if deployment.lab.is_running(id) { Err(()) } else { Ok(()) }
     });
-    site.lab.kill(id);
+    deployment.lab.kill(id);
 }
 
 /// No answer can know about a signal before the broker has reacted to it, so this waits for its first effect.
-fn begin_shutdown(site: &mut Site, content: &Content, id: i32) {
-    site.lab.jvm(id).terminate();
-    let other = site.live_brokers().into_iter().find(|(other, _)| *other != id);
+fn begin_shutdown(deployment: &mut Deployment, content: &Content, id: i32) {
+    deployment.lab.jvm(id).terminate();
+    let other = deployment.live_brokers().into_iter().find(|(other, _)| *other != id);
     let has_left_isr = || {
         let metadata = ask::metadata_of(other?.1, content.topics.iter().map(|(name, ..)| name.as_str())).ok()?;
         let mut own = ask::partitions(&metadata).filter(|it| ask::ids(&it.replica_nodes).contains(&id));
         own.any(|it| !ask::ids(&it.isr_nodes).contains(&id)).then_some(())
     };
     let result = within(PATIENCE / 6, || {
-        site.lab.reap();
-        if site.lab.is_running(id) {
+        deployment.lab.reap();
+        if deployment.lab.is_running(id) {
             has_left_isr().ok_or(())
         } else {
             Ok(())
         }
     });
     if result.is_err() {
-        site.lab.kill(id);
+        deployment.lab.kill(id);
     }
 }
 
-fn begin_reassignment(site: &Site, topic: &str, from: i32, to: i32) {
-    content::create_topics(site, &[(topic.to_owned(), vec![vec![from]], Some(1))]);
+fn begin_reassignment(deployment: &Deployment, topic: &str, from: i32, to: i32) {
+    content::create_topics(deployment, &[(topic.to_owned(), vec![vec![from]], Some(1))]);
     content::configure(
-        site,
+        deployment,
         &Owner::Topic(topic.to_owned()),
         "follower.replication.throttled.replicas",
         Some("*"),
     );
-    content::configure(site, &Owner::AllBrokers, THROTTLE, Some("10"));
+    content::configure(deployment, &Owner::AllBrokers, THROTTLE, Some("10"));
     for _ in 0..MOVING_RECORDS {
-        site.administer(|_| {
+        deployment.administer(|_| {
             match ask::produce_value(
-                site.lab.broker(from),
+                deployment.lab.broker(from),
                 topic,
                 0,
                 Bytes::from(vec![0; MOVING_RECORD_BYTES]),
@@ -359,5 +364,5 @@ fn begin_reassignment(site: &Site, topic: &str, from: i32, to: i32) {
             }
         });
     }
-    site.administer(|broker| admin::reassign(broker, topic, &[from, to]));
+    deployment.administer(|broker| admin::reassign(broker, topic, &[from, to]));
 }

@@ -5,8 +5,8 @@ use std::ops::RangeInclusive;
 use fastrand::Rng;
 
 use crate::explorer::content;
+use crate::explorer::deployment::{Deployment, PATIENCE};
 use crate::explorer::mistakes::Mistake;
-use crate::explorer::site::{PATIENCE, Site};
 use crate::harness::ask;
 use crate::harness::lab::ZOOKEEPER_IDS;
 use crate::harness::polling::require;
@@ -61,23 +61,23 @@ impl Episode {
     }
 
     /// Returns a new topic that must survive.
-    pub(super) fn happen(self, site: &mut Site, name: String) -> Option<String> {
+    pub(super) fn happen(self, deployment: &mut Deployment, name: String) -> Option<String> {
         match self {
-            Self::ForgottenStall => stall(site),
+            Self::ForgottenStall => stall(deployment),
             Self::HalfDoneRollback => {
-                site.stop(&site.controllers());
-                assert!(zookeeper(site).delete("/controller").expect("ZooKeeper responds"));
-                return Some(create_topic(site, name));
+                deployment.stop(&deployment.controllers());
+                assert!(zookeeper(deployment).delete("/controller").expect("ZooKeeper responds"));
+                return Some(create_topic(deployment, name));
             }
-            Self::Blunder(mistake) => blunder(site, mistake),
+            Self::Blunder(mistake) => blunder(deployment, mistake),
             Self::RestoredZookeeper => {
-                let topic = create_topic(site, name);
-                site.stop(&ZOOKEEPER_IDS[..1]);
-                site.lab.paste(
+                let topic = create_topic(deployment, name);
+                deployment.stop(&ZOOKEEPER_IDS[..1]);
+                deployment.lab.paste(
                     ZOOKEEPER_IDS[0],
                     &format!("cd {} && rm -r data && cp -r backup data", ZOOKEEPER_IDS[0]),
                 );
-                site.lab.start(ZOOKEEPER_IDS[0]);
+                deployment.lab.start(ZOOKEEPER_IDS[0]);
                 return Some(topic);
             }
             Self::ChangeOfMind => {}
@@ -87,65 +87,69 @@ impl Episode {
 }
 
 /// ZooKeeper can be copied while it runs.
-pub(super) fn back_up_zookeeper(site: &Site) {
-    site.lab.paste(
+pub(super) fn back_up_zookeeper(deployment: &Deployment) {
+    deployment.lab.paste(
         ZOOKEEPER_IDS[0],
         &format!("cd {} && rm -rf backup && cp -r data backup", ZOOKEEPER_IDS[0]),
     );
 }
 
-fn zookeeper(site: &Site) -> ZooKeeper {
+fn zookeeper(deployment: &Deployment) -> ZooKeeper {
     ZooKeeper {
-        server: site.zookeeper_connect().parse().expect("one server"),
+        server: deployment.zookeeper_connect().parse().expect("one server"),
         limit: PATIENCE,
     }
 }
 
-fn create_topic(site: &Site, name: String) -> String {
-    content::create_topics(site, &[(name.clone(), vec![site.brokers()], None)]);
-    site.lab
-        .eventually(|| require(site.lab.write(&name), || format!("{name} refuses records")));
+fn create_topic(deployment: &Deployment, name: String) -> String {
+    content::create_topics(deployment, &[(name.clone(), vec![deployment.brokers()], None)]);
+    deployment
+        .lab
+        .eventually(|| require(deployment.lab.write(&name), || format!("{name} refuses records")));
     name
 }
 
 /// The next active controller writes all changes of a partition at once, so the version of its znode falls behind.
-fn stall(site: &mut Site) {
-    site.stop(&ZOOKEEPER_IDS[..1]);
-    for id in site.brokers() {
-        site.stop(&[id]);
-        site.lab.start(id);
-        site.await_ready(&[id], PATIENCE)
+fn stall(deployment: &mut Deployment) {
+    deployment.stop(&ZOOKEEPER_IDS[..1]);
+    for id in deployment.brokers() {
+        deployment.stop(&[id]);
+        deployment.lab.start(id);
+        deployment
+            .await_ready(&[id], PATIENCE)
             .expect("a KRaft broker needs no ZooKeeper");
-        site.lab.eventually(|| {
-            let metadata = ask::metadata(site.lab.broker(id)).map_err(|error| error.to_string())?;
+        deployment.lab.eventually(|| {
+            let metadata = ask::metadata(deployment.lab.broker(id)).map_err(|error| error.to_string())?;
             require(
                 ask::partitions(&metadata).all(|it| it.isr_nodes.len() == it.replica_nodes.len()),
                 || "a replica lags".to_owned(),
             )
         });
     }
-    for id in site.controllers() {
-        site.lab.kill(id);
+    for id in deployment.controllers() {
+        deployment.lab.kill(id);
     }
-    for id in [vec![ZOOKEEPER_IDS[0]], site.controllers()].concat() {
-        site.lab.start(id);
+    for id in [vec![ZOOKEEPER_IDS[0]], deployment.controllers()].concat() {
+        deployment.lab.start(id);
     }
-    site.await_ready(&site.controllers(), PATIENCE).expect("controllers");
+    deployment
+        .await_ready(&deployment.controllers(), PATIENCE)
+        .expect("controllers");
 }
 
-fn blunder(site: &mut Site, mistake: Mistake) {
+fn blunder(deployment: &mut Deployment, mistake: Mistake) {
     let nodes = if mistake == Mistake::MissingAuthorizer {
-        site.controllers()
+        deployment.controllers()
     } else {
-        site.brokers()
+        deployment.brokers()
     };
     let node = nodes
         .into_iter()
-        .rfind(|id| site.has_migration_flag(*id))
+        .rfind(|id| deployment.has_migration_flag(*id))
         .expect("a node with the migration flag");
-    site.stop(&[node]);
-    site.wrong_line = mistake.make(site, node);
-    site.lab.start(node);
+    deployment.stop(&[node]);
+    deployment.wrong_line = mistake.make(deployment, node);
+    deployment.lab.start(node);
     // The node can exit or hang.
-    _ = site.await_ready(&[node], PATIENCE / 8);
+    _ = deployment.await_ready(&[node], PATIENCE / 8);
 }

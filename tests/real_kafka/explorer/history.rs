@@ -8,10 +8,10 @@ use std::time::Instant;
 
 use super::answers::Answer;
 use super::content::{Content, longest_name};
+use super::deployment::{Deployment, join};
 use super::disturbances::Disturbance;
 use super::layouts::Layout;
 use super::questions::Question;
-use super::site::{Site, join};
 use crate::explorer::episodes::Episode;
 
 const FOLDER: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/explorer");
@@ -212,14 +212,18 @@ impl History {
             .join(format!("{:03}-s.json", self.step.began.elapsed().as_secs()))
     }
 
-    pub(super) fn keep_logs(&self, site: &Site) {
-        for id in site
+    pub(super) fn keep_logs(&self, deployment: &Deployment) {
+        for id in deployment
             .lab
             .ids()
             .into_iter()
-            .filter(|id| !self.step.faults.is_empty() && site.lab.log(*id).exists())
+            .filter(|id| !self.step.faults.is_empty() && deployment.lab.log(*id).exists())
         {
-            fs::copy(site.lab.log(id), self.step_folder().join(format!("node-{id}.log"))).expect("a copy of the log");
+            fs::copy(
+                deployment.lab.log(id),
+                self.step_folder().join(format!("node-{id}.log")),
+            )
+            .expect("a copy of the log");
         }
     }
 

@@ -6,8 +6,8 @@ use std::fs;
 use fastrand::Rng;
 
 use super::content::Content;
+use super::deployment::{self, Deployment};
 use super::past::{FIRST_GENERATED_ID, Past};
-use super::site::{self, Site};
 use crate::KAFKA;
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::{Lab, Quorum};
@@ -156,7 +156,7 @@ impl Layout {
     }
 
     /// Returns when the brokers list each other.
-    pub(super) fn build(&self, content: &Content) -> Site {
+    pub(super) fn build(&self, content: &Content) -> Deployment {
         let kafka = Distribution::fetch(self.release());
         let mut lab = match self.origin {
             Origin::Zookeeper { servers } => Lab::plan_zookeeper(&kafka, servers, &self.brokers, ""),
@@ -167,35 +167,37 @@ impl Layout {
         };
         lab.is_verbose = true;
         let certificates = self.tls.then(|| Certificates::make(lab.folder().join("certificates")));
-        let mut site = Site::new(lab, self.clone());
-        for id in site.nodes() {
-            site.lab
+        let mut deployment = Deployment::new(lab, self.clone());
+        for id in deployment.nodes() {
+            deployment
+                .lab
                 .append(id, &format!("{COMMON}{}{}", self.authorizer(), content.lines(id)));
             if let Some(rack) = self.rack(id) {
-                site.lab.append(id, &format!("broker.rack={rack}"));
+                deployment.lab.append(id, &format!("broker.rack={rack}"));
             }
         }
         if self.acls || self.tls {
-            self.add_secured_listeners(&mut site, certificates.as_ref());
+            self.add_secured_listeners(&mut deployment, certificates.as_ref());
         }
-        for id in site.brokers().into_iter().filter(|_| self.is_rough) {
-            site.lab.append(id, ROUGH);
+        for id in deployment.brokers().into_iter().filter(|_| self.is_rough) {
+            deployment.lab.append(id, ROUGH);
         }
-        self.past.before_start(&mut site);
-        site.first_files = self
+        self.past.before_start(&mut deployment);
+        deployment.first_files = self
             .brokers
             .iter()
-            .map(|id| (*id, fs::read_to_string(site.lab.file(*id)).expect("a file")))
+            .map(|id| (*id, fs::read_to_string(deployment.lab.file(*id)).expect("a file")))
             .collect();
-        site.lab.boot();
-        let nodes = site.nodes();
+        deployment.lab.boot();
+        let nodes = deployment.nodes();
         // If the first leader of a dynamic quorum is replaced at once, a broker that has followed it truncates its log
         // and forgets the voters (observed on 4.4.0). It exits after initial.broker.registration.timeout.ms, and then
         // starts.
-        site.await_ready(&nodes, 3 * site::PATIENCE)
+        deployment
+            .await_ready(&nodes, 3 * deployment::PATIENCE)
             .unwrap_or_else(|error| panic!("no cluster: {error}"));
-        site.lab.await_brokers();
-        site
+        deployment.lab.await_brokers();
+        deployment
     }
 
     fn authorizer(&self) -> String {
@@ -208,7 +210,7 @@ impl Layout {
     }
 
     /// Only kraft-check uses these listeners. The controllers have none.
-    fn add_secured_listeners(&self, site: &mut Site, certificates: Option<&Certificates>) {
+    fn add_secured_listeners(&self, deployment: &mut Deployment, certificates: Option<&Certificates>) {
         let protocol = match (self.acls, self.tls) {
             (true, true) => "SASL_SSL",
             (true, false) => "SASL_PLAINTEXT",
@@ -234,20 +236,20 @@ impl Layout {
             );
             client = client.trusting(certificates, Form::Pem);
         }
-        for id in site.brokers() {
-            let address = site.lab.ports.take_local();
-            let listeners = site.property(id, "listeners").expect("listeners");
-            let map = site
+        for id in deployment.brokers() {
+            let address = deployment.lab.ports.take_local();
+            let listeners = deployment.property(id, "listeners").expect("listeners");
+            let map = deployment
                 .property(id, "listener.security.protocol.map")
                 .unwrap_or("PLAINTEXT:PLAINTEXT".to_owned());
             let own = format!(
                 "listeners={listeners},SECURED://{address}\nlistener.security.protocol.map={map},SECURED:{protocol}"
             );
-            site.lab.append(id, &format!("{lines}{own}"));
-            site.secured_listeners.insert(id, address);
+            deployment.lab.append(id, &format!("{lines}{own}"));
+            deployment.secured_listeners.insert(id, address);
         }
-        let write = |client: &Client, name| client.write_file(site.lab.folder(), name).display().to_string();
-        site.login = format!(
+        let write = |client: &Client, name| client.write_file(deployment.lab.folder(), name).display().to_string();
+        deployment.login = format!(
             " --command-config {} --controller-command-config {}",
             write(&client, "client"),
             write(&Client::of("PLAINTEXT"), "controller-client")

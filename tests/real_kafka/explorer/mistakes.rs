@@ -3,7 +3,7 @@
 use fastrand::Rng;
 use serde_json::json;
 
-use super::site::Site;
+use super::deployment::Deployment;
 
 const PROTOCOLS: &str = "listener.security.protocol.map";
 const AUTHORIZER: &str = "authorizer.class.name";
@@ -34,8 +34,8 @@ pub(super) struct WrongLine {
 }
 
 impl Mistake {
-    pub(super) fn choose(random: &mut Rng, site: &Site) -> Self {
-        let of_acls = if site.layout.acls {
+    pub(super) fn choose(random: &mut Rng, deployment: &Deployment) -> Self {
+        let of_acls = if deployment.layout.acls {
             Self::MissingPermission
         } else {
             Self::OtherProtocol
@@ -52,7 +52,7 @@ impl Mistake {
     }
 
     /// `None` if the file has no such line.
-    pub(super) fn make(self, site: &Site, node: i32) -> Option<WrongLine> {
+    pub(super) fn make(self, deployment: &Deployment, node: i32) -> Option<WrongLine> {
         let name = match self {
             Self::OtherProtocol | Self::MissingLogin => PROTOCOLS,
             Self::MissingPermission => "super.users",
@@ -62,10 +62,10 @@ impl Mistake {
             Self::OtherChroot => "zookeeper.connect",
             Self::MissingListenerName => "controller.listener.names",
         };
-        let right = site
+        let right = deployment
             .property(node, name)
             .or_else(|| (self == Self::OldProtocol).then(|| "3.9".to_owned()))?;
-        let of_peers = if site.brokers().contains(&node) {
+        let of_peers = if deployment.brokers().contains(&node) {
             "CONTROLLER"
         } else {
             "PLAINTEXT"
@@ -87,33 +87,34 @@ impl Mistake {
             wrong,
             right,
         })?;
-        line.set(site, &line.wrong);
+        line.set(deployment, &line.wrong);
         Some(line)
     }
 }
 
 impl WrongLine {
     /// A later step can have replaced the line.
-    pub(super) fn exists(&self, site: &Site) -> bool {
-        site.nodes().contains(&self.node) && site.property(self.node, self.name).as_ref() == Some(&self.wrong)
+    pub(super) fn exists(&self, deployment: &Deployment) -> bool {
+        deployment.nodes().contains(&self.node)
+            && deployment.property(self.node, self.name).as_ref() == Some(&self.wrong)
     }
 
     /// Whether a broker runs with it, and needs the controllers but can't connect to them.
-    pub(super) fn isolates_broker(&self, site: &Site) -> bool {
-        let needs_controllers = site.brokers().contains(&self.node) && !site.is_before_migration(self.node);
-        needs_controllers && self.exists(site) && [PROTOCOLS, VOTERS].contains(&self.name)
+    pub(super) fn isolates_broker(&self, deployment: &Deployment) -> bool {
+        let needs_controllers = deployment.brokers().contains(&self.node) && !deployment.is_before_migration(self.node);
+        needs_controllers && self.exists(deployment) && [PROTOCOLS, VOTERS].contains(&self.name)
     }
 
-    pub(super) fn disables_acls(&self, site: &Site) -> bool {
-        self.name == AUTHORIZER && self.exists(site)
+    pub(super) fn disables_acls(&self, deployment: &Deployment) -> bool {
+        self.name == AUTHORIZER && self.exists(deployment)
     }
 
-    pub(super) fn correct(&self, site: &Site) {
-        self.set(site, &self.right);
+    pub(super) fn correct(&self, deployment: &Deployment) {
+        self.set(deployment, &self.right);
     }
 
-    fn set(&self, site: &Site, value: &str) {
-        site.lab.configure(
+    fn set(&self, deployment: &Deployment, value: &str) {
+        deployment.lab.configure(
             self.node,
             &json!({"set": {self.name: value}, "rename": {}, "remove": []}),
         );

@@ -11,11 +11,11 @@ use std::thread::{scope, sleep};
 use std::time::{Duration, Instant};
 
 use super::answers::{Answer, BLOCKED, DENIED, DONE, NOT_YET, OPEN, TIMEOUT, UNKNOWN};
+use super::deployment::{Deployment, PATIENCE};
 use super::disturbances::Disturbance;
 use super::history::{Fault, History, Outcome};
 use super::questions::{Emergency, Intent, Question};
 use super::referees::{OUTAGE, Referees};
-use super::site::{PATIENCE, Site};
 use crate::harness::life::Life;
 use crate::harness::operator::Action;
 use crate::harness::tally;
@@ -30,7 +30,7 @@ const REPEATS_MAX: usize = 4;
 struct Stuck;
 
 pub(super) struct Operator<'a> {
-    site: &'a mut Site,
+    deployment: &'a mut Deployment,
     referees: &'a mut Referees,
     history: &'a mut History,
     intent: Intent,
@@ -55,9 +55,9 @@ pub(super) struct Operator<'a> {
 }
 
 impl<'a> Operator<'a> {
-    pub(super) fn new(site: &'a mut Site, referees: &'a mut Referees, history: &'a mut History) -> Self {
+    pub(super) fn new(deployment: &'a mut Deployment, referees: &'a mut Referees, history: &'a mut History) -> Self {
         Self {
-            site,
+            deployment,
             referees,
             history,
             intent: Intent::Advance,
@@ -84,13 +84,13 @@ impl<'a> Operator<'a> {
         let result = self
             .react(question, answer)
             .and_then(|outcome| match question.emergency {
-                Some(emergency) if self.site.can_roll_back() => self.roll_back(emergency == Emergency::Revert),
+                Some(emergency) if self.deployment.can_roll_back() => self.roll_back(emergency == Emergency::Revert),
                 _ => Ok(outcome),
             });
         let result = result.and_then(|outcome| self.recover().map(|()| outcome));
         let result = result.or_else(|Stuck| self.escape());
         result.map_or(Outcome::Abandoned, |outcome| {
-            self.referees.check_content(self.site, self.history);
+            self.referees.check_content(self.deployment, self.history);
             outcome
         })
     }
@@ -101,22 +101,22 @@ impl<'a> Operator<'a> {
             .plan(&disturbances, &Question::new("status", Intent::Advance));
         self.disturb(disturbances);
         self.recover().map_or(Outcome::Abandoned, |()| {
-            self.referees.check_content(self.site, self.history);
+            self.referees.check_content(self.deployment, self.history);
             Outcome::Rescued
         })
     }
 
     fn disturb(&mut self, disturbances: Vec<Disturbance>) {
-        self.referees.write(self.site);
+        self.referees.write(self.deployment);
         for disturbance in disturbances {
-            disturbance.apply(self.site, self.referees);
+            disturbance.apply(self.deployment, self.referees);
             self.history.note(&format!("{disturbance:?}"));
             let settles = disturbance.settles();
             self.trouble.push(disturbance);
             if settles {
                 let status = self.arguments("status", None);
                 self.referees
-                    .check_impact(self.site, &status, &self.trouble, self.history);
+                    .check_impact(self.deployment, &status, &self.trouble, self.history);
             }
         }
     }
@@ -128,7 +128,8 @@ impl<'a> Operator<'a> {
             .iter()
             .find(|it| matches!(it, Disturbance::Stopping(_)))
             .and_then(Disturbance::node);
-        let before = (stopping.is_none() && !self.has_cut_between_nodes()).then(|| self.referees.write(self.site));
+        let before =
+            (stopping.is_none() && !self.has_cut_between_nodes()).then(|| self.referees.write(self.deployment));
         let monitors: Vec<Vec<String>> = question
             .monitors
             .iter()
@@ -149,12 +150,12 @@ impl<'a> Operator<'a> {
             )
         });
         self.history.first_answer(&answer);
-        self.site.stop(stopping.as_slice());
+        self.deployment.stop(stopping.as_slice());
         for (monitor, report) in question.monitors.iter().zip(&reports) {
             self.note(&monitor.words, report);
         }
         let nothing = BTreeSet::new();
-        if let Some((_, harm)) = before.and_then(|it| self.referees.find_harm(self.site, it, &nothing, OUTAGE)) {
+        if let Some((_, harm)) = before.and_then(|it| self.referees.find_harm(self.deployment, it, &nothing, OUTAGE)) {
             self.history.fault(Fault::AskingHarms, &harm);
         }
         if reports.iter().any(|report| report.code == OPEN) && self.yardstick() == "status" {
@@ -172,7 +173,7 @@ impl<'a> Operator<'a> {
 
     /// Behind a cut, "healthy" is only a fault if it is still the answer after the writes have failed.
     fn check_health(&mut self) {
-        let Err(error) = self.referees.check_health(self.site) else {
+        let Err(error) = self.referees.check_health(self.deployment) else {
             return;
         };
         if !self.has_cut_between_nodes() || self.ask("status").code == OPEN {
@@ -203,24 +204,24 @@ impl<'a> Operator<'a> {
             .note(&format!("restart {nodes:?}, although the gate is closed"));
         let mut unavoidable = self.referees.content().fragile_topics();
         unavoidable.retain(|_| nodes.len() == 1 && !question.words.contains("--without-interruption"));
-        let before = self.referees.write(self.site);
+        let before = self.referees.write(self.deployment);
         // No client uses the topic of a reassignment.
         let moving = self.trouble.iter().find_map(|it| match it {
             Disturbance::Reassignment { topic, .. } => Some(topic.as_str()),
             _ => None,
         });
-        let takes_second_copy = self.referees.takes_second_copy(self.site, nodes, moving);
+        let takes_second_copy = self.referees.takes_second_copy(self.deployment, nodes, moving);
         // A rack whose brokers are all down looks like a mistyped name for a rack that is running.
-        let is_rack_unknown = question.words.contains("rack/") && !nodes.iter().any(|id| self.site.is_up(*id));
-        let has_no_address = self.site.is_deserted() && !self.site.layout.lists_controllers;
+        let is_rack_unknown = question.words.contains("rack/") && !nodes.iter().any(|id| self.deployment.is_up(*id));
+        let has_no_address = self.deployment.is_deserted() && !self.deployment.layout.lists_controllers;
         let is_blind = [UNKNOWN, DENIED, TIMEOUT].contains(&closed.code)
             && (is_rack_unknown || has_no_address || self.trouble.iter().any(Disturbance::blinds));
-        let is_race = self.site.stops_broker_with_only_voter(nodes);
-        let resembles_rollback = [UNKNOWN, TIMEOUT].contains(&closed.code) && self.site.resembles_rollback(nodes);
-        self.site.stop(nodes);
+        let is_race = self.deployment.stops_broker_with_only_voter(nodes);
+        let resembles_rollback = [UNKNOWN, TIMEOUT].contains(&closed.code) && self.deployment.resembles_rollback(nodes);
+        self.deployment.stop(nodes);
         let harm = self
             .referees
-            .find_harm(self.site, before, &unavoidable, OUTAGE / 2)
+            .find_harm(self.deployment, before, &unavoidable, OUTAGE / 2)
             .map(|(_, harm)| harm);
         match self.start(nodes).err().or(harm) {
             Some(harm) => {
@@ -279,16 +280,16 @@ impl<'a> Operator<'a> {
     fn finish(&mut self, words: &str, answer: &Answer) -> Result<(), Stuck> {
         let leaving = match self.intent {
             Intent::Remove(id) => vec![id],
-            Intent::Advance if self.site.is_rolling_back && answer.code == DONE => self.site.controllers(),
+            Intent::Advance if self.deployment.is_rolling_back && answer.code == DONE => self.deployment.controllers(),
             _ => return Ok(()),
         };
         for id in &leaving {
-            self.site.remove(*id);
+            self.deployment.remove(*id);
         }
         self.trouble
             .retain(|it| it.node().is_none_or(|id| !leaving.contains(&id)));
         if self.intent == Intent::Advance {
-            self.site.end_rollback();
+            self.deployment.end_rollback();
         } else if answer.code == OPEN && self.trouble.is_empty() {
             let last = self.follow_until(words, &[DONE])?;
             if last.code != DONE {
@@ -302,12 +303,12 @@ impl<'a> Operator<'a> {
     /// or while only some of them have the migration flag.
     fn yardstick(&self) -> &'static str {
         let flags: Vec<bool> = self
-            .site
+            .deployment
             .controllers()
             .into_iter()
-            .map(|id| self.site.has_migration_flag(id))
+            .map(|id| self.deployment.has_migration_flag(id))
             .collect();
-        if self.site.has_left_controllers() {
+        if self.deployment.has_left_controllers() {
             "gate rollback"
         } else if flags.contains(&true) && flags.contains(&false) {
             "gate finalized"
@@ -329,7 +330,7 @@ impl<'a> Operator<'a> {
                 for action in std::mem::take(&mut self.deferred) {
                     self.run_commands(&action)?;
                 }
-            } else if self.site.is_deserted() && self.start_intact(&self.site.nodes()) {
+            } else if self.deployment.is_deserted() && self.start_intact(&self.deployment.nodes()) {
                 self.history
                     .note("no broker was left to ask, so a person has started the nodes");
             } else if !self.call_person() {
@@ -347,16 +348,16 @@ impl<'a> Operator<'a> {
 
     /// Returns false if nothing is left to repair.
     fn call_person(&mut self) -> bool {
-        let repairable = (0..self.trouble.len()).filter(|index| self.trouble[*index].needs_person(self.site));
+        let repairable = (0..self.trouble.len()).filter(|index| self.trouble[*index].needs_person(self.deployment));
         let Some(index) = repairable.min_by_key(|index| self.trouble[*index].is_setting()) else {
             return false;
         };
         let disturbance = self.trouble.remove(index);
-        if disturbance.is_setting() && !self.site.has_controller() {
-            self.start_intact(&self.site.controllers());
+        if disturbance.is_setting() && !self.deployment.has_controller() {
+            self.start_intact(&self.deployment.controllers());
         }
         self.history.note(&format!("a person repairs {disturbance:?}"));
-        disturbance.repair(self.site);
+        disturbance.repair(self.deployment);
         true
     }
 
@@ -381,9 +382,10 @@ impl<'a> Operator<'a> {
             let says_wait = !std::mem::take(&mut self.is_referral_blocked) && !awaits_repair && says_wait(&answer);
             // With a disturbance, a gate can wait for a repair that only `status` names.
             let is_excused = if words == self.yardstick() {
-                !says_wait && (self.site.is_deserted() || self.trouble.iter().any(|it| it.needs_person(self.site)))
+                !says_wait
+                    && (self.deployment.is_deserted() || self.trouble.iter().any(|it| it.needs_person(self.deployment)))
             } else {
-                self.trouble.iter().any(|it| it.explains(&answer, self.site))
+                self.trouble.iter().any(|it| it.explains(&answer, self.deployment))
             };
             let limit = if is_excused || answer.code == BLOCKED {
                 GRACE
@@ -427,7 +429,7 @@ impl<'a> Operator<'a> {
     }
 
     fn arguments(&self, words: &str, host: Option<i32>) -> Vec<String> {
-        let flags = host.map_or_else(|| self.site.flags(), |id| self.site.local_flags(id));
+        let flags = host.map_or_else(|| self.deployment.flags(), |id| self.deployment.local_flags(id));
         let timeout = if words.contains("--timeout") {
             ""
         } else {
@@ -456,10 +458,15 @@ impl<'a> Operator<'a> {
     }
 
     fn run(&mut self, name: &str, arguments: &[String]) -> Answer {
-        self.site.lab.reap();
-        let site = &self.site;
-        let is_busy = site.is_busy && site.brokers().into_iter().all(|id| site.is_ready(id));
-        let life = is_busy.then(|| Life::begin(site.lab.broker(site.brokers()[0]), Duration::from_millis(300)));
+        self.deployment.lab.reap();
+        let deployment = &self.deployment;
+        let is_busy = deployment.is_busy && deployment.brokers().into_iter().all(|id| deployment.is_ready(id));
+        let life = is_busy.then(|| {
+            Life::begin(
+                deployment.lab.broker(deployment.brokers()[0]),
+                Duration::from_millis(300),
+            )
+        });
         let answer = Answer::to(arguments, Some(&self.history.next_snapshot()));
         life.map(Life::end);
         self.note(name, &answer);

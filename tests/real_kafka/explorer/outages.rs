@@ -16,20 +16,20 @@ pub(super) fn endure(seed: u64, steps: u64, history: &mut History) {
     let layout = choose_layout(seed, random);
     let content = Content::choose(random, &layout);
     history.describe(&layout, &content);
-    let mut site = layout.build(&content);
-    content.create(&site);
-    let mut referees = Referees::new(content, &site);
+    let mut deployment = layout.build(&content);
+    content.create(&deployment);
+    let mut referees = Referees::new(content, &deployment);
     for step in 1..=layout.migration_steps + steps {
         history.begin_step(step);
         let outcome = if step <= layout.migration_steps {
-            let question = Question::migrate(&mut site);
-            Operator::new(&mut site, &mut referees, history).work(Vec::new(), &question)
+            let question = Question::migrate(&mut deployment);
+            Operator::new(&mut deployment, &mut referees, history).work(Vec::new(), &question)
         } else {
-            let mut chosen = disturbances::choose_many(2, &mut random.fork(), &site, referees.content());
+            let mut chosen = disturbances::choose_many(2, &mut random.fork(), &deployment, referees.content());
             chosen.retain(Disturbance::settles);
-            Operator::new(&mut site, &mut referees, history).endure(chosen)
+            Operator::new(&mut deployment, &mut referees, history).endure(chosen)
         };
-        history.keep_logs(&site);
+        history.keep_logs(&deployment);
         history.end_step(outcome);
         if outcome == Outcome::Abandoned {
             return;

@@ -6,7 +6,7 @@ use fastrand::Rng;
 use serde_json::json;
 
 use super::content::{self, Content};
-use super::site::{PATIENCE, Site};
+use super::deployment::{Deployment, PATIENCE};
 use crate::KAFKA;
 use crate::harness::ask::admin::Owner;
 use crate::harness::distribution::Distribution;
@@ -50,43 +50,54 @@ impl Past {
     }
 
     /// Leaves the nodes stopped, with the present release.
-    pub(super) fn before_start(&self, site: &mut Site) {
-        for id in site.brokers() {
+    pub(super) fn before_start(&self, deployment: &mut Deployment) {
+        for id in deployment.brokers() {
             if self.has_chroot {
-                let connect = site.property(id, "zookeeper.connect").expect("ZooKeeper");
-                site.lab.append(id, &format!("zookeeper.connect={connect}/kafka/prod"));
+                let connect = deployment.property(id, "zookeeper.connect").expect("ZooKeeper");
+                deployment
+                    .lab
+                    .append(id, &format!("zookeeper.connect={connect}/kafka/prod"));
             }
             if id >= FIRST_GENERATED_ID {
-                site.lab
+                deployment
+                    .lab
                     .configure(id, &json!({"set": {}, "rename": {}, "remove": ["broker.id"]}));
                 let meta = format!("version=0\nbroker.id={id}\n");
-                fs::write(site.lab.data(id).join("meta.properties"), meta).expect("a written file");
+                fs::write(deployment.lab.data(id).join("meta.properties"), meta).expect("a written file");
             }
-            if self.has_leftovers && site.brokers().last() == Some(&id) {
-                fs::create_dir(site.lab.data(id).join(STRAY_DIRECTORY)).expect("a directory");
+            if self.has_leftovers && deployment.brokers().last() == Some(&id) {
+                fs::create_dir(deployment.lab.data(id).join(STRAY_DIRECTORY)).expect("a directory");
             }
         }
         if self.began_with_kafka_2 {
-            let brokers = site.brokers();
-            install(site, KAFKA_2, "2.7");
-            site.lab.boot();
-            site.await_ready(&brokers, PATIENCE).expect("a cluster with Kafka 2");
-            site.lab.await_brokers();
-            site.lab
+            let brokers = deployment.brokers();
+            install(deployment, KAFKA_2, "2.7");
+            deployment.lab.boot();
+            deployment
+                .await_ready(&brokers, PATIENCE)
+                .expect("a cluster with Kafka 2");
+            deployment.lab.await_brokers();
+            deployment
+                .lab
                 .create_topics(&[("legacy".to_owned(), vec![brokers.clone()], None)]);
-            site.stop(&brokers);
-            site.stop(&site.zookeeper_servers());
-            install(site, KAFKA, "3.9");
+            deployment.stop(&brokers);
+            deployment.stop(&deployment.zookeeper_servers());
+            install(deployment, KAFKA, "3.9");
         }
     }
 
-    pub(super) fn add_values(&self, site: &Site, content: &Content) {
+    pub(super) fn add_values(&self, deployment: &Deployment, content: &Content) {
         for (name, value) in &self.spellings {
-            content::configure(site, &Owner::Topic(content.topics[1].0.clone()), name, Some(value));
+            content::configure(
+                deployment,
+                &Owner::Topic(content.topics[1].0.clone()),
+                name,
+                Some(value),
+            );
         }
         if self.has_leftovers {
             content::configure(
-                site,
+                deployment,
                 &Owner::AllBrokers,
                 "leader.replication.throttled.rate",
                 Some("100000000"),
@@ -95,10 +106,11 @@ impl Past {
     }
 }
 
-fn install(site: &mut Site, release: &str, protocol: &str) {
-    for id in site.brokers() {
-        site.lab.install(id, &Distribution::fetch(release));
-        site.lab
+fn install(deployment: &mut Deployment, release: &str, protocol: &str) {
+    for id in deployment.brokers() {
+        deployment.lab.install(id, &Distribution::fetch(release));
+        deployment
+            .lab
             .append(id, &format!("inter.broker.protocol.version={protocol}"));
     }
 }

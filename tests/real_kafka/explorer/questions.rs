@@ -5,9 +5,9 @@ use std::net::SocketAddr;
 use fastrand::Rng;
 
 use super::content::Content;
+use super::deployment::{Deployment, join};
 use super::disturbances::Disturbance;
 use super::layouts::{KAFKA_4, Origin};
-use super::site::{Site, join};
 
 /// A cluster has a small block of ports.
 const NEW_CONTROLLERS_MAX: i32 = 3;
@@ -59,32 +59,40 @@ impl Question {
         }
     }
 
-    pub(super) fn choose(random: &mut Rng, site: &mut Site, content: &Content, trouble: &[Disturbance]) -> Self {
-        let is_migrating = site.nodes().into_iter().any(|id| site.has_migration_flag(id));
+    pub(super) fn choose(
+        random: &mut Rng,
+        deployment: &mut Deployment,
+        content: &Content,
+        trouble: &[Disturbance],
+    ) -> Self {
+        let is_migrating = deployment
+            .nodes()
+            .into_iter()
+            .any(|id| deployment.has_migration_flag(id));
         let question = match random.u8(..12) {
-            3..6 if site.layout.is_rough => Some(Self::give_up(random, site, trouble)),
-            6.. if site.layout.is_rough => Some(Self::migrate(site)),
+            3..6 if deployment.layout.is_rough => Some(Self::give_up(random, deployment, trouble)),
+            6.. if deployment.layout.is_rough => Some(Self::migrate(deployment)),
             // Only a step of the migration changes a file.
-            _ if trouble.iter().any(Disturbance::is_wrong_file) => Some(Self::migrate(site)),
+            _ if trouble.iter().any(Disturbance::is_wrong_file) => Some(Self::migrate(deployment)),
             0..6 => None,
-            6..10 if is_migrating => Some(Self::continue_migration(site)),
-            6..8 if site.layout.release() != KAFKA_4 => Some(Self::continue_migration(site)),
-            6..10 => remove(random, site, content),
-            _ => join_quorum(random, site),
+            6..10 if is_migrating => Some(Self::continue_migration(deployment)),
+            6..8 if deployment.layout.release() != KAFKA_4 => Some(Self::continue_migration(deployment)),
+            6..10 => remove(random, deployment, content),
+            _ => join_quorum(random, deployment),
         };
-        let question = question.unwrap_or_else(|| restart(random, site, trouble));
+        let question = question.unwrap_or_else(|| restart(random, deployment, trouble));
         // Several monitors reveal a request that makes a thread of a broker wait for ZooKeeper.
         let has_outage =
             trouble.contains(&Disturbance::ZookeeperDown) || trouble.contains(&Disturbance::ZookeeperFrozen);
         let monitors = if has_outage { 8 } else { 1 };
         Self {
-            monitors: (0..monitors).map(|_| monitor(random, site)).collect(),
+            monitors: (0..monitors).map(|_| monitor(random, deployment)).collect(),
             ..question
         }
     }
 
-    fn give_up(random: &mut Rng, site: &mut Site, trouble: &[Disturbance]) -> Self {
-        let question = Self::migrate(site);
+    fn give_up(random: &mut Rng, deployment: &mut Deployment, trouble: &[Disturbance]) -> Self {
+        let question = Self::migrate(deployment);
         let can_revert = trouble.is_empty() && question.words.starts_with("gate brokers-");
         Self {
             emergency: Some(if can_revert && random.u8(..4) > 0 {
@@ -96,32 +104,37 @@ impl Question {
         }
     }
 
-    pub(super) fn continue_migration(site: &mut Site) -> Self {
-        if site.layout.rollback_steps.is_some() && !site.controllers().is_empty() {
-            site.is_rolling_back = true;
+    pub(super) fn continue_migration(deployment: &mut Deployment) -> Self {
+        if deployment.layout.rollback_steps.is_some() && !deployment.controllers().is_empty() {
+            deployment.is_rolling_back = true;
             return Self::new("gate rollback", Intent::Advance);
         }
-        Self::migrate(site)
+        Self::migrate(deployment)
     }
 
     /// The gate for the next step towards the newest release, according to the files of the nodes.
-    pub(super) fn migrate(site: &mut Site) -> Self {
-        let brokers = site.brokers();
-        let controllers = site.controllers();
+    pub(super) fn migrate(deployment: &mut Deployment) -> Self {
+        let brokers = deployment.brokers();
+        let controllers = deployment.controllers();
         let gate = if controllers.is_empty() {
-            for id in site.layout.controllers.clone() {
-                site.planned_controllers
+            for id in deployment.layout.controllers.clone() {
+                deployment
+                    .planned_controllers
                     .entry(id)
-                    .or_insert_with(|| site.lab.ports.take_local());
+                    .or_insert_with(|| deployment.lab.ports.take_local());
             }
             "quorum-provisioned"
-        } else if brokers.iter().any(|id| site.is_before_migration(*id)) {
+        } else if brokers.iter().any(|id| deployment.is_before_migration(*id)) {
             "brokers-in-migration"
-        } else if brokers.iter().any(|id| site.is_on_zookeeper(*id)) {
+        } else if brokers.iter().any(|id| deployment.is_on_zookeeper(*id)) {
             "brokers-migrated"
-        } else if controllers.iter().any(|id| site.has_migration_flag(*id)) {
+        } else if controllers.iter().any(|id| deployment.has_migration_flag(*id)) {
             "finalized"
-        } else if site.nodes().into_iter().any(|id| !site.lab.software(id).is_four()) {
+        } else if deployment
+            .nodes()
+            .into_iter()
+            .any(|id| !deployment.lab.software(id).is_four())
+        {
             &format!("upgrade --to {KAFKA_4}")
         } else {
             "finalize-upgrade"
@@ -130,8 +143,8 @@ impl Question {
     }
 }
 
-fn monitor(random: &mut Rng, site: &Site) -> Monitor {
-    let id = random.choice(site.brokers()).expect("a broker");
+fn monitor(random: &mut Rng, deployment: &Deployment) -> Monitor {
+    let id = random.choice(deployment.brokers()).expect("a broker");
     let (words, host) = match random.u8(..4) {
         0 => ("health".to_owned(), None),
         1 => ("status".to_owned(), None),
@@ -142,16 +155,16 @@ fn monitor(random: &mut Rng, site: &Site) -> Monitor {
 }
 
 /// A node without its disk or its host can't restart.
-fn restart(random: &mut Rng, site: &Site, trouble: &[Disturbance]) -> Question {
+fn restart(random: &mut Rng, deployment: &Deployment, trouble: &[Disturbance]) -> Question {
     let is_gone =
         |id: i32| trouble.contains(&Disturbance::LostDisk(id)) || trouble.contains(&Disturbance::Vanished(id));
-    let mut nodes = site.nodes();
-    nodes.retain(|id| !is_gone(*id) && (site.is_up(*id) || !site.has_left_controllers()));
+    let mut nodes = deployment.nodes();
+    nodes.retain(|id| !is_gone(*id) && (deployment.is_up(*id) || !deployment.has_left_controllers()));
     random.shuffle(&mut nodes);
-    let rack = site.layout.rack(nodes[0]).filter(|_| random.u8(..3) == 0);
+    let rack = deployment.layout.rack(nodes[0]).filter(|_| random.u8(..3) == 0);
     let members = rack.map(|rack| {
-        let is_member = |id: &i32| site.property(*id, "broker.rack").is_some_and(|own| own == rack);
-        site.brokers().into_iter().filter(is_member).collect::<Vec<i32>>()
+        let is_member = |id: &i32| deployment.property(*id, "broker.rack").is_some_and(|own| own == rack);
+        deployment.brokers().into_iter().filter(is_member).collect::<Vec<i32>>()
     });
     let (names, nodes) = match rack.zip(members) {
         Some((rack, members)) if !members.is_empty() && !members.iter().any(|id| is_gone(*id)) => {
@@ -159,7 +172,7 @@ fn restart(random: &mut Rng, site: &Site, trouble: &[Disturbance]) -> Question {
         }
         _ => {
             nodes.truncate(if random.u8(..3) == 0 { 2 } else { 1 });
-            (join(nodes.iter().map(|id| spell(random, site, *id))), nodes)
+            (join(nodes.iter().map(|id| spell(random, deployment, *id))), nodes)
         }
     };
     let words = match random.u8(..6) {
@@ -171,18 +184,18 @@ fn restart(random: &mut Rng, site: &Site, trouble: &[Disturbance]) -> Question {
 }
 
 /// Leaves enough brokers for the replicas, and for two disturbances.
-fn remove(random: &mut Rng, site: &Site, content: &Content) -> Option<Question> {
-    let brokers = site.brokers();
-    let controllers = site.controllers();
+fn remove(random: &mut Rng, deployment: &Deployment, content: &Content) -> Option<Question> {
+    let brokers = deployment.brokers();
+    let controllers = deployment.controllers();
     let has_spare_broker = brokers.len() > content.most_replicas() && content.filler_topics == 0;
     let may_leave = |id: &i32| {
         if brokers.contains(id) {
             has_spare_broker
         } else {
-            is_dynamic(site)
+            is_dynamic(deployment)
         }
     };
-    let id = random.choice(site.nodes().into_iter().filter(may_leave).collect::<Vec<_>>())?;
+    let id = random.choice(deployment.nodes().into_iter().filter(may_leave).collect::<Vec<_>>())?;
     let is_controller = !brokers.contains(&id) || controllers.contains(&id) && random.bool();
     let gate = if is_controller {
         "remove-controller"
@@ -192,14 +205,14 @@ fn remove(random: &mut Rng, site: &Site, content: &Content) -> Option<Question> 
     Some(Question::new(format!("gate {gate} {id}"), Intent::Remove(id)))
 }
 
-fn join_quorum(random: &mut Rng, site: &mut Site) -> Option<Question> {
-    let controllers = site.controllers();
-    let has_address = is_dynamic(site) && site.new_addresses < NEW_CONTROLLERS_MAX && random.bool();
-    let address = has_address.then(|| site.lab.ports.take_local());
-    site.new_addresses += i32::from(has_address);
+fn join_quorum(random: &mut Rng, deployment: &mut Deployment) -> Option<Question> {
+    let controllers = deployment.controllers();
+    let has_address = is_dynamic(deployment) && deployment.new_addresses < NEW_CONTROLLERS_MAX && random.bool();
+    let address = has_address.then(|| deployment.lab.ports.take_local());
+    deployment.new_addresses += i32::from(has_address);
     let (gate, id) = if has_address && controllers.len() < 5 && random.bool() {
-        ("add-controller", FIRST_NEW_ID + site.new_addresses)
-    } else if controllers.len() >= 3 && !site.is_rolling_back {
+        ("add-controller", FIRST_NEW_ID + deployment.new_addresses)
+    } else if controllers.len() >= 3 && !deployment.is_rolling_back {
         ("replace-controller", random.choice(controllers)?)
     } else {
         return None;
@@ -211,13 +224,13 @@ fn join_quorum(random: &mut Rng, site: &mut Site) -> Option<Question> {
     ))
 }
 
-fn is_dynamic(site: &Site) -> bool {
-    matches!(site.layout.origin, Origin::Kraft { is_dynamic: true, .. })
+fn is_dynamic(deployment: &Deployment) -> bool {
+    matches!(deployment.layout.origin, Origin::Kraft { is_dynamic: true, .. })
 }
 
 /// Any name of the node.
-fn spell(random: &mut Rng, site: &Site, id: i32) -> String {
-    let (broker, controller) = site.lab.listeners(id);
+fn spell(random: &mut Rng, deployment: &Deployment, id: i32) -> String {
+    let (broker, controller) = deployment.lab.listeners(id);
     let roles = [broker.map(|_| "broker/"), controller.map(|_| "controller/")];
     let role = random
         .choice(roles.into_iter().flatten().collect::<Vec<_>>())

@@ -3,19 +3,19 @@
 use fastrand::Rng;
 
 use crate::explorer::content::Content;
+use crate::explorer::deployment::Deployment;
 use crate::explorer::episodes::{Episode, back_up_zookeeper};
 use crate::explorer::history::{Fault, History, Outcome};
 use crate::explorer::layouts::Layout;
 use crate::explorer::operator::Operator;
 use crate::explorer::questions::{Intent, Question};
 use crate::explorer::referees::Referees;
-use crate::explorer::site::Site;
 
 /// More than a rollback from the soak period needs.
 const ROLLBACK_STEPS_MAX: usize = 12;
 
 struct Story<'a> {
-    site: Site,
+    deployment: Deployment,
     referees: Referees,
     history: &'a mut History,
     step: u64,
@@ -27,11 +27,11 @@ pub(super) fn tell(seed: u64, steps: u64, history: &mut History) {
     let layout = Layout::choose_careless(random);
     let content = Content::choose(random, &layout);
     history.describe(&layout, &content);
-    let site = layout.build(&content);
-    content.create(&site);
+    let deployment = layout.build(&content);
+    content.create(&deployment);
     let mut story = Story {
-        referees: Referees::new(content, &site),
-        site,
+        referees: Referees::new(content, &deployment),
+        deployment,
         history,
         step: 0,
     };
@@ -65,24 +65,26 @@ impl Story<'_> {
 
     /// One for each broker in migration mode, and two for each KRaft broker.
     fn restarts(&self) -> usize {
-        let count = |id| usize::from(!self.site.is_before_migration(id)) + usize::from(!self.site.is_on_zookeeper(id));
-        self.site.brokers().into_iter().map(count).sum()
+        let count = |id| {
+            usize::from(!self.deployment.is_before_migration(id)) + usize::from(!self.deployment.is_on_zookeeper(id))
+        };
+        self.deployment.brokers().into_iter().map(count).sum()
     }
 
     fn advance(&mut self) -> Option<()> {
-        if self.site.controllers().is_empty() {
-            back_up_zookeeper(&self.site);
+        if self.deployment.controllers().is_empty() {
+            back_up_zookeeper(&self.deployment);
         }
-        let question = Question::migrate(&mut self.site);
+        let question = Question::migrate(&mut self.deployment);
         self.ask(&question.words)
     }
 
     fn roll_back(&mut self) -> Option<()> {
         for _ in 0..ROLLBACK_STEPS_MAX {
-            if self.site.controllers().is_empty() {
+            if self.deployment.controllers().is_empty() {
                 return Some(());
             }
-            self.site.is_rolling_back = true;
+            self.deployment.is_rolling_back = true;
             self.ask("gate rollback")?;
         }
         panic!("the rollback doesn't end");
@@ -95,12 +97,12 @@ impl Story<'_> {
     fn take_step(&mut self, work: impl FnOnce(Operator<'_>) -> Outcome) -> Option<()> {
         self.step += 1;
         self.history.begin_step(self.step);
-        let outcome = work(Operator::new(&mut self.site, &mut self.referees, self.history));
+        let outcome = work(Operator::new(&mut self.deployment, &mut self.referees, self.history));
         if outcome == Outcome::Closed {
             self.history
                 .fault(Fault::DeadEnd, "the gate stays closed without a disturbance");
         }
-        self.history.keep_logs(&self.site);
+        self.history.keep_logs(&self.deployment);
         self.history.end_step(outcome);
         (![Outcome::Abandoned, Outcome::Closed].contains(&outcome)).then_some(())
     }

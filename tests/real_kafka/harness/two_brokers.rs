@@ -32,7 +32,7 @@ const OF_BROKERS: &str = "offsets.topic.replication.factor=2\noffsets.topic.num.
 const OF_QUORUM: &str = "controller.listener.names=CONTROLLER\n\
     listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT\n";
 
-pub(crate) struct Site {
+pub(crate) struct TwoBrokers {
     pub(crate) lab: Lab,
     pub(crate) name: &'static str,
     pub(crate) recordings: Recordings,
@@ -46,11 +46,11 @@ pub(crate) struct Site {
     topics: BTreeSet<String>,
     client: Option<Client>,
     pub(crate) rollback_began: Instant,
-    /// Known after [`Site::finish`]: for how long a partition refused writes since the rollback began.
+    /// Known after [`TwoBrokers::finish`]: for how long a partition refused writes since the rollback began.
     pub(crate) longest_refusal: Duration,
 }
 
-impl Site {
+impl TwoBrokers {
     pub(crate) fn on_zookeeper(name: &'static str) -> Self {
         Self::of_release(name, KAFKA, "")
     }
@@ -84,11 +84,11 @@ impl Site {
     }
 
     pub(crate) fn in_dual_write(name: &'static str, controllers: &[i32]) -> Self {
-        let mut site = Self::on_zookeeper(name);
-        site.provision(controllers, "");
-        site.enter_migration_mode();
-        await_dual_write(&mut site.lab, "");
-        site
+        let mut cluster = Self::on_zookeeper(name);
+        cluster.provision(controllers, "");
+        cluster.enter_migration_mode();
+        await_dual_write(&mut cluster.lab, "");
+        cluster
     }
 
     /// `extra` are further lines for the controllers.

@@ -19,7 +19,7 @@ use crate::harness::lab::{Lab, ZOOKEEPER_IDS};
 use crate::harness::network::{ASKER, Filter, cut, heal, isolated, name_hosts, replace_etc, switch_off};
 use crate::harness::polling::{require, within};
 use crate::harness::ports::relay;
-use crate::harness::two_brokers::{CONTROLLER, CONTROLLERS, Site};
+use crate::harness::two_brokers::{CONTROLLER, CONTROLLERS, TwoBrokers};
 
 const BROKERS: [i32; 3] = [1, 2, 3];
 const ZOOKEEPER: i32 = ZOOKEEPER_IDS[0];
@@ -261,10 +261,10 @@ fn serve_dns(delay: Duration) {
 #[ignore = "needs root, so only the release tier runs it"]
 fn cuts_around_the_controllers() {
     isolated(&[KAFKA], || {
-        let mut site = Site::in_dual_write("networks", &CONTROLLERS);
+        let mut cluster = TwoBrokers::in_dual_write("networks", &CONTROLLERS);
         let mut answers = Answers::default();
-        site.move_to_kraft(&[1]);
-        let lab = &site.lab;
+        cluster.move_to_kraft(&[1]);
+        let lab = &cluster.lab;
         let flags = format!("-b {},{} --expect-brokers 1,2", lab.broker(1), lab.broker(2));
         let mut expect = |words: &str, code, texts: &[&str]| answers.expect(&format!("{words} {flags}"), code, texts);
         let of_controllers = CONTROLLERS.map(|id| lab.controller(id).port());
@@ -322,14 +322,15 @@ fn recover(lab: &Lab) -> [i32; 3] {
 #[ignore = "needs root, so only the release tier runs it"]
 fn rollback_ends_although_the_controller_has_lost_a_broker() {
     isolated(&[KAFKA], || {
-        let mut site = Site::in_dual_write("lost-broker", &[CONTROLLER]);
-        site.move_to_kraft(&[1]);
-        cut(CONTROLLER, site.lab.ports_of(2), Filter::Refuse);
-        ask::create_placed_topics(site.lab.broker(1), &[("missed".to_owned(), vec![vec![1]], None)]).expect("a topic");
-        site.until("gate rollback", "controllers-work");
+        let mut cluster = TwoBrokers::in_dual_write("lost-broker", &[CONTROLLER]);
+        cluster.move_to_kraft(&[1]);
+        cut(CONTROLLER, cluster.lab.ports_of(2), Filter::Refuse);
+        ask::create_placed_topics(cluster.lab.broker(1), &[("missed".to_owned(), vec![vec![1]], None)])
+            .expect("a topic");
+        cluster.until("gate rollback", "controllers-work");
 
         assert_eq!(
-            site.roll_back().steps[..3],
+            cluster.roll_back().steps[..3],
             ["stop-controllers", "return-together", "delete-znodes"]
         );
     });

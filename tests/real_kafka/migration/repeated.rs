@@ -9,7 +9,7 @@ use serde_json::Value;
 use crate::harness::client::Client;
 use crate::harness::lab::Lab;
 use crate::harness::operator::{self, PATIENCE};
-use crate::harness::two_brokers::{CONTROLLER, Site};
+use crate::harness::two_brokers::{CONTROLLER, TwoBrokers};
 
 const BROKERS: [i32; 2] = [1, 2];
 /// Each partition changes its in-sync replicas when the last broker comes back, which is when the controller takes over.
@@ -35,24 +35,26 @@ fn migrate_repeatedly() {
 }
 
 fn migrate() {
-    let mut site = Site::on_zookeeper("repeated");
-    site.lab.is_verbose = true;
+    let mut cluster = TwoBrokers::on_zookeeper("repeated");
+    cluster.lab.is_verbose = true;
     let replicas = [vec![1, 2], vec![2, 1]].into_iter().cycle().take(PARTITIONS);
-    site.lab.create_topics(&[("load".to_owned(), replicas.collect(), None)]);
+    cluster
+        .lab
+        .create_topics(&[("load".to_owned(), replicas.collect(), None)]);
     let count = i32::try_from(PARTITIONS).expect("a small number");
-    let client = Client::start(&BROKERS.map(|id| site.lab.broker(id)), &[("load", count)]);
-    site.provision_for_gates();
+    let client = Client::start(&BROKERS.map(|id| cluster.lab.broker(id)), &[("load", count)]);
+    cluster.provision_for_gates();
     for step in ["brokers-in-migration", "brokers-migrated", "finalized"] {
-        let gate = format!("gate {step} {}", site.flags);
-        while let Some(id) = await_next(&mut site.lab, &gate) {
-            operator::write_file(&site.lab, &gate, id);
-            assert!(operator::restart(&mut site.lab, &[id]));
+        let gate = format!("gate {step} {}", cluster.flags);
+        while let Some(id) = await_next(&mut cluster.lab, &gate) {
+            operator::write_file(&cluster.lab, &gate, id);
+            assert!(operator::restart(&mut cluster.lab, &[id]));
         }
-        await_next(&mut site.lab, &format!("stage {step} --health {}", site.flags));
+        await_next(&mut cluster.lab, &format!("stage {step} --health {}", cluster.flags));
     }
-    assert_no_quote(&site);
+    assert_no_quote(&cluster);
     client.assert_kept();
-    assert!(site.finish().is_empty());
+    assert!(cluster.finish().is_empty());
     println!("a migration is complete");
 }
 
@@ -73,9 +75,9 @@ fn await_next(lab: &mut Lab, question: &str) -> Option<i32> {
 }
 
 /// Every node has just seen the restarts of the others.
-fn assert_no_quote(site: &Site) {
+fn assert_no_quote(cluster: &TwoBrokers) {
     for id in BROKERS.into_iter().chain([CONTROLLER]) {
-        let status = format!("status --server-properties {}", site.lab.file(id).display());
-        assert_eq!(site.lab.until(&status, 0)["server_log"], Value::Null);
+        let status = format!("status --server-properties {}", cluster.lab.file(id).display());
+        assert_eq!(cluster.lab.until(&status, 0)["server_log"], Value::Null);
     }
 }

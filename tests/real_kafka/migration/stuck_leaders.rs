@@ -22,7 +22,7 @@ use crate::harness::client::Client;
 use crate::harness::operator::{self, Action};
 use crate::harness::polling::require;
 use crate::harness::ports::serve;
-use crate::harness::two_brokers::{CONTROLLER, Site};
+use crate::harness::two_brokers::{CONTROLLER, TwoBrokers};
 
 const LEADER: i32 = 1;
 const FOLLOWER: i32 = 2;
@@ -60,31 +60,31 @@ async fn relay_with_slow_isr_changes(mut client: TcpStream, broker: SocketAddr) 
 }
 
 /// Returns the relay, which is the advertised listener of the leader.
-fn migrate_during_an_isr_change(site: &mut Site) -> impl Sized + use<> {
-    let own = site.lab.broker(LEADER);
-    let advertised = site.lab.ports.take_local();
+fn migrate_during_an_isr_change(cluster: &mut TwoBrokers) -> impl Sized + use<> {
+    let own = cluster.lab.broker(LEADER);
+    let advertised = cluster.lab.ports.take_local();
     let relay = serve(advertised, move |client| relay_with_slow_isr_changes(client, own));
     let timeout = REQUEST_TIMEOUT.as_millis();
     let lines = format!("advertised.listeners=PLAINTEXT://{advertised}\ncontroller.socket.timeout.ms={timeout}");
-    site.await_replicas();
-    site.lab.append(LEADER, &lines);
-    site.edit_for_migration(LEADER);
-    site.restart(&[LEADER]);
-    site.await_port(LEADER);
-    site.await_replicas();
+    cluster.await_replicas();
+    cluster.lab.append(LEADER, &lines);
+    cluster.edit_for_migration(LEADER);
+    cluster.restart(&[LEADER]);
+    cluster.await_port(LEADER);
+    cluster.await_replicas();
 
     // The leader is now the controller too, and asks itself to take the follower back into an ISR.
-    site.restart(&[FOLLOWER]);
-    site.await_port(FOLLOWER);
-    site.lab.eventually(|| {
-        let partitions = ["orders", "__consumer_offsets"].map(|topic| site.lab.partitions(topic));
+    cluster.restart(&[FOLLOWER]);
+    cluster.await_port(FOLLOWER);
+    cluster.lab.eventually(|| {
+        let partitions = ["orders", "__consumer_offsets"].map(|topic| cluster.lab.partitions(topic));
         let has_changed = partitions.iter().flatten().any(|it| it.isr_nodes.len() == 2);
         require(has_changed, || format!("{partitions:?}"))
     });
 
-    site.edit_for_migration(FOLLOWER);
-    site.restart(&[FOLLOWER]);
-    site.await_migration();
+    cluster.edit_for_migration(FOLLOWER);
+    cluster.restart(&[FOLLOWER]);
+    cluster.await_migration();
     relay
 }
 
@@ -95,36 +95,38 @@ fn has_restart_of_leader(answer: &Value) -> bool {
 #[test]
 #[ignore = "needs a cluster, so only the release tier runs it"]
 fn operator_frees_a_stuck_leader_whose_partitions_get_records() {
-    let mut site = Site::on_zookeeper("stuck-leader");
-    site.provision_for_gates();
-    let _relay = migrate_during_an_isr_change(&mut site);
+    let mut cluster = TwoBrokers::on_zookeeper("stuck-leader");
+    cluster.provision_for_gates();
+    let _relay = migrate_during_an_isr_change(&mut cluster);
 
     // A request that is only slow has ended after this time.
     sleep(REQUEST_TIMEOUT);
     for question in ["status", "health", "gate brokers-migrated"] {
-        let answer = site.until(question, "leader-adds-followers");
+        let answer = cluster.until(question, "leader-adds-followers");
         assert!(answer["exit_code"] == 2 && has_restart_of_leader(&answer), "{answer:#}");
         assert_eq!(Action::first(&answer).nodes(), [LEADER]);
     }
     assert!(has_restart_of_leader(
-        &site.until("gate rollback", "replicas-caught-up")
+        &cluster.until("gate rollback", "replicas-caught-up")
     ));
-    site.until(&format!("gate restart {LEADER}"), "stuck-leader-hands-over");
+    cluster.until(&format!("gate restart {LEADER}"), "stuck-leader-hands-over");
 
     // Without records, nothing shows that the follower is connected.
-    assert!(site.finish().is_empty());
+    assert!(cluster.finish().is_empty());
     sleep(Duration::from_secs(1));
-    let idle = site.until("status", "no-under-replicated");
+    let idle = cluster.until("status", "no-under-replicated");
     let suspicion = Action::first(&idle).caution("read-stuck-leader");
     assert_eq!(
         (&idle["exit_code"], suspicion.map(|it| it.nodes())),
         (&1.into(), Some(vec![LEADER]))
     );
 
-    let client = Client::start(&[LEADER, FOLLOWER].map(|id| site.lab.broker(id)), &[("orders", 2)]);
-    let answer = site.until("status", "leader-adds-followers");
-    assert!(operator::free_stuck_leader(&mut site.lab, &answer));
-    site.lab.until(&format!("gate brokers-migrated {}", site.flags), 0);
+    let client = Client::start(&[LEADER, FOLLOWER].map(|id| cluster.lab.broker(id)), &[("orders", 2)]);
+    let answer = cluster.until("status", "leader-adds-followers");
+    assert!(operator::free_stuck_leader(&mut cluster.lab, &answer));
+    cluster
+        .lab
+        .until(&format!("gate brokers-migrated {}", cluster.flags), 0);
     client.assert_kept();
 }
 
@@ -145,16 +147,16 @@ async fn relay_without_follower(mut client: TcpStream, broker: SocketAddr, is_cu
 #[test]
 #[ignore = "needs a cluster, so only the release tier runs it"]
 fn leader_of_a_disconnected_or_throttled_follower_gets_no_restart() {
-    let mut site = Site::of_release("slow-follower", KAFKA, "replica.lag.time.max.ms=4000");
-    let own = site.lab.broker(LEADER);
+    let mut cluster = TwoBrokers::of_release("slow-follower", KAFKA, "replica.lag.time.max.ms=4000");
+    let own = cluster.lab.broker(LEADER);
     let is_cut = Arc::new(AtomicBool::new(false));
-    let _relay = put_relay_before_leader(&mut site, &is_cut);
-    site.provision_for_gates();
-    site.enter_migration_mode();
-    site.lab.until("stage brokers-in-migration --health", 0);
+    let _relay = put_relay_before_leader(&mut cluster, &is_cut);
+    cluster.provision_for_gates();
+    cluster.enter_migration_mode();
+    cluster.lab.until("stage brokers-in-migration --health", 0);
 
     is_cut.store(true, Ordering::Relaxed);
-    assert_only_lags(&site);
+    assert_only_lags(&cluster);
 
     for _ in 0..THROTTLED_RECORDS {
         ask::produce_value(own, "orders", 0, vec![0; RECORD_BYTES].into()).expect("a record");
@@ -168,7 +170,7 @@ fn leader_of_a_disconnected_or_throttled_follower_gets_no_restart() {
     );
     set(own, ask::BROKER, "", "follower.replication.throttled.rate", "200000");
     is_cut.store(false, Ordering::Relaxed);
-    assert_only_lags(&site);
+    assert_only_lags(&cluster);
 }
 
 /// The controller ends a shutdown once all brokers have reported the new leaders in a heartbeat. Until then, a follower
@@ -176,45 +178,46 @@ fn leader_of_a_disconnected_or_throttled_follower_gets_no_restart() {
 #[test]
 #[ignore = "needs a cluster, so only the release tier runs it"]
 fn leader_of_a_follower_that_shuts_down_gets_no_restart() {
-    let mut site = Site::of_release("slow-shutdown", KAFKA, "replica.lag.time.max.ms=4000");
+    let mut cluster = TwoBrokers::of_release("slow-shutdown", KAFKA, "replica.lag.time.max.ms=4000");
     let is_cut = Arc::new(AtomicBool::new(false));
-    let _relay = put_relay_before_leader(&mut site, &is_cut);
-    site.provision(&[CONTROLLER], "broker.session.timeout.ms=240000");
-    site.enter_migration_mode();
-    site.lab.until("stage brokers-in-migration --health", 0);
-    site.lab.append(LEADER, "broker.heartbeat.interval.ms=150000");
-    site.restart(&[LEADER]);
-    site.await_port(LEADER);
-    site.await_replicas();
+    let _relay = put_relay_before_leader(&mut cluster, &is_cut);
+    cluster.provision(&[CONTROLLER], "broker.session.timeout.ms=240000");
+    cluster.enter_migration_mode();
+    cluster.lab.until("stage brokers-in-migration --health", 0);
+    cluster.lab.append(LEADER, "broker.heartbeat.interval.ms=150000");
+    cluster.restart(&[LEADER]);
+    cluster.await_port(LEADER);
+    cluster.await_replicas();
     let elect = format!(
         "kafka-leader-election.sh --bootstrap-server {} --election-type preferred --all-topic-partitions",
-        site.lab.broker(FOLLOWER)
+        cluster.lab.broker(FOLLOWER)
     );
-    site.lab.paste(FOLLOWER, &elect);
+    cluster.lab.paste(FOLLOWER, &elect);
 
     is_cut.store(true, Ordering::Relaxed);
-    site.lab.await_isr("orders", &[LEADER]);
-    site.lab.jvm(FOLLOWER).terminate();
-    site.lab.eventually(|| {
-        let partitions = site.lab.partitions("orders");
+    cluster.lab.await_isr("orders", &[LEADER]);
+    cluster.lab.jvm(FOLLOWER).terminate();
+    cluster.lab.eventually(|| {
+        let partitions = cluster.lab.partitions("orders");
         require(partitions.iter().all(|it| it.leader_id.0 == LEADER), || {
             format!("{partitions:?}")
         })
     });
     is_cut.store(false, Ordering::Relaxed);
-    assert_only_lags(&site);
+    assert_only_lags(&cluster);
     assert!(
-        ask::api_versions(site.lab.broker(FOLLOWER)).is_ok(),
+        ask::api_versions(cluster.lab.broker(FOLLOWER)).is_ok(),
         "the shutdown has ended"
     );
-    assert!(site.finish().is_empty());
+    assert!(cluster.finish().is_empty());
 }
 
 /// While `is_cut` is set, the follower can't fetch.
-fn put_relay_before_leader(site: &mut Site, is_cut: &Arc<AtomicBool>) -> impl Sized + use<> {
-    let own = site.lab.broker(LEADER);
-    let advertised = site.lab.ports.take_local();
-    site.lab
+fn put_relay_before_leader(cluster: &mut TwoBrokers, is_cut: &Arc<AtomicBool>) -> impl Sized + use<> {
+    let own = cluster.lab.broker(LEADER);
+    let advertised = cluster.lab.ports.take_local();
+    cluster
+        .lab
         .append(LEADER, &format!("advertised.listeners=PLAINTEXT://{advertised}"));
     let switch = Arc::clone(is_cut);
     serve(advertised, move |client| {
@@ -223,14 +226,14 @@ fn put_relay_before_leader(site: &mut Site, is_cut: &Arc<AtomicBool>) -> impl Si
 }
 
 /// Asks for three times as long as a proof takes.
-fn assert_only_lags(site: &Site) {
-    site.lab.eventually(|| {
-        let partitions = site.lab.partitions("orders");
+fn assert_only_lags(cluster: &TwoBrokers) {
+    cluster.lab.eventually(|| {
+        let partitions = cluster.lab.partitions("orders");
         require(partitions[0].isr_nodes.len() == 1, || format!("{partitions:?}"))
     });
     let began = Instant::now();
     while began.elapsed() < Duration::from_secs(30) {
-        let answer = site.lab.ask(&format!("status {}", site.flags));
+        let answer = cluster.lab.ask(&format!("status {}", cluster.flags));
         assert!(
             answer["exit_code"] != 0 && !has_restart_of_leader(&answer),
             "{answer:#}"

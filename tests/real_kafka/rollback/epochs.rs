@@ -5,29 +5,29 @@ use std::time::Duration;
 
 use crate::harness::answers::ids;
 use crate::harness::lab::ZOOKEEPER_IDS;
-use crate::harness::two_brokers::{BROKERS, CONTROLLER, Site};
+use crate::harness::two_brokers::{BROKERS, CONTROLLER, TwoBrokers};
 
 const NOTHING: [&str; 0] = [];
 
-fn in_soak_period(name: &'static str) -> Site {
-    let mut site = Site::in_dual_write(name, &[CONTROLLER]);
-    site.move_to_kraft(&BROKERS);
-    site
+fn in_soak_period(name: &'static str) -> TwoBrokers {
+    let mut cluster = TwoBrokers::in_dual_write(name, &[CONTROLLER]);
+    cluster.move_to_kraft(&BROKERS);
+    cluster
 }
 
 /// The next active controller writes all these changes of a partition at once. Afterward, nothing seems wrong.
-fn restart_brokers_without_zookeeper(site: &mut Site) {
-    site.lab.stop(&ZOOKEEPER_IDS[..1]);
+fn restart_brokers_without_zookeeper(cluster: &mut TwoBrokers) {
+    cluster.lab.stop(&ZOOKEEPER_IDS[..1]);
     for id in [BROKERS, BROKERS].concat() {
-        site.restart(&[id]);
-        site.await_port(id);
-        site.lab.await_brokers();
-        site.await_replicas();
+        cluster.restart(&[id]);
+        cluster.await_port(id);
+        cluster.lab.await_brokers();
+        cluster.await_replicas();
     }
-    site.lab.kill(CONTROLLER);
-    site.lab.start(ZOOKEEPER_IDS[0]);
-    site.lab.start(CONTROLLER);
-    site.follow_status();
+    cluster.lab.kill(CONTROLLER);
+    cluster.lab.start(ZOOKEEPER_IDS[0]);
+    cluster.lab.start(CONTROLLER);
+    cluster.follow_status();
 }
 
 #[test]
@@ -61,11 +61,11 @@ fn rollback_after_a_stall_interrupts_writes_no_longer_than_any_other() {
 #[test]
 #[ignore = "needs a cluster, so only the release tier runs it"]
 fn leader_that_ignores_the_controller_is_named_and_restarted() {
-    let mut site = in_soak_period("ignored");
-    restart_brokers_without_zookeeper(&mut site);
-    site.flags += " --accept=zookeeper-has-epochs";
+    let mut cluster = in_soak_period("ignored");
+    restart_brokers_without_zookeeper(&mut cluster);
+    cluster.flags += " --accept=zookeeper-has-epochs";
 
-    let outcome = site.roll_back();
+    let outcome = cluster.roll_back();
     assert!(
         outcome.steps.iter().any(|step| step == "restart-ignoring-leader"),
         "{outcome:?}"
@@ -75,37 +75,37 @@ fn leader_that_ignores_the_controller_is_named_and_restarted() {
 #[test]
 #[ignore = "needs a cluster, so only the release tier runs it"]
 fn low_controller_epoch_blocks_every_answer_until_a_new_election() {
-    let mut site = Site::in_dual_write("low-epoch", &[CONTROLLER]);
-    site.lab.stop(&[CONTROLLER]);
+    let mut cluster = TwoBrokers::in_dual_write("low-epoch", &[CONTROLLER]);
+    cluster.lab.stop(&[CONTROLLER]);
     // This stands for 400 elections.
-    let file = site.lab.data(CONTROLLER).join("__cluster_metadata-0/quorum-state");
+    let file = cluster.lab.data(CONTROLLER).join("__cluster_metadata-0/quorum-state");
     let mut state: serde_json::Value = serde_json::from_slice(&fs::read(&file).expect("a file")).expect("JSON");
     state["leaderEpoch"] = 400.into();
     fs::write(&file, state.to_string()).expect("a written file");
-    site.lab.start(CONTROLLER);
-    site.follow_status();
+    cluster.lab.start(CONTROLLER);
+    cluster.follow_status();
     // The controller now writes the state of every partition.
-    site.restart(&[1]);
-    site.follow_status();
-    site.lab.stop(&[CONTROLLER]);
-    site.delete_znode("/controller");
-    site.delete_znode("/migration");
+    cluster.restart(&[1]);
+    cluster.follow_status();
+    cluster.lab.stop(&[CONTROLLER]);
+    cluster.delete_znode("/controller");
+    cluster.delete_znode("/migration");
 
-    let blocked = site.until("gate rollback 1", "controller-epoch-fits");
+    let blocked = cluster.until("gate rollback 1", "controller-epoch-fits");
     // The controller that is running doesn't read the new epoch.
-    site.lab.paste(
+    cluster.lab.paste(
         1,
         blocked["next_actions"][0]["commands"][0].as_str().expect("a command"),
     );
     for question in ["gate rollback", "gate restart 1", "health", "status"] {
-        let answer = site.until(question, "controller-epoch-fits");
+        let answer = cluster.until(question, "controller-epoch-fits");
         assert_eq!(
             (&answer["exit_code"], ids(&answer["next_actions"])[0]),
             (&2.into(), "raise-controller-epoch")
         );
     }
     assert_eq!(
-        site.roll_back().steps,
+        cluster.roll_back().steps,
         ["raise-controller-epoch", "leave-migration-mode", "leave-migration-mode"]
     );
 }
@@ -113,29 +113,29 @@ fn low_controller_epoch_blocks_every_answer_until_a_new_election() {
 #[test]
 #[ignore = "needs a cluster, so only the release tier runs it"]
 fn controller_with_a_lower_epoch_than_the_brokers_know_is_replaced() {
-    let mut site = Site::in_dual_write("stale", &[CONTROLLER]);
-    site.lab.stop(&[CONTROLLER]);
-    let known: i32 = site
+    let mut cluster = TwoBrokers::in_dual_write("stale", &[CONTROLLER]);
+    cluster.lab.stop(&[CONTROLLER]);
+    let known: i32 = cluster
         .read_znode("/controller_epoch")
         .and_then(|epoch| epoch.parse().ok())
         .expect("an epoch");
     // The election adds 1.
-    site.lab.paste(
+    cluster.lab.paste(
         1,
         &format!(
             "zookeeper-shell.sh {} set /controller_epoch {}",
-            site.zookeeper,
+            cluster.zookeeper,
             known - 2
         ),
     );
-    site.delete_znode("/controller");
-    site.delete_znode("/migration");
+    cluster.delete_znode("/controller");
+    cluster.delete_znode("/migration");
 
     for question in ["gate restart 1", "health", "status", "gate rollback"] {
-        assert_ne!(site.until(question, "controller-is-obeyed")["exit_code"], 0);
+        assert_ne!(cluster.until(question, "controller-is-obeyed")["exit_code"], 0);
     }
     assert_eq!(
-        site.roll_back().steps,
+        cluster.roll_back().steps,
         [
             "replace-ignored-controller",
             "leave-migration-mode",

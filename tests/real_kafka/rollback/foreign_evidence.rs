@@ -12,7 +12,7 @@ use crate::harness::ask::admin::{Owner, configure};
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::Lab;
 use crate::harness::polling::require;
-use crate::harness::two_brokers::{BROKERS, CONTROLLER, Site};
+use crate::harness::two_brokers::{BROKERS, CONTROLLER, TwoBrokers};
 use crate::harness::{ask, binary};
 use crate::rollback::takeovers::{create_filled_topic, has_records};
 
@@ -53,43 +53,46 @@ fn assert_address_is_wrong(answer: &Value, words: &str) {
 #[test]
 #[ignore = "needs a cluster, so only the release tier runs it"]
 fn zookeeper_that_has_lost_the_cluster_is_restored_before_any_restart() {
-    let mut site = Site::on_zookeeper("lost");
-    let on_host = format!("--server-properties {}", site.lab.file(2).display());
-    let given = format!("--zookeeper {}", site.zookeeper);
-    site.on_stopped_zookeeper("mv data/version-2 backup");
+    let mut cluster = TwoBrokers::on_zookeeper("lost");
+    let on_host = format!("--server-properties {}", cluster.lab.file(2).display());
+    let given = format!("--zookeeper {}", cluster.zookeeper);
+    cluster.on_stopped_zookeeper("mv data/version-2 backup");
     for question in ["status", "health", "gate restart 2"] {
-        assert_restore_is_next(&site.until(question, "zookeeper-has-cluster"));
+        assert_restore_is_next(&cluster.until(question, "zookeeper-has-cluster"));
     }
     for question in [format!("gate restart 2 {on_host}"), format!("plan {given}")] {
-        assert_restore_is_next(&site.lab.ask(&question));
+        assert_restore_is_next(&cluster.lab.ask(&question));
     }
-    assert_eq!(site.lab.ask("doctor")["exit_code"], 3);
+    assert_eq!(cluster.lab.ask("doctor")["exit_code"], 3);
 
     for id in BROKERS {
-        site.lab.kill(id);
+        cluster.lab.kill(id);
     }
-    assert_address_is_wrong(&site.lab.ask(&format!("status {given}")), "has no /cluster/id");
+    assert_address_is_wrong(&cluster.lab.ask(&format!("status {given}")), "has no /cluster/id");
     // This broker creates another id.
-    site.lab.start(2);
-    site.lab.await_exit(2);
-    assert_address_is_wrong(&site.lab.ask(&format!("status {given}")), "has never had a controller");
+    cluster.lab.start(2);
+    cluster.lab.await_exit(2);
+    assert_address_is_wrong(
+        &cluster.lab.ask(&format!("status {given}")),
+        "has never had a controller",
+    );
     for question in [
         format!("status {on_host}"),
         format!("status {on_host} {given}"),
         format!("gate restart 2 {on_host}"),
     ] {
-        assert_restore_is_next(&site.lab.ask(&question));
+        assert_restore_is_next(&cluster.lab.ask(&question));
     }
 
-    site.on_stopped_zookeeper("rm -r data/version-2; mv backup data/version-2");
-    site.await_expired_sessions();
+    cluster.on_stopped_zookeeper("rm -r data/version-2; mv backup data/version-2");
+    cluster.await_expired_sessions();
     assert_eq!(
-        ids(&site.lab.ask(&format!("status {given}"))["next_actions"]),
+        ids(&cluster.lab.ask(&format!("status {given}"))["next_actions"]),
         ["start-cluster"]
     );
-    site.restart(&BROKERS);
-    site.lab.until("status", 0);
-    assert_eq!(Vec::from_iter(site.finish()), NOTHING);
+    cluster.restart(&BROKERS);
+    cluster.lab.until("status", 0);
+    assert_eq!(Vec::from_iter(cluster.finish()), NOTHING);
 }
 
 #[test]
@@ -122,22 +125,22 @@ fn forgotten_chroot_is_named() {
 #[test]
 #[ignore = "needs a cluster, so only the release tier runs it"]
 fn wrong_address_leads_to_no_restart_and_no_acceptance_in_a_rollback() {
-    let mut site = Site::in_dual_write("wrong-path", &[CONTROLLER]);
-    let wrong = format!("--zookeeper {}/other {}", site.zookeeper, site.flags);
+    let mut cluster = TwoBrokers::in_dual_write("wrong-path", &[CONTROLLER]);
+    let wrong = format!("--zookeeper {}/other {}", cluster.zookeeper, cluster.flags);
     for question in ["status", "gate rollback", "gate restart 1", "gate brokers-migrated"] {
-        assert_address_is_wrong(&site.lab.ask(&format!("{question} {wrong}")), "The nodes use");
+        assert_address_is_wrong(&cluster.lab.ask(&format!("{question} {wrong}")), "The nodes use");
     }
-    site.move_to_kraft(&BROKERS);
+    cluster.move_to_kraft(&BROKERS);
     for question in ["status", "gate rollback"] {
-        assert_address_is_wrong(&site.lab.ask(&format!("{question} {wrong}")), "The nodes use");
+        assert_address_is_wrong(&cluster.lab.ask(&format!("{question} {wrong}")), "The nodes use");
     }
-    site.lab.stop(&[CONTROLLER]);
-    let answer = site.lab.ask(&format!("gate rollback --controllers-stopped {wrong}"));
+    cluster.lab.stop(&[CONTROLLER]);
+    let answer = cluster.lab.ask(&format!("gate rollback --controllers-stopped {wrong}"));
     assert!(ids(&answer["problems"]).contains(&"wrong-zookeeper"), "{answer:#}");
     assert!(!ids(&answer["next_actions"]).contains(&"accept-risk"), "{answer:#}");
-    site.lab.start(CONTROLLER);
-    site.follow_status();
-    assert_eq!(Vec::from_iter(&site.roll_back().accepted), NOTHING);
+    cluster.lab.start(CONTROLLER);
+    cluster.follow_status();
+    assert_eq!(Vec::from_iter(&cluster.roll_back().accepted), NOTHING);
 }
 
 /// Writes the proof as version 0.4.0 would have.
@@ -170,12 +173,12 @@ fn remove_fields(value: &mut Value, names: &[&str]) {
 #[test]
 #[ignore = "needs a cluster, so only the release tier runs it"]
 fn soak_proof_ends_when_a_broker_returns_to_zookeeper() {
-    let mut site = Site::in_dual_write("soak", &[CONTROLLER]);
-    create_filled_topic(&mut site, "audit");
-    let migration_mode = fs::read(site.lab.file(1)).expect("a file");
-    site.take_step("brokers-migrated");
+    let mut cluster = TwoBrokers::in_dual_write("soak", &[CONTROLLER]);
+    create_filled_topic(&mut cluster, "audit");
+    let migration_mode = fs::read(cluster.lab.file(1)).expect("a file");
+    cluster.take_step("brokers-migrated");
     let [config, proof, old_proof] =
-        ["kraft-check.toml", "soak.json", "old.json"].map(|name| site.lab.folder().join(name));
+        ["kraft-check.toml", "soak.json", "old.json"].map(|name| cluster.lab.folder().join(name));
     fs::write(
         &config,
         format!("soak = \"1s\"\nsoak-proof = \"{}\"\n", proof.display()),
@@ -183,55 +186,55 @@ fn soak_proof_ends_when_a_broker_returns_to_zookeeper() {
     .expect("a written file");
     let with_config = format!("gate finalized --config {}", config.display());
     let with_old_proof = format!("gate finalized --soak 1s --since {}", old_proof.display());
-    let save_proof = |site: &Site| {
-        let closed = site.until(&with_config, "soak-period");
+    let save_proof = |cluster: &TwoBrokers| {
+        let closed = cluster.until(&with_config, "soak-period");
         assert_eq!(ids(&closed["next_actions"]), ["begin-pause"], "{closed:#}");
-        site.lab.run_commands(1, &closed["next_actions"][0]);
-        site.lab.until(&with_config, 0);
+        cluster.lab.run_commands(1, &closed["next_actions"][0]);
+        cluster.lab.until(&with_config, 0);
     };
-    save_proof(&site);
+    save_proof(&cluster);
     save_in_format_10(&proof, &old_proof);
 
     for id in [1, CONTROLLER] {
-        site.restart(&[id]);
-        site.lab.until(&with_config, 0);
+        cluster.restart(&[id]);
+        cluster.lab.until(&with_config, 0);
     }
-    site.lab.until(&with_old_proof, 0);
+    cluster.lab.until(&with_old_proof, 0);
     let replace = format!("status --config {} --snapshot {}", config.display(), proof.display());
-    assert_eq!(site.lab.ask(&replace)["exit_code"], 64);
+    assert_eq!(cluster.lab.ask(&replace)["exit_code"], 64);
 
     // Half of step 1 of a rollback.
-    fs::write(site.lab.file(1), migration_mode).expect("a written file");
-    site.restart(&[1]);
-    site.take_step("brokers-migrated");
-    site.lab.until("gate finalized", 0);
-    assert_eq!(ids(&site.lab.ask(&with_old_proof)["problems"]), ["soak-period"]);
-    save_proof(&site);
+    fs::write(cluster.lab.file(1), migration_mode).expect("a written file");
+    cluster.restart(&[1]);
+    cluster.take_step("brokers-migrated");
+    cluster.lab.until("gate finalized", 0);
+    assert_eq!(ids(&cluster.lab.ask(&with_old_proof)["problems"]), ["soak-period"]);
+    save_proof(&cluster);
     save_in_format_10(&proof, &old_proof);
 
-    site.roll_back();
-    site.lab.lose_disk(CONTROLLER);
-    site.controllers.clear();
-    site.provision_for_gates();
-    site.take_step("brokers-in-migration");
-    site.take_step("brokers-migrated");
-    site.lab.until("gate finalized", 0);
-    let closed = site.lab.ask(&with_old_proof);
+    cluster.roll_back();
+    cluster.lab.lose_disk(CONTROLLER);
+    cluster.controllers.clear();
+    cluster.provision_for_gates();
+    cluster.take_step("brokers-in-migration");
+    cluster.take_step("brokers-migrated");
+    cluster.lab.until("gate finalized", 0);
+    let closed = cluster.lab.ask(&with_old_proof);
     assert_eq!(ids(&closed["problems"]), ["soak-period"]);
     assert!(!ids(&closed["warnings"]).contains(&"metadata-lost"), "{closed:#}");
-    assert_eq!(site.lab.ask(&with_config)["exit_code"], 2);
-    assert_eq!(site.lab.ask(&replace)["exit_code"], 0);
-    site.take_step(with_config.trim_start_matches("gate "));
-    assert!(has_records(&site, "audit"));
+    assert_eq!(cluster.lab.ask(&with_config)["exit_code"], 2);
+    assert_eq!(cluster.lab.ask(&replace)["exit_code"], 0);
+    cluster.take_step(with_config.trim_start_matches("gate "));
+    assert!(has_records(&cluster, "audit"));
 }
 
 #[test]
 #[ignore = "needs a cluster, so only the release tier runs it"]
 fn controllers_stop_only_after_the_running_brokers_have_caught_up() {
     const RATE: &str = "leader.replication.throttled.rate";
-    let mut site = Site::in_dual_write("catch-up", &[CONTROLLER]);
-    site.create_topic("big");
-    let broker = site.lab.broker(1);
+    let mut cluster = TwoBrokers::in_dual_write("catch-up", &[CONTROLLER]);
+    cluster.create_topic("big");
+    let broker = cluster.lab.broker(1);
     configure(
         broker,
         &Owner::Topic("big".to_owned()),
@@ -240,10 +243,10 @@ fn controllers_stop_only_after_the_running_brokers_have_caught_up() {
     )
     .expect("a list");
     configure(broker, &Owner::Broker(1), RATE, Some("1000")).expect("a throttle");
-    site.lab.stop(&[2]);
+    cluster.lab.stop(&[2]);
     for _ in 0..40 {
         let value = Bytes::from(vec![0; 500_000]);
-        site.lab.eventually(|| {
+        cluster.lab.eventually(|| {
             require(
                 ask::produce_value(broker, "big", 0, value.clone()).is_ok_and(|it| it == 0),
                 String::new,
@@ -251,54 +254,56 @@ fn controllers_stop_only_after_the_running_brokers_have_caught_up() {
         });
     }
     // The replicas of a broker that is down don't close the step.
-    let without_broker = site
+    let without_broker = cluster
         .lab
-        .until(&format!("gate rollback --accept broker-answers {}", site.flags), 0);
+        .until(&format!("gate rollback --accept broker-answers {}", cluster.flags), 0);
     assert_eq!(ids(&without_broker["next_actions"]), ["stop-controllers"]);
 
-    site.lab.start(2);
-    site.lab.await_isr("orders", &BROKERS);
-    let closed = site.until("gate rollback", "replicas-caught-up");
+    cluster.lab.start(2);
+    cluster.lab.await_isr("orders", &BROKERS);
+    let closed = cluster.until("gate rollback", "replicas-caught-up");
     assert_eq!(
         (&closed["exit_code"], ids(&closed["next_actions"])),
         (&1.into(), vec!["wait-for-replicas", "accept-risk"])
     );
-    site.lab
-        .until(&format!("gate rollback --accept replicas-caught-up {}", site.flags), 0);
+    cluster.lab.until(
+        &format!("gate rollback --accept replicas-caught-up {}", cluster.flags),
+        0,
+    );
 
     configure(broker, &Owner::Broker(1), RATE, None).expect("no throttle");
-    assert_eq!(Vec::from_iter(&site.roll_back().accepted), NOTHING);
-    assert_eq!(site.lab.records("big"), 40);
+    assert_eq!(Vec::from_iter(&cluster.roll_back().accepted), NOTHING);
+    assert_eq!(cluster.lab.records("big"), 40);
 }
 
 /// Asks where the directory of broker 1 doesn't exist, as on another host or outside a container.
-fn ask_elsewhere(site: &Site, question: &str) -> Value {
-    let words = shlex::try_join(site.lab.command(question).iter().map(String::as_str)).expect("plain words");
+fn ask_elsewhere(cluster: &TwoBrokers, question: &str) -> Value {
+    let words = shlex::try_join(cluster.lab.command(question).iter().map(String::as_str)).expect("plain words");
     let script = format!(
         "mount -t tmpfs none 1 && {} {words} >answer.json",
         binary::path().display()
     );
     let quoted = shlex::try_quote(&script).expect("a plain script");
-    site.lab.paste(
+    cluster.lab.paste(
         1,
         &format!("unshare --map-root-user --mount sh -c {quoted} || test -s answer.json"),
     );
-    serde_json::from_slice(&fs::read(site.lab.folder().join("answer.json")).expect("an answer")).expect("JSON")
+    serde_json::from_slice(&fs::read(cluster.lab.folder().join("answer.json")).expect("an answer")).expect("JSON")
 }
 
 #[test]
 #[ignore = "needs a cluster, so only the release tier runs it"]
 fn other_log_directory_closes_the_gate_on_every_host() {
-    let mut site = Site::in_dual_write("other-directory", &[CONTROLLER]);
-    let data = site.lab.data(1);
-    let moved = site.lab.folder().join("1/moved");
-    let next = site.lab.folder().join("next");
-    let file = fs::read_to_string(site.lab.file(1)).expect("a file");
+    let mut cluster = TwoBrokers::in_dual_write("other-directory", &[CONTROLLER]);
+    let data = cluster.lab.data(1);
+    let moved = cluster.lab.folder().join("1/moved");
+    let next = cluster.lab.folder().join("next");
+    let file = fs::read_to_string(cluster.lab.file(1)).expect("a file");
     let data_name = data.display().to_string();
     let moved_name = moved.display().to_string();
     let restart = format!("gate restart 1 --server-properties {}", next.display());
     fs::write(&next, file.replace(&data_name, &moved_name)).expect("a written file");
-    for answer in [ask_elsewhere(&site, &restart), site.lab.ask(&restart)] {
+    for answer in [ask_elsewhere(&cluster, &restart), cluster.lab.ask(&restart)] {
         assert_eq!(
             (&answer["exit_code"], ids(&answer["problems"])),
             (&2.into(), vec!["disk-fits"]),
@@ -318,11 +323,14 @@ fn other_log_directory_closes_the_gate_on_every_host() {
     let variables: Vec<String> = settings
         .map(|(name, value)| format!("KAFKA_{}={value}\n", name.to_uppercase().replace('.', "_")))
         .collect();
-    let old = site.lab.folder().join("old.env");
-    let new = site.lab.folder().join("new.env");
+    let old = cluster.lab.folder().join("old.env");
+    let new = cluster.lab.folder().join("new.env");
     fs::write(&old, variables.concat()).expect("a written file");
     assert_eq!(
-        ask_elsewhere(&site, &format!("gate restart 1 --server-properties {}", old.display()))["exit_code"],
+        ask_elsewhere(
+            &cluster,
+            &format!("gate restart 1 --server-properties {}", old.display())
+        )["exit_code"],
         2
     );
     let step = format!(
@@ -330,7 +338,7 @@ fn other_log_directory_closes_the_gate_on_every_host() {
         old.display(),
         new.display()
     );
-    let answer = ask_elsewhere(&site, &step);
+    let answer = ask_elsewhere(&cluster, &step);
     assert_eq!(answer["exit_code"], 0, "{answer:#}");
     assert!(
         fs::read_to_string(new)
@@ -338,11 +346,11 @@ fn other_log_directory_closes_the_gate_on_every_host() {
             .contains(&format!("KAFKA_LOG_DIRS={data_name}\n"))
     );
 
-    site.lab.until(&format!("{restart} --accept directories-moved"), 0);
-    site.lab.stop(&[1]);
+    cluster.lab.until(&format!("{restart} --accept directories-moved"), 0);
+    cluster.lab.stop(&[1]);
     fs::rename(data, moved).expect("a moved directory");
-    fs::rename(next, site.lab.file(1)).expect("an installed file");
-    site.lab.start(1);
-    site.follow_status();
-    assert_eq!(Vec::from_iter(site.finish()), NOTHING);
+    fs::rename(next, cluster.lab.file(1)).expect("an installed file");
+    cluster.lab.start(1);
+    cluster.follow_status();
+    assert_eq!(Vec::from_iter(cluster.finish()), NOTHING);
 }

@@ -6,7 +6,7 @@ use std::os::unix::fs::PermissionsExt;
 use crate::harness::lab::{Lab, ZOOKEEPER_IDS};
 use crate::harness::operator::await_dual_write;
 use crate::harness::polling::require;
-use crate::harness::two_brokers::{BROKERS, CONTROLLER, Site};
+use crate::harness::two_brokers::{BROKERS, CONTROLLER, TwoBrokers};
 use crate::migration::topic_ids::{drop_id, read_znode, write_znode};
 use crate::sidecars::whole_migration::sidecar;
 
@@ -50,99 +50,102 @@ fn assert_stays_down(lab: &Lab, id: i32, reason: &str) {
     });
 }
 
-fn cut_power(site: &mut Site) {
+fn cut_power(cluster: &mut TwoBrokers) {
     for id in [ZOOKEEPER, CONTROLLER, 1, 2] {
-        site.lab.kill(id);
+        cluster.lab.kill(id);
     }
 }
 
-fn start_zookeeper(site: &mut Site) {
-    site.lab.start(ZOOKEEPER);
-    site.lab
-        .eventually(|| site.lab.zookeeper().get("/").map_err(|error| error.to_string()));
+fn start_zookeeper(cluster: &mut TwoBrokers) {
+    cluster.lab.start(ZOOKEEPER);
+    cluster
+        .lab
+        .eventually(|| cluster.lab.zookeeper().get("/").map_err(|error| error.to_string()));
     for id in BROKERS {
-        site.lab.await_end_of_session(id);
+        cluster.lab.await_end_of_session(id);
     }
 }
 
 #[test]
 #[ignore = "many restarts, so only the release tier runs it"]
 fn sidecars_start_no_node_that_would_do_harm() {
-    let mut site = Site::on_zookeeper("sidecar-starts");
-    site.provision_for_gates();
-    site.edit_for_migration(1);
-    site.lab.stop(&[1]);
-    start_by_script(&mut site.lab, 1);
-    site.await_replicas();
+    let mut cluster = TwoBrokers::on_zookeeper("sidecar-starts");
+    cluster.provision_for_gates();
+    cluster.edit_for_migration(1);
+    cluster.lab.stop(&[1]);
+    start_by_script(&mut cluster.lab, 1);
+    cluster.await_replicas();
 
     // The start of the last broker would migrate a topic without its id.
-    site.lab.stop(&[2]);
-    site.edit_for_migration(2);
-    let znode = read_znode(&site, "/brokers/topics/orders").expect("a topic");
-    drop_id(&site, "orders");
-    assert_stays_down(&site.lab, 2, "lost their id");
-    write_znode(&site, "set", "/brokers/topics/orders", &znode);
-    start_by_script(&mut site.lab, 2);
-    await_dual_write(&mut site.lab, "");
+    cluster.lab.stop(&[2]);
+    cluster.edit_for_migration(2);
+    let znode = read_znode(&cluster, "/brokers/topics/orders").expect("a topic");
+    drop_id(&cluster, "orders");
+    assert_stays_down(&cluster.lab, 2, "lost their id");
+    write_znode(&cluster, "set", "/brokers/topics/orders", &znode);
+    start_by_script(&mut cluster.lab, 2);
+    await_dual_write(&mut cluster.lab, "");
 
     // The disk of a crashed broker isn't mounted.
-    site.lab.kill(2);
-    let data = site.lab.data(2);
+    cluster.lab.kill(2);
+    let data = cluster.lab.data(2);
     let unmounted = data.with_extension("unmounted");
     fs::rename(&data, &unmounted).expect("a directory");
     fs::create_dir(&data).expect("an empty disk");
-    assert_stays_down(&site.lab, 2, "no meta.properties");
+    assert_stays_down(&cluster.lab, 2, "no meta.properties");
 
     // The brokers come back first, and look like those of a rollback.
-    cut_power(&mut site);
-    assert_stays_down(&site.lab, CONTROLLER, "before ZooKeeper");
-    start_zookeeper(&mut site);
-    assert_stays_down(&site.lab, 2, "no meta.properties");
+    cut_power(&mut cluster);
+    assert_stays_down(&cluster.lab, CONTROLLER, "before ZooKeeper");
+    start_zookeeper(&mut cluster);
+    assert_stays_down(&cluster.lab, 2, "no meta.properties");
     fs::rename(&unmounted, &data).expect("the old disk");
     for id in BROKERS {
-        start_by_script(&mut site.lab, id);
-        site.await_port(id);
+        start_by_script(&mut cluster.lab, id);
+        cluster.await_port(id);
     }
-    start_by_script(&mut site.lab, CONTROLLER);
-    site.lab.until(&format!("health {}", site.flags), 0);
+    start_by_script(&mut cluster.lab, CONTROLLER);
+    cluster.lab.until(&format!("health {}", cluster.flags), 0);
 
-    site.lab.stop(&[CONTROLLER]);
-    assert_stays_down(&site.lab, CONTROLLER, "a rollback");
-    site.delete_znode("/controller");
-    site.delete_znode("/migration");
-    assert_stays_down(&site.lab, CONTROLLER, "a rollback");
-    site.revert_files();
-    cut_power(&mut site);
-    start_zookeeper(&mut site);
-    assert_stays_down(&site.lab, CONTROLLER, "a rollback");
+    cluster.lab.stop(&[CONTROLLER]);
+    assert_stays_down(&cluster.lab, CONTROLLER, "a rollback");
+    cluster.delete_znode("/controller");
+    cluster.delete_znode("/migration");
+    assert_stays_down(&cluster.lab, CONTROLLER, "a rollback");
+    cluster.revert_files();
+    cut_power(&mut cluster);
+    start_zookeeper(&mut cluster);
+    assert_stays_down(&cluster.lab, CONTROLLER, "a rollback");
     for id in BROKERS {
-        start_by_script(&mut site.lab, id);
+        start_by_script(&mut cluster.lab, id);
     }
-    assert!(site.finish().is_empty());
+    assert!(cluster.finish().is_empty());
 }
 
 #[test]
 #[ignore = "many restarts, so only the release tier runs it"]
 fn sidecars_bring_back_a_cluster_on_kraft() {
-    let mut site = Site::in_dual_write("sidecar-power", &[CONTROLLER]);
-    site.move_to_kraft(&BROKERS);
+    let mut cluster = TwoBrokers::in_dual_write("sidecar-power", &[CONTROLLER]);
+    cluster.move_to_kraft(&BROKERS);
     for is_finalized in [false, true] {
-        cut_power(&mut site);
+        cut_power(&mut cluster);
         if !is_finalized {
-            start_zookeeper(&mut site);
+            start_zookeeper(&mut cluster);
         }
         for id in [1, CONTROLLER, 2] {
-            start_by_script(&mut site.lab, id);
+            start_by_script(&mut cluster.lab, id);
         }
-        site.lab.until(&format!("health {}", site.flags), 0);
-        site.remove_lines(
+        cluster.lab.until(&format!("health {}", cluster.flags), 0);
+        cluster.remove_lines(
             CONTROLLER,
             &["zookeeper.metadata.migration.enable", "zookeeper.connect"],
         );
-        site.restart(&[CONTROLLER]);
-        site.lab.until(&format!("stage finalized --health {}", site.flags), 0);
+        cluster.restart(&[CONTROLLER]);
+        cluster
+            .lab
+            .until(&format!("stage finalized --health {}", cluster.flags), 0);
     }
-    site.lab.kill(CONTROLLER);
-    start_by_script(&mut site.lab, CONTROLLER);
-    assert!(site.finish().is_empty());
+    cluster.lab.kill(CONTROLLER);
+    start_by_script(&mut cluster.lab, CONTROLLER);
+    assert!(cluster.finish().is_empty());
 }

@@ -7,13 +7,13 @@ use serde_json::Value;
 
 use super::{GRACE, Operator, Stuck, says_wait};
 use crate::explorer::answers::{Answer, BLOCKED, DENIED, OPEN};
+use crate::explorer::deployment::{PATIENCE, join};
 use crate::explorer::disturbances::Disturbance;
 use crate::explorer::history::Fault;
 use crate::explorer::layouts::KAFKA_4;
 use crate::explorer::past::STRAY_DIRECTORY;
 use crate::explorer::questions::Intent;
 use crate::explorer::referees::OUTAGE;
-use crate::explorer::site::{PATIENCE, join};
 use crate::harness::distribution::{Distribution, last_lines};
 use crate::harness::operator::{self, Action};
 use crate::harness::tally;
@@ -87,7 +87,7 @@ impl Operator<'_> {
             // The log of the node names the wrong line.
             ("start-node", _)
                 if self
-                    .site
+                    .deployment
                     .wrong_line
                     .as_ref()
                     .is_some_and(|line| nodes.contains(&line.node)) =>
@@ -100,14 +100,16 @@ impl Operator<'_> {
             }
             ("move-stray-directories", Some(id)) => {
                 self.stop(&[id], &answers);
-                fs::remove_dir_all(self.site.lab.data(id).join(STRAY_DIRECTORY))
+                fs::remove_dir_all(self.deployment.lab.data(id).join(STRAY_DIRECTORY))
                     .expect("this broker has the stray directory");
                 self.start_again(&[id])?;
             }
             ("start-node", _) => return self.start_after_zookeeper(action),
-            ("start-cluster", _) => return Ok(self.start_intact(&self.site.nodes())),
+            ("start-cluster", _) => return Ok(self.start_intact(&self.deployment.nodes())),
             ("start-zookeeper", _) => return Ok(self.start_zookeeper(action.when() == Some("hanging"))),
-            ("choose-direction", _) if self.site.controllers().is_empty() && action.when() == Some("rolled-back") => {
+            ("choose-direction", _)
+                if self.deployment.controllers().is_empty() && action.when() == Some("rolled-back") =>
+            {
                 let actions = self.ask("gate rollback").actions();
                 let Some(action) = actions.iter().find(|it| !it.commands().is_empty()) else {
                     return Ok(false);
@@ -115,7 +117,7 @@ impl Operator<'_> {
                 self.run_commands(action)?;
             }
             ("check-quorum" | "choose-direction" | "confirm-stop", _) => {
-                return Ok(!self.site.has_left_controllers() && self.start_intact(&self.site.controllers()));
+                return Ok(!self.deployment.has_left_controllers() && self.start_intact(&self.deployment.controllers()));
             }
             ("wait-to-restart", _) if self.trouble.is_empty() && action.referral().is_some_and(|it| it == "status") => {
                 let status = self.ask("status");
@@ -123,12 +125,12 @@ impl Operator<'_> {
                 return Ok(false);
             }
             ("wait-for-reassignment", _) => return Ok(self.lift_throttle()),
-            ("save-copies", Some(id)) if self.site.lost_disks.contains(&id) => {
+            ("save-copies", Some(id)) if self.deployment.lost_disks.contains(&id) => {
                 self.run_commands(action)?;
                 let is_restore = |it: &Action| it.id() == "restore-replicas" && it.nodes() == nodes;
                 self.deferred.extend(answer.actions().into_iter().filter(is_restore));
             }
-            ("give-up-topics", Some(id)) if self.site.lost_disks.contains(&id) => {
+            ("give-up-topics", Some(id)) if self.deployment.lost_disks.contains(&id) => {
                 self.lost_topics
                     .extend(answer.topics("no-only-replica").into_iter().map(|topic| (id, topic)));
             }
@@ -136,10 +138,12 @@ impl Operator<'_> {
             ("save-copies" | "restore-replicas", _) => return Ok(false),
             ("replace-voter", Some(id)) => return self.consult(&format!("gate replace-controller {id}")),
             ("add-controller", Some(id)) => return self.consult(&format!("gate add-controller {id}")),
-            ("stop-broker" | "stop-controller", Some(id)) if self.site.lab.is_running(id) => self.stop(&[id], &answers),
+            ("stop-broker" | "stop-controller", Some(id)) if self.deployment.lab.is_running(id) => {
+                self.stop(&[id], &answers);
+            }
             ("stop-broker" | "stop-controller", _) => return Ok(answer.code == OPEN),
             ("stop-controllers", _) => {
-                self.site.leave_controllers();
+                self.deployment.leave_controllers();
                 self.run_commands(action)?;
             }
             ("provision-controllers", Some(id)) if action.config().is_some() => {
@@ -148,7 +152,7 @@ impl Operator<'_> {
             }
             ("start-observer" | "format-again", Some(id)) => self.start_with_new_disk(id, action)?,
             ("add-voter", Some(_)) => self.add_voter(action)?,
-            (_, Some(id)) if action.is_restart() && self.site.nodes().contains(&id) => {
+            (_, Some(id)) if action.is_restart() && self.deployment.nodes().contains(&id) => {
                 return self.restart(id, action, &answers);
             }
             _ if !action.commands().is_empty() => self.run_commands(action)?,
@@ -158,7 +162,7 @@ impl Operator<'_> {
     }
 
     fn start_after_zookeeper(&mut self, action: &Action) -> Result<bool, Stuck> {
-        let has_flag = action.nodes().iter().any(|id| self.site.has_migration_flag(*id));
+        let has_flag = action.nodes().iter().any(|id| self.deployment.has_migration_flag(*id));
         if has_flag && action.caution("needs-zookeeper").is_some() {
             self.start_zookeeper(true);
         }
@@ -168,9 +172,9 @@ impl Operator<'_> {
     /// The answers name what is interrupted. Without an open gate, nothing was promised.
     pub(super) fn stop(&mut self, nodes: &[i32], answers: &[&Answer]) {
         self.not_tried = answers.iter().flat_map(|answer| answer.not_tried()).collect();
-        let before = self.referees.write(self.site);
+        let before = self.referees.write(self.deployment);
         self.history.note(&format!("stop {nodes:?}"));
-        self.site.stop(nodes);
+        self.deployment.stop(nodes);
         if answers.is_empty() {
             return;
         }
@@ -180,7 +184,7 @@ impl Operator<'_> {
             tally::excuse("incomplete list of interrupted topics");
             named.extend(self.referees.content().fragile_topics());
         }
-        if let Some((fault, harm)) = self.referees.find_harm(self.site, before, &named, OUTAGE) {
+        if let Some((fault, harm)) = self.referees.find_harm(self.deployment, before, &named, OUTAGE) {
             self.report_harm(fault, &harm);
         }
     }
@@ -189,14 +193,14 @@ impl Operator<'_> {
     pub(super) fn start(&mut self, nodes: &[i32]) -> Result<(), String> {
         self.history.note(&format!("start {nodes:?}"));
         for id in nodes {
-            self.site.lost_disks.remove(id);
-            self.site.lab.start(*id);
+            self.deployment.lost_disks.remove(id);
+            self.deployment.lab.start(*id);
         }
-        if !self.site.has_controller() && nodes.iter().any(|id| self.site.brokers().contains(id)) {
+        if !self.deployment.has_controller() && nodes.iter().any(|id| self.deployment.brokers().contains(id)) {
             return Err(format!("{nodes:?} can't join, because the cluster has no controller"));
         }
         let is_hindered = self.trouble.iter().any(Disturbance::breaks_connection);
-        self.site
+        self.deployment
             .await_ready(nodes, if is_hindered { PATIENCE / 4 } else { PATIENCE })
             .inspect_err(|_| self.has_failed_start = true)
     }
@@ -208,7 +212,7 @@ impl Operator<'_> {
             self.report_harm(Fault::NodeStaysDown, &error);
             return Ok(());
         }
-        if self.site.has_controller() {
+        if self.deployment.has_controller() {
             return Err(self.fail(Fault::NodeStaysDown, &error));
         }
         // A node that was down before hasn't become worse.
@@ -223,16 +227,16 @@ impl Operator<'_> {
 
     /// Starts those of the nodes that are stopped and still have their disks.
     pub(super) fn start_intact(&mut self, nodes: &[i32]) -> bool {
-        let is_intact = |id: &i32| self.site.can_start(*id) && !self.site.lost_disks.contains(id);
+        let is_intact = |id: &i32| self.deployment.can_start(*id) && !self.deployment.lost_disks.contains(id);
         self.start_all(&nodes.iter().copied().filter(is_intact).collect::<Vec<_>>())
     }
 
     fn start_zookeeper(&mut self, restarts_hung: bool) -> bool {
-        let servers = self.site.zookeeper_servers();
+        let servers = self.deployment.zookeeper_servers();
         let hung = servers
             .iter()
-            .filter(|id| restarts_hung && self.site.frozen.contains(id));
-        self.site.stop(&hung.copied().collect::<Vec<_>>());
+            .filter(|id| restarts_hung && self.deployment.frozen.contains(id));
+        self.deployment.stop(&hung.copied().collect::<Vec<_>>());
         self.start_intact(&servers)
     }
 
@@ -255,17 +259,21 @@ impl Operator<'_> {
             .unwrap_or_default();
         let restarts_hung = action.when() == Some("hanging") || action.caution("restart-if-hanging").is_some();
         let may_lose_records = action.caution("read-lost-disk").is_some();
-        let mut by_address = self.site.controllers();
-        by_address.retain(|id| action.addresses().contains(&self.site.lab.controller(*id).to_string()));
+        let mut by_address = self.deployment.controllers();
+        by_address.retain(|id| {
+            action
+                .addresses()
+                .contains(&self.deployment.lab.controller(*id).to_string())
+        });
         for id in action.nodes().into_iter().chain(by_address) {
-            if restarts_hung && self.site.frozen.contains(&id) {
-                self.site.stop(&[id]);
+            if restarts_hung && self.deployment.frozen.contains(&id) {
+                self.deployment.stop(&[id]);
             }
-            if !self.site.can_start(id) {
+            if !self.deployment.can_start(id) {
                 continue;
             }
             self.configure(id, action);
-            if !self.site.lost_disks.contains(&id) {
+            if !self.deployment.lost_disks.contains(&id) {
                 starting.push(id);
             } else if must_keep_disk.contains(&id) {
                 self.history
@@ -281,7 +289,7 @@ impl Operator<'_> {
                 .and_then(|caution| caution.referral())
             {
                 return self.consult(&gate);
-            } else if self.site.is_on_zookeeper(id) && !may_lose_records {
+            } else if self.deployment.is_on_zookeeper(id) && !may_lose_records {
                 // A KRaft node would exit, because its disk isn't formatted.
                 starting.push(id);
             }
@@ -308,26 +316,26 @@ impl Operator<'_> {
         let Some(index) = index else {
             return false;
         };
-        if !self.site.has_controller() {
+        if !self.deployment.has_controller() {
             return false;
         }
         self.history.note("lift the throttle");
-        self.trouble.remove(index).repair(self.site);
+        self.trouble.remove(index).repair(self.deployment);
         true
     }
 
     fn restart(&mut self, id: i32, action: &Action, answers: &[&Answer]) -> Result<bool, Stuck> {
-        if self.site.lost_disks.contains(&id) || self.site.vanished.contains(&id) {
+        if self.deployment.lost_disks.contains(&id) || self.deployment.vanished.contains(&id) {
             return Ok(false);
         }
-        let file = self.site.lab.file(id);
+        let file = self.deployment.lab.file(id);
         let present = fs::read(&file).expect("a file");
         self.configure(id, action);
         let is_step = answers
             .last()
             .is_some_and(|open| open.actions().first().is_some_and(|it| it.id() == action.id()));
         let is_allowed = !is_step || self.prepare_file(id);
-        // The site reads the mode of a running node from its file.
+        // `Deployment` reads the mode of a running node from its file.
         let next = fs::read(&file).expect("a file");
         fs::write(&file, present).expect("a written file");
         if !is_allowed {
@@ -336,9 +344,9 @@ impl Operator<'_> {
         self.stop(&[id], answers);
         fs::write(&file, next).expect("a written file");
         if INSTALLATIONS.contains(&action.id()) {
-            self.site.lab.install(id, &Distribution::fetch(KAFKA_4));
+            self.deployment.lab.install(id, &Distribution::fetch(KAFKA_4));
         }
-        operator::restore_old_format(&self.site.lab, id, action);
+        operator::restore_old_format(&self.deployment.lab, id, action);
         self.start_again(&[id]).map(|()| true)
     }
 
@@ -349,23 +357,23 @@ impl Operator<'_> {
         };
         for (name, value) in config["set"].as_object_mut().expect("properties") {
             if value.as_str().is_some_and(|value| value == "<empty directory>") {
-                *value = Value::from(self.site.lab.data(id).display().to_string());
+                *value = Value::from(self.deployment.lab.data(id).display().to_string());
             } else if value.as_str().is_none_or(|value| value.starts_with('<')) {
                 let known = [id]
                     .into_iter()
-                    .chain(self.site.brokers())
-                    .find_map(|id| self.site.property(id, name));
+                    .chain(self.deployment.brokers())
+                    .find_map(|id| self.deployment.property(id, name));
                 *value = Value::from(known.unwrap_or_else(|| panic!("no file has {name}, which is {value}")));
             }
         }
         self.history.note(&format!("{} for node {id}", action.id()));
-        self.site.lab.configure(id, &config);
+        self.deployment.lab.configure(id, &config);
     }
 
     fn provision(&mut self, id: i32, action: &Action) -> Result<(), Stuck> {
-        self.site
+        self.deployment
             .lab
-            .add_host(id, None, Some(self.site.planned_controllers[&id]), "");
+            .add_host(id, None, Some(self.deployment.planned_controllers[&id]), "");
         self.configure(id, action);
         for command in action.format_commands() {
             self.paste(id, &command.replace("NEW_FILE", "FILE"))?;
@@ -378,26 +386,26 @@ impl Operator<'_> {
     }
 
     fn start_with_new_disk(&mut self, id: i32, action: &Action) -> Result<(), Stuck> {
-        if self.site.lab.is_running(id) {
-            self.site.stop(&[id]);
+        if self.deployment.lab.is_running(id) {
+            self.deployment.stop(&[id]);
         }
         if action.id() == "start-observer" {
             let address = match self.intent {
                 Intent::Join(joining, Some(address)) if joining == id => address,
-                _ => self.site.lab.controller(id),
+                _ => self.deployment.lab.controller(id),
             };
-            let mut others = self.site.controllers();
+            let mut others = self.deployment.controllers();
             others.retain(|other| *other != id);
             // A combined node needs the file of a combined node.
             let template = *others
                 .iter()
-                .max_by_key(|it| self.site.brokers().contains(it))
+                .max_by_key(|it| self.deployment.brokers().contains(it))
                 .expect("a controller");
-            let kafka = self.site.lab.software(template).clone();
-            self.site.lab.copy_host(template, id, address);
-            self.site.lab.install(id, &kafka);
+            let kafka = self.deployment.lab.software(template).clone();
+            self.deployment.lab.copy_host(template, id, address);
+            self.deployment.lab.install(id, &kafka);
         }
-        self.site.lab.lose_disk(id);
+        self.deployment.lab.lose_disk(id);
         self.configure(id, action);
         self.run_commands(action)?;
         self.start_again(&[id])
@@ -406,14 +414,14 @@ impl Operator<'_> {
     fn add_voter(&mut self, action: &Action) -> Result<(), Stuck> {
         self.run_commands(action)?;
         let addresses = join(
-            self.site
+            self.deployment
                 .controllers()
                 .into_iter()
-                .map(|id| self.site.lab.controller(id)),
+                .map(|id| self.deployment.lab.controller(id)),
         );
-        for id in self.site.nodes() {
-            if self.site.property(id, "controller.quorum.voters").is_none() {
-                self.site
+        for id in self.deployment.nodes() {
+            if self.deployment.property(id, "controller.quorum.voters").is_none() {
+                self.deployment
                     .lab
                     .append(id, &format!("controller.quorum.bootstrap.servers={addresses}"));
             }
@@ -427,7 +435,7 @@ impl Operator<'_> {
             .nodes()
             .first()
             .copied()
-            .unwrap_or_else(|| self.site.brokers()[0]);
+            .unwrap_or_else(|| self.deployment.brokers()[0]);
         action
             .commands()
             .iter()
@@ -440,18 +448,18 @@ impl Operator<'_> {
         // The administrator needs no permission on the other listener.
         if self.trouble.iter().any(|it| matches!(it, Disturbance::Denied { .. })) {
             command = command.replace("/client.properties", "/controller-client.properties");
-            for (id, secured) in &self.site.secured_listeners {
-                command = command.replace(&secured.to_string(), &self.site.lab.broker(*id).to_string());
+            for (id, secured) in &self.deployment.secured_listeners {
+                command = command.replace(&secured.to_string(), &self.deployment.lab.broker(*id).to_string());
             }
         }
         self.history.note(&format!("$ {command}"));
-        let Err(first) = self.site.lab.try_paste(host, &command) else {
+        let Err(first) = self.deployment.lab.try_paste(host, &command) else {
             return Ok(());
         };
         std::thread::sleep(GRACE / 2);
         if self.is_still_printed(printed) {
             tally::repair("second attempt at a command that is printed again");
-            if self.site.lab.try_paste(host, &command).is_ok() {
+            if self.deployment.lab.try_paste(host, &command).is_ok() {
                 return Ok(());
             }
         }

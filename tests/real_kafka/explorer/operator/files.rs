@@ -17,18 +17,18 @@ impl Operator<'_> {
             }
         });
         if let Some(mistake) = mistake
-            && self.site.wrong_line.is_none()
+            && self.deployment.wrong_line.is_none()
         {
-            self.site.wrong_line = mistake.make(self.site, id);
-            self.history.note(&format!("{:?}", self.site.wrong_line));
+            self.deployment.wrong_line = mistake.make(self.deployment, id);
+            self.history.note(&format!("{:?}", self.deployment.wrong_line));
         }
-        if !self.site.layout.tries_files || self.intent != Intent::Advance || self.try_file(id) {
+        if !self.deployment.layout.tries_files || self.intent != Intent::Advance || self.try_file(id) {
             return true;
         }
-        let Some(line) = self.site.wrong_line.take() else {
+        let Some(line) = self.deployment.wrong_line.take() else {
             return false;
         };
-        line.correct(self.site);
+        line.correct(self.deployment);
         self.trouble.retain(|it| !it.is_wrong_file());
         self.try_file(id)
     }
@@ -37,7 +37,7 @@ impl Operator<'_> {
         let words = format!(
             "{} {id} --server-properties={}",
             self.gate,
-            self.site.lab.file(id).display()
+            self.deployment.lab.file(id).display()
         );
         let answer = Answer::on_host(id, &self.arguments(&words, None), Some(&self.history.next_snapshot()));
         if !answer.is_verdict() && answer.summary.contains("--server-properties") {
@@ -56,7 +56,7 @@ impl Operator<'_> {
         self.trouble.iter().any(|disturbance| match disturbance {
             Disturbance::Cut(cut) => cut.can_hide(self.tried) && names("connections"),
             Disturbance::WrongFile(_) => {
-                self.site.wrong_line.is_some() && self.tried.is_none() && names("the next file")
+                self.deployment.wrong_line.is_some() && self.tried.is_none() && names("the next file")
             }
             _ => false,
         })

@@ -9,23 +9,30 @@ impl Operator<'_> {
     /// `topic` is a name that the cluster doesn't have yet.
     pub(in crate::explorer) fn rescue(mut self, episode: Episode, topic: String) -> Outcome {
         self.history.plan_episode(episode);
-        self.referees.write(self.site);
-        let topic = episode.happen(self.site, topic);
+        self.referees.write(self.deployment);
+        let topic = episode.happen(self.deployment, topic);
         let answer = self.ask("status");
         self.history.first_answer(&answer);
         let result = self.recover();
         if let Some(topic) = topic.filter(|topic| {
-            self.site.lab.partitions(topic).is_empty() || result.is_ok() && self.site.lab.records(topic) == 0
+            self.deployment.lab.partitions(topic).is_empty()
+                || result.is_ok() && self.deployment.lab.records(topic) == 0
         }) {
             self.history
                 .fault(Fault::RecordsLost, &format!("the topic {topic} is gone"));
         }
-        if result.is_err() || self.site.wrong_line.take().is_some_and(|line| line.exists(self.site)) {
+        if result.is_err()
+            || self
+                .deployment
+                .wrong_line
+                .take()
+                .is_some_and(|line| line.exists(self.deployment))
+        {
             self.history
                 .fault(Fault::DeadEnd, "the advice hasn't repaired the mistake");
             return Outcome::Abandoned;
         }
-        self.referees.check_content(self.site, self.history);
+        self.referees.check_content(self.deployment, self.history);
         Outcome::Rescued
     }
 
@@ -35,10 +42,10 @@ impl Operator<'_> {
             return None;
         }
         if let (Some(_), [first, others @ ..]) = (action.caution("stop-after-failure"), action.commands().as_slice()) {
-            let host = self.site.brokers()[0];
+            let host = self.deployment.brokers()[0];
             self.history.note(&format!("$ {first}"));
             // The caution says to ask again. Advice that never works ends at the limit for repetitions.
-            if self.site.lab.try_paste(host, first).is_err() {
+            if self.deployment.lab.try_paste(host, first).is_err() {
                 return Some(Ok(true));
             }
             return Some(
@@ -48,7 +55,7 @@ impl Operator<'_> {
                     .map(|()| true),
             );
         }
-        if action.id() == "give-up-controllers" && self.site.can_roll_back() {
+        if action.id() == "give-up-controllers" && self.deployment.can_roll_back() {
             return Some(self.roll_back(false).map(|_| true));
         }
         self.check_files(action).map(Ok)
@@ -56,7 +63,10 @@ impl Operator<'_> {
 
     /// Returns whether a file was repaired. `None` unless the action sends the operator to the host of a node.
     pub(super) fn check_files(&mut self, action: &Action) -> Option<bool> {
-        self.site.wrong_line.as_ref().filter(|line| line.exists(self.site))?;
+        self.deployment
+            .wrong_line
+            .as_ref()
+            .filter(|line| line.exists(self.deployment))?;
         let hosts = match action.caution("check-file") {
             Some(caution) => [caution.nodes(), action.nodes()].concat(),
             None if action.id() == "register-broker" => action.nodes(),
@@ -76,7 +86,7 @@ impl Operator<'_> {
     fn repair_file(&mut self, id: i32) -> bool {
         let answer = self.ask(&format!(
             "status --server-properties={}",
-            self.site.lab.file(id).display()
+            self.deployment.lab.file(id).display()
         ));
         let Some(repair) = answer.actions().into_iter().next() else {
             return false;
@@ -84,7 +94,7 @@ impl Operator<'_> {
         if !answer.refuses_file() {
             return false;
         }
-        self.site.stop(&[id]);
+        self.deployment.stop(&[id]);
         self.configure(id, &repair);
         // The next answer deals with a node that doesn't start.
         _ = self.start(&[id]);

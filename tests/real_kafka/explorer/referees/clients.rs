@@ -8,7 +8,7 @@ use std::time::Duration;
 use bytes::Bytes;
 
 use crate::explorer::content::{Content, OFFSETS_TOPIC};
-use crate::explorer::site::Site;
+use crate::explorer::deployment::Deployment;
 use crate::harness::ask::{self, groups};
 use crate::harness::polling::within;
 
@@ -50,12 +50,12 @@ impl Clients {
     /// Retries until each partition has accepted a write.
     pub(super) fn await_writes(
         &mut self,
-        site: &Site,
+        deployment: &Deployment,
         mut pending: BTreeSet<Partition>,
         limit: Duration,
     ) -> Result<(), String> {
         within(limit, || {
-            pending = &pending - &self.write(site, &pending);
+            pending = &pending - &self.write(deployment, &pending);
             if pending.is_empty() {
                 Ok(())
             } else {
@@ -65,7 +65,7 @@ impl Clients {
     }
 
     /// Returns the partitions that have accepted the write.
-    pub(super) fn write(&mut self, site: &Site, partitions: &BTreeSet<Partition>) -> BTreeSet<Partition> {
+    pub(super) fn write(&mut self, deployment: &Deployment, partitions: &BTreeSet<Partition>) -> BTreeSet<Partition> {
         self.rounds += 1;
         let record = Bytes::from(format!("<record {}>", self.rounds));
         let accepts = |(topic, index): &Partition, leader| {
@@ -75,7 +75,7 @@ impl Clients {
             }
             ask::produce_value(leader, topic, *index, record.clone()).is_ok_and(|error| error == 0)
         };
-        let leaders = leaders(site, partitions, self.rounds);
+        let leaders = leaders(deployment, partitions, self.rounds);
         let accepted: BTreeSet<Partition> = scope(|scope| {
             let writes = leaders
                 .iter()
@@ -97,8 +97,12 @@ impl Clients {
 }
 
 /// Omits leaders that are down. Each round begins with another broker, because one can have stale metadata.
-pub(super) fn leaders(site: &Site, partitions: &BTreeSet<Partition>, round: usize) -> BTreeMap<Partition, SocketAddr> {
-    let brokers = site.live_brokers();
+pub(super) fn leaders(
+    deployment: &Deployment,
+    partitions: &BTreeSet<Partition>,
+    round: usize,
+) -> BTreeMap<Partition, SocketAddr> {
+    let brokers = deployment.live_brokers();
     let topics: BTreeSet<&str> = partitions.iter().map(|(topic, _)| topic.as_str()).collect();
     let mut entries = brokers.values().cycle().skip(round).take(brokers.len());
     let metadata = entries.find_map(|broker| ask::metadata_of(*broker, topics.iter().copied()).ok());

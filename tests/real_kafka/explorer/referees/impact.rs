@@ -7,8 +7,8 @@ use std::path::Path;
 use super::clients::{Clients, Partition};
 use crate::explorer::answers::Answer;
 use crate::explorer::content::Content;
+use crate::explorer::deployment::Deployment;
 use crate::explorer::disturbances::Disturbance;
-use crate::explorer::site::Site;
 use crate::harness::operator::strings;
 use crate::harness::{ask, binary};
 
@@ -29,11 +29,16 @@ pub(super) struct Comparison {
 }
 
 /// Writes before and after the question, so that the answer is about a known state.
-pub(super) fn compare(clients: &mut Clients, site: &Site, status: &[String], snapshot: &Path) -> Comparison {
+pub(super) fn compare(
+    clients: &mut Clients,
+    deployment: &Deployment,
+    status: &[String],
+    snapshot: &Path,
+) -> Comparison {
     let all = clients.all();
-    let before = clients.write(site, &all);
+    let before = clients.write(deployment, &all);
     let status = Answer::to(status, Some(snapshot));
-    let after = clients.write(site, &all);
+    let after = clients.write(deployment, &all);
     let failing = topics(&(&all - &(&before | &after)));
     Comparison {
         working: &topics(&all) - &topics(&(&all - &(&before & &after))),
@@ -45,13 +50,13 @@ pub(super) fn compare(clients: &mut Clients, site: &Site, status: &[String], sna
 }
 
 /// A limit in the manual: no response mentions a topic that is hidden from the user and only on stopped brokers.
-pub(super) fn unseen_topics(content: &Content, site: &Site, trouble: &[Disturbance]) -> BTreeSet<String> {
+pub(super) fn unseen_topics(content: &Content, deployment: &Deployment, trouble: &[Disturbance]) -> BTreeSet<String> {
     let is_hidden = |topic: &str| {
         let hides = |it: &Disturbance| matches!(it, Disturbance::Denied { name, operation: ask::DESCRIBE, .. } if name == topic);
         trouble.iter().any(hides)
     };
     let mut topics = content.topics.clone();
-    topics.retain(|(name, replicas, _)| is_hidden(name) && replicas.iter().flatten().all(|id| !site.is_up(*id)));
+    topics.retain(|(name, replicas, _)| is_hidden(name) && replicas.iter().flatten().all(|id| !deployment.is_up(*id)));
     topics.into_iter().map(|(name, ..)| name).collect()
 }
 

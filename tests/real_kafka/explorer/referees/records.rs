@@ -4,16 +4,16 @@ use std::fs;
 use std::path::Path;
 
 use super::clients::{Records, leaders};
-use crate::explorer::site::Site;
+use crate::explorer::deployment::Deployment;
 use crate::harness::ask;
 
 /// The records aren't compressed, so a search in the segments finds them.
-pub(super) fn forget_without_copy(acknowledged: &mut Records, site: &Site) {
+pub(super) fn forget_without_copy(acknowledged: &mut Records, deployment: &Deployment) {
     for ((topic, index), records) in acknowledged {
-        let directories = site
+        let directories = deployment
             .brokers()
             .into_iter()
-            .map(|id| site.lab.data(id).join(format!("{topic}-{index}")));
+            .map(|id| deployment.lab.data(id).join(format!("{topic}-{index}")));
         let segments: Vec<u8> = directories.flat_map(|directory| segments(&directory)).collect();
         records.retain(|record| segments.windows(record.len()).any(|bytes| bytes == record));
     }
@@ -30,8 +30,8 @@ fn segments(directory: &Path) -> Vec<u8> {
 }
 
 /// Reads every partition from its beginning.
-pub(super) fn compare(acknowledged: &Records, site: &Site) -> Result<(), String> {
-    let leaders = leaders(site, &acknowledged.keys().cloned().collect(), 0);
+pub(super) fn compare(acknowledged: &Records, deployment: &Deployment) -> Result<(), String> {
+    let leaders = leaders(deployment, &acknowledged.keys().cloned().collect(), 0);
     for (partition @ (topic, index), records) in acknowledged {
         let leader = leaders
             .get(partition)

@@ -4,22 +4,22 @@ use std::collections::BTreeSet;
 
 use super::OUTAGE;
 use crate::explorer::content::{Content, LIMITED_CLIENT};
-use crate::explorer::site::Site;
+use crate::explorer::deployment::Deployment;
 use crate::harness::ask::admin::{self, Owner};
 use crate::harness::polling::within;
 
 /// One sentence for each setting that a broker lacks, except for those that are `known`.
-pub(super) fn missing(site: &Site, content: &Content, known: &BTreeSet<String>) -> BTreeSet<String> {
+pub(super) fn missing(deployment: &Deployment, content: &Content, known: &BTreeSet<String>) -> BTreeSet<String> {
     let result = within(OUTAGE / 2, || {
-        let missing = &read(site, content) - known;
+        let missing = &read(deployment, content) - known;
         if missing.is_empty() { Ok(()) } else { Err(missing) }
     });
     result.err().unwrap_or_default()
 }
 
-fn read(site: &Site, content: &Content) -> BTreeSet<String> {
+fn read(deployment: &Deployment, content: &Content) -> BTreeSet<String> {
     let mut missing = BTreeSet::new();
-    for (id, broker) in site.live_brokers() {
+    for (id, broker) in deployment.live_brokers() {
         for (index, (owner, name, expected)) in content.settings.iter().enumerate() {
             let is_replaced = content.settings[index + 1..].iter().any(|(_, later, _)| later == name);
             let owner = match owner {

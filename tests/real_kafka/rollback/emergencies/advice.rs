@@ -1,13 +1,13 @@
-//! Lets the operator work on a [`Site`], and checks what is left afterward.
+//! Lets the operator work on a [`TwoBrokers`], and checks what is left afterward.
 
 use std::collections::BTreeSet;
 use std::time::Instant;
 
 use crate::harness::ask;
 use crate::harness::operator::{self, Outcome, PATIENCE, Rollback};
-use crate::harness::two_brokers::{self, Site};
+use crate::harness::two_brokers::{self, TwoBrokers};
 
-impl Site {
+impl TwoBrokers {
     /// Ends with a healthy ZooKeeper cluster that has every record, and every topic that no answer has named.
     pub(crate) fn roll_back(&mut self) -> Outcome {
         let question = self.lab.command(&format!("gate rollback {}", self.flags));
@@ -43,7 +43,7 @@ impl Site {
         self.follow("status")
     }
 
-    /// Like [`Site::follow_status`], until the answer to this question is yes.
+    /// Like [`TwoBrokers::follow_status`], until the answer to this question is yes.
     pub(crate) fn follow(&mut self, question: &str) -> Vec<String> {
         operator::repair(&mut self.lab, question, &self.flags, |lab, action| {
             if action.id() == "renew-session" {

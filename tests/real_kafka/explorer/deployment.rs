@@ -20,7 +20,7 @@ const STARTS_MAX: usize = 4;
 const REQUEST_TIMEOUT: &str = "--request-timeout=8s";
 const MIGRATION_FLAG: &str = "zookeeper.metadata.migration.enable";
 
-pub(super) struct Site {
+pub(super) struct Deployment {
     pub(super) lab: Lab,
     pub(super) layout: Layout,
     pub(super) secured_listeners: BTreeMap<i32, SocketAddr>,
@@ -42,7 +42,7 @@ pub(super) struct Site {
     pub(super) first_files: BTreeMap<i32, String>,
 }
 
-impl Site {
+impl Deployment {
     pub(super) fn new(lab: Lab, layout: Layout) -> Self {
         Self {
             lab,
