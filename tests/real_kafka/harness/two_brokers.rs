@@ -25,7 +25,7 @@ pub(crate) const BROKERS: [i32; 2] = [1, 2];
 pub(crate) const CONTROLLER: i32 = 3001;
 pub(crate) const CONTROLLERS: [i32; 3] = [CONTROLLER, 3002, 3003];
 
-const TOPIC: &str = "orders";
+pub(crate) const TOPIC: &str = "orders";
 const FLAG: &str = "zookeeper.metadata.migration.enable";
 const OF_BROKERS: &str = "offsets.topic.replication.factor=2\noffsets.topic.num.partitions=1\n\
     default.replication.factor=2\ncontrolled.shutdown.retry.backoff.ms=500\n";
@@ -57,9 +57,7 @@ impl TwoBrokers {
 
     /// `extra` are further lines for the brokers.
     pub(crate) fn of_release(name: &'static str, version: &'static str, extra: &str) -> Self {
-        let lines = format!("{OF_BROKERS}inter.broker.protocol.version={}\n{extra}\n", &version[..3]);
-        let lab = Lab::on_zookeeper(&Distribution::fetch(version), 1, &BROKERS, &lines);
-        lab.create_topics(&[(TOPIC.to_owned(), vec![vec![1, 2], vec![2, 1]], None)]);
+        let lab = start_brokers(version, &version[..3], extra);
         let original_files = BTreeMap::from(BROKERS.map(|id| (id, fs::read_to_string(lab.file(id)).expect("a file"))));
         let connect = original_files[&1]
             .lines()
@@ -313,6 +311,14 @@ impl TwoBrokers {
             .cloned()
             .collect()
     }
+}
+
+/// Starts ZooKeeper and both brokers with this `inter.broker.protocol.version`, and creates [`TOPIC`].
+pub(crate) fn start_brokers(version: &'static str, protocol: &str, extra: &str) -> Lab {
+    let lines = format!("{OF_BROKERS}inter.broker.protocol.version={protocol}\n{extra}\n");
+    let lab = Lab::on_zookeeper(&Distribution::fetch(version), 1, &BROKERS, &lines);
+    lab.create_topics(&[(TOPIC.to_owned(), vec![vec![1, 2], vec![2, 1]], None)]);
+    lab
 }
 
 pub(crate) fn await_problem(lab: &Lab, question: &str, problem: &str) -> (Value, Snapshot) {

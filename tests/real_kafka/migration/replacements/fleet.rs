@@ -10,13 +10,10 @@ use serde_json::Value;
 use crate::KAFKA;
 use crate::harness::answers::ids;
 use crate::harness::client::Client;
-use crate::harness::distribution::Distribution;
 use crate::harness::lab::Lab;
 use crate::harness::operator::{self, Action, PATIENCE, Rollback};
 use crate::harness::polling::{eventually, require};
-
-const CONTROLLERS: [i32; 3] = [3001, 3002, 3003];
-const TOPIC: &str = "orders";
+use crate::harness::two_brokers::{CONTROLLERS, TOPIC, start_brokers};
 
 pub(super) struct Fleet {
     pub(super) lab: Lab,
@@ -29,12 +26,7 @@ pub(super) struct Fleet {
 impl Fleet {
     /// Brokers 1 and 2 use ZooKeeper with this `inter.broker.protocol.version`, and the controllers wait for them.
     pub(super) fn provisioned(protocol: &str) -> Self {
-        let lines = format!(
-            "inter.broker.protocol.version={protocol}\noffsets.topic.replication.factor=2\n\
-             offsets.topic.num.partitions=1\ncontrolled.shutdown.retry.backoff.ms=500\n"
-        );
-        let mut lab = Lab::on_zookeeper(&Distribution::fetch(KAFKA), 1, &[1, 2], &lines);
-        lab.create_topics(&[(TOPIC.to_owned(), vec![vec![1, 2], vec![2, 1]], None)]);
+        let mut lab = start_brokers(KAFKA, protocol, "");
         let brokers = [
             lab.broker(1),
             lab.broker(2),
