@@ -10,9 +10,9 @@ pub(crate) mod transcripts;
 use std::fs;
 use std::path::Path;
 
-/// Compares `found` with `tests/{name}`. If `KRAFT_CHECK_UPDATE` is set, overwrites the file first.
+/// Compares `found` with `tests/reviewed/{name}`. If `KRAFT_CHECK_UPDATE` is set, overwrites the file first.
 pub(crate) fn hold(name: &str, found: &str) {
-    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests").join(name);
+    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/reviewed").join(name);
     if std::env::var_os("KRAFT_CHECK_UPDATE").is_some() {
         fs::write(&file, found).expect("a written file");
     }

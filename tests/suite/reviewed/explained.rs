@@ -296,9 +296,9 @@ fn explain_documents_have_the_common_json_fields() {
 
 #[test]
 fn generated_documents_are_current() {
-    hold("../docs/stages.md", &stages_document());
-    hold("../docs/exit-codes.md", &exit_codes_document());
-    hold("../docs/security.md", &security_document());
+    hold("../../docs/stages.md", &stages_document());
+    hold("../../docs/exit-codes.md", &exit_codes_document());
+    hold("../../docs/security.md", &security_document());
 }
 
 const GENERATED: &str = "<!-- Generated from src by KRAFT_CHECK_UPDATE=1 cargo test --test suite explained -->\n";

@@ -1,4 +1,4 @@
-//! The human output in every common situation, compared with the reviewed files in `tests/transcripts`.
+//! The human output in every common situation, compared with the reviewed files in `tests/reviewed/transcripts`.
 
 use std::collections::{BTreeSet, HashSet};
 use std::fs::{Permissions, set_permissions};
