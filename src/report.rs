@@ -117,7 +117,7 @@ pub struct Finding {
     /// The finding as a clause that can follow a colon. [`Finding::message`] is the sentence.
     pub text: String,
     /// Whether the text itself says that something is unknown.
-    pub names_doubt: bool,
+    pub says_unknown: bool,
     /// Only the confirmed causes if there are any, otherwise every cause with its status.
     pub causes: Vec<FindingCause>,
     /// All affected topics, sorted. The text only has examples.
@@ -133,7 +133,7 @@ impl Finding {
         Clause {
             text: self.text.clone(),
             about: Some(self.id),
-            names_doubt: self.names_doubt,
+            says_unknown: self.says_unknown,
         }
     }
     /// The first condition of Kafka's migration driver that is known to be unmet, with the nodes that don't meet it.

@@ -14,7 +14,7 @@
 //!    the deadline. `questions/second_probe.rs` has the delays.
 //! 2. If only the health of the nodes needs confirmation, the delay begins when their state was read. Reading settings
 //!    and topic ids is then part of the delay. The content moves to the second probe instead of being read again.
-//! 3. While only the dual write is in doubt, early probes poll it. The first one that settles the doubt becomes the
+//! 3. While only the dual write is unknown, early probes poll it. The first one that settles it becomes the
 //!    second probe. The others are discarded, so an early probe never confirms that the writes have stopped.
 //! 4. Otherwise, the second probe follows after the whole delay. If it shows repeated elections and has no content, a
 //!    third probe reads the content, which can show their cause. Only that content is kept.

@@ -82,7 +82,7 @@ pub(crate) fn assumptions(
 
 /// Whether the check might have failed with a response that is missing.
 fn lacks_response(result: &CheckResult) -> bool {
-    result.finding.status == FindingStatus::Skipped && (result.finding.names_doubt || result.check.is_guard())
+    result.finding.status == FindingStatus::Skipped && (result.finding.says_unknown || result.check.is_guard())
 }
 
 fn as_routine(assumption: Assumption) -> Assumption {

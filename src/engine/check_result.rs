@@ -23,8 +23,8 @@ pub(crate) struct CheckResult {
     pub(crate) check: &'static Check,
     /// Why the value is unknown.
     pub(crate) error: Option<Rc<Error>>,
-    /// Whether a hidden value or a wrong id might conceal a danger. A doubt only counts if everything else is complete.
-    pub(crate) is_doubt: bool,
+    /// Whether a hidden value or a wrong id might conceal a danger. That only counts if everything else is complete.
+    pub(crate) may_hide_danger: bool,
     /// Whether a second probe could show the value.
     pub(crate) is_unconfirmed: bool,
     /// Whether a broker that doesn't respond passed the check before. `None` for any other subject, and for a check
@@ -125,7 +125,7 @@ pub(crate) fn evaluate_subject(check: &'static Check, view: &ClusterView<'_>, su
     let outcome = compare(&check.assertion, view, subject);
     let applies = Applies::read(check, view, subject);
     let (status, text) = decide(check, &applies, &outcome, view);
-    let names_doubt = matches!(text, Text::Unknown(_));
+    let says_unknown = matches!(text, Text::Unknown(_));
     let message = match text {
         Text::Passed => fill_finding(check.passed, subject, &outcome),
         Text::Failed => fill_finding(check.failed, subject, &outcome),
@@ -150,7 +150,7 @@ pub(crate) fn evaluate_subject(check: &'static Check, view: &ClusterView<'_>, su
             expected: outcome.expected,
             observed: outcome.observed,
             evidence: outcome.evidence.map(Box::new),
-            names_doubt,
+            says_unknown,
             causes,
             topics: outcome.topics.into_iter().collect(),
             ..finding(check.id, status, subject, message)
@@ -164,7 +164,7 @@ pub(crate) fn evaluate_subject(check: &'static Check, view: &ClusterView<'_>, su
         } else {
             None
         },
-        is_doubt: false,
+        may_hide_danger: false,
         before_outage: before_outage(check, view, subject),
         accepted_by,
     }
@@ -309,7 +309,7 @@ pub(crate) fn without_value(
         finding: Rc::new(finding(check.id, status, subject, message)),
         check,
         error: Some(Rc::new(Error::new(ErrorKind::NoExpectation, message.to_owned()))),
-        is_doubt: false,
+        may_hide_danger: false,
         is_unconfirmed: false,
         before_outage: None,
         accepted_by: None,
@@ -326,7 +326,7 @@ pub(crate) fn finding(id: &'static str, status: FindingStatus, subject: Subject,
         observed: None,
         evidence: None,
         text: clause.into(),
-        names_doubt: false,
+        says_unknown: false,
         causes: Vec::new(),
         topics: Box::default(),
     }

@@ -57,13 +57,13 @@ fn evaluate_guard(guard: &'static Check, last: &ClusterView<'_>, subject: Subjec
         .filter(has_triggered);
     let danger = |outcome: &Outcome| fill_finding(guard.failed, subject, outcome);
     let unconfirmed = |outcome: &Outcome| format!("{} ({})", danger(outcome), ONE_PROBE.message);
-    let is_doubt = now.holds.is_none() && before.is_none() && now.is_hidden && !is_declared_gone(subject, last);
+    let may_hide_danger = now.holds.is_none() && before.is_none() && now.is_hidden && !is_declared_gone(subject, last);
     let (status, message, evidence) = match (before, now.holds) {
         (Some(_), Some(false)) => (FindingStatus::Blocked, danger(&now), now.evidence),
         (None, Some(false)) => (FindingStatus::Unknown, unconfirmed(&now), now.evidence),
         (Some(before), None) => (FindingStatus::Unknown, unconfirmed(&before), before.evidence),
         (_, Some(true)) => return None,
-        (None, None) if is_doubt => (
+        (None, None) if may_hide_danger => (
             FindingStatus::Unknown,
             format!(
                 "{}: {}",
@@ -79,11 +79,11 @@ fn evaluate_guard(guard: &'static Check, last: &ClusterView<'_>, subject: Subjec
         ),
     };
     let is_unknown = status == FindingStatus::Unknown;
-    let has_causes = !is_doubt && status != FindingStatus::Skipped;
+    let has_causes = !may_hide_danger && status != FindingStatus::Skipped;
     Some(CheckResult {
         finding: Rc::new(Finding {
             evidence: evidence.map(Box::new),
-            names_doubt: is_doubt,
+            says_unknown: may_hide_danger,
             topics: now.topics.into_iter().collect(),
             causes: if has_causes {
                 causes(guard.causes, last, subject)
@@ -96,10 +96,10 @@ fn evaluate_guard(guard: &'static Check, last: &ClusterView<'_>, subject: Subjec
         before_outage: None,
         accepted_by: None,
         error: is_unknown.then(|| match now.error {
-            Some(error) if is_doubt => Rc::new(error),
+            Some(error) if may_hide_danger => Rc::new(error),
             _ => Rc::new(ONE_PROBE),
         }),
-        is_doubt,
+        may_hide_danger,
         is_unconfirmed: false,
     })
 }

@@ -80,20 +80,23 @@ impl<'a> Evaluator<'a> {
             self.guards
                 .get_or_init(|| GUARDS.iter().flat_map(|it| find_danger(it, view)).collect()),
         );
-        // Without controllers, no guard can trigger. If the question is about one node, a doubt about another node
-        // doesn't change what this node has done.
+        // Without controllers, no guard can trigger. If the question is about one node, a hidden danger at another
+        // node doesn't change what this node has done.
         let has_no_controllers = needs_no_controllers(view);
-        for doubt in results.iter_mut().filter(|it| it.is_doubt) {
-            let subject = doubt.finding.subject;
+        for result in results.iter_mut().filter(|it| it.may_hide_danger) {
+            let subject = result.finding.subject;
             if has_no_controllers || only.is_some_and(|only| subject != only && subject != Subject::Quorum) {
-                doubt.is_doubt = false;
-                doubt.skip();
+                result.may_hide_danger = false;
+                result.skip();
             }
         }
         results.extend(wrong_ids(view));
-        if verdict(results.iter().filter(|it| !it.is_doubt)) != Verdict::Complete {
+        if verdict(results.iter().filter(|it| !it.may_hide_danger)) != Verdict::Complete {
             // Another finding already prevents completion.
-            results.iter_mut().filter(|it| it.is_doubt).for_each(CheckResult::skip);
+            results
+                .iter_mut()
+                .filter(|it| it.may_hide_danger)
+                .for_each(CheckResult::skip);
         }
         worst_first(&mut results);
         results
@@ -122,9 +125,9 @@ fn wrong_ids(view: &ClusterView<'_>) -> impl Iterator<Item = CheckResult> {
         let check = purposes::of_wrong_id(node.node_kind);
         let message = format!("{}: {}: {}", check.unknown, node.endpoint, error.message);
         let mut result = without_value(check, FindingStatus::Unknown, Subject::Cluster, &message);
-        Rc::make_mut(&mut result.finding).names_doubt = true;
+        Rc::make_mut(&mut result.finding).says_unknown = true;
         Some(CheckResult {
-            is_doubt: true,
+            may_hide_danger: true,
             ..result
         })
     })

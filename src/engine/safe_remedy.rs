@@ -26,11 +26,11 @@ pub(crate) fn safe_remedy(result: &CheckResult, view: &ClusterView<'_>) -> Chose
         .map_or(&check.remedy, |alternative| &alternative.remedy)
         .for_cluster(view);
     if remedy.deletes_data
-        && let Some(doubt) = purposes::against_deletion(view)
+        && let Some(check) = purposes::against_deletion(view)
     {
         return ChosenRemedy {
-            remedy: &doubt.remedy,
-            explain: doubt.id,
+            remedy: &check.remedy,
+            explain: check.id,
             subject: Subject::Quorum,
         };
     }

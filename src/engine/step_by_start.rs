@@ -32,7 +32,7 @@ impl<'v, 'a> Absence<'v, 'a> {
     pub(crate) fn explains(&self, result: &CheckResult, step: &Step) -> bool {
         match result.finding.status {
             // One of the two probes has found this danger.
-            FindingStatus::Unknown if result.check.is_guard() && !result.is_doubt => false,
+            FindingStatus::Unknown if result.check.is_guard() && !result.may_hide_danger => false,
             FindingStatus::Unknown => self.causes(result) || self.leaves_addresses_unnamed(result),
             FindingStatus::NotYet => !step.lists(result.check) && self.causes(result),
             FindingStatus::Blocked | FindingStatus::Pass | FindingStatus::Skipped => false,

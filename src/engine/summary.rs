@@ -52,7 +52,7 @@ pub(crate) fn first_clause(problems: &[Problem]) -> Option<Clause> {
 
 pub(crate) fn summarize(verdict: Verdict, clause: Clause) -> Summary {
     let label = match verdict {
-        Verdict::Unknown if clause.names_doubt => return Summary::new(None, clause),
+        Verdict::Unknown if clause.says_unknown => return Summary::new(None, clause),
         Verdict::Complete | Verdict::Done => "Complete",
         Verdict::NotYet => "Not yet",
         Verdict::Blocked => "Blocked",

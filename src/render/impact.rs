@@ -5,7 +5,7 @@ use crate::render::layout::counted;
 use crate::report::text::sentence;
 use crate::report::{Blame, Problem, Report, Verdict};
 use crate::rules::brokers::control::CLUSTER_HAS_CONTROLLER;
-use crate::rules::impact::{Doubt, Impact, Partitions};
+use crate::rules::impact::{Gap, Impact, Partitions};
 use crate::rules::quorum::leader::QUORUM_HAS_LEADER;
 use crate::rules::replicas::leaders::NO_OFFLINE_PARTITION;
 
@@ -35,9 +35,9 @@ pub(super) fn without_cause(report: &Report) -> String {
 fn after_sentence(losses: String, impact: &Impact, report: &Report) -> String {
     // Any other answer is unknown itself, or has read everything.
     let is_refusal = matches!(report.verdict, Verdict::NotYet | Verdict::Blocked);
-    match impact.doubt {
+    match impact.gap {
         _ if !losses.is_empty() => format!(" {}", sentence(losses)),
-        Some(doubt) if is_refusal && !impact.affects_clients() => format!(" {}", sentence(describe_doubt(doubt))),
+        Some(gap) if is_refusal && !impact.affects_clients() => format!(" {}", sentence(describe_gap(gap))),
         _ => String::new(),
     }
 }
@@ -82,18 +82,18 @@ fn describe(partitions: &Partitions, [one, several]: [&str; 2], impact: &Impact)
     } else {
         topics.join(", ")
     };
-    let at_least = if impact.doubt.is_some() { "at least " } else { "" };
+    let at_least = if impact.gap.is_some() { "at least " } else { "" };
     let predicate = if partitions.count == 1 { one } else { several };
     let count = counted(partitions.count, "partition");
     Some(format!("{at_least}{count} {predicate} ({names})"))
 }
 
-pub(super) fn describe_doubt(doubt: Doubt) -> String {
-    match doubt {
-        Doubt::NeedsAllReplicas => "can't tell whether a topic needs the missing replicas".to_owned(),
-        Doubt::MinIsr => "can't tell whether enough replicas remain for writes".to_owned(),
-        Doubt::Topics => "can't tell whether clients can use all topics".to_owned(),
-        Doubt::Broker(id) => {
+pub(super) fn describe_gap(gap: Gap) -> String {
+    match gap {
+        Gap::NeedsAllReplicas => "can't tell whether a topic needs the missing replicas".to_owned(),
+        Gap::MinIsr => "can't tell whether enough replicas remain for writes".to_owned(),
+        Gap::Topics => "can't tell whether clients can use all topics".to_owned(),
+        Gap::Broker(id) => {
             format!("can't tell whether clients are affected, because the cluster still counts on broker {id}")
         }
     }

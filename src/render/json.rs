@@ -18,7 +18,7 @@ use crate::probe::snapshot::Timestamp;
 use crate::questions::migration::stages::STAGES;
 use crate::render::advice::{Wording, fix_text};
 use crate::render::headline::summary;
-use crate::render::impact::describe_doubt;
+use crate::render::impact::describe_gap;
 use crate::render::sanitize;
 use crate::report::Assumption;
 use crate::report::exit::Exit;
@@ -168,7 +168,7 @@ fn impact(impact: &Impact) -> impl Serialize {
         read_only: partitions(&impact.read_only),
         groups_can_commit: impact.can_groups_commit().into_known(),
         has_controller: impact.has_controller.into_known(),
-        unknown: impact.doubt.map(|doubt| sentence(describe_doubt(doubt))),
+        unknown: impact.gap.map(|gap| sentence(describe_gap(gap))),
     }
 }
 

@@ -11,7 +11,7 @@ pub struct Clause {
     /// The id of the problem or check that this text is about. `None` if it says something else.
     pub about: Option<&'static str>,
     /// Whether the text itself says that something is unknown.
-    pub names_doubt: bool,
+    pub says_unknown: bool,
 }
 
 impl Clause {
@@ -19,7 +19,7 @@ impl Clause {
         Self {
             text: text.into(),
             about: None,
-            names_doubt: false,
+            says_unknown: false,
         }
     }
 }

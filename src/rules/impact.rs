@@ -9,7 +9,7 @@
 //!    with `acks=all` waits for that replica.
 //!
 //! While a controller works, it drops a failed broker within seconds. An in-sync replica that this host can't query is
-//! then a doubt and no loss, because a firewall looks the same.
+//! then a [`Gap`] and no loss, because a firewall looks the same.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -43,7 +43,7 @@ pub struct Impact {
     /// The other partitions that refuse writes with `acks=all`.
     pub read_only: Partitions,
     /// Why further partitions might fail. The counts are then lower bounds.
-    pub doubt: Option<Doubt>,
+    pub gap: Option<Gap>,
     /// Whether a broker refuses groups or transactions while it loads them. That follows every restart, so it isn't
     /// an outage.
     pub is_loading: bool,
@@ -57,9 +57,9 @@ pub struct Partitions {
     pub topics: BTreeSet<Arc<str>>,
 }
 
-/// Ordered from the lightest to the heaviest. An impact keeps the heaviest one.
+/// What kraft-check hasn't read. Ordered from the lightest to the heaviest. An impact keeps the heaviest one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Doubt {
+pub enum Gap {
     /// Partitions lack one replica, as during every restart, and kraft-check deliberately reads no more about them.
     /// Only a topic that needs all its replicas refuses writes then.
     NeedsAllReplicas,
@@ -78,11 +78,11 @@ impl Impact {
             .into_iter()
             .map(|topics| Self::in_response(topics, controller, view));
         let mut impact = losses
-            .max_by_key(|impact| (impact.offline.count + impact.read_only.count, impact.doubt))
+            .max_by_key(|impact| (impact.offline.count + impact.read_only.count, impact.gap))
             .unwrap_or_else(|| Self::without_losses(controller));
         impact.is_loading = is_any_loading(view);
         if !are_all_topics_read(view) {
-            impact.add_doubt(Doubt::Topics);
+            impact.add_gap(Gap::Topics);
         }
         for id in &view.known_brokers {
             impact.add_stale_broker(*id, view);
@@ -102,14 +102,14 @@ impl Impact {
         self.are_all_brokers_down || self.has_controller.is_ruled_out() || self.offline.count + self.read_only.count > 0
     }
 
-    /// Whether a doubt could hide an outage that an ordinary restart doesn't cause.
+    /// Whether a gap could hide an outage that an ordinary restart doesn't cause.
     pub fn may_hide_outage(&self) -> bool {
-        self.doubt > Some(Doubt::NeedsAllReplicas)
+        self.gap > Some(Gap::NeedsAllReplicas)
     }
 
     /// Whether clients lose nothing apart from what this impact lists.
     pub(crate) fn is_complete(&self) -> bool {
-        self.doubt.is_none() && !self.is_loading
+        self.gap.is_none() && !self.is_loading
     }
 
     /// Whether every consumer group can commit its offsets.
@@ -122,12 +122,10 @@ impl Impact {
         }
     }
 
-    /// The counts for monitoring, with their names. With a doubt, a count of zero is unknown and omitted.
+    /// The counts for monitoring, with their names. With a gap, a count of zero is unknown and omitted.
     pub(crate) fn known_counts(&self) -> impl Iterator<Item = (&'static str, usize)> {
         let counts = [("offline", self.offline.count), ("read_only", self.read_only.count)];
-        counts
-            .into_iter()
-            .filter(|(_, count)| *count > 0 || self.doubt.is_none())
+        counts.into_iter().filter(|(_, count)| *count > 0 || self.gap.is_none())
     }
 
     fn without_losses(has_controller: Truth) -> Self {
@@ -136,7 +134,7 @@ impl Impact {
             has_controller,
             offline: Partitions::default(),
             read_only: Partitions::default(),
-            doubt: None,
+            gap: None,
             is_loading: false,
             culprits: BTreeSet::new(),
         }
@@ -155,10 +153,10 @@ impl Impact {
         }
         if topics.degraded_omitted > 0 {
             let is_like_restart = topics.degraded.iter().all(lacks_at_most_one_replica);
-            impact.add_doubt(if is_like_restart {
-                Doubt::NeedsAllReplicas
+            impact.add_gap(if is_like_restart {
+                Gap::NeedsAllReplicas
             } else {
-                Doubt::Topics
+                Gap::Topics
             });
         }
         impact
@@ -182,7 +180,7 @@ impl Impact {
             return;
         }
         if let Some(id) = partition.isr.iter().find(|id| absent.all.contains(id)) {
-            self.add_doubt(Doubt::Broker(*id));
+            self.add_gap(Gap::Broker(*id));
         }
         if partition.isr.len() >= partition.replicas.len() {
             return;
@@ -195,19 +193,19 @@ impl Impact {
                 self.blame(missing.copied());
             }
             Err(_) if is_setting_withheld(view) && is_like_restart(partition, view) => {
-                self.add_doubt(Doubt::NeedsAllReplicas);
+                self.add_gap(Gap::NeedsAllReplicas);
             }
-            Err(_) => self.add_doubt(Doubt::MinIsr),
+            Err(_) => self.add_gap(Gap::MinIsr),
         }
     }
 
     /// A snapshot has neither the leaders nor the number of the healthy partitions with these replicas. So the set
-    /// counts as one partition, and the doubt makes the count a lower bound.
+    /// counts as one partition, and the gap makes the count a lower bound.
     fn add_healthy_set(&mut self, set: ReplicaSet<'_>, absent: &AbsentBrokers) {
         let Some(id) = set.in_sync.iter().find(|id| absent.all.contains(id)) else {
             return;
         };
-        self.add_doubt(Doubt::Broker(*id));
+        self.add_gap(Gap::Broker(*id));
         let stuck = || set.in_sync.iter().copied().filter(|id| absent.stuck.contains(id));
         match stuck().count() {
             0 => return,
@@ -224,7 +222,7 @@ impl Impact {
         {
             return;
         }
-        self.add_doubt(Doubt::Broker(id));
+        self.add_gap(Gap::Broker(id));
         for partition in ignored_partitions(view, id).unwrap_or_default() {
             if !view.declared.ignored_topics.contains(&*partition.topic) {
                 self.offline.add(&partition.topic);
@@ -233,8 +231,8 @@ impl Impact {
         }
     }
 
-    fn add_doubt(&mut self, doubt: Doubt) {
-        self.doubt = self.doubt.max(Some(doubt));
+    fn add_gap(&mut self, gap: Gap) {
+        self.gap = self.gap.max(Some(gap));
     }
 
     fn blame(&mut self, brokers: impl IntoIterator<Item = NodeId>) {

@@ -82,7 +82,7 @@ fn service_becomes_a_file_that_compose_and_kraft_check_read_alike() {
         let file = ServerProperties::read(&folder.file("kafka-1.env")).expect("a file");
         let container = file.container().expect("variables");
         assert!(
-            container.image == Image::Bitnami && container.doubts.is_empty(),
+            container.image == Image::Bitnami && container.ambiguities.is_empty(),
             "{container:?}"
         );
         assert_eq!(Ok(file.properties()), parse(expected));

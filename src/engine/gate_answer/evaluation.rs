@@ -202,7 +202,7 @@ fn evaluate_cluster(query: &GateQuery<'_>, checks: &[&'static Check], mut done: 
     } else {
         Vec::new()
     };
-    // A failed result would hide the doubts of the guards.
+    // A failed result would skip the guards that may hide a danger.
     results.retain(|result| !absence.explains(result, query.step));
     let mut results = query.evaluator.add_guards(results, None);
     results.retain(|result| !absence.explains(result, query.step));
@@ -211,7 +211,7 @@ fn evaluate_cluster(query: &GateQuery<'_>, checks: &[&'static Check], mut done: 
     }
     if done.is_some() && !query.nodes.is_empty() {
         // A play must get past the nodes that are done, to reach the one that is down.
-        results.retain(|result| !is_doubt_about_offline_node(result, query.view()));
+        results.retain(|result| !is_hidden_by_offline_node(result, query.view()));
     }
     if done.is_none() {
         add_results_of_due_step(&mut results, turn, checks, query);
@@ -248,9 +248,9 @@ fn is_way_out_blocked(query: &GateQuery<'_>) -> bool {
     restarts_brokers && query.evaluator.verdict(of_cluster) == Verdict::Blocked
 }
 
-fn is_doubt_about_offline_node(result: &CheckResult, view: &ClusterView<'_>) -> bool {
+fn is_hidden_by_offline_node(result: &CheckResult, view: &ClusterView<'_>) -> bool {
     let subject = result.finding.subject;
-    result.is_doubt && subject.id().is_some() && view.life(subject).seems_offline()
+    result.may_hide_danger && subject.id().is_some() && view.life(subject).seems_offline()
 }
 
 /// Adds the results that only matter while the step hasn't been taken. `checks` have been evaluated already.
@@ -471,8 +471,8 @@ fn find_done(query: &GateQuery<'_>) -> Option<String> {
     }
 }
 
-/// Whether a danger, even a possible one, forbids the answer that the step is done. For a possible danger, only the
-/// doubts remain in `results`, because what the step needed no longer matters.
+/// Whether a danger, even a possible one, forbids the answer that the step is done. For a possible danger, only
+/// its results remain in `results`, because what the step needed no longer matters.
 fn outweighs_done(results: &mut Vec<CheckResult>) -> bool {
     if results
         .iter()
@@ -480,14 +480,14 @@ fn outweighs_done(results: &mut Vec<CheckResult>) -> bool {
     {
         return true;
     }
-    let has_doubts = results.iter().any(|result| result.is_doubt);
-    if has_doubts {
-        results.retain(|result| result.is_doubt);
-        for doubt in results {
-            doubt.set_status(FindingStatus::Unknown);
+    let is_danger_hidden = results.iter().any(|result| result.may_hide_danger);
+    if is_danger_hidden {
+        results.retain(|result| result.may_hide_danger);
+        for result in results {
+            result.set_status(FindingStatus::Unknown);
         }
     }
-    has_doubts
+    is_danger_hidden
 }
 
 /// The unknown results of the checks in `Step::done`, which leave open whether the step has been taken. Empty if one of

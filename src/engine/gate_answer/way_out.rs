@@ -11,7 +11,7 @@ pub(super) fn excuse_guards(way_out: WayOut, results: &mut [CheckResult], view: 
     let is_cured = |it: &CheckResult| way_out.cures.iter().any(|guard| guard.id == it.check.id);
     for result in results.iter_mut().filter(|it| it.check.is_guard() && it.closes_gate()) {
         if is_cured(result) || is_part_of_the_trouble(result, view) {
-            result.is_doubt = false;
+            result.may_hide_danger = false;
             result.skip();
         }
     }
@@ -22,7 +22,7 @@ pub(super) fn excuse_guards(way_out: WayOut, results: &mut [CheckResult], view: 
 fn is_part_of_the_trouble(guard: &CheckResult, view: &ClusterView<'_>) -> bool {
     let subject = guard.finding.subject;
     let is_about_silent_node = subject.id().is_some() && view.node(subject).is_err();
-    guard.is_doubt && (is_about_silent_node || stable_log(view).is_err())
+    guard.may_hide_danger && (is_about_silent_node || stable_log(view).is_err())
 }
 
 /// In a way out, an outage is only a problem if it is that of a broker that closes the gate, or if no broker responds.

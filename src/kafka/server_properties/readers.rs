@@ -2,7 +2,7 @@
 //! `dotenv/parser.go` of compose-go, and `EnvironmentFile=` in systemd.exec(5).
 //!
 //! If the reader of a file is unknown, all three read each statement. Where they disagree, the statement gets the
-//! meaning that its author most likely intended, together with a [`Doubt`] that names the difference.
+//! meaning that its author most likely intended, together with an [`Ambiguity`] that names the difference.
 
 use std::ops::Range;
 
@@ -26,7 +26,7 @@ pub(super) const READERS: [Reader; 3] = [Reader::Docker, Reader::Compose, Reader
 /// Why the container might not get the value that kraft-check has read. In a message, the text follows the line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, strum::Display)]
 #[serde(rename_all = "snake_case")]
-pub enum Doubt {
+pub enum Ambiguity {
     #[strum(to_string = "begins with export, which Compose accepts, but Docker refuses, and systemd skips the line")]
     Export,
     #[strum(to_string = "has a blank before =, which Compose and systemd accept, but Docker refuses")]
@@ -77,7 +77,7 @@ pub(super) struct Statement {
     /// Includes the line end.
     pub(super) span: Range<usize>,
     pub(super) variable: Option<Variable>,
-    pub(super) doubt: Option<Doubt>,
+    pub(super) ambiguity: Option<Ambiguity>,
 }
 
 /// A variable, and the bytes after its statement. `None` if the reader skips or refuses the statement.
@@ -101,7 +101,7 @@ pub(super) fn statements(bytes: &[u8], reader: Option<Reader>) -> Vec<Statement>
             (rest, number) = (next_line, number + 1);
             continue;
         }
-        let (reading, doubt) = match reader {
+        let (reading, ambiguity) = match reader {
             Some(reader) => (reader.read(rest), None),
             None => read_with_all(rest),
         };
@@ -112,19 +112,19 @@ pub(super) fn statements(bytes: &[u8], reader: Option<Reader>) -> Vec<Statement>
             .get(span.clone())
             .unwrap_or_default()
             .split_inclusive(|byte| *byte == b'\n');
-        let doubt = if variable.is_none() {
-            Some(Doubt::NoAssignment)
+        let ambiguity = if variable.is_none() {
+            Some(Ambiguity::NoAssignment)
         } else if continues_comment {
-            Some(Doubt::ContinuedComment)
+            Some(Ambiguity::ContinuedComment)
         } else {
-            doubt
+            ambiguity
         };
         continues_comment = false;
         statements.push(Statement {
             number,
             span,
             variable,
-            doubt,
+            ambiguity,
         });
         (rest, number) = (after, number + lines.count());
     }
@@ -139,7 +139,7 @@ fn is_comment(line: &[u8], reader: Option<Reader>) -> bool {
     }
 }
 
-fn read_with_all(bytes: &[u8]) -> (Reading<'_>, Option<Doubt>) {
+fn read_with_all(bytes: &[u8]) -> (Reading<'_>, Option<Ambiguity>) {
     let [docker, compose] = [Reader::Docker, Reader::Compose].map(|reader| reader.read(bytes));
     // systemd can read all further lines as one value. Doing that for each of them would take quadratic time.
     let systemd = || Reader::Systemd.read(bytes);
@@ -151,8 +151,8 @@ fn read_with_all(bytes: &[u8]) -> (Reading<'_>, Option<Doubt>) {
         }
     }
     match difference(&latin1(split_line(bytes).0.trim_ascii())) {
-        Doubt::Continued => (systemd(), Some(Doubt::Continued)),
-        doubt => (compose.or_else(systemd).or(docker), Some(doubt)),
+        Ambiguity::Continued => (systemd(), Some(Ambiguity::Continued)),
+        ambiguity => (compose.or_else(systemd).or(docker), Some(ambiguity)),
     }
 }
 
@@ -168,26 +168,26 @@ fn agree(one: &Reading<'_>, other: &Reading<'_>) -> bool {
 }
 
 /// Why the readers disagree about the statement that begins with this line.
-fn difference(line: &str) -> Doubt {
+fn difference(line: &str) -> Ambiguity {
     let (name, value) = line.split_once('=').unwrap_or((line, ""));
     if name.split_ascii_whitespace().next() == Some("export") {
-        Doubt::Export
+        Ambiguity::Export
     } else if name.contains(':') {
-        Doubt::Colon
+        Ambiguity::Colon
     } else if name.ends_with([' ', '\t']) {
-        Doubt::BlankAfterName
+        Ambiguity::BlankAfterName
     } else if value.trim_ascii_start().starts_with(['"', '\'']) {
-        Doubt::Quotes
+        Ambiguity::Quotes
     } else if value.contains(" #") {
-        Doubt::Comment
+        Ambiguity::Comment
     } else if value.ends_with('\\') {
-        Doubt::Continued
+        Ambiguity::Continued
     } else if value.contains('$') {
-        Doubt::Dollar
+        Ambiguity::Dollar
     } else if value.contains('\\') {
-        Doubt::Backslash
+        Ambiguity::Backslash
     } else {
-        Doubt::LineBreak
+        Ambiguity::LineBreak
     }
 }
 

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::image::Image;
 use super::image_choice::{Basis, Candidates};
-use super::readers::{Doubt, READERS, Reader, Statement, Value, Variable, statements, without_byte_order_mark};
+use super::readers::{Ambiguity, READERS, Reader, Statement, Value, Variable, statements, without_byte_order_mark};
 use super::settings::{BROKER_ID, NODE_ID, VOTERS, is_needed};
 use super::{Entry, ServerProperties};
 use crate::kafka::client_properties::java_properties::{latin1, parse};
@@ -29,8 +29,8 @@ const COMMANDS: [(&str, &str); 4] = [
 pub struct Container {
     pub image: Image,
     pub basis: Basis,
-    /// The doubts, by the number of their line.
-    pub doubts: BTreeMap<usize, Doubt>,
+    /// The ambiguities, by the number of their line.
+    pub ambiguities: BTreeMap<usize, Ambiguity>,
     /// The settings for which the file doesn't use the usual variable, with the variable that it uses.
     pub aliases: BTreeMap<String, String>,
     /// The variables with the prefix `KAFKA_` that have a value, but don't become a setting.
@@ -164,14 +164,14 @@ impl VariableFile {
         (self.image == Image::Bitnami && !is_empty(variable)).then_some(name)
     }
 
-    fn doubt_about_value(&self, variable: &Variable) -> Option<Doubt> {
+    fn ambiguity_of_value(&self, variable: &Variable) -> Option<Ambiguity> {
         if self.computed_by(variable).is_some() {
-            return Some(Doubt::Command);
+            return Some(Ambiguity::Command);
         }
         self.image.setting(&variable.name)?;
         match &variable.value {
-            Value::Text(text) => (!is_one_property(text)).then_some(Doubt::LineBreak),
-            Value::WithPlaceholder(_) | Value::Inherited => Some(Doubt::Placeholder),
+            Value::Text(text) => (!is_one_property(text)).then_some(Ambiguity::LineBreak),
+            Value::WithPlaceholder(_) | Value::Inherited => Some(Ambiguity::Placeholder),
         }
     }
 }
@@ -235,11 +235,11 @@ impl ServerProperties {
     /// `None` for a properties file.
     pub fn container(&self) -> Option<Container> {
         let file = self.variable_file.as_ref()?;
-        let doubts = file.statements.iter().filter_map(|statement| {
-            let doubt = statement
-                .doubt
-                .or_else(|| file.doubt_about_value(statement.variable.as_ref()?))?;
-            Some((statement.number, doubt))
+        let ambiguities = file.statements.iter().filter_map(|statement| {
+            let ambiguity = statement
+                .ambiguity
+                .or_else(|| file.ambiguity_of_value(statement.variable.as_ref()?))?;
+            Some((statement.number, ambiguity))
         });
         let aliases = self
             .effective()
@@ -253,7 +253,7 @@ impl ServerProperties {
         Some(Container {
             image: if needs_confluent { Image::Confluent } else { file.image },
             basis: file.basis,
-            doubts: doubts.collect(),
+            ambiguities: ambiguities.collect(),
             aliases: aliases.collect(),
             other_variables: others.map(|it| it.name.clone()).collect(),
             has_jaas_file: file.variables().any(names_jaas_file),

@@ -178,10 +178,10 @@ pub(crate) fn stage_status_from(stage: &Stage, results: &[CheckResult], view: &C
     stage.milestone.as_ref()?;
     let decisive = results
         .iter()
-        .filter(|result| counts_for(stage, result) && !result.is_doubt);
+        .filter(|result| counts_for(stage, result) && !result.may_hide_danger);
     let verdict = match verdict(decisive) {
         // A failed health check has skipped these doubts, but it doesn't count here.
-        Verdict::Complete if results.iter().any(|result| result.is_doubt) => Verdict::Unknown,
+        Verdict::Complete if results.iter().any(|result| result.may_hide_danger) => Verdict::Unknown,
         verdict => verdict,
     };
     Some(StageStatus {

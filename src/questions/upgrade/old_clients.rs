@@ -90,7 +90,7 @@ fn objection(clients: &OldClients) -> Option<Objection> {
     let (id, error) = clients.lost_metrics()?;
     let message = format!("can't check broker {id} for old clients: {}", error.message);
     let doubt = Finding {
-        names_doubt: true,
+        says_unknown: true,
         ..finding(OLD_CLIENTS, FindingStatus::Unknown, Subject::Cluster, message)
     };
     Some(Objection::new(doubt, Severity::Critical, action, Weight::Last))

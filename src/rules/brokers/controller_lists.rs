@@ -296,13 +296,13 @@ pub(crate) static CONTROLLER_LIST_NOT_CHECKED: Notice = Notice {
 };
 
 fn warn_of_unchecked_lists(view: &ClusterView<'_>) -> Vec<WarningText> {
-    // An unidentified address responds now. It is only doubtful if it might lead to a controller that stops.
-    let doubtful: &[Entry] = if stops_controller(view) {
+    // An unidentified address responds now. It only matters if it might lead to a controller that stops.
+    let at_risk: &[Entry] = if stops_controller(view) {
         &[Entry::Unidentified, Entry::Unconfirmed]
     } else {
         &[Entry::Unconfirmed]
     };
-    let Some(Affected { brokers, names }) = with_best_entry(view, dependent_brokers(view), doubtful) else {
+    let Some(Affected { brokers, names }) = with_best_entry(view, dependent_brokers(view), at_risk) else {
         return Vec::new();
     };
     warn(format!(

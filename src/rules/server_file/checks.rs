@@ -432,7 +432,7 @@ fn repair(view: &ClusterView<'_>, node: Subject, find: FindFlaws) -> ConfigChang
     // With another reading of its line, the flaw in the finding might not exist.
     if let Some(line) = flaws.first().filter(|flaw| !flaw.is_doubt).and_then(|flaw| flaw.line) {
         flaws.extend(
-            variables::doubtful_lines(file)
+            variables::ambiguous_lines(file)
                 .into_iter()
                 .find(|it| it.line == Some(line)),
         );

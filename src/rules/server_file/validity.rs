@@ -63,7 +63,7 @@ const GROUPS: [&[Rule]; 3] = [
 ];
 
 pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let mut flaws = variables::doubtful_lines(file);
+    let mut flaws = variables::ambiguous_lines(file);
     flaws.extend(file.with_control(references));
     for group in GROUPS {
         if flaws.iter().all(|flaw| flaw.is_doubt) {
@@ -86,7 +86,7 @@ fn unresolved_reference(file: NextFile<'_, '_>, line: &Line) -> Option<Flaw> {
         Some(Obstacle::Fault(reason)) if file.trial.host.is_some() => return Some(Flaw::new(reason)),
         Some(Obstacle::Fault(reason) | Obstacle::NotTried(reason)) => Flaw::new(reason).cure(Cure::AskOnHost),
         // The line of a container that hides a value has its own doubt.
-        None if file.container().is_some_and(|it| !it.doubts.is_empty()) => return None,
+        None if file.container().is_some_and(|it| !it.ambiguities.is_empty()) => return None,
         None if lacks_needed_value => file.flaw(&line.name, "has a value that can't be read"),
         None => return None,
     };

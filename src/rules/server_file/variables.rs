@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use crate::kafka::server_properties::image_choice::Basis;
-use crate::kafka::server_properties::readers::Doubt;
+use crate::kafka::server_properties::readers::Ambiguity;
 use crate::rules::server_file::NextFile;
 use crate::rules::server_file::flaw::{Cure, Flaw};
 
@@ -29,7 +29,7 @@ pub(crate) fn image(file: NextFile<'_, '_>) -> Option<Flaw> {
     Some(flaw.cure(Cure::NameImage))
 }
 
-pub(crate) fn doubtful_lines(file: NextFile<'_, '_>) -> Vec<Flaw> {
+pub(crate) fn ambiguous_lines(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let Some(container) = file.container() else {
         return Vec::new();
     };
@@ -40,24 +40,24 @@ pub(crate) fn doubtful_lines(file: NextFile<'_, '_>) -> Vec<Flaw> {
         .map(|it| (it.number, it.name.as_str()))
         .collect();
     let mut flaws = Vec::new();
-    for (number, doubt) in &container.doubts {
+    for (number, ambiguity) in &container.ambiguities {
         // Any other text in the line could be a part of a secret.
         let flaw = match names.get(number).filter(|name| !name.is_empty()) {
-            Some(name) => file.flaw(name, doubt),
-            None => Flaw::new(format!("line {number} {doubt}")),
+            Some(name) => file.flaw(name, ambiguity),
+            None => Flaw::new(format!("line {number} {ambiguity}")),
         };
         flaws.push(Flaw {
-            cure: cure(*doubt),
+            cure: cure(*ambiguity),
             ..flaw.doubt_on_any_host()
         });
     }
     flaws
 }
 
-fn cure(doubt: Doubt) -> Option<Cure> {
-    match doubt {
-        Doubt::NoAssignment | Doubt::LineBreak | Doubt::ContinuedComment => None,
-        Doubt::Placeholder | Doubt::Command => Some(Cure::WriteValue),
+fn cure(ambiguity: Ambiguity) -> Option<Cure> {
+    match ambiguity {
+        Ambiguity::NoAssignment | Ambiguity::LineBreak | Ambiguity::ContinuedComment => None,
+        Ambiguity::Placeholder | Ambiguity::Command => Some(Cure::WriteValue),
         _ => Some(Cure::NameReader),
     }
 }

@@ -324,6 +324,6 @@ proptest! {
         expected.insert("log.dirs".to_owned(), value.clone());
         let next = file.edited(&[Edit::Set { name: "log.dirs".to_owned(), value }]).expect("a file");
         prop_assert_eq!(next.properties(), expected);
-        prop_assert!(next.container().expect("variables").doubts.is_empty());
+        prop_assert!(next.container().expect("variables").ambiguities.is_empty());
     }
 }

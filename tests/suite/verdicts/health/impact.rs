@@ -60,7 +60,7 @@ async fn impact_has_the_true_counts() {
             for report in [status(&snapshot, None), health(&snapshot)] {
                 let impact = report.impact.as_ref().expect("an impact");
                 assert_eq!(
-                    ((impact.offline.count, impact.read_only.count), impact.doubt),
+                    ((impact.offline.count, impact.read_only.count), impact.gap),
                     (losses(&cluster), None),
                     "{phase}: {}",
                     report.summary
@@ -120,7 +120,7 @@ async fn hidden_topics_make_the_impact_unknown() {
     let cluster = with_stopped("finalized", &[2, 3]);
     let report = pager(&snapshot(&cluster, Addresses::All, hidden).await.expect("a snapshot"));
     let impact = report.impact.as_ref().expect("an impact");
-    assert!(impact.doubt.is_some() && !impact.affects_clients(), "{impact:?}");
+    assert!(impact.gap.is_some() && !impact.affects_clients(), "{impact:?}");
     assert_eq!(for_plugin(&report), &UNKNOWN);
 }
 
