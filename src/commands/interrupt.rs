@@ -147,7 +147,9 @@ fn register_signal(number: i32) -> io::Result<Option<Signal>> {
 /// Never returns if the signal is ignored.
 async fn next(signal: &mut Option<Signal>) {
     match signal {
-        Some(signal) => _ = signal.recv().await,
+        Some(signal) => {
+            signal.recv().await;
+        }
         None => pending().await,
     }
 }

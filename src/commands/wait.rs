@@ -137,7 +137,9 @@ impl Waiter {
             match next {
                 Next::Probe(_) if self.addresses.are_unusable(self.began.elapsed()) => break None,
                 // The wait itself measures how late the next probe begins.
-                Next::Probe(pause) => _ = self.drive(sleep(pause), &mut hooks, listener).await,
+                Next::Probe(pause) => {
+                    self.drive(sleep(pause), &mut hooks, listener).await;
+                }
                 Next::End(end) => break Some(end),
             }
         };

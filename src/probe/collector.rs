@@ -418,7 +418,9 @@ pub(crate) async fn store_updates(
             running.spawn(task);
         }
         match running.join_next().await {
-            Some(Ok(node)) => _ = nodes.insert((node.node_kind, node.endpoint.clone()), node),
+            Some(Ok(node)) => {
+                nodes.insert((node.node_kind, node.endpoint.clone()), node);
+            }
             Some(Err(_)) => {}
             None => return,
         }

@@ -329,7 +329,9 @@ fn imported_paths(text: &str) -> BTreeSet<String> {
                 let name = member.split_whitespace().next().unwrap_or_default();
                 format!("{path}{name}")
             })),
-            None => _ = paths.insert(path.to_owned()),
+            None => {
+                paths.insert(path.to_owned());
+            }
         }
     }
     paths

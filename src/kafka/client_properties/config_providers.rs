@@ -122,7 +122,9 @@ impl Providers {
             Provider::Env if scope == Scope::WorkingDirectory => {
                 return Err(not_allowed(&format_args!("the environment variable {key}")));
             }
-            Provider::Env => _ = variables.insert(key.to_owned()),
+            Provider::Env => {
+                variables.insert(key.to_owned());
+            }
             Provider::File => scope.check_file(Path::new(path))?,
             Provider::Directory => scope.check_file(&Path::new(path).join(key))?,
         }

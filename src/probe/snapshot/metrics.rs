@@ -69,18 +69,10 @@ impl Gauge {
     /// `kafkacontrollervalue`, and the label `name` contains the bean's name.
     pub fn matches(self, sample: &Sample) -> bool {
         let label = |key: &str| sample.labels.iter().find(|(label, _)| label.eq_ignore_ascii_case(key));
-        let is_in_name = ["", "value"].iter().any(|end| {
-            let before = before_ending(&sample.name, letters_from_end(end).chain(letters_from_end(self.bean())));
-            before.is_some_and(|before| {
-                before
-                    .collect::<Vec<_>>()
-                    .windows(10)
-                    .any(|letters| letters == b"rellortnoc")
-            })
-        });
+        let is_in_name = ends_with_bean(&sample.name, self.bean()) && plain(&sample.name).contains("controller");
         let is_in_label = || {
             label("name").is_some_and(|(_, value)| value.eq_ignore_ascii_case(self.bean()))
-                && before_ending(&sample.name, letters_from_end("kafkacontrollervalue")).is_some()
+                && ends_with(&sample.name, &["kafkacontrollervalue"])
         };
         (is_in_name || is_in_label()) && label("quantile").is_none()
     }
@@ -105,9 +97,8 @@ impl Sample {
 
     /// Exporters put the name of a bean at the end of the metric's name, or into the label `name`.
     fn is_of_bean(&self, bean: &str) -> bool {
-        let ends_with = |end| before_ending(&self.name, letters_from_end(end).chain(letters_from_end(bean))).is_some();
         let mut labels = self.labels.iter();
-        ends_with("") || ends_with("value") || labels.any(|(key, it)| key == "name" && it.eq_ignore_ascii_case(bean))
+        ends_with_bean(&self.name, bean) || labels.any(|(key, it)| key == "name" && it.eq_ignore_ascii_case(bean))
     }
 
     /// Matches every metric of `KafkaController`, not only the known gauges.
@@ -116,27 +107,26 @@ impl Sample {
     }
 }
 
-/// The letters before this ending, also from the end. `None` if the name ends differently.
-fn before_ending(name: &str, mut ending: impl Iterator<Item = u8>) -> Option<impl Iterator<Item = u8>> {
-    let mut letters = letters_from_end(name);
-    ending.all(|letter| letters.next() == Some(letter)).then_some(letters)
+fn ends_with_bean(name: &str, bean: &str) -> bool {
+    ends_with(name, &[bean]) || ends_with(name, &[bean, "value"])
 }
 
-/// The letters and digits in reverse order, in lower case. Most samples are other metrics, so no text is built for the
-/// comparison.
-fn letters_from_end(text: &str) -> impl Iterator<Item = u8> {
-    text.bytes()
-        .rev()
-        .filter(u8::is_ascii_alphanumeric)
-        .map(|byte| byte.to_ascii_lowercase())
+/// Ignores case and punctuation. Most samples are other metrics, so no text is built for the comparison.
+fn ends_with(name: &str, words: &[&str]) -> bool {
+    let mut remaining = letters(name).rev();
+    let mut ending = words.iter().flat_map(|word| letters(word)).rev();
+    ending.all(|letter| remaining.next() == Some(letter))
+}
+
+fn letters(text: &str) -> impl DoubleEndedIterator<Item = char> {
+    text.chars()
+        .filter(char::is_ascii_alphanumeric)
+        .map(|letter| letter.to_ascii_lowercase())
 }
 
 /// The letters and digits, in lower case.
 pub(crate) fn plain(name: &str) -> String {
-    name.chars()
-        .filter(char::is_ascii_alphanumeric)
-        .map(|c| c.to_ascii_lowercase())
-        .collect()
+    letters(name).collect()
 }
 
 /// Samples whose name contains `controller`, samples with a custom name, the state of a broker, and the version of

@@ -105,7 +105,9 @@ pub(crate) fn correct_settings(view: &ClusterView<'_>, node: Subject) -> ConfigC
         }
         let Some(name) = known_name(&change.name) else { continue };
         match change.rename {
-            Some(new) => _ = correction.rename.insert(name, new),
+            Some(new) => {
+                correction.rename.insert(name, new);
+            }
             None if change.remove => correction.remove.push(name),
             None => {}
         }

@@ -182,9 +182,13 @@ impl<'a> Interruptions<'a> {
             return;
         }
         match min_isrs.required_by(setting, set, remaining()) {
-            Ok(required) if remaining().count() < required => _ = self.read_only.insert(set.topic),
+            Ok(required) if remaining().count() < required => {
+                self.read_only.insert(set.topic);
+            }
             Ok(_) => {}
-            Err(failure) => _ = self.unread.get_or_insert(failure.error),
+            Err(failure) => {
+                self.unread.get_or_insert(failure.error);
+            }
         }
     }
 

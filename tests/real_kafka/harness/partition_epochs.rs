@@ -77,8 +77,12 @@ fn epochs_by_znode(kafka: &Distribution, data: &Path) -> Option<BTreeMap<String,
             .get(&topic_id)
             .map(|it| format!("/brokers/topics/{it}/partitions/{}/state", data["partitionId"]));
         match record["type"].as_str()? {
-            "TOPIC_RECORD" => _ = names.insert(topic_id, data["name"].as_str()?.to_owned()),
-            "PARTITION_RECORD" => _ = epochs.insert(path?, data["partitionEpoch"].as_i64()?),
+            "TOPIC_RECORD" => {
+                names.insert(topic_id, data["name"].as_str()?.to_owned());
+            }
+            "PARTITION_RECORD" => {
+                epochs.insert(path?, data["partitionEpoch"].as_i64()?);
+            }
             "PARTITION_CHANGE_RECORD" => *epochs.get_mut(&path?)? += 1,
             _ => {}
         }

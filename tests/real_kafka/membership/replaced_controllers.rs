@@ -37,7 +37,9 @@ fn advice_followed_literally_replaces_every_controller() {
         let action = &document["next_actions"][0];
         operator::await_precondition(cluster.lab(), &action.into());
         match action["id"].as_str() {
-            Some("make-dynamic") => _ = cluster.perform(action),
+            Some("make-dynamic") => {
+                cluster.perform(action);
+            }
             Some("replace-static-list") => restarts.extend(cluster.perform(action)),
             _ => panic!("{document:#}"),
         }

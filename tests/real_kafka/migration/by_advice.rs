@@ -155,7 +155,9 @@ fn advice_followed_literally_goes_back_to_zookeeper() {
                 assert_eq!(next_step_back(&cluster).expect("a step")["id"], "stop-controllers");
                 cluster.stop_controllers();
             }
-            _ => _ = cluster.perform(&action),
+            _ => {
+                cluster.perform(&action);
+            }
         }
         steps.push(id);
     }

@@ -85,8 +85,12 @@ impl Network for Outage {
             Zookeeper::Firewalled | Zookeeper::Overflowed => {
                 return Err(Error::new(ErrorKind::ConnectTimedOut, "no connection within 1 s"));
             }
-            Zookeeper::Frozen => _ = tokio::spawn(async move { theirs.read_to_end(&mut Vec::new()).await }),
-            Zookeeper::Closes => _ = tokio::spawn(async move { theirs.read_u32().await }),
+            Zookeeper::Frozen => {
+                tokio::spawn(async move { theirs.read_to_end(&mut Vec::new()).await });
+            }
+            Zookeeper::Closes => {
+                tokio::spawn(async move { theirs.read_u32().await });
+            }
             Zookeeper::WithoutBrokers => {
                 let mut empty = self.cluster.with(|cluster| cluster.clone());
                 empty.brokers.clear();

@@ -157,7 +157,9 @@ async fn first_response(kdcs: &[Kdc], request: &[u8], deadline: Instant) -> Resu
         match timeout_at(until, asked.join_next()).await {
             Ok(Some(Ok(Ok(response)))) => return Ok(response),
             Ok(Some(Ok(Err(Failure::TooBigForUdp)))) => failures.is_too_big_for_udp = true,
-            Ok(Some(Ok(Err(Failure::Other(reason))))) => _ = failures.first.get_or_insert(reason),
+            Ok(Some(Ok(Err(Failure::Other(reason))))) => {
+                failures.first.get_or_insert(reason);
+            }
             Ok(None) => return Err(failures),
             Err(_) if until == deadline => return Err(failures),
             _ => {}

@@ -130,7 +130,9 @@ impl World {
     async fn make_change(&mut self, random: &mut fastrand::Rng) {
         let broker = *random.choice(&self.brokers).expect("a broker");
         match random.u8(0..4) {
-            0 => _ = self.add_broker().await,
+            0 => {
+                self.add_broker().await;
+            }
             1 => self.lose_host(broker),
             // The simulator doesn't distinguish an empty disk from another reason for a stop.
             2 => self.cluster.stop(broker),
