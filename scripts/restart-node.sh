@@ -17,14 +17,14 @@ Don't use it if Ansible, Chef or Puppet owns FILE, because their next run would 
   --controller-file FILE      the file if NODE is a controller
   --dry-run                   tries the service and the next file, and changes nothing
   --loop=VERSION              comes from roll.sh in $FLAGS. The script then doesn't wait for the gate,
-                              and only restarts Kafka if the loop confirms it
+                              and only restarts Kafka if roll.sh confirms it
 
 Example:
   restart-node.sh brokers-migrated broker/2 /etc/kafka/server.properties --cluster production
 
 Without systemd, set the variable KAFKA_RESTART to a command that restarts Kafka.
 
-Exit codes: 0 if the node has restarted or needs no restart, 75 if the loop can try again.
+Exit codes: 0 if the node has restarted or needs no restart, 75 if roll.sh can try again.
 Others are those of the gate or of the restart command.
 END
 }
@@ -83,19 +83,19 @@ fact() { # key, prefix
 show_changes() {
     fact change
     fact warning 'Warning: '
-    fact not-tried 'Not tried: '
+    fact not-tried 'Not checked: '
 }
 
 try_version() {
     version=$(kraft-check --version | cut -d ' ' -f 2)
     if [ -n "$loop_version" ] && [ "$version" != "$loop_version" ]; then
-        stop "$BLOCKED" "This host has kraft-check $version, but the loop has $loop_version. Install the same version."
+        stop "$BLOCKED" "This host has kraft-check $version, but roll.sh has $loop_version. Install the same version."
     fi
 }
 
 try_user() {
     if [ -n "${KAFKA_RESTART:-}" ]; then
-        say "Not tried: the command in KAFKA_RESTART"
+        say "Not checked: the command in KAFKA_RESTART"
     elif [ "$(id -u)" != 0 ]; then
         stop "$BLOCKED" "Only root may restart the service $service. Run restart-node.sh with sudo."
     fi
@@ -125,7 +125,7 @@ dry_run() { # flags
         fact answer
     elif [ "$(fact file)" = fits ] && is_open_or_waiting; then
         show_changes
-        fact also-not-tried 'Not tried: '
+        fact also-not-tried 'Not checked: '
         fact stop-limit 'systemd kills Kafka if its stop takes longer than TimeoutStopSec, which is '
         fact stop-first "The script waits for the end of Kafka's process itself, because systemd doesn't for "
     else
@@ -196,7 +196,7 @@ cancel_alarm() {
 
 # Sets $reply. If the loop or its connection has ended, read fails.
 ask_loop() {
-    trap 'stop "$BLOCKED" "Not restarted: the loop is silent. The command must not buffer its output, as sed does."' ALRM
+    trap 'stop "$BLOCKED" "Not restarted: roll.sh is silent. The command must not buffer its output, as sed does."' ALRM
     sh -c "sleep $SILENCE_SECONDS_MAX && kill -ALRM $$" </dev/null >/dev/null 2>&1 9>&- &
     alarm=$!
     tell_loop "ready $file"
@@ -204,7 +204,7 @@ ask_loop() {
     read -r reply || true
     cancel_alarm
     if [ -z "$reply" ]; then
-        stop "$BLOCKED" "Not restarted: the loop doesn't reply. The command must pass on standard input, which ssh -n doesn't."
+        stop "$BLOCKED" "Not restarted: roll.sh doesn't reply. The command must pass on standard input, which ssh -n doesn't."
     fi
 }
 
@@ -212,10 +212,10 @@ require_confirmation() {
     asked=$(date +%s)
     ask_loop
     if [ "$reply" != go ]; then
-        stop "$TRY_AGAIN" "Not restarted, because the loop was cancelled."
+        stop "$TRY_AGAIN" "Not restarted, because roll.sh was cancelled."
     fi
     if [ $(($(date +%s) - asked)) -gt "$REPLY_SECONDS_MAX" ]; then
-        stop "$TRY_AGAIN" "Not restarted, because the reply of the loop came too late."
+        stop "$TRY_AGAIN" "Not restarted, because the reply of roll.sh came too late."
     fi
 }
 

@@ -248,7 +248,7 @@ refuse_foreign_files() {
     fi
     for name in $(state_files); do
         if [ -e "$state/$name" ]; then
-            stop "$USAGE" "The loop would overwrite $state/$name. Set ROLL_STATE to another directory."
+            stop "$USAGE" "roll.sh would overwrite $state/$name. Set ROLL_STATE to another directory."
         fi
     done
 }
@@ -347,7 +347,7 @@ follow_command() { # node, host
         'roll.sh: ready '*) reply_to_host "$1" "$2" "${line#roll.sh: ready }" ;;
         'roll.sh: still runs') echo "$1 still runs" >>"$state/begun" ;;
         'roll.sh: tried') set_result "$1" tried ;;
-        'Not tried: '*) log_once "$line" ;;
+        'Not checked: '*) log_once "$line" ;;
         'roll.sh: exit '*)
             record_exit "$1" "$2" "${line#roll.sh: exit }"
             return
@@ -437,7 +437,7 @@ count_results() {
     restarts=$((restarts + $(grep ' restarted$' "$work/results" | count_lines)))
     failed=$(nodes_with failed)
     if [ -n "$failed" ]; then
-        stop "$BLOCKED" "Stopped: the command failed: $failed. Correct the cause above, and run the loop again."
+        stop "$BLOCKED" "Stopped: the command failed: $failed. Correct the cause above, and run roll.sh again."
     fi
 }
 
@@ -562,7 +562,7 @@ cancel() { # exit code
 }
 
 report_cancellation() { # exit code
-    result="Cancelled: the loop begins no further restart."
+    result="Cancelled: roll.sh begins no further restart."
     add_sentence restarted "The restart of" "had begun, and its command has finished."
     add_sentence begun "The restart of" "has begun, and finishes on its host."
     if ! calls_host_script; then
@@ -592,7 +592,7 @@ stop_at_closed_gate() { # flags
         remove_state
         ask_gate "$@" --no-wait
         cat "$work/answer"
-        stop "$BLOCKED" "Paused: a person must take the step above. Then run the loop again."
+        stop "$BLOCKED" "Paused: a person must take the step above. Then run roll.sh again."
     fi
     cat "$work/answer"
     if [ "$code" = "$TIMEOUT" ] && [ -e "$state/next" ]; then
@@ -652,7 +652,7 @@ dry_run() {
     log_warnings
     own_stopped_nodes >"$work/remaining"
     if [ -s "$work/remaining" ]; then
-        # Their own gates decide, and the other hosts can't try their files until then.
+        # Their own gates decide, and the other hosts can't check their files until then.
         log "Only trying the nodes that the earlier run has left down."
         code=$OPEN
     else
@@ -670,12 +670,12 @@ dry_run() {
     if [ -n "$failed" ]; then
         stop "$BLOCKED" "The dry run has failed: $failed. Nothing was changed."
     fi
-    tried="Nodes tried: $(count_lines <"$work/remaining"). Nothing was changed."
+    checked="Nodes checked: $(count_lines <"$work/remaining"). Nothing was changed."
     if [ "$code" != "$OPEN" ] && [ "$code" != "$DONE" ]; then
         cat "$work/answer"
-        stop "$code" "The dry run has found the gate closed. $tried"
+        stop "$code" "The dry run has found the gate closed. $checked"
     fi
-    log "The dry run has passed. $tried"
+    log "The dry run has passed. $checked"
 }
 
 # Another loop may be waiting for the same recovery. It then goes first, and this one finds its restart.

@@ -191,7 +191,7 @@ try_controller_once() { # flags
         stop "$code" "$(fact answer)"
     fi
     touch "$file.tried"
-    say "Its file has been tried, so the brokers can begin."
+    say "Its file has been checked, so the brokers can begin."
 }
 
 require_consent_to_finalize() {
@@ -296,7 +296,7 @@ take_stage() { # stage, flags
     say_facts answer ''
     say_facts change ''
     say_facts warning 'Warning: '
-    say_facts not-tried 'Not tried: '
+    say_facts not-tried 'Not checked: '
     install_and_restart
     await_stage "$@"
 }

@@ -514,7 +514,7 @@ impl ServerLog {
 pub struct Reach {
     /// `None` without `--server-properties`.
     pub file: Option<TriedFile>,
-    /// The requirements that only the file on the host of the node can show. Each text follows `Not tried:`.
+    /// The requirements that only the file on the host of the node can show. Each text follows `Not checked:`.
     pub not_tried: Vec<String>,
     /// What wasn't tried either, but needs no proof, because it isn't new in the step.
     pub background: Vec<String>,

@@ -41,7 +41,7 @@ pub struct StatusArgs {
     /// Name the nodes, topics, settings, ACLs and quotas that have changed since this file from status --snapshot
     #[arg(long, value_name = "FILE", hide_short_help = true)]
     pub since: Option<PathBuf>,
-    /// Also try this file of a node, on its host. Names the reason why the node doesn't start or join
+    /// Also check this file of a node, on its host. Names the reason why the node doesn't start or join
     #[arg(long, value_name = "FILE", conflicts_with = "from")]
     pub server_properties: Option<PathBuf>,
     /// The log of that node, or - for standard input. Default: server.log in the usual directories
@@ -162,7 +162,7 @@ pub struct StepArgs {
     /// Snapshot from status --snapshot. Names what has changed since then, and starts the period of --soak
     #[arg(long, value_name = "FILE", hide_short_help = true)]
     pub since: Option<PathBuf>,
-    /// Try the file with which NODE will start, on its host. With -o properties=NEW, try and write it with the step's changes
+    /// Check the file with which NODE will start, on its host. With -o properties=NEW, check and write it with the step's changes
     #[arg(long, value_name = "FILE")]
     pub server_properties: Option<PathBuf>,
     /// As for kafka-server-start.sh, or none. Can be repeated. Default: the overrides of the running node

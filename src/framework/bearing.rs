@@ -1,4 +1,4 @@
-//! What a caution, a warning or a "Not tried" line means for the step of an open gate.
+//! What a caution, a warning or a "Not checked" line means for the step of an open gate.
 
 /// What a text means for the step. A script only reads the exit code, so no text can be a requirement on its own.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

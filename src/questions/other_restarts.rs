@@ -73,7 +73,7 @@ pub(crate) static NO_OTHER_RESTART: Check = check(Definition {
     manual_steps: &[REPLICATION],
     remedy: Remedy::new(
         "find-other-operator",
-        "Find out who has restarted the node, or why it has crashed. Run the loop again once no \
+        "Find out who has restarted the node, or why it has crashed. Run roll.sh or your play again once no \
          other person or automation restarts nodes.",
     ),
 });

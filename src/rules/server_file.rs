@@ -141,7 +141,7 @@ impl<'v, 'a> NextFile<'v, 'a> {
         flaws
     }
 
-    /// The objections that only the running node has removed, apart from doubts. Each text follows `Not tried:`.
+    /// The objections that only the running node has removed, apart from doubts. Each text follows `Not checked:`.
     pub(crate) fn rebutted(self, find: FindFlaws) -> Vec<String> {
         let remaining = find(self);
         let all = find(Self {

@@ -152,7 +152,7 @@ fn check_first_start(file: NextFile<'_, '_>, snapshot: &Snapshot) -> Option<Vec<
     Some(check_file(&view))
 }
 
-/// Each text follows `Not tried:`.
+/// Each text follows `Not checked:`.
 fn describe_failures(results: &[CheckResult]) -> Vec<String> {
     let describe = |it: &CheckResult| format!("the next start, for which a gate reports: {}", it.finding.text);
     results.iter().filter(|it| it.closes_gate()).map(describe).collect()

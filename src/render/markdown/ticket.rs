@@ -211,7 +211,7 @@ fn loop_of(page: &mut Page, gate: &Question, flags: &[&str], wording: Wording<'_
     };
     let command = format!("roll.sh {step} \"$restart\" {}", shell::command(flags));
     let command = command.trim_end();
-    page.paragraph("Or let the loop do that for all nodes:");
+    page.paragraph("Or let roll.sh do that for all nodes:");
     page.listing("sh", [format!("{command} --dry-run &&"), format!("    {command}")]);
 }
 
@@ -275,7 +275,7 @@ fn cost_of_back_out(roadmap: &Roadmap) -> String {
     let time = time.and_then(|(count, each)| each.checked_mul(count));
     let time = time.map(|time| format!(", which take {} one at a time", format_duration(time)));
     format!(
-        "From the soak period, a back-out needs {}{}. The loop takes steps 1 and 4, and a person steps 2 and 3. \
+        "From the soak period, a back-out needs {}{}. roll.sh takes steps 1 and 4, and a person steps 2 and 3. \
             Between these two, the cluster has no controller, so no partition gets a new leader.",
         counted(restarts, "broker restart"),
         time.unwrap_or_default()

@@ -29,7 +29,7 @@ pub(crate) const LISTENERS_NOT_CHECKED: Notice = Notice {
     documentation: documentation::LISTENERS,
 };
 
-/// The text follows `Not tried:`. `None` if the brokers report no other listener.
+/// The text follows `Not checked:`. `None` if the brokers report no other listener.
 pub(crate) fn unchecked_listeners(view: &ClusterView<'_>) -> Option<String> {
     let mut names = BTreeSet::new();
     let mut used = BTreeSet::new();

@@ -52,7 +52,7 @@ pub(crate) const STEP_RESTARTS: Check = check(Definition {
     manual_steps: &[REPLICATION],
     remedy: Remedy::new(
         "take-step-by-hand",
-        "Run this gate without -o next, and take the step that it prints. Then run the loop again.",
+        "Run this gate without -o next, and take the step that it prints. Then run roll.sh or your play again.",
     ),
 });
 

@@ -205,7 +205,7 @@ fn node_user(file: NextFile<'_, '_>) -> Vec<Flaw> {
     vec![file.flaw(SUPER_USERS, clause).only_if_new()]
 }
 
-/// Names the rights that might have changed unnoticed. The text follows `Not tried:`.
+/// Names the rights that might have changed unnoticed. The text follows `Not checked:`.
 pub(crate) fn not_compared(file: NextFile<'_, '_>) -> Option<String> {
     if !file.settings.has(AUTHORIZER) {
         return None;

@@ -123,7 +123,7 @@ const fn file_check(id: &'static str, (assertion, remedy): (crate::facts::assert
         predicate: "work with their next file",
         passed: "",
         failed: "",
-        unknown: "can't try the file of {node}",
+        unknown: "can't check the file of {node}",
         because: "",
         source: "",
         manual_steps: &[NEW_CONFIGURATION],
@@ -313,7 +313,7 @@ const CORRECT_LOGIN: Remedy = Remedy::new(
     remedy: Remedy::new(
         "correct-node-login",
         "Repair the node that rejects the login, because the other nodes accept it from {nodes}. On the host of that \
-         node, kraft-check status --server-properties FILE tries its principal and keytab.",
+         node, kraft-check status --server-properties FILE checks its principal and keytab.",
     ),
 }])
 .cautions(|view, nodes| {
@@ -360,7 +360,7 @@ const PLUG_INS_LOAD: Check = check(Definition {
     passed: "{node} loads no new plug-in",
     failed: "{node} can't load a plug-in{examples}",
     unknown: "can't tell whether {node} can load a new plug-in",
-    because: "A node exits if a class is missing or throws an exception. Only the JVM of the node can try a class.",
+    because: "A node exits if a class is missing or throws an exception. Only the JVM of the node can load a class.",
     source: "AbstractConfig.java: getConfiguredInstance",
     ..file_check(
         "plug-ins-load",

@@ -134,14 +134,14 @@ fn former_controller_listeners(file: NextFile<'_, '_>) -> Vec<String> {
 }
 
 /// The rules about lost listeners, rights and settings find nothing if a running node doesn't report its file. The text
-/// follows `Not tried:`.
+/// follows `Not checked:`.
 pub(crate) fn unreported_file(file: NextFile<'_, '_>) -> Option<String> {
     let text =
         "whether the file drops a listener, a right or a setting, because the node doesn't report its former file";
     (file.trial.is_running && running(file).is_empty()).then(|| text.to_owned())
 }
 
-/// Describes what else couldn't be compared. The text follows `Not tried:`.
+/// Describes what else couldn't be compared. The text follows `Not checked:`.
 pub(crate) fn not_compared(file: NextFile<'_, '_>) -> Option<String> {
     if running(file).is_empty() {
         let text = "a comparison with the former file, because the node doesn't report that file";

@@ -23,7 +23,7 @@ enum Result {
     /// The peer wasn't reached, which waiting can change.
     Unreached(Flaw),
     Refused(Flaw),
-    /// The connection, or a part of it, wasn't tried. The text follows `Not tried:`.
+    /// The connection, or a part of it, wasn't tried. The text follows `Not checked:`.
     NotTried(String),
 }
 
@@ -40,7 +40,7 @@ pub(crate) fn unreadable_properties(file: NextFile<'_, '_>) -> Vec<Flaw> {
     }
 }
 
-/// Names a draft that the node couldn't read with its present owner and mode. The text follows `Not tried:`.
+/// Names a draft that the node couldn't read with its present owner and mode. The text follows `Not checked:`.
 pub(crate) fn unreadable_draft(file: NextFile<'_, '_>) -> Option<String> {
     let (flaw, _) = closed_properties(file).filter(|(_, purpose)| *purpose == FilePurpose::Draft)?;
     Some(format!(
@@ -354,7 +354,7 @@ fn must_respond(file: NextFile<'_, '_>, attempt: &Attempt) -> bool {
     }
 }
 
-/// Lists the directories, listeners and connections that couldn't be tried. Each text follows `Not tried:`.
+/// Lists the directories, listeners and connections that couldn't be tried. Each text follows `Not checked:`.
 pub(crate) fn not_tried(file: NextFile<'_, '_>) -> Vec<String> {
     let Some(host) = &file.trial.host else {
         return Vec::new();
@@ -392,7 +392,7 @@ pub(crate) fn not_tried(file: NextFile<'_, '_>) -> Vec<String> {
 }
 
 /// A wrong login only shows when the node needs ZooKeeper, so the default output names it. The text follows
-/// `Not tried:`.
+/// `Not checked:`.
 pub(crate) fn untried_zookeeper_login(file: NextFile<'_, '_>) -> Option<String> {
     let has_login = file.settings.is_true(ZOOKEEPER_ACLS) || file.trial.traits.contains(&Trait::ZookeeperLogin);
     let mut attempts = file.trial.host.iter().flat_map(|host| &host.attempts);

@@ -189,7 +189,7 @@ fn jvm_options(file: NextFile<'_, '_>, container: &Container) -> Option<Flaw> {
     })
 }
 
-/// What a new container needs apart from its variables. Each text follows `Not tried:`.
+/// What a new container needs apart from its variables. Each text follows `Not checked:`.
 pub(crate) fn not_tried(file: NextFile<'_, '_>) -> Vec<String> {
     if !file.is_of_container() || !file.is_new_controller() || file.trial.host.is_some() {
         return Vec::new();

@@ -130,7 +130,7 @@ fn has_jaas_file(file: NextFile<'_, '_>) -> bool {
 }
 
 /// Names the assumption that a node whose process isn't known starts with the JAAS file that was read. The text follows
-/// `Not tried:`.
+/// `Not checked:`.
 pub(crate) fn not_tried(file: NextFile<'_, '_>) -> Option<String> {
     let is_compared = [Trait::JaasFileOfNode, Trait::OtherJaasFile]
         .iter()
@@ -139,7 +139,7 @@ pub(crate) fn not_tried(file: NextFile<'_, '_>) -> Option<String> {
     is_assumed.then(|| format!("whether {} starts with the JAAS file in KAFKA_OPTS", file.node))
 }
 
-/// The text follows `Not tried:`.
+/// The text follows `Not checked:`.
 pub(crate) fn other_jaas_file(file: NextFile<'_, '_>) -> Option<String> {
     let text = "the JAAS file of the running process, because KAFKA_OPTS names another one";
     file.trial

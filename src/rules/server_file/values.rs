@@ -172,7 +172,7 @@ fn of_java(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> {
         .iter()
         .any(|it| file.settings.protocol(&it.name) != Some("PLAINTEXT"));
     let is_unproved = is_secured && Refused::OtherThan(words).contains(value);
-    is_unproved.then(|| file.flaw(name, "has a new value that only Java can try").doubt())
+    is_unproved.then(|| file.flaw(name, "has a new value that only Java can check").doubt())
 }
 
 fn number(file: NextFile<'_, '_>, (name, default): (&str, i64)) -> Option<i64> {

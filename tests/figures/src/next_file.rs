@@ -16,7 +16,7 @@ pub(crate) fn table(places: &Places, brokers: u16, repetitions: usize) -> String
     let with_file = || places.command(&question);
     let printed = printed(with_file());
     assert!(
-        printed.contains("Open: ") && !printed.contains("Not tried: the disks"),
+        printed.contains("Open: ") && !printed.contains("Not checked: the disks"),
         "{printed}"
     );
 

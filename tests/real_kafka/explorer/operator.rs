@@ -38,7 +38,7 @@ pub(super) struct Operator<'a> {
     gate: String,
     /// The node whose next file has passed the gate.
     tried: Option<i32>,
-    /// What the open gate has named as not tried.
+    /// What the open gate has named as not checked.
     not_tried: Vec<String>,
     has_failed_start: bool,
     rollbacks: usize,

@@ -175,7 +175,7 @@ fn lose_the_connection(site: &Site) {
     );
     site.hosts
         .as_root(OPERATOR, &format!("ip route delete blackhole {address}"));
-    run.await_text("the reply of the loop came too late");
+    run.await_text("the reply of roll.sh came too late");
     run.signal("INT");
     run.finish().ended(130, &[]);
 }

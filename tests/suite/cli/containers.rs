@@ -237,7 +237,7 @@ fn controller_gets_the_version_for_the_format_and_nothing_that_its_image_refuses
         "+ CLUSTER_ID=",
     );
     assert!(file.contains("\nKAFKA_INTER_BROKER_PROTOCOL_VERSION=3.7"), "{file}");
-    assert_answer(&held, GATE, &file, 0, "Not tried: the volume, keystores");
+    assert_answer(&held, GATE, &file, 0, "Not checked: the volume, keystores");
     let answer = held.ask(&format!(
         "gate {GATE} --server-properties old -o properties=new --snapshot s.json"
     ));

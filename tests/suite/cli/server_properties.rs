@@ -62,7 +62,7 @@ fn next_file_keeps_all_other_bytes_and_the_mode() {
     );
     assert!(
         ran.stdout
-            .contains("Not tried: the disks, keystores and connections of broker 1"),
+            .contains("Not checked: the disks, keystores and connections of broker 1"),
         "{}",
         ran.stdout
     );

@@ -32,7 +32,7 @@ const ALERTS: [[&str; 3]; 5] = [
 
 const REASONS_TO_ABORT: [&str; 4] = [
     "A gate is blocked, which is exit code 2.",
-    "A node isn't back in sync within the time that you have agreed on. The loop stops after 15 minutes.",
+    "A node isn't back in sync within the time that you have agreed on. roll.sh stops after 15 minutes.",
     "A partition is offline that the table under Impact doesn't name.",
     "The applications report errors that outlast the restart of a broker.",
 ];

@@ -50,7 +50,7 @@ impl Operator<'_> {
         is_open
     }
 
-    /// Harm is only excused if the open gate has named its very cause as not tried.
+    /// Harm is only excused if the open gate has named its very cause as not checked.
     pub(super) fn is_beyond_promise(&self) -> bool {
         let names = |words: &str| self.not_tried.iter().any(|part| part.contains(words));
         self.trouble.iter().any(|disturbance| match disturbance {

@@ -183,7 +183,7 @@ impl Bank {
             let name = host(id);
             let for_node = |heading| block(heading, "sh").replace("3001", &id.to_string());
             let written = self.run(&name, &for_node("### Write the file"));
-            assert!(!written.output.contains("Not tried: whether ZooKeeper"));
+            assert!(!written.output.contains("Not checked: whether ZooKeeper"));
             let format = written
                 .output
                 .lines()

@@ -115,7 +115,7 @@ async fn broker_proves_a_value_of_a_new_controller() {
         gate(STAGES[0], Some(Controller(3001)), &snapshot)
             .summary
             .to_string()
-            .contains("only Java can try")
+            .contains("only Java can check")
     };
     assert!(!has_doubt(&format!("listeners=SSL://b1:9092\n{RULES}")));
     assert!(
