@@ -128,7 +128,7 @@ async fn walk(args: &RehearseArgs, phases: &[Phase], hold_from: Option<usize>) -
     let mut rehearsal = Rehearsal::start_at(args.first_port, args.kafka, args.brokers, args.controllers, &faults)
         .await
         .map_err(|error| port_error(&error))?;
-    let settings = settings(&rehearsal);
+    let settings = settings(&rehearsal, &faults);
     let (plan, expected, timeout) = plan(&settings)?;
     let write_error = |error: std::io::Error| CliError::new(&exit::OUTPUT, format!("{error}. Try another directory"));
     let mut hold = match hold_from {
@@ -266,7 +266,7 @@ impl Document for Answered {
 }
 
 /// Settings for connecting to the simulated cluster. Each key is a long flag and a key of the config file.
-fn settings(rehearsal: &Rehearsal) -> Vec<(&'static str, Vec<String>)> {
+fn settings(rehearsal: &Rehearsal, faults: &[NodeFault]) -> Vec<(&'static str, Vec<String>)> {
     let brokers = rehearsal.brokers();
     let controllers = rehearsal.controllers();
     let ids = match (brokers.first(), brokers.last()) {
@@ -274,7 +274,7 @@ fn settings(rehearsal: &Rehearsal) -> Vec<(&'static str, Vec<String>)> {
         _ => String::new(),
     };
     let metrics_url = |(id, _, address): &(NodeId, SocketAddr, SocketAddr)| format!("{id}=http://{address}/metrics");
-    vec![
+    let mut settings = vec![
         // The second broker is needed if the first one has a fault.
         (
             "bootstrap-server",
@@ -290,10 +290,13 @@ fn settings(rehearsal: &Rehearsal) -> Vec<(&'static str, Vec<String>)> {
         ("metrics", controllers.iter().map(metrics_url).collect()),
         ("broker-metrics", vec![rehearsal.broker_metrics_url()]),
         ("expect-brokers", vec![ids]),
-        // Short timeouts are enough for loopback connections.
-        ("request-timeout", vec!["1s".to_owned()]),
-        ("page-timeout", vec!["2s".to_owned()]),
-    ]
+    ];
+    // Short timeouts save time if a node hangs. Otherwise, they would only make answers unknown on a busy machine.
+    if faults.iter().any(|it| it.fault.delays_responses()) {
+        settings.push(("request-timeout", vec!["1s".to_owned()]));
+        settings.push(("page-timeout", vec!["2s".to_owned()]));
+    }
+    settings
 }
 
 fn plan(settings: &[(&'static str, Vec<String>)]) -> Result<(Plan, Expected, Duration), CliError> {

@@ -95,7 +95,7 @@ pub enum FaultTarget {
     Strangers,
 }
 
-/// Default delay. Longer than the request timeout of a rehearsal.
+/// Default delay. Longer than the request timeout of a rehearsal with this fault.
 const SLOW: Duration = Duration::from_secs(2);
 const DRIP: Duration = Duration::from_millis(10);
 
@@ -314,6 +314,13 @@ impl Fault {
                 | Self::PageHtml
                 | Self::ReassignmentsSilent
                 | Self::ReassignmentsDenied
+        )
+    }
+
+    pub fn delays_responses(self) -> bool {
+        matches!(
+            self,
+            Self::Silent | Self::Slow(_) | Self::Drip(_) | Self::PageEndless | Self::ReassignmentsSilent
         )
     }
 

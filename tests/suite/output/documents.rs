@@ -274,10 +274,7 @@ fn script_with_a_simulated_cluster_in_the_background_works() {
         .args(["-c", between(&page, "```sh\n", "```")])
         .current_dir(host.path("work"))
         .env_clear();
-    // Other tests run at the same time, so a node can be slow.
-    shell
-        .env("PATH", format!("{}:{}", folder.display(), path()))
-        .env("KRAFT_CHECK_REQUEST_TIMEOUT", "5s");
+    shell.env("PATH", format!("{}:{}", folder.display(), path()));
     let ran = run_command(shell);
     assert!(
         ran.code == 0 && ran.stdout.contains("1 of 5 brokers run KRaft"),
