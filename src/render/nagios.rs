@@ -2,6 +2,8 @@
 //!
 //! Old receivers read only 4 KiB and display only the start of the first line.
 
+use std::time::Duration;
+
 use crate::facts::subject::Subject;
 use crate::render::advice::{Medium, Wording};
 use crate::render::headline::headline;
@@ -245,14 +247,30 @@ fn perfdata(report: &Report) -> String {
     if let Some(lag) = report.voters_lag_max {
         data.push(format!("voters_lag_max={lag};;;0"));
     }
-    data.push(format!(
-        "duration={:.3}s;;;0",
-        report.ended.since(report.began).as_secs_f64()
-    ));
+    data.push(format!("duration={}s;;;0", seconds(report.ended.since(report.began))));
     data.join(" ")
+}
+
+/// Has five characters for up to 999 seconds, so the speed of a check doesn't change where the summary is cut.
+fn seconds(duration: Duration) -> String {
+    let whole = duration.as_secs().to_string();
+    let fraction = format!("{:03}", duration.subsec_millis());
+    let decimals = 4_usize.saturating_sub(whole.len()).max(1);
+    format!("{whole}.{}", &fraction[..decimals])
 }
 
 /// A pipe character would start performance data, and a line feed would end the line.
 pub(crate) fn plain(text: &str) -> String {
     sanitize(text).replace('|', " ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn slow_check_leaves_the_same_room_for_the_summary() {
+        let texts = [25, 9_999, 10_000, 123_456, 1_234_567].map(|millis| seconds(Duration::from_millis(millis)));
+        assert_eq!(texts, ["0.025", "9.999", "10.00", "123.4", "1234.5"]);
+    }
 }
