@@ -493,10 +493,7 @@ fn real_differences_have_their_cause_and_cure() {
             printed.starts_with(start) && printed.contains(text),
             "{question} for {recording}:\n{printed}"
         );
-        assert_eq!(
-            printed.contains("Next: restart"),
-            recording.starts_with("04"),
-            "{printed}"
-        );
+        let advises_restart = printed.contains("Next: restart") || printed.contains("Next: read the log");
+        assert_eq!(advises_restart, recording.starts_with("04"), "{printed}");
     }
 }
