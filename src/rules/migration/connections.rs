@@ -49,8 +49,8 @@ pub(crate) const CONTROLLER_KNOWS_LISTENER: Check = check(Definition {
     remedy: Remedy::new(
         "correct-listener",
         "Copy inter.broker.listener.name and its entry in listener.security.protocol.map from a \
-         broker to {nodes}. Then {restart}. Otherwise, the controllers reject the brokers that lack their \
-         listener, or get no rights there.",
+         broker to {nodes}. Then {restart}. Otherwise, the controllers get no rights at the brokers, or reject a \
+         broker that lacks their listener: Broker does not have the current inter.broker.listener.",
     )
     .config(name_listener_of_brokers)
     .stops(Pace::LeaderLast),
