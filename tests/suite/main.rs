@@ -65,6 +65,7 @@ mod signals {
 /// The answers are right, for recordings and for random clusters. The folders are those of `src/questions`.
 mod verdicts {
     mod acceptances;
+    mod added_checks;
     mod advice;
     mod broker_settings;
     mod confirmation;
@@ -82,7 +83,7 @@ mod verdicts {
         mod histories;
         mod impact;
         pub(crate) mod lost_disks;
-        mod stuck_leaders;
+        pub(crate) mod stuck_leaders;
     }
     pub(crate) mod membership {
         mod controllers;
@@ -102,7 +103,7 @@ mod verdicts {
         mod kerberos;
         mod logins;
         mod nodes;
-        mod refusals;
+        pub(crate) mod refusals;
         mod repairs;
         mod sidecars;
         mod slow_stage_recorded;
@@ -111,8 +112,11 @@ mod verdicts {
         mod versions;
     }
     mod operator;
+    mod partial_views;
     mod restart {
         mod connections;
+        mod lone_leaders;
+        mod on_host;
         mod one_node;
         mod reruns;
         mod several_nodes;
@@ -204,6 +208,7 @@ mod simulator {
 
 /// Mocks and helpers that only this suite needs.
 mod harness {
+    pub(crate) mod acceptance;
     pub(crate) mod authority;
     pub(crate) mod binary;
     pub(crate) mod gates;

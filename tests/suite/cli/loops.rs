@@ -186,18 +186,6 @@ fn acceptance_without_an_id_never_covers_an_own_restart() {
 }
 
 #[test]
-fn restart_by_somebody_else_blocks_the_gate() {
-    let held = HeldRehearsal::at("metadata-copied", "--brokers 2");
-    held.host.run(&[], "status --snapshot before");
-    held.host.run(&[], "rehearse --restart 2");
-    let gate = "gate brokers-migrated --wait --alone-since before -o lines";
-    let own = held.host.run(&[], &format!("{gate} --own-restarts 2"));
-    let foreign = held.host.run(&[], gate);
-    assert_eq!((own.code, foreign.code), (0, 2), "{own:?} {foreign:?}");
-    assert!(foreign.stdout.contains("\nproblem no-other-restart\n"), "{foreign:?}");
-}
-
-#[test]
 fn strict_gate_needs_a_soak_period_until_the_finalization_has_begun() {
     for (phase, flags, code) in [
         ("again-all-on-kraft", "", 2),

@@ -361,9 +361,3 @@ fn waiver_with_a_wrong_node_is_refused() {
         assert!(refused.code == 64 && refused.stderr.contains(message), "{refused:?}");
     }
 }
-
-#[test]
-fn release_that_is_too_old_to_answer_ends_the_wait() {
-    let ran = run("rehearse --hold finalized --brokers 3 --kafka 3.6 gate upgrade 4.4 --wait");
-    assert!(ran.code == 2 && ran.stdout.contains("Kafka 3.9 first"), "{ran:?}");
-}

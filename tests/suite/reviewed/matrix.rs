@@ -39,7 +39,7 @@ fn first_and_last_matrix_rows_are_never_complete() {
 
 #[test]
 fn every_guard_blocks_in_a_real_recording() {
-    // No series has this guard. `tests/real_kafka/membership/controller_addresses.rs` triggers it on a live cluster.
+    // No series has this guard. `verdicts/membership/controllers.rs` triggers it with an edited snapshot.
     let mut met = BTreeSet::from(["separate-quorums"]);
     for Recorded { reports, .. } in recorded() {
         let blocked = reports[0]

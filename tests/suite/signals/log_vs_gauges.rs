@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use kraft_check::facts::brokers::BROKER_ON_ZOOKEEPER;
 use kraft_check::facts::cluster::CLUSTER_MATCH;
 use kraft_check::facts::evidence::Source;
 use kraft_check::facts::migration_state::{
@@ -21,8 +22,8 @@ use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::{FindingStatus, Report, Verdict, exit};
 use kraft_check::rules::brokers::members::FENCED_BROKERS;
 use support::answers::{
-    ON_KRAFT, ON_ZOOKEEPER, broker, leader, leadership, lists, log, place, probe, probe_response, registered, scrape,
-    snapshot, standby,
+    ON_KRAFT, ON_ZOOKEEPER, broker, broker_at, leader, leadership, lists, log, place, probe, probe_response,
+    registered, scrape, snapshot, standby,
 };
 
 const MIGRATED: usize = 2;
@@ -654,4 +655,29 @@ fn the_configuration_of_a_controller_identifies_others_but_proves_no_cluster() {
     let view = ClusterView::new(&snapshot, &snapshot.probes[0]);
     assert!(view.known_controllers.contains(&3002) && view.nodes().all(|(subject, _)| subject.is_some()));
     assert!(CLUSTER_MATCH.read(&view, Subject::Quorum).is_err());
+}
+
+#[test]
+fn gauges_of_another_controller_dont_count() {
+    let with_offset = |offset: &str| {
+        let mut scrape = scrape(3001, 1.0);
+        scrape.metrics.result.as_mut().expect("metrics").samples[1].value = offset.to_owned();
+        read(probe_with(denied(), [scrape], broker(1, ON_KRAFT, false)))
+    };
+    let migration = Ok(exactly(ZkMigrationState::Migration));
+    assert_eq!(with_offset("8"), migration);
+    assert_ne!(with_offset("5000"), migration);
+}
+
+#[test]
+fn broker_without_a_known_id_counts_with_its_mode() {
+    for (keys, uses_zookeeper) in [(ON_ZOOKEEPER, true), (ON_KRAFT, false)] {
+        let unidentified = Node {
+            api_versions: broker(9, keys, false).api_versions,
+            ..broker_at(9, &[(1, 1)])
+        };
+        let snapshot = snapshot(&[1], &[], [probe([broker(1, ON_KRAFT, false), unidentified], [])]);
+        let read = BROKER_ON_ZOOKEEPER.read(&ClusterView::latest(&snapshot), Subject::Quorum);
+        assert_eq!(read.is_ok_and(|it| it.value), uses_zookeeper);
+    }
 }

@@ -5,15 +5,20 @@ use std::collections::BTreeSet;
 use kraft_check::facts::subject::Subject;
 use kraft_check::framework::caution::When;
 use kraft_check::probe::snapshot::{Error, ErrorKind, Snapshot, Waiver};
+use kraft_check::questions::health::node::node_health;
 use kraft_check::questions::migration::status::status;
 use kraft_check::report::{Report, Verdict};
+use kraft_check::simulator::Fault;
 use strum::IntoEnumIterator;
 use support::recordings::snapshots;
 
+use crate::harness::acceptance::{accepting, closing_checks};
 use crate::harness::gates::rollback;
 use crate::harness::worded::Worded;
 use crate::verdicts::migration::gates::{matches_schema, snapshot as in_phase};
 use crate::verdicts::networks::kill;
+use crate::verdicts::partial_views::observe;
+use crate::verdicts::upgrade::to_kafka_4;
 
 pub(super) fn recording(name: &str) -> Snapshot {
     let found = snapshots()
@@ -33,11 +38,6 @@ pub(super) fn risks(report: &Report) -> BTreeSet<Waiver> {
     };
     assert_eq!(action.when, Some(When::Approved));
     action.refers_to.clone().expect("a question").accepted
-}
-
-pub(super) fn accepting(mut snapshot: Snapshot, waivers: impl IntoIterator<Item = Waiver>) -> Snapshot {
-    snapshot.expected.accepted.extend(waivers);
-    snapshot
 }
 
 #[test]
@@ -217,4 +217,76 @@ async fn broker_that_has_just_stopped_starts_before_the_next_restart() {
         report.summary
     );
     assert!(!steps(&report).contains(&"restart-anyway"));
+}
+
+fn is_closed_by(waiver: Waiver, snapshot: &Snapshot) -> bool {
+    closing_checks(&rollback(None, snapshot)).contains(&waiver.id())
+}
+
+#[test]
+fn partitions_without_znodes_are_only_given_up_by_a_person() {
+    let found = snapshots()
+        .iter()
+        .find(|(path, _)| path.ends_with("/03-partitions-without-znodes"));
+    let snapshot = found.expect("a recording").1.clone();
+    let waiver = Waiver::ZookeeperHasPartitions;
+    assert!(is_closed_by(waiver, &snapshot));
+    assert!(!is_closed_by(waiver, &accepting(snapshot, [waiver])));
+}
+
+#[tokio::test(start_paused = true)]
+async fn replica_that_zookeeper_can_take_for_in_sync_is_a_risk() {
+    let mut faults = [3001, 3002, 3003].map(|id| (id, Fault::DualWriteStopped)).to_vec();
+    faults.push((2, Fault::UnderReplicated));
+    let snapshot = to_kafka_4::snapshot("broker-1-on-kraft", &faults).await;
+    let waiver = Waiver::ZookeeperKnowsReplicas;
+    let snapshot = accepting(snapshot, Waiver::iter().filter(|other| *other != waiver));
+    assert!(is_closed_by(waiver, &snapshot), "{}", rollback(None, &snapshot).summary);
+    assert_eq!(
+        rollback(None, &accepting(snapshot, [waiver])).verdict,
+        Verdict::Complete
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn rollback_gives_up_a_reassignment_or_a_topic_id_only_if_a_person_says_so() {
+    for (fault, waiver) in [
+        (Fault::Reassigning, Waiver::NoReassignment),
+        (Fault::TopicIdLost, Waiver::ZookeeperHasTopicIds),
+    ] {
+        let snapshot = observe("broker-1-back-in-migration-mode", &[(2, fault)], None).await;
+        assert!(is_closed_by(waiver, &snapshot), "{waiver}");
+        assert!(!is_closed_by(waiver, &accepting(snapshot, [waiver])), "{waiver}");
+    }
+}
+
+#[test]
+fn node_that_lists_no_broker_isnt_healthy() {
+    let report = node_health(Subject::Broker(1), &recording("reverted-delete-znodes"));
+    assert_eq!(closing_checks(&report), ["broker-not-fenced"]);
+}
+
+#[test]
+fn person_reads_the_znodes_that_this_host_cant_read() {
+    let mut snapshot = recording("reverted-delete-znodes");
+    for probe in &mut snapshot.probes {
+        probe.zookeeper.result = Err(Error::new(ErrorKind::ZookeeperLogin, "a login is required"));
+    }
+    snapshot.expected.controllers_stopped = true;
+    let waiver = Waiver::ZookeeperIsQuiet;
+    snapshot = accepting(snapshot, Waiver::iter().filter(|other| *other != waiver));
+    assert!(is_closed_by(waiver, &snapshot));
+    let open = rollback(None, &accepting(snapshot, [waiver]));
+    assert_eq!((open.verdict, steps(&open)[0]), (Verdict::Complete, "delete-znodes"));
+}
+
+#[test]
+fn person_rules_out_a_finalization_that_no_node_reports() {
+    let mut snapshot = recording("lost-return-together");
+    for probe in &mut snapshot.probes {
+        probe.zookeeper.result = Err(Error::new(ErrorKind::TimedOut, "no answer"));
+    }
+    let waiver = Waiver::RollbackAllowed;
+    assert!(is_closed_by(waiver, &snapshot));
+    assert!(!is_closed_by(waiver, &accepting(snapshot, [waiver])));
 }

@@ -8,7 +8,8 @@ use kraft_check::questions::migration::status::status;
 use kraft_check::render::{Format, Style, render};
 use kraft_check::report::Report;
 
-use super::emergencies::{accepting, recording, risks, steps};
+use super::emergencies::{recording, risks, steps};
+use crate::harness::acceptance::accepting;
 use crate::harness::gates::{restart, rollback};
 use crate::harness::worded::Worded;
 use crate::verdicts::migration::gates::matches_schema;

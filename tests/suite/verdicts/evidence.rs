@@ -11,9 +11,11 @@ use kraft_check::questions::migration::status::status;
 use kraft_check::report::Report;
 use kraft_check::report::exit::for_report;
 
-use super::emergencies::{accepting, recording, risks, steps};
+use super::emergencies::{recording, risks, steps};
 use super::migration::gates::snapshot;
+use crate::harness::acceptance::accepting;
 use crate::harness::gates::{gate, restart, rollback};
+use crate::verdicts::health::lost_disks::add_leaderless;
 
 const ID: &str = "u2Wd8CqTQ0mB0fCFbYsmTg";
 
@@ -135,6 +137,18 @@ async fn wrong_address_is_a_mistake_in_the_question() {
         assert_eq!(answer(&report), ("unknown", "wrong-zookeeper", "solve-problem"));
         assert!(risks(&report).is_empty());
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn wrong_address_is_named_next_to_another_problem() {
+    let mut snapshot = without_cluster_id(Some("elsewhere:2181/other")).await;
+    add_leaderless(&mut snapshot, &[], &[1, 2], &[1]);
+    let report = status(&snapshot, None);
+    let problems: Vec<&str> = report.problems.iter().map(|it| it.id).collect();
+    assert!(
+        problems.len() > 1 && problems.contains(&"wrong-zookeeper"),
+        "{problems:?}"
+    );
 }
 
 #[test]

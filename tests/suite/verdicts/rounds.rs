@@ -272,3 +272,10 @@ async fn three_racks_need_at_most_13_rounds_with_a_tenth_at_once() {
         assert_eq!(planned.concat().len(), cluster.brokers.len());
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn second_broker_of_a_rack_waits_until_the_first_one_has_finished() {
+    let snapshot = snapshot(&in_three_racks(6), 2).await;
+    let is_open = |id: &NodeId| gate(STAGES[1], Some(Subject::Broker(*id)), &snapshot).verdict.is_yes();
+    assert_eq!((1..=6).filter(is_open).count(), 1);
+}

@@ -13,7 +13,8 @@ use kraft_check::questions::migration::status::status;
 use kraft_check::report::Report;
 use strum::IntoEnumIterator;
 
-use super::emergencies::{accepting, recording, risks, steps};
+use super::emergencies::{recording, risks, steps};
+use crate::harness::acceptance::accepting;
 use crate::harness::gates::{gate, restart, rollback};
 use crate::harness::worded::Worded;
 

@@ -172,6 +172,7 @@ let expiry = probe_response(Ok(Expiry::At(Timestamp(0))));
     ("no-lost-topics", None, |it| both(it, |probe| if let Ok(Quorum::Leader(quorum)) = &mut probe.nodes[LEADER].quorum.result {
         quorum.observers.clear();
     }), FindingStatus::Skipped),
+    // It fails in `restart/one_node.rs`.
     ("controllers-have-metadata", None, |_| (), FindingStatus::Skipped),
     ("broker-answers", None, |it| both(it, |probe| probe.nodes[OTHER_BROKER].api_versions = silent()), FindingStatus::Unknown),
     ("broker-listed", Some(|it| both(it, |probe| probe.nodes[OTHER_BROKER].metadata = lists(&[(2, 2)]))),

@@ -1,12 +1,13 @@
 //! Only a broker that ran in migration mode when the controllers took over can be a stuck leader.
 
-use kraft_check::probe::snapshot::{LogEnd, Snapshot, Timestamp};
+use kraft_check::probe::snapshot::{LogEnd, NodeKind, Snapshot, Timestamp};
 use kraft_check::questions::health::cluster::health;
 use kraft_check::simulator::Fault;
 use support::simulated::endpoint;
 use support::simulated::situations::{Addresses, clusters, happen, snapshot};
 
 use crate::simulator::rehearsed::HeldRehearsal;
+use crate::verdicts::upgrade::to_kafka_4::{nodes, problems};
 
 #[test]
 fn guide_is_only_recommended_while_the_leader_can_be_stuck() {
@@ -26,7 +27,7 @@ fn guide_is_only_recommended_while_the_leader_can_be_stuck() {
 }
 
 /// Broker 3 is out of sync, although it has all records in two probes that are 20 seconds apart.
-async fn follower_that_keeps_up() -> Snapshot {
+pub(crate) async fn follower_that_keeps_up() -> Snapshot {
     let (_, cluster) = clusters()
         .into_iter()
         .find(|it| it.0 == "metadata-copied")
@@ -55,14 +56,35 @@ async fn follower_that_keeps_up() -> Snapshot {
     snapshot
 }
 
+fn is_stuck(snapshot: &Snapshot) -> bool {
+    problems(&health(snapshot)).contains(&"leader-adds-followers")
+}
+
+#[tokio::test(start_paused = true)]
+async fn proof_needs_the_same_partition_in_every_response() {
+    let stuck = follower_that_keeps_up().await;
+
+    let mut other_topic = stuck.clone();
+    for node in nodes(&mut other_topic, NodeKind::Broker) {
+        let ends = node
+            .ends_as_follower
+            .result
+            .iter_mut()
+            .chain(&mut node.ends_as_leader.result);
+        ends.flatten().for_each(|end| end.topic = "other".into());
+    }
+    assert!(!is_stuck(&other_topic));
+
+    let mut joined = stuck;
+    let of_broker = nodes(&mut joined, NodeKind::Broker).filter(|node| node.endpoint == endpoint(2));
+    for topics in of_broker.flat_map(|node| &mut node.topics.result) {
+        topics.degraded.retain(|it| (&*it.topic, it.index) != ("audit", 0));
+    }
+    assert!(!is_stuck(&joined), "broker 2 knows that the follower is back");
+}
+
 #[tokio::test(start_paused = true)]
 async fn follower_that_shuts_down_doesnt_make_its_leader_stuck() {
-    let is_stuck = |snapshot: &Snapshot| {
-        health(snapshot)
-            .problems
-            .iter()
-            .any(|it| it.id == "leader-adds-followers")
-    };
     let stuck = follower_that_keeps_up().await;
     assert!(is_stuck(&stuck));
     for probe in [0, 1] {

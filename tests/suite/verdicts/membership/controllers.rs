@@ -2,19 +2,21 @@
 
 use kraft_check::engine::gate::Gate;
 use kraft_check::facts::subject::{Member, Subject};
-use kraft_check::probe::snapshot::{Endpoint, Node, NodeId, Placement, Quorum, Snapshot};
+use kraft_check::probe::snapshot::{Endpoint, Node, NodeId, NodeKind, Placement, Quorum, Snapshot};
 use kraft_check::questions::membership::controllers::{ADD, REMOVE, REPLACE};
 use kraft_check::questions::membership::dynamic_quorum::QUORUM_DYNAMIC;
 use kraft_check::questions::migration::complete::{Options, evaluate, evaluate_with};
 use kraft_check::questions::migration::status::status;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::Fault;
+use support::simulated::endpoint;
 
+use crate::harness::acceptance::closing_checks;
 use crate::harness::gates::{membership, restart};
 use crate::harness::worded::Worded;
 use crate::verdicts::health::lost_disks::add_leaderless;
 use crate::verdicts::migration::gates::matches_schema;
-use crate::verdicts::upgrade::to_kafka_4::snapshot;
+use crate::verdicts::upgrade::to_kafka_4::{self, snapshot};
 
 const DYNAMIC: &str = "upgrade-finalized";
 const STATIC: &str = "kafka-4-installed";
@@ -325,4 +327,68 @@ async fn broker_that_closes_the_gate_must_be_started() {
         answer(&REPLACE, 3001, &snapshot),
         (Verdict::Unknown, vec!["start-node"])
     );
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_disk_is_formatted_that_has_the_last_copy_of_a_partition() {
+    let mut snapshot = snapshot(DYNAMIC, &[(3, Fault::Down)]).await;
+    let is_refused = |snapshot: &Snapshot| closing_checks(&ask(&ADD, 3, snapshot)).contains(&"no-last-replica");
+    assert!(!is_refused(&snapshot));
+    add_leaderless(&mut snapshot, &[3], &[3, 1], &[3]);
+    assert!(is_refused(&snapshot));
+}
+
+#[tokio::test(start_paused = true)]
+async fn controllers_that_each_lead_their_own_quorum_block_every_step() {
+    let mut snapshot = snapshot(DYNAMIC, &[]).await;
+    let mut controllers: Vec<&mut Node> = to_kafka_4::nodes(&mut snapshot, NodeKind::Controller).collect();
+    let of_leader = controllers.iter().find_map(|node| node.quorum_info().cloned());
+    let of_leader = of_leader.expect("a leader");
+    for node in &mut controllers {
+        let id = [3001, 3002, 3003].into_iter().find(|id| endpoint(*id) == node.endpoint);
+        let mut own = of_leader.clone();
+        own.leader = id.expect("a controller");
+        // With the same epoch, another guard would find them, too.
+        own.epoch = own.leader;
+        own.voters.retain(|voter| Some(voter.id) == id);
+        node.quorum.result = Ok(Quorum::Leader(own));
+    }
+    for report in [evaluate(&QUORUM_DYNAMIC, &snapshot), ask(&ADD, 3004, &snapshot)] {
+        assert_eq!(report.verdict, Verdict::Blocked, "{}", report.summary);
+        assert!(
+            closing_checks(&report).contains(&"separate-quorums"),
+            "{}",
+            report.summary
+        );
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn observer_only_gets_a_vote_once_it_has_all_metadata() {
+    let snapshot = snapshot(DYNAMIC, &[(3003, Fault::NotAdded), (3003, Fault::Lagging)]).await;
+    assert_eq!(
+        answer(&ADD, 3003, &snapshot),
+        (Verdict::NotYet, vec!["wait-for-metadata"])
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_voter_is_never_removed() {
+    let mut snapshot = snapshot(DYNAMIC, &[]).await;
+    let mut leader = 0;
+    for node in snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes) {
+        if let Ok(Quorum::Leader(quorum)) = &mut node.quorum.result {
+            leader = quorum.leader;
+            quorum.voters.retain(|voter| voter.id == leader);
+        }
+    }
+    for gate in [&REMOVE, &REPLACE] {
+        let report = ask(gate, leader, &snapshot);
+        assert_eq!(report.verdict, Verdict::Blocked, "{}", report.summary);
+        assert!(
+            closing_checks(&report).contains(&"has-other-voters"),
+            "{}",
+            report.summary
+        );
+    }
 }

@@ -14,6 +14,7 @@ use kraft_check::simulator::{Cluster, Fault, NodeFault, SharedCluster, Version, 
 use serde_json::Value;
 use support::simulated::{Fate, Simulated, cluster, content_plan, endpoint, two_probes};
 
+use crate::harness::acceptance::closing_checks;
 use crate::harness::gates::{membership, restart};
 use crate::harness::worded::Worded;
 use crate::verdicts::health::catching_up::throttled;
@@ -416,4 +417,15 @@ async fn no_replica_moves_while_nobody_can_accept_the_command() {
             "{kind:?}: {actions:?}"
         );
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn unregistered_broker_isnt_removed_while_it_has_replicas() {
+    let mut snapshot = snapshot(4, 3, |cluster| cluster.stop(3)).await;
+    let nodes = snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes);
+    for log in nodes.flat_map(|node| &mut node.log.result) {
+        log.brokers.retain(|broker| broker.id != 3);
+    }
+    let report = ask(3, &snapshot);
+    assert!(closing_checks(&report).contains(&"broker-exists"), "{}", report.summary);
 }

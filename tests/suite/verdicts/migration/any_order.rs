@@ -9,6 +9,7 @@ use support::random::all_or_some;
 use support::simulated::limited::{Hidden, Permission};
 use support::simulated::situations::{Addresses, CONTROLLERS, clusters, happen, snapshot};
 
+use crate::harness::acceptance::closing_checks;
 use crate::harness::gates::ask_for;
 use crate::unknown::hidden::every_fault;
 
@@ -61,7 +62,12 @@ async fn later_node_may_go_first_unless_another_one_restarts() {
 
         let restarting = observe(phase, &[(first.id().expect("an id"), Fault::Down)], None).await;
         let closed = in_any_order(gate, later, &restarting);
-        assert!(!closed.verdict.is_yes(), "{phase}: {}", closed.summary);
+        let waits_for_turn = closing_checks(&closed).iter().any(|id| id.starts_with("turn-to-"));
+        assert!(
+            !closed.verdict.is_yes() && waits_for_turn,
+            "{phase}: {}",
+            closed.summary
+        );
     }
 }
 

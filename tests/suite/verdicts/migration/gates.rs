@@ -24,6 +24,7 @@ use kraft_check::simulator::{Cluster, SharedCluster, Version, phases};
 use support::recordings::snapshots;
 use support::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
 
+use crate::harness::acceptance::assert_needs_acceptance;
 use crate::harness::gates::{gate, restart};
 use crate::harness::schema;
 
@@ -744,4 +745,21 @@ async fn the_node_that_limits_upgrades_is_named() {
     );
     let text = render(&open, Format::Human, Style::default(), &[]);
     assert!(text.contains("Controller 3009 supports up to 3.6-IV2 (14)."), "{text}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn custom_authorizer_leaves_zookeeper_once_a_person_accepts_it() {
+    let mut snapshot = snapshot("metadata-copied").await;
+    nodes(&mut snapshot, NodeKind::Broker).for_each(|node| set(node, "authorizer.class.name", "example.Authorizer"));
+    nodes(&mut snapshot, NodeKind::Controller).for_each(|node| set(node, "authorizer.class.name", STANDARD_AUTHORIZER));
+    let ask = |snapshot: &Snapshot| gate(STAGES[2], None, snapshot);
+    assert_needs_acceptance(ask, &snapshot, Verdict::Blocked, Waiver::AuthorizerFits);
+}
+
+#[tokio::test(start_paused = true)]
+async fn listener_with_the_name_of_the_controllers_needs_an_acceptance() {
+    let mut snapshot = snapshot("quorum-up").await;
+    nodes(&mut snapshot, NodeKind::Controller).for_each(|node| set(node, "controller.listener.names", "PLAINTEXT"));
+    let ask = |snapshot: &Snapshot| gate(STAGES[1], None, snapshot);
+    assert_needs_acceptance(ask, &snapshot, Verdict::Blocked, Waiver::ListenerNamesFit);
 }

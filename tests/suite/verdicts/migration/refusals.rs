@@ -21,12 +21,12 @@ use crate::harness::gates::{gate, restart, upgrade};
 use crate::harness::next_file::{trial, with_file};
 use crate::verdicts::upgrade::to_kafka_4::{nodes, problems, set};
 
-pub(super) const OF_BROKER: &str = "broker.id=1\nlisteners=PLAINTEXT://b1:9092\nzookeeper.connect=zk:2181\n\
+pub(crate) const OF_BROKER: &str = "broker.id=1\nlisteners=PLAINTEXT://b1:9092\nzookeeper.connect=zk:2181\n\
     log.dirs=/var/lib/kafka\ndefault.replication.factor=3\nmin.insync.replicas=2\n";
-pub(super) const QUORUM: &str = "controller.listener.names=CONTROLLER\n\
+pub(crate) const QUORUM: &str = "controller.listener.names=CONTROLLER\n\
     controller.quorum.voters=3001@c1:9093,3002@c2:9093,3003@c3:9093\n\
     listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT\n";
-pub(super) const FLAG: &str = "zookeeper.metadata.migration.enable=true\n";
+pub(crate) const FLAG: &str = "zookeeper.metadata.migration.enable=true\n";
 
 /// The key of `Fetch`, and its highest version.
 const FETCH_OF_3_6: (i16, i16) = (1, 15);
@@ -36,7 +36,7 @@ fn warnings(report: &Report) -> Vec<&str> {
 }
 
 /// The host of a broker whose files have stayed the same since its start.
-pub(super) fn host(snapshot: &Snapshot, id: i32) -> Host {
+pub(crate) fn host(snapshot: &Snapshot, id: i32) -> Host {
     let metadata = snapshot.probes[0]
         .nodes
         .iter()

@@ -2,19 +2,23 @@
 
 use std::sync::Arc;
 
+use kraft_check::engine::gate::Arguments;
 use kraft_check::facts::subject::Subject;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
-use kraft_check::probe::snapshot::{Error, ErrorKind, Expected, NodeId, Response, Snapshot, Waiver};
+use kraft_check::probe::snapshot::content::Item;
+use kraft_check::probe::snapshot::{Error, ErrorKind, Expected, Incarnation, NodeId, Response, Snapshot, Waiver};
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
+use kraft_check::questions::{ask, rolling_restart};
 use kraft_check::report::Verdict;
 use kraft_check::simulator::{Cluster, Fault, Mode, NodeFault, SharedCluster, Version, phases};
 use support::simulated::limited::{Failure, Hidden};
 use support::simulated::situations::{Addresses, clusters, snapshot};
-use support::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
+use support::simulated::{Fate, Simulated, cluster, content_plan, endpoint, two_probes};
 
+use crate::harness::acceptance::closing_checks;
 use crate::harness::binary::run;
 use crate::harness::gates::{gate, restart};
 use crate::harness::worded::Worded;
@@ -335,7 +339,7 @@ fn brokers_that_are_down_do_not_wait_for_each_other() {
 
 /// Each reason against a restart is necessary: in these situations, no other one prevents the harm.
 #[test]
-fn every_reason_against_a_restart_prevents_harm() {
+fn accident_closes_the_gate_with_its_reason() {
     let cases: [Danger; 10] = [
         // The session of the stopped broker is still valid, so it counts as in sync.
         (1_000, |cluster| cluster.stop(2), Subject::Broker(3), "broker 2 is down"),
@@ -469,4 +473,111 @@ fn a_lost_list_of_voters_protects_the_other_controllers() {
     let snapshot = with_voters(3003, None);
     let verdicts = CONTROLLERS.map(|id| restart(&[Subject::Controller(id)], &snapshot).verdict);
     assert_eq!(verdicts, [Verdict::NotYet, Verdict::NotYet, Verdict::Complete]);
+}
+
+#[test]
+fn broker_that_rejects_tickets_must_not_take_over() {
+    let mut snapshot = after(|_| {});
+    let nodes = snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes);
+    for node in nodes.filter(|node| node.endpoint == endpoint(2)) {
+        node.metadata.result = Err(Error::new(ErrorKind::TicketRejected, "the login was rejected"));
+    }
+    let other = restart(&[Subject::Broker(1)], &snapshot);
+    assert!(closing_checks(&other).contains(&"may-restart"), "{}", other.summary);
+    let own = restart(&[Subject::Broker(2)], &snapshot);
+    assert!(!closing_checks(&own).contains(&"may-restart"), "{}", own.summary);
+}
+
+#[test]
+fn no_election_while_zookeeper_cant_store_the_metadata() {
+    let mut snapshot = after(|_| {});
+    let mut leader = None;
+    let nodes = snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes);
+    for log in nodes.flat_map(|node| &mut node.log.result) {
+        log.unstorable = Some(vec![Item::Topic("orders".into())]);
+        leader = Some(log.leader);
+    }
+    for id in CONTROLLERS {
+        let summary = summary(Subject::Controller(id), &snapshot);
+        assert_eq!(
+            summary.contains("would write nothing to ZooKeeper"),
+            Some(id) == leader,
+            "{summary}"
+        );
+    }
+}
+
+#[test]
+fn no_broker_starts_before_empty_controllers_have_their_metadata_back() {
+    let mut snapshot = in_phase(
+        "finalized",
+        |cluster| BROKERS.into_iter().for_each(|id| cluster.stop(id)),
+        20_000,
+    );
+    let is_lost = |snapshot: &Snapshot| closing_checks(&health(snapshot)).contains(&"controllers-have-metadata");
+    assert!(!is_lost(&snapshot));
+    let nodes = snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes);
+    for log in nodes.flat_map(|node| &mut node.log.result) {
+        log.snapshot_end = None;
+        log.brokers.clear();
+    }
+    assert!(is_lost(&snapshot));
+    assert!(!restart(&[Subject::Broker(1)], &snapshot).verdict.is_yes());
+}
+
+#[test]
+fn rolling_restart_can_wait_until_a_restarted_broker_leads_again() {
+    let mut snapshot = after(|cluster| cluster.restart_broker(1, Mode::Migration));
+    snapshot.expected.former_processes = rolling_restart::running_processes(&after(|_| {}));
+    snapshot.expected.leaders_back = true;
+    let waits_for = |broker: NodeId| {
+        let mut snapshot = snapshot.clone();
+        let nodes = snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes);
+        for topics in nodes.flat_map(|node| &mut node.topics.result) {
+            topics.led_by_others = [(broker, 1)].into();
+        }
+        closing_checks(&ask(&rolling_restart::GATE, &Arguments::default(), &snapshot)).contains(&"leaders-back")
+    };
+    assert!(waits_for(1) && !waits_for(2));
+}
+
+#[test]
+fn rolling_restart_needs_the_former_processes_and_keeps_its_order() {
+    let mut snapshot = after(|_| {});
+    let closing = |nodes: &[Subject], snapshot: &Snapshot| {
+        let arguments = Arguments {
+            nodes: nodes.to_vec(),
+            ..Arguments::default()
+        };
+        closing_checks(&ask(&rolling_restart::GATE, &arguments, snapshot))
+    };
+    snapshot.expected.former_processes = rolling_restart::running_processes(&snapshot);
+    assert_eq!(closing(&[Subject::Broker(3)], &snapshot), ["turn-to-restart"]);
+    snapshot.expected.former_processes.remove(&2);
+    assert!(closing(&[], &snapshot).contains(&"start-recorded"));
+}
+
+#[test]
+fn node_that_had_no_process_has_restarted_once_it_runs() {
+    let mut snapshot = after(|_| {});
+    snapshot.expected.former_processes = rolling_restart::running_processes(&snapshot);
+    snapshot.expected.former_processes.insert(1, Incarnation::default());
+    let arguments = Arguments {
+        nodes: vec![Subject::Broker(1)],
+        ..Arguments::default()
+    };
+    assert_eq!(
+        ask(&rolling_restart::GATE, &arguments, &snapshot).verdict,
+        Verdict::Done
+    );
+}
+
+#[test]
+fn zookeeper_is_needed_until_the_finalization() {
+    let report = status(&in_phase("broker-3-on-kraft", zookeeper_down, 1_000), None);
+    assert!(
+        closing_checks(&report).contains(&"controllers-have-zookeeper"),
+        "{}",
+        report.summary
+    );
 }

@@ -2,14 +2,17 @@
 
 use std::sync::Arc;
 
+use kraft_check::facts::brokers::ADVERTISES_LOOPBACK;
 use kraft_check::facts::subject::Subject;
 use kraft_check::facts::subject::Subject::{Broker, Controller};
+use kraft_check::facts::view::ClusterView;
+use kraft_check::kafka::model::STATIC_BROKER_CONFIG;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
-use kraft_check::probe::snapshot::{Expected, Node, NodeId, Snapshot, recording};
+use kraft_check::probe::snapshot::{self, Expected, MinIsr, Node, NodeId, Peer, Snapshot, recording};
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::stages::STAGES;
-use kraft_check::report::{Report, Verdict};
+use kraft_check::report::{FindingStatus, Report, Verdict};
 use kraft_check::simulator::topics::{Partition, Topic};
 use kraft_check::simulator::{Cluster, Fault, NodeFault, SharedCluster, Version, phases};
 use support::simulated::{Fate, Simulated, cluster, content_plan, probe_at, two_probes};
@@ -17,6 +20,7 @@ use tokio::time::Instant;
 
 use crate::harness::gates::{gate, restart};
 use crate::simulator::rehearsed::HeldRehearsal;
+use crate::verdicts::upgrade::to_kafka_4::set;
 
 const BROKERS: [NodeId; 4] = [1, 2, 3, 4];
 const CONTROLLERS: [NodeId; 3] = [3001, 3002, 3003];
@@ -259,4 +263,82 @@ fn unknown_rack_is_only_a_usage_error_if_all_brokers_respond() {
             "{ran:?}"
         );
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn known_loss_counts_although_another_topic_is_unread() {
+    let mut snapshot = snapshot("finalized", vec![topic("orders".to_owned(), &[1, 2, 3], 2)]).await;
+    for node in nodes(&mut snapshot) {
+        let min_isr = MinIsr {
+            topic: "orders".into(),
+            min_isr: Some(2),
+            is_inherited: false,
+        };
+        node.min_isr.result = Ok(vec![min_isr]);
+        if let Ok(topics) = &mut node.topics.result {
+            topics
+                .degraded
+                .extend(["orders", "unread"].map(|topic| snapshot::Partition {
+                    topic: topic.into(),
+                    index: 0,
+                    error_code: 0,
+                    leader: 1,
+                    replicas: vec![1, 2, 3],
+                    isr: vec![1],
+                    offline: Vec::new(),
+                }));
+        }
+    }
+    let report = health(&snapshot);
+    let finding = report.findings.iter().find(|it| it.id == "no-under-min-isr");
+    assert_eq!(finding.expect("a finding").status, FindingStatus::NotYet);
+}
+
+#[tokio::test(start_paused = true)]
+async fn loopback_address_is_only_wrong_if_a_running_follower_stays_away() {
+    let healthy = snapshot("nothing-begun", Vec::new()).await;
+    let is_wrong = |leader: NodeId, offline: &[NodeId]| {
+        let mut snapshot = healthy.clone();
+        for node in nodes(&mut snapshot).filter(|node| node.configs.result.is_ok()) {
+            set(
+                node,
+                "advertised.listeners",
+                "PLAINTEXT://localhost:9092",
+                STATIC_BROKER_CONFIG,
+            );
+            node.peer = Some(Peer {
+                address: format!("10.0.0.{}:9092", node.endpoint.port),
+                server_name: None,
+            });
+            if let Ok(topics) = &mut node.topics.result {
+                topics.degraded.push(snapshot::Partition {
+                    topic: "orders".into(),
+                    index: 0,
+                    error_code: 0,
+                    leader,
+                    replicas: vec![leader, 3],
+                    isr: vec![leader],
+                    offline: offline.to_vec(),
+                });
+            }
+        }
+        let read = ADVERTISES_LOOPBACK.read(&ClusterView::latest(&snapshot), Broker(1));
+        read.expect("a value").value
+    };
+    assert_eq!(
+        [is_wrong(1, &[]), is_wrong(1, &[3]), is_wrong(2, &[])],
+        [true, false, false]
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn gate_of_a_whole_step_says_that_only_some_restarts_interrupt_a_topic() {
+    let snapshot = snapshot("metadata-copied", vec![topic("single".to_owned(), &[2], 1)]).await;
+    let report = gate(STAGES[2], None, &snapshot);
+    let warning = report.warnings.iter().find(|it| it.id == "topics-unavailable");
+    let message = &warning.expect("a warning").message;
+    assert!(
+        message.starts_with("During some of the restarts, clients can't"),
+        "{message}"
+    );
 }

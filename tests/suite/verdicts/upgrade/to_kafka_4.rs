@@ -19,6 +19,7 @@ use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::{Cluster, Fault, NodeFault, SharedCluster, Version, phases};
 use support::simulated::{Fate, Simulated, cluster, content_plan, plan, two_probes};
 
+use crate::harness::acceptance::assert_needs_acceptance;
 use crate::harness::gates::{gate, upgrade};
 use crate::harness::next_file::{trial, with_file};
 use crate::harness::worded::Worded;
@@ -298,6 +299,12 @@ async fn defective_and_unknown_releases_are_named() {
     assert_eq!(
         (report.verdict, problems(&report)),
         (Verdict::Blocked, vec!["release-sound"])
+    );
+    assert_needs_acceptance(
+        |it| judge("4.2.0", it),
+        &snapshot,
+        Verdict::Blocked,
+        Waiver::ReleaseSound,
     );
     let report = judge("4.2", &snapshot);
     assert_eq!(report.verdict, Verdict::Complete, "{}", report.summary);
@@ -814,4 +821,22 @@ async fn features_below_the_default_are_named_after_the_upgrade() {
         let message = warning(report).expect("a warning");
         assert!(message.ends_with("upgrade --feature group.version=1."), "{message}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn metadata_version_before_3_3_blocks_kafka_4() {
+    let ready = snapshot("finalized", &[]).await;
+    let is_refused = |level: i16| {
+        let mut snapshot = ready.clone();
+        for node in snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes) {
+            if let Ok(versions) = &mut node.api_versions.result {
+                versions.features.finalized = Some(level);
+            }
+            for (_, finalized) in node.log.result.iter_mut().flat_map(|log| &mut log.features) {
+                *finalized = level;
+            }
+        }
+        problems(&judge("4.0", &snapshot)).contains(&"metadata-version-supported")
+    };
+    assert!(is_refused(6) && !is_refused(7));
 }

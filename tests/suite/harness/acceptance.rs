@@ -1,0 +1,39 @@
+//! Tests a check together with its acceptance.
+
+use kraft_check::probe::snapshot::{Snapshot, Waiver};
+use kraft_check::report::{FindingStatus, Report, Verdict};
+use strum::IntoEnumIterator;
+
+pub(crate) fn accepting(mut snapshot: Snapshot, waivers: impl IntoIterator<Item = Waiver>) -> Snapshot {
+    snapshot.expected.accepted.extend(waivers);
+    snapshot
+}
+
+/// The checks that have failed or are unknown.
+pub(crate) fn closing_checks(report: &Report) -> Vec<&'static str> {
+    let closing = report.findings.iter().filter(|it| it.status < FindingStatus::Skipped);
+    closing.map(|finding| finding.id).collect()
+}
+
+/// The check with the id of `waiver` gives the answer this verdict. That acceptance makes it a yes, and no other does.
+#[track_caller]
+pub(crate) fn assert_needs_acceptance(
+    ask: impl Fn(&Snapshot) -> Report,
+    snapshot: &Snapshot,
+    verdict: Verdict,
+    waiver: Waiver,
+) {
+    let closed = ask(snapshot);
+    assert!(
+        closed.verdict == verdict && closing_checks(&closed).contains(&waiver.id()),
+        "{waiver}: {} {:?}",
+        closed.summary,
+        closing_checks(&closed)
+    );
+    let open = ask(&accepting(snapshot.clone(), [waiver]));
+    assert_eq!(open.verdict, Verdict::Complete, "{waiver}: {}", open.summary);
+    assert_eq!(Vec::from_iter(open.accepted), [waiver]);
+    let others = Waiver::iter().filter(|other| *other != waiver);
+    let with_others = ask(&accepting(snapshot.clone(), others));
+    assert!(!with_others.verdict.is_yes(), "{waiver}: {}", with_others.summary);
+}

@@ -1,0 +1,94 @@
+//! Some leaders only get their followers back through a restart that interrupts clients. A person can accept that, but
+//! only for a leader whose fault is proven.
+
+use kraft_check::facts::subject::Subject::Broker;
+use kraft_check::kafka::{Error, ErrorKind};
+use kraft_check::probe::snapshot::trial::{Attempt, Host, Outcome, Peer};
+use kraft_check::probe::snapshot::{NodeKind, Partition, Snapshot, Waiver};
+use kraft_check::report::{Report, Verdict};
+use support::simulated::endpoint;
+
+use crate::harness::acceptance::{accepting, assert_needs_acceptance};
+use crate::harness::gates::restart;
+use crate::harness::next_file::{trial, with_file};
+use crate::verdicts::health::stuck_leaders::follower_that_keeps_up;
+use crate::verdicts::migration::gates::snapshot;
+use crate::verdicts::migration::refusals::{OF_BROKER, host};
+use crate::verdicts::upgrade::to_kafka_4::nodes;
+
+fn ask(snapshot: &Snapshot) -> Report {
+    restart(&[Broker(1)], snapshot)
+}
+
+/// Broker 1 is the only in-sync replica of another partition, whose other replica is on broker 2.
+fn add_lone_leader(snapshot: &mut Snapshot) {
+    for topics in nodes(snapshot, NodeKind::Broker).flat_map(|node| &mut node.topics.result) {
+        topics.degraded.push(Partition {
+            topic: "orders".into(),
+            index: 99,
+            error_code: 0,
+            leader: 1,
+            replicas: vec![1, 2],
+            isr: vec![1],
+            offline: Vec::new(),
+        });
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_a_stuck_leader_may_interrupt_its_partitions() {
+    let mut stuck = follower_that_keeps_up().await;
+    add_lone_leader(&mut stuck);
+    let needed_as_follower = ask(&accepting(stuck.clone(), [Waiver::StuckLeaderHandsOver]));
+    assert_eq!(
+        needed_as_follower.verdict,
+        Verdict::NotYet,
+        "{}",
+        needed_as_follower.summary
+    );
+    for topics in nodes(&mut stuck, NodeKind::Broker).flat_map(|node| &mut node.topics.result) {
+        topics.degraded.retain(|partition| partition.leader == 1);
+    }
+    assert_needs_acceptance(ask, &stuck, Verdict::Blocked, Waiver::StuckLeaderHandsOver);
+
+    let mut working = snapshot("metadata-copied").await;
+    add_lone_leader(&mut working);
+    let accepted = accepting(working, [Waiver::StuckLeaderHandsOver]);
+    assert_eq!(ask(&accepted).verdict, Verdict::NotYet);
+}
+
+/// The results of the login of broker 1 at its own listener, and at that of broker 2.
+async fn with_logins(at_itself: Outcome, at_other: Outcome) -> Snapshot {
+    let cluster = snapshot("nothing-begun").await;
+    let mut snapshot = with_file(&cluster, 1, Some(OF_BROKER), OF_BROKER);
+    add_lone_leader(&mut snapshot);
+    let attempt = |id, outcome| Attempt {
+        peer: Peer::Broker(id),
+        endpoint: endpoint(id),
+        outcome,
+    };
+    trial(&mut snapshot).host = Some(Host {
+        attempt_at_itself: Some(attempt(1, at_itself)),
+        attempts: vec![attempt(2, at_other)],
+        ..host(&cluster, 1)
+    });
+    snapshot
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_a_leader_that_refuses_its_followers_may_take_its_partitions_offline() {
+    let failed = |kind| Outcome::Failed(Error::new(kind, "a reason"));
+    for kind in [ErrorKind::TlsWrongHostname, ErrorKind::SaslFailed, ErrorKind::Refused] {
+        let cut_off = with_logins(failed(kind), Outcome::Works).await;
+        assert_needs_acceptance(ask, &cut_off, Verdict::Blocked, Waiver::FollowersConnect);
+    }
+    for (at_itself, at_other) in [
+        (Outcome::Works, Outcome::Works),
+        (failed(ErrorKind::TimedOut), Outcome::Works),
+        (failed(ErrorKind::SaslFailed), failed(ErrorKind::TimedOut)),
+    ] {
+        let unproven = accepting(with_logins(at_itself, at_other).await, [Waiver::FollowersConnect]);
+        let report = ask(&unproven);
+        assert!(!report.verdict.is_yes(), "{}", report.summary);
+    }
+}
