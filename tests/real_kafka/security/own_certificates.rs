@@ -37,10 +37,9 @@ fn gate_and_kafka_agree_about_certificates() {
     assert_eq!(ids(&ask_gate(&lab, "")["problems"]), ["listeners-open"]);
     lead_after_restart(&mut lab);
     lab.await_isr(TOPIC, &[1]);
-    assert!(
-        !ask_gate(&lab, "").to_string().contains("--accept"),
-        "the cause remains"
-    );
+    let cause_remains = ask_gate(&lab, " --accept followers-connect");
+    assert_eq!(cause_remains["exit_code"], 2);
+    assert_eq!(ids(&cause_remains["problems"]), ["listeners-open"]);
 
     issue(&lab, 1, &of_servers, "127.0.0.1", None);
     assert_eq!(ids(&ask_gate(&lab, "")["problems"]), ["followers-connect"]);
