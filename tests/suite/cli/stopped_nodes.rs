@@ -156,26 +156,6 @@ fn nodes_that_are_down_may_start() {
     }
 }
 
-#[test]
-fn controller_that_a_rollback_has_stopped_must_not_start() {
-    for (phase, advice) in [
-        ("controllers-stopped", "choose-direction"),
-        ("controllers-removed", "give-up-controllers"),
-        ("broker-3-back-on-zookeeper", "solve-problem"),
-    ] {
-        for controllers in [1, 3] {
-            let held = HeldRehearsal::at(phase, &format!("--brokers 3 --controllers {controllers}"));
-            let answer = held.ask("gate restart controller/3001");
-            assert_eq!(
-                answer["verdict"], "unknown",
-                "{phase}, {controllers}: {}",
-                answer["summary"]
-            );
-            assert_eq!(answer["next_actions"][0]["id"], advice, "{phase}, {controllers}");
-        }
-    }
-}
-
 /// A firewall that rejects connections looks the same from this host.
 #[test]
 fn controllers_that_all_refuse_connections_need_a_start_and_no_restart() {

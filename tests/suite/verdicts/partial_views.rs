@@ -7,8 +7,9 @@ use kraft_check::facts::subject::Subject::{Broker, Controller};
 use kraft_check::facts::truth::Truth;
 use kraft_check::facts::values::BrokerMode;
 use kraft_check::facts::view::ClusterView;
-use kraft_check::probe::snapshot::{Node, NodeId, NodeKind, Snapshot, Waiver};
+use kraft_check::probe::snapshot::{Error, ErrorKind, Node, NodeId, NodeKind, Quorum, Response, Snapshot, Waiver};
 use kraft_check::questions::health::cluster::health;
+use kraft_check::questions::health::node::node_health;
 use kraft_check::questions::migration::complete::{Options, evaluate, evaluate_with};
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
@@ -157,10 +158,23 @@ async fn silent_address_in_a_flag_isnt_taken_for_a_replaced_controller() {
 #[tokio::test(start_paused = true)]
 async fn voter_keeps_its_address_although_a_former_controller_has_registered_it() {
     let mut snapshot = observe("upgrade-finalized", &[], None).await;
+    // Only the registrations show the ids.
+    for node in snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes) {
+        node.configs = Response::default();
+        node.reported_id = Response::default();
+    }
     for node in nodes(&mut snapshot, NodeKind::Controller) {
         node.configured_id = None;
+        if let Ok(Quorum::Leader(quorum)) = &mut node.quorum.result {
+            quorum.nodes.clear();
+        }
         if let Ok(log) = &mut node.log.result {
-            let mut former = log.controllers[0].clone();
+            let mut former = log
+                .controllers
+                .iter()
+                .find(|it| it.id != log.leader)
+                .expect("a standby")
+                .clone();
             former.id = 2999;
             log.controllers.insert(0, former);
         }
@@ -187,5 +201,18 @@ fn zookeeper_broker_with_an_unknown_flag_only_rules_out_kraft() {
     assert_eq!(
         modes.map(|mode| KnownMode::WithUnknownFlag.is(mode)),
         [Truth::Unknown, Truth::Unknown, Truth::False]
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn node_isnt_healthy_if_its_address_leads_to_another_one() {
+    let mut snapshot = observe("finalized", &[], None).await;
+    for node in nodes(&mut snapshot, NodeKind::Broker) {
+        node.configs.result = Err(Error::new(ErrorKind::ErrorCode, "INVALID_REQUEST"));
+    }
+    let report = node_health(Broker(1), &snapshot);
+    assert_eq!(
+        (report.verdict, closing_checks(&report)),
+        (Verdict::Unknown, vec!["node-has-id"])
     );
 }

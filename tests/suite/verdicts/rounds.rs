@@ -275,7 +275,10 @@ async fn three_racks_need_at_most_13_rounds_with_a_tenth_at_once() {
 
 #[tokio::test(start_paused = true)]
 async fn second_broker_of_a_rack_waits_until_the_first_one_has_finished() {
-    let snapshot = snapshot(&in_three_racks(6), 2).await;
-    let is_open = |id: &NodeId| gate(STAGES[1], Some(Subject::Broker(*id)), &snapshot).verdict.is_yes();
-    assert_eq!((1..=6).filter(is_open).count(), 1);
+    let snapshot = snapshot(&in_three_racks(9), 2).await;
+    let reports = (1..=9).map(|id| gate(STAGES[1], Some(Subject::Broker(id)), &snapshot));
+    let (open, closed): (Vec<Report>, Vec<Report>) = reports.partition(|report| report.verdict.is_yes());
+    assert_eq!(open.len(), 1);
+    let names_reason = |report: &Report| report.summary.to_string().contains("the first broker restarts alone");
+    assert!(closed.iter().any(names_reason));
 }

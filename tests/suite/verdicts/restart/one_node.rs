@@ -18,10 +18,11 @@ use support::simulated::limited::{Failure, Hidden};
 use support::simulated::situations::{Addresses, clusters, snapshot};
 use support::simulated::{Fate, Simulated, cluster, content_plan, endpoint, two_probes};
 
-use crate::harness::acceptance::closing_checks;
+use crate::harness::acceptance::{accepting, closing_checks};
 use crate::harness::binary::run;
 use crate::harness::gates::{gate, restart};
 use crate::harness::worded::Worded;
+use crate::simulator::rehearsed::HeldRehearsal;
 
 const BROKERS: [NodeId; 3] = [1, 2, 3];
 const CONTROLLERS: [NodeId; 3] = [3001, 3002, 3003];
@@ -580,4 +581,36 @@ fn zookeeper_is_needed_until_the_finalization() {
         "{}",
         report.summary
     );
+}
+
+#[test]
+fn controller_that_a_rollback_has_stopped_must_not_start() {
+    for (phase, advice) in [
+        ("controllers-stopped", "choose-direction"),
+        ("controllers-removed", "give-up-controllers"),
+        ("broker-3-back-on-zookeeper", "solve-problem"),
+    ] {
+        for controllers in [1, 3] {
+            let held = HeldRehearsal::at(phase, &format!("--brokers 3 --controllers {controllers}"));
+            let answer = held.ask("gate restart controller/3001");
+            assert_eq!(
+                answer["verdict"], "unknown",
+                "{phase}, {controllers}: {}",
+                answer["summary"]
+            );
+            assert_eq!(answer["next_actions"][0]["id"], advice, "{phase}, {controllers}");
+        }
+    }
+}
+
+#[test]
+fn broker_without_a_session_restarts_once_a_person_has_checked_its_connection() {
+    let mut snapshot = after(|_| {});
+    for node in snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes) {
+        node.min_isr.result = Err(Error::new(ErrorKind::TimedOut, "no answer"));
+    }
+    let node = [Subject::Broker(1)];
+    assert_eq!(closing_checks(&restart(&node, &snapshot)), ["interruptions-checked"]);
+    let checked = accepting(snapshot, [Waiver::BrokerHasSession]);
+    assert_eq!(restart(&node, &checked).verdict, Verdict::Complete);
 }
