@@ -23,7 +23,7 @@ use kraft_check::report::{FindingStatus, Report, Verdict, exit};
 use kraft_check::rules::brokers::members::FENCED_BROKERS;
 use support::answers::{
     ON_KRAFT, ON_ZOOKEEPER, broker, broker_at, leader, leadership, lists, log, place, probe, probe_response,
-    registered, scrape, snapshot, standby,
+    registered, scrape, silent, snapshot, standby,
 };
 
 const MIGRATED: usize = 2;
@@ -680,4 +680,16 @@ fn broker_without_a_known_id_counts_with_its_mode() {
         let read = BROKER_ON_ZOOKEEPER.read(&ClusterView::latest(&snapshot), Subject::Quorum);
         assert_eq!(read.is_ok_and(|it| it.value), uses_zookeeper);
     }
+}
+
+#[test]
+fn gauge_of_one_controller_counts_while_the_endpoint_of_another_fails() {
+    let failed = Scrape {
+        metrics: silent(),
+        ..scrape(3002, 1.0)
+    };
+    let nodes = [leader(3001, &[(3002, Some(400))]), standby(3002)];
+    let snapshot = snapshot(&[], &[3001, 3002], [probe(nodes, [scrape(3001, 1.0), failed])]);
+    let read = POST_MIGRATION_OBSERVED.read(&ClusterView::latest(&snapshot), Subject::Quorum);
+    assert!(read.is_ok_and(|it| !it.value));
 }

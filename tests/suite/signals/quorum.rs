@@ -5,12 +5,14 @@ use kraft_check::facts::migration_state::MIGRATION_STATE;
 use kraft_check::facts::subject::Subject;
 use kraft_check::facts::values::ZkMigrationState;
 use kraft_check::facts::view::ClusterView;
-use kraft_check::probe::snapshot::{Error, ErrorKind, Node, Scrape};
+use kraft_check::probe::snapshot::{Configs, DiscoveredVia, Error, ErrorKind, Node, Response, Scrape};
+use kraft_check::questions::health::node::node_health;
 use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::{FindingStatus, Verdict};
 use support::answers::{
-    ON_KRAFT, ON_ZOOKEEPER, broker, leader, leadership, probe, probe_response, scrape, silent, snapshot, standby,
+    ON_KRAFT, ON_ZOOKEEPER, broker, cluster_check, leader, leadership, probe, probe_response, scrape, silent, snapshot,
+    standby,
 };
 
 const CONTROLLERS: &[i32] = &[3001, 3002, 3003];
@@ -256,4 +258,31 @@ fn rejected_credentials_deny_access() {
         (Verdict::Unknown, true),
         "the id of the broker is unknown"
     );
+}
+
+#[test]
+fn controller_knows_no_leader_if_the_one_that_it_names_has_stopped() {
+    let status = |kind: ErrorKind| {
+        let mut follower = Node {
+            cluster_check: cluster_check(true),
+            configs: probe_response(Ok(Configs {
+                id: 3002,
+                ..Configs::default()
+            })),
+            ..standby(3002)
+        };
+        follower.cluster_check.result.as_mut().expect("a response").leader = Some(3001);
+        let named = Node {
+            found: Some(DiscoveredVia::Quorum),
+            api_versions: probe_response(Err(Error::new(kind, "a reason"))),
+            quorum: Response::default(),
+            ..standby(3001)
+        };
+        let snapshot = snapshot(&[], CONTROLLERS, [probe([follower, named], [])]);
+        let report = node_health(Subject::Controller(3002), &snapshot);
+        let finding = report.findings.iter().find(|it| it.id == "controller-knows-leader");
+        finding.expect("a finding").status
+    };
+    assert_eq!(status(ErrorKind::Refused), FindingStatus::NotYet);
+    assert_eq!(status(ErrorKind::TimedOut), FindingStatus::Unknown);
 }

@@ -290,3 +290,31 @@ fn person_rules_out_a_finalization_that_no_node_reports() {
     assert!(is_closed_by(waiver, &snapshot));
     assert!(!is_closed_by(waiver, &accepting(snapshot, [waiver])));
 }
+
+/// A directory that is formatted for KRaft would break the last step of the rollback.
+#[tokio::test(start_paused = true)]
+async fn start_in_a_rollback_formats_no_disk() {
+    let mut starts = 0;
+    for phase in [
+        "again-all-on-kraft",
+        "broker-1-back-in-migration-mode",
+        "controllers-removed",
+    ] {
+        let report = rollback(
+            Some(Subject::Broker(2)),
+            &observe(phase, &[(2, Fault::Down)], None).await,
+        );
+        starts += report
+            .actions
+            .iter()
+            .filter(|it| it.nodes == [Subject::Broker(2)])
+            .count();
+        let mut cautions = report.actions.iter().flat_map(|action| &action.cautions);
+        assert!(
+            cautions.all(|it| it.id != "format-disk"),
+            "{phase}: {:#?}",
+            report.actions
+        );
+    }
+    assert_eq!(starts, 3);
+}

@@ -7,6 +7,7 @@ use kraft_check::facts::subject::Subject::{Broker, Controller};
 use kraft_check::facts::truth::Truth;
 use kraft_check::facts::values::BrokerMode;
 use kraft_check::facts::view::ClusterView;
+use kraft_check::probe::snapshot::trial::{Host, NodeProcess};
 use kraft_check::probe::snapshot::{Error, ErrorKind, Node, NodeId, NodeKind, Quorum, Response, Snapshot, Waiver};
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::health::node::node_health;
@@ -25,6 +26,7 @@ use support::simulated::situations::{Addresses, CONTROLLERS, clusters, happen, s
 
 use crate::harness::acceptance::{accepting, closing_checks};
 use crate::harness::gates::{gate, restart, rollback};
+use crate::harness::next_file::{trial, with_file};
 use crate::verdicts::emergencies::steps;
 use crate::verdicts::upgrade::to_kafka_4::nodes;
 
@@ -215,4 +217,30 @@ async fn node_isnt_healthy_if_its_address_leads_to_another_one() {
         (report.verdict, closing_checks(&report)),
         (Verdict::Unknown, vec!["node-has-id"])
     );
+}
+
+#[tokio::test(start_paused = true)]
+async fn lost_response_of_a_controller_is_no_rejected_login() {
+    let hidden = Hidden::Api(ApiKey::DescribeQuorum, Some(3003));
+    let report = health(&observe("controller-3002-without-the-flag", &[], Some(hidden)).await);
+    assert_eq!(report.verdict, Verdict::Unknown, "{}", report.summary);
+}
+
+#[tokio::test(start_paused = true)]
+async fn node_whose_process_listens_doesnt_hang_because_its_address_refuses() {
+    let mut snapshot = with_file(
+        &observe("finalized", &[(3003, Fault::Down)], None).await,
+        3003,
+        None,
+        "",
+    );
+    let process = NodeProcess {
+        listens: Some(true),
+        ..NodeProcess::default()
+    };
+    trial(&mut snapshot).host = Some(Host {
+        process: Some(process),
+        ..Host::default()
+    });
+    assert_eq!(ClusterView::latest(&snapshot).life(Controller(3003)), Life::SeemsToRun);
 }

@@ -217,3 +217,12 @@ fn outages_only_needs_the_format_of_nagios() {
         "{refused:?}"
     );
 }
+
+#[tokio::test(start_paused = true)]
+async fn partition_with_one_failed_replica_isnt_offline_without_a_controller() {
+    let cluster = with_stopped("finalized", &[3001, 3002, 3003]);
+    let cluster = happen(&[(2, Fault::Silent)], &cluster);
+    let report = health(&snapshot(&cluster, Addresses::All, None).await.expect("a snapshot"));
+    let impact = report.impact.expect("an impact");
+    assert!(impact.offline.count == 0 && impact.read_only.count > 0, "{impact:?}");
+}

@@ -2,12 +2,14 @@
 
 use kraft_check::engine::gate::Gate;
 use kraft_check::facts::subject::{Member, Subject};
+use kraft_check::facts::view::ClusterView;
 use kraft_check::probe::snapshot::{Endpoint, Node, NodeId, NodeKind, Placement, Quorum, Snapshot};
 use kraft_check::questions::membership::controllers::{ADD, REMOVE, REPLACE};
 use kraft_check::questions::membership::dynamic_quorum::QUORUM_DYNAMIC;
 use kraft_check::questions::migration::complete::{Options, evaluate, evaluate_with};
 use kraft_check::questions::migration::status::status;
 use kraft_check::report::{Report, Verdict};
+use kraft_check::rules::quorum::lag::VOTER_LAG;
 use kraft_check::simulator::Fault;
 use support::simulated::endpoint;
 
@@ -391,4 +393,11 @@ async fn only_voter_is_never_removed() {
             report.summary
         );
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn lag_of_a_voter_with_a_new_disk_is_that_of_its_observer() {
+    let snapshot = snapshot(DYNAMIC, &[(3003, Fault::NewDisk)]).await;
+    let lag = VOTER_LAG.read(&ClusterView::latest(&snapshot), Subject::Controller(3003));
+    assert!(lag.as_ref().is_ok_and(|lag| lag.value.0 < 5_000), "{lag:?}");
 }
