@@ -12,12 +12,14 @@
 
 use std::collections::BTreeSet;
 
+use crate::facts::cluster::CLUSTER_MATCH;
 use crate::facts::identity::node_error;
 use crate::facts::migration_state::is_migrated;
 use crate::facts::mode::running_mode;
 use crate::facts::standing::is_fenced;
 use crate::facts::subject::Subject;
 use crate::facts::truth::Truth;
+use crate::facts::values::ClusterMatch;
 use crate::kafka::server_properties::Obstacle;
 use crate::kafka::server_properties::image_choice::Basis;
 use crate::kafka::server_properties::settings::{
@@ -230,7 +232,10 @@ fn is_proof(file: NextFile<'_, '_>) -> bool {
 /// A node can also run with a flaw that keeps it from its peers.
 fn works(file: NextFile<'_, '_>) -> bool {
     let view = file.view;
-    if view.node(file.node).is_ok_and(|node| node_error(node).is_some()) {
+    let has_error = view.node(file.node).is_ok_and(|node| node_error(node).is_some());
+    // No response shows which node causes this, so the file of each must show it.
+    let are_nodes_split = CLUSTER_MATCH.is(ClusterMatch::Other).truth(view, Subject::Quorum);
+    if has_error || are_nodes_split.is_proven() {
         return false;
     }
     let Subject::Broker(id) = file.node else {

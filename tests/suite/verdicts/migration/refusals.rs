@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use kraft_check::engine::addendum::Addendum;
 use kraft_check::facts::subject::Subject::{Broker, Controller};
 use kraft_check::kafka::model::STATIC_BROKER_CONFIG;
 use kraft_check::kafka::server_properties::{Meta, Obstacle};
@@ -12,9 +13,11 @@ use kraft_check::probe::snapshot::trial::{
 };
 use kraft_check::probe::snapshot::{NodeKind, Response, Snapshot};
 use kraft_check::questions::migration::stages::STAGES;
+use kraft_check::questions::migration::status::status_with_file;
 use kraft_check::report::{Report, Verdict};
 use strum::IntoEnumIterator;
 use support::answers::probe_response;
+use support::simulated::endpoint;
 
 use super::gates::{limit_node, snapshot};
 use crate::harness::gates::{gate, restart, upgrade};
@@ -258,4 +261,21 @@ async fn misspelled_line_of_the_running_node_is_no_change() {
         warnings(&restart(&[Broker(1)], &with_file(&cluster, 1, Some(running), &file))).contains(&"file-differs")
     };
     assert!(!differs(&file) && differs(OF_BROKER));
+}
+
+#[tokio::test(start_paused = true)]
+async fn running_broker_doesnt_prove_a_list_that_names_another_quorum() {
+    let mut cluster = snapshot("broker-1-in-migration-mode").await;
+    let voters = format!("3009@{}", endpoint(3001));
+    for broker in nodes(&mut cluster, NodeKind::Broker).filter(|node| node.endpoint == endpoint(1)) {
+        set(broker, "controller.quorum.voters", &voters, STATIC_BROKER_CONFIG);
+    }
+    let file = format!("{OF_BROKER}{QUORUM}{FLAG}controller.quorum.voters={voters}");
+    let snapshot = with_file(&cluster, 1, Some(&file), &file);
+    let report = status_with_file(&snapshot, Some(Broker(1)), None, Addendum::default());
+    assert!(
+        problems(&report).contains(&"file-fits-cluster"),
+        "{:?}",
+        problems(&report)
+    );
 }
