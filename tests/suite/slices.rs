@@ -85,3 +85,12 @@ fn unknown_slice_is_a_usage_error() {
         "{output:?}"
     );
 }
+
+#[test]
+fn mutants_get_the_tests_of_cargo_quick() {
+    let table = |file: &str| read(file).parse::<toml::Table>().expect(file);
+    let quick = table(".cargo/config.toml")["alias"]["quick"].clone();
+    let mutants = table(".cargo/mutants.toml")["additional_cargo_test_args"].clone();
+    let words = |list: toml::Value| list.as_array().expect("a list").clone();
+    assert!(words(quick).ends_with(&words(mutants)));
+}
