@@ -72,6 +72,28 @@ fn journal_shows_the_cause_of_each_failure() {
     });
 }
 
+#[test]
+#[ignore = "needs root, so only the release tier runs it"]
+fn log_of_a_stopped_node_is_found_through_its_unit() {
+    Site::with_client(ONE_CONTROLLER, |site, _| {
+        site.hosts.write(HOST, "/etc/kafka/variables", "LOG_DIR=/srv/logs\n");
+        let unit = format!(
+            "[Service]\nEnvironmentFile=/etc/kafka/variables\nStandardOutput=file:/srv/logs/server.log\n\
+             ExecStart=\nExecStart={START} --override num.io.threads=many\n"
+        );
+        site.hosts.amend_service(HOST, "kafka", &unit);
+        site.hosts
+            .as_root(HOST, "mkdir -p /srv/logs; systemctl restart kafka || true");
+        let command = "kraft-check status --server-properties /etc/kafka/server.properties";
+        eventually(Duration::from_mins(1), || {
+            let output = binary::output(&mut site.hosts.shell("root", HOST, command));
+            let text = String::from_utf8(output.stdout).expect("text");
+            let is_quoted = text.contains("/srv/logs/server.log") && text.contains("num.io.threads");
+            require(is_quoted, || text)
+        });
+    });
+}
+
 /// Waits until the answer has an error, and quotes all these texts.
 fn shows(site: &Site, causes: &[&str]) {
     let heading = "`docker logs` or `kubectl logs`:";
