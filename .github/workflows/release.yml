@@ -1,4 +1,4 @@
-# Tests, builds and publishes a version: git tag v0.6.0 && git push origin v0.6.0
+# Tests, builds and publishes a version: git tag v0.7.0 && git push origin v0.7.0
 name: release
 on:
   push:
