@@ -134,6 +134,16 @@ impl Cluster {
         });
     }
 
+    /// Waits until every running broker has forgotten its topics.
+    pub(crate) fn await_no_topics(&mut self) {
+        self.wait_for("no topics on any broker", |cluster| {
+            cluster.check_every_broker(|metadata, _running| match metadata.topics.len() {
+                0 => Ok(()),
+                known => Err(format!("knows {known} topics")),
+            })
+        });
+    }
+
     /// If replicas stay out of sync, restarts each leader that kraft-check names. Returns whether there was one.
     pub(crate) fn free_stuck_leaders(&mut self) -> bool {
         let mut has_restarted = false;
