@@ -102,6 +102,7 @@ fn stale_migration_znode_stalls_the_second_migration() {
     walk.watch("a stale znode keeps the copy away", &mut cluster, LATER, |cluster| {
         cluster.provision_controllers();
         cluster.restart_broker(1, BrokerMode::Migration);
+        sleep(NO_COPY_COMES);
         // The controller skips the copy, and sends its empty metadata to the broker.
         cluster.await_no_topics();
         cluster.await_state(PRE_MIGRATION);
