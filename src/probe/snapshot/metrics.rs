@@ -118,15 +118,15 @@ fn ends_with(name: &str, words: &[&str]) -> bool {
     ending.all(|letter| remaining.next() == Some(letter))
 }
 
-fn letters(text: &str) -> impl DoubleEndedIterator<Item = char> {
-    text.chars()
-        .filter(char::is_ascii_alphanumeric)
+fn letters(text: &str) -> impl DoubleEndedIterator<Item = u8> {
+    text.bytes()
+        .filter(u8::is_ascii_alphanumeric)
         .map(|letter| letter.to_ascii_lowercase())
 }
 
 /// The letters and digits, in lower case.
 pub(crate) fn plain(name: &str) -> String {
-    letters(name).collect()
+    letters(name).map(char::from).collect()
 }
 
 /// Samples whose name contains `controller`, samples with a custom name, the state of a broker, and the version of
