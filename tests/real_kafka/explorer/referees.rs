@@ -158,7 +158,7 @@ impl Referees {
         }
     }
 
-    /// For a disturbance that has settled. `status` has the words of that command.
+    /// For a disturbance that settles. `status` has the words of that command.
     pub(super) fn check_impact(
         &mut self,
         deployment: &Deployment,
@@ -169,10 +169,8 @@ impl Referees {
         let unseen = impact::unseen_topics(&self.content, deployment, trouble);
         let mut comparison = None;
         let result = within(OUTAGE, || {
-            let snapshot = history.next_snapshot();
-            comparison
-                .insert(impact::compare(&mut self.clients, deployment, status, &snapshot))
-                .verdict(&unseen)
+            let settled = impact::compare_when_settled(&mut self.clients, deployment, status, history);
+            comparison.insert(settled).verdict(&unseen)
         });
         history.note_impact(
             deployment.phase(),

@@ -3,18 +3,24 @@
 use std::collections::BTreeSet;
 use std::fmt;
 use std::path::Path;
+use std::time::{Duration, Instant};
 
 use super::clients::{Clients, Partition};
 use crate::explorer::answers::Answer;
 use crate::explorer::content::Content;
 use crate::explorer::deployment::Deployment;
 use crate::explorer::disturbances::Disturbance;
+use crate::explorer::history::History;
 use crate::harness::operator::strings;
 use crate::harness::{ask, binary};
 
 /// Each of them must show an outage.
 const MONITORS: [&str; 3] = ["status", "health", "status --outages-only"];
 const STATES: [&str; 4] = ["OK", "WARNING", "CRITICAL", "UNKNOWN"];
+
+/// A ZooKeeper broker waits 30 seconds for a frozen controller, once with its heartbeat and once with a change of the
+/// replicas in sync. In between, it is fenced and has stale metadata.
+const SETTLING: Duration = Duration::from_secs(90);
 
 pub(super) struct Comparison {
     /// The topics with a partition that has refused the write before and after the question.
@@ -28,13 +34,24 @@ pub(super) struct Comparison {
     states: [&'static str; 3],
 }
 
-/// Writes before and after the question, so that the answer is about a known state.
-pub(super) fn compare(
+/// Repeats the comparison while Kafka still changes which writes it accepts. Returns the last one.
+pub(super) fn compare_when_settled(
     clients: &mut Clients,
     deployment: &Deployment,
     status: &[String],
-    snapshot: &Path,
+    history: &History,
 ) -> Comparison {
+    let deadline = Instant::now() + SETTLING;
+    loop {
+        let comparison = compare(clients, deployment, status, &history.next_snapshot());
+        if comparison.is_settled || Instant::now() > deadline {
+            return comparison;
+        }
+    }
+}
+
+/// Writes before and after the question, so that the answer is about a known state.
+fn compare(clients: &mut Clients, deployment: &Deployment, status: &[String], snapshot: &Path) -> Comparison {
     let all = clients.all();
     let before = clients.write(deployment, &all);
     let status = Answer::to(status, Some(snapshot));
