@@ -5,7 +5,8 @@ use kraft_check::facts::mode::BROKER_MODE;
 use kraft_check::facts::subject::Subject;
 use kraft_check::facts::values::BrokerMode;
 use kraft_check::facts::view::ClusterView;
-use kraft_check::probe::snapshot::{ErrorKind, Node, Peer};
+use kraft_check::probe::snapshot::{Cluster, ErrorKind, Node, Peer};
+use kraft_check::rules::quorum::voters::ANSWERS_AS_CONTROLLER;
 use support::answers::{ON_KRAFT, broker, broker_at, leader, leadership, lists, place, probe, snapshot, standby};
 
 fn mode(id: i32, nodes: impl Into<Vec<Node>>) -> Result<BrokerMode, (ErrorKind, String)> {
@@ -81,7 +82,7 @@ fn addresses_of_brokers_and_controllers_are_not_interchangeable() {
     broker_as_controller.api_versions = broker(1, ON_KRAFT, false).api_versions;
     let snapshot = snapshot(&[], &[3001], [probe([broker_as_controller], [])]);
     let view = ClusterView::new(&snapshot, &snapshot.probes[0]);
-    let result = kraft_check::rules::quorum::voters::ANSWERS_AS_CONTROLLER.read(&view, Subject::Controller(3001));
+    let result = ANSWERS_AS_CONTROLLER.read(&view, Subject::Controller(3001));
     assert_eq!(result.expect_err("a broker").error.kind, ErrorKind::WrongTarget);
 }
 
@@ -100,6 +101,24 @@ fn a_leader_with_another_id_proves_a_wrong_address() {
         "{}",
         error.message
     );
+}
+
+/// Kafka keeps the registration of a controller that was removed.
+#[test]
+fn an_address_that_two_controllers_have_registered_belongs_to_the_voter() {
+    let mut active = leader(3001, &[(3004, Some(10))]);
+    active.cluster.result = Ok(Cluster {
+        cluster_id: "cluster".to_owned(),
+        controllers: vec![(3002, place(3002)), (3004, place(3002))],
+    });
+    let successor = Node {
+        configured_id: None,
+        ..standby(3002)
+    };
+    let snapshot = snapshot(&[], &[3001, 3004], [probe([active, successor], [])]);
+    let view = ClusterView::new(&snapshot, &snapshot.probes[0]);
+    let responds = |id| ANSWERS_AS_CONTROLLER.read(&view, Subject::Controller(id)).is_ok();
+    assert_eq!((responds(3002), responds(3004)), (false, true));
 }
 
 #[test]

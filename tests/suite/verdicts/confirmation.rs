@@ -1,7 +1,7 @@
 //! A guard blocks only if two probes detect it for the same subject.
 
 use kraft_check::facts::subject::Subject;
-use kraft_check::probe::snapshot::Probe;
+use kraft_check::probe::snapshot::{ErrorKind, Probe};
 use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::second_probe::confirmation_delay;
@@ -63,6 +63,24 @@ fn guard_blocks_only_if_both_probes_detect_it() {
     assert_eq!(
         after([silent_probe(), silent_probe()]),
         (Some(FindingStatus::Skipped), Verdict::Unknown)
+    );
+}
+
+#[test]
+fn danger_that_the_second_probe_cant_read_is_reported_as_unconfirmed() {
+    let mut unreadable = lost_flag_probe();
+    let versions = unreadable.nodes[2].api_versions.result.as_mut();
+    versions.expect("a response of broker 2").zk_migration_ready = None;
+    let snapshot = snapshot(&[1, 2], &[3001], [lost_flag_probe(), unreadable]);
+    let report = evaluate(STAGES[1], &snapshot);
+    let mut problems = report.problems.iter();
+    let danger = problems.find(|problem| problem.check == Some("broker-lost-migration-flag"));
+    let reason = danger.and_then(|problem| problem.error.as_ref());
+    assert_eq!(
+        reason.map(|error| error.kind),
+        Some(ErrorKind::NotConfirmed),
+        "{:?}",
+        report.problems
     );
 }
 

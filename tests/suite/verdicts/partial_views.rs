@@ -244,3 +244,17 @@ async fn node_whose_process_listens_doesnt_hang_because_its_address_refuses() {
     });
     assert_eq!(ClusterView::latest(&snapshot).life(Controller(3003)), Life::SeemsToRun);
 }
+
+#[tokio::test(start_paused = true)]
+async fn only_a_missing_broker_explains_its_missing_replicas() {
+    let reports_replicas = async |fault| {
+        let faults = [(2, Fault::UnderReplicated), (2, fault)];
+        let report = health(&observe("finalized", &faults, None).await);
+        report
+            .problems
+            .iter()
+            .any(|problem| problem.id == "no-under-replicated")
+    };
+    assert!(!reports_replicas(Fault::Down).await);
+    assert!(reports_replicas(Fault::Garbage).await);
+}
