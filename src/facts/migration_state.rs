@@ -77,6 +77,18 @@ pub(crate) fn is_migrated(view: &ClusterView<'_>) -> Truth {
         .truth(view, Subject::Quorum)
 }
 
+/// Whether the controllers have finalized the migration, or never had one. The second case says nothing about a broker
+/// that is down, which may return with ZooKeeper.
+pub(crate) fn quorum_has_left_zookeeper(view: &ClusterView<'_>) -> SignalResult<bool> {
+    let is_final = MIGRATION_STATE.at_least(ZkMigrationState::PostMigration);
+    match is_final.holds(view, Subject::Quorum) {
+        Err(failure) if failure.error.kind == ErrorKind::NotAsked && is_registered_in_kraft(view) => {
+            measured(true, failure.evidence)
+        }
+        result => result,
+    }
+}
+
 pub fn state_is_exact(view: &ClusterView<'_>) -> bool {
     migration_state(view).is_ok_and(|state| state.upper.is_none())
 }
@@ -171,7 +183,7 @@ fn both_sources_failed(gauge: Unavailable, log: &Error) -> Box<Unavailable> {
 /// A ZooKeeper broker next to a Kafka 4 leader belongs to a split cluster, so the state stays unknown.
 fn kafka_4(view: &ClusterView<'_>, leader: &Node) -> SignalResult<ZkMigrationState> {
     let evidence = api_versions_evidence(leader, "ApiKeys");
-    if all_on_kraft(view) {
+    if holds_for_all_brokers(view, |id| runs_kraft(view, id) || has_stopped_in_kraft(view, id)) {
         return measured(ZkMigrationState::Kafka4, evidence);
     }
     unknown(
@@ -218,14 +230,19 @@ fn infer_state(view: &ClusterView<'_>, leader: &Node, error: &Error) -> Option<M
 
 /// Whether all brokers run KRaft. False if any known broker or unidentified address could use ZooKeeper.
 fn all_on_kraft(view: &ClusterView<'_>) -> bool {
-    let is_on_kraft = |id: &NodeId| {
-        matches!(
-            view.mode(*id),
-            KnownMode::Reported(BrokerMode::Kraft) | KnownMode::OnlyKraft
-        ) || has_stopped_in_kraft(view, *id)
-    };
+    holds_for_all_brokers(view, |id| runs_kraft(view, id))
+}
+
+fn runs_kraft(view: &ClusterView<'_>, id: NodeId) -> bool {
+    matches!(
+        view.mode(id),
+        KnownMode::Reported(BrokerMode::Kraft) | KnownMode::OnlyKraft
+    )
+}
+
+fn holds_for_all_brokers(view: &ClusterView<'_>, fact: impl Fn(NodeId) -> bool) -> bool {
     !view.expected_brokers.is_empty()
-        && view.known_brokers.iter().all(is_on_kraft)
+        && view.known_brokers.iter().copied().all(fact)
         && view.unidentified_silent_brokers().next().is_none()
 }
 

@@ -10,11 +10,10 @@ use std::collections::BTreeSet;
 
 use crate::facts::brokers::BROKER_ON_ZOOKEEPER;
 use crate::facts::evidence::Evidence;
-use crate::facts::migration_state::MIGRATION_STATE;
+use crate::facts::migration_state::quorum_has_left_zookeeper;
 use crate::facts::releases::{metadata_version, newest_level, running, target};
 use crate::facts::subject::Subject;
 use crate::facts::truth::{all, not};
-use crate::facts::values::ZkMigrationState;
 use crate::facts::view::ClusterView;
 use crate::facts::{
     Known, Measurement, Signal, SignalResult, api_versions_evidence, measured, read_response, response_evidence,
@@ -40,10 +39,8 @@ const LEVEL_MIN: i16 = 7;
 
 /// A broker that uses ZooKeeper makes this signal false, even if no controller is known.
 pub const LEFT_ZOOKEEPER: Signal<bool> = signal("end of the migration from ZooKeeper", |view, _| {
-    let is_over = MIGRATION_STATE
-        .at_least(ZkMigrationState::PostMigration)
-        .holds(view, Subject::Quorum);
-    all([not(BROKER_ON_ZOOKEEPER.read(view, Subject::Cluster)), is_over])
+    let brokers_have_left = not(BROKER_ON_ZOOKEEPER.read(view, Subject::Cluster));
+    all([brokers_have_left, quorum_has_left_zookeeper(view)])
 });
 
 /// Whether the target release has no known serious defect. The signal is also true if the question names no patch

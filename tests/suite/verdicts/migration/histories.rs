@@ -24,7 +24,7 @@ use crate::harness::truth::{conditions, is_in_danger, is_left_over};
 /// Number of histories in a full run.
 const HISTORIES: u32 = 8_000;
 /// Histories that once failed, or that cover an important case.
-const OLD_SEEDS: [u64; 7] = [
+const OLD_SEEDS: [u64; 8] = [
     0,
     1,
     2,
@@ -32,6 +32,7 @@ const OLD_SEEDS: [u64; 7] = [
     1_882_427_055_170_477,
     1_882_427_055_237_484,
     1_882_429_111_412_215,
+    1_886_249_275_097_260,
 ];
 /// Time that an undisturbed cluster needs to settle, in milliseconds.
 pub(crate) const SETTLE_MS: u64 = 20_000;

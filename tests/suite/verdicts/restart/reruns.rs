@@ -14,8 +14,9 @@ use kraft_check::questions::migration::complete::{Options, evaluate_with};
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::{ask, rolling_restart};
 use kraft_check::report::{Report, Verdict};
-use kraft_check::simulator::{Cluster, Fault, Mode, NodeFault, settings};
+use kraft_check::simulator::{Cluster, Fault, Mode, NodeFault, Version, settings};
 use support::random::sample;
+use support::simulated::cluster;
 use support::simulated::situations::{Addresses, BROKERS, CONTROLLERS, snapshot};
 
 use crate::harness::gates::{gate, rollback, upgrade};
@@ -99,8 +100,7 @@ struct Play {
 }
 
 impl Play {
-    async fn new(step: Step, phase: &str) -> Self {
-        let mut cluster = in_phase(phase);
+    async fn new(step: Step, mut cluster: Cluster) -> Self {
         cluster.migration_delayed = false;
         if step == Step::Upgrade {
             cluster.kafka_4 = true;
@@ -258,8 +258,7 @@ fn orders(step: Step) -> Vec<Vec<NodeId>> {
     positions.map(order).into()
 }
 
-/// The second run must finish, and the two runs together must stop each node once.
-async fn break_and_repeat(step: Step, phase: &str) {
+async fn break_and_repeat(step: Step, cluster: &Cluster) {
     let orders = orders(step);
     let mut cases = Vec::new();
     for point in BREAKS {
@@ -268,35 +267,61 @@ async fn break_and_repeat(step: Step, phase: &str) {
         }
     }
     for (order, end) in sample(&cases) {
-        println!("{phase}, {order:?}: {end:?}");
-        let mut play = Play::new(step, phase).await;
-        play.run(order, Some(*end)).await;
-        play.run(order, None).await;
-        assert_eq!(&play.stopped, *order, "{:#?}", play.log);
-        assert!(order.iter().all(|id| play.cluster.is_listening(*id)));
+        run_twice(step, cluster, order, *end).await;
     }
+}
+
+/// The second run must finish, and the two runs together must stop each node once.
+async fn run_twice(step: Step, cluster: &Cluster, order: &[NodeId], end: (NodeId, Break)) {
+    println!("{step:?}, {order:?}: {end:?}");
+    let mut play = Play::new(step, cluster.clone()).await;
+    play.run(order, Some(end)).await;
+    play.run(order, None).await;
+    assert_eq!(play.stopped, order, "{:#?}", play.log);
+    assert!(order.iter().all(|id| play.cluster.is_listening(*id)));
+}
+
+fn created_in_kraft() -> Cluster {
+    let mut cluster = cluster(Version::V3_9, 3, 3, 1);
+    for id in CONTROLLERS {
+        cluster.restart_controller(id, false);
+    }
+    for id in BROKERS {
+        cluster.restart_broker(id, Mode::Kraft);
+    }
+    cluster.advance(6 * PAUSE_MS);
+    cluster
 }
 
 #[tokio::test(start_paused = true)]
 async fn migration_continues() {
-    break_and_repeat(Step::Stage(1), "quorum-up").await;
-    break_and_repeat(Step::Stage(2), "metadata-copied").await;
-    break_and_repeat(Step::Stage(3), "broker-3-on-kraft").await;
+    break_and_repeat(Step::Stage(1), &in_phase("quorum-up")).await;
+    break_and_repeat(Step::Stage(2), &in_phase("metadata-copied")).await;
+    break_and_repeat(Step::Stage(3), &in_phase("broker-3-on-kraft")).await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn rollback_continues() {
-    break_and_repeat(Step::Rollback(Mode::Migration), "again-all-on-kraft").await;
-    break_and_repeat(Step::Rollback(Mode::Zookeeper), "controllers-removed").await;
+    break_and_repeat(Step::Rollback(Mode::Migration), &in_phase("again-all-on-kraft")).await;
+    break_and_repeat(Step::Rollback(Mode::Zookeeper), &in_phase("controllers-removed")).await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn upgrade_continues() {
-    break_and_repeat(Step::Upgrade, "finalized").await;
+    break_and_repeat(Step::Upgrade, &in_phase("finalized")).await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn everyday_restart_continues() {
-    break_and_repeat(Step::Restart, "finalized").await;
-    break_and_repeat(Step::Restart, "metadata-copied").await;
+    break_and_repeat(Step::Restart, &in_phase("finalized")).await;
+    break_and_repeat(Step::Restart, &in_phase("metadata-copied")).await;
+}
+
+/// While a broker is down, the state NONE doesn't prove that the cluster has never used ZooKeeper.
+#[tokio::test(start_paused = true)]
+async fn cluster_that_was_created_in_kraft_continues() {
+    let order = [BROKERS, CONTROLLERS].concat();
+    for step in [Step::Upgrade, Step::Restart] {
+        run_twice(step, &created_in_kraft(), &order, (BROKERS[1], Break::FailedStart)).await;
+    }
 }
