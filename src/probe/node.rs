@@ -432,7 +432,9 @@ async fn connect(context: &ProbeContext, node: &Node) -> Opened {
             }
         }
     };
+    // Without a fixed order, the seed of a random test wouldn't repeat it.
     tokio::select! {
+        biased;
         found = reuse_or_open(context, node) => found,
         found = newer => found,
     }

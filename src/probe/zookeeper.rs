@@ -357,6 +357,7 @@ async fn read_server(
         sleep(NEXT_SERVER_AFTER).await;
     };
     let permit = tokio::select! {
+        biased;
         permit = turn.acquire() => permit.ok(),
         () = patience => None,
     };
