@@ -10,6 +10,8 @@
 //!   or if the gate opens a step, because each step counts on the other nodes.
 //! - An unread ZooKeeper works: in a way out.
 
+use std::collections::BTreeSet;
+
 use crate::engine::check_result::CheckResult;
 use crate::engine::premises::{HANGING, LOG_HARMLESS, Premise, STOPPED, WORKING, ZOOKEEPER_WORKING};
 use crate::facts::direction::needs_no_controllers;
@@ -118,16 +120,18 @@ const NOT_READ: Predicates = [
 ];
 
 fn relevant_nodes(question: &Question, verdict: Verdict, view: &ClusterView<'_>) -> Vec<Subject> {
-    let mut brokers = view.known_brokers.clone();
-    // A closed gate can wait for a broker that only its replicas show.
-    if matches!(question.kind, QuestionKind::Gate(_)) && !verdict.is_yes() {
-        brokers.extend(view.brokers_with_replicas());
-    }
+    let brokers = view.known_brokers.iter().copied().map(Subject::Broker);
     let controllers = view.known_controllers.iter().copied().map(Subject::Controller);
-    let nodes = brokers.into_iter().map(Subject::Broker).chain(controllers);
+    let mut nodes: BTreeSet<Subject> = brokers.chain(controllers).collect();
+    // A closed gate can wait for a broker that only its replicas show, or for the node whose start it judges.
+    if matches!(question.kind, QuestionKind::Gate(_)) && !verdict.is_yes() {
+        nodes.extend(view.brokers_with_replicas().map(Subject::Broker));
+        nodes.extend(view.proposal.start_of);
+    }
     // `health NODE` doesn't query the other nodes.
     let is_about_one = question.kind == QuestionKind::Health && !question.nodes.is_empty();
     nodes
+        .into_iter()
         .filter(|node| !is_about_one || question.nodes.contains(&Operand::Node(*node)))
         .collect()
 }

@@ -258,3 +258,21 @@ async fn only_a_missing_broker_explains_its_missing_replicas() {
     assert!(!reports_replicas(Fault::Down).await);
     assert!(reports_replicas(Fault::Garbage).await);
 }
+
+#[tokio::test(start_paused = true)]
+async fn stop_of_a_broker_that_only_the_question_names_is_an_assumption() {
+    let mut phases = clusters().into_iter();
+    let (_, cluster) = phases
+        .find(|(id, _)| id == "broker-1-in-migration-mode")
+        .expect("a phase");
+    let cluster = happen(&[(3, Fault::Down)], &cluster);
+    let hidden = Hidden::Permission(Permission::Any);
+    let snapshot = snapshot(&cluster, Addresses::Bootstrap, Some(hidden)).await;
+    let report = gate(STAGES[2], Some(Broker(3)), &snapshot.expect("a snapshot"));
+    assert!(
+        report.summary.to_string().contains("broker 3 is down"),
+        "{}",
+        report.summary
+    );
+    assert_eq!(assumptions(&report), ["assumed-stopped"]);
+}
