@@ -122,7 +122,9 @@ trap summarize EXIT
 export KRAFT_CHECK_TEST_THREADS=1
 
 column 1 ' random |advisories' 'real_kafka|tests/fuzz' | run_slices 1
-column 1 ' random .*real_kafka' '^$' | run_slices "$clusters"
+column 1 ' random .*real_kafka' generated:: | run_slices "$clusters"
+# Each of these runs three clusters itself.
+column 1 ' random .*generated::' '^$' | run_slices 1
 column 1 tests/fuzz '^$' | run_slices "$(nproc)"
 # From here on, a failure doesn't keep the other slices from running.
 column 1 real_kafka ' random |loops::' | run_slices "$clusters" || true
