@@ -71,7 +71,8 @@ pub(crate) static METADATA_MIGRATION_BLOCKERS: &[Cause] = &[
         driver_condition: Some(clause(
             "controllers-ready",
             "Restart {nodes} with zookeeper.metadata.migration.enable=true and zookeeper.connect. \
-             If both are set already, check the connection to the other controllers.",
+             If both are set already, check the connection to the other controllers, and then restart: \
+             Kafka doesn't repeat a registration that has timed out.",
         )),
     },
     Cause {
