@@ -232,4 +232,11 @@ async fn controllers_without_ids_come_before_brokers() {
         "{:?}",
         report.actions
     );
+
+    for probe in &mut snapshot.probes {
+        let is_kept = |node: &Node| node.node_kind == NodeKind::Broker || node.endpoint.port == 3001;
+        probe.nodes.retain(is_kept);
+    }
+    let advice = status(&snapshot, None).actions[0].text();
+    assert!(advice.starts_with("Start the controller at "), "{advice}");
 }
