@@ -3,7 +3,7 @@
 
 use kafka_protocol::messages::ApiKey;
 use kraft_check::facts::node::{KnownMode, Life};
-use kraft_check::facts::subject::Subject::{Broker, Controller};
+use kraft_check::facts::subject::Subject::{self, Broker, Controller};
 use kraft_check::facts::truth::Truth;
 use kraft_check::facts::values::BrokerMode;
 use kraft_check::facts::view::ClusterView;
@@ -15,6 +15,7 @@ use kraft_check::questions::migration::complete::{Options, evaluate, evaluate_wi
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
 use kraft_check::questions::plan::{Times, plan};
+use kraft_check::questions::upgrade::signals::LEFT_ZOOKEEPER;
 use kraft_check::report::exit::for_report;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::Fault;
@@ -275,4 +276,12 @@ async fn stop_of_a_broker_that_only_the_question_names_is_an_assumption() {
         report.summary
     );
     assert_eq!(assumptions(&report), ["assumed-stopped"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn brokers_on_kraft_dont_prove_the_end_of_the_migration() {
+    let mut snapshot = observe("broker-3-on-kraft", &[], Some(Hidden::Permission(Permission::Any))).await;
+    snapshot.probes.iter_mut().for_each(|probe| probe.scrapes.clear());
+    let has_left = LEFT_ZOOKEEPER.read(&ClusterView::latest(&snapshot), Subject::Quorum);
+    assert!(has_left.is_err(), "{has_left:?}");
 }
