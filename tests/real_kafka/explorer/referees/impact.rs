@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use super::clients::{Clients, Partition};
 use crate::explorer::answers::Answer;
@@ -12,6 +12,7 @@ use crate::explorer::deployment::Deployment;
 use crate::explorer::disturbances::Disturbance;
 use crate::explorer::history::History;
 use crate::harness::operator::strings;
+use crate::harness::polling::poll;
 use crate::harness::{ask, binary};
 
 /// Each of them must show an outage.
@@ -41,13 +42,15 @@ pub(super) fn compare_when_settled(
     status: &[String],
     history: &History,
 ) -> Comparison {
-    let deadline = Instant::now() + SETTLING;
-    loop {
+    let attempt = || {
         let comparison = compare(clients, deployment, status, &history.next_snapshot());
-        if comparison.is_settled || Instant::now() > deadline {
-            return comparison;
+        if comparison.is_settled {
+            Ok(comparison)
+        } else {
+            Err(Box::new(comparison))
         }
-    }
+    };
+    poll(SETTLING, Duration::ZERO, attempt).unwrap_or_else(|last| *last)
 }
 
 /// Writes before and after the question, so that the answer is about a known state.
