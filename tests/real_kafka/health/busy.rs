@@ -16,6 +16,7 @@ use crate::harness::jvm::Jvm;
 use crate::harness::lab::{Lab, Quorum};
 use crate::harness::life::Life;
 use crate::harness::node::{BrokerMode, ControllerMode};
+use crate::harness::polling::eventually;
 
 const STANDING_TOPICS: usize = 200;
 const PARTITIONS: usize = 10;
@@ -87,6 +88,8 @@ fn ask_in_phase(cluster: &Cluster, gate: &str, stage: &str) -> Vec<String> {
 const SLOW_LOAD: &str = "offsets.topic.num.partitions=1\noffsets.topic.replication.factor=1\noffsets.load.buffer.size=1\n\
     log.index.interval.bytes=1000000000\ngroup.coordinator.append.linger.ms=0\ngroup.initial.rebalance.delay.ms=0\n";
 const COMMITS: i64 = 6_000;
+/// The load keeps a core busy, so it takes several times as long beside other clusters.
+const LONGEST_LOAD: Duration = Duration::from_mins(10);
 
 #[test]
 #[ignore = "a further cluster, so only the release tier runs it"]
@@ -117,7 +120,7 @@ fn restart_coordinator(mut lab: Lab) {
     let mut consumer = start_consumer(&lab, id);
     let gate = format!("gate restart {}", 3 - id);
     let mut refusals = BTreeMap::<String, usize>::new();
-    lab.eventually(|| {
+    eventually(LONGEST_LOAD, || {
         let is_served = consumer.ended().is_some();
         let answer = lab.ask(&gate);
         if ids(&answer["problems"]).contains(&"coordinators-loaded") {
