@@ -38,12 +38,6 @@ pub struct Coordinators {
     pub loads_transactions: Response<bool>,
 }
 
-impl Coordinators {
-    pub(crate) fn were_skipped(&self) -> bool {
-        self.loads_groups.was_skipped() && self.loads_transactions.was_skipped()
-    }
-}
-
 /// The feature `metadata.version` in `ApiVersions` (KIP-584, KIP-778).
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]

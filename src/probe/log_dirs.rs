@@ -63,7 +63,10 @@ async fn read_node(context: Arc<ProbeContext>, mut node: Node, keeps_topics: boo
         (response, coordinators)
     });
     match responses.await {
-        Ok(responses) => (node.log_dirs, node.coordinators) = responses,
+        Ok((log_dirs, coordinators)) => {
+            node.log_dirs = log_dirs;
+            node.coordinators = Some(Box::new(coordinators));
+        }
         Err(error) => node.log_dirs = stopwatch.error(error),
     }
     node

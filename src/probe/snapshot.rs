@@ -274,8 +274,8 @@ pub struct Node {
     #[serde(default, skip_serializing_if = "Response::was_skipped")]
     pub log_dirs: Response<LogDirs>,
     /// Requested with `log_dirs`. Since format 13.
-    #[serde(default, skip_serializing_if = "Coordinators::were_skipped")]
-    pub coordinators: Coordinators,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub coordinators: Option<Box<Coordinators>>,
     /// Requested from one broker like `min_isr`, if a broker has a throttle and no partition is being reassigned.
     #[serde(default, skip_serializing_if = "Response::was_skipped")]
     pub throttled_replicas: Response<Vec<TopicSetting>>,

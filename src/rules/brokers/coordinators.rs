@@ -50,13 +50,9 @@ const LOADED_PARTITIONS: &ManualStep = &ManualStep {
 
 const IS_LOADING: Signal<bool> = signal("load of the coordinators", |view, subject| {
     let node = view.node(subject)?;
-    let groups = read_response(node, &node.coordinators.loads_groups, "ListGroups", "ErrorCode");
-    let transactions = read_response(
-        node,
-        &node.coordinators.loads_transactions,
-        "ListTransactions",
-        "ErrorCode",
-    );
+    let coordinators = node.coordinators.clone().unwrap_or_default();
+    let groups = read_response(node, &coordinators.loads_groups, "ListGroups", "ErrorCode");
+    let transactions = read_response(node, &coordinators.loads_transactions, "ListTransactions", "ErrorCode");
     match (groups, transactions) {
         (Ok((true, evidence)), _) => Ok(Measurement::new(true, evidence).with_examples(["consumer groups".to_owned()])),
         (_, Ok((true, evidence))) => Ok(Measurement::new(true, evidence).with_examples(["transactions".to_owned()])),
@@ -71,7 +67,8 @@ pub(crate) fn is_any_loading(view: &ClusterView<'_>) -> bool {
 }
 
 fn is_loading(node: &Node) -> bool {
-    node.coordinators.loads_groups.result == Ok(true) || node.coordinators.loads_transactions.result == Ok(true)
+    let coordinators = node.coordinators.as_deref();
+    coordinators.is_some_and(|it| it.loads_groups.result == Ok(true) || it.loads_transactions.result == Ok(true))
 }
 
 /// The brokers that a stop waits for. A broker that serves no clients can restart at once, and one that doesn't answer

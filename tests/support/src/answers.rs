@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use kraft_check::kafka::ErrorKind;
 use kraft_check::probe::snapshot::{
-    ApiVersions, ClusterCheck, Coordinators, Depth, Endpoint, Error, Expected, Features, Listener, Metadata,
-    MetadataLog, Metrics, MetricsOwner, Node, NodeId, NodeKind, Probe, Quorum, QuorumInfo, Registration, Replica,
-    Response, Sample, Scrape, Snapshot, StateRecord, Timestamp,
+    ApiVersions, ClusterCheck, Depth, Endpoint, Error, Expected, Features, Listener, Metadata, MetadataLog, Metrics,
+    MetricsOwner, Node, NodeId, NodeKind, Probe, Quorum, QuorumInfo, Registration, Replica, Response, Sample, Scrape,
+    Snapshot, StateRecord, Timestamp,
 };
 use kraft_check::questions::wait::Rules;
 use std::collections::{BTreeMap, BTreeSet};
@@ -61,7 +61,7 @@ fn node(kind: NodeKind, given: Option<NodeId>, port: u16, keys: &[i16], flag: bo
         cluster: silent(),
         configs: silent(),
         mechanisms: Response::default(),
-        coordinators: Coordinators::default(),
+        coordinators: None,
         cluster_check: Response::default(),
         log: Response::default(),
         topics: Response::default(),

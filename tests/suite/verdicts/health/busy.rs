@@ -201,7 +201,8 @@ async fn transactions_count_too_unless_the_release_cant_answer() {
     let unsupported = Err(Error::new(ErrorKind::NotListed, "an old release"));
     for (result, verdict) in [(Ok(true), Verdict::NotYet), (unsupported, Verdict::Complete)] {
         for node in nodes(&mut snapshot, NodeKind::Broker) {
-            node.coordinators.loads_transactions.result = result.clone();
+            let coordinators = node.coordinators.as_mut().expect("the broker was asked");
+            coordinators.loads_transactions.result = result.clone();
         }
         assert_eq!(health(&snapshot).verdict, verdict);
     }
