@@ -211,8 +211,10 @@ impl Terminal {
     }
 }
 
+/// Tests that run in the background ignore SIGINT. The program would inherit that, and miss Ctrl-C.
 fn tool(args: &str) -> String {
-    format!("exec '{}' {args}", env!("CARGO_BIN_EXE_kraft-check"))
+    let program = env!("CARGO_BIN_EXE_kraft-check");
+    format!("exec env --default-signal '{program}' {args}")
 }
 
 #[test]
