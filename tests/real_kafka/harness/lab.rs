@@ -26,6 +26,8 @@ pub(crate) const CLUSTER_ID: &str = "MkU3OEVBNTcwNTJENDM2Qg";
 /// A folder of the lab that is on the class path of every node and tool.
 pub(crate) const PLUG_INS: &str = "plug-ins";
 const PATIENCE: Duration = Duration::from_mins(2);
+/// A request has ten seconds. In that time, a new broker on a crowded machine creates about 150 replicas.
+const TOPICS_PER_REQUEST: usize = 5;
 /// `nobody`, and the group with that id.
 pub(crate) const OTHER_USER: u32 = 65_534;
 pub(crate) const ZOOKEEPER_IDS: [i32; 3] = [101, 102, 103];
@@ -543,7 +545,9 @@ impl Lab {
                 .copied()
                 .ok_or_else(|| format!("the controller is {id}"))
         });
-        ask::create_placed_topics(controller, topics).expect("new topics");
+        for some in topics.chunks(TOPICS_PER_REQUEST) {
+            ask::create_placed_topics(controller, some).expect("new topics");
+        }
         if let Some((name, replicas, _)) = topics.last() {
             self.await_isr(name, &replicas[0]);
         }

@@ -30,9 +30,8 @@ fn deleted_topics_change_no_answer() {
     let mut cluster = Cluster::start(&Distribution::fetch(KAFKA), shape);
     let placed = |first: usize| [1, 2, 3].into_iter().cycle().skip(first).take(3).collect::<Vec<_>>();
     let topic = |number| (format!("team-{number}"), (0..PARTITIONS).map(placed).collect(), Some(2));
-    for some in (0..STANDING_TOPICS).map(topic).collect::<Vec<_>>().chunks(20) {
-        cluster.lab().create_topics(some);
-    }
+    let topics: Vec<_> = (0..STANDING_TOPICS).map(topic).collect();
+    cluster.lab().create_topics(&topics);
     cluster.provision_controllers();
     let mut faults = ask_in_phase(&cluster, "brokers-in-migration 1", "quorum-provisioned");
     cluster.restart_brokers(BrokerMode::Migration);

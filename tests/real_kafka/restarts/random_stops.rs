@@ -68,7 +68,7 @@ fn stop_random_sets(release: &str, controllers: &[i32], further_topics: usize) {
     let further: Vec<_> = (0..further_topics)
         .map(|index| (format!("further-{index}"), vec![vec![1, 2]], Some(2)))
         .collect();
-    further.chunks(100).for_each(|topics| lab.create_topics(topics));
+    lab.create_topics(&further);
     lab.create_topics(
         &TOPICS.map(|(name, sets, min_isr)| (name.to_owned(), sets.iter().map(|it| it.to_vec()).collect(), min_isr)),
     );
