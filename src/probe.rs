@@ -24,6 +24,7 @@ pub mod metadata_log;
 pub mod metrics;
 pub mod network;
 pub mod node;
+mod nodes;
 pub mod pool;
 mod reassignments;
 pub mod rejections;
@@ -47,9 +48,10 @@ use tokio::time::Instant;
 
 use crate::kafka::connection::Limits;
 use crate::probe::pool::{ConnectionPool, ProbeContext};
-use crate::probe::snapshot::{Depth, Endpoint, MetricName, MetricsOwner, Node, NodeId, NodeKind, Probe};
+use crate::probe::snapshot::{Depth, Endpoint, MetricName, MetricsOwner, NodeId, NodeKind, Probe};
 
 pub(crate) use crate::kafka::response::Stopwatch;
+pub(crate) use crate::probe::nodes::{NodeKey, Nodes};
 pub use crate::probe::zookeeper::ConnectString;
 
 #[derive(Debug, Clone)]
@@ -195,9 +197,6 @@ impl UrlTemplate {
         id.map_or(url.clone(), |id| url.replace("{id}", &id.to_string()))
     }
 }
-
-pub(crate) type NodeKey = (NodeKind, Endpoint);
-pub(crate) type Nodes = BTreeMap<NodeKey, Node>;
 
 pub async fn probe(pool: &Arc<ConnectionPool>, plan: &Plan, deadline: Instant) -> Probe {
     pool.evict_stale();

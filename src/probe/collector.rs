@@ -82,7 +82,7 @@ impl<'a> Collector<'a> {
             listed_brokers: 0,
             discovered_controllers: 0,
             first_controller: None,
-            nodes: Nodes::new(),
+            nodes: Nodes::default(),
             scrapes: Vec::new(),
         }
     }
@@ -313,7 +313,7 @@ impl<'a> Collector<'a> {
         // With `-C`, the configured controllers decide whether the list of a broker is needed.
         let reports_first_controllers =
             self.context.plan.must_find_controllers() && self.discovered_controllers == 0 && names_controllers(&node);
-        self.nodes.insert((node.node_kind, node.endpoint.clone()), node);
+        self.nodes.insert(node);
         if reports_first_controllers {
             self.add_reported_controllers();
         }
@@ -418,9 +418,7 @@ pub(crate) async fn store_updates(
             running.spawn(task);
         }
         match running.join_next().await {
-            Some(Ok(node)) => {
-                nodes.insert((node.node_kind, node.endpoint.clone()), node);
-            }
+            Some(Ok(node)) => nodes.insert(node),
             Some(Err(_)) => {}
             None => return,
         }

@@ -32,9 +32,9 @@ pub(crate) async fn read(context: &ProbeContext, nodes: &mut Nodes, id: NodeId) 
     let stopwatch = Stopwatch::start();
     let key = key.clone();
     let result = partitions_with_sizes(context, nodes, source, id).await;
-    nodes
-        .entry(key)
-        .and_modify(|node| node.leaving = stopwatch.finish(0, result));
+    if let Some(node) = nodes.get_mut(&key) {
+        node.leaving = stopwatch.finish(0, result);
+    }
 }
 
 async fn partitions_with_sizes(

@@ -298,7 +298,7 @@ pub(crate) async fn refresh_leader(context: &ProbeContext, nodes: &mut Nodes) {
     };
     refresh_quorum(context, Some(&mut node)).await;
     if node.quorum_info().is_some() {
-        nodes.insert(key, node);
+        nodes.insert(node);
     }
 }
 

@@ -68,6 +68,8 @@ pub(super) async fn read(context: &ProbeContext, sources: Vec<Node>) -> Response
 
 pub(super) fn store(nodes: &mut Nodes, responses: Responses) {
     for (key, response) in responses {
-        nodes.entry(key).and_modify(|node| node.reassignments = response);
+        if let Some(node) = nodes.get_mut(&key) {
+            node.reassignments = response;
+        }
     }
 }

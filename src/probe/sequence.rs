@@ -20,9 +20,7 @@ use crate::probe::cluster_identity::BrokerProof;
 use crate::probe::collector::{Collector, Target};
 use crate::probe::metadata_log::Names;
 use crate::probe::pool::ProbeContext;
-use crate::probe::snapshot::{
-    Depth, DiscoveredVia, Endpoint, Error, Node, NodeKind, Probe, Response, Timestamp, Znodes,
-};
+use crate::probe::snapshot::{Depth, DiscoveredVia, Error, Node, NodeKind, Probe, Response, Timestamp, Znodes};
 use crate::probe::topic_configs::TopicConfigs;
 use crate::probe::{
     Nodes, certificates, cluster_identity, content, controller_epochs, discovery, followers, former_zookeeper, groups,
@@ -45,7 +43,7 @@ pub(super) async fn run(context: &Arc<ProbeContext>) -> Probe {
         complete_single_node(&mut collector).await;
         return Probe {
             began,
-            nodes: collector.nodes.into_values().collect(),
+            nodes: collector.nodes.into_vec(),
             ended: Timestamp::now(),
             ..Probe::default()
         };
@@ -105,7 +103,7 @@ pub(super) async fn run(context: &Arc<ProbeContext>) -> Probe {
     Probe {
         began,
         ended: Timestamp::now(),
-        nodes: nodes.into_values().collect(),
+        nodes: nodes.into_vec(),
         scrapes,
         zookeeper,
         former_zookeeper,
@@ -164,8 +162,8 @@ async fn read_side_by_side(
 ) -> Response<Znodes> {
     let names = Names::of(nodes);
     let controlling_broker = reassignments::broker(nodes, &context.plan).cloned();
-    // Brokers sort before controllers, so `nodes` keeps only the brokers until both sides have finished.
-    let mut controllers = nodes.split_off(&(NodeKind::Controller, Endpoint::default()));
+    // `nodes` keeps only the brokers until both sides have finished.
+    let mut controllers = nodes.take_controllers();
     let broker_requests = async {
         let lacks_proof = match proof {
             Some(proof) => !proof.read(context, nodes).await,

@@ -109,7 +109,7 @@ impl TopicConfigs<'_> {
         for value in &*values {
             missing.remove(&value.topic);
         }
-        for (key, broker) in nodes {
+        for (key, broker) in nodes.iter_mut() {
             let listed = broker.topics.result.iter().flat_map(Topics::typical_replica_sets);
             let mut gone: BTreeSet<Arc<str>> = listed
                 .map(|set| set.topic)

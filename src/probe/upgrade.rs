@@ -42,9 +42,9 @@ pub(crate) async fn read(context: &Arc<ProbeContext>, configs: &TopicConfigs<'_>
     };
     let key = key.clone();
     let (responses, led) = read_settings(configs, nodes, node).await;
-    nodes
-        .entry(key)
-        .and_modify(|node| node.upgrade = Some(Box::new(responses)));
+    if let Some(node) = nodes.get_mut(&key) {
+        node.upgrade = Some(Box::new(responses));
+    }
     let brokers = nodes
         .values()
         .filter(|node| node.node_kind == NodeKind::Broker && node.versions().is_some());
