@@ -120,7 +120,9 @@ fn hanging_nodes(cluster: &mut Cluster) -> String {
 
 /// In the first seconds after an election, `health` takes a second probe.
 fn await_calm(cluster: &Cluster) {
-    assert_eq!(ask(cluster, "health --wait --stable-for 10s --timeout 2m").1, Some(0));
+    let words = format!("health --wait --stable-for 10s --timeout 2m -b {}", cluster.endpoint(1));
+    let output = kraft_check(&words.split(' ').collect::<Vec<_>>());
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
 }
 
 /// The time and the exit code.
