@@ -4,6 +4,7 @@ mod loops;
 
 use std::fmt::Write;
 use std::path::PathBuf;
+use std::process::Output;
 use std::time::{Duration, Instant};
 use std::{env, fs, thread};
 
@@ -120,15 +121,18 @@ fn hanging_nodes(cluster: &mut Cluster) -> String {
 
 /// In the first seconds after an election, `health` takes a second probe.
 fn await_calm(cluster: &Cluster) {
-    let words = format!("health --wait --stable-for 10s --timeout 2m -b {}", cluster.endpoint(1));
-    let output = kraft_check(&words.split(' ').collect::<Vec<_>>());
+    let output = answer(cluster, "health --wait --stable-for 10s --timeout 2m");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
 }
 
 /// The time and the exit code.
 fn ask(cluster: &Cluster, question: &str) -> (Duration, Option<i32>) {
     let began = Instant::now();
-    let words = format!("{question} -b {}", cluster.endpoint(1));
-    let output = kraft_check(&words.split(' ').collect::<Vec<_>>());
+    let output = answer(cluster, question);
     (began.elapsed(), output.status.code())
+}
+
+fn answer(cluster: &Cluster, question: &str) -> Output {
+    let words = format!("{question} -b {}", cluster.endpoint(1));
+    kraft_check(&words.split(' ').collect::<Vec<_>>())
 }
