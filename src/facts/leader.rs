@@ -48,7 +48,10 @@ impl<'a> LeaderSearch<'_, 'a> {
     pub(crate) fn find(&self) -> LeaderResult<'a> {
         match *newest_claims(self.index) {
             [] => match self.reported_by_brokers() {
-                Some(leader) => Ok(Some(leader)),
+                Some(leader) => {
+                    require_high_watermark(leader.quorum_info)?;
+                    Ok(Some(leader))
+                }
                 None => self.explain_absence(),
             },
             [(id, node, quorum_info)] => self.verify_claim(id, node, quorum_info),
@@ -69,12 +72,7 @@ impl<'a> LeaderSearch<'_, 'a> {
             );
             return Err(Error::new(ErrorKind::WrongTarget, message));
         }
-        if quorum_info.high_watermark < 0 {
-            return Err(Error::new(
-                ErrorKind::NotLoaded,
-                "the leader doesn't know its high watermark yet",
-            ));
-        }
+        require_high_watermark(quorum_info)?;
         let Some(leader) = Leader::new(node, quorum_info) else {
             let message = "the leader doesn't report when the voters last fetched";
             return Err(Error::new(ErrorKind::NotListed, message));
@@ -190,6 +188,16 @@ impl<'a> LeaderSearch<'_, 'a> {
     fn is_controller(&self, id: NodeId) -> bool {
         self.index.controllers.contains_key(&id) || self.declared.as_ref().is_some_and(|ids| ids.contains(&id))
     }
+}
+
+/// A new leader reports -1 until it has committed a record, which isn't the end of its log. Brokers often return that
+/// response, because they hold the request during an election (observed on 3.9.2).
+fn require_high_watermark(quorum_info: &QuorumInfo) -> Result<(), Error> {
+    if quorum_info.high_watermark < 0 {
+        let message = "the leader doesn't know its high watermark yet";
+        return Err(Error::new(ErrorKind::NotLoaded, message));
+    }
+    Ok(())
 }
 
 fn is_migrated(state: i8) -> bool {

@@ -432,6 +432,21 @@ fn lost_metadata_blocks() {
     );
 }
 
+/// The controllers respond during the election, while the broker waits for the new leader.
+#[test]
+fn new_leader_that_only_a_broker_reports_has_lost_no_metadata() {
+    let report = after(|it| {
+        let nodes = &mut it.probes[1].nodes;
+        let mut elected = nodes[LEADER].clone();
+        leadership(&mut elected).epoch += 1;
+        leadership(&mut elected).high_watermark = -1;
+        nodes[BROKER].quorum = elected.quorum;
+        nodes[LEADER].quorum = nodes[STANDBY].quorum.clone();
+    });
+    assert_eq!(finding_status(&report, "quorum-has-leader"), FindingStatus::Unknown);
+    assert_eq!(report.verdict, Verdict::Unknown, "{}", report.summary);
+}
+
 #[test]
 fn small_deviations_are_healthy() {
     let verdict = |change: Change| after(change).verdict;
