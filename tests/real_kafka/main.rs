@@ -48,6 +48,7 @@ mod health {
     mod problems;
     mod quorum;
     mod single_nodes;
+    mod slow_elections;
     mod transients;
     mod zookeeper_outages;
 }

@@ -15,7 +15,10 @@ pub fn relay(target: SocketAddr, delay: Duration) -> SocketAddr {
     thread::spawn(move || -> io::Result<()> {
         loop {
             let client = listener.accept()?.0;
-            let server = TcpStream::connect(target)?;
+            // The target can be restarting.
+            let Ok(server) = TcpStream::connect(target) else {
+                continue;
+            };
             forward(client.try_clone()?, server.try_clone()?, Duration::ZERO);
             forward(server, client, delay);
         }
