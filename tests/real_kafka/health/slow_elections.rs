@@ -30,10 +30,10 @@ fn an_election_never_blocks_health() {
         cut(ASKER, ports, Filter::Refuse);
         let without_controllers = answers_during_elections(&mut cluster);
 
-        println!("{with_controllers:#?}\n{without_controllers:#?}");
         for answers in [with_controllers, without_controllers] {
-            let codes: BTreeSet<i64> = answers.iter().map(|(code, _)| *code).collect();
-            assert!(!codes.contains(&2) && !codes.is_disjoint(&[1, 3].into()), "{codes:?}");
+            let has = |code| answers.iter().any(|(other, _)| *other == code);
+            assert!(has(1), "no question has noticed a stopped controller: {answers:#?}");
+            assert!(!has(2), "an election has blocked health: {answers:#?}");
         }
     });
 }
