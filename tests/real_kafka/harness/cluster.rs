@@ -225,17 +225,22 @@ impl Cluster {
         ask::remove_voter(self.endpoint(leader), id).unwrap_or_else(|error| panic!("voter {id}: {error}"));
     }
 
+    /// Kills the leader, and starts it again after the election.
+    pub(crate) fn replace_leader(&mut self) {
+        let leader = self.leader();
+        self.kill(leader);
+        assert_ne!(self.leader(), leader, "a killed controller is still the leader");
+        self.start_again(leader);
+    }
+
     /// Kills and restarts other leaders until this controller is elected.
     pub(crate) fn elect(&mut self, id: i32) {
         // Any other controller can win an election, but not 20 times in a row.
         for _election in 0..20 {
-            let leader = self.leader();
-            if leader == id {
+            if self.leader() == id {
                 return;
             }
-            self.kill(leader);
-            assert_ne!(self.leader(), leader, "a killed controller is still the leader");
-            self.start_again(leader);
+            self.replace_leader();
         }
         panic!("controller {id} won none of 20 elections");
     }

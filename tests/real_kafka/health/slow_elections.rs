@@ -66,7 +66,7 @@ fn answers_during_elections(cluster: &mut Cluster) -> BTreeSet<(i64, String)> {
         (code, answer["summary"].to_string())
     };
     thread::scope(|scope| {
-        let elections = scope.spawn(|| (0..ELECTIONS).for_each(|_| replace_leader(cluster)));
+        let elections = scope.spawn(|| (0..ELECTIONS).for_each(|_| cluster.replace_leader()));
         let mut questions = Vec::new();
         while !elections.is_finished() {
             questions.push(scope.spawn(ask));
@@ -74,11 +74,4 @@ fn answers_during_elections(cluster: &mut Cluster) -> BTreeSet<(i64, String)> {
         }
         questions.into_iter().map(|it| it.join().expect("an answer")).collect()
     })
-}
-
-fn replace_leader(cluster: &mut Cluster) {
-    let leader = cluster.leader();
-    cluster.kill(leader);
-    assert_ne!(cluster.leader(), leader);
-    cluster.start_again(leader);
 }

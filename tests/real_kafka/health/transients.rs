@@ -101,12 +101,7 @@ fn restarts_and_elections_never_block_a_stage() {
     cluster.restart_broker(1, BrokerMode::Kraft);
 
     // Killing the leader causes an election, and one controller and its exporter are down for a while.
-    let leader = cluster.leader();
-    let seen = verdicts_while(&mut cluster, "leader killed and started again", |cluster| {
-        cluster.kill(leader);
-        assert_ne!(cluster.leader(), leader);
-        cluster.start_again(leader);
-    });
+    let seen = verdicts_while(&mut cluster, "leader killed and started again", Cluster::replace_leader);
     assert!(
         seen[0].contains(&Verdict::NotYet) || seen[0].contains(&Verdict::Unknown),
         "quorum-provisioned: {:?}",
