@@ -84,10 +84,12 @@ pub(crate) fn are_clients_checked(view: &ClusterView<'_>) -> bool {
     states(view, Waiver::OldClients)
 }
 
-/// Whether a person knows that the node works despite this flaw of its next file.
-pub(crate) fn is_flaw_accepted(view: &ClusterView<'_>, flaw: FlawCode) -> bool {
-    let mut waivers = view.accepted.waivers();
-    waivers.any(|waiver| matches!(waiver, Waiver::Flaw { code, .. } if code == flaw))
+/// Whether a person has accepted this flaw of the next file under the id of this check, or of any check if it is `None`.
+pub(crate) fn is_flaw_accepted(view: &ClusterView<'_>, of_check: Option<&str>, flaw: FlawCode) -> bool {
+    view.accepted.waivers().any(|waiver| match waiver {
+        Waiver::Flaw { check, code } => code == flaw && of_check.is_none_or(|id| id == check),
+        _ => false,
+    })
 }
 
 /// The values of `--accept`, for a printed command that asks the same gate again.

@@ -16,8 +16,8 @@ pub struct Risk {
 /// How a person accepts single flaws of a file, which leaves the rest of their check in force.
 #[derive(Debug, Clone, Copy)]
 pub struct SingleFlaws {
-    /// The flaws that close the gate. Empty if one of them can't be accepted.
-    pub(crate) codes: fn(&ClusterView<'_>, Subject) -> Vec<FlawCode>,
+    /// The flaws that close the check with this id. Empty if one of them can't be accepted.
+    pub(crate) codes: fn(&ClusterView<'_>, Subject, &'static str) -> Vec<FlawCode>,
     pub(crate) stake: &'static str,
 }
 

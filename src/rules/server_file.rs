@@ -57,6 +57,8 @@ pub(crate) struct NextFile<'v, 'a> {
     pub(crate) settings: &'v Settings,
     /// Whether the running node can rebut a flaw.
     has_control: bool,
+    /// The check that judges the file, whose acceptances alone count. `None` for advice, which decides no verdict.
+    check: Option<&'static str>,
 }
 
 /// A rule, with the settings whose values it needs. Every rule needs [`MODE`].
@@ -98,6 +100,7 @@ impl<'v, 'a> NextFile<'v, 'a> {
             trial,
             settings: &trial.settings,
             has_control: true,
+            check: None,
         })
     }
 
@@ -108,6 +111,21 @@ impl<'v, 'a> NextFile<'v, 'a> {
 
     pub(crate) fn id(self) -> NodeId {
         self.trial.id
+    }
+
+    fn for_check(self, check: &'static str) -> Self {
+        Self {
+            check: Some(check),
+            ..self
+        }
+    }
+
+    /// The certain flaws, or else the doubts. Another host omits the doubts that only the host of the node can settle.
+    fn flaws(self, find: FindFlaws) -> Vec<Flaw> {
+        let (mut doubts, certain): (Vec<Flaw>, Vec<Flaw>) =
+            self.unaccepted(find(self)).into_iter().partition(|flaw| flaw.is_doubt);
+        doubts.retain(|doubt| doubt.is_for_any_host || !self.is_elsewhere());
+        if certain.is_empty() { doubts } else { certain }
     }
 
     /// Runs the rules, and leaves out the flaws that the running node rebuts.
@@ -137,7 +155,7 @@ impl<'v, 'a> NextFile<'v, 'a> {
     }
 
     fn unaccepted(self, mut flaws: Vec<Flaw>) -> Vec<Flaw> {
-        flaws.retain(|flaw| flaw.is_final || !is_flaw_accepted(self.view, flaw.code()));
+        flaws.retain(|flaw| flaw.is_final || !is_flaw_accepted(self.view, self.check, flaw.code()));
         flaws
     }
 
@@ -272,20 +290,14 @@ impl<'v, 'a> NextFile<'v, 'a> {
     }
 }
 
-/// The certain flaws, or else the doubts. Another host omits the doubts that only the host of the node can settle.
+/// The flaws that the advice repairs.
 pub(crate) fn flaws(view: &ClusterView<'_>, node: Subject, find: FindFlaws) -> Vec<Flaw> {
-    let Some(file) = NextFile::of(view, node) else {
-        return Vec::new();
-    };
-    let (mut doubts, certain): (Vec<Flaw>, Vec<Flaw>) =
-        file.unaccepted(find(file)).into_iter().partition(|flaw| flaw.is_doubt);
-    doubts.retain(|doubt| doubt.is_for_any_host || !file.is_elsewhere());
-    if certain.is_empty() { doubts } else { certain }
+    NextFile::of(view, node).map_or_else(Vec::new, |file| file.flaws(find))
 }
 
-/// What a person must accept to get past the [`flaws`]. Empty if that is impossible.
-fn codes(view: &ClusterView<'_>, node: Subject, find: FindFlaws) -> Vec<FlawCode> {
-    let flaws = flaws(view, node, find);
+/// What a person must accept to get past the flaws of this check. Empty if that is impossible.
+fn codes(view: &ClusterView<'_>, node: Subject, check: &'static str, find: FindFlaws) -> Vec<FlawCode> {
+    let flaws = NextFile::of(view, node).map_or_else(Vec::new, |file| file.for_check(check).flaws(find));
     if flaws.iter().any(|flaw| flaw.is_final) {
         return Vec::new();
     }
@@ -293,10 +305,15 @@ fn codes(view: &ClusterView<'_>, node: Subject, find: FindFlaws) -> Vec<FlawCode
 }
 
 /// Counts the flaws, with the first one as the example. The advice lists the others. A doubt makes the count unknown.
-pub(crate) fn count_flaws(view: &ClusterView<'_>, node: Subject, find: FindFlaws) -> SignalResult<u64> {
-    if NextFile::of(view, node).is_none() {
+pub(crate) fn count_flaws(
+    view: &ClusterView<'_>,
+    node: Subject,
+    check: &'static str,
+    find: FindFlaws,
+) -> SignalResult<u64> {
+    let Some(file) = NextFile::of(view, node) else {
         return unknown(ErrorKind::NotAsked, "--server-properties isn't set", None);
-    }
+    };
     let source = Source::Derived("--server-properties");
     let evidence = Evidence {
         source,
@@ -304,7 +321,7 @@ pub(crate) fn count_flaws(view: &ClusterView<'_>, node: Subject, find: FindFlaws
         at: view.probe.ended,
         latency_us: 0,
     };
-    let flaws = flaws(view, node, find);
+    let flaws = file.for_check(check).flaws(find);
     if let Some(doubt) = flaws.first().filter(|flaw| flaw.is_doubt) {
         return unknown(ErrorKind::NotTried, doubt.to_string(), evidence);
     }

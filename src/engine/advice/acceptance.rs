@@ -65,7 +65,7 @@ fn whole_result(result: &CheckResult) -> Option<Offer> {
 fn single_flaws(result: &CheckResult, view: &ClusterView<'_>) -> Option<Offer> {
     let flaws = result.check.single_flaws?;
     let check = result.check.id;
-    let codes = (flaws.codes)(view, result.finding.subject);
+    let codes = (flaws.codes)(view, result.finding.subject, check);
     (!codes.is_empty()).then(|| Offer {
         waivers: codes.into_iter().map(|code| Waiver::Flaw { check, code }).collect(),
         stake: whole_result(result).map_or(flaws.stake, |offer| offer.stake),

@@ -1,5 +1,6 @@
 //! The checks and warnings about whether a node will work with the file in `--server-properties`.
 
+use crate::facts::assertion::Assertion;
 use crate::facts::subject::{Subject, join_first};
 use crate::facts::view::ClusterView;
 use crate::facts::{Signal, signal};
@@ -83,17 +84,17 @@ const MIGHT_FAIL: &str = "If that part of the file is wrong, the node doesn't st
 
 /// This is a macro, because a constant signal or remedy can't capture the function that finds the flaws.
 macro_rules! rule {
-    ($find:path, $label:literal, $remedy:expr) => {{
-        const COUNT: Signal<u64> = signal($label, |view, node| count_flaws(view, node, $find));
+    ($id:literal, $find:path, $label:literal, $remedy:expr) => {{
+        const COUNT: Signal<u64> = signal($label, |view, node| count_flaws(view, node, $id, $find));
         let remedy = $remedy.config(|view, node| repair(view, node, $find));
-        (COUNT.at_most(0), remedy)
+        file_check($id, COUNT.at_most(0), remedy)
     }};
 }
 
 macro_rules! single_flaws {
     ($find:path, $stake:expr) => {
         SingleFlaws {
-            codes: |view, node| codes(view, node, $find),
+            codes: |view, node, check| codes(view, node, check, $find),
             stake: $stake,
         }
     };
@@ -113,7 +114,7 @@ const fn check_yourself(id: &'static str) -> Remedy {
     )
 }
 
-const fn file_check(id: &'static str, (assertion, remedy): (crate::facts::assertion::Assertion, Remedy)) -> Definition {
+const fn file_check(id: &'static str, assertion: Assertion, remedy: Remedy) -> Definition {
     Definition {
         id,
         scope: Nodes,
@@ -142,9 +143,11 @@ const FITS_STEP: Check = check(Definition {
     because: "A broker that starts in KRaft mode too early loses its replicas, and a controller \
         without the migration flag can finalize the migration.",
     source: "KIP-866",
-    ..file_check(
+    ..rule!(
         "file-fits-step",
-        rule!(mode::flaws, "number of lines that don't fit the step", WRITE_FILE),
+        mode::flaws,
+        "number of lines that don't fit the step",
+        WRITE_FILE
     )
 })
 .acceptable(Risk::of_doubt(Waiver::FileFitsStep, MIGHT_FAIL))
@@ -165,9 +168,11 @@ const IS_VALID: Check = check(Definition {
     failed: "{node} wouldn't start with this file{examples}",
     because: "Kafka validates its file only at the start, when the old process has already stopped.",
     source: "KafkaConfig.scala: validateValues; DescribeConfigs: ConfigType",
-    ..file_check(
+    ..rule!(
         "file-is-valid",
-        rule!(validity::flaws, "number of lines that Kafka refuses", CORRECT_FILE),
+        validity::flaws,
+        "number of lines that Kafka refuses",
+        CORRECT_FILE
     )
 })
 .acceptable(Risk::of_doubt(Waiver::FileIsValid, MIGHT_FAIL))
@@ -182,13 +187,11 @@ const FITS_CLUSTER: Check = check(Definition {
     failed: "the file of {node} doesn't fit this cluster{examples}",
     because: "With such a file, the node starts, but never joins the cluster or changes its behavior.",
     source: "ClusterControlManager.java; observed on 3.9.1",
-    ..file_check(
+    ..rule!(
         "file-fits-cluster",
-        rule!(
-            cluster::flaws,
-            "number of lines that don't fit the cluster",
-            CORRECT_FILE
-        ),
+        cluster::flaws,
+        "number of lines that don't fit the cluster",
+        CORRECT_FILE
     )
 })
 .acceptable(Risk::of_doubt(Waiver::FileFitsCluster, MIGHT_FAIL))
@@ -201,9 +204,11 @@ pub(super) const DISK_FITS: Check = check(Definition {
         the directory of another node, it doesn't start.",
     source: "MetaPropertiesEnsemble.java",
     manual_steps: &[META_PROPERTIES],
-    ..file_check(
+    ..rule!(
         "disk-fits",
-        rule!(disks::flaws, "number of wrong log directories", CORRECT_DISK),
+        disks::flaws,
+        "number of wrong log directories",
+        CORRECT_DISK
     )
 })
 .never("Don't format a directory of a broker that has data elsewhere.")
@@ -250,9 +255,11 @@ const FILE_READABLE: Check = check(Definition {
     because: "A file that root has written can be closed to the user of Kafka. The node then exits at its start.",
     source: "observed on 3.9.2: AccessDeniedException",
     manual_steps: &[FILE_MODES],
-    ..file_check(
+    ..rule!(
         "file-readable",
-        rule!(host::unreadable_properties, "number of unreadable files", ALLOW_READING),
+        host::unreadable_properties,
+        "number of unreadable files",
+        ALLOW_READING
     )
 })
 .acceptable(Risk::of_doubt(
@@ -274,9 +281,11 @@ const LISTENERS_OPEN: Check = check(Definition {
     because: "A node reads its keystores only at the start, so a file that was moved or has \
         expired stays unnoticed until then.",
     source: "DefaultSslEngineFactory.java, JaasContext.java",
-    ..file_check(
+    ..rule!(
         "listeners-open",
-        rule!(keystores::listener_flaws, "number of listeners that fail", CORRECT_FILE),
+        keystores::listener_flaws,
+        "number of listeners that fail",
+        CORRECT_FILE
     )
 })
 .acceptable(Risk::of_doubt(Waiver::ListenersOpen, MIGHT_FAIL))
@@ -292,9 +301,11 @@ const LOGINS_WORK: Check = check(Definition {
     because: "If the controllers can't command the brokers after the metadata migration, the brokers get no metadata.",
     source: "ChannelBuilders.java; DescribeCluster: ClusterAuthorizedOperations; observed on 3.9.2",
     manual_steps: &[CLUSTER_ACLS],
-    ..file_check(
+    ..rule!(
         "node-login-works",
-        rule!(host::refused, "number of refused logins", CORRECT_LOGIN),
+        host::refused,
+        "number of refused logins",
+        CORRECT_LOGIN
     )
 })
 .acceptable(Risk::of_doubt(Waiver::NodeLoginWorks, MIGHT_FAIL))
@@ -345,7 +356,7 @@ pub(crate) const HAS_LOGINS: Check = check(Definition {
         without a login for the brokers runs, but sends them no metadata.",
     source: "JaasContext.java: loadServerContext; observed on 3.9.2",
     manual_steps: &[JAAS_FILE],
-    ..file_check("node-has-logins", (logins::MISSING_LOGINS.at_most(0), ADD_LOGIN))
+    ..file_check("node-has-logins", logins::MISSING_LOGINS.at_most(0), ADD_LOGIN)
 })
 .acceptable(Risk::of_doubt(Waiver::NodeHasLogins, MIGHT_FAIL))
 .acceptable_one_by_one(single_flaws!(logins::flaws, FAILS));
@@ -362,9 +373,11 @@ const PLUG_INS_LOAD: Check = check(Definition {
     unknown: "can't tell whether {node} can load a new plug-in",
     because: "A node exits if a class is missing or throws an exception. Only the JVM of the node can load a class.",
     source: "AbstractConfig.java: getConfiguredInstance",
-    ..file_check(
+    ..rule!(
         "plug-ins-load",
-        rule!(plug_ins::flaws, "number of plug-ins that fail", INSTALL_PLUG_IN),
+        plug_ins::flaws,
+        "number of plug-ins that fail",
+        INSTALL_PLUG_IN
     )
 })
 .acceptable(Risk::of_doubt(
@@ -385,9 +398,11 @@ const CLIENTS_KEEP_ACCESS: Check = check(Definition {
     because: "A node without a listener or a right starts and looks healthy. A rolling restart \
         then cuts off all its clients.",
     source: "KafkaConfig.scala: dataPlaneListeners; StandardAuthorizer.java",
-    ..file_check(
+    ..rule!(
         "clients-keep-access",
-        rule!(access::flaws, "number of changes for clients", CORRECT_FILE),
+        access::flaws,
+        "number of changes for clients",
+        CORRECT_FILE
     )
 })
 .acceptable(Risk::of_both(
@@ -404,9 +419,11 @@ pub(crate) const PEERS_REACHED: Check = check(Definition {
         unnoticed until then.",
     source: "observed on 3.9.2",
     manual_steps: &[OPEN_PORT],
-    ..file_check(
+    ..rule!(
         "node-reaches-peers",
-        rule!(host::unreached, "number of failed connections", OPEN_CONNECTION),
+        host::unreached,
+        "number of failed connections",
+        OPEN_CONNECTION
     )
 })
 .acceptable_one_by_one(single_flaws!(

@@ -74,7 +74,7 @@ static FILE_IN_USE: Check = check(Definition {
 })
 .acceptable(Risk::of_both(Waiver::FileInUse, NO_EFFECT))
 .acceptable_one_by_one(SingleFlaws {
-    codes: |view, node| codes(view, node, |file| Vec::from_iter(other_file(file))),
+    codes: |view, node, check| codes(view, node, check, |file| Vec::from_iter(other_file(file))),
     stake: NO_EFFECT,
 });
 
@@ -86,7 +86,7 @@ const COMMAND_LINE: &ManualStep = &ManualStep {
 };
 
 const OTHER_FILES: Signal<u64> = signal("number of other files that the node uses", |view, node| {
-    count_flaws(view, node, |file| Vec::from_iter(other_file(file)))
+    count_flaws(view, node, "file-in-use", |file| Vec::from_iter(other_file(file)))
 });
 
 /// A node that is down has no command line, and must still get its file.
@@ -120,7 +120,7 @@ static ONLY_CHANGES_OF_STEP: Check = check(Definition {
 })
 .acceptable(Risk::of_both(Waiver::OnlyChangesOfStep, TAKE_EFFECT))
 .acceptable_one_by_one(SingleFlaws {
-    codes: |view, node| codes(view, node, other_changes),
+    codes: |view, node, check| codes(view, node, check, other_changes),
     stake: TAKE_EFFECT,
 });
 
@@ -130,7 +130,7 @@ const OTHER_CHANGES: Signal<u64> = signal("number of changes that aren't part of
     if NextFile::of(view, node).is_some_and(|file| file.trial.is_running && file.running_settings().is_none()) {
         return unknown(ErrorKind::NotTried, "the node doesn't report its file", None);
     }
-    count_flaws(view, node, other_changes)
+    count_flaws(view, node, "only-changes-of-step", other_changes)
 });
 
 fn other_changes(file: NextFile<'_, '_>) -> Vec<Flaw> {

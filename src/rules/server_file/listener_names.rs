@@ -160,6 +160,7 @@ pub(crate) fn without_file(
             trial,
             settings,
             has_control: false,
+            check: None,
         })
         .into_iter()
         .map(without_line)

@@ -14,7 +14,7 @@ use crate::rules::server_file::{NAMES, NextFile, SASL, control, count_flaws, fla
 
 /// The number of missing logins is unknown if the node has a JAAS file that kraft-check hasn't read.
 pub(crate) const MISSING_LOGINS: Signal<u64> = signal("number of missing logins", |view, node| {
-    let count = count_flaws(view, node, flaws)?;
+    let count = count_flaws(view, node, "node-has-logins", flaws)?;
     let Some(file) = NextFile::of(view, node).filter(|file| count.value > 0 && has_jaas_file(*file)) else {
         return Ok(count);
     };

@@ -64,7 +64,9 @@ const SERVICE_OF_PROCESS: &ManualStep = &ManualStep {
 };
 
 const WRONG_SERVICES: Signal<u64> = signal("number of wrong services in the restart command", |view, node| {
-    count_flaws(view, node, |file| Vec::from_iter(wrong_service(file)))
+    count_flaws(view, node, "restart-reaches-node", |file| {
+        Vec::from_iter(wrong_service(file))
+    })
 });
 
 fn wrong_service(file: NextFile<'_, '_>) -> Option<Flaw> {
@@ -126,7 +128,7 @@ const EFFECT_OF_STOP: &ManualStep = &ManualStep {
 const NEIGHBOURS: Signal<u64> = signal(
     "number of other servers that the restart command stops",
     |view, node| {
-        count_flaws(view, node, |file| {
+        count_flaws(view, node, "restart-stops-one-node", |file| {
             let neighbours = effect(file).into_iter().flat_map(|effect| &effect.neighbours);
             neighbours.map(flaw_of).collect()
         })

@@ -343,6 +343,8 @@ fn acceptance_with_a_code_covers_one_flaw() {
     let flag = format!("--accept {}", rest.split('.').next().expect("a code"));
     assert_eq!(ask("# another line\nnum.io.threads=0", &flag).code, 0);
     assert_eq!(ask("num.io.threads=-3", &flag).code, 2);
+    let of_other_check = flag.replace("file-is-valid", "plug-ins-load");
+    assert_eq!(ask("num.io.threads=0", &of_other_check).code, 2);
     assert_eq!(ask("num.io.threads=0\nnum.network.threads=0", &flag).code, 2);
     assert_eq!(ask("num.io.threads=0", "--accept file-is-valid").code, 2);
     assert_eq!(ask("", "--accept file-is-valid:zzz").code, 64);
