@@ -51,12 +51,13 @@ pub(crate) fn can_sessions_be_renewed(view: &ClusterView<'_>) -> bool {
 
 /// Whether the restart of the one broker that the question names may take partitions offline.
 pub(crate) fn is_restart_forced(view: &ClusterView<'_>) -> bool {
-    states(view, Waiver::MayRestart) && matches!(view.proposal.stop, Stop::Together(_))
+    states(view, Waiver::RestartAnyway) && matches!(view.proposal.stop, Stop::Together(_))
 }
 
 /// Whether writes may fail during each restart of a rolling step, for lack of a broker that has been given up.
 pub(crate) fn may_each_restart_stop_writes(view: &ClusterView<'_>) -> bool {
-    states(view, Waiver::MayRestart) && !matches!(view.proposal.stop, Stop::Together(_))
+    let is_single_restart = view.proposal.mode.is_none() && matches!(view.proposal.stop, Stop::Together(_));
+    states(view, Waiver::MayRestart) && !is_single_restart
 }
 
 /// Whether a leader that refuses its followers may restart, although that takes its partitions offline.

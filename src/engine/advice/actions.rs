@@ -143,7 +143,7 @@ pub(crate) fn pass_on_waivers(action: &mut Action, asked: &Question, view: &Clus
 fn is_lasting(waiver: Waiver, view: &ClusterView<'_>) -> bool {
     match waiver {
         // The risk of a restart is accepted for one broker at a time.
-        Waiver::MayRestart
+        Waiver::RestartAnyway
         | Waiver::ProcessSettled
         | Waiver::ProcessEnded
         | Waiver::FollowersConnect

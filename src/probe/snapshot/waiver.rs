@@ -74,9 +74,10 @@ pub enum Waiver {
     ControllersStoppedOnPurpose,
     ZookeeperIsQuiet,
     NewDiskChecked,
-    /// This waiver counts for the one broker that the question names. Without a broker, it only allows writes to fail
-    /// for lack of a broker that has been given up.
+    /// Writes may fail during each restart, for lack of a broker that has been given up.
     MayRestart,
+    /// The restart of the one broker that the question names may take partitions offline.
+    RestartAnyway,
     /// One flaw in the next file of a node.
     #[strum(disabled)]
     Flaw {

@@ -213,7 +213,7 @@ fn around_needed_brokers(query: &GateQuery<'_>, wait: Action) -> Vec<Action> {
     let about_next = Question::gate(NAME).about(&[next]);
     if wait.nodes.contains(&next) {
         let question = Question {
-            accepted: [Waiver::MayRestart].into(),
+            accepted: [Waiver::RestartAnyway].into(),
             ..about_next
         };
         let mut anyway = Action::new(&RESTART_ANYWAY, &[next], query.view());
@@ -241,8 +241,8 @@ fn around_needed_brokers(query: &GateQuery<'_>, wait: Action) -> Vec<Action> {
 fn for_all_brokers(query: &GateQuery<'_>) -> Option<Caution> {
     let view = query.view();
     let has_dead_broker = view.known_brokers.iter().any(|id| is_given_up(view, *id));
-    let template = "For a loop, pass that --accept without the broker. Writes with acks=all can then fail during \
-        each restart, but the gate waits for every running replica, and takes no partition offline.";
+    let template = "For a loop, add --accept may-restart instead. Writes with acks=all can then fail during each \
+        restart, but the gate waits for every running replica, and takes no partition offline.";
     let is_news = query.nodes.is_empty() && !may_each_restart_stop_writes(view);
     (has_dead_broker && is_news).then(|| Caution::repair("accept-for-loop", template))
 }

@@ -172,6 +172,16 @@ fn interruptions_of_a_rolling_step_name_no_node() {
 }
 
 #[test]
+fn acceptance_of_failing_writes_never_stops_the_last_broker() {
+    let held = HeldRehearsal::at("again-all-on-kraft", "--brokers 3 --fault 2=down --fault 3=down");
+    let codes = ["may-restart", "restart-anyway"].map(|id| {
+        let gate = format!("gate rollback broker/1 --accept broker-answers:3,{id}");
+        held.host.run(&[], &gate).code
+    });
+    assert_eq!(codes, [1, 0]);
+}
+
+#[test]
 fn last_timeout_counts() {
     let ran = run("rehearse --hold metadata-copied gate finalized --wait --timeout 1h --timeout 2s");
     assert_eq!(ran.code, 124, "{ran:?}");

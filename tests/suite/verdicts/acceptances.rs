@@ -116,7 +116,7 @@ fn unnamed_harm(open: &Report, stopping: NodeId, faults: &Faults, cluster: &Clus
         return None;
     }
     let named = open.interrupted.as_ref()?;
-    let may_go_offline = open.question.accepted.contains(&Waiver::MayRestart) && !nodes_of(open).is_empty();
+    let may_go_offline = open.question.accepted.contains(&Waiver::RestartAnyway) && !nodes_of(open).is_empty();
     for topic in cluster.topics.iter() {
         let name = topic.name.to_owned();
         for partition in topic.partitions.iter().filter(|it| it.in_sync.contains(&stopping)) {
@@ -280,7 +280,7 @@ async fn acceptance_that_changes_nothing_adds_no_noise() {
         let plain = observe(&in_phase(phase)).await;
         let mut accepting = plain.clone();
         // In a rollback, this one changes the order even of a healthy cluster.
-        accepting.expected.accepted = Waiver::iter().filter(|it| *it != Waiver::MayRestart).collect();
+        accepting.expected.accepted = Waiver::iter().filter(|it| *it != Waiver::RestartAnyway).collect();
         for question in questions()
             .iter()
             .filter(|it| !it.has_node() || it.command.ends_with("/2"))
