@@ -26,3 +26,4 @@ pub mod safe_remedy;
 pub(crate) mod step_by_start;
 pub mod summary;
 pub(crate) mod symptoms;
+mod vetoes;

@@ -26,6 +26,7 @@ use crate::facts::node::{Life, Witness};
 use crate::facts::subject::Subject;
 use crate::facts::values::{BrokerMode, Phase};
 use crate::framework::cause::{Cause, CauseStatus, DriverCondition};
+use crate::framework::harm::Harm;
 use crate::framework::question::{Question, QuestionKind};
 use crate::framework::severity::Severity;
 use crate::framework::step::Queue;
@@ -151,10 +152,11 @@ pub struct FindingCause {
     pub status: CauseStatus,
 }
 
-/// Something that could not be checked, or that deserves attention. It doesn't affect the verdict.
+/// Something that could not be checked, or that deserves attention. Its `harm` says whether it can close a gate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Warning {
     pub id: &'static str,
+    pub harm: Harm,
     /// `None` for an endpoint whose node id is unknown.
     pub subject: Option<Subject>,
     pub message: String,
@@ -514,10 +516,23 @@ impl ServerLog {
 pub struct Reach {
     /// `None` without `--server-properties`.
     pub file: Option<TriedFile>,
-    /// The requirements that only the file on the host of the node can show. Each text follows `Not checked:`.
-    pub not_tried: Vec<String>,
+    /// The requirements that only the file on the host of the node can show.
+    pub not_tried: Vec<NotChecked>,
     /// What wasn't tried either, but needs no proof, because it isn't new in the step.
-    pub background: Vec<String>,
+    pub background: Vec<NotChecked>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct NotChecked {
+    /// The text follows `Not checked:`.
+    pub text: String,
+    pub harm: Harm,
+}
+
+impl NotChecked {
+    pub(crate) fn all(harm: Harm, texts: impl IntoIterator<Item = String>) -> impl Iterator<Item = Self> {
+        texts.into_iter().map(move |text| Self { text, harm })
+    }
 }
 
 #[derive(Debug, Clone, Serialize)]

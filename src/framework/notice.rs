@@ -1,4 +1,4 @@
-//! Notices: what deserves a warning, but affects no verdict.
+//! Notices: what deserves a warning. It only affects the verdict if its harm can't be undone.
 
 use std::collections::BTreeSet;
 
@@ -6,6 +6,7 @@ use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::framework::bearing::Bearing;
 use crate::framework::check::Check;
+use crate::framework::harm::Harm;
 use crate::framework::manual_step::ManualStep;
 use crate::probe::snapshot::Waiver;
 
@@ -13,6 +14,7 @@ use crate::probe::snapshot::Waiver;
 pub struct Notice {
     pub id: &'static str,
     pub bearing: Bearing,
+    pub harm: Harm,
     /// Returns nothing if a value is unknown, unless the notice is about exactly that.
     pub find: fn(&ClusterView<'_>, Occasion<'_>) -> Vec<WarningText>,
     /// The first sentence of `explain`.

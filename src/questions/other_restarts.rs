@@ -13,6 +13,7 @@ use crate::facts::view::{ClusterView, earlier};
 use crate::facts::{Known, Measurement, Signal, node_id, signal};
 use crate::framework::bearing::Bearing;
 use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::harm::Harm;
 use crate::framework::notice::{Notice, Occasion, warn};
 use crate::framework::remedy::Remedy;
 use crate::framework::scope::Scope;
@@ -81,6 +82,7 @@ pub(crate) static NO_OTHER_RESTART: Check = check(Definition {
 pub(crate) const RESTARTS_NOT_WATCHED: Notice = Notice {
     id: "restarts-not-watched",
     bearing: Bearing::Effect,
+    harm: Harm::Reversible,
     find: |view, _| {
         let mut nodes = all_nodes(view);
         nodes.retain(|node| node_id(*node).and_then(|id| incarnation(view, id)).is_err());

@@ -21,6 +21,7 @@ use crate::facts::{Known, measured};
 use crate::framework::bearing::Bearing;
 use crate::framework::check::Check;
 use crate::framework::condition::{Condition, applies};
+use crate::framework::harm::Harm;
 use crate::framework::manual_step::ManualStep;
 use crate::framework::notice::{Notice, WarningText, warn};
 use crate::framework::scope::Scope::Voters;
@@ -236,6 +237,7 @@ fn stopping_brokers(view: &ClusterView<'_>) -> impl Iterator<Item = NodeId> {
 const ONLY_METADATA_COPY: Notice = Notice {
     id: "only-metadata-copy",
     bearing: Bearing::Effect,
+    harm: Harm::Unrelated,
     find: |view, occasion| match Voters.resolve(view).as_slice() {
         [voter] if occasion.nodes.iter().any(|node| node.id() == voter.id()) => {
             vec![WarningText::new(
@@ -256,6 +258,7 @@ const ONLY_METADATA_COPY: Notice = Notice {
 pub(crate) const LEADERS_NOT_BACK: Notice = Notice {
     id: "leaders-not-back",
     bearing: Bearing::Background,
+    harm: Harm::Unrelated,
     find: |view, _| {
         let led_by_others = view.topics().into_iter().flat_map(|(_, topics)| &topics.led_by_others);
         let (brokers, counts): (Vec<Subject>, Vec<u32>) =
@@ -286,6 +289,7 @@ pub(super) const ELECT_PREFERRED: &ManualStep = &ManualStep {
 const ACTIVE_CONTROLLER: Notice = Notice {
     id: "active-controller",
     bearing: Bearing::Effect,
+    harm: Harm::Unrelated,
     find: |view, occasion| {
         let controller = if view.known_brokers.len() > 1 {
             zookeeper_controller(view)

@@ -13,11 +13,12 @@ use crate::facts::view::{ClusterView, earlier};
 use crate::facts::{Signal, Unavailable, measured, signal};
 use crate::framework::bearing::Bearing;
 use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::harm::{Harm, Veto};
 use crate::framework::notice::{Notice, Occasion, warn};
 use crate::framework::scope::Scope;
 use crate::framework::severity::Severity;
 use crate::framework::span::{Moment, Span};
-use crate::probe::snapshot::Snapshot;
+use crate::probe::snapshot::{Snapshot, Waiver};
 use crate::report::comparison::{Comparison, Counterpart};
 use crate::report::text::format_age;
 use crate::rules::content::with_recording;
@@ -94,6 +95,12 @@ fn recording<'v, 'a>(current: &'v ClusterView<'a>) -> Option<(&'v ClusterView<'a
 const METADATA_LOST: Notice = Notice {
     id: "metadata-lost",
     bearing: Bearing::Effect,
+    harm: Harm::Irreversible(Veto {
+        waiver: Waiver::MetadataLost,
+        is_doubt: false,
+        advice: "If you have restored the controllers from a backup on purpose, repeat this command with --accept \
+            {ids}. A broker that starts deletes or hides the replicas that the controllers don't know.",
+    }),
     find: |view, _| match recording(view) {
         Some((recorded, age)) if has_lost_metadata(recorded, view) => warn(format!(
             "the controllers have lost metadata since the snapshot {age} ago, so topics can be \
@@ -112,6 +119,7 @@ const METADATA_LOST: Notice = Notice {
 const NODES_NOT_COMPARED: Notice = Notice {
     id: "nodes-not-compared",
     bearing: Bearing::Effect,
+    harm: Harm::Unrelated,
     find: |view, _| {
         let Some((recorded, age)) = recording(view) else {
             return Vec::new();
@@ -138,6 +146,7 @@ const NODES_NOT_COMPARED: Notice = Notice {
 pub(crate) const NODES_CHANGED: Notice = Notice {
     id: "nodes-changed",
     bearing: Bearing::Effect,
+    harm: Harm::Unrelated,
     find: |view, _| {
         let Some((recorded, age)) = recording(view) else {
             return Vec::new();

@@ -160,11 +160,7 @@ impl Fleet {
                         "{} are the same cluster ({id}). Correct the wrong address.",
                         join(&names)
                     );
-                    Warning {
-                        id: SettingsWarning::ClusterRepeated.id(),
-                        subject: None,
-                        message,
-                    }
+                    SettingsWarning::ClusterRepeated.with(message)
                 }),
         );
         warnings

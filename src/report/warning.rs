@@ -2,7 +2,9 @@
 
 use strum::{EnumIter, IntoEnumIterator, IntoStaticStr};
 
+use crate::framework::harm::Harm;
 use crate::kafka::client_properties::notes::PropertyWarning;
+use crate::report::Warning;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, EnumIter, IntoStaticStr)]
 #[strum(serialize_all = "kebab-case")]
@@ -29,5 +31,15 @@ impl SettingsWarning {
 
     pub fn id(self) -> &'static str {
         self.into()
+    }
+
+    /// These warnings are about how kraft-check asks, so no step changes anything about them.
+    pub(crate) fn with(self, message: String) -> Warning {
+        Warning {
+            id: self.id(),
+            harm: Harm::Unrelated,
+            subject: None,
+            message,
+        }
     }
 }

@@ -66,11 +66,7 @@ impl ConfigMessages {
     }
 
     pub(crate) fn warn(&mut self, kind: SettingsWarning, message: String) {
-        self.warnings.push(Warning {
-            id: kind.id(),
-            subject: None,
-            message,
-        });
+        self.warnings.push(kind.with(message));
     }
 }
 

@@ -265,13 +265,9 @@ fn bypassed_login(file: &ConfigFile, flags: &[Flag]) -> Option<Warning> {
     let mut settings = flags.iter().map(|flag| &flag.setting);
     let address = settings.find(|it| it.key == ADDRESS && !matches!(it.origin, Origin::Default | Origin::File(_)))?;
     let cluster = shell::quote(file.secured_cluster_with(address.value.as_ref()?)?);
-    Some(Warning {
-        id: SettingsWarning::LoginBypassed.id(),
-        subject: None,
-        message: format!(
-            "With -b, the login of cluster {cluster} in the config file doesn't apply. Omit -b, or add --cluster {cluster}."
-        ),
-    })
+    Some(SettingsWarning::LoginBypassed.with(format!(
+        "With -b, the login of cluster {cluster} in the config file doesn't apply. Omit -b, or add --cluster {cluster}."
+    )))
 }
 
 /// Warns of a pause such as `--soak 72`, which was accepted before the config file had this key.
@@ -292,11 +288,7 @@ fn short_pauses(flags: &[Flag]) -> impl Iterator<Item = Warning> {
                 "{}: {text} means {text} seconds. Add a unit, such as {text}h",
                 origin.name(key)
             );
-            is_bare_number(text).then(|| Warning {
-                id: SettingsWarning::PauseWithoutUnit.id(),
-                subject: None,
-                message: sentence(message),
-            })
+            is_bare_number(text).then(|| SettingsWarning::PauseWithoutUnit.with(sentence(message)))
         })
 }
 
@@ -321,12 +313,10 @@ fn ignored_variables(flags: &[Flag]) -> impl Iterator<Item = Warning> {
         (!of_rehearse.is_empty())
             .then(|| format!("ignored variables of kraft-check rehearse: {}", of_rehearse.join(", "))),
     ];
-    let id = SettingsWarning::VariableIgnored.id();
-    messages.into_iter().flatten().map(move |message| Warning {
-        id,
-        subject: None,
-        message: sentence(message),
-    })
+    messages
+        .into_iter()
+        .flatten()
+        .map(move |message| SettingsWarning::VariableIgnored.with(sentence(message)))
 }
 
 /// Returns `None` for flags that only the command line sets.

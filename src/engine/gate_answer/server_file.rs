@@ -3,10 +3,11 @@
 use crate::engine::check_result::{CheckResult, evaluate_subject};
 use crate::engine::gate::GateQuery;
 use crate::facts::view::ClusterView;
+use crate::framework::harm::Harm;
 use crate::kafka::server_properties::edit::Edit;
 use crate::kafka::server_properties::settings::{LISTENERS, LOG_DIRS, Mode};
 use crate::probe::certificates::{address, inter_broker_listener};
-use crate::report::{FindingStatus, Reach, TriedFile};
+use crate::report::{FindingStatus, NotChecked, Reach, TriedFile};
 use crate::rules::server_file::checks::{GROUPS, RULES_OF_LINES, RULES_WITH_CONTROL, groups, hides};
 use crate::rules::server_file::delivery::{self, Readiness};
 use crate::rules::server_file::differences::{not_compared, unreported_file};
@@ -100,41 +101,14 @@ pub(crate) fn edits_of_file(query: &GateQuery<'_>) -> Vec<Edit> {
 pub(crate) fn reach_with_file(view: &ClusterView<'_>, tried: TriedFile) -> Reach {
     let mut reach = Reach::default();
     match NextFile::of_question(view).zip(tried.fits) {
-        None => reach
-            .not_tried
-            .push("the whole file, because an earlier stage isn't complete".to_owned()),
+        None => {
+            let text = "the whole file, because an earlier stage isn't complete".to_owned();
+            reach.not_tried.extend(NotChecked::all(Harm::Unrelated, [text]));
+        }
         Some((_, false)) => {}
         Some((file, true)) => {
-            if file.is_elsewhere() {
-                reach.not_tried.push(format!(
-                    "the disks, keystores and connections of {}, because this isn't its host",
-                    file.node
-                ));
-                let doubts = RULES_OF_LINES
-                    .iter()
-                    .flat_map(|rule| rule(file))
-                    .filter(|flaw| flaw.is_doubt && !flaw.is_for_any_host);
-                reach.not_tried.extend(doubts.map(|doubt| doubt.to_string()));
-            }
-            reach.not_tried.extend(unreported_file(file));
-            reach.not_tried.extend(access::not_compared(file));
-            reach.not_tried.extend(logins::other_jaas_file(file));
-            reach.not_tried.extend(images::not_tried(file));
-            reach.not_tried.extend(host::unreadable_draft(file));
-            reach.not_tried.extend(host::untried_zookeeper_login(file));
-            let incoming = "whether the other nodes can connect to this one".to_owned();
-            let others = [
-                logins::not_tried(file),
-                not_compared(file),
-                restart_command::not_tried(file),
-                Some(incoming),
-                new_release(view),
-            ];
-            reach.background = host::not_tried(file)
-                .into_iter()
-                .chain(RULES_WITH_CONTROL.into_iter().flat_map(|rule| file.rebutted(rule)))
-                .chain(others.into_iter().flatten())
-                .collect();
+            reach.not_tried = new_parts_not_tried(file);
+            reach.background = other_parts_not_tried(file);
         }
     }
     Reach {
@@ -143,14 +117,59 @@ pub(crate) fn reach_with_file(view: &ClusterView<'_>, tried: TriedFile) -> Reach
     }
 }
 
+fn new_parts_not_tried(file: NextFile<'_, '_>) -> Vec<NotChecked> {
+    let of_rights = [unreported_file(file), access::not_compared(file)]
+        .into_iter()
+        .flatten();
+    let of_start = (logins::other_jaas_file(file).into_iter())
+        .chain(images::not_tried(file))
+        .chain(host::unreadable_draft(file))
+        .chain(host::untried_zookeeper_login(file));
+    NotChecked::all(Harm::Reversible, only_on_host(file))
+        .chain(NotChecked::all(Harm::Invisible, of_rights))
+        .chain(NotChecked::all(Harm::Reversible, of_start))
+        .collect()
+}
+
+/// What the host of the node could settle. Empty on that host.
+fn only_on_host(file: NextFile<'_, '_>) -> Vec<String> {
+    if !file.is_elsewhere() {
+        return Vec::new();
+    }
+    let host = format!(
+        "the disks, keystores and connections of {}, because this isn't its host",
+        file.node
+    );
+    let doubts = RULES_OF_LINES
+        .iter()
+        .flat_map(|rule| rule(file))
+        .filter(|flaw| flaw.is_doubt && !flaw.is_for_any_host);
+    [host]
+        .into_iter()
+        .chain(doubts.map(|doubt| doubt.to_string()))
+        .collect()
+}
+
+fn other_parts_not_tried(file: NextFile<'_, '_>) -> Vec<NotChecked> {
+    let of_host = host::not_tried(file)
+        .into_iter()
+        .chain(RULES_WITH_CONTROL.into_iter().flat_map(|rule| file.rebutted(rule)))
+        .chain(logins::not_tried(file));
+    let incoming = "whether the other nodes can connect to this one".to_owned();
+    let of_restart = [restart_command::not_tried(file), Some(incoming), new_release(file.view)];
+    NotChecked::all(Harm::Reversible, of_host)
+        .chain(NotChecked::all(Harm::Invisible, not_compared(file)))
+        .chain(NotChecked::all(Harm::Reversible, of_restart.into_iter().flatten()))
+        .collect()
+}
+
 /// Lists what an open gate that starts a node couldn't try, because the question has no file.
-pub(super) fn not_tried_without_file(view: &ClusterView<'_>) -> Vec<String> {
+pub(super) fn not_tried_without_file(view: &ClusterView<'_>) -> Vec<NotChecked> {
     let file =
         "the next file, disk, logins and connections of the node (--server-properties FILE on its host)".to_owned();
-    [file]
-        .into_iter()
-        .chain(new_connections(view))
-        .chain(new_release(view))
+    let of_step = new_connections(view).into_iter().chain(new_release(view));
+    NotChecked::all(Harm::Chosen, [file])
+        .chain(NotChecked::all(Harm::Reversible, of_step))
         .collect()
 }
 

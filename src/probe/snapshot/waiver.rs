@@ -37,6 +37,9 @@ pub enum Waiver {
     /// The broker is the last in-sync replica, because its followers can't connect to it.
     FollowersConnect,
     StuckLeaderHandsOver,
+    /// The controllers have an older metadata log than in the snapshot in `--since` on purpose.
+    MetadataLost,
+    SoakAttemptNotChecked,
     OnlyChangesOfStep,
     FileInUse,
     RestartReachesNode,

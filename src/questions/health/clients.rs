@@ -6,6 +6,7 @@ use crate::facts::migration_state::is_migrated;
 use crate::facts::subject::{Subject, list};
 use crate::facts::view::ClusterView;
 use crate::framework::bearing::Bearing;
+use crate::framework::harm::Harm;
 use crate::framework::notice::{Notice, warn};
 use crate::probe::controller_settings::REPLICATION_FACTOR;
 use crate::probe::internal_topics::{INTERNAL_TOPICS, InternalTopic, replicas};
@@ -19,6 +20,7 @@ use crate::rules::settings::reported::configs;
 pub(crate) const TOO_FEW_BROKERS: Notice = Notice {
     id: "too-few-brokers",
     bearing: Bearing::Effect,
+    harm: Harm::Unrelated,
     find: |view, _| {
         let brokers = count_brokers(view);
         let internal = INTERNAL_TOPICS
@@ -100,6 +102,7 @@ fn new_topics(brokers: usize, view: &ClusterView<'_>) -> Option<String> {
 pub(crate) const SAME_ADVERTISED_ADDRESS: Notice = Notice {
     id: "same-advertised-address",
     bearing: Bearing::Effect,
+    harm: Harm::Reversible,
     find: |view, _| {
         let mut owners: BTreeMap<&str, BTreeSet<NodeId>> = BTreeMap::new();
         for configs in view.brokers().flat_map(|node| &node.configs.result) {

@@ -2,6 +2,7 @@
 
 use crate::facts::subject::{Subject, dedup_nodes};
 use crate::framework::bearing::Bearing;
+use crate::framework::harm::Harm;
 use crate::framework::notice::{Notice, warn};
 use crate::framework::scope::Scope::Nodes;
 use crate::rules::documentation;
@@ -13,6 +14,7 @@ use crate::rules::settings::reported::VOTERS;
 pub(crate) const STATIC_LIST_LEFT: Notice = Notice {
     id: "static-list-left",
     bearing: Bearing::Effect,
+    harm: Harm::Unrelated,
     find: |view, _| {
         let mut nodes = if is_dynamic(view).is_proven() {
             Nodes.resolve(view)
@@ -40,6 +42,7 @@ pub(crate) const STATIC_LIST_LEFT: Notice = Notice {
 pub(crate) const EVEN_VOTERS: Notice = Notice {
     id: "even-voters",
     bearing: Bearing::Effect,
+    harm: Harm::Unrelated,
     find: |view, _| {
         let count = view.voters.len();
         if count == 0 || !count.is_multiple_of(2) || !is_dynamic(view).is_proven() {
@@ -66,6 +69,7 @@ pub(crate) const EVEN_VOTERS: Notice = Notice {
 pub(crate) const QUORUM_STILL_STATIC: Notice = Notice {
     id: "quorum-still-static",
     bearing: Bearing::Effect,
+    harm: Harm::Unrelated,
     find: |view, _| {
         let mut features = view.log().into_iter().flat_map(|log| &log.records.features);
         let is_raised = features.any(|(name, level)| name == "kraft.version" && *level > 0);

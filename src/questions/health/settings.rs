@@ -6,6 +6,7 @@ use crate::facts::migration_state::is_migrated;
 use crate::facts::subject::{Subject, join, list};
 use crate::facts::values::MinIsrs;
 use crate::framework::bearing::Bearing;
+use crate::framework::harm::Harm;
 use crate::framework::notice::{Notice, warn};
 use crate::framework::scope::Scope::Controllers;
 use crate::probe::controller_settings::REPLICATION_FACTOR;
@@ -16,6 +17,7 @@ use crate::rules::settings::controllers::{CONTROLLER_HAS_SETTINGS, Difference, d
 pub(crate) const SETTINGS_DIFFER: Notice = Notice {
     id: "controller-settings-differ",
     bearing: Bearing::Effect,
+    harm: Harm::Checked("controller-has-settings"),
     find: |view, occasion| {
         let is_problem = occasion.problems.contains(&CONTROLLER_HAS_SETTINGS.id);
         let describe = |Difference { broker, value, .. }: &Difference<'_>| {
@@ -55,6 +57,7 @@ pub(crate) const SETTINGS_DIFFER: Notice = Notice {
 pub(crate) const TOPICS_WITH_ONE_REPLICA: Notice = Notice {
     id: "topics-with-one-replica",
     bearing: Bearing::Effect,
+    harm: Harm::Unrelated,
     find: |view, _| {
         let lacks_factor = |controller| {
             let differences = differences(view, controller).unwrap_or_default();
@@ -87,6 +90,7 @@ pub(crate) const TOPICS_WITH_ONE_REPLICA: Notice = Notice {
 pub(crate) const MIN_ISR_DIFFERS: Notice = Notice {
     id: "min-isr-differs",
     bearing: Bearing::Effect,
+    harm: Harm::Unrelated,
     find: |view, _| {
         let mut brokers_by_value: BTreeMap<u32, Vec<Subject>> = BTreeMap::new();
         for (id, value) in MinIsrs::of(view).of_brokers() {

@@ -13,13 +13,14 @@ use crate::facts::view::{ClusterView, earlier};
 use crate::facts::{Signal, measured, signal};
 use crate::framework::bearing::Bearing;
 use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::harm::{Harm, Veto};
 use crate::framework::notice::{Notice, Occasion, warn};
 use crate::framework::remedy::Remedy;
 use crate::framework::scope::Scope;
 use crate::framework::severity::Severity;
 use crate::framework::span::{Moment, Span};
 use crate::framework::tool_command::ToolCommand;
-use crate::probe::snapshot::{Snapshot, Timestamp};
+use crate::probe::snapshot::{Snapshot, Timestamp, Waiver};
 use crate::questions::migration::complete::evaluate;
 use crate::questions::migration::stages::brokers_migrated::BROKERS_MIGRATED;
 use crate::questions::migration::stages::finalized::any_controller_lacks_flag;
@@ -113,9 +114,16 @@ impl SoakPeriod {
 pub(crate) const ATTEMPT_NOT_CHECKED: Notice = Notice {
     id: "soak-attempt-not-checked",
     bearing: Bearing::Effect,
+    harm: Harm::Irreversible(Veto {
+        waiver: Waiver::SoakAttemptNotChecked,
+        is_doubt: true,
+        advice: "If no broker has used ZooKeeper since the snapshot, repeat this command with --accept {ids}. \
+            Otherwise, delete the snapshot, and save a new one, because finalizing can't be undone.",
+    }),
     find: |view, _| {
         let is_unknown = earlier(view).is_ok_and(|proof| has_broker_returned(proof, view) == Truth::Unknown);
-        if !is_unknown || !view.log_shows(|log| log.records.is_dual_write()).is_proven() {
+        let is_dual_write = view.log_shows(|log| log.records.is_dual_write()).is_proven();
+        if !is_unknown || !is_dual_write || any_controller_lacks_flag(view) {
             return Vec::new();
         }
         warn("can't check whether a broker has returned to ZooKeeper during the soak period")

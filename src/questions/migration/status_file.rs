@@ -10,11 +10,12 @@ use crate::facts::control::all_running_without_flag;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::ZOOKEEPER_REFUSES;
+use crate::framework::harm::Harm;
 use crate::framework::remedy::Remedy;
 use crate::kafka::server_properties::settings::Mode;
 use crate::probe::snapshot::Snapshot;
 use crate::report::action::Action;
-use crate::report::{FindingStatus, Reach, Report, ServerLog, Verdict};
+use crate::report::{FindingStatus, NotChecked, Reach, Report, ServerLog, Verdict};
 use crate::rules::cluster_id::OTHER_CLUSTER;
 use crate::rules::replicas::stray_records::NO_REPLACED_PARTITION;
 use crate::rules::restarts::start::FORMER_SESSION_ENDED;
@@ -127,7 +128,10 @@ impl FileDiagnosis {
         }
         let of_root = NextFile::of_question(view).and_then(disks::directory_of_root);
         let rights = of_root.map(|it| format!("the rights of the user of Kafka, because {} belongs to root", it.path));
-        reach.not_tried.splice(0..0, self.doubts.iter().cloned().chain(rights));
+        let of_next_start = self.doubts.iter().cloned().chain(rights);
+        reach
+            .not_tried
+            .splice(0..0, NotChecked::all(Harm::Unrelated, of_next_start));
         reach.not_tried.append(&mut reach.background);
         reach
     }

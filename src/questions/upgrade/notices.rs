@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::facts::releases::{running, target};
 use crate::facts::subject::{Subject, list};
 use crate::framework::bearing::Bearing;
+use crate::framework::harm::Harm;
 use crate::framework::notice::{Notice, warn};
 use crate::framework::scope::Scope;
 use crate::kafka::releases::changed_settings::{METRIC_REPORTERS, plugins, reporters_with_jmx};
@@ -16,6 +17,7 @@ use crate::rules::settings::reported::{configs, upgrade_responses};
 pub(crate) const METRICS_LOST: Notice = Notice {
     id: "metrics-lost",
     bearing: Bearing::Effect,
+    harm: Harm::Reversible,
     find: |view, _| {
         let Some(target) = target(view) else { return Vec::new() };
         let mut lines: BTreeMap<String, Vec<Subject>> = BTreeMap::new();
@@ -43,6 +45,7 @@ pub(crate) const METRICS_LOST: Notice = Notice {
 pub(crate) const PLUGINS: Notice = Notice {
     id: "third-party-plugins",
     bearing: Bearing::Effect,
+    harm: Harm::Reversible,
     find: |view, _| {
         let Some((major, minor)) = target(view) else {
             return Vec::new();
@@ -78,6 +81,7 @@ pub(crate) const PLUGINS: Notice = Notice {
 pub(crate) const OLD_ZOOKEEPER: Notice = Notice {
     id: "old-zookeeper",
     bearing: Bearing::Effect,
+    harm: Harm::Reversible,
     find: |view, _| {
         let has_config = upgrade_responses(view)
             .ok()

@@ -7,6 +7,7 @@ use crate::engine::gate::GateQuery;
 use crate::facts::releases::{metadata_version, running};
 use crate::facts::statements::are_clients_checked;
 use crate::facts::subject::Subject;
+use crate::framework::harm::Harm;
 use crate::framework::severity::Severity;
 use crate::probe::snapshot::{Release, Waiver};
 use crate::questions::upgrade::client_advice::{self, OLD_CLIENTS};
@@ -43,6 +44,7 @@ pub(crate) fn old_clients(query: &GateQuery<'_>, verdict: Verdict) -> Addendum {
     };
     let warning = warning.map(|message| Warning {
         id: OLD_CLIENTS,
+        harm: Harm::Reversible,
         subject: None,
         message,
     });
@@ -67,6 +69,7 @@ pub(crate) fn last_chance_for_old_clients(query: &GateQuery<'_>, verdict: Verdic
         clients, first search the logs of the brokers for UnsupportedVersionException.";
     let warning = Warning {
         id: OLD_CLIENTS,
+        harm: Harm::Invisible,
         subject: None,
         message: message.to_owned(),
     };

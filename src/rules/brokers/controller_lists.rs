@@ -28,6 +28,7 @@ use crate::framework::bearing::Bearing;
 use crate::framework::caution::When;
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::config_change::{Assignments, ConfigChange};
+use crate::framework::harm::Harm;
 use crate::framework::notice::{Notice, WarningText, warn};
 use crate::framework::question::Question;
 use crate::framework::remedy::{Pace, Remedy};
@@ -287,6 +288,7 @@ pub const LISTS_ONLY_GONE: Signal<bool> = signal("list without a running control
 pub(crate) static CONTROLLER_LIST_NOT_CHECKED: Notice = Notice {
     id: "controller-list-not-checked",
     bearing: Bearing::Requirement("node-reaches-peers"),
+    harm: Harm::Reversible,
     find: |view, _| warn_of_unchecked_lists(view),
     meaning: "No controller advertises this address in the list of a broker. It can be a load balancer, or outdated.",
     manual_steps: &[CONTROLLER_LIST, STATUS],
@@ -365,6 +367,7 @@ pub(crate) fn dependent_brokers(view: &ClusterView<'_>) -> Vec<Subject> {
 pub(crate) const CONTROLLER_LIST_OUTDATED: Notice = Notice {
     id: "controller-list-outdated",
     bearing: Bearing::Effect,
+    harm: Harm::Reversible,
     find: |view, _| warn_of_outdated_lists(view),
     meaning: "No controller in the list of this broker is running. The broker is fenced after the next election.",
     manual_steps: &[CONTROLLER_LIST, STATUS],

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use crate::facts::subject::join;
 use crate::facts::view::ClusterView;
 use crate::framework::bearing::Bearing;
+use crate::framework::harm::Harm;
 use crate::framework::notice::{Notice, warn};
 use crate::kafka::server_properties::settings::{
     ADVERTISED_LISTENERS, CONTROL_PLANE_LISTENER, CONTROLLER_LISTENERS, LISTENERS, items,
@@ -18,6 +19,7 @@ use crate::rules::manual_steps::ADVERTISED;
 pub(crate) const LISTENERS_NOT_CHECKED: Notice = Notice {
     id: "listeners-not-checked",
     bearing: Bearing::Background,
+    harm: Harm::Reversible,
     find: |view, _| {
         let clause = unchecked_listeners(view).map(|it| format!("not checked: {it}"));
         clause.map(warn).unwrap_or_default()

@@ -7,6 +7,7 @@ use crate::facts::view::ClusterView;
 use crate::facts::{Measurement, Signal, signal};
 use crate::framework::bearing::Bearing;
 use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::harm::Harm;
 use crate::framework::notice::{Notice, WarningText};
 use crate::framework::remedy::Targets;
 use crate::framework::scope::Scope;
@@ -20,6 +21,7 @@ use crate::rules::restarts::outages::FINISH_REMOVAL;
 pub(crate) const BROKER_RETIRED: Notice = Notice {
     id: "broker-retired",
     bearing: Bearing::Effect,
+    harm: Harm::Unrelated,
     find: |view, _| {
         let others = view
             .retired_brokers

@@ -14,6 +14,7 @@ use crate::framework::caution::Caution;
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
 use crate::framework::config_change::ConfigChange;
+use crate::framework::harm::Harm;
 use crate::framework::notice::{Notice, WarningText};
 use crate::framework::remedy::{Pace, Remedy, Targets};
 use crate::framework::scope::Scope::{Controllers, Quorum};
@@ -70,6 +71,7 @@ pub const INTER_BROKER_LISTENER_MATCHES: Signal<bool> =
 pub(crate) const CONTROLLER_USES_OTHER_LISTENER: Notice = Notice {
     id: "controller-uses-other-listener",
     bearing: Bearing::Effect,
+    harm: Harm::Unrelated,
     find: |view, occasion| {
         let Some(of_brokers) = broker_configs(view).ok().map(inter_broker_listener) else {
             return Vec::new();

@@ -13,6 +13,7 @@ use crate::framework::bearing::Bearing;
 use crate::framework::caution::Caution;
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::applies;
+use crate::framework::harm::Harm;
 use crate::framework::notice::{Notice, warn};
 use crate::framework::question::Question;
 use crate::framework::remedy::Remedy;
@@ -67,6 +68,7 @@ fn starts_with_unread_disk(view: &ClusterView<'_>) -> bool {
 pub(crate) const FORMATTED_DIRECTORIES: Notice = Notice {
     id: "formatted-directories",
     bearing: Bearing::Background,
+    harm: Harm::Reversible,
     find: |_, occasion| {
         let clause = "brokers whose log directories were formatted during the migration need a \
             manual change before the last restart (kraft-check explain rollback)";
@@ -88,6 +90,7 @@ pub(crate) const FORMATTED_DIRECTORIES: Notice = Notice {
 pub(crate) const DISK_FORMAT_NOT_READ: Notice = Notice {
     id: "disk-format-not-read",
     bearing: Bearing::Requirement("disk-fits"),
+    harm: Harm::Reversible,
     find: |view, _| {
         if !starts_with_unread_disk(view) {
             return Vec::new();
@@ -102,6 +105,7 @@ pub(crate) const DISK_FORMAT_NOT_READ: Notice = Notice {
 pub(crate) const BROKER_FORMATTED: Notice = Notice {
     id: "broker-formatted",
     bearing: Bearing::Effect,
+    harm: Harm::Reversible,
     find: |view, _| {
         let formatted = view.known_brokers.iter().filter(|id| is_formatted(view, **id));
         let brokers: Vec<Subject> = formatted.copied().map(Subject::Broker).collect();

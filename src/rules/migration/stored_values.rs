@@ -9,6 +9,7 @@ use crate::facts::view::ClusterView;
 use crate::facts::{Known, Measurement, Signal, signal, unknown};
 use crate::framework::bearing::Bearing;
 use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::harm::Harm;
 use crate::framework::manual_step::ManualStep;
 use crate::framework::notice::{Notice, warn};
 use crate::framework::remedy::Remedy;
@@ -74,6 +75,7 @@ pub(crate) const ZNODES_CAN_MIGRATE: Check = check(Definition {
 pub(crate) const VALUES_NOT_CHECKED: Notice = Notice {
     id: "values-not-checked",
     bearing: Bearing::Requirement("no-padded-value"),
+    harm: Harm::Checked("no-padded-value"),
     find: |view, _| match zookeeper_content(view) {
         Ok((content, _)) if content.denied.contains(&Kind::TopicSettings) => {
             warn("can't check the settings of topics for blanks, because ZooKeeper requires a login")

@@ -8,6 +8,7 @@ use crate::facts::view::ClusterView;
 use crate::facts::{Measurement, Signal, read_response, signal};
 use crate::framework::bearing::Bearing;
 use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::harm::Harm;
 use crate::framework::manual_step::ManualStep;
 use crate::framework::notice::{Notice, WarningText};
 use crate::framework::remedy::Remedy;
@@ -25,6 +26,7 @@ const RESERVE_BYTES: u64 = 5_000_000_000;
 pub(crate) const DISK_ALMOST_FULL: Notice = Notice {
     id: "disk-almost-full",
     bearing: Bearing::Effect,
+    harm: Harm::Reversible,
     find: |view, _| {
         let disks: BTreeMap<_, _> = almost_full(view)
             .map(|(id, disk)| ((disk.usable, id, &disk.path), disk))
@@ -117,6 +119,7 @@ pub(crate) const FREE_SPACE: &ManualStep = &ManualStep {
 pub(crate) const DISK_WAS_ALMOST_FULL: Notice = Notice {
     id: "disk-was-almost-full",
     bearing: Bearing::Effect,
+    harm: Harm::Unrelated,
     find: |view, _| {
         let has_failed = |(id, disk): &(NodeId, &Disk)| match view.broker(*id) {
             Ok((node, _)) => node

@@ -8,6 +8,7 @@ use crate::facts::{EXAMPLES_MAX, Measurement, Signal, signal};
 use crate::framework::bearing::Bearing;
 use crate::framework::caution::{Caution, When};
 use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::harm::Harm;
 use crate::framework::manual_step::ManualStep;
 use crate::framework::notice::{Notice, WarningText};
 use crate::framework::question::Question;
@@ -159,6 +160,7 @@ fn restore_commands(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
 pub(crate) const STRAY_RECORDS: Notice = Notice {
     id: "stray-records",
     bearing: Bearing::Effect,
+    harm: Harm::Unrelated,
     find: |view, occasion| {
         let is_named = occasion.problems.contains(&NO_REPLACED_PARTITION.id);
         let unnamed = strays(view).filter(|stray| !is_named || ids_if_replaced(stray).is_none());

@@ -23,6 +23,7 @@ use crate::facts::{Known, Measurement, Signal, read_response, signal, unknown};
 use crate::framework::bearing::Bearing;
 use crate::framework::caution::When;
 use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::harm::Harm;
 use crate::framework::manual_step::ManualStep;
 use crate::framework::notice::{Notice, Occasion, WarningText, warn};
 use crate::framework::remedy::Remedy;
@@ -287,6 +288,7 @@ pub(crate) fn zookeeper_target(view: &ClusterView<'_>) -> Option<Target> {
 pub(crate) const THROTTLE_LEFT: Notice = Notice {
     id: "throttle-left",
     bearing: Bearing::Effect,
+    harm: Harm::Reversible,
     find: throttles_before_stop,
     meaning: "A throttle has outlived its reassignment. Replicas that are in sync don't feel it. \
         After a restart, they never catch up if producers write faster than the throttle allows.",

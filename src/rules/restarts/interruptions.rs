@@ -14,6 +14,7 @@ use crate::facts::{Measurement, Signal, measured, response_evidence, signal, una
 use crate::framework::bearing::Bearing;
 use crate::framework::caution::Caution;
 use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::harm::Harm;
 use crate::framework::notice::{Notice, WarningText, warn};
 use crate::framework::remedy::{Pace, Remedy};
 use crate::framework::scope::Scope::Nodes;
@@ -260,6 +261,7 @@ pub(crate) static STOP_NOTICES: [&Notice; 4] = [
 static NO_CONTROLLED_SHUTDOWN: Notice = Notice {
     id: "no-controlled-shutdown",
     bearing: Bearing::Effect,
+    harm: Harm::Reversible,
     find: |view, _| {
         let is_off = |broker: &Subject| {
             configs(view, *broker).is_ok_and(|(configs, _)| configs.value(CONTROLLED_SHUTDOWN) == Some("false"))
@@ -290,6 +292,7 @@ static NO_CONTROLLED_SHUTDOWN: Notice = Notice {
 static TOPICS_UNAVAILABLE: Notice = Notice {
     id: "topics-unavailable",
     bearing: Bearing::Effect,
+    harm: Harm::Unrelated,
     find: |view, occasion| {
         let first = occasion.nodes.first().copied();
         let Interruptions {

@@ -12,6 +12,7 @@ use crate::facts::{Measurement, Signal, measured, signal, unknown};
 use crate::framework::bearing::Bearing;
 use crate::framework::caution::Caution;
 use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::harm::Harm;
 use crate::framework::notice::{Notice, WarningText, warn};
 use crate::framework::remedy::{Remedy, Targets};
 use crate::framework::scope::Scope;
@@ -129,6 +130,7 @@ pub(crate) fn date(at: Timestamp) -> String {
 pub(crate) const CERTIFICATE_EXPIRES: Notice = Notice {
     id: "certificate-expires",
     bearing: Bearing::Effect,
+    harm: Harm::Reversible,
     find: |view, occasion| {
         let mut ends = expiring(view);
         if occasion.problems.contains(&CERTIFICATES_VALID.id) {
@@ -184,6 +186,7 @@ pub(crate) fn expiring(view: &ClusterView<'_>) -> Vec<(Timestamp, Subject)> {
 pub(crate) static CERTIFICATE_NOT_CHECKED: Notice = Notice {
     id: "certificate-not-checked",
     bearing: Bearing::Requirement("listeners-open"),
+    harm: Harm::Reversible,
     find: |view, _| {
         let is_down =
             |node: Subject| matches!(node, Subject::Controller(_)) && view.standing(node).is_member.is_ruled_out();

@@ -8,6 +8,7 @@ use crate::framework::bearing::Bearing;
 use crate::framework::caution::{Caution, When};
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::config_change::ConfigChange;
+use crate::framework::harm::Harm;
 use crate::framework::manual_step::ManualStep;
 use crate::framework::notice::{Notice, WarningText, warn};
 use crate::framework::remedy::Alternative;
@@ -509,6 +510,7 @@ pub(crate) const NOTICES: [&Notice; 7] = [
 const AUTHORIZER_IS_IDLE: Notice = Notice {
     id: "new-authorizer",
     bearing: Bearing::Effect,
+    harm: Harm::Unrelated,
     find: |view, _| {
         if !NextFile::of_question(view).is_some_and(access::gets_idle_authorizer) {
             return Vec::new();
@@ -524,6 +526,7 @@ const AUTHORIZER_IS_IDLE: Notice = Notice {
 const OWN_LOGIN_REFUSED: Notice = Notice {
     id: "own-login-refused",
     bearing: Bearing::Effect,
+    harm: Harm::Reversible,
     find: |view, _| {
         let reason = NextFile::of_question(view).and_then(access::own_login_refused);
         reason.map(warn).unwrap_or_default()
@@ -538,6 +541,7 @@ const OWN_LOGIN_REFUSED: Notice = Notice {
 const FILE_DIFFERS: Notice = Notice {
     id: "file-differs",
     bearing: Bearing::Effect,
+    harm: Harm::Checked("only-changes-of-step"),
     find: |view, _| {
         let describe = |file: NextFile<'_, '_>| {
             let to_warning = |it| WarningText::new(Some(file.node), format!("not part of this step: {it}"));
@@ -554,6 +558,7 @@ const FILE_DIFFERS: Notice = Notice {
 const DIRECTORY_FORMATTED: Notice = Notice {
     id: "directory-formatted",
     bearing: Bearing::Effect,
+    harm: Harm::Reversible,
     find: |view, _| {
         let describe = |file: NextFile<'_, '_>| {
             let paths: Vec<String> = disks::formatted_directories(file)
@@ -579,6 +584,7 @@ const DIRECTORY_FORMATTED: Notice = Notice {
 const DIRECTORY_OF_IMAGE: Notice = Notice {
     id: "directory-of-image",
     bearing: Bearing::Requirement("disk-fits"),
+    harm: Harm::Checked("disk-fits"),
     find: |view, occasion| {
         if !occasion.problems.is_empty() || !NextFile::of_question(view).is_some_and(disks::relies_on_image) {
             return Vec::new();
@@ -596,6 +602,7 @@ const DIRECTORY_OF_IMAGE: Notice = Notice {
 const DIRECTORY_OF_ROOT: Notice = Notice {
     id: "directory-of-root",
     bearing: Bearing::Effect,
+    harm: Harm::Reversible,
     find: |view, occasion| {
         let directory = if occasion.problems.is_empty() {
             NextFile::of_question(view).and_then(disks::formatted_by_root)

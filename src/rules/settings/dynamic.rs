@@ -10,6 +10,7 @@ use crate::framework::bearing::Bearing;
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
 use crate::framework::config_change::ConfigChange;
+use crate::framework::harm::Harm;
 use crate::framework::notice::{Notice, WarningText};
 use crate::framework::remedy::{Pace, Remedy};
 use crate::framework::risk::{Covers, Risk};
@@ -225,6 +226,7 @@ pub const MISSING_LINES: Signal<u64> = signal("number of dynamic settings that t
 pub(crate) const DYNAMIC_SETTINGS_UNCONFIRMED: Notice = Notice {
     id: "dynamic-settings-unconfirmed",
     bearing: Bearing::Requirement("dynamic-settings-kept"),
+    harm: Harm::Chosen,
     find: |view, occasion| {
         if !occasion.accepted.contains(&Waiver::DynamicSettingsKept) {
             return Vec::new();

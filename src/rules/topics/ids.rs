@@ -22,6 +22,7 @@ use crate::framework::bearing::Bearing;
 use crate::framework::caution::Caution;
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
+use crate::framework::harm::Harm;
 use crate::framework::manual_step::ManualStep;
 use crate::framework::notice::{Notice, warn};
 use crate::framework::question::Question;
@@ -471,6 +472,7 @@ const MAY_READ_IDS: Signal<bool> = signal("permission to read the ids of the rep
 pub(crate) const TOPIC_IDS_NOT_CHECKED: Notice = Notice {
     id: "topic-ids-not-checked",
     bearing: Bearing::Requirement("replicas-have-topic-id"),
+    harm: Harm::Checked("replica-ids-visible"),
     find: |view, _| {
         let Ok(ids) = &view.probe.topic_ids.result else {
             return Vec::new();

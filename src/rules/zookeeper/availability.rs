@@ -7,6 +7,7 @@ use crate::facts::zookeeper::{ZOOKEEPER_REFUSES, znodes};
 use crate::framework::bearing::Bearing;
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
+use crate::framework::harm::Harm;
 use crate::framework::manual_step::ManualStep;
 use crate::framework::notice::{Notice, warn};
 use crate::framework::remedy::{Remedy, RemedyKind};
@@ -64,6 +65,7 @@ pub(crate) const ZOOKEEPER_NEEDED: Check = Check {
 pub(crate) const ZOOKEEPER_SERVER_FAILS: Notice = Notice {
     id: "zookeeper-server-fails",
     bearing: Bearing::Effect,
+    harm: Harm::Reversible,
     find: |view, _| {
         let read = znodes(view, "/cluster/id").into_iter();
         read.flat_map(|(znodes, _)| &znodes.failing_servers)

@@ -4,6 +4,7 @@ use crate::facts::subject::join_first;
 use crate::facts::view::ClusterView;
 use crate::framework::bearing::Bearing;
 use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::harm::Harm;
 use crate::framework::notice::{Notice, WarningText, warn};
 use crate::framework::scope::Scope::Quorum;
 use crate::framework::severity::Severity;
@@ -34,6 +35,7 @@ pub(crate) const ZOOKEEPER_HAS_CONTENT: Check = check(Definition {
 pub(crate) const DELETED_COMES_BACK: Notice = Notice {
     id: "deleted-comes-back",
     bearing: Bearing::Effect,
+    harm: Harm::Checked("zookeeper-has-content"),
     find: |view, _| {
         describe(view, extra, |items| {
             format!(
@@ -53,6 +55,7 @@ pub(crate) const DELETED_COMES_BACK: Notice = Notice {
 pub(crate) const ONLY_IN_ZOOKEEPER: Notice = Notice {
     id: "only-in-zookeeper",
     bearing: Bearing::Effect,
+    harm: Harm::Checked("zookeeper-has-content"),
     find: |view, _| {
         describe(view, extra, |items| {
             format!(
@@ -72,6 +75,7 @@ pub(crate) const ONLY_IN_ZOOKEEPER: Notice = Notice {
 pub(crate) const ZOOKEEPER_BROKERS_MISS: Notice = Notice {
     id: "zookeeper-brokers-miss",
     bearing: Bearing::Effect,
+    harm: Harm::Checked("zookeeper-has-content"),
     find: |view, _| {
         describe(view, lacking, |items| {
             format!(

@@ -19,6 +19,7 @@ use crate::framework::bearing::Bearing;
 use crate::framework::caution::Caution;
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
+use crate::framework::harm::Harm;
 use crate::framework::notice::{Notice, Occasion, WarningText, warn};
 use crate::framework::question::Question;
 use crate::framework::remedy::{Alternative, Pace, Remedy, Targets};
@@ -237,6 +238,7 @@ const fn not_checked(find: fn(&ClusterView<'_>, Occasion<'_>) -> Vec<WarningText
     Notice {
         id: "zookeeper-not-checked",
         bearing: Bearing::Requirement("no-migration-znode"),
+        harm: Harm::Checked("zookeeper-compared"),
         find,
         meaning: "kraft-check can't read /controller and /migration in ZooKeeper, so it doesn't \
             know whether the controllers still write changes to ZooKeeper.",
@@ -256,6 +258,7 @@ fn unread(effect: &str, error: &Error, view: &ClusterView<'_>) -> Vec<WarningTex
 pub(crate) const ZOOKEEPER_NOT_REACHED: Notice = Notice {
     id: "zookeeper-not-reached",
     bearing: Bearing::Requirement("node-reaches-peers"),
+    harm: Harm::Reversible,
     find: |view, _| {
         let is_needed = BROKER_ON_ZOOKEEPER.truth(view, Subject::Quorum).is_proven();
         let seems_fine = ZOOKEEPER_REFUSES.truth(view, Subject::Cluster).is_ruled_out();
@@ -306,6 +309,7 @@ pub(crate) const DUAL_WRITE_NOT_CHECKED: Notice = not_checked(|view, occasion| {
 pub(crate) const DUAL_WRITE_STOPPED: Notice = Notice {
     id: "dual-write-stopped",
     bearing: Bearing::Effect,
+    harm: Harm::Checked("zookeeper-gets-changes"),
     find: |view, occasion| {
         let has_stopped = matches!(optional_dual_write(view), Some(Ok(active)) if !active.value);
         let is_needed = || BROKER_ON_ZOOKEEPER.truth(view, Subject::Quorum).is_proven();

@@ -15,6 +15,7 @@ use crate::facts::{Measurement, Signal, signal, unknown};
 use crate::framework::bearing::Bearing;
 use crate::framework::caution::Caution;
 use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::harm::Harm;
 use crate::framework::notice::{Notice, warn};
 use crate::framework::question::Question;
 use crate::framework::remedy::{Alternative, Remedy, Targets};
@@ -296,6 +297,7 @@ fn create_commands(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
 pub(crate) const UNSTORABLE_METADATA: Notice = Notice {
     id: "unstorable-metadata",
     bearing: Bearing::Effect,
+    harm: Harm::Checked("zookeeper-can-store"),
     find: |view, occasion| match unstorable(view) {
         Some([first, ..]) if !occasion.problems.contains(&ZOOKEEPER_CAN_STORE.id) => warn(format!(
             "ZooKeeper can't store {first}, so it gets no more changes after an election (kraft-check status)"

@@ -6,16 +6,17 @@ use kraft_check::engine::addendum::Addendum;
 use kraft_check::engine::gate::Arguments;
 use kraft_check::framework::tool_command::{Tool, ToolCommand};
 use kraft_check::probe::snapshot::log::MetadataLog;
-use kraft_check::probe::snapshot::{Node, Quorum, Snapshot, Timestamp};
+use kraft_check::probe::snapshot::{Node, Quorum, Snapshot, Timestamp, Waiver};
 use kraft_check::questions::ask_with;
 use kraft_check::questions::migration::gates::FINALIZED;
 use kraft_check::questions::migration::soak::SoakPeriod;
 use kraft_check::questions::migration::status::status_with;
 use kraft_check::questions::since::changes;
-use kraft_check::report::Report;
+use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::{Cluster, Mode};
 use support::simulated::situations::{self, Addresses, clusters};
 
+use crate::harness::acceptance::assert_needs_acceptance;
 use crate::harness::worded::Worded;
 use crate::verdicts::migration::gates::snapshot;
 
@@ -192,6 +193,8 @@ async fn missing_topics_are_lost_only_if_the_metadata_log_has_begun_again() {
     });
     let report = since(&recorded, &current);
     assert_eq!((report.verdict_word(), report.warnings[0].id), ("ok", "metadata-lost"));
+    let ask = |current: &Snapshot| finalize(changes(&recorded, current), current);
+    assert_needs_acceptance(ask, &current, Verdict::Blocked, Waiver::MetadataLost);
 }
 
 fn lengthen(quorum: &mut Quorum) {

@@ -7,7 +7,6 @@ use crate::cli::config::file::local::{drop_unsafe, ignored_keys};
 use crate::cli::config::file::{ConfigFile, DEFAULT_CLUSTER, Values, refuse};
 use crate::cli::config::keys::{ADDRESS, CONTROLLER_ADDRESS, FOR_REPORTS, LOGIN, OUTPUT};
 use crate::cli::values::did_you_mean;
-use crate::report::Warning;
 use crate::report::settings::{Settings, Value};
 use crate::report::text::sentence;
 use crate::report::warning::SettingsWarning;
@@ -97,11 +96,7 @@ impl ConfigFile {
         };
         if !ignored.is_empty() {
             let message = sentence(ignored_keys(&ignored));
-            settings.warnings.push(Warning {
-                id: SettingsWarning::KeyIgnored.id(),
-                subject: None,
-                message,
-            });
+            settings.warnings.push(SettingsWarning::KeyIgnored.with(message));
         }
         Ok((settings, values))
     }

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use crate::facts::subject::join;
 use crate::facts::view::ClusterView;
 use crate::framework::bearing::Bearing;
+use crate::framework::harm::Harm;
 use crate::framework::notice::{Notice, Occasion, WarningText, warn};
 use crate::probe::controller_settings::REPLICATION_FACTOR;
 use crate::probe::internal_topics::INTERNAL_TOPICS;
@@ -17,6 +18,7 @@ pub(super) static NOTICES: &[Notice] = &[FEWER_RACKS, TOO_FEW_BROKERS_REMAIN];
 const FEWER_RACKS: Notice = Notice {
     id: "fewer-racks",
     bearing: Bearing::Effect,
+    harm: Harm::Unrelated,
     find: |view, occasion| {
         let Some(id) = occasion.nodes.first().and_then(|node| node.id()) else {
             return Vec::new();
@@ -49,6 +51,7 @@ const FEWER_RACKS: Notice = Notice {
 const TOO_FEW_BROKERS_REMAIN: Notice = Notice {
     id: "too-few-brokers-remain",
     bearing: Bearing::Effect,
+    harm: Harm::Unrelated,
     find: too_few_brokers_remain,
     meaning: "Kafka can't create a topic with more replicas than there are brokers. It creates the \
         topics for consumer groups and transactions at their first use.",

@@ -6,6 +6,7 @@ use crate::facts::values::{BrokerMode, ZkMigrationState};
 use crate::facts::view::ClusterView;
 use crate::framework::bearing::Bearing;
 use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::harm::Harm;
 use crate::framework::notice::{Notice, warn};
 use crate::framework::remedy::{Alternative, Pace, Remedy, Soak, Targets};
 use crate::framework::scope::Scope::{Controllers, Quorum, Voters};
@@ -186,6 +187,7 @@ pub static FINALIZE: Step = Step {
 const TWO_VOTERS: Notice = Notice {
     id: "two-voters",
     bearing: Bearing::Effect,
+    harm: Harm::Unrelated,
     find: |view, _| match view.voters.len() {
         2 => warn("while a controller restarts, the quorum has no leader, because it has only two voters"),
         _ => Vec::new(),
@@ -200,6 +202,7 @@ const TWO_VOTERS: Notice = Notice {
 const NO_SOAK_PERIOD: Notice = Notice {
     id: "no-soak-period",
     bearing: Bearing::Effect,
+    harm: Harm::Chosen,
     find: |view, occasion| {
         if occasion.has_soak_period || any_controller_lacks_flag(view) {
             return Vec::new();
