@@ -116,7 +116,7 @@ ask_gate() { # flags
     ask gate $STEP "$@"
 }
 
-# Writes the nodes that may restart now to $work/next. With --strict, finalizing needs a soak period.
+# Writes the nodes that may restart now to $work/next.
 ask_for_next_nodes() { # flags
     if [ -e "$work/previous" ]; then
         set -- "$@" --alone-since "$work/previous"
@@ -124,7 +124,7 @@ ask_for_next_nodes() { # flags
     if [ -n "$own_restarts" ]; then
         set -- "$@" --own-restarts "$own_restarts"
     fi
-    ask_gate "$@" --strict -o "next=$work/next" --snapshot "$work/snapshot"
+    ask_gate "$@" -o "next=$work/next" --snapshot "$work/snapshot"
     # A rollback must continue while brokers crash, or while a person starts them.
     if [ "$STEP" != rollback ] && [ -e "$work/snapshot" ]; then
         cp "$work/snapshot" "$work/previous"
@@ -524,7 +524,7 @@ start_own_nodes() { # flags
 # attempt, the loop waits for it like for any other node.
 start_own_node() { # flags
     for _ in $(seq "${ROLL_RETRIES:-30}"); do
-        ask_gate "$node" "$@" --strict --accept process-ended --no-wait
+        ask_gate "$node" "$@" --accept process-ended --no-wait
         if [ "$code" = "$DONE" ] || responds "$node"; then
             return
         elif [ "$code" = "$BLOCKED" ]; then
@@ -760,8 +760,7 @@ main() {
     shift 2
     select_host_flags "$@"
 
-    # Keeps the flags of the gate in "$@". The loop needs --snapshot itself, so only the last answer gets yours. Its
-    # own gate always has --strict.
+    # Keeps the flags of the gate in "$@". The loop needs --snapshot itself, so only the last answer gets yours.
     is_dry_run=false
     last_snapshot=
     previous=
@@ -770,7 +769,7 @@ main() {
         case $previous,$word in
         --snapshot,*) last_snapshot=$word ;;
         *,--snapshot=*) last_snapshot=${word#*=} ;;
-        *,--snapshot | *,--strict) ;;
+        *,--snapshot) ;;
         *,--dry-run) is_dry_run=true ;;
         *) set -- "$@" "$word" ;;
         esac

@@ -13,7 +13,7 @@ class kafka_node (
 ) {
   [$role, $id] = $member.split('/')
 
-  # --strict refuses a change that isn't part of the step, and finalizing without a soak period.
+  # --strict refuses any change that isn't part of the step.
   $accepted = $accept.map |$finding| { "--accept ${finding}" }.join(' ')
   $flags = "--strict --installed-as ${properties} ${accepted}"
   $purpose = if $delivery { "--${delivery}" }

@@ -10,7 +10,7 @@ recipes = settings['recipes'] || '/usr/share/kraft-check'
 delivery = settings['delivery'] # repair or first-file
 draft = ::File.join(Chef::Config[:file_cache_path], "kafka-#{member.tr('/', '-')}.properties")
 
-# --strict refuses a change that isn't part of the step, and finalizing without a soak period.
+# --strict refuses any change that isn't part of the step.
 flags = ['--strict', '--installed-as', properties] + Array(settings['accept']).map { |id| "--accept=#{id}" }
 check_file = ["#{recipes}/check-file.sh", phase, member, draft, *flags, *("--#{delivery}" if delivery)]
 gate = ['kraft-check', 'gate', phase, member, '--server-properties', properties, *flags]

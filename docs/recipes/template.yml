@@ -9,7 +9,7 @@
   vars:
     kafka_file: "{{ kafka_properties | default('/etc/kafka/server.properties') }}"
     kafka_wait: --wait --timeout 24h --no-progress 15m
-    # --strict refuses a change that isn't part of the step, and finalizing without a soak period.
+    # --strict refuses any change that isn't part of the step.
     kafka_gate_flags: >-
       --strict --installed-as {{ kafka_file | quote }}
       {{ '--accept ' ~ kafka_accept if kafka_accept is defined else '' }}

@@ -286,7 +286,7 @@ pub struct ProbeArgs {
     pub broker_metrics: Option<UrlTemplate>,
     /// Keep gate finalized closed until all brokers have run KRaft for this long, such as 72h (a number means seconds)
     ///
-    /// The soak period starts with the snapshot in --since, or in soak-proof of the config file. Restarts don't matter. 0 waives it.
+    /// The soak period starts with the snapshot in --since, or in soak-proof of the config file. Restarts don't matter. The gate needs this flag or its key, and 0 waives the period.
     #[arg(long, value_name = "DURATION", help_heading = TIMING, hide_short_help = true, value_parser = pause_or_zero)]
     pub soak: Option<Duration>,
     /// Timeout of the whole command

@@ -140,7 +140,7 @@ impl Goal {
             ..
         } = *step;
         let soak = soak::required(probe, step.since.as_deref().zip(since.as_ref()), settings)?;
-        let goal = goal.after(soak.or(step.unattended.strict.then_some(RequiredSoak::Missing)));
+        let goal = goal.after(soak.unwrap_or_else(|| RequiredSoak::missing(settings)));
         Ok(Self {
             since: since.map(Arc::new),
             file,
@@ -328,14 +328,14 @@ impl Goal {
     }
 
     /// Keeps the gate of the last stage closed until the soak period has ended.
-    fn after(self, soak: Option<RequiredSoak>) -> Self {
+    fn after(self, soak: RequiredSoak) -> Self {
         let is_last = self.is_gate()
             && self
                 .heading()
                 .zip(STAGES.last())
                 .is_some_and(|(it, last)| it.id == last.id);
         Self {
-            soak: if is_last { soak } else { None },
+            soak: is_last.then_some(soak),
             ..self
         }
     }

@@ -11,7 +11,7 @@ use crate::cli::usage::Usage;
 use crate::engine::addendum::{Addendum, SoakState};
 use crate::framework::tool_command::{Tool, ToolCommand};
 use crate::probe::snapshot::{Depth, Snapshot};
-use crate::questions::migration::soak::{SoakPeriod, with_useless_proof, without_period, without_proof};
+use crate::questions::migration::soak::{SoakPeriod, USUAL_PROOF, with_useless_proof, without_period, without_proof};
 use crate::report::exit;
 use crate::report::settings::{Origin, Settings};
 
@@ -25,13 +25,13 @@ pub(crate) enum RequiredSoak {
         required: Duration,
         renewal: ToolCommand,
     },
-    /// `--strict` requires a soak period, but none is set.
-    Missing,
+    /// No person has chosen a soak period. `save` starts one.
+    Missing { save: ToolCommand },
     /// The operator has waived the soak period with `--soak 0`.
     Waived,
 }
 
-/// `None` if no soak period is required. `since` is the recording in `--since`, which takes precedence.
+/// `None` if no soak period is set. `since` is the recording in `--since`, which takes precedence.
 pub(crate) fn required(
     args: &ProbeArgs,
     since: Option<(&Path, &Snapshot)>,
@@ -74,6 +74,12 @@ fn read_proof(file: &Path, required: Duration) -> Result<SoakPeriod, String> {
 }
 
 impl RequiredSoak {
+    pub(crate) fn missing(settings: &Settings) -> Self {
+        Self::Missing {
+            save: save_command(Path::new(USUAL_PROOF), settings),
+        }
+    }
+
     pub(crate) fn addendum(&self, snapshot: &Snapshot) -> Result<Addendum, CliError> {
         match self {
             Self::Since { period, renewal } => period
@@ -90,7 +96,7 @@ impl RequiredSoak {
                 Err(reason) if file.exists() => Ok(with_useless_proof(&reason, renewal.clone())),
                 Err(reason) => Ok(without_proof(&reason, renewal.clone())),
             },
-            Self::Missing => Ok(without_period(snapshot)),
+            Self::Missing { save } => Ok(without_period(snapshot, save.clone())),
             Self::Waived => Ok(Addendum {
                 soak: Some(SoakState::Over),
                 ..Addendum::default()

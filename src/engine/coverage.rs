@@ -21,7 +21,6 @@ pub(crate) struct Coverage {
     /// The notices of this question, in addition to those that every answer has.
     pub(crate) notices: Vec<&'static Notice>,
     pub(crate) has_health: bool,
-    pub(crate) has_soak_period: bool,
     /// Whether the question confirms a restart of the finalization.
     pub(crate) is_finalizing: bool,
 }
@@ -65,7 +64,6 @@ impl Coverage {
             checks: &self.checks,
             problems: &ids,
             accepted,
-            has_soak_period: self.has_soak_period,
         };
         let mut warnings = request_warnings(problems, view);
         warnings.extend(find_warnings(NOTICES, occasion, view));

@@ -209,7 +209,6 @@ impl<'a> GateInquiry<'a> {
         addendum: Addendum,
     ) -> Report {
         let query = self.query;
-        coverage.has_soak_period = addendum.soak.is_some();
         self.add_notices(&mut coverage, &evaluation);
         let case = Case {
             question,

@@ -36,8 +36,6 @@ pub struct Occasion<'a> {
     pub problems: &'a [&'static str],
     /// The acceptances that the answer rests on.
     pub accepted: &'a [Waiver],
-    /// Whether `--soak` or the config file requires a soak period.
-    pub has_soak_period: bool,
 }
 
 /// What a notice has found.

@@ -98,7 +98,6 @@ pub fn plan(snapshot: &Snapshot, times: Times) -> Report {
         nodes: Vec::new(),
         coverage: Coverage {
             notices: notices.collect(),
-            has_soak_period: times.soak.is_some(),
             ..Coverage::default()
         },
         results,

@@ -14,7 +14,7 @@ pub struct UnattendedFlags {
     /// You restart one node at a time, in an order of your own. The gate stays closed while another node restarts
     #[arg(long, hide_short_help = true)]
     pub any_order: bool,
-    /// Block instead of warning if finalizing has no soak period, or if the file has a change that isn't part of the step
+    /// Block instead of warning if the file has any change that isn't part of the step
     #[arg(long, help_heading = ADVANCED, hide_short_help = true)]
     pub strict: bool,
     /// Where the file in --server-properties will be installed. Blocks if the running node uses another file

@@ -19,11 +19,12 @@ use crate::framework::remedy::Remedy;
 use crate::framework::scope::Scope;
 use crate::framework::severity::Severity;
 use crate::framework::span::{Moment, Span};
-use crate::framework::tool_command::ToolCommand;
+use crate::framework::tool_command::{Tool, ToolCommand};
 use crate::probe::snapshot::{Snapshot, Timestamp, Waiver};
 use crate::questions::migration::complete::evaluate;
 use crate::questions::migration::stages::brokers_migrated::BROKERS_MIGRATED;
-use crate::questions::migration::stages::finalized::any_controller_lacks_flag;
+use crate::questions::migration::stages::finalized::has_finalization_begun;
+use crate::report::action::Action;
 use crate::report::text::{format_age, minute};
 use crate::report::{FindingStatus, Verdict};
 use crate::rules::documentation;
@@ -123,7 +124,7 @@ pub(crate) const ATTEMPT_NOT_CHECKED: Notice = Notice {
     find: |view, _| {
         let is_unknown = earlier(view).is_ok_and(|proof| has_broker_returned(proof, view) == Truth::Unknown);
         let is_dual_write = view.log_shows(|log| log.records.is_dual_write()).is_proven();
-        if !is_unknown || !is_dual_write || any_controller_lacks_flag(view) {
+        if !is_unknown || !is_dual_write || has_finalization_begun(view) {
             return Vec::new();
         }
         warn("can't check whether a broker has returned to ZooKeeper during the soak period")
@@ -153,12 +154,19 @@ fn unproved(status: FindingStatus, reason: &str, command: ToolCommand) -> Addend
     addendum(SoakState::Unproved(command), status, reason)
 }
 
-/// With `--strict`, finalizing can't begin without a soak period.
-pub fn without_period(snapshot: &Snapshot) -> Addendum {
-    let view = &ClusterView::latest(snapshot);
-    let result = evaluate_subject(&SOAK_PERIOD_SET, view, Subject::Cluster);
+/// The file in which the printed command saves the start of the soak period.
+pub(crate) const USUAL_PROOF: &str = "soak.json";
+
+/// Finalizing can't begin without a soak period that a person has chosen. `save` writes [`USUAL_PROOF`].
+pub fn without_period(snapshot: &Snapshot, save: ToolCommand) -> Addendum {
+    let result = evaluate_subject(&SOAK_PERIOD_SET, &ClusterView::latest(snapshot), Subject::Cluster);
+    let action = Action {
+        commands: vec![save],
+        ..Action::plain(&SOAK_PERIOD_SET.remedy).explained_by(SOAK_PERIOD_SET.id)
+    };
+    let objection = Objection::new((*result.finding).clone(), Severity::Error, action, Weight::Last);
     Addendum {
-        objections: Vec::from_iter(Objection::of_failure(&result, Weight::Equal, view)),
+        objections: Vec::from_iter(result.closes_gate().then_some(objection)),
         ..Addendum::default()
     }
 }
@@ -174,18 +182,20 @@ pub(crate) static SOAK_PERIOD_SET: Check = check(Definition {
     passed: "the finalization has already begun",
     failed: "finalizing can't be undone, and no soak period is set",
     unknown: "can't tell whether the finalization has begun",
-    because: "With --strict, automation only finalizes after a period that a person has chosen.",
+    because: "You can't roll back from a problem that only shows after the finalization, so a person chooses how \
+        long the cluster runs before it.",
     source: "--soak, or soak in the config file",
     manual_steps: &[STATE],
     remedy: Remedy::new(
         "set-soak-period",
-        "Set soak and soak-proof in the config file, or add --since FILE --soak 72h. For a test \
-         cluster, add --soak 0.",
-    ),
+        "Start a soak period with {command}, and ask again with --since soak.json --soak 72h. For a test cluster, or \
+         if you have kept the time yourself, ask again with --soak 0 instead.",
+    )
+    .commands(|_, _| vec![ToolCommand::local(Tool::KraftCheck).args(["status", "--snapshot", USUAL_PROOF])]),
 });
 
-const FINALIZATION_BEGUN: Signal<bool> = signal("controller without the migration flag", |view, _| {
-    measured(any_controller_lacks_flag(view), None)
+const FINALIZATION_BEGUN: Signal<bool> = signal("begun finalization", |view, _| {
+    measured(has_finalization_begun(view), None)
 });
 
 fn addendum(state: SoakState, status: FindingStatus, reason: String) -> Addendum {

@@ -4,6 +4,7 @@ mod watch;
 
 use crate::framework::question::Question;
 use crate::questions::migration::next_step::MOVE_ALERTS;
+use crate::questions::migration::soak::USUAL_PROOF;
 use crate::render::advice::Wording;
 use crate::render::layout::{counted, format_duration};
 use crate::render::markdown::{Page, actions};
@@ -13,7 +14,6 @@ use crate::report::roadmap::{PlannedStep, Roadmap};
 use crate::text::shell;
 
 const BEFORE: &str = "before.json";
-const SOAK: &str = "soak.json";
 const WRITE_FILE: [&str; 5] = ["--server-properties", "FILE", "-o", "properties=NEW_FILE", "--wait"];
 
 pub(super) fn write(page: &mut Page, roadmap: &Roadmap, report: &Report) {
@@ -124,14 +124,19 @@ fn steps(page: &mut Page, roadmap: &Roadmap, wording: Wording<'_>) {
     let period = roadmap
         .soak
         .map_or_else(|| "72h".to_owned(), |soak| format_duration(soak).replace(' ', ""));
-    let after_soak = ["--since", SOAK, "--soak", &period];
+    let after_soak = ["--since", USUAL_PROOF, "--soak", &period];
     for (number, step) in (1..).zip(&roadmap.steps) {
         let is_final = step.rollback_restarts.is_none();
         let needs_soak = is_final && !roadmap.back_out.is_empty();
         if needs_soak {
             page.heading(3, "Soak period");
             page.tasks([
-                ask("Record its start:", &Question::status(), &["--snapshot", SOAK], wording),
+                ask(
+                    "Record its start:",
+                    &Question::status(),
+                    &["--snapshot", USUAL_PROOF],
+                    wording,
+                ),
                 ask(
                     &format!("Let the cluster run for {period}, while you can still back out. Then confirm that:"),
                     &of_cluster(&step.before),

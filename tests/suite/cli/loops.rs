@@ -196,14 +196,14 @@ fn acceptance_without_an_id_never_covers_an_own_restart() {
 }
 
 #[test]
-fn strict_gate_needs_a_soak_period_until_the_finalization_has_begun() {
+fn gate_needs_a_soak_period_until_the_finalization_has_begun() {
     for (phase, flags, code) in [
         ("again-all-on-kraft", "", 2),
         ("again-all-on-kraft", "--soak 0", 0),
         ("controller-3001-without-the-flag", "", 0),
         ("finalized", "", 4),
     ] {
-        let ran = run(&format!("rehearse --hold {phase} gate finalized --strict {flags}"));
+        let ran = run(&format!("rehearse --hold {phase} gate finalized {flags}"));
         assert_eq!(ran.code, code, "{phase} {flags}: {ran:?}");
     }
 }

@@ -36,11 +36,20 @@ fn healthy_node_isnt_back_before_it_has_restarted() {
 }
 
 #[test]
-fn strict_finalization_needs_a_soak_period() {
+fn finalization_needs_a_soak_period_and_its_advice_works_as_printed() {
     let held = HeldRehearsal::at("broker-2-on-kraft", "--brokers 2");
-    let answer = held.ask("gate finalized --strict");
+    let answer = held.ask("gate finalized");
     assert_eq!(answer["problems"][0]["id"], "soak-period-set", "{answer:#}");
     assert_eq!(answer["exit_code"], 2);
+    assert_eq!(held.ask("plan")["exit_code"], 0);
+
+    let action = &answer["next_actions"][0];
+    let save = action["commands"][0].as_str().expect("a command");
+    assert_eq!(held.host.run(&[], save.trim_start_matches("kraft-check ")).code, 0);
+    for (flags, code) in [("--since soak.json --soak 72h", 1), ("--soak 0", 0)] {
+        assert!(action["text"].as_str().expect("a text").contains(flags), "{action:#}");
+        assert_eq!(held.host.run(&[], &format!("gate finalized {flags}")).code, code);
+    }
 }
 
 #[test]

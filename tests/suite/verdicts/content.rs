@@ -117,7 +117,7 @@ async fn equal_sides_open_every_gate_without_a_new_warning() {
             report
                 .warnings
                 .iter()
-                .all(|it| ["formatted-directories", "no-soak-period"].contains(&it.id)),
+                .all(|it| it.id == "formatted-directories"),
             "{:?}",
             report.warnings
         );
@@ -452,7 +452,7 @@ fn real_differences_have_their_cause_and_cure() {
         ),
         (
             "01-unstorable",
-            "gate finalized",
+            "gate finalized --soak 0",
             "Open",
             "Warning: ZooKeeper can't store",
         ),
@@ -464,7 +464,7 @@ fn real_differences_have_their_cause_and_cure() {
         ),
         (
             "02-only-in-zookeeper",
-            "gate finalized",
+            "gate finalized --soak 0",
             "Open",
             "ACL Allow User:new Read on Group old",
         ),
@@ -476,7 +476,7 @@ fn real_differences_have_their_cause_and_cure() {
         ),
         (
             "03-partitions-without-znodes",
-            "gate finalized",
+            "gate finalized --soak 0",
             "Open",
             "no longer write",
         ),

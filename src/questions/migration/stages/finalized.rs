@@ -2,6 +2,7 @@
 
 use crate::facts::migration_state::MIGRATION_STATE;
 use crate::facts::mode::ZK_MIGRATION_READY;
+use crate::facts::subject::Subject;
 use crate::facts::values::{BrokerMode, ZkMigrationState};
 use crate::facts::view::ClusterView;
 use crate::framework::bearing::Bearing;
@@ -16,7 +17,6 @@ use crate::kafka::server_properties::settings::Mode;
 use crate::questions::migration::checks::{BROKER_FLAG_OFF, BROKER_RUNS_KRAFT, NO_BROKER_LEFT_OUT};
 use crate::questions::migration::signals::{TURN_TO_FINALIZE, WITHOUT_MIGRATION_FLAG, queue_to_finalize};
 use crate::questions::migration::stages::brokers_migrated::BROKERS_MIGRATED;
-use crate::report::text::format_age;
 use crate::rules::brokers::listing::BROKER_LISTS_OTHERS;
 use crate::rules::brokers::members::{BROKERS_KNOWN, NO_BROKER_FORGOTTEN, NO_UNEXPECTED_BROKER};
 use crate::rules::brokers::registration::NO_REGISTRATION_LEFT;
@@ -97,6 +97,12 @@ pub(crate) fn any_controller_lacks_flag(view: &ClusterView<'_>) -> bool {
         .any(|node| ZK_MIGRATION_READY.truth(view, node).is_ruled_out())
 }
 
+/// Whether it is too late to wait. The migration is also finalized if all controllers have got their flag back.
+pub(crate) fn has_finalization_begun(view: &ClusterView<'_>) -> bool {
+    let is_finalized = MIGRATION_STATE.at_least(ZkMigrationState::PostMigration);
+    any_controller_lacks_flag(view) || is_finalized.truth(view, Subject::Quorum).is_proven()
+}
+
 pub(crate) const CONTROLLER_FLAG_OFF: Check = check(Definition {
     id: "controller-flag-off",
     scope: Controllers,
@@ -156,12 +162,7 @@ pub static FINALIZE: Step = Step {
         NO_BROKER_FORGOTTEN,
     ],
     checks: &[AUTHORIZER_FITS],
-    notices: &[
-        NO_SOAK_PERIOD,
-        MIGRATION_ZNODE_NOT_CHECKED,
-        ONLY_IN_ZOOKEEPER,
-        TWO_VOTERS,
-    ],
+    notices: &[MIGRATION_ZNODE_NOT_CHECKED, ONLY_IN_ZOOKEEPER, TWO_VOTERS],
     omits: &[Omission {
         groups: &[Health::DualWrite],
         because: "finalizing is the way out if ZooKeeper is broken",
@@ -196,29 +197,4 @@ const TWO_VOTERS: Notice = Notice {
     manual_steps: &[STATUS],
     advice: "Keep each restart short, and don't restart a broker at the same time.",
     documentation: documentation::CONTROLLERS,
-};
-
-/// The gate stays open, because scripts can keep the time themselves.
-const NO_SOAK_PERIOD: Notice = Notice {
-    id: "no-soak-period",
-    bearing: Bearing::Effect,
-    harm: Harm::Chosen,
-    find: |view, occasion| {
-        if occasion.has_soak_period || any_controller_lacks_flag(view) {
-            return Vec::new();
-        }
-        let age = view.log().ok().and_then(|log| log.records.newest_registration_age());
-        let restart = age.map_or_else(
-            || "at an unknown time".to_owned(),
-            |age| format!("{} ago", format_age(age)),
-        );
-        warn(format!(
-            "no soak period is set, and the last broker restarted {restart}. To require one, add --soak 72h"
-        ))
-    },
-    meaning: "Without --soak, the gate opens as soon as all brokers run KRaft. You can't roll back \
-        from a problem that only shows after some days.",
-    manual_steps: &[STATE],
-    advice: "Let the cluster run for a few days, and set --soak (kraft-check explain soak-period).",
-    documentation: documentation::MIGRATION,
 };

@@ -55,7 +55,7 @@ argument_specs:
         type: bool
         default: false
       kraft_gate_args:
-        description: Further flags of the gate, such as --strict.
+        description: Further flags of the gate, such as --soak, which the stage finalized needs.
         type: list
         elements: str
         default: []

@@ -50,7 +50,7 @@ argument_specs:
         type: bool
         default: false
       kraft_strict:
-        description: Refuse a change that isn't part of the step, a file that the node doesn't use, and finalizing without a soak period.
+        description: Refuse a change that isn't part of the step, and a file that the node doesn't use.
         type: bool
         default: false
       kraft_accept:
@@ -58,7 +58,7 @@ argument_specs:
         type: str
         default: ""
       kraft_soak:
-        description: The soak period before finalizing, such as 72h. 0 waives it. Replaces soak in the config file.
+        description: The soak period before finalizing, such as 72h. 0 waives it. Required unless the config file has soak.
         type: raw
       kraft_soak_proof:
         description: With kraft_soak, the snapshot on kraft_check_host from the start of that period.

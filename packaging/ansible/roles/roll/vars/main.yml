@@ -31,9 +31,8 @@ kraft_soak_args: >-
 kraft_file_args: >-
   {{ kraft_args + kraft_decisions + (['--any-order'] if kraft_any_order | bool else [])
      + (['--without-interruption'] if kraft_without_interruption | bool and kraft_writes_file else []) }}
-# If the gate before the turn has required a soak period, the hosts need no copy of its proof.
-kraft_has_soaked: "{{ kraft_stage == 'finalized' and (kraft_strict | bool or kraft_soak is not none) }}"
-kraft_file_environment: "{{ {'KRAFT_CHECK_SOAK': '0'} if kraft_has_soaked | bool else {} }}"
+# The gate before the turn requires the soak period, so the hosts need no copy of its proof.
+kraft_file_environment: "{{ {'KRAFT_CHECK_SOAK': '0'} if kraft_stage == 'finalized' else {} }}"
 kraft_diagnosis: >-
   To find the cause, run this on {{ inventory_hostname }}:
   sudo kraft-check status --server-properties {{ ([kraft_properties] + kraft_args) | map('quote') | join(' ') }}
