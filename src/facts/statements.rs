@@ -44,6 +44,11 @@ pub(crate) fn are_znodes_read_by_hand(view: &ClusterView<'_>) -> bool {
     states(view, Waiver::ZookeeperIsQuiet)
 }
 
+/// Whether a person vouches for the znodes of the topics, whatever they contain.
+pub(crate) fn are_znodes_of_topics_checked(view: &ClusterView<'_>) -> bool {
+    states(view, Waiver::ZookeeperHasTopicIds)
+}
+
 /// Whether the brokers without a session can reach ZooKeeper, so that their restart gives them one.
 pub(crate) fn can_sessions_be_renewed(view: &ClusterView<'_>) -> bool {
     states(view, Waiver::BrokerHasSession)

@@ -123,12 +123,13 @@ fn obstacles(remaining: &[&'static Step], evaluator: &Evaluator<'_>) -> Vec<Chec
     let lasting = lasting_checks().filter(|check| check.span.may_apply(&evaluator.view));
     let others = later.iter().flat_map(|step| step.checks).chain(lasting);
     let others = unique(others.filter(|check| required.iter().all(|known| known.id != check.id)));
-    results.extend(evaluator.results(others).into_iter().filter(has_failed_or_blocks));
+    results.extend(evaluator.results(others).into_iter().filter(is_obstacle));
     results
 }
 
-fn has_failed_or_blocks(result: &CheckResult) -> bool {
-    result.finding.status <= FindingStatus::NotYet
+/// A doubt only counts if it has a remedy. The others end by themselves, such as those about controllers that don't run yet.
+fn is_obstacle(result: &CheckResult) -> bool {
+    result.finding.status <= FindingStatus::NotYet || result.closes_gate() && result.check.advises_on_doubt
 }
 
 struct PlanInquiry {
@@ -177,11 +178,7 @@ impl Inquiry for PlanInquiry {
             return actions;
         }
         let is_unsolved = |it: &&CheckResult| actions.iter().all(|action| !action.solves.contains(&it.finding.id));
-        let unsolved = case
-            .results
-            .iter()
-            .filter(|it| has_failed_or_blocks(it))
-            .filter(is_unsolved);
+        let unsolved = case.results.iter().filter(|it| is_obstacle(it)).filter(is_unsolved);
         let mut repairs = merge_remedies(unsolved, case.view());
         for restart in repairs.iter_mut().filter(|action| action.stops_nodes) {
             restart.only_if = Some(gate_restart(&restart.nodes));

@@ -12,3 +12,4 @@ pub mod reversibility;
 pub mod skipped;
 pub mod stored_values;
 pub mod takeover;
+pub mod zookeeper_read;

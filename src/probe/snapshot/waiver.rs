@@ -26,6 +26,7 @@ pub enum Waiver {
     AuthorizerFits,
     ListenerNamesFit,
     ZookeeperHasTopicIds,
+    ZookeeperWasRead,
     ReplicasHaveTopicId,
     NoReplacedPartition,
     /// The next file drops a directory of the running node on purpose.

@@ -75,7 +75,7 @@ pub(crate) const ZNODES_CAN_MIGRATE: Check = check(Definition {
 pub(crate) const VALUES_NOT_CHECKED: Notice = Notice {
     id: "values-not-checked",
     bearing: Bearing::Requirement("no-padded-value"),
-    harm: Harm::Checked("no-padded-value"),
+    harm: Harm::Checked("zookeeper-was-read"),
     find: |view, _| match zookeeper_content(view) {
         Ok((content, _)) if content.denied.contains(&Kind::TopicSettings) => {
             warn("can't check the settings of topics for blanks, because ZooKeeper requires a login")
@@ -121,7 +121,7 @@ const FOREIGN_ENTRIES: Signal<u64> = signal("number of entries that Kafka can't 
     ))
 });
 
-/// Many clusters don't let this host read ZooKeeper, so only a lost response closes the gate.
+/// Only a lost response counts here. `zookeeper-was-read` reports a ZooKeeper that this host can't read.
 fn stored<'a>(view: &ClusterView<'a>) -> Known<(&'a [(Item, Value)], Evidence)> {
     match zookeeper_content(view) {
         Ok((content, evidence)) => Ok((&content.items.0, evidence)),

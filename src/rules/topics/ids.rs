@@ -97,7 +97,8 @@ fn comparison<'a>(view: &ClusterView<'a>, api: &'static str, field: &'static str
     }
 }
 
-/// Only a lost response closes a gate. Many users lack the permission, or can't reach ZooKeeper, and get a warning.
+/// Only a lost response closes every gate. Without access, a restart gets a warning, and the migration is unknown
+/// because of `zookeeper-was-read` or `replica-ids-visible`.
 fn unread<T>(error: &Error, evidence: Evidence) -> Known<T> {
     if error.kind.is_lost() {
         unavailable(error.clone(), evidence)

@@ -224,15 +224,20 @@ pub(crate) const WAIT_FOR_ZOOKEEPER: Remedy = Remedy::new(
 .on(Targets::Nobody);
 
 /// The variant of `zookeeper-not-checked` for a gate before the metadata migration.
-pub(crate) const MIGRATION_ZNODE_NOT_CHECKED: Notice =
-    not_checked(|view, _| match CONTROLLERS_USE_ZOOKEEPER.read(view, Subject::Quorum) {
-        Err(it) if !is_migrated(view).is_proven() && it.error.kind != ErrorKind::NotAsked => unread(
-            "can't check /migration, the ids of topics and the values of settings in ZooKeeper",
-            &it.error,
-            view,
-        ),
-        _ => Vec::new(),
-    });
+pub(crate) const MIGRATION_ZNODE_NOT_CHECKED: Notice = Notice {
+    harm: Harm::Checked("zookeeper-was-read"),
+    ..not_checked(|view, occasion| {
+        let Err(it) = CONTROLLERS_USE_ZOOKEEPER.read(view, Subject::Quorum) else {
+            return Vec::new();
+        };
+        let is_problem = occasion.problems.contains(&it.error.kind.id());
+        if is_problem || is_migrated(view).is_proven() || it.error.kind == ErrorKind::NotAsked {
+            return Vec::new();
+        }
+        let effect = "can't check /migration, the ids of topics and the values of settings in ZooKeeper";
+        unread(effect, &it.error, view)
+    })
+};
 
 const fn not_checked(find: fn(&ClusterView<'_>, Occasion<'_>) -> Vec<WarningText>) -> Notice {
     Notice {

@@ -114,10 +114,7 @@ async fn equal_sides_open_every_gate_without_a_new_warning() {
             (&Some(counts), Vec::new())
         );
         assert!(
-            report
-                .warnings
-                .iter()
-                .all(|it| it.id == "formatted-directories"),
+            report.warnings.iter().all(|it| it.id == "formatted-directories"),
             "{:?}",
             report.warnings
         );

@@ -31,6 +31,7 @@ use crate::rules::migration::connections::{
 use crate::rules::migration::joining::{BROKER_HAS_CONTROLLER_PROTOCOL, BROKER_HAS_VOTERS};
 use crate::rules::migration::remedies::{FORMAT_CONTROLLERS, RESTART_IN_MIGRATION_MODE};
 use crate::rules::migration::stored_values::{NO_PADDED_VALUE, VALUES_NOT_CHECKED, ZNODES_CAN_MIGRATE};
+use crate::rules::migration::zookeeper_read::ZOOKEEPER_WAS_READ;
 use crate::rules::quorum::leader::QUORUM_HAS_LEADER;
 use crate::rules::quorum::voters::REPLACED_CONTROLLERS;
 use crate::rules::replicas::stray_directories::NO_STRAY_DIRECTORY;
@@ -119,6 +120,7 @@ pub static ENTER_MIGRATION: Step = Step {
         PROTOCOL_IS_NEW_ENOUGH.when(&BEFORE_FIRST_BROKER),
         LOG_DIRS_SUPPORTED.when(&BEFORE_FIRST_BROKER),
         PROTOCOL_FITS.optional(),
+        ZOOKEEPER_WAS_READ,
         NO_PADDED_VALUE,
         ZNODES_CAN_MIGRATE,
         NO_STRAY_DIRECTORY,
