@@ -442,6 +442,11 @@ pub struct ReportedSetting {
     /// The value in the file. `None` if the file doesn't have the property, or if Kafka hides the value.
     pub in_file: Option<String>,
     pub default: Option<String>,
+    /// The dynamic values for this node and for all brokers. A trial keeps the one that applies.
+    #[serde(skip)]
+    pub for_node: Option<String>,
+    #[serde(skip)]
+    pub for_cluster: Option<String>,
 }
 
 impl ReportedSetting {

@@ -10,7 +10,7 @@ pub mod logins;
 pub mod readers;
 pub mod references;
 pub mod settings;
-mod super_users;
+pub mod super_users;
 pub mod variables;
 mod yaml;
 

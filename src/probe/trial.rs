@@ -21,10 +21,11 @@ use crate::kafka::connection::Limits;
 use crate::kafka::model::topics::IdentifiedTopic;
 use crate::kafka::model::{DYNAMIC_BROKER_CONFIG, DYNAMIC_DEFAULT_BROKER_CONFIG, ReportedSetting};
 use crate::kafka::security::Login;
+use crate::kafka::security::secret::embeds_secret;
 use crate::kafka::server_properties::settings::{
     FROM_IMAGE, LOG_DIR, LOG_DIRS, Line, METADATA_DIR, PROTOCOL_VERSION, Settings, items, of_listener, without_listener,
 };
-use crate::kafka::server_properties::{Obstacle, ServerProperties};
+use crate::kafka::server_properties::{Obstacle, ServerProperties, is_name};
 use crate::kafka::tcp::is_own_host;
 use crate::probe::controller_settings::CONTROLLER_SETTINGS;
 use crate::probe::pool::{ConnectionPool, ProbeContext};
@@ -152,9 +153,13 @@ impl Present {
             .logins_without_line(settings.mode())
             .into_iter()
             .map(|login| login.listener);
-        let compare = |started: ServerProperties| SinceStart {
+        let started = process
+            .filter(|_| !file.is_of_container())
+            .and_then(Process::started_file);
+        let compare = |started: &ServerProperties| SinceStart {
             changed: started.changed_names(&file),
             loses_rights: started.loses_rights_in(&file),
+            gains: started.gains_in(&file),
         };
         let traits = [
             file.has_user_without_type().then_some(Trait::SuperUserWithoutType),
@@ -170,11 +175,22 @@ impl Present {
             settings,
             reported,
             is_running,
-            since_start: if file.is_of_container() {
-                None
-            } else {
-                process.and_then(Process::started_file).map(compare)
+            former: match &self.reported.result {
+                Ok(of_broker) if !is_running => {
+                    Some(public_values(of_broker, |it| it.is_in_file.then_some(&it.in_file)))
+                }
+                Err(_) if is_running => started.as_ref().map(|started| started.settings(|_| false)),
+                _ => None,
             },
+            dynamic: public_values(self.reported(), |it| {
+                let of_node = is_running.then_some(&it.for_node);
+                of_node
+                    .into_iter()
+                    .chain([&it.for_cluster])
+                    .find(|value| value.is_some())
+            }),
+            super_users: file.named_super_users(),
+            since_start: started.as_ref().map(compare),
             unresolved: file.unresolved(),
             traits: traits.into_iter().flatten().chain(self.jvm.traits()).collect(),
             ..Trial::default()
@@ -209,6 +225,18 @@ impl Present {
             .filter(|setting| setting.is_public());
         settings.any(|setting| setting.name == name || Some(setting.name.as_str()) == without_listener(name))
     }
+}
+
+/// The settings for which `value` returns one of their values, without those that can be or contain a secret.
+fn public_values(
+    reported: &[ReportedSetting],
+    value: impl Fn(&ReportedSetting) -> Option<&Option<String>>,
+) -> Settings {
+    let named = reported.iter().filter(|it| is_name(&it.name));
+    Settings::of_values(named.filter_map(|it| {
+        let public = value(it)?.as_deref().filter(|value| !embeds_secret(value));
+        Some((it.name.as_str(), public))
+    }))
 }
 
 /// What a trial keeps of a reported setting. Some defaults also count if the file has no line for them.

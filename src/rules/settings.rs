@@ -4,5 +4,7 @@ pub mod changes;
 pub mod controllers;
 pub mod dynamic;
 pub mod kraft_mode;
+pub(crate) mod protections;
 pub mod reported;
+pub(crate) mod strictness;
 pub mod zookeeper_mode;

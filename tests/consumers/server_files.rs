@@ -157,7 +157,7 @@ fn objection(file: &str, version: &str) -> Option<String> {
     let id = settings.id().unwrap_or(1);
     let since_start = Some(SinceStart {
         changed: settings.lines.iter().map(|line| line.name.clone()).collect(),
-        loses_rights: false,
+        ..SinceStart::default()
     });
     let trial = Some(Box::new(Trial {
         id,

@@ -9,6 +9,7 @@ use crate::kafka::server_properties::settings::{LISTENERS, LOG_DIRS, Mode};
 use crate::probe::certificates::{address, inter_broker_listener};
 use crate::report::{FindingStatus, NotChecked, Reach, TriedFile};
 use crate::rules::server_file::checks::{GROUPS, RULES_OF_LINES, RULES_WITH_CONTROL, groups, hides};
+use crate::rules::server_file::comparison::without_former_values;
 use crate::rules::server_file::delivery::{self, Readiness};
 use crate::rules::server_file::differences::{not_compared, unreported_file};
 use crate::rules::server_file::{NextFile, access, disks, host, image_format, images, logins, restart_command};
@@ -118,15 +119,14 @@ pub(crate) fn reach_with_file(view: &ClusterView<'_>, tried: TriedFile) -> Reach
 }
 
 fn new_parts_not_tried(file: NextFile<'_, '_>) -> Vec<NotChecked> {
-    let of_rights = [unreported_file(file), access::not_compared(file)]
-        .into_iter()
-        .flatten();
     let of_start = (logins::other_jaas_file(file).into_iter())
         .chain(images::not_tried(file))
         .chain(host::unreadable_draft(file))
         .chain(host::untried_zookeeper_login(file));
     NotChecked::all(Harm::Reversible, only_on_host(file))
-        .chain(NotChecked::all(Harm::Invisible, of_rights))
+        .chain(NotChecked::all(Harm::Reversible, unreported_file(file)))
+        .chain(NotChecked::all(Harm::Invisible, without_former_values(file)))
+        .chain(NotChecked::all(Harm::Reversible, access::not_compared(file)))
         .chain(NotChecked::all(Harm::Reversible, of_start))
         .collect()
 }

@@ -217,6 +217,8 @@ struct Property<'a> {
     own_line: Option<OwnLine<'a>>,
     /// The default of a synonym doesn't count, because it can have another unit.
     own_default: Option<&'a str>,
+    /// The dynamic values under the name of the property itself.
+    own_dynamic: Synonyms<'a>,
     synonyms: Synonyms<'a>,
 }
 
@@ -282,6 +284,7 @@ fn property<'a>(reader: &mut Reader<'a>, version: i16) -> Result<Property<'a>, M
     let mut synonyms = Synonyms::default();
     let mut own_line = None;
     let mut own_default = None;
+    let mut own_dynamic = Synonyms::default();
     reader.array(|synonym| {
         let synonym_name = synonym.raw_text()?;
         let value = synonym.nullable_text()?;
@@ -290,6 +293,8 @@ fn property<'a>(reader: &mut Reader<'a>, version: i16) -> Result<Property<'a>, M
             _ if synonym_name != Some(name.as_bytes()) => {}
             STATIC_BROKER_CONFIG => own_line = Some(OwnLine(value)),
             DEFAULT_CONFIG => own_default = value,
+            DYNAMIC_BROKER_CONFIG => own_dynamic.for_broker = value,
+            DYNAMIC_DEFAULT_BROKER_CONFIG => own_dynamic.for_cluster = value,
             _ => {}
         }
         let first = match source {
@@ -314,6 +319,7 @@ fn property<'a>(reader: &mut Reader<'a>, version: i16) -> Result<Property<'a>, M
         kind,
         own_line,
         own_default,
+        own_dynamic,
         synonyms,
     })
 }
@@ -333,6 +339,8 @@ pub fn reported_settings(reader: &mut Reader<'_>, version: i16) -> Result<Vec<Re
             .as_ref()
             .and_then(|OwnLine(value)| value.map(ToOwned::to_owned)),
         default: property.own_default.map(ToOwned::to_owned),
+        for_node: property.own_dynamic.for_broker.map(ToOwned::to_owned),
+        for_cluster: property.own_dynamic.for_cluster.map(ToOwned::to_owned),
     };
     Ok(resources
         .iter()

@@ -1,5 +1,7 @@
 //! The lines of a `server.properties` without its secrets, and what Kafka derives from them (`KafkaConfig.scala`).
 
+use std::path::Path;
+
 use serde::{Deserialize, Serialize};
 
 use crate::kafka::server_properties::by_name::{ByName, Named};
@@ -272,6 +274,18 @@ impl Settings {
         Self { lines: lines.collect() }
     }
 
+    /// These settings with the lines of `other` instead of their own.
+    pub(crate) fn overridden_by(&self, other: &Self) -> Self {
+        let own = self.lines.iter().filter(|line| !other.has(&line.name));
+        Self {
+            lines: own.chain(other.lines.iter()).cloned().collect(),
+        }
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.lines.is_empty()
+    }
+
     pub fn line(&self, name: &str) -> Option<&Line> {
         self.lines.named(name)
     }
@@ -526,4 +540,10 @@ impl Settings {
 /// The entries of a list.
 pub fn items(text: &str) -> Vec<&str> {
     text.split(',').map(str::trim).filter(|item| !item.is_empty()).collect()
+}
+
+/// Whether a reboot, a cleaner or a new container empties this directory.
+pub(crate) fn is_temporary(directory: &str) -> bool {
+    let roots = ["/tmp", "/var/tmp", "/dev/shm", "/run", "/var/run"];
+    roots.iter().any(|root| Path::new(directory).starts_with(root))
 }

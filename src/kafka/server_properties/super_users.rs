@@ -2,14 +2,47 @@
 
 use std::collections::BTreeSet;
 
-use crate::kafka::server_properties::ServerProperties;
+use serde::{Deserialize, Serialize};
+
+use crate::kafka::client_properties::jaas::{self, JAAS};
+use crate::kafka::security::secret::{MASK, embeds_secret};
 use crate::kafka::server_properties::settings::{
     ALLOW_EVERYONE, AUTHORIZER, CONTROLLER_MECHANISM, STANDARD_AUTHORIZER, SUPER_USERS, Settings,
 };
+use crate::kafka::server_properties::{Entry, ServerProperties};
 
 const PRINCIPAL_BUILDER: &str = "principal.builder.class";
 
+/// What the next file allows, but the former one didn't.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Gains {
+    pub super_users: BTreeSet<String>,
+    pub allows_everyone: bool,
+    /// The users that a line for PLAIN newly accepts.
+    pub logins: BTreeSet<String>,
+}
+
 impl ServerProperties {
+    pub(crate) fn gains_in(&self, next: &Self) -> Gains {
+        let kept_lines = self.effective().filter(|entry| entry.name.ends_with(JAAS));
+        let new_logins = kept_lines.filter_map(|old| Some(&plain_users(next.entry(&old.name)?) - &plain_users(old)));
+        Gains {
+            super_users: &next.named_super_users() - &self.named_super_users(),
+            allows_everyone: next.allows_everyone() && !self.allows_everyone(),
+            logins: new_logins.flatten().collect(),
+        }
+    }
+
+    /// A missing line end can join a secret to an entry, so such an entry is masked.
+    pub(crate) fn named_super_users(&self) -> BTreeSet<String> {
+        let mask = |user| if embeds_secret(user) { MASK } else { user };
+        self.super_users()
+            .into_iter()
+            .map(|user| mask(user).to_owned())
+            .collect()
+    }
+
     /// Whether `next` gives any user fewer rights without an ACL.
     pub(crate) fn loses_rights_in(&self, next: &Self) -> bool {
         !self.super_users().is_subset(&next.super_users()) || self.allows_everyone() && !next.allows_everyone()
@@ -53,8 +86,8 @@ impl ServerProperties {
     }
 
     pub(crate) fn allows_everyone(&self) -> bool {
-        self.entry(ALLOW_EVERYONE)
-            .is_some_and(|entry| entry.value.eq_ignore_ascii_case("true"))
+        let value = self.entry(ALLOW_EVERYONE).and_then(|entry| self.resolve(entry).ok());
+        value.is_some_and(|value| value.eq_ignore_ascii_case("true"))
     }
 
     fn super_users(&self) -> BTreeSet<&str> {
@@ -65,4 +98,10 @@ impl ServerProperties {
             .flat_map(|entry| entry.value.split(';'));
         users.map(str::trim).filter(|user| !user.is_empty()).collect()
     }
+}
+
+fn plain_users(entry: &Entry) -> BTreeSet<String> {
+    let module = jaas::line(&entry.value).ok();
+    let users = module.iter().flat_map(|module| module.options("user_"));
+    users.map(|(user, _)| user.to_owned()).collect()
 }

@@ -7,7 +7,7 @@ use crate::kafka::model::{BrokerLists, omit_repeated, restore_omitted};
 use crate::probe::snapshot::{NodeId, Snapshot};
 
 /// Must change with every change of a recorded type.
-const FORMAT_VERSION: u32 = 13;
+const FORMAT_VERSION: u32 = 14;
 /// The oldest format that can be read. It has no sources of properties, and no epochs of controllers in ZooKeeper.
 const OLDEST_READ: u32 = 4;
 

@@ -11,6 +11,7 @@ use crate::kafka::response::{Response, Timestamp};
 use crate::kafka::security::expiry::Expiry;
 use crate::kafka::server_properties::edit::Difference;
 use crate::kafka::server_properties::settings::Settings;
+pub use crate::kafka::server_properties::super_users::Gains;
 use crate::kafka::server_properties::variables::Container;
 use crate::kafka::server_properties::{Meta, Obstacle};
 use crate::kafka::{Endpoint, Error, ErrorKind, NodeId};
@@ -29,6 +30,16 @@ pub struct Trial {
     pub changes: Option<Vec<Difference>>,
     /// The properties that either file has. If the node doesn't run, they are from a broker, which knows their types.
     pub reported: Response<Vec<ReportedSetting>>,
+    /// The lines that stand in for a file that the node doesn't report: those with which its process has started, or
+    /// those of a broker if it doesn't run. Since format 14.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub former: Option<Settings>,
+    /// The dynamic values that replace the lines of any file. Since format 14.
+    #[serde(default, skip_serializing_if = "Settings::is_empty")]
+    pub dynamic: Settings,
+    /// The entries of `super.users`. Since format 14.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub super_users: BTreeSet<String>,
     pub is_running: bool,
     /// The listeners that take a login from the JAAS file.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
@@ -89,6 +100,9 @@ pub struct SinceStart {
     pub changed: BTreeSet<String>,
     /// Whether `super.users` or `allow.everyone.if.no.acl.found` allow less.
     pub loses_rights: bool,
+    /// Since format 14.
+    #[serde(default)]
+    pub gains: Gains,
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]

@@ -25,6 +25,8 @@ pub enum Waiver {
     BrokerHasSession,
     AuthorizerFits,
     ListenerNamesFit,
+    ControllerIsAsStrict,
+    ControllersCompared,
     ZookeeperHasTopicIds,
     ZookeeperWasRead,
     ReplicasHaveTopicId,

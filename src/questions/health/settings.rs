@@ -17,7 +17,7 @@ use crate::rules::settings::controllers::{CONTROLLER_HAS_SETTINGS, Difference, d
 pub(crate) const SETTINGS_DIFFER: Notice = Notice {
     id: "controller-settings-differ",
     bearing: Bearing::Effect,
-    harm: Harm::Checked("controller-has-settings"),
+    harm: Harm::Checked("controller-is-as-strict"),
     find: |view, occasion| {
         let is_problem = occasion.problems.contains(&CONTROLLER_HAS_SETTINGS.id);
         let describe = |Difference { broker, value, .. }: &Difference<'_>| {

@@ -16,7 +16,7 @@ use crate::rules::settings::reported::{broker_configs, configs};
 pub(crate) const CONTROLLERS_NOT_CHECKED: Notice = Notice {
     id: "controllers-not-checked",
     bearing: Bearing::Requirement("file-fits-cluster"),
-    harm: Harm::Checked("controller-has-authorizer"),
+    harm: Harm::Checked("controllers-compared"),
     find: |view, _| {
         let mut controllers = Controllers.resolve(view);
         controllers.retain(|controller| view.node(*controller).is_ok_and(|node| node.configs.result.is_err()));

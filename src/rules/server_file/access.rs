@@ -1,4 +1,5 @@
-//! What clients or other nodes would lose with the next file. Each of these changes can be intended.
+//! What clients or other nodes would lose with the next file. Each of these changes can be intended. `gains.rs` has the
+//! other direction.
 
 use crate::facts::control::all_running_without_flag;
 use crate::facts::truth::Truth;
@@ -139,16 +140,6 @@ fn rights(file: NextFile<'_, '_>) -> Vec<Flaw> {
         .as_ref()
         .map_or_else(|| is_gone(SUPER_USERS) || is_gone(ALLOW_EVERYONE), |it| it.loses_rights);
     Vec::from_iter(match (before.value(AUTHORIZER), file.settings.value(AUTHORIZER)) {
-        (Some(class), None) if file.settings.mode().is_controller() => {
-            let flaw = file.flaw(
-                AUTHORIZER,
-                "is gone, so every user could change topics, and no user could change ACLs",
-            );
-            Some(flaw.set(AUTHORIZER, Some(class.replace(ACL_AUTHORIZER, STANDARD_AUTHORIZER))))
-        }
-        (Some(_), None) if file.view.proposal.mode.is_some() => {
-            Some(file.flaw(AUTHORIZER, "is gone, so every user could read and write every topic"))
-        }
         (None, Some(_)) if file.settings.mode().is_broker() => new_authorizer(file),
         (Some(_), Some(_)) if loses_rights => Some(file.flaw(
             SUPER_USERS,

@@ -30,8 +30,8 @@ use crate::rules::server_file::flaw::Flaw;
 use crate::rules::server_file::lost_id::{self, RESTORE_ID};
 use crate::rules::server_file::repairs::repair_of;
 use crate::rules::server_file::{
-    FindFlaws, NextFile, access, cluster, codes, count_flaws, disks, flaws, host, keystores, logins, mode, plug_ins,
-    validity, variables,
+    FindFlaws, NextFile, access, cluster, codes, count_flaws, disks, flaws, gains, host, keystores, logins, mode,
+    plug_ins, records, validity, variables,
 };
 
 /// The checks in the order of their groups. A later group means nothing while an earlier one fails.
@@ -41,7 +41,7 @@ pub(crate) static GROUPS: [&[Check]; 6] = [
     &[FITS_CLUSTER, DISK_FITS, FILE_READABLE, LISTENERS_OPEN],
     &[LOGINS_WORK, PEERS_REACHED],
     &[HAS_LOGINS],
-    &[PLUG_INS_LOAD, CLIENTS_KEEP_ACCESS],
+    &[KEEPS_RECORDS, ADDS_NO_ACCESS, PLUG_INS_LOAD, CLIENTS_KEEP_ACCESS],
 ];
 
 /// The groups in their order for this file. If the directories aren't those of the node, the file is probably that of
@@ -412,6 +412,46 @@ const CLIENTS_KEEP_ACCESS: Check = check(Definition {
 ))
 .acceptable_one_by_one(single_flaws!(access::flaws, FAILS));
 
+const KEEPS_RECORDS: Check = check(Definition {
+    passed: "the file of {node} isn't known to delete records",
+    failed: "{node} can lose records with this file{examples}",
+    unknown: "can't rule out that {node} loses records with this file",
+    because: "Kafka applies a shorter retention right after the start, and no rollback brings the records back.",
+    source: "KafkaConfig.scala: extractLogConfigMap; DescribeConfigs: Synonyms; observed on 3.9.2",
+    ..rule!(
+        "file-keeps-records",
+        records::flaws,
+        "number of changes that lose records",
+        CORRECT_FILE
+    )
+})
+.acceptable_one_by_one(single_flaws!(
+    records::flaws,
+    "Nothing brings back the records that Kafka then deletes."
+));
+
+const ADDS_NO_ACCESS: Check = check(Definition {
+    passed: "the file of {node} isn't known to give users more access",
+    failed: "the file of {node} gives users more access{examples}",
+    unknown: "can't rule out that the file of {node} gives users more access",
+    because: "Such a node looks healthy, and nothing takes back what other users have read or changed.",
+    source: "AclAuthorizer.scala; StandardAuthorizer.java; ChannelBuilders.java; observed on 3.9.2",
+    ..rule!(
+        "file-adds-no-access",
+        gains::flaws,
+        "number of changes that widen access",
+        CORRECT_FILE
+    )
+})
+.acceptable_one_by_one(single_flaws!(
+    gains::flaws,
+    "Nothing takes back what these users then read or change."
+))
+.unless(
+    |view| has_only_doubts(view, gains::flaws),
+    check_yourself("correct-file"),
+);
+
 pub(crate) const PEERS_REACHED: Check = check(Definition {
     failure: Failure::Problem(Severity::Error),
     passed: "no connection of {node} is known to fail",
@@ -497,11 +537,10 @@ fn repair_of_disk(file: NextFile<'_, '_>) -> Option<Caution> {
     })
 }
 
-pub(crate) const NOTICES: [&Notice; 7] = [
+pub(crate) const NOTICES: [&Notice; 6] = [
     &AUTHORIZER_IS_IDLE,
     &OWN_LOGIN_REFUSED,
     &STRAY_RECORDS,
-    &DIRECTORY_OF_IMAGE,
     &DIRECTORY_OF_ROOT,
     &FILE_DIFFERS,
     &DIRECTORY_FORMATTED,
@@ -541,7 +580,7 @@ const OWN_LOGIN_REFUSED: Notice = Notice {
 const FILE_DIFFERS: Notice = Notice {
     id: "file-differs",
     bearing: Bearing::Effect,
-    harm: Harm::Checked("only-changes-of-step"),
+    harm: Harm::Checked("file-keeps-records"),
     find: |view, _| {
         let describe = |file: NextFile<'_, '_>| {
             let to_warning = |it| WarningText::new(Some(file.node), format!("not part of this step: {it}"));
@@ -579,24 +618,6 @@ const DIRECTORY_FORMATTED: Notice = Notice {
     advice: "Before the last restart of a rollback, change version=1 to version=0 and node.id to \
         broker.id in meta.properties.",
     documentation: documentation::MIGRATION,
-};
-
-const DIRECTORY_OF_IMAGE: Notice = Notice {
-    id: "directory-of-image",
-    bearing: Bearing::Requirement("disk-fits"),
-    harm: Harm::Checked("disk-fits"),
-    find: |view, occasion| {
-        if !occasion.problems.is_empty() || !NextFile::of_question(view).is_some_and(disks::relies_on_image) {
-            return Vec::new();
-        }
-        warn("the file has no KAFKA_LOG_DIRS, so the node loses its data if its image has another default")
-    },
-    meaning: "Without KAFKA_LOG_DIRS, the image chooses the log directory. Confluent's image uses \
-        /var/lib/kafka/data, and Apache's a directory in /tmp. Both format an empty directory \
-        without an error.",
-    manual_steps: &[META_PROPERTIES],
-    advice: "Set KAFKA_LOG_DIRS to the volume of the node. -o properties adds that variable.",
-    documentation: documentation::RESTARTS,
 };
 
 const DIRECTORY_OF_ROOT: Notice = Notice {

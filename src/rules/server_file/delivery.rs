@@ -110,7 +110,7 @@ static ONLY_CHANGES_OF_STEP: Check = check(Definition {
     passed: "the file of {node} isn't known to change more than this step needs",
     failed: "the file of {node} has a change that isn't part of this step{examples}",
     unknown: "can't compare the file with the settings of {node}",
-    because: "A mistake in a template reaches every node. For example, a shorter retention deletes records.",
+    because: "A mistake in a template reaches every node, and no person reads the warning about it.",
     source: "DescribeConfigs: STATIC_BROKER_CONFIG",
     manual_steps: &[NEW_CONFIGURATION],
     remedy: Remedy::new(

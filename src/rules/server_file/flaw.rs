@@ -79,6 +79,8 @@ pub(crate) enum Cure {
     WriteValue,
     RenameListener,
     RestoreFile,
+    ShowFormerFile,
+    CompareWithOwnFile,
 }
 
 impl Flaw {

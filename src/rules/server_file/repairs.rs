@@ -131,6 +131,16 @@ const fn id_and_text(cure: &Cure) -> (&'static str, &'static str) {
             "restore-file",
             "If the file was replaced by mistake, as by the sample of a new release, restore the former file instead.",
         ),
+        Cure::ShowFormerFile => (
+            "show-former-file",
+            "kraft-check can compare hidden values on the host of the node, if the next file is a copy that hasn't \
+             replaced the file of the last start yet.",
+        ),
+        Cure::CompareWithOwnFile => (
+            "compare-with-own-file",
+            "The node doesn't report its former values, so they are those of a running broker. Compare the file with \
+             that of the node's last start.",
+        ),
         Cure::WriteValue => ("write-value", "Write the value itself into the file."),
         Cure::NameStores => (
             "name-stores",

@@ -21,7 +21,7 @@ pub(crate) fn with_file(snapshot: &Snapshot, id: NodeId, running: Option<&str>, 
             kind: 0,
             is_in_file: true,
             in_file: line.value,
-            default: None,
+            ..ReportedSetting::default()
         });
     let settings = settings(next);
     let reported = probe_response(Ok(reported.collect()));

@@ -41,6 +41,7 @@ use crate::rules::restarts::turn::turn_check;
 use crate::rules::security::authorizer::CONTROLLER_HAS_AUTHORIZER;
 use crate::rules::security::passwords::CONTROLLER_HAS_SECRET;
 use crate::rules::settings::controllers::CONTROLLER_HAS_SETTINGS;
+use crate::rules::settings::strictness::{CONTROLLER_IS_AS_STRICT, CONTROLLERS_COMPARED};
 use crate::rules::topics::ids::{
     REPLICA_IDS_VISIBLE, REPLICAS_HAVE_TOPIC_ID, TOPIC_IDS_NOT_CHECKED, ZOOKEEPER_HAS_TOPIC_IDS,
 };
@@ -131,6 +132,8 @@ pub static ENTER_MIGRATION: Step = Step {
         CONTROLLER_KNOWS_LISTENER,
         CONTROLLER_HAS_AUTHORIZER,
         CONTROLLER_HAS_SETTINGS,
+        CONTROLLER_IS_AS_STRICT,
+        CONTROLLERS_COMPARED,
         LISTENER_NAMES_FIT,
         CONTROLLER_HAS_SECRET,
         BROKER_HAS_VOTERS,
