@@ -52,6 +52,9 @@ pub enum Value {
     /// The item has no value, or its value might be a secret.
     Present,
     Text(Arc<str>),
+    /// A checksum of the salt of a SCRAM credential. Kafka sends the salt to every client, and its tools choose a new one
+    /// whenever a password is set. Since format 14.
+    Salt(u32),
     Topic {
         /// `None` before Kafka 2.8 (KIP-516).
         id: Option<Arc<str>>,
@@ -219,13 +222,17 @@ impl Item {
         };
         let value = match value {
             Value::Text(text) | Value::Topic { id: Some(text), .. } => text.len(),
-            Value::Present | Value::Topic { id: None, .. } => 0,
+            Value::Present | Value::Salt(_) | Value::Topic { id: None, .. } => 0,
         };
         OVERHEAD + names + value
     }
 }
 
 impl Value {
+    pub(crate) fn salt(salt: &[u8]) -> Self {
+        Self::Salt(crc32c::crc32c(salt))
+    }
+
     /// ZooKeeper has `1024` or `1024.0`, depending on the type of the quota.
     pub(crate) fn quota(limit: f64) -> Self {
         Self::Text(limit.to_string().into())

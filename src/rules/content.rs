@@ -427,7 +427,8 @@ fn is_same(reference: &Value, other: &Value) -> bool {
         };
         return *reference == other_without_id;
     }
-    reference == other
+    // A snapshot before format 14 has no salts.
+    reference == other || matches!((reference, other), (Value::Present, Value::Salt(_)))
 }
 
 fn topic_of_setting(item: &Item) -> Option<Item> {

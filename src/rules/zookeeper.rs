@@ -7,3 +7,4 @@ pub mod dual_write;
 pub mod identity;
 pub mod obstacles;
 pub mod sessions;
+pub(crate) mod switch;

@@ -30,6 +30,10 @@ pub enum Waiver {
     ZookeeperHasTopicIds,
     ZookeeperWasRead,
     ReplicasHaveTopicId,
+    SameAccess,
+    SameRetention,
+    AccessCompared,
+    BrokersHaveAuthorizer,
     NoReplacedPartition,
     /// The next file drops a directory of the running node on purpose.
     DirectoriesMoved,

@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use base64::prelude::{BASE64_STANDARD, Engine};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use tokio::time::timeout_at;
@@ -153,7 +154,7 @@ impl Found {
                         user,
                         mechanism: name.into(),
                     },
-                    Value::Present,
+                    salt(&text).map_or(Value::Present, |salt| Value::salt(&salt)),
                 )
             }
             _ => self.add(
@@ -423,6 +424,12 @@ pub(super) fn state_znode(stored: &Stored) -> Result<StateZnode, Error> {
         state,
         controller_epoch,
     })
+}
+
+/// A credential has the form `salt=…,stored_key=…,server_key=…,iterations=…` (`ScramCredentialUtils.java`).
+fn salt(credential: &str) -> Option<Vec<u8>> {
+    let salt = credential.split(',').find_map(|part| part.strip_prefix("salt="))?;
+    BASE64_STANDARD.decode(salt).ok()
 }
 
 /// The name of a quota entity, or `None` for the default entity. Names are URL-encoded (`Sanitizer.java`).

@@ -21,8 +21,8 @@ use crate::questions::rollback::checks::{
 };
 use crate::questions::rollback::comparison::comparison;
 use crate::questions::rollback::losses::{
-    CAN_STORE, DUAL_WRITE_CONTINUES, HAS_CONTENT, HAS_PARTITIONS, HAS_TOPICS, KNOWS_REPLICAS, NOT_RESTORED,
-    NOTHING_IS_REASSIGNED, ZOOKEEPER_COMPARED, ZOOKEEPER_HAS_CHANGES,
+    CAN_STORE, DUAL_WRITE_CONTINUES, HAS_CONTENT, HAS_PARTITIONS, HAS_TOPICS, KNOWS_REPLICAS, NO_ACCESS_RETURNS,
+    NO_RETENTION_RETURNS, NOT_RESTORED, NOTHING_IS_REASSIGNED, ZOOKEEPER_COMPARED, ZOOKEEPER_HAS_CHANGES,
 };
 use crate::questions::rollback::partition_states::{HAS_EPOCHS, REPLICAS_CAUGHT_UP};
 use crate::questions::rollback::signals::{
@@ -42,6 +42,7 @@ use crate::rules::topics::ids::ZOOKEEPER_HAS_TOPIC_IDS;
 use crate::rules::zookeeper::availability::ZOOKEEPER_NEEDED;
 use crate::rules::zookeeper::differences::DELETED_COMES_BACK;
 use crate::rules::zookeeper::identity::ZOOKEEPER_HAS_CLUSTER;
+use crate::rules::zookeeper::switch::ACCESS_COMPARED_IN_ROLLBACK;
 
 pub static GATE: Gate = Gate {
     parameter: Parameter::Turn(ExpectedBrokers),
@@ -158,6 +159,9 @@ static LEAVE_KRAFT: Step = Step {
         DUAL_WRITE_CONTINUES,
         ZOOKEEPER_HAS_CHANGES,
         HAS_CONTENT,
+        NO_ACCESS_RETURNS,
+        NO_RETENTION_RETURNS,
+        ACCESS_COMPARED_IN_ROLLBACK,
         HAS_TOPICS,
         ZOOKEEPER_HAS_TOPIC_IDS,
         NOTHING_IS_REASSIGNED,
@@ -190,6 +194,9 @@ static LEAVE_KRAFT_TOGETHER: Step = Step {
         HAS_PARTITIONS,
         DUAL_WRITE_CONTINUES,
         HAS_CONTENT,
+        NO_ACCESS_RETURNS,
+        NO_RETENTION_RETURNS,
+        ACCESS_COMPARED_IN_ROLLBACK,
         HAS_TOPICS,
         ZOOKEEPER_HAS_TOPIC_IDS,
         HAS_EPOCHS,

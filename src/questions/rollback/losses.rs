@@ -27,6 +27,7 @@ use crate::rules::replicas::reassignments::NO_REASSIGNMENT;
 use crate::rules::zookeeper::differences::ZOOKEEPER_HAS_CONTENT;
 use crate::rules::zookeeper::dual_write::{WAIT_FOR_ZOOKEEPER, ZOOKEEPER_GETS_CHANGES};
 use crate::rules::zookeeper::obstacles::{ZOOKEEPER_CAN_STORE, ZOOKEEPER_HAS_PARTITIONS, ZOOKEEPER_NOT_RESTORED};
+use crate::rules::zookeeper::switch::{SAME_ACCESS_IN_ROLLBACK, SAME_RETENTION_IN_ROLLBACK};
 
 pub(super) const LATER_CHANGES_LOST: &str = "ZooKeeper got its last change at {since}. Later \
     changes of topics, settings, ACLs, quotas and partition leaders are lost.";
@@ -131,6 +132,11 @@ pub(super) const HAS_CONTENT: Check = ZOOKEEPER_HAS_CONTENT
         Waiver::ZookeeperHasContent,
         "Everything that the comparison lists as missing or different in ZooKeeper is lost.",
     ));
+
+pub(super) const NO_ACCESS_RETURNS: Check = SAME_ACCESS_IN_ROLLBACK.unless(must_give_up_controllers, SAVE_CHANGES);
+
+pub(super) const NO_RETENTION_RETURNS: Check =
+    SAME_RETENTION_IN_ROLLBACK.unless(must_give_up_controllers, SAVE_CHANGES);
 
 pub(super) const HAS_TOPICS: Check = check(Definition {
     id: "zookeeper-has-topics",

@@ -9,11 +9,12 @@ use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
 use crate::framework::config_change::ConfigChange;
 use crate::framework::remedy::{Pace, Remedy};
+use crate::framework::risk::Risk;
 use crate::framework::scope::Scope::{self, Controllers};
 use crate::framework::severity::Severity;
 use crate::framework::span::Span;
 use crate::kafka::server_properties::settings::{AUTHORIZER, STANDARD_AUTHORIZER};
-use crate::probe::snapshot::{Error, ErrorKind, NodeId, NodeKind};
+use crate::probe::snapshot::{Error, ErrorKind, NodeId, NodeKind, Waiver};
 use crate::rules::manual_steps::{BROKER_CONFIGURATION, CONTROLLER_CONFIGURATION};
 use crate::rules::settings::controllers::add_settings;
 use crate::rules::settings::reported::{CONFIGURATION_REPORTED, configs};
@@ -113,6 +114,16 @@ pub(crate) const BROKERS_HAVE_AUTHORIZER: Check = check(Definition {
     ),
 })
 .optional();
+
+/// The file that has cost one broker its authorizer is about to reach the next one.
+pub(crate) const NO_AUTHORIZER_LOST: Check = Check {
+    failure: Failure::Blocker(Severity::Error),
+    ..BROKERS_HAVE_AUTHORIZER
+}
+.acceptable(Risk::of_failure(
+    Waiver::BrokersHaveAuthorizer,
+    "Every user can read and write the partitions of each broker without an authorizer.",
+));
 
 const BROKERS_WITHOUT_AUTHORIZER: Signal<u64> = signal("number of brokers without an authorizer", |view, _| {
     let lacks_it =

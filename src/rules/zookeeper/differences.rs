@@ -35,7 +35,7 @@ pub(crate) const ZOOKEEPER_HAS_CONTENT: Check = check(Definition {
 pub(crate) const DELETED_COMES_BACK: Notice = Notice {
     id: "deleted-comes-back",
     bearing: Bearing::Effect,
-    harm: Harm::Checked("zookeeper-has-content"),
+    harm: Harm::Checked("same-access"),
     find: |view, _| {
         describe(view, extra, |items| {
             format!(
@@ -55,7 +55,7 @@ pub(crate) const DELETED_COMES_BACK: Notice = Notice {
 pub(crate) const ONLY_IN_ZOOKEEPER: Notice = Notice {
     id: "only-in-zookeeper",
     bearing: Bearing::Effect,
-    harm: Harm::Checked("zookeeper-has-content"),
+    harm: Harm::Checked("same-access"),
     find: |view, _| {
         describe(view, extra, |items| {
             format!(
@@ -75,7 +75,7 @@ pub(crate) const ONLY_IN_ZOOKEEPER: Notice = Notice {
 pub(crate) const ZOOKEEPER_BROKERS_MISS: Notice = Notice {
     id: "zookeeper-brokers-miss",
     bearing: Bearing::Effect,
-    harm: Harm::Checked("zookeeper-has-content"),
+    harm: Harm::Checked("same-access"),
     find: |view, _| {
         describe(view, lacking, |items| {
             format!(

@@ -75,7 +75,7 @@ impl ContentRecord {
             PARTITION_CHANGE => (2, partition_change),
             REMOVE_TOPIC => (0, |fields| Ok(Some(Self::RemoveTopic(fields.uuid()?)))),
             SCRAM_CREDENTIAL => (0, |fields| {
-                Ok(Some(Self::Set(scram_user(fields)?, Some(Value::Present))))
+                Ok(Some(Self::Set(scram_user(fields)?, Some(Value::salt(fields.bytes()?)))))
             }),
             CLIENT_QUOTA => (0, quota),
             ACL => (0, acl),

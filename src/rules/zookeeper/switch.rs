@@ -1,0 +1,222 @@
+//! What changes for users and records when a broker switches between ZooKeeper and KRaft.
+//!
+//! A broker takes its users, ACLs and settings from the side that it uses. The sides differ after a failed write, and
+//! after a tool has written directly to ZooKeeper. Nothing shows which side is newer, so a person decides.
+
+use std::fmt;
+
+use crate::facts::view::ClusterView;
+use crate::facts::{Measurement, Signal, SignalResult, measured, signal, unavailable, unknown};
+use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::condition::{Condition, applies};
+use crate::framework::remedy::{Remedy, Targets};
+use crate::framework::risk::Risk;
+use crate::framework::scope::Scope::Quorum;
+use crate::framework::severity::Severity;
+use crate::framework::span::{Moment, Span};
+use crate::kafka::server_properties::settings::{LISTENERS, items};
+use crate::probe::certificates::protocol;
+use crate::probe::snapshot::content::{Item, Kind, Value};
+use crate::probe::snapshot::{Configs, ErrorKind, Waiver};
+use crate::rules::content::{Difference, State, has_items, with_zookeeper, zookeeper_content};
+use crate::rules::manual_steps::{ACLS_LISTED, TOPIC_ZNODES};
+use crate::rules::security::authorizer::any_broker_has_authorizer;
+use crate::rules::settings::protections::Protection;
+use crate::rules::zookeeper::dual_write::RESTART_LEADER;
+
+const SOURCE: &str =
+    "ZkConfigManager.scala; ScramPublisher.scala; observed on 3.9.2: a deleted user could log in again";
+
+const REPEAT_CHANGES: Remedy = Remedy::new(
+    "repeat-changes",
+    "Repeat each change that you want with --bootstrap-server, which writes it to both sides. Stop the tools that use \
+     --zookeeper or --authorizer-properties.",
+)
+.on(Targets::Nobody);
+
+const KEEP_ZOOKEEPER: &str =
+    "Don't restart the active controller before that, because the next one overwrites ZooKeeper.";
+
+pub(crate) const SAME_ACCESS: Check = check(Definition {
+    id: "same-access",
+    scope: Quorum,
+    span: Span::Only(Moment::Start),
+    assertion: OTHER_ACCESS.at_most(0),
+    failure: Failure::Blocker(Severity::Error),
+    predicate: "has the same users and ACLs on both sides",
+    passed: "the step changes no user and no ACL",
+    failed: "this step changes who has access, because ZooKeeper and KRaft differ[: {value}]{examples}",
+    unknown: "can't tell whether this step changes who has access",
+    because: "A deleted user, an old password or a removed ACL works again on a broker that switches sides.",
+    source: SOURCE,
+    manual_steps: &[ACLS_LISTED],
+    remedy: REPEAT_CHANGES,
+})
+.when(&COMPARED)
+.never(KEEP_ZOOKEEPER)
+.acceptable(Risk::of_failure(
+    Waiver::SameAccess,
+    "The listed users and ACLs of the other side then apply, even if somebody has revoked them.",
+));
+
+pub(crate) const SAME_RETENTION: Check = check(Definition {
+    id: "same-retention",
+    scope: Quorum,
+    span: Span::Only(Moment::Start),
+    assertion: OTHER_RETENTION.at_most(0),
+    failure: Failure::Blocker(Severity::Error),
+    predicate: "keeps its records on both sides",
+    passed: "the step changes no setting that keeps records",
+    failed: "this step can delete records, because ZooKeeper and KRaft differ[: {value}]{examples}",
+    unknown: "can't tell whether this step changes a setting that keeps records",
+    because: "A broker that switches sides applies the retention of the other side.",
+    source: SOURCE,
+    manual_steps: &[TOPIC_ZNODES],
+    remedy: REPEAT_CHANGES,
+})
+.when(&COMPARED)
+.never(KEEP_ZOOKEEPER)
+.acceptable(Risk::of_failure(
+    Waiver::SameRetention,
+    "The settings of the other side then apply, and nothing brings back the records that they delete.",
+));
+
+// In a rollback, `zookeeper-has-content` reports all that ZooKeeper lacks or has with another value.
+pub(crate) const SAME_ACCESS_IN_ROLLBACK: Check = Check {
+    assertion: ACCESS_ONLY_IN_ZOOKEEPER.at_most(0),
+    remedy: RESTART_LEADER,
+    never: None,
+    ..SAME_ACCESS
+};
+
+pub(crate) const SAME_RETENTION_IN_ROLLBACK: Check = Check {
+    assertion: RETENTION_ONLY_IN_ZOOKEEPER.at_most(0),
+    remedy: RESTART_LEADER,
+    never: None,
+    ..SAME_RETENTION
+};
+
+pub(crate) const ACCESS_COMPARED: Check = check(Definition {
+    id: "access-compared",
+    scope: Quorum,
+    span: Span::Only(Moment::Start),
+    assertion: ACCESS_READ.is(true),
+    failure: Failure::Problem(Severity::Error),
+    predicate: "shows its users and ACLs on both sides",
+    passed: "the users and ACLs that the brokers need were read on both sides",
+    failed: "the users and ACLs weren't compared",
+    unknown: "can't rule out that this step brings back a deleted user, an old password or an ACL",
+    because: "After a tool has changed users or ACLs directly in ZooKeeper, KRaft still has the former ones.",
+    source: SOURCE,
+    manual_steps: &[ACLS_LISTED],
+    remedy: Remedy::new(
+        "compare-access",
+        "Ask on a host that can read ZooKeeper. If it hides the users, make sure yourself that no tool has changed \
+         them with --zookeeper since the metadata migration.",
+    )
+    .on(Targets::Nobody),
+})
+.advises_on_doubt()
+.acceptable(Risk::of_doubt(
+    Waiver::AccessCompared,
+    "A user, a password or an ACL that was only revoked on one side works again.",
+));
+
+/// `zookeeper-compared` closes a rollback if a whole side can't be read.
+pub(crate) const ACCESS_COMPARED_IN_ROLLBACK: Check = ACCESS_COMPARED.when(&COMPARED);
+
+static COMPARED: Condition = applies(
+    "if the content of the metadata log and of ZooKeeper was read",
+    |view, _| measured(with_zookeeper(view).is_ok(), None),
+);
+
+const OTHER_ACCESS: Signal<u64> = signal("number of users and ACLs that differ", |view, _| {
+    count(view, |it| is_access(it.item))
+});
+
+const ACCESS_ONLY_IN_ZOOKEEPER: Signal<u64> = signal("number of users and ACLs that only ZooKeeper has", |view, _| {
+    count(view, |it| is_access(it.item) && it.state == State::Extra)
+});
+
+/// A setting that only KRaft has was set through the brokers, so somebody wants it.
+const OTHER_RETENTION: Signal<u64> = signal("number of settings that KRaft drops or weakens", |view, _| {
+    let (kraft, zookeeper) = (with_zookeeper(view)?.reference, &zookeeper_content(view)?.0.items);
+    count(view, |it| {
+        protection(it.item).is_some_and(|protection| match (zookeeper.get(it.item), kraft.get(it.item)) {
+            (Some(Value::Text(before)), Some(Value::Text(after))) => protection.is_weakened(before, after),
+            (before, _) => before.is_some(),
+        })
+    })
+});
+
+const RETENTION_ONLY_IN_ZOOKEEPER: Signal<u64> = signal("number of settings that only ZooKeeper has", |view, _| {
+    count(view, |it| protection(it.item).is_some() && it.state == State::Extra)
+});
+
+fn is_access(item: &Item) -> bool {
+    matches!(item.kind(), Kind::Acls | Kind::ScramUsers)
+}
+
+fn protection(item: &Item) -> Option<&'static Protection> {
+    match item {
+        Item::TopicSetting { name, .. } | Item::BrokerSetting { name, .. } => Protection::named(name),
+        _ => None,
+    }
+}
+
+fn count(view: &ClusterView<'_>, matters: impl Fn(&Difference<'_>) -> bool) -> SignalResult<u64> {
+    let comparison = with_zookeeper(view)?;
+    let (_, evidence) = zookeeper_content(view)?;
+    let found: Vec<Side<'_>> = comparison.differences.into_iter().filter(&matters).map(Side).collect();
+    if let Some(first) = comparison.unconfirmed.into_iter().find(&matters)
+        && found.is_empty()
+    {
+        let reason = format!("only one probe shows that {}", Side(first));
+        return unknown(ErrorKind::NotConfirmed, reason, evidence);
+    }
+    Ok(Measurement::count(&found, evidence))
+}
+
+/// Names the side that has an item.
+struct Side<'a>(Difference<'a>);
+
+impl fmt::Display for Side<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Difference { item, state } = self.0;
+        match (state, item.kind()) {
+            (State::Extra, _) => write!(f, "only ZooKeeper has {item}"),
+            (State::Missing, _) => write!(f, "only KRaft has {item}"),
+            (State::Different, Kind::ScramUsers) => write!(f, "the password of {item} was only set on one side"),
+            (State::Different, _) => write!(f, "{item} has two values"),
+        }
+    }
+}
+
+/// ACLs only matter to an authorizer, and users only to a listener with SASL. A snapshot without any content wasn't
+/// taken for this step.
+const ACCESS_READ: Signal<bool> = signal("users and ACLs on both sides", |view, _| {
+    let needs_acls = !any_broker_has_authorizer(view).is_ok_and(|has_any| !has_any);
+    let mut of_brokers = view.brokers().flat_map(|node| &node.configs.result);
+    let needs_users = of_brokers.any(uses_sasl) && has_items(view, &[Kind::ScramUsers]).may_be();
+    let denied = match with_zookeeper(view) {
+        Ok(comparison) => comparison.denied,
+        Err(failure) if (needs_acls || needs_users) && failure.error.kind != ErrorKind::NotAsked => {
+            return unavailable(failure.error, None);
+        }
+        Err(_) => return measured(true, None),
+    };
+    let mut kinds = [(Kind::ScramUsers, needs_users), (Kind::Acls, needs_acls)].into_iter();
+    match kinds.find(|(kind, is_needed)| *is_needed && denied.contains(kind)) {
+        Some((kind, _)) => {
+            let reason = format!("ZooKeeper only shows the {} to the brokers", kind.nouns().1);
+            unknown(ErrorKind::ZookeeperLogin, reason, None)
+        }
+        None => measured(true, None),
+    }
+});
+
+fn uses_sasl(broker: &Configs) -> bool {
+    let listeners = items(broker.value(LISTENERS).unwrap_or_default());
+    let mut names = listeners.into_iter().filter_map(|it| Some(it.split_once("://")?.0));
+    names.any(|name| protocol(broker, name).starts_with("SASL"))
+}
