@@ -2,7 +2,7 @@
 //! Gauges are read before the log, so a gauge can be behind the log. A gauge ahead of the log is a contradiction.
 
 use crate::facts::leader::Leader;
-use crate::facts::mode::{flag, has_stopped_in_kraft, is_registered_in};
+use crate::facts::mode::{ZK_MIGRATION_READY, flag, has_stopped_in_kraft, is_registered_in};
 use crate::facts::node::KnownMode;
 use crate::facts::subject::Subject;
 use crate::facts::truth::Truth;
@@ -418,3 +418,11 @@ pub const MIGRATION_STATE: Signal<ZkMigrationState> =
 pub const MIGRATING_BROKERS: Signal<u64> = signal("MigratingZkBrokerCount", |view, _| {
     migration_state::migrating_brokers(view)
 });
+
+/// Whether it is too late to wait, because any election can finalize the migration. It can also be finalized although all
+/// controllers have got their flag back.
+pub(crate) fn has_finalization_begun(view: &ClusterView<'_>) -> bool {
+    let lacks_flag = |id: &NodeId| ZK_MIGRATION_READY.truth(view, Subject::Controller(*id)).is_ruled_out();
+    let is_finalized = MIGRATION_STATE.at_least(ZkMigrationState::PostMigration);
+    view.known_controllers.iter().any(lacks_flag) || is_finalized.truth(view, Subject::Quorum).is_proven()
+}

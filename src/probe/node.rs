@@ -35,7 +35,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 const TLS_RETRY_INTERVAL: Duration = Duration::from_millis(1_750);
 
 /// Kafka omits properties that the release doesn't know, and the values of secrets.
-const PROPERTIES: [&str; 19] = [
+const PROPERTIES: [&str; 21] = [
     "node.id",
     BROKER_RACK,
     "process.roles",
@@ -50,6 +50,8 @@ const PROPERTIES: [&str; 19] = [
     "zookeeper.metadata.migration.enable",
     "inter.broker.protocol.version",
     "log.dirs",
+    "log.dir",
+    "metadata.log.dir",
     "authorizer.class.name",
     "inter.broker.listener.name",
     "security.inter.broker.protocol",

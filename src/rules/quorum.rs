@@ -8,4 +8,5 @@ pub mod metadata_log;
 pub(crate) mod missing_flags;
 pub mod releases;
 pub mod split;
+pub(crate) mod temporary;
 pub mod voters;

@@ -47,6 +47,7 @@ pub enum Waiver {
     /// The controllers have an older metadata log than in the snapshot in `--since` on purpose.
     MetadataLost,
     SoakAttemptNotChecked,
+    MetadataIsDurable,
     OnlyChangesOfStep,
     FileInUse,
     RestartReachesNode,

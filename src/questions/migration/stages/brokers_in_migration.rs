@@ -33,6 +33,7 @@ use crate::rules::migration::remedies::{FORMAT_CONTROLLERS, RESTART_IN_MIGRATION
 use crate::rules::migration::stored_values::{NO_PADDED_VALUE, VALUES_NOT_CHECKED, ZNODES_CAN_MIGRATE};
 use crate::rules::migration::zookeeper_read::ZOOKEEPER_WAS_READ;
 use crate::rules::quorum::leader::QUORUM_HAS_LEADER;
+use crate::rules::quorum::temporary::TEMPORARY_METADATA;
 use crate::rules::quorum::voters::REPLACED_CONTROLLERS;
 use crate::rules::replicas::stray_directories::NO_STRAY_DIRECTORY;
 use crate::rules::restarts::next_start::LISTENER_NAMES_FIT;
@@ -161,6 +162,7 @@ pub static ENTER_MIGRATION: Step = Step {
         .when(&NO_BROKER_IN_MIGRATION),
     ],
     notices: &[
+        TEMPORARY_METADATA,
         CONTROLLERS_NOT_CHECKED,
         CONTROLLER_USES_OTHER_LISTENER,
         SECRET_NOT_COMPARED,

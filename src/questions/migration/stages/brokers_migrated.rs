@@ -13,6 +13,7 @@ use crate::rules::brokers::registration::NO_REGISTRATION_LEFT;
 use crate::rules::cluster_id::{BROKER_IN_EXPECTED_CLUSTER, SAME_CLUSTER};
 use crate::rules::migration::joining::{BROKER_HAS_CONTROLLER_PROTOCOL, BROKER_HAS_VOTERS};
 use crate::rules::quorum::leader::QUORUM_HAS_LEADER;
+use crate::rules::quorum::temporary::TEMPORARY_METADATA;
 use crate::rules::restarts::next_start::{AUTHORIZER_FITS, LISTENER_NAMES_FIT};
 use crate::rules::restarts::stop_checks::{CLUSTER_COPES, NODE_CAN_RESTART};
 use crate::rules::restarts::turn::turn_check;
@@ -73,6 +74,7 @@ pub static RUN_KRAFT: Step = Step {
         ACCESS_COMPARED,
     ],
     notices: &[
+        TEMPORARY_METADATA,
         MIGRATION_ZNODE_NOT_CHECKED,
         ONLY_IN_ZOOKEEPER,
         ZOOKEEPER_BROKERS_MISS,

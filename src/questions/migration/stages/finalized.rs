@@ -1,10 +1,8 @@
 //! The last stage: the migration is finalized, which can't be undone.
 
-use crate::facts::migration_state::MIGRATION_STATE;
+use crate::facts::migration_state::{MIGRATION_STATE, has_finalization_begun};
 use crate::facts::mode::ZK_MIGRATION_READY;
-use crate::facts::subject::Subject;
 use crate::facts::values::{BrokerMode, ZkMigrationState};
-use crate::facts::view::ClusterView;
 use crate::framework::bearing::Bearing;
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::harm::Harm;
@@ -24,6 +22,7 @@ use crate::rules::cluster_id::{BROKER_IN_EXPECTED_CLUSTER, SAME_CLUSTER};
 use crate::rules::documentation;
 use crate::rules::manual_steps::{CONTROLLER_FLAG, NEW_CONFIGURATION, STATE, STATE_RECORDS, STATUS};
 use crate::rules::quorum::leader::QUORUM_HAS_LEADER;
+use crate::rules::quorum::temporary::{METADATA_IS_DURABLE, TEMPORARY_METADATA};
 use crate::rules::quorum::voters::CONTROLLERS_KNOWN;
 use crate::rules::restarts::next_start::AUTHORIZER_FITS;
 use crate::rules::restarts::stop_checks::{CLUSTER_COPES, NODE_CAN_RESTART};
@@ -86,22 +85,9 @@ const FINALIZE_AFTER_SOAK: Remedy = Remedy {
 })
 // Once a controller has taken the step, it is too late to wait.
 .unless(&[Alternative {
-    only_where: any_controller_lacks_flag,
+    only_where: has_finalization_begun,
     remedy: FINISH_FINALIZING,
 }]);
-
-pub(crate) fn any_controller_lacks_flag(view: &ClusterView<'_>) -> bool {
-    Controllers
-        .resolve(view)
-        .into_iter()
-        .any(|node| ZK_MIGRATION_READY.truth(view, node).is_ruled_out())
-}
-
-/// Whether it is too late to wait. The migration is also finalized if all controllers have got their flag back.
-pub(crate) fn has_finalization_begun(view: &ClusterView<'_>) -> bool {
-    let is_finalized = MIGRATION_STATE.at_least(ZkMigrationState::PostMigration);
-    any_controller_lacks_flag(view) || is_finalized.truth(view, Subject::Quorum).is_proven()
-}
 
 pub(crate) const CONTROLLER_FLAG_OFF: Check = check(Definition {
     id: "controller-flag-off",
@@ -161,8 +147,13 @@ pub static FINALIZE: Step = Step {
         SAME_CLUSTER,
         NO_BROKER_FORGOTTEN,
     ],
-    checks: &[AUTHORIZER_FITS],
-    notices: &[MIGRATION_ZNODE_NOT_CHECKED, ONLY_IN_ZOOKEEPER, TWO_VOTERS],
+    checks: &[AUTHORIZER_FITS, METADATA_IS_DURABLE],
+    notices: &[
+        TEMPORARY_METADATA,
+        MIGRATION_ZNODE_NOT_CHECKED,
+        ONLY_IN_ZOOKEEPER,
+        TWO_VOTERS,
+    ],
     omits: &[Omission {
         groups: &[Health::DualWrite],
         because: "finalizing is the way out if ZooKeeper is broken",

@@ -28,6 +28,7 @@ use crate::rules::migration::stored_values::{NO_PADDED_VALUE, VALUES_NOT_CHECKED
 use crate::rules::migration::takeover::CHANGE_CONTROLLER_ID;
 use crate::rules::quorum::lag::VOTER_CAUGHT_UP;
 use crate::rules::quorum::leader::QUORUM_HAS_LEADER;
+use crate::rules::quorum::temporary::TEMPORARY_METADATA;
 use crate::rules::quorum::voters::{
     CONTROLLER_ANSWERS, CONTROLLER_VOTES, CONTROLLERS_KNOWN, NO_UNEXPECTED_VOTER, QUORUM_IS_WHOLE, VOTER_HAS_DISK,
 };
@@ -162,6 +163,7 @@ pub static PROVISION_QUORUM: Step = Step {
         NO_MIGRATION_ZNODE,
     ],
     notices: &[
+        TEMPORARY_METADATA,
         BROKER_ID_GENERATED,
         CONTROLLER_USES_OTHER_LISTENER,
         MIGRATION_ZNODE_NOT_CHECKED,
