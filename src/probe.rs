@@ -102,6 +102,8 @@ pub struct Plan {
     /// clusters, so that a silent one doesn't delay the report.
     pub first_response_timeout: Option<Duration>,
     pub concurrency: usize,
+    /// Whether only an untrusted config file names some of the addresses.
+    pub has_untrusted_hosts: bool,
 }
 
 /// When a probe reads all topics, settings, ACLs, quotas and users.

@@ -215,13 +215,9 @@ fn live(args: &ProbeArgs, depth: Depth, timeout: (&str, Duration), settings: &Se
         page_timeout: args.page_timeout,
         first_response_timeout,
         concurrency: usize::from(args.concurrency),
+        has_untrusted_hosts,
     };
-    trust::refuse_readers_of_metrics(
-        &plan,
-        &access.scrapes,
-        (has_untrusted_hosts, has_metrics_truststore),
-        settings,
-    )?;
+    trust::refuse_readers_of_metrics(&plan, &access.scrapes, has_metrics_truststore, settings)?;
     access.scrapes.hosts.0.extend(metrics_endpoints::hosts(&plan));
     for message in unencrypted_credentials(&access, &plan) {
         notices.warn(

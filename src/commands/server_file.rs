@@ -7,6 +7,7 @@ use std::sync::Arc;
 use crate::cli::NEEDS_FILE;
 use crate::cli::args::StepArgs;
 use crate::cli::config::CliError;
+use crate::cli::config::client::trust::refuse_readers_of_node;
 use crate::cli::streams::write_like;
 use crate::cli::usage::Usage;
 use crate::cli::values::Override;
@@ -147,6 +148,7 @@ impl ServerFile {
                 .or(self.path.as_ref())
                 .map(|path| path.display().to_string()),
         );
+        refuse_readers_of_node(plan, &trial.settings)?;
         present
             .try_host(plan, &whole, self.path.as_deref(), &mut trial, &around)
             .await;

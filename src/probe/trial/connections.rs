@@ -14,7 +14,7 @@ use crate::kafka::security::{Login, Security};
 use crate::kafka::server_properties::Obstacle;
 use crate::kafka::server_properties::ServerProperties;
 use crate::kafka::server_properties::settings::{
-    BROKER_MECHANISM, CONTROLLER_MECHANISM, Settings, ZOOKEEPER, ZOOKEEPER_ACLS, ZOOKEEPER_TLS,
+    BROKER_MECHANISM, CLUSTER_ID, CONTROLLER_MECHANISM, Settings, ZOOKEEPER, ZOOKEEPER_ACLS, ZOOKEEPER_TLS,
 };
 use crate::kafka::stream::Stream;
 use crate::kafka::tcp;
@@ -67,6 +67,11 @@ pub(super) async fn try_all(
     id_on_disk: Option<&str>,
     limits: Limits,
 ) -> Vec<Attempt> {
+    // The addresses of another cluster must not get the logins of this node. `disk-fits` reports the mistake.
+    let own_id = id_on_disk.or(settings.value(CLUSTER_ID));
+    if own_id.zip(around.cluster_id).is_some_and(|(own, asked)| own != asked) {
+        return Vec::new();
+    }
     // A node compares the ids of its peers with that on its disk, which is all there is if the cluster shows none.
     let cluster_id = around.cluster_id.or(id_on_disk).map(ToOwned::to_owned);
     let client = |listener: &str, mechanism: &str| {
@@ -105,11 +110,23 @@ pub(super) async fn try_all(
         }),
         limits,
     };
-    let (of_controllers, of_brokers, of_zookeeper) = tokio::join!(
-        try_peers(to_controllers, other_controllers(settings, around.id), plan.concurrency),
-        try_peers(to_brokers, other_brokers(settings, around), plan.concurrency),
-        try_peers(to_zookeeper, servers, plan.concurrency),
-    );
+    let to_nodes = async {
+        tokio::join!(
+            try_peers(to_controllers, other_controllers(settings, around.id), plan.concurrency),
+            try_peers(to_brokers, other_brokers(settings, around, own_id), plan.concurrency),
+        )
+    };
+    let to_servers = try_peers(to_zookeeper, servers, plan.concurrency);
+    let ((of_controllers, of_brokers), of_zookeeper) = if own_id.is_some() {
+        tokio::join!(to_nodes, to_servers)
+    } else {
+        // Without a formatted disk, only the ZooKeeper in the file shows the cluster of the node.
+        let of_zookeeper = to_servers.await;
+        if of_zookeeper.iter().any(has_other_cluster) {
+            return of_zookeeper;
+        }
+        (to_nodes.await, of_zookeeper)
+    };
     // After a rejected login, no further node gets it.
     let is_accepted = of_brokers.iter().any(|it| it.outcome == Outcome::Works);
     let itself = if around.leads_alone && is_accepted {
@@ -123,6 +140,10 @@ pub(super) async fn try_all(
         of_itself = try_peers(client, vec![(Peer::Broker(around.id), endpoint)], 1).await;
     }
     [of_controllers, of_brokers, of_zookeeper, of_itself].concat()
+}
+
+fn has_other_cluster(attempt: &Attempt) -> bool {
+    matches!(&attempt.outcome, Outcome::Failed(error) if error.kind == ErrorKind::WrongZookeeper)
 }
 
 /// Where followers connect to the running broker. The file is only used if the broker doesn't report its settings.
@@ -151,14 +172,21 @@ fn other_controllers(settings: &Settings, id: NodeId) -> Vec<(Peer, Endpoint)> {
     others.map(|(id, endpoint)| (Peer::Controller(id), endpoint)).collect()
 }
 
-/// A controller only connects to brokers that use ZooKeeper.
-fn other_brokers(settings: &Settings, around: &Surroundings<'_>) -> Vec<(Peer, Endpoint)> {
+/// A controller only connects to brokers that use ZooKeeper. The addresses can also lead to brokers of several clusters.
+fn other_brokers(settings: &Settings, around: &Surroundings<'_>, own_id: Option<&str>) -> Vec<(Peer, Endpoint)> {
     let mode = settings.mode();
     let listener = settings.inter_broker_listener();
     let mut peers = Vec::new();
     for (id, node) in around.brokers.iter().filter(|(id, _)| *id != around.id) {
         let is_needed = mode.is_broker() || mode.has_flag() && node.role() == Some(Role::ZookeeperBroker);
-        let configs = if is_needed {
+        let reported_id = node
+            .metadata
+            .result
+            .as_ref()
+            .ok()
+            .and_then(|it| it.cluster_id.as_deref());
+        let is_foreign = own_id.zip(reported_id).is_some_and(|(own, other)| own != other);
+        let configs = if is_needed && !is_foreign {
             node.configs.result.as_ref().ok()
         } else {
             None

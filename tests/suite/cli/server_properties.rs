@@ -13,6 +13,7 @@ use tokio_rustls::TlsAcceptor;
 
 use crate::harness::authority::{Authority, Leaf, server};
 use crate::harness::binary::run_command;
+use crate::harness::host::Host;
 use crate::harness::sasl_server::{Guard, serve};
 use crate::simulator::partitions::migrated_metadata;
 use crate::simulator::rehearsed::HeldRehearsal;
@@ -298,6 +299,36 @@ fn mechanism_and_login_of_a_jaas_file_are_tried_over_tls() {
     assert_eq!(guard.with_stats(|stats| (stats.accepted, stats.rejected)), (0, 1));
     ask(PLAIN, &sections.replace("secure.", "unused."));
     assert_eq!(guard.with_stats(|stats| (stats.accepted, stats.rejected)), (3, 1));
+
+    held.host
+        .write("work/meta.properties", "cluster.id=other\nversion=0\nbroker.id=1");
+    let foreign = ask(PLAIN, &sections.replace("secure.", "unused."));
+    assert!(foreign.contains("belongs to the cluster other"), "{foreign}");
+    assert_eq!(guard.with_stats(|stats| (stats.accepted, stats.rejected)), (3, 1));
+}
+
+#[test]
+fn readable_login_of_a_node_never_goes_to_the_hosts_of_an_untrusted_file() {
+    let host = Host::with("bootstrap-server = \"127.0.0.1:1\"");
+    let ask = |protocol: &str, lines: &str, flags: &str| {
+        let file = format!("broker.id=1\nlisteners={protocol}://b1:9092\nsecurity.inter.broker.protocol={protocol}\n");
+        host.write(
+            "work/next",
+            format!("{file}sasl.mechanism.inter.broker.protocol={lines}"),
+        );
+        host.run(&[], &format!("gate restart 1 --server-properties next {flags}"))
+    };
+    for protocol in ["SASL_PLAINTEXT", "SASL_SSL"] {
+        let refused = ask(protocol, "PLAIN", "");
+        assert!(refused.code == 78 && refused.stderr.contains("--config"), "{refused:?}");
+    }
+    for ran in [
+        ask("SASL_PLAINTEXT", "PLAIN", "--config kraft-check.toml"),
+        ask("SASL_PLAINTEXT", "SCRAM-SHA-512", ""),
+        ask("SASL_SSL", "PLAIN\nssl.truststore.location=ca.p12", ""),
+    ] {
+        assert_ne!(ran.code, 78, "{ran:?}");
+    }
 }
 
 #[test]

@@ -152,6 +152,7 @@ pub(crate) fn probe_at(url: &str, access: ClientSecurity) -> Probe {
         page_timeout: Duration::from_secs(2),
         first_response_timeout: None,
         concurrency: 1,
+        has_untrusted_hosts: false,
     };
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()

@@ -98,6 +98,7 @@ async fn probe_with_pool(network: &Arc<ConnectionPool>, port: u16) -> Probe {
         page_timeout: Duration::from_secs(5),
         first_response_timeout: None,
         concurrency: 4,
+        has_untrusted_hosts: false,
     };
     probe(network, &plan, Instant::now() + Duration::from_secs(10)).await
 }

@@ -62,6 +62,7 @@ fn snapshot(scrape: &str) -> Snapshot {
         page_timeout: Duration::from_secs(5),
         first_response_timeout: None,
         concurrency: 1,
+        has_untrusted_hosts: false,
     };
     let memory = Memory {
         nodes: BTreeMap::new(),

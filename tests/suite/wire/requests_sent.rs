@@ -169,6 +169,7 @@ fn probe_phase(case: &Case) -> (Probe, RequestCounts) {
         page_timeout: Duration::from_secs(5),
         first_response_timeout: None,
         concurrency: 8,
+        has_untrusted_hosts: false,
     };
     let count = Arc::new(Mutex::new(RequestCounts::new()));
     let network = Recorded {

@@ -38,6 +38,7 @@ fn plan(brokers: Vec<Address>) -> Plan {
         page_timeout: REQUEST,
         first_response_timeout: None,
         concurrency: 8,
+        has_untrusted_hosts: false,
     }
 }
 

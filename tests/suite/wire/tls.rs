@@ -67,6 +67,7 @@ async fn ask(settings: &TlsSettings, port: u16) -> [Response<ApiVersions>; 2] {
         page_timeout: Duration::from_secs(5),
         first_response_timeout: None,
         concurrency: 4,
+        has_untrusted_hosts: false,
     };
     let probe = probe(&network, &plan, Instant::now() + Duration::from_secs(10)).await;
     let answers: Vec<_> = probe.nodes.into_iter().map(|node| node.api_versions).collect();

@@ -241,6 +241,7 @@ pub fn plan(brokers: &BTreeSet<NodeId>, controllers: &BTreeSet<NodeId>, with_pag
         page_timeout: Duration::from_secs(1),
         first_response_timeout: None,
         concurrency: 64,
+        has_untrusted_hosts: false,
     }
 }
 

@@ -13,6 +13,7 @@ use crate::kafka::client_properties::config_providers::Scope;
 use crate::kafka::client_properties::notes::{PropertiesError, PropertiesResult, PropertyNotes};
 use crate::kafka::client_properties::{self, ClientProperties, Overrides};
 use crate::kafka::security::Security;
+use crate::kafka::server_properties::settings::{BROKER_MECHANISM, CONTROLLER_MECHANISM, Settings as NodeSettings};
 use crate::probe::Plan;
 use crate::probe::security::MetricsSecurity;
 use crate::report::settings::{PROPERTY, Settings};
@@ -123,13 +124,13 @@ fn refusal(named: &str, login: &str, reader: &str) -> CliError {
 pub(crate) fn refuse_readers_of_metrics(
     plan: &Plan,
     security: &MetricsSecurity,
-    (has_untrusted_hosts, has_truststore): (bool, bool),
+    has_truststore: bool,
     settings: &Settings,
 ) -> Result<(), CliError> {
     let is_untrusted = |key: &str| scope(settings, key) == Scope::WorkingDirectory;
     let has_template = plan.broker_metrics_url.is_some() || plan.controller_metrics_url.is_some();
     let is_named_by_file =
-        ["metrics", "broker-metrics"].into_iter().any(is_untrusted) || has_untrusted_hosts && has_template;
+        ["metrics", "broker-metrics"].into_iter().any(is_untrusted) || plan.has_untrusted_hosts && has_template;
     let is_private = metrics_endpoints::are_all_encrypted(plan)
         && (has_truststore
             || metrics_endpoints::hosts(plan)
@@ -143,6 +144,26 @@ pub(crate) fn refuse_readers_of_metrics(
         &settings.origin(METRICS_CONFIG).name(METRICS_CONFIG),
         "their hosts",
     ))
+}
+
+/// Rejects a login in the file of a node that the untrusted file would expose. Call this before anything is sent.
+pub(crate) fn refuse_readers_of_node(plan: &Plan, node: &NodeSettings) -> Result<(), CliError> {
+    let of_controllers = node
+        .controller_listeners()
+        .into_iter()
+        .take(1)
+        .map(|it| (it, CONTROLLER_MECHANISM));
+    let mut logins = of_controllers.chain([(node.inter_broker_listener(), BROKER_MECHANISM)]);
+    let is_exposed = |(listener, mechanism): (String, &str)| {
+        let has_truststore = TRUSTSTORES.iter().any(|it| node.is_set(&node.name_for(&listener, it)));
+        node.uses_sasl(&listener)
+            && is_readable(node.mechanism(mechanism))
+            && !(node.uses_tls(&listener) && has_truststore)
+    };
+    if plan.has_untrusted_hosts && logins.any(is_exposed) {
+        return Err(refusal("the host", "--server-properties", "this host"));
+    }
+    Ok(())
 }
 
 /// Removes the overrides that would weaken the login in `file`, and returns their keys.
