@@ -54,7 +54,7 @@ impl<D: Document + 'static> From<D> for CommandOutput {
 
 /// `listener` receives the events of `wait`.
 pub fn run(command: &Command, settings: Settings, listener: &mut dyn Listener) -> RunResult {
-    soak::refuse_elsewhere(&command.words(), &settings)?;
+    soak::refuse_elsewhere(command, &settings)?;
     match command {
         Command::Stage(args) => {
             let goal = Goal::stage(config::stage(&args.stage)?, args.health).only(args.node.selected())?;

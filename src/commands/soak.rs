@@ -5,6 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use crate::cli::Command;
 use crate::cli::args::ProbeArgs;
 use crate::cli::config::{self, CliError, error_at, usage_error};
 use crate::cli::usage::Usage;
@@ -148,10 +149,15 @@ pub(crate) fn refuse_replacement(args: &ProbeArgs, current: Option<&Snapshot>) -
     )))
 }
 
-/// On the command line, the soak period belongs to the question whether the migration can be finalized.
-pub(crate) fn refuse_elsewhere(command: &[String], settings: &Settings) -> Result<(), CliError> {
+/// On the command line, the soak period belongs to the question whether the migration can be finalized. `--soak 0`
+/// promises no protection, so a script can pass it to the gate of every step.
+pub(crate) fn refuse_elsewhere(command: &Command, settings: &Settings) -> Result<(), CliError> {
+    if matches!(command, Command::Gate(args) if args.probe.soak == Some(Duration::ZERO)) {
+        return Ok(());
+    }
+    let command = command.words();
     let allowed = ["plan", "status", "gate finalized", "wait gate:finalized", "config"];
-    let question = command.get(..2).unwrap_or(command).join(" ");
+    let question = command.get(..2).unwrap_or(&command).join(" ");
     if !allowed.contains(&question.as_str()) && *settings.origin("soak") == Origin::Flag {
         return Err(Usage::misplaced("soak", "is only for gate finalized").into());
     }
