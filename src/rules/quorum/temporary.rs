@@ -4,7 +4,7 @@
 use crate::facts::migration_state::has_finalization_begun;
 use crate::facts::subject::{Subject, list};
 use crate::facts::view::ClusterView;
-use crate::facts::{Known, Measurement, Signal, measured, signal};
+use crate::facts::{Known, Measurement, Signal, measured, signal, unavailable};
 use crate::framework::bearing::Bearing;
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
@@ -17,7 +17,7 @@ use crate::framework::scope::Scope::Controllers;
 use crate::framework::severity::Severity;
 use crate::framework::span::{Moment, Span};
 use crate::kafka::server_properties::settings::{LOG_DIR, LOG_DIRS, METADATA_DIR, Mode, Settings, is_temporary};
-use crate::probe::snapshot::{ErrorKind, Waiver};
+use crate::probe::snapshot::{Error, ErrorKind, Waiver};
 use crate::rules::documentation;
 use crate::rules::server_file::NextFile;
 use crate::rules::settings::reported::configs;
@@ -96,8 +96,11 @@ fn temporary_directory(view: &ClusterView<'_>, controller: Subject) -> Known<Opt
     let settings = match file {
         Some(file) => file.settings.clone(),
         None => {
-            let (configs, _) = configs(view, controller)?;
+            let (configs, evidence) = configs(view, controller)?;
             let lines = [METADATA_DIR, LOG_DIRS, LOG_DIR].map(|name| (name, configs.value(name)));
+            if lines.iter().all(|(_, value)| value.is_none()) {
+                return unavailable(Error::new(ErrorKind::NotListed, "it reports no directory"), evidence);
+            }
             Settings::of_values(lines.into_iter().filter(|(_, value)| value.is_some()))
         }
     };
