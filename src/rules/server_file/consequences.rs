@@ -7,7 +7,9 @@
 use crate::kafka::server_properties::settings::{ADDED, Line, Settings};
 use crate::probe::snapshot::trial::{Trait, Trial};
 use crate::rules::server_file::flaw::Flaw;
-use crate::rules::server_file::{FindFlaws, NextFile, access, cluster, disks, keystores, logins, mode, validity};
+use crate::rules::server_file::{
+    FindFlaws, NextFile, access, cluster, disks, gains, keystores, logins, mode, records, validity,
+};
 
 /// The rules that only need the lines of the file, in the groups of their checks.
 const GROUPS: [&[FindFlaws]; 5] = [
@@ -15,7 +17,7 @@ const GROUPS: [&[FindFlaws]; 5] = [
     &[validity::flaws],
     &[cluster::flaws, disks::dropped_directories, keystores::missing_stores],
     &[logins::flaws],
-    &[access::flaws],
+    &[records::flaws, gains::flaws, access::flaws],
 ];
 
 /// The longest chain has five repairs: a listener, its protocol, its mechanism, the list of mechanisms and the login.
