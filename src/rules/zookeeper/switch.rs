@@ -87,14 +87,16 @@ pub(crate) const SAME_ACCESS_IN_ROLLBACK: Check = Check {
     remedy: RESTART_LEADER,
     never: None,
     ..SAME_ACCESS
-};
+}
+.when(&COMPARED_IN_ROLLBACK);
 
 pub(crate) const SAME_RETENTION_IN_ROLLBACK: Check = Check {
     assertion: RETENTION_ONLY_IN_ZOOKEEPER.at_most(0),
     remedy: RESTART_LEADER,
     never: None,
     ..SAME_RETENTION
-};
+}
+.when(&COMPARED_IN_ROLLBACK);
 
 pub(crate) const ACCESS_COMPARED: Check = check(Definition {
     id: "access-compared",
@@ -123,12 +125,16 @@ pub(crate) const ACCESS_COMPARED: Check = check(Definition {
 ));
 
 /// `zookeeper-compared` closes a rollback if a whole side can't be read.
-pub(crate) const ACCESS_COMPARED_IN_ROLLBACK: Check = ACCESS_COMPARED.when(&COMPARED);
+pub(crate) const ACCESS_COMPARED_IN_ROLLBACK: Check = ACCESS_COMPARED.when(&COMPARED_IN_ROLLBACK);
 
 static COMPARED: Condition = applies(
     "if the content of the metadata log and of ZooKeeper was read",
     |view, _| measured(with_zookeeper(view).is_ok(), None),
 );
+
+static COMPARED_IN_ROLLBACK: Condition = applies("in a rollback, if both sides were read", |view, _| {
+    measured(with_zookeeper(view).is_ok(), None)
+});
 
 const OTHER_ACCESS: Signal<u64> = signal("number of users and ACLs that differ", |view, _| {
     count(view, |it| is_access(it.item))
