@@ -184,7 +184,7 @@ pub(crate) fn gate_argument(text: &str) -> Result<GateArgument, InvalidValue> {
 }
 
 /// Parses `ID`, `ID:NODE` for a waiver that can name a node, or `ID:CODE` for one flaw of a file.
-pub(crate) fn waiver(text: &str) -> Result<Waiver, InvalidValue> {
+pub fn waiver(text: &str) -> Result<Waiver, InvalidValue> {
     let (id, node) = text.split_once(':').map_or((text, None), |(id, node)| (id, Some(node)));
     let whole = Waiver::iter().find(|waiver| waiver.id() == id);
     if let Some(check) = with_single_flaws().find(|check| check.id == id)

@@ -71,7 +71,7 @@ class Agent:
 
     async def run(self) -> None:
         for stage in MIGRATION:
-            await self.follow(f"gate:{stage}")
+            await self.follow(f"gate:{stage}", soak="0")
             if stage == "brokers-in-migration":
                 self.next_phase()  # Kafka migrates the metadata.
             await self.check(("complete",), check=stage, health=True, wait_seconds=WAIT_SECONDS)

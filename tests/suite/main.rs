@@ -69,10 +69,18 @@ mod verdicts {
     mod advice;
     mod broker_settings;
     mod confirmation;
-    mod content;
+    pub(crate) mod content;
     mod emergencies;
     mod every_gate;
     mod rounds;
+    /// No gate is open before harm that can't be undone.
+    pub(crate) mod harm {
+        mod controllers;
+        mod every_setting;
+        mod next_file;
+        pub(crate) mod scale;
+        mod zookeeper;
+    }
     pub(crate) mod health {
         mod busy;
         pub(crate) mod catching_up;

@@ -13,9 +13,10 @@ pub(crate) fn derive(lines: &str) -> (RunOutput, Option<Properties>) {
     let of_broker = fs::read_to_string(held.host.path("work/nodes/1.properties")).expect("a file");
     held.host.write("work/copy", format!("{of_broker}\n{lines}\n"));
     let gate = "gate quorum-provisioned 3001 -C 3001@192.0.2.1:9093 --expect-controllers 3001";
-    let ran = held
-        .host
-        .run(&[], &format!("{gate} --server-properties copy -o properties=new"));
+    let ran = held.host.run(
+        &[],
+        &format!("{gate} --config kraft-check.toml --server-properties copy -o properties=new"),
+    );
     assert!(!ran.stdout.contains("hushhush"), "{ran:?}");
     let written = fs::read_to_string(held.host.path("work/new")).ok();
     (ran, written.map(|text| parse(&text).expect("properties")))

@@ -97,12 +97,12 @@ fn line_that_the_readers_disagree_about_is_unknown_until_the_file_names_one() {
     // The exit codes are for Docker, Compose and systemd.
     let lines = [
         (
-            "KAFKA_MIN_INSYNC_REPLICAS=${N:-2}",
-            "line 6: KAFKA_MIN_INSYNC_REPLICAS has a $",
+            "KAFKA_NUM_IO_THREADS=${N:-2}",
+            "line 6: KAFKA_NUM_IO_THREADS has a $",
             [2, 3, 2],
         ),
         (
-            "KAFKA_MIN_INSYNC_REPLICAS=2 # two",
+            "KAFKA_NUM_IO_THREADS=2 # two",
             "has a comment, which Compose removes",
             [2, 0, 2],
         ),

@@ -247,7 +247,13 @@ fn next_action(server: &mut Server, question: &Value) -> Value {
         return next_action(server, &action["refers_to_check"]);
     }
     if action["only_if_check"].is_object() {
-        let permission = server.call("kraft_check", &action["only_if_check"]);
+        let mut gate = action["only_if_check"].clone();
+        if action["irreversible"] == true {
+            let refusal = server.call("kraft_check", &gate);
+            assert_eq!(refusal["structuredContent"]["problems"][0]["id"], "soak-period-set");
+            gate["soak"] = "0".into();
+        }
+        let permission = server.call("kraft_check", &gate);
         assert_eq!(permission["structuredContent"]["verdict"], "open", "{action}");
     }
     action

@@ -49,7 +49,7 @@ fn each_gate_prints_the_changes_that_the_plan_had() {
     {
         let held = HeldRehearsal::at(phase, "--brokers 2");
         let step = &steps[index];
-        let gate = held.ask(&format!("gate {}", step["id"].as_str().expect("an id")));
+        let gate = held.ask(&format!("gate {} --soak 0", step["id"].as_str().expect("an id")));
         // Each rehearsal has other ports.
         let lines = |actions: &Value| {
             actions[0]["config"]

@@ -300,11 +300,29 @@ fn mechanism_and_login_of_a_jaas_file_are_tried_over_tls() {
     ask(PLAIN, &sections.replace("secure.", "unused."));
     assert_eq!(guard.with_stats(|stats| (stats.accepted, stats.rejected)), (3, 1));
 
-    held.host
-        .write("work/meta.properties", "cluster.id=other\nversion=0\nbroker.id=1");
-    let foreign = ask(PLAIN, &sections.replace("secure.", "unused."));
-    assert!(foreign.contains("belongs to the cluster other"), "{foreign}");
-    assert_eq!(guard.with_stats(|stats| (stats.accepted, stats.rejected)), (3, 1));
+    // The disk of a stopped broker decides whether this cluster gets its login.
+    let stopped = HeldRehearsal::at("quorum-up", "--brokers 2 --fault 1=down");
+    let jaas = format!(
+        "-Djava.security.auth.login.config={}",
+        held.host.path("work/jaas").display()
+    );
+    let authority = held.host.path("work/ca.pem");
+    stopped.host.write(
+        "work/next",
+        format!("{file}{PLAIN}").replace("ca.pem", &authority.display().to_string()),
+    );
+    let status = stopped.ask("status");
+    for (id, logins) in [("other", 3), (status["cluster"]["id"].as_str().expect("an id"), 6)] {
+        held.host.write(
+            "work/meta.properties",
+            format!("cluster.id={id}\nversion=0\nbroker.id=1"),
+        );
+        let ran = stopped
+            .host
+            .run(&[("KAFKA_OPTS", &jaas)], "gate restart 1 --server-properties next");
+        assert_eq!(ran.stdout.contains("belongs to the cluster"), id == "other", "{ran:?}");
+        assert_eq!(guard.with_stats(|stats| stats.accepted), logins, "{ran:?}");
+    }
 }
 
 #[test]

@@ -107,6 +107,7 @@ fn printed_commands_select_the_same_cluster_and_files() {
             "72h",
             "--soak-proof",
             "not yet & here.json",
+            "--accept=metadata-is-durable",
         ];
         let expected = [
             "status",

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::sync::OnceLock;
 
-use kraft_check::probe::snapshot::Depth;
+use kraft_check::probe::snapshot::{Depth, Snapshot, Waiver};
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
@@ -12,6 +12,7 @@ use kraft_check::report::{Finding, FindingStatus, Position, Report, Verdict};
 use kraft_check::rules::guards::GUARDS;
 use support::recordings::accidents;
 
+use crate::harness::acceptance::accepting;
 use crate::harness::gates::gate;
 use crate::reviewed::hold;
 use crate::reviewed::recorded::{Accident, Recorded, recorded, recorded_accidents};
@@ -116,6 +117,8 @@ fn make() -> String {
     text += "\n\n# Gates, of the same recordings\n";
     text += &head("recording");
     for Recorded { name, snapshot, .. } in recorded.iter().filter(|it| it.snapshot.depth == Depth::Health) {
+        // The recorded controllers had their metadata in /tmp.
+        let snapshot = &accepting(Snapshot::clone(snapshot), [Waiver::MetadataIsDurable]);
         check(&mut text, name, |stage| {
             gate(STAGES[stage], None, snapshot).verdict_word().to_owned()
         });

@@ -316,9 +316,14 @@ const GATES: &[Situation] = &[
         "gate finalized --only controller/3001 -b 127.0.0.1:<broker-1>",
     ),
     simulated(
-        "Before the last step",
+        "No soak period is set",
         "broker-3-on-kraft",
         "gate finalized -b 127.0.0.1:<broker-1>",
+    ),
+    simulated(
+        "Before the last step",
+        "broker-3-on-kraft",
+        "gate finalized --soak 0 -b 127.0.0.1:<broker-1>",
     ),
     simulated(
         "A broker has no turn before the last step",

@@ -6,13 +6,13 @@ use std::sync::Arc;
 use kraft_check::facts::subject::Subject;
 use kraft_check::framework::question::{Operand, QuestionKind};
 use kraft_check::probe::snapshot::{NodeId, Snapshot, Waiver};
-use kraft_check::render::{Format, Style, render};
 use kraft_check::report::{FindingStatus, Report, Verdict};
 use kraft_check::simulator::{Cluster, Fault};
 use strum::IntoEnumIterator;
 use support::random::sample;
 use support::simulated::situations::{Addresses, BROKERS, CONTROLLERS, clusters, happen, snapshot};
 
+use crate::harness::acceptance::printed_acceptances;
 use crate::harness::gates::{restart, rollback};
 use crate::harness::truth::keeps_up;
 use crate::unknown::hidden::{Question, every_fault, questions};
@@ -63,31 +63,6 @@ fn in_phase(phase: &str) -> Cluster {
 
 async fn observe(cluster: &Cluster) -> Snapshot {
     snapshot(cluster, Addresses::All, None).await.expect("a snapshot")
-}
-
-/// Every value that follows `--accept` in the text for people.
-fn printed_acceptances(report: &Report) -> BTreeSet<Waiver> {
-    let actions = Report {
-        warnings: Vec::new(),
-        ..report.clone()
-    };
-    let text = render(&actions, Format::Human, Style::default(), &[]);
-    let lists = text
-        .split("--accept")
-        .skip(1)
-        .filter_map(|rest| rest.get(1..)?.split_whitespace().next());
-    lists
-        .flat_map(|list| list.trim_end_matches('.').split(','))
-        .filter_map(parse)
-        .collect()
-}
-
-fn parse(text: &str) -> Option<Waiver> {
-    let (id, node) = text
-        .split_once(':')
-        .map_or((text, None), |(id, node)| (id, node.parse().ok()));
-    let waiver = Waiver::iter().find(|waiver| waiver.id() == id)?.of_node(node);
-    (waiver.to_string() == text).then_some(waiver)
 }
 
 fn nodes_of(report: &Report) -> Vec<NodeId> {

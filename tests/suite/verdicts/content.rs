@@ -10,7 +10,7 @@ use kraft_check::commands::{Goal, Waiter};
 use kraft_check::engine::gate::{Arguments, Gate};
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::content::{Contents, Item, Kind};
-use kraft_check::probe::snapshot::{Error, ErrorKind, Expected, NodeId, Snapshot};
+use kraft_check::probe::snapshot::{Error, ErrorKind, Expected, NodeId, Snapshot, Waiver};
 use kraft_check::probe::{ContentPlan, Plan};
 use kraft_check::questions::migration::gates::FINALIZED;
 use kraft_check::questions::migration::stages::STAGES;
@@ -25,6 +25,7 @@ use serde_json::Value;
 use support::answers::RULES;
 use support::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
 
+use crate::harness::acceptance::accepting;
 use crate::harness::gates::{gate, rollback};
 use crate::harness::waits::{Deaf, waiter};
 use crate::harness::worded::Worded;
@@ -33,9 +34,9 @@ use crate::verdicts::migration::gates::matches_schema;
 
 const BROKERS: [NodeId; 3] = [1, 2, 3];
 const CONTROLLERS: [NodeId; 3] = [3001, 3002, 3003];
-const SOAK: &str = "broker-3-on-kraft";
+pub(crate) const SOAK: &str = "broker-3-on-kraft";
 const ORDERS: &str = "/brokers/topics/orders";
-const PAYMENT_SETTINGS: &str = "/config/topics/payments";
+pub(crate) const PAYMENT_SETTINGS: &str = "/config/topics/payments";
 
 fn network(phase: &str, edit: impl FnOnce(&mut Znodes)) -> Arc<ConnectionPool> {
     let mut cluster = cluster(Version::V3_9, 3, 3, 1);
@@ -63,7 +64,7 @@ fn expected() -> Expected {
     }
 }
 
-async fn snapshot(phase: &str, edit: impl FnOnce(&mut Znodes)) -> Snapshot {
+pub(crate) async fn snapshot(phase: &str, edit: impl FnOnce(&mut Znodes)) -> Snapshot {
     let plan = Plan {
         interruptions: true,
         ..plan(ContentPlan::Always)
@@ -81,7 +82,7 @@ fn replace(znodes: &mut Znodes, path: &str, old: &str, new: &str) {
     *data = data.replacen(old, new, 1);
 }
 
-fn contents(snapshot: &mut Snapshot) -> impl Iterator<Item = &mut Contents> {
+pub(crate) fn contents(snapshot: &mut Snapshot) -> impl Iterator<Item = &mut Contents> {
     snapshot.probes.iter_mut().flat_map(|probe| &mut probe.content)
 }
 
@@ -172,7 +173,7 @@ async fn what_zookeeper_lacks_blocks_both_steps_of_the_rollback_but_not_the_migr
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_only_zookeeper_has_is_a_warning_without_secrets() {
+async fn what_only_zookeeper_has_is_listed_without_secrets() {
     let extra = [
         (
             "/config/clients/%3Cdefault%3E+x",
@@ -200,7 +201,7 @@ async fn what_only_zookeeper_has_is_a_warning_without_secrets() {
     })
     .await;
     support::secrets::search("the snapshot", format!("{snapshot:?}").as_bytes());
-    let back = rollback(None, &snapshot);
+    let back = rollback(None, &accepting(snapshot.clone(), [Waiver::SameAccess]));
     let forward = gate(STAGES[3], None, &snapshot);
     let items = [
         "Extra setting listener.name.in.ssl.key.password of broker 1",
@@ -449,19 +450,19 @@ fn real_differences_have_their_cause_and_cure() {
         ),
         (
             "01-unstorable",
-            "gate finalized --soak 0",
+            "gate finalized --soak 0 --accept metadata-is-durable",
             "Open",
             "Warning: ZooKeeper can't store",
         ),
         (
             "02-only-in-zookeeper",
-            "gate rollback",
+            "gate rollback --accept same-access",
             "Open",
             "Only in ZooKeeper: quota producer_byte_rate of client id batch",
         ),
         (
             "02-only-in-zookeeper",
-            "gate finalized --soak 0",
+            "gate finalized --soak 0 --accept metadata-is-durable",
             "Open",
             "ACL Allow User:new Read on Group old",
         ),
@@ -473,7 +474,7 @@ fn real_differences_have_their_cause_and_cure() {
         ),
         (
             "03-partitions-without-znodes",
-            "gate finalized --soak 0",
+            "gate finalized --soak 0 --accept metadata-is-durable",
             "Open",
             "no longer write",
         ),

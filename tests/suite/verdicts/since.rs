@@ -6,7 +6,7 @@ use kraft_check::engine::addendum::Addendum;
 use kraft_check::engine::gate::Arguments;
 use kraft_check::framework::tool_command::{Tool, ToolCommand};
 use kraft_check::probe::snapshot::log::MetadataLog;
-use kraft_check::probe::snapshot::{Node, Quorum, Snapshot, Timestamp, Waiver};
+use kraft_check::probe::snapshot::{Error, ErrorKind, Node, Quorum, Snapshot, Timestamp, Waiver};
 use kraft_check::questions::ask_with;
 use kraft_check::questions::migration::gates::FINALIZED;
 use kraft_check::questions::migration::soak::SoakPeriod;
@@ -111,6 +111,18 @@ async fn snapshot_from_before_a_rollback_blocks() {
         (answer.verdict_word(), &answer.actions[0].commands),
         ("blocked", &vec![renewal()])
     );
+}
+
+#[tokio::test(start_paused = true)]
+async fn soak_period_that_a_rollback_might_have_ended_needs_an_acceptance() {
+    let mut proof = recorded(73).await;
+    let mut current = snapshot("broker-3-on-kraft").await;
+    for probe in proof.probes.iter_mut().chain(&mut current.probes) {
+        probe.zookeeper.result = Err(Error::new(ErrorKind::ConnectTimedOut, "no connection within 5 s"));
+    }
+    logs(&mut current).for_each(|log| log.snapshot_end = Some(log.high_watermark));
+    let ask = |current: &Snapshot| soak(current, &proof, THREE_DAYS).expect("the right cluster");
+    assert_needs_acceptance(ask, &current, Verdict::Unknown, Waiver::SoakAttemptNotChecked);
 }
 
 fn since(recorded: &Snapshot, current: &Snapshot) -> Report {

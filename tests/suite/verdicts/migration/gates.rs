@@ -24,7 +24,7 @@ use kraft_check::simulator::{Cluster, SharedCluster, Version, phases};
 use support::recordings::snapshots;
 use support::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
 
-use crate::harness::acceptance::assert_needs_acceptance;
+use crate::harness::acceptance::{assert_needs_acceptance, closing_checks};
 use crate::harness::gates::{gate, restart};
 use crate::harness::schema;
 
@@ -348,8 +348,8 @@ async fn each_failed_requirement_closes_its_gate() {
         );
         matches_schema(&report, STAGES[index].id);
     }
-    // `verdicts/broker_settings.rs` has the case of the third gate, `verdicts/evidence.rs` those of the topic ids, and
-    // `spans.rs` the others.
+    // `verdicts/broker_settings.rs` has the case of the third gate, `verdicts/evidence.rs` those of the topic ids,
+    // `verdicts/harm/` those about harm that can't be undone, and `spans.rs` the others.
     let tried: BTreeSet<&str> = CASES
         .iter()
         .map(|(_, id, _)| *id)
@@ -361,6 +361,14 @@ async fn each_failed_requirement_closes_its_gate() {
             "zookeeper-has-topic-ids",
             "replicas-have-topic-id",
             "replica-ids-visible",
+            "zookeeper-was-read",
+            "controller-is-as-strict",
+            "controllers-compared",
+            "brokers-have-authorizer",
+            "same-access",
+            "same-retention",
+            "access-compared",
+            "metadata-is-durable",
         ])
         .collect();
     assert_eq!(
@@ -568,11 +576,12 @@ async fn brokers_are_restarted_only_while_zookeeper_is_running() {
         for kind in [ErrorKind::Denied, ErrorKind::ConnectTimedOut] {
             fail_zookeeper(&mut snapshot, kind);
             let report = gate(STAGES[index], None, &snapshot);
-            assert_eq!(
-                (report.verdict_word(), warns_about_zookeeper(&report)),
-                ("open", true),
-                "{phase}: {kind:?}"
-            );
+            if phase == "quorum-up" {
+                assert_eq!(closing_checks(&report), ["zookeeper-was-read"], "{kind:?}");
+            } else {
+                assert_eq!(report.verdict_word(), "open", "{phase}: {kind:?}");
+                assert!(warns_about_zookeeper(&report), "{phase}: {kind:?}");
+            }
         }
         fail_zookeeper(&mut snapshot, ErrorKind::Refused);
         for report in [gate(STAGES[index], None, &snapshot), status(&snapshot, None)] {

@@ -51,7 +51,8 @@ async fn cases() -> [Case; 3] {
     let on_kraft = format!("process.roles=broker\n{QUORUM}{OF_BROKER}")
         .replace("broker.id", "node.id")
         .replace("zookeeper.connect", "#");
-    let finalized = format!("process.roles=controller\nnode.id=3001\nlisteners=CONTROLLER://c1:9093\n{QUORUM}");
+    let finalized =
+        format!("process.roles=controller\nnode.id=3001\nlog.dirs=/data\nlisteners=CONTROLLER://c1:9093\n{QUORUM}");
     let case = async |phase, gate, node, running, next: &str| Case {
         snapshot: snapshot(phase).await,
         gate,

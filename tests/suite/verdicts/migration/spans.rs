@@ -2,12 +2,13 @@
 
 use kraft_check::kafka::model::{DYNAMIC_BROKER_CONFIG, STATIC_BROKER_CONFIG};
 use kraft_check::kafka::server_properties::settings::{AUTHORIZER, PROTOCOL_MAP, STANDARD_AUTHORIZER, VOTERS};
-use kraft_check::probe::snapshot::{NodeId, Quorum, Snapshot};
+use kraft_check::probe::snapshot::{NodeId, Quorum, Snapshot, Waiver};
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
 use kraft_check::report::{Report, Verdict};
 
+use crate::harness::acceptance::assert_needs_acceptance;
 use crate::harness::gates::gate;
 use crate::simulator::rehearsed::HeldRehearsal;
 use crate::verdicts::migration::gates::snapshot;
@@ -76,6 +77,20 @@ async fn difference_that_can_be_intended_is_a_warning_for_health() {
             .iter()
             .any(|warning| warning.id == "brokers-have-authorizer")
     );
+}
+
+#[tokio::test(start_paused = true)]
+async fn broker_that_has_lost_its_authorizer_closes_the_gate_of_the_next_one() {
+    let mut cluster = snapshot("broker-1-on-kraft").await;
+    let authorizers = [
+        (&[2, 3][..], "kafka.security.authorizer.AclAuthorizer"),
+        (&[3001, 3002, 3003], STANDARD_AUTHORIZER),
+    ];
+    for (nodes, class) in authorizers {
+        configure(&mut cluster, nodes, (AUTHORIZER, class), STATIC_BROKER_CONFIG);
+    }
+    let ask = |cluster: &Snapshot| gate(STAGES[2], None, cluster);
+    assert_needs_acceptance(ask, &cluster, Verdict::Blocked, Waiver::BrokersHaveAuthorizer);
 }
 
 #[tokio::test(start_paused = true)]

@@ -114,7 +114,7 @@ async fn secret_that_kafka_hides_needs_an_acceptance() {
 
 #[tokio::test(start_paused = true)]
 async fn strict_gate_refuses_a_change_that_the_step_doesnt_need() {
-    let mut snapshot = on_host("log.retention.hours=1", |_| ()).await;
+    let mut snapshot = on_host("num.io.threads=16", |_| ()).await;
     assert_eq!(ask(&snapshot).verdict, Verdict::Complete);
     snapshot.expected.is_strict = true;
     assert_needs_acceptance(ask, &snapshot, Verdict::Blocked, Waiver::OnlyChangesOfStep);

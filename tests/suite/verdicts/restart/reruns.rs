@@ -70,14 +70,18 @@ fn has_process(cluster: &Cluster, id: NodeId) -> bool {
 
 /// Adds what the host of the node shows. `of_file` is a cluster in which the node runs with its next file.
 pub(super) fn on_host(mut snapshot: Snapshot, id: NodeId, of_file: &Cluster, now: &Cluster) -> Snapshot {
-    let file = settings::file(of_file, id).expect("a node");
+    let settings_in = |cluster| {
+        let file = settings::file(cluster, id).expect("a node");
+        ServerProperties::parse(file.into()).expect("a file").settings(|_| true)
+    };
     let process = has_process(now, id).then(|| NodeProcess {
         listens: Some(now.is_listening(id)),
         ..NodeProcess::default()
     });
     let trial = Trial {
         id,
-        settings: ServerProperties::parse(file.into()).expect("a file").settings(|_| true),
+        settings: settings_in(of_file),
+        former: Some(settings_in(now)),
         is_running: now.is_listening(id),
         host: Some(Host {
             process,

@@ -1,0 +1,142 @@
+//! The steps that need the content of ZooKeeper: the metadata migration, and each switch of a broker to the other side.
+
+use kraft_check::facts::subject::Subject::Broker;
+use kraft_check::kafka::{Error, ErrorKind};
+use kraft_check::probe::snapshot::content::{Item, Items, Kind, Value};
+use kraft_check::probe::snapshot::{NodeKind, Snapshot, Waiver};
+use kraft_check::questions::migration::stages::STAGES;
+use kraft_check::questions::plan::{Times, plan};
+use kraft_check::report::{Report, Verdict};
+
+use crate::harness::acceptance::{accepting, assert_needs_acceptance, closing_checks};
+use crate::harness::gates::{gate, restart, rollback};
+use crate::verdicts::content::{SOAK, contents, snapshot};
+use crate::verdicts::upgrade::to_kafka_4::{nodes, set};
+
+/// `ConfigSource` of a line in the file.
+const IN_FILE: i8 = 4;
+
+fn to_kraft(snapshot: &Snapshot) -> Report {
+    gate(STAGES[2], None, snapshot)
+}
+
+fn back(snapshot: &Snapshot) -> Report {
+    rollback(None, snapshot)
+}
+
+fn timeout() -> Error {
+    Error::new(ErrorKind::ConnectTimedOut, "no connection within 5 s")
+}
+
+fn user() -> Item {
+    Item::ScramUser {
+        user: "app".into(),
+        mechanism: "SCRAM-SHA-512".into(),
+    }
+}
+
+fn of_topic(name: &str) -> Item {
+    Item::TopicSetting {
+        topic: "orders".into(),
+        name: name.into(),
+    }
+}
+
+fn text(value: &str) -> Option<Value> {
+    Some(Value::Text(value.into()))
+}
+
+/// The item has these values in ZooKeeper and in KRaft.
+async fn with_item(phase: &str, item: Item, in_zookeeper: Option<Value>, in_kraft: Option<Value>) -> Snapshot {
+    let add = |items: &mut Items, value: &Option<Value>| {
+        let new = value.clone().map(|value| (item.clone(), value));
+        *items = items.0.iter().cloned().chain(new).collect();
+    };
+    let mut snapshot = snapshot(phase, |_| ()).await;
+    for sides in contents(&mut snapshot) {
+        add(
+            &mut sides.zookeeper.result.as_mut().expect("content").items,
+            &in_zookeeper,
+        );
+        add(&mut sides.kraft.result.as_mut().expect("content").items, &in_kraft);
+    }
+    snapshot
+}
+
+#[tokio::test(start_paused = true)]
+async fn unread_zookeeper_closes_the_metadata_migration_but_no_restart() {
+    let edits: [fn(&mut Snapshot); 3] = [
+        |it| {
+            it.probes
+                .iter_mut()
+                .for_each(|probe| probe.zookeeper.result = Err(timeout()))
+        },
+        |it| contents(it).for_each(|sides| sides.zookeeper.result = Err(timeout())),
+        |it| {
+            let read = contents(it).flat_map(|sides| &mut sides.zookeeper.result);
+            read.for_each(|content| content.denied = [Kind::TopicSettings].into());
+        },
+    ];
+    for edit in edits {
+        let mut snapshot = snapshot("quorum-up", |_| ()).await;
+        edit(&mut snapshot);
+        let migrate = |snapshot: &Snapshot| gate(STAGES[1], None, snapshot);
+        assert_eq!(migrate(&snapshot).verdict, Verdict::Unknown);
+        assert_eq!(closing_checks(&migrate(&snapshot)), ["zookeeper-was-read"]);
+        assert!(!plan(&snapshot, Times::default()).verdict.is_yes());
+        assert_eq!(restart(&[Broker(1)], &snapshot).verdict, Verdict::Complete);
+        let accepted = accepting(snapshot, [Waiver::ZookeeperWasRead]);
+        assert_eq!(migrate(&accepted).verdict, Verdict::Complete);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn user_or_password_that_differs_closes_the_switch_to_kraft() {
+    let (old, new) = (Some(Value::Salt(1)), Some(Value::Salt(2)));
+    let same = with_item("metadata-copied", user(), old.clone(), old.clone()).await;
+    assert_eq!(to_kraft(&same).verdict, Verdict::Complete);
+    for (in_zookeeper, in_kraft) in [(None, old.clone()), (new.clone(), None), (new, old)] {
+        for phase in ["metadata-copied", "broker-2-on-kraft"] {
+            let snapshot = with_item(phase, user(), in_zookeeper.clone(), in_kraft.clone()).await;
+            assert_needs_acceptance(to_kraft, &snapshot, Verdict::Blocked, Waiver::SameAccess);
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_a_weaker_retention_closes_the_switch_to_kraft() {
+    for (name, in_zookeeper, in_kraft, deletes) in [
+        ("retention.ms", text("-1"), text("1000"), true),
+        ("cleanup.policy", text("compact"), None, true),
+        ("retention.ms", text("1000"), text("-1"), false),
+        ("max.message.bytes", text("1000"), None, false),
+    ] {
+        let snapshot = with_item("metadata-copied", of_topic(name), in_zookeeper, in_kraft).await;
+        if deletes {
+            assert_needs_acceptance(to_kraft, &snapshot, Verdict::Blocked, Waiver::SameRetention);
+        } else {
+            assert_eq!(to_kraft(&snapshot).verdict, Verdict::Complete, "{name}");
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn what_would_come_back_closes_the_rollback() {
+    let deleted_user = with_item(SOAK, user(), Some(Value::Salt(1)), None).await;
+    assert_needs_acceptance(back, &deleted_user, Verdict::Blocked, Waiver::SameAccess);
+    let deleted_limit = with_item(SOAK, of_topic("retention.bytes"), text("1"), None).await;
+    assert_needs_acceptance(back, &deleted_limit, Verdict::Blocked, Waiver::SameRetention);
+}
+
+#[tokio::test(start_paused = true)]
+async fn unread_users_only_matter_to_a_listener_with_sasl() {
+    let mut snapshot = with_item("metadata-copied", user(), None, Some(Value::Salt(1))).await;
+    contents(&mut snapshot).for_each(|sides| sides.zookeeper.result = Err(timeout()));
+    assert_eq!(to_kraft(&snapshot).verdict, Verdict::Complete);
+    for broker in nodes(&mut snapshot, NodeKind::Broker) {
+        set(broker, "listeners", "PLAINTEXT://:9092,SASL_SSL://:9094", IN_FILE);
+        let protocols = "PLAINTEXT:PLAINTEXT,SASL_SSL:SASL_SSL,CONTROLLER:PLAINTEXT";
+        set(broker, "listener.security.protocol.map", protocols, IN_FILE);
+    }
+    assert_needs_acceptance(to_kraft, &snapshot, Verdict::Unknown, Waiver::AccessCompared);
+}
