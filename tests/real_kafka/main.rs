@@ -15,6 +15,7 @@ mod migration {
     mod by_advice;
     pub(crate) mod gates;
     mod guards;
+    mod harm;
     mod metadata_log;
     mod misconfigured;
     pub(crate) mod new_brokers;

@@ -64,3 +64,10 @@ pub(crate) fn ids(list: &Value) -> Vec<&str> {
         .map(|entry| entry["id"].as_str().expect("an id"))
         .collect()
 }
+
+/// What follows `--accept` in the last action.
+pub(crate) fn printed_acceptance(answer: &Value) -> Option<String> {
+    let action = answer["next_actions"].as_array()?.last()?;
+    let (_, ids) = action["text"].as_str()?.split_once("--accept ")?;
+    Some(ids.split_whitespace().next()?.trim_end_matches('.').to_owned())
+}

@@ -29,10 +29,13 @@ pub(crate) fn folder() -> PathBuf {
     binary.parent().expect("a folder").to_owned()
 }
 
-/// The environment is empty, because kraft-check warns about the variables of the tests.
+/// Test clusters finalize without a soak period. A flag takes precedence over this variable.
+pub(crate) const SOAK: &str = "KRAFT_CHECK_SOAK";
+
+/// The environment only has [`SOAK`], because kraft-check warns about the variables of the tests.
 pub(crate) fn command() -> Command {
     let mut command = jvm::mortal(path());
-    network::run_on(network::ASKER, command.env_clear());
+    network::run_on(network::ASKER, command.env_clear().env(SOAK, "0"));
     command
 }
 

@@ -167,7 +167,7 @@ fn is_four(version: &str) -> bool {
     version.starts_with("4.")
 }
 
-fn cache_folder() -> PathBuf {
+pub(crate) fn cache_folder() -> PathBuf {
     let set = |name: &str| env::var_os(name).filter(|value| !value.is_empty());
     if let Some(folder) = set("KRAFT_CHECK_TEST_CACHE") {
         return PathBuf::from(folder);

@@ -9,12 +9,12 @@ use std::path::{Path, PathBuf};
 use std::process::{self, Command, ExitStatus};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
-use std::{env, fs, thread};
+use std::{env, fs, io, thread};
 
 use kafka_protocol::messages::metadata_response::MetadataResponsePartition;
 use serde_json::Value;
 
-use crate::harness::distribution::{Distribution, last_lines};
+use crate::harness::distribution::{Distribution, cache_folder, last_lines};
 use crate::harness::jvm::Jvm;
 use crate::harness::polling::eventually;
 use crate::harness::ports::Ports;
@@ -77,7 +77,7 @@ impl Lab {
     pub(crate) fn new(kafka: &Distribution) -> Self {
         Self {
             kafka: kafka.clone(),
-            folder: new_folder(),
+            folder: new_lasting_folder(),
             hosts: BTreeMap::new(),
             unformatted: Vec::new(),
             is_verbose: false,
@@ -679,16 +679,25 @@ impl Drop for Lab {
 }
 
 pub(crate) fn new_folder() -> PathBuf {
+    new_folder_in(&env::temp_dir()).expect("a temporary folder")
+}
+
+/// kraft-check doesn't finalize with the metadata in a temporary directory. Only root starts nodes as another user, who
+/// can't enter its cache.
+fn new_lasting_folder() -> PathBuf {
+    let folder = new_folder_in(Path::new("/var/cache")).or_else(|_| new_folder_in(&cache_folder()));
+    folder.expect("a folder in the cache")
+}
+
+fn new_folder_in(parent: &Path) -> io::Result<PathBuf> {
     static NUMBER: AtomicU32 = AtomicU32::new(1);
     loop {
         let number = NUMBER.fetch_add(1, Ordering::Relaxed);
-        let name = format!("kraft-check-{}-{number}", process::id());
-        let folder = env::temp_dir().join(name);
+        let folder = parent.join(format!("kraft-check-{}-{number}", process::id()));
         match fs::create_dir(&folder) {
-            Ok(()) => return folder,
             // Left behind by a failed test whose process had the same pid.
-            Err(error) if error.kind() == std::io::ErrorKind::AlreadyExists => {}
-            Err(error) => panic!("cannot create {}: {error}", folder.display()),
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
+            result => return result.map(|()| folder),
         }
     }
 }

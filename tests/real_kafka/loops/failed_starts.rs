@@ -151,7 +151,10 @@ fn template_and_sidecar_continue() {
         site.hosts.as_root("c1", prepare);
         let source = fs::read_to_string(project("scripts/sidecar.sh")).expect("the script");
         site.hosts.write("c1", "/tmp/sidecar.sh", &source);
-        let script = format!("sh /tmp/sidecar.sh controller/3001 {} 'sh /tmp/service'", file(3001));
+        let script = format!(
+            "sh /tmp/sidecar.sh controller/3001 {} 'sh /tmp/service' --soak 0",
+            file(3001)
+        );
         let sidecar = || site.start_as("root", "c1", &script).finish();
         site.hosts.amend_service("c1", "kafka", WRONG_OPTION);
         sidecar().ended(124, &[3001]);

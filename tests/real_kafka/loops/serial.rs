@@ -40,6 +40,12 @@ fn take_step(site: &Site, playbook: Option<&str>, step: &str, order: [i32; 3]) {
             edit(site, step, id);
         }
     }
+    if step == "finalized" {
+        for id in order {
+            site.hosts
+                .as_root(&host(id), "echo \"soak = '0'\" >>/etc/kraft-check/config.toml");
+        }
+    }
     // The hosts of an earlier inventory come first.
     let group = if step == "finalized" {
         "kafka_controllers"

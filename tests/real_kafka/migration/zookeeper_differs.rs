@@ -9,7 +9,8 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use support::secrets;
 
-use crate::harness::advice::{next_step_back, run_commands};
+use crate::harness::advice::run_commands;
+use crate::harness::answers::with_flags;
 use crate::harness::answers::{asked, ids};
 use crate::harness::ask::content::{GROUP, OF_BROKER, OF_SUBSCRIPTION, add_partitions, deny_prefix, set, set_quota};
 use crate::harness::ask::{self, DESCRIBE, TOPIC};
@@ -239,7 +240,13 @@ fn lost_writes_and_unstorable_metadata_are_named_and_cured() {
             .expect("a response")
     );
     let acl = "ACL Allow User:app Describe on Group billing";
-    soak.expect("gate brokers-migrated", 0, "zookeeper-brokers-miss", acl);
+    soak.expect("gate brokers-migrated", 2, "same-access", acl);
+    soak.expect(
+        "gate brokers-migrated --accept same-access",
+        0,
+        "zookeeper-brokers-miss",
+        acl,
+    );
     ask::allow(broker, "User:app", GROUP, "team/app", DESCRIBE).expect("an ACL");
     soak.expect(
         "gate restart --only 3001",
@@ -290,7 +297,8 @@ fn lost_writes_and_unstorable_metadata_are_named_and_cured() {
         "zookeeper-shell.sh {} create /kafka-acl/Group/old '{entry}'",
         soak.cluster.zookeeper().server
     ));
-    soak.expect_recorded("02 only in ZooKeeper", 0, "deleted-comes-back", quota);
+    soak.expect_recorded("02 only in ZooKeeper", 2, "same-access", "User:new");
+    soak.expect("gate rollback --accept same-access", 0, "deleted-comes-back", quota);
     soak.expect(
         "gate finalized",
         0,
@@ -351,22 +359,21 @@ fn topics_that_an_outage_loses_are_repaired_before_the_rollback() {
     soak.follow(&answer, "restart-leader");
     // A controller that reads the log in one piece keeps the settings of the deleted topic, and writes them to
     // ZooKeeper. Then the next controller creates the topic, but fails on this znode, and needs another restart.
-    let answer = soak.until("gate rollback", |answer| {
-        answer["exit_code"] == 0 || answer["exit_code"] == 2
-    });
+    let rollback = "gate rollback --accept same-retention";
+    let answer = soak.until(rollback, |answer| answer["exit_code"] == 0 || answer["exit_code"] == 2);
     if answer["exit_code"] == 2 {
         soak.follow(&answer, "restart-leader");
         // Until then, the first write of the new controller would include the next change.
-        soak.until("gate rollback", |answer| answer["exit_code"] == 0);
+        soak.until(rollback, |answer| answer["exit_code"] == 0);
     }
 
     set_quota(broker, &[("client-id", Some("batch"))], RATE, None);
-    let named = differences(&soak.expect("gate rollback", 0, "deleted-comes-back", "client id batch"));
+    let named = differences(&soak.expect(rollback, 0, "deleted-comes-back", "client id batch"));
     let has_old_setting = named.contains(&"extra setting retention.ms of topic jobs".to_owned());
     assert_eq!(named.len(), 1 + usize::from(has_old_setting), "{named:?}");
     let before = soak.listed();
-    while let Some(action) = next_step_back(&soak.cluster) {
-        soak.cluster.perform(&action);
+    while let Some(answer) = operator::await_open(soak.cluster.lab(), &with_flags(&soak.cluster, rollback)) {
+        soak.cluster.perform(&answer["next_actions"][0]);
     }
     let after = soak.listed();
     let is_old_setting = |line: &&String| has_old_setting && line.contains("Configs:") && line.contains(" jobs");

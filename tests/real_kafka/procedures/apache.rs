@@ -76,7 +76,7 @@ fn guide_needs_no_further_flag() {
     replay.roll(Step::BrokersMigrated, &[BROKER]);
     replay.roll(Step::Finalized, &[CONTROLLER]);
     // The only broker can't restart unnoticed.
-    replay.finish(&["no-soak-period", "topics-unavailable"]);
+    replay.finish(&["topics-unavailable"]);
 }
 
 /// Without the config file, nothing names the controller, so waiting can't help.

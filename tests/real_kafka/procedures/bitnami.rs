@@ -75,5 +75,5 @@ fn pods_restart_in_reverse_and_controllers_end_as_brokers() {
     }
     replay.confirm(Step::Finalized);
     // The last restarts change the role and the listeners, which a plain restart reports.
-    replay.finish(&["file-differs", "no-soak-period"]);
+    replay.finish(&["file-differs"]);
 }

@@ -95,5 +95,5 @@ fn demo_loses_a_setting_and_stops_all_nodes_at_once() {
         replay.restart_without_gate(&nodes);
         replay.confirm(step);
     }
-    replay.finish(&["no-soak-period"]);
+    replay.finish(&[]);
 }

@@ -70,5 +70,5 @@ fn playbook_keeps_the_order_of_its_inventory() {
         }
         replay.confirm(step);
     }
-    replay.finish(&["no-soak-period"]);
+    replay.finish(&[]);
 }

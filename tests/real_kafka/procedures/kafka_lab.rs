@@ -106,5 +106,5 @@ fn sample_file_of_the_controllers_lacks_the_settings_of_the_brokers() {
         replay.confirm(step);
     }
     // The controllers have another num.partitions.
-    replay.finish(&["controller-settings-differ", "file-differs", "no-soak-period"]);
+    replay.finish(&["controller-settings-differ", "file-differs"]);
 }

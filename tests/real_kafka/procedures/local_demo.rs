@@ -52,6 +52,6 @@ fn controllers_work_with_a_broker_id_but_brokers_not_with_an_early_role() {
         replay.roll(Step::BrokersInMigration, &BROKERS);
         replay.roll(Step::BrokersMigrated, &BROKERS);
         replay.roll(Step::Finalized, &CONTROLLERS);
-        replay.finish(&["no-soak-period"]);
+        replay.finish(&[]);
     });
 }

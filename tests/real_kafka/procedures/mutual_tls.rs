@@ -77,6 +77,6 @@ fn controllers_are_not_finalized_before_the_brokers_have_moved() {
         replay.write(Step::QuorumProvisioned, CONTROLLERS[0]);
         replay.roll(Step::BrokersMigrated, &BROKERS);
         replay.roll(Step::Finalized, &CONTROLLERS);
-        replay.finish(&["no-soak-period"]);
+        replay.finish(&[]);
     });
 }

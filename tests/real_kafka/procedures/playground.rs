@@ -63,10 +63,5 @@ fn emptied_lines_count_as_removed() {
     replay.roll(Step::BrokersMigrated, &[BROKER]);
     replay.roll(Step::Finalized, &[CONTROLLER]);
     // Apache Kafka doesn't know the vendor's line of the first step, and one broker is too few for transactions.
-    replay.finish(&[
-        "file-differs",
-        "no-soak-period",
-        "too-few-brokers",
-        "topics-unavailable",
-    ]);
+    replay.finish(&["file-differs", "too-few-brokers", "topics-unavailable"]);
 }

@@ -77,5 +77,5 @@ fn temporary_controller_migrates_but_cannot_hand_over_a_static_quorum() {
         let refusal = replay.refusal(Step::Combined, id);
         assert!(refusal["summary"].to_string().contains(reason), "{refusal:#}");
     }
-    replay.finish(&["no-soak-period"]);
+    replay.finish(&[]);
 }

@@ -78,6 +78,6 @@ fn controller_would_give_new_topics_one_replica() {
         replay.roll(Step::BrokersInMigration, &BROKERS);
         replay.roll(Step::BrokersMigrated, &BROKERS);
         replay.roll(Step::Finalized, &[CONTROLLER]);
-        replay.finish(&["no-soak-period"]);
+        replay.finish(&[]);
     });
 }

@@ -9,7 +9,7 @@ use serde_json::Value;
 use support::programs::example;
 
 use crate::KAFKA;
-use crate::harness::answers::ids;
+use crate::harness::answers::{ids, printed_acceptance};
 use crate::harness::client::Client;
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::{Lab, ZOOKEEPER_IDS};
@@ -128,6 +128,8 @@ pub(super) struct Replay {
     client: Option<Client>,
     /// The environment of kraft-check.
     pub(super) variables: Vec<(&'static str, String)>,
+    /// The checks about harm that can't be undone whose doubt is justified. The operator accepts each, as printed.
+    pub(super) justified_doubts: Vec<&'static str>,
     pub(super) tally: Tally,
 }
 
@@ -200,6 +202,7 @@ impl Replay {
             ports,
             client: None,
             variables: Vec::new(),
+            justified_doubts: Vec::new(),
             tally: Tally::default(),
         }
     }
@@ -310,7 +313,7 @@ impl Replay {
         shell.env("file", file.unwrap_or_else(|| self.lab.file(id)));
         shell.envs(self.variables.iter().cloned());
         shell.env("KRAFT_CHECK_CONFIG", self.config());
-        shell.env("KRAFT_CHECK_OUTPUT", "json");
+        shell.env("KRAFT_CHECK_OUTPUT", "json").env(binary::SOAK, "0");
         let output = binary::output(&mut shell);
         let answer: Value = serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{command}: {output:?}"));
         println!(
@@ -336,7 +339,8 @@ impl Replay {
         self.tally.yes += 1;
         let warnings = ids(&answer["warnings"]);
         // The first one depends on who runs the tests, and only `-v` prints the second one.
-        let ignored = ["directory-of-root", "leaders-not-back"];
+        let mut ignored = vec!["directory-of-root", "leaders-not-back"];
+        ignored.extend((!self.justified_doubts.is_empty()).then_some("risk-accepted"));
         let warnings = warnings.into_iter().filter(|id| !ignored.contains(id));
         self.tally.warnings.extend(warnings.map(ToOwned::to_owned));
     }
@@ -347,9 +351,11 @@ impl Replay {
         self.require_yes(&format!("{gate}{options}"), step, id);
     }
 
-    /// The options that the answers print for their doubts about the file. Waiting wouldn't settle those.
+    /// The options that the answers print for their doubts. Waiting wouldn't settle those.
     fn acceptances_of_doubts(&mut self, gate: &str, step: Step, id: i32) -> String {
-        let is_lasting = |ids: &str| ids.contains(':') || ids == "release-keeps-metadata";
+        let justified = self.justified_doubts.clone();
+        let is_justified = |ids: &str| ids.split(',').all(|id| justified.iter().any(|it| id.starts_with(it)));
+        let is_lasting = |ids: &str| ids.contains(':') || ids.contains("release-keeps-metadata") || is_justified(ids);
         let mut options = String::new();
         loop {
             let answer = self.ask(&format!("{gate}{options}"), step, id);
@@ -359,7 +365,11 @@ impl Replay {
             };
             assert!(!options.contains(&ids), "{answer:#}");
             options = format!("{options} --accept {ids}");
-            self.tally.doubts.push(format!("{step:?} {id}: {}", answer["summary"]));
+            if !is_justified(&ids) {
+                self.tally
+                    .doubts
+                    .push(format!("{step:?} {id}: {ids}: {}", answer["summary"]));
+            }
         }
     }
 
@@ -481,12 +491,6 @@ impl Replay {
         self.client.as_ref().expect("a producer").assert_kept();
         self.tally
     }
-}
-
-pub(super) fn printed_acceptance(answer: &Value) -> Option<String> {
-    let action = answer["next_actions"].as_array()?.last()?;
-    let (_, ids) = action["text"].as_str()?.split_once("--accept ")?;
-    Some(ids.split_whitespace().next()?.trim_end_matches('.').to_owned())
 }
 
 /// The line of the manual with this comment.

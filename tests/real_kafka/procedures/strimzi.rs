@@ -111,5 +111,5 @@ fn control_plane_keeps_its_name_until_the_broker_runs_kraft() {
 
     replay.roll(Step::BrokersMigrated, &[0, 2]);
     replay.roll(Step::Finalized, &[CONTROLLER]);
-    replay.finish(&["no-soak-period"]);
+    replay.finish(&[]);
 }

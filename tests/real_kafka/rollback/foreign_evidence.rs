@@ -179,12 +179,8 @@ fn soak_proof_ends_when_a_broker_returns_to_zookeeper() {
     cluster.take_step("brokers-migrated");
     let [config, proof, old_proof] =
         ["kraft-check.toml", "soak.json", "old.json"].map(|name| cluster.lab.folder().join(name));
-    fs::write(
-        &config,
-        format!("soak = \"1s\"\nsoak-proof = \"{}\"\n", proof.display()),
-    )
-    .expect("a written file");
-    let with_config = format!("gate finalized --config {}", config.display());
+    fs::write(&config, format!("soak-proof = \"{}\"\n", proof.display())).expect("a written file");
+    let with_config = format!("gate finalized --soak 1s --config {}", config.display());
     let with_old_proof = format!("gate finalized --soak 1s --since {}", old_proof.display());
     let save_proof = |cluster: &TwoBrokers| {
         let closed = cluster.until(&with_config, "soak-period");
@@ -200,7 +196,11 @@ fn soak_proof_ends_when_a_broker_returns_to_zookeeper() {
         cluster.lab.until(&with_config, 0);
     }
     cluster.lab.until(&with_old_proof, 0);
-    let replace = format!("status --config {} --snapshot {}", config.display(), proof.display());
+    let replace = format!(
+        "status --soak 1s --config {} --snapshot {}",
+        config.display(),
+        proof.display()
+    );
     assert_eq!(cluster.lab.ask(&replace)["exit_code"], 64);
 
     // Half of step 1 of a rollback.

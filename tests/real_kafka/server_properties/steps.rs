@@ -159,5 +159,5 @@ fn authorizer_in_a_plug_in_or_an_override_closes_the_step_to_kraft() {
         .expect("an open gate");
     bench.lab.start_arguments.truncate(2);
     bench.restart_with(2, &next);
-    assert!(ids(&bench.until("gate finalized", 0)["warnings"]).contains(&"no-soak-period"));
+    bench.until("gate finalized", 0);
 }

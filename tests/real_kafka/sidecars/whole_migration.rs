@@ -177,6 +177,7 @@ pub(crate) fn sidecar(id: i32, folder: &Path, flags: &[String]) -> Output {
         // All nodes run on this machine, and the service is a script.
         .args(["--accept", "restart-stops-one-node"])
         .args(flags)
+        .env(binary::SOAK, "0")
         .env(
             "PATH",
             format!(

@@ -21,7 +21,7 @@ pub(crate) struct Outcome {
     pub(crate) steps: Vec<String>,
     /// Whether `rewrite-partition-states` was needed and has worked. Only a needless or a further one is in `steps`.
     pub(crate) has_repaired_epochs: bool,
-    /// Without `may-restart`, because Kafka can leave a leader stuck in any rollback.
+    /// Without `restart-anyway`, because Kafka can leave a leader stuck in any rollback.
     pub(crate) accepted: BTreeSet<String>,
 }
 

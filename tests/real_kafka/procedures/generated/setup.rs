@@ -340,7 +340,6 @@ impl Setup {
 
     pub(super) fn justifies(&self, warning: &str) -> bool {
         match warning {
-            "no-soak-period" => true,
             "release-with-defects" => self.kafka < "3.9",
             "controllers-not-checked" | "zookeeper-not-checked" => self.kafka < "3.7",
             "address-without-id" => self.delivery == Delivery::WhileStopped && self.host() == "localhost",
