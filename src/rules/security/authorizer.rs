@@ -1,8 +1,10 @@
 //! Whether the ACLs of the cluster are still enforced after the migration.
 
+use crate::facts::mode::BROKER_MODE;
 use crate::facts::period::{Period, possible_periods};
 use crate::facts::subject::Subject;
 use crate::facts::truth::all;
+use crate::facts::values::BrokerMode;
 use crate::facts::view::ClusterView;
 use crate::facts::{Known, Measurement, Signal, measured, signal, unavailable};
 use crate::framework::check::{Check, Definition, Failure, check};
@@ -14,7 +16,7 @@ use crate::framework::scope::Scope::{self, Controllers};
 use crate::framework::severity::Severity;
 use crate::framework::span::Span;
 use crate::kafka::server_properties::settings::{AUTHORIZER, STANDARD_AUTHORIZER};
-use crate::probe::snapshot::{Error, ErrorKind, NodeId, NodeKind, Waiver};
+use crate::probe::snapshot::{Error, ErrorKind, NodeKind, Waiver};
 use crate::rules::manual_steps::{BROKER_CONFIGURATION, CONTROLLER_CONFIGURATION};
 use crate::rules::settings::controllers::add_settings;
 use crate::rules::settings::reported::{CONFIGURATION_REPORTED, configs};
@@ -115,8 +117,10 @@ pub(crate) const BROKERS_HAVE_AUTHORIZER: Check = check(Definition {
 })
 .optional();
 
-/// The file that has cost one broker its authorizer is about to reach the next one.
+/// The file that has cost one broker its authorizer is about to reach the next one. If only the KRaft brokers have an
+/// authorizer, the step adds it instead.
 pub(crate) const NO_AUTHORIZER_LOST: Check = Check {
+    assertion: KRAFT_BROKERS_WITHOUT_AUTHORIZER.at_most(0),
     failure: Failure::Blocker(Severity::Error),
     ..BROKERS_HAVE_AUTHORIZER
 }
@@ -126,16 +130,20 @@ pub(crate) const NO_AUTHORIZER_LOST: Check = Check {
 ));
 
 const BROKERS_WITHOUT_AUTHORIZER: Signal<u64> = signal("number of brokers without an authorizer", |view, _| {
-    let lacks_it =
-        |id: &NodeId| configs(view, Subject::Broker(*id)).is_ok_and(|(it, _)| it.value(AUTHORIZER).is_none());
-    let is_needed = any_broker_has_authorizer(view)?;
-    let brokers = view
-        .known_brokers
-        .iter()
-        .copied()
-        .filter(|id| is_needed && lacks_it(id));
-    Ok(Measurement::count(
-        &brokers.map(Subject::Broker).collect::<Vec<_>>(),
-        None,
-    ))
+    Ok(Measurement::count(&without_authorizer(view)?, None))
 });
+
+const KRAFT_BROKERS_WITHOUT_AUTHORIZER: Signal<u64> =
+    signal("number of KRaft brokers without an authorizer", |view, _| {
+        let mut brokers = without_authorizer(view)?;
+        brokers.retain(|broker| BROKER_MODE.is(BrokerMode::Kraft).truth(view, *broker).is_proven());
+        Ok(Measurement::count(&brokers, None))
+    });
+
+/// Empty if no broker has an authorizer.
+fn without_authorizer(view: &ClusterView<'_>) -> Known<Vec<Subject>> {
+    let is_needed = any_broker_has_authorizer(view)?;
+    let lacks_it = |broker: &Subject| configs(view, *broker).is_ok_and(|(it, _)| it.value(AUTHORIZER).is_none());
+    let brokers = view.known_brokers.iter().copied().map(Subject::Broker);
+    Ok(brokers.filter(|broker| is_needed && lacks_it(broker)).collect())
+}
