@@ -5,6 +5,7 @@
 
 use std::fmt;
 
+use crate::facts::migration_state::is_migrated;
 use crate::facts::view::ClusterView;
 use crate::facts::{Measurement, Signal, SignalResult, measured, signal, unavailable, unknown};
 use crate::framework::check::{Check, Definition, Failure, check};
@@ -118,6 +119,7 @@ pub(crate) const ACCESS_COMPARED: Check = check(Definition {
     )
     .on(Targets::Nobody),
 })
+.when(&HAS_TWO_SIDES)
 .advises_on_doubt()
 .acceptable(Risk::of_doubt(
     Waiver::AccessCompared,
@@ -126,6 +128,10 @@ pub(crate) const ACCESS_COMPARED: Check = check(Definition {
 
 /// `zookeeper-compared` closes a rollback if a whole side can't be read.
 pub(crate) const ACCESS_COMPARED_IN_ROLLBACK: Check = ACCESS_COMPARED.when(&COMPARED_IN_ROLLBACK);
+
+static HAS_TWO_SIDES: Condition = applies("once the metadata has been migrated", |view, _| {
+    measured(is_migrated(view).is_proven(), None)
+});
 
 static COMPARED: Condition = applies(
     "if the content of the metadata log and of ZooKeeper was read",

@@ -7,6 +7,7 @@ use kraft_check::probe::snapshot::{NodeKind, Snapshot, Waiver};
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::plan::{Times, plan};
 use kraft_check::report::{Report, Verdict};
+use support::simulated::endpoint;
 
 use crate::harness::acceptance::{accepting, assert_needs_acceptance, closing_checks};
 use crate::harness::gates::{gate, restart, rollback};
@@ -42,8 +43,8 @@ fn of_topic(name: &str) -> Item {
     }
 }
 
-fn text(value: &str) -> Option<Value> {
-    Some(Value::Text(value.into()))
+fn text(value: &str) -> Value {
+    Value::Text(value.into())
 }
 
 /// The item has these values in ZooKeeper and in KRaft.
@@ -69,7 +70,7 @@ async fn unread_zookeeper_closes_the_metadata_migration_but_no_restart() {
         |it| {
             it.probes
                 .iter_mut()
-                .for_each(|probe| probe.zookeeper.result = Err(timeout()))
+                .for_each(|probe| probe.zookeeper.result = Err(timeout()));
         },
         |it| contents(it).for_each(|sides| sides.zookeeper.result = Err(timeout())),
         |it| {
@@ -106,10 +107,10 @@ async fn user_or_password_that_differs_closes_the_switch_to_kraft() {
 #[tokio::test(start_paused = true)]
 async fn only_a_weaker_retention_closes_the_switch_to_kraft() {
     for (name, in_zookeeper, in_kraft, deletes) in [
-        ("retention.ms", text("-1"), text("1000"), true),
-        ("cleanup.policy", text("compact"), None, true),
-        ("retention.ms", text("1000"), text("-1"), false),
-        ("max.message.bytes", text("1000"), None, false),
+        ("retention.ms", Some(text("-1")), Some(text("1000")), true),
+        ("cleanup.policy", Some(text("compact")), None, true),
+        ("retention.ms", Some(text("1000")), Some(text("-1")), false),
+        ("max.message.bytes", Some(text("1000")), None, false),
     ] {
         let snapshot = with_item("metadata-copied", of_topic(name), in_zookeeper, in_kraft).await;
         if deletes {
@@ -124,7 +125,7 @@ async fn only_a_weaker_retention_closes_the_switch_to_kraft() {
 async fn what_would_come_back_closes_the_rollback() {
     let deleted_user = with_item(SOAK, user(), Some(Value::Salt(1)), None).await;
     assert_needs_acceptance(back, &deleted_user, Verdict::Blocked, Waiver::SameAccess);
-    let deleted_limit = with_item(SOAK, of_topic("retention.bytes"), text("1"), None).await;
+    let deleted_limit = with_item(SOAK, of_topic("retention.bytes"), Some(text("1")), None).await;
     assert_needs_acceptance(back, &deleted_limit, Verdict::Blocked, Waiver::SameRetention);
 }
 
@@ -139,4 +140,35 @@ async fn unread_users_only_matter_to_a_listener_with_sasl() {
         set(broker, "listener.security.protocol.map", protocols, IN_FILE);
     }
     assert_needs_acceptance(to_kraft, &snapshot, Verdict::Unknown, Waiver::AccessCompared);
+}
+
+#[tokio::test(start_paused = true)]
+async fn plan_compares_no_access_before_the_metadata_migration() {
+    let mut snapshot = snapshot("nothing-begun", |_| ()).await;
+    for broker in nodes(&mut snapshot, NodeKind::Broker) {
+        set(
+            broker,
+            "authorizer.class.name",
+            "kafka.security.authorizer.AclAuthorizer",
+            IN_FILE,
+        );
+    }
+    let answer = plan(&snapshot, Times::default());
+    assert!(
+        !closing_checks(&answer).contains(&"access-compared"),
+        "{}",
+        answer.summary
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_a_lost_authorizer_closes_the_step_to_kraft() {
+    for (with_authorizer, is_lost) in [(1, false), (2, true)] {
+        let mut snapshot = snapshot("broker-1-on-kraft", |_| ()).await;
+        for broker in nodes(&mut snapshot, NodeKind::Broker).filter(|it| it.endpoint == endpoint(with_authorizer)) {
+            set(broker, "authorizer.class.name", "example.Authorizer", IN_FILE);
+        }
+        let closing = closing_checks(&to_kraft(&snapshot));
+        assert_eq!(closing.contains(&"brokers-have-authorizer"), is_lost, "{closing:?}");
+    }
 }
