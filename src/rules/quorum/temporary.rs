@@ -90,20 +90,21 @@ const IN_TEMPORARY_DIRECTORY: Signal<bool> = signal("metadata in a temporary dir
     Ok(Measurement::new(directory.is_some(), None).with_examples(directory))
 });
 
+fn reported_directories(view: &ClusterView<'_>, controller: Subject) -> Known<Settings> {
+    let (configs, evidence) = configs(view, controller)?;
+    let lines = [METADATA_DIR, LOG_DIRS, LOG_DIR].map(|name| (name, configs.value(name)));
+    if lines.iter().all(|(_, value)| value.is_none()) {
+        return unavailable(Error::new(ErrorKind::NotListed, "it reports no directory"), evidence);
+    }
+    Ok(Settings::of_values(
+        lines.into_iter().filter(|(_, value)| value.is_some()),
+    ))
+}
+
 /// The next file counts first. On the host of the node, the target of a link counts, too.
 fn temporary_directory(view: &ClusterView<'_>, controller: Subject) -> Known<Option<String>> {
     let file = NextFile::of(view, controller);
-    let settings = match file {
-        Some(file) => file.settings.clone(),
-        None => {
-            let (configs, evidence) = configs(view, controller)?;
-            let lines = [METADATA_DIR, LOG_DIRS, LOG_DIR].map(|name| (name, configs.value(name)));
-            if lines.iter().all(|(_, value)| value.is_none()) {
-                return unavailable(Error::new(ErrorKind::NotListed, "it reports no directory"), evidence);
-            }
-            Settings::of_values(lines.into_iter().filter(|(_, value)| value.is_some()))
-        }
-    };
+    let settings = file.map_or_else(|| reported_directories(view, controller), |it| Ok(it.settings.clone()))?;
     let path = settings.metadata_directory();
     let on_host = file.iter().flat_map(|it| &it.trial.host).flat_map(|it| &it.directories);
     let targets = on_host.filter(|it| Some(it.path.as_str()) == path);

@@ -4,7 +4,7 @@
 //!
 //! 1. The file that the running node reports.
 //! 2. The file with which it has started, if this host still has it.
-//! 3. A running broker, for a stopped node or a controller. That is no proof, so each flaw is only a doubt.
+//! 3. A running broker, for a stopped node or a controller. That proves nothing, so each flaw is only a doubt.
 //!
 //! A dynamic setting replaces its line on both sides. A node that has never run has nothing to lose, and
 //! `controller-is-as-strict` judges new controllers before they take over.

@@ -129,7 +129,7 @@ fn new_logins(file: NextFile<'_, '_>) -> Option<Flaw> {
 
 /// The code of an acceptance follows from the text, so the text names every user.
 fn all(users: &BTreeSet<String>) -> String {
-    join_first(&Vec::from_iter(users.iter().cloned()), usize::MAX)
+    join_first(&users.iter().cloned().collect::<Vec<_>>(), usize::MAX)
 }
 
 /// What a listener requires of its clients.
@@ -207,7 +207,7 @@ fn listeners(comparison: &Comparison<'_, '_>) -> Vec<Flaw> {
         .collect()
 }
 
-/// Only the node can tell whom other rules admit, so each change is a doubt.
+/// Only the node knows which users other rules admit, so each change is a doubt.
 fn rules_of_logins(comparison: &Comparison<'_, '_>) -> Vec<Flaw> {
     let Comparison {
         file, before, after, ..

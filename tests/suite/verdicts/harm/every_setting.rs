@@ -94,10 +94,10 @@ async fn every_change_has_a_reviewed_answer() {
         let other_lines = WORKING.lines().filter(|line| !line.starts_with(&format!("{name}=")));
         files.push((
             "no line",
-            format!("{}\n{lines}", Vec::from_iter(other_lines).join("\n")),
+            format!("{}\n{lines}", other_lines.collect::<Vec<_>>().join("\n")),
         ));
 
-        table += &format!("{name}\n");
+        table.extend([name, "\n"]);
         for (before, running) in &files {
             for (after, next) in files.iter().filter(|(after, _)| after != before) {
                 let line = harm(cluster, running, next).map(|harm| format!("    '{before}' to '{after}': {harm}\n"));
