@@ -68,6 +68,12 @@ pub(crate) fn ids(list: &Value) -> Vec<&str> {
 /// What follows `--accept` in the last action.
 pub(crate) fn printed_acceptance(answer: &Value) -> Option<String> {
     let action = answer["next_actions"].as_array()?.last()?;
-    let (_, ids) = action["text"].as_str()?.split_once("--accept ")?;
-    Some(ids.split_whitespace().next()?.trim_end_matches('.').to_owned())
+    let (_, ids) = action["text"].as_str()?.split_once("--accept")?;
+    Some(
+        ids.get(1..)?
+            .split_whitespace()
+            .next()?
+            .trim_end_matches('.')
+            .to_owned(),
+    )
 }

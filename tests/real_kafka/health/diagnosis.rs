@@ -6,7 +6,7 @@ mod rescuer;
 use std::fs;
 
 use crate::KAFKA;
-use crate::harness::answers::ids;
+use crate::harness::answers::{ids, printed_acceptance};
 use crate::harness::ask;
 use crate::harness::bench::{
     ACL_AUTHORIZER, Bench, CONTROLLER, FLAG, Login, STANDARD_AUTHORIZER, TOPIC, with_mistakes,
@@ -446,8 +446,10 @@ fn file_that_was_edited_in_place_keeps_the_super_user_of_the_nodes() {
     );
 
     fs::write(&file, &good).expect("a written file");
-    let open = rescuer.bench.until(&gate, 0);
-    assert!(open["not_tried"].to_string().contains("super.users"), "{open:#}");
+    // Kafka hides the former value, so any of these users could be new.
+    let doubt = printed_acceptance(&rescuer.bench.until(&gate, 3)).expect("an acceptance");
+    assert!(doubt.starts_with("file-adds-no-access:"), "{doubt}");
+    rescuer.bench.until(&format!("{gate} --accept {doubt}"), 0);
     rescuer.bench.restart_with(CONTROLLER, &good);
     rescuer.bench.until("stage finalized --health", 0);
     rescuer.finish();

@@ -8,7 +8,7 @@ use support::project;
 
 use crate::harness::site::{BROKERS, CONTROLLERS, ONE_CONTROLLER, OPERATOR, Site, USUAL, file, host, name};
 use crate::loops::role::{allow_every_command, of_playbook, set_up_ansible, set_up_role};
-use crate::loops::serial::{WITH_ROLE, edit};
+use crate::loops::serial::{WITH_ROLE, edit, waive_soak_period};
 use crate::loops::templates::{other_lines, prepare_play};
 use crate::loops::{LEADER_LAST, migrate};
 
@@ -54,6 +54,7 @@ fn playbook_of_the_manual_continues_in_each_step() {
         set_up_plays(site);
         let playbook = example("docs/automation.md", "## Ansible", "yaml");
         site.hosts.write(OPERATOR, "/srv/sre/serial.yml", &playbook);
+        waive_soak_period(site);
         for (step, order, position) in [
             ("brokers-in-migration", BROKERS, 2),
             ("brokers-migrated", BROKERS, 1),

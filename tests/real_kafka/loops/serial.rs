@@ -41,10 +41,7 @@ fn take_step(site: &Site, playbook: Option<&str>, step: &str, order: [i32; 3]) {
         }
     }
     if step == "finalized" {
-        for id in order {
-            site.hosts
-                .as_root(&host(id), "echo \"soak = '0'\" >>/etc/kraft-check/config.toml");
-        }
+        waive_soak_period(site);
     }
     // The hosts of an earlier inventory come first.
     let group = if step == "finalized" {
@@ -114,4 +111,11 @@ fn playbook_and_role_work_on_hosts_with_python_2_7_and_3_6() {
         take_step(site, Some(WITH_ROLE), "brokers-migrated", BROKERS);
         take_step(site, Some(WITH_ROLE), "finalized", CONTROLLERS);
     });
+}
+
+pub(super) fn waive_soak_period(site: &Site) {
+    for id in CONTROLLERS {
+        site.hosts
+            .as_root(&host(id), "echo \"soak = '0'\" >>/etc/kraft-check/config.toml");
+    }
 }

@@ -137,15 +137,28 @@ fn file_that_widens_access_needs_an_acceptance() {
 fn metadata_migration_needs_a_zookeeper_that_was_read() {
     network::isolated(&[KAFKA], || {
         let mut cluster = TwoBrokers::on_zookeeper("hidden-zookeeper");
+        let port = cluster.zookeeper.port();
+        // With a loopback address of ZooKeeper, kraft-check would know that it runs on the host of a broker.
+        network::name_hosts("127.0.0.1 zookeeper.example", cluster.lab.folder());
+        cluster.provision_for_gates();
+        for id in [1, 2, CONTROLLER] {
+            cluster
+                .lab
+                .append(id, &format!("zookeeper.connect=zookeeper.example:{port}"));
+            cluster.restart(&[id]);
+            cluster.lab.until(&format!("health {}", cluster.flags), 0);
+        }
         create_filled_topic(&mut cluster, "parcels");
         drop_id(&cluster, "parcels");
-        cluster.provision_for_gates();
         let gate = format!("gate brokers-in-migration {}", cluster.flags);
-        let port = cluster.zookeeper.port();
         network::cut(network::ASKER, [port], Filter::Drop);
-        let closed = cluster.until("gate brokers-in-migration", "zookeeper-was-read");
-        assert_eq!(closed["exit_code"], 3, "{closed:#}");
-        cluster.until("plan", "zookeeper-was-read");
+        let closed = cluster.lab.until(&gate, 3);
+        for answer in [&closed, &cluster.lab.until(&format!("plan {}", cluster.flags), 3)] {
+            assert!(
+                ids(&answer["next_actions"]).contains(&"ask-near-zookeeper"),
+                "{answer:#}"
+            );
+        }
         cluster.lab.until("gate restart 1", 0);
 
         // As on the host of a broker.
@@ -155,7 +168,10 @@ fn metadata_migration_needs_a_zookeeper_that_was_read() {
 
         network::cut(network::ASKER, [port], Filter::Drop);
         let acceptance = printed_acceptance(&closed).expect("an acceptance");
-        cluster.take_step(&format!("brokers-in-migration --accept {acceptance}"));
+        cluster.lab.until(&format!("{gate} --accept {acceptance}"), 0);
+        // These gates get the file of a broker, so they run on its host.
+        network::heal();
+        cluster.take_step("brokers-in-migration");
         cluster.take_step(TO_KRAFT);
         cluster.take_step("finalized");
         cluster.lab.until("stage finalized --health", 0);
@@ -173,7 +189,9 @@ fn users_that_changed_only_in_zookeeper_need_an_acceptance() {
          listener.name.internal.scram-sha-256.sasl.jaas.config={SCRAM};"
     );
     for id in BROKERS {
-        bench.lab.append(id, &lines);
+        bench
+            .lab
+            .append(id, &format!("{lines}\n{}", bench.login_lines("CONTROLLER")));
     }
     let mut bench = bench.boot();
     fill(&bench);

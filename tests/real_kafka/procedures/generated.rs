@@ -95,6 +95,7 @@ fn faults(setup: &Setup, tally: &Tally) -> Vec<String> {
 
 fn migrate(setup: &Setup) -> Tally {
     let mut replay = start(setup);
+    replay.justified_doubts = setup.justified_doubts();
     // Only a process shows its JAAS file and its variables, so the operator names those of a node that isn't running.
     replay.variables = files::variables_of_operator(setup, replay.lab.folder());
     let options: &[&str] = if setup.has_dynamic_quorum {

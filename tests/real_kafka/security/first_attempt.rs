@@ -64,7 +64,8 @@ impl Secured {
     fn run(&self, name: &str, script: &str) -> Outcome {
         let outcome = self.try_to_run(name, script);
         assert_eq!(outcome.code, Some(0));
-        assert!(!outcome.output.contains("--accept"));
+        // An answer repeats the acceptances of the script, but may ask for no further one.
+        assert!(!outcome.output.replace("Without --accept", "").contains("--accept"));
         outcome
     }
 
@@ -176,7 +177,10 @@ impl Secured {
     fn miss_jaas_section(&self) {
         let hosts = &self.site.hosts;
         hosts.as_root("b1", "sed -i s/^Client/Unused/ /etc/kafka/jaas.conf");
-        let closed = self.try_to_run(OPERATOR, r#"roll.sh rollback "$restart" --dry-run"#);
+        let closed = self.try_to_run(
+            OPERATOR,
+            r#"roll.sh rollback "$restart" --accept access-compared --dry-run"#,
+        );
         closed.ended(2, &[]).printed("needs the section Client");
         closed.concluded("The dry run has failed: broker/1.");
         hosts.as_root("b1", "sed -i s/^Unused/Client/ /etc/kafka/jaas.conf");
@@ -228,7 +232,8 @@ impl Secured {
         for id in CONTROLLERS {
             self.follow(&host(id), "### On each controller");
         }
-        self.run(OPERATOR, r#"roll.sh restart "$restart" --skip 1-3"#);
+        let restart = r#"roll.sh restart "$restart" --skip 1-3 --accept file-adds-no-access:259cbf"#;
+        self.run(OPERATOR, restart);
         self.assert_rights();
         self.follow(OPERATOR, "### Revoke the permissions");
         self.site.until("health", 77);

@@ -12,6 +12,7 @@ use std::thread::{scope, sleep};
 use std::time::{Duration, Instant};
 
 use crate::KAFKA;
+use crate::harness::answers::printed_acceptance;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::node::ZOOKEEPER;
@@ -57,7 +58,8 @@ fn sidecars_finish_the_migration_on_every_node() {
         fs::write(folder.join("HOLD"), "").expect("a mark");
     }
     let owners_before = owners(&nodes);
-    let flags = without(&whole(&cluster), "--metrics");
+    let mut flags = without(&whole(&cluster), "--metrics");
+    flags.extend(["--accept".to_owned(), acceptance_of_rights(&cluster)]);
     let has_ended = AtomicBool::new(false);
     let reasons = Mutex::new(BTreeSet::new());
     scope(|scope| {
@@ -117,6 +119,19 @@ fn sidecars_finish_the_migration_on_every_node() {
         "the properties files have another owner, mode or place"
     );
     assert_eq!(tools::consume(&kafka, &cluster, "orders", RECORDS), RECORDS);
+}
+
+/// [`prepare`] has replaced the files of the last start, so nothing shows that they give the same rights.
+fn acceptance_of_rights(cluster: &Cluster) -> String {
+    let file = cluster.lab().file(3001).display().to_string();
+    cluster.lab().eventually(|| {
+        let answer = run(
+            &["gate", "restart", "3001", "--server-properties", &file],
+            &whole(cluster),
+        );
+        let acceptance = printed_acceptance(&answer).filter(|it| it.starts_with("file-adds-no-access:"));
+        acceptance.ok_or_else(|| format!("{answer:#}"))
+    })
 }
 
 /// A panic must end the threads, too.

@@ -338,6 +338,23 @@ impl Setup {
         self.at_controllers.has_tls() && self.has_unusual_certificate()
     }
 
+    /// The checks about harm that can't be undone, which kraft-check can't make in this setup.
+    pub(super) fn justified_doubts(&self) -> Vec<&'static str> {
+        let mut checks = Vec::new();
+        if self.kafka < "3.7" {
+            checks.extend(["controllers-compared", "metadata-is-durable"]);
+        }
+        // Kafka hides `super.users`, and the former file is gone.
+        if self.authorizer != Authorizer::None && self.delivery != Delivery::Draft {
+            checks.push("file-adds-no-access");
+        }
+        // Once the last ZooKeeper broker has stopped, no node before 3.7 reports the address of ZooKeeper.
+        if self.kafka < "3.7" && self.delivery == Delivery::WhileStopped {
+            checks.push("access-compared");
+        }
+        checks
+    }
+
     pub(super) fn justifies(&self, warning: &str) -> bool {
         match warning {
             "release-with-defects" => self.kafka < "3.9",

@@ -1,5 +1,5 @@
 //! A cluster with Kerberos migrates, rolls back, migrates again and cleans up, with the commands of the manual. Each
-//! command runs once, and none needs `--accept`.
+//! command runs once, and none needs a further `--accept`.
 
 use std::time::Instant;
 
