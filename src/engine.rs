@@ -1,6 +1,7 @@
 //! Evaluates the checks, finds the problems, plans the advice, and concludes the report. The engine names no particular
 //! check: `rules/purposes.rs` supplies those that it needs.
 
+pub(crate) mod absence;
 pub mod addendum;
 pub mod advice;
 pub mod assumptions;
@@ -23,7 +24,6 @@ pub mod premises;
 pub(crate) mod problems;
 pub(crate) mod reliance;
 pub mod safe_remedy;
-pub(crate) mod step_by_start;
 pub mod summary;
 pub(crate) mod symptoms;
 mod vetoes;

@@ -9,6 +9,7 @@ pub mod caution;
 pub mod check;
 pub mod condition;
 pub mod config_change;
+pub mod excuse;
 pub mod harm;
 pub mod manual_step;
 pub mod notice;

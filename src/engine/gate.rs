@@ -27,6 +27,7 @@ use crate::report::action::Action;
 use crate::report::{UnattendedStart, Verdict};
 use crate::rules::documentation;
 use crate::rules::restarts::turn::head;
+use crate::rules::restarts::turn::rounds::stopped_round;
 use crate::text::template::{Details, fill};
 
 /// Answers whether a step may be taken now. `engine/gate_answer.rs` does everything that the fields don't describe.
@@ -286,6 +287,9 @@ impl<'a> GateQuery<'a> {
         };
         view.proposal.mode = (step.mode)(view);
         view.proposal.start_of = nodes.first().copied().filter(|node| is_start(step, *node, view));
+        if let Some(node) = view.proposal.start_of {
+            view.proposal.round = stopped_round(view, node);
+        }
         if nodes.is_empty() && step.turn.is_some() {
             let mut due = due_restarts(step, view);
             if view.declared.needs_next && step.way_out.is_some() && view.declared.at_once.is_none() {

@@ -13,6 +13,8 @@ pub(crate) struct Proposal {
     pub(crate) stop: Stop,
     /// The node that takes a rolling step by its start, because it is already down.
     pub(crate) start_of: Option<Subject>,
+    /// That node, and the other stopped brokers of its round.
+    pub(crate) round: BTreeSet<NodeId>,
     pub(crate) upgrade_to: Option<TargetRelease>,
     /// The node whose next file the gate tries.
     pub(crate) file_of: Option<Subject>,
@@ -20,6 +22,13 @@ pub(crate) struct Proposal {
     pub(crate) mode: Option<Mode>,
     /// What the step changes in the settings of the node in `file_of`, whatever its next file has.
     pub(crate) edits: Vec<Edit>,
+}
+
+impl Proposal {
+    /// Whether this stopped node is about to start, so that its absence is no reason to wait.
+    pub(crate) fn starts(&self, node: Subject) -> bool {
+        node.id().is_some_and(|id| self.round.contains(&id))
+    }
 }
 
 /// The nodes that stop, and how.

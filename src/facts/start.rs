@@ -56,18 +56,6 @@ pub(crate) fn has_ended(view: &ClusterView<'_>, node: Subject) -> bool {
     has_no_process(view, node) || has_process_ended(view) && view.observed_life(node).seems_stopped()
 }
 
-/// Whether the proposed start excuses the absence of this node. With `--at-once`, the brokers of a round can fail
-/// together, and would otherwise wait for each other.
-pub(crate) fn is_excused(view: &ClusterView<'_>, node: Subject) -> bool {
-    match (view.proposal.start_of, node) {
-        (Some(starting), _) if starting.id() == node.id() => true,
-        (Some(Subject::Broker(_)), Subject::Broker(_)) => {
-            view.declared.at_once.is_some() && view.life(node).seems_offline()
-        }
-        _ => false,
-    }
-}
-
 /// The file of the node that starts. It stands in for the settings that a running node reports.
 pub(crate) fn settings_of_start<'a>(view: &ClusterView<'a>, node: Subject) -> Option<&'a Settings> {
     let trial = trial_of(view, node).filter(|_| view.proposal.start_of == Some(node))?;

@@ -7,6 +7,7 @@ use crate::facts::truth::Truth;
 use crate::facts::view::ClusterView;
 use crate::framework::cause::Cause;
 use crate::framework::condition::Condition;
+use crate::framework::excuse::Excuse;
 use crate::framework::manual_step::ManualStep;
 use crate::framework::remedy::{Alternative, Remedy};
 use crate::framework::risk::{Risk, SingleFlaws};
@@ -83,6 +84,7 @@ pub struct Check {
     pub risk: Option<Risk>,
     pub single_flaws: Option<SingleFlaws>,
     pub last_known: Option<LastKnown>,
+    pub excuse: Excuse,
 }
 
 /// How a summary counts a broker that doesn't respond. The verdict still needs the response of that broker.
@@ -134,6 +136,7 @@ pub(crate) const fn check(definition: Definition) -> Check {
         risk: None,
         single_flaws: None,
         last_known: None,
+        excuse: Excuse::Nothing,
     }
 }
 
@@ -247,6 +250,11 @@ impl Check {
             last_known: Some(last_known),
             ..self
         }
+    }
+
+    /// Lets a stopped node start despite a result that its absence causes.
+    pub(crate) const fn start_excuses(self, excuse: Excuse) -> Self {
+        Self { excuse, ..self }
     }
 
     /// `None` if a failure only means that the next step is due.

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use crate::engine::advice::rounds::Rounds;
 use crate::engine::gate::{Gate, GateQuery, Parameter, Steps};
 use crate::facts::brokers::zookeeper_controller;
-use crate::facts::start::is_excused;
 use crate::facts::subject::Subject;
 use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
@@ -191,7 +190,7 @@ const START_KNOWN: Check = check(Definition {
 /// Brokers that haven't restarted yet don't count, so an old imbalance doesn't keep the first node waiting.
 const WITHOUT_LEAD: Signal<u64> = signal("number of restarted brokers without their leaders", |view, _| {
     let brokers = view.topics()?.1.led_by_others.keys().copied().map(Subject::Broker);
-    let running = brokers.filter(|it| !is_excused(view, *it));
+    let running = brokers.filter(|it| !view.proposal.starts(*it));
     let restarted = running.filter(|it| takes_part(view, *it) && IS_FINISHED.truth(view, *it).may_be());
     Ok(Measurement::count(&restarted.collect::<Vec<_>>(), None))
 });

@@ -1,9 +1,10 @@
 //! Whether a script may start a stopped node, although no person reads the answer of `gate restart`.
 //!
 //! After a power failure, no gate is open, because the nodes that it needs are silent. So the node may also start if
-//! only such silence closes the gate. Three starts need more, because they can't be undone: one that takes a step of the
+//! the start excuses every result that closes the gate. Three starts need more, because they can't be undone: one that takes a step of the
 //! migration, that of a controller after a rollback, and that of a broker whose controllers have lost their metadata.
 
+use crate::engine::absence::is_excusable;
 use crate::engine::check_result::CheckResult;
 use crate::engine::gate::GateQuery;
 use crate::facts::control::is_controlled_by;
@@ -15,12 +16,10 @@ use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::{ZOOKEEPER_REFUSES, znodes};
 use crate::kafka::server_properties::settings::Mode;
 use crate::probe::snapshot::ErrorKind;
-use crate::report::{FindingStatus, UnattendedStart};
+use crate::report::UnattendedStart;
 use crate::rules::restarts::harms::metadata_is_lost;
-use crate::rules::restarts::permission::MAY_RESTART;
 use crate::rules::restarts::step_by_start::StepByStart;
 use crate::rules::server_file::NextFile;
-use crate::rules::server_file::checks::PEERS_REACHED;
 
 /// `None` unless the question has the file of its node.
 pub(super) fn judge(query: &GateQuery<'_>, results: &[CheckResult]) -> Option<UnattendedStart> {
@@ -33,7 +32,7 @@ pub(super) fn judge(query: &GateQuery<'_>, results: &[CheckResult]) -> Option<Un
         UnattendedStart::NeedsZookeeper
     } else if mode == Mode::MigratingController && might_undo_rollback(view) || drops_replicas(file, view) {
         UnattendedStart::NeedsPerson
-    } else if reasons.all(|result| is_harmless(result, file.node, view) && !takes_step(file.node, view)) {
+    } else if reasons.all(|result| is_excused(result, file.node, view) && !takes_step(file.node, view)) {
         UnattendedStart::Allowed
     } else {
         UnattendedStart::Refused
@@ -41,21 +40,15 @@ pub(super) fn judge(query: &GateQuery<'_>, results: &[CheckResult]) -> Option<Un
     Some(start)
 }
 
-fn is_harmless(reason: &CheckResult, node: Subject, view: &ClusterView<'_>) -> bool {
-    // Brokers that are all down would wait for each other, because no list shows that the cluster has dropped them.
-    let is_about_stop = reason.check.id == MAY_RESTART.id && matches!(node, Subject::Broker(_));
-    is_silence(reason) || is_about_stop && view.life(node).seems_stopped()
+/// While no node responds, a result doesn't name the node that it lacks. But a node that denies access isn't absent.
+fn is_excused(reason: &CheckResult, node: Subject, view: &ClusterView<'_>) -> bool {
+    !reason.error_kind().is_some_and(ErrorKind::is_access_denied) && is_excusable(reason, node, view)
 }
 
 /// A KRaft broker drops the replicas of all topics that the controllers have lost.
 fn drops_replicas(file: NextFile<'_, '_>, view: &ClusterView<'_>) -> bool {
     file.settings.mode() == Mode::KraftBroker
         && metadata_is_lost(view, file.trial.id).is_ok_and(|is_lost| is_lost.value)
-}
-
-fn is_silence(result: &CheckResult) -> bool {
-    let is_denied = result.error_kind().is_some_and(ErrorKind::is_access_denied);
-    result.check.id == PEERS_REACHED.id || result.finding.status == FindingStatus::Unknown && !is_denied
 }
 
 /// Kafka only migrates the metadata once all brokers run, so only the start of the last one begins that.

@@ -10,6 +10,7 @@ use crate::facts::view::ClusterView;
 use crate::framework::caution::Caution;
 use crate::framework::check::{Check, Danger, Definition, Failure, check, guard};
 use crate::framework::condition::{Condition, applies};
+use crate::framework::excuse::Excuse;
 use crate::framework::question::Question;
 use crate::framework::remedy::Remedy;
 use crate::framework::scope::Scope::{self, ExpectedBrokers, Quorum};
@@ -96,6 +97,7 @@ pub(crate) const BROKER_IN_EXPECTED_CLUSTER: Check = check(Definition {
     manual_steps: &[CLUSTER_ID_OF_BROKERS, CLUSTER_ID_ON_DISK],
     remedy: CHECK_ADDRESSES,
 })
+.start_excuses(Excuse::Doubt)
 .when(&CLUSTER_DECLARED);
 
 pub(crate) static CLUSTER_DECLARED: Condition = applies("with --expect-cluster-id", |view, _| {

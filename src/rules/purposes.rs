@@ -18,7 +18,6 @@ use crate::rules::restarts::permission::MAY_RESTART;
 use crate::rules::restarts::transition::PROCESS_SETTLED;
 use crate::rules::restarts::turn::STEP_RESTARTS;
 use crate::rules::security::certificates::CERTIFICATES_VALID;
-use crate::rules::topics::deletion::NO_TOPIC_DELETION;
 use crate::rules::zookeeper::availability::ZOOKEEPER_RUNS;
 use crate::rules::zookeeper::dual_write::ZOOKEEPER_GETS_CHANGES;
 use crate::rules::zookeeper::obstacles::{ZOOKEEPER_CAN_STORE, ZOOKEEPER_HAS_PARTITIONS};
@@ -102,12 +101,6 @@ pub(crate) static SOLVED_BY_RESCUE: &[Check] = &[NO_OFFLINE_PARTITION];
 /// If one of these checks fails, the dual write fails. With the first two, Kafka drops the changes that ZooKeeper refuses,
 /// and `/migration` still advances.
 pub(crate) static OF_DUAL_WRITE: &[Check] = &[ZOOKEEPER_CAN_STORE, ZOOKEEPER_HAS_PARTITIONS, ZOOKEEPER_GETS_CHANGES];
-
-/// Whether the check can fail merely because a node is down, and passes again after its start. A deletion would have to
-/// end before the step, and an unstable quorum has other causes.
-pub(crate) fn is_restored_by_start(check: &Check) -> bool {
-    !check.scope.is_about_controllers() && check.id != NO_TOPIC_DELETION.id
-}
 
 /// The remedies of these checks come before the start of a node.
 pub(crate) static BEFORE_START: &[Check] = &[ZOOKEEPER_RUNS];

@@ -5,7 +5,7 @@
 //! - `evaluate_stop` is for nodes that stop together. It evaluates no guards, because a restart can be their remedy.
 //! - `evaluate_member` is for a node that joins or leaves. The health checks are only about the other nodes.
 //! - `evaluate_cluster` is for the whole cluster, or for the turn of one node in a rolling restart. If that node is
-//!   down, the question is about its start, and the results that only reflect its absence are left out.
+//!   down, the question is about its start, and the results that this start excuses are left out.
 //!
 //! If the step is due, its stop checks follow. The file in `--server-properties` is evaluated last, but its results
 //! come first among those with the same status.
@@ -15,15 +15,15 @@
 
 use std::rc::Rc;
 
+use crate::engine::absence::{Absence, obstacles};
 use crate::engine::check_result::{CheckResult, evaluate_subject, fails, unknown_node, verdict, worst_first};
 use crate::engine::gate::{GateQuery, Parameter, Steps};
 use crate::engine::gate_answer::server_file::check_file;
 use crate::engine::gate_answer::way_out::{excuse_guards, is_in_the_way};
-use crate::engine::step_by_start::{Absence, obstacles};
 use crate::engine::summary::stage_clause;
 use crate::facts::outages::{Outage, outages};
 use crate::facts::roles::roles;
-use crate::facts::start::{has_no_process, is_excused};
+use crate::facts::start::has_no_process;
 use crate::facts::subject::Subject;
 use crate::facts::truth::Truth;
 use crate::facts::view::ClusterView;
@@ -196,16 +196,17 @@ fn evaluate_cluster(query: &GateQuery<'_>, checks: &[&'static Check], mut done: 
         || turn
             .as_ref()
             .is_none_or(|turn| turn.has_passed() || turn.check.severity().is_some());
-    let absence = Absence::of_start(query.view());
+    let absence = Absence::of_round(query.view());
+    let is_excused = |result: &CheckResult| absence.as_ref().is_some_and(|it| it.excuses(result));
     let mut results = if is_next {
         query.evaluator.results(checks.iter().copied())
     } else {
         Vec::new()
     };
     // A failed result would skip the guards that may hide a danger.
-    results.retain(|result| !absence.explains(result, query.step));
+    results.retain(|result| !is_excused(result));
     let mut results = query.evaluator.add_guards(results, None);
-    results.retain(|result| !absence.explains(result, query.step));
+    results.retain(|result| !is_excused(result));
     if let Some(way_out) = query.step.way_out {
         excuse_guards(way_out, &mut results, query.view());
     }
@@ -223,7 +224,7 @@ fn evaluate_cluster(query: &GateQuery<'_>, checks: &[&'static Check], mut done: 
     } else {
         blind_spots(&results, query.view())
     };
-    outages.retain(|outage| !outage.node.is_some_and(|node| is_excused(query.view(), node)));
+    outages.retain(|outage| !absence.as_ref().is_some_and(|it| it.includes(outage)));
     GateEvaluation {
         results,
         outages,

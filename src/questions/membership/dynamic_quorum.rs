@@ -5,6 +5,7 @@ use crate::facts::subject::Subject;
 use crate::facts::truth::all;
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
+use crate::framework::excuse::Excuse;
 use crate::framework::question::Question;
 use crate::framework::remedy::{Pace, Remedy};
 use crate::framework::risk::{Covers, Risk};
@@ -97,6 +98,7 @@ pub(crate) const ADDRESS_ADVERTISED: Check = check(Definition {
     .config(advertise_listed_address)
     .stops(Pace::LeaderLast),
 })
+.start_excuses(Excuse::Doubt)
 .optional()
 .when(&BECOMES_DYNAMIC)
 .acceptable(Risk::in_remedy(Waiver::AddressAdvertised, Covers::Both));

@@ -4,6 +4,7 @@ use crate::facts::migration_state::{ALL_BROKERS_KNOWN, MIGRATION_STATE};
 use crate::facts::mode::{BROKER_MODE, ZK_MIGRATION_READY};
 use crate::facts::values::{BrokerMode, ZkMigrationState};
 use crate::framework::check::{Check, Definition, Failure, LastKnown, check};
+use crate::framework::excuse::Excuse;
 use crate::framework::remedy::{Pace, Remedy, RemedyKind};
 use crate::framework::scope::Scope::{ExpectedBrokers, Quorum};
 use crate::framework::severity::Severity;
@@ -66,6 +67,7 @@ pub(crate) const BROKER_RUNS_KRAFT: Check = check(Definition {
     .config(move_to_kraft)
     .stops(Pace::InTurn),
 })
+.start_excuses(Excuse::Doubt)
 .remembers(LastKnown {
     has_passed: |view, id| view.mode(id).last().map(|mode| mode == BrokerMode::Kraft).into(),
     predicate: "have moved to KRaft",
@@ -95,6 +97,7 @@ pub(crate) const BROKER_FLAG_OFF: Check = check(Definition {
     .config(leave_zookeeper)
     .stops(Pace::InTurn),
 })
+.start_excuses(Excuse::Doubt)
 .when(&RUNS_KRAFT_AND_NOT_COMBINED);
 
 pub(crate) const NO_BROKER_LEFT_OUT: Check = check(Definition {
@@ -117,5 +120,6 @@ pub(crate) const NO_BROKER_LEFT_OUT: Check = check(Definition {
         "List all brokers in --expect-brokers. Then start the missing broker, or unregister it if you have removed it.",
     ),
 })
+.start_excuses(Excuse::Doubt)
 .when(&NO_BROKER_ON_ZOOKEEPER)
 .never("Don't finalize the migration before you know which broker is missing.");

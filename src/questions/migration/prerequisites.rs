@@ -6,6 +6,7 @@ use crate::facts::view::ClusterView;
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
 use crate::framework::config_change::ConfigChange;
+use crate::framework::excuse::Excuse;
 use crate::framework::remedy::{Pace, Remedy};
 use crate::framework::risk::{Covers, Risk};
 use crate::framework::scope::Scope::ExpectedBrokers;
@@ -34,7 +35,8 @@ pub(crate) const RELEASE_MIGRATES: Check = check(Definition {
     source: "KIP-866; highest versions of StopReplica and other requests in ApiVersions",
     manual_steps: &[KAFKA_VERSION],
     remedy: UPGRADE_BROKERS,
-});
+})
+.start_excuses(Excuse::Doubt);
 
 pub(crate) const RELEASE_KEEPS_ALL: Check = check(Definition {
     id: "release-keeps-metadata",
@@ -55,6 +57,7 @@ pub(crate) const RELEASE_KEEPS_ALL: Check = check(Definition {
          --accept release-keeps-metadata.",
     ),
 })
+.start_excuses(Excuse::Doubt)
 .advises_on_doubt()
 .acceptable(Risk::in_remedy(Waiver::ReleaseKeepsMetadata, Covers::Both));
 
@@ -78,6 +81,7 @@ pub(crate) const PROTOCOL_IS_NEW_ENOUGH: Check = check(Definition {
     )
     .stops(Pace::InTurn),
 })
+.start_excuses(Excuse::Doubt)
 .when(&CAN_MIGRATE);
 
 pub(crate) const LOG_DIRS_SUPPORTED: Check = check(Definition {
@@ -101,6 +105,7 @@ pub(crate) const LOG_DIRS_SUPPORTED: Check = check(Definition {
          3.7-IV2 or higher.",
     ),
 })
+.start_excuses(Excuse::Doubt)
 .when(&CAN_MIGRATE);
 
 pub(crate) const ONE_PROTOCOL: Check = check(Definition {
@@ -123,6 +128,7 @@ pub(crate) const ONE_PROTOCOL: Check = check(Definition {
     .config(raise_protocol)
     .stops(Pace::InTurn),
 })
+.start_excuses(Excuse::Doubt)
 .when(&HIGHEST_IS_UNDERSTOOD);
 
 fn raise_protocol(view: &ClusterView<'_>, _: Subject) -> ConfigChange {

@@ -1,9 +1,9 @@
 //! The starts of stopped nodes that take a step of the migration.
 
+use crate::engine::absence::obstacles;
 use crate::engine::advice::actions::merge_remedies;
 use crate::engine::check_result::CheckResult;
 use crate::engine::evaluator::Evaluator;
-use crate::engine::step_by_start::obstacles;
 use crate::facts::node::Life;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;

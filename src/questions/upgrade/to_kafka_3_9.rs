@@ -12,6 +12,7 @@ use crate::framework::caution::When;
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
 use crate::framework::config_change::ConfigChange;
+use crate::framework::excuse::Excuse;
 use crate::framework::remedy::{Pace, Remedy, RemedyKind};
 use crate::framework::scope::Scope::{KnownBrokers, Nodes};
 use crate::framework::span::{Moment, Span};
@@ -95,6 +96,7 @@ const RUNS_3_9: Check = check(Definition {
     .config(prepare)
     .stops(Pace::InTurn),
 })
+.start_excuses(Excuse::Doubt)
 .when(&EXISTS);
 
 pub(crate) const PROTOCOL_RAISED: Check = check(Definition {
@@ -121,6 +123,7 @@ pub(crate) const PROTOCOL_RAISED: Check = check(Definition {
     .irreversible()
     .when(When::Soaked),
 })
+.start_excuses(Excuse::Doubt)
 .when(&ALL_UPGRADED);
 
 static ALL_UPGRADED: Condition = applies("once all brokers run Kafka 3.9", |view, _| all_run_3_9(view));

@@ -6,6 +6,7 @@ use crate::facts::{measured, unknown};
 use crate::framework::caution::When;
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
+use crate::framework::excuse::Excuse;
 use crate::framework::question::Question;
 use crate::framework::remedy::{Pace, Remedy, RemedyKind};
 use crate::framework::risk::{Covers, Risk};
@@ -92,6 +93,7 @@ pub static UPGRADE_TO_4: Step = Step {
             .refers_to(|_| Question::upgrade_to("3.9"))
             .kind(RemedyKind::Exclusive),
         })
+        .start_excuses(Excuse::Doubt)
         .when(&MIGRATION_IS_OVER),
         check(Definition {
             id: "metadata-version-supported",
@@ -128,6 +130,7 @@ pub static UPGRADE_TO_4: Step = Step {
             )
             .commands(enlarge_segments),
         })
+        .start_excuses(Excuse::Doubt)
         .never(CURE_FIRST),
         TOPIC_SETTINGS_KNOWN,
         DYNAMIC_SETTINGS_KEPT,
@@ -154,6 +157,7 @@ pub static UPGRADE_TO_4: Step = Step {
             .commands(accept_future_timestamps)
             .when(When::Intended),
         })
+        .start_excuses(Excuse::Doubt)
         .unless(runs_release_before_3_6, UPGRADE_FOR_TIMESTAMPS),
         check(Definition {
             id: "settings-accepted",
@@ -171,7 +175,8 @@ pub static UPGRADE_TO_4: Step = Step {
             remedy: Remedy::new("correct-settings", CORRECT_SETTINGS)
                 .config(correct_settings)
                 .stops(Pace::InTurn),
-        }),
+        })
+        .start_excuses(Excuse::Doubt),
         check(Definition {
             id: "settings-effective",
             scope: Nodes,
@@ -188,7 +193,8 @@ pub static UPGRADE_TO_4: Step = Step {
             remedy: Remedy::new("correct-settings", CORRECT_SETTINGS)
                 .config(correct_settings)
                 .stops(Pace::InTurn),
-        }),
+        })
+        .start_excuses(Excuse::Doubt),
         check(Definition {
             id: "settings-confirmed",
             scope: Nodes,
@@ -208,6 +214,7 @@ pub static UPGRADE_TO_4: Step = Step {
                  property, too. Then add --accept settings-confirmed.",
             ),
         })
+        .start_excuses(Excuse::Doubt)
         .acceptable(Risk::in_remedy(Waiver::SettingsConfirmed, Covers::Both)),
         check(Definition {
             id: "release-sound",
@@ -227,6 +234,7 @@ pub static UPGRADE_TO_4: Step = Step {
                 "Upgrade to a later patch release. If the defect doesn't matter to you, add --accept release-sound.",
             ),
         })
+        .start_excuses(Excuse::Doubt)
         .acceptable(Risk::in_remedy(Waiver::ReleaseSound, Covers::Failure)),
         check(Definition {
             id: "java-supported",
@@ -247,6 +255,7 @@ pub static UPGRADE_TO_4: Step = Step {
                  already starts Kafka with it, add --accept java-supported.",
             ),
         })
+        .start_excuses(Excuse::Doubt)
         .optional()
         .acceptable(Risk::in_remedy(Waiver::JavaSupported, Covers::Failure)),
     ],
@@ -290,6 +299,7 @@ const NODE_UPGRADED: Check = check(Definition {
     .kind(RemedyKind::Install)
     .stops(Pace::ControllersFirst),
 })
+.start_excuses(Excuse::Doubt)
 .unless(runs_only_kafka_4, INSTALL);
 
 /// The action for nodes that already run Kafka 4, and so have Java 17.
@@ -353,7 +363,8 @@ pub static RAISE_FEATURES: Step = Step {
             manual_steps: &[KAFKA_VERSION],
             remedy: Remedy::new("finish-upgrade", "Upgrade {nodes} first ({question}).")
                 .refers_to(|_| Question::gate("upgrade").about_any("RELEASE")),
-        }),
+        })
+        .start_excuses(Excuse::Doubt),
         NO_RETIRED_BROKER,
         check(Definition {
             id: "no-limiting-controller",
@@ -421,6 +432,7 @@ const fn min_isr_check() -> Check {
         manual_steps: &[CLUSTER_DEFAULTS],
         remedy: KEEP_MIN_ISR,
     })
+    .start_excuses(Excuse::Doubt)
     .when(&REPLACES_MIN_ISR)
 }
 

@@ -7,6 +7,7 @@ use crate::facts::view::ClusterView;
 use crate::facts::{Measurement, Signal, measured, signal};
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
+use crate::framework::excuse::Excuse;
 use crate::framework::remedy::Remedy;
 use crate::framework::scope::Scope::Cluster;
 use crate::framework::severity::Severity;
@@ -38,6 +39,7 @@ pub(crate) const TOPIC_SETTINGS_KNOWN: Check = check(Definition {
     )
     .commands(remove_settings),
 })
+.start_excuses(Excuse::Doubt)
 .when(&COMES_FROM_KAFKA_3)
 .unless(lacks_new_names, UPGRADE_FIRST);
 

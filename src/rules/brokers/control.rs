@@ -13,6 +13,7 @@ use crate::framework::cause::{Cause, CauseStatus, confirmed};
 use crate::framework::caution::{Caution, When};
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
+use crate::framework::excuse::Excuse;
 use crate::framework::question::Question;
 use crate::framework::remedy::{Pace, Remedy};
 use crate::framework::scope::Scope::{Cluster, ExpectedBrokers};
@@ -70,6 +71,7 @@ pub(crate) const BROKER_ADDRESS_WORKS: Check = check(Definition {
     )
     .stops(Pace::InTurn),
 })
+.start_excuses(Excuse::Doubt)
 .when(&BROKER_ANSWERS);
 
 pub(crate) const BROKER_GETS_METADATA: Check = check(Definition {
@@ -99,6 +101,7 @@ pub(crate) const BROKER_GETS_METADATA: Check = check(Definition {
         ]
     }),
 })
+.start_excuses(Excuse::Doubt)
 .optional()
 .when(&BROKER_ANSWERS)
 .symptom_of(&[
@@ -181,6 +184,7 @@ pub(crate) const BROKER_FOLLOWS_QUORUM: Check = check(Definition {
     manual_steps: &[CONTROLLER_ZNODE, TO_BROKERS_LOG],
     remedy: CHECK_CONTROLLERS,
 })
+.start_excuses(Excuse::Doubt)
 .optional()
 .when(&MIGRATED_AND_ON_ZOOKEEPER)
 .symptom_of(&[LEADER_STAYS, CONTROLLER_HAS_MECHANISM, PROTOCOL_ACCEPTED])

@@ -28,6 +28,7 @@ use crate::framework::bearing::Bearing;
 use crate::framework::caution::When;
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::config_change::{Assignments, ConfigChange};
+use crate::framework::excuse::Excuse;
 use crate::framework::harm::Harm;
 use crate::framework::notice::{Notice, WarningText, warn};
 use crate::framework::question::Question;
@@ -64,7 +65,8 @@ pub(crate) const KNOWS_OTHER_CONTROLLER: Check = check(Definition {
     .config(list_all_voters)
     .stops(Pace::InTurn)
     .refers_to(|node| Question::gate("restart").about_id(node)),
-});
+})
+.start_excuses(Excuse::Doubt);
 
 /// Whether the question stops the last running controller in the list of the node. The example names the entries.
 pub const LISTS_ONLY_STOPPING: Signal<bool> = signal("list with only controllers that stop", |view, node| {
@@ -279,7 +281,8 @@ pub(crate) const KNOWS_RUNNING_CONTROLLER: Check = check(Definition {
     .config(list_all_voters)
     .when(When::Removed)
     .pace(Pace::InTurn),
-});
+})
+.start_excuses(Excuse::Doubt);
 
 pub const LISTS_ONLY_GONE: Signal<bool> = signal("list without a running controller", |view, node| {
     has_best_entry(view, node, Entry::Gone)

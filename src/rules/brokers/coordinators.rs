@@ -5,6 +5,7 @@ use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::facts::{Measurement, Signal, measured, read_response, signal};
 use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::excuse::Excuse;
 use crate::framework::manual_step::ManualStep;
 use crate::framework::remedy::{Remedy, RemedyKind};
 use crate::framework::risk::Risk;
@@ -36,6 +37,7 @@ pub(crate) const COORDINATORS_LOADED: Check = check(Definition {
     )
     .kind(RemedyKind::Wait),
 })
+.start_excuses(Excuse::Doubt)
 .optional()
 .when(&BROKER_ANSWERS)
 .acceptable(Risk::of_both(

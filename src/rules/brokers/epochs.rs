@@ -9,6 +9,7 @@ use crate::facts::{Measurement, Signal, measured, signal, unavailable, unknown};
 use crate::framework::caution::When;
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
+use crate::framework::excuse::Excuse;
 use crate::framework::remedy::{Pace, Remedy, Targets};
 use crate::framework::scope::Scope::{Cluster, ExpectedBrokers};
 use crate::framework::severity::Severity;
@@ -52,6 +53,7 @@ pub(crate) const CONTROLLER_EPOCH_FITS: Check = check(Definition {
     })
     .cautions(|view, _| Vec::from_iter(zookeeper_login(view))),
 })
+.start_excuses(Excuse::Doubt)
 .optional()
 .never("Don't restart a broker before that, because its partitions would get no new leader.");
 
@@ -123,6 +125,7 @@ pub(crate) const CONTROLLER_IS_OBEYED: Check = check(Definition {
     .commands(|view, _| elect_again(view, Some(epoch_above_any(view))))
     .cautions(|view, _| Vec::from_iter(zookeeper_login(view))),
 })
+.start_excuses(Excuse::Doubt)
 .optional()
 .when(&WITHOUT_QUORUM);
 
@@ -171,6 +174,7 @@ pub(crate) const LEADER_OBEYS: Check = check(Definition {
     .pace(Pace::InTurn)
     .when(When::NoCauseFound),
 })
+.start_excuses(Excuse::Doubt)
 .optional()
 .when(&BROKER_ANSWERS)
 .symptom_of(&[STRAYS_RENAMED, REPLICAS_HAVE_TOPIC_ID.outside_gate()]);

@@ -4,6 +4,7 @@ use crate::facts::brokers::{BROKER_LIST_READ, LISTED_BY_ALL_BROKERS};
 use crate::facts::mode::any_in_mode;
 use crate::facts::values::BrokerMode;
 use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::excuse::Excuse;
 use crate::framework::remedy::Remedy;
 use crate::framework::scope::Scope::ExpectedBrokers;
 use crate::framework::severity::Severity;
@@ -29,6 +30,7 @@ pub(crate) const BROKER_LISTED: Check = check(Definition {
     manual_steps: &[BROKERS],
     remedy: CHECK_BROKER,
 })
+.start_excuses(Excuse::Failure)
 .symptom_of(BROKERS_NOT_COMMANDED);
 
 pub(crate) const BROKER_LISTS_OTHERS: Check = check(Definition {
@@ -46,6 +48,7 @@ pub(crate) const BROKER_LISTS_OTHERS: Check = check(Definition {
     manual_steps: &[BROKERS],
     remedy: CHECK_BROKER,
 })
+.start_excuses(Excuse::Doubt)
 .symptom_of(BROKERS_NOT_COMMANDED)
 .when(&BROKER_ANSWERS);
 
@@ -74,6 +77,7 @@ pub(crate) const BROKER_LISTS_TOPICS: Check = check(Definition {
         }
     }),
 })
+.start_excuses(Excuse::Doubt)
 .optional()
 .when(&BROKER_ANSWERS)
 .symptom_of(BROKERS_NOT_COMMANDED)

@@ -15,6 +15,7 @@ use crate::facts::{Known, Measurement, Signal, broker_id, measured, signal, unkn
 use crate::framework::caution::{Caution, When};
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
+use crate::framework::excuse::Excuse;
 use crate::framework::question::Question;
 use crate::framework::remedy::{Pace, Remedy};
 use crate::framework::scope::Scope::{Cluster, ExpectedBrokers, KnownBrokers, Quorum};
@@ -43,7 +44,8 @@ pub(crate) const BROKER_RESPONDS: Check = check(Definition {
     source: "ApiVersions",
     manual_steps: &[BROKERS],
     remedy: START_NODE,
-});
+})
+.start_excuses(Excuse::Failure);
 
 pub(crate) const NO_FENCED_BROKER: Check = check(Definition {
     id: "no-fenced-broker",
@@ -65,6 +67,7 @@ pub(crate) const NO_FENCED_BROKER: Check = check(Definition {
     )
     .cautions(|_, _| vec![finish_removal("If you have removed a broker, follow {question}.")]),
 })
+.start_excuses(Excuse::Failure)
 .optional()
 .when(&CONTROLLERS_EXPECTED)
 .symptom_of(&[PROTOCOL_ACCEPTED]);
@@ -103,6 +106,7 @@ pub(crate) const BROKERS_KNOWN: Check = check(Definition {
         "List all brokers in --expect-brokers, and remove addresses of former brokers from -b.",
     ),
 })
+.start_excuses(Excuse::Doubt)
 .when(&BROKER_LIST_INCOMPLETE);
 
 /// Brokers in `--expect-brokers` are checked individually, but an unidentified address might be another broker.
@@ -138,7 +142,8 @@ pub(crate) const NO_BROKER_FORGOTTEN: Check = check(Definition {
         "declare-brokers",
         "List all brokers in --expect-brokers. Then start the missing broker, or unregister it if you have removed it.",
     ),
-});
+})
+.start_excuses(Excuse::Doubt);
 
 /// Only the registrations list a broker that is down. A broker that uses ZooKeeper without the migration flag has none.
 pub const EVERY_BROKER_FOUND: Signal<bool> = signal("every registered broker", |view, subject| {
@@ -188,6 +193,7 @@ pub(crate) const NO_UNEXPECTED_BROKER: Check = check(Definition {
         "Add {nodes} to --expect-brokers. To remove a broker instead, move its replicas away before you stop it.",
     ),
 })
+.start_excuses(Excuse::Doubt)
 .when(&BROKERS_DECLARED);
 
 pub(crate) static BROKERS_DECLARED: Condition = applies("with --expect-brokers", |view, _| {

@@ -13,6 +13,7 @@ use crate::facts::{Known, Measurement, Signal, SignalResult, measured, read_resp
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
 use crate::framework::config_change::ConfigChange;
+use crate::framework::excuse::Excuse;
 use crate::framework::remedy::{Alternative, Pace, Remedy, Targets};
 use crate::framework::scope::Scope::{ExpectedBrokers, KnownBrokers};
 use crate::framework::severity::Severity;
@@ -47,7 +48,8 @@ pub(crate) const PROTOCOL_FITS: Check = check(Definition {
     )
     .config(|view, _| common_protocol(view).map(set_protocol).unwrap_or_default())
     .stops(Pace::InTurn),
-});
+})
+.start_excuses(Excuse::Doubt);
 
 /// A broker closes the connection if it doesn't understand the requests. So replicas on brokers with an older release
 /// leave the set of in-sync replicas, and never return.
@@ -172,6 +174,7 @@ pub(crate) const PROTOCOL_FITS_CONTROLLERS: Check = check(Definition {
         remedy: UPGRADE_BROKERS,
     }]),
 })
+.start_excuses(Excuse::Doubt)
 .when(&PROTOCOL_COMPARABLE)
 .unless(differ_from_most_brokers, FORMAT_FOR_RELEASE);
 

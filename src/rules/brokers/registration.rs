@@ -12,6 +12,7 @@ use crate::facts::{Measurement, Signal, broker_id, measured, signal};
 use crate::framework::cause::{Cause, CauseStatus, confirmed};
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
+use crate::framework::excuse::Excuse;
 use crate::framework::question::Question;
 use crate::framework::remedy::Remedy;
 use crate::framework::scope::Scope::{self, ExpectedBrokers, Quorum};
@@ -53,6 +54,7 @@ pub(crate) const BROKER_REGISTERED: Check = check(Definition {
     )
     .refers_to(|node| Question::gate("restart").about_id(node)),
 })
+.start_excuses(Excuse::Failure)
 .when(&AWAITS_METADATA)
 .symptom_of(REGISTRATION_OBSTACLES);
 

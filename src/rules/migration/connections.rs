@@ -14,6 +14,7 @@ use crate::framework::caution::Caution;
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
 use crate::framework::config_change::ConfigChange;
+use crate::framework::excuse::Excuse;
 use crate::framework::harm::Harm;
 use crate::framework::notice::{Notice, WarningText};
 use crate::framework::remedy::{Pace, Remedy, Targets};
@@ -56,6 +57,7 @@ pub(crate) const CONTROLLER_KNOWS_LISTENER: Check = check(Definition {
     .config(name_listener_of_brokers)
     .stops(Pace::LeaderLast),
 })
+.start_excuses(Excuse::Doubt)
 .when(&CONFIGURATION_REPORTED);
 
 pub const INTER_BROKER_LISTENER_MATCHES: Signal<bool> =

@@ -11,6 +11,7 @@ use crate::facts::{Measurement, Signal, signal};
 use crate::framework::cause::{Cause, CauseStatus, confirmed_for};
 use crate::framework::caution::When;
 use crate::framework::check::{Check, Danger, guard};
+use crate::framework::excuse::Excuse;
 use crate::framework::question::Question;
 use crate::framework::remedy::{Pace, Remedy, RemedyKind};
 use crate::framework::scope::Scope::{KnownBrokers, PossibleVoters};
@@ -36,6 +37,7 @@ pub(crate) const BROKER_LOST_MIGRATION_FLAG: Check = guard(Danger {
     manual_steps: &[BROKER_FLAG, CONTROLLER_ZNODE, MIGRATION_ZNODE],
     remedy: FLAG_OR_FORMAT,
 })
+.start_excuses(Excuse::Doubt)
 .causes(BROKER_LOST_FLAG)
 .unless(
     |view| any_broker_uses_quorum(view).is_proven(),
@@ -102,6 +104,7 @@ pub(crate) const VOTER_WITHOUT_FLAG: Check = guard(Danger {
     manual_steps: &[CONTROLLER_FLAG, STATUS],
     remedy: RESTART_WITH_FLAG,
 })
+.start_excuses(Excuse::Doubt)
 .never("Don't stop or restart the active controller before that, because this causes an election.");
 
 /// The migration flag that the controller reports, or else the one in its registration in the metadata log.

@@ -9,6 +9,7 @@ use crate::facts::{Known, Measurement, Signal, broker_id, measured, signal, unkn
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
 use crate::framework::config_change::ConfigChange;
+use crate::framework::excuse::Excuse;
 use crate::framework::remedy::{Pace, Remedy};
 use crate::framework::scope::Scope;
 use crate::framework::severity::Severity;
@@ -46,6 +47,7 @@ pub(crate) const BROKER_HAS_VOTERS: Check = check(Definition {
         })
         .stops(Pace::InTurn),
 })
+.start_excuses(Excuse::Doubt)
 .optional()
 .when(&JOINS_STATIC_QUORUM);
 
@@ -96,6 +98,7 @@ pub(crate) const BROKER_HAS_CONTROLLER_PROTOCOL: Check = check(Definition {
     })
     .stops(Pace::InTurn),
 })
+.start_excuses(Excuse::Doubt)
 .optional()
 .when(&LACKS_CONNECTION);
 

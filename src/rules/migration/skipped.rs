@@ -14,6 +14,7 @@ use crate::facts::{Measurement, Signal, measured, signal, unavailable};
 use crate::framework::caution::{Caution, When};
 use crate::framework::check::{Check, Danger, guard};
 use crate::framework::config_change::ConfigChange;
+use crate::framework::excuse::Excuse;
 use crate::framework::question::Question;
 use crate::framework::remedy::{Pace, Remedy, Targets};
 use crate::framework::scope::Scope::{Cluster, KnownBrokers};
@@ -45,6 +46,7 @@ pub(crate) const MIGRATION_SKIPPED: Check = guard(Danger {
     manual_steps: &[TOPIC_ZNODES, STATE_RECORDS],
     remedy: RECOVER_STRAYS,
 })
+.start_excuses(Excuse::Doubt)
 .never("Don't stop ZooKeeper, and don't delete directories that end in -stray.");
 
 /// If ZooKeeper and the controllers share even one topic, there was a migration. Any other topic in ZooKeeper has been
@@ -162,6 +164,7 @@ pub(crate) const QUORUM_WITHOUT_MIGRATION: Check = guard(Danger {
     manual_steps: &[STATE, STATE_RECORDS],
     remedy: FORMAT_CONTROLLERS,
 })
+.start_excuses(Excuse::Doubt)
 .unless(|view| is_migration_skipped(view).is_proven(), RECOVER_STRAYS)
 .never(KEEP_CONTROLLER_DATA);
 

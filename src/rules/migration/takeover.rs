@@ -9,6 +9,7 @@ use crate::facts::values::{BrokerMode, Control};
 use crate::facts::view::ClusterView;
 use crate::framework::caution::{Caution, When};
 use crate::framework::check::{Check, Danger, guard};
+use crate::framework::excuse::Excuse;
 use crate::framework::question::Question;
 use crate::framework::remedy::{Alternative, Pace, Remedy};
 use crate::framework::scope::Scope::{Cluster, Controllers, KnownBrokers};
@@ -28,6 +29,7 @@ pub(crate) const CONTROLLER_HAS_BROKER_ID: Check = guard(Danger {
     manual_steps: &[ZOOKEEPER_BROKERS],
     remedy: CHANGE_CONTROLLER_ID,
 })
+.start_excuses(Excuse::Doubt)
 .unless(
     |view| any_in_mode(view, BrokerMode::Migration).is_proven(),
     Remedy::new(
@@ -56,6 +58,7 @@ pub(crate) const CONTROLLERS_OUTDATED: Check = guard(Danger {
     manual_steps: &[CONTROLLER_ZNODE, MIGRATION_ZNODE],
     remedy: GIVE_UP_CONTROLLERS,
 })
+.start_excuses(Excuse::Doubt)
 .never("Don't start or restart a KRaft controller with its data.");
 
 pub(crate) const FINALIZED_OVER_ZOOKEEPER: Check = guard(Danger {
@@ -83,6 +86,7 @@ pub(crate) const FINALIZED_OVER_ZOOKEEPER: Check = guard(Danger {
         vec![Caution::repair("join-after-comparison", join).when(When::Approved)]
     }),
 })
+.start_excuses(Excuse::Doubt)
 .unless(follow_finalized_controllers, JOIN_FINALIZED_CONTROLLERS)
 .never(
     "Don't restart a broker in migration mode, create topics or set the migration flag again. None \

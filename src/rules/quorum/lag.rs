@@ -8,6 +8,7 @@ use crate::facts::view::{ClusterView, earlier};
 use crate::facts::{Signal, controller_id, measured, signal, unknown};
 use crate::framework::caution::When;
 use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::excuse::Excuse;
 use crate::framework::remedy::{Pace, Remedy};
 use crate::framework::scope::Scope::Voters;
 use crate::framework::severity::Severity;
@@ -37,6 +38,7 @@ pub(crate) const VOTER_KEEPS_FETCHING: Check = check(Definition {
     manual_steps: &[REPLICATION],
     remedy: CHECK_VOTER,
 })
+.start_excuses(Excuse::Failure)
 .when(&CONTROLLERS_EXPECTED)
 .never(ONE_VOTER_AT_A_TIME);
 
@@ -84,6 +86,7 @@ pub(crate) const VOTER_CAUGHT_UP: Check = check(Definition {
     manual_steps: &[REPLICATION],
     remedy: CHECK_VOTER,
 })
+.start_excuses(Excuse::Failure)
 .never(ONE_VOTER_AT_A_TIME);
 
 /// Time since the voter last fetched or was last caught up, whichever is longer, by the leader's clock.

@@ -3,6 +3,7 @@
 use crate::facts::leadership::LIVE_LEADER;
 use crate::facts::{Signal, signal};
 use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::excuse::Excuse;
 use crate::framework::remedy::{Remedy, Targets};
 use crate::framework::scope::Scope::Quorum;
 use crate::framework::severity::Severity;
@@ -33,6 +34,7 @@ pub(crate) const LEADER_IS_STABLE: Check = check(Definition {
          the network between them.",
     ),
 })
+.start_excuses(Excuse::Doubt)
 .symptom_of(&[LEADER_STAYS])
 .when(&CONTROLLERS_EXPECTED);
 
@@ -76,6 +78,7 @@ pub(crate) const QUORUM_HAS_LEADER: Check = check(Definition {
     manual_steps: &[STATUS, REPLICATION],
     remedy: CHECK_QUORUM,
 })
+.start_excuses(Excuse::Doubt)
 .symptom_of(&[LEADER_STAYS])
 .unless(all_controllers_respond, CONNECT_CONTROLLERS)
 .never("Don't format a controller to repair the quorum, because the metadata can be lost.");

@@ -11,6 +11,7 @@ use crate::facts::{Known, Signal, broker_id, brokers, measured, signal};
 use crate::framework::caution::{Caution, When};
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
+use crate::framework::excuse::Excuse;
 use crate::framework::remedy::Remedy;
 use crate::framework::scope::Scope::{ExpectedBrokers, Quorum};
 use crate::framework::severity::Severity;
@@ -41,6 +42,7 @@ pub(crate) const BROKER_APPLIES_METADATA: Check = check(Definition {
     manual_steps: &[REPLICATION],
     remedy: CHECK_BROKER,
 })
+.start_excuses(Excuse::Doubt)
 .optional()
 .when(&BROKER_ANSWERS)
 .never("Don't restart another broker before this one has up-to-date metadata.");
@@ -194,6 +196,7 @@ pub(crate) const NO_LOST_METADATA: Check = check(Definition {
     manual_steps: &[REPLICATION, STATUS],
     remedy: RESTORE_METADATA,
 })
+.start_excuses(Excuse::Doubt)
 .optional()
 .when(&USES_QUORUM)
 .never("Don't format another controller, and don't delete any data.");

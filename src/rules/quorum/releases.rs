@@ -8,6 +8,7 @@ use crate::facts::values::BrokerMode;
 use crate::facts::view::ClusterView;
 use crate::facts::{Signal, SignalResult, api_versions_evidence, controller_id, generation, measured, signal, unknown};
 use crate::framework::check::{Check, Danger, guard};
+use crate::framework::excuse::Excuse;
 use crate::framework::remedy::{Pace, Remedy};
 use crate::framework::scope::Scope::{Controllers, KnownBrokers};
 use crate::probe::snapshot::{ErrorKind, Generation, NodeId, NodeKind};
@@ -32,6 +33,7 @@ pub(crate) const ZOOKEEPER_BESIDE_KAFKA_4: Check = guard(Danger {
          controllers again, so that {nodes} can get metadata.",
     ),
 })
+.start_excuses(Excuse::Doubt)
 .never("Don't create, change or delete topics before that, because only a part of the cluster would know.");
 
 pub const KAFKA_4_CONTROLLER: Signal<bool> = signal("any controller on Kafka 4", |view, _| {
@@ -72,6 +74,7 @@ pub(crate) const KAFKA_4_BEFORE_THE_END: Check = guard(Danger {
     )
     .stops(Pace::InTurn),
 })
+.start_excuses(Excuse::Doubt)
 .never("Don't upgrade another controller or restart the active controller before that.");
 
 pub const RUNS_KAFKA_4: Signal<bool> = signal("controller on Kafka 4", |view, subject| {

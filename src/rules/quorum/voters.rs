@@ -12,6 +12,7 @@ use crate::facts::{
 };
 use crate::framework::cause::{Cause, CauseStatus, confirmed_for};
 use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::excuse::Excuse;
 use crate::framework::question::Question;
 use crate::framework::remedy::{Pace, Remedy};
 use crate::framework::scope::Scope::{Controllers, ExpectedControllers, Quorum, Voters};
@@ -47,6 +48,7 @@ pub(crate) const CONTROLLER_KNOWS_VOTERS: Check = check(Definition {
     )
     .stops(Pace::LeaderLast),
 })
+.start_excuses(Excuse::Doubt)
 .when(&CONFIGURATION_REPORTED)
 .never("Don't restart the other controllers before that.");
 
@@ -81,6 +83,7 @@ pub(crate) const CONTROLLER_VOTES: Check = check(Definition {
     )
     .refers_to(|node| Question::gate("add-controller").about_id(node)),
 })
+.start_excuses(Excuse::Failure)
 .causes(NO_VOTE)
 .never(
     "Don't format the controller with --standalone or --initial-controllers, because this creates a separate quorum.",
@@ -156,7 +159,8 @@ pub(crate) const CONTROLLER_ANSWERS: Check = check(Definition {
     source: "ApiVersions lists Vote (52) on controller listeners only: listeners of VoteRequest.json",
     manual_steps: &[STATUS, REPLICATION],
     remedy: START_NODE,
-});
+})
+.start_excuses(Excuse::Failure);
 
 pub const ANSWERS_AS_CONTROLLER: Signal<bool> = signal("response as a controller", |view, subject| {
     let id = controller_id(subject)?;
@@ -195,6 +199,7 @@ pub(crate) const VOTER_HAS_DISK: Check = check(Definition {
     remedy: Remedy::new("replace-voter", "Continue with {question}, which shows the commands.")
         .refers_to(|node| Question::gate("replace-controller").about_id(node)),
 })
+.start_excuses(Excuse::Doubt)
 .never("Don't restart another controller before that.");
 
 /// A voter with a new disk is only an observer, while the quorum waits for its former directory.

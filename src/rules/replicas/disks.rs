@@ -8,6 +8,7 @@ use crate::facts::view::ClusterView;
 use crate::facts::{Measurement, Signal, read_response, signal};
 use crate::framework::bearing::Bearing;
 use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::excuse::Excuse;
 use crate::framework::harm::Harm;
 use crate::framework::manual_step::ManualStep;
 use crate::framework::notice::{Notice, WarningText};
@@ -171,6 +172,7 @@ pub(crate) const NO_FAILED_DISK: Check = check(Definition {
          (kraft-check explain lost-disk).",
     ),
 })
+.start_excuses(Excuse::Doubt)
 .optional();
 
 /// Kafka stops using a log directory after an error of its disk.

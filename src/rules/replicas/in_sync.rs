@@ -6,6 +6,7 @@ use crate::facts::view::ClusterView;
 use crate::facts::{Measurement, Signal, SignalResult, signal};
 use crate::framework::caution::Caution;
 use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::excuse::Excuse;
 use crate::framework::question::Question;
 use crate::framework::remedy::{Alternative, Remedy};
 use crate::framework::scope::Scope::Cluster;
@@ -35,6 +36,7 @@ pub(crate) const NO_UNDER_REPLICATED: Check = check(Definition {
     manual_steps: &[TOPICS],
     remedy: WAIT_FOR_REPLICAS,
 })
+.start_excuses(Excuse::Failure)
 .symptom_of(BROKERS_NOT_COMMANDED)
 .unless(|view| has_misunderstood_protocol(view).is_proven(), CORRECT_PROTOCOL)
 .never("Don't restart another broker before all replicas are in sync.");
@@ -117,6 +119,7 @@ pub(crate) const NO_UNDER_MIN_ISR: Check = check(Definition {
     manual_steps: &[TOPICS],
     remedy: WAIT_FOR_REPLICAS,
 })
+.start_excuses(Excuse::Failure)
 .symptom_of(BROKERS_NOT_COMMANDED)
 .never("Don't lower min.insync.replicas to continue with the migration.");
 

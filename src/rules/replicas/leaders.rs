@@ -4,6 +4,7 @@ use crate::facts::subject::{Subject, list};
 use crate::facts::view::ClusterView;
 use crate::facts::{Signal, SignalResult, signal};
 use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::excuse::Excuse;
 use crate::framework::remedy::{Alternative, Remedy};
 use crate::framework::scope::Scope::Cluster;
 use crate::framework::severity::Severity;
@@ -37,6 +38,7 @@ pub(crate) const NO_OFFLINE_PARTITION: Check = check(Definition {
         remedy: ELECT_ONLY_REPLICA,
     }]),
 })
+.start_excuses(Excuse::Failure)
 .symptom_of(BROKERS_NOT_COMMANDED)
 .never(
     "Don't start such a broker with an empty disk, because the other brokers would delete their \

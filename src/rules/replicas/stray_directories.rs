@@ -9,6 +9,7 @@ use crate::facts::{Measurement, Signal, broker_id, measured, read_response, sign
 use crate::framework::caution::Caution;
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
+use crate::framework::excuse::Excuse;
 use crate::framework::manual_step::ManualStep;
 use crate::framework::remedy::{Pace, Remedy};
 use crate::framework::risk::{Covers, Risk};
@@ -41,6 +42,7 @@ pub(crate) const NO_STRAY_DIRECTORY: Check = check(Definition {
     .stops(Pace::InTurn)
     .cautions(cautions),
 })
+.start_excuses(Excuse::Doubt)
 .optional()
 .when(&BROKER_ANSWERS)
 .never("Don't move a directory while its broker is running.")

@@ -10,6 +10,7 @@ use crate::facts::view::ClusterView;
 use crate::facts::{Measurement, Signal, measured, signal};
 use crate::framework::caution::Caution;
 use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::excuse::Excuse;
 use crate::framework::remedy::Remedy;
 use crate::framework::risk::Risk;
 use crate::framework::scope::Scope;
@@ -43,6 +44,7 @@ pub(crate) const FOLLOWERS_CONNECT: Check = check(Definition {
     )
     .cautions(name_interruptions),
 })
+.start_excuses(Excuse::Doubt)
 .acceptable(Risk::of_failure(
     Waiver::FollowersConnect,
     "Partitions without another in-sync replica are offline until the broker is back. With \

@@ -14,6 +14,7 @@ use crate::facts::{Measurement, Signal, measured, response_evidence, signal, una
 use crate::framework::bearing::Bearing;
 use crate::framework::caution::Caution;
 use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::excuse::Excuse;
 use crate::framework::harm::Harm;
 use crate::framework::notice::{Notice, WarningText, warn};
 use crate::framework::remedy::{Pace, Remedy};
@@ -53,6 +54,7 @@ pub(crate) const NO_SHARED_PARTITION: Check = check(Definition {
     )
     .pace(Pace::InTurn),
 })
+.start_excuses(Excuse::Doubt)
 .about_set();
 
 /// Counts the topics with a partition that has several replicas on the stopping nodes. Racks don't matter, because
@@ -105,7 +107,8 @@ pub(crate) const NO_TOPIC_INTERRUPTED: Check = check(Definition {
         "add-replicas",
         "Add a replica to these topics first (kafka-reassign-partitions.sh).",
     ),
-});
+})
+.start_excuses(Excuse::Doubt);
 
 pub(crate) const NO_TOPIC_INTERRUPTED_IN_TURN: Check = Check {
     failed: "topics that can't be used during some of the restarts[: {value}]{examples}",
@@ -231,7 +234,8 @@ pub(crate) const INTERRUPTIONS_CHECKED: Check = check(Definition {
         "check-slow-broker",
         "Check the logs of the brokers, and of ZooKeeper if they use it. Then ask again.",
     ),
-});
+})
+.start_excuses(Excuse::Doubt);
 
 /// This signal is never false. It is unknown if the request was lost, which a missing permission or a firewall doesn't
 /// explain.

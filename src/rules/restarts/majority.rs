@@ -11,6 +11,7 @@ use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::facts::{Measurement, Signal, SignalResult, measured, signal, unknown};
 use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::excuse::Excuse;
 use crate::framework::remedy::Remedy;
 use crate::framework::scope::Scope::Nodes;
 use crate::framework::severity::Severity;
@@ -42,6 +43,7 @@ pub(crate) const MAJORITY_REMAINS: Check = check(Definition {
          one first (kraft-check explain controllers).",
     ),
 })
+.start_excuses(Excuse::Doubt)
 .about_set();
 
 /// Whether the other voters are a majority if all of them run. If not, waiting doesn't help. A single voter can't be

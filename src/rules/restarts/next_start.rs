@@ -10,6 +10,7 @@ use crate::facts::{Known, Measurement, Signal, SignalResult, measured, signal};
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
 use crate::framework::config_change::ConfigChange;
+use crate::framework::excuse::Excuse;
 use crate::framework::remedy::Remedy;
 use crate::framework::risk::Risk;
 use crate::framework::scope::Scope;
@@ -89,6 +90,7 @@ pub(crate) const LISTENER_NAMES_FIT: Check = check(Definition {
     manual_steps: &[BROKER_CONFIGURATION],
     remedy: CORRECT_NAME.config(|view, node| repair(view, node, clash)),
 })
+.start_excuses(Excuse::Doubt)
 .when(&LEAVES_ZOOKEEPER)
 .acceptable(Risk::of_failure(
     Waiver::ListenerNamesFit,
@@ -136,6 +138,7 @@ pub(crate) const AUTHORIZER_FITS: Check = check(Definition {
          leaves ZooKeeper, and pass this file to the gate with --server-properties.",
     ),
 })
+.start_excuses(Excuse::Doubt)
 .when(&LEAVES_ZOOKEEPER)
 .acceptable(Risk::of_failure(
     Waiver::AuthorizerFits,

@@ -2,6 +2,7 @@
 
 use crate::facts::subject::Subject;
 use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::excuse::Excuse;
 use crate::framework::question::Question;
 use crate::framework::remedy::{Remedy, RemedyKind};
 use crate::framework::scope::Scope::{KnownBrokers, Nodes};
@@ -38,6 +39,7 @@ pub(crate) const MAY_RESTART: Check = check(Definition {
     .cautions(ask_on_host)
     .refers_to(|_| Question::status()),
 })
+.start_excuses(Excuse::FailureForBroker)
 .symptom_of(&[BROKER_FOLLOWS_QUORUM, BROKER_GETS_METADATA, LEADER_OBEYS]);
 
 /// Replaces the referral to `status` once the earlier actions name the reason.
@@ -67,7 +69,8 @@ pub(crate) const REPLICAS_CAN_RETURN: Check = check(Definition {
     source: "Metadata: ReplicaNodes; UnregisterBrokerRecord",
     manual_steps: &[TOPICS, REPLICATION],
     remedy: REPLACE_REMOVED_REPLICA,
-});
+})
+.start_excuses(Excuse::Doubt);
 
 pub(crate) const RESTART_IN_ROUNDS: Remedy = Remedy::new(
     "restart-in-rounds",

@@ -11,6 +11,7 @@ use crate::facts::subject::Subject;
 use crate::facts::values::BrokerMode;
 use crate::facts::view::ClusterView;
 use crate::framework::check::Check;
+use crate::framework::excuse::Excuse;
 use crate::framework::remedy::Remedy;
 use crate::framework::risk::Risk;
 use crate::probe::snapshot::{NodeId, Waiver};
@@ -24,6 +25,7 @@ use crate::rules::topics::ids::broker_on_this_host;
 
 pub(super) static SUCCESSOR_RESPONDS: Check = Check {
     unknown: "can't tell whether {node} can take over",
+    excuse: Excuse::Doubt,
     remedy: REACH_STAND_IN,
     ..BROKER_RESPONDS
 }
@@ -36,6 +38,7 @@ pub(super) static SUCCESSOR_RESPONDS: Check = Check {
 
 pub(super) static LAST_REPLICA_RESPONDS: Check = Check {
     unknown: "can't tell whether {node} still serves its partitions",
+    excuse: Excuse::Doubt,
     ..BROKER_RESPONDS
 }
 .acceptable(Risk::of_both(
@@ -46,6 +49,7 @@ pub(super) static LAST_REPLICA_RESPONDS: Check = Check {
 
 pub(super) static OTHER_VOTER_RESPONDS: Check = Check {
     unknown: "can't tell whether {node} can take part in an election",
+    excuse: Excuse::Doubt,
     remedy: REACH_STAND_IN,
     ..CONTROLLER_ANSWERS
 }
@@ -58,6 +62,7 @@ pub(super) static OTHER_VOTER_RESPONDS: Check = Check {
 
 pub(super) static LEADER_RESPONDS: Check = Check {
     unknown: "can't tell whether the other controllers keep up with {node}",
+    excuse: Excuse::Doubt,
     remedy: ASK_AGAIN.worded("Wait a minute, and ask again. The other controllers replace {nodes} if it really hangs."),
     ..CONTROLLER_ANSWERS
 }
@@ -70,6 +75,7 @@ pub(super) static LEADER_RESPONDS: Check = Check {
 
 pub(super) static OWN_REPLICAS_SEEN: Check = Check {
     unknown: "can't check the topic ids of the replicas on {node}",
+    excuse: Excuse::Doubt,
     remedy: REACH_STAND_IN,
     ..BROKER_RESPONDS
 }

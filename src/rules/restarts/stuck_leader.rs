@@ -7,6 +7,7 @@ use crate::facts::view::ClusterView;
 use crate::facts::{Signal, measured, signal};
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
+use crate::framework::excuse::Excuse;
 use crate::framework::remedy::Remedy;
 use crate::framework::risk::Risk;
 use crate::framework::scope::Scope;
@@ -36,6 +37,7 @@ pub(crate) const STUCK_LEADER_HANDS_OVER: Check = check(Definition {
     )
     .cautions(name_interruptions),
 })
+.start_excuses(Excuse::Doubt)
 .when(&IS_STUCK)
 .acceptable(Risk::of_failure(
     Waiver::StuckLeaderHandsOver,

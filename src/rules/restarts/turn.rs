@@ -12,7 +12,6 @@ use crate::facts::leader::Leader;
 use crate::facts::life::require_reached;
 use crate::facts::mode::{BROKER_MODE, is_registered_in};
 use crate::facts::node::Life;
-use crate::facts::start::is_excused;
 use crate::facts::subject::Subject;
 use crate::facts::values::{BrokerMode, Phase};
 use crate::facts::view::ClusterView;
@@ -197,7 +196,7 @@ fn obstacle_in_single_file(view: &ClusterView<'_>, subject: Subject, queue: &Que
 /// Describes the first node whose restart must end before another one begins.
 fn other_restart(view: &ClusterView<'_>, queue: &Queue) -> Option<String> {
     let mut restarting = queue.iter().filter(|(_, progress)| *progress == Progress::Restarting);
-    let (node, _) = restarting.find(|(node, _)| !is_excused(view, *node))?;
+    let (node, _) = restarting.find(|(node, _)| !view.proposal.starts(*node))?;
     Some(match view.life(*node) {
         Life::Hangs => format!("{node} isn't responding"),
         life if life.is_stopped().is_ruled_out() => format!("{node} is starting or stopping"),

@@ -10,6 +10,7 @@ use crate::facts::{Known, Measurement, Signal, measured, signal, unavailable};
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
 use crate::framework::config_change::ConfigChange;
+use crate::framework::excuse::Excuse;
 use crate::framework::remedy::{Pace, Remedy};
 use crate::framework::risk::Risk;
 use crate::framework::scope::Scope::{self, Controllers};
@@ -43,6 +44,7 @@ pub(crate) const CONTROLLER_HAS_AUTHORIZER: Check = check(Definition {
     .config(add_authorizer)
     .stops(Pace::LeaderLast),
 })
+.start_excuses(Excuse::Doubt)
 .when(&CONFIGURATION_REPORTED);
 
 /// Without an authorizer, the controllers reject every change of an ACL.

@@ -12,6 +12,7 @@ use crate::facts::{Measurement, Signal, measured, signal, unknown};
 use crate::framework::bearing::Bearing;
 use crate::framework::caution::Caution;
 use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::excuse::Excuse;
 use crate::framework::harm::Harm;
 use crate::framework::notice::{Notice, WarningText, warn};
 use crate::framework::remedy::{Remedy, Targets};
@@ -50,6 +51,7 @@ pub(crate) const CERTIFICATES_VALID: Check = check(Definition {
         Vec::from_iter(has_both_kinds.then(|| Caution::repair("controllers-first", "Restart the controllers first.")))
     }),
 })
+.start_excuses(Excuse::Doubt)
 .optional()
 .never("Don't restart a node before it has its new certificate.");
 

@@ -4,6 +4,7 @@ use crate::facts::mode::ZK_MIGRATION_READY;
 use crate::facts::values::Phase;
 use crate::facts::{Measurement, Signal, signal, unknown};
 use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::excuse::Excuse;
 use crate::framework::manual_step::ManualStep;
 use crate::framework::remedy::{Pace, Remedy};
 use crate::framework::scope::Scope::Controllers;
@@ -38,6 +39,7 @@ pub(crate) const CONTROLLER_HAS_MECHANISM: Check = check(Definition {
     .config(log_in_at_brokers)
     .stops(Pace::LeaderLast),
 })
+.start_excuses(Excuse::Doubt)
 .optional();
 
 pub const BROKERS_ENABLE_MECHANISM: Signal<bool> =

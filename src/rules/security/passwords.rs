@@ -8,6 +8,7 @@ use crate::facts::{Signal, measured, signal};
 use crate::framework::caution::Caution;
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::config_change::ConfigChange;
+use crate::framework::excuse::Excuse;
 use crate::framework::remedy::{Pace, Remedy};
 use crate::framework::scope::Scope::Controllers;
 use crate::framework::severity::Severity;
@@ -43,6 +44,7 @@ pub(crate) const CONTROLLER_HAS_SECRET: Check = check(Definition {
     .cautions(|view, _| Vec::from_iter(is_migrated(view).may_be().then(set_passwords_again)))
     .stops(Pace::LeaderLast),
 })
+.start_excuses(Excuse::Doubt)
 .optional()
 .when(&CONFIGURATION_REPORTED);
 

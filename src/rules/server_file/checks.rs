@@ -8,6 +8,7 @@ use crate::framework::bearing::Bearing;
 use crate::framework::caution::{Caution, When};
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::config_change::ConfigChange;
+use crate::framework::excuse::Excuse;
 use crate::framework::harm::Harm;
 use crate::framework::manual_step::ManualStep;
 use crate::framework::notice::{Notice, WarningText, warn};
@@ -467,6 +468,7 @@ pub(crate) const PEERS_REACHED: Check = check(Definition {
         OPEN_CONNECTION
     )
 })
+.start_excuses(Excuse::Failure)
 .acceptable_one_by_one(single_flaws!(
     host::unreached,
     "Unless the node has another route than kraft-check, it doesn't join."

@@ -13,6 +13,7 @@ use crate::framework::caution::Caution;
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
 use crate::framework::config_change::ConfigChange;
+use crate::framework::excuse::Excuse;
 use crate::framework::remedy::{Pace, Remedy};
 use crate::framework::scope::Scope::Controllers;
 use crate::framework::severity::Severity;
@@ -49,6 +50,7 @@ const fn settings_check(assertion: Assertion, failure: Failure) -> Check {
         .config(add_settings)
         .stops(Pace::LeaderLast),
     })
+    .start_excuses(Excuse::Doubt)
     .when(&SETTINGS_REPORTED)
 }
 

@@ -10,6 +10,7 @@ use crate::framework::bearing::Bearing;
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
 use crate::framework::config_change::ConfigChange;
+use crate::framework::excuse::Excuse;
 use crate::framework::harm::Harm;
 use crate::framework::notice::{Notice, WarningText};
 use crate::framework::remedy::{Pace, Remedy};
@@ -47,6 +48,7 @@ pub(crate) const DYNAMIC_SETTINGS_APPLIED: Check = check(Definition {
     )
     .pace(Pace::InTurn),
 })
+.start_excuses(Excuse::Doubt)
 .when(&SETTINGS_REPORTED)
 .unless(are_causes_known, RESTORE_SETTINGS);
 
@@ -207,6 +209,7 @@ const KEPT: Check = check(Definition {
     )
     .config(add_lines),
 })
+.start_excuses(Excuse::Doubt)
 .acceptable(Risk::in_remedy(Waiver::DynamicSettingsKept, Covers::Failure));
 
 /// If the next file of one node is given, only that node counts.

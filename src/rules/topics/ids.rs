@@ -22,6 +22,7 @@ use crate::framework::bearing::Bearing;
 use crate::framework::caution::Caution;
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
+use crate::framework::excuse::Excuse;
 use crate::framework::harm::Harm;
 use crate::framework::manual_step::ManualStep;
 use crate::framework::notice::{Notice, warn};
@@ -63,6 +64,7 @@ pub(crate) const ZOOKEEPER_HAS_TOPIC_IDS: Check = check(Definition {
     manual_steps: &[ID_IN_ZOOKEEPER, ID_OF_BROKERS],
     remedy: RESTORE_IDS.unless(&[WHILE_UNDECIDED]),
 })
+.start_excuses(Excuse::Doubt)
 .optional()
 .never("Don't restart the active controller before that.")
 .acceptable(Risk::of_both(
@@ -235,6 +237,7 @@ pub(crate) const REPLICAS_HAVE_TOPIC_ID: Check = check(Definition {
     manual_steps: &[ID_ON_DISK, ID_OF_BROKERS],
     remedy: CORRECT_REPLICAS,
 })
+.start_excuses(Excuse::Doubt)
 .optional()
 .never("Don't delete these directories, because they can have the only copy of the records.")
 .acceptable(Risk::of_both(

@@ -6,6 +6,7 @@ use crate::facts::values::MinIsrs;
 use crate::facts::view::ClusterView;
 use crate::facts::{Known, Measurement, Signal, read_response, signal, unavailable, unknown};
 use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::excuse::Excuse;
 use crate::framework::remedy::Remedy;
 use crate::framework::scope::Scope::Cluster;
 use crate::framework::severity::Severity;
@@ -32,6 +33,7 @@ pub(crate) const MIN_ISR_OF_FILES: Check = check(Definition {
     manual_steps: &[CLUSTER_DEFAULTS],
     remedy: KEEP_MIN_ISR,
 })
+.start_excuses(Excuse::Doubt)
 .optional();
 
 /// Whether no dynamic value lowers the value in a broker's file. Unknown if no broker has the setting in its file.

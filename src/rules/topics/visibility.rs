@@ -11,6 +11,7 @@ use crate::facts::view::{ClusterView, earlier};
 use crate::facts::{Signal, SignalResult, measured, read_response, signal, unknown};
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
+use crate::framework::excuse::Excuse;
 use crate::framework::remedy::Remedy;
 use crate::framework::scope::Scope::Cluster;
 use crate::framework::severity::Severity;
@@ -35,7 +36,8 @@ pub(crate) const USER_SEES_TOPICS: Check = check(Definition {
     source: "KafkaApis.scala: handleTopicMetadataRequest filters by Describe",
     manual_steps: &[TOPICS_LISTED],
     remedy: Remedy::new("grant-describe", GRANT_DESCRIBE),
-});
+})
+.start_excuses(Excuse::Doubt);
 
 /// Whether this user sees at least one topic. It is also true if the cluster has no topics.
 pub const TOPICS_SHOWN: Signal<bool> = signal("topic list", |view, _| {
@@ -100,6 +102,7 @@ pub(crate) const USER_SEES_ALL_TOPICS: Check = check(Definition {
     manual_steps: &[TOPICS_LISTED, GAUGES],
     remedy: Remedy::new("grant-describe", GRANT_DESCRIBE),
 })
+.start_excuses(Excuse::Doubt)
 .when(&TOPICS_COMPARED);
 
 /// This signal is never false. If topics are missing, the result is unknown.

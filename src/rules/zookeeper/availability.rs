@@ -7,6 +7,7 @@ use crate::facts::zookeeper::{ZOOKEEPER_REFUSES, znodes};
 use crate::framework::bearing::Bearing;
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
+use crate::framework::excuse::Excuse;
 use crate::framework::harm::Harm;
 use crate::framework::manual_step::ManualStep;
 use crate::framework::notice::{Notice, warn};
@@ -34,6 +35,7 @@ pub(crate) const ZOOKEEPER_RUNS: Check = check(Definition {
     manual_steps: &[ZOOKEEPER_BROKERS],
     remedy: START_ZOOKEEPER,
 })
+.start_excuses(Excuse::Doubt)
 .optional()
 .when(&BROKER_NEEDS_ZOOKEEPER);
 

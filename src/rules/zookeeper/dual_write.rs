@@ -19,6 +19,7 @@ use crate::framework::bearing::Bearing;
 use crate::framework::caution::Caution;
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
+use crate::framework::excuse::Excuse;
 use crate::framework::harm::Harm;
 use crate::framework::notice::{Notice, Occasion, WarningText, warn};
 use crate::framework::question::Question;
@@ -124,6 +125,7 @@ pub(crate) const DUAL_WRITE_WORKS: Check = check(Definition {
     manual_steps: &[CONTROLLER_ZNODE, MIGRATION_ZNODE],
     remedy: GIVE_UP_CONTROLLERS,
 })
+.start_excuses(Excuse::Doubt)
 .when(&DUAL_WRITE_CHECKED)
 .unless(are_in_charge, RESTART_LEADER)
 .never("Don't roll back to ZooKeeper before that, because the missing changes would be lost.");

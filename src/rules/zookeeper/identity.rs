@@ -10,6 +10,7 @@ use crate::facts::zookeeper::ZOOKEEPER_LOST_CLUSTER;
 use crate::framework::caution::Caution;
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
+use crate::framework::excuse::Excuse;
 use crate::framework::remedy::{Remedy, RemedyKind, Targets};
 use crate::framework::scope::Scope::Cluster;
 use crate::framework::severity::Severity;
@@ -33,6 +34,7 @@ pub(crate) const ZOOKEEPER_HAS_CLUSTER: Check = check(Definition {
     manual_steps: &[CLUSTER_ID_IN_ZOOKEEPER, CLUSTER_ID_ON_DISK],
     remedy: RESTORE_ZOOKEEPER,
 })
+.start_excuses(Excuse::Doubt)
 .optional()
 .unless(can_refill_zookeeper, RESTORE_MIGRATION_ZNODES)
 .never("Don't delete or change meta.properties, because the brokers would then start without their topics.");

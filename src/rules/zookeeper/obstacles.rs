@@ -15,6 +15,7 @@ use crate::facts::{Measurement, Signal, signal, unknown};
 use crate::framework::bearing::Bearing;
 use crate::framework::caution::Caution;
 use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::excuse::Excuse;
 use crate::framework::harm::Harm;
 use crate::framework::notice::{Notice, warn};
 use crate::framework::question::Question;
@@ -59,6 +60,7 @@ pub(crate) const ZOOKEEPER_KNOWS_MIGRATION: Check = check(Definition {
     manual_steps: &[MIGRATION_ZNODE, TO_BROKERS_LOG],
     remedy: GIVE_UP_CONTROLLERS,
 })
+.start_excuses(Excuse::Doubt)
 .unless(can_refill_zookeeper, RESTORE_MIGRATION_ZNODES)
 .never("Don't restart a broker before that, because it would take its topics from the old ZooKeeper.");
 

@@ -8,6 +8,7 @@ use crate::facts::{Signal, broker_id, measured, signal, unknown};
 use crate::framework::caution::{Caution, When};
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
+use crate::framework::excuse::Excuse;
 use crate::framework::remedy::{Pace, Remedy};
 use crate::framework::scope::Scope::ExpectedBrokers;
 use crate::framework::severity::Severity;
@@ -39,6 +40,7 @@ pub(crate) const BROKER_HAS_SESSION: Check = check(Definition {
     .cures(Waiver::BrokerHasSession)
     .when(When::NoCauseFound),
 })
+.start_excuses(Excuse::Doubt)
 .optional()
 .when(&UNDER_CONTROLLERS);
 

@@ -5,6 +5,7 @@ use crate::facts::mode::BROKER_MODE;
 use crate::facts::truth::Truth;
 use crate::facts::values::{BrokerMode, ZkMigrationState};
 use crate::framework::check::{Check, Definition, Failure, LastKnown, check};
+use crate::framework::excuse::Excuse;
 use crate::framework::scope::Scope::{ExpectedBrokers, Quorum};
 use crate::framework::severity::Severity;
 use crate::framework::span::{Moment, Span};
@@ -64,6 +65,7 @@ pub(crate) const BROKER_IN_MIGRATION: Check = check(Definition {
     manual_steps: &[BROKER_FLAG, REPLICATION, NEW_CONFIGURATION],
     remedy: RESTART_IN_MIGRATION_MODE,
 })
+.start_excuses(Excuse::Doubt)
 .remembers(LastKnown {
     // A registration outlives a rollback, so it only counts while other brokers use these controllers.
     has_passed: |view, id| Truth::proven_if(view.mode(id).last().is_some() && any_broker_uses_quorum(view).is_proven()),

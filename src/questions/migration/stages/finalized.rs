@@ -5,6 +5,7 @@ use crate::facts::mode::ZK_MIGRATION_READY;
 use crate::facts::values::{BrokerMode, ZkMigrationState};
 use crate::framework::bearing::Bearing;
 use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::excuse::Excuse;
 use crate::framework::harm::Harm;
 use crate::framework::notice::{Notice, warn};
 use crate::framework::remedy::{Alternative, Pace, Remedy, Soak, Targets};
@@ -110,7 +111,8 @@ pub(crate) const CONTROLLER_FLAG_OFF: Check = check(Definition {
     .config(leave_zookeeper)
     .stops(Pace::LeaderLast)
     .irreversible(),
-});
+})
+.start_excuses(Excuse::Doubt);
 
 pub static FINALIZED: Stage = Stage {
     id: "finalized",

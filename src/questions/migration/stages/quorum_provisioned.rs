@@ -4,6 +4,7 @@ use crate::facts::migration_state::MIGRATION_STATE;
 use crate::facts::mode::ZK_MIGRATION_READY;
 use crate::facts::values::{BrokerMode, ZkMigrationState};
 use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::excuse::Excuse;
 use crate::framework::remedy::Remedy;
 use crate::framework::scope::Scope::{Cluster, Controllers, Quorum};
 use crate::framework::severity::Severity;
@@ -82,6 +83,7 @@ pub static QUORUM_PROVISIONED: Stage = Stage {
             manual_steps: &[CONTROLLER_FLAG],
             remedy: RESTART_WITH_FLAG,
         })
+        .start_excuses(Excuse::Doubt)
         .when(&MIGRATION_UNFINISHED)
         .never("Don't restart a broker or the active controller while a voter doesn't have the migration flag."),
         QUORUM_CAN_MIGRATE,

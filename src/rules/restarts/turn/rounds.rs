@@ -94,7 +94,13 @@ impl<'a> Line<'a> {
             }
             _ if position >= self.window().len() => format!("{position} other nodes come first"),
             _ => {
-                let neighbours = Neighbours::of(view, places)?;
+                let neighbours = Neighbours::of_places(view, places)?;
+                let restarting: Vec<Subject> = before.iter().filter(|it| it.is_restarting).map(|it| it.node).collect();
+                if let Some([one, other]) = neighbours.among(&restarting) {
+                    return Ok(Some(format!(
+                        "{one} and {other} share partitions, and neither is in sync"
+                    )));
+                }
                 let Some(other) = before.iter().find(|other| neighbours.are(node, other.node)) else {
                     return Ok(None);
                 };
@@ -122,7 +128,7 @@ impl<'a> Line<'a> {
 
     /// The rounds that remain, if the nodes of each round finish together. Nodes that are restarting are listed too.
     pub(crate) fn into_rounds(mut self, view: &ClusterView<'_>) -> Known<Vec<Vec<Place<'a>>>> {
-        let neighbours = Neighbours::of(view, &self.places)?;
+        let neighbours = Neighbours::of_places(view, &self.places)?;
         let mut rounds = Vec::new();
         while !self.places.is_empty() {
             let window = self.window();
@@ -157,6 +163,22 @@ impl Place<'_> {
     }
 }
 
+/// The node that starts, and the other stopped brokers if they can all belong to one round. Such brokers can fail
+/// together, and would otherwise wait for each other.
+pub(crate) fn stopped_round(view: &ClusterView<'_>, starting: Subject) -> BTreeSet<NodeId> {
+    let brokers = view.known_brokers.iter().copied().map(Subject::Broker);
+    let stopped: Vec<Subject> = brokers
+        .filter(|it| *it == starting || view.life(*it).seems_offline())
+        .collect();
+    let is_combined = |node: &Subject| node.id().is_some_and(|id| roles(view, id).is_combined());
+    let is_round = stopped.contains(&starting)
+        && view.declared.at_once.is_some_and(|at_once| stopped.len() <= at_once)
+        && !stopped.iter().any(is_combined)
+        && Neighbours::of(view, stopped.iter().copied()).is_ok_and(|it| it.among(&stopped).is_none());
+    let nodes = if is_round { stopped } else { vec![starting] };
+    nodes.into_iter().filter_map(Subject::id).collect()
+}
+
 pub(crate) fn out_of_sync(view: &ClusterView<'_>) -> BTreeSet<NodeId> {
     let partitions = reported_topics(view)
         .0
@@ -175,12 +197,13 @@ struct Neighbours {
 }
 
 impl Neighbours {
-    fn of(view: &ClusterView<'_>, places: &[Place<'_>]) -> Known<Self> {
-        let brokers = places
-            .iter()
-            .filter(|place| !place.restarts_alone)
-            .filter_map(|place| place.node.id());
-        let rows: HashMap<NodeId, usize> = brokers.zip(0..).collect();
+    fn of_places(view: &ClusterView<'_>, places: &[Place<'_>]) -> Known<Self> {
+        let brokers = places.iter().filter(|place| !place.restarts_alone);
+        Self::of(view, brokers.map(|place| place.node))
+    }
+
+    fn of(view: &ClusterView<'_>, brokers: impl Iterator<Item = Subject>) -> Known<Self> {
+        let rows: HashMap<NodeId, usize> = brokers.filter_map(Subject::id).zip(0..).collect();
         let mut shares = vec![false; rows.len() * rows.len()];
         if rows.len() < 2 {
             return Ok(Self { rows, shares });
@@ -210,6 +233,17 @@ impl Neighbours {
             }
         }
         Ok(Self { rows, shares })
+    }
+
+    /// The first two of these brokers that have a partition in common.
+    fn among(&self, brokers: &[Subject]) -> Option<[Subject; 2]> {
+        brokers.iter().enumerate().find_map(|(position, one)| {
+            let other = brokers
+                .iter()
+                .skip(position + 1)
+                .find(|other| self.are(*one, **other))?;
+            Some([*one, *other])
+        })
     }
 
     fn are(&self, one: Subject, other: Subject) -> bool {
