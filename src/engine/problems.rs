@@ -110,9 +110,10 @@ fn is_cause_of(problem: &Problem, symptom: &CheckResult) -> bool {
     symptom.check.symptom_of.iter().any(|cause| cause.id == problem.id)
 }
 
-/// The outage of a node stands for all its findings.
+/// The outage of a node stands for all its findings, except for the doubts about its file and its disk.
 fn stands_for(outage: &Outage, result: &CheckResult) -> bool {
-    outage.node == Some(result.finding.subject) || (outage.is_unnamed_controller && outage.check() == result.check.id)
+    let is_about_node = outage.node == Some(result.finding.subject) && result.error_kind() != Some(ErrorKind::NotTried);
+    is_about_node || (outage.is_unnamed_controller && outage.check() == result.check.id)
 }
 
 /// Removes the problems that only follow from another one. A mix-up of clusters replaces all other problems.
@@ -415,7 +416,13 @@ pub(crate) fn finding_problem(result: &CheckResult, severity: Severity, fix: Act
 pub(crate) fn unknown_problem(result: &CheckResult, outages: &[Outage], view: &ClusterView<'_>) -> Option<Problem> {
     let has_own_cause = matches!(
         result.error_kind(),
-        Some(ErrorKind::Ambiguous | ErrorKind::Denied | ErrorKind::NotListed | ErrorKind::WrongZookeeper)
+        Some(
+            ErrorKind::Ambiguous
+                | ErrorKind::Denied
+                | ErrorKind::NotListed
+                | ErrorKind::NotTried
+                | ErrorKind::WrongZookeeper
+        )
     );
     if !outages.is_empty() && !has_own_cause {
         return None;

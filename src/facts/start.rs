@@ -1,8 +1,11 @@
-//! The start of a stopped node that a question names. Its own absence doesn't count against that start.
+//! What is known about a stopped node that a question names.
 
-use crate::facts::migration_state::is_migrated;
+use crate::facts::control::is_controlled_by;
+use crate::facts::migration_state::{MIGRATION_STATE, is_migrated};
+use crate::facts::mode::any_in_mode;
 use crate::facts::statements::has_process_ended;
 use crate::facts::subject::Subject;
+use crate::facts::values::{BrokerMode, Control, ZkMigrationState};
 use crate::facts::view::{ClusterView, Once};
 use crate::kafka::server_properties::settings::Settings;
 use crate::probe::snapshot::NodeId;
@@ -60,4 +63,16 @@ pub(crate) fn has_ended(view: &ClusterView<'_>, node: Subject) -> bool {
 pub(crate) fn settings_of_start<'a>(view: &ClusterView<'a>, node: Subject) -> Option<&'a Settings> {
     let trial = trial_of(view, node).filter(|_| view.proposal.start_of == Some(node))?;
     Some(&trial.settings)
+}
+
+/// Whether the metadata migration begins as soon as the stopped brokers have started in migration mode.
+pub(crate) fn awaits_only_stopped_brokers(view: &ClusterView<'_>) -> bool {
+    let is_waiting = MIGRATION_STATE
+        .is(ZkMigrationState::PreMigration)
+        .truth(view, Subject::Quorum);
+    let may_be_waiting = is_waiting.may_be()
+        && is_controlled_by(view, Control::Broker).is_proven()
+        && view.has_controllers()
+        && !view.leadership().seems_lost();
+    (is_waiting.is_proven() || may_be_waiting) && !any_in_mode(view, BrokerMode::Zookeeper).is_proven()
 }

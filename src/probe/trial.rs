@@ -1,5 +1,6 @@
 //! Tries the next `server.properties` of a node on its host: the directories, the listeners and the connections.
 
+mod checkpoints;
 mod connections;
 mod disks;
 mod host;

@@ -5,6 +5,7 @@ mod followers;
 pub mod in_sync;
 pub mod last_copy;
 pub mod leaders;
+pub(crate) mod lost_disk;
 pub mod placement;
 pub mod reassignments;
 pub mod rescue;

@@ -18,6 +18,7 @@ pub mod keystores;
 pub mod listener_names;
 pub mod logins;
 pub(crate) mod lost_id;
+pub(crate) mod missing_records;
 pub mod mode;
 pub mod other_nodes;
 pub mod plug_ins;
@@ -201,12 +202,12 @@ impl<'v, 'a> NextFile<'v, 'a> {
         !self.trial.is_running && !self.settings.mode().is_broker() && (self.is_provisioning() || is_no_voter)
     }
 
-    fn is_new_broker(self) -> bool {
+    pub(crate) fn is_new_broker(self) -> bool {
         matches!(self.node, Subject::Broker(id) if is_new_broker(self.view, id))
     }
 
     /// Whether the question replaces a controller that is stopped. Its gate protects the last copies of records.
-    fn is_replacement(self) -> bool {
+    pub(crate) fn is_replacement(self) -> bool {
         let was_member = self.view.voters.contains(&self.id())
             || self
                 .view

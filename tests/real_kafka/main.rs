@@ -48,6 +48,7 @@ mod health {
     mod networks;
     mod problems;
     mod quorum;
+    mod replaced_disks;
     mod single_nodes;
     mod slow_elections;
     mod transients;

@@ -124,6 +124,7 @@ mod verdicts {
     mod restart {
         mod connections;
         mod lone_leaders;
+        mod lost_disks;
         mod on_host;
         mod one_node;
         mod reruns;

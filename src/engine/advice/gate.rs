@@ -1,7 +1,7 @@
 //! The advice of a gate: the steps that remain, and what opens it.
 
 use crate::engine::advice::actions::{ChooseRemedy, merge_chosen, merge_remedies};
-use crate::engine::advice::plan::{before_restart, failures, next_actions};
+use crate::engine::advice::plan::{before_restart, failures, next_actions, rescues};
 use crate::engine::advice::recovery::{after_zookeeper, start_nodes};
 use crate::engine::advice::stage_order::advise_in_order;
 use crate::engine::check_result::{CheckResult, evaluate_subject};
@@ -64,7 +64,9 @@ pub(crate) fn actions_while_closed(
     let results: Vec<CheckResult> = in_order.cloned().collect();
     match query.gate.parameter {
         // The question is only about these nodes, so the advice doesn't repair the rest of the cluster.
-        Parameter::Nodes if verdict == Verdict::Blocked => merge_remedies(dangers(&results), view),
+        Parameter::Nodes if verdict == Verdict::Blocked => {
+            [merge_remedies(dangers(&results), view), rescues(&results, view)].concat()
+        }
         Parameter::Nodes
             if outages.iter().any(Outage::is_stopped_node) && view.direction().shows(Sign::ControllersGone) =>
         {

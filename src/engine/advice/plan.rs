@@ -82,9 +82,9 @@ pub(crate) fn urgent_actions(
 }
 
 /// The steps that rescue partitions whose last copy was on a lost disk.
-fn rescues(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Action> {
+pub(crate) fn rescues(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Action> {
     // While a danger has other remedies, the metadata that the brokers report might be wrong.
-    if dangers(results).any(|danger| danger.check.remedy.kind != RemedyKind::StartWithDisk) {
+    if dangers(results).any(|danger| danger.check.remedy.for_cluster(view).kind != RemedyKind::StartWithDisk) {
         return Vec::new();
     }
     let solves: Vec<&str> = purposes::SOLVED_BY_RESCUE.iter().map(|check| check.id).collect();

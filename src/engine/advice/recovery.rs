@@ -21,6 +21,7 @@ use crate::report::action::Action;
 use crate::rules::migration::flag::REGISTERED_MIGRATION_FLAG;
 use crate::rules::migration::remedies::GIVE_UP_CONTROLLERS;
 use crate::rules::quorum::metadata_log::METADATA_EXISTS;
+use crate::rules::replicas::lost_disk::{need_their_disks, without_controllers};
 use crate::rules::replicas::placement::HAS_REPLICAS;
 use crate::rules::restarts::outages::{
     CHECK_SILENT_ZOOKEEPER, CHOOSE_DIRECTION, DIRECTION_AFTER_ROLLBACK, DIRECTION_WITHOUT_ZNODES, FINISH_REMOVAL,
@@ -28,7 +29,7 @@ use crate::rules::restarts::outages::{
     START_OR_REMOVE,
 };
 use crate::rules::restarts::permission::gate_restart;
-use crate::rules::restarts::start_obstacles::{if_start_fails, need_their_disks, obstacles, without_controllers};
+use crate::rules::restarts::start_obstacles::{if_start_fails, obstacles};
 use crate::rules::restarts::step_by_start::StepByStart;
 use crate::rules::restarts::transition::{WAIT_FOR_PROCESS, end_process_first};
 use crate::rules::zookeeper::availability::START_ZOOKEEPER;

@@ -96,16 +96,15 @@ impl GateEvaluation {
         self.results.extend(of_others);
     }
 
-    /// Adds the results about the former process of a named node, if they close the gate.
+    /// Adds the results about the former process and the disk of a named node, if they close the gate.
     fn add_start_failures(&mut self, query: &GateQuery<'_>) {
-        for check in START_CHECKS {
-            let is_reported = self.is_closed_by(check);
-            let failing = query
+        let unreported: Vec<&Check> = START_CHECKS.iter().filter(|it| !self.is_closed_by(it)).collect();
+        for check in unreported {
+            let results = query
                 .nodes
                 .iter()
-                .filter(|node| !is_reported && fails(check, query.view(), **node));
-            self.results
-                .splice(0..0, failing.map(|node| evaluate_subject(check, query.view(), *node)));
+                .map(|node| evaluate_subject(check, query.view(), *node));
+            self.results.splice(0..0, results.filter(CheckResult::closes_gate));
         }
     }
 

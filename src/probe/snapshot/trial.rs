@@ -134,6 +134,9 @@ pub struct Host {
     /// The degraded partitions that have a directory here, each as `TOPIC-INDEX`. Since format 13.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub degraded_partitions: BTreeSet<String>,
+    /// For a broker without a process: the partitions that had records at its stop, and have none now. Since format 14.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub lost_partitions: BTreeSet<String>,
     /// The `*-stray` directories with records.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub strays: Vec<Stray>,
@@ -306,6 +309,12 @@ pub struct DiskUsage {
     pub denied: Option<String>,
     /// The first subdirectory that isn't a partition.
     pub foreign: Option<String>,
+    /// Whether a subdirectory is a partition or the metadata log. Since format 14.
+    #[serde(default)]
+    pub has_data: bool,
+    /// Whether the file is missing that a broker creates at each start. Since format 14.
+    #[serde(default)]
+    pub lacks_checkpoint: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -41,6 +41,8 @@ pub enum Waiver {
     ProcessSettled,
     /// The stopped node in the question has no process.
     ProcessEnded,
+    /// The stopped broker in the question still has the records of its last in-sync replicas.
+    LastReplicaOnDisk,
     /// The broker is the last in-sync replica, because its followers can't connect to it.
     FollowersConnect,
     StuckLeaderHandsOver,

@@ -11,6 +11,10 @@ use rustix::process::{FlockType, fcntl_getlk};
 
 const METADATA_LOG: &str = "__cluster_metadata-0";
 
+/// A broker creates this file in each log directory at its start, and writes its high watermarks to it every five
+/// seconds (`ReplicaManager.scala`).
+pub(super) const HIGH_WATERMARKS: &str = "replication-offset-checkpoint";
+
 /// Only reads `meta.properties`, and resolves links.
 pub(super) fn identify(paths: &[&str]) -> Vec<Directory> {
     let read = |path: &&str| Directory {
@@ -82,6 +86,8 @@ pub(super) fn usage(directory: &Path, user: Option<&User>) -> DiskUsage {
             .filter(|it| it.is_dir())
             .map(|it| name(it))
             .find(|name| !is_of_kafka(name)),
+        has_data: children.iter().any(|it| is_of_kafka(&name(it)) && it.is_dir()),
+        lacks_checkpoint: !directory.join(HIGH_WATERMARKS).exists(),
     }
 }
 

@@ -7,7 +7,8 @@ use std::path::{Path, PathBuf};
 use super::process::Process;
 use super::user::{READ, User, account_of_kafka};
 use super::{
-    Present, Surroundings, connections, disks, is_here, is_own, limits, listeners, own_file, partitions, require_static,
+    Present, Surroundings, checkpoints, connections, disks, is_here, is_own, limits, listeners, own_file, partitions,
+    require_static,
 };
 use crate::kafka::connection::Limits;
 use crate::kafka::server_properties::ServerProperties;
@@ -81,6 +82,11 @@ impl Present {
         trial.host = Some(Host {
             foreign_replicas: partitions::foreign_replicas(&log_dirs, around.id, around.topics),
             degraded_partitions: partitions::with_directory(&log_dirs, around.degraded),
+            lost_partitions: if around.node.is_none() && process.is_none() {
+                checkpoints::lost_partitions(&log_dirs)
+            } else {
+                BTreeSet::new()
+            },
             strays: partitions::strays(&log_dirs),
             listeners: listeners::open(file, settings, around, is_stopped, limits).await,
             attempts,

@@ -2,6 +2,7 @@
 
 use crate::engine::advice::acceptance::accept_risks;
 use crate::engine::advice::actions::merge_remedies;
+use crate::engine::advice::plan::rescues;
 use crate::engine::check_result::{CheckResult, evaluate_subject, verdict};
 use crate::engine::conclusion::{Case, Judgement};
 use crate::engine::gate_answer::server_file::{check_file, reach_with_file, tried_file};
@@ -108,6 +109,9 @@ impl FileDiagnosis {
             &mut first.solves,
             self.results.iter().filter_map(|it| Some(it.error_kind()?.id())),
         );
+        if verdict(&self.results) == Verdict::Blocked {
+            actions.extend(rescues(&self.results, case.view()));
+        }
         // Only a gate can accept a process that hangs.
         let mut of_file = self.results.clone();
         of_file.retain(|it| it.check.id != PROCESS_SETTLED.id);

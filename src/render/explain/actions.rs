@@ -32,6 +32,7 @@ use crate::rules::manual_steps::{
 };
 use crate::rules::migration::remedies::{ACCEPT_RISK, PROVISION_CONTROLLERS, ROLL_BACK};
 use crate::rules::quorum::missing_flags::ADD_FLAG;
+use crate::rules::replicas::lost_disk::RESTORE_META;
 use crate::rules::replicas::rescue::{ELECT_ONLY_REPLICA, RESTORE_REPLICAS, SAVE_COPIES};
 use crate::rules::restarts::outages::CHOOSE_DIRECTION;
 use crate::rules::restarts::permission::RESTART_IN_ROUNDS;
@@ -45,7 +46,8 @@ const ZOOKEEPER_CLIENTS: &ManualStep = &ManualStep {
 };
 
 /// Actions that no check or safety check advises: their nodes, a command that helps to decide, and their chapter.
-const SIMPLE_ACTIONS: [(Remedy, Scope, &ManualStep, Option<&str>); 31] = [
+const SIMPLE_ACTIONS: [(Remedy, Scope, &ManualStep, Option<&str>); 32] = [
+    (RESTORE_META, Scope::Nodes, STATUS, MONITORING),
     (RESTORE_ID, Scope::KnownBrokers, ID_ON_DISK, MIGRATION),
     (CORRECT_LOGGED_ERROR, Scope::Nodes, STATUS, MONITORING),
     (ADD_FLAG, Scope::Controllers, STATUS, MIGRATION),

@@ -12,6 +12,7 @@ use crate::framework::excuse::Excuse;
 use crate::framework::harm::Harm;
 use crate::framework::manual_step::ManualStep;
 use crate::framework::notice::{Notice, WarningText};
+use crate::framework::question::Question;
 use crate::framework::remedy::Remedy;
 use crate::framework::scope::Scope::Cluster;
 use crate::framework::severity::Severity;
@@ -167,10 +168,11 @@ pub(crate) const NO_FAILED_DISK: Check = check(Definition {
     remedy: Remedy::new(
         "replace-disk",
         "Check whether the disk is full or broken, and the owner of the directory. If the \
-         directory works again, restart the broker. Replace the disk only while other brokers have \
-         in-sync replicas of all its partitions, because they would delete their copies otherwise \
-         (kraft-check explain lost-disk).",
-    ),
+         directory works again, restart the broker. Otherwise stop the broker, replace the disk, and \
+         run {question} on its host before the start. With an empty disk, the start can make other \
+         brokers delete their copies.",
+    )
+    .refers_to(|_| Question::status_of_file()),
 })
 .start_excuses(Excuse::Doubt)
 .optional();

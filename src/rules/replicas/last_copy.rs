@@ -66,9 +66,28 @@ pub(crate) fn held_by<'a>(view: &ClusterView<'a>, broker: NodeId) -> Known<Vec<&
     Ok(partitions)
 }
 
+/// Whether [`last_copies`] has every partition that depends on the disk of this broker. A replica that is still listed
+/// as in sync can become the leader, too.
+pub(crate) fn are_copies_known(view: &ClusterView<'_>, broker: NodeId) -> bool {
+    let (responses, _) = reported_topics(view);
+    let mut sets = responses.iter().flat_map(|(_, topics)| topics.replica_sets());
+    let has_successor =
+        |set: ReplicaSet<'_>| set.in_sync.contains(&broker) && set.in_sync.iter().any(|id| view.broker(*id).is_ok());
+    rule_out_unseen_copies(view, &[broker]).is_ok() && !sets.any(has_successor)
+}
+
+/// Whether other brokers keep all their copies if this broker starts with an empty disk.
+pub(crate) fn may_start_empty(view: &ClusterView<'_>, broker: NodeId) -> bool {
+    let mut copies = last_copies(view).into_iter();
+    are_copies_known(view, broker) && !copies.any(|copy| copy.holders.contains(&broker))
+}
+
 /// Fails if one of these brokers can have a last copy that [`last_copies`] doesn't list.
 pub(crate) fn rule_out_unseen_copies(view: &ClusterView<'_>, brokers: &[NodeId]) -> Known<()> {
     ALL_TOPICS_SHOWN.read(view, Subject::Cluster)?;
+    if !view.has_broker_list() {
+        return unknown(ErrorKind::NotConfirmed, "no running broker has metadata", None);
+    }
     let (responses, failure) = reported_topics(view);
     if responses.iter().any(|(_, topics)| topics.degraded_omitted > 0) {
         return unknown(

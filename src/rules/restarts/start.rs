@@ -1,13 +1,15 @@
-//! What must have ended before a stopped node starts: its process, and its session in ZooKeeper.
+//! What the start of a stopped node needs: its process and its session in ZooKeeper have ended, and its disk was read if
+//! other brokers depend on it.
 
 use crate::facts::node::Life;
+use crate::facts::retired::is_new_broker;
 use crate::facts::standing::are_lists_kept;
 use crate::facts::start::{has_ended, has_no_process};
-use crate::facts::subject::Subject;
+use crate::facts::subject::{Subject, join_first};
 use crate::facts::values::BrokerMode;
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::znodes;
-use crate::facts::{Signal, broker_id, measured, signal};
+use crate::facts::{Signal, broker_id, measured, signal, unknown};
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::condition::{Condition, applies};
 use crate::framework::remedy::Remedy;
@@ -15,13 +17,16 @@ use crate::framework::risk::{Covers, Risk};
 use crate::framework::scope::Scope;
 use crate::framework::severity::Severity;
 use crate::framework::span::{Moment, Span};
-use crate::probe::snapshot::Waiver;
-use crate::rules::manual_steps::ZOOKEEPER_BROKERS;
+use crate::probe::snapshot::{ErrorKind, Waiver};
+use crate::rules::manual_steps::{TOPICS, ZOOKEEPER_BROKERS};
+use crate::rules::replicas::last_copy::held_by;
 use crate::rules::restarts::transition::{LOCK_HOLDER, PROCESS_SETTLED};
 use crate::rules::server_file::NextFile;
+use crate::rules::server_file::missing_records::disk_of_stopped_broker;
 
 /// Every gate that starts a node evaluates these checks for it.
 pub(crate) static START_CHECKS: &[Check] = &[
+    LAST_REPLICA_ON_DISK,
     PROCESS_SETTLED.when(&HAS_STARTED_WITH_NEXT_FILE),
     PROCESS_ENDED,
     FORMER_SESSION_ENDED,
@@ -112,3 +117,57 @@ fn starts_with_zookeeper(view: &ClusterView<'_>, node: Subject) -> bool {
     let mode = view.proposal.mode.or(in_file);
     matches!(node, Subject::Broker(_)) && mode.is_none_or(|mode| !mode.is_kraft())
 }
+
+/// On the host of the broker, `disk-fits` compares the disk with these partitions instead.
+const LAST_REPLICA_ON_DISK: Check = check(Definition {
+    id: "last-replica-on-disk",
+    scope: Scope::KnownBrokers,
+    span: Span::Only(Moment::Start),
+    assertion: IS_DISK_UNNEEDED.is(true),
+    failure: Failure::Problem(Severity::Error),
+    predicate: "have no last in-sync replica on a disk that wasn't read",
+    passed: "no other broker depends on the disk of {node}",
+    failed: "other brokers depend on the disk of {node}",
+    unknown: "can't tell whether {node} still has its records",
+    because: "Kafka elects the last in-sync replica even if its directory is gone. The other brokers then delete \
+        their copies to match it.",
+    source: "Metadata: IsrNodes; KIP-966; observed on 3.9.2: consumers got no record",
+    manual_steps: &[TOPICS],
+    remedy: PROCESS_ENDED
+        .remedy
+        .worded("Repeat this command on the host of {nodes}, with --server-properties and its next file."),
+})
+.when(&HAS_UNREAD_DISK)
+.advises_on_doubt()
+.acceptable(Risk::of_doubt(
+    Waiver::LastReplicaOnDisk,
+    "If the disk lacks one of these partitions, the other brokers delete their copies of it.",
+));
+
+const IS_DISK_UNNEEDED: Signal<bool> = signal("no last in-sync replica", |view, node| {
+    // A question can name a combined node as a controller.
+    let id = node.id().map_or_else(|| broker_id(node), Ok)?;
+    let partitions: Vec<String> = held_by(view, id)?.iter().map(ToString::to_string).collect();
+    if partitions.is_empty() {
+        return measured(true, None);
+    }
+    let reason = format!(
+        "it has the last in-sync replica of {}, and its disk wasn't read",
+        join_first(&partitions, 3)
+    );
+    unknown(ErrorKind::NotTried, reason, None)
+});
+
+static HAS_UNREAD_DISK: Condition = applies("to a stopped broker, unless the gate reads its disk", |view, node| {
+    let Some(id) = node
+        .id()
+        .filter(|id| view.knows_broker(*id) && !is_new_broker(view, *id))
+    else {
+        return measured(false, None);
+    };
+    let is_read = NextFile::of(view, node).and_then(disk_of_stopped_broker).is_some();
+    measured(
+        view.observed_life(Subject::Broker(id)).seems_stopped() && !is_read,
+        None,
+    )
+});

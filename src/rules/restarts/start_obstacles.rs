@@ -1,27 +1,20 @@
 //! Why a node that is down might not start. Only its host shows the reason.
 
-use std::collections::BTreeSet;
-
-use crate::facts::generation;
-use crate::facts::mode::{is_on_zookeeper, is_registered_in};
+use crate::facts::mode::is_on_zookeeper;
 use crate::facts::releases::{NEWEST_LEVEL_FINALIZED, metadata_version};
-use crate::facts::subject::{Subject, count_nodes, join};
-use crate::facts::values::{BrokerMode, Phase};
+use crate::facts::subject::{Subject, count_nodes};
+use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
 use crate::framework::bearing::Bearing;
 use crate::framework::caution::{Caution, When};
 use crate::framework::question::Question;
 use crate::kafka::releases::metadata_version::{level_name, release};
 use crate::kafka::server_properties::settings::Mode;
-use crate::probe::snapshot::{Generation, NodeId};
+use crate::probe::snapshot::NodeId;
 use crate::rules::brokers::members::finish_removal;
-use crate::rules::commands::format_storage;
-use crate::rules::migration::formatted_disks::effect_on_rollback;
-use crate::rules::replicas::last_copy::{LastCopy, Rescue, held_by, last_copies, rule_out_unseen_copies};
+use crate::rules::replicas::lost_disk;
 use crate::rules::replicas::placement::HAS_REPLICAS;
 use crate::rules::server_file::NextFile;
-
-const READ_LOST_DISK: &str = "read-lost-disk";
 
 /// What to beware of when these nodes start. `mode` is `None` if they keep their mode.
 pub(crate) fn obstacles(nodes: &[Subject], mode: Option<Mode>, view: &ClusterView<'_>) -> Vec<Caution> {
@@ -31,17 +24,8 @@ pub(crate) fn obstacles(nodes: &[Subject], mode: Option<Mode>, view: &ClusterVie
     } else {
         None
     };
-    let mut cautions = disk_obstacles(nodes, single, view);
+    let mut cautions = lost_disk::before_start(nodes, mode, view);
     let may_be_full = !cautions.is_empty() && single.is_some_and(|id| view.knows_broker(id));
-    if nodes.iter().all(|node| has_intact_disk(*node, view)) {
-        cautions.retain(|caution| caution.when != Some(When::DiskLost));
-    } else if mode.is_some_and(|mode| !mode.is_kraft()) {
-        // A ZooKeeper broker can start with an empty directory. A directory that is formatted for KRaft would break the
-        // end of a rollback.
-        cautions.retain(|caution| !formats_disk(caution));
-    } else if cautions.iter().any(formats_disk) {
-        cautions.extend(effect_on_rollback(view).map(|caution| caution.when(When::DiskLost)));
-    }
     cautions.extend(single.and_then(|_| older_release(view)));
     cautions.extend(single.and_then(|id| lost_host(id, view)));
     cautions.extend(single.and_then(|id| damaged_metadata(id, view)));
@@ -49,22 +33,7 @@ pub(crate) fn obstacles(nodes: &[Subject], mode: Option<Mode>, view: &ClusterVie
     // A broker that is down doesn't report its free space.
     let full_disk = Caution::background("check-free-space", "If it exits again, check whether its disk is full.");
     cautions.extend(may_be_full.then(|| full_disk.when(When::StartFails)));
-
     cautions
-}
-
-/// Whether the host of the node shows its id in every log directory.
-fn has_intact_disk(node: Subject, view: &ClusterView<'_>) -> bool {
-    let Some(host) = NextFile::of(view, node).and_then(|file| file.trial.host.as_ref()) else {
-        return false;
-    };
-    let mut ids = host.directories.iter().map(|directory| directory.meta()?.node_id);
-    !host.directories.is_empty() && ids.all(|id| id == node.id())
-}
-
-/// The format is the only command among the [`disk_obstacles`].
-fn formats_disk(caution: &Caution) -> bool {
-    !caution.commands.is_empty()
 }
 
 /// A node that exits looks like one that was stopped. Only its host shows the difference.
@@ -120,137 +89,6 @@ fn lost_host(id: NodeId, view: &ClusterView<'_>) -> Option<Caution> {
         .truth(view, broker)
         .is_proven()
         .then_some(Caution { bearing, ..removal })
-}
-
-/// Whether none of these nodes may start with an empty disk.
-pub(crate) fn need_their_disks(nodes: &[Subject], view: &ClusterView<'_>) -> bool {
-    let holders: BTreeSet<NodeId> = last_copies(view).into_iter().flat_map(|copy| copy.holders).collect();
-    nodes
-        .iter()
-        .filter_map(|node| node.id())
-        .all(|id| holders.contains(&id))
-}
-
-fn disk_obstacles(nodes: &[Subject], single: Option<NodeId>, view: &ClusterView<'_>) -> Vec<Caution> {
-    let controllers = &view.known_controllers;
-    let has_all_controllers = controllers.iter().all(|id| nodes.contains(&Subject::Controller(*id)));
-    let mut cautions = if has_all_controllers && !controllers.is_empty() {
-        without_controllers(view)
-    } else {
-        Vec::new()
-    };
-    let copies = last_copies(view);
-    let last_replicas = last_replicas(nodes, &copies);
-    if last_replicas.is_empty()
-        && let Some(new_disk) = single.and_then(|id| new_disk(id, view))
-    {
-        cautions.push(new_disk);
-    } else {
-        cautions.extend(last_replicas);
-        cautions.extend(unknown_replicas(nodes, &copies, view));
-    }
-    cautions
-}
-
-/// The cautions for the start of all controllers. Only the controllers know the address of ZooKeeper once every broker
-/// runs KRaft.
-pub(crate) fn without_controllers(view: &ClusterView<'_>) -> Vec<Caution> {
-    // With formatted controllers, the brokers drop all their replicas.
-    let lost = "If the disks of all controllers are lost, read kraft-check explain controllers before you format one.";
-    let mut cautions = vec![Caution::repair("read-controllers", lost).when(When::DiskLost)];
-    let may_migrate = view
-        .brokers()
-        .any(|node| generation(node).is_some_and(|it| it != Generation::KraftOnly));
-    if may_migrate && view.probe.zookeeper.result.is_err() {
-        let template = "A controller with the migration flag exits unless ZooKeeper responds.";
-        cautions.push(Caution::repair("needs-zookeeper", template));
-    }
-    cautions
-}
-
-/// The cautions for nodes that have the last copy of a partition. They also apply to a broker that uses ZooKeeper,
-/// which starts with an empty disk without any command.
-fn last_replicas(nodes: &[Subject], copies: &[LastCopy<'_>]) -> Vec<Caution> {
-    let is_starting = |id: &NodeId| nodes.iter().any(|node| node.id() == Some(*id));
-    let copies: Vec<_> = copies
-        .iter()
-        .filter(|copy| copy.holders.iter().any(is_starting))
-        .collect();
-    if copies.is_empty() {
-        return Vec::new();
-    }
-    let holders: BTreeSet<NodeId> = copies
-        .iter()
-        .flat_map(|copy| &copy.holders)
-        .copied()
-        .filter(is_starting)
-        .collect();
-    let partitions: Vec<String> = copies.iter().map(|copy| copy.partition.to_string()).collect();
-    let template =
-        "Don't start {nodes} with an empty disk, because the other brokers would delete their copies of {partitions}.";
-    let keep_disk = Caution::requirement("keep-disk", "disk-fits", template).with("partitions", join(&partitions));
-    let keep_disk = keep_disk.about(holders.into_iter().map(Subject::Broker).collect());
-    [Some(keep_disk), after_loss(&copies)].into_iter().flatten().collect()
-}
-
-/// What to do if the disk with a last copy is lost. `None` if a separate action rescues the partitions.
-fn after_loss(copies: &[&LastCopy<'_>]) -> Option<Caution> {
-    if copies.iter().any(|copy| matches!(copy.rescue, Rescue::Elect(_))) {
-        return None;
-    }
-    let caution = if copies.iter().any(|copy| copy.rescue == Rescue::Later) {
-        let template = "If a disk is lost, start the other brokers, wait a minute, and run {question} again.";
-        Caution::requirement("start-others-first", "disk-fits", template).refers_to(Question::status())
-    } else {
-        Caution::requirement(
-            READ_LOST_DISK,
-            "disk-fits",
-            "If the disk is lost, follow kraft-check explain lost-disk.",
-        )
-    };
-    Some(caution.when(When::DiskLost))
-}
-
-/// While the partitions aren't known, any broker can have the last in-sync replica of one.
-fn unknown_replicas(nodes: &[Subject], copies: &[LastCopy<'_>], view: &ClusterView<'_>) -> Option<Caution> {
-    let holders: BTreeSet<&NodeId> = copies.iter().flat_map(|copy| &copy.holders).collect();
-    let brokers = nodes
-        .iter()
-        .filter(|node| matches!(node, Subject::Broker(_)))
-        .filter_map(|node| node.id());
-    let others: Vec<NodeId> = brokers.filter(|id| !holders.contains(id)).collect();
-    let is_unknown = !others.is_empty() && rule_out_unseen_copies(view, &others).is_err();
-    let caution = Caution::requirement(
-        READ_LOST_DISK,
-        "disk-fits",
-        "If a disk was replaced, first read kraft-check explain lost-disk.",
-    );
-    is_unknown.then(|| caution.when(When::DiskLost))
-}
-
-/// What to do if the disk of the node was replaced. A broker that uses ZooKeeper needs no formatted disk.
-fn new_disk(id: NodeId, view: &ClusterView<'_>) -> Option<Caution> {
-    if view.known_controllers.contains(&id) {
-        let question = Question::gate("replace-controller").about_id(Some(Subject::Controller(id)));
-        let follow = Caution::repair("replace-controller", "If its disk was replaced, follow {question}.");
-        return view
-            .live_leader()
-            .is_ok()
-            .then(|| follow.when(When::DiskLost).refers_to(question));
-    }
-    let is_registered = is_registered_in(view, id, BrokerMode::Kraft).is_proven();
-    if !is_registered && !view.phase().is_without_zookeeper() {
-        return None;
-    }
-    let is_only_broker = view.log().is_ok() && view.known_brokers.iter().all(|other| *other == id);
-    let format = Caution::background(
-        "format-disk",
-        "If a disk was replaced, first run {command}, and chown -R the directory to the user of Kafka.",
-    );
-    let format = format
-        .when(When::DiskLost)
-        .command(format_storage(view, "FILE").arg("--ignore-formatted"));
-    (is_only_broker || held_by(view, id).is_ok()).then_some(format)
 }
 
 /// Warns against a release that is too old for `metadata.version`. During an upgrade, the former release still works.

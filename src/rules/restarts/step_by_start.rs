@@ -4,12 +4,13 @@
 //! and `controller-keeps-flag` reports a controller that has registered without it.
 
 use crate::facts::control::is_controlled_by;
-use crate::facts::migration_state::{MIGRATION_STATE, is_migrated};
+use crate::facts::migration_state::is_migrated;
 use crate::facts::mode::{all_in_mode, any_in_mode};
 use crate::facts::node::Life;
 use crate::facts::retired::is_new_broker;
+use crate::facts::start::awaits_only_stopped_brokers;
 use crate::facts::subject::Subject;
-use crate::facts::values::{BrokerMode, Control, Phase, ZkMigrationState};
+use crate::facts::values::{BrokerMode, Control, Phase};
 use crate::facts::view::ClusterView;
 use crate::framework::config_change::ConfigChange;
 use crate::framework::question::Question;
@@ -73,17 +74,6 @@ impl StepByStart {
             Self::MovesToKraft => &START_WITH_ZOOKEEPER,
         }
     }
-}
-
-fn awaits_only_stopped_brokers(view: &ClusterView<'_>) -> bool {
-    let is_waiting = MIGRATION_STATE
-        .is(ZkMigrationState::PreMigration)
-        .truth(view, Subject::Quorum);
-    let may_be_waiting = is_waiting.may_be()
-        && is_controlled_by(view, Control::Broker).is_proven()
-        && view.has_controllers()
-        && !view.leadership().seems_lost();
-    (is_waiting.is_proven() || may_be_waiting) && !any_in_mode(view, BrokerMode::Zookeeper).is_proven()
 }
 
 /// If no controller responds, a rollback can have stopped them, so no answer starts them unasked.

@@ -5,7 +5,7 @@ use crate::facts::subject::{Subject, join_first};
 use crate::facts::view::ClusterView;
 use crate::facts::{Signal, signal};
 use crate::framework::bearing::Bearing;
-use crate::framework::caution::{Caution, When};
+use crate::framework::caution::Caution;
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::config_change::ConfigChange;
 use crate::framework::excuse::Excuse;
@@ -23,10 +23,10 @@ use crate::probe::snapshot::Waiver;
 use crate::rules::documentation;
 use crate::rules::manual_steps::{DIRECTORY_VERSION, JAAS_FILE, NEW_CONFIGURATION};
 use crate::rules::migration::formatted_disks::restore_old_format;
+use crate::rules::replicas::lost_disk::{self, BRING_DISK_BACK, RESTORE_META};
 use crate::rules::replicas::stray_records::STRAY_RECORDS;
 use crate::rules::server_file::consequences::with_consequences;
 use crate::rules::server_file::differences::differences;
-use crate::rules::server_file::disks::has_no_data;
 use crate::rules::server_file::flaw::Flaw;
 use crate::rules::server_file::lost_id::{self, RESTORE_ID};
 use crate::rules::server_file::repairs::repair_of;
@@ -214,11 +214,11 @@ pub(super) const DISK_FITS: Check = check(Definition {
     )
 })
 .never("Don't format a directory of a broker that has data elsewhere.")
-.acceptable(Risk::of_doubt(
-    Waiver::DiskFits,
-    "With a wrong directory, the node exits, or loses the records that have no other replica.",
-))
-.acceptable_one_by_one(single_flaws!(disks::flaws, FAILS));
+.acceptable(Risk::of_doubt(Waiver::DiskFits, WRONG_DISK))
+.acceptable_one_by_one(single_flaws!(disks::flaws, WRONG_DISK));
+
+const WRONG_DISK: &str = "With a wrong directory, the node exits, or the cluster loses the records that no other \
+    in-sync replica has.";
 
 const CORRECT_DISK: Remedy = Remedy::new(
     "correct-directories",
@@ -234,6 +234,14 @@ const CORRECT_DISK: Remedy = Remedy::new(
     Alternative {
         only_where: |view| NextFile::of_question(view).and_then(lost_id::find).is_some(),
         remedy: RESTORE_ID,
+    },
+    Alternative {
+        only_where: |view| NextFile::of_question(view).and_then(lost_disk::restore_meta).is_some(),
+        remedy: RESTORE_META,
+    },
+    Alternative {
+        only_where: |view| NextFile::of_question(view).is_some_and(lost_disk::is_data_missing),
+        remedy: BRING_DISK_BACK,
     },
     Alternative {
         only_where: |view| NextFile::of_question(view).is_some_and(disks::only_lack_rights),
@@ -523,20 +531,13 @@ fn repair_of_disk(file: NextFile<'_, '_>) -> Option<Caution> {
     {
         return None;
     }
-    if (file.is_new_broker() || file.is_replacement()) && has_no_data(file) {
+    if (file.is_new_broker() || file.is_replacement()) && disks::has_no_data(file) {
         let template = "A new disk needs the format command that this gate prints without a file.";
         return Some(Caution::repair("format-first", template));
     }
     let is_new = file.settings.mode() == Mode::MigratingController && !file.view.voters.contains(&file.id());
-    Some(if is_new {
-        Caution::repair(
-            "format-controller",
-            "A new controller needs the format command that this gate prints without a file.",
-        )
-    } else {
-        let template = "If the disk is lost, read kraft-check explain lost-disk, and ask without --server-properties.";
-        Caution::repair("replace-disk", template).when(When::DiskLost)
-    })
+    let template = "A new controller needs the format command that this gate prints without a file.";
+    is_new.then(|| Caution::repair("format-controller", template))
 }
 
 pub(crate) const NOTICES: [&Notice; 6] = [

@@ -5,7 +5,8 @@
 //!
 //! 1. `lost_directories`: the file keeps each directory that the running node reports. Any host can check this.
 //! 2. `lost_id` and `identities`: the `meta.properties` in each directory belongs to this cluster, this node and this mode.
-//! 3. The node can use the directories: permissions, free space, duplicates, and the place of the metadata log.
+//! 3. The directories have the records that only this broker has (`missing_records.rs`), and the node can use them:
+//!    permissions, free space, duplicates, and the place of the metadata log.
 //!
 //! The last two rounds need the host of the node. An empty directory is expected in two cases: a new node
 //! (`may_be_empty`), and a move that the operator has accepted (`is_move_accepted`).
@@ -22,8 +23,9 @@ use crate::kafka::server_properties::settings::{LOG_DIRS, METADATA_DIR, Mode};
 use crate::kafka::server_properties::{Meta, Obstacle};
 use crate::probe::snapshot::NodeKind;
 use crate::probe::snapshot::trial::{Directory, DirectoryContent, DiskUsage, Host};
+use crate::rules::replicas::last_copy::may_start_empty;
 use crate::rules::server_file::flaw::{Cure, Flaw};
-use crate::rules::server_file::{DIRECTORIES, NextFile, lost_id};
+use crate::rules::server_file::{DIRECTORIES, NextFile, lost_id, missing_records};
 
 /// A node needs some blocks for its checkpoints and the first records.
 const FREE_BYTES_MIN: u64 = 1024 * 1024;
@@ -36,6 +38,7 @@ pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
         }
     }
     let mut flaws = file.apply_to_file(&[
+        (missing_records::flaws, &[DIRECTORIES]),
         (usage, &[]),
         (duplicates, &[]),
         (metadata_log, &[DIRECTORIES]),
@@ -76,11 +79,26 @@ fn flaw(file: NextFile<'_, '_>, directory: &Directory, rest: &str) -> Flaw {
     file.flaw(name, format!("names {}, {rest}", directory.path))
 }
 
-fn is_empty(directory: &Directory) -> bool {
+fn lacks_meta(directory: &Directory) -> bool {
     matches!(
         directory.content,
         DirectoryContent::Missing | DirectoryContent::WithoutMeta
     )
+}
+
+fn is_empty(directory: &Directory) -> bool {
+    lacks_meta(directory) && !directory.usage.has_data
+}
+
+/// The directories that have data, but have lost their `meta.properties`.
+pub(crate) fn without_meta<'a>(file: NextFile<'a, '_>) -> Vec<&'a Directory> {
+    directories(file).filter(|it| lacks_meta(it) && !is_empty(it)).collect()
+}
+
+/// Whether a directory of a stopped node is empty, and no other one is wrong.
+pub(crate) fn has_empty_directory(file: NextFile<'_, '_>) -> bool {
+    let is_own = |it: &Directory| it.meta().is_some_and(|meta| problem_of_meta(file, meta).is_none());
+    !file.trial.is_running && directories(file).any(is_empty) && directories(file).all(|it| is_empty(it) || is_own(it))
 }
 
 /// The format command needs the written file, so it belongs to the step. A container runs it at its start.
@@ -195,10 +213,20 @@ fn identities(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let Some(host) = &file.trial.host else {
         return Vec::new();
     };
-    host.directories
-        .iter()
-        .filter_map(|it| Some(flaw(file, it, &problem(file, host, it)?).without_way_past()))
-        .collect()
+    let judge = |directory: &Directory| {
+        let flaw = flaw(file, directory, &problem(file, host, directory)?);
+        Some(if is_empty(directory) && can_be_refilled(file) {
+            flaw
+        } else {
+            flaw.without_way_past()
+        })
+    };
+    host.directories.iter().filter_map(judge).collect()
+}
+
+/// A broker that uses ZooKeeper prepares a new disk itself, and copies its partitions from their leaders.
+fn can_be_refilled(file: NextFile<'_, '_>) -> bool {
+    !file.trial.is_running && !file.settings.mode().is_kraft() && may_start_empty(file.view, file.id())
 }
 
 fn problem(file: NextFile<'_, '_>, host: &Host, directory: &Directory) -> Option<String> {
@@ -210,10 +238,11 @@ fn problem(file: NextFile<'_, '_>, host: &Host, directory: &Directory) -> Option
         }
         DirectoryContent::Obstacle(Obstacle::NotTried(_)) => None,
         _ if may_be_empty(file) || is_move_accepted(file) => None,
-        _ if file.is_new_broker() => Some("which isn't formatted".to_owned()),
-        _ if !mode.is_broker() && !file.trial.is_running => Some("which isn't formatted".to_owned()),
         // A ZooKeeper broker writes `meta.properties` into an additional directory when it starts.
         _ if !mode.is_kraft() && host.directories.iter().any(|other| other.meta().is_some()) => None,
+        _ if !is_empty(directory) => Some("which has data, but no meta.properties".to_owned()),
+        _ if file.is_new_broker() => Some("which isn't formatted".to_owned()),
+        _ if !mode.is_broker() && !file.trial.is_running => Some("which isn't formatted".to_owned()),
         _ => Some("which has no meta.properties, so it isn't the data of this node".to_owned()),
     }
 }
@@ -437,7 +466,9 @@ fn unread(file: NextFile<'_, '_>) -> Vec<Flaw> {
 
 /// A stopped broker doesn't report its directories. A failed disk looks like a typo, so a person decides.
 fn missing_data(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    if file.trial.is_running || may_be_empty(file) || file.trial.host.is_none() || !file.settings.mode().is_broker() {
+    // `identities` reports a disk without any data.
+    let has_disk = directories(file).any(|it| !is_empty(it));
+    if file.trial.is_running || may_be_empty(file) || !has_disk || !file.settings.mode().is_broker() {
         return Vec::new();
     }
     let registered = file
@@ -492,7 +523,5 @@ fn owner(file: NextFile<'_, '_>) -> Vec<Flaw> {
 }
 
 pub(super) fn has_no_data(file: NextFile<'_, '_>) -> bool {
-    let Some(host) = &file.trial.host else { return false };
-    let mut contents = host.directories.iter().map(|directory| &directory.content);
-    !file.trial.is_running && contents.all(|it| matches!(it, DirectoryContent::Missing | DirectoryContent::WithoutMeta))
+    file.trial.host.is_some() && !file.trial.is_running && directories(file).all(is_empty)
 }

@@ -61,6 +61,7 @@ pub(crate) enum Cure {
     FreeSpace,
     MoveDirectory,
     AcceptMove,
+    StartOthersFirst,
     RemoveDirectoryId,
     FormatAgain,
     ChangeOverride,

@@ -44,6 +44,7 @@ fn caution(cure: Cure) -> Caution {
     }
 }
 
+#[expect(clippy::too_many_lines, reason = "a table")]
 const fn id_and_text(cure: &Cure) -> (&'static str, &'static str) {
     match cure {
         Cure::GiveDirectory { .. } => (
@@ -66,6 +67,10 @@ const fn id_and_text(cure: &Cure) -> (&'static str, &'static str) {
             "If you move the data while the node is stopped, or give up a failed disk, add \
              --accept directories-moved. Records that stay behind are lost unless another broker \
              has them. If the node starts with --override, pass the same flags to kraft-check.",
+        ),
+        Cure::StartOthersFirst => (
+            "start-others-first",
+            "Start the other nodes first, and ask again a minute later. They show which records this disk must have.",
         ),
         Cure::RemoveDirectoryId => (
             "remove-directory-id",

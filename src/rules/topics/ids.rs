@@ -13,6 +13,7 @@ use serde_json::json;
 use crate::facts::control::is_controlled_by;
 use crate::facts::evidence::{Evidence, Source};
 use crate::facts::period::Period;
+use crate::facts::start::awaits_only_stopped_brokers;
 use crate::facts::subject::{Subject, join, list};
 use crate::facts::values::Control;
 use crate::facts::view::ClusterView;
@@ -450,11 +451,15 @@ pub(crate) const REPLICA_IDS_VISIBLE: Check = check(Definition {
     failed: "a broker hides the topic ids of its replicas",
     unknown: "can't check the topic ids of the replicas",
     because: "The migration empties a replica that has another id than its topic. A broker only \
-        reports that to a user with ClusterAction. On its host, --server-properties reads the disk instead.",
+        reports that while it runs, and to a user with ClusterAction. On its host, --server-properties reads the disk instead.",
     source: "KAFKA-14190; KafkaApis.scala: handleFetchRequest",
     manual_steps: &[ID_ON_DISK, ID_OF_BROKERS],
-    remedy: REACH_ALL_REPLICAS,
+    remedy: Remedy::new(
+        "ask-on-host",
+        "Repeat this command on the host of the broker, with --server-properties and its next file.",
+    ),
 })
+.advises_on_doubt()
 .acceptable(Risk::of_doubt(
     Waiver::ReplicasHaveTopicId,
     "If a replica has another id than its topic, the migration can delete its records.",
@@ -466,11 +471,21 @@ const MAY_READ_IDS: Signal<bool> = signal("permission to read the ids of the rep
         return measured(true, None);
     };
     let is_needed = |broker| view.proposal.stop.restarts(broker) && broker_on_this_host(view) != Some(broker);
+    if let Some(broker) = last_to_start(view).filter(|id| is_needed(*id)) {
+        let reason = format!("broker {broker} is down, so only its disk shows them");
+        return unknown(ErrorKind::NotTried, reason, evidence);
+    }
     match unread_brokers(ids).find(|(broker, error)| error.kind.is_access_denied() && is_needed(*broker)) {
         Some((_, error)) => unavailable(error.clone(), evidence),
         None => measured(true, evidence),
     }
 });
+
+/// The stopped broker in the question, if its start begins the metadata migration. No later gate could check it in time.
+fn last_to_start(view: &ClusterView<'_>) -> Option<NodeId> {
+    let mut ids = view.proposal.stop.ids().into_iter();
+    ids.find(|id| view.observed_life(Subject::Broker(*id)).seems_stopped() && awaits_only_stopped_brokers(view))
+}
 
 /// If ZooKeeper can't be read at all, `zookeeper-not-checked` warns instead.
 pub(crate) const TOPIC_IDS_NOT_CHECKED: Notice = Notice {

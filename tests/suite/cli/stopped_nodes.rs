@@ -141,12 +141,18 @@ fn health_of_a_node_is_found_through_another_broker() {
 
 #[test]
 fn nodes_that_are_down_may_start() {
+    // Without any broker, nothing shows which one has the last in-sync replicas.
+    let with_whole_disk = "3 --accept last-replica-on-disk";
     for (phase, flags, nodes) in [
         ("broker-1-on-kraft", "--controllers 1 --fault 3001=down", "3001"),
         ("broker-1-on-kraft", "--controllers 1 --fault 3=down", "3,3001"),
         ("broker-1-on-kraft", "--fault 3001=down --fault 3002=down", "3001,3002"),
         ("broker-1-on-kraft", "--fault 2=down --fault 3=down", "2,3"),
-        ("finalized", "--fault 1=down --fault 2=down --fault 3=down", "3"),
+        (
+            "finalized",
+            "--fault 1=down --fault 2=down --fault 3=down",
+            with_whole_disk,
+        ),
     ] {
         let held = HeldRehearsal::at(phase, &format!("--brokers 3 {flags}"));
         let ran = held

@@ -70,7 +70,17 @@ impl Operator<'_> {
                 .map(String::as_str)
                 .take_while(|it| !it.starts_with('-'))
                 .collect();
-            self.run(&format!("only if {}", name.join(" ")), &words)
+            let name = format!("only if {}", name.join(" "));
+            let elsewhere = self.run(&name, &words);
+            let referral = elsewhere.actions().into_iter().find(|it| it.id() == "ask-on-host");
+            let Some(id) = referral.and_then(|_| action.nodes().first().copied()) else {
+                return elsewhere;
+            };
+            let file = self.deployment.lab.file(id).display().to_string();
+            self.run(
+                &name,
+                &[words.clone(), vec!["--server-properties".to_owned(), file]].concat(),
+            )
         });
         if permission
             .as_ref()

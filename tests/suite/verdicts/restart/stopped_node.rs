@@ -1,5 +1,7 @@
 //! The gate of a rolling step, asked about a node that is down.
 
+use std::sync::Arc;
+
 use kraft_check::engine::addendum::Addendum;
 use kraft_check::facts::subject::Subject;
 use kraft_check::probe::snapshot::{NodeId, Snapshot, Waiver};
@@ -11,7 +13,9 @@ use kraft_check::simulator::{Cluster, Mode};
 use support::random::all_or_some;
 use support::simulated::situations::{Addresses, CONTROLLERS, happen, snapshot};
 
+use crate::harness::acceptance::{accepting, closing_checks, printed_acceptances};
 use crate::harness::gates::{gate, restart};
+use crate::harness::next_file::trial;
 use crate::unknown::hidden::every_fault;
 use crate::verdicts::restart::reruns::{on_host, subject};
 use crate::verdicts::restart::step_by_start::{in_phase, observe};
@@ -30,12 +34,16 @@ fn ask(position: usize, id: NodeId, snapshot: &Snapshot) -> Report {
     gate(STAGES[position], Some(subject(id)), snapshot)
 }
 
-/// A person says that the node has no process.
+/// A person says that the node has no process, and vouches for the topic ids on its disk if it is down.
 async fn ask_about_ended(position: usize, id: NodeId, cluster: &Cluster) -> Report {
     let mut snapshot = observe(cluster).await;
     snapshot.expected.any_order = true;
     snapshot.expected.accepted.insert(Waiver::ProcessEnded);
-    ask(position, id, &snapshot)
+    let answer = ask(position, id, &snapshot);
+    if cluster.is_listening(id) || closing_checks(&answer) != ["replica-ids-visible"] {
+        return answer;
+    }
+    ask(position, id, &accepting(snapshot, [Waiver::ReplicasHaveTopicId]))
 }
 
 fn first_action(report: &Report) -> (&str, &[Subject]) {
@@ -101,15 +109,24 @@ async fn process_without_a_port_keeps_its_gate_closed() {
     );
 }
 
-#[tokio::test(start_paused = true)]
-async fn two_stopped_brokers_only_start_in_a_round() {
-    let cluster = happen(&[(1, Down), (2, Down)], &in_phase("metadata-copied"));
-    let alone = ask_about_ended(2, 2, &cluster).await;
-    assert_eq!(first_action(&alone), ("start-node", &[Subject::Broker(1)][..]));
-    let mut snapshot = observe(&cluster).await;
-    snapshot.expected.at_once = Some(2);
+/// Broker 3 has a replica of every partition. Brokers 1 and 2 share one if `are_neighbours`.
+async fn start_of_two(are_neighbours: bool, at_once: Option<usize>) -> Report {
+    let mut cluster = in_phase("metadata-copied");
+    let partitions = Arc::make_mut(&mut cluster.topics)
+        .iter_mut()
+        .flat_map(|it| &mut it.partitions);
+    for (partition, own) in partitions.zip([1, 2].into_iter().cycle()).skip(are_neighbours.into()) {
+        (partition.replicas, partition.in_sync, partition.leader) = (vec![3, own], vec![3, own], Some(3));
+    }
+    let mut snapshot = observe(&happen(&[(1, Down), (2, Down)], &cluster)).await;
+    snapshot.expected.at_once = at_once;
     snapshot.expected.accepted.insert(Waiver::ProcessEnded);
-    let in_round = ask(2, 2, &snapshot);
+    ask(2, 2, &snapshot)
+}
+
+#[tokio::test(start_paused = true)]
+async fn stopped_brokers_only_start_together_if_they_can_be_one_round() {
+    let in_round = start_of_two(false, Some(2)).await;
     assert_eq!(in_round.verdict, Verdict::Complete, "{}", in_round.summary);
 }
 

@@ -1,27 +1,22 @@
 //! What `sidecar.sh` may start. `tests/real_kafka/sidecars/stopped_nodes.rs` runs the script itself.
 
-use kraft_check::facts::subject::Subject;
 use kraft_check::probe::snapshot::NodeId;
 use kraft_check::report::UnattendedStart::{self, Allowed, NeedsPerson, NeedsZookeeper, Refused};
 use kraft_check::simulator::Fault::{self, Down, TopicIdLost, ZookeeperDown};
-use kraft_check::simulator::{Cluster, Mode, settings};
+use kraft_check::simulator::{Cluster, Mode};
 use support::simulated::situations::{BROKERS, CONTROLLERS, happen};
 
 use crate::harness::gates::restart;
-use crate::verdicts::restart::step_by_start::{in_phase, observe, with_file};
+use crate::verdicts::restart::reruns::{on_host, subject};
+use crate::verdicts::restart::step_by_start::{in_phase, observe};
 
 const ALL_CONTROLLERS: [(NodeId, Fault); 3] = [(3001, Down), (3002, Down), (3003, Down)];
 const ALL_BROKERS: [(NodeId, Fault); 3] = [(1, Down), (2, Down), (3, Down)];
 
 /// The node has the file with which it runs in `of_file`.
 async fn judge(id: NodeId, of_file: &Cluster, now: &Cluster) -> UnattendedStart {
-    let file = settings::file(of_file, id).expect("a node");
-    let node = if BROKERS.contains(&id) {
-        Subject::Broker(id)
-    } else {
-        Subject::Controller(id)
-    };
-    let report = restart(&[node], &with_file(observe(now).await, id, &file));
+    let node = subject(id);
+    let report = restart(&[node], &on_host(observe(now).await, id, of_file, now));
     println!("{node}: {}", report.summary);
     report.unattended_start.expect("a judgement")
 }

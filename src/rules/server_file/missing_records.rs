@@ -1,0 +1,109 @@
+//! Whether a stopped broker has the records on its disk that no running broker can give it back.
+//!
+//! Kafka creates a missing partition directory without a word. If that replica is the last one in sync, it becomes the
+//! leader, and the other brokers delete their copies to match it.
+
+use crate::facts::statements::is_given_up;
+use crate::facts::subject::{Subject, join_first};
+use crate::probe::snapshot::Partition;
+use crate::probe::snapshot::trial::{DirectoryContent, Host};
+use crate::rules::replicas::last_copy::{LastCopy, are_copies_known, last_copies};
+use crate::rules::server_file::NextFile;
+use crate::rules::server_file::flaw::{Cure, Flaw};
+use crate::rules::topics::reported::{is_online, reported_topics};
+
+/// How many partitions a message names.
+const NAMES_MAX: usize = 3;
+
+pub(super) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let Some(host) = disk_of_stopped_broker(file) else {
+        return Vec::new();
+    };
+    let flaws = [
+        last_replicas(file),
+        only_replicas(file, host),
+        unseen_replicas(file, host),
+    ];
+    flaws.into_iter().flatten().collect()
+}
+
+/// `None` unless kraft-check has read all log directories of a broker that has no process.
+pub(crate) fn disk_of_stopped_broker<'v>(file: NextFile<'v, '_>) -> Option<&'v Host> {
+    let host = file.trial.host.as_ref()?;
+    let mut contents = host.directories.iter().map(|directory| &directory.content);
+    let is_read = !contents.any(|it| matches!(it, DirectoryContent::Obstacle(_)));
+    let is_stopped = !file.trial.is_running && host.process.is_none();
+    (is_read && is_stopped && file.settings.mode().is_broker()).then_some(host)
+}
+
+/// The partitions whose last in-sync replica should be on this disk, but isn't.
+pub(crate) fn missing_last_copies<'a>(file: NextFile<'_, 'a>) -> Vec<LastCopy<'a>> {
+    let Some(host) = disk_of_stopped_broker(file) else {
+        return Vec::new();
+    };
+    let is_missing = |partition: &Partition| {
+        let name = partition.to_string();
+        !host.degraded_partitions.contains(&name) || host.lost_partitions.contains(&name)
+    };
+    let mut copies = last_copies(file.view);
+    copies.retain(|copy| copy.holders.contains(&file.id()) && is_missing(copy.partition));
+    copies
+}
+
+/// If the other disks are lost too, one broker must start first. So the flaw is only final while another broker with a
+/// copy is running, and can be elected.
+fn last_replicas(file: NextFile<'_, '_>) -> Option<Flaw> {
+    let view = file.view;
+    let mut copies = missing_last_copies(file);
+    let has_other_copy = |it: &Partition| it.replicas.iter().any(|id| *id != file.id() && !is_given_up(view, *id));
+    copies.retain(|copy| has_other_copy(copy.partition));
+    let names: Vec<String> = copies.iter().map(|copy| copy.partition.to_string()).collect();
+    let flaw = lacks(
+        file,
+        &names,
+        "whose last in-sync replica was here, so other brokers would delete their copies",
+    )?;
+    let has_running_copy = |it: &Partition| it.replicas.iter().any(|id| is_online(view, it, *id));
+    Some(if copies.iter().any(|copy| has_running_copy(copy.partition)) {
+        flaw.without_way_past()
+    } else {
+        flaw
+    })
+}
+
+/// The records can still be on the disk that this one was copied from.
+fn only_replicas(file: NextFile<'_, '_>, host: &Host) -> Option<Flaw> {
+    let (_, topics) = reported_topics(file.view).0.into_iter().next()?;
+    let own = topics.degraded.iter().filter(|it| it.replicas == [file.id()]);
+    let mut names: Vec<String> = own.map(Partition::to_string).collect();
+    names.retain(|name| host.lost_partitions.contains(name));
+    lacks(file, &names, "of which no other broker has a copy")
+}
+
+/// While the cluster doesn't show which replicas are the last ones, only a whole disk may start.
+fn unseen_replicas(file: NextFile<'_, '_>, host: &Host) -> Option<Flaw> {
+    if file.is_new_broker() || are_copies_known(file.view, file.id()) {
+        return None;
+    }
+    let reason = format!(
+        "and nothing shows whether {} has the last in-sync replica",
+        Subject::Broker(file.id())
+    );
+    let names: Vec<String> = host.lost_partitions.iter().cloned().collect();
+    let log_dirs = file.settings.log_directories();
+    let mut directories = host.directories.iter();
+    let unused = directories.find(|it| it.usage.lacks_checkpoint && log_dirs.contains(&it.path.as_str()));
+    let is_incomplete = |path| format!("names {path}, which is new or incomplete, {reason} of a partition");
+    let flaw = lacks(file, &names, &reason)
+        .or_else(|| unused.map(|it| file.flaw(file.settings.directories_name(), is_incomplete(&it.path))))?;
+    Some(flaw.doubt().cure(Cure::StartOthersFirst))
+}
+
+/// The code of the flaw stands for all these partitions.
+fn lacks(file: NextFile<'_, '_>, partitions: &[String], reason: &str) -> Option<Flaw> {
+    let clause = format!("lacks the records of {}, {reason}", join_first(partitions, NAMES_MAX));
+    (!partitions.is_empty()).then(|| Flaw {
+        value: Some(partitions.join(",")),
+        ..file.flaw(file.settings.directories_name(), clause)
+    })
+}
