@@ -96,6 +96,8 @@ pub struct Step {
     pub stop_checks: &'static [&'static [StopCheck]],
     /// The step has been taken if there are such checks, and all pass. The first one counts the nodes.
     pub done: &'static [Check],
+    /// For a step without a turn: what the node in `--server-properties` has done, if it has taken its part.
+    pub done_by_node: fn(&ClusterView<'_>, Subject) -> Option<String>,
     /// What an open gate warns about.
     pub notices: &'static [Notice],
     pub omits: &'static [Omission],
@@ -125,6 +127,7 @@ impl Step {
             checks: &[],
             stop_checks: &[],
             done: &[],
+            done_by_node: |_, _| None,
             notices: &[],
             omits: &[],
             turn: None,

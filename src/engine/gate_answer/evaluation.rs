@@ -209,9 +209,9 @@ fn evaluate_cluster(query: &GateQuery<'_>, checks: &[&'static Check], mut done: 
     if let Some(way_out) = query.step.way_out {
         excuse_guards(way_out, &mut results, query.view());
     }
-    if done.is_some() && !query.nodes.is_empty() {
+    if done.is_some() && (!query.nodes.is_empty() || query.view().proposal.file_of.is_some()) {
         // A play must get past the nodes that are done, to reach the one that is down.
-        results.retain(|result| !is_hidden_by_offline_node(result, query.view()));
+        results.retain(|result| !is_hidden_by_offline_node(result, query));
     }
     if done.is_none() {
         add_results_of_due_step(&mut results, turn, checks, query);
@@ -248,9 +248,12 @@ fn is_way_out_blocked(query: &GateQuery<'_>) -> bool {
     restarts_brokers && query.evaluator.verdict(of_cluster) == Verdict::Blocked
 }
 
-fn is_hidden_by_offline_node(result: &CheckResult, view: &ClusterView<'_>) -> bool {
+/// The first controllers have no leader until a majority has started, and that hides most dangers.
+fn is_hidden_by_offline_node(result: &CheckResult, query: &GateQuery<'_>) -> bool {
+    let view = query.view();
     let subject = result.finding.subject;
-    result.may_hide_danger && subject.id().is_some() && view.life(subject).seems_offline()
+    let awaits_majority = query.gate.starts_controllers && view.leadership().seems_lost();
+    result.may_hide_danger && (awaits_majority || subject.id().is_some() && view.life(subject).seems_offline())
 }
 
 /// Adds the results that only matter while the step hasn't been taken. `checks` have been evaluated already.
@@ -462,7 +465,7 @@ fn find_done(query: &GateQuery<'_>) -> Option<String> {
     let mut proofs = query.evaluator.results(last.done);
     worst_first(&mut proofs);
     if verdict(&proofs) != Verdict::Complete {
-        return None;
+        return (last.done_by_node)(query.view(), query.view().proposal.file_of?);
     }
     let first = proofs.first()?;
     match stage_clause(last.done, Verdict::Complete, &proofs) {

@@ -5,8 +5,10 @@ use crate::engine::check_result::CheckResult;
 use crate::engine::coverage::Coverage;
 use crate::engine::gate::{Gate, GateQuery, Parameter, Steps};
 use crate::engine::gate_answer::evaluation::{awaits_itself, evaluate_turn};
+use crate::facts::cluster::{cluster_ids, required_cluster_id};
 use crate::facts::control::sets_up_controller;
 use crate::facts::course::Sign;
+use crate::facts::mode::ZK_MIGRATION_READY;
 use crate::facts::subject::Subject;
 use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
@@ -46,6 +48,7 @@ pub static QUORUM_PROVISIONED: Gate = Gate {
 static COMPLETE_QUORUM: Step = Step {
     after: Some(&quorum_provisioned::QUORUM_PROVISIONED),
     done: quorum_provisioned::QUORUM_PROVISIONED.checks,
+    done_by_node: runs_in_cluster,
     notices: PROVISION_QUORUM.notices,
     mode: PROVISION_QUORUM.mode,
     omits: &[Omission {
@@ -54,6 +57,17 @@ static COMPLETE_QUORUM: Step = Step {
     }],
     ..Step::new(PROVISION_QUORUM.text)
 };
+
+/// A play must get past the controllers that run, to reach the one that has failed to start.
+fn runs_in_cluster(view: &ClusterView<'_>, controller: Subject) -> Option<String> {
+    let id = required_cluster_id(view)?;
+    let is_reported = cluster_ids(view)
+        .get(id)
+        .is_some_and(|it| it.contains(&Some(controller)));
+    let is_on_disk = view.probe.trial.as_ref().and_then(|it| it.cluster_id_on_disk()) == Some(id);
+    let has_flag = ZK_MIGRATION_READY.truth(view, controller).is_proven();
+    (has_flag && (is_reported || is_on_disk)).then(|| format!("{controller} runs with the migration flag"))
+}
 
 pub static BROKERS_IN_MIGRATION: Gate = Gate {
     parameter: Parameter::Turn(Scope::ExpectedBrokers),

@@ -394,6 +394,20 @@ impl Replay {
         let address = self.ports[&id].controller;
         self.lab
             .eventually(|| TcpStream::connect(address).map_err(|error| error.to_string()));
+        if self.controllers.first() == Some(&id) {
+            self.require_done(Step::QuorumProvisioned, id);
+        }
+    }
+
+    /// A play that runs again must get past this node, whichever other nodes have started.
+    fn require_done(&mut self, step: Step, id: i32) {
+        let gate = line("before each restart");
+        let options = self.acceptances_of_doubts(&gate.replace(" --wait", ""), step, id);
+        let answer = self.ask(&format!("{gate}{options} --timeout 1m"), step, id);
+        if answer["exit_code"] != 4 {
+            let refusal = format!("{step:?} {id}, once more: {}", answer["summary"]);
+            self.tally.refusals.push(refusal);
+        }
     }
 
     pub(super) fn provision(&mut self) {

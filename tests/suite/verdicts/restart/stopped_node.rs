@@ -128,6 +128,54 @@ async fn start_of_two(are_neighbours: bool, at_once: Option<usize>) -> Report {
 async fn stopped_brokers_only_start_together_if_they_can_be_one_round() {
     let in_round = start_of_two(false, Some(2)).await;
     assert_eq!(in_round.verdict, Verdict::Complete, "{}", in_round.summary);
+    for (are_neighbours, at_once) in [(false, None), (false, Some(1)), (true, Some(2))] {
+        let alone = start_of_two(are_neighbours, at_once).await;
+        assert_eq!(first_action(&alone), ("start-node", &[Subject::Broker(1)][..]));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn start_that_begins_the_metadata_migration_needs_the_topic_ids_on_its_disk() {
+    let before = in_phase("broker-2-in-migration-mode");
+    let stopped = happen(&[(3, Down)], &before);
+    let elsewhere = accepting(observe(&stopped).await, [Waiver::ProcessEnded]);
+    let of_restart = restart(&[Subject::Broker(3)], &elsewhere);
+    for closed in [ask(1, 3, &elsewhere), of_restart] {
+        assert_eq!(closing_checks(&closed), ["replica-ids-visible"], "{}", closed.summary);
+        assert!(printed_acceptances(&closed).contains(&Waiver::ReplicasHaveTopicId));
+    }
+    let mut with_flag = before;
+    with_flag.restart_broker(3, Mode::Migration);
+    let with_disk = on_host(elsewhere.clone(), 3, &with_flag, &stopped);
+    for snapshot in [with_disk, accepting(elsewhere, [Waiver::ReplicasHaveTopicId])] {
+        assert_eq!(ask(1, 3, &snapshot).verdict, Verdict::Complete);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn file_on_another_host_doesnt_show_that_the_process_has_ended() {
+    let stopped = happen(&[(2, Down)], &in_phase("metadata-copied"));
+    let mut snapshot = on_host(observe(&stopped).await, 2, &in_phase("broker-2-on-kraft"), &stopped);
+    assert_eq!(ask(2, 2, &snapshot).verdict, Verdict::Complete);
+    trial(&mut snapshot).host = None;
+    assert_eq!(closing_checks(&ask(2, 2, &snapshot)), ["process-ended"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn first_step_is_done_for_each_controller_that_runs() {
+    let all = in_phase("quorum-up");
+    for stopped in [&[(3002, Down)][..], &[(3002, Down), (3003, Down)]] {
+        let cluster = happen(stopped, &all);
+        let snapshot = observe(&cluster).await;
+        let ask = |id| gate(STAGES[0], None, &on_host(snapshot.clone(), id, &all, &cluster));
+        assert_eq!(ask(3001).verdict, Verdict::Done, "{}", ask(3001).summary);
+        assert_ne!(ask(3002).verdict, Verdict::Done);
+    }
+    for fault in [Fault::FlagOff, Fault::OtherCluster] {
+        let cluster = happen(&[(3001, fault), (3002, Down)], &all);
+        let answer = gate(STAGES[0], None, &on_host(observe(&cluster).await, 3001, &all, &cluster));
+        assert!(!answer.verdict.is_yes(), "{fault:?}: {}", answer.summary);
+    }
 }
 
 /// Neither may start through this gate, and neither waits for its turn.
