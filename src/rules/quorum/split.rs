@@ -3,11 +3,13 @@
 use std::collections::BTreeSet;
 
 use crate::facts::cluster::{cluster_ids_differ, nodes_in_other_cluster};
+use crate::facts::control::all_running_without_flag;
 use crate::facts::leader::{former_addresses, newest_claims, quorum_evidence};
 use crate::facts::subject::{Subject, list};
 use crate::facts::view::ClusterView;
 use crate::facts::{Measurement, Signal, SignalResult, measured, signal, unknown};
 use crate::framework::check::{Check, Danger, guard};
+use crate::framework::question::Question;
 use crate::framework::remedy::Remedy;
 use crate::framework::scope::Scope::Quorum;
 use crate::probe::snapshot::{Configs, ErrorKind, Node, NodeKind};
@@ -29,7 +31,15 @@ pub(crate) const SEPARATE_QUORUMS: Check = guard(Danger {
          again, as kraft-check explain controllers describes. Topics that only they have are lost.",
     ),
 })
+.unless(|view| all_running_without_flag(view).is_proven(), FORMAT_ALL_BUT_ONE)
 .never("Don't format more than the first controller with --standalone.");
+
+const FORMAT_ALL_BUT_ONE: Remedy = Remedy::new(
+    "keep-one-quorum",
+    "Stop all of these controllers but one, and move their directories away. No broker uses them yet, so no data and \
+     no client is affected. Then format each with --no-initial-controllers and start it, as {question} describes.",
+)
+.refers_to(|_| Question::gate("add-controller").about_any("ID"));
 
 /// Whether several controllers lead without a common voter, and one of them is the only voter of its quorum. The epochs
 /// don't matter. The list of some node must name two of these leaders, because a clone in `-C` also has the same

@@ -15,6 +15,7 @@ use support::answers::probe_response;
 use support::simulated::endpoint;
 
 use crate::harness::gates::{gate, membership, restart};
+use crate::harness::worded::Worded;
 use crate::verdicts::upgrade::to_kafka_4::snapshot;
 
 const DYNAMIC: &str = "upgrade-finalized";
@@ -294,6 +295,24 @@ async fn standalone_controllers_are_named_in_any_epoch() {
             report.problems
         );
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn standalone_controllers_that_no_broker_uses_stop_no_client() {
+    let mut snapshot = snapshot("quorum-up", &[]).await;
+    let quorum = snapshot.probes[0].nodes.iter().find_map(Node::quorum_info);
+    let quorum = quorum.expect("a leader").clone();
+    for id in CONTROLLERS {
+        let mut own = quorum.clone();
+        (own.leader, own.directories) = (id, [(id, format!("directory-{id}"))].into());
+        own.voters.retain(|voter| voter.id == id);
+        edit(&mut snapshot, id, |node| {
+            node.quorum.result = Ok(Quorum::Leader(own.clone()));
+        });
+    }
+    let report = health(&snapshot);
+    assert_eq!(answer(&report), (Verdict::Blocked, vec!["keep-one-quorum"]));
+    assert!(report.actions[0].text().contains("no client is affected"));
 }
 
 #[tokio::test(start_paused = true)]
