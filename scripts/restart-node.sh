@@ -18,6 +18,7 @@ Don't use it if Ansible, Chef or Puppet owns FILE, because their next run would 
   --dry-run                   tries the service and the next file, and changes nothing
   --loop=VERSION              comes from roll.sh in $FLAGS. The script then doesn't wait for the gate,
                               and only restarts Kafka if roll.sh confirms it
+  --sidecar=SERVICE           comes from sidecar.sh. The script then waits neither for the gate nor for the node
 
 Example:
   restart-node.sh brokers-migrated broker/2 /etc/kafka/server.properties --cluster production
@@ -146,11 +147,16 @@ is_open_or_waiting() {
     esac
 }
 
+# Otherwise, roll.sh or sidecar.sh does the waiting.
+runs_alone() {
+    [ -z "$loop_version" ] && [ -z "$sidecar_service" ]
+}
+
 require_open_gate() { # flags
-    if [ -n "$loop_version" ]; then
-        ask_gate "$@"
-    else
+    if runs_alone; then
         ask_gate "$@" --wait
+    else
+        ask_gate "$@"
     fi
     case $code in
     "$OPEN") return ;;
@@ -241,11 +247,13 @@ stop_first() {
     if [ -z "$unit" ]; then
         return
     fi
-    sudo=
-    if [ "$(id -u)" != 0 ]; then
-        sudo='sudo -n'
+    if [ -n "$sidecar_service" ]; then
+        $sidecar_service stop || return
+    elif [ "$(id -u)" = 0 ]; then
+        systemctl stop "$unit" || return
+    else
+        sudo -n systemctl stop "$unit" || return
     fi
-    $sudo systemctl stop "$unit" || return
     if ! await_old_process "$SCRIPT_STOP_SECONDS_MAX"; then
         echo "$unit has stopped, but process $pid still runs. If that process ends later, start the service."
         return "$BLOCKED"
@@ -259,7 +267,10 @@ install_and_restart() {
     pid=$(fact pid)
     old_file=
     if ! cmp -s "$file" "$next_file"; then
-        old_file=$file.before-${step%% *}-$(date -u +%Y%m%dT%H%M%S)
+        old_file=$file.before-${step%% *}
+        if [ -z "$sidecar_service" ]; then
+            old_file=$old_file-$(date -u +%Y%m%dT%H%M%S)
+        fi
         # A link keeps the ACL and the label for SELinux. A file system without links has neither.
         ln -f "$file" "$old_file" 2>/dev/null || cp -p "$file" "$old_file"
         mv "$next_file" "$file"
@@ -339,6 +350,9 @@ set_option() { # name, value
 
 prepare() {
     require_tools kraft-check realpath mktemp cmp
+    if [ -n "$sidecar_service" ]; then
+        KAFKA_RESTART="$sidecar_service restart"
+    fi
     if [ -z "${KAFKA_RESTART:-}" ]; then
         require_tools systemctl
     fi
@@ -387,6 +401,7 @@ main() {
     service=kafka
     controller_service=
     loop_version=
+    sidecar_service=
     is_dry_run=false
     option=
     for word; do
@@ -400,6 +415,7 @@ main() {
         --service | --controller-service | --controller-file) option=$word ;;
         --service=* | --controller-service=* | --controller-file=*) set_option "${word%%=*}" "${word#*=}" ;;
         --loop=*) loop_version=${word#*=} ;;
+        --sidecar=*) sidecar_service=${word#*=} ;;
         --dry-run) is_dry_run=true ;;
         *) set -- "$@" "$word" ;;
         esac
@@ -430,7 +446,7 @@ main() {
     fi
     install_and_restart
     # With another command, Kafka can run in a container whose processes this host doesn't show.
-    if [ -z "$loop_version" ] && { [ -n "$pid" ] || [ -z "${KAFKA_RESTART:-}" ]; }; then
+    if runs_alone && { [ -n "$pid" ] || [ -z "${KAFKA_RESTART:-}" ]; }; then
         await_new_process "$@"
     fi
 }

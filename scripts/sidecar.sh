@@ -8,13 +8,15 @@
 #   FILE.tried      the connections of a controller have been tried
 #   FILE.rejected   a login was rejected
 #   FILE.done       the node has taken its last step
+#
+# restart-node.sh replaces the file and restarts Kafka.
 set -eu
 
 usage() {
     cat <<'END'
 Usage: sidecar.sh NODE FILE SERVICE [FLAGS OF THE GATE]
 
-Restarts NODE with its next properties file if the gate says that it is next.
+Restarts NODE with its next properties file if the gate says that it is next. That needs restart-node.sh.
 If Kafka is down, starts it once, unless the gate knows a reason against that.
 Don't use it if Ansible, Chef or Puppet owns FILE, because their next run would undo the step.
 
@@ -33,10 +35,6 @@ END
 # Exit codes of kraft-check.
 readonly OPEN=0 NOT_YET=1 BLOCKED=2 DONE=4 USAGE=64 DENIED=77 CONFIG=78
 readonly TOOL_MISSING=69
-# How long Kafka may still run after the restart command has returned. This is also the default of systemd.
-readonly STOP_SECONDS_MAX=90
-# The same for an init script.
-readonly SCRIPT_STOP_SECONDS_MAX=300
 
 say() { # text
     printf '%s: %s\n' "$node" "$1"
@@ -56,7 +54,7 @@ require_tools() { # names
 }
 
 # Kafka must not inherit the lock.
-run_service() { # status, start, stop or restart
+run_service() { # status or start
     $service "$1" 9>&-
 }
 
@@ -204,66 +202,56 @@ require_consent_to_finalize() {
     stop 0 "$(fact answer)"
 }
 
-# Trying the file takes a whole probe, so a node that waits for its turn doesn't. The file can cure a blocked gate.
-write_next_file() { # flags
-    if [ -e "$file.$stage" ]; then
-        if [ "$code" = "$OPEN" ]; then
-            stop "$NOT_YET" "The last restart had no effect. Make sure that Kafka uses $file. To try again, delete $file.$stage."
-        fi
-    elif [ "$code" = "$OPEN" ] || [ "$code" = "$BLOCKED" ]; then
-        ask_gate "$stage" "$@" --server-properties "$file" --restart-command "$service restart" -o "properties=$file.new"
-    fi
+stop_with_answer() {
     if [ "$code" = "$BLOCKED" ] || fact problem | grep -qx not-tried; then
         say_facts answer ''
         stop "$code" "Next: $(fact advice)"
-    elif [ "$code" != "$OPEN" ]; then
-        stop "$code" "$(fact answer)"
+    fi
+    stop "$code" "$(fact answer)"
+}
+
+# Trying the file takes a whole probe, so a node that waits for its turn doesn't. The file can cure a blocked gate.
+require_turn() {
+    if [ -e "$file.$stage" ] && [ "$code" = "$OPEN" ]; then
+        stop "$NOT_YET" "The last restart had no effect. Make sure that Kafka uses $file. To try again, delete $file.$stage."
+    fi
+    if [ -e "$file.$stage" ] || { [ "$code" != "$OPEN" ] && [ "$code" != "$BLOCKED" ]; }; then
+        stop_with_answer
     fi
 }
 
-# A zombie has no command line.
-is_old_process_alive() {
-    [ -n "$pid" ] && grep -qs . "/proc/$pid/cmdline"
-}
-
-await_old_process() { # seconds
-    seconds=0
-    while is_old_process_alive; do
-        if [ "$seconds" -ge "$1" ]; then
-            return "$BLOCKED"
-        fi
-        seconds=$((seconds + 1))
-        sleep 1
+say_output() {
+    printf '%s\n' "$output" | while IFS= read -r line; do
+        say "$line"
     done
 }
 
-# The stop of an init script can return at once. A new process would then fail on the lock of the old one.
-restart_service() {
-    if [ -n "$(fact stop-first)" ]; then
-        run_service stop && await_old_process "$SCRIPT_STOP_SECONDS_MAX" && run_service start
-    else
-        run_service restart && await_old_process "$STOP_SECONDS_MAX"
+restart_node() { # flags
+    script=$(dirname "$(realpath "$0")")/restart-node.sh
+    if [ ! -x "$script" ]; then
+        script=restart-node.sh
+        require_tools "$script"
     fi
-}
-
-install_and_restart() {
-    pid=$(fact pid)
-    # A link keeps the ACL and the label for SELinux. A file system without links has neither.
-    rm -f "$file.before-$stage"
-    ln "$file" "$file.before-$stage" 2>/dev/null || cp -p "$file" "$file.before-$stage"
-    mv "$file.new" "$file"
-    status=0
-    restart_service || status=$?
+    code=0
+    : >"$file.answer"
+    output=$("$script" "$stage" "$node" "$file" "--sidecar=$service" "$@" -o "lines=$file.answer" 2>&1) || code=$?
+    lines=$(cat "$file.answer")
+    rm "$file.answer"
+    remember_rejected_login
+    if [ -z "$lines" ]; then
+        stop "$code" "$output"
+    elif ! printf '%s\n' "$output" | grep -q '^Restarting Kafka'; then
+        stop_with_answer
+    fi
     touch "$file.started" "$file.$stage"
-    if [ "$status" = 0 ]; then
+    say_facts answer ''
+    say_output
+    if [ "$code" = 0 ]; then
         return
+    elif run_service status >/dev/null 2>&1; then
+        stop "$code" "To try the restart again, delete $file.$stage."
     fi
-    # While the old process runs, the new file would take the step at the next crash, without any gate.
-    if is_old_process_alive; then
-        mv "$file.before-$stage" "$file"
-        stop "$status" "The restart has failed before Kafka stopped, so the old file is back. To try again, delete $file.$stage."
-    fi
-    stop "$status" "Kafka doesn't start. $how_to_continue"
+    stop "$code" "Kafka doesn't start. $how_to_continue"
 }
 
 # The lock is kept, so a longer wait would delay the start of a broker that has crashed.
@@ -292,12 +280,8 @@ take_stage() { # stage, flags
     if [ "$stage" = finalized ]; then
         require_consent_to_finalize
     fi
-    write_next_file "$@"
-    say_facts answer ''
-    say_facts change ''
-    say_facts warning 'Warning: '
-    say_facts not-tried 'Not checked: '
-    install_and_restart
+    require_turn
+    restart_node "$@"
     await_stage "$@"
 }
 
