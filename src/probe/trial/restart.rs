@@ -92,3 +92,32 @@ fn link_to(server: &Server, command: &str, units: &[Unit], own: Option<&Server>)
     }
     found.into_iter().min_by_key(|link| !link.is_certain())
 }
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::process::CommandExt as _;
+    use std::process::{Command, Stdio};
+
+    use super::*;
+
+    /// A node that responds, but whose process is hidden, could be that other server itself.
+    #[tokio::test]
+    async fn command_for_a_stopped_node_can_stop_another_server() {
+        let mut other = Command::new("sh")
+            .arg0("java")
+            .args(["-c", "read line", "kafka.Kafka", "other.properties"])
+            .stdin(Stdio::piped())
+            .spawn()
+            .unwrap();
+        for is_running in [false, true] {
+            let trial = Trial {
+                is_running,
+                ..Trial::default()
+            };
+            let effect = effect_of("kafka-server-stop.sh", &trial).await;
+            let is_found = effect.neighbours.iter().any(|it| it.pid == other.id());
+            assert_eq!(is_found, !is_running);
+        }
+        other.wait().unwrap();
+    }
+}

@@ -90,6 +90,21 @@ async fn running_node_rebuts_an_objection_until_something_changes() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn running_node_rebuts_an_unreadable_store_only_if_no_file_has_changed() {
+    let cluster = snapshot("nothing-begun").await;
+    for (has_changed, verdict) in [(false, Verdict::Complete), (true, Verdict::Blocked)] {
+        let mut snapshot = with_file(&cluster, 1, Some(OF_BROKER), OF_BROKER);
+        trial(&mut snapshot).host = Some(Host {
+            user: Some("kafka".to_owned()),
+            unreadable: vec!["/etc/kafka/keystore.p12".to_owned()],
+            files_changed: [("PLAINTEXT".to_owned(), has_changed)].into(),
+            ..host(&cluster, 1)
+        });
+        assert_eq!(restart(&[Broker(1)], &snapshot).verdict, verdict);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn running_node_proves_a_value_only_for_its_release() {
     let cluster = snapshot("nothing-begun").await;
     let file = format!("{OF_BROKER}num.io.threads=0");

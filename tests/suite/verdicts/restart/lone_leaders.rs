@@ -2,13 +2,14 @@
 //! only for a leader whose fault is proven.
 
 use kraft_check::facts::subject::Subject::Broker;
+use kraft_check::kafka::server_properties::Obstacle;
 use kraft_check::kafka::{Error, ErrorKind};
-use kraft_check::probe::snapshot::trial::{Attempt, Host, Outcome, Peer};
+use kraft_check::probe::snapshot::trial::{Attempt, Host, Outcome, OwnListener, Peer};
 use kraft_check::probe::snapshot::{NodeKind, Partition, Snapshot, Waiver};
 use kraft_check::report::{Report, Verdict};
 use support::simulated::endpoint;
 
-use crate::harness::acceptance::{accepting, assert_needs_acceptance};
+use crate::harness::acceptance::{accepting, assert_needs_acceptance, closing_checks};
 use crate::harness::gates::restart;
 use crate::harness::next_file::{trial, with_file};
 use crate::verdicts::health::stuck_leaders::follower_that_keeps_up;
@@ -91,4 +92,25 @@ async fn only_a_leader_that_refuses_its_followers_may_take_its_partitions_offlin
         let report = ask(&unproven);
         assert!(!report.verdict.is_yes(), "{}", report.summary);
     }
+}
+
+/// Otherwise, the running node would prove that its listener works.
+#[tokio::test(start_paused = true)]
+async fn leader_without_followers_rebuts_no_flaw() {
+    let cluster = snapshot("nothing-begun").await;
+    let mut snapshot = with_file(&cluster, 1, Some(OF_BROKER), OF_BROKER);
+    let listener = OwnListener {
+        name: "PLAINTEXT".to_owned(),
+        obstacle: Some(Obstacle::Fault("the keystore has no key".to_owned())),
+        expiry: None,
+        certificate_error: None,
+        principal_error: None,
+    };
+    trial(&mut snapshot).host = Some(Host {
+        listeners: vec![listener],
+        ..host(&cluster, 1)
+    });
+    assert_eq!(ask(&snapshot).verdict, Verdict::Complete);
+    add_lone_leader(&mut snapshot);
+    assert!(closing_checks(&ask(&snapshot)).contains(&"listeners-open"));
 }
