@@ -71,7 +71,8 @@ class Agent:
 
     async def run(self) -> None:
         for stage in MIGRATION:
-            await self.follow(f"gate:{stage}", soak="0")
+            arguments = {"soak": "0"} if stage == "finalized" else {}
+            await self.follow(f"gate:{stage}", **arguments)
             if stage == "brokers-in-migration":
                 self.next_phase()  # Kafka migrates the metadata.
             await self.check(("complete",), check=stage, health=True, wait_seconds=WAIT_SECONDS)

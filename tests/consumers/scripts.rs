@@ -25,7 +25,7 @@ const MIGRATION: &str = r#"
     $shell "$recipes/check-file.sh" brokers-migrated broker/1 nodes/1.properties
     touch nodes/FINALIZE nodes/3001.properties.tried
     echo '[ $1 = status ] || NODE=3001 sh -c "$KAFKA_RESTART"' >service
-    $on_node "$recipes/sidecar.sh" controller/3001 nodes/3001.properties 'sh service'
+    $on_node "$recipes/sidecar.sh" controller/3001 nodes/3001.properties 'sh service' --soak 0
     kraft-check stage finalized --wait
 "#;
 
