@@ -95,7 +95,7 @@ try_version() {
 }
 
 try_user() {
-    if [ -n "${KAFKA_RESTART:-}" ]; then
+    if [ -n "$own_command" ]; then
         say "Not checked: the command in KAFKA_RESTART"
     elif [ "$(id -u)" != 0 ]; then
         stop "$BLOCKED" "Only root may restart the service $service. Run restart-node.sh with sudo."
@@ -108,7 +108,7 @@ node_responds() {
 
 # The service of a node that is down can't be active.
 try_service() {
-    if [ -z "${KAFKA_RESTART:-}" ] && node_responds && ! systemctl is-active "$service" >/dev/null; then
+    if [ -z "$own_command" ] && node_responds && ! systemctl is-active "$service" >/dev/null; then
         stop "$BLOCKED" "The service $service isn't active on this host. If Kafka has another name, add --service NAME."
     fi
 }
@@ -177,7 +177,7 @@ require_open_gate() { # flags
 
 # The gate only sees a process once it has locked its log directory, which takes some seconds.
 refuse_new_process() {
-    if [ -n "${KAFKA_RESTART:-}" ] || [ -n "$(fact pid)" ] || node_responds; then
+    if [ -n "$own_command" ] || [ -n "$(fact pid)" ] || node_responds; then
         return
     fi
     if systemctl show --property=MainPID "$service" | grep -q '=[1-9]'; then
@@ -350,10 +350,11 @@ set_option() { # name, value
 
 prepare() {
     require_tools kraft-check realpath mktemp cmp
+    own_command=${KAFKA_RESTART:-}
     if [ -n "$sidecar_service" ]; then
-        KAFKA_RESTART="$sidecar_service restart"
+        own_command="$sidecar_service restart"
     fi
-    if [ -z "${KAFKA_RESTART:-}" ]; then
+    if [ -z "$own_command" ]; then
         require_tools systemctl
     fi
     if [ -n "$loop_version" ]; then
@@ -366,7 +367,7 @@ prepare() {
     file=$(realpath "$file")
     next_file=$file.new-$$
     service=${controller_service:-$service}
-    restart_command=${KAFKA_RESTART:-"systemctl restart '$service'"}
+    restart_command=${own_command:-"systemctl restart '$service'"}
     work=$(mktemp -d)
     alarm=
     trap 'cancel_alarm; rm -rf "$work" "$next_file"' EXIT
@@ -446,7 +447,7 @@ main() {
     fi
     install_and_restart
     # With another command, Kafka can run in a container whose processes this host doesn't show.
-    if runs_alone && { [ -n "$pid" ] || [ -z "${KAFKA_RESTART:-}" ]; }; then
+    if runs_alone && { [ -n "$pid" ] || [ -z "$own_command" ]; }; then
         await_new_process "$@"
     fi
 }
