@@ -150,9 +150,16 @@ pub(crate) fn refuse_replacement(args: &ProbeArgs, current: Option<&Snapshot>) -
 }
 
 /// On the command line, the soak period belongs to the question whether the migration can be finalized. `--soak 0`
-/// promises no protection, so a script can pass it to the gate of every step.
+/// promises no protection, so a script can pass it to the gate and the wait of every step.
 pub(crate) fn refuse_elsewhere(command: &Command, settings: &Settings) -> Result<(), CliError> {
-    if matches!(command, Command::Gate(args) if args.probe.soak == Some(Duration::ZERO)) {
+    let soak = match command {
+        Command::Gate(args) => args.probe.soak,
+        Command::Stage(args) => args.probe.soak,
+        Command::Health(args) => args.probe.soak,
+        Command::Wait(args) => args.probe.soak,
+        _ => None,
+    };
+    if soak == Some(Duration::ZERO) {
         return Ok(());
     }
     let command = command.words();
