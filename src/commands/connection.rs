@@ -10,6 +10,7 @@ use crate::report::settings::{PROPERTY, Settings, Value};
 pub(super) fn connection(expected: &Expected, settings: &Settings) -> Connection {
     Connection {
         flags: settings.connection_flags(),
+        soak_flags: settings.soak_flags(),
         ignored_topics: expected.ignored_topics.iter().cloned().collect(),
         login: login(settings),
     }

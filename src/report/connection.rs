@@ -1,12 +1,24 @@
 //! How the commands in a report reach the same cluster as the report.
 
+use crate::framework::question::{Question, QuestionKind};
+
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Connection {
     /// The flags for further commands of kraft-check.
     pub flags: Vec<ConnectionFlag>,
+    /// What the gate before the finalization needs in addition, because it stays closed without a soak period.
+    pub soak_flags: Vec<ConnectionFlag>,
     pub ignored_topics: Vec<String>,
     /// The login for the commands of Kafka's own tools.
     pub login: Login,
+}
+
+impl Connection {
+    pub(crate) fn flags_for(&self, question: &Question) -> impl Iterator<Item = &ConnectionFlag> {
+        let needs_soak = question.kind == QuestionKind::Gate("finalized");
+        let of_soak = self.soak_flags.iter().filter(move |_| needs_soak);
+        of_soak.chain(&self.flags)
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -15,6 +15,8 @@ use crate::report::connection::ConnectionFlag;
 pub(crate) const PROPERTY: &str = "property";
 /// The prefix of settings that are commands. Their arguments can contain secrets.
 const HOOK: &str = "on-";
+/// Flags that set the soak period and name its proof.
+const SOAK: [(&str, &str); 3] = [("soak", "--soak"), ("soak-proof", "--soak-proof"), ("since", "--since")];
 /// Flags that select a cluster and connect to it: their keys, and their names on the command line.
 const CONNECTION: [(&str, &str); 15] = [
     ("bootstrap-server", "-b"),
@@ -75,8 +77,20 @@ impl Settings {
     /// The flags with which another kraft-check command queries the same cluster from the same directory and
     /// environment. Flags with secrets are left out.
     pub fn connection_flags(&self) -> Vec<ConnectionFlag> {
+        self.typed_flags(&CONNECTION)
+    }
+
+    /// The flags with which another kraft-check command requires the same soak period.
+    pub(crate) fn soak_flags(&self) -> Vec<ConnectionFlag> {
+        if *self.origin("soak") == Origin::Default {
+            return Vec::new();
+        }
+        self.typed_flags(&SOAK)
+    }
+
+    fn typed_flags(&self, known: &[(&'static str, &'static str)]) -> Vec<ConnectionFlag> {
         let mut flags = Vec::new();
-        for (key, name) in CONNECTION {
+        for &(key, name) in known {
             let values = match self.typed_without_secret(key) {
                 Some(Value::Text(text)) => std::slice::from_ref(text),
                 Some(Value::List(texts)) => texts,
@@ -100,7 +114,7 @@ impl Settings {
     }
 
     fn typed_without_secret(&self, key: &str) -> Option<&Value> {
-        let mut settings = self.selection.iter().chain(&self.all);
+        let mut settings = self.selection.iter().chain(&self.all).chain(&self.typed);
         let setting = settings.find(|setting| setting.key == key && setting.origin == Origin::Flag)?;
         setting
             .value

@@ -28,13 +28,14 @@ impl Snapshots {
             .map_err(|error| format!("can't save it: {error}"))
     }
 
-    /// A saved snapshot, or else a file below the working directory.
+    /// A saved snapshot, or else a file below the working directory. The advice names a saved snapshot by its path.
     pub(super) fn source(&self, name: &str) -> Result<PathBuf, String> {
-        let is_below = Path::new(name)
-            .components()
-            .all(|part| matches!(part, Component::Normal(_)));
-        let saved = self.folder.get().into_iter().flatten().map(|folder| folder.join(name));
-        let found = saved.chain([name.into()]).find(|file| is_below && file.is_file());
+        let folder = self.folder.get().and_then(|folder| folder.as_ref().ok());
+        let in_folder = folder.and_then(|folder| Path::new(name).strip_prefix(folder).ok());
+        let path = in_folder.unwrap_or(Path::new(name));
+        let is_below = path.components().all(|part| matches!(part, Component::Normal(_)));
+        let saved = folder.map(|folder| folder.join(path)).into_iter();
+        let found = saved.chain([path.into()]).find(|file| is_below && file.is_file());
         found.ok_or_else(|| format!("there is no snapshot '{name}'. Save it first with the parameter snapshot"))
     }
 }

@@ -142,12 +142,11 @@ impl Tools<'_> {
 
     /// The command that asks this question about the same cluster, and ignores the same topics.
     pub fn ask(self, question: &Question) -> Vec<String> {
-        let Connection {
-            flags, ignored_topics, ..
-        } = self.connection;
+        let ignored_topics = &self.connection.ignored_topics;
+        let flags = self.connection.flags_for(question);
         let mut words = question_words(question);
         words.extend(ignored_topics.iter().map(|topic| format!("--ignore-topic={topic}")));
-        words.extend(flags.iter().flat_map(|flag| [flag.name.to_owned(), flag.value.clone()]));
+        words.extend(flags.flat_map(|flag| [flag.name.to_owned(), flag.value.clone()]));
         words
     }
 }

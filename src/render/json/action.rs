@@ -61,7 +61,7 @@ fn tool_commands<'a>(commands: &'a [ToolCommand], tools: Tools<'a>) -> impl Seri
 
 /// A question as JSON. Its fields have the names of the parameters of the MCP tools.
 fn question<'a>(question: &'a Question, tools: Tools<'a>) -> impl Serialize {
-    let given = tools.connection.flags.iter().map(|flag| (flag.key, &flag.value));
+    let given = tools.connection.flags_for(question).map(|flag| (flag.key, &flag.value));
     let further = question.further_flag.iter().map(|flag| (flag.key, &flag.value));
     let flags = given.chain(further).map(|(key, value)| object! { key, value });
     object! {

@@ -293,6 +293,25 @@ fn agent_finishes_a_migration_with_only_the_fields_of_mcp_results() {
 }
 
 #[test]
+fn precondition_of_the_finalization_has_the_soak_period_of_its_question() {
+    let held = HeldRehearsal::at("broker-2-on-kraft", "--brokers 2 --controllers 1");
+    let mut server = serve(&held);
+    server.call("kraft_check", &json!({ "check": "health", "wait_seconds": 55 }));
+    server.call("kraft_status", &json!({ "snapshot": "proof" }));
+    for question in [
+        json!({ "check": "gate:finalized", "soak": "0" }),
+        json!({ "check": "gate:finalized", "soak": "1ms", "since": "proof" }),
+    ] {
+        let answer = server.call("kraft_check", &question);
+        let precondition = &answer["structuredContent"]["next_actions"][0]["only_if_check"];
+        assert_eq!(precondition["soak"], question["soak"], "{answer}");
+        let permission = server.call("kraft_check", precondition);
+        assert_eq!(permission["structuredContent"]["verdict"], "open", "{permission}");
+    }
+    server.end();
+}
+
+#[test]
 fn mcp_errors_name_the_parameters_of_the_tool() {
     let mut server = Server::start();
     for (arguments, message) in [

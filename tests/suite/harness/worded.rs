@@ -7,6 +7,7 @@ use kraft_check::report::connection::{Connection, Login};
 
 static NO_LOGIN: Connection = Connection {
     flags: Vec::new(),
+    soak_flags: Vec::new(),
     ignored_topics: Vec::new(),
     login: Login::None,
 };
