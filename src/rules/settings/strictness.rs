@@ -92,7 +92,9 @@ static BROKERS_RESTRICT: Condition = Condition {
             let restricts =
                 |it: Settings| it.value(AUTHORIZER).is_some() || weakenings(&it, &defaults).next().is_some();
             let is_restricted = settings_of_brokers(view).is_some_and(restricts);
-            measured(is_restricted && !is_migrated(view).is_proven(), None)
+            // Before step 1, there is no controller to compare.
+            let has_controllers = !view.known_controllers.is_empty();
+            measured(is_restricted && has_controllers && !is_migrated(view).is_proven(), None)
         },
     )
 };

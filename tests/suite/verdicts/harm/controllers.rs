@@ -58,6 +58,19 @@ async fn unreported_settings_only_matter_if_the_brokers_restrict_something() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn plan_is_ready_for_restricted_brokers_without_controllers() {
+    let authorizer = "kafka.security.authorizer.AclAuthorizer";
+    for (name, value) in [("authorizer.class.name", authorizer), ("delete.topic.enable", "false")] {
+        let mut snapshot = with_line("nothing-begun", NodeKind::Broker, name, value).await;
+        for probe in &mut snapshot.probes {
+            probe.nodes.retain(|node| node.node_kind == NodeKind::Broker);
+        }
+        let answer = plan(&snapshot, Times::default());
+        assert_eq!(answer.verdict, Verdict::Complete, "{name}: {}", answer.summary);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn temporary_metadata_closes_the_finalization() {
     for (name, value) in [
         ("log.dirs", "/tmp/kraft-controller-logs"),
