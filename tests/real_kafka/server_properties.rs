@@ -119,7 +119,7 @@ fn enter_migration_mode(bench: &mut Bench) {
     bench.lab.eventually(|| bench.require_open("restart", 1, &repaired));
     bench.restart_with(1, &repaired);
 
-    bench.lab.append(2, &bench.login_lines("CONTROLLER"));
+    bench.restart_with(2, &(bench.file(2) + &bench.login_lines("CONTROLLER")));
     let file = bench.next_file(GATE, 2);
     let controller = bench.lab.controller(CONTROLLER);
     let mistakes = [

@@ -121,9 +121,14 @@ fn require_consent(site: &Site, play: &str) {
 
     site.hosts
         .as_root("b1", "sed -i s/hours=72/hours=7/ /etc/kafka/server.properties");
-    let change = "changes log.retention.hours from 72 to 7";
+    let accepting = format!("{play} -e kraft_accept=only-changes-of-step");
+    site.run(&accepting).ended(2, &[]).printed("file-keeps-records");
+
+    site.hosts
+        .as_root("b1", "sed -i s/hours=7/hours=96/ /etc/kafka/server.properties");
+    let change = "changes log.retention.hours from 72 to 96";
     site.run(play).ended(2, &[]).printed(change);
-    let accepted = site.run(&format!("{play} -e kraft_accept=only-changes-of-step"));
+    let accepted = site.run(&accepting);
     let output = &accepted.ended(0, &BROKERS).printed(change).output;
     assert!(output.find(change) < output.find("Restart Kafka]"));
 }

@@ -11,7 +11,7 @@ use crate::harness::site::{BROKERS, CONTROLLERS, Outcome, Run, Site, USUAL, file
 use crate::loops::migrate;
 use crate::loops::role::set_up_ansible;
 
-const SHORTER_RETENTION: &str = "changes log.retention.hours from 72 to 7";
+const LONGER_RETENTION: &str = "changes log.retention.hours from 72 to 96";
 const OLD_PHASE: &str = "the file starts a ZooKeeper broker";
 
 /// For each node, the lines of its first file that the template doesn't write.
@@ -30,9 +30,9 @@ pub(super) fn other_lines(site: &Site) -> OtherLines {
     site.layout.nodes().into_iter().map(of_node).collect()
 }
 
-fn with_shorter_retention(lines: &OtherLines) -> OtherLines {
+fn with_longer_retention(lines: &OtherLines) -> OtherLines {
     let mut lines = lines.clone();
-    lines.insert(1, lines[&1].replace("hours=72", "hours=7"));
+    lines.insert(1, lines[&1].replace("hours=72", "hours=96"));
     lines
 }
 
@@ -86,13 +86,13 @@ fn ansible_template_migrates_and_refuses_mistakes() {
             .printed("it runs with /etc/kafka/controller.properties");
         migrate(site, |stage, nodes| {
             if stage == "brokers-migrated" {
-                lines = with_shorter_retention(&lines);
+                lines = with_longer_retention(&lines);
                 play(site, stage, &lines, "--limit b1")
                     .ended(2, &[])
-                    .printed(SHORTER_RETENTION);
+                    .printed(LONGER_RETENTION);
                 let accepted = play(site, stage, &lines, "-e kafka_accept=only-changes-of-step");
-                let output = &accepted.ended(0, nodes).printed(SHORTER_RETENTION).output;
-                assert!(output.find(SHORTER_RETENTION) < output.find("changed: [b2]"));
+                let output = &accepted.ended(0, nodes).printed(LONGER_RETENTION).output;
+                assert!(output.find(LONGER_RETENTION) < output.find("changed: [b2]"));
                 return;
             }
             if stage == "finalized" {
@@ -179,8 +179,8 @@ fn puppet_agents_take_turns_and_refuse_mistakes() {
             site,
             1,
             "brokers-in-migration",
-            &with_shorter_retention(&lines),
-            SHORTER_RETENTION,
+            &with_longer_retention(&lines),
+            LONGER_RETENTION,
         );
         migrate(site, |stage, nodes| {
             if stage == "finalized" {

@@ -31,9 +31,11 @@ fn written_files_log_in_over_tls() {
         .filter(|line| !line.contains("internal") && !line.contains("inter.broker.protocol"));
     fs::write(bench.lab.file(CONTROLLER), lines.collect::<Vec<_>>().join("\n")).expect("a file");
 
+    // The script edits the file of the last start, and Kafka hides its super.users.
+    let flags = format!("{} --accept file-adds-no-access:0f6fac", bench.flags);
     let mut script = Script {
         lab: &mut bench.lab,
-        flags: &bench.flags,
+        flags: &flags,
     };
     let of_controller = script.take_step("quorum-provisioned", CONTROLLER);
     let of_brokers = [1, 2].map(|id| script.take_step("brokers-in-migration", id));

@@ -37,7 +37,9 @@ fn upgrade_needs_the_changes_of_its_step() {
         ["authorizer.class.name", "inter.broker.protocol.version", "listeners"]
     );
     lab.configure(1, repair);
-    lab.until(&gate, 0);
+    // The file of the last start is gone, and Kafka hides its allow.everyone.if.no.acl.found.
+    lab.until(&gate, 3);
+    lab.until(&format!("{gate} --accept file-adds-no-access:69a433"), 0);
     lab.stop(&[1]);
     lab.install(1, &Distribution::fetch(KAFKA));
     lab.start(1);
@@ -126,7 +128,7 @@ fn authorizer_in_a_plug_in_or_an_override_closes_the_step_to_kraft() {
     bench.until_blocked_by("plan", "authorizer-fits");
     bench.until("plan --accept authorizer-fits", 0);
     for id in [1, 2] {
-        bench.lab.append(id, &bench.login_lines("CONTROLLER"));
+        bench.restart_with(id, &(bench.file(id) + &bench.login_lines("CONTROLLER")));
     }
     bench.migrate_metadata();
     assert_eq!(
