@@ -2,10 +2,12 @@
 
 #![deny(clippy::unwrap_used, clippy::expect_used, clippy::panic, clippy::indexing_slicing)]
 
-use std::process::ExitCode;
+use std::io;
+use std::process::{self, ExitCode};
 
+use kraft_check::cli::config::CliError;
 use kraft_check::cli::{check_kraft, streams};
-use kraft_check::commands::invoke::invoke;
+use kraft_check::commands::invoke::{CommandResult, invoke};
 use kraft_check::commands::{interrupt, lock, watch};
 use kraft_check::report::exit;
 
@@ -18,7 +20,7 @@ fn main() -> ExitCode {
     if std::env::args_os().skip(1).eq([lock::FLAG]) {
         return lock::lock_stdin();
     }
-    interrupt::install();
+    interrupt::install(give_up);
     let args = match check_kraft::translate(std::env::args_os().collect()) {
         Ok(args) => args,
         Err(text) => {
@@ -29,26 +31,49 @@ fn main() -> ExitCode {
     };
     let mut streams = streams::Streams::default();
     let outcome = watch::repeat(|| invoke(&args, streams::Terminal::of_stdout(), &mut streams));
+    let written = streams.finish().and_then(|()| write(&outcome));
+    let outcome = match written {
+        Ok(()) => outcome,
+        // A closed terminal sends SIGHUP, and then can't show the report.
+        Err(_) if outcome.exit.signal().is_some() => outcome,
+        Err(error) => report_failed_write(outcome, &error),
+    };
+    if outcome.exit.signal().is_some() {
+        interrupt::end_by_signal(outcome.exit);
+    }
+    ExitCode::from(outcome.code(outcome.exit))
+}
+
+/// Standard output comes last, so that it only has the answer if all files have it.
+fn write(outcome: &CommandResult) -> io::Result<()> {
     streams::write_stderr(&outcome.stderr);
-    let written_files = outcome
+    for (file, text) in &outcome.files {
+        streams::write_file(file, text)?;
+    }
+    streams::write(&outcome.stdout)
+}
+
+/// Writes the error wherever that is possible.
+fn report_failed_write(outcome: CommandResult, error: &io::Error) -> CommandResult {
+    let error = CliError::new(&exit::OUTPUT, format!("can't write the output: {error}"));
+    streams::write_stderr(&format!("kraft-check: {}\n", error.message));
+    let failure = outcome.replaced_by(error);
+    // A pipe or a device has either failed, or already has a document.
+    for (file, text) in failure
         .files
         .iter()
-        .map(|(file, text)| streams::write_file(file, text))
-        .fold(Ok(()), Result::and);
-    let exit = match streams.finish().and(streams::write(&outcome.stdout)).and(written_files) {
-        Ok(()) => outcome.exit,
-        Err(error) => {
-            streams::write_stderr(&format!("kraft-check: can't write the output: {error}\n"));
-            // A closed terminal sends SIGHUP, and then can't show the report.
-            if outcome.exit.signal().is_some() {
-                outcome.exit
-            } else {
-                &exit::OUTPUT
-            }
-        }
-    };
-    if exit.signal().is_some() {
-        interrupt::end_by_signal(exit);
+        .filter(|(file, _)| file.is_file() || !file.exists())
+    {
+        let _ = streams::write_file(file, text);
     }
-    ExitCode::from(outcome.code(exit))
+    let _ = streams::write(&failure.stdout);
+    failure
+}
+
+/// Ends the process while another thread is blocked.
+fn give_up(error: CliError) -> ! {
+    let args = check_kraft::translate(std::env::args_os().collect()).unwrap_or_default();
+    let outcome = CommandResult::error(error, &args, streams::Terminal::of_stdout());
+    let _ = write(&outcome);
+    process::exit(outcome.code(outcome.exit).into())
 }

@@ -25,6 +25,7 @@ pub mod metrics;
 pub mod network;
 pub mod node;
 mod nodes;
+pub(crate) mod open_files;
 pub mod pool;
 mod reassignments;
 pub mod rejections;

@@ -426,6 +426,8 @@ pub struct Report {
     pub access_denied: bool,
     /// Whether the verdict stays unknown until the command gets another flag.
     pub lacks_flag: bool,
+    /// Whether the verdict stays unknown, because a response is above a size limit.
+    pub is_too_large: bool,
     pub summary: Summary,
     /// The problems that block the next step come first, and then the others by severity.
     pub problems: Vec<Problem>,

@@ -18,8 +18,6 @@ pub mod layers;
 pub mod metrics_endpoints;
 
 use std::collections::BTreeSet;
-use std::fs::File;
-use std::io::Read;
 use std::path::Path;
 use std::time::Duration;
 
@@ -32,6 +30,7 @@ use crate::cli::values::Argv;
 use crate::framework::step::Stage;
 use crate::kafka::client_properties::notes::PropertyWarning;
 use crate::kafka::endpoint::is_local;
+use crate::kafka::files;
 use crate::probe::security::ClientSecurity;
 use crate::probe::snapshot::{Depth, Expected, Snapshot, Waiver, recording};
 use crate::probe::{Address, ContentPlan, Plan};
@@ -47,7 +46,7 @@ use crate::text::encoding;
 
 /// The maximum size of a recording, in bytes. Format 4 repeats the list of brokers for each broker, so two probes of
 /// 1,000 brokers need half of it.
-const RECORDING_LIMIT: u64 = 256 * 1024 * 1024;
+pub(crate) const RECORDING_LIMIT: u64 = 256 * 1024 * 1024;
 
 #[derive(Debug)]
 pub struct CliError {
@@ -295,15 +294,7 @@ impl Live {
 /// Reads a recording, and rejects it if it has less data than `depth` requires. Errors begin with `flag`.
 pub(crate) fn recording(flag: &str, file: &Path, depth: Depth) -> Result<Snapshot, CliError> {
     let cli_error = |reason: &str| config_error(format!("{flag} {}: {reason}", file.display()));
-    let reader = File::open(file).map_err(|error| cli_error(&error.to_string()))?;
-    let mut bytes = Vec::new();
-    reader
-        .take(RECORDING_LIMIT + 1)
-        .read_to_end(&mut bytes)
-        .map_err(|error| cli_error(&error.to_string()))?;
-    if bytes.len() as u64 > RECORDING_LIMIT {
-        return Err(cli_error(&format!("the file is larger than {RECORDING_LIMIT} bytes")));
-    }
+    let bytes = files::read_up_to(file, RECORDING_LIMIT).map_err(|reason| cli_error(&reason))?;
     let snapshot = encoding::decode(&bytes)
         .and_then(recording::read)
         .map_err(|reason| cli_error(&reason))?;

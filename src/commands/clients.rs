@@ -29,7 +29,7 @@ pub(crate) fn run(args: &ClientsArgs, settings: Settings, listener: &mut dyn Lis
         Input::Live(live) => {
             remark(&live.notices, listener);
             let warnings = live.notices.all_warnings();
-            (observe(live)?, warnings, false)
+            (observe(live, &settings)?, warnings, false)
         }
     };
     for (flag, snapshot) in [
@@ -85,13 +85,17 @@ fn observe(
         access,
         ..
     }: Live,
+    settings: &Settings,
 ) -> Result<Snapshot, CliError> {
     if plan.broker_metrics_url.is_none() && plan.scrapes.is_empty() {
         let message = "clients needs the metrics endpoints of the brokers. Set --broker-metrics URL";
         return Err(config::usage_error(message.to_owned()));
     }
     let plan = Plan { clients: true, ..plan };
-    let network = Arc::new(ConnectionPool::new(TcpNetwork::new(access)));
+    let network = Arc::new(ConnectionPool::one_of(
+        settings.clusters_at_once,
+        TcpNetwork::new(access),
+    ));
     let probe = with_runtime(probe(&network, &plan, Instant::now() + timeout))?;
     Ok(Snapshot {
         depth: plan.depth,

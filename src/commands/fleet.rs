@@ -14,6 +14,7 @@ use crate::cli::output_flag::{Output, OutputArgs};
 use crate::cli::{Cli, Command};
 use crate::commands::runtime::interrupted_error;
 use crate::commands::{CommandOutput, internal, run};
+use crate::probe::open_files;
 use crate::probe::snapshot::Timestamp;
 use crate::questions::wait::event::{Event, Listener};
 use crate::render::fleet::{Answers, Fleet, Member};
@@ -40,7 +41,8 @@ pub(crate) fn check(
     let answer = answers_of(command)?;
     let began = Timestamp::now();
     let clusters = &settings.clusters;
-    let results = check_all(clusters, |name| check_one(args, name, file));
+    let at_once = clusters.len().min(CLUSTERS_MAX).min(open_files::clusters_max());
+    let results = check_all(clusters, at_once, |name| check_one(args, name, at_once, file));
     let is_usage_error = |checked: &Checked| checked.answer.as_ref().is_err_and(|error| error.exit == &exit::USAGE);
     let is_command_wrong = results.iter().all(is_usage_error);
     let mut members = Vec::new();
@@ -127,7 +129,7 @@ fn answers_of(command: &Command) -> Result<Answers, CliError> {
 }
 
 /// Returns the answers in the order of the names.
-fn check_all(names: &[String], check: impl Fn(&str) -> Checked + Sync) -> Vec<Checked> {
+fn check_all(names: &[String], at_once: usize, check: impl Fn(&str) -> Checked + Sync) -> Vec<Checked> {
     let next = AtomicUsize::new(0);
     let ended_by = OnceLock::<&'static Exit>::new();
     let work = || {
@@ -158,8 +160,7 @@ fn check_all(names: &[String], check: impl Fn(&str) -> Checked + Sync) -> Vec<Ch
     };
     let mut answers = thread::scope(|scope| {
         // This thread works as well, so the others are only needed for speed.
-        let others = 1..names.len().min(CLUSTERS_MAX);
-        let others = others.map_while(|_| thread::Builder::new().spawn_scoped(scope, work).ok());
+        let others = (1..at_once).map_while(|_| thread::Builder::new().spawn_scoped(scope, work).ok());
         let others: Vec<_> = others.collect();
         let own = work();
         let others = others
@@ -171,7 +172,7 @@ fn check_all(names: &[String], check: impl Fn(&str) -> Checked + Sync) -> Vec<Ch
     answers.into_iter().map(|(_, answer)| answer).collect()
 }
 
-fn check_one(args: &[OsString], name: &str, file: &ConfigCache) -> Checked {
+fn check_one(args: &[OsString], name: &str, clusters_at_once: usize, file: &ConfigCache) -> Checked {
     match load(args, Some(name), file) {
         Err(exit) => Checked {
             answer: Err(exit.into()),
@@ -192,6 +193,7 @@ fn check_one(args: &[OsString], name: &str, file: &ConfigCache) -> Checked {
                     &command,
                     Settings {
                         is_one_of_several: true,
+                        clusters_at_once,
                         ..settings
                     },
                     &mut Silent,

@@ -2,7 +2,7 @@
 //! At other times they end the process. Signals that were ignored at startup, as with `nohup`, stay ignored.
 //!
 //! The event loop only sees a signal while the probe waits. If the probe computes or blocks for longer than `GRACE`, a
-//! watchdog thread ends the process without that document.
+//! watchdog thread ends the process without that document. The same thread ends a read that outlasts `--timeout`.
 
 use std::future::pending;
 use std::io::Read;
@@ -17,10 +17,15 @@ use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use signal_hook::{flag, low_level};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
+use crate::cli::config::CliError;
+use crate::kafka::files;
 use crate::report::exit::{self, Exit};
 
 /// How long a probe may take to react to a signal.
 const GRACE: Duration = Duration::from_secs(3);
+
+/// How often the watchdog looks for a read that hangs.
+const WATCH_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The number of the latest signal, or 0.
 static RECEIVED: LazyLock<Arc<AtomicUsize>> = LazyLock::new(Arc::default);
@@ -63,26 +68,34 @@ static DEFAULT_ACTION: LazyLock<Arc<AtomicBool>> = LazyLock::new(|| {
     is_enabled
 });
 
-/// Makes a signal end the process at any later time, also as PID 1.
-pub fn install() {
+/// Makes a signal end the process at any later time, also as PID 1. `give_up` ends the process with an error.
+pub fn install(give_up: fn(CliError) -> !) {
     LazyLock::force(&DEFAULT_ACTION);
     // Without the watchdog, a signal still takes effect when the probe next waits.
-    let _ = start_watchdog();
+    let _ = start_watchdog(give_up);
 }
 
-fn start_watchdog() -> io::Result<()> {
+fn start_watchdog(give_up: fn(CliError) -> !) -> io::Result<()> {
     let (mut receiver, sender) = UnixStream::pair()?;
     for signal in OURS.iter().copied() {
         flag::register_usize(signal, Arc::clone(&RECEIVED), signal.unsigned_abs() as usize)?;
         low_level::pipe::register(signal, sender.try_clone()?)?;
     }
+    receiver.set_read_timeout(Some(WATCH_INTERVAL))?;
     thread::Builder::new().spawn(move || {
-        while receiver.read_exact(&mut [0]).is_ok() {
-            thread::sleep(GRACE);
-            if let Some(exit) = received()
-                && PROBES.load(Ordering::SeqCst) > 0
-            {
-                end_by_signal(exit);
+        // If all signals are ignored, no handler keeps the sender open, and every read would return at once.
+        let _sender = sender;
+        loop {
+            if receiver.read_exact(&mut [0]).is_ok() {
+                thread::sleep(GRACE);
+                if let Some(exit) = received()
+                    && PROBES.load(Ordering::SeqCst) > 0
+                {
+                    end_by_signal(exit);
+                }
+            } else if let Some(what) = files::overdue_access() {
+                let message = format!("reading {what} didn't end within --timeout. Check its pipe, disk or mount");
+                give_up(CliError::new(&exit::UNKNOWN, message));
             }
         }
     })?;

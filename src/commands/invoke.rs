@@ -19,7 +19,7 @@ use crate::cli::{Cli, Command, EarlyExit};
 use crate::commands::invoke::wait_reporter::WaitReporter;
 use crate::commands::{CommandOutput, RunResult, fleet};
 use crate::questions::wait::event::Listener;
-use crate::render::{Format, NO_VERDICT, ONE_DOCUMENT, Style, render};
+use crate::render::{Document, Format, NO_VERDICT, ONE_DOCUMENT, Style, render};
 use crate::report::exit::{self, Exit};
 use crate::report::settings::Settings;
 
@@ -35,6 +35,33 @@ pub struct CommandResult {
     pub files: Vec<(PathBuf, String)>,
     /// Whether this is a report of `--watch`, so that another one follows.
     pub repeats: bool,
+    /// How the result was printed. `None` for the help.
+    printing: Option<Printing>,
+}
+
+/// What decides how a result is printed.
+#[derive(Debug)]
+struct Printing {
+    output: OutputArgs,
+    /// The command without its flags.
+    words: Vec<String>,
+    flags: Vec<String>,
+    /// They precede the document in jsonl files.
+    events: String,
+    terminal: Terminal,
+}
+
+impl Printing {
+    /// For an error that occurs before the settings are known.
+    fn from_command_line(args: &[OsString], terminal: Terminal) -> Self {
+        Self {
+            output: output_args_fallback(args),
+            words: Vec::new(),
+            flags: Vec::new(),
+            events: String::new(),
+            terminal,
+        }
+    }
 }
 
 impl CommandResult {
@@ -46,6 +73,34 @@ impl CommandResult {
             stderr,
             files: Vec::new(),
             repeats: false,
+            printing: None,
+        }
+    }
+
+    /// An error in the formats that the command line requests.
+    pub fn error(error: CliError, args: &[OsString], terminal: Terminal) -> Self {
+        outcome(Err(error), Printing::from_command_line(args, terminal), false)
+    }
+
+    /// The error in the same formats, so that no document has another exit code than the process. A person still gets
+    /// the answer.
+    #[must_use]
+    pub fn replaced_by(self, error: CliError) -> Self {
+        match self.printing {
+            Some(printing) if self.format == Format::Human => Self {
+                stdout: self.stdout,
+                ..outcome(Err(error), printing, false)
+            },
+            Some(printing) => outcome(Err(error), printing, false),
+            None => Self::help(error.exit, String::new(), error.human(Style::default())),
+        }
+    }
+
+    /// The result without any output.
+    pub(crate) fn silenced(self) -> Self {
+        Self {
+            format: self.format,
+            ..Self::help(self.exit, String::new(), String::new())
         }
     }
 
@@ -66,7 +121,7 @@ pub fn invoke_with(
     live_output: &mut dyn LiveOutput,
     run: impl FnOnce(&Command, Settings, &mut dyn Listener) -> RunResult,
 ) -> CommandResult {
-    let error_outcome = |error| outcome(Err(error), &output_args_fallback(args), (&[], &[]), terminal, "", false);
+    let error_outcome = |error| CommandResult::error(error, args, terminal);
     let file = ConfigCache::new();
     let attempt = || match load(args, None, &file) {
         Ok((Cli { command, output, .. }, settings)) => {
@@ -82,8 +137,16 @@ pub fn invoke_with(
             });
             let result = result.and_then(|command_output| refuse_without_verdict(command_output, &output));
             let repeats = result.is_ok() && command.watches();
-            let events = reporter.buffer.as_deref().unwrap_or_default();
-            outcome(result, &output, (&command.words(), &flags), terminal, events, repeats)
+            let events = reporter.buffer.take().unwrap_or_default();
+            drop(reporter);
+            let printing = Printing {
+                events,
+                output,
+                words: command.words(),
+                flags,
+                terminal,
+            };
+            outcome(result, printing, repeats)
         }
         Err(EarlyExit::Asked(stdout)) => CommandResult::help(&exit::COMPLETE, stdout, String::new()),
         Err(EarlyExit::NoCommand(stderr)) => CommandResult::help(&exit::USAGE, String::new(), stderr),
@@ -117,25 +180,24 @@ fn refuse_without_verdict(command_output: CommandOutput, output: &OutputArgs) ->
     Err(config::usage_error(NO_VERDICT.to_owned()))
 }
 
-/// Renders the result in every requested format. `command` is the command and its flags. `events` precede the document
-/// in jsonl files.
-fn outcome(
-    result: RunResult,
-    output: &OutputArgs,
-    command: (&[String], &[String]),
-    terminal: Terminal,
-    events: &str,
-    repeats: bool,
-) -> CommandResult {
+/// Renders the result in every requested format.
+fn outcome(result: RunResult, printing: Printing, repeats: bool) -> CommandResult {
+    let Printing {
+        output,
+        words,
+        flags,
+        events,
+        terminal,
+    } = &printing;
     let is_error = result.is_err();
     let CommandOutput { document, mut files } = result.unwrap_or_else(CommandOutput::from);
     let document = &*document;
-    let with_flags = [command.0, command.1].concat();
+    let with_flags = [words.as_slice(), flags].concat();
     let command = |format| {
         if format == Format::Markdown {
             &with_flags[..]
         } else {
-            command.0
+            words
         }
     };
     let plain = output.style();
@@ -188,5 +250,6 @@ fn outcome(
         stderr,
         files,
         repeats,
+        printing: Some(printing),
     }
 }

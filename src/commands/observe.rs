@@ -28,7 +28,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::cli::args::ProbeArgs;
 use crate::cli::config::client::ConfigMessages;
-use crate::cli::config::{self, CliError, Input, Live};
+use crate::cli::config::{self, CliError, Input, Live, RECORDING_LIMIT};
 use crate::commands::runtime::with_runtime;
 use crate::commands::server_file::ServerFile;
 use crate::commands::{Goal, soak, watch};
@@ -138,7 +138,8 @@ pub(super) fn observe_or_load(
                 ..plan
             };
             let history = if watches { watch::history() } else { Arc::default() };
-            let pool = Arc::new(ConnectionPool::new(TcpNetwork::new(access.clone())).with_history(history));
+            let network = TcpNetwork::new(access.clone());
+            let pool = Arc::new(ConnectionPool::one_of(settings.clusters_at_once, network).with_history(history));
             let deadline = Instant::now() + timeout;
             let snapshot = with_runtime(async {
                 let mut snapshot =
@@ -165,6 +166,14 @@ pub(super) fn observe_or_load(
     soak::refuse_replacement(args, Some(&snapshot))?;
     soak::create_directory_of_proof(args)?;
     let recording = args.snapshot.clone().map(|file| (file, recording::write(&snapshot)));
+    if recording
+        .as_ref()
+        .is_some_and(|(_, text)| text.len() as u64 > RECORDING_LIMIT)
+    {
+        let limit = RECORDING_LIMIT >> 20;
+        let message = format!("--snapshot: the file would have more than {limit} MiB, so kraft-check couldn't open it");
+        return Err(config::config_error(message));
+    }
     Ok(Observation {
         snapshot,
         recording,

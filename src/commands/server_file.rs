@@ -17,6 +17,7 @@ use crate::facts::cluster::required_cluster_id;
 use crate::facts::node::Life;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
+use crate::kafka::files::{watched, watched_between_waits};
 use crate::kafka::server_log::masking::Secrets;
 use crate::kafka::server_properties::ServerProperties;
 use crate::probe::pool::ConnectionPool;
@@ -27,6 +28,8 @@ use crate::probe::{ContentPlan, Plan};
 use crate::report::{Report, exit};
 use crate::rules::restarts::cut_off_leader::leads_alone;
 use crate::rules::topics::reported::reported_topics;
+
+pub(super) const FILES_OF_NODE: &str = "the files and directories of the node";
 
 #[derive(Debug, Clone)]
 pub(super) struct ServerFile {
@@ -92,7 +95,7 @@ impl ServerFile {
             .clone()
             .started_with(overrides.as_deref().unwrap_or_default(), BTreeMap::new())
             .settings(|_| false);
-        let id = node_id(&settings)
+        let id = watched(FILES_OF_NODE, || node_id(&settings))
             .ok_or_else(|| unusable(path, "neither the file nor its log directories have the id of a node"))?;
         let node = if settings.mode().is_broker() {
             Subject::Broker(id)
@@ -114,6 +117,17 @@ impl ServerFile {
 
     /// Returns the file that was tried.
     pub(super) async fn add_to(
+        &self,
+        snapshot: &mut Snapshot,
+        node: Option<Subject>,
+        step: Option<(&'static Gate, &Arguments)>,
+        pool: &Arc<ConnectionPool>,
+        plan: &Plan,
+    ) -> Result<ServerProperties, CliError> {
+        watched_between_waits(FILES_OF_NODE, self.try_and_store(snapshot, node, step, pool, plan)).await
+    }
+
+    async fn try_and_store(
         &self,
         snapshot: &mut Snapshot,
         node: Option<Subject>,
@@ -188,7 +202,7 @@ impl ServerFile {
             degraded: reported_topics(&view)
                 .0
                 .first()
-                .map_or(&[], |(_, topics)| &topics.degraded),
+                .map_or(&[], |(_, topics)| topics.degraded.as_slice()),
             cluster_id: required_cluster_id(&view),
         }
     }

@@ -11,9 +11,11 @@ use std::sync::mpsc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use std::{env, thread};
 
+use crate::commands::server_file::FILES_OF_NODE;
 use crate::facts::subject::Subject;
 use crate::facts::transition::process;
 use crate::facts::view::ClusterView;
+use crate::kafka::files::watched;
 use crate::kafka::server_log::masking::Secrets;
 use crate::kafka::server_log::{LatestStart, Unusable, lasting_error, latest_start};
 use crate::probe::snapshot::trial::{NodeProcess, Trial};
@@ -48,7 +50,7 @@ impl LogRequest<'_> {
         let paths = match self.path {
             Some(path) => vec![path.to_owned()],
             None if trial.host.is_none() && !trial.is_host_unknown => return None,
-            None => usual_logs(trial, process),
+            None => watched(FILES_OF_NODE, || usual_logs(trial, process)),
         };
         if self.path.is_none() && !is_down_or_stuck(self.node, report, &view) {
             return paths.iter().find_map(|path| self.read_lasting_error(path, trial));

@@ -48,12 +48,7 @@ pub fn repeat(mut invoke: impl FnMut() -> CommandResult) -> CommandResult {
         let result = invoke();
         if last.is_some() && result.exit.signal().is_some() {
             // The usual end needs no message, and the files keep the last report.
-            return CommandResult {
-                stdout: String::new(),
-                stderr: String::new(),
-                files: Vec::new(),
-                ..result
-            };
+            return result.silenced();
         }
         if !result.repeats
             || result

@@ -331,6 +331,8 @@ fn report(case: Case<'_>, inquiry: &impl Inquiry, conclusion: Conclusion, addend
         .results
         .iter()
         .any(|it| it.error_kind().is_some_and(ErrorKind::is_access_denied));
+    let mut deciding = case.results.iter().filter(|it| it.closes_gate());
+    let is_too_large = deciding.any(|it| it.error_kind() == Some(ErrorKind::TooLarge));
     let faults: Vec<Problem> = problems.iter().filter(|problem| problem.is_fault()).cloned().collect();
     let accepted = reliance.acceptances();
     let warnings = [
@@ -363,6 +365,7 @@ fn report(case: Case<'_>, inquiry: &impl Inquiry, conclusion: Conclusion, addend
         verdict,
         access_denied: verdict == Verdict::Unknown && is_denied && addendum.objections.is_empty(),
         lacks_flag,
+        is_too_large,
         summary,
         nodes: inquiry.nodes(&case),
         progress: inquiry.progress(&case),

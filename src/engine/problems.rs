@@ -55,10 +55,7 @@ pub(crate) fn find_problems(
         let severity = danger.check.severity().unwrap_or(Severity::Critical);
         add(&mut problems, finding_problem(danger, severity, fix(danger, view)));
     }
-    for result in results {
-        if outages.iter().any(|outage| stands_for(outage, result)) {
-            continue;
-        }
+    for result in without_outages(results, outages) {
         let problem = match result.finding.status {
             FindingStatus::NotYet => failure_problem(result, outages, view),
             FindingStatus::Unknown if verdict == Verdict::Unknown => unknown_problem(result, outages, view),
@@ -111,9 +108,17 @@ fn is_cause_of(problem: &Problem, symptom: &CheckResult) -> bool {
 }
 
 /// The outage of a node stands for all its findings, except for the doubts about its file and its disk.
-fn stands_for(outage: &Outage, result: &CheckResult) -> bool {
-    let is_about_node = outage.node == Some(result.finding.subject) && result.error_kind() != Some(ErrorKind::NotTried);
-    is_about_node || (outage.is_unnamed_controller && outage.check() == result.check.id)
+fn without_outages<'r>(
+    results: &'r [CheckResult],
+    outages: &[Outage],
+) -> impl Iterator<Item = &'r CheckResult> + use<'r> {
+    let nodes: BTreeSet<Subject> = outages.iter().filter_map(|outage| outage.node).collect();
+    let unnamed = outages.iter().filter(|outage| outage.is_unnamed_controller);
+    let checks: BTreeSet<&'static str> = unnamed.map(Outage::check).collect();
+    results.iter().filter(move |result| {
+        let is_about_node = nodes.contains(&result.finding.subject) && result.error_kind() != Some(ErrorKind::NotTried);
+        !is_about_node && !checks.contains(result.check.id)
+    })
 }
 
 /// Removes the problems that only follow from another one. A mix-up of clusters replaces all other problems.

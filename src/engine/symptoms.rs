@@ -1,8 +1,10 @@
 //! Puts the cause of a failure before its symptoms.
 
+use std::collections::BTreeSet;
+
 use crate::engine::check_result::{CheckResult, worst_first};
 use crate::engine::evaluator::Evaluator;
-use crate::framework::check::{Check, unique};
+use crate::framework::check::unique;
 use crate::report::FindingStatus;
 
 /// Adds the causes that explain a failure, even if the question doesn't ask for them, and lists them first. The verdict
@@ -31,12 +33,9 @@ pub(crate) fn add_causes(results: &mut Vec<CheckResult>, evaluator: &Evaluator<'
     worst_first(results);
 }
 
-/// Whether one of the results is a failure that explains the failure of this check.
-pub(crate) fn is_symptom(check: &Check, results: &[CheckResult]) -> bool {
-    check
-        .symptom_of
-        .iter()
-        .any(|cause| results.iter().any(|it| it.check.id == cause.id && is_fault(it)))
+/// The ids of the checks whose failure can explain that of another check.
+pub(crate) fn faulty_checks(results: &[CheckResult]) -> BTreeSet<&'static str> {
+    results.iter().filter(|it| is_fault(it)).map(|it| it.check.id).collect()
 }
 
 /// A step that is merely due explains nothing.
@@ -45,10 +44,11 @@ fn is_fault(result: &CheckResult) -> bool {
     result.has_failed() && result.check.severity().or_else(of_driver).is_some()
 }
 
-/// Whether one of the results is a failure that this check explains.
-pub(crate) fn is_cause(check: &Check, results: &[CheckResult]) -> bool {
+/// The ids of the checks that can explain one of the failures.
+pub(crate) fn possible_causes(results: &[CheckResult]) -> BTreeSet<&'static str> {
     let symptoms = results.iter().filter(|it| it.has_failed());
     symptoms
         .flat_map(|it| it.check.symptom_of)
-        .any(|cause| cause.id == check.id)
+        .map(|cause| cause.id)
+        .collect()
 }

@@ -191,9 +191,9 @@ pub const ADVERTISES_LOOPBACK: Signal<bool> = signal("loopback address for other
     let mut degraded = view
         .brokers()
         .flat_map(|node| &node.topics.result)
-        .flat_map(|topics| &topics.degraded);
+        .flat_map(|topics| topics.degraded.iter());
     let lacks_follower =
-        degraded.any(|it| it.leader == id && it.isr == [id] && it.offline.len() + 1 < it.replicas.len());
+        degraded.any(|it| it.leader == id && it.isr.as_slice() == [id] && it.offline.len() + 1 < it.replicas.len());
     let is_wrong = has_other_hosts && (node.lists_no_broker() || lacks_follower);
     let evidence = response_evidence(node, &node.configs, "DescribeConfigs", "advertised.listeners");
     Ok(Measurement::new(is_wrong, evidence).with_examples(is_wrong.then(|| address.to_string())))

@@ -252,8 +252,10 @@ fn fetches_while_unreachable(view: &ClusterView<'_>, node: Subject) -> bool {
 fn is_refused_without_id(view: &ClusterView<'_>, node: Subject) -> bool {
     let has_no_address = |id: &NodeId| !view.index.brokers.contains_key(id);
     let refuses = |node: &&Node| Contact::of(node) == Contact::Refused;
-    let brokers_without_address = || view.known_brokers.iter().filter(|id| has_no_address(id)).count();
+    let refusing = view.unidentified_brokers().filter(refuses).count();
+    let mut without_address = view.known_brokers.iter().filter(|id| has_no_address(id));
     matches!(node, Subject::Broker(id) if has_no_address(&id))
         && view.any_response()
-        && view.unidentified_brokers().filter(refuses).count() >= brokers_without_address().max(1)
+        && refusing > 0
+        && without_address.nth(refusing).is_none()
 }

@@ -1,8 +1,12 @@
 //! The values that signals can have, besides truths and numbers.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::cell::Cell;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::sync::Arc;
 use std::time::Duration;
+
+use foldhash::HashMap;
 use strum::Display;
 use strum::IntoStaticStr;
 
@@ -193,11 +197,16 @@ impl fmt::Display for Millis {
 /// An index of the responses, because a cluster can have 200,000 partitions.
 pub(crate) struct MinIsrs<'a> {
     pub(crate) of_topics: HashMap<&'a str, &'a MinIsr>,
+    /// The last one of these that was looked up. The partitions of a topic follow each other.
+    pub(crate) last: Cell<Option<&'a MinIsr>>,
     /// Why the settings of the topics weren't read.
     pub(crate) failure: Option<&'a Error>,
     /// The `min.insync.replicas` of each broker that responds.
     pub(crate) of_brokers: BTreeMap<NodeId, Result<Option<u32>, &'a Error>>,
 }
+
+/// The brokers that have replicas, each with some of its topics.
+pub(crate) type Assigned<'a> = BTreeMap<NodeId, Vec<&'a Arc<str>>>;
 
 /// Who elects the leaders of the partitions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -16,6 +16,7 @@ use crate::facts::node::{KnownMode, Life, Standing};
 use crate::facts::proposal::Proposal;
 use crate::facts::subject::Subject;
 use crate::facts::truth::Truth;
+use crate::facts::values::Assigned;
 use crate::facts::values::{
     BrokerSetting, ClusterIds, ClusterMatch, Control, MinIsrs, Phase, ZkMigrationState, ZookeeperIdentity,
 };
@@ -27,6 +28,7 @@ use crate::probe::snapshot::{
     ApiVersions, BrokerList, Error, ErrorKind, Expected, Gauge, LeaderEpochs, Node, NodeId, NodeKind, Probe, Role,
     Scrape, Snapshot, Topics,
 };
+use crate::probe::snapshot::{Configs, Partition};
 
 pub struct ClusterView<'a> {
     pub(crate) probe: &'a Probe,
@@ -79,6 +81,12 @@ pub(crate) struct Once<'a> {
     pub(crate) listed_by_all: OnceCell<BTreeSet<NodeId>>,
     pub(crate) broker_settings: OnceCell<Vec<BrokerSetting<'a>>>,
     pub(crate) min_isrs: OnceCell<MinIsrs<'a>>,
+    pub(crate) assigned: OnceCell<Option<Assigned<'a>>>,
+    pub(crate) out_of_sync: OnceCell<BTreeSet<NodeId>>,
+    pub(crate) without_online_holder: OnceCell<Vec<&'a Partition>>,
+    pub(crate) may_have_old_metadata: OnceCell<Vec<NodeId>>,
+    pub(crate) with_zookeeper_login: OnceCell<Vec<&'a Configs>>,
+    pub(crate) obstacle_to_rolling_restart: OnceCell<Option<String>>,
     pub(crate) any_broker_has_joined: OnceCell<bool>,
     pub(crate) oldest_release: OnceCell<Option<Minor>>,
     pub(crate) highest_protocol: OnceCell<Option<Minor>>,

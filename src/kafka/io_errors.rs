@@ -5,6 +5,7 @@
 use std::io;
 use std::time::{Duration, UNIX_EPOCH};
 
+use rustix::io::Errno;
 use rustls::pki_types::UnixTime;
 use rustls::{AlertDescription, CertificateError, InvalidMessage};
 
@@ -18,6 +19,12 @@ pub(crate) fn from_io_error(error: &io::Error) -> Error {
     if let Some(error) = find_tls_error(error) {
         return from_tls_error(error);
     }
+    if is_exhaustion(error) {
+        return Error::new(
+            ErrorKind::HostExhausted,
+            format!("this host can't open a connection: {error}"),
+        );
+    }
     match error.kind() {
         io::ErrorKind::ConnectionRefused => Error::new(ErrorKind::Refused, "connection refused"),
         io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset | io::ErrorKind::BrokenPipe => Error::new(
@@ -28,6 +35,11 @@ pub(crate) fn from_io_error(error: &io::Error) -> Error {
         io::ErrorKind::NetworkUnreachable => Error::new(ErrorKind::Unreachable, "network unreachable"),
         _ => Error::new(ErrorKind::Unreachable, error.to_string()),
     }
+}
+
+fn is_exhaustion(error: &io::Error) -> bool {
+    let errno = Errno::from_io_error(error);
+    matches!(errno, Some(Errno::MFILE | Errno::NFILE | Errno::NOBUFS | Errno::NOMEM))
 }
 
 /// The peer closed the connection during the handshake, without a TLS alert.

@@ -18,6 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::Path;
 
+use crate::kafka::client_properties::config_providers::require_few_references;
 use crate::kafka::client_properties::java_properties::{Properties, latin1, parse};
 use crate::kafka::client_properties::kafka_opts::JvmOptions;
 use crate::kafka::client_properties::keys::is_secret;
@@ -91,6 +92,7 @@ impl ServerProperties {
         if physical_lines(&bytes).count() > LINES_MAX {
             return Err(format!("the file has more than {LINES_MAX} lines"));
         }
+        require_few_references(&bytes).map_err(|reason| format!("the file {reason}"))?;
         yaml::refuse(path, &bytes)?;
         let file = Self::parse(bytes)?;
         // The variables of a new controller can begin with only its keystore and its logins.

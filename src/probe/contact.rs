@@ -14,7 +14,7 @@ pub enum Contact {
     /// The host is off, or a firewall drops the packets.
     NoRoute,
     UnknownHost,
-    /// The resolver has failed, so the host might still exist.
+    /// The resolver or this host has failed, so nothing was sent to the address.
     Unresolved,
     NoAddress,
     /// Something responds, but TLS, the login or the role is wrong.
@@ -36,7 +36,7 @@ impl Contact {
             ErrorKind::Closed => Self::Cut,
             ErrorKind::ConnectTimedOut | ErrorKind::Unreachable => Self::NoRoute,
             ErrorKind::UnknownHost => Self::UnknownHost,
-            ErrorKind::DnsFailed => Self::Unresolved,
+            ErrorKind::DnsFailed | ErrorKind::HostExhausted => Self::Unresolved,
             ErrorKind::NoAddress => Self::NoAddress,
             _ => Self::Unusable,
         }

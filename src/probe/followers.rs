@@ -27,16 +27,16 @@ pub(crate) async fn read(context: &Arc<ProbeContext>, nodes: &mut Nodes) {
 fn lagging_replicas(nodes: &Nodes) -> (Replicas, Replicas) {
     let mut followers = Replicas::new();
     let mut leaders = Replicas::new();
-    let mut degraded = nodes
-        .values()
-        .flat_map(|node| &node.topics.result)
-        .flat_map(|it| &it.degraded)
-        .peekable();
-    if degraded.peek().is_none() || !has_leader(nodes) {
+    let lists = || nodes.values().flat_map(|node| &node.topics.result);
+    if lists().all(|it| it.degraded.is_empty()) || !has_leader(nodes) {
         return (followers, leaders);
     }
     let running = nodes.values().filter(|node| node.metadata.result.is_ok());
     let roles: BTreeMap<NodeId, Role> = running.filter_map(|node| node.own_id().zip(node.role())).collect();
+    if roles.values().all(|role| *role != Role::ZookeeperBroker) {
+        return (followers, leaders);
+    }
+    let degraded = lists().flat_map(|it| it.degraded.iter());
     for partition in degraded.filter(|it| roles.get(&it.leader) == Some(&Role::ZookeeperBroker)) {
         let is_lagging = |id: &&NodeId| roles.contains_key(id) && !partition.isr.contains(id);
         for follower in partition.replicas.iter().filter(is_lagging) {

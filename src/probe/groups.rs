@@ -8,8 +8,6 @@ use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{Error, GroupMember, Node, NodeKind};
 use crate::probe::{Nodes, Stopwatch};
 
-/// Limits the load on a broker that coordinates many groups.
-const GROUPS_MAX: usize = 2_000;
 /// Keeps the response small: a group can have hundreds of members, each with a long assignment.
 const GROUPS_PER_REQUEST: usize = 20;
 
@@ -37,7 +35,7 @@ async fn read_broker(context: Arc<ProbeContext>, mut node: Node) -> Node {
 async fn old_members(connection: &mut Connection) -> Result<Vec<GroupMember>, Error> {
     let groups = connection.consumer_groups().await.result?;
     let mut members = Vec::new();
-    for groups in groups.get(..GROUPS_MAX).unwrap_or(&groups).chunks(GROUPS_PER_REQUEST) {
+    for groups in groups.chunks(GROUPS_PER_REQUEST) {
         members.extend(connection.old_members(groups).await.result?);
     }
     Ok(members)

@@ -1,12 +1,13 @@
 //! What the probes of one command remember, so that a loop neither burdens a broker nor locks an account.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
 use tokio::time::Instant;
 
-use crate::kafka::model::topics::{PartitionDirectory, Placement};
+use crate::kafka::model::topics::PartitionDirectory;
+use crate::kafka::protocol::LastTopics;
 use crate::probe::rejections::Rejections;
 use crate::probe::silences::Silences;
 use crate::probe::snapshot::topic_ids::TopicIds;
@@ -26,15 +27,8 @@ pub(crate) struct History {
     strays: Mutex<BTreeMap<NodeId, Vec<PartitionDirectory>>>,
     silences: Mutex<Silences>,
     bootstrap_ids: Mutex<BTreeMap<Endpoint, NodeId>>,
-    last_topics: Mutex<LastTopics>,
+    pub(super) last_topics: Mutex<LastTopics>,
     state_read_at: Mutex<Option<Instant>>,
-}
-
-/// From the last list of topics that any broker has returned.
-#[derive(Default)]
-pub(super) struct LastTopics {
-    pub(super) partitions: u32,
-    pub(super) placement: Option<Arc<[Placement]>>,
 }
 
 impl History {
@@ -58,8 +52,10 @@ impl History {
         self.strays.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(super) fn last_topics(&self) -> MutexGuard<'_, LastTopics> {
-        self.last_topics.lock().unwrap_or_else(PoisonError::into_inner)
+    /// The number of partitions in the last list that any broker has returned.
+    pub(super) fn partitions(&self) -> u32 {
+        let last = self.last_topics.lock().unwrap_or_else(PoisonError::into_inner);
+        last.topics.partitions
     }
 
     pub(super) fn note_state_read(&self) {

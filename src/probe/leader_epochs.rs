@@ -67,8 +67,8 @@ pub(super) fn sample(nodes: &Nodes, partitions: usize) -> Arc<[Arc<str>]> {
         .unwrap_or(1)
         .max(1);
     let names: BTreeSet<(u32, &Arc<str>)> = lists()
-        .flat_map(names)
-        .map(|name| (crc32c::crc32c(name.as_bytes()), name))
+        .flat_map(Topics::typical_replica_sets)
+        .map(|set| (crc32c::crc32c(set.topic.as_bytes()), set.topic))
         .collect();
     let count = (partitions / per_topic as usize).clamp(1, TOPICS_MAX);
     names
@@ -76,15 +76,6 @@ pub(super) fn sample(nodes: &Nodes, partitions: usize) -> Arc<[Arc<str>]> {
         .take(count)
         .map(|(_, name)| Arc::clone(name))
         .collect()
-}
-
-fn names(topics: &Topics) -> impl Iterator<Item = &Arc<str>> {
-    let healthy = topics
-        .placement
-        .iter()
-        .flat_map(|placement| placement.iter())
-        .map(|placement| &placement.topic);
-    healthy.chain(topics.degraded.iter().map(|partition| &partition.topic))
 }
 
 async fn read_node(context: Arc<ProbeContext>, mut node: Node, topics: Arc<[Arc<str>]>) -> Node {

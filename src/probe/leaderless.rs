@@ -5,17 +5,17 @@ use std::sync::Arc;
 
 use crate::kafka::connection::Connection;
 use crate::kafka::model::topics::LogEnd;
-use crate::kafka::protocol::DEGRADED_MAX;
+use crate::kafka::protocol::PARTITIONS_MAX;
 use crate::kafka::response::Response;
 use crate::probe::collector::store_updates;
 use crate::probe::pool::ProbeContext;
-use crate::probe::snapshot::{EligibleLeaders, Error, ErrorKind, Node, NodeId, Partition, Role};
+use crate::probe::snapshot::{EligibleLeaders, Error, Node, NodeId, Partition, Role};
 use crate::probe::{Nodes, Stopwatch};
 
 /// With the longest names, the response stays below its limit.
 const TOPICS_PER_REQUEST: usize = 500;
-/// Kafka returns 2,000 partitions at a time, so this covers more partitions than `Metadata` can list.
-const PAGES_MAX: usize = 200;
+/// Kafka returns 2,000 partitions at a time, and needs further pages for each list of topics.
+const PAGES_MAX: usize = 2 * PARTITIONS_MAX / TOPICS_PER_REQUEST;
 /// The limit for the log ends that are read. It is enough for several answers, each of which repairs some partitions.
 const LOG_ENDS_MAX: usize = 1_000;
 
@@ -57,7 +57,7 @@ pub(crate) async fn read(context: &Arc<ProbeContext>, nodes: &mut Nodes) {
 }
 
 fn leaderless(node: &Node) -> impl Iterator<Item = &Partition> {
-    let degraded = node.topics.result.iter().flat_map(|topics| &topics.degraded);
+    let degraded = node.topics.result.iter().flat_map(|topics| topics.degraded.iter());
     degraded.filter(|partition| partition.leader < 0 && !partition.replicas.is_empty())
 }
 
@@ -85,11 +85,8 @@ async fn eligible_leaders(connection: &mut Connection, topics: &[Arc<str>]) -> R
             let page = connection.eligible_leaders(topics, cursor).await.result?;
             partitions.extend(page.partitions);
             pages += 1;
-            if pages > PAGES_MAX || partitions.len() > DEGRADED_MAX {
-                return Err(Error::new(
-                    ErrorKind::TooLarge,
-                    "too many partitions have no in-sync replica",
-                ));
+            if pages > PAGES_MAX || partitions.len() > PARTITIONS_MAX {
+                return Err(Error::above_limit("the cluster has", PARTITIONS_MAX, "partitions"));
             }
             cursor = page.next;
             if cursor.is_none() {

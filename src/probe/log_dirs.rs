@@ -14,10 +14,12 @@ use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{Error, Node, NodeId, NodeKind, Role};
 use crate::probe::{ContentPlan, Nodes, Stopwatch};
 
-/// The limit for the stray directories of one broker. After their removal, the next probe finds the rest.
+/// How many stray directories of one broker are named. After their removal, the next probe finds the rest.
 const STRAYS_MAX: usize = 1_000;
 /// How long a broker may keep the directories of a topic that it no longer lists. It usually needs milliseconds.
 const DELETION_TIME_MAX: Duration = Duration::from_secs(3);
+/// With the longest names, the response stays below its limit.
+const TOPICS_PER_REQUEST: usize = 1_000;
 const RECHECK_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Returns the topics that exist. `None` if the brokers have no authorizer, because they hide nothing then.
@@ -101,7 +103,7 @@ async fn lasting_strays(
         .limits
         .deadline
         .min(Instant::now() + DELETION_TIME_MAX + RECHECK_INTERVAL);
-    while strays.iter().any(|it| !known.contains(it)) && Instant::now() + RECHECK_INTERVAL < end {
+    while strays.iter().any(|it| known.binary_search(it).is_err()) && Instant::now() + RECHECK_INTERVAL < end {
         sleep(RECHECK_INTERVAL).await;
         let unused = connection
             .log_dirs(LogDirContent::UnusedDirectories)
@@ -112,10 +114,11 @@ async fn lasting_strays(
         strays.retain(|directory| unused.contains(directory));
     }
     history.strays().insert(broker, strays.clone());
+    strays.truncate(STRAYS_MAX);
     Ok(strays)
 }
 
-/// A broker that has just started doesn't use any directory yet, so the assignment decides.
+/// A broker that has just started doesn't use any directory yet, so the assignment decides. The result is sorted.
 async fn unassigned(
     connection: &mut Connection,
     broker: NodeId,
@@ -128,9 +131,11 @@ async fn unassigned(
     let assigned: BTreeSet<(&str, i32)> = partitions.iter().map(|it| (&*it.topic, it.index)).collect();
     unused.retain(|directory| !assigned.contains(&(&*directory.topic, directory.index)));
     unused.sort();
-    unused.truncate(STRAYS_MAX);
     let topics: BTreeSet<Arc<str>> = unused.iter().map(|directory| Arc::clone(&directory.topic)).collect();
-    let hidden = connection.denied_topics(&Vec::from_iter(topics)).await.result?;
+    let mut hidden = BTreeSet::new();
+    for topics in Vec::from_iter(topics).chunks(TOPICS_PER_REQUEST) {
+        hidden.extend(connection.denied_topics(topics).await.result?);
+    }
     unused.retain(|directory| !hidden.contains(&directory.topic));
     Ok(unused)
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use foldhash::HashSet;
 use kafka_protocol::messages::DescribeConfigsRequest;
 use tokio::time::Instant;
 
@@ -48,8 +49,8 @@ impl TopicConfigs<'_> {
     /// Reads `min.insync.replicas` of the topics with a replica out of sync. Before a stop, reads it for all topics
     /// that can lose a replica and stay online.
     pub(crate) async fn read_min_isr(&self, nodes: &mut Nodes) {
-        let mut topics = BTreeSet::new();
-        let mut degraded = BTreeSet::new();
+        let mut topics = HashSet::default();
+        let mut degraded = HashSet::default();
         for set in nodes
             .values()
             .flat_map(|node| &node.topics.result)
@@ -71,7 +72,8 @@ impl TopicConfigs<'_> {
         let is_reused = reusable.is_some();
         let mut known = reusable.map(|(_, values)| values).unwrap_or_default();
         known.retain(|it| !degraded.contains(&it.topic) && topics.remove(&it.topic));
-        let topics: Vec<Arc<str>> = topics.into_iter().cloned().collect();
+        let mut topics: Vec<Arc<str>> = topics.into_iter().cloned().collect();
+        topics.sort_unstable();
         let Some((key, response)) = self.read(nodes, &topics, Request::MinIsr).await else {
             return;
         };

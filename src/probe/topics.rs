@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use crate::kafka::connection::Connection;
 use crate::probe::collector::store_updates;
-use crate::probe::history::LastTopics;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{Error, Metadata, Node, NodeKind, Response, Role, Topics};
 use crate::probe::{Nodes, Plan, Stopwatch, log_dirs};
@@ -46,24 +45,10 @@ pub(crate) async fn read_for_health(context: &Arc<ProbeContext>, nodes: &mut Nod
     let mut tasks: Vec<_> = sources(nodes)
         .map(|node| read_node(Arc::clone(context), node.clone(), existing.clone()))
         .collect();
-    let history = &context.pool.history;
-    let has_long_lists = history.last_topics().partitions > LONG_LIST;
+    let has_long_lists = context.pool.history.partitions() > LONG_LIST;
     while !tasks.is_empty() {
         let at_once = if has_long_lists { 1 } else { tasks.len() };
         store_updates(context, nodes, tasks.drain(..at_once).collect()).await;
-        share_placement(nodes, &mut history.last_topics());
-    }
-}
-
-/// Lets equal placements share their memory, also with the last probe. One copy needs 200 bytes for each topic.
-fn share_placement(nodes: &mut Nodes, last: &mut LastTopics) {
-    for topics in nodes.values_mut().flat_map(|node| &mut node.topics.result) {
-        if topics.placement == last.placement {
-            topics.placement.clone_from(&last.placement);
-        } else {
-            last.placement.clone_from(&topics.placement);
-        }
-        last.partitions = topics.partitions;
     }
 }
 
@@ -126,17 +111,22 @@ pub(super) fn broker_metadata(node: &Node) -> Option<&Metadata> {
 async fn read_node(context: Arc<ProbeContext>, mut node: Node, existing: Option<BTreeSet<Arc<str>>>) -> Node {
     let stopwatch = Stopwatch::start();
     let response = context
-        .with_connection(&node, async |connection| topics(connection, existing).await)
+        .with_connection(&node, async |connection| topics(&context, connection, existing).await)
         .await;
     node.topics = response.unwrap_or_else(|error| stopwatch.error(error));
     node
 }
 
-async fn topics(connection: &mut Connection, mut existing: Option<BTreeSet<Arc<str>>>) -> Response<Topics> {
-    let mut response = connection
-        .topics(existing.as_mut().unwrap_or(&mut BTreeSet::new()))
-        .await;
-    if let (Ok(topics), Some(unlisted)) = (&mut response.result, existing) {
+async fn topics(
+    context: &ProbeContext,
+    connection: &mut Connection,
+    existing: Option<BTreeSet<Arc<str>>>,
+) -> Response<Topics> {
+    let mut response = connection.topics(&context.pool.history.last_topics).await;
+    if let (Ok(topics), Some(mut unlisted)) = (&mut response.result, existing) {
+        for set in topics.typical_replica_sets() {
+            unlisted.remove(set.topic);
+        }
         match hidden_topics(connection, &Vec::from_iter(unlisted)).await {
             Ok(hidden) => topics.hidden = Some(hidden),
             Err(error) => response.result = Err(error),

@@ -495,6 +495,7 @@ pub(crate) fn as_zookeeper_error(error: &Error) -> Error {
         | ErrorKind::UnknownHost
         | ErrorKind::DnsFailed
         | ErrorKind::Unreachable => ErrorKind::ZookeeperUnreachable,
+        ErrorKind::HostExhausted => ErrorKind::HostExhausted,
         ErrorKind::Denied => ErrorKind::ZookeeperLogin,
         ErrorKind::NotAsked => ErrorKind::NotAsked,
         kind if kind.is_lost() => ErrorKind::ZookeeperFailed,

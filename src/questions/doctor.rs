@@ -256,7 +256,9 @@ fn failing(node: &Node) -> Option<&Error> {
 fn failed_step(kind: ErrorKind) -> ConnectStep {
     match kind {
         ErrorKind::UnknownHost | ErrorKind::DnsFailed => ConnectStep::Dns,
-        ErrorKind::Refused | ErrorKind::Unreachable | ErrorKind::ConnectTimedOut => ConnectStep::Tcp,
+        ErrorKind::Refused | ErrorKind::Unreachable | ErrorKind::HostExhausted | ErrorKind::ConnectTimedOut => {
+            ConnectStep::Tcp
+        }
         ErrorKind::TlsExpected
         | ErrorKind::TlsNotSpoken
         | ErrorKind::TlsUnknownIssuer

@@ -259,6 +259,8 @@ impl Wait {
             Next::End(WaitEnd::Done)
         } else if exit::for_report(probe.report) == &exit::USAGE {
             Next::End(WaitEnd::FlagMissing)
+        } else if exit::for_report(probe.report) == &exit::CONFIG {
+            Next::End(WaitEnd::TooLarge)
         } else if self.refused >= REFUSED_SAMPLES {
             Next::End(WaitEnd::Refused)
         } else if self.series.is_some_and(|series| series.probes >= samples) && self.stable(ended) >= stable_for {

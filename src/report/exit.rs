@@ -56,7 +56,7 @@ pub static CONFIG: Exit = exit(
     78,
     "config",
     false,
-    "configuration invalid, contradictory or not trustworthy",
+    "configuration invalid, contradictory or not trustworthy; input above a size limit",
 );
 pub static TIMEOUT: Exit = exit(124, "timeout", true, "only a wait: --timeout or --no-progress expired");
 
@@ -90,7 +90,7 @@ const fn exit(code: u8, name: &'static str, retryable: bool, when: &'static str)
     }
 }
 
-/// A missing permission or flag replaces unknown, but no other verdict. After a wait, only the reason for its end counts.
+/// A missing permission or flag and a size limit replace unknown, but no other verdict. After a wait, only the reason for its end counts.
 pub fn for_report(report: &Report) -> &'static Exit {
     if let Some(WaitSummary { ended_by, .. }) = report.wait {
         return for_wait(ended_by);
@@ -102,6 +102,7 @@ pub fn for_report(report: &Report) -> &'static Exit {
         Verdict::Blocked => &BLOCKED,
         Verdict::Unknown if report.access_denied => &DENIED,
         Verdict::Unknown if report.lacks_flag => &USAGE,
+        Verdict::Unknown if report.is_too_large => &CONFIG,
         Verdict::Unknown => &UNKNOWN,
     }
 }
@@ -114,6 +115,7 @@ pub fn for_wait(ended_by: WaitEnd) -> &'static Exit {
         WaitEnd::Deadline | WaitEnd::NoProgress => &TIMEOUT,
         WaitEnd::Refused => &DENIED,
         WaitEnd::FlagMissing => &USAGE,
+        WaitEnd::TooLarge => &CONFIG,
         WaitEnd::HungUp => &HUNG_UP,
         WaitEnd::Interrupted => &INTERRUPTED,
         WaitEnd::Terminated => &TERMINATED,

@@ -47,6 +47,8 @@ pub struct Settings {
     pub clusters: Vec<String>,
     /// Whether the same command also checks other clusters, whose results would wait for this one.
     pub is_one_of_several: bool,
+    /// How many clusters the command then checks at the same time.
+    pub clusters_at_once: usize,
     /// The warnings about the settings, such as ignored keys and variables.
     pub warnings: Vec<Warning>,
     /// `--config` and `--cluster`, which aren't keys of the config file.

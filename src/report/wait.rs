@@ -30,6 +30,8 @@ pub enum WaitEnd {
     Refused,
     /// Only another flag can decide the answer.
     FlagMissing,
+    /// A response is above a size limit.
+    TooLarge,
     /// SIGHUP.
     #[strum(serialize = "interrupted")]
     HungUp,

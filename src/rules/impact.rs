@@ -143,21 +143,16 @@ impl Impact {
     fn in_response(topics: &Topics, has_controller: Truth, view: &ClusterView<'_>) -> Self {
         let mut impact = Self::without_losses(has_controller);
         let absent = AbsentBrokers::new(has_controller, view);
-        for partition in &topics.degraded {
+        for partition in topics.degraded.iter() {
             impact.add_partition(partition, &absent, view);
+        }
+        if topics.omission().is_some() {
+            impact.add_gap(Gap::Topics);
         }
         if !absent.all.is_empty() {
             for set in topics.healthy_replica_sets() {
                 impact.add_healthy_set(set, &absent);
             }
-        }
-        if topics.degraded_omitted > 0 {
-            let is_like_restart = topics.degraded.iter().all(lacks_at_most_one_replica);
-            impact.add_gap(if is_like_restart {
-                Gap::NeedsAllReplicas
-            } else {
-                Gap::Topics
-            });
         }
         impact
     }
@@ -282,6 +277,7 @@ fn current_responses<'a>(view: &ClusterView<'a>) -> Vec<&'a Topics> {
     if !responses.iter().all(|(node, _)| is_stale(node)) {
         responses.retain(|(node, _)| !is_stale(node));
     }
+    responses.dedup_by_key(|(_, topics)| *topics);
     responses.into_iter().map(|(_, topics)| topics).collect()
 }
 
@@ -301,11 +297,8 @@ fn is_setting_withheld(view: &ClusterView<'_>) -> bool {
 /// Whether the partition lacks only one replica, and has enough for the `min.insync.replicas` of its leader.
 fn is_like_restart(partition: &Partition, view: &ClusterView<'_>) -> bool {
     let of_leader = MinIsrs::of(view).of_broker(partition.leader);
-    lacks_at_most_one_replica(partition) && of_leader.is_some_and(|required| partition.isr.len() >= required as usize)
-}
-
-fn lacks_at_most_one_replica(partition: &Partition) -> bool {
-    partition.isr.len() + 1 >= partition.replicas.len()
+    let lacks_only_one = partition.isr.len() + 1 >= partition.replicas.len();
+    lacks_only_one && of_leader.is_some_and(|required| partition.isr.len() >= required as usize)
 }
 
 /// The controllers that have cost the quorum its majority, or the cluster if the cause is another one.

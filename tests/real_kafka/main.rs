@@ -45,6 +45,7 @@ mod health {
     pub(crate) mod diagnosis;
     mod lost_disks;
     mod lost_metadata;
+    mod many_partitions;
     mod networks;
     mod problems;
     mod quorum;

@@ -72,7 +72,8 @@ mod verdicts {
     pub(crate) mod content;
     mod emergencies;
     mod every_gate;
-    mod rounds;
+    mod large_clusters;
+    pub(crate) mod rounds;
     /// No gate is open before harm that can't be undone.
     pub(crate) mod harm {
         mod controllers;
@@ -176,6 +177,7 @@ mod cli {
     mod fleet;
     mod fuzz_argv;
     pub(crate) mod hooks;
+    mod host_trouble;
     mod loop_flags;
     mod loops;
     mod mcp;

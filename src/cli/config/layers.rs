@@ -15,8 +15,9 @@ use crate::cli::config::{CliError, config_error, error_at, usage_error};
 use crate::cli::earlier_names::{self, KEY};
 use crate::cli::flags::{self, Flag};
 use crate::cli::output_flag::{OutputArgs, parse_output_args_leniently};
-use crate::cli::values::is_bare_number;
+use crate::cli::values::{duration, is_bare_number};
 use crate::cli::{self, Cli, EarlyExit, default_command, help, spellings};
+use crate::kafka::files;
 use crate::report::Warning;
 use crate::report::settings::{Origin, PROPERTY, Setting, Settings, Value};
 use crate::report::text::sentence;
@@ -132,6 +133,7 @@ fn merge(
     };
     // No cluster is needed with an address, with `--from`, or for commands that probe no cluster.
     let needs_cluster = unset(flags).any(|flag| flag.setting.key == ADDRESS);
+    limit_reads(flags);
     let file = file::read(config.as_deref(), flags, cache)?;
     let (mut settings, mut values) = match (file, selection.text()) {
         (Some(file), _) => file.select(&selection, needs_cluster)?,
@@ -156,6 +158,7 @@ fn merge(
             setting.origin = Origin::File(file.clone());
         }
     }
+    limit_reads(flags);
     let address = flags.iter().map(|flag| &flag.setting).find(|setting| {
         [ADDRESS, CONTROLLER_ADDRESS].contains(&setting.key.as_str()) && setting.origin != Origin::Default
     });
@@ -169,6 +172,16 @@ fn merge(
         .chain(settings.warnings)
         .collect();
     Ok(settings)
+}
+
+/// Applies the `--timeout` that is known so far to the files that are read from now on.
+fn limit_reads(flags: &[Flag]) {
+    let timeout = flags.iter().find(|flag| flag.setting.key == "timeout");
+    if let Some(Value::Text(text)) = timeout.and_then(|flag| flag.setting.value.as_ref())
+        && let Ok(timeout) = duration(text)
+    {
+        files::set_timeout(timeout);
+    }
 }
 
 /// Rejects the flags that describe one cluster, because the command is about several.

@@ -13,12 +13,14 @@
 //! `postponed_restarts` and `recover_nodes` make an exception if there is no other repair. If ZooKeeper is down, its
 //! start comes before the repairs. A symptom gets no action while its cause remains, except for the advice to wait.
 
+use std::collections::BTreeSet;
+
 use crate::engine::advice::actions::{ChooseRemedy, merge_chosen, merge_remedies};
 use crate::engine::advice::recovery::{after_zookeeper, start_nodes};
 use crate::engine::check_result::CheckResult;
 use crate::engine::outages::outages_explain;
 use crate::engine::problems::dangers;
-use crate::engine::symptoms::{is_cause, is_symptom};
+use crate::engine::symptoms::{faulty_checks, possible_causes};
 use crate::facts::node::Life;
 use crate::facts::outages::Outage;
 use crate::facts::subject::Subject;
@@ -162,7 +164,8 @@ pub(crate) fn due_steps(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<
 /// Plans the advice for a question about the restart of some nodes. The cures of causes come first, and a restart among
 /// them needs its own permission.
 pub(crate) fn before_restart(results: &[CheckResult], choose: ChooseRemedy<'_>, view: &ClusterView<'_>) -> Vec<Action> {
-    let (causes, others): (Vec<_>, Vec<_>) = failures(results).partition(|result| is_cause(result.check, results));
+    let cause_ids = possible_causes(results);
+    let (causes, others): (Vec<_>, Vec<_>) = failures(results).partition(|result| cause_ids.contains(result.check.id));
     let cures = restarts_first(merge_remedies(causes.into_iter(), view), view);
     [cures, merge_chosen(others.into_iter(), choose, view)].concat()
 }
@@ -175,29 +178,31 @@ fn has_driver_condition(result: &CheckResult) -> bool {
         .any(|cause| cause.cause.driver_condition.is_some())
 }
 
-/// The failures that deserve an action. Nothing cures a symptom while its cause remains.
+/// The failures that deserve an action. Nothing cures a symptom while its cause remains. So a symptom only keeps the
+/// advice to wait, and only if its node doesn't have to restart anyway.
 pub(crate) fn failures(results: &[CheckResult]) -> impl Iterator<Item = &CheckResult> {
+    let faulty = faulty_checks(results);
+    let restarting = must_restart_anyway(results);
     results
         .iter()
-        .filter(|result| result.has_failed() && deserves_action(result, results))
+        .filter(|result| result.has_failed())
+        .filter(move |failure| {
+            let is_symptom = failure.check.symptom_of.iter().any(|cause| faulty.contains(cause.id));
+            !is_symptom
+                || failure.check.remedy.kind == RemedyKind::Wait && !restarting.contains(&failure.finding.subject)
+        })
 }
 
-/// A symptom only keeps the advice to wait, and only if its node doesn't have to restart anyway.
-fn deserves_action(failure: &CheckResult, results: &[CheckResult]) -> bool {
-    if !is_symptom(failure.check, results) {
-        return true;
-    }
-    failure.check.remedy.kind == RemedyKind::Wait && !must_restart_anyway(failure.finding.subject, results)
-}
-
-/// Whether the node has a failure whose remedy is a restart that no gate can allow. Such a remedy has a pace, but
-/// doesn't set `stops_nodes`.
-fn must_restart_anyway(node: Subject, results: &[CheckResult]) -> bool {
+/// The nodes with a failure whose remedy is a restart that no gate can allow. Such a remedy has a pace, but doesn't set
+/// `stops_nodes`.
+fn must_restart_anyway(results: &[CheckResult]) -> BTreeSet<Subject> {
     results
         .iter()
-        .filter(|result| result.has_failed() && result.finding.subject == node)
-        .map(|result| &result.check.remedy)
-        .any(|remedy| remedy.pace != Pace::Any && !remedy.stops_nodes)
+        .filter(|result| {
+            result.has_failed() && result.check.remedy.pace != Pace::Any && !result.check.remedy.stops_nodes
+        })
+        .map(|result| result.finding.subject)
+        .collect()
 }
 
 fn avert_dangers(results: &[CheckResult], outages: &[Outage], view: &ClusterView<'_>) -> Urgent {

@@ -7,7 +7,7 @@ use std::{env, fs};
 
 use crate::kafka::client_properties::java_properties::{Properties, latin1};
 use crate::kafka::client_properties::{parse_file, resolve_path};
-use crate::kafka::files::read_limited;
+use crate::kafka::files::{LIMIT, read_limited};
 use crate::text::encoding;
 
 /// Which secrets outside of the properties a source of properties can refer to.
@@ -92,6 +92,7 @@ impl Providers {
     /// As in Kafka, resolved values aren't resolved again, and `${…}` without a colon is plain text.
     /// Adds the names of all environment variables that were read to `variables`.
     pub(crate) fn resolve(&self, text: &str, scope: Scope, variables: &mut BTreeSet<String>) -> Result<String, String> {
+        require_few_references(text.as_bytes())?;
         let mut resolved = String::new();
         let mut rest = text;
         while let Some((before, remainder)) = rest.split_once("${") {
@@ -99,6 +100,7 @@ impl Providers {
             match remainder.split_once('}') {
                 Some((reference, after)) if reference.contains(':') => {
                     resolved.push_str(&self.value(reference, scope, variables)?);
+                    require_short(&resolved)?;
                     rest = after;
                 }
                 _ => {
@@ -169,6 +171,25 @@ impl Provider {
             }
         }
     }
+}
+
+/// Each reference can read a file.
+pub(crate) fn require_few_references(text: &[u8]) -> Result<(), String> {
+    const REFERENCES_MAX: usize = 10_000;
+    if text.windows(2).filter(|pair| pair == b"${").count() > REFERENCES_MAX {
+        return Err(format!("has more than {REFERENCES_MAX} references with ${{"));
+    }
+    Ok(())
+}
+
+/// A value may be as long as a file.
+pub(crate) fn require_short(resolved: &str) -> Result<(), String> {
+    if resolved.len() as u64 > LIMIT {
+        return Err(format!(
+            "is larger than {LIMIT} bytes with the values of its references"
+        ));
+    }
+    Ok(())
 }
 
 pub(crate) fn is_reference(text: &str) -> bool {

@@ -1,7 +1,6 @@
 //! The requests of a probe, after `ApiVersions` and the login.
 
-use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
@@ -28,10 +27,11 @@ use crate::kafka::protocol::partitions::{self, EligibleLeadersPage};
 use crate::kafka::protocol::records::content::TOPIC_RESOURCE;
 use crate::kafka::protocol::replica_ids::{self, PartitionId};
 use crate::kafka::protocol::{
-    self, ApiRequest, FetchBody, FetchSnapshotBody, LastBrokers, Reader, decode, fetch, groups, log_dirs, metadata,
+    self, ApiRequest, FetchBody, FetchSnapshotBody, LastBrokers, LastTopics, Reader, decode, fetch, groups, log_dirs,
+    metadata,
 };
 use crate::kafka::response::Response;
-use crate::kafka::{Error, NodeId};
+use crate::kafka::{Error, ErrorKind, NodeId};
 
 /// `BROKER` of `org.apache.kafka.common.config.ConfigResource.Type`. Also used for controllers.
 const NODE_RESOURCE: i8 = 4;
@@ -160,10 +160,14 @@ impl Connection {
         self.request(&request, decode::broker_id).await
     }
 
-    /// Returns all topics that this user is allowed to describe, and removes them from `existing`.
-    pub async fn topics(&mut self, existing: &mut BTreeSet<Arc<str>>) -> Response<Topics> {
-        self.all_topics(|reader, version| metadata::other_topics(reader, version, existing))
-            .await
+    /// Returns all topics that this user is allowed to describe.
+    pub async fn topics(&mut self, last: &Mutex<LastTopics>) -> Response<Topics> {
+        self.all_topics(|reader, version| {
+            last.lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .read(reader, version)
+        })
+        .await
     }
 
     /// Returns those of the topics that this user isn't allowed to describe.
@@ -294,10 +298,15 @@ impl Connection {
         let request = MetadataRequest::default()
             .with_topics(None)
             .with_allow_auto_topic_creation(false);
-        self.send(&request, protocol::TOPICS_LIMIT, |reader, version, _| {
-            read(reader, version)
-        })
-        .await
+        let decode = |reader: &mut Reader<'_>, version, _: &_| read(reader, version);
+        let mut response = self.send(&request, protocol::TOPICS_LIMIT, decode).await;
+        if self.is_broken {
+            let limit = Error::above_limit("the list of partitions has", protocol::TOPICS_LIMIT >> 20, "MiB");
+            response.result = response
+                .result
+                .map_err(|it| it.replace_too_large(limit.kind, limit.message));
+        }
+        response
     }
 
     /// A ZooKeeper broker blocks a request thread until ZooKeeper responds. Only `probe/topic_configs.rs` knows when
@@ -351,7 +360,13 @@ impl Connection {
         let request = ListPartitionReassignmentsRequest::default()
             .with_timeout_ms(timeout_ms)
             .with_topics(None);
-        self.request(&request, decode::reassignments).await
+        let mut response = self.request(&request, decode::reassignments).await;
+        // Unlike the size of the cluster, this changes by itself.
+        let message = "too many partitions are being reassigned to list them";
+        response.result = response
+            .result
+            .map_err(|it| it.replace_too_large(ErrorKind::NotConfirmed, message));
+        response
     }
 
     /// Returns the groups that this broker coordinates, and that this user is allowed to describe.

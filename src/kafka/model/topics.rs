@@ -1,12 +1,18 @@
 //! Topics and reassignments.
 
+mod by_topic;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use smallvec::SmallVec;
 
-use crate::kafka::NodeId;
+use crate::kafka::{Error, ErrorKind, NodeId};
+
+/// Brokers of one partition. The usual lists need no allocation, because a cluster can have a million partitions.
+pub type Replicas = SmallVec<[NodeId; 4]>;
 
 /// `Metadata` with all topics. Only degraded partitions are kept one by one: no in-sync leader, a replica out of sync
 /// or offline, or an error.
@@ -16,9 +22,10 @@ pub struct Topics {
     /// Topics for which the user lacks permission are missing.
     pub topics: u32,
     pub partitions: u32,
-    #[serde(rename = "not_whole")]
-    pub degraded: Vec<Partition>,
-    /// Degraded partitions beyond the limit of `degraded`, which bounds memory.
+    /// The partitions of a topic follow each other. Equal lists share their memory.
+    #[serde(rename = "not_whole", with = "by_topic")]
+    pub degraded: Arc<Vec<Partition>>,
+    /// Recordings up to format 13 have at most 10,000 degraded partitions, and the number of the others.
     #[serde(rename = "more_not_whole", default, skip_serializing_if = "is_zero")]
     pub degraded_omitted: u32,
     /// Every broker that has replicas, with the first few of their topics. `None` in older recordings, like the fields
@@ -45,19 +52,29 @@ pub struct Topics {
 }
 
 impl Topics {
+    /// Why `degraded` lacks partitions.
+    pub(crate) fn omission(&self) -> Option<Error> {
+        let message = "this snapshot has only the first degraded partitions";
+        (self.degraded_omitted > 0).then(|| Error::new(ErrorKind::NotConfirmed, message))
+    }
+
     /// Whether [`Topics::replica_sets`] is complete.
     pub fn has_all_replicas(&self) -> bool {
-        self.placement.is_some() && self.few_replicas.is_none() && self.degraded_omitted == 0
+        self.placement.is_some() && self.few_replicas.is_none() && self.omission().is_none()
     }
 
     /// Removes the partitions of the other topics. The counts and the loads stay.
     pub(crate) fn retain(&mut self, is_kept: impl Fn(&str) -> bool) {
-        self.degraded.retain(|partition| is_kept(&partition.topic));
+        self.retain_degraded(|partition| is_kept(&partition.topic));
         let placement = self.placement.take();
         self.placement = placement.map(|all| all.iter().filter(|it| is_kept(&it.topic)).cloned().collect());
     }
 
-    /// The replicas of every partition, except for the omitted ones. Equal sets of one topic can be a single item.
+    pub fn retain_degraded(&mut self, is_kept: impl Fn(&Partition) -> bool) {
+        self.degraded = Arc::new(self.degraded.iter().filter(|it| is_kept(it)).cloned().collect());
+    }
+
+    /// The replicas of every partition. Equal sets of one topic can be a single item.
     pub fn replica_sets(&self) -> impl Iterator<Item = ReplicaSet<'_>> {
         let degraded = self.degraded.iter().map(Partition::replica_set);
         self.healthy_replica_sets().chain(degraded)
@@ -69,11 +86,15 @@ impl Topics {
         placements.flat_map(Placement::replica_sets)
     }
 
-    /// Like [`Self::replica_sets`], if only the numbers of replicas matter. One set stands for each [`Placement`].
+    /// Like [`Self::replica_sets`], if only the numbers of replicas matter. One set stands for similar partitions of a topic.
     pub fn typical_replica_sets(&self) -> impl Iterator<Item = ReplicaSet<'_>> {
         let placements = self.placement.iter().flat_map(|placement| placement.iter());
         let healthy = placements.filter_map(|placement| placement.replica_sets().next());
-        healthy.chain(self.degraded.iter().map(Partition::replica_set))
+        let numbers = |it: &Partition| (it.replicas.len(), it.replica_set().in_sync.len());
+        let is_similar =
+            move |one: &Partition, other: &Partition| one.has_topic_of(other) && numbers(one) == numbers(other);
+        let degraded = self.degraded.chunk_by(is_similar).filter_map(<[Partition]>::first);
+        healthy.chain(degraded.map(Partition::replica_set))
     }
 }
 
@@ -235,12 +256,17 @@ pub struct Partition {
     pub error_code: i16,
     /// −1 if the partition has no leader.
     pub leader: NodeId,
-    pub replicas: Vec<NodeId>,
-    pub isr: Vec<NodeId>,
-    pub offline: Vec<NodeId>,
+    pub replicas: Replicas,
+    pub isr: Replicas,
+    pub offline: Replicas,
 }
 
 impl Partition {
+    /// The partitions of a response share the name of their topic, which saves most comparisons of text.
+    pub(crate) fn has_topic_of(&self, other: &Self) -> bool {
+        Arc::ptr_eq(&self.topic, &other.topic) || self.topic == other.topic
+    }
+
     pub fn replica_set(&self) -> ReplicaSet<'_> {
         let in_sync = if self.leader < 0 { &[] } else { self.isr.as_slice() };
         ReplicaSet {

@@ -1,19 +1,19 @@
 //! Decodes `DescribeLogDirs`.
 
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use kafka_protocol::messages::DescribeLogDirsRequest;
 
+use crate::kafka::Error;
 use crate::kafka::model::topics::{Disk, LogDirs, PartitionDirectory, ReplicaSize};
 use crate::kafka::protocol::metadata::topic_name;
 use crate::kafka::protocol::reader::{Malformed, Reader};
 use crate::kafka::protocol::{self, ApiRequest};
-use crate::kafka::{Error, ErrorKind};
 
 /// A response with more topics is an error, which bounds memory.
 const TOPICS_ON_BROKER_MAX: usize = 100_000;
-const UNUSED_MAX: usize = 50_000;
 /// The `OffsetLag` of a log that belongs to no partition of the broker (`ReplicaManager.getLogEndOffsetLag`).
 const WITHOUT_PARTITION: i64 = -1;
 
@@ -30,28 +30,28 @@ fn replicas(reader: &mut Reader<'_>, version: i16, keeps_topics: bool) -> Result
     let mut topics = BTreeSet::new();
     let mut unused = Vec::new();
     let log_dirs = directories(reader, version, |log_dir, name, partitions| {
+        let topic = LazyCell::new(|| topic_name(name));
         partitions.array(|partition| {
             let index = partition.int()?;
             let _size = partition.long()?;
             let lag = partition.long()?;
             let is_future = partition.byte()? != 0;
-            if lag == WITHOUT_PARTITION && !is_future && unused.len() < UNUSED_MAX {
+            if lag == WITHOUT_PARTITION && !is_future {
                 unused.push(PartitionDirectory {
                     log_dir: Arc::clone(log_dir),
-                    topic: topic_name(name),
+                    topic: Arc::clone(&topic),
                     index,
                 });
             }
             Ok(())
         })?;
         if keeps_topics && topics.len() <= TOPICS_ON_BROKER_MAX {
-            topics.insert(topic_name(name));
+            topics.insert(Arc::clone(&topic));
         }
         Ok(())
     })?;
     if topics.len() > TOPICS_ON_BROKER_MAX {
-        let message = format!("the broker has more than {TOPICS_ON_BROKER_MAX} topics");
-        return Err(Error::new(ErrorKind::TooLarge, message));
+        return Err(Error::above_limit("the broker has", TOPICS_ON_BROKER_MAX, "topics"));
     }
     Ok(LogDirs {
         topics,

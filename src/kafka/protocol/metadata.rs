@@ -2,14 +2,14 @@
 
 mod summary;
 
-use std::borrow::Cow;
-use std::collections::BTreeSet;
+use std::hash::BuildHasher;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use foldhash::quality::RandomState;
 use kafka_protocol::messages::MetadataRequest;
 
 use crate::kafka::model::topics::{
-    AssignedReplica, IdentifiedTopic, LeaderEpochs, LedPartitions, Partition, PartitionEpoch, Topics,
+    AssignedReplica, IdentifiedTopic, LeaderEpochs, LedPartitions, Partition, PartitionEpoch, Replicas, Topics,
 };
 use crate::kafka::model::{BrokerList, Metadata};
 use crate::kafka::protocol::metadata::summary::Summary;
@@ -20,23 +20,21 @@ use crate::kafka::{Endpoint, Error, ErrorKind, NodeId};
 /// The maximum number of brokers, more than any cluster has. It bounds the size of reports if a peer is faulty or
 /// malicious.
 const BROKERS_MAX: usize = 10_000;
-/// The maximum size of a response with topics in bytes, without the length prefix. It is enough for about 290,000
-/// partitions with three replicas. Together with the limits below, this keeps a parsed response below 64 MB.
-pub const TOPICS_LIMIT: usize = 12 * 1024 * 1024;
-/// Maximum number of degraded partitions kept per response. In memory, a partition takes more than ten times its size
-/// on the wire.
-pub const DEGRADED_MAX: usize = 10_000;
+/// The maximum size of a response with topics in bytes, without the length prefix. A partition with three replicas takes
+/// 42 bytes, and a topic 26 and its name.
+pub const TOPICS_LIMIT: usize = 128 * 1024 * 1024;
+/// Bounds memory, because a degraded partition takes 104 bytes, however short it is on the wire.
+pub const PARTITIONS_MAX: usize = 2_000_000;
 /// The first version of `Metadata` with leader epochs (Kafka 2.1, KIP-320).
 const FIRST_WITH_EPOCH: i16 = 7;
 /// The first version of `Metadata` with topic ids (Kafka 2.8, KIP-516).
 pub(crate) const FIRST_WITH_TOPIC_ID: i16 = 10;
 const NO_TOPIC_ID: [u8; 16] = [0; 16];
 /// A broker with more replicas is an error in [`partitions_of`], which bounds memory.
-const PARTITIONS_ON_BROKER_MAX: usize = 50_000;
+const PARTITIONS_ON_BROKER_MAX: usize = 200_000;
 /// Maximum length of a topic name in bytes (`Topic.java`). Longer names are truncated.
 pub const TOPIC_NAME_MAX: usize = 249;
-/// More replicas than any partition has. Bounds the search for each replica in the ISR. Partitions with more replicas
-/// count as degraded.
+/// More replicas than any partition has. Bounds the search for each replica in the ISR.
 pub const REPLICAS_MAX: usize = 1_000;
 
 /// The last list of brokers that any node returned. Every broker returns the same bytes, so each probe parses them only
@@ -55,11 +53,7 @@ impl LastBrokers {
             let start = *reader;
             let brokers = brokers(reader)?;
             if brokers.len() > BROKERS_MAX {
-                let message = format!(
-                    "Metadata lists {} brokers, more than the limit of {BROKERS_MAX}",
-                    brokers.len()
-                );
-                return Err(Error::new(ErrorKind::TooLarge, message));
+                return Err(Error::above_limit("the cluster has", BROKERS_MAX, "brokers"));
             }
             let list = endpoints::<MetadataRequest>(brokers)?.into();
             *self = Self {
@@ -81,7 +75,7 @@ pub fn metadata(reader: &mut Reader<'_>, version: i16, last: &Mutex<LastBrokers>
         .read(reader, version)?;
     let cluster_id = reader.nullable_text()?;
     let controller_id = reader.int()?;
-    topics_after_controller_id(reader, version, &mut BTreeSet::new())?;
+    topics_after_controller_id(reader, version)?;
     Ok(Metadata {
         brokers,
         cluster_id: cluster_id.map(ToOwned::to_owned),
@@ -115,13 +109,39 @@ fn brokers<'a>(reader: &mut Reader<'a>) -> Result<Vec<(NodeId, &'a str, i32)>, M
 
 /// Reads a response with all topics.
 pub fn topics(reader: &mut Reader<'_>, version: i16) -> Result<Topics, Error> {
-    other_topics(reader, version, &mut BTreeSet::new())
+    LastTopics::default().read(reader, version)
 }
 
-/// Removes the topics of the response from `existing`, so that those remain that this user isn't allowed to describe.
-pub fn other_topics(reader: &mut Reader<'_>, version: i16, existing: &mut BTreeSet<Arc<str>>) -> Result<Topics, Error> {
-    skip_to_topics(reader)?;
-    topics_after_controller_id(reader, version, existing)
+/// The last response with all topics that any broker returned. Brokers with the same metadata return the same bytes, so
+/// a command decodes them only once.
+#[derive(Debug, Default)]
+pub struct LastTopics {
+    hasher: RandomState,
+    /// Of the version and the bytes of the response, which are too many to keep.
+    hash: Option<u64>,
+    pub(crate) topics: Topics,
+}
+
+impl LastTopics {
+    /// Equal lists share their memory, so that rules read only one of them.
+    pub(crate) fn read(&mut self, reader: &mut Reader<'_>, version: i16) -> Result<Topics, Error> {
+        skip_to_topics(reader)?;
+        let hash = Some(self.hasher.hash_one((version, reader.rest())));
+        if hash == self.hash {
+            reader.take(reader.left())?;
+            return Ok(self.topics.clone());
+        }
+        let mut topics = topics_after_controller_id(reader, version)?;
+        reader.end(())?;
+        if topics.placement == self.topics.placement {
+            topics.placement = self.topics.placement.take();
+        }
+        if topics.degraded == self.topics.degraded {
+            topics.degraded = Arc::clone(&self.topics.degraded);
+        }
+        (self.hash, self.topics) = (hash, topics.clone());
+        Ok(topics)
+    }
 }
 
 /// Reads the same response as [`topics`]. The leader −1 stands for none.
@@ -158,8 +178,8 @@ pub fn partitions_of(reader: &mut Reader<'_>, version: i16, broker: NodeId) -> R
         Ok(())
     })?;
     if partitions.len() > PARTITIONS_ON_BROKER_MAX {
-        let message = format!("broker {broker} has more than {PARTITIONS_ON_BROKER_MAX} replicas");
-        return Err(Error::new(ErrorKind::TooLarge, message));
+        let subject = format!("broker {broker} has");
+        return Err(Error::above_limit(&subject, PARTITIONS_ON_BROKER_MAX, "replicas"));
     }
     Ok(partitions)
 }
@@ -220,13 +240,15 @@ pub fn leader_epochs(
     let mut partitions = 0;
     let mut sum = 0;
     let mut is_denied = false;
+    let mut partition = Partition::default();
     each_topic(reader, version, |reader| {
         let (error_code, name) = topic_start(reader, version)?;
         let topic = topic_name(name);
         is_denied |= error_code == TOPIC_AUTHORIZATION_FAILED;
         for _ in 0..reader.count()? {
             partitions += 1;
-            if let (Partition { index, leader, .. }, Some(leader_epoch)) = partition_with_epoch(reader, version)? {
+            if let Some(leader_epoch) = read_partition(reader, version, &mut partition)? {
+                let Partition { index, leader, .. } = partition;
                 sum += i64::from(leader_epoch);
                 visit(
                     leader,
@@ -260,7 +282,7 @@ fn topics_with_error(reader: &mut Reader<'_>, version: i16, code: i16) -> Result
         if error_code == code {
             topics.push(topic_name(name));
         }
-        (0..reader.count()?).try_for_each(|_| partition(reader, version).map(drop))
+        Ok((0..reader.count()?).try_for_each(|_| partition(reader, version).map(drop))?)
     })?;
     Ok(topics)
 }
@@ -273,22 +295,18 @@ fn skip_to_topics(reader: &mut Reader<'_>) -> Result<(), Malformed> {
     Ok(())
 }
 
-fn topics_after_controller_id(
-    reader: &mut Reader<'_>,
-    version: i16,
-    existing: &mut BTreeSet<Arc<str>>,
-) -> Result<Topics, Error> {
+fn topics_after_controller_id(reader: &mut Reader<'_>, version: i16) -> Result<Topics, Error> {
     let mut summary = Summary::default();
+    let mut partition = Partition::default();
     let count = each_topic(reader, version, |reader| {
         let (error_code, name) = topic_start(reader, version)?;
-        let mut topic = summary.begin_topic(name, error_code);
+        partition.topic = topic_name(name);
+        summary.begin_topic(&partition.topic, error_code)?;
         for _ in 0..reader.count()? {
-            summary.add_partition(&mut topic, partition(reader, version)?);
+            read_partition(reader, version, &mut partition)?;
+            summary.add_partition(&partition)?;
         }
-        summary.end_topic(topic);
-        if !existing.is_empty() {
-            existing.remove(&*topic_text(name));
-        }
+        summary.end_topic();
         Ok(())
     })?;
     Ok(summary.into_topics(count))
@@ -298,7 +316,7 @@ fn topics_after_controller_id(
 fn each_topic<'a>(
     reader: &mut Reader<'a>,
     version: i16,
-    mut read: impl FnMut(&mut Reader<'a>) -> Result<(), Malformed>,
+    mut read: impl FnMut(&mut Reader<'a>) -> Result<(), Error>,
 ) -> Result<u32, Error> {
     let count = reader.count()?;
     for _ in 0..count {
@@ -340,43 +358,35 @@ fn topic_start_with_id<'a>(reader: &mut Reader<'a>, version: i16) -> Result<Topi
 }
 
 /// Truncates the name, because a malicious peer could send one huge name.
-fn topic_text(name: Option<&[u8]>) -> Cow<'_, str> {
-    let name = name.unwrap_or_default();
-    String::from_utf8_lossy(name.get(..TOPIC_NAME_MAX).unwrap_or(name))
-}
-
 pub(crate) fn topic_name(name: Option<&[u8]>) -> Arc<str> {
-    topic_text(name).into()
+    let name = name.unwrap_or_default();
+    String::from_utf8_lossy(name.get(..TOPIC_NAME_MAX).unwrap_or(name)).into()
 }
 
 /// The caller sets the topic name.
 fn partition(reader: &mut Reader<'_>, version: i16) -> Result<Partition, Malformed> {
-    Ok(partition_with_epoch(reader, version)?.0)
+    let mut partition = Partition::default();
+    read_partition(reader, version, &mut partition)?;
+    Ok(partition)
 }
 
-fn partition_with_epoch(reader: &mut Reader<'_>, version: i16) -> Result<(Partition, Option<i32>), Malformed> {
-    let error_code = reader.short()?;
-    let index = reader.int()?;
-    let leader = reader.int()?;
-    let epoch = if version >= FIRST_WITH_EPOCH {
-        Some(reader.int()?)
-    } else {
-        None
-    };
-    let replicas = reader.ints()?;
-    let isr = reader.ints()?;
-    let offline = if version >= 5 { reader.ints()? } else { Vec::new() };
+/// Overwrites all fields except the topic. Returns the leader epoch.
+fn read_partition(reader: &mut Reader<'_>, version: i16, partition: &mut Partition) -> Result<Option<i32>, Malformed> {
+    partition.error_code = reader.short()?;
+    partition.index = reader.int()?;
+    partition.leader = reader.int()?;
+    let epoch = (version >= FIRST_WITH_EPOCH).then(|| reader.int()).transpose()?;
+    read_replicas(reader, &mut partition.replicas)?;
+    read_replicas(reader, &mut partition.isr)?;
+    if version >= 5 {
+        read_replicas(reader, &mut partition.offline)?;
+    }
     reader.tags()?;
-    Ok((
-        Partition {
-            topic: Arc::default(),
-            index,
-            error_code,
-            leader,
-            replicas,
-            isr,
-            offline,
-        },
-        epoch,
-    ))
+    Ok(epoch)
+}
+
+fn read_replicas(reader: &mut Reader<'_>, replicas: &mut Replicas) -> Result<(), Malformed> {
+    replicas.clear();
+    replicas.extend(reader.each_int()?);
+    Ok(())
 }

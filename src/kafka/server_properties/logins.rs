@@ -1,6 +1,5 @@
 //! The TLS settings and the login that a node derives from its file for a listener (`ChannelBuilders.java`).
 
-use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -11,6 +10,7 @@ use crate::kafka::client_properties::keys::{KeySupport, class};
 use crate::kafka::client_properties::notes::{PropertiesError, PropertyNotes};
 use crate::kafka::client_properties::stores::Unopened;
 use crate::kafka::client_properties::{ClientProperties, login, stores};
+use crate::kafka::files;
 use crate::kafka::security::expiry::Expiry;
 use crate::kafka::security::tls::STORE_LIMIT;
 use crate::kafka::security::{Login, own_certificate};
@@ -219,7 +219,7 @@ impl Scoped<'_> {
             .filter_map(|store| self.entry(&format!("{store}.location")))
         {
             let path = self.file.resolve(entry)?;
-            let reason = match File::open(&path).map_err(|error| error.kind()) {
+            let reason = match files::open(Path::new(&path)).map_err(|error| error.kind()) {
                 Err(io::ErrorKind::PermissionDenied) => "this user can't read the file of",
                 Err(_) if Path::new(&path).is_relative() && !path.is_empty() => "the path is relative in",
                 Ok(file) if file.metadata().is_ok_and(|it| it.len() > STORE_LIMIT) => {

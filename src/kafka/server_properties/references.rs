@@ -1,17 +1,18 @@
 //! Resolves `${PROVIDER:PATH:KEY}` as a node does (`ConfigTransformer.java`).
 
 use std::collections::BTreeMap;
-use std::fs::File;
 use std::io::ErrorKind;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use super::{Entry, Obstacle, ServerProperties, is_name};
-use crate::kafka::client_properties::config_providers::Provider;
+use crate::kafka::client_properties::config_providers::{Provider, require_short};
+use crate::kafka::files;
 use crate::kafka::server_properties::settings::items;
 
 struct Reference<'a> {
-    /// The whole reference, including its braces.
-    text: &'a str,
+    /// Where the whole reference is in the value, including its braces.
+    place: Range<usize>,
     /// `None` for a plug-in.
     provider: Option<Provider>,
     path: &'a str,
@@ -41,7 +42,7 @@ impl ServerProperties {
             }
             let (path, key) = argument.split_once(':').unwrap_or(("", argument));
             Some(Reference {
-                text,
+                place: start..start + text.len(),
                 provider: Provider::of_class(&class.value),
                 path,
                 key,
@@ -56,8 +57,18 @@ impl ServerProperties {
                 entry.name_in_file()
             )));
         }
-        let replace = |value: String, it: Reference<'_>| Ok(value.replace(it.text, &self.value_of(&it, entry)?));
-        self.references(&entry.value).try_fold(entry.value.clone(), replace)
+        let mut resolved = String::new();
+        let mut position = 0;
+        for reference in self.references(&entry.value) {
+            // A reference inside another one is plain text.
+            let Some(before) = entry.value.get(position..reference.place.start) else {
+                continue;
+            };
+            resolved.extend([before, &self.value_of(&reference, entry)?]);
+            require_short(&resolved).map_err(|reason| Obstacle::NotTried(format!("{} {reason}", entry.place())))?;
+            position = reference.place.end;
+        }
+        Ok(resolved + entry.value.get(position..).unwrap_or_default())
     }
 
     fn value_of(&self, reference: &Reference<'_>, entry: &Entry) -> Result<String, Obstacle> {
@@ -76,7 +87,7 @@ impl ServerProperties {
                     .ok_or(Obstacle::NotTried(reason))
             });
         };
-        let is_denied = File::open(&file).is_err_and(|error| error.kind() == ErrorKind::PermissionDenied);
+        let is_denied = files::open(&file).is_err_and(|error| error.kind() == ErrorKind::PermissionDenied);
         read.map_err(if is_denied || file.is_relative() {
             Obstacle::NotTried
         } else {

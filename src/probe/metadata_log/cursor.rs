@@ -7,8 +7,8 @@ use crate::kafka::protocol::Leader;
 use crate::probe::metadata_log::replay::Replay;
 use crate::probe::snapshot::{Error, ErrorKind, MetadataLog};
 
-/// The limit for one probe. It is many times the size of the log of a cluster with 200,000 partitions.
-const BYTES_MAX: u64 = 256 * 1024 * 1024;
+/// The limit for one probe. A partition takes about 120 bytes of the log, and a topic with its settings a few hundred.
+const BYTES_MAX: u64 = 1024 * 1024 * 1024;
 /// How often one probe starts the log again. The leader can replace its snapshot, and its log can diverge from the
 /// records read so far.
 const RESTARTS_MAX: usize = 3;

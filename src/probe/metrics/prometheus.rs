@@ -1,11 +1,16 @@
 //! Parses the Prometheus text format 0.0.4 and OpenMetrics, as written by `jmx_prometheus_javaagent` 0.x and 1.x.
 //!
-//! One invalid line rejects the whole response, as in Prometheus.
+//! One invalid line rejects the whole response, as in Prometheus. Only the labels of other metrics aren't read, because
+//! they are most of a large response.
 
-use std::io::BufRead;
+use std::sync::LazyLock;
 use std::time::Duration;
 
+use memchr::memchr;
+use memchr::memmem::Finder;
+
 use crate::probe::metrics::{AGE_MAX, not_metrics, requests};
+use crate::probe::snapshot::metrics::STATE_OF_BROKER;
 use crate::probe::snapshot::{Error, ErrorKind, Gauge, MetricName, Metrics, RequestMetrics, Sample, Timestamp};
 
 /// The limit for one line, in bytes. Exporters write lines of a few hundred bytes.
@@ -58,6 +63,8 @@ pub(crate) struct Lines<'a> {
     /// Start of a line whose end has not been received.
     unfinished: Vec<u8>,
     number: usize,
+    /// The name in the last line that had labels, and whether a sample with that name can be relevant.
+    last_name: (Vec<u8>, bool),
 }
 
 impl<'a> Lines<'a> {
@@ -69,31 +76,22 @@ impl<'a> Lines<'a> {
             has_other: false,
             unfinished: Vec::new(),
             number: 0,
+            last_name: (Vec::new(), true),
         }
     }
 
     pub(crate) fn add(&mut self, mut chunk: &[u8]) -> Result<(), Error> {
-        while chunk.read_until(b'\n', &mut self.unfinished).is_ok_and(|read| read > 0) {
-            if self.unfinished.len() > LINE_MAX {
-                return Err(Error::new(
-                    ErrorKind::TooLarge,
-                    format!("a line of the response is longer than {LINE_MAX} bytes"),
-                ));
+        while let Some((end, rest)) = memchr(b'\n', chunk).map(|end| chunk.split_at(end + 1)) {
+            if self.unfinished.is_empty() {
+                self.add_line(end)?;
+            } else {
+                let start = std::mem::take(&mut self.unfinished);
+                self.add_line(&[&start, end].concat())?;
             }
-            if !self.unfinished.ends_with(b"\n") {
-                break;
-            }
-            self.number += 1;
-            let line = std::str::from_utf8(&self.unfinished).map_err(|_| unreadable("not UTF-8"))?;
-            if let Some((sample, _)) = parse(line, self.number)? {
-                let is_ours = is_ours(&sample, self.names) || self.with_requests && requests::is_relevant(&sample);
-                if is_ours || !self.has_other && is_relevant(&sample, self.names) {
-                    self.relevant.push_str(line);
-                    self.has_other |= !is_ours;
-                }
-            }
-            self.unfinished.clear();
+            chunk = rest;
         }
+        self.unfinished.extend_from_slice(chunk);
+        require_short(&self.unfinished)?;
         let (metrics, limit) = if self.with_requests {
             ("request metrics", REQUEST_BYTES_MAX)
         } else {
@@ -108,10 +106,71 @@ impl<'a> Lines<'a> {
         Ok(())
     }
 
+    fn add_line(&mut self, line: &[u8]) -> Result<(), Error> {
+        require_short(line)?;
+        self.number += 1;
+        if self.is_of_other_metric(line) {
+            return Ok(());
+        }
+        let line = std::str::from_utf8(line).map_err(|_| unreadable("not UTF-8"))?;
+        if let Some((sample, _)) = parse(line, self.number)? {
+            let is_ours = is_ours(&sample, self.names) || self.with_requests && requests::is_relevant(&sample);
+            if is_ours || !self.has_other && is_relevant(&sample, self.names) {
+                self.relevant.push_str(line);
+                self.has_other |= !is_ours;
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether the line has labels, and is irrelevant whatever they are. The lines of a metric follow each other, so
+    /// its name is only judged once.
+    fn is_of_other_metric(&mut self, line: &[u8]) -> bool {
+        let Some((name, labels)) = memchr(b'{', line).map(|start| line.split_at(start)) else {
+            return false;
+        };
+        if self.last_name.0 != name {
+            let may_matter = std::str::from_utf8(name).map_or(true, |name| self.may_matter(name));
+            name.clone_into(&mut self.last_name.0);
+            self.last_name.1 = may_matter;
+        }
+        !self.last_name.1 && !names_state_of_broker(labels)
+    }
+
+    /// An invalid name matters, too.
+    fn may_matter(&self, name: &str) -> bool {
+        name.is_empty()
+            || !name.chars().all(is_name)
+            || self.names.iter().any(|it| it.name == name)
+            || Sample::can_be_kept(name)
+            || self.with_requests && requests::can_be_relevant(name)
+    }
+
     /// Returns the relevant lines, followed by the incomplete last line if there is one.
     pub(crate) fn text(self) -> String {
         self.relevant + &String::from_utf8_lossy(&self.unfinished)
     }
+}
+
+fn require_short(line: &[u8]) -> Result<(), Error> {
+    if line.len() > LINE_MAX {
+        return Err(Error::above_limit("a line of the response has", LINE_MAX, "bytes"));
+    }
+    Ok(())
+}
+
+/// Without rules, an exporter puts the name of the bean into the label `name`.
+fn names_state_of_broker(labels: &[u8]) -> bool {
+    static LABEL: LazyLock<Finder<'_>> = LazyLock::new(|| Finder::new(b"name=\""));
+    LABEL.find_iter(labels).any(|start| {
+        let value = labels.get(start + LABEL.needle().len()..).unwrap_or_default();
+        let is_next = |bean: &&str| {
+            value
+                .get(..bean.len())
+                .is_some_and(|it| it.eq_ignore_ascii_case(bean.as_bytes()))
+        };
+        STATE_OF_BROKER.iter().any(is_next)
+    })
 }
 
 /// Returns the sample and its timestamp in milliseconds. `None` for comments.

@@ -8,6 +8,11 @@ use crate::probe::snapshot::{RequestCount, RequestMetrics, Sample, Software, Tim
 /// The Java agent exports this metric itself.
 const PROCESS_START: &str = "process_start_time_seconds";
 
+pub(crate) fn can_be_relevant(name: &str) -> bool {
+    let letters = plain(name);
+    name == PROCESS_START || letters.contains("requestmetrics") || letters.contains("socketservermetrics")
+}
+
 pub(crate) fn is_relevant(sample: &Sample) -> bool {
     RequestMetrics::default().add(sample)
 }

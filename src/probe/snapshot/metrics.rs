@@ -9,6 +9,10 @@ const BROKER_STATE: &str = "BrokerState";
 /// One gauge for each log directory, which only exists while the broker loads its logs (KIP-831).
 const REMAINING_LOGS: &str = "remainingLogsToRecover";
 
+/// The beans that show how far a broker has started or stopped.
+pub(crate) const STATE_OF_BROKER: [&str; 2] = [BROKER_STATE, REMAINING_LOGS];
+const JAVA_VERSION: [&str; 2] = ["jvm_info", "jvm_runtime_info"];
+
 /// The custom name of a gauge.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -85,14 +89,20 @@ impl MetricName {
 }
 
 impl Sample {
-    /// The Prometheus JMX exporter reports the version of Java as a label, in 0.x and 1.x under different names.
-    pub fn is_java_version(&self) -> bool {
-        ["jvm_info", "jvm_runtime_info"].contains(&self.name.as_str())
+    /// Whether [`Metrics`] can have a sample because of this name.
+    pub(crate) fn can_be_kept(name: &str) -> bool {
+        JAVA_VERSION.contains(&name)
+            || STATE_OF_BROKER.iter().any(|bean| ends_with_bean(name, bean))
+            || plain(name).contains("controller")
     }
 
-    /// Whether the sample shows how far a broker has started or stopped.
+    /// The Prometheus JMX exporter reports the version of Java as a label, in 0.x and 1.x under different names.
+    pub fn is_java_version(&self) -> bool {
+        JAVA_VERSION.contains(&self.name.as_str())
+    }
+
     pub(crate) fn is_of_broker_state(&self) -> bool {
-        self.is_of_bean(BROKER_STATE) || self.is_of_bean(REMAINING_LOGS)
+        STATE_OF_BROKER.iter().any(|bean| self.is_of_bean(bean))
     }
 
     /// Exporters put the name of a bean at the end of the metric's name, or into the label `name`.

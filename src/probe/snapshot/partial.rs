@@ -75,7 +75,7 @@ fn forget(node: &mut Node, ids: &BTreeSet<NodeId>) {
         log.brokers.retain(|registration| !ids.contains(&registration.id));
     }
     if let Ok(topics) = &mut node.topics.result {
-        topics.degraded.retain(|partition| !lacks_only_one_of(partition, ids));
+        topics.retain_degraded(|partition| !lacks_only_one_of(partition, ids));
         topics
             .assigned
             .iter_mut()

@@ -1,5 +1,7 @@
 //! Reads and writes recordings, which are snapshots in JSON with a format version.
 
+use std::sync::Arc;
+
 use serde::{Deserialize, Serialize};
 
 use crate::kafka::model::topics::{FewReplicas, Placement};
@@ -66,11 +68,17 @@ pub fn read(text: &str) -> Result<Snapshot, String> {
     let recording: Recording<String, Snapshot> =
         serde_json::from_str(text).map_err(|error| format!("the snapshot is damaged ({error})"))?;
     let mut snapshot = recording.snapshot;
+    let mut degraded = Arc::default();
     for probe in &mut snapshot.probes {
         restore_omitted(probe.broker_lists_mut());
         let mut lists = BrokerLists::default();
         probe.broker_lists_mut().for_each(|list| _ = lists.share(list));
         for topics in probe.nodes.iter_mut().flat_map(|node| &mut node.topics.result) {
+            // As after a probe, equal lists share their memory.
+            if topics.degraded != degraded {
+                degraded = Arc::clone(&topics.degraded);
+            }
+            topics.degraded = Arc::clone(&degraded);
             if let Some(few_replicas) = &topics.few_replicas {
                 topics.placement = Some(few_replicas.iter().flat_map(partial_placement).collect());
             }

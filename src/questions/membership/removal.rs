@@ -81,7 +81,7 @@ const GIVE_UP_TOPICS: Remedy = Remedy::new(
 .cautions(|_, _| vec![Caution::repair("confirm-loss", CONFIRM_LOSS).when(When::DiskLost)]);
 
 fn has_stopped_broker(view: &ClusterView<'_>) -> bool {
-    let mut degraded = view.topics().into_iter().flat_map(|(_, topics)| &topics.degraded);
+    let mut degraded = view.topics().into_iter().flat_map(|(_, topics)| topics.degraded.iter());
     degraded.any(|it| it.leader < 0 && matches!(*it.replicas, [id] if view.proposal.stop.includes(id)))
 }
 

@@ -26,9 +26,9 @@ use crate::probe::snapshot::{ErrorKind, NodeId, NodeKind};
 use crate::rules::brokers::old_metadata::MISSES_UPDATES;
 use crate::rules::content::{have_writes_stopped, with_zookeeper};
 use crate::rules::quorum::elections::{REPEATED_ELECTIONS, stable_log};
-use crate::rules::restarts::turn::rounds::out_of_sync;
 use crate::rules::restarts::turn::{queue, registered_brokers, turn, zookeeper_brokers};
 use crate::rules::server_file::NextFile;
+use crate::rules::topics::reported::out_of_sync;
 use crate::rules::zookeeper::dual_write::is_in_large_change;
 
 pub const ROLLBACK_STEP_KNOWN: Signal<bool> = signal("next step in a rollback", |view, _| {
@@ -139,6 +139,13 @@ pub const ROLLING_RESTART_POSSIBLE: Signal<bool> =
     );
 
 fn obstacle_to_rolling_restart(view: &ClusterView<'_>) -> Option<String> {
+    view.once
+        .obstacle_to_rolling_restart
+        .get_or_init(|| find_obstacle(view))
+        .clone()
+}
+
+fn find_obstacle(view: &ClusterView<'_>) -> Option<String> {
     let running = || {
         view.known_brokers
             .iter()

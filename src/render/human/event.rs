@@ -91,6 +91,7 @@ pub(crate) fn reason(ended_by: WaitEnd) -> &'static str {
         WaitEnd::NoProgress => "no progress",
         WaitEnd::Refused => "access denied",
         WaitEnd::FlagMissing => "a flag is missing",
+        WaitEnd::TooLarge => "a response is too large",
         WaitEnd::Interrupted => "interrupted by SIGINT",
         WaitEnd::Terminated => "interrupted by SIGTERM",
         WaitEnd::HungUp => "interrupted by SIGHUP",

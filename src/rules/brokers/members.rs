@@ -250,7 +250,7 @@ fn require_no_hanging_broker(view: &ClusterView<'_>) -> Known<()> {
 pub const ABSENT_BROKERS_WITH_REPLICAS: Signal<u64> =
     signal("number of brokers that have replicas and aren't running", |view, _| {
         let (_, node) = most_topics(view)?;
-        let Some(assigned) = assigned(view) else {
+        let Some(assigned) = assigned(view).cloned() else {
             return unknown(ErrorKind::NotAsked, "not in this snapshot", topics_evidence(node));
         };
         let absent = assigned.into_iter().filter(|(id, _)| view.broker(*id).is_err());

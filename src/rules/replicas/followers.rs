@@ -19,6 +19,6 @@ pub(super) fn has_commanded_leader(view: &ClusterView<'_>, partition: &Partition
 /// A replica on a failed disk is offline, and never catches up. So is every replica of a broker that has just started,
 /// until the controllers unfence that broker.
 pub(super) fn is_catching_up(view: &ClusterView<'_>, partition: &Partition, broker: NodeId) -> bool {
-    let is_starting = view.broker(broker).is_ok() && is_fenced(view, broker).is_proven();
-    !partition.isr.contains(&broker) && (is_online(view, partition, broker) || is_starting)
+    let is_starting = || view.broker(broker).is_ok() && is_fenced(view, broker).is_proven();
+    !partition.isr.contains(&broker) && (is_online(view, partition, broker) || is_starting())
 }

@@ -18,7 +18,7 @@ use crate::rules::brokers::protocol::has_misunderstood_protocol;
 use crate::rules::manual_steps::TOPICS;
 use crate::rules::replicas::followers::{has_commanded_leader, is_catching_up};
 use crate::rules::replicas::stuck_leader::{RESTART_STUCK_LEADER, read_about_stuck_leader, stuck_leaders};
-use crate::rules::topics::reported::{brokers_without_replicas, tally, worst_response};
+use crate::rules::topics::reported::{brokers_without_replicas, is_any_running_out_of_sync, tally, worst_response};
 use crate::rules::topics::visibility::{ALL_TOPICS_SHOWN, missing_topics};
 
 pub(crate) const NO_UNDER_REPLICATED: Check = check(Definition {
@@ -60,7 +60,7 @@ fn under_replicated(node: &Node, topics: &Topics) -> Measurement<u64> {
         let missing: Vec<Subject> = missing.map(|id| Subject::Broker(*id)).collect();
         format!("{partition} without {}", list(&missing))
     };
-    tally(node, topics, &partitions).with_examples(partitions.iter().map(example))
+    tally(node, &partitions).with_examples(partitions.iter().map(example))
 }
 
 fn is_under_replicated(partition: &Partition) -> bool {
@@ -144,7 +144,7 @@ fn under_min_isr(view: &ClusterView<'_>, node: &Node, topics: &Topics) -> Signal
     }
     match failure {
         Some(failure) if under_min.is_empty() => Err(failure),
-        _ => Ok(tally(node, topics, &under_min)),
+        _ => Ok(tally(node, &under_min)),
     }
 }
 
@@ -157,22 +157,22 @@ pub const CATCHING_UP: Signal<u64> = signal(
         }
         worst_response(view, |node, topics| {
             let mut partitions = Vec::new();
-            let mut examples = Vec::new();
-            for partition in topics
-                .degraded
-                .iter()
-                .filter(|partition| has_commanded_leader(view, partition))
-            {
+            let mut brokers = Vec::new();
+            let candidates = is_any_running_out_of_sync(view).then(|| topics.degraded.iter());
+            for partition in candidates.into_iter().flatten() {
                 if let Some(broker) = partition
                     .replicas
                     .iter()
                     .find(|id| is_catching_up(view, partition, **id))
+                    && has_commanded_leader(view, partition)
                 {
                     partitions.push(partition);
-                    examples.push(format!("{partition} on broker {broker}"));
+                    brokers.push(broker);
                 }
             }
-            Ok(tally(node, topics, &partitions).with_examples(examples))
+            let examples = partitions.iter().zip(brokers);
+            let examples = examples.map(|(partition, broker)| format!("{partition} on broker {broker}"));
+            Ok(tally(node, &partitions).with_examples(examples))
         })
     },
 );

@@ -11,7 +11,7 @@ use crate::kafka::model::topics::LogEnd;
 use crate::kafka::releases::Minor;
 use crate::probe::snapshot::{ErrorKind, NodeId, Partition, ReplicaSet};
 use crate::rules::brokers::old_metadata::MISSES_UPDATES;
-use crate::rules::topics::reported::{holders, is_online, reported_topics};
+use crate::rules::topics::reported::{degraded_partitions, holders, is_online, reported_topics};
 use crate::rules::topics::visibility::ALL_TOPICS_SHOWN;
 
 /// A partition of which other brokers still have older copies.
@@ -35,23 +35,32 @@ pub(crate) enum Rescue {
 
 /// The partitions whose last in-sync replicas are all offline, ordered by topic and index.
 pub(crate) fn last_copies<'a>(view: &ClusterView<'a>) -> Vec<LastCopy<'a>> {
-    let degraded = reported_topics(view)
-        .0
-        .into_iter()
-        .flat_map(|(_, topics)| &topics.degraded);
-    let mut copies = BTreeMap::new();
-    for partition in degraded.filter(|partition| partition.replicas.len() > 1) {
+    let partitions = view
+        .once
+        .without_online_holder
+        .get_or_init(|| without_online_holder(view));
+    let copy = |partition: &&'a Partition| {
         let holders = holders(view, partition);
-        if !holders.iter().any(|id| is_online(view, partition, *id)) {
-            let rescue = rescue(view, partition, &holders);
-            copies.entry((&partition.topic, partition.index)).or_insert(LastCopy {
-                partition,
-                holders,
-                rescue,
-            });
+        LastCopy {
+            partition,
+            rescue: rescue(view, partition, &holders),
+            holders,
+        }
+    };
+    partitions.iter().map(copy).collect()
+}
+
+fn without_online_holder<'a>(view: &ClusterView<'a>) -> Vec<&'a Partition> {
+    let mut partitions = BTreeMap::new();
+    for partition in degraded_partitions(view).filter(|partition| partition.replicas.len() > 1) {
+        let has_online = |ids: &[NodeId]| ids.iter().any(|id| is_online(view, partition, *id));
+        if !has_online(&partition.isr) && !has_online(&holders(view, partition)) {
+            partitions
+                .entry((&partition.topic, partition.index))
+                .or_insert(partition);
         }
     }
-    copies.into_values().collect()
+    partitions.into_values().collect()
 }
 
 /// The partitions that would lose the copies of other brokers if this broker started with an empty disk.
@@ -89,13 +98,6 @@ pub(crate) fn rule_out_unseen_copies(view: &ClusterView<'_>, brokers: &[NodeId])
         return unknown(ErrorKind::NotConfirmed, "no running broker has metadata", None);
     }
     let (responses, failure) = reported_topics(view);
-    if responses.iter().any(|(_, topics)| topics.degraded_omitted > 0) {
-        return unknown(
-            ErrorKind::TooLarge,
-            "only the first degraded partitions were recorded",
-            None,
-        );
-    }
     // Without a controller, partitions look healthy although all their brokers are down.
     let is_deserted = |set: ReplicaSet<'_>| {
         set.in_sync.len() > 1

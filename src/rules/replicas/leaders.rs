@@ -65,6 +65,6 @@ fn count_partitions(view: &ClusterView<'_>, is_counted: fn(&Partition) -> bool) 
             last if last.is_empty() => partition.to_string(),
             last => format!("{partition} on {}", list(&last)),
         };
-        Ok(tally(node, topics, &partitions).with_examples(partitions.iter().map(example)))
+        Ok(tally(node, &partitions).with_examples(partitions.iter().map(example)))
     })
 }

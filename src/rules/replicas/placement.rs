@@ -15,7 +15,7 @@ use crate::framework::severity::Severity;
 use crate::framework::span::Span;
 use crate::probe::snapshot::{ErrorKind, NodeId, Partition};
 use crate::rules::manual_steps::{REPLICATION, TOPICS};
-use crate::rules::topics::reported::{assigned, reported_topics};
+use crate::rules::topics::reported::{assigned, degraded_partitions};
 use crate::rules::topics::visibility::ALL_TOPICS_SHOWN;
 
 pub(crate) const NO_REPLICA_ON_REMOVED_BROKER: Check = check(Definition {
@@ -59,11 +59,7 @@ pub(crate) fn on_removed_brokers(view: &ClusterView<'_>, is_counted: impl Fn(&Pa
     let is_removed =
         |id: &&NodeId| !view.known_brokers.contains(id) && log.as_ref().is_none_or(|log| log.broker(**id).is_none());
     let mut topics = BTreeMap::new();
-    for partition in reported_topics(view)
-        .0
-        .into_iter()
-        .flat_map(|(_, topics)| &topics.degraded)
-    {
+    for partition in degraded_partitions(view) {
         if let Some(id) = partition.replicas.iter().find(is_removed)
             && is_counted(partition)
         {

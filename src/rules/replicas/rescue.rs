@@ -47,7 +47,7 @@ pub(crate) const ELECT_ONLY_REPLICA: Remedy = Remedy::new(
 
 /// Partitions without a leader whose only replica is online.
 pub(crate) fn unelected<'a>(view: &ClusterView<'a>) -> impl Iterator<Item = &'a Partition> {
-    let degraded = view.topics().into_iter().flat_map(|(_, topics)| &topics.degraded);
+    let degraded = view.topics().into_iter().flat_map(|(_, topics)| topics.degraded.iter());
     degraded
         .filter(|it| it.leader < 0 && matches!(*it.replicas, [id] if is_online(view, it, id)))
         .take(PARTITIONS_MAX)

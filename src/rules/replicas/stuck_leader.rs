@@ -12,7 +12,7 @@
 //!
 //! Without new records, a stuck leader looks like a disconnected follower. The advice then only refers to the guide.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::facts::mode::BROKER_MODE;
@@ -31,7 +31,7 @@ use crate::framework::span::Span;
 use crate::probe::snapshot::{LogEnd, NodeId, Partition, Response};
 use crate::rules::manual_steps::TOPICS;
 use crate::rules::replicas::followers::{has_commanded_leader, is_catching_up};
-use crate::rules::topics::reported::reported_topics;
+use crate::rules::topics::reported::{degraded_partitions, is_any_running_out_of_sync, reported_topics};
 
 /// A change of the in-sync replicas reaches all brokers within a second, unless the controllers wait for ZooKeeper.
 pub(crate) const PROOF_TIME: Duration = Duration::from_secs(10);
@@ -153,10 +153,13 @@ fn is_missing_everywhere(view: &ClusterView<'_>, Lagging { partition, follower }
 }
 
 fn suspects<'a>(view: &ClusterView<'a>) -> Vec<Lagging<'a>> {
-    let (responses, _) = reported_topics(view);
     let mut lagging = Vec::new();
-    let degraded = responses.into_iter().flat_map(|(_, topics)| &topics.degraded);
-    for partition in degraded.filter(|partition| can_be_stuck(view, partition)) {
+    if !is_any_running_out_of_sync(view) {
+        return lagging;
+    }
+    let mut leaders = BTreeMap::new();
+    let can_be_stuck = |it: &&Partition| *leaders.entry(it.leader).or_insert_with(|| can_be_stuck(view, it));
+    for partition in degraded_partitions(view).filter(can_be_stuck) {
         // The brokers that respond are few, while a response can list any number of replicas.
         let running = partition.replicas.iter().filter(|id| view.broker(**id).is_ok());
         let followers = running.filter(|id| is_catching_up(view, partition, **id));

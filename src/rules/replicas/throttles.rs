@@ -38,6 +38,7 @@ use crate::rules::commands::{alter, bootstrap_server, reassign};
 use crate::rules::documentation;
 use crate::rules::replicas::disks::Size;
 use crate::rules::settings::reported::{broker_configs, configs};
+use crate::rules::topics::reported::is_any_running_out_of_sync;
 
 pub(crate) const NO_THROTTLED_REPLICA: Check = check(Definition {
     id: "no-throttled-replica",
@@ -58,10 +59,11 @@ pub(crate) const NO_THROTTLED_REPLICA: Check = check(Definition {
 
 pub const THROTTLED_REPLICAS: Signal<u64> = signal("number of throttled replicas that are out of sync", |view, _| {
     let (_, topics) = view.topics()?;
-    let is_any_catching_up = topics
-        .degraded
-        .iter()
-        .any(|partition| catching_up(view, partition).next().is_some());
+    let is_any_catching_up = is_any_running_out_of_sync(view)
+        && topics
+            .degraded
+            .iter()
+            .any(|partition| catching_up(view, partition).next().is_some());
     if !is_any_catching_up {
         return unknown(ErrorKind::NotAsked, "no replica is catching up", None);
     }
@@ -146,7 +148,11 @@ impl<'v, 'a> Throttles<'v, 'a> {
     /// The replicas on running brokers that catch up through a throttle now.
     pub(crate) fn slowed_replicas(&self) -> Vec<(&'a Partition, NodeId, Rate)> {
         let mut slowed = Vec::new();
-        let degraded = self.view.topics().into_iter().flat_map(|(_, topics)| &topics.degraded);
+        let degraded = self
+            .view
+            .topics()
+            .into_iter()
+            .flat_map(|(_, topics)| topics.degraded.iter());
         for partition in degraded.filter(|partition| partition.leader >= 0) {
             for follower in catching_up(self.view, partition) {
                 if let Some(rate) = self.current_rate(partition, follower) {

@@ -150,7 +150,13 @@ fn successor_has_old_metadata(view: &ClusterView<'_>, id: NodeId) -> SignalResul
     }
     let may_take_over =
         |other: &NodeId| *other != id && view.broker(*other).is_ok() && !is_fenced(view, *other).is_proven();
-    any(view.known_brokers.iter().copied().filter(may_take_over).map(|other| {
+    let suspects = view.once.may_have_old_metadata.get_or_init(|| {
+        let brokers = view.known_brokers.iter().copied();
+        brokers
+            .filter(|other| !matches!(has_old_metadata(view, *other), Ok(false)))
+            .collect()
+    });
+    any(suspects.iter().copied().filter(may_take_over).map(|other| {
         if has_old_metadata(view, other)? && shares_partition(view, id, other) {
             harmful(format!("broker {other} would take over, but has old metadata"))
         } else {

@@ -205,16 +205,7 @@ impl<'a> Interruptions<'a> {
 fn incomplete(topics: &Topics, min_isrs: &MinIsrs<'_>) -> Option<Error> {
     // Up to format 7, a recording lists a topic with three replicas only if its `min.insync.replicas` was read.
     let is_partial = topics.few_replicas.is_some() && min_isrs.topics() < topics.topics as usize;
-    if topics.degraded_omitted > 0 {
-        Some(Error::new(
-            ErrorKind::TooLarge,
-            "only the first degraded partitions were recorded",
-        ))
-    } else if topics.placement.is_none() || is_partial {
-        Some(WITHOUT_PLACEMENT)
-    } else {
-        None
-    }
+    (topics.placement.is_none() || is_partial).then_some(WITHOUT_PLACEMENT)
 }
 
 pub(crate) const INTERRUPTIONS_CHECKED: Check = check(Definition {

@@ -11,25 +11,24 @@ use crate::facts::subject::Subject;
 use crate::facts::truth::{any, not};
 use crate::facts::values::MinIsrs;
 use crate::facts::view::ClusterView;
-use crate::facts::{Known, Signal, SignalResult, measured, signal, unavailable, unknown};
-use crate::probe::snapshot::{ErrorKind, NodeId, Partition, ReplicaSet, Topics};
+use crate::facts::{Known, Signal, SignalResult, measured, signal, unavailable};
+use crate::probe::snapshot::{NodeId, Partition, ReplicaSet, Topics};
 use crate::rules::replicas::placement::on_removed_brokers;
 use crate::rules::restarts::interruptions::WITHOUT_PLACEMENT;
 use crate::rules::restarts::{cut_off_leader, do_both_hang, harmful, stuck_leader};
-use crate::rules::topics::reported::reported_topics;
+use crate::rules::topics::reported::{degraded_partitions, reported_topics};
 use crate::rules::topics::visibility::ALL_TOPICS_SHOWN;
 
 /// True with the partition or the topic as an example.
 pub(super) fn replicas_are_needed(view: &ClusterView<'_>, broker: NodeId) -> SignalResult<bool> {
     // A broker that has lost the controllers returns old metadata, so every response counts.
     let (responses, failure) = reported_topics(view);
-    let harms = responses.into_iter().flat_map(|(_, topics)| {
-        [
-            degraded_partitions_need(view, topics, broker),
-            partitions_of_given_up_brokers_need(view, topics, broker),
-        ]
-    });
-    any(harms
+    let of_degraded = degraded_partitions(view).map(|partition| partition_needs(view, partition, broker));
+    let of_others = responses
+        .into_iter()
+        .map(|(_, topics)| partitions_of_given_up_brokers_need(view, topics, broker));
+    any(of_degraded
+        .chain(of_others)
         .chain(failure.map(Err))
         .chain([not(ALL_TOPICS_SHOWN.read(view, Subject::Cluster))]))
 }
@@ -44,18 +43,6 @@ pub const NEEDED_FOR_GOOD: Signal<u64> = signal("topics that wait for a removed 
     // This only decides between waiting and acting. `MAY_STOP` keeps the gate closed if something is unknown.
     on_removed_brokers(view, needs_broker).or_else(|_| measured(0, None))
 });
-
-fn degraded_partitions_need(view: &ClusterView<'_>, topics: &Topics, broker: NodeId) -> SignalResult<bool> {
-    let omitted = || {
-        unknown(
-            ErrorKind::NotConfirmed,
-            "only the first degraded partitions were recorded",
-            None,
-        )
-    };
-    let partitions = topics.degraded.iter().map(|it| partition_needs(view, it, broker));
-    any(partitions.chain((topics.degraded_omitted > 0).then(omitted)))
-}
 
 fn partition_needs(view: &ClusterView<'_>, partition: &Partition, broker: NodeId) -> SignalResult<bool> {
     let is_excused =

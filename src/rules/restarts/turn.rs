@@ -134,7 +134,11 @@ pub(crate) fn zookeeper_brokers(view: &ClusterView<'_>) -> Known<Vec<Subject>> {
     let Some(assigned) = assigned(view) else {
         return unknown(ErrorKind::NotAsked, "the replicas aren't in this snapshot", None);
     };
-    let brokers: BTreeSet<NodeId> = assigned.into_keys().chain(view.known_brokers.iter().copied()).collect();
+    let brokers: BTreeSet<NodeId> = assigned
+        .keys()
+        .copied()
+        .chain(view.known_brokers.iter().copied())
+        .collect();
     Ok(brokers.into_iter().map(Subject::Broker).collect())
 }
 

@@ -29,7 +29,7 @@ pub(super) fn find(file: NextFile<'_, '_>) -> Option<LostId> {
     let present = host.directories.iter().find_map(|it| it.meta()?.node_id)?;
     let (_, topics) = reported_topics(view).0.into_iter().next()?;
     let with_replicas: BTreeSet<NodeId> = view.brokers_with_replicas().collect();
-    if host.degraded_partitions.is_empty() || topics.degraded_omitted > 0 || with_replicas.contains(&present) {
+    if host.degraded_partitions.is_empty() || with_replicas.contains(&present) {
         return None;
     }
     let has_disk = |id: &NodeId| {

@@ -74,7 +74,10 @@ fn last_replicas(file: NextFile<'_, '_>) -> Option<Flaw> {
 /// The records can still be on the disk that this one was copied from.
 fn only_replicas(file: NextFile<'_, '_>, host: &Host) -> Option<Flaw> {
     let (_, topics) = reported_topics(file.view).0.into_iter().next()?;
-    let own = topics.degraded.iter().filter(|it| it.replicas == [file.id()]);
+    let own = topics
+        .degraded
+        .iter()
+        .filter(|it| it.replicas.as_slice() == [file.id()]);
     let mut names: Vec<String> = own.map(Partition::to_string).collect();
     names.retain(|name| host.lost_partitions.contains(name));
     lacks(file, &names, "of which no other broker has a copy")

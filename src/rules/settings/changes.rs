@@ -221,8 +221,15 @@ pub fn restore_migration_flag(view: &ClusterView<'_>, controller: Subject) -> Co
 /// Adds what another node has for a secured ZooKeeper, unless the node still has it.
 pub(crate) fn restore_zookeeper_login(change: &mut ConfigChange, view: &ClusterView<'_>, node: Subject) {
     let own = own_configs(view, node);
-    let mut others = configurations(view).filter(|configs| own.is_none_or(|own| own.id != configs.id));
-    let Some(other) = others.find(|configs| zookeeper_properties(configs).next().is_some()) else {
+    let with_login = view.once.with_zookeeper_login.get_or_init(|| {
+        configurations(view)
+            .filter(|configs| zookeeper_properties(configs).next().is_some())
+            .collect()
+    });
+    let Some(other) = with_login
+        .iter()
+        .find(|configs| own.is_none_or(|own| own.id != configs.id))
+    else {
         return;
     };
     let missing = zookeeper_properties(other).filter(|(name, _)| !own.is_some_and(|own| is_set(own, name)));

@@ -1,6 +1,8 @@
 //! The `min.insync.replicas` that applies to a partition: the topic's own value, or else that of the partition's leader
 //! (`Partition.effectiveMinIsr`).
 
+use std::cell::Cell;
+
 use crate::facts::subject::Subject;
 use crate::facts::values::MinIsrs;
 use crate::facts::view::ClusterView;
@@ -123,6 +125,7 @@ impl<'a> MinIsrs<'a> {
                 .flat_map(|it| it.result.iter().flatten())
                 .map(|it| (&*it.topic, it))
                 .collect(),
+            last: Cell::default(),
             failure: responses().find_map(|response| response.result.as_ref().err()),
             of_brokers: of_brokers.collect(),
         }
@@ -153,7 +156,10 @@ impl<'a> MinIsrs<'a> {
     }
 
     pub(crate) fn of_topic(&self, topic: &str) -> Option<&'a MinIsr> {
-        self.of_topics.get(topic).copied()
+        if self.last.get().is_none_or(|last| *last.topic != *topic) {
+            self.last.set(self.of_topics.get(topic).copied());
+        }
+        self.last.get()
     }
 
     /// Like [`Self::required`], for a caller that looks up the setting once for several sets of leaders.

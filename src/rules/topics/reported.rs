@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crate::facts::evidence::Evidence;
+use crate::facts::values::Assigned;
 use crate::facts::view::ClusterView;
 use crate::facts::{Known, Measurement, SignalResult, Unavailable, response_evidence};
 use crate::probe::snapshot::{Error, ErrorKind, Node, NodeId, Partition, Topics};
@@ -11,11 +12,7 @@ use crate::probe::snapshot::{Error, ErrorKind, Node, NodeId, Partition, Topics};
 /// The brokers whose replicas are missing: those that are out of sync, or the last ones of a partition without a
 /// leader.
 pub(crate) fn brokers_without_replicas(view: &ClusterView<'_>) -> impl Iterator<Item = NodeId> {
-    let degraded = reported_topics(view)
-        .0
-        .into_iter()
-        .flat_map(|(_, topics)| &topics.degraded);
-    degraded.flat_map(|partition| {
+    degraded_partitions(view).flat_map(|partition| {
         let is_missing = |id: &&NodeId| !partition.isr.contains(id);
         if partition.leader < 0 {
             holders(view, partition)
@@ -29,7 +26,7 @@ pub(crate) fn brokers_without_replicas(view: &ClusterView<'_>) -> impl Iterator<
 /// replicas, the ISR can be empty (KIP-966). If those weren't read, any offline replica can be the last one.
 pub(crate) fn holders(view: &ClusterView<'_>, partition: &Partition) -> Vec<NodeId> {
     if !partition.isr.is_empty() {
-        return partition.isr.clone();
+        return partition.isr.to_vec();
     }
     let reported = view
         .brokers()
@@ -49,15 +46,33 @@ pub(crate) fn holders(view: &ClusterView<'_>, partition: &Partition) -> Vec<Node
 }
 
 pub(crate) fn is_online(view: &ClusterView<'_>, partition: &Partition, broker: NodeId) -> bool {
-    view.broker(broker).is_ok() && !partition.offline.contains(&broker)
+    !partition.offline.contains(&broker) && view.broker(broker).is_ok()
 }
 
-/// One broker is enough to prove a problem. Zero problems must be confirmed by every queried broker.
+/// The brokers that are missing in the ISR of any partition.
+pub(crate) fn out_of_sync<'v>(view: &'v ClusterView<'_>) -> &'v BTreeSet<NodeId> {
+    view.once.out_of_sync.get_or_init(|| {
+        let missing = degraded_partitions(view).flat_map(|it| it.replicas.iter().filter(|id| !it.isr.contains(id)));
+        // Collecting would sort all replicas first.
+        let mut brokers = BTreeSet::new();
+        brokers.extend(missing);
+        brokers
+    })
+}
+
+/// If no running broker is out of sync, a rule needn't search the partitions for one that catches up.
+pub(crate) fn is_any_running_out_of_sync(view: &ClusterView<'_>) -> bool {
+    out_of_sync(view).iter().any(|id| view.broker(*id).is_ok())
+}
+
+/// One broker is enough to prove a problem. Zero problems must be confirmed by every queried broker. `count` only
+/// reads the degraded partitions.
 pub(crate) fn worst_response(
     view: &ClusterView<'_>,
     count: impl Fn(&Node, &Topics) -> SignalResult<u64>,
 ) -> SignalResult<u64> {
-    let (responses, failure) = reported_topics(view);
+    let (mut responses, failure) = reported_topics(view);
+    responses.dedup_by_key(|(_, topics)| Arc::as_ptr(&topics.degraded));
     let counts: Result<Vec<_>, _> = responses
         .into_iter()
         .map(|(node, topics)| count(node, topics))
@@ -68,22 +83,26 @@ pub(crate) fn worst_response(
     }
 }
 
-/// The topics that each queried broker returned, and the error of one that returned none.
+/// The topics that each queried broker returned, and the error of one that didn't return all of them.
 pub(crate) fn reported_topics<'a>(view: &ClusterView<'a>) -> (Vec<(&'a Node, &'a Topics)>, Option<Box<Unavailable>>) {
     let mut responses = Vec::new();
     let mut failure = None;
     for node in view.brokers().filter(|node| !node.topics.was_skipped()) {
-        match &node.topics.result {
-            Ok(topics) => responses.push((node, topics)),
-            Err(error) => {
-                failure = Some(Box::new(Unavailable {
-                    error: error.clone(),
-                    evidence: Some(topics_evidence(node)),
-                }));
-            }
+        responses.extend(node.topics.result.iter().map(|topics| (node, topics)));
+        let result = node.topics.result.as_ref();
+        if let Some(error) = result.map_or_else(|error| Some(error.clone()), Topics::omission) {
+            let evidence = Some(topics_evidence(node));
+            failure = Some(Box::new(Unavailable { error, evidence }));
         }
     }
     (responses, failure)
+}
+
+/// The degraded partitions in any response. A partition can appear twice if the responses differ.
+pub(crate) fn degraded_partitions<'a>(view: &ClusterView<'a>) -> impl Iterator<Item = &'a Partition> + use<'a> {
+    let (mut responses, _) = reported_topics(view);
+    responses.dedup_by_key(|(_, topics)| Arc::as_ptr(&topics.degraded));
+    responses.into_iter().flat_map(|(_, topics)| topics.degraded.iter())
 }
 
 pub(crate) fn most_topics<'a>(view: &ClusterView<'a>) -> Known<(u32, &'a Node)> {
@@ -94,16 +113,10 @@ pub(crate) fn most_topics<'a>(view: &ClusterView<'a>) -> Known<(u32, &'a Node)> 
         .ok_or_else(|| failure.unwrap_or_else(no_broker_queried))
 }
 
-/// A snapshot keeps only the first degraded partitions, so the omitted ones raise the upper bound.
-pub(crate) fn tally(node: &Node, topics: &Topics, partitions: &[&Partition]) -> Measurement<u64> {
-    let known =
-        Measurement::count(partitions, topics_evidence(node)).with_topics(partitions.iter().map(|it| it.topic.clone()));
-    let omitted = u64::from(topics.degraded_omitted);
-    let error = || Error::new(ErrorKind::TooLarge, "only the first degraded partitions were recorded");
-    Measurement {
-        upper: (omitted > 0).then(|| (known.value + omitted, error())),
-        ..known
-    }
+pub(crate) fn tally(node: &Node, partitions: &[&Partition]) -> Measurement<u64> {
+    let topics = partitions.chunk_by(|one, other| one.has_topic_of(other));
+    let names = topics.filter_map(|of_topic| Some(Arc::clone(&of_topic.first()?.topic)));
+    Measurement::count(partitions, topics_evidence(node)).with_topics(names)
 }
 
 pub(crate) fn worse(one: Measurement<u64>, other: Measurement<u64>) -> Measurement<u64> {
@@ -123,8 +136,12 @@ pub(crate) fn no_broker_queried() -> Box<Unavailable> {
     Box::new(Unavailable { error, evidence: None })
 }
 
-/// Brokers that have replicas, with their topics. `None` if unknown, as in older recordings.
-pub(crate) fn assigned<'a>(view: &ClusterView<'a>) -> Option<BTreeMap<NodeId, Vec<&'a Arc<str>>>> {
+/// `None` if unknown, as in older recordings.
+pub(crate) fn assigned<'v, 'a>(view: &'v ClusterView<'a>) -> Option<&'v Assigned<'a>> {
+    view.once.assigned.get_or_init(|| merge_assigned(view)).as_ref()
+}
+
+fn merge_assigned<'a>(view: &ClusterView<'a>) -> Option<Assigned<'a>> {
     let topic_lists: Vec<&Topics> = view.brokers().flat_map(|node| &node.topics.result).collect();
     let lists = topic_lists
         .iter()

@@ -129,7 +129,7 @@ fn from_flag_conflicts_with_live_probe_flags() {
 }
 
 #[test]
-fn unwritable_snapshot_exits_74_but_prints_the_report() {
+fn unwritable_snapshot_exits_74_with_an_error_document() {
     let nowhere = file("no-such-folder").join("kept.json");
     let ran = run(&format!(
         "stage finalized {LOOK} -o json --snapshot {}",
@@ -138,7 +138,7 @@ fn unwritable_snapshot_exits_74_but_prints_the_report() {
     assert_eq!(ran.code, 74);
     assert!(ran.stderr.contains("can't write the output"), "{}", ran.stderr);
     let document: serde_json::Value = serde_json::from_str(&ran.stdout).expect("one document");
-    assert_eq!(document["verdict"], "unknown");
+    assert_eq!(document["exit_code"], 74);
 }
 
 #[test]

@@ -517,7 +517,7 @@ fn an_unreadable_log_is_reported_together_with_missing_metrics() {
         FINALIZED,
         without_flag(probe_with(large, [], broker(1, ON_KRAFT, false))),
     );
-    assert_eq!(code(&report), 3);
+    assert_eq!(code(&report), 78);
     let reason = message(&report, "migration-finalized");
     assert!(
         reason.contains("larger than 256 MiB") && reason.contains("--metrics"),

@@ -15,6 +15,7 @@ use kraft_check::kafka::protocol;
 use kraft_check::kafka::protocol::{ApiRequest, RawRequest, metadata};
 use kraft_check::probe::snapshot::{NodeId, Partition, Topics};
 use kraft_check::simulator::{Cluster, Fault, Mode, NodeFault, Version, answer, phases, scrape};
+use smallvec::smallvec;
 use support::recordings::decode;
 use support::simulated::cluster;
 
@@ -72,7 +73,7 @@ pub(crate) fn topics(cluster: &mut Cluster, id: NodeId) -> Topics {
 }
 
 pub(crate) fn degraded_partitions(cluster: &mut Cluster, id: NodeId) -> Vec<Partition> {
-    topics(cluster, id).degraded
+    topics(cluster, id).degraded.to_vec()
 }
 
 /// Brokers that are a replica of a partition but missing from its ISR.
@@ -138,7 +139,7 @@ fn metadata_returns_all_no_or_only_requested_topics() {
         for id in 1..=5 {
             let said = topics(&mut cluster, id);
             assert_eq!(
-                (said.topics, said.partitions, said.degraded),
+                (said.topics, said.partitions, said.degraded.to_vec()),
                 (4, 12, Vec::new()),
                 "{id}"
             );
@@ -237,7 +238,7 @@ fn stopped_broker_leaves_the_isr_immediately_only_on_kraft() {
         assert!(
             error
                 .iter()
-                .all(|it| it.offline == [4] && it.leader != 4 && it.leader > 0),
+                .all(|it| *it.offline == [4] && it.leader != 4 && it.leader > 0),
             "{error:?}"
         );
         let counts = cluster
@@ -263,14 +264,17 @@ fn offline_partition_recovers_only_with_its_last_isr_member() {
             .expect("partition 0")
     };
     let dead = first(&mut cluster);
-    assert_eq!((dead.replicas, dead.leader, dead.error_code), (vec![1, 2, 3], -1, 5));
-    assert_eq!((dead.isr, dead.offline), (vec![3], vec![1, 2, 3]));
+    assert_eq!(
+        (dead.replicas, dead.leader, dead.error_code),
+        (smallvec![1, 2, 3], -1, 5)
+    );
+    assert_eq!((dead.isr, dead.offline), (smallvec![3], smallvec![1, 2, 3]));
     assert_ne!(gauges(&cluster, leader(&cluster))["offlinepartitionscount"], 0);
     restart(&mut cluster, 1, Mode::Kraft);
     assert_eq!(first(&mut cluster).leader, -1, "broker 1 was not in the last ISR");
     restart(&mut cluster, 3, Mode::Kraft);
     let led = first(&mut cluster);
-    assert_eq!((led.leader, led.isr, led.offline), (3, vec![1, 3], vec![2]));
+    assert_eq!((led.leader, led.isr, led.offline), (3, smallvec![1, 3], smallvec![2]));
     assert_eq!(gauges(&cluster, leader(&cluster))["offlinepartitionscount"], 0);
 }
 
@@ -321,7 +325,7 @@ fn simulated_reassignment_matches_real_clusters() {
     let shown = degraded_partitions(&mut cluster, 2);
     assert_eq!(
         (shown.len(), &shown[0].replicas, out_of_sync(&shown)),
-        (1, &vec![2, 3, 1], vec![3])
+        (1, &smallvec![2, 3, 1], vec![3])
     );
 
     cluster.end_reassignment("orders", 1);
@@ -337,7 +341,12 @@ fn all_partitions_are_in_sync_in_every_migration_phase() {
         phase.enter(&mut cluster);
         for id in [1, 2, 3] {
             let said = topics(&mut cluster, id);
-            assert_eq!((said.topics, said.degraded), (4, Vec::new()), "{} by {id}", phase.id);
+            assert_eq!(
+                (said.topics, said.degraded.to_vec()),
+                (4, Vec::new()),
+                "{} by {id}",
+                phase.id
+            );
             assert!(reassigned(&mut cluster, id).topics.is_empty(), "{}", phase.id);
         }
     }

@@ -398,7 +398,7 @@ const FAULTS: [(&str, &str, &str, &str); 31] = [
         "2=huge",
         "brokers-in-migration",
         "unknown",
-        "the response length is 2147483647 bytes",
+        "the response to ApiVersions is too long",
     ),
     (
         "2=lying-counts",

@@ -206,7 +206,7 @@ fn fenced_broker_appears_offline_only_on_kraft() {
     let mut cluster = on_kraft(&fault);
     let hidden = degraded_partitions(&mut cluster, 1);
     assert_eq!(out_of_sync(&hidden), [4]);
-    assert!(hidden.iter().all(|it| it.offline == [4]), "{hidden:?}");
+    assert!(hidden.iter().all(|it| *it.offline == [4]), "{hidden:?}");
     for id in [3001, 3002, 3003] {
         let page = gauges(&cluster, id);
         assert_eq!((page["activebrokercount"], page["fencedbrokercount"]), (4, 1), "{id}");

@@ -22,7 +22,7 @@ use crate::harness::worded::Worded;
 const MINUTE_MS: u64 = 60_000;
 
 /// On ZooKeeper, with running controllers. Brokers 1, 4, 7 and so on are in rack `a`, and share no partition.
-fn in_three_racks(brokers: NodeId) -> Cluster {
+pub(crate) fn in_three_racks(brokers: NodeId) -> Cluster {
     let mut cluster = cluster(Version::V3_9, brokers, 3, 7);
     for ((_, broker), rack) in cluster.brokers.iter_mut().zip(["a", "b", "c"].into_iter().cycle()) {
         broker.rack = Some(rack.to_owned());
@@ -33,7 +33,7 @@ fn in_three_racks(brokers: NodeId) -> Cluster {
 }
 
 /// The metadata is migrated, and broker 1 runs in KRaft mode.
-fn after_first_broker(brokers: NodeId) -> Cluster {
+pub(crate) fn after_first_broker(brokers: NodeId) -> Cluster {
     let mut cluster = in_three_racks(brokers);
     cluster.restart_brokers(Mode::Migration);
     cluster.advance(5 * MINUTE_MS);
@@ -56,7 +56,7 @@ fn add_topic(cluster: &mut Cluster, replicas: impl IntoIterator<Item = Vec<NodeI
     });
 }
 
-async fn snapshot(cluster: &Cluster, at_once: usize) -> Snapshot {
+pub(crate) async fn snapshot(cluster: &Cluster, at_once: usize) -> Snapshot {
     let brokers = cluster.brokers.keys().copied().collect();
     let plan = Plan {
         depth: Depth::Upgrade,

@@ -173,7 +173,7 @@ fn two_gigabyte_frame_is_rejected_without_reading_it() {
             thread::sleep(Duration::from_secs(5));
         }
     });
-    assert_unknown(port, "the response length is 2147483647 bytes");
+    assert_unknown(port, "the response to ApiVersions is too long");
 }
 
 #[test]

@@ -11,12 +11,12 @@ use kafka_protocol::messages::{
     ListPartitionReassignmentsRequest, MetadataRequest, MetadataResponse,
 };
 use kafka_protocol::protocol::{Encodable, Request, StrBytes};
-use kraft_check::kafka::protocol::{ApiRequest, DEGRADED_MAX, TOPICS_LIMIT};
+use kraft_check::kafka::protocol::{ApiRequest, PARTITIONS_MAX, TOPICS_LIMIT};
 use serde_json::Value;
 use support::errors::errors;
 
 use crate::harness::binary::run_within;
-use crate::wire::hostile_peers::{assert_unknown_verdict, framed, peer, request};
+use crate::wire::hostile_peers::{framed, peer, request};
 
 pub(crate) const KILOBYTES: u32 = 64 * 1024;
 
@@ -132,9 +132,11 @@ fn largest_responses_fit_in_64_mb() {
                 "-ojson",
             ],
         );
-        let errors = format!("{:?}", errors(&assert_unknown_verdict(&ran)));
+        let document = ran.json();
+        assert_eq!(document["verdict"], "unknown", "{document}");
+        let errors = format!("{:?}", errors(&document));
         // These errors are only reported after a response has been decoded.
-        let read = ["an invalid address of node 0", "brokers, more than the limit of 10000"];
+        let read = ["an invalid address of node 0", "more than 10000 brokers"];
         assert!(
             read.iter().any(|words| errors.contains(words)),
             "the responses were decoded: {errors}"
@@ -232,46 +234,76 @@ fn observed_and_status(document: &Value, id: &str) -> (u64, String) {
 
 const NOTHING_MOVED: [u8; 10] = [0, 0, 0, 0, 0, 0, 0, 0, 1, 0];
 
+/// Every degraded partition is kept, so memory grows with the response. It takes at most 20 times its size.
+const TOPICS_BYTES: usize = 2 * 1024 * 1024;
+
+/// Topics with an error and without a name. Version 4 needs the fewest bytes for each.
+fn nameless_topics(count: usize) -> Vec<u8> {
+    let before = [0; 4 + 4 + 2 + 4];
+    let count_bytes = u32::try_from(count).expect("few").to_be_bytes();
+    [&before[..], &count_bytes, &[0, 3, 0, 0, 0, 0, 0, 0, 0].repeat(count)].concat()
+}
+
 #[test]
-fn largest_topic_lists_fit_in_64_mb() {
-    let kept = u64::try_from(DEGRADED_MAX).expect("few");
-    let not_yet = |number| (number, "not_yet".to_owned());
-    // Topics with an error and without a name. Version 4 needs the fewest bytes for each.
-    let nameless = {
-        let before = [0; 4 + 4 + 2 + 4];
-        let count = (TOPICS_LIMIT - before.len() - 8) / 9;
-        let count_bytes = u32::try_from(count).expect("few").to_be_bytes();
-        [&before[..], &count_bytes, &[0, 3, 0, 0, 0, 0, 0, 0, 0].repeat(count)].concat()
-    };
-    assert_eq!(
-        observed_and_status(&health_of(4, nameless, NOTHING_MOVED.into()), "no-offline-partition"),
-        not_yet(kept)
-    );
+fn densest_topic_lists_fit_in_64_mb() {
+    let not_yet = |number: usize| (number as u64, "not_yet".to_owned());
+    let count = TOPICS_BYTES / 9;
+    let document = health_of(4, nameless_topics(count), NOTHING_MOVED.into());
+    assert_eq!(observed_and_status(&document, "no-offline-partition"), not_yet(count));
     // Partitions without a leader or replicas, in a topic whose long name isn't UTF-8.
     let name = [&compact(1_000_000)[..], &vec![0xff; 1_000_000]].concat();
     let topic = [&[0; 5], &[1, 0, 0, 0, 0, 0, 2][..], &[0, 0][..], &name, &[0; 17]].concat();
     let partition = [&[0, 5][..], &[0; 4], &[0xff; 8], &[1, 1, 1]].concat();
     for tags in [&[0][..], &[1, 99, 0]] {
-        let topics = list(&topic, &[&partition[..], tags].concat(), &[0; 6], TOPICS_LIMIT);
+        let partition = [&partition[..], tags].concat();
+        let count = TOPICS_BYTES / partition.len();
+        let topics = [&topic[..], &compact(count), &partition.repeat(count), &[0; 6]].concat();
         let document = health_of(WITH_TOPICS, topics, NOTHING_MOVED.into());
-        assert_eq!(observed_and_status(&document, "no-offline-partition"), not_yet(kept));
+        assert_eq!(observed_and_status(&document, "no-offline-partition"), not_yet(count));
     }
     // Topics with long names that aren't UTF-8, each with an out-of-sync replica.
     let name = [&compact(249)[..], &[0xff; 249]].concat();
     let partition = [&[0; 10][..], &[0; 4], &[2, 0, 0, 0, 0, 1, 1, 0]].concat();
     let topic = [&[0, 0][..], &name, &[0; 17], &[2], &partition, &[0; 5]].concat();
-    let topics = list(&[0, 0, 0, 0, 0, 1, 0, 0, 0, 0, 0][..], &topic, &[0], TOPICS_LIMIT);
-    assert_eq!(
-        observed_and_status(
-            &health_of(WITH_TOPICS, topics, NOTHING_MOVED.into()),
-            "no-under-replicated"
-        ),
-        not_yet(kept)
-    );
+    let count = TOPICS_BYTES / topic.len();
+    let before = [0, 0, 0, 0, 0, 1, 0, 0, 0, 0, 0];
+    let topics = [&before[..], &compact(count), &topic.repeat(count), &[0]].concat();
+    let document = health_of(WITH_TOPICS, topics, NOTHING_MOVED.into());
+    assert_eq!(observed_and_status(&document, "no-under-replicated"), not_yet(count));
+}
+
+/// Expects an answer that names the limit, and that no script retries.
+fn assert_refused(kilobytes: u32, command: &[&str], port: u16, limit: &str) {
+    let address = format!("1@127.0.0.1:{port}");
+    let flags = ["-b", &address, "-ojson", "--request-timeout=1m", "--timeout=3m"];
+    let ran = run_within(kilobytes, &[command, &flags].concat());
+    let document = ran.json();
+    assert_eq!((ran.code, &document["retryable"]), (78, &false.into()), "{document}");
+    let summary = document["summary"].as_str().expect("a summary");
+    assert!(summary.contains(limit) && !summary.contains("listener"), "{document}");
 }
 
 #[test]
-fn partition_with_a_million_replicas_fits_in_64_mb() {
+fn list_of_partitions_above_its_size_is_refused_without_reading_it() {
+    let port = broker_with(WITH_TOPICS, vec![0; TOPICS_LIMIT], NOTHING_MOVED.into());
+    for command in [
+        &["health"][..],
+        &["status"],
+        &["health", "--wait"],
+        &["gate", "restart", "1"],
+    ] {
+        assert_refused(KILOBYTES, command, port, "more than 128 MiB");
+    }
+}
+
+#[test]
+fn too_many_partitions_are_refused() {
+    let port = broker_with(4, nameless_topics(PARTITIONS_MAX + 1), NOTHING_MOVED.into());
+    assert_refused(5 * KILOBYTES, &["health"], port, "more than 2000000 partitions");
+}
+
+#[test]
+fn partition_with_a_million_replicas_is_refused_within_64_mb() {
     let ids: Vec<u8> = (0..1_500_000_u32).flat_map(u32::to_be_bytes).collect();
     let nodes = [compact(1_500_000), ids].concat();
     let partition = [&[0; 14][..], &nodes, &nodes, &[1, 0]].concat();
@@ -285,7 +317,8 @@ fn partition_with_a_million_replicas_fits_in_64_mb() {
         &[0; 6],
     ]
     .concat();
-    health_of(WITH_TOPICS, topic, NOTHING_MOVED.into());
+    let port = broker_with(WITH_TOPICS, topic, NOTHING_MOVED.into());
+    assert_refused(KILOBYTES, &["health"], port, "more than 1000 replicas");
 }
 
 #[test]

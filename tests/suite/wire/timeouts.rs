@@ -92,7 +92,7 @@ async fn metadata_with_more_than_10000_brokers_is_rejected() {
     let (probe, _) = probe_at([(1, Behavior::Broker(list(10_001)))], vec![address(1)], REQUEST).await;
     let error = node(&probe, 1).metadata.result.as_ref().expect_err("too many");
     assert_eq!(
-        (error.kind, error.message.contains("10001 brokers")),
+        (error.kind, error.message.contains("more than 10000 brokers")),
         (ErrorKind::TooLarge, true),
         "{}",
         error.message

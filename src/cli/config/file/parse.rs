@@ -1,8 +1,6 @@
 //! Parses the config file as TOML or JSON. A single invalid key rejects the whole file.
 
 use std::collections::BTreeMap;
-use std::fs::File;
-use std::io::Read;
 use std::path::PathBuf;
 use std::sync::LazyLock;
 
@@ -17,12 +15,11 @@ use crate::cli::earlier_names::{self, KEY};
 use crate::cli::every_flag;
 use crate::cli::flags::Flag;
 use crate::cli::values::{did_you_mean, is_bare_number};
+use crate::kafka::files::read_limited;
 use crate::render::settings::quoted;
 use crate::report::settings::Value;
 use crate::text::encoding;
 
-/// The maximum size of the config file, in bytes.
-const LIMIT: u64 = 1024 * 1024;
 const CLUSTERS: &str = "clusters";
 
 impl ConfigFile {
@@ -116,16 +113,8 @@ impl Source {
 
     /// Error messages contain keys and positions, but no values, because those can be secrets.
     fn table(&self) -> Result<Table, CliError> {
-        let read_error = |error: std::io::Error| refuse(&self.path, &format!("can't read the config file: {error}"));
-        let mut bytes = Vec::new();
-        let reader = File::open(&self.path).map_err(read_error)?;
-        reader.take(LIMIT + 1).read_to_end(&mut bytes).map_err(read_error)?;
-        if bytes.len() as u64 > LIMIT {
-            return Err(refuse(
-                &self.path,
-                &format!("the config file is larger than {LIMIT} bytes"),
-            ));
-        }
+        let bytes = read_limited(&self.path)
+            .map_err(|reason| refuse(&self.path, &format!("can't read the config file: {reason}")))?;
         let text = encoding::decode(&bytes).map_err(|reason| refuse(&self.path, &reason))?;
         // No TOML file starts with a brace.
         if self.path.extension().is_some_and(|extension| extension == "json") || text.trim_start().starts_with('{') {

@@ -1,175 +1,160 @@
 //! Summarizes the partitions of `Metadata` while they are decoded. Healthy partitions are reduced to their sets of
-//! replicas, so that memory stays small.
+//! replicas, so that memory stays small. Nothing is left out: a response above a limit is refused as a whole.
 
-use std::collections::btree_map::Entry;
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::kafka::NodeId;
-use crate::kafka::model::topics::{Load, Partition, Placement, Topics};
-use crate::kafka::protocol::NO_ERROR;
-use crate::kafka::protocol::metadata::{DEGRADED_MAX, REPLICAS_MAX, topic_name};
+use foldhash::HashMap;
 
-/// Maximum number of brokers in [`Topics::assigned`], more than any cluster has.
-const ASSIGNED_MAX: usize = 10_000;
+use crate::kafka::model::topics::{Load, Partition, Placement, Replicas, Topics};
+use crate::kafka::protocol::NO_ERROR;
+use crate::kafka::protocol::metadata::{BROKERS_MAX, PARTITIONS_MAX, REPLICAS_MAX};
+use crate::kafka::{Error, NodeId};
+
 /// Maximum number of example topics per broker.
-const EXAMPLES: u32 = 3;
-/// Maximum number of example topics in total. Bounds memory if a malicious peer sends many long names.
-const NAMES_MAX: usize = 10_000;
+const EXAMPLES: usize = 3;
 
 /// The topics that have been decoded so far.
 #[derive(Default)]
 pub(super) struct Summary {
-    topics: Topics,
+    partitions: u32,
+    /// The partitions, and the topics with an error.
+    entries: usize,
+    degraded: Vec<Partition>,
     placement: Vec<Placement>,
-    /// The number of topic names in [`Topics::assigned`].
-    examples: usize,
-    /// The number of the topic that is being decoded. The first topic has the number 1.
+    brokers: HashMap<NodeId, Broker>,
+    /// The topic that is being decoded, and its number.
+    topic: Arc<str>,
     topic_number: usize,
-    /// The load of each broker, with the number of the last topic that the load includes.
-    loads: HashMap<NodeId, (Load, usize)>,
+    /// The sorted replicas of each healthy partition of that topic.
+    replica_sets: Vec<Replicas>,
 }
 
-/// The topic whose partitions are being decoded.
-pub(super) struct Topic<'a> {
-    name: LazyName<'a>,
-    /// The distinct sets of replicas of healthy partitions, ordered by their size.
-    replica_sets: BTreeSet<(usize, Vec<NodeId>)>,
-}
-
-/// A topic name that is allocated only if it is needed, and then shared between partitions.
-struct LazyName<'a> {
-    raw: Option<&'a [u8]>,
-    shared: Option<Arc<str>>,
-}
-
-impl LazyName<'_> {
-    fn get(&mut self) -> Arc<str> {
-        Arc::clone(self.shared.get_or_insert_with(|| topic_name(self.raw)))
-    }
+/// A broker that has replicas.
+struct Broker {
+    load: Load,
+    /// The number of the last topic that the load includes.
+    last_topic: usize,
+    examples: Vec<Arc<str>>,
+    led_by_others: u32,
 }
 
 impl Summary {
     /// An error of the whole topic counts as one degraded partition with the index −1.
-    pub(super) fn begin_topic<'a>(&mut self, name: Option<&'a [u8]>, error_code: i16) -> Topic<'a> {
+    pub(super) fn begin_topic(&mut self, name: &Arc<str>, error_code: i16) -> Result<(), Error> {
+        self.topic = Arc::clone(name);
         self.topic_number += 1;
-        let mut name = LazyName {
-            raw: name,
-            shared: None,
-        };
         if error_code != NO_ERROR {
-            self.add_degraded(
-                &mut name,
-                Partition {
-                    index: -1,
-                    error_code,
-                    leader: -1,
-                    ..Partition::default()
-                },
-            );
-        }
-        Topic {
-            name,
-            replica_sets: BTreeSet::new(),
-        }
-    }
-
-    pub(super) fn add_partition(&mut self, topic: &mut Topic<'_>, mut partition: Partition) {
-        self.topics.partitions += 1;
-        if let Some(id) = displaced_leader(&partition)
-            && let Some(count) = bounded_entry(&mut self.topics.led_by_others, id)
-        {
-            *count.or_default() += 1;
-        }
-        let width = u32::try_from(partition.replicas.len()).unwrap_or(u32::MAX);
-        for id in partition.replicas.iter().take(ASSIGNED_MAX) {
-            self.add_load(&mut topic.name, *id, width);
-        }
-        if is_healthy(&partition) {
-            partition.replicas.sort_unstable();
-            topic
-                .replica_sets
-                .insert((partition.replicas.len(), partition.replicas));
-        } else {
-            self.add_degraded(&mut topic.name, partition);
-        }
-    }
-
-    pub(super) fn end_topic(&mut self, Topic { mut name, replica_sets }: Topic<'_>) {
-        let replica_sets: Vec<(usize, Vec<NodeId>)> = replica_sets.into_iter().collect();
-        for sets in replica_sets.chunk_by(|(one, _), (other, _)| one == other) {
-            let brokers: Box<[NodeId]> = sets.iter().flat_map(|(_, replicas)| replicas).copied().collect();
-            self.placement.push(Placement {
-                topic: name.get(),
-                width: brokers.len() / sets.len(),
-                brokers,
+            self.count_entry()?;
+            self.degraded.push(Partition {
+                topic: Arc::clone(name),
+                index: -1,
+                error_code,
+                leader: -1,
+                ..Partition::default()
             });
         }
+        Ok(())
     }
 
-    pub(super) fn into_topics(mut self, count: u32) -> Topics {
-        // `None` would stand for an older recording, and not for a cluster without topics.
-        self.topics.assigned.get_or_insert_default();
-        self.topics.loads = Some(self.loads.into_iter().map(|(id, (load, _))| (id, load)).collect());
+    pub(super) fn add_partition(&mut self, partition: &Partition) -> Result<(), Error> {
+        self.count_entry()?;
+        self.partitions += 1;
+        let lists = [&partition.replicas, &partition.isr, &partition.offline];
+        if lists.iter().any(|list| list.len() > REPLICAS_MAX) {
+            return Err(Error::above_limit("a partition has", REPLICAS_MAX, "replicas"));
+        }
+        let displaced = displaced_leader(partition);
+        let width = u32::try_from(partition.replicas.len()).unwrap_or(u32::MAX);
+        for id in &partition.replicas {
+            self.add_replica(*id, width).led_by_others += u32::from(displaced == Some(*id));
+        }
+        if self.brokers.len() > BROKERS_MAX {
+            return Err(Error::above_limit("the cluster has", BROKERS_MAX, "brokers"));
+        }
+        if is_healthy(partition) {
+            let mut replicas = Replicas::from_slice(&partition.replicas);
+            replicas.sort_unstable();
+            self.replica_sets.push(replicas);
+        } else {
+            self.degraded.push(partition.clone());
+        }
+        Ok(())
+    }
+
+    pub(super) fn end_topic(&mut self) {
+        let sets = &mut self.replica_sets;
+        sets.sort_unstable_by(|one, other| (one.len(), one.as_slice()).cmp(&(other.len(), other.as_slice())));
+        sets.dedup();
+        for sets in sets.chunk_by(|one, other| one.len() == other.len()) {
+            let width = sets.first().map_or(0, Replicas::len);
+            let mut brokers = Vec::with_capacity(width * sets.len());
+            sets.iter().for_each(|set| brokers.extend_from_slice(set));
+            self.placement.push(Placement {
+                topic: Arc::clone(&self.topic),
+                width,
+                brokers: brokers.into(),
+            });
+        }
+        sets.clear();
+    }
+
+    pub(super) fn into_topics(self, count: u32) -> Topics {
+        let mut assigned = BTreeMap::new();
+        let mut loads = BTreeMap::new();
+        let mut led_by_others = BTreeMap::new();
+        for (id, broker) in self.brokers {
+            assigned.insert(id, broker.examples);
+            loads.insert(id, broker.load);
+            if broker.led_by_others > 0 {
+                led_by_others.insert(id, broker.led_by_others);
+            }
+        }
         Topics {
             topics: count,
+            partitions: self.partitions,
+            degraded: Arc::new(self.degraded),
+            assigned: Some(assigned),
+            loads: Some(loads),
             placement: Some(self.placement.into()),
-            ..self.topics
+            led_by_others,
+            ..Topics::default()
         }
     }
 
-    /// Notes that the broker has a replica, and keeps the topic as an example while there is room.
-    fn assign(&mut self, name: &mut LazyName<'_>, id: NodeId) {
-        let examples = self.topics.assigned.get_or_insert_default().entry(id).or_default();
-        if self.examples < NAMES_MAX {
-            examples.push(name.get());
-            self.examples += 1;
+    fn count_entry(&mut self) -> Result<(), Error> {
+        self.entries += 1;
+        if self.entries > PARTITIONS_MAX {
+            return Err(Error::above_limit("the cluster has", PARTITIONS_MAX, "partitions"));
         }
+        Ok(())
     }
 
     /// Counts the topic once for the broker, and keeps it if it has more replicas per partition than the earlier
     /// topics.
-    fn add_load(&mut self, name: &mut LazyName<'_>, id: NodeId, replicas: u32) {
-        if self.loads.len() >= ASSIGNED_MAX && !self.loads.contains_key(&id) {
-            return;
-        }
-        let (load, last_topic) = self.loads.entry(id).or_insert_with(|| {
-            (
-                Load {
-                    topics: 0,
-                    widest: name.get(),
-                    replicas,
-                },
-                0,
-            )
+    fn add_replica(&mut self, id: NodeId, width: u32) -> &mut Broker {
+        let broker = self.brokers.entry(id).or_insert_with(|| Broker {
+            load: Load {
+                topics: 0,
+                widest: Arc::clone(&self.topic),
+                replicas: width,
+            },
+            last_topic: 0,
+            examples: Vec::new(),
+            led_by_others: 0,
         });
-        if replicas > load.replicas {
-            (load.widest, load.replicas) = (name.get(), replicas);
+        if width > broker.load.replicas {
+            (broker.load.widest, broker.load.replicas) = (Arc::clone(&self.topic), width);
         }
-        if *last_topic != self.topic_number {
-            *last_topic = self.topic_number;
-            load.topics = load.topics.saturating_add(1);
-            if load.topics <= EXAMPLES {
-                self.assign(name, id);
+        if broker.last_topic != self.topic_number {
+            broker.last_topic = self.topic_number;
+            broker.load.topics += 1;
+            if broker.examples.len() < EXAMPLES {
+                broker.examples.push(Arc::clone(&self.topic));
             }
         }
+        broker
     }
-
-    fn add_degraded(&mut self, name: &mut LazyName<'_>, partition: Partition) {
-        if self.topics.degraded.len() < DEGRADED_MAX {
-            self.topics.degraded.push(Partition {
-                topic: name.get(),
-                ..partition
-            });
-        } else {
-            self.topics.degraded_omitted = self.topics.degraded_omitted.saturating_add(1);
-        }
-    }
-}
-
-/// Returns `None` for a new broker if the map already has [`ASSIGNED_MAX`] brokers.
-fn bounded_entry<T>(map: &mut BTreeMap<NodeId, T>, id: NodeId) -> Option<Entry<'_, NodeId, T>> {
-    (map.len() < ASSIGNED_MAX || map.contains_key(&id)).then(|| map.entry(id))
 }
 
 /// The preferred leader, if it is in sync but another broker leads the partition.
@@ -180,9 +165,8 @@ fn displaced_leader(partition: &Partition) -> Option<NodeId> {
 
 fn is_healthy(partition: &Partition) -> bool {
     partition.error_code == NO_ERROR
-        && partition.isr.contains(&partition.leader)
         && partition.offline.is_empty()
         && partition.isr.len() == partition.replicas.len()
-        && partition.replicas.len() <= REPLICAS_MAX
+        && partition.isr.contains(&partition.leader)
         && partition.replicas.iter().all(|id| partition.isr.contains(id))
 }

@@ -213,7 +213,7 @@ fn leaving_broker<'a>(view: &ClusterView<'a>, id: NodeId) -> Known<&'a LeavingBr
 }
 
 fn targets<'a>(view: &ClusterView<'a>, id: NodeId) -> Known<Targets<'a>> {
-    let assigned = assigned(view).unwrap_or_default();
+    let assigned = assigned(view).cloned().unwrap_or_default();
     let staying = remaining_brokers(view, id)
         .into_iter()
         .filter(|other| !is_shutting_down(view, *other).is_proven());

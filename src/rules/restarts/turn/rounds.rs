@@ -18,6 +18,7 @@ use crate::probe::snapshot::NodeId;
 use crate::rules::restarts::interruptions::WITHOUT_PLACEMENT;
 use crate::rules::restarts::process::rack;
 use crate::rules::restarts::turn::NOTHING_DUE;
+use crate::rules::topics::reported::out_of_sync;
 use crate::rules::topics::reported::reported_topics;
 use crate::rules::topics::visibility::ALL_TOPICS_SHOWN;
 
@@ -177,16 +178,6 @@ pub(crate) fn stopped_round(view: &ClusterView<'_>, starting: Subject) -> BTreeS
         && Neighbours::of(view, stopped.iter().copied()).is_ok_and(|it| it.among(&stopped).is_none());
     let nodes = if is_round { stopped } else { vec![starting] };
     nodes.into_iter().filter_map(Subject::id).collect()
-}
-
-pub(crate) fn out_of_sync(view: &ClusterView<'_>) -> BTreeSet<NodeId> {
-    let partitions = reported_topics(view)
-        .0
-        .into_iter()
-        .flat_map(|(_, topics)| &topics.degraded);
-    partitions
-        .flat_map(|it| it.replicas.iter().copied().filter(|id| !it.isr.contains(id)))
-        .collect()
 }
 
 /// Which brokers have a partition in common. Racks only set the order, because Kafka doesn't enforce them.

@@ -79,7 +79,7 @@ fn shows(not_whole: Vec<Partition>) -> Response<Topics> {
     probe_response(Ok(Topics {
         topics: 4,
         partitions: 12,
-        degraded: not_whole,
+        degraded: not_whole.into(),
         ..Topics::default()
     }))
 }
@@ -103,9 +103,9 @@ fn partition(leader: i32, isr: &[i32]) -> Partition {
         index: 0,
         error_code: 0,
         leader,
-        replicas,
-        isr,
-        offline: Vec::new(),
+        replicas: replicas.into(),
+        isr: isr.into(),
+        ..Partition::default()
     }
 }
 
@@ -553,7 +553,7 @@ fn omitted_partitions_leave_checks_unknown() {
             let shows = Topics {
                 topics: 4,
                 partitions: 90_000,
-                degraded: not_whole.clone(),
+                degraded: not_whole.clone().into(),
                 degraded_omitted: 70_000,
                 ..Topics::default()
             };

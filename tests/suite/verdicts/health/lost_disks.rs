@@ -1,5 +1,7 @@
 //! No answer advises an empty disk for a broker that has the last in-sync replica of a partition.
 
+use std::sync::Arc;
+
 use kraft_check::probe::snapshot::{
     DiscoveredVia, EligibleLeaders, LogEnd, NewestRecord, Node, NodeId, NodeKind, Partition, Placement, Snapshot,
 };
@@ -24,10 +26,10 @@ async fn without_leader(down: &[NodeId], replicas: &[NodeId], isr: &[NodeId]) ->
 
 pub(crate) fn add_leaderless(snapshot: &mut Snapshot, down: &[NodeId], replicas: &[NodeId], isr: &[NodeId]) {
     for topics in nodes(snapshot).flat_map(|node| &mut node.topics.result) {
-        let replicas = replicas.to_vec();
-        let isr = isr.to_vec();
-        let offline = down.to_vec();
-        topics.degraded.push(Partition {
+        let replicas = replicas.into();
+        let isr = isr.into();
+        let offline = down.into();
+        Arc::make_mut(&mut topics.degraded).push(Partition {
             topic: "ledger".into(),
             index: 0,
             error_code: 5,
@@ -95,7 +97,7 @@ async fn start_advice_warns_of_an_empty_disk_until_other_leaders_are_known() {
                     width: 2,
                     brokers: replicas.into(),
                 };
-                (topics.degraded, topics.placement) = (Vec::new(), Some([placement].into()));
+                (topics.degraded, topics.placement) = (Arc::default(), Some([placement].into()));
             }
             assert_eq!(
                 warns(&unnoticed),

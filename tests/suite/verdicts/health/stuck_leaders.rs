@@ -78,7 +78,7 @@ async fn proof_needs_the_same_partition_in_every_response() {
     let mut joined = stuck;
     let of_broker = nodes(&mut joined, NodeKind::Broker).filter(|node| node.endpoint == endpoint(2));
     for topics in of_broker.flat_map(|node| &mut node.topics.result) {
-        topics.degraded.retain(|it| (&*it.topic, it.index) != ("audit", 0));
+        topics.retain_degraded(|it| (&*it.topic, it.index) != ("audit", 0));
     }
     assert!(!is_stuck(&joined), "broker 2 knows that the follower is back");
 }

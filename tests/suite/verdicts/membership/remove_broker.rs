@@ -130,7 +130,7 @@ fn emptied(id: NodeId, mut snapshot: Snapshot) -> Snapshot {
             .remove(&id)
             .expect("replicas on this broker");
         topics.loads.as_mut().expect("their number").remove(&id);
-        topics.degraded.clear();
+        topics.retain_degraded(|_| false);
     }
     snapshot
 }

@@ -1,12 +1,15 @@
 //! Some leaders only get their followers back through a restart that interrupts clients. A person can accept that, but
 //! only for a leader whose fault is proven.
 
+use std::sync::Arc;
+
 use kraft_check::facts::subject::Subject::Broker;
 use kraft_check::kafka::server_properties::Obstacle;
 use kraft_check::kafka::{Error, ErrorKind};
 use kraft_check::probe::snapshot::trial::{Attempt, Host, Outcome, OwnListener, Peer};
 use kraft_check::probe::snapshot::{NodeKind, Partition, Snapshot, Waiver};
 use kraft_check::report::{Report, Verdict};
+use smallvec::smallvec;
 use support::simulated::endpoint;
 
 use crate::harness::acceptance::{accepting, assert_needs_acceptance, closing_checks};
@@ -24,14 +27,14 @@ fn ask(snapshot: &Snapshot) -> Report {
 /// Broker 1 is the only in-sync replica of another partition, whose other replica is on broker 2.
 fn add_lone_leader(snapshot: &mut Snapshot) {
     for topics in nodes(snapshot, NodeKind::Broker).flat_map(|node| &mut node.topics.result) {
-        topics.degraded.push(Partition {
+        Arc::make_mut(&mut topics.degraded).push(Partition {
             topic: "orders".into(),
             index: 99,
             error_code: 0,
             leader: 1,
-            replicas: vec![1, 2],
-            isr: vec![1],
-            offline: Vec::new(),
+            replicas: smallvec![1, 2],
+            isr: smallvec![1],
+            offline: smallvec![],
         });
     }
 }
@@ -48,7 +51,7 @@ async fn only_a_stuck_leader_may_interrupt_its_partitions() {
         needed_as_follower.summary
     );
     for topics in nodes(&mut stuck, NodeKind::Broker).flat_map(|node| &mut node.topics.result) {
-        topics.degraded.retain(|partition| partition.leader == 1);
+        topics.retain_degraded(|partition| partition.leader == 1);
     }
     assert_needs_acceptance(ask, &stuck, Verdict::Blocked, Waiver::StuckLeaderHandsOver);
 

@@ -15,6 +15,7 @@ use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::{FindingStatus, Report, Verdict};
 use kraft_check::simulator::topics::{Partition, Topic};
 use kraft_check::simulator::{Cluster, Fault, NodeFault, SharedCluster, Version, phases};
+use smallvec::smallvec;
 use support::simulated::{Fate, Simulated, cluster, content_plan, probe_at, two_probes};
 use tokio::time::Instant;
 
@@ -276,17 +277,15 @@ async fn known_loss_counts_although_another_topic_is_unread() {
         };
         node.min_isr.result = Ok(vec![min_isr]);
         if let Ok(topics) = &mut node.topics.result {
-            topics
-                .degraded
-                .extend(["orders", "unread"].map(|topic| snapshot::Partition {
-                    topic: topic.into(),
-                    index: 0,
-                    error_code: 0,
-                    leader: 1,
-                    replicas: vec![1, 2, 3],
-                    isr: vec![1],
-                    offline: Vec::new(),
-                }));
+            Arc::make_mut(&mut topics.degraded).extend(["orders", "unread"].map(|topic| snapshot::Partition {
+                topic: topic.into(),
+                index: 0,
+                error_code: 0,
+                leader: 1,
+                replicas: smallvec![1, 2, 3],
+                isr: smallvec![1],
+                offline: smallvec![],
+            }));
         }
     }
     let report = health(&snapshot);
@@ -311,14 +310,14 @@ async fn loopback_address_is_only_wrong_if_a_running_follower_stays_away() {
                 server_name: None,
             });
             if let Ok(topics) = &mut node.topics.result {
-                topics.degraded.push(snapshot::Partition {
+                Arc::make_mut(&mut topics.degraded).push(snapshot::Partition {
                     topic: "orders".into(),
                     index: 0,
                     error_code: 0,
                     leader,
-                    replicas: vec![leader, 3],
-                    isr: vec![leader],
-                    offline: offline.to_vec(),
+                    replicas: smallvec![leader, 3],
+                    isr: smallvec![leader],
+                    offline: offline.into(),
                 });
             }
         }

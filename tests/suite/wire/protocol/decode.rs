@@ -132,7 +132,7 @@ fn http_and_tls_responses_are_detected() {
     assert_eq!(kind([0x15, 3, 3, 0], 1 << 20), Err(ErrorKind::TlsExpected));
     assert_eq!(kind([0, 0, 1, 0], 256), Ok(256));
     assert_eq!(kind([0, 0, 1, 1], 256), Err(ErrorKind::TooLarge));
-    assert_eq!(kind([0xff; 4], 256), Err(ErrorKind::TooLarge));
+    assert_eq!(kind([0xff; 4], 256), Err(ErrorKind::Malformed));
 }
 
 #[test]

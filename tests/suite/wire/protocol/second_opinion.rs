@@ -219,10 +219,7 @@ fn assert_same_topics(own: &Topics, other: &MetadataResponse) {
     let degraded = failed_topics + partitions().filter(|partition| !is_healthy(partition)).count();
     let counts = [own.topics, own.partitions].map(|count| usize::try_from(count).expect("few"));
     assert_eq!(counts, [other.topics.len(), partitions().count()]);
-    assert_eq!(
-        own.degraded.len() + usize::try_from(own.degraded_omitted).expect("few"),
-        degraded
-    );
+    assert_eq!(own.degraded.len(), degraded);
     let mut assigned: Vec<NodeId> = partitions().flat_map(|it| &it.replica_nodes).map(|id| id.0).collect();
     assigned.sort_unstable();
     assigned.dedup();
