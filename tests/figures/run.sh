@@ -4,6 +4,8 @@
 #   sh tests/figures/run.sh              updates all tables, and keeps the text around them
 #   sh tests/figures/run.sh 10,100       the same with 10 and 100 brokers
 #   sh tests/figures/run.sh real         updates only the tables of real Kafka
+#   sh tests/figures/run.sh growth       updates only the table of all commands at ten times the size
+#   sh tests/figures/run.sh kcat         updates only the tables of a million partitions and of long metrics pages
 #   sh tests/figures/run.sh rounds       updates only the table of --at-once
 #   sh tests/figures/run.sh topics       updates only the tables of many topics
 #   sh tests/figures/run.sh topic-ids    updates only the table of their ids

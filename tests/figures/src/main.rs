@@ -1,6 +1,7 @@
 //! Measures the figures in `docs/performance.md`, and rewrites its tables. `run.sh` builds and starts this program.
 
 mod brokers;
+mod growth;
 mod kafka;
 mod next_file;
 mod plan;
@@ -19,6 +20,7 @@ use spent::{Server, program};
 /// The config file of the simulated cluster, in the scratch directory.
 const CONFIG: &str = "kraft-check.toml";
 const FLEETS: [u16; 3] = [50, 200, 1_000];
+const PARTITIONS: [u32; 2] = [100_000, 1_000_000];
 const TOPICS: [u32; 3] = [2_000, 10_000, 20_000];
 
 /// The number of topics with ten partitions each.
@@ -31,6 +33,28 @@ enum Topics {
     InZookeeper(u32),
 }
 
+/// A simulated cluster.
+#[derive(Clone, Copy)]
+struct Shape {
+    brokers: u32,
+    topics: Option<Topics>,
+    /// Whether the brokers of one of the three racks are down.
+    has_stopped_rack: bool,
+    /// The lines about partitions on the metrics page of each broker.
+    page_lines: u32,
+}
+
+impl Shape {
+    fn of(brokers: u32, topics: impl Into<Option<Topics>>) -> Self {
+        Self {
+            brokers,
+            topics: topics.into(),
+            has_stopped_rack: false,
+            page_lines: 0,
+        }
+    }
+}
+
 struct Places {
     /// The kraft-check binary that is measured.
     program: PathBuf,
@@ -38,17 +62,22 @@ struct Places {
 }
 
 impl Places {
-    /// Starts a simulated cluster, which runs until the result is dropped.
     fn start_cluster(&self, brokers: u16, topics: Option<Topics>) -> Server {
+        self.start(Shape::of(brokers.into(), topics))
+    }
+
+    /// Starts a simulated cluster, which runs until the result is dropped.
+    fn start(&self, shape: Shape) -> Server {
         let own_path = env::current_exe().expect("this program's own path");
         let mut nodes = program(&own_path.with_file_name("nodes"), &self.scratch);
-        nodes.arg(brokers.to_string()).arg(self.scratch.join(CONFIG));
-        match topics {
-            Some(Topics::OnBrokers(count)) => nodes.arg(count.to_string()),
-            Some(Topics::Migrated(count)) => nodes.arg(count.to_string()).arg("migrated"),
-            Some(Topics::InZookeeper(count)) => nodes.arg(count.to_string()).arg("unmigrated"),
-            None => &mut nodes,
-        };
+        nodes.arg(shape.brokers.to_string()).arg(self.scratch.join(CONFIG));
+        nodes.args(shape.topics.map(|topics| match topics {
+            Topics::OnBrokers(count) => format!("topics={count}"),
+            Topics::Migrated(count) => format!("migrated={count}"),
+            Topics::InZookeeper(count) => format!("unmigrated={count}"),
+        }));
+        nodes.args(shape.has_stopped_rack.then_some("stopped-racks=1"));
+        nodes.args((shape.page_lines > 0).then(|| format!("page-lines={}", shape.page_lines)));
         Server::start(nodes)
     }
 
@@ -67,7 +96,7 @@ fn main() {
     let words: Vec<String> = env::args().skip(1).collect();
     let [program, scratch, sizes] = words.as_slice() else {
         panic!(
-            "kraft-check-figures PROGRAM SCRATCH smoke|real|rounds|topics|topic-ids|next-file|plan|round-trips|BROKERS,BROKERS"
+            "kraft-check-figures PROGRAM SCRATCH smoke|real|growth|kcat|rounds|topics|topic-ids|next-file|plan|round-trips|BROKERS,BROKERS"
         )
     };
     let places = Places {
@@ -83,7 +112,18 @@ fn main() {
         println!("{}", plan::table(&places, &[10], 1));
         println!("{}", next_file::table(&places, 10, 1));
         println!("{}", round_trips::table(&places, 1));
+        println!("{}", growth::table(&places, 30, 1));
+        println!("{}", growth::ballast_table(&places, 30, 1));
         return;
+    }
+    if sizes == "growth" {
+        return tables::write(&[("growth", growth::table(&places, 1, 3))]);
+    }
+    if sizes == "kcat" {
+        return tables::write(&[
+            ("kcat", growth::kcat_table(&places, &PARTITIONS, 3)),
+            ("ballast", growth::ballast_table(&places, 1, 5)),
+        ]);
     }
     if sizes == "round-trips" {
         return tables::write(&[("round-trips", round_trips::table(&places, 5))]);
@@ -128,6 +168,9 @@ fn main() {
         ("next-file", next_file::table(&places, 50, 11)),
         ("plan", plan::table(&places, &FLEETS, 3)),
         ("round-trips", round_trips::table(&places, 5)),
+        ("growth", growth::table(&places, 1, 3)),
+        ("kcat", growth::kcat_table(&places, &PARTITIONS, 3)),
+        ("ballast", growth::ballast_table(&places, 1, 5)),
         ("users", brokers::table(&places, &sizes, 41)),
         ("machine", tables::machine()),
     ]);

@@ -2,7 +2,7 @@
 //! Peak memory includes the time before exec, so this program must stay small.
 
 use std::env;
-use std::io::{BufRead, BufReader};
+use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::Instant;
@@ -58,12 +58,36 @@ pub(crate) fn program(path: &Path, folder: &Path) -> Command {
 }
 
 /// Panics unless the exit code is 0.
-pub(crate) fn run(mut command: Command) -> Spent {
+pub(crate) fn run(command: Command) -> Spent {
+    measure(command, &[0], |_| ())
+}
+
+/// Panics if the command ends with an error instead of a verdict.
+pub(crate) fn run_with_verdict(command: Command) -> Spent {
+    measure(command, &[0, 1, 2, 3, 4], |_| ())
+}
+
+/// Sends one line to a server, and ends its input after the result. The figures include its child processes.
+pub(crate) fn run_with_request(mut command: Command, request: &str) -> Spent {
+    command.stdin(Stdio::piped()).stdout(Stdio::piped());
+    measure(command, &[0], |child| {
+        let mut input = child.stdin.take().expect("its standard input");
+        writeln!(input, "{request}").expect("the server reads");
+        let mut response = String::new();
+        let mut output = BufReader::new(child.stdout.as_mut().expect("its standard output"));
+        output.read_line(&mut response).expect("a response");
+        assert!(response.contains("\"verdict\""), "{response}");
+    })
+}
+
+fn measure(mut command: Command, codes: &[i32], talk: impl FnOnce(&mut Child)) -> Spent {
     let began = Instant::now();
-    let child = command.spawn().unwrap_or_else(|error| panic!("{command:?}: {error}"));
+    let mut child = command.spawn().unwrap_or_else(|error| panic!("{command:?}: {error}"));
+    talk(&mut child);
     let ended = child.wait4().expect("a child can be waited for");
     let wall = began.elapsed();
-    assert_eq!(ended.status.code(), Some(0), "{command:?}");
+    let is_expected = ended.status.code().is_some_and(|code| codes.contains(&code));
+    assert!(is_expected, "{command:?}: {}", ended.status);
     let ms = 1e3;
     Spent {
         wall_ms: wall.as_secs_f64() * ms,
