@@ -58,8 +58,17 @@ need() { # Debian package, a command that succeeds where it is installed
     shift
     "$@" >/dev/null 2>&1 || missing="$missing $package"
 }
-# The compiler as well: tests/consumers runs a file of Java's source.
-need default-jdk-headless command -v javac
+# Kafka 3, the last one that can migrate, doesn't support Java 25. The compiler as well, for plug-ins and clients.
+find_java_17() {
+    for home in /usr/lib/jvm/*; do
+        if [ -x "$home/bin/javac" ] && grep -qs '^JAVA_VERSION="17[."]' "$home/release"; then
+            echo "$home"
+            return
+        fi
+    done
+    return 1
+}
+need openjdk-17-jdk-headless find_java_17
 need maven command -v mvn
 need openssl command -v openssl
 need util-linux command -v setpriv
@@ -150,6 +159,12 @@ for component in rustfmt clippy; do
     cargo "$(echo "$component" | sed 's/rust//')" --version >/dev/null 2>&1 || rustup component add "$component"
 done
 
+# The same folder as in tests/support/src/programs.rs.
+cache=${KRAFT_CHECK_TEST_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/kraft-check}/consumers
+mkdir -p "$cache"
+cache=$(cd "$cache" && pwd)
+ln -sfn "$(find_java_17)" "$cache/java-17"
+
 # Other versions are downloaded by the tests that need them.
 sh tests/jars.sh 3.9.2 4.0.2 4.4.0
 
@@ -178,31 +193,38 @@ if ! has_cargo_deny; then
     { download_cargo_deny && has_cargo_deny; } || cargo install cargo-deny --force --locked --version '^0.20'
 fi
 
-# The same folder as in tests/consumers/programs.rs.
-cache=${KRAFT_CHECK_TEST_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/kraft-check}/consumers
-mkdir -p "$cache"
-cache=$(cd "$cache" && pwd)
+# The Pythons of RHEL 7 and 8, and the last one that runs ansible-core 2.16.
+for version in 2.7 3.6 3.12; do
+    if [ ! -x "$cache/python-$version/bin/python" ]; then
+        if ! conda=$(command -v micromamba || command -v conda); then
+            echo "Python $version is missing. Install micromamba, which downloads it." >&2
+            exit 1
+        fi
+        echo "installing: Python $version"
+        "$conda" create --quiet --yes --prefix "$cache/python-$version" --override-channels --channel conda-forge "python=$version"
+    fi
+done
 
-install_python() { # folder, what it has, pinned versions
+install_python() { # folder, what it has, pinned versions, Python
     if ! cmp -s "$3" "$cache/$1/requirements.txt"; then
         echo "installing: $2"
         rm -rf "${cache:?}/$1"
-        python3 -m venv "$cache/$1"
+        "${4:-python3}" -m venv "$cache/$1"
         "$cache/$1/bin/pip" install --quiet --disable-pip-version-check -r "$3"
         cp "$3" "$cache/$1/requirements.txt"
     fi
 }
 install_python python "ansible-core, kubernetes-validate" tests/consumers/requirements.txt
-install_python ansible-2.16 "an ansible-core for old hosts" tests/consumers/requirements-ansible-2.16.txt
+install_python ansible-2.16 "an ansible-core for old hosts" tests/consumers/requirements-ansible-2.16.txt \
+    "$cache/python-3.12/bin/python"
 install_python sanity "what ansible-test needs" tests/consumers/requirements-sanity.txt
 install_python mcp "the MCP SDK" tests/consumers/requirements-mcp.txt
 install_python mcp-1 "an earlier MCP SDK" tests/consumers/requirements-mcp-1.txt
 install_python linters "ruff, mypy" tests/consumers/requirements-linters.txt
 
-# The last version that the Go of Debian 12 can build.
 if [ ! -x "$cache/actionlint/actionlint" ]; then
     echo "building: actionlint"
-    GOBIN=$cache/actionlint go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.7
+    GOBIN=$cache/actionlint go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 fi
 
 # Compose 2 or newer, which needs no engine for the tests. Debian 12 only has Compose 1.
@@ -227,18 +249,6 @@ if [ ! -x "$cache/compose/docker-compose" ]; then
     echo "installing: docker-compose"
     install_compose
 fi
-
-# The Pythons of RHEL 7 and 8. Debian has neither.
-for version in 2.7 3.6; do
-    if [ ! -x "$cache/python-$version/bin/python" ]; then
-        if ! conda=$(command -v micromamba || command -v conda); then
-            echo "Python $version is missing. Install micromamba, which downloads it." >&2
-            exit 1
-        fi
-        echo "installing: Python $version"
-        "$conda" create --quiet --yes --prefix "$cache/python-$version" --override-channels --channel conda-forge "python=$version"
-    fi
-done
 
 # Kafka clients of several ages. Those for Java are downloaded by the test.
 clients=tests/real_kafka/upgrade/old_clients

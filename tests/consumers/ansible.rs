@@ -268,7 +268,7 @@ fn ansible_collection_passes_the_sanity_tests() {
     ]);
     let validated = validate.arg(MODULE).output().expect("it starts");
     let result: Value = serde_json::from_slice(&validated.stdout).unwrap_or_else(|_| panic!("{validated:?}"));
-    let ignored = fs::read_to_string(collection.join("tests/sanity/ignore-2.19.txt")).expect("a file");
+    let ignored = fs::read_to_string(collection.join("tests/sanity/ignore-2.22.txt")).expect("a file");
     let errors = result[MODULE]["errors"]
         .as_array()
         .unwrap_or_else(|| panic!("{result}"));

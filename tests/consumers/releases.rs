@@ -6,7 +6,7 @@ use std::process::Command;
 use kraft_check::kafka::model::{Configs, STATIC_BROKER_CONFIG};
 use kraft_check::kafka::releases::changed_settings::{Effect, changes};
 use kraft_check::kafka::releases::{Minor, minor};
-use support::programs::{cache_folder, on_path};
+use support::programs::{cache_folder, java_17};
 use support::project;
 use support::random::{cases, seed};
 
@@ -80,10 +80,8 @@ fn agrees(is_refused: bool, settings: &str, old: Minor, new: Minor) -> bool {
 
 /// One process for all releases, because the start takes longer than thousands of files.
 fn by_kafka(count: u32) -> String {
-    // Java compiles the source file before it runs it, which needs a JDK.
-    on_path("javac");
     let jars = cache_folder().parent().expect("the cache of all tests").to_owned();
-    let output = Command::new(on_path("java"))
+    let output = Command::new(java_17("java"))
         .args(["-Xmx512m", "-XX:TieredStopAtLevel=1"])
         .arg(project("tools/releases/Releases.java"))
         .arg("cases")

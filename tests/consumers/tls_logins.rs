@@ -5,7 +5,7 @@ use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
 use std::process::{Child, ChildStdout, Command, Stdio};
 
-use support::programs::{cache_folder, on_path};
+use support::programs::{cache_folder, java_17, on_path};
 use support::project;
 
 use crate::stores::Folder;
@@ -39,7 +39,7 @@ impl Lab {
         let folder = Folder::new(name);
         folder.sh("authorities");
         let kafka = cache_folder().with_file_name("jars-3.9.2");
-        let mut java = Command::new(on_path("java"))
+        let mut java = Command::new(java_17("java"))
             .args(["-Xmx128m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp"])
             .arg(format!("{}/*:{BOUNCY_CASTLE}", kafka.display()))
             .arg(project("tests/consumers/TlsLogins.java"))

@@ -106,7 +106,7 @@ fn ask(places: &Places, cluster: &HashMap<&str, &str>) -> String {
         command
     };
     let theirs = |words: &[&str]| {
-        let mut command = program(Path::new("java"), &places.scratch);
+        let mut command = program(&support::programs::java_17("java"), &places.scratch);
         command.args(JVM).args(["-cp", result("classes")]).args(words);
         command
     };

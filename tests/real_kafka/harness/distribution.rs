@@ -17,7 +17,7 @@ pub(crate) struct Distribution {
 impl Distribution {
     /// Downloads missing jars. A failed download fails the test, so that no test is skipped silently.
     pub(crate) fn fetch(version: &str) -> Self {
-        need(&["java", "mvn", "setpriv"], "sh tests/install.sh");
+        need(&["mvn", "setpriv"], "sh tests/install.sh");
         let distribution = Self {
             version: version.to_owned(),
             cache: cache_folder(),

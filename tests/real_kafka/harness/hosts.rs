@@ -9,12 +9,12 @@ mod cgroup;
 use std::fmt::Write as _;
 use std::net::{Ipv4Addr, TcpStream};
 use std::os::unix::fs::PermissionsExt;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
-use std::{env, fs, thread};
+use std::{fs, thread};
 
-use support::programs::cache_folder;
+use support::programs::{cache_folder, java_17};
 use support::project;
 
 use crate::harness::distribution::Distribution;
@@ -281,22 +281,16 @@ fn script(name: &str) -> PathBuf {
 /// Stands for one of the scripts in Kafka's `bin`, which Maven doesn't have.
 fn start_script(kafka: &Distribution, class: &str) -> String {
     let command = kafka.java(256);
-    let options = command.get_args().skip_while(|word| *word != "java").skip(1);
+    let java = java_17("java");
+    let options = command.get_args().skip_while(|word| *word != java).skip(1);
     let options = shlex::try_join(options.map(|word| word.to_str().expect("text"))).expect("plain words");
     // Java fails on the cgroups of the machine, whose mounts it finds but can't enter.
     let options = options + " -XX:-UseContainerSupport";
     format!(
         "#!/bin/sh\nexec {} {options} $KAFKA_OPTS -Dlog4j.configuration=file:/etc/log4j.properties -cp '{}' {class} \"$@\"\n",
-        java().display(),
+        java.display(),
         kafka.class_path().display()
     )
-}
-
-/// The class archive only fits the JVM that has made it.
-fn java() -> PathBuf {
-    let path = env::var_os("PATH").expect("PATH");
-    let mut candidates = env::split_paths(&path).map(|folder| folder.join("java"));
-    candidates.find(|it| Path::is_file(it)).expect("Java")
 }
 
 fn succeed(command: &mut Command) -> String {

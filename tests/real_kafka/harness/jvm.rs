@@ -11,6 +11,8 @@ use std::sync::mpsc::{self, Sender};
 use std::time::{Duration, SystemTime};
 use std::{io, thread};
 
+use support::programs::java_17;
+
 use crate::harness::polling::poll;
 
 const PATIENCE: Duration = Duration::from_secs(40);
@@ -127,7 +129,7 @@ pub(crate) fn signal(process: &Child, name: &str) {
 }
 
 pub(crate) fn java(heap_mib: u32) -> Command {
-    let mut java = mortal("java");
+    let mut java = mortal(java_17("java"));
     java.arg(format!("-Xmx{heap_mib}m")).args([
         "-Xms64m",
         "-XX:TieredStopAtLevel=1",

@@ -7,7 +7,9 @@ use std::process::Command;
 use serde_json::Value;
 
 use crate::harness::cluster::Cluster;
-use crate::harness::distribution::{Distribution, need};
+use support::programs::java_17;
+
+use crate::harness::distribution::Distribution;
 use crate::harness::lab::PLUG_INS;
 use crate::harness::node::Node;
 use crate::harness::polling::eventually;
@@ -60,9 +62,8 @@ pub(crate) fn of_broker(node: &Node) -> String {
 }
 
 pub(crate) fn compile_policy(kafka: &Distribution, cluster: &Path) {
-    need(&["javac"], "sh tests/install.sh");
     let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/real_kafka/harness/TestPolicy.java");
-    let mut compiler = Command::new("javac");
+    let mut compiler = Command::new(java_17("javac"));
     compiler
         .arg("-cp")
         .arg(kafka.class_path())

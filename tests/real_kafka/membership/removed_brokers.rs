@@ -381,7 +381,8 @@ fn move_replicas_on_kafka_2(release: &str) {
     create(&lab, "orders", &[&[1], &[2]]);
     let paste = |action: &Value| {
         let java = format!(
-            "java -cp '{}' kafka.admin.ReassignPartitionsCommand",
+            "'{}' -cp '{}' kafka.admin.ReassignPartitionsCommand",
+            support::programs::java_17("java").display(),
             kafka.class_path().display()
         );
         for command in action["commands"]

@@ -8,13 +8,13 @@ use std::time::{Duration, Instant};
 use std::{fs, thread};
 
 use serde_json::{Value, json};
-use support::programs::{cache_folder, python};
+use support::programs::{cache_folder, java_17, python};
 use support::project;
 
 use crate::KAFKA;
 use crate::harness::by_hand;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
-use crate::harness::distribution::{Distribution, client_class_path, need};
+use crate::harness::distribution::{Distribution, client_class_path};
 use crate::harness::exporter::Flavour;
 use crate::harness::jvm::{Jvm, java, mortal};
 use crate::harness::phases::run;
@@ -116,8 +116,7 @@ fn finished(name: &'static str, mut process: Jvm, log: &Path) -> Client {
 }
 
 fn compile(folder: &Path) {
-    need(&["javac"], "sh tests/install.sh");
-    let mut compiler = Command::new("javac");
+    let mut compiler = Command::new(java_17("javac"));
     compiler
         .arg("-cp")
         .arg(client_class_path("0.10.2.2"))

@@ -7,7 +7,7 @@ use std::process::Command;
 use fastrand::Rng;
 use kraft_check::kafka::releases::VALUES;
 
-use crate::programs::{cache_folder, on_path};
+use crate::programs::{cache_folder, java_17};
 
 /// Each line of `good` is `NAME=VALUE`. Returns a description without the value, which can be a secret, and the file.
 pub fn change(good: &str, chance: &mut Rng) -> (String, String) {
@@ -77,7 +77,7 @@ pub fn refusals<'a>(version: &str, folder: &Path, files: impl IntoIterator<Item 
         .enumerate()
         .map(|it| write(it).expect("a file"))
         .collect();
-    let output = Command::new(on_path("java"))
+    let output = Command::new(java_17("java"))
         .current_dir(folder)
         .args(["-Xmx512m", "-XX:TieredStopAtLevel=1"])
         .arg(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tools/releases/Releases.java"))

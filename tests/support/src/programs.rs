@@ -30,6 +30,13 @@ pub fn old_python(version: &str) -> PathBuf {
     program
 }
 
+/// `java` or `javac` for Kafka's code. Kafka 3 doesn't support Java 25.
+pub fn java_17(program: &str) -> PathBuf {
+    let home = fs::canonicalize(cache_folder().join("java-17"));
+    let home = home.expect("Java 17 is missing; install it with: sh tests/install.sh");
+    home.join("bin").join(program)
+}
+
 /// The command line of the official MCP inspector.
 pub fn mcp_inspector() -> PathBuf {
     let program = cache_folder().join("inspector/node_modules/.bin/mcp-inspector");
