@@ -143,7 +143,7 @@ impl Situation {
 fn lines(situations: &[(String, Situation)]) -> String {
     let mut text = String::new();
     for (name, situation) in situations {
-        for (question, report) in situation.snapshot().map(reports).unwrap_or_default() {
+        for (question, report) in situation.snapshot().map_or_default(reports) {
             let _ = writeln!(text, "{name}\t{question}\t{}", printed(report));
         }
     }

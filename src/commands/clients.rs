@@ -62,8 +62,8 @@ pub(crate) fn run(args: &ClientsArgs, settings: Settings, listener: &mut dyn Lis
         label: settings.label().map(ToOwned::to_owned),
         cluster_name: settings.cluster,
         warnings,
-        began: last.map(|probe| probe.began).unwrap_or_default(),
-        ended: last.map(|probe| probe.ended).unwrap_or_default(),
+        began: last.map_or_default(|probe| probe.began),
+        ended: last.map_or_default(|probe| probe.ended),
         is_recorded,
     };
     let recording = args

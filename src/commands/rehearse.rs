@@ -171,7 +171,7 @@ async fn walk(args: &RehearseArgs, phases: &[Phase], hold_from: Option<usize>) -
         let stages = evaluate_stages(&snapshot);
         reports.push(PhaseReport { id, title, stages });
         if let Some((file, input_lines, restarts)) = &mut hold {
-            let socket = restarts.as_ref().map(Restarts::config_line).unwrap_or_default();
+            let socket = restarts.as_ref().map_or_default(Restarts::config_line);
             file.write(&(config_file(&settings, &what) + &socket))
                 .map_err(write_error)?;
             streams::write_stderr(&format!(

@@ -371,7 +371,7 @@ fn report(case: Case<'_>, inquiry: &impl Inquiry, conclusion: Conclusion, addend
         progress: inquiry.progress(&case),
         voters_lag_max: leader.and_then(|leader| leader.record_lags().map(|(_, lag)| lag).max()),
         high_watermark: leader.map(|leader| leader.quorum_info.high_watermark),
-        lagging: leader.map(Leader::lagging).unwrap_or_default(),
+        lagging: leader.map_or_default(Leader::lagging),
         any_response: view.any_response(),
         latencies: latencies(view),
         metadata_lag: metadata_lags(view),

@@ -100,7 +100,7 @@ impl<'a> Gauges<'a> {
             source: Source::Metrics {
                 url: scrape.url.clone(),
                 metric: sample.map_or(gauge.bean(), |sample| &sample.name).to_owned(),
-                labels: sample.map(|sample| sample.labels.clone()).unwrap_or_default(),
+                labels: sample.map_or_default(|sample| sample.labels.clone()),
             },
             endpoint: None,
             at: scrape.metrics.at,

@@ -197,7 +197,7 @@ pub(crate) fn require_reached(view: &ClusterView<'_>, node: Subject) -> Known<()
     }
     let Error { kind, message } = &failure.error;
     let address = failure.evidence.iter().flat_map(|evidence| &evidence.endpoint).next();
-    let address = address.map(|address| format!("{address}: ")).unwrap_or_default();
+    let address = address.map_or_default(|address| format!("{address}: "));
     unknown(
         *kind,
         format!("{node} can't be queried ({address}{message})"),

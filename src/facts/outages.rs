@@ -140,7 +140,7 @@ pub(crate) fn outages(view: &ClusterView<'_>) -> Vec<Outage> {
 }
 
 fn broker_outage(view: &ClusterView<'_>, id: NodeId) -> Option<Outage> {
-    let nodes = view.index.brokers.get(&id).map(Vec::as_slice).unwrap_or_default();
+    let nodes = view.index.brokers.get(&id).map_or_default(Vec::as_slice);
     let node = Some(Subject::Broker(id));
     let kind = NodeKind::Broker;
     let is_ambiguous = view

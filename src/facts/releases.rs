@@ -52,8 +52,7 @@ pub(crate) fn running(view: &ClusterView<'_>, subject: Subject) -> Minor {
     let versions = view.node(subject).ok().and_then(Node::versions);
     versions
         .and_then(ApiVersions::releases)
-        .map(|(oldest, _)| oldest.minor())
-        .unwrap_or_default()
+        .map_or_default(|(oldest, _)| oldest.minor())
 }
 
 /// The highest `metadata.version` that any node supports.

@@ -337,7 +337,7 @@ impl<'a> ClusterView<'a> {
     }
 
     fn find_broker(&self, id: NodeId) -> Known<(&'a Node, Role)> {
-        let nodes = self.index.brokers.get(&id).map(Vec::as_slice).unwrap_or_default();
+        let nodes = self.index.brokers.get(&id).map_or_default(Vec::as_slice);
         // After a port change, a broker can be listed at two endpoints. The one that responds is current.
         let mut responding = nodes.iter().filter(|node| node.responds());
         let Some(node) = responding.next().or(nodes.first()) else {

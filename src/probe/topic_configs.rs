@@ -70,7 +70,7 @@ impl TopicConfigs<'_> {
         let began = Instant::now();
         let reusable = history.min_isr().clone().filter(|(until, _)| began < *until);
         let is_reused = reusable.is_some();
-        let mut known = reusable.map(|(_, values)| values).unwrap_or_default();
+        let mut known = reusable.map_or_default(|(_, values)| values);
         known.retain(|it| !degraded.contains(&it.topic) && topics.remove(&it.topic));
         let mut topics: Vec<Arc<str>> = topics.into_iter().cloned().collect();
         topics.sort_unstable();

@@ -134,7 +134,7 @@ impl Present {
     ) -> (Trial, ServerProperties) {
         let process = self.process.as_ref();
         let overrides = overrides.map(<[_]>::to_vec).or_else(|| process.map(Process::overrides));
-        let variables = process.map(Process::variables).unwrap_or_default();
+        let variables = process.map_or_default(Process::variables);
         let file = file
             .clone()
             .started_with(overrides.as_deref().unwrap_or_default(), variables)

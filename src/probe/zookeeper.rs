@@ -618,10 +618,7 @@ fn znodes(server: Endpoint, data: Vec<Option<Stored>>) -> Result<Znodes, Error> 
         std::array::from_fn(|_| data.next().flatten());
     let cluster_id = cluster_id.map(|it| parse::<ClusterIdData>(&it.data)).transpose()?;
     let controller = controller.map(|it| parse::<ControllerData>(&it.data)).transpose()?;
-    let (migration_created, last_write) = migration
-        .as_ref()
-        .map(|it| (it.created, it.modified))
-        .unwrap_or_default();
+    let (migration_created, last_write) = migration.as_ref().map_or_default(|it| (it.created, it.modified));
     let migration = migration.map(|it| {
         if it.data.is_empty() {
             Ok(None)

@@ -58,8 +58,8 @@ pub fn examine(snapshot: &Snapshot, access: &ClientSecurity) -> Diagnosis {
         nodes: Vec::new(),
         migration_grants: Vec::new(),
         warnings: Vec::new(),
-        began: snapshot.probes.first().map(|probe| probe.began).unwrap_or_default(),
-        ended: snapshot.probes.last().map(|probe| probe.ended).unwrap_or_default(),
+        began: snapshot.probes.first().map_or_default(|probe| probe.began),
+        ended: snapshot.probes.last().map_or_default(|probe| probe.ended),
     };
     let Some(probe) = snapshot.probes.last() else {
         return diagnosis;

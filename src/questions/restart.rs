@@ -105,7 +105,7 @@ fn is_first_start(view: &ClusterView<'_>) -> bool {
 /// The rounds of an everyday restart, and whether the first one may begin.
 pub fn restart_in_rounds(at_once: usize, addendum: Addendum, snapshot: &Snapshot) -> Known<Report> {
     let rounds = Rounds::of_all_nodes(at_once, &ClusterView::latest(snapshot))?;
-    let nodes = rounds.as_ref().map(|rounds| rounds.next().to_vec()).unwrap_or_default();
+    let nodes = rounds.as_ref().map_or_default(|rounds| rounds.next().to_vec());
     let arguments = Arguments {
         nodes,
         ..Arguments::default()

@@ -144,7 +144,7 @@ impl<'a> Wording<'a> {
                 ("config", _) => format!("the configuration {}", self.place_of_config()),
                 ("settings", _) => format!("the settings {}", self.place_of_config()),
                 ("command" | "commands", _) => format!("the {name} {}", self.place_of_commands()),
-                ("question", _) => question.map(command_in_text).unwrap_or_default(),
+                ("question", _) => question.map_or_default(command_in_text),
                 _ => pace(name, action, self.noun(action)),
             };
             text.push_str(&words);

@@ -215,11 +215,7 @@ impl Document for Fleet {
         };
         text.text.extend([
             "  ",
-            table
-                .next()
-                .map(|header| header.join("  "))
-                .unwrap_or_default()
-                .trim_end(),
+            table.next().map_or_default(|header| header.join("  ")).trim_end(),
             "\n",
         ]);
         let mut has_more = false;

@@ -114,7 +114,7 @@ impl Action {
         let subject = first.unwrap_or(Subject::Cluster);
         let mut nodes = roles.to_vec();
         dedup_nodes(&mut nodes);
-        let (mut commands, mut cautions) = remedy.procedure.map(|find| find(view, subject)).unwrap_or_default();
+        let (mut commands, mut cautions) = remedy.procedure.map_or_default(|find| find(view, subject));
         commands.extend(remedy.commands.into_iter().flat_map(|find| find(view, subject)));
         cautions.extend(remedy.cautions.into_iter().flat_map(|find| find(view, roles)));
         Self {

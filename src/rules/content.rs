@@ -205,8 +205,7 @@ pub(crate) fn with_zookeeper<'a>(view: &ClusterView<'a>) -> Known<Comparison<'a>
     let has_stopped = have_writes_stopped(view).is_proven();
     let previous = earlier(view)
         .and_then(Sides::of)
-        .map(|sides| sides.differences(has_stopped))
-        .unwrap_or_default();
+        .map_or_default(|sides| sides.differences(has_stopped));
     let (differences, unconfirmed) = sides
         .differences(has_stopped)
         .into_iter()

@@ -9,7 +9,6 @@ use kraft_check::kafka::security::Secret;
 use kraft_check::kafka::security::observed::Observations;
 use kraft_check::kafka::security::tls::{Store, TlsConfigError, TlsSettings, client_config};
 use proptest::prelude::*;
-use rustls::crypto::ring;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::server::ResolvesServerCertUsingSni;
 use rustls::sign::CertifiedKey;
@@ -160,7 +159,7 @@ pub(crate) fn own(config: &ClientConfig) -> Arc<CertifiedKey> {
 fn shake_hands(config: ClientConfig, node: CertifiedKey) -> Result<(), rustls::Error> {
     let mut shown = ResolvesServerCertUsingSni::new();
     shown.add(HOST, node).expect("a certificate of this name");
-    let server = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()));
+    let server = ServerConfig::builder_with_provider(Arc::new(kraft_check::kafka::security::tls::provider()));
     let server = server
         .with_safe_default_protocol_versions()
         .expect("versions")

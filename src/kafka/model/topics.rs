@@ -12,7 +12,7 @@ use smallvec::SmallVec;
 use crate::kafka::{Error, ErrorKind, NodeId};
 
 /// Brokers of one partition. The usual lists need no allocation, because a cluster can have a million partitions.
-pub type Replicas = SmallVec<[NodeId; 4]>;
+pub type Replicas = SmallVec<NodeId, 4>;
 
 /// `Metadata` with all topics. Only degraded partitions are kept one by one: no in-sync leader, a replica out of sync
 /// or offline, or an error.

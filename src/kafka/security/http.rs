@@ -5,10 +5,10 @@ use std::sync::Arc;
 use reqwest::Client;
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use reqwest::redirect::Policy;
-use rustls::crypto::ring;
 use rustls::{ClientConfig, RootCertStore};
 
 use crate::kafka::dns;
+use crate::kafka::security::tls;
 
 /// Ignores proxies and redirects, so that no other server receives credentials.
 /// Without `tls`, the client trusts no certificate and doesn't load any.
@@ -40,7 +40,7 @@ impl Resolve for Names {
 }
 
 fn empty_trust_config() -> Result<ClientConfig, String> {
-    let builder = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()));
+    let builder = ClientConfig::builder_with_provider(Arc::new(tls::provider()));
     let builder = builder
         .with_safe_default_protocol_versions()
         .map_err(|error| format!("can't configure TLS ({error})"))?;

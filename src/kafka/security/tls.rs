@@ -45,10 +45,19 @@ pub struct TlsConfigError {
     pub stops_kafka: bool,
 }
 
+/// The algorithms of every TLS connection.
+#[expect(
+    deprecated,
+    reason = "the provider with post-quantum key exchange adds 2 MB, and Kafka doesn't require it"
+)]
+pub fn provider() -> CryptoProvider {
+    ring::default_provider()
+}
+
 /// Returns the configuration and warnings. Each warning is one line that starts with the property.
 pub fn client_config(settings: &TlsSettings) -> Result<(ClientConfig, Vec<String>), TlsConfigError> {
     let mut warnings = Vec::new();
-    let mut provider = ring::default_provider();
+    let mut provider = provider();
     provider.cipher_suites = ciphers(settings.cipher_suites.as_deref(), provider.cipher_suites, &mut warnings)?;
     let provider = Arc::new(provider);
     let versions = versions(settings.enabled_protocols.as_deref(), &mut warnings)?;

@@ -18,7 +18,7 @@ pub(super) struct NextJvm {
 
 impl NextJvm {
     pub(super) fn of(process: Option<&Process>, service: Option<&ServiceStart>) -> Self {
-        let of_process = process.map(Process::jvm_options).unwrap_or_default();
+        let of_process = process.map_or_default(Process::jvm_options);
         let mut of_operator = JvmOptions::from_env();
         // `KAFKA_OPTS` can also name a file that only has the login of kraft-check.
         if !has_section_of_node(&of_operator) {

@@ -140,9 +140,7 @@ fn quorum_target(view: &ClusterView<'_>, changing: NodeId) -> Target {
 pub(crate) fn new_member(view: &ClusterView<'_>, controller: Subject) -> ConfigChange {
     let has_static_list = |node: &Subject| HAS_STATIC_LIST.truth(view, *node).is_proven();
     let template = Scope::Controllers.resolve(view).into_iter().find(has_static_list);
-    let mut change = template
-        .map(|template| replace_static_list(view, template))
-        .unwrap_or_default();
+    let mut change = template.map_or_default(|template| replace_static_list(view, template));
     if Scope::Controllers
         .resolve(view)
         .into_iter()

@@ -263,7 +263,7 @@ impl<'a> Planner<'a> {
             before: Question { at_once, ..step.before },
             restarts: brokers.len(),
             rounds: rounds.as_ref().map_or(brokers.len(), |rounds| rounds.nodes.len()),
-            schedule: rounds.map(|rounds| rounds.nodes).unwrap_or_default(),
+            schedule: rounds.map_or_default(|rounds| rounds.nodes),
             interrupted: Some(interrupted.clone()),
             ..step
         }

@@ -121,9 +121,7 @@ impl FileDiagnosis {
 
     /// A gate can omit what the running node already does. Here, any part that wasn't tried can be the cause.
     pub(super) fn reach(&self, view: &ClusterView<'_>) -> Reach {
-        let mut reach = tried_file(view, &self.results, false)
-            .map(|file| reach_with_file(view, file))
-            .unwrap_or_default();
+        let mut reach = tried_file(view, &self.results, false).map_or_default(|file| reach_with_file(view, file));
         let Some(file) = reach.file.as_mut().filter(|file| file.fits == Some(true)) else {
             return reach;
         };

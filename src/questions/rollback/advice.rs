@@ -190,7 +190,7 @@ fn start_broker(broker: Subject, query: &GateQuery<'_>) -> Option<Action> {
 
 const START_WITH_FLAG: Remedy = START_NODE
     .worded("Start {nodes} in migration mode with {config}. If its process exists, end it first.")
-    .config(|view, node| node.id().map(|id| start_in_rollback(view, id)).unwrap_or_default())
+    .config(|view, node| node.id().map_or_default(|id| start_in_rollback(view, id)))
     .stops(Pace::InTurn);
 
 pub(super) const START_IN_ROLLBACK: Remedy = START_WITH_FLAG

@@ -38,7 +38,7 @@ pub fn summary(clients: &OldClients) -> String {
     match clients.answer() {
         ClientVerdict::Found => sentence(describe_found(clients)),
         ClientVerdict::NoneFound => {
-            let time = clients.shortest().map(|(_, time)| format_age(time)).unwrap_or_default();
+            let time = clients.shortest().map_or_default(|(_, time)| format_age(time));
             format!("Kafka {target} supports all client requests of the last {time}.")
         }
         ClientVerdict::Unknown if let Some((endpoint, error)) = &clients.outage => {

@@ -22,7 +22,7 @@ pub(crate) const LISTENERS_NOT_CHECKED: Notice = Notice {
     harm: Harm::Reversible,
     find: |view, _| {
         let clause = unchecked_listeners(view).map(|it| format!("not checked: {it}"));
-        clause.map(warn).unwrap_or_default()
+        clause.map_or_default(warn)
     },
     meaning: "kraft-check only connects to the listener in -b. An expired certificate or a wrong address of another \
         listener stays unnoticed.",

@@ -46,7 +46,7 @@ pub(crate) const PROTOCOL_FITS: Check = check(Definition {
         "lower-protocol",
         "Set inter.broker.protocol.version of {nodes} as in {config}, and {restart}.",
     )
-    .config(|view, _| common_protocol(view).map(set_protocol).unwrap_or_default())
+    .config(|view, _| common_protocol(view).map_or_default(set_protocol))
     .stops(Pace::InTurn),
 })
 .start_excuses(Excuse::Doubt);
@@ -165,8 +165,7 @@ pub(crate) const PROTOCOL_FITS_CONTROLLERS: Check = check(Definition {
     .config(|view, _| {
         metadata_version(view)
             .and_then(name)
-            .map(|it| set_protocol(it.to_string()))
-            .unwrap_or_default()
+            .map_or_default(|it| set_protocol(it.to_string()))
     })
     .stops(Pace::InTurn)
     .unless(&[Alternative {

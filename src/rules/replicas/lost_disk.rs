@@ -100,7 +100,7 @@ pub(crate) const BRING_DISK_BACK: Remedy = Remedy::new(
     "Mount the right disk of {nodes} with all its data, or correct its log directories. Then ask again.",
 )
 .kind(RemedyKind::StartWithDisk)
-.cautions(|view, _| NextFile::of_question(view).map(if_really_lost).unwrap_or_default());
+.cautions(|view, _| NextFile::of_question(view).map_or_default(if_really_lost));
 
 /// Whether the host of a node that has run before shows that its data is gone.
 pub(crate) fn is_data_missing(file: NextFile<'_, '_>) -> bool {

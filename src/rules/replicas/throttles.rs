@@ -248,9 +248,7 @@ pub(crate) const REMOVE_THROTTLE: Remedy = Remedy::new(
     "Remove the throttle with {command}, unless it is intended. Replicas then catch up at full speed.",
 )
 .commands(|view, _| {
-    let slowed = Throttles::of(view)
-        .map(|throttles| throttles.slowed_replicas())
-        .unwrap_or_default();
+    let slowed = Throttles::of(view).map_or_default(|throttles| throttles.slowed_replicas());
     let topics = slowed.iter().map(|(partition, ..)| &*partition.topic).collect();
     remove_throttle(view, bootstrap_server(view), &topics)
 })

@@ -330,7 +330,7 @@ static TOPICS_UNAVAILABLE: Notice = Notice {
         }
         // A failed request has a separate warning.
         if let Some(error) = unread.filter(|error| MinIsrs::of(view).failure() != Some(error)) {
-            let of_nodes = first.map(|_| format!(" of {nodes}")).unwrap_or_default();
+            let of_nodes = first.map_or_default(|_| format!(" of {nodes}"));
             clauses.push(format!("can't check all topics{of_nodes}: {}", error.message));
         }
         let only = if occasion.nodes.len() == 1 { first } else { None };

@@ -53,9 +53,7 @@ fn count(view: &ClusterView<'_>, node: Subject, rule: FindFlaws) -> SignalResult
 }
 
 fn repair(view: &ClusterView<'_>, node: Subject, rule: FindFlaws) -> ConfigChange {
-    name_flaws(view, node, rule)
-        .map(|(flaws, _)| repair_of(flaws))
-        .unwrap_or_default()
+    name_flaws(view, node, rule).map_or_default(|(flaws, _)| repair_of(flaws))
 }
 
 const CLASHES: Signal<u64> = signal("number of listeners with the controllers' name", |view, node| {

@@ -105,9 +105,4 @@ const START_WITH_ZOOKEEPER: Remedy = START_WITHOUT_FLAG
         "Start {nodes} with its old file, or with {config}. The new file would move it to KRaft, \
          which isn't safe while {check} fails. Then run {question}.",
     )
-    .config(|view, broker| {
-        broker
-            .id()
-            .map(|id| start_in_migration_mode(view, id))
-            .unwrap_or_default()
-    });
+    .config(|view, broker| broker.id().map_or_default(|id| start_in_migration_mode(view, id)));

@@ -571,7 +571,7 @@ const OWN_LOGIN_REFUSED: Notice = Notice {
     harm: Harm::Reversible,
     find: |view, _| {
         let reason = NextFile::of_question(view).and_then(access::own_login_refused);
-        reason.map(warn).unwrap_or_default()
+        reason.map_or_default(warn)
     },
     meaning: "Until the metadata migration, the controllers have neither SCRAM users nor ACLs. They only \
         respond to a super user with another login.",
@@ -589,7 +589,7 @@ const FILE_DIFFERS: Notice = Notice {
             let to_warning = |it| WarningText::new(Some(file.node), format!("not part of this step: {it}"));
             differences(file).into_iter().map(to_warning).collect()
         };
-        NextFile::of_question(view).map(describe).unwrap_or_default()
+        NextFile::of_question(view).map_or_default(describe)
     },
     meaning: "The file differs from the one with which the node has started. No check objects to the difference.",
     manual_steps: &[NEW_CONFIGURATION],

@@ -97,9 +97,7 @@ fn describe<'a>(
     clause: fn(String) -> String,
 ) -> Vec<WarningText> {
     const NAMES_MAX: usize = 3;
-    let differences = with_zookeeper(view)
-        .map(|comparison| select(&comparison.differences))
-        .unwrap_or_default();
+    let differences = with_zookeeper(view).map_or_default(|comparison| select(&comparison.differences));
     let names: Vec<String> = differences.iter().map(ToString::to_string).collect();
     if names.is_empty() {
         Vec::new()

@@ -311,5 +311,5 @@ fn another_token_endpoint_never_gets_the_client_secret() {
         refused.code == 78 && refused.stdout.contains(&format!("ignored {ENDPOINT}")),
         "{refused:?}"
     );
-    assert!(other.questions().is_empty());
+    assert_eq!(other.questions(), [""; 0]);
 }

@@ -6,7 +6,7 @@ use kraft_check::kafka::security::kerberos::asn1::{elements, sequence};
 use kraft_check::kafka::security::observed::Observations;
 use kraft_check::kafka::security::tls::{Store, TlsSettings};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair, SigningKey};
-use rustls::crypto::{CryptoProvider, ring};
+use rustls::crypto::CryptoProvider;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::server::WebPkiClientVerifier;
 use rustls::{RootCertStore, ServerConfig, SupportedProtocolVersion};
@@ -123,7 +123,7 @@ pub(crate) fn store(bytes: impl Into<Vec<u8>>) -> Store {
 }
 
 pub(crate) fn provider() -> Arc<CryptoProvider> {
-    Arc::new(ring::default_provider())
+    Arc::new(kraft_check::kafka::security::tls::provider())
 }
 
 pub(crate) fn server(leaf: &Leaf) -> ServerConfig {

@@ -53,7 +53,7 @@ fn blocks() -> BTreeMap<String, Vec<Block>> {
         let text = read(&document);
         // Text and blocks alternate.
         let parts: Vec<&str> = text.split("```").collect();
-        for pair in parts.chunks_exact(2) {
+        for pair in parts.as_chunks::<2>().0 {
             let Some(block) = pair[1].strip_prefix("console\n") else {
                 continue;
             };

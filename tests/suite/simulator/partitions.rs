@@ -11,11 +11,11 @@ use kafka_protocol::messages::{
     TopicName,
 };
 use kafka_protocol::protocol::StrBytes;
+use kraft_check::kafka::model::topics::Replicas;
 use kraft_check::kafka::protocol;
 use kraft_check::kafka::protocol::{ApiRequest, RawRequest, metadata};
 use kraft_check::probe::snapshot::{NodeId, Partition, Topics};
 use kraft_check::simulator::{Cluster, Fault, Mode, NodeFault, Version, answer, phases, scrape};
-use smallvec::smallvec;
 use support::recordings::decode;
 use support::simulated::cluster;
 
@@ -266,15 +266,21 @@ fn offline_partition_recovers_only_with_its_last_isr_member() {
     let dead = first(&mut cluster);
     assert_eq!(
         (dead.replicas, dead.leader, dead.error_code),
-        (smallvec![1, 2, 3], -1, 5)
+        (Replicas::from([1, 2, 3]), -1, 5)
     );
-    assert_eq!((dead.isr, dead.offline), (smallvec![3], smallvec![1, 2, 3]));
+    assert_eq!(
+        (dead.isr, dead.offline),
+        (Replicas::from([3]), Replicas::from([1, 2, 3]))
+    );
     assert_ne!(gauges(&cluster, leader(&cluster))["offlinepartitionscount"], 0);
     restart(&mut cluster, 1, Mode::Kraft);
     assert_eq!(first(&mut cluster).leader, -1, "broker 1 was not in the last ISR");
     restart(&mut cluster, 3, Mode::Kraft);
     let led = first(&mut cluster);
-    assert_eq!((led.leader, led.isr, led.offline), (3, smallvec![1, 3], smallvec![2]));
+    assert_eq!(
+        (led.leader, led.isr, led.offline),
+        (3, Replicas::from([1, 3]), Replicas::from([2]))
+    );
     assert_eq!(gauges(&cluster, leader(&cluster))["offlinepartitionscount"], 0);
 }
 
@@ -325,12 +331,15 @@ fn simulated_reassignment_matches_real_clusters() {
     let shown = degraded_partitions(&mut cluster, 2);
     assert_eq!(
         (shown.len(), &shown[0].replicas, out_of_sync(&shown)),
-        (1, &smallvec![2, 3, 1], vec![3])
+        (1, &Replicas::from([2, 3, 1]), vec![3])
     );
 
     cluster.end_reassignment("orders", 1);
     cluster.advance(SETTLE_MS);
-    assert!(reassigned(&mut cluster, 1).topics.is_empty());
+    assert_eq!(
+        reassigned(&mut cluster, 1).topics,
+        [] as [kafka_protocol::messages::list_partition_reassignments_response::OngoingTopicReassignment; 0]
+    );
     assert_eq!(degraded_partitions(&mut cluster, 2), []);
 }
 

@@ -180,7 +180,7 @@ fn under_replicated_broker_leads_no_partition() {
 fn offline_fault_leaves_partitions_without_a_leader() {
     for mut cluster in [five(&[(4, Fault::Offline)]), on_kraft(&[(4, Fault::Offline)])] {
         let lost = degraded_partitions(&mut cluster, 4);
-        assert!(!lost.is_empty());
+        assert_ne!(lost, []);
         for partition in &lost {
             assert_eq!(
                 (partition.leader, partition.error_code, partition.replicas[0]),

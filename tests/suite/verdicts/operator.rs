@@ -208,7 +208,7 @@ impl World {
             self.told.push(format!(
                 "{} | {}",
                 report.summary,
-                action.as_ref().map(Worded::text).unwrap_or_default()
+                action.as_ref().map_or_default(Worded::text)
             ));
             let mode = |mode| {
                 self.cluster

@@ -200,7 +200,10 @@ async fn zookeeper_gets_a_controller_that_can_change_every_partition() {
 #[tokio::test(start_paused = true)]
 async fn a_migration_can_begin_again_after_an_early_rollback() {
     let mut snapshot = snapshot("broker-3-back-on-zookeeper").await;
-    assert!(rollback(None, &snapshot).actions[0].commands.is_empty());
+    assert_eq!(
+        rollback(None, &snapshot).actions[0].commands,
+        [] as [kraft_check::framework::tool_command::ToolCommand; 0]
+    );
     for znodes in snapshot.probes.iter_mut().flat_map(|probe| &mut probe.zookeeper.result) {
         znodes.migration = Some(MigrationZnode {
             offset: Some(-1),

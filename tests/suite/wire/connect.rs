@@ -10,7 +10,7 @@ use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::security::ClientSecurity;
 use kraft_check::probe::snapshot::{Depth, Endpoint, ErrorKind, Probe};
 use kraft_check::probe::{Address, ContentPlan, Plan, probe};
-use rustls::crypto::{CryptoProvider, ring};
+use rustls::crypto::CryptoProvider;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::{ClientConfig, RootCertStore, ServerConfig};
 use support::ports::async_listener;
@@ -23,7 +23,7 @@ use tokio_rustls::TlsAcceptor;
 use crate::harness::in_memory_network::{Behavior, serve};
 
 fn provider() -> Arc<CryptoProvider> {
-    Arc::new(ring::default_provider())
+    Arc::new(kraft_check::kafka::security::tls::provider())
 }
 
 pub(crate) fn acceptor() -> (TlsAcceptor, CertificateDer<'static>) {

@@ -296,7 +296,7 @@ async fn idle_connections_expire_before_firewalls_drop_them() {
     let network = Arc::new(ConnectionPool::new(nodes.clone()));
     let _ = nodes.probe(&network, &whole_plan()).await;
     sleep(Duration::from_secs(50)).await;
-    assert!(nodes.probe(&network, &whole_plan()).await.1.is_empty());
+    assert_eq!(nodes.probe(&network, &whole_plan()).await.1, [] as [i32; 0]);
     sleep(Duration::from_mins(1)).await;
     assert_eq!(nodes.probe(&network, &whole_plan()).await.1, ALL);
 }

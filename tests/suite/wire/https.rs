@@ -9,7 +9,7 @@ use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::render::{Format, Style, render};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
-use rustls::crypto::{CryptoProvider, ring};
+use rustls::crypto::CryptoProvider;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::{ClientConfig, RootCertStore, ServerConfig};
 
@@ -23,7 +23,7 @@ const BASIC: &str = "Basic a2Fma2E6aHVzaGh1c2g=";
 const BEARER: &str = "Bearer hushhush.token";
 
 fn provider() -> Arc<CryptoProvider> {
-    Arc::new(ring::default_provider())
+    Arc::new(kraft_check::kafka::security::tls::provider())
 }
 
 fn authority(name: &str, host: &str) -> (CertificateDer<'static>, Arc<ServerConfig>) {

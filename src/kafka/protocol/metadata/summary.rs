@@ -73,7 +73,7 @@ impl Summary {
             return Err(Error::above_limit("the cluster has", BROKERS_MAX, "brokers"));
         }
         if is_healthy(partition) {
-            let mut replicas = Replicas::from_slice(&partition.replicas);
+            let mut replicas = Replicas::from(partition.replicas.as_slice());
             replicas.sort_unstable();
             self.replica_sets.push(replicas);
         } else {
@@ -89,7 +89,9 @@ impl Summary {
         for sets in sets.chunk_by(|one, other| one.len() == other.len()) {
             let width = sets.first().map_or(0, Replicas::len);
             let mut brokers = Vec::with_capacity(width * sets.len());
-            sets.iter().for_each(|set| brokers.extend_from_slice(set));
+            for set in sets {
+                brokers.extend_from_slice(set);
+            }
             self.placement.push(Placement {
                 topic: Arc::clone(&self.topic),
                 width,

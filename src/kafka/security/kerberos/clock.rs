@@ -11,7 +11,7 @@ pub(crate) fn unique_now() -> SystemTime {
         .unwrap_or_default();
     let now = u64::try_from(now.as_micros()).unwrap_or_default();
     let next = |last: u64| now.max(last + 1);
-    let last = LAST.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |last| Some(next(last)));
+    let last = LAST.try_update(Ordering::Relaxed, Ordering::Relaxed, |last| Some(next(last)));
     SystemTime::UNIX_EPOCH + Duration::from_micros(next(last.unwrap_or_default()))
 }
 

@@ -234,8 +234,7 @@ impl Krb5Conf {
         });
         block
             .and_then(|block| self.values.get(&(block, name.to_owned())))
-            .map(Vec::as_slice)
-            .unwrap_or_default()
+            .map_or_default(Vec::as_slice)
     }
 }
 

@@ -74,8 +74,7 @@ impl KdcRequest<'_> {
         sequence(&[
             field(0, &flags(options)),
             self.client
-                .map(|client| field(1, &typed_names(USER, client)))
-                .unwrap_or_default(),
+                .map_or_default(|client| field(1, &typed_names(USER, client))),
             field(2, &text(&self.server.realm)),
             field(3, &names(self.server)),
             field(5, &time(self.until)),
@@ -128,11 +127,8 @@ impl Authenticator<'_> {
                 field(4, &integer(microseconds(self.time))),
                 field(5, &time(self.time)),
                 self.key
-                    .map(|key| field(6, &typed(key.kind.number(), key.bytes())))
-                    .unwrap_or_default(),
-                self.sequence_number
-                    .map(|number| field(7, &integer(number)))
-                    .unwrap_or_default(),
+                    .map_or_default(|key| field(6, &typed(key.kind.number(), key.bytes()))),
+                self.sequence_number.map_or_default(|number| field(7, &integer(number))),
             ],
         )
     }

@@ -103,7 +103,7 @@ fn contents(bags: &[SafeBag], store: &Store, purpose: StorePurpose, rounds: &Rou
         };
         contents
             .keys
-            .push((key, leaf.map(|leaf| issuers.chain(leaf)).unwrap_or_default()));
+            .push((key, leaf.map_or_default(|leaf| issuers.chain(leaf))));
     }
     for (bag, certificate) in &certificates {
         let is_trusted = attribute(bag, TRUSTED_KEY_USAGE).is_some();

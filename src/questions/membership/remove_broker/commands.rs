@@ -121,9 +121,7 @@ fn can_cordon(view: &ClusterView<'_>) -> bool {
 
 /// Empty unless the move of this broker's replicas has left a throttle.
 pub(super) fn remove_own_throttle(view: &ClusterView<'_>, id: NodeId) -> Vec<ToolCommand> {
-    let topics = Throttles::of(view)
-        .map(|throttles| throttles.topics_moved_from(id))
-        .unwrap_or_default();
+    let topics = Throttles::of(view).map_or_default(|throttles| throttles.topics_moved_from(id));
     if topics.is_empty() {
         Vec::new()
     } else {

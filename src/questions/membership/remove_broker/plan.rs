@@ -275,7 +275,7 @@ fn full_directory(
         .get(to)
         .and_then(|target| target.disks.iter().min_by_key(|disk| room(disk)));
     let size = Size(*bytes);
-    let free = fullest.map(|disk| free_space(disk)).unwrap_or_default();
+    let free = fullest.map_or_default(|disk| free_space(disk));
     format!("{partition} has {size}, and broker {to} might choose its fullest directory, with {free}")
 }
 

@@ -147,7 +147,7 @@ async fn static_list_is_replaced_afterwards() {
     let all = [1, 2, 3, 3001, 3002, 3003].map(|id| (id, Fault::NoStaticList));
     let done = snapshot(DYNAMIC, &all).await;
     assert_eq!(evaluate(&QUORUM_DYNAMIC, &done).verdict, Verdict::Complete);
-    assert!(warnings(&status(&done, None)).is_empty());
+    assert_eq!(warnings(&status(&done, None)), [] as [&str; 0]);
 }
 
 /// A new disk before the old one was removed.

@@ -328,8 +328,8 @@ async fn former_addresses_are_no_further_controllers() {
     for probe in &mut snapshot.probes {
         for node in &mut probe.nodes {
             let is_controller = node.node_kind == NodeKind::Controller;
-            node.quorum.result = Some(Quorum::NotLeader)
-                .filter(|_| is_controller)
+            node.quorum.result = is_controller
+                .then_some(Quorum::NotLeader)
                 .ok_or(Error::new(ErrorKind::TimedOut, ""));
         }
         probe.nodes.extend(former.clone().map(|endpoint| Node {

@@ -4,12 +4,12 @@
 use std::sync::Arc;
 
 use kraft_check::facts::subject::Subject::Broker;
+use kraft_check::kafka::model::topics::Replicas;
 use kraft_check::kafka::server_properties::Obstacle;
 use kraft_check::kafka::{Error, ErrorKind};
 use kraft_check::probe::snapshot::trial::{Attempt, Host, Outcome, OwnListener, Peer};
 use kraft_check::probe::snapshot::{NodeKind, Partition, Snapshot, Waiver};
 use kraft_check::report::{Report, Verdict};
-use smallvec::smallvec;
 use support::simulated::endpoint;
 
 use crate::harness::acceptance::{accepting, assert_needs_acceptance, closing_checks};
@@ -32,9 +32,9 @@ fn add_lone_leader(snapshot: &mut Snapshot) {
             index: 99,
             error_code: 0,
             leader: 1,
-            replicas: smallvec![1, 2],
-            isr: smallvec![1],
-            offline: smallvec![],
+            replicas: Replicas::from([1, 2]),
+            isr: Replicas::from([1]),
+            offline: Replicas::new(),
         });
     }
 }

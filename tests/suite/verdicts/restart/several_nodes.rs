@@ -7,6 +7,7 @@ use kraft_check::facts::subject::Subject;
 use kraft_check::facts::subject::Subject::{Broker, Controller};
 use kraft_check::facts::view::ClusterView;
 use kraft_check::kafka::model::STATIC_BROKER_CONFIG;
+use kraft_check::kafka::model::topics::Replicas;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{self, Expected, MinIsr, Node, NodeId, Peer, Snapshot, recording};
@@ -15,7 +16,6 @@ use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::{FindingStatus, Report, Verdict};
 use kraft_check::simulator::topics::{Partition, Topic};
 use kraft_check::simulator::{Cluster, Fault, NodeFault, SharedCluster, Version, phases};
-use smallvec::smallvec;
 use support::simulated::{Fate, Simulated, cluster, content_plan, probe_at, two_probes};
 use tokio::time::Instant;
 
@@ -120,7 +120,7 @@ async fn every_topic_counts_however_many_there_are() {
     let saved = recording::read(&recording::write(&snapshot)).expect("a recording");
     for snapshot in [snapshot, saved] {
         assert_eq!(read_only(&restart(&[Broker(2)], &snapshot)).len(), 1_200);
-        assert!(read_only(&restart(&[Broker(4)], &snapshot)).is_empty());
+        assert_eq!(read_only(&restart(&[Broker(4)], &snapshot)), [""; 0]);
     }
 }
 
@@ -142,7 +142,7 @@ async fn value_of_every_possible_leader_counts() {
         }
     }
     assert_eq!(read_only(&restart(&[Broker(2)], &snapshot)), ["drift"]);
-    assert!(read_only(&restart(&[Broker(3)], &snapshot)).is_empty());
+    assert_eq!(read_only(&restart(&[Broker(3)], &snapshot)), [""; 0]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -282,9 +282,9 @@ async fn known_loss_counts_although_another_topic_is_unread() {
                 index: 0,
                 error_code: 0,
                 leader: 1,
-                replicas: smallvec![1, 2, 3],
-                isr: smallvec![1],
-                offline: smallvec![],
+                replicas: Replicas::from([1, 2, 3]),
+                isr: Replicas::from([1]),
+                offline: Replicas::new(),
             }));
         }
     }
@@ -315,8 +315,8 @@ async fn loopback_address_is_only_wrong_if_a_running_follower_stays_away() {
                     index: 0,
                     error_code: 0,
                     leader,
-                    replicas: smallvec![leader, 3],
-                    isr: smallvec![leader],
+                    replicas: Replicas::from([leader, 3]),
+                    isr: Replicas::from([leader]),
                     offline: offline.into(),
                 });
             }

@@ -523,7 +523,7 @@ fn slow_is_reported_once_or_repeatedly() {
         }),
         [15, 35, 55]
     );
-    assert!(slow(RULES).is_empty());
+    assert_eq!(slow(RULES), [] as [u64; 0]);
 }
 
 #[test]
