@@ -31,7 +31,7 @@ use crate::framework::check::Check;
 use crate::framework::question::Question;
 use crate::framework::remedy::Remedy;
 use crate::framework::step::Stage;
-use crate::probe::snapshot::{Depth, Snapshot};
+use crate::probe::snapshot::{Depth, ErrorKind, Snapshot};
 use crate::questions::cold_start;
 use crate::questions::health::cluster::health_coverage;
 use crate::questions::migration::clean_up::STOP_ZOOKEEPER;
@@ -255,9 +255,10 @@ impl Status<'_> {
 
     /// A node that is down is a problem, not an open question, even if it leaves the stage unknown.
     fn verdict(&self, case: &Case<'_>, problems: &[Problem]) -> Verdict {
+        let says_nothing = |it: &Outage| it.responds_as_broker() || it.error.kind == ErrorKind::HostExhausted;
         let is_undecided = match case.outages.as_slice() {
             [] => self.stage_is(Verdict::Unknown),
-            outages => outages.iter().all(Outage::responds_as_broker),
+            outages => outages.iter().all(says_nothing),
         };
         // What only blocks the next gate doesn't block the cluster.
         let is_blocked = matches!(self.source, ProblemSource::Results) && verdict(&case.results) == Verdict::Blocked;

@@ -34,7 +34,7 @@ fn read_that_hangs_ends_at_the_timeout() {
             "--command-config pipe",
             "--command-config store",
             "--command-config reference",
-            "--command-config kerberos",
+            "--config kraft-check.toml --command-config kerberos",
             "--since pipe",
             "--from pipe",
             "--server-properties pipe",
@@ -46,7 +46,10 @@ fn read_that_hangs_ends_at_the_timeout() {
                 assert!(message.contains("pipe didn't end within --timeout"), "{flags}: {ran:?}");
             });
         }
-        for flags in ["--command-config pipe", "--command-config kerberos"] {
+        for flags in [
+            "--command-config pipe",
+            "--config kraft-check.toml --command-config kerberos",
+        ] {
             scope.spawn(move || {
                 let ran = shell(
                     host,
@@ -88,11 +91,13 @@ fn too_few_file_descriptors_never_make_a_cluster_unhealthy() {
     let limits = [6, 12, 14, 20, 24, 32].map(|limit| format!("ulimit -n {limit}"));
     let mut codes = Vec::new();
     for setup in [&limits[..], &[format!("ulimit -n 256; {inherited}")]].concat() {
-        let ran = shell(&held.host, &format!("{setup}; exec \"$0\" status -o json"));
-        let document = ran.json();
-        let is_explained = ran.code == 3 && ran.stdout.contains("ulimit -n");
-        assert!(ran.code == 0 || is_explained, "{setup}: {document}");
-        codes.push(ran.code);
+        for command in ["status", "health", "health --outages-only"] {
+            let ran = shell(&held.host, &format!("{setup}; exec \"$0\" {command} -o json"));
+            let document = ran.json();
+            let is_explained = ran.code == 3 && ran.stdout.contains("ulimit -n");
+            assert!(ran.code == 0 || is_explained, "{setup}, {command}: {document}");
+            codes.push(ran.code);
+        }
     }
     assert!(codes.contains(&0) && codes.contains(&3), "{codes:?}");
 }

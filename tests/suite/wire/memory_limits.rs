@@ -276,7 +276,9 @@ fn densest_topic_lists_fit_in_64_mb() {
 fn assert_refused(kilobytes: u32, command: &[&str], port: u16, limit: &str) {
     let address = format!("1@127.0.0.1:{port}");
     let flags = ["-b", &address, "-ojson", "--request-timeout=1m", "--timeout=3m"];
-    let ran = run_within(kilobytes, &[command, &flags].concat());
+    let mut ran = run_within(kilobytes, &[command, &flags].concat());
+    // A wait prints its progress.
+    ran.stderr = ran.stderr.replace("[0:00]  waiting for up to 3m\n", "");
     let document = ran.json();
     assert_eq!((ran.code, &document["retryable"]), (78, &false.into()), "{document}");
     let summary = document["summary"].as_str().expect("a summary");
