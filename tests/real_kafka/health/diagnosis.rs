@@ -198,7 +198,7 @@ fn broker_with_a_wrong_listener_plug_in_or_disk() {
     lab.paste(
         1,
         &format!(
-            "javac -cp '{}' -d plug-ins SiteAuthorizer.java",
+            "javac --release 17 -cp '{}' -d plug-ins SiteAuthorizer.java",
             lab.software(1).class_path().display()
         ),
     );

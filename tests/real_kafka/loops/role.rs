@@ -122,7 +122,7 @@ fn require_consent(site: &Site, play: &str) {
     site.hosts
         .as_root("b1", "sed -i s/hours=72/hours=7/ /etc/kafka/server.properties");
     let accepting = format!("{play} -e kraft_accept=only-changes-of-step");
-    site.run(&accepting).ended(2, &[]).printed("file-keeps-records");
+    site.run(&accepting).ended(2, &[]).printed("can lose records");
 
     site.hosts
         .as_root("b1", "sed -i s/hours=7/hours=96/ /etc/kafka/server.properties");

@@ -31,9 +31,8 @@ pub(super) fn other_lines(site: &Site) -> OtherLines {
 }
 
 fn with_longer_retention(lines: &OtherLines) -> OtherLines {
-    let mut lines = lines.clone();
-    lines.insert(1, lines[&1].replace("hours=72", "hours=96"));
-    lines
+    let longer = |(id, text): (&i32, &String)| (*id, text.replace("hours=72", "hours=96"));
+    lines.iter().map(longer).collect()
 }
 
 fn phase(id: i32, stage: &str) -> &str {
