@@ -8,7 +8,7 @@ use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 
-use crate::kafka::client_properties::java_properties::latin1;
+use crate::kafka::client_properties::java_properties::{as_utf8, latin1};
 use crate::text::encoding::BYTE_ORDER_MARK;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, strum::Display)]
@@ -129,6 +129,18 @@ pub(super) fn statements(bytes: &[u8], reader: Option<Reader>) -> Vec<Statement>
         (rest, number) = (after, number + lines.count());
     }
     statements
+}
+
+/// The assignments in a file for `EnvironmentFile=`, in their order.
+pub(crate) fn systemd_variables(bytes: &[u8]) -> impl Iterator<Item = (String, String)> + use<> {
+    let statements = statements(bytes, Some(Reader::Systemd)).into_iter();
+    statements.filter_map(|statement| match statement.variable? {
+        Variable {
+            name,
+            value: Value::Text(text),
+        } => Some((name, as_utf8(&text).unwrap_or(text))),
+        Variable { .. } => None,
+    })
 }
 
 fn is_comment(line: &[u8], reader: Option<Reader>) -> bool {

@@ -1,5 +1,6 @@
 //! How systemd will start a node that has no process. Its unit then stands in for the process.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::{self, Path};
 
@@ -7,8 +8,12 @@ use super::restart::{command, systemd};
 use super::user::User;
 use crate::kafka::client_properties::kafka_opts::JvmOptions;
 use crate::kafka::files::read_limited;
+use crate::kafka::server_properties::readers::systemd_variables;
 
 const UNIT_DIRECTORIES: [&str; 3] = ["/etc/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system"];
+
+/// The JVM reads these variables before its command line.
+const READ_FIRST: [&str; 2] = ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS"];
 
 /// What leads to the unit of a node.
 #[derive(Clone, Copy, Default)]
@@ -35,31 +40,36 @@ impl ServiceStart {
         }
         let [name] = names.as_slice() else { return None };
         let unit = systemd::unit(name).await?;
-        let mut words = unit.words_of_start();
+        let mut variables = unit.variables();
         for file in unit.environment_files() {
-            let text = read_limited(Path::new(file)).unwrap_or_default();
-            let text = String::from_utf8_lossy(&text);
-            let lines = text.lines().filter(|line| !line.trim_start().starts_with('#'));
-            words.extend(lines.flat_map(str::split_whitespace).map(ToOwned::to_owned));
+            variables.extend(systemd_variables(&read_limited(Path::new(file)).unwrap_or_default()));
         }
-        let mut start = Self::of(&words, unit.user());
+        let mut start = Self::of(&variables, unit.start_command(), unit.user());
         if let Some(user) = start.user.as_mut().filter(|_| unit.adds_groups()) {
             user.groups = None;
         }
         Some(start)
     }
 
-    /// A word is an option of Java, or the beginning of a variable, such as `KAFKA_OPTS="-Dname=value`.
-    fn of(words: &[String], user: &str) -> Self {
-        let words: Vec<String> = words.iter().map(|word| word.replace(['"', '\''], "")).collect();
+    /// A start script can take options of Java from any variable. The command can also set one, as in
+    /// `env KAFKA_OPTS=-Dname=value`.
+    fn of(variables: &BTreeMap<String, String>, command: &str, user: &str) -> Self {
+        let (early, late): (Vec<_>, Vec<_>) = variables
+            .iter()
+            .partition(|(name, _)| READ_FIRST.contains(&name.as_str()));
+        let values = early.into_iter().chain(late).map(|(_, value)| value.as_str());
+        let words = values.chain([command]).flat_map(str::split_whitespace);
+        let words: Vec<String> = words.map(|word| word.replace(['"', '\''], "")).collect();
         let option = |word: &String| {
             word.find("=-D")
                 .map_or_else(|| word.clone(), |at| word.split_at(at + 1).1.to_owned())
         };
-        let last = |name: &str| words.iter().rev().find_map(|word| word.strip_prefix(name));
+        let of_command = words.iter().rev().find_map(|word| word.strip_prefix("LOG_DIR="));
         Self {
             options: JvmOptions::among(&words.iter().map(option).collect::<Vec<_>>()),
-            server_logs: last("LOG_DIR=").map(ToOwned::to_owned),
+            server_logs: of_command
+                .map(ToOwned::to_owned)
+                .or_else(|| variables.get("LOG_DIR").cloned()),
             user: User::named(user).filter(|user| user.id != 0),
         }
     }
@@ -89,15 +99,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn last_jaas_file_counts_in_any_variable_and_with_any_quotes() {
-        for text in [
-            "KAFKA_OPTS=-Djava.security.auth.login.config=/b LOG_DIR=/log",
-            "\"KAFKA_OPTS=-Xmx1g -Djava.security.auth.login.config=/b\" LOG_DIR='/log'",
-            "LOG_DIR=/log A=-Djava.security.auth.login.config=/a JAVA_TOOL_OPTIONS=\"-Djava.security.auth.login.config=/b\"",
+    fn last_value_of_each_variable_counts() {
+        let jaas_file = |text: &str, command: &str| {
+            let text = text.replace("JAAS", "-Djava.security.auth.login.config");
+            let command = command.replace("JAAS", "-Djava.security.auth.login.config");
+            let start = ServiceStart::of(&systemd_variables(text.as_bytes()).collect(), &command, "root");
+            start.options.jaas_file().map(|file| file.display().to_string())
+        };
+        for (text, command, file) in [
+            ("KAFKA_OPTS=\"-Xmx1g JAAS=/b\"", "", Some("/b")),
+            ("JAVA_TOOL_OPTIONS=JAAS=/a\nEXTRA_ARGS='JAAS=/b'", "", Some("/b")),
+            ("KAFKA_OPTS=JAAS=/a", "env KAFKA_OPTS=JAAS=/b start", Some("/b")),
+            ("KAFKA_OPTS=JAAS=/a\nKAFKA_OPTS=-Xmx1g", "", None),
+            ("; KAFKA_OPTS=JAAS=/a\n# KAFKA_OPTS=JAAS=/b", "", None),
         ] {
-            let start = ServiceStart::of(&text.split(' ').map(ToOwned::to_owned).collect::<Vec<_>>(), "root");
-            assert_eq!(start.options.jaas_file(), Some("/b".into()), "{text}");
-            assert!(start.server_logs.as_deref() == Some("/log") && start.user.is_none());
+            assert_eq!(jaas_file(text, command).as_deref(), file, "{text}");
         }
     }
 }

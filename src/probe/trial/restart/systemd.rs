@@ -1,5 +1,6 @@
 //! The units that systemd has loaded, from `systemctl show`.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
@@ -102,14 +103,25 @@ impl Unit {
         !["", self.user()].contains(&self.value("Group")) || !self.value("SupplementaryGroups").is_empty()
     }
 
-    /// The words of the variables and of the start command.
-    pub(crate) fn words_of_start(&self) -> Vec<String> {
-        let lines = ["Environment", "ExecStart"].map(|name| self.value(name));
-        lines
-            .iter()
-            .flat_map(|line| line.split_whitespace())
-            .map(ToOwned::to_owned)
-            .collect()
+    /// The variables of `Environment=`. Old versions print a value with blanks without quotes, so a word that isn't an
+    /// assignment continues the one before it.
+    pub(crate) fn variables(&self) -> BTreeMap<String, String> {
+        let mut variables: Vec<(String, String)> = Vec::new();
+        for word in shlex::split(self.value("Environment")).unwrap_or_default() {
+            match (
+                word.split_once('=').filter(|_| !word.starts_with('-')),
+                variables.last_mut(),
+            ) {
+                (Some((name, value)), _) => variables.push((name.to_owned(), value.to_owned())),
+                (None, Some((_, value))) => value.extend([" ", &word]),
+                (None, None) => {}
+            }
+        }
+        variables.into_iter().collect()
+    }
+
+    pub(crate) fn start_command(&self) -> &str {
+        self.value("ExecStart")
     }
 
     /// systemd prints each as `/etc/default/kafka (ignore_errors=no)`, in old versions under a name in singular.
