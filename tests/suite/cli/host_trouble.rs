@@ -28,13 +28,16 @@ fn read_that_hangs_ends_at_the_timeout() {
     host.write("work/store", "security.protocol=SSL\nssl.truststore.location=pipe\n");
     host.write("work/reference", "client.id=${file:pipe:id}\n");
     assert_eq!(shell(host, "mkfifo pipe").code, 0);
+    // Kerberos needs a host name.
+    let config = fs::read_to_string(host.path("work/kraft-check.toml")).expect("a config file");
+    host.write("work/names.toml", config.replace("127.0.0.1", "localhost"));
     std::thread::scope(|scope| {
         for flags in [
             "--config pipe",
             "--command-config pipe",
             "--command-config store",
             "--command-config reference",
-            "--config kraft-check.toml --command-config kerberos",
+            "--config names.toml --command-config kerberos",
             "--since pipe",
             "--from pipe",
             "--server-properties pipe",
@@ -46,10 +49,7 @@ fn read_that_hangs_ends_at_the_timeout() {
                 assert!(message.contains("pipe didn't end within --timeout"), "{flags}: {ran:?}");
             });
         }
-        for flags in [
-            "--command-config pipe",
-            "--config kraft-check.toml --command-config kerberos",
-        ] {
+        for flags in ["--command-config pipe", "--config names.toml --command-config kerberos"] {
             scope.spawn(move || {
                 let ran = shell(
                     host,
@@ -91,13 +91,18 @@ fn too_few_file_descriptors_never_make_a_cluster_unhealthy() {
     let limits = [6, 12, 14, 20, 24, 32].map(|limit| format!("ulimit -n {limit}"));
     let mut codes = Vec::new();
     for setup in [&limits[..], &[format!("ulimit -n 256; {inherited}")]].concat() {
-        for command in ["status", "health", "health --outages-only"] {
+        for command in ["status", "health"] {
             let ran = shell(&held.host, &format!("{setup}; exec \"$0\" {command} -o json"));
             let document = ran.json();
             let is_explained = ran.code == 3 && ran.stdout.contains("ulimit -n");
             assert!(ran.code == 0 || is_explained, "{setup}, {command}: {document}");
             codes.push(ran.code);
         }
+        let pager = shell(
+            &held.host,
+            &format!("{setup}; exec \"$0\" status --outages-only -o nagios"),
+        );
+        assert!([0, 3].contains(&pager.code), "{setup}: {pager:?}");
     }
     assert!(codes.contains(&0) && codes.contains(&3), "{codes:?}");
 }

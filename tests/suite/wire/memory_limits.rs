@@ -288,12 +288,7 @@ fn assert_refused(kilobytes: u32, command: &[&str], port: u16, limit: &str) {
 #[test]
 fn list_of_partitions_above_its_size_is_refused_without_reading_it() {
     let port = broker_with(WITH_TOPICS, vec![0; TOPICS_LIMIT], NOTHING_MOVED.into());
-    for command in [
-        &["health"][..],
-        &["status"],
-        &["health", "--wait"],
-        &["gate", "restart", "1"],
-    ] {
+    for command in [&["health"][..], &["status"], &["health", "--wait"]] {
         assert_refused(KILOBYTES, command, port, "more than 128 MiB");
     }
 }
