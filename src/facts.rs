@@ -36,6 +36,7 @@ pub mod subject;
 pub(crate) mod transition;
 pub mod truth;
 pub(crate) mod unlisted;
+pub(crate) mod users;
 pub mod values;
 pub mod view;
 pub mod zookeeper;

@@ -26,6 +26,7 @@ pub mod network;
 pub mod node;
 mod nodes;
 pub(crate) mod open_files;
+mod own_rights;
 pub mod pool;
 mod reassignments;
 pub mod rejections;

@@ -34,9 +34,8 @@ use crate::kafka::model::SIMULATED_ID_PREFIX;
 use crate::kafka::server_log::{LatestStart, Quote};
 use crate::kafka::server_properties::edit::Difference;
 use crate::kafka::server_properties::image::Image;
-use crate::probe::snapshot::Waiver;
 use crate::probe::snapshot::trial::Service;
-use crate::probe::snapshot::{Endpoint, Error, ErrorKind, NodeId, Timestamp};
+use crate::probe::snapshot::{Endpoint, Error, ErrorKind, NodeId, Timestamp, Waiver};
 use crate::report::action::Action;
 use crate::report::connection::Connection;
 use crate::report::roadmap::Roadmap;
@@ -465,6 +464,8 @@ pub struct Report {
     pub cluster_id: Option<String>,
     /// The releases of the nodes, derived from the API versions that they support.
     pub kafka_versions: Vec<String>,
+    /// Whether the login of kraft-check is known to be too weak for the commands in the advice.
+    pub needs_administrator: bool,
     pub began: Timestamp,
     pub ended: Timestamp,
     /// When the snapshot was recorded. `None` for a live cluster.

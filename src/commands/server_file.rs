@@ -179,6 +179,10 @@ impl ServerFile {
             .known_brokers
             .iter()
             .filter_map(|id| Some((*id, view.broker(*id).ok()?.0)));
+        let controllers = view
+            .known_controllers
+            .iter()
+            .filter_map(|id| Some((*id, view.controller(*id).ok()?)));
         let probed = view
             .nodes()
             .filter(|(other, _)| other.and_then(Subject::id) == Some(self.id))
@@ -198,6 +202,7 @@ impl ServerFile {
             id: self.id,
             node: view.node(node).ok(),
             brokers: brokers.collect(),
+            controllers: controllers.collect(),
             topics: view.probe.topic_ids.result.as_ref().map_or(&[], |ids| &ids.topics),
             degraded: reported_topics(&view)
                 .0

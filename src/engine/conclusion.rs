@@ -395,6 +395,7 @@ fn report(case: Case<'_>, inquiry: &impl Inquiry, conclusion: Conclusion, addend
         connection: Connection::default(),
         cluster_name: None,
         cluster_id: cluster_id(view),
+        needs_administrator: view.probe.lacks_alter,
         kafka_versions: kafka_versions(view).into_keys().collect(),
         began: case.evaluator.began,
         ended: view.probe.ended,

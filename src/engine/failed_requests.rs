@@ -11,6 +11,8 @@ use crate::framework::harm::Harm;
 use crate::probe::snapshot::{Error, ErrorKind, Gauge, Node, Scrape};
 use crate::report::text::sentence;
 use crate::report::{NodeLatency, Problem, Warning};
+use crate::rules::purposes::explains_forwarded_refusal;
+use crate::rules::security::rights::is_refused_if_forwarded;
 
 /// Warns about requests that failed although the node responds, and about metrics endpoints without a response.
 pub(crate) fn request_warnings(problems: &[Problem], view: &ClusterView<'_>) -> Vec<Warning> {
@@ -49,6 +51,9 @@ pub(crate) fn request_warnings(problems: &[Problem], view: &ClusterView<'_>) -> 
             .filter(|error| error.kind != ErrorKind::NotListed);
         let errors = common_errors.into_iter().flatten().chain(optional_errors);
         let mut errors: Vec<&Error> = errors.filter(|error| error.kind != ErrorKind::NotAsked).collect();
+        if problems.iter().any(|it| explains_forwarded_refusal(it.id)) && is_refused_if_forwarded(node) {
+            errors.retain(|error| error.kind != ErrorKind::Denied);
+        }
         // Requests have different time limits, so only the first timeout of a node is reported.
         let mut timeouts = 0..;
         errors.retain(|error| !error.kind.is_timeout() || timeouts.next() == Some(0));

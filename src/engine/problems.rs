@@ -19,15 +19,16 @@ use crate::facts::control::BROKER_NEEDS_QUORUM;
 use crate::facts::course::Leadership;
 use crate::facts::evidence::Source;
 use crate::facts::node::Life;
-use crate::facts::outages::Outage;
-use crate::facts::outages::lone_rejection;
+use crate::facts::outages::{Outage, lone_rejection};
 use crate::facts::subject::{Subject, count_nodes, join, list, list_processes};
+use crate::facts::users::{nodes_of, own_user_at};
 use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
 use crate::framework::remedy::RemedyKind;
 use crate::framework::severity::Severity;
+use crate::kafka::security::user::Identity;
 use crate::probe::contact::Contact;
-use crate::probe::snapshot::{ErrorKind, NodeId, NodeKind};
+use crate::probe::snapshot::{Error, ErrorKind, Node, NodeId, NodeKind};
 use crate::report::action::Action;
 use crate::report::summary::Clause;
 use crate::report::text::sentence;
@@ -451,10 +452,34 @@ pub(crate) fn unknown_problem(result: &CheckResult, outages: &[Outage], view: &C
         }
         _ => Fix::Error(kind),
     };
+    let message = match refused_user(result, view) {
+        Some(user) => format!("{} {user}", problem.message),
+        None => problem.message.clone(),
+    };
     Some(Problem {
+        message,
         fix,
         ..problem.renamed(kind.id())
     })
+}
+
+/// Names the user whom a node has denied a request. The sentence follows one about "this user".
+fn refused_user(result: &CheckResult, view: &ClusterView<'_>) -> Option<String> {
+    let place = match result.error_kind()? {
+        ErrorKind::SuperUserRequired => NodeKind::Controller,
+        ErrorKind::Denied => {
+            let is_refusal = |error: Option<&Error>| error.is_some_and(|it| it.kind == ErrorKind::Denied);
+            let is_source = |node: &&Node| match &result.finding.evidence {
+                Some(evidence) => evidence.endpoint.as_ref() == Some(&node.endpoint),
+                None => is_refusal(node.configs.result.as_ref().err()),
+            };
+            view.nodes().map(|(_, node)| node).find(is_source)?.node_kind
+        }
+        _ => return None,
+    };
+    let user = own_user_at(view, place).filter(|user| user.identity != Identity::Hidden)?;
+    let name = user.principal().unwrap_or_else(|| user.to_string());
+    Some(format!("At {}, that is {name}.", nodes_of(place)))
 }
 
 /// The node whose response came too late, although it has answered other requests. Its address is right, then.

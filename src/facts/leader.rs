@@ -13,8 +13,7 @@ use std::collections::BTreeSet;
 
 use crate::facts::evidence::Evidence;
 use crate::facts::gauge::Gauges;
-use crate::facts::identity::NodeIndex;
-use crate::facts::identity::is_login_error;
+use crate::facts::identity::{NodeIndex, is_login_error};
 use crate::facts::values::Millis;
 use crate::facts::{SignalResult, generation, measured, response_evidence, unavailable};
 use crate::probe::snapshot::log::{MIGRATION, POST_MIGRATION};
@@ -158,7 +157,9 @@ impl<'a> LeaderSearch<'_, 'a> {
                         "until the metadata has been migrated, this user must be in super.users of the controllers";
                     return Some(Error::new(ErrorKind::SuperUserRequired, message));
                 }
-                Err(error) if error.kind.is_access_denied() => return Some(error.clone()),
+                Err(error) if error.kind.is_access_denied() || error.kind == ErrorKind::AuthorizerNotReady => {
+                    return Some(error.clone());
+                }
                 _ => {}
             }
         }

@@ -1,21 +1,28 @@
-//! Finds out whether a user has `ClusterAction`, which nodes need for each other, without acting as a node.
+//! Finds out whether a user has `ClusterAction`, which nodes need for each other, without acting as a node. Also
+//! whether it has `Alter`.
 
-use kafka_protocol::messages::offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic};
-use kafka_protocol::messages::{
-    BrokerId, DescribeClusterRequest, FetchRequest, OffsetForLeaderEpochRequest, TopicName,
-};
+use kafka_protocol::messages::{DescribeClusterRequest, FetchRequest};
 use kafka_protocol::protocol::StrBytes;
 
 use crate::kafka::connection::Connection;
-use crate::kafka::protocol::{self, ApiRequest, decode, fetch_request};
+use crate::kafka::protocol::{self, ApiRequest, Reader, decode, fetch_request};
+use crate::kafka::response::Response;
 use crate::kafka::{Error, ErrorKind};
 
-/// The bit of `AclOperation.CLUSTER_ACTION`.
+/// The bits of `AclOperation`.
+const ALTER: i32 = 1 << 7;
 const CLUSTER_ACTION: i32 = 1 << 9;
-/// The space makes this topic name illegal, so no topic and no ACL for a single topic has this name.
-const NO_TOPIC: &str = "kraft-check permission";
+/// Kafka generates its topic ids at random.
+const NO_TOPIC: [u8; 16] = *b"kraft-check acls";
 
 impl Connection {
+    pub(crate) async fn may_alter(&mut self) -> Response<bool> {
+        let request = DescribeClusterRequest::default().with_include_cluster_authorized_operations(true);
+        let may_alter =
+            |reader: &mut Reader<'_>, version| Ok(decode::cluster_and_operations(reader, version)?.1 & ALTER != 0);
+        self.request(&request, may_alter).await
+    }
+
     /// A controller checks the permission, then the cluster id, and then refuses the epoch. So it sends no records.
     pub(crate) async fn require_action_at_controller(&mut self, cluster_id: Option<&str>) -> Result<(), Error> {
         let cluster_id = cluster_id.map(|id| StrBytes::from_string(id.to_owned()));
@@ -26,11 +33,14 @@ impl Connection {
         match response.error_code {
             protocol::INCONSISTENT_CLUSTER_ID => Err(other_cluster()),
             protocol::CLUSTER_AUTHORIZATION_FAILED => Err(denied()),
+            protocol::UNKNOWN_SERVER_ERROR => Err(Error::new(
+                ErrorKind::AuthorizerNotReady,
+                "the controller only admits super users until it has a leader",
+            )),
             code => FetchRequest::check(code),
         }
     }
 
-    /// The error has the kind `NotShown` if the responses prove nothing.
     pub(crate) async fn require_action_at_broker(&mut self, cluster_id: Option<&str>) -> Result<(), Error> {
         let request = DescribeClusterRequest::default().with_include_cluster_authorized_operations(true);
         match self.request(&request, decode::cluster_and_operations).await.result {
@@ -39,30 +49,16 @@ impl Connection {
             Ok((_, 1..)) => Err(denied()),
             Err(error) if error.kind != ErrorKind::NotListed => Err(error),
             // Without Describe on the cluster, a broker reports no operations.
-            _ => self.exclude_action().await,
+            _ => self.fetch_as_follower().await,
         }
     }
 
-    /// This request needs either `ClusterAction` or `Describe` on the topic (`KafkaApis.scala`).
-    async fn exclude_action(&mut self) -> Result<(), Error> {
-        let topic = OffsetForLeaderTopic::default()
-            .with_topic(TopicName(StrBytes::from_static_str(NO_TOPIC)))
-            .with_partitions(vec![OffsetForLeaderPartition::default()]);
-        let request = OffsetForLeaderEpochRequest::default()
-            .with_replica_id(BrokerId(-1))
-            .with_topics(vec![topic]);
-        if self
-            .request(&request, decode::epoch_errors)
-            .await
-            .result?
-            .contains(&protocol::TOPIC_AUTHORIZATION_FAILED)
-        {
-            return Err(denied());
+    /// A broker checks the permission of a follower before it looks for the topic (`KafkaApis.handleFetchRequest`).
+    async fn fetch_as_follower(&mut self) -> Result<(), Error> {
+        match self.refused_ids(&[(NO_TOPIC, 0)]).await.result {
+            Err(error) if error.kind == ErrorKind::Denied => Err(denied()),
+            result => result.map(drop),
         }
-        Err(Error::new(
-            ErrorKind::NotShown,
-            "the broker doesn't report whether this user has ClusterAction",
-        ))
     }
 }
 

@@ -12,6 +12,8 @@ use strum::Display;
 use crate::kafka::dynamic_settings::DynamicSetting;
 use crate::kafka::releases::{self, Minor, metadata_version};
 use crate::kafka::response::Response;
+use crate::kafka::security::user::{self, Identity, User};
+use crate::kafka::server_properties::settings::of_listener;
 use crate::kafka::{Endpoint, NodeId};
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -515,6 +517,17 @@ impl Configs {
             }
         }
         Self { is_whole: true, ..self }
+    }
+
+    /// Who a login is at this listener of the node. Only a whole configuration has the lines of single listeners.
+    pub(crate) fn user(&self, identity: Identity, listener: Option<&str>) -> User {
+        identity.user(|name| {
+            let own = listener.map(|listener| of_listener(listener, name));
+            match own.and_then(|own| self.reported(&own)).or_else(|| self.reported(name)) {
+                Some(value) => (!value.is_empty()).then(|| value.to_owned()),
+                None => user::default(name).filter(|_| self.is_whole),
+            }
+        })
     }
 
     /// Whether the file of a ZooKeeper broker has no id. Kafka 2 doesn't report `node.id`.

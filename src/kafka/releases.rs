@@ -2,6 +2,7 @@
 //! each release.
 
 pub mod changed_settings;
+pub(crate) mod conflicts;
 
 use std::collections::BTreeMap;
 

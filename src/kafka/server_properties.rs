@@ -27,6 +27,7 @@ use crate::kafka::files::read_limited;
 use crate::kafka::releases;
 use crate::kafka::releases::changed_settings::has_classes;
 use crate::kafka::security::secret::{MASK, embeds_secret};
+use crate::kafka::security::user;
 use crate::kafka::server_properties::by_name::{ByName, Named};
 use crate::kafka::server_properties::settings::{Line, OVERRIDE, Settings, is_needed, place, split_prefix};
 use crate::kafka::server_properties::variables::VariableFile;
@@ -207,7 +208,7 @@ impl ServerProperties {
 /// Whether [`Settings`] keeps the value of this setting.
 fn keeps_value(name: &str, is_public: impl Fn(&str) -> bool) -> bool {
     is_needed(name)
-        || name == "ssl.client.auth"
+        || user::default(split_prefix(name).1).is_some()
         || is_number(name)
         || (is_known(name) || is_public(name)) && !is_secret(name)
 }

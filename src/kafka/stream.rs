@@ -13,6 +13,11 @@ pub trait Stream: AsyncRead + AsyncWrite + Unpin + Send {
     fn expiry(&self) -> Option<Expiry> {
         None
     }
+
+    /// The subject of the peer's certificate. `None` without TLS.
+    fn subject(&self) -> Option<String> {
+        None
+    }
 }
 
 impl Stream for DuplexStream {

@@ -18,6 +18,7 @@ use crate::kafka::io_errors::{from_io_error, not_tls};
 use crate::kafka::read_tracker::ReadTracker;
 use crate::kafka::security::Security;
 use crate::kafka::security::expiry::Expiry;
+use crate::kafka::security::subject::subject;
 use crate::kafka::stream::Stream;
 use crate::kafka::{Endpoint, Error, ErrorKind};
 
@@ -34,6 +35,10 @@ impl Stream for TlsStream<ReadTracker<Box<dyn Stream>>> {
 
     fn expiry(&self) -> Option<Expiry> {
         Expiry::of(self.get_ref().1.peer_certificates()?)
+    }
+
+    fn subject(&self) -> Option<String> {
+        subject(self.get_ref().1.peer_certificates()?.first()?)
     }
 }
 

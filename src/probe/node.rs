@@ -263,7 +263,11 @@ impl Node {
         self.identity_error().is_none_or(|error| {
             matches!(
                 error.kind,
-                ErrorKind::Denied | ErrorKind::ErrorCode | ErrorKind::Malformed | ErrorKind::NotListed
+                ErrorKind::Denied
+                    | ErrorKind::AuthorizerNotReady
+                    | ErrorKind::ErrorCode
+                    | ErrorKind::Malformed
+                    | ErrorKind::NotListed
             )
         })
     }
@@ -313,7 +317,7 @@ pub(crate) async fn probe_node(
     let stopwatch = Stopwatch::start();
     match context.log_in(&node, &mut pooled).await {
         Ok(()) if is_broker => read_broker(context, &mut pooled.connection, &mut node, listed_id).await,
-        Ok(()) => read_controller(&mut pooled, &mut node, listed_id, context.plan.depth).await,
+        Ok(()) => read_controller(context, &mut pooled, &mut node, listed_id).await,
         Err(error) if is_broker => node.metadata = stopwatch.error(error),
         Err(error) => node.quorum = stopwatch.error(error),
     }
@@ -384,12 +388,20 @@ fn id_if_passwords_matter(broker: &Node, plan: &Plan) -> Option<NodeId> {
     (has_secret && may_migrate).then_some(configs.id)
 }
 
-async fn read_controller(pooled: &mut PooledConnection, node: &mut Node, listed_id: Option<NodeId>, depth: Depth) {
+async fn read_controller(
+    context: &ProbeContext,
+    pooled: &mut PooledConnection,
+    node: &mut Node,
+    listed_id: Option<NodeId>,
+) {
+    let depth = context.plan.depth;
     if let Some(id) = node.configured_id.or(listed_id)
         && node.needs_configs(depth)
         && !pooled.is_denied
     {
-        let request = ConfigRequest::new(depth, false);
+        // Only the whole configuration has the rules with which a listener names the user of a certificate.
+        let has_tls = context.pool.network.security(NodeKind::Controller).tls.is_some();
+        let request = ConfigRequest::new(depth, context.plan.all_settings && has_tls);
         let configs;
         (node.quorum, configs) = pooled.connection.quorum_and_configs(id, request.names()).await;
         if node.is_usable_controller() {

@@ -11,11 +11,13 @@
 //! The znodes of the migration are read after the metadata log, so that ZooKeeper only seems to be behind if it really
 //! is. No step fails: it stores the error in place of the response, and the probe continues.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::SetOnce;
 
+use crate::kafka::security::user::Identity;
 use crate::probe::cluster_identity::BrokerProof;
 use crate::probe::collector::{Collector, Target};
 use crate::probe::metadata_log::Names;
@@ -24,8 +26,8 @@ use crate::probe::snapshot::{Depth, DiscoveredVia, Error, Node, NodeKind, Probe,
 use crate::probe::topic_configs::TopicConfigs;
 use crate::probe::{
     Nodes, certificates, cluster_identity, content, controller_epochs, discovery, followers, former_zookeeper, groups,
-    has_leader, leader_epochs, leaderless, leaving, mechanisms, metadata_log, reassignments, topic_ids, topics,
-    upgrade, zookeeper,
+    has_leader, leader_epochs, leaderless, leaving, mechanisms, metadata_log, own_rights, reassignments, topic_ids,
+    topics, upgrade, zookeeper,
 };
 
 /// A response to `DescribeQuorum` that is older is requested again. A silent node delays the rest of the probe.
@@ -96,8 +98,10 @@ pub(super) async fn run(context: &Arc<ProbeContext>) -> Probe {
     }
     let former_zookeeper = former_zookeeper::read(context, &nodes).await;
     let both_sides = content::read(context, &nodes, target.as_ref(), &zookeeper).await;
+    let mut lacks_alter = false;
     if plan.depth >= Depth::Health {
-        certificates::read(context, &mut nodes).await;
+        let of_rights = own_rights::lacks_alter(context, own_rights::broker_to_ask(context, &nodes));
+        (lacks_alter, ()) = tokio::join!(Box::pin(of_rights), certificates::read(context, &mut nodes));
     }
     scrapes.sort_by(|a, b| a.owner.cmp(&b.owner));
     Probe {
@@ -110,8 +114,16 @@ pub(super) async fn run(context: &Arc<ProbeContext>) -> Probe {
         controller_epochs: epochs,
         content: both_sides,
         topic_ids: ids,
+        identities: identities(context),
+        lacks_alter,
         trial: None,
     }
+}
+
+/// A Kerberos login only knows its principal after it has got a ticket.
+fn identities(context: &ProbeContext) -> BTreeMap<NodeKind, Identity> {
+    let identity = |kind| (kind, context.pool.network.security(kind).identity());
+    [NodeKind::Broker, NodeKind::Controller].map(identity).into()
 }
 
 /// Also probes the brokers that the responses list, and reads the configured metrics endpoints.

@@ -28,6 +28,7 @@ pub use crate::kafka::model::{
 };
 pub use crate::kafka::response::{Response, Timestamp};
 pub use crate::kafka::security::expiry::Expiry;
+use crate::kafka::security::user::Identity;
 pub use crate::kafka::{Endpoint, Error, ErrorKind, NodeId};
 pub use crate::probe::snapshot::log::{ControllerRegistration, Listener, MetadataLog, Registration, StateRecord};
 pub use crate::probe::snapshot::metrics::{Gauge, MetricName, Metrics, Sample};
@@ -150,6 +151,12 @@ pub struct Probe {
     /// Requested while a node needs ZooKeeper, if [`crate::probe::Plan::topic_ids`] is set.
     #[serde(default, skip_serializing_if = "Response::was_skipped")]
     pub topic_ids: Response<topic_ids::TopicIds>,
+    /// What kraft-check presents to each kind of node. Since format 14.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub identities: BTreeMap<NodeKind, Identity>,
+    /// Whether a broker has reported that kraft-check may not change the cluster. Since format 14.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub lacks_alter: bool,
     /// The trial of a node's next file. `None` without `--server-properties`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trial: Option<Box<trial::Trial>>,

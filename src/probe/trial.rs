@@ -12,6 +12,7 @@ mod process;
 pub mod restart;
 mod service;
 mod user;
+mod users;
 mod zookeeper_login;
 
 use std::sync::Arc;
@@ -21,7 +22,7 @@ use tokio::time::{Instant, timeout_at};
 use crate::kafka::connection::Limits;
 use crate::kafka::model::topics::IdentifiedTopic;
 use crate::kafka::model::{DYNAMIC_BROKER_CONFIG, DYNAMIC_DEFAULT_BROKER_CONFIG, ReportedSetting};
-use crate::kafka::security::Login;
+use crate::kafka::security::Security;
 use crate::kafka::security::secret::embeds_secret;
 use crate::kafka::server_properties::settings::{
     FROM_IMAGE, LOG_DIR, LOG_DIRS, Line, METADATA_DIR, PROTOCOL_VERSION, Settings, items, of_listener, without_listener,
@@ -45,6 +46,8 @@ pub struct Surroundings<'a> {
     pub node: Option<&'a Node>,
     /// The brokers that respond.
     pub brokers: Vec<(NodeId, &'a Node)>,
+    /// The controllers that respond.
+    pub controllers: Vec<(NodeId, &'a Node)>,
     pub cluster_id: Option<&'a str>,
     /// The topics, sorted by name. Empty unless the probe has compared their ids.
     pub topics: &'a [IdentifiedTopic],
@@ -74,7 +77,7 @@ pub struct Present {
     service: Option<ServiceStart>,
     jvm: NextJvm,
     /// The login of kraft-check at the controllers.
-    own_login: Option<Arc<Login>>,
+    own_login: Security,
 }
 
 impl Present {
@@ -117,7 +120,7 @@ impl Present {
         Self {
             reported,
             directories,
-            own_login: pool.network.security(NodeKind::Controller).login.clone(),
+            own_login: pool.network.security(NodeKind::Controller).clone(),
             jvm: NextJvm::of(process.as_ref(), service.as_ref()),
             service,
             process,
@@ -168,10 +171,13 @@ impl Present {
             file.is_of_container().then_some(Trait::Container),
             file.allows_everyone().then_some(Trait::AllowsEveryone),
         ];
+        // Another host has other certificates and keytabs.
+        let user = users::of_controller(&file, &settings, around).filter(|user| !user.identity.is_of_host());
         let trial = Trial {
             id: around.id,
             in_jaas_file: listeners.filter(|listener| file.is_in_jaas_file(listener)).collect(),
-            unprivileged_user: file.unprivileged_node_user(&settings),
+            unprivileged_user: user.and_then(|user| file.unprivileged(&settings, &user)),
+            jaas_error: file.jaas_error(&settings),
             own_login: self.describe_own_login(&file, &settings),
             settings,
             reported,
@@ -205,15 +211,12 @@ impl Present {
     }
 
     fn describe_own_login(&self, file: &ServerProperties, settings: &Settings) -> Option<OwnLogin> {
-        let login = self.own_login.as_ref()?;
-        let user = if login.mechanism() == "PLAIN" {
-            login.user()
-        } else {
-            None
-        };
+        let listener = settings.controller_listeners().into_iter().next()?;
+        let user = file.user(self.own_login.identity(), &listener);
+        let login = self.own_login.login.as_ref();
         Some(OwnLogin {
-            mechanism: login.mechanism().to_owned(),
-            unprivileged_user: user.and_then(|user| file.unprivileged(settings, user)),
+            mechanism: login.map_or_default(|login| login.mechanism().to_owned()),
+            unprivileged_user: file.unprivileged(settings, &user).filter(|_| !file.allows_everyone()),
         })
     }
 

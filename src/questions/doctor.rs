@@ -13,10 +13,12 @@ use crate::facts::identity::node_error;
 use crate::facts::migration_state::state_is_exact;
 use crate::facts::outages::{is_planned, outages};
 use crate::facts::subject::Subject;
+use crate::facts::users::describe_own_user;
 use crate::facts::values::ZookeeperIdentity;
 use crate::facts::view::ClusterView;
 use crate::framework::notice::Occasion;
 use crate::kafka::security::Security;
+use crate::kafka::security::user::Identity;
 use crate::probe::contact::Contact;
 use crate::probe::security::ClientSecurity;
 use crate::probe::snapshot::{Error, ErrorKind, Gauge, Generation, Node, NodeKind, Role, Scrape, Snapshot};
@@ -26,6 +28,7 @@ use crate::report::diagnosis::{Diagnosis, Hop, HopStatus, NodeDiagnosis};
 use crate::rules::brokers::other_listeners::LISTENERS_NOT_CHECKED;
 use crate::rules::security::authorizer::any_broker_has_authorizer;
 use crate::rules::security::certificates::CERTIFICATE_EXPIRES;
+use crate::rules::security::rights::Grant;
 use crate::rules::topics::visibility::{TOPICS_SHOWN, missing_topics};
 use crate::rules::zookeeper::availability::ZOOKEEPER_SERVER_FAILS;
 use crate::rules::zookeeper::identity::ZOOKEEPER_HAS_CLUSTER;
@@ -56,6 +59,7 @@ pub fn examine(snapshot: &Snapshot, access: &ClientSecurity) -> Diagnosis {
         cluster_name: None,
         label: None,
         nodes: Vec::new(),
+        users: Vec::new(),
         migration_grants: Vec::new(),
         warnings: Vec::new(),
         began: snapshot.probes.first().map_or_default(|probe| probe.began),
@@ -74,6 +78,18 @@ pub fn examine(snapshot: &Snapshot, access: &ClientSecurity) -> Diagnosis {
         topics: hidden_topics(&view),
         state: !state_is_exact(&view),
     };
+    let kinds = [NodeKind::Broker, NodeKind::Controller];
+    let [at_brokers, at_controllers] = kinds.map(|kind| Grantee::at(kind, &view));
+    let grantee_at = |kind| {
+        if kind == NodeKind::Broker {
+            &at_brokers
+        } else {
+            &at_controllers
+        }
+    };
+    let has_login = |kind: &NodeKind| access.of(*kind).identity() != Identity::Anonymous;
+    let users = kinds.into_iter().filter(has_login);
+    diagnosis.users = users.filter_map(|kind| describe_own_user(&view, kind)).collect();
     for (subject, node) in view.nodes() {
         if is_planned(node, &view) {
             diagnosis.nodes.push(planned_controller(subject, node));
@@ -81,7 +97,7 @@ pub fn examine(snapshot: &Snapshot, access: &ClientSecurity) -> Diagnosis {
         }
         let security = access.of(node.node_kind);
         let mut hops = connection_hops(node, security);
-        hops.extend(rights(node, &Grantee::of(security, &view), &missing));
+        hops.extend(rights(node, grantee_at(node.node_kind), &missing));
         let scrapes = probe
             .scrapes
             .iter()
@@ -120,14 +136,13 @@ pub fn examine(snapshot: &Snapshot, access: &ClientSecurity) -> Diagnosis {
         }
     }
     diagnosis.nodes.extend(zookeeper_without_cluster(&view));
-    let grantee = Grantee::of(access.of(NodeKind::Broker), &view);
     let mut hops = diagnosis.nodes.iter_mut().flat_map(|node| &mut node.hops);
     if let Some(first) = hops.find(|hop| hop.grant.is_some()) {
-        first.words.extend(grantee.reservation());
+        first.words.extend(at_brokers.reservation());
     }
     diagnosis.migration_grants = unconfirmed_permissions(&view, &diagnosis)
         .into_iter()
-        .map(|permission| grantee.grant(permission))
+        .map(|permission| at_brokers.grant(permission))
         .filter(|grant| !diagnosis.grants().contains(&grant.as_str()))
         .collect();
     diagnosis
@@ -337,6 +352,13 @@ fn rights(node: &Node, grantee: &Grantee, missing: &Missing) -> Vec<Hop> {
                     let message = "only plan and the gates need it while all replicas are in sync";
                     hops.push(hop(name, HopStatus::NotNeeded, message.to_owned()));
                 }
+                Attempt::Asked(Err(error)) if error.kind == ErrorKind::Denied && grantee.needs == Grant::SuperUser => {
+                    let message = format!(
+                        "until the metadata has been migrated, {} must be in super.users of the controllers",
+                        grantee.principal()
+                    );
+                    hops.push(failure(name, &Error::new(ErrorKind::SuperUserRequired, message)));
+                }
                 Attempt::Asked(Err(error)) => {
                     // A super user may see all topics. If Kafka shows none to such a user, no permission is missing.
                     let is_permission_missing = error.kind == ErrorKind::Denied
@@ -371,15 +393,8 @@ fn is_only_for_gates(permission: &Permission, error: &Error, node: &Node) -> boo
 }
 
 fn is_super_user(node: &Node, grantee: &Grantee) -> bool {
-    let user = grantee.name.as_deref();
-    let users = node
-        .configs
-        .result
-        .as_ref()
-        .ok()
-        .and_then(|configs| configs.value("super.users"));
-    user.zip(users)
-        .is_some_and(|(user, users)| users.split(';').any(|it| it.trim().strip_prefix("User:") == Some(user)))
+    let users = node.configs.result.as_ref().ok().and_then(|it| it.value("super.users"));
+    users.is_some_and(|users| users.split(';').any(|it| it.trim() == grantee.principal()))
 }
 
 fn hidden_topics(view: &ClusterView<'_>) -> Option<Error> {

@@ -48,7 +48,9 @@ pub struct Wording<'a> {
 
 impl<'a> Wording<'a> {
     pub fn of(report: &'a Report) -> Self {
-        Self::new(&report.connection, &report.kafka_versions)
+        let mut wording = Self::new(&report.connection, &report.kafka_versions);
+        wording.tools.needs_administrator = report.needs_administrator;
+        wording
     }
 
     pub fn new(connection: &'a Connection, kafka_versions: &'a [String]) -> Self {
@@ -57,6 +59,7 @@ impl<'a> Wording<'a> {
             tools: Tools {
                 connection,
                 kafka_versions,
+                needs_administrator: false,
             },
             has_background: true,
         }

@@ -35,8 +35,11 @@ impl Document for Diagnosis {
                 hops(&mut text, node);
                 continue;
             }
-            for hop in node.hops.iter().filter(|hop| hop.outcome == HopStatus::Failed) {
-                text.line("  ", &format!("{name}: {}", hop.words));
+            let failed = node.hops.iter().filter(|hop| hop.outcome == HopStatus::Failed);
+            let mut reasons: Vec<&String> = failed.map(|hop| &hop.words).collect();
+            reasons.dedup();
+            for reason in reasons {
+                text.line("  ", &format!("{name}: {reason}"));
             }
             if !node.fails() && self.nodes.len() <= NODES_MAX {
                 text.line(
@@ -44,6 +47,9 @@ impl Document for Diagnosis {
                     &format!("{name}: {}", planned(node).map_or("ok", |hop| &hop.words)),
                 );
             }
+        }
+        for user in &self.users {
+            text.line("", user);
         }
         next(&mut text, self);
         migration_grants(&mut text, self);
@@ -69,6 +75,7 @@ impl Document for Diagnosis {
             summary: summary(self),
             cluster: object! { name: &self.cluster_name },
             nodes: self.nodes.iter().map(node).collect::<Vec<_>>(),
+            users: self.users.iter().map(|it| sanitize(it)).collect::<Vec<_>>(),
             grants: self.grants().into_iter().map(sanitize).collect::<Vec<_>>(),
             migration_grants: self.migration_grants.iter().map(|it| sanitize(it)).collect::<Vec<_>>(),
             warnings: notes(&self.warnings),

@@ -14,6 +14,8 @@ pub struct Diagnosis {
     pub label: Option<String>,
     /// Brokers come first.
     pub nodes: Vec<NodeDiagnosis>,
+    /// One sentence for each login: who it is to Kafka.
+    pub users: Vec<String>,
     /// The commands that grant what only the migration needs, unless the user is known to have it.
     pub migration_grants: Vec<String>,
     pub warnings: Vec<Warning>,

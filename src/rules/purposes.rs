@@ -18,6 +18,7 @@ use crate::rules::restarts::permission::MAY_RESTART;
 use crate::rules::restarts::transition::PROCESS_SETTLED;
 use crate::rules::restarts::turn::STEP_RESTARTS;
 use crate::rules::security::certificates::CERTIFICATES_VALID;
+use crate::rules::security::rights::CONTROLLERS_ADMIT_USER;
 use crate::rules::zookeeper::availability::ZOOKEEPER_RUNS;
 use crate::rules::zookeeper::dual_write::ZOOKEEPER_GETS_CHANGES;
 use crate::rules::zookeeper::obstacles::{ZOOKEEPER_CAN_STORE, ZOOKEEPER_HAS_PARTITIONS};
@@ -113,4 +114,9 @@ pub(crate) fn of_step_without_restart() -> &'static Check {
 /// The check that becomes unknown if the question names a node that the cluster doesn't know.
 pub(crate) fn of_unknown_node() -> &'static Check {
     &MAY_RESTART
+}
+
+/// Whether this problem says why a broker has refused a request that it forwards.
+pub(crate) fn explains_forwarded_refusal(id: &str) -> bool {
+    id == CONTROLLERS_ADMIT_USER.id
 }

@@ -26,6 +26,7 @@ mod records;
 pub mod repairs;
 pub mod restart_command;
 mod same_effect;
+pub(crate) mod super_users;
 pub mod validity;
 pub mod values;
 pub mod variables;

@@ -10,6 +10,7 @@ mod containers;
 mod java;
 mod kubernetes;
 mod linters;
+mod logins;
 mod mcp;
 mod nagios;
 mod openssl_stores;

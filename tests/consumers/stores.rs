@@ -159,7 +159,7 @@ pub(crate) fn own(config: &ClientConfig) -> Arc<CertifiedKey> {
 fn shake_hands(config: ClientConfig, node: CertifiedKey) -> Result<(), rustls::Error> {
     let mut shown = ResolvesServerCertUsingSni::new();
     shown.add(HOST, node).expect("a certificate of this name");
-    let server = ServerConfig::builder_with_provider(Arc::new(kraft_check::kafka::security::tls::provider()));
+    let server = ServerConfig::builder_with_provider(Arc::new(kraft_check::kafka::security::provider::provider()));
     let server = server
         .with_safe_default_protocol_versions()
         .expect("versions")

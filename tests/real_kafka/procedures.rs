@@ -11,6 +11,7 @@ mod generated;
 mod kafka_lab;
 mod local_demo;
 mod mutual_tls;
+mod own_users;
 mod playground;
 mod qubership;
 mod rehearsal_post;

@@ -114,6 +114,7 @@ mod verdicts {
         mod nodes;
         pub(crate) mod refusals;
         mod repairs;
+        mod rights;
         mod sidecars;
         mod slow_stage_recorded;
         mod slow_stages;

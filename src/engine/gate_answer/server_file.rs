@@ -12,7 +12,9 @@ use crate::rules::server_file::checks::{GROUPS, RULES_OF_LINES, RULES_WITH_CONTR
 use crate::rules::server_file::comparison::without_former_values;
 use crate::rules::server_file::delivery::{self, Readiness};
 use crate::rules::server_file::differences::{not_compared, unreported_file};
-use crate::rules::server_file::{NextFile, access, disks, host, image_format, images, logins, restart_command};
+use crate::rules::server_file::{
+    NextFile, access, disks, host, image_format, images, logins, restart_command, super_users,
+};
 use crate::rules::settings::dynamic::add_lines;
 
 /// Evaluates the checks of the file, group by group, until a failure hides the rest. Empty if the question has no file.
@@ -106,7 +108,10 @@ pub(crate) fn reach_with_file(view: &ClusterView<'_>, tried: TriedFile) -> Reach
             let text = "the whole file, because an earlier stage isn't complete".to_owned();
             reach.not_tried.extend(NotChecked::all(Harm::Unrelated, [text]));
         }
-        Some((_, false)) => {}
+        // The next answer can already be about a controller that runs.
+        Some((file, false)) => reach
+            .not_tried
+            .extend(NotChecked::all(Harm::Reversible, access::unknown_super_users(file))),
         Some((file, true)) => {
             reach.not_tried = new_parts_not_tried(file);
             reach.background = other_parts_not_tried(file);
@@ -120,6 +125,7 @@ pub(crate) fn reach_with_file(view: &ClusterView<'_>, tried: TriedFile) -> Reach
 
 fn new_parts_not_tried(file: NextFile<'_, '_>) -> Vec<NotChecked> {
     let of_start = (logins::other_jaas_file(file).into_iter())
+        .chain(super_users::unknown_user(file))
         .chain(images::not_tried(file))
         .chain(host::unreadable_draft(file))
         .chain(host::untried_zookeeper_login(file));

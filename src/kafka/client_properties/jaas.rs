@@ -1,17 +1,21 @@
-//! Parser for JAAS login modules in `sasl.jaas.config` or in a JAAS file.
+//! Parser for JAAS login modules in `sasl.jaas.config` or in a JAAS file. It accepts exactly what Kafka's `JaasConfig`
+//! and Java's `ConfigFile` accept. Errors never quote a value, which could be a secret.
+
+mod tokens;
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::iter::Peekable;
-use std::str::Chars;
 
 use crate::kafka::client_properties::ClientProperties;
-use crate::kafka::client_properties::java_properties::as_utf8;
+use crate::kafka::client_properties::jaas::tokens::{Syntax, Token, Tokens};
 use crate::kafka::client_properties::notes::PropertiesResult;
 use crate::kafka::security::secret::MASK;
 
 pub(crate) const JAAS: &str = "sasl.jaas.config";
 pub(crate) const NO_END: &str = "must end with ;";
+pub(crate) const HAS_TYPOGRAPHIC_QUOTES: &str = "has typographic quotes such as \u{201c}. Use plain quotes (\")";
+const NO_COMMENT: &str = "a comment must begin with //, not with #";
+const NEEDS_QUOTES: &str = "expected = after an option name (names and values with special characters need quotes)";
 /// Typographic quotes in Unicode, and the characters with which they begin if a UTF-8 or Windows-1252 file is read as
 /// ISO-8859-1.
 const TYPOGRAPHIC_QUOTES: [&str; 15] = [
@@ -33,7 +37,7 @@ const TYPOGRAPHIC_QUOTES: [&str; 15] = [
 ];
 
 /// Debug output omits the options because they can contain secrets.
-pub(crate) struct Module {
+pub struct Module {
     /// Class name without the package, which differs in some client distributions.
     pub(crate) class: String,
     /// Includes the package, because a node loads the class by this exact name.
@@ -54,48 +58,95 @@ impl Module {
         self.options.get(name).map(String::as_str)
     }
 
+    /// Java takes them for a part of the value.
+    pub(crate) fn has_typographic_quotes(&self) -> bool {
+        let is_quoted =
+            |value: &String| value.starts_with(['\u{201c}', '\u{201d}', '\u{201e}', '\u{2018}', '\u{2019}']);
+        self.options.values().any(is_quoted)
+    }
+
     /// Only the JVM can resolve `${name}` in a JAAS file.
     pub(crate) fn has_references(&self) -> bool {
         self.options.values().any(|value| value.contains("${"))
     }
 
-    pub(crate) fn options(&self, prefix: &str) -> impl Iterator<Item = (&str, &str)> {
+    pub fn options(&self, prefix: &str) -> impl Iterator<Item = (&str, &str)> {
         self.options
             .iter()
             .filter_map(move |(name, value)| Some((name.strip_prefix(prefix)?, value.as_str())))
     }
 }
 
-/// Parses `Class FLAG NAME="VALUE" … ;`. Errors never quote a value, which could be a secret.
-pub(crate) fn line(text: &str) -> Result<Module, String> {
-    let mut tokens = Tokens::of(text);
-    let module = module(&mut tokens)?;
-    match tokens.next()? {
+/// The modules of each section of a JAAS file.
+pub type Sections = BTreeMap<String, Vec<Module>>;
+
+/// Parses `Class FLAG NAME="VALUE" … ;`.
+pub fn line(text: &str) -> Result<Module, String> {
+    let mut tokens = Tokens::of(text, Syntax::Line);
+    let module = module(tokens.next(), &mut tokens, Syntax::Line).map_err(|reason| cause(text, &tokens, reason))?;
+    match tokens.next() {
         None => Ok(module),
         Some(_) => Err("must contain only one login module, which ends with ;".to_owned()),
     }
 }
 
-/// Parses a JAAS file, `NAME { Class FLAG NAME="VALUE" … ; };`, and returns the modules of the section with this name.
-pub(crate) fn section(text: &str, wanted: &str) -> Result<Vec<Module>, String> {
-    let mut tokens = Tokens::of(text);
-    while let Some(token) = tokens.next()? {
-        let Token::Word(name) = token else {
-            return Err("expected a section name before {".to_owned());
-        };
-        if tokens.next()? != Some(Token::Mark('{')) {
-            return Err("expected { after a section name".to_owned());
+/// Parses a JAAS file: `NAME { Class FLAG NAME="VALUE" … ; };`. An error begins with its line.
+pub fn file(text: &str) -> Result<Sections, String> {
+    let mut tokens = Tokens::of(text, Syntax::File);
+    sections(&mut tokens).map_err(|reason| {
+        if text.starts_with('\u{feff}') {
+            return "line 1: begins with a byte order mark, so save the file without it".to_owned();
+        }
+        let line = text.lines().nth(tokens.line - 1).unwrap_or_default();
+        format!("line {}: {}", tokens.line, cause(line, &tokens, reason))
+    })
+}
+
+fn sections(tokens: &mut Tokens<'_>) -> Result<Sections, &'static str> {
+    let mut sections = Sections::new();
+    while let Some(name) = tokens.next() {
+        if name == Token::Mark('#') {
+            return Err(NO_COMMENT);
+        }
+        if tokens.next() != Some(Token::Mark('{')) {
+            return Err("expected a section name and {");
         }
         let mut modules = Vec::new();
-        while !tokens.skip('}') {
-            modules.push(module(&mut tokens)?);
+        loop {
+            match tokens.next() {
+                Some(Token::Mark('}')) => break,
+                None => return Err("the section must end with };"),
+                first => modules.push(module(first, tokens, Syntax::File)?),
+            }
         }
-        tokens.skip(';');
-        if name == wanted {
-            return Ok(modules);
+        if tokens.next() != Some(Token::Mark(';')) {
+            return Err("expected ; after the } of a section");
+        }
+        if sections.insert(text(Some(name)).unwrap_or_default(), modules).is_some() {
+            return Err("a section with this name already exists");
         }
     }
-    Err(format!("the section {wanted} is missing"))
+    Ok(sections)
+}
+
+/// A character that people can't see, or take for another one, explains more than the place where parsing ends.
+fn cause(line: &str, tokens: &Tokens<'_>, reason: &str) -> String {
+    let mut outside_quotes = line.split('"').step_by(2);
+    let has_typographic_quote = |part: &str| {
+        TYPOGRAPHIC_QUOTES
+            .iter()
+            .any(|quote| part.contains(&format!("={quote}")))
+    };
+    let cause = if outside_quotes.clone().any(has_typographic_quote) {
+        HAS_TYPOGRAPHIC_QUOTES
+    } else if tokens.has_open_quote {
+        "missing closing quote"
+    } else if outside_quotes.any(|part| part.contains('\u{a0}')) {
+        "has a no-break space, so replace it with a plain one"
+    } else {
+        reason
+    };
+    cause.to_owned()
 }
 
 /// Returns the first module with this class, or else the first module of any class. Also returns the later modules that
@@ -111,37 +162,44 @@ pub(crate) fn choose(mut modules: Vec<Module>, class: &str) -> Option<(Module, V
     Some((modules.next()?, modules.collect()))
 }
 
-fn module(tokens: &mut Tokens<'_>) -> Result<Module, String> {
-    let class = match tokens.next()? {
-        Some(Token::Word(class)) => class,
-        Some(Token::Quoted(_)) => return Err("remove the quotes around the whole value".to_owned()),
-        _ => return Err("must start with the class of a login module".to_owned()),
-    };
-    let flags = ["required", "requisite", "sufficient", "optional"];
-    let flag = if let Some(Token::Word(flag)) = tokens.next()? {
-        flag.to_ascii_lowercase()
-    } else {
-        String::new()
-    };
-    if !flags.contains(&flag.as_str()) {
-        return Err(format!("expected one of {} after the login module", flags.join(", ")));
+fn text(token: Option<Token>) -> Option<String> {
+    match token? {
+        Token::Word(text) | Token::Quoted(text) => Some(text),
+        Token::Number | Token::Mark(_) => None,
+    }
+}
+
+fn module(first: Option<Token>, tokens: &mut Tokens<'_>, syntax: Syntax) -> Result<Module, &'static str> {
+    if first == Some(Token::Mark('#')) {
+        return Err(NO_COMMENT);
+    }
+    let is_quoted = matches!(first, Some(Token::Quoted(_)));
+    let class = text(first).filter(|class| !class.is_empty());
+    let class = class.ok_or("must start with the class of a login module")?;
+    let flag = text(tokens.next()).unwrap_or_default().to_ascii_lowercase();
+    if !["required", "requisite", "sufficient", "optional"].contains(&flag.as_str()) {
+        return Err(if is_quoted {
+            "remove the quotes around the whole value"
+        } else {
+            "expected one of required, requisite, sufficient, optional after the login module"
+        });
     }
     let mut options = BTreeMap::new();
     loop {
-        match tokens.next()? {
+        let name = match tokens.next() {
             Some(Token::Mark(';')) => break,
-            Some(Token::Word(name)) => {
-                if tokens.next()? != Some(Token::Mark('=')) {
-                    return Err("expected = after an option name (values with spaces need quotes)".to_owned());
-                }
-                let Some(Token::Word(value) | Token::Quoted(value)) = tokens.next()? else {
-                    return Err("expected a value after =".to_owned());
-                };
-                options.insert(name, value);
-            }
-            None => return Err(NO_END.to_owned()),
-            Some(_) => return Err("options must have the form NAME=\"VALUE\"".to_owned()),
+            None | Some(Token::Mark('}')) if syntax == Syntax::File => return Err("the login module must end with ;"),
+            None => return Err(NO_END),
+            Some(Token::Mark('#')) if syntax == Syntax::File => return Err(NO_COMMENT),
+            // Kafka takes anything for a name, but Java doesn't.
+            name if syntax == Syntax::Line => text(name).unwrap_or_default(),
+            name => text(name).ok_or(NEEDS_QUOTES)?,
+        };
+        if tokens.next() != Some(Token::Mark('=')) {
+            return Err(NEEDS_QUOTES);
         }
+        let value = text(tokens.next()).ok_or("expected a value in double quotes after =")?;
+        options.insert(name, value);
     }
     let full_class = class;
     let class = full_class.rsplit(['.', '$']).next().unwrap_or_default().to_owned();
@@ -151,118 +209,6 @@ fn module(tokens: &mut Tokens<'_>) -> Result<Module, String> {
         is_required: matches!(flag.as_str(), "required" | "requisite"),
         options,
     })
-}
-
-#[derive(PartialEq, Eq)]
-enum Token {
-    Word(String),
-    Quoted(String),
-    /// One of `= ; { }`.
-    Mark(char),
-}
-
-/// The remaining characters, and the function that decides whether a character separates words.
-struct Tokens<'a>(Peekable<Chars<'a>>, fn(char) -> bool);
-
-impl<'a> Tokens<'a> {
-    /// Java only knows ASCII blanks. If UTF-8 is read as ISO-8859-1, other blanks can be the second byte of a letter,
-    /// such as à.
-    fn of(text: &'a str) -> Self {
-        let is_blank = if as_utf8(text).is_some() {
-            |c| c <= ' '
-        } else {
-            |c: char| c.is_whitespace() || c.is_control()
-        };
-        Self(text.chars().peekable(), is_blank)
-    }
-
-    fn next(&mut self) -> Result<Option<Token>, String> {
-        loop {
-            while self.0.next_if(|c| self.1(*c)).is_some() {}
-            return match self.0.next() {
-                None => Ok(None),
-                Some('/') if self.0.next_if_eq(&'/').is_some() => {
-                    while self.0.next_if(|c| !matches!(c, '\n' | '\r')).is_some() {}
-                    continue;
-                }
-                Some('/') if self.0.next_if_eq(&'*').is_some() => {
-                    let mut last = ' ';
-                    while let Some(c) = self.0.next()
-                        && (last, c) != ('*', '/')
-                    {
-                        last = c;
-                    }
-                    continue;
-                }
-                Some(quote @ ('"' | '\'')) => self.quoted(quote).map(Some),
-                Some(mark) if is_mark(mark) => Ok(Some(Token::Mark(mark))),
-                Some(first) => {
-                    let mut word = String::from(first);
-                    while let Some(c) = self.0.next_if(|c| !is_mark(*c) && !self.1(*c) && *c != '"') {
-                        word.push(c);
-                    }
-                    if TYPOGRAPHIC_QUOTES.iter().any(|quote| word.starts_with(quote)) {
-                        return Err("has typographic quotes such as \u{201c}. Use plain quotes (\")".to_owned());
-                    }
-                    Ok(Some(Token::Word(word)))
-                }
-            };
-        }
-    }
-
-    fn skip(&mut self, mark: char) -> bool {
-        let mut lookahead = Tokens(self.0.clone(), self.1);
-        let is_next = matches!(lookahead.next(), Ok(Some(Token::Mark(next))) if next == mark);
-        if is_next {
-            self.0 = lookahead.0;
-        }
-        is_next
-    }
-
-    /// Supports the escape sequences of `java.io.StreamTokenizer`.
-    fn quoted(&mut self, quote: char) -> Result<Token, String> {
-        let mut text = String::new();
-        loop {
-            let c = self.0.next().filter(|c| !matches!(c, '\n' | '\r'));
-            match c.ok_or("missing closing quote")? {
-                c if c == quote => return Ok(Token::Quoted(text)),
-                '\\' => {
-                    let next = self.0.next().ok_or("missing closing quote")?;
-                    text.push(self.escaped(next));
-                }
-                c => text.push(c),
-            }
-        }
-    }
-
-    fn escaped(&mut self, c: char) -> char {
-        match c {
-            'a' => '\u{7}',
-            'b' => '\u{8}',
-            'f' => '\u{c}',
-            'n' => '\n',
-            'r' => '\r',
-            't' => '\t',
-            'v' => '\u{b}',
-            '0'..='7' => {
-                let mut number = c.to_digit(8).unwrap_or_default();
-                // An octal escape has at most three digits and fits into one byte.
-                let more_digits = if c <= '3' { 2 } else { 1 };
-                for _ in 0..more_digits {
-                    let Some(digit) = self.0.next_if(|c| c.is_digit(8)).and_then(|c| c.to_digit(8)) else {
-                        break;
-                    };
-                    number = number * 8 + digit;
-                }
-                char::from_u32(number).unwrap_or_default()
-            }
-            other => other,
-        }
-    }
-}
-
-fn is_mark(c: char) -> bool {
-    matches!(c, '=' | ';' | '{' | '}')
 }
 
 pub(crate) fn required_option(

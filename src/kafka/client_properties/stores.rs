@@ -18,9 +18,25 @@ const CERTIFICATES: &str = "ssl.truststore.certificates";
 const LOCATION_OF_KEY: &str = "ssl.keystore.location";
 const KEY: &str = "ssl.keystore.key";
 const CHAIN: &str = "ssl.keystore.certificate.chain";
+const TYPE_OF_TRUST: &str = "ssl.truststore.type";
+const TYPE_OF_KEY: &str = "ssl.keystore.type";
 const ALGORITHM: &str = "ssl.endpoint.identification.algorithm";
 const PROTOCOL: &str = "ssl.protocol";
 const ENABLED: &str = "ssl.enabled.protocols";
+pub(crate) const NEVER_EMPTY: [&str; 12] = [
+    TYPE_OF_KEY,
+    TYPE_OF_TRUST,
+    LOCATION_OF_TRUST,
+    CERTIFICATES,
+    LOCATION_OF_KEY,
+    KEY,
+    CHAIN,
+    PROTOCOL,
+    "ssl.provider",
+    "ssl.keymanager.algorithm",
+    "ssl.trustmanager.algorithm",
+    "ssl.secure.random.implementation",
+];
 
 /// Without a truststore, the operating system's root certificates are trusted.
 pub(crate) fn tls(properties: &ClientProperties, notes: &mut PropertyNotes) -> PropertiesResult<Arc<ClientConfig>> {
@@ -69,13 +85,8 @@ impl From<PropertiesError> for Unopened {
 /// Opens both stores without the tolerance of [`tls`] (`DefaultSslEngineFactory.java`). Returns when the certificate of
 /// the keystore expires.
 pub(crate) fn open_as_java(properties: &ClientProperties) -> Result<Option<Expiry>, Unopened> {
-    // For Kafka, an empty value is a password like any other.
-    let with_password = |key: &str, store: Store| Store {
-        password: properties.text(key).map(Secret::new),
-        ..store
-    };
-    let truststore = truststore(properties)?.map(|store| with_password("ssl.truststore.password", store));
-    let keystore = keystore(properties)?.map(|store| with_password("ssl.keystore.password", store));
+    let truststore = truststore(properties)?;
+    let keystore = keystore(properties)?;
     require_type_and_password(properties, "ssl.truststore", truststore.as_ref())?;
     require_type_and_password(properties, "ssl.keystore", keystore.as_ref())?;
     if keystore
@@ -86,6 +97,25 @@ pub(crate) fn open_as_java(properties: &ClientProperties) -> Result<Option<Expir
         return Err(properties.refuse(LOCATION_OF_KEY, reason).into());
     }
     open_stores(truststore.as_ref(), keystore.as_ref()).map_err(|error| unopened(properties, &error))
+}
+
+/// Kafka doesn't take an empty value for the default. A type only matters for a store.
+pub(crate) fn refuse_empty_values(properties: &ClientProperties) -> PropertiesResult<()> {
+    let is_used = |name: &str| match name {
+        TYPE_OF_KEY => properties.text(LOCATION_OF_KEY).or(properties.text(KEY)).is_some(),
+        TYPE_OF_TRUST => properties
+            .text(LOCATION_OF_TRUST)
+            .or(properties.text(CERTIFICATES))
+            .is_some(),
+        _ => true,
+    };
+    match NEVER_EMPTY
+        .into_iter()
+        .find(|name| properties.text(name) == Some("") && is_used(name))
+    {
+        Some(name) => Err(properties.refuse(name, "must be removed, because an empty value isn't the default")),
+        None => Ok(()),
+    }
 }
 
 /// ZooKeeper's client has its own rules for types and passwords, so only the content of the stores counts.
@@ -127,7 +157,9 @@ fn require_type_and_password(
             Err(refuse(properties, &location, &format!("needs {kind}=PEM")))
         }
         Some(true) if has_password => Err(properties.refuse(&password, "must be removed, because the store is PEM")),
-        Some(false) if properties.get(&kind) == Some("PEM") => Err(properties.refuse(&kind, "must be JKS or PKCS12")),
+        Some(false) if properties.get(&kind).is_some_and(|it| it.eq_ignore_ascii_case("PEM")) => {
+            Err(properties.refuse(&kind, "must be JKS or PKCS12"))
+        }
         _ => Ok(()),
     }
 }
@@ -148,19 +180,13 @@ fn refuse(properties: &ClientProperties, property: &str, reason: &str) -> Proper
 
 fn truststore(properties: &ClientProperties) -> PropertiesResult<Option<Store>> {
     let password = secret(properties, "ssl.truststore.password");
-    let declared = properties.get("ssl.truststore.type").map(ToOwned::to_owned);
+    let declared = properties.get(TYPE_OF_TRUST).map(ToOwned::to_owned);
     let bytes = match (properties.get(CERTIFICATES), properties.get(LOCATION_OF_TRUST)) {
         (Some(_), Some(_)) => {
             return Err(properties.refuse(CERTIFICATES, "can't be combined with ssl.truststore.location"));
         }
         (Some(pem), None) => {
-            inline(
-                properties,
-                CERTIFICATES,
-                pem,
-                declared.as_deref(),
-                "ssl.truststore.type",
-            )?;
+            inline(properties, CERTIFICATES, pem, declared.as_deref(), TYPE_OF_TRUST)?;
             pem.as_bytes().to_vec()
         }
         (None, Some(file)) => read(properties, LOCATION_OF_TRUST, file)?,
@@ -177,7 +203,7 @@ fn truststore(properties: &ClientProperties) -> PropertiesResult<Option<Store>> 
 fn keystore(properties: &ClientProperties) -> PropertiesResult<Option<Store>> {
     let password = secret(properties, "ssl.keystore.password");
     let key_password = secret(properties, "ssl.key.password");
-    let declared = properties.get("ssl.keystore.type").map(ToOwned::to_owned);
+    let declared = properties.get(TYPE_OF_KEY).map(ToOwned::to_owned);
     let bytes = match (
         properties.get(KEY),
         properties.get(CHAIN),
@@ -190,8 +216,8 @@ fn keystore(properties: &ClientProperties) -> PropertiesResult<Option<Store>> {
             return Err(properties.refuse(CHAIN, "can't be combined with ssl.keystore.location"));
         }
         (Some(key), Some(chain), None) => {
-            inline(properties, KEY, key, declared.as_deref(), "ssl.keystore.type")?;
-            inline(properties, CHAIN, chain, declared.as_deref(), "ssl.keystore.type")?;
+            inline(properties, KEY, key, declared.as_deref(), TYPE_OF_KEY)?;
+            inline(properties, CHAIN, chain, declared.as_deref(), TYPE_OF_KEY)?;
             format!("{key}\n{chain}\n").into_bytes()
         }
         (Some(_), None, None) => {
@@ -243,8 +269,9 @@ fn read(properties: &ClientProperties, key: &str, file: &str) -> PropertiesResul
     read_limited(&resolve_path(Path::new(file))).map_err(|reason| refuse(&reason))
 }
 
+/// For Kafka, an empty value is a password like any other.
 fn secret(properties: &ClientProperties, key: &str) -> Option<Secret> {
-    properties.get(key).map(Secret::new)
+    properties.text(key).map(Secret::new)
 }
 
 /// As in Kafka, an empty value disables hostname verification.

@@ -185,21 +185,6 @@ pub fn cluster_and_operations(reader: &mut Reader<'_>, version: i16) -> Result<(
     ))
 }
 
-/// The error codes of the partitions in a response to `OffsetForLeaderEpoch`.
-pub fn epoch_errors(reader: &mut Reader<'_>, _: i16) -> Result<Vec<i16>, Error> {
-    reader.take(4)?; // ThrottleTimeMs
-    let topics = reader.array(|topic| {
-        topic.raw_text()?; // Topic
-        topic.array(|partition| {
-            let error_code = partition.short()?;
-            partition.take(16)?; // Partition, LeaderEpoch, EndOffset
-            Ok(error_code)
-        })
-    })?;
-    reader.tags()?;
-    Ok(topics.concat())
-}
-
 /// A node or topic in a response to `DescribeConfigs`.
 struct Resource<'a> {
     error_code: i16,

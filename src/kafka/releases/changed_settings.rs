@@ -18,8 +18,10 @@
 
 use crate::kafka::TargetRelease;
 use crate::kafka::model::{Configs, DEFAULT_CONFIG};
+use crate::kafka::releases::conflicts::{conflicts, is_compared};
 use crate::kafka::releases::{self, ADDED, Minor, REFUSED, REMOVED, REMOVED_CLASSES, Refused};
-use crate::kafka::server_properties::settings::split_prefix;
+use crate::kafka::security::user;
+use crate::kafka::server_properties::settings::{Settings, split_prefix};
 
 /// Removed settings that had an effect, and what replaces them.
 static REPLACED: &[(&str, &[&str])] = &[
@@ -206,7 +208,21 @@ pub fn changes(configs: &Configs, running: Minor, target: Minor) -> Vec<Change> 
             changes.push(allowed_url(name, value));
         }
     }
+    changes.extend(new_conflicts(configs, running, target));
     changes
+}
+
+/// The settings that only the target release refuses together.
+fn new_conflicts(configs: &Configs, running: Minor, target: Minor) -> impl Iterator<Item = Change> {
+    let settings = Settings::of_values(set_properties(configs));
+    let known = conflicts(&settings, running);
+    let new = conflicts(&settings, target)
+        .into_iter()
+        .filter(move |it| !known.contains(it));
+    new.map(|it| Change {
+        remove: it.can_remove,
+        ..Change::new(it.name, Effect::Refused, &it.clause)
+    })
 }
 
 /// Asks for the URL in [`ALLOWED_URLS`]. The Java property isn't among the settings that a node reports.
@@ -531,7 +547,7 @@ pub fn known_name(name: &str) -> Option<&'static str> {
 /// Whether a recording keeps the value. The values of other settings could be secrets of plugins.
 pub(crate) fn needs_value(name: &str) -> bool {
     let (_, base) = split_prefix(name);
-    names_classes(base) || known_name(base).is_some()
+    names_classes(base) || known_name(base).is_some() || is_compared(base) || user::default(base).is_some()
 }
 
 #[cfg(test)]

@@ -67,7 +67,12 @@ impl ClientKeys {
 impl ResolvesClientCert for ClientKeys {
     /// As in Java, takes a key from an authority that the node lists. Without one, takes the first key, so that the
     /// node reports why it rejects the certificate.
+    ///
+    /// Without schemes, the question is about any node, and only has an answer if all keys have the same user.
     fn resolve(&self, authorities: &[&[u8]], schemes: &[SignatureScheme]) -> Option<Arc<CertifiedKey>> {
+        if schemes.is_empty() && self.has_several_users() {
+            return None;
+        }
         let authorities: Vec<Name> = authorities
             .iter()
             .filter_map(|name| Some(Name::read(name)?.0))

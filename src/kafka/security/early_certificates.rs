@@ -15,9 +15,9 @@ use x509_cert::ext::pkix::SubjectAltName;
 use x509_cert::ext::pkix::name::GeneralName;
 use x509_cert::spki::{AlgorithmIdentifierOwned, SubjectPublicKeyInfoOwned};
 
+use crate::kafka::security::provider::provider;
 use crate::kafka::security::stores::chains::is_self_signed;
 use crate::kafka::security::stores::der;
-use crate::kafka::security::tls;
 
 const COMMON_NAME: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.5.4.3");
 
@@ -109,7 +109,7 @@ impl<'a> Version1<'a> {
         let key = issuer.tbs_certificate().subject_public_key_info();
         let method = content_of(self.certificate.signature_algorithm()).unwrap_or_default();
         let key_type = content_of(&key.algorithm).unwrap_or_default();
-        let algorithms = tls::provider().signature_verification_algorithms.all.iter();
+        let algorithms = provider().signature_verification_algorithms.all.iter();
         let mut algorithms = algorithms
             .filter(|it| *it.signature_alg_id() == *method && *it.public_key_alg_id() == *key_type)
             .copied()
@@ -140,7 +140,7 @@ impl<'a> Version1<'a> {
         is_tls13: bool,
     ) -> Result<(), Error> {
         let key = self.certificate.tbs_certificate().subject_public_key_info();
-        let algorithms = tls::provider().signature_verification_algorithms;
+        let algorithms = provider().signature_verification_algorithms;
         if is_tls13 {
             let key = key.to_der().map_err(|_| Error::from(CertificateError::BadEncoding))?;
             let key = SubjectPublicKeyInfoDer::from(key);

@@ -15,8 +15,8 @@ use x509_cert::time::Validity;
 
 use crate::kafka::io_errors::{from_io_error, from_tls_error};
 use crate::kafka::response::Timestamp;
+use crate::kafka::security::provider::provider;
 use crate::kafka::security::stores::chains::{Names, is_self_signed};
-use crate::kafka::security::tls;
 use crate::kafka::{Error, ErrorKind};
 
 /// The number of days that it takes to order and install a certificate.
@@ -100,7 +100,7 @@ async fn exchange<'a>(tcp: &mut TcpStream, output: &[u8], buffer: &'a mut [u8]) 
 }
 
 static CONFIG: LazyLock<Result<Arc<ClientConfig>, rustls::Error>> = LazyLock::new(|| {
-    let builder = ClientConfig::builder_with_provider(Arc::new(tls::provider()));
+    let builder = ClientConfig::builder_with_provider(Arc::new(provider()));
     let builder = builder.with_safe_default_protocol_versions()?.dangerous();
     Ok(Arc::new(
         builder
@@ -158,7 +158,7 @@ impl ServerCertVerifier for RejectAll {
 
     /// No signature is verified, so this includes a key that ring doesn't support.
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        let mut schemes = tls::provider().signature_verification_algorithms.supported_schemes();
+        let mut schemes = provider().signature_verification_algorithms.supported_schemes();
         schemes.push(SignatureScheme::ECDSA_NISTP521_SHA512);
         schemes
     }

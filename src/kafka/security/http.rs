@@ -8,7 +8,7 @@ use reqwest::redirect::Policy;
 use rustls::{ClientConfig, RootCertStore};
 
 use crate::kafka::dns;
-use crate::kafka::security::tls;
+use crate::kafka::security::provider::provider;
 
 /// Ignores proxies and redirects, so that no other server receives credentials.
 /// Without `tls`, the client trusts no certificate and doesn't load any.
@@ -40,7 +40,7 @@ impl Resolve for Names {
 }
 
 fn empty_trust_config() -> Result<ClientConfig, String> {
-    let builder = ClientConfig::builder_with_provider(Arc::new(tls::provider()));
+    let builder = ClientConfig::builder_with_provider(Arc::new(provider()));
     let builder = builder
         .with_safe_default_protocol_versions()
         .map_err(|error| format!("can't configure TLS ({error})"))?;

@@ -10,6 +10,7 @@ use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 
 use crate::kafka::io_errors::from_tls_error;
 use crate::kafka::security::client_keys::ClientKeys;
+use crate::kafka::security::provider::provider;
 use crate::kafka::security::stores::{self, StoreError, StorePurpose};
 use crate::kafka::security::tls::{self, TlsSettings};
 use crate::kafka::security::verifier::Verifier;
@@ -23,7 +24,7 @@ pub(crate) fn verify(settings: &TlsSettings, host: Option<&str>) -> Result<(), E
     };
     let contents = stores::open(keystore, StorePurpose::Key).map_err(|StoreError(_, reason)| not_tried(reason))?;
     let keys = ClientKeys::of(&contents).map_err(|reason| not_tried(format!("the keystore {reason}")))?;
-    let verifier = tls::verifier(settings, &Arc::new(tls::provider()), &mut Vec::new())
+    let verifier = tls::verifier(settings, &Arc::new(provider()), &mut Vec::new())
         .map_err(|error| not_tried(format!("{} {}", error.property, error.why)))?;
     let peer = Peer {
         verifier,

@@ -72,7 +72,7 @@ pub(crate) struct Scram {
     pub(crate) user: String,
     pub(crate) password: Secret,
     /// If true, the user and password are the ID and HMAC of a delegation token (KIP-48).
-    is_token: bool,
+    pub(super) is_token: bool,
     derived_keys: Mutex<DerivedKeys>,
 }
 

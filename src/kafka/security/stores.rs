@@ -17,7 +17,7 @@ use strum::IntoStaticStr;
 use crate::kafka::security::Secret;
 use crate::kafka::security::secret::MASK;
 use crate::kafka::security::stores::chains::Names;
-use crate::kafka::security::stores::passwords::{Failure, ROUNDS_MAX};
+use crate::kafka::security::stores::passwords::ROUNDS_MAX;
 
 /// The maximum size of a store, in bytes. The root certificates of an operating system have about 250,000.
 pub const STORE_LIMIT: u64 = 1024 * 1024;
@@ -43,18 +43,10 @@ impl Store {
         Format::of(&self.bytes) == Some(Format::Pem)
     }
 
-    /// Tries the key's password, the store's password, and the empty one, which properties don't distinguish from none.
-    fn unlock_key<T>(&self, decrypt: impl Fn(&str) -> Result<T, Failure>) -> Result<T, Failure> {
-        let configured = [&self.key_password, &self.password]
-            .into_iter()
-            .flatten()
-            .map(Secret::expose);
-        let mut passwords: Vec<&str> = configured.chain([""]).collect();
-        passwords.dedup();
-        let mut results = passwords.into_iter().map(decrypt);
-        results
-            .find(|result| !matches!(result, Err(Failure::WrongPassword)))
-            .unwrap_or(Err(Failure::WrongPassword))
+    /// As in Kafka, only one password is tried.
+    fn password_of_key(&self) -> &str {
+        let password = self.key_password.as_ref().or(self.password.as_ref());
+        password.map_or_default(Secret::expose)
     }
 
     /// The error for a private key in a JKS or PKCS12 store that no password unlocks.
@@ -121,6 +113,8 @@ pub(crate) struct Contents {
     pub(crate) others: Vec<CertificateDer<'static>>,
     /// Private keys with their certificate chains. The leaf comes first if the store defines an order.
     pub(crate) keys: Vec<(PrivateKeyDer<'static>, Vec<CertificateDer<'static>>)>,
+    /// How many of the keys Java ignores, because a PKCS12 store has them without encryption.
+    pub(crate) unencrypted_keys: usize,
     /// In a truststore, the certificate of each private key.
     pub(crate) own: Vec<CertificateDer<'static>>,
     pub(crate) warnings: Vec<String>,

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use rustls::client::WebPkiServerVerifier;
-use rustls::crypto::{CryptoProvider, ring};
+use rustls::crypto::CryptoProvider;
 use rustls::pki_types::CertificateDer;
 use rustls::version::{TLS12, TLS13};
 use rustls::{ClientConfig, RootCertStore, SupportedCipherSuite, SupportedProtocolVersion};
@@ -12,6 +12,7 @@ use rustls::{ClientConfig, RootCertStore, SupportedCipherSuite, SupportedProtoco
 use crate::kafka::security::client_keys::ClientKeys;
 use crate::kafka::security::expiry::Expiry;
 use crate::kafka::security::observed::Observations;
+use crate::kafka::security::provider::provider;
 use crate::kafka::security::stores;
 use crate::kafka::security::stores::{Contents, StoreError, StoreErrorSource, StorePurpose};
 pub use crate::kafka::security::stores::{STORE_LIMIT, Store};
@@ -43,15 +44,6 @@ pub struct TlsConfigError {
     pub why: String,
     /// Whether Kafka is known to fail too. Any other error can be a limit of kraft-check.
     pub stops_kafka: bool,
-}
-
-/// The algorithms of every TLS connection.
-#[expect(
-    deprecated,
-    reason = "the provider with post-quantum key exchange adds 2 MB, and Kafka doesn't require it"
-)]
-pub fn provider() -> CryptoProvider {
-    ring::default_provider()
 }
 
 /// Returns the configuration and warnings. Each warning is one line that starts with the property.
@@ -123,6 +115,13 @@ pub(crate) fn open_stores(
         [] => Err(TlsConfigError {
             stops_kafka: true,
             ..tls_error(KEYSTORE, "contains no private key")
+        }),
+        keys if keys.len() == contents.unencrypted_keys => Err(TlsConfigError {
+            stops_kafka: true,
+            ..tls_error(
+                KEYSTORE,
+                "has no encrypted private key, so export it again without -keypbe NONE",
+            )
         }),
         [_] => Ok(ClientKeys::of(&contents).ok().and_then(|keys| keys.expiry())),
         _ => Ok(None),

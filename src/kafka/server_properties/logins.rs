@@ -13,7 +13,8 @@ use crate::kafka::client_properties::{ClientProperties, login, stores};
 use crate::kafka::files;
 use crate::kafka::security::expiry::Expiry;
 use crate::kafka::security::tls::STORE_LIMIT;
-use crate::kafka::security::{Login, own_certificate};
+use crate::kafka::security::user::{self, Identity, User};
+use crate::kafka::security::{Login, identity_of, own_certificate};
 use crate::kafka::server_properties::login_modules::{
     fault_of_keytab, refusal_of_own_user, require_classes, require_principal,
 };
@@ -95,12 +96,33 @@ impl ServerProperties {
         login::server_section(&self.jvm, listener).is_some()
     }
 
-    /// The user of [`Self::client_login`]. `None` if the JAAS configuration names none, or can't be read.
-    pub(super) fn username(&self, listener: &str, mechanism: &str) -> Option<String> {
-        let (modules, _) = self.of_mechanism(listener, mechanism).modules(listener).ok()?;
-        // A JAAS file can have a module for each mechanism.
-        let [module] = modules.as_slice() else { return None };
-        module.option("username").map(ToOwned::to_owned)
+    /// What the node presents at this listener of another node.
+    pub(crate) fn identity(&self, settings: &Settings, listener: &str, mechanism: &str) -> Identity {
+        let identity = match settings.protocol(listener) {
+            Some("PLAINTEXT") => Some(Identity::Anonymous),
+            Some("SSL") => self.client_tls(listener).ok().map(|tls| identity_of(&tls)),
+            Some(_) => self
+                .client_login(listener, mechanism)
+                .ok()
+                .map(|login| login.identity()),
+            None => None,
+        };
+        identity.unwrap_or(Identity::Hidden)
+    }
+
+    /// Who a login is to a node with this file.
+    pub(crate) fn user(&self, identity: Identity, listener: &str) -> User {
+        let scoped = self.of_listener(listener);
+        identity.user(|name| match scoped.entry(name) {
+            Some(entry) => self.resolve(entry).ok(),
+            None => user::default(name),
+        })
+    }
+
+    /// Why Java refuses the JAAS file. A KRaft node only reads it for a login without a line.
+    pub(crate) fn jaas_error(&self, settings: &Settings) -> Option<String> {
+        let is_read = settings.mode().uses_zookeeper() || !settings.logins_without_line(settings.mode()).is_empty();
+        is_read.then(|| login::syntax_error(&self.jvm)).flatten()
     }
 
     /// Kafka doesn't fall back to the settings without the prefix.
@@ -153,7 +175,7 @@ impl ServerProperties {
     }
 
     /// Opens what the listener needs at the start. Returns when its certificate expires.
-    pub(crate) fn open_listener(&self, settings: &Settings, listener: &str) -> Result<Option<Expiry>, Obstacle> {
+    pub fn open_listener(&self, settings: &Settings, listener: &str) -> Result<Option<Expiry>, Obstacle> {
         let protocol = settings.protocol(listener).unwrap_or_default();
         let expiry = if protocol.ends_with("SSL") {
             self.of_listener(listener).open_keystore(listener)?
@@ -233,9 +255,10 @@ impl Scoped<'_> {
     }
 
     fn tls_properties(&self) -> Result<ClientProperties, Obstacle> {
+        stores::refuse_empty_values(&self.properties(&stores::NEVER_EMPTY, None)?).map_err(Unopened::Fault)?;
         self.refuse_plug_ins(&TLS_PLUG_INS)?;
         for entry in STORES.iter().filter_map(|store| self.entry(&format!("{store}.type"))) {
-            if !["JKS", "PKCS12", "PEM"].contains(&self.file.resolve(entry)?.to_ascii_uppercase().as_str()) {
+            if !["JKS", "PKCS12", "PEM", ""].contains(&self.file.resolve(entry)?.to_ascii_uppercase().as_str()) {
                 return Err(Obstacle::NotTried(format!(
                     "only Java can open the type in {}",
                     entry.place()

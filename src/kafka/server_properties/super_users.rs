@@ -6,12 +6,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::kafka::client_properties::jaas::{self, JAAS};
 use crate::kafka::security::secret::{MASK, embeds_secret};
+use crate::kafka::security::user::User;
 use crate::kafka::server_properties::settings::{
-    ALLOW_EVERYONE, AUTHORIZER, CONTROLLER_MECHANISM, STANDARD_AUTHORIZER, SUPER_USERS, Settings,
+    ALLOW_EVERYONE, AUTHORIZER, STANDARD_AUTHORIZER, SUPER_USERS, Settings,
 };
 use crate::kafka::server_properties::{Entry, ServerProperties};
-
-const PRINCIPAL_BUILDER: &str = "principal.builder.class";
 
 /// What the next file allows, but the former one didn't.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -53,36 +52,22 @@ impl ServerProperties {
         self.super_users().iter().any(|user| !user.contains(':'))
     }
 
-    /// The user with which nodes log in at this controller, if it is known and isn't a super user.
-    pub(crate) fn unprivileged_node_user(&self, settings: &Settings) -> Option<String> {
-        self.unprivileged(settings, &self.user_at_controllers(settings)?)
+    /// Only Kafka's own authorizer is known to read `super.users`.
+    pub(crate) fn has_standard_authorizer(settings: &Settings) -> bool {
+        settings.mode().is_controller() && settings.value(AUTHORIZER) == Some(STANDARD_AUTHORIZER)
     }
 
-    /// The entry that `super.users` of this controller lacks for the user.
-    pub(crate) fn unprivileged(&self, settings: &Settings, user: &str) -> Option<String> {
-        let is_enforced = settings.mode().is_controller()
-            && settings.value(AUTHORIZER) == Some(STANDARD_AUTHORIZER)
-            && !self.allows_everyone();
-        let listener = settings.controller_listeners().into_iter().next()?;
-        let has_plug_in = settings.has(&settings.name_for(&listener, PRINCIPAL_BUILDER));
-        if !is_enforced || has_plug_in || self.entry(SUPER_USERS).is_some_and(|entry| entry.is_unknown) {
-            return None;
-        }
-        let user = format!("User:{user}");
-        (!self.super_users().contains(user.as_str())).then_some(user)
-    }
-
-    /// `None` if rules derive the name, as from a certificate or a Kerberos principal.
-    fn user_at_controllers(&self, settings: &Settings) -> Option<String> {
-        let listener = settings.controller_listeners().into_iter().next()?;
-        let mechanism = settings.mechanism(CONTROLLER_MECHANISM);
-        if settings.protocol(&listener)? == "PLAINTEXT" {
-            Some("ANONYMOUS".to_owned())
-        } else if settings.uses_sasl(&listener) && (mechanism == "PLAIN" || mechanism.starts_with("SCRAM-")) {
-            self.username(&listener, mechanism)
-        } else {
-            None
-        }
+    /// The entry that `super.users` of this controller is known to lack for the user.
+    pub(crate) fn unprivileged(&self, settings: &Settings, user: &User) -> Option<String> {
+        let entries = self
+            .entry(SUPER_USERS)
+            .map_or(Ok(String::new()), |entry| self.resolve(entry))
+            .ok()?;
+        let principal = user.principal().filter(|_| Self::has_standard_authorizer(settings))?;
+        entries
+            .split(';')
+            .all(|entry| entry.trim() != principal)
+            .then_some(principal)
     }
 
     pub(crate) fn allows_everyone(&self) -> bool {

@@ -9,8 +9,9 @@ use crate::kafka::model::ReportedSetting;
 use crate::kafka::model::topics::AssignedReplica;
 use crate::kafka::response::{Response, Timestamp};
 use crate::kafka::security::expiry::Expiry;
+use crate::kafka::security::user::User;
 use crate::kafka::server_properties::edit::Difference;
-use crate::kafka::server_properties::settings::Settings;
+use crate::kafka::server_properties::settings::{BROKER_MECHANISM, CONTROLLER_MECHANISM, Settings};
 pub use crate::kafka::server_properties::super_users::Gains;
 use crate::kafka::server_properties::variables::Container;
 use crate::kafka::server_properties::{Meta, Obstacle};
@@ -60,7 +61,16 @@ pub struct Trial {
     /// For a controller, the user of the nodes if `super.users` lacks it. `None` before format 12.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unprivileged_user: Option<String>,
-    /// `None` without SASL, and before format 12.
+    /// For a controller that must be a super user: who it is to the others. Since format 14.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub controller_user: Option<User>,
+    /// For a controller: the likely users of the other nodes that `super.users` lacks. Since format 14.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub unprivileged_peers: BTreeSet<String>,
+    /// Why Java refuses the JAAS file of the node. Since format 14.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub jaas_error: Option<String>,
+    /// `None` before format 12.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub own_login: Option<OwnLogin>,
 }
@@ -69,8 +79,9 @@ pub struct Trial {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct OwnLogin {
+    /// Empty without SASL.
     pub mechanism: String,
-    /// The entry that `super.users` in the file of a controller lacks. Only known for PLAIN.
+    /// The entry that `super.users` in the file of a controller lacks.
     pub unprivileged_user: Option<String>,
 }
 
@@ -348,6 +359,12 @@ pub struct Attempt {
     pub peer: Peer,
     pub endpoint: Endpoint,
     pub outcome: Outcome,
+    /// Who the node is to this peer. Since format 14.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub user: Option<User>,
+    /// The subject of the peer's certificate. Since format 14.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub subject: Option<String>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -401,6 +418,14 @@ impl Trial {
 }
 
 impl Peer {
+    /// The SASL mechanism with which a node with these settings logs in.
+    pub(crate) fn mechanism(self, settings: &Settings) -> &str {
+        settings.mechanism(match self {
+            Self::Broker(_) => BROKER_MECHANISM,
+            Self::Controller(_) | Self::Zookeeper => CONTROLLER_MECHANISM,
+        })
+    }
+
     /// The name of the listener to which a node with these settings connects. `None` for ZooKeeper.
     pub(crate) fn listener(self, settings: &Settings) -> Option<String> {
         match self {

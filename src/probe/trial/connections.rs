@@ -11,11 +11,10 @@ use tokio::time::timeout_at;
 use crate::kafka::connection::{Connection, Limits};
 use crate::kafka::model::controller;
 use crate::kafka::security::{Login, Security};
-use crate::kafka::server_properties::Obstacle;
-use crate::kafka::server_properties::ServerProperties;
 use crate::kafka::server_properties::settings::{
     BROKER_MECHANISM, CLUSTER_ID, CONTROLLER_MECHANISM, Settings, ZOOKEEPER, ZOOKEEPER_ACLS, ZOOKEEPER_TLS,
 };
+use crate::kafka::server_properties::{Obstacle, ServerProperties};
 use crate::kafka::stream::Stream;
 use crate::kafka::tcp;
 use crate::kafka::tcp::with_client_cert_hint;
@@ -223,8 +222,9 @@ async fn try_peers(client: Client, peers: Vec<(Peer, Endpoint)>, concurrency: us
         let logins = Arc::clone(&logins);
         tasks.spawn(async move {
             let _slot = slots.acquire().await;
+            let mut subject = None;
             let outcome = client
-                .attempt(peer, &endpoint, &logins)
+                .attempt(peer, &endpoint, &logins, &mut subject)
                 .await
                 .unwrap_or_else(Outcome::Failed);
             (
@@ -233,6 +233,8 @@ async fn try_peers(client: Client, peers: Vec<(Peer, Endpoint)>, concurrency: us
                     peer,
                     endpoint,
                     outcome,
+                    user: None,
+                    subject,
                 },
             )
         });
@@ -254,7 +256,14 @@ impl Sasl {
 }
 
 impl Client {
-    async fn attempt(&self, peer: Peer, endpoint: &Endpoint, logins: &Semaphore) -> Result<Outcome, Error> {
+    /// `subject` gets that of the peer's certificate, also if a later step fails.
+    async fn attempt(
+        &self,
+        peer: Peer,
+        endpoint: &Endpoint,
+        logins: &Semaphore,
+        subject: &mut Option<String>,
+    ) -> Result<Outcome, Error> {
         let tcp = tcp::connect_within(endpoint, self.limits, self.limits.request_timeout).await?;
         let security = match &self.transport {
             Ok(security) => security,
@@ -268,6 +277,7 @@ impl Client {
                 .within_limit("answer", self.try_zookeeper(stream, endpoint, security))
                 .await;
         }
+        *subject = stream.subject();
         let mut connection = Connection::new(stream, None, self.limits);
         let versions = connection
             .api_versions()
@@ -314,13 +324,7 @@ impl Client {
         } else {
             connection.require_action_at_broker(cluster_id).await
         };
-        let user = security.login.as_deref().and_then(Login::user);
-        match (permission, user) {
-            (Err(error), Some(user)) if error.kind == ErrorKind::Denied => {
-                Err(Error::new(error.kind, format!("the user {user} lacks ClusterAction")))
-            }
-            (permission, _) => permission.map(|()| Outcome::Works),
-        }
+        permission.map(|()| Outcome::Works)
     }
 
     async fn try_zookeeper(

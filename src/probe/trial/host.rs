@@ -8,7 +8,7 @@ use super::process::Process;
 use super::user::{READ, User, account_of_kafka};
 use super::{
     Present, Surroundings, checkpoints, connections, disks, is_here, is_own, limits, listeners, own_file, partitions,
-    require_static,
+    require_static, users,
 };
 use crate::kafka::connection::Limits;
 use crate::kafka::server_properties::ServerProperties;
@@ -76,9 +76,14 @@ impl Present {
         };
         let all_files: BTreeSet<&PathBuf> = files.values().flatten().collect();
         let log_dirs = settings.log_directories();
-        let attempts = connections::try_all(plan, file, settings, around, cluster_id_of(&directories), limits).await;
-        let (own_attempts, attempts): (Vec<_>, _) =
+        let mut attempts =
+            connections::try_all(plan, file, settings, around, cluster_id_of(&directories), limits).await;
+        users::add_to_refusals(file, settings, around, &mut attempts);
+        let (own_attempts, attempts): (Vec<_>, Vec<_>) =
             attempts.into_iter().partition(|it| it.peer == Peer::Broker(around.id));
+        trial.controller_user = users::of_controller(file, settings, around);
+        trial.unprivileged_user = (trial.controller_user.as_ref()).and_then(|user| file.unprivileged(settings, user));
+        trial.unprivileged_peers = users::unprivileged_peers(file, settings, around.id, &attempts).unwrap_or_default();
         trial.host = Some(Host {
             foreign_replicas: partitions::foreign_replicas(&log_dirs, around.id, around.topics),
             degraded_partitions: partitions::with_directory(&log_dirs, around.degraded),

@@ -1,44 +1,48 @@
 //! The commands that grant a permission to the user of kraft-check.
 
+use crate::facts::users::own_user_at;
 use crate::facts::view::ClusterView;
-use crate::kafka::security::kerberos::local_name::{RULES, local_name};
-use crate::kafka::security::{Login, Security};
-use crate::probe::snapshot::Node;
+use crate::kafka::security::kerberos::local_name::RULES;
+use crate::kafka::security::mapping_rules::MAPPING_RULES;
+use crate::kafka::security::user::{self, Identity, User};
+use crate::probe::snapshot::{ErrorKind, Node, NodeKind};
 use crate::questions::doctor::permissions::Permission;
+use crate::rules::security::rights::{Grant, Holder, grant};
 use crate::text::shell;
 
+/// The user of kraft-check at one kind of node.
 pub(super) struct Grantee {
-    /// The name after `User:`. It is unknown for client certificates and for OAuth tokens.
-    pub(super) name: Option<String>,
-    /// Whether the name assumes the default rule for Kerberos principals.
-    is_assumed: bool,
+    /// `None` if only the node knows the name.
+    principal: Option<String>,
+    /// The rules whose default the name assumes.
+    assumed_rules: Option<&'static str>,
+    pub(super) needs: Grant,
     bootstrap_server: String,
 }
 
 impl Grantee {
-    pub(super) fn of(security: &Security, view: &ClusterView<'_>) -> Self {
-        let login = security.login.as_deref().filter(|it| it.mechanism() != "OAUTHBEARER");
-        let mut name = login.and_then(Login::user).map(ToOwned::to_owned);
-        let mut is_assumed = false;
-        if let Some(principal) = name.as_deref().filter(|_| login.is_some_and(Login::is_kerberos)) {
-            let rules = view
-                .brokers()
-                .find_map(|node| node.configs.result.as_ref().ok()?.value(RULES));
-            let mapped = rules.and_then(|rules| local_name(principal, rules));
-            is_assumed = mapped.is_none();
-            name = mapped.or_else(|| principal.split(['/', '@']).next().map(ToOwned::to_owned));
-        }
+    pub(super) fn at(place: NodeKind, view: &ClusterView<'_>) -> Self {
+        let user = own_user_at(view, place);
+        let known = user.as_ref().and_then(User::principal);
+        let assumed = user
+            .filter(|_| known.is_none())
+            .and_then(|user| with_default_rules(user.identity));
+        let (assumed, assumed_rules) = assumed.unzip();
+        let awaits_acls = view
+            .live_leader()
+            .is_err_and(|it| it.error.kind == ErrorKind::SuperUserRequired);
         // ACLs apply to the whole cluster, so any broker that responds will do.
         let broker = view.brokers().find(|node| Node::responds(node));
         Self {
-            name,
-            is_assumed,
+            principal: known.or(assumed),
+            assumed_rules,
+            needs: grant(Holder::KraftCheck, place, !awaits_acls),
             bootstrap_server: broker.map_or_else(|| "HOST:PORT".to_owned(), |node| node.endpoint.quoted()),
         }
     }
 
-    fn principal(&self) -> String {
-        format!("User:{}", self.name.as_deref().unwrap_or("NAME"))
+    pub(super) fn principal(&self) -> &str {
+        self.principal.as_deref().unwrap_or("User:NAME")
     }
 
     pub(super) fn grant(&self, permission: &Permission) -> String {
@@ -46,7 +50,7 @@ impl Grantee {
             "kafka-acls.sh --bootstrap-server {} --command-config admin.properties \
              --add --allow-principal {} --operation {} {}",
             self.bootstrap_server,
-            shell::quote(&self.principal()),
+            shell::quote(self.principal()),
             permission.operation,
             permission.resource.flag()
         )
@@ -54,7 +58,18 @@ impl Grantee {
 
     /// A user who lacks permissions usually can't read the rules of the brokers either.
     pub(super) fn reservation(&self) -> Option<String> {
-        self.is_assumed
-            .then(|| format!(" (as {}, unless {RULES} gives it another name)", self.principal()))
+        let rules = self.assumed_rules?;
+        Some(format!(
+            " (as {}, unless {rules} gives it another name)",
+            self.principal()
+        ))
+    }
+}
+
+fn with_default_rules(identity: Identity) -> Option<(String, &'static str)> {
+    match identity {
+        Identity::Certificate(subject) => Some((format!("User:{subject}"), MAPPING_RULES)),
+        Identity::Kerberos(_) => Some((identity.user(user::default).principal()?, RULES)),
+        _ => None,
     }
 }

@@ -18,7 +18,7 @@ use crate::kafka::server_properties::settings::{
     AUTHORIZER, Mode, PROTOCOL_MAP, PROTOCOL_VERSION, ZOOKEEPER, ZOOKEEPER_ACLS, ZOOKEEPER_TLS,
 };
 use crate::probe::certificates::{address, entry, inter_broker_listener};
-use crate::probe::snapshot::{Configs, Snapshot};
+use crate::probe::snapshot::{Configs, NodeKind, Snapshot};
 use crate::questions::migration::checks::BROKER_RUNS_KRAFT;
 use crate::questions::migration::gates;
 use crate::questions::migration::next_step::provision;
@@ -31,6 +31,7 @@ use crate::report::action::Action;
 use crate::report::roadmap::{NeededConnection, PlannedStep};
 use crate::report::{FindingStatus, InterruptedTopics};
 use crate::rules::restarts::interruptions::Interruptions;
+use crate::rules::security::rights::{Grant, Holder, grant};
 use crate::rules::settings::changes::{controller_listener, join_quorum, quorum_member};
 use crate::rules::settings::kraft_mode::{leave_zookeeper, move_to_kraft, without_zookeeper};
 use crate::rules::settings::reported::{BOOTSTRAP_SERVERS, VOTERS, broker_configs};
@@ -304,8 +305,13 @@ impl<'a> Planner<'a> {
         let controller = self.controller();
         let broker = broker_configs(&self.view).ok();
         let of_broker = |name| broker.and_then(|configs| configs.value(name));
-        let permission = of_broker(AUTHORIZER).map(|_| "super.users of the controllers");
-        let to_controllers = |from| NeededConnection {
+        let permission = |holder, place| {
+            of_broker(AUTHORIZER).map(|_| match grant(holder, place, false) {
+                Grant::SuperUser => "super.users of the controllers",
+                Grant::Acl => "ClusterAction, or super.users of the brokers",
+            })
+        };
+        let to_controllers = |from, holder| NeededConnection {
             from,
             to: "controllers",
             address: controller
@@ -314,7 +320,7 @@ impl<'a> Planner<'a> {
             protocol: controller
                 .and_then(controller_listener)
                 .map(|(_, protocol)| protocol.to_owned()),
-            permission,
+            permission: permission(holder, NodeKind::Controller),
         };
         let listener = broker.map(inter_broker_listener);
         let example = self
@@ -334,7 +340,7 @@ impl<'a> Planner<'a> {
                 .zip(listener)
                 .and_then(|(it, name)| entry(it, PROTOCOL_MAP, ":", name))
                 .map(ToOwned::to_owned),
-            permission: permission.map(|_| "ClusterAction, or super.users of the brokers"),
+            permission: permission(Holder::Controller, NodeKind::Broker),
         };
         let to_zookeeper = NeededConnection {
             from: "controllers",
@@ -348,8 +354,8 @@ impl<'a> Planner<'a> {
             permission: (of_broker(ZOOKEEPER_ACLS) == Some("true")).then_some("the login of the brokers"),
         };
         vec![
-            to_controllers("controllers"),
-            to_controllers("brokers"),
+            to_controllers("controllers", Holder::Controller),
+            to_controllers("brokers", Holder::Broker),
             to_brokers,
             to_zookeeper,
         ]

@@ -6,7 +6,7 @@ use crate::report::action::Action;
 use crate::report::connection::{Connection, Login};
 use crate::text::shell;
 
-/// Stands for a file that doesn't exist yet, because `-X` has a part of the login.
+/// Stands for a file that doesn't exist yet, because `-X` has a part of the login, or because the login lacks a right.
 const PLACEHOLDER: &str = "admin.properties";
 
 #[derive(Debug, Clone, Copy)]
@@ -14,6 +14,8 @@ pub struct Tools<'a> {
     pub(crate) connection: &'a Connection,
     /// The Kafka versions of the cluster. An entry is one release, such as `4.2`, or a choice, such as `4.1 or 4.2`.
     pub(crate) kafka_versions: &'a [String],
+    /// Whether the login of kraft-check isn't allowed to change the cluster, as the commands do.
+    pub(crate) needs_administrator: bool,
 }
 
 /// An argument of a tool.
@@ -112,6 +114,7 @@ impl Tools<'_> {
         match (&self.connection.login, command.target.as_ref()?) {
             (Login::None, _) | (_, Target::Zookeeper(_)) => None,
             (Login::NotInFile, _) => Some(PLACEHOLDER.to_owned()),
+            (Login::Files { .. }, _) if self.needs_administrator => Some(PLACEHOLDER.to_owned()),
             (Login::Files { brokers, .. }, Target::Broker(_)) => brokers.clone(),
             (Login::Files { controllers, .. }, Target::Controller(_)) => Some(controllers.clone()),
         }
@@ -136,8 +139,13 @@ impl Tools<'_> {
             .iter()
             .chain(of_cautions)
             .filter_map(|command| self.client_properties(command));
-        let is_needed = self.connection.login == Login::NotInFile && files.any(|file| file == PLACEHOLDER);
-        is_needed.then(|| format!("Write your client properties into {PLACEHOLDER}, including those of -X."))
+        let hint = match self.connection.login {
+            Login::None => return None,
+            _ if self.needs_administrator => format!("{PLACEHOLDER} must have the login of an administrator."),
+            Login::NotInFile => format!("Write your client properties into {PLACEHOLDER}, including those of -X."),
+            Login::Files { .. } => return None,
+        };
+        files.any(|file| file == PLACEHOLDER).then_some(hint)
     }
 
     /// The command that asks this question about the same cluster, and ignores the same topics.
@@ -245,6 +253,7 @@ mod tests {
             let tools = Tools {
                 connection,
                 kafka_versions: &[release.to_owned()],
+                needs_administrator: false,
             };
             let line = tools.line(&ToolCommand::new(tool, Target::Broker(None)).args(["--id", "a b"]));
             assert_eq!(

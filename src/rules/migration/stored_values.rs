@@ -55,18 +55,18 @@ pub(crate) const ZNODES_CAN_MIGRATE: Check = check(Definition {
     span: Span::Between(Period::Preparation, Period::Preparation),
     assertion: FOREIGN_ENTRIES.at_most(0),
     failure: Failure::Blocker(Severity::Error),
-    predicate: "has only quotas and settings that Kafka can migrate",
-    passed: "Kafka can migrate all quotas and settings",
+    predicate: "has only ACLs, quotas and settings that Kafka can migrate",
+    passed: "Kafka can migrate all ACLs, quotas and settings",
     failed: "ZooKeeper has entries that stop the metadata migration[: {value}]{examples}",
-    unknown: "can't tell whether Kafka can migrate all quotas and settings",
-    because: "The metadata migration fails on a quota that isn't a number, and on settings of a \
-        broker whose name isn't an id. Brokers ignore such entries.",
+    unknown: "can't tell whether Kafka can migrate all ACLs, quotas and settings",
+    because: "The metadata migration fails on an ACL whose principal has no type, on a quota that isn't a \
+        number, and on settings of a broker whose name isn't an id. Brokers can run with such entries.",
     source: "ZkConfigMigrationClient.scala: iterateClientQuotas; ZkMigrationClient.scala: migrateBrokerConfigs",
     manual_steps: &[RAW_QUOTAS],
     remedy: Remedy::new(
         "remove-foreign-entries",
-        "Remove these entries from their znodes under /config with zookeeper-shell.sh, because \
-         Kafka's tools refuse them. Save the data of each znode first, and keep its other entries.",
+        "Remove these entries from their znodes with zookeeper-shell.sh, because Kafka's tools refuse them. Quotas \
+         and settings are under /config. Save the data of each znode first, and keep its other entries.",
     ),
 })
 .optional();
@@ -116,7 +116,7 @@ const FOREIGN_ENTRIES: Signal<u64> = signal("number of entries that Kafka can't 
     let (items, evidence) = stored(view)?;
     let foreign = items.iter().filter(|(item, value)| is_foreign(item, value));
     Ok(Measurement::count(
-        &foreign.map(|(item, _)| item).collect::<Vec<_>>(),
+        &foreign.map(|(item, _)| describe(item)).collect::<Vec<_>>(),
         evidence,
     ))
 });
@@ -136,7 +136,26 @@ fn is_foreign(item: &Item, value: &Value) -> bool {
     match item {
         Item::ClientQuota { .. } | Item::UserQuota { .. } => *value == Value::Present,
         Item::BrokerSetting { broker, .. } => **broker != *DEFAULT_ENTITY && broker.parse::<NodeId>().is_err(),
+        Item::Acl(acl) => !acl.has_principal_type(),
         _ => false,
+    }
+}
+
+/// The znode of an ACL isn't obvious from its resource.
+fn describe(item: &Item) -> String {
+    match item {
+        Item::Acl(acl) => {
+            let root = if acl.is_prefix {
+                "/kafka-acl-extended/prefixed"
+            } else {
+                "/kafka-acl"
+            };
+            format!(
+                "the principal {} in {root}/{}/{}",
+                acl.principal, acl.resource_type, acl.resource
+            )
+        }
+        _ => item.to_string(),
     }
 }
 

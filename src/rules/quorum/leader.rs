@@ -14,6 +14,7 @@ use crate::rules::manual_steps::{GAUGES, REPLICATION, STATUS};
 use crate::rules::migration::stored_values::NO_PADDED_VALUE;
 use crate::rules::quorum::elections::{LEADER_UNCHANGED, REPEATED_ELECTIONS};
 use crate::rules::quorum::split::all_controllers_respond;
+use crate::rules::security::rights::admit_each_other;
 
 pub(crate) const LEADER_IS_STABLE: Check = check(Definition {
     id: "leader-unchanged",
@@ -93,7 +94,8 @@ pub(crate) const CONNECT_CONTROLLERS: Remedy = Remedy::new(
     "Make sure that the controllers can reach each other, because all of them are running. If \
      their addresses have changed, make the former ones work again, and then move one controller \
      at a time. A dynamic quorum keeps the addresses in its log, whatever the files say.",
-);
+)
+.cautions(admit_each_other);
 
 pub(crate) const LEADER_STAYS: Check = check(Definition {
     id: "leader-stays",

@@ -19,6 +19,7 @@ use crate::framework::span::Span;
 use crate::kafka::server_properties::settings::{AUTHORIZER, STANDARD_AUTHORIZER};
 use crate::probe::snapshot::{Error, ErrorKind, NodeKind, Waiver};
 use crate::rules::manual_steps::{BROKER_CONFIGURATION, CONTROLLER_CONFIGURATION};
+use crate::rules::security::rights::CONTROLLERS_ADMIT_USER;
 use crate::rules::settings::controllers::add_settings;
 use crate::rules::settings::reported::{CONFIGURATION_REPORTED, configs};
 
@@ -81,7 +82,10 @@ fn add_authorizer(view: &ClusterView<'_>, controller: Subject) -> ConfigChange {
 }
 
 /// Health only checks the controllers from the metadata migration on. Before it, the brokers still enforce all ACLs.
-pub(crate) static ACLS_ENFORCED: &[Check] = &[CONTROLLER_HAS_AUTHORIZER.outside_gate().when(&CONTROLLERS_DECIDE)];
+pub(crate) static ACLS_ENFORCED: &[Check] = &[
+    CONTROLLER_HAS_AUTHORIZER.outside_gate().when(&CONTROLLERS_DECIDE),
+    CONTROLLERS_ADMIT_USER,
+];
 
 static CONTROLLERS_DECIDE: Condition = Condition {
     allows_no_subjects: true,

@@ -1,6 +1,6 @@
 //! The form of the values that no node reports, with placeholders that a person fills in.
 
-pub(crate) const SUPER_USERS_TEMPLATE: &str = "<all super users of the brokers, and the controllers' user>";
+pub(crate) const SUPER_USERS_TEMPLATE: &str = "<all super users of the brokers, and the users of all nodes>";
 
 /// The listener accepts the logins in the `user_` options. The node itself logs in with `username` and `password`.
 pub(crate) const PLAIN_LISTENER_TEMPLATE: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required \

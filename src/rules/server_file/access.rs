@@ -25,7 +25,6 @@ pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
     file.apply(&[
         (listeners, &[NAMES, ADDRESSES, SASL]),
         (rights, &[&[AUTHORIZER]]),
-        (node_user, &[NAMES, SASL, &[AUTHORIZER]]),
         (values_of_brokers, &[]),
         (lost_settings, &[]),
     ])
@@ -186,16 +185,6 @@ pub(crate) fn gets_idle_authorizer(file: NextFile<'_, '_>) -> bool {
     had_none && file.settings.mode().is_broker() && new_authorizer(file).is_none()
 }
 
-/// Judges `super.users` directly, because an edit in place leaves nothing to compare with. An ACL can replace the entry
-/// in some clusters.
-fn node_user(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let Some(user) = &file.trial.unprivileged_user else {
-        return Vec::new();
-    };
-    let clause = format!("lacks {user}, with which nodes log in at the controllers, so brokers can exit");
-    vec![file.flaw(SUPER_USERS, clause).only_if_new()]
-}
-
 /// Names the rights that might have changed unnoticed. The text follows `Not checked:`.
 pub(crate) fn not_compared(file: NextFile<'_, '_>) -> Option<String> {
     if !file.settings.has(AUTHORIZER) {
@@ -212,24 +201,25 @@ pub(crate) fn not_compared(file: NextFile<'_, '_>) -> Option<String> {
 }
 
 /// Only the copy of a broker's file is known to have the super users of the brokers.
-fn unknown_super_users(file: NextFile<'_, '_>) -> Option<String> {
+pub(crate) fn unknown_super_users(file: NextFile<'_, '_>) -> Option<String> {
     let mut changes = file.trial.changes.iter().flatten();
     let is_copy = changes.any(|it| it.name == AUTHORIZER && it.before.as_deref() == Some(ACL_AUTHORIZER));
     let text = "whether super.users has all super users of the brokers, which Kafka hides";
-    (file.is_new_controller() && file.is_provisioning() && !is_copy).then(|| text.to_owned())
+    let is_due = file.is_new_controller() && file.is_provisioning() && file.settings.has(AUTHORIZER);
+    (is_due && !is_copy).then(|| text.to_owned())
 }
 
 /// Why kraft-check couldn't query a new controller with this file.
 pub(crate) fn own_login_refused(file: NextFile<'_, '_>) -> Option<String> {
     let login = file.trial.own_login.as_ref()?;
     let listener = file.settings.controller_listeners().into_iter().next()?;
-    if !file.is_new_controller() || !file.is_provisioning() || !file.settings.uses_sasl(&listener) {
+    if !file.is_new_controller() || !file.is_provisioning() {
         return None;
     }
-    if !file
-        .settings
-        .enabled_mechanisms(&listener)
-        .contains(&login.mechanism.as_str())
+    let mechanisms = file.settings.enabled_mechanisms(&listener);
+    if file.settings.uses_sasl(&listener)
+        && !login.mechanism.is_empty()
+        && !mechanisms.contains(&login.mechanism.as_str())
     {
         return Some(format!(
             "kraft-check needs another login for the controllers in --controller-command-config, because they \
@@ -237,7 +227,8 @@ pub(crate) fn own_login_refused(file: NextFile<'_, '_>) -> Option<String> {
             login.mechanism
         ));
     }
-    let user = login.unprivileged_user.as_ref()?;
+    // `file-fits-cluster` reports the user of the nodes.
+    let user = (login.unprivileged_user.as_ref()).filter(|it| Some(*it) != file.trial.unprivileged_user.as_ref())?;
     Some(format!(
         "add {user} to super.users, or kraft-check can't query the controllers before the metadata migration"
     ))

@@ -12,8 +12,7 @@ use crate::framework::excuse::Excuse;
 use crate::framework::harm::Harm;
 use crate::framework::manual_step::ManualStep;
 use crate::framework::notice::{Notice, WarningText, warn};
-use crate::framework::remedy::Alternative;
-use crate::framework::remedy::Remedy;
+use crate::framework::remedy::{Alternative, Remedy};
 use crate::framework::risk::{Risk, SingleFlaws};
 use crate::framework::scope::Scope::Nodes;
 use crate::framework::severity::Severity;
@@ -338,18 +337,9 @@ const CORRECT_LOGIN: Remedy = Remedy::new(
     ),
 }])
 .cautions(|view, nodes| {
-    nodes
-        .iter()
-        .filter_map(|node| permit_user(NextFile::of(view, *node)?))
-        .collect()
+    let files = nodes.iter().filter_map(|node| NextFile::of(view, *node));
+    files.flat_map(host::missing_rights).collect()
 });
-
-fn permit_user(file: NextFile<'_, '_>) -> Option<Caution> {
-    let template = "If the user is the right one, allow it ClusterAction. For a controller, add \
-        the user to super.users of the controllers. For a broker, an ACL is enough: kafka-acls.sh \
-        --add --cluster --operation ClusterAction --allow-principal USER.";
-    host::lacks_permission(file).then(|| Caution::repair("allow-cluster-action", template))
-}
 
 const CLUSTER_ACLS: &ManualStep = &ManualStep {
     command: "kafka-acls.sh --bootstrap-server $BROKER --list --cluster",

@@ -32,7 +32,9 @@ use crate::rules::server_file::flaw::Flaw;
 use crate::rules::server_file::other_nodes::{
     configurations, map_with, of_controllers, of_other_nodes, protocol_elsewhere,
 };
-use crate::rules::server_file::{ADDRESSES, NAMES, NextFile, QUORUM, Rule, SASL, image_format, listener_names};
+use crate::rules::server_file::{
+    ADDRESSES, NAMES, NextFile, QUORUM, Rule, SASL, image_format, listener_names, super_users,
+};
 use crate::rules::settings::controllers::broker_settings;
 use crate::rules::settings::reported::{broker_configs, dynamic_passwords};
 
@@ -53,6 +55,8 @@ const RULES: &[Rule] = &[
     (protocol_version, &[&[PROTOCOL_VERSION]]),
     (vendor_protocol, &[]),
     (settings_of_brokers, &[]),
+    (super_users::missing_users, &[NAMES, SASL, &[AUTHORIZER]]),
+    (super_users::unmapped_certificate, &[NAMES]),
     (encoder_secret, &[]),
     (passwords, &[]),
 ];

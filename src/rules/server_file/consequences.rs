@@ -4,7 +4,7 @@
 //! file, and the rules judge the result, until they find nothing new. The host isn't tried again, so a store or a
 //! password can still be wrong.
 
-use crate::kafka::server_properties::settings::{ADDED, Line, Settings};
+use crate::kafka::server_properties::settings::{ADDED, Line, SUPER_USERS, Settings};
 use crate::probe::snapshot::trial::{Trait, Trial};
 use crate::rules::server_file::flaw::Flaw;
 use crate::rules::server_file::{
@@ -95,6 +95,10 @@ fn repair(trial: &mut Trial, flaws: &[Flaw]) {
             value: value.clone(),
             is_padded: false,
         }));
+        if names.contains(&SUPER_USERS) {
+            trial.unprivileged_user = None;
+            trial.unprivileged_peers.clear();
+        }
         if let Some(since_start) = &mut trial.since_start {
             since_start.changed.extend(names.into_iter().map(ToOwned::to_owned));
         }

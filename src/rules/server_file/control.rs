@@ -107,6 +107,10 @@ impl<'v, 'a> Control<'v, 'a> {
             in_jaas_file: self.in_jaas_file(),
             host: trial.host.as_ref().map(|host| self.host(host)),
             unprivileged_user: trial.unprivileged_user.clone().filter(|_| has_same_rights),
+            jaas_error: trial
+                .jaas_error
+                .clone()
+                .filter(|_| self.has_same_files(JAAS_FILE).is_proven()),
             unresolved,
             traits,
             ..Trial::default()

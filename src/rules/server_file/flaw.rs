@@ -69,6 +69,8 @@ pub(crate) enum Cure {
     AskOnHost,
     NameAddress,
     CopyUsers,
+    AdmitNodes,
+    CorrectJaasFile,
     AddZookeeperLogin,
     NameJaasFile,
     ReplaceCertificate,

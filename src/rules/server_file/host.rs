@@ -4,6 +4,9 @@
 use std::mem::discriminant;
 
 use crate::facts::subject::Subject;
+use crate::framework::caution::Caution;
+use crate::kafka::security::mapping_rules::MAPPING_RULES;
+use crate::kafka::security::user::{Identity, Name, User};
 use crate::kafka::server_properties::Obstacle;
 use crate::kafka::server_properties::settings::{
     AUTHORIZER, BROKER_MECHANISM, CONTROLLER_MECHANISM, KEYSTORE, TRUSTSTORE, VOTERS, ZOOKEEPER, ZOOKEEPER_ACLS,
@@ -12,7 +15,8 @@ use crate::probe::contact::Contact;
 use crate::probe::snapshot::trial::{
     Attempt, Directory, DirectoryContent, FilePurpose, Outcome, OwnListener, Peer, Trait,
 };
-use crate::probe::snapshot::{Error, ErrorKind};
+use crate::probe::snapshot::{Error, ErrorKind, NodeKind};
+use crate::rules::security::rights::{Holder, allow_cluster_action};
 use crate::rules::server_file::flaw::{Cure, Flaw};
 use crate::rules::server_file::other_nodes::of_other_nodes;
 use crate::rules::server_file::{NAMES, NextFile, SASL};
@@ -165,15 +169,38 @@ fn refusals(file: NextFile<'_, '_>) -> Vec<Flaw> {
     flaws
 }
 
-/// Whether a node has accepted the login, but denied `ClusterAction`.
-pub(crate) fn lacks_permission(file: NextFile<'_, '_>) -> bool {
-    let mut attempts = file
-        .trial
-        .host
-        .iter()
-        .flat_map(|host| &host.attempts)
-        .filter(|it| it.peer != Peer::Zookeeper);
-    attempts.any(|it| matches!(&it.outcome, Outcome::Failed(error) if error.kind == ErrorKind::Denied))
+/// The repair for each kind of peer that has accepted the login, but denied `ClusterAction`.
+pub(crate) fn missing_rights(file: NextFile<'_, '_>) -> Vec<Caution> {
+    let holder = if file.settings.mode().is_controller() {
+        Holder::Controller
+    } else {
+        Holder::Broker
+    };
+    let repair = |attempt: &Attempt| {
+        let place = match attempt.peer {
+            Peer::Broker(_) => NodeKind::Broker,
+            Peer::Controller(_) => NodeKind::Controller,
+            Peer::Zookeeper => return None,
+        };
+        lacks_right(file, attempt).then(|| allow_cluster_action(file.view, &user_of(attempt), holder, place))
+    };
+    let attempts = file.trial.host.iter().flat_map(|host| &host.attempts);
+    let mut cautions: Vec<Caution> = attempts.filter_map(repair).collect();
+    cautions.dedup();
+    cautions
+}
+
+/// A controller that has just started also has no leader, but soon finds one if the quorum has one.
+fn lacks_right(file: NextFile<'_, '_>, attempt: &Attempt) -> bool {
+    let Outcome::Failed(error) = &attempt.outcome else {
+        return false;
+    };
+    let prevents_election = file.settings.mode().is_controller() && file.view.live_leader().is_err();
+    error.kind == ErrorKind::Denied || error.kind == ErrorKind::AuthorizerNotReady && prevents_election
+}
+
+fn user_of(attempt: &Attempt) -> User {
+    attempt.user.clone().unwrap_or_else(|| Identity::Hidden.user(|_| None))
 }
 
 fn results(file: NextFile<'_, '_>) -> impl Iterator<Item = Result> {
@@ -217,6 +244,10 @@ fn result(file: NextFile<'_, '_>, attempt: &Attempt) -> Result {
     };
     let for_all_peers = || Flaw::new(format!("at {peers}, {message}")).despite_running_node();
     match kind {
+        ErrorKind::Closed if user_of(attempt).name == Name::Refused => {
+            let clause = format!("at {peers}, {MAPPING_RULES} has no rule for {}", user_of(attempt));
+            Result::Refused(Flaw::new(clause).despite_running_node())
+        }
         _ if Contact::after(*kind).is_network_failure() && !must_respond(file, attempt) => {
             Result::NotTried(format!("{peer}, which doesn't respond"))
         }
@@ -240,14 +271,26 @@ fn result(file: NextFile<'_, '_>, attempt: &Attempt) -> Result {
         ErrorKind::Denied if attempt.peer == Peer::Zookeeper => Result::NotTried(ZOOKEEPER_LOGIN.to_owned()),
         // All peers of a kind share these causes, so one flaw stands for them.
         ErrorKind::ZookeeperLogin => Result::Refused(for_all_peers().cure(Cure::RepairZookeeperLogin)),
-        ErrorKind::Denied if !works_at_other_peer(file, attempt) => Result::Refused(for_all_peers()),
+        _ if lacks_right(file, attempt) => {
+            let place = if works_at_other_peer(file, attempt) {
+                &peer
+            } else {
+                peers
+            };
+            let right = if *kind == ErrorKind::Denied {
+                "lacks ClusterAction"
+            } else {
+                "isn't a super user"
+            };
+            Result::Refused(Flaw::new(format!("at {place}, {} {right}", user_of(attempt))).despite_running_node())
+        }
         ErrorKind::NoTicket => Result::Refused(Flaw::new(message.clone()).despite_running_node()),
-        ErrorKind::NotShown | ErrorKind::NotListed | ErrorKind::ErrorCode
+        ErrorKind::NotShown | ErrorKind::NotListed | ErrorKind::ErrorCode | ErrorKind::AuthorizerNotReady
             if of_other_nodes(file, AUTHORIZER).is_some() =>
         {
             untried(file, attempt, format!("the permission at {peers}: {message}"))
         }
-        ErrorKind::NotShown | ErrorKind::NotListed | ErrorKind::ErrorCode => {
+        ErrorKind::NotShown | ErrorKind::NotListed | ErrorKind::ErrorCode | ErrorKind::AuthorizerNotReady => {
             Result::NotTried(format!("the permission at {peers}: {message}"))
         }
         ErrorKind::TlsUnknownIssuer if !has_truststore(file, attempt.peer) => {
@@ -277,7 +320,7 @@ pub(crate) fn is_fault_of_peer(file: NextFile<'_, '_>) -> bool {
 
 /// The errors that the node would get too: the peer or the KDC has refused its login, or Java applies the same rule to
 /// the peer's certificate. Any other error can be a limit of kraft-check.
-const REFUSALS: [ErrorKind; 11] = [
+const REFUSALS: [ErrorKind; 10] = [
     ErrorKind::TlsExpected,
     ErrorKind::TlsUnknownIssuer,
     ErrorKind::TlsWrongHostname,
@@ -288,7 +331,6 @@ const REFUSALS: [ErrorKind; 11] = [
     ErrorKind::SaslFailed,
     ErrorKind::NoTicket,
     ErrorKind::TicketRejected,
-    ErrorKind::Denied,
 ];
 
 /// Without a truststore, the JVM has its own authorities, which aren't those of the operating system.

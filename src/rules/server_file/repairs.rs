@@ -101,6 +101,15 @@ const fn id_and_text(cure: &Cure) -> (&'static str, &'static str) {
             "copy-users",
             "Set KAFKA_CONTROLLER_USER, KAFKA_INTER_BROKER_USER and their _PASSWORD variables as on the other nodes.",
         ),
+        Cure::AdmitNodes => (
+            "admit-nodes",
+            "Use the same super.users on all controllers. It needs the users of all controllers, or they elect no \
+             leader, and those of all brokers, or the brokers can't register.",
+        ),
+        Cure::CorrectJaasFile => (
+            "correct-jaas-file",
+            "The mistake is in the JAAS file, not in the properties.",
+        ),
         Cure::AddZookeeperLogin => (
             "add-zookeeper-login",
             "Copy the section Client from the JAAS file of a node that uses ZooKeeper. Without it, the node exits.",

@@ -43,6 +43,7 @@ const GROUPS: [&[Rule]; 3] = [
         (lists, &[]),
         (empty_values, &[]),
         (spellings, &[]),
+        (jaas_file, &[]),
     ],
     &[
         (images::flaws, &[]),
@@ -96,6 +97,11 @@ fn unresolved_reference(file: NextFile<'_, '_>, line: &Line) -> Option<Flaw> {
     } else {
         flaw.doubt()
     })
+}
+
+fn jaas_file(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let flaw = |error| Flaw::new(format!("Java refuses the JAAS file {error}")).cure(Cure::CorrectJaasFile);
+    file.trial.jaas_error.iter().map(flaw).collect()
 }
 
 fn empty_values(file: NextFile<'_, '_>) -> Vec<Flaw> {

@@ -1,8 +1,10 @@
 //! The type and the range of each value, by the tables of the release that will start.
 
 use crate::kafka::releases::changed_settings::{correction, removed_class};
+use crate::kafka::releases::conflicts::{conflicts, number};
 use crate::kafka::releases::metadata_version::level;
-use crate::kafka::releases::{self, Minor, Order, Refused};
+use crate::kafka::releases::{self, Minor, Refused};
+use crate::kafka::security::mapping_rules::{MAPPING_RULES, MappingRules, Unmapped};
 use crate::kafka::server_properties::settings::{
     AUTHORIZER, Line, Mode, PROTOCOL_VERSION, split_prefix, without_listener,
 };
@@ -22,7 +24,7 @@ const MINIMUMS: [(&str, i64); 7] = [
 ];
 
 /// The settings that only Java parses, when a listener opens. Each has a list of the values that every JVM supports.
-const OF_JAVA: [(&str, &[&str]); 9] = [
+const OF_JAVA: [(&str, &[&str]); 8] = [
     ("ssl.protocol", &["TLS", "TLSv1.2", "TLSv1.3"]),
     ("ssl.enabled.protocols", &["TLSv1.2", "TLSv1.3"]),
     ("ssl.cipher.suites", &[]),
@@ -30,14 +32,13 @@ const OF_JAVA: [(&str, &[&str]); 9] = [
     ("ssl.trustmanager.algorithm", &["SunX509", "PKIX"]),
     ("ssl.secure.random.implementation", &["SHA1PRNG", "NativePRNG"]),
     ("ssl.endpoint.identification.algorithm", &["https", "HTTPS"]),
-    ("ssl.principal.mapping.rules", &["DEFAULT"]),
     ("sasl.kerberos.principal.to.local.rules", &["DEFAULT"]),
 ];
 
 /// A rule for one line. It gets the name and the value of the setting.
 type JudgeValue = fn(NextFile<'_, '_>, &str, &str) -> Option<Flaw>;
 
-const RULES: [JudgeValue; 8] = [
+const RULES: [JudgeValue; 9] = [
     kind,
     range,
     single_name,
@@ -46,6 +47,7 @@ const RULES: [JudgeValue; 8] = [
     minimum,
     without_range,
     of_java,
+    mapping_rules,
 ];
 
 pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
@@ -59,10 +61,13 @@ pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
             .iter()
             .find_map(|rule| rule(file, &line.name, line.value.as_deref()?))
     };
-    let orders = releases::orders(file.release()).filter_map(|it| order(file, it));
+    let conflicts = conflicts(file.settings, file.release()).into_iter().map(|it| Flaw {
+        remove: Vec::from_iter(it.can_remove.then_some(it.name)),
+        ..file.flaw(it.name, it.clause)
+    });
     let heartbeat = hasty_heartbeat(file).or_else(|| late_heartbeat(file));
     let of_lines = lines.filter_map(judge).map(Flaw::of_value);
-    of_lines.chain(orders).chain(heartbeat).collect()
+    of_lines.chain(conflicts).chain(heartbeat).collect()
 }
 
 /// The name of the setting in the tables of the release. Kafka only parses the lines of a listener that it uses
@@ -175,25 +180,21 @@ fn of_java(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> {
     is_unproved.then(|| file.flaw(name, "has a new value that only Java can check").doubt())
 }
 
-fn number(file: NextFile<'_, '_>, (name, default): (&str, i64)) -> Option<i64> {
-    if file.settings.has(name) {
-        file.settings.value(name)?.parse().ok()
-    } else {
-        Some(default)
+/// Kafka parses the rules for each listener with the protocol SSL that it opens or connects to.
+fn mapping_rules(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> {
+    let settings = file.settings;
+    let own = settings.listeners().into_iter().map(|it| it.name);
+    let mut listeners = own
+        .chain(settings.controller_listeners())
+        .chain([settings.inter_broker_listener()]);
+    let uses_line = |it: String| settings.protocol(&it) == Some("SSL") && settings.name_for(&it, MAPPING_RULES) == name;
+    if !name.ends_with(MAPPING_RULES) || !listeners.any(uses_line) {
+        return None;
     }
-}
-
-fn order(file: NextFile<'_, '_>, order: &Order) -> Option<Flaw> {
-    let low = number(file, order.low)?;
-    let high = number(file, order.high)?;
-    let relation = if order.gap > 0 { "be below" } else { "not be above" };
-    let flaw = || {
-        file.flaw(
-            order.low.0,
-            format!("is {low}, and must {relation} {}, which is {high}", order.high.0),
-        )
-    };
-    (high > order.off && low.saturating_add(order.gap) > high).then(flaw)
+    Some(match MappingRules::parse(value).err()? {
+        Unmapped::Refused => file.flaw(name, "must have entries such as RULE:PATTERN/NAME/ or DEFAULT"),
+        Unmapped::Unknown => file.flaw(name, "has a new value that only Java can check").doubt(),
+    })
 }
 
 const HEARTBEAT_INTERVAL: (&str, i64) = ("broker.heartbeat.interval.ms", 2_000);
@@ -206,7 +207,7 @@ fn hasty_heartbeat(file: NextFile<'_, '_>) -> Option<Flaw> {
         file.settings.mode(),
         Mode::Migration | Mode::KraftBroker | Mode::Combined
     );
-    let interval = number(file, HEARTBEAT_INTERVAL)?;
+    let interval = number(file.settings, HEARTBEAT_INTERVAL)?;
     let clause = format!("must be at least {HEARTBEAT_INTERVAL_MIN}, or the registration of the broker can time out");
     (registers && interval < HEARTBEAT_INTERVAL_MIN).then(|| file.flaw(HEARTBEAT_INTERVAL.0, clause))
 }
@@ -215,7 +216,7 @@ fn hasty_heartbeat(file: NextFile<'_, '_>) -> Option<Flaw> {
 fn late_heartbeat(file: NextFile<'_, '_>) -> Option<Flaw> {
     let timeout: i64 = of_controllers(file, "broker.session.timeout.ms")?.parse().ok()?;
     let is_late = matches!(file.settings.mode(), Mode::Migration | Mode::KraftBroker)
-        && number(file, HEARTBEAT_INTERVAL)? >= timeout;
+        && number(file.settings, HEARTBEAT_INTERVAL)? >= timeout;
     is_late.then(|| {
         file.flaw(
             HEARTBEAT_INTERVAL.0,

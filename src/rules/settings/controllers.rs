@@ -18,7 +18,9 @@ use crate::framework::remedy::{Pace, Remedy};
 use crate::framework::scope::Scope::Controllers;
 use crate::framework::severity::Severity;
 use crate::framework::span::Span;
+use crate::kafka::server_properties::settings::ALLOW_EVERYONE;
 use crate::probe::controller_settings::{CONTROLLER_SETTINGS, ControllerSetting};
+use crate::probe::snapshot::trial::Trait;
 use crate::probe::snapshot::{Configs, ErrorKind, NodeId};
 use crate::rules::manual_steps::CONTROLLER_SETTINGS_LISTED;
 use crate::rules::settings::reported::{configs, reports_configuration};
@@ -127,7 +129,8 @@ fn collect_broker_settings<'a>(view: &ClusterView<'a>) -> Vec<BrokerSetting<'a>>
             .filter_map(|id| Some((*id, broker_configs(view, *id).ok()?)))
     };
     let of_brokers = |setting: &'static ControllerSetting| {
-        if !configs().any(|(_, configs)| setting.is_set(configs) == Some(true)) {
+        let is_set = configs().any(|(_, configs)| setting.is_set(configs) == Some(true));
+        if !is_set || setting.name == ALLOW_EVERYONE && file_denies_everyone(view) {
             return None;
         }
         let mut values: BTreeMap<Option<&str>, Vec<Subject>> = BTreeMap::new();
@@ -140,6 +143,15 @@ fn collect_broker_settings<'a>(view: &ClusterView<'a>) -> Vec<BrokerSetting<'a>>
         Some(BrokerSetting { setting, values })
     };
     CONTROLLER_SETTINGS.iter().filter_map(of_brokers).collect()
+}
+
+/// Kafka hides the value, but the next file of a broker shows that it is the default.
+fn file_denies_everyone(view: &ClusterView<'_>) -> bool {
+    view.probe.trial.as_ref().is_some_and(|trial| {
+        let has_value = trial.settings.has(ALLOW_EVERYONE) && !trial.unresolved.contains_key(ALLOW_EVERYONE);
+        let is_of_broker = trial.settings.mode().is_broker();
+        is_of_broker && has_value && !trial.traits.contains(&Trait::AllowsEveryone)
+    })
 }
 
 fn broker_configs<'a>(view: &ClusterView<'a>, id: NodeId) -> Known<&'a Configs> {

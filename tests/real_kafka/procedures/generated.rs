@@ -7,6 +7,7 @@ mod files;
 mod setup;
 mod stores;
 
+use std::ops::Range;
 use std::panic::catch_unwind;
 use std::sync::Mutex;
 use std::thread;
@@ -54,14 +55,18 @@ fn empty_password_default_listener_and_jaas_variable_work() {
     assert_eq!(faults(&setup, &migrate(&setup)), [""; 0]);
 }
 
-/// `KRAFT_CHECK_TEST_SETUPS` replaces the seeds with a list, to repeat single setups. Some listen on every address, so
-/// they get a network of their own.
 fn migrate_all(part: u64) {
+    let first = (support::random::seed() * 3 + part) * SETUPS_PER_TEST;
+    try_all(first..first + SETUPS_PER_TEST, try_seed);
+}
+
+/// `try_seed` returns the failures of one setup. `KRAFT_CHECK_TEST_SETUPS` replaces the seeds with a list, to repeat
+/// single setups. Some listen on every address, so they get a network of their own.
+pub(super) fn try_all(seeds: Range<u64>, try_seed: fn(u64) -> Vec<String>) {
     network::isolated_with_own_name(&setup::RELEASES, || {
-        let first = (support::random::seed() * 3 + part) * SETUPS_PER_TEST;
         let seeds: Vec<u64> = match std::env::var("KRAFT_CHECK_TEST_SETUPS") {
             Ok(list) => list.split(',').map(|it| it.parse().expect("a seed")).collect(),
-            Err(_) => (first..first + SETUPS_PER_TEST).collect(),
+            Err(_) => seeds.clone().collect(),
         };
         let seeds = Mutex::new(seeds.into_iter());
         let next = || seeds.lock().expect("no panic").next();

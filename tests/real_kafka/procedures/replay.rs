@@ -236,7 +236,7 @@ impl Replay {
         self.brokers.iter().map(|id| self.ports[id].client).collect()
     }
 
-    fn config(&self) -> PathBuf {
+    pub(super) fn config(&self) -> PathBuf {
         self.lab.folder().join("config.toml")
     }
 
@@ -285,6 +285,10 @@ impl Replay {
         self.write_to(&self.lab.file(id), step, id);
     }
 
+    pub(super) fn write_draft(&self, step: Step, id: i32) {
+        self.write_to(&self.draft(id), step, id);
+    }
+
     fn write_to(&self, path: &Path, step: Step, id: i32) {
         let node = Node {
             id,
@@ -299,7 +303,7 @@ impl Replay {
     }
 
     /// Where the next file waits if it is only installed after its gate.
-    fn draft(&self, id: i32) -> PathBuf {
+    pub(super) fn draft(&self, id: i32) -> PathBuf {
         self.lab.file(id).with_extension("properties.new")
     }
 
@@ -428,7 +432,7 @@ impl Replay {
 
     /// The gate gets a draft, which only then replaces the file of the running node.
     pub(super) fn restart_with_draft(&mut self, step: Step, id: i32) {
-        self.write_to(&self.draft(id), step, id);
+        self.write_draft(step, id);
         self.require_open(step, id);
         fs::rename(self.draft(id), self.lab.file(id)).expect("an installed file");
         self.restart_without_gate(&[id]);

@@ -17,7 +17,7 @@ use crate::harness::distribution::Distribution;
 use crate::harness::polling::{eventually, require};
 use crate::harness::site::{BROKERS, CONTROLLERS, OPERATOR, Outcome, RUN_MAX, host};
 use crate::harness::{ask, network};
-use crate::security::first_attempt::cluster::{Login, NODE_HOSTS, Secured, block};
+use crate::security::first_attempt::cluster::{JAAS_OPTION, Login, NODE_HOSTS, Secured, block};
 
 #[test]
 #[ignore = "a further migration, so only the release tier runs it"]
@@ -29,6 +29,12 @@ fn scram_migrates_at_the_first_attempt() {
 #[ignore = "a further migration, so only the release tier runs it"]
 fn client_certificates_migrate_at_the_first_attempt() {
     migrate(Login::Certificate);
+}
+
+#[test]
+#[ignore = "a further migration, so only the release tier runs it"]
+fn own_users_migrate_at_the_first_attempt() {
+    migrate(Login::OwnCertificate);
 }
 
 fn migrate(login: Login) {
@@ -44,6 +50,9 @@ fn migrate(login: Login) {
         let finalize = block("## 5. Finalize", "sh").replace("72h", "5s");
         assert_eq!(cluster.run(OPERATOR, &finalize).restarts.len(), CONTROLLERS.len());
         cluster.assert_rights();
+        if login == Login::OwnCertificate {
+            return client.assert_kept();
+        }
         cluster.renew_wrong_certificates();
         client.assert_undisturbed(began);
         if login == Login::Scram {
@@ -70,13 +79,19 @@ impl Secured {
     }
 
     fn follow(&self, name: &str, heading: &str) -> Outcome {
-        self.run(name, &block(heading, "sh"))
+        let mut script = block(heading, "sh");
+        if self.login != Login::Scram {
+            for acceptance in [" --accept file-adds-no-access:259cbf", " --accept access-compared"] {
+                script = script.replace(acceptance, "");
+            }
+        }
+        self.run(name, &script)
     }
 
     fn give_logins(&self) {
         let at_controllers = match self.login {
             Login::Scram => block("### controllers.properties", "properties"),
-            Login::Certificate => self.login_at_brokers(),
+            Login::Certificate | Login::OwnCertificate => self.login_at_brokers(),
         };
         let files = [
             ("/etc/kraft-check/config.toml", block("### config.toml", "toml")),
@@ -124,6 +139,9 @@ impl Secured {
     fn set_up_controllers(&self) {
         let hosts = &self.site.hosts;
         hosts.as_root("b2", "cp -p /etc/kafka/server.properties /srv/share");
+        if self.login == Login::OwnCertificate {
+            self.follow(OPERATOR, "### With one user for each node");
+        }
         for id in CONTROLLERS {
             let name = host(id);
             let for_node = |heading| block(heading, "sh").replace("3001", &id.to_string());
@@ -133,6 +151,10 @@ impl Secured {
             }
             if self.login == Login::Scram {
                 self.follow(&name, "### Add the logins of the controllers");
+            }
+            if self.login == Login::OwnCertificate {
+                self.forget_the_controllers(&name, id);
+                self.follow(&name, "#### On each new host");
             }
             let written = self.run(&name, &for_node("### Write the file"));
             assert!(!written.output.contains("super.users"));
@@ -147,6 +169,18 @@ impl Secured {
             self.run(&name, &for_node("### Start the controller"));
         }
         self.follow(OPERATOR, "### Wait for the quorum");
+    }
+
+    fn forget_the_controllers(&self, name: &str, id: i32) {
+        let gate = format!(
+            "{JAAS_OPTION} kraft-check gate quorum-provisioned {id} --server-properties /etc/kafka/copy.properties \
+             -o properties=new"
+        );
+        let closed = self.try_to_run(name, &gate);
+        closed.ended(2, &[]).printed(&format!("super.users lacks User:{name}"));
+        for controller in CONTROLLERS {
+            closed.printed(&format!(";User:{}", host(controller)));
+        }
     }
 
     /// Somebody who hasn't read the page gets all that is missing in one answer.

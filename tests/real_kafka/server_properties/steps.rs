@@ -117,7 +117,10 @@ fn authorizer_in_a_plug_in_or_an_override_closes_the_step_to_kraft() {
     let jars = bench.lab.software(1).class_path();
     bench.lab.paste(
         1,
-        &format!("javac --release 17 -cp '{}' -d plug-ins SiteAuthorizer.java", jars.display()),
+        &format!(
+            "javac --release 17 -cp '{}' -d plug-ins SiteAuthorizer.java",
+            jars.display()
+        ),
     );
     let foreign = bench.file(1).replace(ACL_AUTHORIZER, CLASS);
     bench.closed("restart", 1, &foreign, (3, "hasn't loaded yet"));

@@ -101,7 +101,7 @@ fn controller_needs_the_user_of_the_nodes_as_a_super_user() {
         ("super.users=User:admin", true),
         ("", true),
         ("super.users=User:admin; User:ANONYMOUS", false),
-        ("allow.everyone.if.no.acl.found=true", false),
+        ("allow.everyone.if.no.acl.found=true", true),
     ] {
         held.host
             .write("work/next", format!("{file}\n{authorizer}\n{rights}\n"));
@@ -111,6 +111,38 @@ fn controller_needs_the_user_of_the_nodes_as_a_super_user() {
             (ran.code, ran.stdout.contains("super.users lacks User:ANONYMOUS")),
             expected,
             "{rights}: {ran:?}"
+        );
+    }
+}
+
+#[test]
+fn syntax_error_in_the_jaas_file_closes_the_gate_of_a_zookeeper_broker() {
+    let held = HeldRehearsal::at("nothing-begun", "--brokers 3 --files nodes");
+    let option = format!(
+        "-Djava.security.auth.login.config={}",
+        held.host.path("work/jaas.conf").display()
+    );
+    let module = "a.DigestLoginModule required password=\"hushhush\";";
+    for (text, error) in [
+        (format!("Client {{ {module} }};"), None),
+        (
+            format!("Client {{ {module} }};\nOther {{ {module} }}"),
+            Some("line 2: expected ; after"),
+        ),
+        (
+            format!("Client {{\n# the login\n{module} }};"),
+            Some("line 2: a comment must begin with //"),
+        ),
+        (format!("\u{feff}\nClient {{ {module} }};"), Some("byte order mark")),
+    ] {
+        held.host.write("work/jaas.conf", &text);
+        let gate = "gate restart 1 --server-properties nodes/1.properties";
+        let ran = held.host.run(&[("KAFKA_OPTS", &option)], gate);
+        assert_eq!(ran.code, if error.is_some() { 2 } else { 0 }, "{text}: {ran:?}");
+        let is_named = |error| ran.stdout.contains(error) && ran.stdout.contains("jaas.conf");
+        assert!(
+            error.is_none_or(is_named) && !ran.stdout.contains("hushhush"),
+            "{ran:?}"
         );
     }
 }

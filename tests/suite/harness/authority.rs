@@ -123,7 +123,7 @@ pub(crate) fn store(bytes: impl Into<Vec<u8>>) -> Store {
 }
 
 pub(crate) fn provider() -> Arc<CryptoProvider> {
-    Arc::new(kraft_check::kafka::security::tls::provider())
+    Arc::new(kraft_check::kafka::security::provider::provider())
 }
 
 pub(crate) fn server(leaf: &Leaf) -> ServerConfig {

@@ -23,7 +23,7 @@ use tokio_rustls::TlsAcceptor;
 use crate::harness::in_memory_network::{Behavior, serve};
 
 fn provider() -> Arc<CryptoProvider> {
-    Arc::new(kraft_check::kafka::security::tls::provider())
+    Arc::new(kraft_check::kafka::security::provider::provider())
 }
 
 pub(crate) fn acceptor() -> (TlsAcceptor, CertificateDer<'static>) {

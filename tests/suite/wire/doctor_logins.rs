@@ -6,7 +6,7 @@ use kraft_check::kafka::security::kerberos::krb5_conf::ConfSource;
 use kraft_check::kafka::security::kerberos::{Credentials, Source};
 use kraft_check::kafka::security::{Login, Secret, Security};
 use kraft_check::probe::security::ClientSecurity;
-use kraft_check::probe::snapshot::{Error, ErrorKind, Node};
+use kraft_check::probe::snapshot::{Error, ErrorKind, Node, NodeKind};
 use kraft_check::questions::doctor::examine;
 use kraft_check::report::diagnosis::{Diagnosis, HopStatus};
 use kraft_check::report::exit;
@@ -17,8 +17,10 @@ fn examined(node: Node, login: Login) -> Diagnosis {
         login: Some(Arc::new(login)),
         ..Security::default()
     };
+    let mut probe = probe([node], []);
+    probe.identities.insert(NodeKind::Broker, brokers.identity());
     examine(
-        &snapshot(&[], &[], [probe([node], [])]),
+        &snapshot(&[], &[], [probe]),
         &ClientSecurity {
             brokers,
             ..ClientSecurity::default()

@@ -122,7 +122,7 @@ fn tls_port_is_detected() {
     let key = rcgen::generate_simple_self_signed(["localhost".to_owned()]).expect("a certificate");
     let chain = vec![key.cert.der().clone()];
     let secret = rustls::pki_types::PrivateKeyDer::try_from(key.signing_key.serialize_der()).expect("a key");
-    let provider = Arc::new(kraft_check::kafka::security::tls::provider());
+    let provider = Arc::new(kraft_check::kafka::security::provider::provider());
     let config = rustls::ServerConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
         .expect("versions")

@@ -23,7 +23,7 @@ const BASIC: &str = "Basic a2Fma2E6aHVzaGh1c2g=";
 const BEARER: &str = "Bearer hushhush.token";
 
 fn provider() -> Arc<CryptoProvider> {
-    Arc::new(kraft_check::kafka::security::tls::provider())
+    Arc::new(kraft_check::kafka::security::provider::provider())
 }
 
 fn authority(name: &str, host: &str) -> (CertificateDer<'static>, Arc<ServerConfig>) {

@@ -82,6 +82,10 @@ fn invalid_properties_files_name_the_cause() {
             format!("{PLAIN}SASL.JAAS.Config=x{LOGIN}").into(),
             &["SASL.JAAS.Config", "did you mean 'sasl.jaas.config'"],
         ),
+        (
+            format!("{PLAIN}{}{LOGIN}", JAAS.replace("required ", "required\u{a0}")).into(),
+            &["sasl.jaas.config: has a no-break space"],
+        ),
         (utf16(&format!("{PLAIN}{JAAS}{LOGIN}")), &["the file is UTF-16"]),
         (
             format!("{PLAIN}{JAAS}\\\n  username=\"ops\"\n  password=\"hushhush\";\n").into(),
@@ -119,30 +123,16 @@ fn invalid_properties_files_name_the_cause() {
 }
 
 #[test]
-fn files_that_work_only_here_have_a_warning_with_the_cause() {
-    for (file, id, words) in [
-        (
-            format!("{PLAIN}{}{LOGIN}", JAAS.replace("required ", "required\u{a0}")),
-            "file-not-ascii",
-            "sasl.jaas.config: replace the no-break space",
-        ),
-        (
-            "spring.kafka.properties.security.protocol=SASL_SSL\nspring.kafka.properties.sasl.mechanism=PLAIN\n".into(),
-            "property-near-miss",
-            "Kafka doesn't know the prefix spring.kafka.properties., so remove it",
-        ),
-    ] {
-        let warnings = read(&Host::new(), file)
-            .expect("valid properties")
-            .notices
-            .all_warnings();
-        let messages: Vec<&str> = warnings
-            .iter()
-            .filter(|warning| warning.id == id)
-            .map(|warning| warning.message.as_str())
-            .collect();
-        assert!(messages.len() == 1 && messages[0].contains(words), "{messages:?}");
-    }
+fn prefix_of_spring_has_a_warning_with_the_cause() {
+    let file = "spring.kafka.properties.security.protocol=SASL_SSL\nspring.kafka.properties.sasl.mechanism=PLAIN\n";
+    let warnings = read(&Host::new(), file)
+        .expect("valid properties")
+        .notices
+        .all_warnings();
+    let near_misses = warnings.iter().filter(|warning| warning.id == "property-near-miss");
+    let messages: Vec<&str> = near_misses.map(|warning| warning.message.as_str()).collect();
+    let words = "Kafka doesn't know the prefix spring.kafka.properties., so remove it";
+    assert!(messages.len() == 1 && messages[0].contains(words), "{messages:?}");
 }
 
 #[test]
@@ -411,10 +401,6 @@ fn characters_from_word_processors_and_web_pages_are_named() {
         let ran = host.run(&[], "config --config pasted");
         assert!(ran.code == 78 && ran.error().contains(words), "{ran:?}");
     }
-    assert_eq!(
-        user(format!("{PLAIN}{}{LOGIN}", JAAS.replace("required ", "required\u{a0}"))),
-        Some("ops".to_owned())
-    );
 }
 
 #[test]

@@ -2,6 +2,8 @@
 
 use regex_lite::Regex;
 
+use crate::kafka::security::java_regex::{JavaRegex, in_case};
+
 pub const RULES: &str = "sasl.kerberos.principal.to.local.rules";
 
 /// The number of names, the format, the condition, the replacement with its flag, and the case.
@@ -26,23 +28,15 @@ pub(crate) fn local_name(principal: &str, rules: &str) -> Option<String> {
             name = name.replace(&format!("${index}"), part);
         }
         if let Some(condition) = group(3)
-            && !Regex::new(&format!("^(?:{condition})$")).ok()?.is_match(&name)
+            && !JavaRegex::new(condition)?.matches(&name)
         {
             continue;
         }
         if let Some((pattern, replacement)) = group(4).zip(group(5)) {
-            const ALL: usize = 0;
-            let limit = if group(6).is_some() { ALL } else { 1 };
-            name = Regex::new(pattern)
-                .ok()?
-                .replacen(&name, limit, replacement)
-                .into_owned();
+            let limit = if group(6).is_some() { usize::MAX } else { 1 };
+            name = JavaRegex::new(pattern)?.replace(&name, replacement, limit)?;
         }
-        return Some(match group(7) {
-            Some("L") => name.to_lowercase(),
-            Some(_) => name.to_uppercase(),
-            None => name,
-        });
+        return Some(in_case(name, group(7).unwrap_or_default()));
     }
     None
 }

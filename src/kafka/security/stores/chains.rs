@@ -28,6 +28,8 @@ impl<'a> Name<'a> {
 pub(crate) struct Names<'a> {
     pub(crate) issuer: Name<'a>,
     pub(crate) subject: Name<'a>,
+    /// The subject with its tag and length.
+    pub(crate) encoded_subject: &'a [u8],
     /// The dates between both names, with their tag and length.
     pub(crate) validity: &'a [u8],
 }
@@ -43,9 +45,11 @@ impl<'a> Names<'a> {
         let (_signature, rest) = der::read(rest, SEQUENCE)?;
         let (issuer, rest) = Name::read(rest)?;
         let (_, after) = der::read(rest, SEQUENCE)?;
+        let (subject, key) = Name::read(after)?;
         Some(Self {
             issuer,
-            subject: Name::read(after)?.0,
+            subject,
+            encoded_subject: after.get(..after.len() - key.len())?,
             validity: rest.get(..rest.len() - after.len())?,
         })
     }

@@ -6,7 +6,6 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
 use subtle::ConstantTimeEq;
 
 use crate::kafka::security::binary::Reader;
-use crate::kafka::security::stores::passwords::Failure;
 use crate::kafka::security::stores::{
     CONVERT, Contents, ENTRIES_MAX, Store, StoreError, StoreErrorSource, StorePurpose, broken, der, unusable,
 };
@@ -80,8 +79,8 @@ fn damaged() -> StoreError {
 fn key(protected_key: &[u8], store: &Store) -> Result<PrivateKeyDer<'static>, StoreError> {
     let protected_key = encrypted_key(protected_key)
         .ok_or_else(|| unusable(format!("has a private key with unsupported encryption, so {CONVERT}")))?;
-    let key = store.unlock_key(|password| decrypt(protected_key, password).ok_or(Failure::WrongPassword));
-    Ok(PrivatePkcs8KeyDer::from(key.map_err(|_| store.wrong_key_password())?).into())
+    let key = decrypt(protected_key, store.password_of_key());
+    Ok(PrivatePkcs8KeyDer::from(key.ok_or_else(|| store.wrong_key_password())?).into())
 }
 
 /// Layout: salt, encrypted key, SHA-1 of password and key. The cipher is an XOR with a chain of SHA-1 digests.

@@ -147,12 +147,15 @@ fn key(section: &Section, store: &Store, rounds: &Rounds) -> Result<PrivateKeyDe
 }
 
 fn decrypted(bytes: &[u8], store: &Store, rounds: &Rounds) -> Result<PrivateKeyDer<'static>, StoreError> {
-    store.unlock_key(|password| private_key(bytes, password, rounds)).map_err(|failure| match failure {
+    private_key(bytes, store.password_of_key(), rounds).map_err(|failure| match failure {
         Failure::WrongPassword => {
             let (source, message) = match (&store.key_password, &store.password) {
                 (Some(_), _) => (StoreErrorSource::KeyPassword, "wrong password for the private key"),
                 (None, Some(_)) => (StoreErrorSource::Password, "wrong password for the private key"),
-                (None, None) => (StoreErrorSource::KeyPassword, "required, because the private key is encrypted"),
+                (None, None) => (
+                    StoreErrorSource::KeyPassword,
+                    "required, because the private key is encrypted",
+                ),
             };
             StoreError(source, message.to_owned())
         }

@@ -92,14 +92,13 @@ fn contents(bags: &[SafeBag], store: &Store, purpose: StorePurpose, rounds: &Rou
         }
         let bytes = value(bag).map_err(to_error)?;
         let key = if bag.bag_id == pkcs12::PKCS_12_KEY_BAG_OID {
+            contents.unencrypted_keys += 1;
             plain_key(&bytes).ok_or_else(|| to_error(Failure::Malformed))?
         } else {
-            store
-                .unlock_key(|password| private_key(&bytes, password, rounds))
-                .map_err(|failure| match failure {
-                    Failure::WrongPassword => store.wrong_key_password(),
-                    failure => to_error(failure),
-                })?
+            private_key(&bytes, store.password_of_key(), rounds).map_err(|failure| match failure {
+                Failure::WrongPassword => store.wrong_key_password(),
+                failure => to_error(failure),
+            })?
         };
         contents
             .keys

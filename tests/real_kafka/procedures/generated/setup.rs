@@ -317,16 +317,11 @@ impl Setup {
         self.has_sasl() && self.login_place != LoginPlace::Line || self.zookeeper == Zookeeper::Login
     }
 
-    /// Whether only Java can open the stores, complete a handshake, parse rules that no broker has used, or log in at
+    /// Whether only Java can open the stores, complete a handshake, or log in at
     /// ZooKeeper to read the quotas.
     pub(super) fn needs_java(&self) -> bool {
-        let are_rules_new = self.has_principal_rules
-            && self.between_brokers == Protocol::Plaintext
-            && self.at_controllers != Protocol::Plaintext;
         let are_quotas_hidden = self.kafka < "3.7" && self.zookeeper == Zookeeper::Login;
-        are_rules_new
-            || are_quotas_hidden
-            || self.has_tls() && (self.store == Store::Jceks || self.has_unusual_certificate())
+        are_quotas_hidden || self.has_tls() && (self.store == Store::Jceks || self.has_unusual_certificate())
     }
 
     fn has_unusual_certificate(&self) -> bool {

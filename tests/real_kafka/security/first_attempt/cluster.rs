@@ -10,8 +10,9 @@ use crate::harness::distribution::Distribution;
 use crate::harness::hosts::Hosts;
 use crate::harness::polling::{eventually, require};
 use crate::harness::site::install::SMALL;
-use crate::harness::site::{BROKERS, CONTROLLERS, Layout, OPERATOR, PLAIN_PORT, RUN_MAX, Site, USUAL};
-use crate::harness::site::{file, host, partitions_on};
+use crate::harness::site::{
+    BROKERS, CONTROLLERS, Layout, OPERATOR, PLAIN_PORT, RUN_MAX, Site, USUAL, file, host, partitions_on,
+};
 
 pub(super) const NODE_HOSTS: [&str; 6] = ["b1", "b2", "b3", "c1", "c2", "c3"];
 pub(super) const JAAS_OPTION: &str = "KAFKA_OPTS=-Djava.security.auth.login.config=/etc/kafka/jaas.conf";
@@ -37,6 +38,8 @@ chmod a+r *.p12";
 pub(super) enum Login {
     Scram,
     Certificate,
+    /// Each node is its own user.
+    OwnCertificate,
 }
 
 /// A block of the page. The tests search all output for these passwords.
@@ -110,7 +113,7 @@ impl Secured {
     pub(super) fn login_at_brokers(&self) -> String {
         match self.login {
             Login::Scram => block("### brokers.properties", "properties"),
-            Login::Certificate => block("### The login of kraft-check", "properties"),
+            Login::Certificate | Login::OwnCertificate => block("### The login of kraft-check", "properties"),
         }
     }
 
@@ -146,9 +149,16 @@ impl Secured {
     /// The producer of the tests writes through a further listener, which needs no login.
     fn broker_file(&self, id: i32) -> String {
         let mut text = block("## The cluster", "properties");
-        if self.login == Login::Certificate {
+        if self.login != Login::Scram {
             text.truncate(text.find("sasl.enabled").expect("the lines for SASL"));
             text += &block("## With client certificates", "properties");
+        }
+        if self.login == Login::OwnCertificate {
+            let replaced = ["super.users=", "ssl.principal.mapping.rules="];
+            let kept = text
+                .lines()
+                .filter(|line| !replaced.iter().any(|it| line.starts_with(it)));
+            text = kept.collect::<Vec<_>>().join("\n") + "\n" + &block("### With one user for each node", "properties");
         }
         let text = text
             .replace("broker.id=1", &format!("broker.id={id}"))

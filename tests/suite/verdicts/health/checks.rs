@@ -317,6 +317,8 @@ fn baseline_is_healthy_and_every_check_has_a_case() {
         .chain(["leader-adds-followers"])
         // `busy.rs` has this one.
         .chain(["coordinators-loaded"])
+        // `migration/rights.rs` has this one.
+        .chain(["controllers-admit-user"])
         .collect();
     assert_eq!(tried, health_checks().map(|check| check.id).collect());
 }
@@ -582,5 +584,5 @@ fn health_does_not_require_expected_nodes() {
     let undeclared = after(|it| it.expected = Expected::default());
     assert_eq!(undeclared.verdict, Verdict::Complete, "{}", undeclared.summary);
     let whole = health_checks().filter(|check| check.scope == Scope::Cluster).count();
-    assert_eq!(whole, 19, "checks for the entire cluster");
+    assert_eq!(whole, 20, "checks for the entire cluster");
 }

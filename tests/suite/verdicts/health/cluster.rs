@@ -275,7 +275,10 @@ pub(crate) const CASES: [(Fault, AffectedNodes, u64, Fails); 25] = [
     (Fault::ReassignmentsSilent, AffectedNodes::Leader, 0, [NOTHING, NOTHING, UNTOLD]),
     (Fault::ReassignmentsSilent, AffectedNodes::Everybody, 0, [UNTOLD; 3]),
     (Fault::ReassignmentsDenied, AffectedNodes::Leader, 0, [NOTHING, NOTHING, UNTOLD]),
-    (Fault::ReassignmentsDenied, AffectedNodes::Everybody, 0, [UNTOLD; 3]),
+    // A broker that allows DescribeLogDirs can only deny this request for the controllers.
+    (Fault::ReassignmentsDenied, AffectedNodes::Everybody, 0, [
+        UNTOLD, &["not_yet controllers-admit-user cluster", "unknown no-reassignment cluster"], UNTOLD,
+    ]),
 ];
 
 #[tokio::test(start_paused = true)]

@@ -285,7 +285,7 @@ fn new_controllers_can_elect_a_leader_and_keep_their_listener_name() {
     assert_eq!(secured.set["listener.security.protocol.map"].as_deref(), Some(map));
     assert_eq!(
         secured.set["super.users"].as_deref(),
-        Some("<all super users of the brokers, and the controllers' user>")
+        Some("<all super users of the brokers, and the users of all nodes>")
     );
     let note = cautions(&secured);
     assert!(note.contains("User:ANONYMOUS") && note.contains("SCRAM"), "{note}");

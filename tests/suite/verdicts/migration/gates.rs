@@ -99,7 +99,7 @@ pub(crate) fn limit_node(node: &mut Node, highest: &[(i16, i16)]) {
     }
 }
 
-fn store_in_zookeeper(snapshot: &mut Snapshot, item: &Item, value: &str) {
+pub(crate) fn store_in_zookeeper(snapshot: &mut Snapshot, item: &Item, value: &str) {
     for probe in &mut snapshot.probes {
         let items = Items(vec![(item.clone(), Value::Text(value.into()))].into());
         let result = Ok(ZookeeperContent {

@@ -29,6 +29,8 @@ fn rejected() -> Error {
 fn ask_with(cluster: &Snapshot, attempts: &[(Peer, Outcome)], principal_error: Option<Error>) -> Report {
     let mut snapshot = with_file(cluster, 1, Some(OF_BROKER), &format!("{OF_BROKER}{QUORUM}{FLAG}"));
     let attempt = |(peer, outcome): &(Peer, Outcome)| Attempt {
+        user: None,
+        subject: None,
         peer: *peer,
         endpoint: cluster.probes[0].nodes[0].endpoint.clone(),
         outcome: outcome.clone(),

@@ -119,7 +119,7 @@ async fn running_node_proves_a_value_only_for_its_release() {
 
 #[tokio::test(start_paused = true)]
 async fn broker_proves_a_value_of_a_new_controller() {
-    const RULES: &str = "ssl.principal.mapping.rules=RULE:^CN=(.*)$/$1/\n";
+    const RULES: &str = "ssl.principal.mapping.rules=RULE:^CN=(?!x)(.*)$/$1/\n";
     let cluster = snapshot("nothing-begun").await;
     let file = format!(
         "process.roles=controller\nnode.id=3001\nlisteners=CONTROLLER://c1:9093\nzookeeper.connect=zk:2181\n\
@@ -150,6 +150,8 @@ async fn only_a_refusal_of_the_peer_blocks_a_login() {
     let blocks = |kind: &ErrorKind| {
         let mut snapshot = with_file(&cluster, 1, Some(OF_BROKER), &next);
         let attempt = Attempt {
+            user: None,
+            subject: None,
             peer: Peer::Controller(Some(3001)),
             endpoint: cluster.probes[0].nodes[0].endpoint.clone(),
             outcome: Outcome::Failed(Error::new(*kind, "a reason")),

@@ -67,6 +67,8 @@ async fn with_logins(at_itself: Outcome, at_other: Outcome) -> Snapshot {
     let mut snapshot = with_file(&cluster, 1, Some(OF_BROKER), OF_BROKER);
     add_lone_leader(&mut snapshot);
     let attempt = |id, outcome| Attempt {
+        user: None,
+        subject: None,
         peer: Peer::Broker(id),
         endpoint: endpoint(id),
         outcome,

@@ -72,6 +72,8 @@ async fn each_doubt_about_the_host_has_its_own_acceptance() {
         }),
         (Waiver::NodeLoginWorks, |host| {
             host.attempts.push(Attempt {
+                user: None,
+                subject: None,
                 peer: Peer::Broker(2),
                 endpoint: endpoint(2),
                 outcome: Outcome::Obstacle(only_for_java()),
@@ -252,6 +254,8 @@ async fn firewall_in_front_of_the_controllers_closes_the_gate() {
     let cluster = snapshot("quorum-up").await;
     let mut snapshot = with_file(&cluster, 1, Some(OF_BROKER), &format!("{OF_BROKER}{QUORUM}{FLAG}"));
     let attempt = Attempt {
+        user: None,
+        subject: None,
         peer: Peer::Controller(Some(3001)),
         endpoint: endpoint(3001),
         outcome: Outcome::Failed(Error::new(ErrorKind::TimedOut, "no answer")),
