@@ -469,8 +469,9 @@ fn refused_user(result: &CheckResult, view: &ClusterView<'_>) -> Option<String> 
         ErrorKind::SuperUserRequired => NodeKind::Controller,
         ErrorKind::Denied => {
             let is_refusal = |error: Option<&Error>| error.is_some_and(|it| it.kind == ErrorKind::Denied);
-            let is_source = |node: &&Node| match &result.finding.evidence {
-                Some(evidence) => evidence.endpoint.as_ref() == Some(&node.endpoint),
+            let endpoint = result.finding.evidence.as_ref().and_then(|it| it.endpoint.as_ref());
+            let is_source = |node: &&Node| match endpoint {
+                Some(endpoint) => *endpoint == node.endpoint,
                 None => is_refusal(node.configs.result.as_ref().err()),
             };
             view.nodes().map(|(_, node)| node).find(is_source)?.node_kind

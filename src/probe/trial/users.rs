@@ -2,7 +2,8 @@
 //!
 //! Until a controller has loaded its log, it only admits super users (`StandardAuthorizerData.authorize`), and it
 //! can't load the log without a leader. So several controllers need each other in `super.users`, whatever ACLs and
-//! `allow.everyone.if.no.acl.found` say. Brokers need the entry until the controllers have the ACLs.
+//! `allow.everyone.if.no.acl.found` say. Brokers need the entry until the controllers have the ACLs, and so does a
+//! single controller, which registers through its own listener.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -58,8 +59,7 @@ pub(super) fn of_controller(file: &ServerProperties, settings: &Settings, around
     let identity = file.identity(settings, &listener, settings.mechanism(CONTROLLER_MECHANISM));
     let user = file.user(identity, &listener);
     let has_peers = controllers(settings).len() > 1 || around.controllers.iter().any(|(id, _)| *id != around.id);
-    let is_also_of_brokers = !user.identity.is_of_host() && !file.allows_everyone();
-    (has_peers || is_also_of_brokers).then_some(user)
+    (has_peers || !file.allows_everyone()).then_some(user)
 }
 
 /// The listener at which a controller with Kafka's authorizer expects the other nodes.

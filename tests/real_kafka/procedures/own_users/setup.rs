@@ -89,7 +89,7 @@ impl Setup {
         let script = format!(
             "{request} -subj /CN=ca -addext basicConstraints=CA:TRUE -keyout ca.key -out ca.pem
              for name in {} stranger; do
-                 {request} -subj /O=Example/OU=kafka/CN=$name -addext subjectAltName=IP:127.0.0.1 \
+                 {request} -subj /O=Example/OU=kafka/CN=$name -addext subjectAltName=IP:127.0.0.1,DNS:localhost \
                      -CA ca.pem -CAkey ca.key -keyout $name.key -out $name.crt
                  cat $name.key $name.crt >$name.pem
              done",
@@ -196,7 +196,7 @@ impl Setup {
         let is_needed = |user: &String| match self.rights {
             Rights::SuperUsers => true,
             _ if node.is_broker() => false,
-            _ if user.starts_with("c1") => self.has_three_controllers || self.login == Login::Plain,
+            _ if user.starts_with("c1") => self.has_three_controllers || self.rights == Rights::Acls,
             rights => rights == Rights::Acls,
         };
         let users = self.users().filter(is_needed).map(|user| self.principal(&user));
