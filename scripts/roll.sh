@@ -169,7 +169,7 @@ select_host_flags() { # flags
         esac
         case $name in
         --strict | --without-interruption | --any-order) pass_to_host "$name" ;;
-        --to | --request-timeout | --page-timeout | --concurrency) pass_to_host "$name" "$value" ;;
+        --request-timeout | --page-timeout | --concurrency) pass_to_host "$name" "$value" ;;
         # The gate on a host sends its probes once.
         --probe-timeout) pass_to_host --timeout "$value" ;;
         esac
@@ -183,7 +183,7 @@ require_way_to_host() {
         return
     fi
     case $host_flags in
-    *--strict* | *--to=*) stop "$USAGE" "The hosts need$host_flags. Add \$FLAGS to the command, after the file." ;;
+    *--strict*) stop "$USAGE" "The hosts need$host_flags. Add \$FLAGS to the command, after the file." ;;
     esac
     log "Warning: Without \$FLAGS in the command, neither a cancellation nor your flags reach restart-node.sh."
 }
@@ -230,13 +230,14 @@ lock_cluster() {
     is_locked=true
 }
 
-# The directory of the state can have other files. A run of version 0.4.0 also leaves answer, json and new.
+# The directory of the state can have other files.
 #   restarted   the nodes whose command has succeeded
 #   next        the nodes of the latest round
 #   begun       those of them that the command might have stopped, unless a later line says that they still run
-#   start       the snapshot from the start of an everyday restart
+#   named       the nodes of all rounds
+#   start       the snapshot from the start of an everyday restart, which is written to the file new first
 state_files() {
-    echo restarted next begun answer json
+    echo restarted next begun named
     if [ "$STEP" = restart ]; then
         echo start new
     fi
@@ -320,7 +321,7 @@ run_command() { # node, host
     # shellcheck disable=SC2094 # the file is a pipe
     {
         status=0
-        NODE=$1 HOST=$2 sh -c "$command" sh "$1" "$2" 2>&1 9>&- || status=$?
+        NODE=$1 HOST=$2 sh -c "$command" 2>&1 9>&- || status=$?
         # A daemon can keep the pipe open, so its end doesn't show that the command has ended.
         printf '\nroll.sh: exit %s\n' "$status"
     } <"$replies" | follow_command "$1" "$2" 3>"$replies"
@@ -421,6 +422,7 @@ restart_round() {
     position=$(fact 'done' | count_lines)
     total=$((position + $(fact remaining | count_lines)))
     cp "$work/next" "$state/next"
+    cat "$work/next" >>"$state/named"
     : >"$state/begun"
     : >"$work/results"
     while read -r node host; do
@@ -697,6 +699,14 @@ begin_restarts() {
     touch "$work/may-restart"
 }
 
+# Kafka doesn't report its patch release. But a node has it if this run has moved it from an earlier minor release.
+has_installed_patch() {
+    if ! fact problem | grep -qx patch-release-known || [ ! -e "$state/named" ]; then
+        return 1
+    fi
+    [ "$(ids <"$state/named")" = "$(fact responds | ids)" ]
+}
+
 roll() { # flags
     lock_cluster
     log "Step $STEP of cluster ${cluster:-unknown}, on $(date +%F)."
@@ -717,6 +727,10 @@ roll() { # flags
         take_next_nodes
         ask_for_next_nodes "$@" --wait
     done
+    if has_installed_patch; then
+        STEP=${STEP%.*}
+        ask_for_next_nodes "$@" --wait
+    fi
     if [ "$code" != "$DONE" ]; then
         stop_at_closed_gate "$@"
     fi

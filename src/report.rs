@@ -17,6 +17,7 @@ pub mod warning;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 
 use serde::Serialize;
 use strum::IntoStaticStr;
@@ -425,6 +426,8 @@ pub struct Report {
     pub access_denied: bool,
     /// Whether the verdict stays unknown until the command gets another flag.
     pub lacks_flag: bool,
+    /// How long the soak period keeps the gate closed at least.
+    pub opens_in: Option<Duration>,
     /// Whether the verdict stays unknown, because a response is above a size limit.
     pub is_too_large: bool,
     pub summary: Summary,

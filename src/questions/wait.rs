@@ -144,7 +144,7 @@ impl Wait {
                 self.slow_at = self.rules.slow_repeat.map(|repeat| ended + repeat);
                 events.push(EventKind::Slow);
             }
-            Next::End(ended_by @ (WaitEnd::Deadline | WaitEnd::NoProgress)) => {
+            Next::End(ended_by @ (WaitEnd::Deadline | WaitEnd::OpensLater | WaitEnd::NoProgress)) => {
                 events.push(EventKind::Deadline(ended_by));
             }
             _ => {}
@@ -267,6 +267,12 @@ impl Wait {
             Next::End(WaitEnd::Complete)
         } else if self.blocked >= blocked_samples {
             Next::End(WaitEnd::Blocked)
+        } else if probe
+            .report
+            .opens_in
+            .is_some_and(|time| ended.saturating_add(time) >= timeout)
+        {
+            Next::End(WaitEnd::OpensLater)
         } else if remaining == Some(Duration::ZERO) {
             Next::End(WaitEnd::NoProgress)
         } else if ended.saturating_add(pause) >= timeout {

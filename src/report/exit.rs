@@ -112,7 +112,7 @@ pub fn for_wait(ended_by: WaitEnd) -> &'static Exit {
         WaitEnd::Complete => &COMPLETE,
         WaitEnd::Done => &DONE,
         WaitEnd::Blocked => &BLOCKED,
-        WaitEnd::Deadline | WaitEnd::NoProgress => &TIMEOUT,
+        WaitEnd::Deadline | WaitEnd::OpensLater | WaitEnd::NoProgress => &TIMEOUT,
         WaitEnd::Refused => &DENIED,
         WaitEnd::FlagMissing => &USAGE,
         WaitEnd::TooLarge => &CONFIG,

@@ -24,6 +24,9 @@ pub enum WaitEnd {
     Blocked,
     /// `--timeout` elapsed.
     Deadline,
+    /// The gate is known to open after `--timeout`.
+    #[strum(serialize = "deadline")]
+    OpensLater,
     /// Nothing changed for `--no-progress`.
     NoProgress,
     /// Credentials were rejected, or a required permission is missing.

@@ -88,6 +88,7 @@ pub(crate) fn reason(ended_by: WaitEnd) -> &'static str {
         WaitEnd::Done => "done",
         WaitEnd::Blocked => "waiting doesn't help",
         WaitEnd::Deadline => "timed out",
+        WaitEnd::OpensLater => "opens after the timeout",
         WaitEnd::NoProgress => "no progress",
         WaitEnd::Refused => "access denied",
         WaitEnd::FlagMissing => "a flag is missing",

@@ -99,16 +99,19 @@ fn loop_keeps_the_other_files_of_its_directory() {
     let held = HeldRehearsal::at("broker-3-on-kraft", "--brokers 3");
     let roll = "ROLL_STATE=prod roll.sh brokers-migrated true";
     fs::create_dir(held.host.path("work/prod")).expect("a directory");
-    for name in ["soak.json", "start", "json"] {
+    for name in ["soak.json", "start", "named"] {
         held.host.write(&format!("work/prod/{name}"), "mine");
     }
     let (code, _, errors) = shell(&held, roll);
     assert!(
-        code == Some(64) && errors.contains("would overwrite prod/json"),
+        code == Some(64) && errors.contains("would overwrite prod/named"),
         "{code:?} {errors}"
     );
 
-    let (code, ..) = shell(&held, &format!("mv prod/json prod/other && {roll} && cat prod/* >kept"));
+    let (code, ..) = shell(
+        &held,
+        &format!("mv prod/named prod/other && {roll} && cat prod/* >kept"),
+    );
     assert_eq!(code, Some(0));
     assert_eq!(
         fs::read_to_string(held.host.path("work/kept")).expect("a file"),
@@ -116,13 +119,12 @@ fn loop_keeps_the_other_files_of_its_directory() {
     );
 }
 
-/// That version kept its latest answer in the directory, too.
 #[test]
 #[ignore = "needs the tools of Linux"]
-fn loop_continues_a_run_of_version_0_4() {
+fn loop_continues_a_run_from_two_days_ago() {
     let held = HeldRehearsal::at("nothing-begun", "--brokers 2");
     let interrupted = "mkdir .roll-restart && kraft-check status -q --snapshot .roll-restart/start && \
-        kraft-check rehearse --restart 2 && cd .roll-restart && touch answer json next && \
+        kraft-check rehearse --restart 2 && cd .roll-restart && touch next && \
         echo broker/2 127.0.0.1 >restarted && touch -d '50 hours ago' start";
     assert_eq!(shell(&held, interrupted).0, Some(0));
     let roll = format!("roll.sh restart '{RESTART}' --stable-for 1s --snapshot last >log");
@@ -344,4 +346,37 @@ fn new_controller_in_a_container_gets_the_id_of_the_cluster() {
         held.ask("gate quorum-provisioned 3001 --server-properties c1.env")["verdict"],
         "blocked"
     );
+}
+
+/// The simulation installs a release on all nodes at once, so the state of the run is written by hand.
+#[test]
+#[ignore = "needs the tools of Linux"]
+fn upgrade_to_a_patch_release_succeeds_if_the_loop_has_moved_every_node() {
+    let held = HeldRehearsal::at("kafka-4-installed", "--brokers 2 --controllers 1");
+    for (named, code) in [
+        ("controller/3001 broker/1", 2),
+        ("controller/3001 broker/1 broker/2", 0),
+    ] {
+        let state = format!(
+            "mkdir -p .roll-upgrade; touch .roll-upgrade/restarted; printf '%s\\n' {named} >.roll-upgrade/named"
+        );
+        assert_eq!(
+            shell(&held, &format!("{state}; roll.sh 'upgrade 4.4.1' false")).0,
+            Some(code),
+            "{named}"
+        );
+    }
+}
+
+#[test]
+#[ignore = "needs the tools of Linux"]
+fn loop_ends_at_once_if_the_soak_period_outlasts_its_timeout() {
+    let held = HeldRehearsal::at("broker-2-on-kraft", "--brokers 2");
+    held.host
+        .run(&[], "stage brokers-migrated --health --wait --snapshot soak.json");
+    let flags = "--since soak.json --soak 72h";
+    let ran = held.host.run(&[], &format!("gate finalized --wait {flags} -o json"));
+    let wait = &serde_json::from_str::<serde_json::Value>(&ran.stdout).expect("a document")["wait"];
+    assert!(wait["ended_by"] == "deadline" && wait["probes"] == 1, "{wait}");
+    assert_eq!(shell(&held, &format!("roll.sh finalized false {flags}")).0, Some(124));
 }
