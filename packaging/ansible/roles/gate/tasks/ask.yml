@@ -12,6 +12,14 @@
   become: false
   register: kraft_gate
   until: not (kraft_gate.retryable | default(false)) or kraft_needs_host | bool
-  failed_when: kraft_gate is failed and not kraft_needs_host | bool
+  failed_when: false
   retries: "{{ kraft_retries }}"
   delay: "{{ kraft_delay }}"
+
+# A condition in failed_when would replace the reason by its own text.
+- name: Stop at a closed gate
+  ansible.builtin.fail:
+    msg: "{{ kraft_gate.msg | default('kraft-check has not answered.') }}"
+  when:
+    - kraft_gate.verdict | default(none) not in ['open', 'done']
+    - not kraft_needs_host | bool

@@ -14,7 +14,7 @@ argument_specs:
         type: str
         default: /etc/kafka/server.properties
       kraft_restart:
-        description: The command that restarts Kafka on this host.
+        description: The shell command that restarts Kafka on this host.
         type: str
         default: systemctl restart kafka
       kraft_at_once:

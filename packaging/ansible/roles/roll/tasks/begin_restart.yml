@@ -34,4 +34,9 @@
       until: kraft_status.verdict | default(none) != 'unknown' or not kraft_status.retryable
       retries: "{{ kraft_retries }}"
       delay: "{{ kraft_delay }}"
-      failed_when: not kraft_status.report.nodes | default([])
+      failed_when: false
+
+    - name: Require the nodes of the cluster
+      ansible.builtin.fail:
+        msg: "{{ kraft_status.msg | default('kraft-check has found no node.') }}"
+      when: not kraft_status.report.nodes | default([])

@@ -22,7 +22,7 @@
   ansible.builtin.include_tasks: elsewhere.yml
   when: kraft_on_host.rc | default(1) != 0
 
-- name: Show the changes and the warnings, and require a file that works
+- name: Show the changes and the warnings
   ansible.builtin.debug:
     msg:
       answer: "{{ kraft_tried.msg | default(kraft_tried.report.summary) | default('kraft-check has not answered.') }}"
@@ -30,7 +30,11 @@
       changes: "{{ kraft_tried.report.server_properties.changes | default([]) }}"
       not_tried: "{{ kraft_tried.report.not_tried | default([]) }}"
       warnings: "{{ kraft_tried.report.warnings | default([]) | map(attribute='message') | list }}"
-  failed_when:
+
+- name: Require a file that works
+  ansible.builtin.fail:
+    msg: "{{ kraft_tried.msg | default('kraft-check has not answered.') }}"
+  when:
     - kraft_tried.verdict | default(none) not in ['open', 'done']
     - not (kraft_may_skip_round | bool and kraft_tried.retryable | default(false))
     - not (ansible_check_mode and kraft_tried.report.server_properties.fits | default(false) is not false)

@@ -49,7 +49,7 @@
       when: kraft_tried.report.server_properties.service.stop_returns_early | default(false)
 
     - name: Restart Kafka
-      ansible.builtin.command: "{{ kraft_restart }}"
+      ansible.builtin.shell: "{{ kraft_restart }}"  # noqa: command-instead-of-shell
       changed_when: true
       register: kraft_restarted
 
