@@ -27,8 +27,18 @@ const REST_MAX: usize = 32;
 
 /// The next step follows the first line, and with `-v` the nodes and warnings.
 pub(crate) fn report(report: &Report, exit: &Exit, is_verbose: bool) -> String {
-    let prefix = prefix(report, exit);
     let name = report.summary.name();
+    // The pager doesn't judge anything else.
+    if report.alerts_only_outages && exit == &exit::COMPLETE {
+        return plugin_output(
+            exit,
+            &format!("{name}No outage."),
+            &perfdata(report),
+            std::iter::empty(),
+        );
+    }
+    let failure = report.wait.and_then(wait_failure);
+    let prefix = failure.map_or_default(|reason| format!("{reason}. "));
     // A pager shows only the first line.
     let headline = headline(report);
     let answer = headline
@@ -119,17 +129,6 @@ fn without_details(text: &str) -> String {
         }
     }
     kept
-}
-
-/// Explains a state that the first line alone wouldn't explain.
-fn prefix(report: &Report, exit: &Exit) -> String {
-    if let Some(reason) = report.wait.and_then(wait_failure) {
-        format!("{reason}. ")
-    } else if report.alerts_only_outages && exit == &exit::COMPLETE {
-        "No outage. ".to_owned()
-    } else {
-        String::new()
-    }
 }
 
 /// The configuration doesn't fit into the output, so the text names the command that prints it.

@@ -136,7 +136,7 @@ fn nagios_shows_the_expected_state_for_every_result() {
 }
 
 #[test]
-fn nagios_pages_for_an_outage_but_not_for_a_restart() {
+fn nagios_pages_for_an_outage_and_notifies_of_a_lasting_warning() {
     // A script chooses the flags. The host `restarting` is WARNING, except for two unknown answers.
     let folder = Recorded::absent();
     let counter = folder.file("checks");
@@ -154,12 +154,13 @@ fn nagios_pages_for_an_outage_but_not_for_a_restart() {
     fs::write(&script, choose).expect("a script");
     let recipe = recipe().replace("$_HOSTKRAFT$", &format!("`sh {} $HOSTNAME$`", script.display()));
     let hosts = ["restarting", "blind", "orders"].map(|name| host(name, "none"));
+    let began = Instant::now();
     let nagios = start(&folder, &(recipe + &hosts.concat()));
     let deadline = Instant::now() + PATIENCE * 2;
     let pages = loop {
         let pages: BTreeSet<String> = nagios.notifications().into_iter().map(|(page, _)| page).collect();
         let checks = fs::read(&counter).unwrap_or_default().len();
-        if pages.len() >= 2 && checks >= 20 {
+        if pages.len() >= 3 && checks >= 20 {
             break pages;
         }
         assert!(Instant::now() < deadline, "after {checks} checks: {}", nagios.log());
@@ -167,7 +168,15 @@ fn nagios_pages_for_an_outage_but_not_for_a_restart() {
     };
     assert_eq!(
         Vec::from_iter(pages),
-        ["blind;Kafka outage;UNKNOWN", "orders;Kafka outage;CRITICAL"]
+        [
+            "blind;Kafka outage;UNKNOWN",
+            "orders;Kafka outage;CRITICAL",
+            "restarting;migration to KRaft;WARNING"
+        ]
+    );
+    assert!(
+        began.elapsed() >= Duration::from_secs(29),
+        "a short warning notifies no one"
     );
 }
 
@@ -187,6 +196,7 @@ fn readme_command_reports_the_stage_in_nagios() {
     ] {
         let held = HeldSimulation::at(phase);
         let command = example("README.md", "## Automation", "text").replace("9092", &held.port());
+        let command = command.replace("b1,b2,b3", "127.0.0.2,127.0.0.1");
         let host = "define host {\nuse generic-host\nhost_name b1\naddress 127.0.0.1\n}\n";
         let service = "define service {\nuse generic-service\nhost_name b1\nservice_description stage\n\
                        check_command brokers_migrated\ncheck_interval 1\nmax_check_attempts 1\n}\n";

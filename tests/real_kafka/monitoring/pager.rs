@@ -90,7 +90,7 @@ fn await_ok(nagios: &mut Nagios) {
         let services = nagios.services();
         let pager = services.iter().find(|it| value(it, "service_description") == PAGER);
         let output = pager.map(|it| value(it, "plugin_output")).unwrap_or_default();
-        require(output.starts_with("KRAFT OK - No outage. "), || output.to_owned())
+        require(output == "KRAFT OK - No outage.", || output.to_owned())
     });
 }
 
