@@ -105,6 +105,8 @@ pub struct Cluster {
     pub(crate) is_dynamic: bool,
     /// Delays the metadata migration although all brokers are ready.
     pub migration_delayed: bool,
+    /// Whether KRaft brokers keep the migration flag, as in some published procedures.
+    pub kraft_keeps_flag: bool,
     /// When all brokers became ready for the metadata migration.
     ready_since: Option<u64>,
     /// The latest result of [`Cluster::settle_partitions`], and what it depends on.
@@ -160,6 +162,7 @@ impl Cluster {
             kafka_4: false,
             is_dynamic: false,
             migration_delayed: false,
+            kraft_keeps_flag: false,
             ready_since: None,
             settled: None,
         };
@@ -325,7 +328,7 @@ impl Cluster {
     /// Value of `zookeeper.metadata.migration.enable`.
     pub(crate) fn migration_flag(&self, id: NodeId) -> bool {
         match self.brokers.get(&id) {
-            Some(broker) => broker.mode == Mode::Migration,
+            Some(broker) => broker.mode == Mode::Migration || broker.mode == Mode::Kraft && self.kraft_keeps_flag,
             None => self
                 .quorum
                 .controllers

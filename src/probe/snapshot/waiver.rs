@@ -21,6 +21,7 @@ pub enum Waiver {
     CoordinatorsLoaded,
     /// The service starts the node with a newer Java than that of its process.
     JavaSupported,
+    BrokerFlagOff,
     /// The brokers without a session can reach ZooKeeper, so their restart gives them one.
     BrokerHasSession,
     AuthorizerFits,

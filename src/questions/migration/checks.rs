@@ -17,6 +17,7 @@ use crate::rules::manual_steps::{
     BROKER_APIS, BROKER_FLAG, BROKERS, DRIVER_LOG, DYNAMIC_PASSWORDS, MIGRATION_ZNODE, NEW_CONFIGURATION, REPLICATION,
     STATE, ZOOKEEPER_BROKERS,
 };
+use crate::rules::migration::remedies::KEPT_FLAG;
 use crate::rules::settings::kraft_mode::{leave_zookeeper, move_to_kraft};
 
 pub(crate) const METADATA_MIGRATED: Check = check(Definition {
@@ -97,6 +98,7 @@ pub(crate) const BROKER_FLAG_OFF: Check = check(Definition {
     .config(leave_zookeeper)
     .stops(Pace::InTurn),
 })
+.acceptable(KEPT_FLAG)
 .start_excuses(Excuse::Doubt)
 .when(&RUNS_KRAFT_AND_NOT_COMBINED);
 

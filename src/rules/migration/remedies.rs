@@ -4,6 +4,8 @@ use crate::facts::control::must_give_up_controllers;
 use crate::framework::caution::{Caution, When};
 use crate::framework::question::Question;
 use crate::framework::remedy::{Alternative, Pace, Remedy, Targets};
+use crate::framework::risk::Risk;
+use crate::probe::snapshot::Waiver;
 use crate::rules::settings::changes::enter_migration_mode;
 
 const KEEP_TOPICS_UNCHANGED: &str = "Create or change topics before or after this rolling restart, not during it.";
@@ -66,3 +68,9 @@ pub(crate) const ACCEPT_RISK: Remedy = Remedy::new(
 )
 .when(When::Approved)
 .refers_to(|_| Question::gate("rollback"));
+
+/// One acceptance covers the file of a KRaft broker and the running broker, so that the migration can end with it.
+pub(crate) const KEPT_FLAG: Risk = Risk::of_failure(
+    Waiver::BrokerFlagOff,
+    "With the flag, a KRaft broker stops if one of its disks fails. Every later gate and stage needs this acceptance, too.",
+);

@@ -22,6 +22,7 @@ use crate::probe::snapshot::Waiver;
 use crate::rules::documentation;
 use crate::rules::manual_steps::{DIRECTORY_VERSION, JAAS_FILE, NEW_CONFIGURATION};
 use crate::rules::migration::formatted_disks::restore_old_format;
+use crate::rules::migration::remedies::KEPT_FLAG;
 use crate::rules::replicas::lost_disk::{self, BRING_DISK_BACK, RESTORE_META};
 use crate::rules::replicas::stray_records::STRAY_RECORDS;
 use crate::rules::server_file::consequences::with_consequences;
@@ -37,7 +38,7 @@ use crate::rules::server_file::{
 /// The checks in the order of their groups. A later group means nothing while an earlier one fails.
 pub(crate) static GROUPS: [&[Check]; 6] = [
     &[FITS_STEP],
-    &[IS_VALID],
+    &[IS_VALID, DROPS_FLAG],
     &[FITS_CLUSTER, DISK_FITS, FILE_READABLE, LISTENERS_OPEN],
     &[LOGINS_WORK, PEERS_REACHED],
     &[HAS_LOGINS],
@@ -153,6 +154,20 @@ const FITS_STEP: Check = check(Definition {
 })
 .acceptable(Risk::of_doubt(Waiver::FileFitsStep, MIGHT_FAIL))
 .acceptable_one_by_one(single_flaws!(mode::flaws, FAILS));
+
+const DROPS_FLAG: Check = check(Definition {
+    passed: "the file leaves no migration flag on a KRaft broker",
+    failed: "{node} would keep the migration flag{examples}",
+    because: "A KRaft broker doesn't need the migration flag. With it, the failure of a single disk stops the broker.",
+    source: "ReplicaManager.scala, Kafka 3.5 to 3.9",
+    ..rule!(
+        "file-drops-flag",
+        mode::kept_flag,
+        "number of migration flags",
+        CORRECT_FILE
+    )
+})
+.acceptable(KEPT_FLAG);
 
 const WRITE_FILE: Remedy = Remedy::new(
     "write-next-file",

@@ -33,9 +33,6 @@ fn step(file: NextFile<'_, '_>) -> Vec<Flaw> {
             vec![flaw.of_other_file(former_role(file))]
         }
         (Some(needed), _) if !allowed.contains(&mode) => vec![other_mode(file, *needed).without_way_past()],
-        (_, Some(Mode::KraftBroker)) if file.settings.is_true(MIGRATION_FLAG) => {
-            vec![file.must_go(MIGRATION_FLAG, " from the file of a KRaft broker")]
-        }
         // The later checks know what a mode needs, and also accept other ways to write it.
         (_, Some(_)) => Vec::new(),
         (_, None) => file
@@ -46,6 +43,13 @@ fn step(file: NextFile<'_, '_>) -> Vec<Flaw> {
             .filter_map(|edit| due(file, edit))
             .collect(),
     }
+}
+
+/// Kafka starts a KRaft broker that keeps the migration flag.
+pub(crate) fn kept_flag(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let is_kraft = file.view.proposal.mode == Some(Mode::KraftBroker) && file.settings.mode() == Mode::KraftBroker;
+    let is_kept = is_kraft && file.settings.is_true(MIGRATION_FLAG);
+    Vec::from_iter(is_kept.then(|| file.must_go(MIGRATION_FLAG, " from the file of a KRaft broker")))
 }
 
 /// Reports an edit of the step that the file lacks. Any new value counts as the edit, and a line that Kafka ignores can

@@ -1,13 +1,13 @@
 //! A playbook with the three lines of `docs/automation.md` breaks at some point, and then runs again unchanged.
 //! `tests/real_kafka/loops/failed_starts.rs` does that on real hosts.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_check::engine::gate::Arguments;
 use kraft_check::facts::subject::Subject;
 use kraft_check::kafka::server_properties::{Meta, ServerProperties};
 use kraft_check::probe::snapshot::trial::{Directory, DirectoryContent, DiskUsage, Host, NodeProcess, Trial};
-use kraft_check::probe::snapshot::{Incarnation, NodeId, Snapshot};
+use kraft_check::probe::snapshot::{Incarnation, NodeId, Snapshot, Waiver};
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::health::node::node_health;
 use kraft_check::questions::migration::complete::{Options, evaluate_with};
@@ -20,7 +20,9 @@ use support::random::sample;
 use support::simulated::cluster;
 use support::simulated::situations::{Addresses, BROKERS, CONTROLLERS, snapshot};
 
+use crate::harness::acceptance::printed_acceptances;
 use crate::harness::gates::{gate, rollback, upgrade};
+use crate::unknown::hidden::every_fault;
 use crate::verdicts::restart::step_by_start::in_phase;
 
 const PAUSE_MS: u64 = 10_000;
@@ -126,6 +128,8 @@ struct Play {
     former_processes: BTreeMap<NodeId, Incarnation>,
     /// The nodes whose running process the play has stopped.
     stopped: Vec<NodeId>,
+    /// The values of `--accept` in all three lines.
+    accepted: BTreeSet<Waiver>,
     log: Vec<String>,
 }
 
@@ -145,6 +149,7 @@ impl Play {
             cluster,
             former_processes: BTreeMap::new(),
             stopped: Vec::new(),
+            accepted: BTreeSet::new(),
             log: Vec::new(),
         };
         play.former_processes = rolling_restart::running_processes(&play.look().await);
@@ -157,6 +162,7 @@ impl Play {
         let mut snapshot = snapshot.expect("a snapshot");
         snapshot.expected.brokers = None;
         snapshot.expected.any_order = true;
+        snapshot.expected.accepted = self.accepted.clone();
         snapshot.expected.former_processes = self.former_processes.clone();
         snapshot
     }
@@ -328,6 +334,53 @@ async fn migration_continues() {
     break_and_repeat(Step::Stage(1), &in_phase("quorum-up")).await;
     break_and_repeat(Step::Stage(2), &in_phase("metadata-copied")).await;
     break_and_repeat(Step::Stage(3), &in_phase("broker-3-on-kraft")).await;
+}
+
+/// Adds each acceptance that a gate prints to all three lines. Returns them, or `None` if a gate stays closed. A line
+/// after an open gate must never hang.
+async fn migrate_with_acceptances(cluster: Cluster) -> Option<BTreeSet<Waiver>> {
+    let mut play = Play::new(Step::Stage(1), cluster).await;
+    for (position, order) in [(1, BROKERS), (2, BROKERS), (3, CONTROLLERS)] {
+        play.step = Step::Stage(position);
+        for id in order {
+            let mut report = play.line_before(id, play.look().await);
+            for _ in 0..QUESTIONS_MAX {
+                if !report.verdict.is_yes() {
+                    play.accepted.extend(printed_acceptances(&report));
+                    play.cluster.advance(PAUSE_MS);
+                    report = play.line_before(id, play.look().await);
+                }
+            }
+            if !report.verdict.is_yes() {
+                return None;
+            }
+            play.stop(id, &order);
+            play.cluster = play.with_started(id);
+            play.cluster.advance(PAUSE_MS);
+            play.wait(|play, snapshot| play.line_after(Some(subject(id)), &snapshot))
+                .await;
+        }
+        play.wait(|play, snapshot| play.line_after(None, &snapshot)).await;
+    }
+    Some(play.accepted)
+}
+
+#[tokio::test(start_paused = true)]
+async fn printed_acceptances_carry_to_the_end_of_the_migration() {
+    let mut keeps_flag = in_phase("quorum-up");
+    keeps_flag.kraft_keeps_flag = true;
+    assert_eq!(
+        migrate_with_acceptances(keeps_flag).await,
+        Some([Waiver::BrokerFlagOff].into())
+    );
+    let mut faults = every_fault();
+    faults.retain(|(node, _)| [1, 3001].contains(node));
+    for (node, fault) in sample(&faults).copied() {
+        let mut cluster = in_phase("quorum-up");
+        cluster.faults.add(NodeFault { node, fault });
+        println!("{node}={fault:?}");
+        println!("{:?}", migrate_with_acceptances(cluster).await);
+    }
 }
 
 #[tokio::test(start_paused = true)]
