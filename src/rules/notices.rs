@@ -195,8 +195,17 @@ const CONTROLLER_REPLACED: Notice = Notice {
     id: "controller-replaced",
     bearing: Bearing::Effect,
     harm: Harm::Unrelated,
-    find: |view, _| {
-        let remarks = view.replaced_controllers().map(|(id, node, error)| {
+    find: |view, occasion| {
+        // A controller that is about to start is no voter yet.
+        let is_asked = |id| {
+            occasion
+                .nodes
+                .iter()
+                .chain(&view.proposal.file_of)
+                .any(|it| it.id() == Some(id))
+        };
+        let others = view.replaced_controllers().filter(|(id, ..)| !is_asked(*id));
+        let remarks = others.map(|(id, node, error)| {
             let clause = format!(
                 "controller {id} ({}) isn't a voter and can't be reached: {}. Remove its address if it was replaced",
                 node.endpoint, error.message

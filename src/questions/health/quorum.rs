@@ -43,9 +43,11 @@ pub(crate) const EVEN_VOTERS: Notice = Notice {
     id: "even-voters",
     bearing: Bearing::Effect,
     harm: Harm::Unrelated,
-    find: |view, _| {
+    find: |view, occasion| {
         let count = view.voters.len();
-        if count == 0 || !count.is_multiple_of(2) || !is_dynamic(view).is_proven() {
+        let mut asked = occasion.nodes.iter().chain(&view.proposal.file_of);
+        let adds_voter = asked.any(|node| matches!(node, Subject::Controller(id) if !view.voters.contains(id)));
+        if count == 0 || adds_voter || !count.is_multiple_of(2) || !is_dynamic(view).is_proven() {
             return Vec::new();
         }
         // A quorum with two voters can't lose one.

@@ -22,18 +22,17 @@ pub(crate) const COORDINATORS_LOADED: Check = check(Definition {
     span: Span::Always,
     assertion: IS_LOADING.is(false),
     failure: Failure::Problem(Severity::Error),
-    predicate: "serve their groups and transactions",
-    passed: "{node} serves its groups and transactions",
+    predicate: "load no groups or transactions",
+    passed: "{node} isn't loading groups or transactions",
     failed: "{node} is still loading, and refuses some clients{examples}",
-    unknown: "can't tell whether {node} serves its groups and transactions",
+    unknown: "can't tell whether {node} is loading groups or transactions",
     because: "The next restart can move these partitions again, before their clients are back.",
     source: "ListGroups and ListTransactions: COORDINATOR_LOAD_IN_PROGRESS; observed on 3.9.2 and 4.4.0",
     manual_steps: &[LOADED_PARTITIONS],
     remedy: Remedy::new(
         "wait-for-coordinators",
-        "Wait, and don't restart a broker, which begins the load again. If it takes minutes, the log cleaner \
-         probably no longer compacts __consumer_offsets or __transaction_state: search log-cleaner.log of \
-         {nodes} for errors.",
+        "Wait, and don't restart a broker, which begins the load again. If it takes minutes, search \
+         server.log of {nodes} for a failed load, which only a restart ends, and log-cleaner.log for errors.",
     )
     .kind(RemedyKind::Wait),
 })

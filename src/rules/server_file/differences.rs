@@ -1,20 +1,23 @@
 //! How the file differs from the one with which the node has started, apart from the changes of the step.
 
 use crate::facts::mode::running_mode;
-use crate::facts::subject::join_first;
+use crate::facts::subject::{Subject, join_first};
 use crate::facts::truth::Truth;
+use crate::facts::values::BrokerSetting;
 use crate::kafka::model::ReportedSetting;
 use crate::kafka::server_properties::image::is_of_jvm;
 use crate::kafka::server_properties::is_name;
 use crate::kafka::server_properties::settings::{
-    BROKER_ID, CLUSTER_ID, CONTROL_PLANE_LISTENER, CONTROLLER_LISTENERS, CONTROLLER_MECHANISM, FROM_IMAGE,
-    ID_GENERATION, Line, Mode, NODE_ID, PROTOCOL_MAP, RESERVED_ID_MAX, items, of_listener, place,
+    AUTHORIZER, BROKER_ID, CLUSTER_ID, CONTROL_PLANE_LISTENER, CONTROLLER_LISTENERS, CONTROLLER_MECHANISM, FROM_IMAGE,
+    ID_GENERATION, Line, Mode, NODE_ID, PROTOCOL_MAP, RESERVED_ID_MAX, STANDARD_AUTHORIZER, items, of_listener, place,
 };
 use crate::probe::snapshot::trial::Trait;
 use crate::rules::server_file::access::other_values;
 use crate::rules::server_file::logins::default_scram_user;
 use crate::rules::server_file::same_effect::has_same_effect;
 use crate::rules::server_file::{NextFile, QUORUM};
+use crate::rules::settings::controllers::broker_settings;
+use crate::rules::settings::reported::broker_configs;
 
 /// Kafka reports both of these settings, whichever of them the file has.
 const SYNONYMS: [&str; 2] = [NODE_ID, BROKER_ID];
@@ -45,7 +48,7 @@ pub(crate) fn differences(file: NextFile<'_, '_>) -> Vec<String> {
         .settings
         .lines
         .iter()
-        .filter(|line| matters(&line.name))
+        .filter(|line| matters(&line.name) && !follows_brokers(file, line))
         .filter_map(|line| describe_change(file, &running, line));
     let removed = running
         .iter()
@@ -116,6 +119,15 @@ fn is_of_step(file: NextFile<'_, '_>, name: &str) -> bool {
         || !file.settings.mode().uses_quorum() && former_controller_listeners(file).iter().any(is_to_controllers)
         || file.settings.mode().is_kraft() && [ID_GENERATION, RESERVED_ID_MAX].contains(&name)
         || name.starts_with("zookeeper.") && !file.settings.mode().uses_zookeeper()
+}
+
+/// Whether the line gives a controller what the brokers have, as kraft-check asks for.
+fn follows_brokers(file: NextFile<'_, '_>, line: &Line) -> bool {
+    let is_same = |it: &BrokerSetting<'_>| it.setting.name == line.name && it.known_value() == line.value;
+    let adds_authorizer = line.name == AUTHORIZER
+        && line.value.as_deref() == Some(STANDARD_AUTHORIZER)
+        && broker_configs(file.view).is_ok_and(|it| it.value(AUTHORIZER).is_some_and(|class| !class.is_empty()));
+    matches!(file.node, Subject::Controller(_)) && (adds_authorizer || broker_settings(file.view).iter().any(is_same))
 }
 
 fn former_control_plane(file: NextFile<'_, '_>) -> Option<String> {
