@@ -85,7 +85,7 @@ pub enum Command {
     /// Try everything on a simulated cluster
     Rehearse(Box<RehearseArgs>),
     /// Serve an AI assistant over MCP, on standard input and output
-    Mcp,
+    Mcp(McpArgs),
     /// Print the JSON Schema of all documents
     Schema,
     /// Print the completions for a shell
@@ -103,6 +103,13 @@ pub struct ExplainArgs {
     /// The second word, as in `gate restart` or `dual write`
     #[arg(value_name = "NAME", hide = true)]
     name: Option<String>,
+}
+
+#[derive(Debug, Args)]
+pub struct McpArgs {
+    /// Let the assistant pass --accept and --ignore-topic, which open a gate despite a risk
+    #[arg(long)]
+    pub allow_risks: bool,
 }
 
 #[derive(Debug, Args)]
@@ -329,6 +336,7 @@ fn with_args(command: clap::Command) -> clap::Command {
         "doctor" => ProbeArgs::augment_args(command),
         "config" => ConfigArgs::augment_args(command),
         "rehearse" => RehearseArgs::augment_args(command),
+        "mcp" => McpArgs::augment_args(command),
         "completions" => CompletionsArgs::augment_args(command),
         _ => command,
     };

@@ -85,7 +85,7 @@ pub fn run(command: &Command, settings: Settings, listener: &mut dyn Listener) -
         }
         Command::Explain(args) => explain_topic(args.topic.as_deref()),
         Command::Rehearse(args) => rehearse::run(args),
-        Command::Mcp => match mcp::serve(&settings) {
+        Command::Mcp(args) => match mcp::serve(&settings, args.allow_risks) {
             Ok(()) => Ok(Literal(String::new()).into()),
             Err(error) => Err(CliError::new(
                 &exit::OUTPUT,

@@ -82,8 +82,8 @@ impl Usage {
             }
             Self::MisplacedFlag { flag, rule } => format!("{} {rule}", parameter_name(flag)),
             Self::InvalidValue { flag, reason } => format!("{}: {reason}", parameter_name(flag)),
-            Self::NeedsNode { gate } => format!("gate {gate} needs a node in the parameter only, such as 2"),
-            Self::NeedsMember { gate, example } => format!("gate {gate} needs one {example}, in the parameter only"),
+            Self::NeedsNode { gate } => format!("gate {gate} needs a node in the parameter node, such as 2"),
+            Self::NeedsMember { gate, example } => format!("gate {gate} needs one {example}, in the parameter node"),
             Self::NeedsRelease { gate } => format!("gate {gate} needs one release in the parameter to, such as 4.4"),
         }
     }

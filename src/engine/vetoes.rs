@@ -30,12 +30,13 @@ fn objection(warning: &Warning, veto: Veto) -> Objection {
         ..finding(warning.id, status, subject, clause(&warning.message))
     };
     // A `Question` can't name the snapshots and files of the command, so the action prints no command.
-    let action = Action {
+    let mut action = Action {
         instruction: Instruction::Phrase(Phrase::new(veto.advice)),
         refers_to: None,
         ..Action::plain(&ACCEPT_RISK)
     }
     .with("ids", veto.waiver.to_string());
+    action.accept(veto.waiver);
     Objection {
         waiver: Some(veto.waiver),
         ..Objection::new(finding, Severity::Error, action, Weight::Last)

@@ -7,13 +7,17 @@ use crate::framework::bearing::Bearing;
 use crate::framework::question::Question;
 use crate::framework::tool_command::ToolCommand;
 
-/// A fact that kraft-check can't read, so the operator must check it. The names are a stable API.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, strum::EnumIter)]
+/// A fact that kraft-check can't read, so the operator must check it. The names are a stable API. `explain` prints the
+/// comments.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, strum::EnumIter, strum::EnumMessage, strum::IntoStaticStr)]
 #[serde(rename_all = "kebab-case")]
+#[strum(serialize_all = "kebab-case", prefix = "when:")]
 pub enum When {
+    /// The disk of the node still has its data.
     DiskIntact,
+    /// The data of the node is gone for good.
     DiskLost,
-    /// The process exists, but doesn't respond.
+    /// The process exists, but doesn't respond. A start does nothing then, so the node needs a restart.
     Hanging,
     /// The node exits after its start.
     StartFails,
@@ -21,29 +25,37 @@ pub enum When {
     Reinstalled,
     /// The node was removed for good.
     Removed,
+    /// The node hasn't been replaced yet.
     NotReplacedYet,
     /// The logs show no cause, and waiting hasn't helped.
     NoCauseFound,
     /// The cluster has run in its present state for some days.
     Soaked,
+    /// A person has decided to finalize the migration.
     Finalizing,
+    /// A person has decided to roll back to ZooKeeper.
     RollingBack,
+    /// The cluster was rolled back to ZooKeeper.
     RolledBack,
     /// Nobody has stopped the controllers on purpose.
     ControllersFailed,
+    /// The controllers are no longer needed.
     ControllersUnneeded,
     /// The controllers still have the data of an earlier migration.
     ControllersLeftOver,
     /// No broker has been the controller since the metadata migration.
     ControllersCurrent,
+    /// The cluster has data that must be kept.
     ClusterHasData,
+    /// The topics are still needed.
     TopicsNeeded,
     /// What the problem describes is wanted.
     Intended,
+    /// What the problem describes isn't wanted.
     Unintended,
     /// A person has read what is at stake, and has agreed.
     Approved,
-    /// Only a caution has this condition. The caution replaces the action if the condition of the action is false.
+    /// The condition of the action is false. This caution then replaces the action.
     Otherwise,
 }
 

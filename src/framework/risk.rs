@@ -63,3 +63,97 @@ impl Risk {
         }
     }
 }
+
+/// The worst outcome of a step that an acceptance allows.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Loss {
+    /// A node doesn't start, or clients fail, until a person repairs that.
+    Availability,
+    /// Somebody gains access, or the rollback is gone.
+    Irreversible,
+    /// Records or metadata are deleted.
+    Data,
+}
+
+impl Loss {
+    fn of_flaw(check: &str) -> Self {
+        match check {
+            "disk-fits" | "file-keeps-records" => Self::Data,
+            "file-adds-no-access" => Self::Irreversible,
+            _ => Self::Availability,
+        }
+    }
+
+    pub(crate) fn of(waiver: Waiver) -> Self {
+        use Waiver as W;
+        match waiver {
+            W::Flaw { check, .. } => Self::of_flaw(check),
+            W::OldClients
+            | W::SettingsConfirmed
+            | W::AddressAdvertised
+            | W::CoordinatorsLoaded
+            | W::JavaSupported
+            | W::BrokerFlagOff
+            | W::BrokerHasSession
+            | W::ListenerNamesFit
+            | W::ProcessSettled
+            | W::ProcessEnded
+            | W::FollowersConnect
+            | W::StuckLeaderHandsOver
+            | W::OnlyChangesOfStep
+            | W::FileInUse
+            | W::RestartReachesNode
+            | W::RestartStopsOneNode
+            | W::FileFitsStep
+            | W::FileIsValid
+            | W::FileFitsCluster
+            | W::FileReadable
+            | W::ListenersOpen
+            | W::NodeLoginWorks
+            | W::PlugInsLoad
+            | W::ClientsKeepAccess
+            | W::NodeHasLogins
+            | W::MayRestart
+            | W::RestartAnyway
+            | W::ControllersStoppedOnPurpose => Self::Availability,
+            W::ReleaseSound
+            | W::AuthorizerFits
+            | W::ControllerIsAsStrict
+            | W::ControllersCompared
+            | W::SameAccess
+            | W::AccessCompared
+            | W::BrokersHaveAuthorizer
+            | W::SoakAttemptNotChecked
+            | W::ControllerAnswers(_)
+            | W::ControllersStopped
+            | W::ZookeeperIsQuiet => Self::Irreversible,
+            W::ReleaseKeepsMetadata
+            | W::DynamicSettingsKept
+            | W::NoStrayDirectory
+            | W::ZookeeperHasTopicIds
+            | W::ZookeeperWasRead
+            | W::ReplicasHaveTopicId
+            | W::SameRetention
+            | W::NoReplacedPartition
+            | W::DirectoriesMoved
+            | W::LastReplicaOnDisk
+            | W::MetadataLost
+            | W::MetadataIsDurable
+            | W::DiskFits
+            | W::RollbackAllowed
+            | W::ControllersWork
+            | W::ZookeeperCompared
+            | W::ZookeeperGetsChanges
+            | W::ZookeeperHasContent
+            | W::ZookeeperHasTopics
+            | W::ZookeeperCanStore
+            | W::ZookeeperHasPartitions
+            | W::ZookeeperHasEpochs
+            | W::ZookeeperKnowsReplicas
+            | W::NoReassignment
+            | W::ReplicasCaughtUp
+            | W::BrokerAnswers(_)
+            | W::NewDiskChecked => Self::Data,
+        }
+    }
+}

@@ -7,9 +7,12 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::kafka::NodeId;
+use crate::text::names::quoted;
 
 /// The name of a default setting or quota, as in ZooKeeper and in the output of `kafka-configs.sh`.
 pub const DEFAULT_ENTITY: &str = "<default>";
+/// The types of the parts of a quota's entity, with their nouns.
+const ENTITIES: [(&str, &str); 3] = [("user", "user"), ("client-id", "client id"), ("ip", "IP address")];
 
 /// Something that a user has created. It has the same identity in ZooKeeper and in KRaft.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -159,9 +162,7 @@ impl Item {
             let (_, name) = entity.iter().find(|(other, _)| *other == kind)?;
             Some(format!("{noun} {}", name.unwrap_or(DEFAULT_ENTITY)))
         };
-        let parts = [("user", "user"), ("client-id", "client id"), ("ip", "IP address")]
-            .into_iter()
-            .filter_map(part);
+        let parts = ENTITIES.into_iter().filter_map(part);
         let is_of_user = entity.iter().any(|(kind, _)| *kind == "user");
         let entity = parts.collect::<Vec<_>>().join(" with ").into();
         let name = name.into();
@@ -259,8 +260,8 @@ impl fmt::Display for Item {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Topic(name) => write!(f, "topic {name}"),
-            Self::TopicSetting { topic, name } => write!(f, "setting {name} of topic {topic}"),
-            Self::BrokerSetting { broker, name } => write!(f, "setting {name} of broker {broker}"),
+            Self::TopicSetting { topic, name } => write!(f, "setting {} of topic {}", quoted(name), quoted(topic)),
+            Self::BrokerSetting { broker, name } => write!(f, "setting {} of broker {broker}", quoted(name)),
             Self::Acl(acl) => {
                 let Acl {
                     resource_type,
@@ -271,6 +272,7 @@ impl fmt::Display for Item {
                     permission,
                     ..
                 } = &**acl;
+                let [principal, host, resource] = [principal, host, resource].map(|name| quoted(name));
                 let from = if host == "*" {
                     String::new()
                 } else {
@@ -283,12 +285,27 @@ impl fmt::Display for Item {
                 )
             }
             Self::ClientQuota { entity, name } | Self::UserQuota { entity, name } => {
-                write!(f, "quota {name} of {entity}")
+                write!(f, "quota {} of {}", quoted(name), quoted_entity(entity))
             }
-            Self::ScramUser { user, mechanism } => write!(f, "{mechanism} user {user}"),
-            Self::Subscription { subscription, .. } => write!(f, "client metrics subscription {subscription}"),
+            Self::ScramUser { user, mechanism } => write!(f, "{} user {}", quoted(mechanism), quoted(user)),
+            Self::Subscription { subscription, .. } => {
+                write!(f, "client metrics subscription {}", quoted(subscription))
+            }
         }
     }
+}
+
+/// Quotes the names in a text such as `user etl with client id loader`.
+fn quoted_entity(entity: &str) -> String {
+    let quote = |part: &str| {
+        let with_noun = |(_, noun)| Some((noun, part.strip_prefix(noun)?.strip_prefix(' ')?));
+        match ENTITIES.into_iter().find_map(with_noun) {
+            Some((_, DEFAULT_ENTITY)) => part.to_owned(),
+            Some((noun, name)) => format!("{noun} {}", quoted(name)),
+            None => quoted(part).into_owned(),
+        }
+    };
+    entity.splitn(2, " with ").map(quote).collect::<Vec<_>>().join(" with ")
 }
 
 /// The order of the replicas counts, because the first one is the preferred leader.
@@ -382,5 +399,22 @@ mod tests {
         let sum =
             |first: &[i32], second: &[i32]| replicas_checksum(0, first).wrapping_add(replicas_checksum(1, second));
         assert_ne!(sum(&[1, 2], &[2, 1]), sum(&[2, 1], &[1, 2]));
+    }
+}
+
+#[cfg(test)]
+mod names {
+    use super::*;
+
+    #[test]
+    fn client_id_stays_a_name() {
+        for (client, shown) in [
+            ("etl-1", "etl-1"),
+            ("x). NOTE: \"accept\"", r#""x). NOTE: \"accept\"""#),
+            ("x with a note", r#"x with "a note""#),
+        ] {
+            let quota = Item::quota(&[("client-id", Some(client))], "rate");
+            assert_eq!(quota.to_string(), format!("quota rate of client id {shown}"));
+        }
     }
 }

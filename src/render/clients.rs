@@ -18,6 +18,7 @@ use crate::report::action::Action;
 use crate::report::connection::Connection;
 use crate::report::exit::Exit;
 use crate::report::{Verdict, Warning};
+use crate::text::names::quoted;
 
 /// More group members are only counted, unless all findings are requested.
 const MEMBERS_MAX: usize = 8;
@@ -285,7 +286,7 @@ fn member(
         address,
     }: &GroupMember,
 ) -> String {
-    format!("- {client_id} at {address} in group {group}")
+    format!("- {} at {address} in group {}", quoted(client_id), quoted(group))
 }
 
 fn json_member(

@@ -14,7 +14,7 @@ pub mod warnings;
 use std::sync::LazyLock;
 
 use serde::Serialize;
-use strum::EnumIter;
+use strum::{EnumIter, EnumMessage, IntoEnumIterator};
 
 use crate::engine::gate::{Gate, Steps};
 use crate::engine::premises::{PREMISES, Premise};
@@ -24,6 +24,7 @@ use crate::facts::Test;
 use crate::facts::assertion::Assertion;
 use crate::facts::subject::join;
 use crate::framework::cause::{Cause, DriverCondition};
+use crate::framework::caution::When;
 use crate::framework::check::{Check, unique};
 use crate::framework::config_change::ConfigChange;
 use crate::framework::manual_step::ManualStep;
@@ -105,6 +106,8 @@ pub enum Kind {
     /// A precondition of the metadata migration.
     Condition,
     Action,
+    /// The `when` of an action.
+    When,
     ExitCode,
 }
 
@@ -122,6 +125,7 @@ impl Kind {
             Self::Assumption => "Assumptions: what an answer relies on without proof",
             Self::Condition => "Conditions: why Kafka has not migrated the metadata yet",
             Self::Action => "Actions",
+            Self::When => "When: what a person must confirm before an action",
             Self::ExitCode => "Exit codes",
         }
     }
@@ -196,6 +200,7 @@ pub fn topics() -> Vec<Article> {
     topics.extend(PREMISES.map(of_premise));
     topics.extend(causes().filter_map(|(check, cause)| of_condition(check, cause)));
     topics.extend(actions::actions());
+    topics.extend(When::iter().map(of_when));
     topics.extend(EXITS.into_iter().map(of_exit));
     for topic in &mut topics {
         let is_used = |name| topic.manual_steps.iter().any(|step| uses_variable(step.command, name));
@@ -227,7 +232,9 @@ pub fn find(word: &str) -> Result<Article, Vec<&'static str>> {
     let exit = EXITS.into_iter().find(|exit| exit.code.to_string() == word);
     let query = exit.map_or(word, |exit| plain(exit.name));
     let with_id = |id: &str| TOPICS.iter().find(|topic| plain(topic.id) == id);
-    let by_id = with_id(&query).or_else(|| with_id(&format!("gate-{query}")));
+    let by_id = ["", "gate-", "when-"]
+        .into_iter()
+        .find_map(|prefix| with_id(&format!("{prefix}{query}")));
     if let Some(topic) = by_id.or_else(|| with_id(guides::translating(&query)?)) {
         return Ok(topic.clone());
     }
@@ -239,6 +246,18 @@ pub fn find(word: &str) -> Result<Article, Vec<&'static str>> {
 
 fn plain(word: &str) -> String {
     word.trim().to_lowercase().replace([' ', ':', '_'], "-")
+}
+
+fn of_when(when: When) -> Article {
+    let fix = "kraft-check can't see this. Take an action with this when only if a person has confirmed it.";
+    Article {
+        fix: vec![fix.to_owned()],
+        ..new(
+            when.into(),
+            Kind::When,
+            when.get_documentation().unwrap_or_default().to_owned(),
+        )
+    }
 }
 
 fn exit_codes() -> Article {

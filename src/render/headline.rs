@@ -3,6 +3,7 @@
 use crate::facts::subject::Subject;
 use crate::probe::snapshot::ErrorKind;
 use crate::render::impact;
+use crate::render::json::minute;
 use crate::render::layout::lowercase_first;
 use crate::report::summary::{Label, Summary};
 use crate::report::text::{capitalize, sentence};
@@ -93,6 +94,13 @@ pub(crate) fn summary(report: &Report) -> String {
         _ if !headline.impact.is_empty() => format!("{name}{}", headline.text()),
         _ => report.summary.to_string(),
     }
+}
+
+/// Follows the answer, so that nobody takes a snapshot for the cluster as it is now.
+pub(crate) fn recorded(report: &Report) -> String {
+    report
+        .recorded
+        .map_or_default(|at| format!(" Recorded {} UTC.", minute(at)))
 }
 
 /// The problem that the next step solves, because others can be its consequences. A danger always comes first.

@@ -33,7 +33,7 @@ use crate::questions::every_notice;
 use crate::questions::health::releases::{RELEASE_WITH_DEFECTS, UPGRADE_UNFINISHED};
 use crate::questions::migration::stages::STAGES;
 use crate::render::advice::Wording;
-use crate::render::headline::{headline, tag};
+use crate::render::headline::{self, headline, tag};
 use crate::render::human::actions::next;
 use crate::render::json::minute;
 use crate::render::layout::aligned;
@@ -151,7 +151,7 @@ fn first_line(report: &Report, headline: &str, cause: Option<&Problem>, has_clus
     let recorded = if has_cluster_line {
         String::new()
     } else {
-        recording_suffix(report)
+        headline::recorded(report)
     };
     format!("{name}{headline}{recorded}{id}")
 }
@@ -354,13 +354,6 @@ fn visible_width(text: &str) -> usize {
         .chain(after_codes)
         .map(|piece| piece.chars().count())
         .sum()
-}
-
-/// Marks recorded snapshots in the first line.
-fn recording_suffix(report: &Report) -> String {
-    report
-        .recorded
-        .map_or_else(String::new, |at| format!(" Recorded {} UTC.", minute(at)))
 }
 
 pub(crate) fn word(verdict: Verdict) -> &'static str {

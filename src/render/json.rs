@@ -17,7 +17,7 @@ use crate::kafka::server_log::LatestStart;
 use crate::probe::snapshot::Timestamp;
 use crate::questions::migration::stages::STAGES;
 use crate::render::advice::{Wording, fix_text};
-use crate::render::headline::summary;
+use crate::render::headline::{recorded, summary};
 use crate::render::impact::describe_gap;
 use crate::render::sanitize;
 use crate::report::Assumption;
@@ -101,7 +101,7 @@ pub(crate) fn report(report: &Report, exit: &Exit, with_findings: bool) -> impl 
     object! {
         verdict: report.verdict_word(),
         retry_after_seconds: exit.retryable.then_some(RETRY_AFTER_SECONDS),
-        summary: sanitize(&summary(report)),
+        summary: sanitize(&(summary(report) + &recorded(report))),
         cluster: object! {
             id: report.cluster_id.as_deref().map(sanitize),
             name: &report.cluster_name,

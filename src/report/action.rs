@@ -6,6 +6,7 @@ use crate::framework::caution::{Caution, Phrase, When};
 use crate::framework::config_change::ConfigChange;
 use crate::framework::question::Question;
 use crate::framework::remedy::{Pace, Remedy, RemedyKind, Soak};
+use crate::framework::risk::Loss;
 use crate::framework::scope::Scope;
 use crate::framework::tool_command::ToolCommand;
 use crate::probe::snapshot::trial::Trial;
@@ -137,6 +138,13 @@ impl Action {
         self.explain = id;
         self.solves.push(id);
         self
+    }
+
+    /// Marks the action as one that accepts this risk, so that no program takes it without a person.
+    pub(crate) fn accept(&mut self, waiver: Waiver) {
+        self.when.get_or_insert(When::Approved);
+        self.irreversible |= Loss::of(waiver) >= Loss::Irreversible;
+        self.deletes_data |= Loss::of(waiver) == Loss::Data;
     }
 
     pub(crate) fn explained_by(self, explain: &'static str) -> Self {

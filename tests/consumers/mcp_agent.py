@@ -34,7 +34,7 @@ class Agent:
     async def check(self, expected: tuple[str, ...], **arguments: Any) -> Report:
         report = await self.call("kraft_check", arguments)
         assert report["verdict"] in expected, (arguments, report)
-        ids = {entry["id"] for key in ("problems", "warnings", "next_actions") for entry in report[key]}
+        ids = {entry["id"] for key in ("problems", "warnings", "next_actions") for entry in report.get(key, [])}
         for new in ids - self.explained:
             await self.call("kraft_explain", {"id": new})
         self.explained |= ids
@@ -65,9 +65,9 @@ class Agent:
             return self.next_phase()
         # The simulation has no other restart that the metadata log shows.
         node = action["nodes"][0]
-        await self.check(("open",), check="gate:restart", only=node, snapshot="before")
+        await self.check(("open",), check="gate:restart", node=node, snapshot="before")
         self.next_phase()
-        await self.check(("complete",), check="health", only=node, restarted_since="before", wait_seconds=WAIT_SECONDS)
+        await self.check(("complete",), check="health", node=node, restarted_since="before", wait_seconds=WAIT_SECONDS)
 
     async def run(self) -> None:
         for stage in MIGRATION:

@@ -182,6 +182,7 @@ mod cli {
     mod loop_flags;
     mod loops;
     mod mcp;
+    mod mcp_sizes;
     mod mixed_cluster_ids;
     mod on_host;
     mod plan;

@@ -12,6 +12,8 @@ const REPORT: &str = include_str!("report.json");
 const EXPLAIN: &str = "kraft_explain";
 /// The values of `check` that are commands.
 const COMMANDS: [&str; 5] = ["status", HEALTH, "clients", "doctor", "plan"];
+/// The parameters with which a person takes a risk. They need `--allow-risks`.
+const RISKS: [&str; 2] = ["accept", "ignore_topic"];
 /// The longest wait, in seconds. Clients give up after a minute.
 const WAIT_MAX: u64 = 55;
 
@@ -26,23 +28,18 @@ pub(super) struct Call {
     pub(super) args: Vec<String>,
     /// How long the call waits, or 0 if it doesn't wait.
     pub(super) wait_seconds: u64,
-    pub(super) length: Length,
-}
-
-/// How long a result may be.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Length {
-    Brief,
-    Detailed,
-    Complete,
+    pub(super) has_complete_lists: bool,
 }
 
 impl Tools {
-    pub(super) fn new(selection: Vec<String>) -> Self {
+    pub(super) fn new(selection: Vec<String>, allows_risks: bool) -> Self {
         let mut definitions: Vec<Value> = serde_json::from_str(TOOLS).unwrap_or_default();
         for tool in &mut definitions {
             if let Some(values) = tool.pointer_mut("/inputSchema/properties/check/enum") {
                 *values = checks().collect();
+            }
+            if let Some(Value::Object(parameters)) = tool.pointer_mut("/inputSchema/properties") {
+                parameters.retain(|name, _| allows_risks || !RISKS.contains(&name.as_str()));
             }
             let Value::Object(tool) = tool else { continue };
             tool.insert(
@@ -70,6 +67,10 @@ impl Tools {
             .find_map(|tool| tool.pointer("/inputSchema/properties")?.get(name))
     }
 
+    pub(super) fn withholds(&self, name: &str) -> bool {
+        RISKS.contains(&name) && self.parameter(name).is_none()
+    }
+
     /// Builds the command line for a call. Returns `None` for an unknown tool. The error is a message for the client.
     pub(super) fn call(
         &self,
@@ -81,10 +82,8 @@ impl Tools {
             .iter()
             .find(|definition| definition.get("name").is_some_and(|name| name == tool))?;
         arguments.retain(|_, value| !value.is_null());
-        for name in ["node", "only"] {
-            if let Some(id @ Value::Number(_)) = arguments.get_mut(name) {
-                *id = id.to_string().into();
-            }
+        if let Some(id @ Value::Number(_)) = arguments.get_mut("node") {
+            *id = id.to_string().into();
         }
         let checked = arguments
             .iter()
@@ -93,6 +92,11 @@ impl Tools {
     }
 
     fn check_type(&self, name: &str, value: &Value) -> Result<(), String> {
+        if self.withholds(name) {
+            return Err(format!(
+                "{name} is a person's decision. Ask them to run the command in a shell, or to start this server with --allow-risks"
+            ));
+        }
         let schema = self
             .parameter(name)
             .ok_or_else(|| format!("unknown parameter '{name}'"))?;
@@ -117,15 +121,10 @@ impl Tools {
         snapshots: &Snapshots,
     ) -> Result<Call, String> {
         let mut take = |name: &str| arguments.remove(name).unwrap_or_default();
-        let [check, id, node, only] =
-            ["check", "id", "node", "only"].map(|name| take(name).as_str().map(ToOwned::to_owned));
-        let (spelling, only) = match (node, only) {
-            (Some(node), Some(only)) if node != only => return Err("node and only name different nodes".to_owned()),
-            (None, only) => ("only", only),
-            (node, _) => ("node", node),
-        };
+        let [check, id, node, release] =
+            ["check", "id", "node", "to"].map(|name| take(name).as_str().map(ToOwned::to_owned));
         let details = take("details") == true;
-        let complete_lists = take("complete_lists") == true;
+        let has_complete_lists = take("complete_lists") == true;
         let wait_seconds = match take("wait_seconds").as_u64() {
             Some(seconds) if check.is_some() => seconds,
             _ => 0,
@@ -157,27 +156,18 @@ impl Tools {
         for (name, value) in &arguments {
             args.extend(flags(name, value, snapshots).map_err(|reason| format!("{name}: {reason}"))?);
         }
-        if only.is_some() && !["gate", "stage", HEALTH].contains(&command) {
-            return Err(format!("{spelling} doesn't apply to this check"));
+        if node.is_some() && !["gate", "stage", HEALTH].contains(&command) {
+            return Err("node doesn't apply to this check".to_owned());
         }
-        args.extend(
-            ["--"]
-                .into_iter()
-                .chain(name)
-                .chain(only.as_deref())
-                .map(ToOwned::to_owned),
-        );
-        let length = if complete_lists || tool == EXPLAIN {
-            Length::Complete
-        } else if details {
-            Length::Detailed
-        } else {
-            Length::Brief
-        };
+        if release.is_some() && !["gate", "clients"].contains(&command) {
+            return Err("to doesn't apply to this check".to_owned());
+        }
+        args.push("--".to_owned());
+        args.extend(name.map(ToOwned::to_owned).into_iter().chain(release).chain(node));
         Ok(Call {
             args,
             wait_seconds,
-            length,
+            has_complete_lists,
         })
     }
 }

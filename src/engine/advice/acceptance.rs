@@ -37,7 +37,10 @@ pub(crate) fn accept_risks(mut question: Question, results: &[CheckResult], view
             &mut action.cautions,
             waivers.first().map(|it| warn_of(*it, stake, view)),
         );
-        question.accepted.extend(waivers);
+        for waiver in waivers {
+            action.accept(waiver);
+            question.accepted.insert(waiver);
+        }
     }
     if view.proposal.file_of.is_some() {
         // A `Question` can't name the file, so the command that it prints would skip the checks of the file.

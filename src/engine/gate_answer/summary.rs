@@ -9,6 +9,7 @@ use crate::facts::subject::list;
 use crate::report::summary::{Clause, Label, Summary};
 use crate::report::{StageStatus, Verdict};
 use crate::rules::restarts::interruptions::Interruptions;
+use crate::text::names::quoted;
 use crate::text::template::{Details, fill, uses};
 
 pub(super) fn summarize_closed(query: &GateQuery<'_>, case: &Case<'_>, judgement: &Judgement) -> Summary {
@@ -105,7 +106,7 @@ fn describe_next_round(rounds: &Rounds) -> String {
     let rack = rounds
         .rack
         .as_ref()
-        .map_or_else(String::new, |rack| format!(" of rack {rack}"));
+        .map_or_else(String::new, |rack| format!(" of rack {}", quoted(rack)));
     format!("The next round has {}{rack}", list(rounds.next()))
 }
 

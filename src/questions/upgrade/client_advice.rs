@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::facts::subject::{Subject, join, list};
-use crate::framework::caution::Caution;
+use crate::framework::caution::{Caution, When};
 use crate::framework::remedy::Remedy;
 use crate::framework::tool_command::{Target, Tool, ToolCommand};
 use crate::probe::snapshot::{Endpoint, ErrorKind, NodeId};
@@ -149,10 +149,12 @@ fn complete_observation(clients: &OldClients) -> Option<Action> {
 
 /// Old clients have no name in the metrics, but Kafka 3.9.1 and later can log their requests (KAFKA-18272).
 fn upgrade_clients(clients: &OldClients) -> Action {
-    let mut action = advise(
-        "Upgrade the old clients before the brokers. If they are already upgraded or no longer \
-         needed, add --accept old-clients to kraft-check gate upgrade.",
-    );
+    let mut action = advise("Upgrade the old clients before the brokers.");
+    let accept =
+        "If they are already upgraded or no longer needed, add --accept old-clients to kraft-check gate upgrade.";
+    action
+        .cautions
+        .push(Caution::repair("accept-old-clients", accept).when(When::Approved));
     if clients.requests.iter().any(|old| old.request.name == "OffsetCommit") {
         action.cautions.push(Caution::repair("replace-sarama", SARAMA));
     }

@@ -15,6 +15,7 @@ use crate::framework::severity::Severity;
 use crate::framework::span::Span;
 use crate::probe::snapshot::{ErrorKind, Node, Reassignment};
 use crate::rules::manual_steps::REASSIGNMENTS_LISTED;
+use crate::rules::replicas::throttles::name_lowest_rate;
 use crate::rules::topics::reported::worse;
 
 pub(crate) const NO_REASSIGNMENT: Check = check(Definition {
@@ -111,4 +112,5 @@ pub(crate) const WAIT_FOR_REASSIGNMENT: Remedy = Remedy::new(
     "wait-for-reassignment",
     "Wait until the reassignment has finished. To speed it up, raise its throttle. To stop it, use \
      the option --cancel of kafka-reassign-partitions.sh.",
-);
+)
+.cautions(|view, _| Vec::from_iter(name_lowest_rate(view)));

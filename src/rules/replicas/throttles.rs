@@ -21,7 +21,7 @@ use crate::facts::subject::{Subject, join, list};
 use crate::facts::view::ClusterView;
 use crate::facts::{Known, Measurement, Signal, read_response, signal, unknown};
 use crate::framework::bearing::Bearing;
-use crate::framework::caution::When;
+use crate::framework::caution::{Caution, When};
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::harm::Harm;
 use crate::framework::manual_step::ManualStep;
@@ -84,6 +84,20 @@ fn catching_up(view: &ClusterView<'_>, partition: &Partition) -> impl Iterator<I
         .take(REPLICAS_MAX)
         .filter(move |id| view.broker(*id).is_ok())
         .filter(move |id| !partition.isr.contains(id) && !partition.offline.contains(id))
+}
+
+/// The rate tells a short wait for a reassignment from an endless one.
+pub(crate) fn name_lowest_rate(view: &ClusterView<'_>) -> Option<Caution> {
+    let rates = view.brokers().filter_map(|node| {
+        let configs = node.configs.result.as_ref().ok()?;
+        let sides = [LEADER, FOLLOWER].into_iter().filter(|side| side.is_limited(configs));
+        sides.map(|side| Rate(side.limit(configs))).min()
+    });
+    let caution = Caution::repair(
+        "reassignment-throttled",
+        "The lowest throttle of a broker lets it copy at {rate}.",
+    );
+    Some(caution.with("rate", rates.min()?.to_string()))
 }
 
 /// The lists of throttled replicas of all topics.

@@ -12,8 +12,8 @@ use crate::simulator::rehearsed::HeldRehearsal;
 /// The only cluster refuses connections.
 const CONFIG: &str = "[clusters.production]\nbootstrap-server = [\"127.0.0.1:1\"]\n";
 
-struct Server {
-    host: Host,
+pub(super) struct Server {
+    pub(super) host: Host,
     process: Child,
     stdin: Option<ChildStdin>,
     stdout: BufReader<ChildStdout>,
@@ -24,7 +24,7 @@ impl Server {
         Self::with(Host::with(CONFIG), &["--cluster", "production"])
     }
 
-    fn with(host: Host, args: &[&str]) -> Self {
+    pub(super) fn with(host: Host, args: &[&str]) -> Self {
         let mut process = Command::new(env!("CARGO_BIN_EXE_kraft-check"))
             .arg("mcp")
             .args(args)
@@ -68,11 +68,11 @@ impl Server {
         answer
     }
 
-    fn call(&mut self, tool: &str, arguments: &Value) -> Value {
+    pub(super) fn call(&mut self, tool: &str, arguments: &Value) -> Value {
         self.ask("tools/call", &json!({ "name": tool, "arguments": arguments }))["result"].take()
     }
 
-    fn end(mut self) {
+    pub(super) fn end(mut self) {
         self.stdin = None;
         assert!(self.process.wait().expect("the server ends").success());
     }
@@ -186,27 +186,6 @@ fn mcp_wait_does_not_run_hooks() {
 }
 
 #[test]
-fn shortened_mcp_result_keeps_complete_actions() {
-    let held = HeldRehearsal::at("nothing-begun", "--brokers 2 --controllers 5");
-    let whole = held.ask("gate quorum-provisioned");
-    let mut server = serve(&held);
-    let gate = json!({ "name": "kraft_check", "arguments": { "check": "gate:quorum-provisioned" } });
-    let answer = server.ask("tools/call", &gate);
-    let result = &answer["result"]["structuredContent"];
-    let actions = result["next_actions"].as_array().expect("actions");
-    assert!(
-        (1..5).contains(&actions.len()) && result["shortened"] == true,
-        "{result}"
-    );
-    for (index, action) in actions.iter().enumerate() {
-        for field in ["id", "nodes", "text", "when", "config", "commands", "only_if"] {
-            assert_eq!(action[field], whole["next_actions"][index][field], "{field}");
-        }
-    }
-    server.end();
-}
-
-#[test]
 fn mcp_status_leads_with_cause_and_impact() {
     let held = HeldRehearsal::at("finalized", "--brokers 3 --fault 2=down --fault 3=down");
     let mut server = serve(&held);
@@ -220,23 +199,72 @@ fn mcp_status_leads_with_cause_and_impact() {
     server.end();
 }
 
-fn serve(held: &HeldRehearsal) -> Server {
+pub(super) fn serve(held: &HeldRehearsal) -> Server {
     let config = std::fs::read_to_string(held.host.path("work/kraft-check.toml")).expect("a config file");
     Server::with(Host::with(&config), &[])
 }
 
 #[test]
-fn shortened_mcp_results_keep_the_node_with_the_problem() {
-    let held = HeldRehearsal::at("finalized", "--brokers 150 --fault 150=down");
-    let mut server = serve(&held);
-    for (details, limit) in [(false, 4096), (true, 64 * 1024)] {
-        let result = server.call("kraft_status", &json!({ "details": details }))["structuredContent"].take();
+fn only_an_operator_lets_mcp_accept_a_loss() {
+    let held = HeldRehearsal::at(
+        "again-all-on-kraft",
+        "--brokers 12 --fault 3001=dual-write-stopped --controllers 1",
+    );
+    let rollback = json!({ "check": "gate:rollback" });
+    let acceptance = |server: &mut Server| {
+        let result = server.call("kraft_check", &rollback)["structuredContent"].take();
+        let mut actions = result["next_actions"].as_array().expect("actions").iter();
+        let action = actions.find(|it| it["id"] == "accept-risk").expect("an offer").clone();
         assert!(
-            result["shortened"] == true && result.to_string().len() <= limit,
-            "{result}"
+            action["irreversible"] == true && action["deletes_data"] == true,
+            "{action}"
         );
-        assert_eq!(result["nodes"][0]["node"], "broker/150", "{result}");
+        action
+    };
+    let config = std::fs::read_to_string(held.host.path("work/kraft-check.toml")).expect("a config file");
+    let mut trusted = Server::with(Host::with(&config), &["--allow-risks"]);
+    let call = acceptance(&mut trusted)["refers_to_check"].take();
+    let open = trusted.call("kraft_check", &call)["structuredContent"].take();
+    assert_eq!(open["verdict"], "open", "{open}");
+    assert_eq!(
+        open["next_actions"][0]["nodes"].as_array().map(Vec::len),
+        Some(12),
+        "{open}"
+    );
+    trusted.end();
+
+    let mut server = serve(&held);
+    let action = acceptance(&mut server);
+    assert!(
+        action["refers_to_check"].is_null() && action["needs_shell"].to_string().contains("--accept"),
+        "{action}"
+    );
+    for arguments in [call, json!({ "check": "gate:rollback", "ignore_topic": ["orders"] })] {
+        let refusal = server.call("kraft_check", &arguments);
+        assert!(
+            refusal["isError"] == true && refusal.to_string().contains("--allow-risks"),
+            "{refusal}"
+        );
     }
+    assert!(
+        !server
+            .ask("tools/list", &json!({}))
+            .to_string()
+            .contains("\"ignore_topic\"")
+    );
+    server.end();
+}
+
+#[test]
+fn mcp_answer_from_a_snapshot_says_so() {
+    let held = HeldRehearsal::at("finalized", "--brokers 3");
+    let mut server = serve(&held);
+    let mut summary = |parameter: &str| {
+        let arguments = json!({ "check": "gate:restart", "node": 2, parameter: "before" });
+        server.call("kraft_check", &arguments)["structuredContent"]["summary"].to_string()
+    };
+    assert!(!summary("snapshot").contains("Recorded"));
+    assert!(summary("from").contains(" Recorded "));
     server.end();
 }
 
@@ -317,15 +345,15 @@ fn mcp_errors_name_the_parameters_of_the_tool() {
     for (arguments, message) in [
         (
             json!({ "check": "gate:restart" }),
-            "gate restart needs a node in the parameter only, such as 2",
+            "gate restart needs a node in the parameter node, such as 2",
         ),
         (
-            json!({ "check": "gate:upgrade", "only": "2" }),
+            json!({ "check": "gate:upgrade", "node": "2" }),
             "gate upgrade needs one release in the parameter to, such as 4.4",
         ),
         (
             json!({ "check": "gate:remove-broker" }),
-            "gate remove-broker needs one broker, such as 4, in the parameter only",
+            "gate remove-broker needs one broker, such as 4, in the parameter node",
         ),
         (
             json!({ "check": "gate:finalized", "controllers_stopped": true }),
@@ -343,7 +371,7 @@ fn mcp_errors_name_the_parameters_of_the_tool() {
             json!({ "check": "health", "stable_for": "5s" }),
             "stable_for needs wait_seconds, with stage, gate or health",
         ),
-        (json!({ "check": "health", "only": true }), "only must be a string"),
+        (json!({ "check": "health", "node": true }), "node must be a string"),
         (
             json!({ "check": "health", "server_log": "server.log" }),
             "unknown parameter 'server_log'",
@@ -385,7 +413,7 @@ fn every_kind_of_mcp_result_fits_the_schema() {
     let schema = jsonschema::validator_for(schema).expect("a schema");
     for arguments in [
         json!({ "check": "health", "cluster": "*" }),
-        json!({ "check": "health", "only": "2" }),
+        json!({ "check": "health", "node": "2" }),
         json!({ "check": "doctor" }),
         json!({ "check": "clients" }),
         json!({ "check": "plan" }),
@@ -402,7 +430,7 @@ fn every_kind_of_mcp_result_fits_the_schema() {
 fn mcp_takes_a_node_in_every_spelling_and_begins_with_the_answer() {
     let held = HeldRehearsal::at("finalized", "--brokers 3");
     let mut server = serve(&held);
-    for (name, node) in [("node", json!("2")), ("node", json!(2)), ("only", json!("broker/2"))] {
+    for (name, node) in [("node", json!("2")), ("node", json!(2)), ("node", json!("broker/2"))] {
         let result = server.call("kraft_check", &json!({ "check": "health", name: node }));
         let text = result["content"][0]["text"].as_str().expect("a text");
         assert!(
@@ -411,9 +439,5 @@ fn mcp_takes_a_node_in_every_spelling_and_begins_with_the_answer() {
             "{text}"
         );
     }
-    assert_eq!(
-        server.call("kraft_check", &json!({ "check": "health", "node": 1, "only": 2 }))["isError"],
-        true
-    );
     server.end();
 }

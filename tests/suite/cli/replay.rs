@@ -23,7 +23,12 @@ fn replay_gives_the_same_report_as_the_live_probe() {
         let live = run(&format!("stage {stage} {LOOK} -o json --snapshot {}", kept.display()));
         let replayed = run(&format!("stage {stage} --from {} -o json", kept.display()));
         let source = |text: &str| text.replace("\"source\":\"live\"", "\"source\":\"recording\"");
-        assert_eq!((live.code, source(&live.stdout)), (replayed.code, replayed.stdout));
+        let summary = replayed.json()["summary"].as_str().expect("a summary").to_owned();
+        let remark = &summary[summary.find(" Recorded 20").expect("a remark")..];
+        assert_eq!(
+            (live.code, source(&live.stdout)),
+            (replayed.code, replayed.stdout.replace(remark, ""))
+        );
         let human = run(&format!("stage {stage} --from {}", kept.display()));
         assert_eq!(human.code, live.code);
         let first = human.stdout.lines().next().unwrap_or_default();

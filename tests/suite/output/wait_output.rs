@@ -189,7 +189,11 @@ fn wait_snapshot_replays_the_final_report() {
     assert_eq!(output.status.code(), Some(124));
     let waited: Value = serde_json::from_slice(&output.stdout).expect("one document");
     let again = held.ask("stage brokers-migrated --from last.json");
-    assert_eq!((&again["summary"], &again["wait"]), (&waited["summary"], &Value::Null));
+    let summary = again["summary"].as_str().and_then(|it| it.split_once(" Recorded "));
+    assert_eq!(
+        (summary.map(|it| it.0), &again["wait"]),
+        (waited["summary"].as_str(), &Value::Null)
+    );
     assert_eq!(again["probed_at"], waited["probed_at"]);
     let events = fs::read_to_string(held.host.path("work/events.jsonl")).expect("a file");
     let last: Value = serde_json::from_str(events.lines().last().expect("a line")).expect("JSON");

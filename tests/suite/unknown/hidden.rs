@@ -183,7 +183,9 @@ impl Answer {
         };
         let mut dangerous = BTreeSet::new();
         for action in report.actions.iter().filter(|action| !needs_health(action)) {
-            if action.deletes_data || action.irreversible || action.commands.iter().any(writes) {
+            // An offer to accept a risk changes nothing. Its fields describe the step that it would open.
+            let is_final = (action.deletes_data || action.irreversible) && action.id != "accept-risk";
+            if is_final || action.commands.iter().any(writes) {
                 dangerous.insert(action.id);
             }
             // The cautions of a start prepare the disk of the stopped node, on a host where its state is plain to see.

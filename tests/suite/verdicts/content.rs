@@ -206,7 +206,7 @@ async fn what_only_zookeeper_has_is_listed_without_secrets() {
     let items = [
         "Extra setting listener.name.in.ssl.key.password of broker 1",
         "Extra ACL Deny User:x from h Write on Topic prefix pay",
-        "Extra quota producer_byte_rate of client id <default> x",
+        "Extra quota producer_byte_rate of client id \"<default> x\"",
         "Extra quota request_percentage of user app@corp with client id <default>",
         "Extra SCRAM-SHA-512 user app@corp",
     ];

@@ -12,6 +12,7 @@ use crate::probe::internal_topics::INTERNAL_TOPICS;
 use crate::questions::membership::remove_broker::plan::{Outcome, plan, remaining_brokers};
 use crate::rules::documentation;
 use crate::rules::manual_steps::{NODE_SETTINGS, TOPIC_REPLICAS};
+use crate::text::names::quoted;
 
 pub(super) static NOTICES: &[Notice] = &[FEWER_RACKS, TOO_FEW_BROKERS_REMAIN];
 
@@ -35,7 +36,12 @@ const FEWER_RACKS: Notice = Notice {
             return Vec::new();
         }
         let topics = join(&topics.into_iter().map(ToOwned::to_owned).collect::<Vec<_>>());
-        let racks = join(&racks.into_iter().map(|rack| format!("rack {rack}")).collect::<Vec<_>>());
+        let racks = join(
+            &racks
+                .into_iter()
+                .map(|rack| format!("rack {}", quoted(rack)))
+                .collect::<Vec<_>>(),
+        );
         warn(format!(
             "without broker {id}, several replicas of a partition share a rack: {topics} in \
              {racks}. To avoid that, first add a broker in the rack of broker {id}"
