@@ -82,8 +82,7 @@ copy 644 completions/kraft-check.bash share/bash-completion/completions/kraft-ch
 copy 644 completions/kraft-check.fish share/fish/vendor_completions.d/kraft-check.fish
 copy 644 completions/_kraft-check share/zsh/site-functions/_kraft-check
 for script in roll.sh restart-node.sh check-file.sh; do
-    # Every release that has the scripts has them, or links to them, in docs/recipes.
-    [ ! -e "$content/docs/recipes/$script" ] || copy 755 "docs/recipes/$script" "share/kraft-check/$script"
+    copy 755 "scripts/$script" "share/kraft-check/$script"
 done
 for page in "$content"/man/*.1; do
     copy 644 "man/${page##*/}" "share/man/man1/${page##*/}"

@@ -54,7 +54,7 @@ has_extras() { # what, folder with man pages and completions, check_kraft...
     for file in "$share"/bash-completion/completions/kraft-check "$share"/fish/*/kraft-check.fish "$share"/zsh/*/_kraft-check \
         "$share"/doc/kraft-check/ingredients.cdx.json "$share"/doc/kraft-check/docs/recipes/roll.yml \
         "$share"/kraft-check/roll.sh "$share"/kraft-check/restart-node.sh "$share"/kraft-check/check-file.sh \
-        "$share"/doc/kraft-check/docs/recipes/sidecar.sh \
+        "$share"/doc/kraft-check/scripts/sidecar.sh \
         "$share"/doc/kraft-check/packaging/ansible/plugins/modules/kraft_check.py; do
         [ -s "$file" ] || fail "$what: no $file"
     done

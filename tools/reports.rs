@@ -217,7 +217,7 @@ fn about_state(snapshot: &Snapshot) -> Vec<(String, Report)> {
             format!("{} --health", stage.id),
             evaluate_with(stage, with_health, snapshot),
         ));
-        reports.push((format!("{} --only", stage.id), evaluate_with(stage, only, snapshot)));
+        reports.push((format!("{} NODE", stage.id), evaluate_with(stage, only, snapshot)));
     }
     reports
 }

@@ -41,7 +41,7 @@ pub(crate) fn has_confluent_level(view: &ClusterView<'_>) -> Truth {
     })
 }
 
-/// The release from `--to`, or else the newest that any node runs.
+/// The release of the question, or else the newest that any node runs.
 pub(crate) fn target(view: &ClusterView<'_>) -> Option<Minor> {
     let newest = || newest_level(view).map(|level| Release::of_level(level).minor());
     view.proposal.upgrade_to.map(TargetRelease::minor).or_else(newest)

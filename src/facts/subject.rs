@@ -143,7 +143,7 @@ impl Subject {
         Vec::from_iter(self.id().map(|_| self))
     }
 
-    /// The name in JSON and for `--only`, such as `broker/1` or `quorum`.
+    /// The name in JSON and on the command line, such as `broker/1` or `quorum`.
     pub fn path(self) -> String {
         match self {
             Self::Broker(id) => format!("broker/{id}"),

@@ -90,13 +90,12 @@ mod tests {
             "kraft-check",
             "gate",
             "restart",
-            "--only",
             "broker/1,broker/2",
             "--metrics",
             "1=http://h/m",
             "-b",
         ];
-        let line = "kraft-check gate restart --only broker/1,broker/2 --metrics 1=http://h/m -b";
+        let line = "kraft-check gate restart broker/1,broker/2 --metrics 1=http://h/m -b";
         assert_eq!(command(&words), line);
         assert_eq!(
             command(&["", "[::1]:9092", "=ls", "a b"]),

@@ -9,7 +9,7 @@ import sys
 LOG = pathlib.Path(os.environ["HOME"]).parent / "events"
 events = LOG.read_text().splitlines() if LOG.exists() else []
 words = sys.argv[1:]
-only = words[words.index("--only") + 1] if "--only" in words else None
+only = next((word for word in words[1:3] if word.startswith("broker/")), None)
 restarted = [event.split()[1] for event in events if event.startswith("restart ")]
 
 
@@ -39,7 +39,7 @@ elif "--server-properties" in words:
     content = pathlib.Path(words[words.index("--server-properties") + 1]).read_bytes()
     pathlib.Path(next(word for word in words if word.startswith("properties=")).split("=", 1)[1]).write_bytes(content)
     answer(0, "open")
-elif words[0] == "wait":
+elif "--wait" in words and words[0] != "gate":
     answer(*((124, "not_yet") if "--dead=" + only in words else (0, "complete")))
 elif words[0] == "status":
     answer(0, "ok", nodes=[{"node": f"broker/{id}"} for id in range(1, 6)])

@@ -20,12 +20,12 @@ const MIGRATION: &str = r#"
     export ROLL_WATCH=0
     export KAFKA_RESTART='kraft-check rehearse --restart "$NODE" --server-properties "nodes/${NODE#*/}.properties"'
     export on_node="env PATH=$PATH:$PWD/of_node $shell"
-    restart='$on_node "$recipes/restart-node.sh" "$STEP" "$NODE" "nodes/${NODE#*/}.properties" $FLAGS'
-    $shell "$recipes/roll.sh" brokers-migrated "$restart"
-    $shell "$recipes/check-file.sh" brokers-migrated broker/1 nodes/1.properties
+    restart='$on_node "$scripts/restart-node.sh" "$STEP" "$NODE" "nodes/${NODE#*/}.properties" $FLAGS'
+    $shell "$scripts/roll.sh" brokers-migrated "$restart"
+    $shell "$scripts/check-file.sh" brokers-migrated broker/1 nodes/1.properties
     touch nodes/FINALIZE nodes/3001.properties.tried
     echo '[ $1 = status ] || NODE=3001 sh -c "$KAFKA_RESTART"' >service
-    $on_node "$recipes/sidecar.sh" controller/3001 nodes/3001.properties 'sh service' --soak 0
+    $on_node "$scripts/sidecar.sh" controller/3001 nodes/3001.properties 'sh service' --soak 0
     kraft-check stage finalized --wait
 "#;
 
@@ -34,10 +34,10 @@ fn run(setup: &str, script: &str) -> (Option<i32>, String) {
     on_path("busybox");
     let held = HeldSimulation::with_flags("metadata-copied", &["--controllers", "1", "--files", "nodes"]);
     // People also call them through these links.
-    let recipes = project("docs/recipes");
+    let scripts = project("scripts");
     let ran = held.run(&format!(
-        "set -e; exec 2>&1; export recipes='{}'\n{setup}\n{script}",
-        recipes.display()
+        "set -e; exec 2>&1; export scripts='{}'\n{setup}\n{script}",
+        scripts.display()
     ));
     (ran.status.code(), String::from_utf8_lossy(&ran.stdout).into_owned())
 }
@@ -57,10 +57,10 @@ fn scripts_migrate_under_bash_and_busybox() {
 fn second_loop_stops_on_a_host_without_flock() {
     let script = r#"
         export ROLL_WATCH=0
-        sh "$recipes/roll.sh" brokers-migrated 'touch restarting; until [ -e refused ]; do sleep 1; done; false' >first &
+        sh "$scripts/roll.sh" brokers-migrated 'touch restarting; until [ -e refused ]; do sleep 1; done; false' >first &
         until [ -e restarting ]; do kill -0 $!; sleep 1; done
         trap 'touch refused; wait' EXIT
-        ROLL_STATE=other sh "$recipes/roll.sh" brokers-migrated false
+        ROLL_STATE=other sh "$scripts/roll.sh" brokers-migrated false
     "#;
     let (code, output) = run(ONLY_BUSYBOX, script);
     assert!(code == Some(2) && output.contains("another loop"), "{output}");
@@ -74,7 +74,7 @@ fn scripts_have_help_and_name_a_missing_tool() {
         ("check-file.sh", "zookeeper 1 nodes/1.properties", "kraft-check"),
         ("sidecar.sh", "broker/1 nodes/1.properties true", "flock"),
     ] {
-        let command = format!("sh \"$recipes/{script}\"");
+        let command = format!("sh \"$scripts/{script}\"");
         let (code, output) = run(
             ONLY_BUSYBOX,
             &format!("rm -f tools/{tool}; {command} --help; {command} {arguments}"),

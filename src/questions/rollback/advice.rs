@@ -56,7 +56,7 @@ pub(super) fn actions(query: &GateQuery<'_>) -> Vec<Action> {
     let with_commands = remedy_with_commands(view);
     let mut actions = remaining_actions_as(query, &|usual| with_commands.unwrap_or(usual));
     let queue = queue_to_go_back(view).unwrap_or_default();
-    // With `--only`, this gate is the precondition, so it isn't added again.
+    // With a node, this gate is the precondition, so it isn't added again.
     for restart in actions
         .iter_mut()
         .filter(|action| action.stops_nodes && query.nodes.is_empty())

@@ -98,7 +98,7 @@ fn complete_installation(mut action: Action, query: &GateQuery<'_>) -> Action {
                 .with("effect", defect.effect),
         );
     }
-    // With `--only`, this gate is the precondition, so it isn't added again.
+    // With a node, this gate is the precondition, so it isn't added again.
     if query.nodes.is_empty() {
         action.only_if = Some(Question {
             release: Some(to),

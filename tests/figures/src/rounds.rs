@@ -21,7 +21,7 @@ pub(crate) fn table(places: &Places, sizes: &[u16], repetitions: usize) -> Strin
             .filter(|line| line.starts_with("Round ") && line.contains(": broker"))
             .count();
         let (plans, single): (Vec<Spent>, Vec<Spent>) = (0..repetitions)
-            .map(|_| (run(plan()), run(places.command("gate restart --only 2"))))
+            .map(|_| (run(plan()), run(places.command("gate restart 2"))))
             .unzip();
         let ratio = ratio(&plans, &single, |spent| spent.cpu_ms);
         let _ = writeln!(text, "| {brokers} | {at_once} | {rounds} | {ratio:.2} |");

@@ -12,7 +12,7 @@ pub(crate) fn restart_table(places: &Places, counts: &[u32], rounds: usize) -> S
     // Exit code 0 with this flag proves that every topic was checked.
     table(
         places,
-        "gate restart --only 2 --without-interruption",
+        "gate restart 2 --without-interruption",
         Topics::OnBrokers,
         counts,
         rounds,

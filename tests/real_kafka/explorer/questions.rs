@@ -135,7 +135,7 @@ impl Question {
             .into_iter()
             .any(|id| !deployment.lab.software(id).is_four())
         {
-            &format!("upgrade --to {KAFKA_4}")
+            &format!("upgrade {KAFKA_4}")
         } else {
             "finalize-upgrade"
         };
@@ -149,7 +149,7 @@ fn monitor(random: &mut Rng, deployment: &Deployment) -> Monitor {
         0 => ("health".to_owned(), None),
         1 => ("status".to_owned(), None),
         2 => (format!("wait health {WAIT}"), None),
-        _ => (format!("wait health --only broker/{id} --health {WAIT}"), Some(id)),
+        _ => (format!("wait health broker/{id} --health {WAIT}"), Some(id)),
     };
     Monitor { words, host }
 }
@@ -176,9 +176,9 @@ fn restart(random: &mut Rng, deployment: &Deployment, trouble: &[Disturbance]) -
         }
     };
     let words = match random.u8(..6) {
-        0 => format!("wait gate:restart --only {names} {WAIT}"),
-        1 => format!("gate restart --only {names} --without-interruption"),
-        _ => format!("gate restart --only {names}"),
+        0 => format!("wait gate restart {names} {WAIT}"),
+        1 => format!("gate restart {names} --without-interruption"),
+        _ => format!("gate restart {names}"),
     };
     Question::new(words, Intent::Restart(nodes))
 }

@@ -31,7 +31,7 @@ fn lost_metadata_is_reported_and_restored_from_a_broker() {
     let copy = cluster.folder().join("copy");
     let recording = cluster.folder().join("before.json");
     let recording = recording.to_str().expect("a path");
-    let (code, open) = ask(&cluster, &["gate", "restart", "--only", "controller/3001"]);
+    let (code, open) = ask(&cluster, &["gate", "restart", "controller/3001"]);
     assert_eq!((code, ids(&open["warnings"])), (0, vec!["only-metadata-copy"]));
 
     // A broker ignores a leader with a lower epoch, and keeps running.
@@ -57,7 +57,7 @@ fn lost_metadata_is_reported_and_restored_from_a_broker() {
     until(&cluster, &["health"], |document| {
         ids(&document["problems"]).contains(&"no-lost-topics")
     });
-    assert_eq!(ask(&cluster, &["gate", "restart", "--only", "broker/1"]).0, 1);
+    assert_eq!(ask(&cluster, &["gate", "restart", "broker/1"]).0, 1);
 
     cluster.kill(1);
     copy_files(&broker.join(METADATA), &copy);

@@ -44,7 +44,7 @@ fn combined_node_in_a_container_gets_an_answer_that_helps() {
     fs::write(lab.home(1).join("hosts"), "127.0.0.1 localhost broker.invalid\n").expect("a written file");
     lab.set_jvm_options(1, vec!["-Djdk.net.hosts.file=hosts".to_owned()]);
     lab.start(1);
-    expect(0, &format!("wait health --only broker/1 -b {outside} -t 2m"));
+    expect(0, &format!("wait health broker/1 -b {outside} -t 2m"));
 
     let status = expect(3, &format!("status -b {outside}"));
     let lines: Vec<&str> = status.lines().collect();
@@ -83,7 +83,7 @@ fn cluster_from_kafka_3_2_is_not_taken_for_a_migration() {
             &format!("{quorum}process.roles={role}\nlisteners={listener}://{address}\n"),
         );
     }
-    let until_healthy = format!("wait health --only broker/1 -b {broker} -t 2m");
+    let until_healthy = format!("wait health broker/1 -b {broker} -t 2m");
     lab.boot();
     expect(0, &until_healthy);
     for id in [1, 3001] {
@@ -98,6 +98,6 @@ fn cluster_from_kafka_3_2_is_not_taken_for_a_migration() {
         status.starts_with("Healthy: this cluster runs KRaft") && !status.contains("migration flag"),
         "{status}"
     );
-    let upgrade = expect(2, &format!("gate upgrade --to 4.4 {addresses}"));
+    let upgrade = expect(2, &format!("gate upgrade 4.4 {addresses}"));
     assert!(upgrade.contains("upgrade --metadata 3.9"), "{upgrade}");
 }

@@ -11,7 +11,7 @@ use crate::harness::ports::drop_connections;
 
 const RUNS: usize = 20;
 const BROKERS: [i32; 2] = [1, 2];
-const ONE_NODE: &str = "health --only broker/1";
+const ONE_NODE: &str = "health broker/1";
 const COMMANDS: [&str; 12] = [
     "status",
     "health",
@@ -19,12 +19,12 @@ const COMMANDS: [&str; 12] = [
     "doctor",
     "stage quorum-provisioned --health",
     "gate quorum-provisioned",
-    "gate restart --only broker/2",
+    "gate restart broker/2",
     "gate remove-broker 2",
-    "gate upgrade --to 3.9",
-    "gate upgrade --to 4.4",
+    "gate upgrade 3.9",
+    "gate upgrade 4.4",
     "gate rollback",
-    "wait gate:restart --only broker/1 -t 8s",
+    "wait gate restart broker/1 -t 8s",
 ];
 
 #[test]
@@ -32,7 +32,7 @@ const COMMANDS: [&str; 12] = [
 fn asking_never_blocks_a_broker_without_zookeeper() {
     let mut lab = Lab::on_zookeeper(&Distribution::fetch(KAFKA), 3, &BROKERS, "");
     lab.create_topics(&[("pair".to_owned(), vec![vec![1, 2], vec![2, 1]], Some(2))]);
-    let open = lab.until("gate restart --only broker/2", 0);
+    let open = lab.until("gate restart broker/2", 0);
     assert_eq!(
         open["summary"],
         "Open: you can restart broker 2 now, but 1 topic will be interrupted."
@@ -44,17 +44,17 @@ fn asking_never_blocks_a_broker_without_zookeeper() {
 
     println!("without a majority");
     lab.jvm(ZOOKEEPER_IDS[1]).hold(true);
-    for question in ["health", "gate restart --only broker/2"] {
+    for question in ["health", "gate restart broker/2"] {
         assert_eq!(ids(&lab.until(question, 3)["problems"]), ["zookeeper-failed"]);
     }
     ask_everything(&lab, "");
 
     println!("frozen");
     lab.jvm(ZOOKEEPER_IDS[2]).hold(true);
-    assert_eq!(lab.ask("gate restart --only broker/2")["exit_code"], 3);
+    assert_eq!(lab.ask("gate restart broker/2")["exit_code"], 3);
     ask_everything(&lab, "");
     // By now, the queues of the servers are full, so the kernel drops connections.
-    for question in ["health", "gate restart --only broker/2"] {
+    for question in ["health", "gate restart broker/2"] {
         let answer = lab.ask(question);
         assert_eq!(ids(&answer["problems"]), ["zookeeper-failed"]);
         assert!(
@@ -131,7 +131,7 @@ fn leftover_directory_is_no_missing_permission() {
         lab.data(1).join("deleted-0/00000000000000000000.log").exists(),
         "the broker has loaded it"
     );
-    for question in ["health", "status", "gate restart --only broker/1"] {
+    for question in ["health", "status", "gate restart broker/1"] {
         let answer = lab.ask(question);
         assert_eq!(answer["exit_code"], 0, "{answer:#}");
     }

@@ -39,7 +39,7 @@ fn play(flags: &str) -> String {
 
 /// `rest` has the command for the service, and further flags.
 pub(super) fn start_sidecar<'a>(site: &'a Site, id: i32, rest: &str) -> Run<'a> {
-    let script = "/usr/share/doc/kraft-check/docs/recipes/sidecar.sh";
+    let script = "/usr/share/doc/kraft-check/scripts/sidecar.sh";
     let command = format!("{script} broker/{id} {} {rest} --cluster production", file(id));
     site.start_as("root", &host(id), &command)
 }

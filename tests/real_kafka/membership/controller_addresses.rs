@@ -33,7 +33,7 @@ fn controllers_move_to_new_addresses() {
 
     let mut now = old;
     for id in CONTROLLERS {
-        let gate = format!("gate restart --only {id}");
+        let gate = format!("gate restart {id}");
         if id == 9 {
             // The broker knows only the former addresses of the others.
             until_action(&lab, &gate, "extend-controller-list");
@@ -46,12 +46,12 @@ fn controllers_move_to_new_addresses() {
     }
     let blocked = until_action(
         &lab,
-        &format!("gate restart --only 1 -C {}", now[&7]),
+        &format!("gate restart 1 -C {}", now[&7]),
         "correct-controller-list",
     );
     assert_eq!(blocked["exit_code"], 2);
     restart_broker(&mut lab, &blocked["next_actions"][0]);
-    lab.until("gate restart --only 9", 0);
+    lab.until("gate restart 9", 0);
     assert!(lab.write("orders"));
 }
 

@@ -109,7 +109,7 @@ fn add_replace_and_remove(lab: &mut Lab) {
     }
     lab.forget(2);
     lab.until("health", 0);
-    lab.until("gate restart --only 1", 0);
+    lab.until("gate restart 1", 0);
     assert_eq!(lab.records("kept"), records);
 }
 
@@ -134,10 +134,7 @@ fn dead_nodes_leave_without_waiting_for_each_other() {
     let open = lab.until("gate remove-controller 7", 0);
     operator::take_all(&mut lab, &open);
 
-    assert_eq!(
-        ids(&lab.until("gate restart --only 6", 2)["problems"]),
-        ["majority-remains"]
-    );
+    assert_eq!(ids(&lab.until("gate restart 6", 2)["problems"]), ["majority-remains"]);
     let open = lab.until("gate remove-controller 6", 0);
     assert_eq!(ids(&open["next_actions"]), ["remove-voter", "stop-controller"]);
     operator::take_all(&mut lab, &open);
@@ -152,7 +149,7 @@ fn dead_nodes_leave_without_waiting_for_each_other() {
         ),
     );
     lab.forget(2);
-    for question in ["health", "gate restart --only 1"] {
+    for question in ["health", "gate restart 1"] {
         let blocked = lab.until(question, 2);
         assert_eq!(ids(&blocked["next_actions"]), ["replace-removed-replica"]);
         assert!(

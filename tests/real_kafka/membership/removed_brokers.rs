@@ -161,7 +161,7 @@ fn replicas_only_move_to_disks_with_room() {
 
         occupy(&first, 96);
         occupy(&second, 70);
-        for question in ["health", "gate restart --only 1"] {
+        for question in ["health", "gate restart 1"] {
             mentions(
                 &lab.until(question, 0)["warnings"],
                 "Broker 2 has only 3.9 MB of 100 MB free in ",
@@ -302,8 +302,8 @@ fn leftover_throttle_is_named_before_and_after_a_restart() {
     );
 
     let warning = "broker 2 would copy orders at up to 100 kB/s after a restart";
-    mentions(&lab.until("gate restart --only 2", 0)["warnings"], warning);
-    assert!(!ids(&lab.until("gate restart --only 3", 0)["warnings"]).contains(&"throttle-left"));
+    mentions(&lab.until("gate restart 2", 0)["warnings"], warning);
+    assert!(!ids(&lab.until("gate restart 3", 0)["warnings"]).contains(&"throttle-left"));
     lab.stop(&[2]);
     assert!(produce(&lab, 1, "orders", 60));
     lab.start(2);

@@ -195,7 +195,7 @@ fn migration_with_three_brokers_and_three_controllers() {
 /// A rolling restart can continue with broker 2 while `brokers-migrated` isn't complete.
 fn assert_rolling_restart_proceeds_node_by_node(cluster: &Cluster) {
     let only = |node: &str| {
-        let flags = [whole(cluster), vec!["--only".to_owned(), node.to_owned()]].concat();
+        let flags = [whole(cluster), vec![node.to_owned()]].concat();
         Verdict::of(&ask("brokers-migrated", &flags))
     };
     assert_eq!(

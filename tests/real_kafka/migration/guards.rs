@@ -127,7 +127,7 @@ fn assert_hidden_controllers_keep_the_leader_running(cluster: &mut Cluster, forg
         };
         let controllers: Vec<String> = cluster.controller_ids().map(address).collect();
         let flags = [brokers(cluster), vec!["-C".to_owned(), controllers.join(",")]].concat();
-        run(&["gate", "restart", "--only", &leader], &flags)["exit_code"].clone()
+        run(&["gate", "restart", &leader], &flags)["exit_code"].clone()
     };
     assert_eq!(
         hidden(&|_| false),

@@ -39,12 +39,7 @@ fn brokers_join_a_migration_with_a_dynamic_quorum() {
     let in_soak_period = cluster.add_broker(BrokerMode::Migration);
     await_success(
         &cluster,
-        &[
-            "gate",
-            "brokers-migrated",
-            "--only",
-            &format!("broker/{in_soak_period}"),
-        ],
+        &["gate", "brokers-migrated", &format!("broker/{in_soak_period}")],
     );
     cluster.restart_broker(in_soak_period, BrokerMode::Kraft);
     for id in cluster.broker_ids() {

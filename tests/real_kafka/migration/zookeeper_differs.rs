@@ -164,7 +164,7 @@ impl Soak {
         assert_eq!(action["id"], id, "{answer:#}");
         if id == "restart-leader" {
             assert_eq!(action["nodes"], json!(["controller/3001"]));
-            self.until("gate restart --only 3001", |answer| answer["exit_code"] == 0);
+            self.until("gate restart 3001", |answer| answer["exit_code"] == 0);
             self.elect();
         } else {
             run_commands(&self.kafka, &self.cluster, action);
@@ -249,14 +249,14 @@ fn lost_writes_and_unstorable_metadata_are_named_and_cured() {
     );
     ask::allow(broker, "User:app", GROUP, "team/app", DESCRIBE).expect("an ACL");
     soak.expect(
-        "gate restart --only 3001",
+        "gate restart 3001",
         1,
         "may-restart",
         "can't store ACL Allow User:app Describe on Group team/app",
     );
     let answer = soak.expect("status", 1, "zookeeper-can-store", "team/app");
     soak.follow(&answer, "delete-unstorable");
-    soak.until("gate restart --only 3001", |answer| answer["exit_code"] == 0);
+    soak.until("gate restart 3001", |answer| answer["exit_code"] == 0);
     soak.cluster.restart_brokers(BrokerMode::Kraft);
 
     // The repair of the lost ACL needs an election, which would stop all writes now.
@@ -355,7 +355,7 @@ fn topics_that_an_outage_loses_are_repaired_before_the_rollback() {
     });
     soak.until("status", |answer| answer["exit_code"] == 0);
     let answer = soak.expect_recorded("04 topic missing", 2, "zookeeper-has-content", "(topic jobs)");
-    assert_eq!(soak.ask("wait gate:rollback -t 1m")["exit_code"], 2);
+    assert_eq!(soak.ask("wait gate rollback -t 1m")["exit_code"], 2);
     soak.follow(&answer, "restart-leader");
     // A controller that reads the log in one piece keeps the settings of the deleted topic, and writes them to
     // ZooKeeper. Then the next controller creates the topic, but fails on this znode, and needs another restart.

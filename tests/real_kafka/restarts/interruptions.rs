@@ -80,7 +80,7 @@ fn create_topics(cluster: &mut Cluster) {
 }
 
 fn ask_gate(cluster: &Cluster, node: &str, gate: &str) -> Value {
-    run(&["gate", gate, "--only", node], &whole(cluster))
+    run(&["gate", gate, node], &whole(cluster))
 }
 
 /// Stops the node as soon as the gate is open, and compares the named topics with those that refuse writes.

@@ -83,14 +83,14 @@ fn stop_random_sets(release: &str, controllers: &[i32], further_topics: usize) {
         } else {
             choose(&mut random, controllers)
         };
-        let question = format!("gate restart --only {names}");
+        let question = format!("gate restart {names}");
         if !may_stop_together(&nodes, controllers) {
             lab.until(&question, 2);
             continue;
         }
         stops += 1;
         let open = lab.until(&format!("{question} --snapshot {before}"), 0);
-        let has_restarted = format!("wait health --only {names} --restarted-since {before}");
+        let has_restarted = format!("wait health {names} --restarted-since {before}");
         assert_eq!(
             lab.ask(&format!("{has_restarted} -t 2s"))["exit_code"],
             124,
@@ -111,14 +111,14 @@ fn stop_random_sets(release: &str, controllers: &[i32], further_topics: usize) {
     }
     lab.jvm(2).hold(true);
     let began = Instant::now();
-    assert_eq!(lab.ask("gate restart --only 1")["exit_code"], 1);
+    assert_eq!(lab.ask("gate restart 1")["exit_code"], 1);
     println!("with a frozen node, the answer took {:.1?}", began.elapsed());
     lab.jvm(2).hold(false);
     lab.until("health", 0);
     lab.jvm(2).terminate();
     lab.await_isr("pair", &[1]);
     assert_eq!(
-        ids(&lab.ask("gate restart --only 5")["problems"]),
+        ids(&lab.ask("gate restart 5")["problems"]),
         ["may-restart"],
         "broker 2 is shutting down"
     );

@@ -138,7 +138,7 @@ fn remove_broker(kafka: &Distribution, cluster: &mut Cluster) {
             .contains("gate remove-broker 4"),
         "{status:#}"
     );
-    until(cluster, &["gate", "restart", "--only", "broker/1"], is_yes);
+    until(cluster, &["gate", "restart", "broker/1"], is_yes);
     run_commands(kafka, cluster, &document["next_actions"][2]);
     until(cluster, &question, |document| document["exit_code"] == 4);
     let health = kraft_check(&["wait", "health", "-t", "1m", "-b", &cluster.endpoint(1).to_string()].map(String::from));
@@ -202,10 +202,7 @@ fn stopped_broker_on_zookeeper_is_found_by_its_replicas() {
         "{status}"
     );
     assert_eq!(
-        [
-            run("gate restart --only broker/1").0,
-            run("gate restart --only broker/2").0
-        ],
+        [run("gate restart broker/1").0, run("gate restart broker/2").0],
         [Some(1), Some(0)]
     );
 }

@@ -44,7 +44,7 @@ fn let_certificates_expire(release: &str) {
         issue(&lab, id, &authority, end);
         lab.start(id);
     }
-    let [health, restart] = ["health", "gate restart --only 2"].map(|words| format!("{words} {login}"));
+    let [health, restart] = ["health", "gate restart 2"].map(|words| format!("{words} {login}"));
     for question in [&health, &restart, &format!("doctor {login}")] {
         let answer = lab.until(question, 0);
         assert!(ids(&answer["warnings"]).contains(&"certificate-expires"), "{answer:#}");
@@ -60,7 +60,7 @@ fn let_certificates_expire(release: &str) {
         assert_expired(&lab.until(question, 2), "brokers 1 and 2 and controller 9");
     }
     // Without any TLS settings.
-    assert_expired(&lab.until("gate restart --only 9", 2), "(controller 9, at");
+    assert_expired(&lab.until("gate restart 9", 2), "(controller 9, at");
 
     for id in NODES {
         issue(&lab, id, &authority, SystemTime::now() + YEAR);

@@ -201,7 +201,7 @@ fn assert_doctor_commands_grant_all_permissions(kafka: &Distribution, cluster: &
     let nobody = flags(cluster, User::Nobody, Form::Pem);
     let mut diagnosis = run(&["doctor"], &nobody);
     assert_eq!(diagnosis["exit_code"], 77, "{diagnosis:#}");
-    let restart = || run(&["gate", "restart", "--only", "broker/1"], &nobody)["exit_code"].clone();
+    let restart = || run(&["gate", "restart", "broker/1"], &nobody)["exit_code"].clone();
     // New permissions allow further requests, which can need other permissions.
     for round in 0..4 {
         for line in diagnosis["grants"].as_array().expect("commands") {

@@ -84,7 +84,7 @@ fn there_and_back(kafka: &Distribution, cluster: &mut Cluster) -> Vec<String> {
     while let Some(action) = next_restart(cluster).filter(|action| action["id"] != "finalize") {
         cluster.perform(&action);
     }
-    let gate = asked(cluster, &["wait", "gate:finalized", "-t", "1m"]);
+    let gate = asked(cluster, &["wait", "gate", "finalized", "-t", "1m"]);
     let text = String::from_utf8_lossy(&gate.stdout);
     let hidden = "No difference. Not compared: broker settings, user quotas and SCRAM users (ZooKeeper only shows them to the brokers)";
     assert!(

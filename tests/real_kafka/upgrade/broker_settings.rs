@@ -117,7 +117,7 @@ fn broker_keeps_its_dynamic_settings_with_the_printed_lines() {
         BROKER_1,
         "follower.replication.throttled.rate=100000000,num.io.threads=16,log.retention.bytes=1000000",
     );
-    lab.until("gate upgrade --to 4.0", 0);
+    lab.until("gate upgrade 4.0", 0);
     restart_node(&mut lab, 1);
     lab.until("health", 0);
 
@@ -132,7 +132,7 @@ fn broker_keeps_its_dynamic_settings_with_the_printed_lines() {
         json!({ "num.io.threads": "16", of_listener: "8" })
     );
     assert_eq!(
-        ids(&lab.until("gate upgrade --to 4.0", 2)["problems"]),
+        ids(&lab.until("gate upgrade 4.0", 2)["problems"]),
         ["dynamic-settings-kept"]
     );
     add_lines(&lab, &cure);
@@ -144,7 +144,7 @@ fn broker_keeps_its_dynamic_settings_with_the_printed_lines() {
         "{open:#}"
     );
     restart_node(&mut lab, 1);
-    lab.until("gate upgrade --to 4.0", 0);
+    lab.until("gate upgrade 4.0", 0);
 
     // Without the line for the listener, Kafka refuses its threads.
     lab.configure(1, &json!({ "set": {}, "rename": {}, "remove": [of_listener] }));
@@ -175,7 +175,7 @@ fn broker_moves_to_kraft_with_its_dynamic_settings() {
     let has_lines = |answer: &Value| answer["exit_code"] == 2 && answer["next_actions"][0]["config"]["set"] == lines;
     until(&cluster, &["gate", "brokers-migrated"], has_lines);
     assert!(
-        asked(&cluster, &["gate", "restart", "--only", "1"]).status.success(),
+        asked(&cluster, &["gate", "restart", "1"]).status.success(),
         "ZooKeeper mode accepts them"
     );
 
@@ -199,7 +199,7 @@ fn clients_work_after_the_settings_in_the_warnings() {
     let mut lab = Lab::with_lines(&kafka, &[1, 2], &[1], Quorum::Static, lines);
     let texts = warnings(&lab.until("health", 0), "too-few-brokers");
     assert_eq!(texts.len(), 3, "{texts:?}");
-    let alone = format!("health --only broker/1 -o json -b {}", lab.broker(1));
+    let alone = format!("health broker/1 -o json -b {}", lab.broker(1));
     let alone = kraft_check(&alone.split(' ').map(ToOwned::to_owned).collect::<Vec<_>>());
     assert_eq!(
         warnings(
@@ -297,7 +297,7 @@ fn topics_can_be_changed_after_the_upgrade() {
             &alter(server, &format!("topics --entity-name {topic}"), settings),
         );
     }
-    let gate = ["gate", "upgrade", "--to", "4.0.2"];
+    let gate = ["gate", "upgrade", "4.0.2"];
     let blocked = until(&cluster, &gate, |answer| answer["exit_code"] == 2);
     assert_eq!(ids(&blocked["problems"]), ["topic-settings-known"]);
     run_commands(&kafka_3, &cluster, &blocked["next_actions"][0]);
@@ -333,7 +333,7 @@ fn old_zookeeper_and_plugins_are_named_before_the_upgrade() {
     let kafka = Distribution::fetch("2.8.2");
     // The broker never uses this class, because it has no listener with SASL.
     let mut lab = Lab::on_zookeeper(&kafka, 1, &[1], "sasl.login.class=java.lang.Object\n");
-    let open = lab.until("gate upgrade --to 3.9", 0);
+    let open = lab.until("gate upgrade 3.9", 0);
     assert_eq!(warnings(&open, "old-zookeeper"), [""; 0]);
     assert!(
         warnings(&open, "third-party-plugins")

@@ -46,7 +46,7 @@ fn advice_followed_literally_leads_from_kafka_2_8_to_4_4() {
             .filter(|line| !line.starts_with("inter.broker.protocol.version="));
         others.collect::<Vec<_>>().join("\n")
     });
-    let steps = follow(&["upgrade", "--to", "3.9"], &kafka_3, &mut cluster, &mut traffic);
+    let steps = follow(&["upgrade", "3.9"], &kafka_3, &mut cluster, &mut traffic);
     let expected = [&["lower-protocol"][..], &["install-3-9"; 2], &["raise-protocol"; 3]].concat();
     assert_eq!(steps, expected);
 
@@ -57,7 +57,7 @@ fn advice_followed_literally_leads_from_kafka_2_8_to_4_4() {
         traffic.keep_going(&cluster);
     }
 
-    let steps = follow(&["upgrade", "--to", TO], &kafka_4, &mut cluster, &mut traffic);
+    let steps = follow(&["upgrade", TO], &kafka_4, &mut cluster, &mut traffic);
     assert_eq!(steps, ["upgrade-node"; 6]);
     let steps = follow(&["finalize-upgrade"], &kafka_4, &mut cluster, &mut traffic);
     assert_eq!(steps, ["raise-features"]);
@@ -176,7 +176,7 @@ fn advice_followed_literally_upgrades_to_kafka_4() {
         ),
     );
 
-    let upgrade = ["gate", "upgrade", "--to", TO, "-o", "json"];
+    let upgrade = ["gate", "upgrade", TO, "-o", "json"];
     let document = expect(&asked(&cluster, &upgrade), 2);
     let problems = document["problems"]
         .as_array()
@@ -201,10 +201,7 @@ fn advice_followed_literally_upgrades_to_kafka_4() {
     assert_eq!(ids, [3001, 1, 2, 3]);
     for id in ids {
         expect(
-            &asked(
-                &cluster,
-                &["wait", "gate:upgrade", "--to", TO, "-t", "2m", "-o", "json"],
-            ),
+            &asked(&cluster, &["wait", "gate", "upgrade", TO, "-t", "2m", "-o", "json"]),
             0,
         );
         cluster.set_software(id, &kafka_4);

@@ -136,7 +136,7 @@ fn clients(cluster: &Cluster, more: &[&str]) -> Value {
         .collect::<Vec<_>>()
         .join(",");
     let flags = ["-b", &cluster.bootstrap_servers(), "--metrics", &scrapes].map(ToOwned::to_owned);
-    run(&[&["clients", "--to", "4.4"], more].concat(), &flags)
+    run(&[&["clients", "4.4"], more].concat(), &flags)
 }
 
 fn requests(document: &Value) -> Vec<String> {

@@ -95,12 +95,7 @@ const BAD: &[(&str, i32, &[&str])] = &[
         &["gate finalize-upgrade is about the whole cluster"],
     ),
     (
-        "health 1 --only 2 -b h:1",
-        64,
-        &["the node can't be combined with --only"],
-    ),
-    (
-        "gate remove-controller 3001 --only 3002 -b h:1",
+        "gate remove-controller 3001 3002 -b h:1",
         64,
         &["gate remove-controller needs one controller"],
     ),
@@ -115,13 +110,9 @@ const BAD: &[(&str, i32, &[&str])] = &[
         &["--from can't be combined with --bootstrap-server"],
     ),
     ("stage finalized -b h:1 -b", 64, &["--bootstrap-server: no value given"]),
+    ("stage finalized -b h:1 1/2", 64, &["'1/2' is not a node"]),
     (
-        "stage finalized -b h:1 --only 1/2",
-        64,
-        &["--only: '1/2' is not a node"],
-    ),
-    (
-        "stage brokers-migrated -b h:1 --only controller/1",
+        "stage brokers-migrated -b h:1 controller/1",
         64,
         &["brokers-migrated has no checks for controllers"],
     ),
@@ -129,7 +120,7 @@ const BAD: &[(&str, i32, &[&str])] = &[
     ("wait finalised", 64, &["finalised", "finalized"]),
     ("status --cluster stages --timeout soon", 64, &["--timeout: 'soon'"]),
     (
-        "wait health -b h:1 --only 1,2",
+        "wait health -b h:1 1,2",
         64,
         &["name one node. Only gate restart takes several"],
     ),
@@ -405,8 +396,8 @@ const EARLIER: [(&str, &str); 7] = [
     ("config show", "config"),
     ("config show --origin --look-timeout=7s", "config --probe-timeout=7s"),
     (
-        "wait -b h:1 healthy --look-timeout 7s --only 1,2",
-        "wait -b h:1 health --probe-timeout 7s --only 1,2",
+        "wait -b h:1 healthy --look-timeout 7s 1,2",
+        "wait -b h:1 health --probe-timeout 7s 1,2",
     ),
     ("status --findings all --from FILE", "status --findings --from FILE"),
     ("status --from FILE --findings=failing", "status --from FILE"),
@@ -578,7 +569,6 @@ fn help_shows_only_flags_that_apply() {
         ("doctor", "--at-once"),
         ("mcp", "--all"),
         ("completions", "--cluster"),
-        ("gate", "--only"),
     ] {
         assert!(
             !flags(&run(&format!("{command} --help")).stdout).contains(&flag),
@@ -608,25 +598,14 @@ fn every_spelling_of_a_question_gets_the_same_answer() {
         "/protocol-fixtures/3.9.2/health/all-brokers-on-kraft.json"
     );
     for spellings in [
-        ["gate restart 1", "gate restart broker/1", "gate restart --only 1"],
-        ["gate restart 1,2", "gate restart 1 broker/2", "gate restart --only 1,2"],
-        [
-            "gate finalized 3001",
-            "gate finalized controller/3001",
-            "gate finalized --only 3001",
-        ],
-        [
-            "gate remove-broker 2",
-            "gate remove-broker broker/2",
-            "gate remove-broker --only 2",
-        ],
-        [
-            "stage brokers-migrated 2",
-            "stage brokers-migrated broker/2",
-            "stage brokers-migrated --only 2",
-        ],
-        ["health 2", "health broker/2", "health --only 2"],
-        ["health --json", "health -o json", "--json health"],
+        ["gate restart 1", "gate restart broker/1"],
+        ["gate restart 1,2", "gate restart 1 broker/2"],
+        ["gate finalized 3001", "gate finalized controller/3001"],
+        ["gate remove-broker 2", "gate remove-broker broker/2"],
+        ["stage brokers-migrated 2", "stage brokers-migrated broker/2"],
+        ["health 2", "health broker/2"],
+        ["health --json", "health -o json"],
+        ["--json health", "health -o json"],
     ] {
         let answers = spellings.map(|words| run(&format!("{words} --from {recording}")));
         assert!(
@@ -745,7 +724,7 @@ fn closed_pipe_keeps_the_exit_code_and_full_disk_exits_with_74() {
 fn documents_name_the_controller_of_the_command() {
     for (args, controller) in [
         ("gate remove-broker 3001", "3001"),
-        ("wait gate:add-controller 3001@c1:9093", "3001@c1:9093"),
+        ("wait gate add-controller 3001@c1:9093", "3001@c1:9093"),
     ] {
         let document = run(&format!("{args} -o json")).json();
         assert_eq!(

@@ -675,7 +675,7 @@ fn pause_without_a_unit_causes_a_warning_on_the_command_line() {
         ),
         (
             &[],
-            "clients --to 4.4 --observed 7 -b 127.0.0.1:1 --broker-metrics http://{host}:1/m".to_owned(),
+            "clients 4.4 --observed 7 -b 127.0.0.1:1 --broker-metrics http://{host}:1/m".to_owned(),
             "--observed: 7 means 7 seconds.",
         ),
     ] {

@@ -9,7 +9,7 @@ use crate::cli::loops::shell;
 use crate::simulator::rehearsed::HeldRehearsal;
 
 /// Each flag with the word that the host must get.
-const PASSED_ON: [(&str, &str); 16] = [
+const PASSED_ON: [(&str, &str); 15] = [
     ("--cluster simulated", "--cluster=simulated"),
     ("--expect-brokers 1-2", "--expect-brokers=1-2"),
     ("--expect-controllers 3001-3003", "--expect-controllers=3001-3003"),
@@ -21,7 +21,6 @@ const PASSED_ON: [(&str, &str); 16] = [
     ("--strict", "--strict"),
     ("--without-interruption", "--without-interruption"),
     ("--any-order", "--any-order"),
-    ("--to 4.1", "--to=4.1"),
     ("--request-timeout '1m 5s'", "--request-timeout=1m5s"),
     ("--page-timeout=7s", "--page-timeout=7s"),
     ("--probe-timeout 40s", "--timeout=40s"),
@@ -58,7 +57,7 @@ const OF_THIS_HOST: [(&str, &str); 11] = [
 
 /// These flags are about the order, the waiting and the output, which only the loop has. The loop also keeps the soak
 /// period, and a host reads its disk instead of `--since`.
-const OF_THE_LOOP: &str = "only skip leaders-back restarted-since alone-since own-restarts since soak soak-proof \
+const OF_THE_LOOP: &str = "skip leaders-back restarted-since alone-since own-restarts since soak soak-proof \
     health wait no-wait timeout interval stable-for samples blocked-samples no-progress slow-after slow-repeat \
     no-hooks on-slow on-change on-blocked on-complete snapshot output findings quiet verbose color help";
 
@@ -104,7 +103,7 @@ fn roll(held: &HeldRehearsal, mode: &str, flags: &str) -> (Option<i32>, String, 
         address("broker/1"),
         address("controller/3001")
     );
-    let roll = format!("roll.sh upgrade ': restart-node.sh; echo $FLAGS >flags; false' {mode} {flags}");
+    let roll = format!("roll.sh 'upgrade 4.1' ': restart-node.sh; echo $FLAGS >flags; false' {mode} {flags}");
     let (code, ..) = shell(held, &format!("{variables}; : >flags; {roll} >log 2>&1"));
     let read = |name| fs::read_to_string(held.host.path("work").join(name)).expect("a file");
     (code, read("flags"), read("log"))
@@ -128,7 +127,7 @@ fn flags_that_change_the_answer_reach_the_host() {
         let gate = on_host
             .split_whitespace()
             .filter(|it| !it.starts_with("--loop") && *it != "--dry-run");
-        let gate = format!("gate upgrade 3001 {}", gate.collect::<Vec<_>>().join(" "));
+        let gate = format!("gate upgrade 4.1 3001 {}", gate.collect::<Vec<_>>().join(" "));
         assert_eq!(held.host.run(&[], &gate).code, 0, "{gate}");
     }
     assert!(!roll(&held, "", "").1.contains("--strict"));

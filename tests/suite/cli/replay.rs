@@ -155,7 +155,7 @@ fn stage_snapshot_is_rejected_for_health_checks() {
     for command in [
         "health",
         "stage finalized --health",
-        "stage finalized --only broker/1 --health",
+        "stage finalized broker/1 --health",
     ] {
         let ran = run(&format!("{command} --from {shallow}"));
         assert_eq!(ran.code, 78, "{command}");

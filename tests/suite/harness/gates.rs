@@ -21,7 +21,7 @@ pub(crate) fn restart(nodes: &[Subject], snapshot: &Snapshot) -> Report {
     ask_for("restart", nodes, None, snapshot)
 }
 
-/// `gate upgrade --to RELEASE`, or without a release `gate finalize-upgrade`.
+/// `gate upgrade RELEASE`, or without a release `gate finalize-upgrade`.
 pub(crate) fn upgrade(to: Option<TargetRelease>, only: Option<Subject>, snapshot: &Snapshot) -> Report {
     ask_for(
         if to.is_some() { "upgrade" } else { "finalize-upgrade" },

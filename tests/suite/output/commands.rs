@@ -138,7 +138,7 @@ fn scripts_find_every_cluster_by_its_name() {
         for command in [
             "status",
             "doctor",
-            "clients --to 4.4 --broker-metrics http://{host}:1/metrics",
+            "clients 4.4 --broker-metrics http://{host}:1/metrics",
             "config",
         ] {
             let args: Vec<&str> = command.split(' ').chain(["--cluster", name, "-o", "json"]).collect();

@@ -28,13 +28,7 @@ fn words_from_a_snapshot_are_quoted() {
     const HOST: &str = "\"host\":\"127.0.0.1\"";
     const DIRECTORY: &str = "AAALugAAAAAAAAAAAAAAAA";
     for (phase, faults, question, flag, edits) in [
-        (
-            "finalized",
-            "--fault 1=old-clients",
-            "clients --to 4.4",
-            "server",
-            vec![],
-        ),
+        ("finalized", "--fault 1=old-clients", "clients 4.4", "server", vec![]),
         ("upgrade-finalized", "", "gate remove-broker 2", "server", vec![]),
         (
             "upgrade-finalized",

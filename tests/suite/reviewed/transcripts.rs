@@ -157,12 +157,12 @@ const ROLLBACK: &[Situation] = &[
     simulated(
         "The turn of broker 2",
         "broker-1-back-in-migration-mode",
-        "gate rollback --only broker/2 -b 127.0.0.1:<broker-1>",
+        "gate rollback broker/2 -b 127.0.0.1:<broker-1>",
     ),
     simulated(
         "Not the turn of broker 3",
         "broker-1-back-in-migration-mode",
-        "gate rollback --only broker/3 -b 127.0.0.1:<broker-1>",
+        "gate rollback broker/3 -b 127.0.0.1:<broker-1>",
     ),
     simulated(
         "Between the two rolling restarts",
@@ -172,7 +172,7 @@ const ROLLBACK: &[Situation] = &[
     simulated(
         "A broker between the two rolling restarts",
         "broker-3-back-in-migration-mode",
-        "gate rollback --only broker/1 -b 127.0.0.1:<broker-1>",
+        "gate rollback broker/1 -b 127.0.0.1:<broker-1>",
     ),
     simulated(
         "The last step back",
@@ -182,7 +182,7 @@ const ROLLBACK: &[Situation] = &[
     simulated(
         "The turn of broker 1 in the last step",
         "controllers-removed",
-        "gate rollback --only 1 -b 127.0.0.1:<broker-1> --expect-brokers 1-3",
+        "gate rollback 1 -b 127.0.0.1:<broker-1> --expect-brokers 1-3",
     ),
     simulated(
         "Back on ZooKeeper",
@@ -246,19 +246,19 @@ const GATES: &[Situation] = &[
     simulated(
         "Broker 1 asks before its restart",
         "quorum-up",
-        "gate brokers-in-migration --only broker/1 -b 127.0.0.1:<broker-1> -C 127.0.0.1:<controller-3001> \
+        "gate brokers-in-migration broker/1 -b 127.0.0.1:<broker-1> -C 127.0.0.1:<controller-3001> \
                  --expect-brokers 1-3",
     ),
     simulated(
         "Broker 2 asks before its restart",
         "quorum-up",
-        "gate brokers-in-migration --only broker/2 -b 127.0.0.1:<broker-1> -C 127.0.0.1:<controller-3001> \
+        "gate brokers-in-migration broker/2 -b 127.0.0.1:<broker-1> -C 127.0.0.1:<controller-3001> \
                  --expect-brokers 1-3",
     ),
     simulated(
         "A broker asks without --expect-brokers",
         "quorum-up",
-        "gate brokers-in-migration --only broker/1 -b 127.0.0.1:<broker-1> -C 127.0.0.1:<controller-3001>",
+        "gate brokers-in-migration broker/1 -b 127.0.0.1:<broker-1> -C 127.0.0.1:<controller-3001>",
     ),
     simulated(
         "All brokers are in migration mode",
@@ -283,27 +283,27 @@ const GATES: &[Situation] = &[
     simulated(
         "Broker 1 has taken the step",
         "broker-1-on-kraft",
-        "gate brokers-migrated --only broker/1 -b 127.0.0.1:<broker-1>",
+        "gate brokers-migrated broker/1 -b 127.0.0.1:<broker-1>",
     ),
     simulated(
         "It is the turn of broker 2",
         "broker-1-on-kraft",
-        "gate brokers-migrated --only broker/2 -b 127.0.0.1:<broker-1>",
+        "gate brokers-migrated broker/2 -b 127.0.0.1:<broker-1>",
     ),
     simulated(
         "Broker 3 has to wait",
         "broker-1-on-kraft",
-        "gate brokers-migrated --only broker/3 -b 127.0.0.1:<broker-1>",
+        "gate brokers-migrated broker/3 -b 127.0.0.1:<broker-1>",
     ),
     simulated(
         "Broker 2 is next, but not all replicas are in sync",
         "broker-1-on-kraft 1=under-replicated",
-        "gate brokers-migrated --only broker/2 -b 127.0.0.1:<broker-1>",
+        "gate brokers-migrated broker/2 -b 127.0.0.1:<broker-1>",
     ),
     simulated(
         "Broker 3 is down during the rolling restart",
         "broker-1-on-kraft 3=refuse",
-        "gate brokers-migrated --only broker/2 -b 127.0.0.1:<broker-1>",
+        "gate brokers-migrated broker/2 -b 127.0.0.1:<broker-1>",
     ),
     simulated(
         "Too early to finalize",
@@ -313,7 +313,7 @@ const GATES: &[Situation] = &[
     simulated(
         "Too early for a controller to finalize",
         "broker-1-on-kraft",
-        "gate finalized --only controller/3001 -b 127.0.0.1:<broker-1>",
+        "gate finalized controller/3001 -b 127.0.0.1:<broker-1>",
     ),
     simulated(
         "No soak period is set",
@@ -328,7 +328,7 @@ const GATES: &[Situation] = &[
     simulated(
         "A broker has no turn before the last step",
         "broker-3-on-kraft",
-        "gate finalized --only broker/1 -b 127.0.0.1:<broker-1>",
+        "gate finalized broker/1 -b 127.0.0.1:<broker-1>",
     ),
     simulated(
         "The migration is finalized",
@@ -338,12 +338,12 @@ const GATES: &[Situation] = &[
     simulated(
         "Wait for a gate",
         "broker-1-on-kraft",
-        "wait gate:brokers-migrated -b 127.0.0.1:<broker-1>",
+        "wait gate brokers-migrated -b 127.0.0.1:<broker-1>",
     ),
     simulated(
         "Wait for a gate whose steps are done",
         "finalized",
-        "wait gate:finalized -b 127.0.0.1:<broker-1>",
+        "wait gate finalized -b 127.0.0.1:<broker-1>",
     ),
 ];
 
@@ -356,65 +356,65 @@ const UPGRADE: &[Situation] = &[
     simulated(
         "Ready for Kafka 4",
         "finalized",
-        "gate upgrade --to 4.4 -b 127.0.0.1:<broker-1>",
+        "gate upgrade 4.4 -b 127.0.0.1:<broker-1>",
     ),
     simulated(
         "A controller asks before its upgrade",
         "finalized",
-        "gate upgrade --to 4.4 --only controller/3001 -b 127.0.0.1:<broker-1>",
+        "gate upgrade 4.4 controller/3001 -b 127.0.0.1:<broker-1>",
     ),
     simulated(
         "The migration isn't finished",
         "broker-3-on-kraft",
-        "gate upgrade --to 4.4 -b 127.0.0.1:<broker-1>",
+        "gate upgrade 4.4 -b 127.0.0.1:<broker-1>",
     ),
     simulated(
         "Four reasons against the upgrade",
         "finalized 1=small-segments 2=future-records 3001=settings-missing 3002=settings-missing 3003=settings-missing",
-        "gate upgrade --to 4.4 -b 127.0.0.1:<broker-1>",
+        "gate upgrade 4.4 -b 127.0.0.1:<broker-1>",
     ),
     simulated(
         "Old clients",
         "finalized 2=old-clients",
-        "gate upgrade --to 4.4 -b 127.0.0.1:<broker-1> --broker-metrics http://127.0.0.1:<broker-metrics>/{id}/metrics",
+        "gate upgrade 4.4 -b 127.0.0.1:<broker-1> --broker-metrics http://127.0.0.1:<broker-metrics>/{id}/metrics",
     ),
     simulated(
         "Old clients, and a topic that prevents the start of brokers",
         "finalized 1=small-segments 2=old-clients",
-        "gate upgrade --to 4.4 -b 127.0.0.1:<broker-1> --broker-metrics http://127.0.0.1:<broker-metrics>/{id}/metrics",
+        "gate upgrade 4.4 -b 127.0.0.1:<broker-1> --broker-metrics http://127.0.0.1:<broker-metrics>/{id}/metrics",
     ),
     simulated(
         "Old clients, and a broker is down",
         "finalized 2=old-clients 3=refuse",
-        "gate upgrade --to 4.4 -b 127.0.0.1:<broker-1> --broker-metrics http://127.0.0.1:<broker-metrics>/{id}/metrics",
+        "gate upgrade 4.4 -b 127.0.0.1:<broker-1> --broker-metrics http://127.0.0.1:<broker-metrics>/{id}/metrics",
     ),
     simulated(
         "A person accepts that old clients stop working",
         "finalized 2=old-clients",
-        "gate upgrade --to 4.4 --accept-known-defects -b 127.0.0.1:<broker-1> \
+        "gate upgrade 4.4 --accept-known-defects -b 127.0.0.1:<broker-1> \
          --broker-metrics http://127.0.0.1:<broker-metrics>/{id}/metrics",
     ),
     simulated(
         "Another controller comes first",
         "finalized",
-        "gate upgrade --to 4.4 --only controller/3002 -b 127.0.0.1:<broker-1>",
+        "gate upgrade 4.4 controller/3002 -b 127.0.0.1:<broker-1>",
     ),
     simulated(
         "Controller 3001 asks before its upgrade, and there are old clients",
         "finalized 2=old-clients",
-        "gate upgrade --to 4.4 --only controller/3001 -b 127.0.0.1:<broker-1> \
+        "gate upgrade 4.4 controller/3001 -b 127.0.0.1:<broker-1> \
          --broker-metrics http://127.0.0.1:<broker-metrics>/{id}/metrics",
     ),
     simulated(
         "An unknown release",
         "finalized",
-        "gate upgrade --to 4.9 -b 127.0.0.1:<broker-1>",
+        "gate upgrade 4.9 -b 127.0.0.1:<broker-1>",
     ),
     simulated("No release", "finalized", "gate upgrade -b 127.0.0.1:<broker-1>"),
     simulated(
         "All nodes run Kafka 4",
         "kafka-4-installed",
-        "gate upgrade --to 4.4 -b 127.0.0.1:<broker-1>",
+        "gate upgrade 4.4 -b 127.0.0.1:<broker-1>",
     ),
     simulated(
         "The upgrade isn't finalized",
@@ -532,11 +532,11 @@ fn stages() {
             ),
             recorded(
                 "Only one broker, which is done",
-                "stage brokers-migrated --only 1 --from 3.9.2/forward/09-one-broker-on-kraft.json",
+                "stage brokers-migrated 1 --from 3.9.2/forward/09-one-broker-on-kraft.json",
             ),
             recorded(
                 "Only one broker, which is not done",
-                "stage brokers-migrated --only 3 --from 3.9.2/forward/09-one-broker-on-kraft.json",
+                "stage brokers-migrated 3 --from 3.9.2/forward/09-one-broker-on-kraft.json",
             ),
             recorded(
                 "Every check",
@@ -813,7 +813,7 @@ fn outages() {
             simulated(
                 "The controllers elect a new leader every second",
                 "finalized 3001=epoch-moves",
-                "gate restart --only broker/1 -b 127.0.0.1:<broker-1>",
+                "gate restart broker/1 -b 127.0.0.1:<broker-1>",
             ),
         ],
     );

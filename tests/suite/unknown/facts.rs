@@ -290,7 +290,7 @@ async fn every_turn_names_the_error_of_a_broker_that_only_this_host_misses() {
         let snapshot = situation(phase, &[(1, Fault::Cut)], None).await;
         let question = questions()
             .into_iter()
-            .find(|it| it.command == format!("gate {gate} --only broker/2"));
+            .find(|it| it.command == format!("gate {gate} broker/2"));
         let report = (question.expect("a question").ask)(&snapshot);
         assert_eq!(
             (report.verdict, report.problems[0].id),
@@ -321,7 +321,7 @@ async fn open_rollback_states_that_it_takes_the_controllers_for_stopped() {
 async fn no_majority_counts_on_a_controller_that_is_assumed_to_be_stopped() {
     let restart = questions()
         .into_iter()
-        .find(|it| it.command == "gate restart --only controller/3001")
+        .find(|it| it.command == "gate restart controller/3001")
         .expect("a question");
     let just_stopped = (restart.ask)(&situation("broker-1-on-kraft", &[(3003, Fault::Refuse)], None).await);
     assert_eq!(
@@ -493,7 +493,7 @@ async fn start_with_the_old_file_states_the_stop_that_it_assumes() {
     let questions = questions();
     let restart = questions
         .iter()
-        .find(|it| it.command == "gate restart --only broker/1")
+        .find(|it| it.command == "gate restart broker/1")
         .expect("a question");
     let claims = assert_honest(
         &(restart.ask)(&snapshot),

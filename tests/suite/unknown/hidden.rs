@@ -57,7 +57,7 @@ impl Question {
 
     pub(crate) fn has_node(&self) -> bool {
         let is_member = |gate: &&Gate| gate.parameter.is_member() && self.command.contains(gate.name());
-        self.command.contains("--only") || GATES.iter().any(is_member)
+        self.command.contains('/') || GATES.iter().any(is_member)
     }
 }
 
@@ -68,7 +68,7 @@ pub(crate) fn nodes() -> impl Iterator<Item = Subject> {
         .chain(CONTROLLERS.map(Subject::Controller))
 }
 
-/// The question about the whole cluster, and about each node that `--only` accepts.
+/// The question about the whole cluster, and about each node that it accepts.
 fn with_nodes(
     command: &str,
     accepts: impl Fn(Subject) -> bool,
@@ -76,9 +76,7 @@ fn with_nodes(
 ) -> Vec<Question> {
     let only = nodes().filter(|node| accepts(*node)).map(|node| {
         let name = node.to_string().replace(' ', "/");
-        Question::new(format!("{command} --only {name}"), move |snapshot| {
-            ask(Some(node), snapshot)
-        })
+        Question::new(format!("{command} {name}"), move |snapshot| ask(Some(node), snapshot))
     });
     let whole = Question::new(command.to_owned(), move |snapshot| ask(None, snapshot));
     [whole].into_iter().chain(only).collect()
@@ -126,7 +124,7 @@ fn of_gate(gate: &'static Gate) -> Vec<Question> {
         }
         parameter => {
             let command = if to.is_some() {
-                format!("{command} --to {TARGET}")
+                format!("{command} {TARGET}")
             } else {
                 command
             };
@@ -629,7 +627,7 @@ async fn answer(command: &str, phase: &str, faults: &[(NodeId, Fault)], hidden: 
 
 #[tokio::test(start_paused = true)]
 async fn broker_only_starts_in_migration_mode_if_the_controllers_have_the_flag() {
-    let start = "gate rollback --only broker/2";
+    let start = "gate rollback broker/2";
     let down = (2, Fault::Down);
     for hidden in [
         None,

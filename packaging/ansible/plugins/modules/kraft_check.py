@@ -117,7 +117,7 @@ def main():
         module.fail_json(msg=str(error), retryable=False, verdict=None)
     command = [executable] + module.params["command"].split()
     if module.params["only"]:
-        command += ["--only", module.params["only"]]
+        command.append(module.params["only"])
     if module.params["at_once"] is not None:
         command += ["--at-once", str(module.params["at_once"])]
     code, stdout, stderr = module.run_command(command + module.params["args"] + ["-o", "json"])

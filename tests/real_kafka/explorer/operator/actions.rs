@@ -385,7 +385,7 @@ impl Operator<'_> {
             .lab
             .add_host(id, None, Some(self.deployment.planned_controllers[&id]), "");
         self.configure(id, action);
-        for command in action.format_commands() {
+        for command in action.commands() {
             self.paste(id, &command.replace("NEW_FILE", "FILE"))?;
         }
         if !self.prepare_file(id) && self.trouble.is_empty() {

@@ -13,7 +13,8 @@ sh "$project/packaging/programs.sh" "$2" "$image" usr/lib/nagios/plugins
 collections=$image/usr/share/ansible/collections/ansible_collections/kraft_check
 mkdir -p "$collections" "$image/usr/share/doc/kraft-check/docs"
 cp -r "$project/packaging/ansible" "$collections/migration"
-cp -rL "$project/docs/recipes" "$image/usr/share/doc/kraft-check/docs"
+cp -r "$project/docs/recipes" "$image/usr/share/doc/kraft-check/docs"
+cp -r "$project/scripts" "$image/usr/share/doc/kraft-check"
 install -D "$here/note-stop.sh" "$image/usr/local/bin/note-stop"
 mkdir -p "$image/etc/ssh"
 chmod -R a+rX "$image"

@@ -99,27 +99,6 @@ impl Action {
         strings(&self.0["commands"])
     }
 
-    /// For a new controller. Version 0.2.0 has the command only in the text.
-    pub(crate) fn format_commands(&self) -> Vec<String> {
-        let commands = self.commands();
-        let in_text = || {
-            Some(
-                self.0["text"]
-                    .as_str()?
-                    .split_once("Then run ")?
-                    .1
-                    .split_once(',')?
-                    .0
-                    .to_owned(),
-            )
-        };
-        if commands.is_empty() {
-            Vec::from_iter(in_text())
-        } else {
-            commands
-        }
-    }
-
     /// The arguments of the command in `only_if`.
     pub(crate) fn precondition(&self) -> Option<Vec<String>> {
         arguments(&self.0["only_if"])

@@ -143,7 +143,7 @@ async fn stopped_broker_on_zookeeper_is_found_by_its_replicas() {
 #[test]
 fn old_clients_stay_unknown_for_the_reason_of_the_outage() {
     let held = HeldRehearsal::at("finalized", "--brokers 3 --fault 3=refuse");
-    let ran = held.host.run(&[], "clients --to 4.4");
+    let ran = held.host.run(&[], "clients 4.4");
     assert!(
         ran.code == 3 && ran.stdout.contains("Broker 3: connection refused"),
         "{ran:?}"
@@ -190,21 +190,17 @@ fn a_container_checks_only_its_own_node() {
     let controller = address(&held, "bootstrap-controller", 0);
     let (_socket, closed) = refusing();
     for (args, code, text) in [
-        (format!("--only broker/1 -b {broker}"), 0, "Healthy: broker 1 responds"),
-        (format!("--only 1 -b {broker}"), 0, "Healthy: broker 1 responds"),
-        (format!("--only broker/3 -b {broker}"), 0, "Healthy: broker 3 responds"),
+        (format!("broker/1 -b {broker}"), 0, "Healthy: broker 1 responds"),
+        (format!("1 -b {broker}"), 0, "Healthy: broker 1 responds"),
+        (format!("broker/3 -b {broker}"), 0, "Healthy: broker 3 responds"),
+        (format!("broker/1 -b 127.0.0.1:{closed}"), 3, "Can't reach any broker"),
         (
-            format!("--only broker/1 -b 127.0.0.1:{closed}"),
-            3,
-            "Can't reach any broker",
-        ),
-        (
-            format!("--only controller/3001 -C {controller}"),
+            format!("controller/3001 -C {controller}"),
             1,
             "Not healthy: controller 3001 knows no leader",
         ),
         (
-            format!("--only broker/1 -b {broker},127.0.0.1:{closed}"),
+            format!("broker/1 -b {broker},127.0.0.1:{closed}"),
             0,
             "Healthy: broker 1 responds",
         ),

@@ -1,4 +1,4 @@
-//! Tests for `--only` with a single node, as used in a rolling restart, and for `status`.
+//! Tests for questions about a single node, as used in a rolling restart, and for `status`.
 
 use kraft_check::facts::subject::Subject;
 use kraft_check::questions::migration::complete::{Options, evaluate, evaluate_with};
@@ -103,7 +103,7 @@ fn ask(command: &str, phase: &str) -> (i32, Value) {
 fn rolling_restart_proceeds_node_by_node() {
     let roll = |node: &str| {
         ask(
-            &format!("stage brokers-migrated --only {node}"),
+            &format!("stage brokers-migrated {node}"),
             "forward/09-one-broker-on-kraft",
         )
     };
@@ -117,12 +117,12 @@ fn rolling_restart_proceeds_node_by_node() {
     assert_eq!((roll("2").0, roll("7").0), (1, 3));
     assert_eq!(roll("broker/7").0, 3, "unknown broker");
     let lost = ask(
-        "stage brokers-in-migration --only broker/1",
+        "stage brokers-in-migration broker/1",
         "lost-flags/02-a-standby-without-its-flag",
     );
     assert_eq!(lost.0, 2, "a failed safety check blocks every node");
     let controller = ask(
-        "stage finalized --only controller/3001",
+        "stage finalized controller/3001",
         "forward/12-one-controller-without-the-flag",
     );
     assert_eq!(controller.0, 0);
@@ -137,7 +137,7 @@ fn invalid_only_flag_is_rejected() {
         ("observer/7", "is not a node"),
         ("broker/1", "quorum-provisioned has no checks for brokers"),
     ] {
-        let ran = run(&format!("stage quorum-provisioned --only {only} -b h:1"));
+        let ran = run(&format!("stage quorum-provisioned {only} -b h:1"));
         assert_eq!(ran.code, 64, "{only}");
         assert!(ran.error().contains(words), "{only}: {}", ran.error());
     }

@@ -140,7 +140,7 @@ impl World {
         Ok(())
     }
 
-    /// As `kraft-check gate STAGE --only broker/ID`.
+    /// As `kraft-check gate STAGE broker/ID`.
     async fn ask(&self, stage: &'static Stage, id: NodeId) -> Verdict {
         let node = Subject::Broker(id);
         let cheap = Plan {

@@ -242,7 +242,7 @@ fn an_unknown_node_is_no_reason_to_restart() {
 fn the_question_needs_a_node() {
     let cases = [
         ("gate restart -b 127.0.0.1:1", "gate restart needs a node"),
-        ("gate brokers-migrated --only 1,2 -b 127.0.0.1:1", "name one node"),
+        ("gate brokers-migrated 1,2 -b 127.0.0.1:1", "name one node"),
     ];
     for (args, reason) in cases {
         let output = run(args);

@@ -230,7 +230,7 @@ fn wait_gives_the_same_answer_as_the_gate() {
         ),
     ] {
         let [gate, wait] =
-            ["gate restart", "wait gate:restart"].map(|goal| held.host.run(&[], &format!("{goal} --only 1{flags}")));
+            ["gate restart", "wait gate restart"].map(|goal| held.host.run(&[], &format!("{goal} 1{flags}")));
         assert_eq!((gate.code, wait.code), (code, code), "{gate:?} {wait:?}");
         assert!(
             wait.stdout.contains(gate.stdout.lines().next().expect("an answer")),
@@ -242,14 +242,14 @@ fn wait_gives_the_same_answer_as_the_gate() {
 #[test]
 fn health_flag_adds_the_cluster_to_every_goal() {
     let held = HeldRehearsal::at("finalized", "--brokers 3 --fault 3=under-replicated");
-    for goal in ["health --only 3", "gate:restart --only 3"] {
+    for goal in ["health 3", "gate restart 3"] {
         let ran = held.host.run(&[], &format!("wait {goal} --health -t 4s"));
         assert!(
             ran.code == 124 && ran.stdout.contains("nder-replicated partitions"),
             "{ran:?}"
         );
     }
-    assert_eq!(held.host.run(&[], "wait gate:restart --only 3 -t 30s").code, 0);
+    assert_eq!(held.host.run(&[], "wait gate restart 3 -t 30s").code, 0);
 }
 
 /// A broker that is down doesn't report its rack.

@@ -9,7 +9,7 @@ fn old_clients_are_found_in_every_format() {
         "nothing-begun",
         "--brokers 3 --fault 2=old-clients --fault 3=old-clients",
     );
-    let document = held.ask("clients --to 4.4");
+    let document = held.ask("clients 4.4");
     assert_eq!(
         (&document["verdict"], &document["exit_code"]),
         (&"not_yet".into(), &1.into())
@@ -22,7 +22,7 @@ fn old_clients_are_found_in_every_format() {
     );
     assert_eq!(document["possible_senders"][0]["client_id"], "invoicing");
     let summary = document["summary"].as_str().expect("a summary");
-    let ran = |args: &str| held.host.run(&[], &format!("clients --to 4.4 {args}"));
+    let ran = |args: &str| held.host.run(&[], &format!("clients 4.4 {args}"));
     assert!(ran("").stdout.starts_with(summary));
     let nagios = ran("-o nagios");
     assert_eq!(nagios.code, 1);
@@ -40,53 +40,53 @@ fn old_clients_are_found_in_every_format() {
 #[test]
 fn a_restart_makes_the_observation_too_short() {
     let mut held = HeldRehearsal::at("quorum-up", "--brokers 2");
-    let complete = held.ask("clients --to 4.4 --observed 30d");
+    let complete = held.ask("clients 4.4 --observed 30d");
     assert_eq!(
         complete["summary"],
         "Kafka 4.4 supports all client requests of the last 30 days."
     );
     held.go_on_to("broker-1-in-migration-mode");
-    let short = held.ask("clients --to 4.4");
+    let short = held.ask("clients 4.4");
     assert_eq!(
         (&short["verdict"], &short["exit_code"]),
         (&"unknown".into(), &3.into()),
         "{short:#}"
     );
-    assert_eq!(held.ask("clients --to 4.4 --observed 1s")["verdict"], "complete");
+    assert_eq!(held.ask("clients 4.4 --observed 1s")["verdict"], "complete");
 }
 
 #[test]
 fn recordings_keep_the_request_metrics() {
     let held = HeldRehearsal::at("metadata-copied", "--brokers 2 --fault 1=old-clients");
-    let live = held.ask("clients --to 4.4 --snapshot clients.json");
-    let recorded = held.ask("clients --to 4.4 --from clients.json");
+    let live = held.ask("clients 4.4 --snapshot clients.json");
+    let recorded = held.ask("clients 4.4 --from clients.json");
     assert_eq!(
         (&live["requests"], &live["brokers"]),
         (&recorded["requests"], &recorded["brokers"])
     );
-    assert!(held.ask("clients --to 4.4 --since clients.json")["requests"][0]["none_since"].is_string());
+    assert!(held.ask("clients 4.4 --since clients.json")["requests"][0]["none_since"].is_string());
     held.ask("status --snapshot status.json");
-    let without = held.host.run(&[], "clients --to 4.4 --from status.json");
+    let without = held.host.run(&[], "clients 4.4 --from status.json");
     assert_eq!(without.code, 78, "{without:?}");
 }
 
 #[test]
 fn old_clients_close_the_gate_of_the_upgrade() {
     let held = HeldRehearsal::at("finalized", "--brokers 2 --fault 1=old-clients");
-    let live = held.ask("gate upgrade --to 4.4 --snapshot upgrade.json");
+    let live = held.ask("gate upgrade 4.4 --snapshot upgrade.json");
     assert_eq!(
         (&live["problems"][0]["id"], &live["exit_code"]),
         (&"old-clients".into(), &2.into()),
         "{live:#}"
     );
-    let recorded = held.ask("gate upgrade --to 4.4 --from upgrade.json");
+    let recorded = held.ask("gate upgrade 4.4 --from upgrade.json");
     assert_eq!(
         (&live["verdict"], &live["problems"]),
         (&recorded["verdict"], &recorded["problems"])
     );
     let wait = |flag| {
         held.host
-            .run(&[], &format!("wait gate:upgrade --to 4.4 --timeout 5s {flag}"))
+            .run(&[], &format!("wait gate upgrade 4.4 --timeout 5s {flag}"))
     };
     let summary = live["summary"].as_str().expect("a summary");
     assert!(wait("").stdout.starts_with(summary));
@@ -101,7 +101,7 @@ fn old_clients_close_the_gate_of_the_upgrade() {
 
 #[test]
 fn metrics_endpoints_are_required() {
-    let ran = run("clients --to 4.4 -b 127.0.0.1:1");
+    let ran = run("clients 4.4 -b 127.0.0.1:1");
     assert_eq!(ran.code, 64);
     assert!(ran.error().contains("--broker-metrics"), "{ran:?}");
 }

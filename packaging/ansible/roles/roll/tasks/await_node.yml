@@ -3,10 +3,12 @@
     # In a migration, one probe is enough, because the gate of the next node checks the whole cluster.
     - name: Wait until the node has taken the step
       kraft_check.migration.kraft_check:
-        command: wait {{ 'health' if kraft_stage == 'restart' else kraft_stage }}
+        command: >-
+          {{ 'health' if kraft_stage == 'restart'
+             else ('gate ' if kraft_stage.split() | first in ['upgrade', 'rollback'] else 'stage ') + kraft_stage }}
         only: "{{ kraft_node }}"
         args: >-
-          {{ kraft_args + ['--timeout', kraft_timeout]
+          {{ kraft_args + ['--wait', '--timeout', kraft_timeout]
              + (['--stable-for', kraft_stable_for, '--restarted-since', kraft_before.path] if kraft_stage == 'restart'
                 else ['--samples', '1']) }}
         executable: "{{ kraft_check_executable }}"
