@@ -3,8 +3,6 @@
 pub mod args;
 pub mod check_kraft;
 pub mod config;
-pub(crate) mod default_command;
-pub mod earlier_names;
 pub mod errors;
 pub mod flags;
 pub mod help;
@@ -90,9 +88,6 @@ pub enum Command {
     Schema,
     /// Print the completions for a shell
     Completions(CompletionsArgs),
-    /// Print the version
-    #[command(hide = true)]
-    Version,
 }
 
 #[derive(Debug, Args)]
@@ -221,9 +216,6 @@ pub fn parse(
         .subcommand()
         .and_then(|(_, matches)| matches.try_get_one::<PathBuf>("snapshot").ok()?.cloned());
     let mut cli = Cli::from_arg_matches(&matches).map_err(to_early_exit)?;
-    if matches!(cli.command, Command::Version) {
-        return Err(EarlyExit::Asked(grammar.render_version()));
-    }
     cli.command = cli
         .command
         .resolved()

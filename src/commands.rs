@@ -57,7 +57,7 @@ pub fn run(command: &Command, settings: Settings, listener: &mut dyn Listener) -
     soak::refuse_elsewhere(command, &settings)?;
     match command {
         Command::Stage(args) => {
-            let goal = Goal::stage(config::stage(&args.stage)?, args.health).only(args.node.selected())?;
+            let goal = Goal::stage(config::stage(&args.stage)?, args.health).only(args.node.node.as_slice())?;
             run_evaluation(&goal.named(&settings), &args.probe, false, &settings, listener)
         }
         Command::Gate(args) => {
@@ -71,7 +71,7 @@ pub fn run(command: &Command, settings: Settings, listener: &mut dyn Listener) -
             run_evaluation(&goal.named(&settings), &args.probe, false, &settings, listener)
         }
         Command::Health(args) => {
-            let goal = Goal::healthy().only(args.node.selected())?;
+            let goal = Goal::healthy().only(args.node.node.as_slice())?;
             run_evaluation(&goal.named(&settings), &args.probe, args.watch, &settings, listener)
         }
         Command::Clients(args) => clients::run(args, settings, listener),
@@ -92,8 +92,6 @@ pub fn run(command: &Command, settings: Settings, listener: &mut dyn Listener) -
                 format!("can't talk to the client: {error}"),
             )),
         },
-        // The parser has already printed the version.
-        Command::Version => Ok(Literal(String::new()).into()),
         Command::Schema => Ok(Literal(SCHEMA.to_owned()).into()),
         Command::Completions(args) => Ok(Literal(cli::completions(args.shell)).into()),
     }

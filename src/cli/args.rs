@@ -106,21 +106,12 @@ pub struct NodeArgs {
     /// Check only this node, such as 2, broker/2 or controller/3001
     #[arg(value_name = "NODE", value_delimiter = ',', value_parser = node)]
     pub node: Vec<Selector>,
-    #[arg(long, value_name = "NODE", hide = true, conflicts_with = "node", value_delimiter = ',', value_parser = node)]
-    only: Vec<Selector>,
-}
-
-impl NodeArgs {
-    pub(crate) fn selected(&self) -> &[Selector] {
-        if self.node.is_empty() { &self.only } else { &self.node }
-    }
 }
 
 impl From<NodeArgs> for StepArgs {
-    fn from(NodeArgs { node, only }: NodeArgs) -> Self {
+    fn from(NodeArgs { node }: NodeArgs) -> Self {
         Self {
             arguments: node.into_iter().map(GateArgument::Node).collect(),
-            only,
             ..Self::default()
         }
     }
@@ -155,10 +146,6 @@ pub struct StepArgs {
     /// For gate upgrade, the target Kafka version comes first: 3.9 or 4.x. Default: the newest known one.
     #[arg(id = "node", value_name = "NODE", value_delimiter = ',', value_parser = gate_argument)]
     pub arguments: Vec<GateArgument>,
-    #[arg(long, value_name = "NODE", hide = true, value_delimiter = ',', value_parser = node)]
-    pub only: Vec<Selector>,
-    #[arg(long, value_name = "RELEASE", hide = true)]
-    pub to: Option<TargetRelease>,
     /// Snapshot from status --snapshot. Names what has changed since then, and starts the period of --soak
     #[arg(long, value_name = "FILE", hide_short_help = true)]
     pub since: Option<PathBuf>,
@@ -206,8 +193,6 @@ pub struct ClientsArgs {
     /// Target Kafka version, such as 4.4. Default: the newest known one
     #[arg(value_name = "RELEASE", value_parser = str::parse::<TargetRelease>)]
     pub release: Option<TargetRelease>,
-    #[arg(long, value_name = "RELEASE", hide = true, conflicts_with = "release", value_parser = str::parse::<TargetRelease>)]
-    pub to: Option<TargetRelease>,
     /// How long all brokers must have counted requests before the absence of old clients counts, such as 14d
     #[arg(long, value_name = "DURATION", help_heading = TIMING, default_value = "7d", value_parser = pause)]
     pub observed: Duration,

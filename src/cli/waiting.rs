@@ -1,13 +1,12 @@
 //! Arguments of `wait`. The other commands become this one with `--wait`.
 
 use clap::Args;
-use clap::builder::{PossibleValue, PossibleValuesParser};
+use clap::builder::PossibleValuesParser;
 
 use crate::cli::args::wait_flags::{WaitFlags, WaitingArgs};
 use crate::cli::args::{GateArgs, HealthArgs, ProbeArgs, StageArgs, StepArgs, gate_names, stage_names};
 use crate::cli::errors::{missing, unknown_value};
 use crate::cli::values::{GateArgument, gate_argument};
-use crate::questions::GATES;
 use crate::rules::health::HEALTH;
 
 const GATE: &str = "gate";
@@ -29,20 +28,8 @@ pub struct WaitArgs {
     pub flags: WaitFlags,
 }
 
-/// A gate is `gate NAME`, `gate:NAME`, or only its name unless a stage has the same.
-fn goals() -> impl Iterator<Item = PossibleValue> {
-    let gates = GATES
-        .iter()
-        .flat_map(|gate| [gate.id, gate.name()])
-        .filter(|name| !is_stage(name));
-    let hidden = gates
-        .chain([GATE, STAGE])
-        .map(|name| PossibleValue::new(name).hide(true));
-    stage_names().chain([HEALTH]).map(PossibleValue::new).chain(hidden)
-}
-
-fn is_stage(name: &str) -> bool {
-    stage_names().any(|stage| stage == name)
+fn goals() -> impl Iterator<Item = &'static str> {
+    stage_names().chain([HEALTH, GATE])
 }
 
 /// The id of the gate or stage in two words such as `gate restart`. `None` if the first word names no such kind.
@@ -67,8 +54,6 @@ impl WaitArgs {
         if let Some(id) = question_id(&self.goal, name.as_deref()) {
             self.goal = id?;
             arguments.remove(0);
-        } else if !is_stage(&self.goal) && gate_names().any(|gate| gate == self.goal) {
-            self.goal = format!("gate:{}", self.goal);
         }
         for argument in arguments.iter() {
             if let GateArgument::Word(word) = argument {

@@ -53,7 +53,7 @@ pub(crate) fn run(args: &ClientsArgs, settings: Settings, listener: &mut dyn Lis
         }
     }
     let last = snapshot.probes.last();
-    let to = args.release.or(args.to).unwrap_or_else(TargetRelease::newest);
+    let to = args.release.unwrap_or_else(TargetRelease::newest);
     let clients = find_old_clients(&snapshot, earlier.as_ref(), to, args.observed);
     let report = ClientsReport {
         action: client_advice::action(&clients),

@@ -10,7 +10,7 @@ pub(crate) const PAUSES: [&str; 2] = ["soak", "observed"];
 pub(crate) const NODE_IDS: [&str; 2] = ["expect-brokers", "expect-controllers"];
 
 /// Only the command line sets these flags, because a leftover value would silently change later runs.
-pub(crate) const FOR_ONE_RUN: [&str; 31] = [
+pub(crate) const FOR_ONE_RUN: [&str; 29] = [
     "restart",
     "skip",
     "leaders-back",
@@ -23,8 +23,6 @@ pub(crate) const FOR_ONE_RUN: [&str; 31] = [
     "all",
     "watch",
     "from",
-    "only",
-    "to",
     "observed",
     "snapshot",
     "since",

@@ -12,11 +12,10 @@ use crate::cli::config::file::selection::Selection;
 use crate::cli::config::file::{self, ConfigCache, ConfigFile, Values};
 use crate::cli::config::keys::{ADDRESS, CONTROLLER_ADDRESS, FOR_ONE_RUN, FOR_REHEARSE, LOGIN, PAUSES, PROOF, is_key};
 use crate::cli::config::{CliError, config_error, error_at, usage_error};
-use crate::cli::earlier_names::{self, KEY};
 use crate::cli::flags::{self, Flag};
 use crate::cli::output_flag::{OutputArgs, parse_output_args_leniently};
 use crate::cli::values::{duration, is_bare_number};
-use crate::cli::{self, Cli, EarlyExit, default_command, help, spellings};
+use crate::cli::{self, Cli, EarlyExit, help, spellings};
 use crate::kafka::files;
 use crate::report::Warning;
 use crate::report::settings::{Origin, PROPERTY, Setting, Settings, Value};
@@ -27,13 +26,12 @@ use crate::text::shell;
 /// Flags that select a cluster of the config file. They aren't keys of that file.
 const SELECTION: [&str; 2] = ["cluster", "config"];
 pub(crate) const VARIABLE_PREFIX: &str = "KRAFT_CHECK_";
-const FOR_ONE_CLUSTER: [&str; 10] = [
+const FOR_ONE_CLUSTER: [&str; 9] = [
     ADDRESS,
     CONTROLLER_ADDRESS,
     "from",
     "snapshot",
     "since",
-    "only",
     "expect-brokers",
     "expect-controllers",
     "expect-cluster-id",
@@ -50,18 +48,14 @@ pub fn load(
 ) -> Result<(Cli, Result<Settings, CliError>), EarlyExit> {
     let mut grammar = cli::grammar();
     let args = spellings::normalize(args);
+    if args.len() <= 1 {
+        return Err(EarlyExit::NoCommand(grammar.render_help().to_string()));
+    }
     if args.get(1..).is_some_and(|words| words == ["gate"]) {
         let hint = "Ask one of them, such as: kraft-check gate restart 2 -b HOST:PORT";
         return Err(EarlyExit::NoCommand(format!("{}\n{hint}\n", help::gates())));
     }
-    let (mut args, mut parsed) = earlier_names::parse(&mut grammar, &args);
-    if let Err(EarlyExit::Error(_)) = parsed
-        && let Some(completed) = default_command::add(&grammar, &args)?
-    {
-        parsed = cli::parse(&mut grammar, &completed, &[]);
-        args = completed.into();
-    }
-    let (mut cli, mut flags) = parsed?;
+    let (mut cli, mut flags) = cli::parse(&mut grammar, &args, &[])?;
     let settings = merge(&cli.file, cluster, cache, &mut flags).and_then(|settings| {
         let (merged, flags) = cli::parse(&mut grammar, &args, &flags)?;
         cli = merged;
@@ -239,11 +233,8 @@ fn is_set(flags: &[Flag], key: &str, property: &str) -> bool {
 
 /// Ignores empty variables.
 fn read_variable(Flag { setting, action, .. }: &mut Flag) -> Result<(), CliError> {
-    let keys = [setting.key.as_str()]
-        .into_iter()
-        .chain((setting.key == KEY.1).then_some(KEY.0));
     let read = |name: String| Some((env::var_os(&name).filter(|text| !text.is_empty())?, name));
-    let Some((text, name)) = keys.filter_map(variable).find_map(read) else {
+    let Some((text, name)) = variable(&setting.key).and_then(read) else {
         return Ok(());
     };
     let text = text
@@ -254,10 +245,7 @@ fn read_variable(Flag { setting, action, .. }: &mut Flag) -> Result<(), CliError
         (ArgAction::Set, _) => Value::Text(text),
         (_, "true" | "1") => Value::Truth(true),
         (_, "false" | "0") => Value::Truth(false),
-        (_, other) => {
-            let truth = earlier_names::truth(&setting.key, other);
-            Value::Truth(truth.ok_or_else(|| usage_error(format!("{name}: '{other}' must be true or false")))?)
-        }
+        (_, other) => return Err(usage_error(format!("{name}: '{other}' must be true or false"))),
     });
     setting.origin = Origin::Environment(name);
     Ok(())
@@ -317,7 +305,7 @@ fn ignored_variables(flags: &[Flag]) -> impl Iterator<Item = Warning> {
     let of_rehearse: Vec<String> = FOR_REHEARSE.into_iter().filter(is_other).filter_map(variable).collect();
     let (of_rehearse, mut unknown): (Vec<_>, Vec<_>) = names.into_iter().partition(|name| of_rehearse.contains(name));
     if !unknown.is_empty() {
-        let flags = cli::every_flag().into_keys().chain([KEY.0.to_owned()]);
+        let flags = cli::every_flag().into_keys();
         let known: Vec<String> = flags.filter_map(|flag| variable(&flag)).collect();
         unknown.retain(|name| !known.contains(name));
     }

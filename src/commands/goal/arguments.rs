@@ -1,4 +1,4 @@
-//! Checks the words after the name of a gate. Each of them can also be given with a flag.
+//! Checks the words after the name of a gate.
 
 use crate::cli::args::StepArgs;
 use crate::cli::config::{CliError, usage_error};
@@ -36,9 +36,9 @@ struct Words {
 impl Words {
     fn of(step: &StepArgs) -> Self {
         let mut words = Self {
-            nodes: step.only.clone(),
+            nodes: Vec::new(),
             address: None,
-            releases: Vec::from_iter(step.to),
+            releases: Vec::new(),
         };
         for argument in step.arguments.iter().cloned() {
             match argument {

@@ -29,18 +29,14 @@ impl RollingRestart {
         probe: &ProbeArgs,
     ) -> Result<Option<Self>, CliError> {
         let is_restart = gate.parameter == Parameter::Nodes;
-        let begins = is_restart
-            && step.needs_next
-            && probe.snapshot.is_some()
-            && step.arguments.is_empty()
-            && step.only.is_empty();
+        let begins = is_restart && step.needs_next && probe.snapshot.is_some() && step.arguments.is_empty();
         let start = match start {
             Some(file) if is_restart => Some(Arc::new(config::recording("--restarted-since", file, Depth::Stage)?)),
             Some(_) => return Err(super::without_restart()),
             None if begins => None,
             None => return refuse_flags(step).map(|()| None),
         };
-        if step.arguments.len() + step.only.len() > 1 {
+        if step.arguments.len() > 1 {
             return Err(
                 Usage::misplaced("restarted-since", "takes one node or none. For rounds, use --at-once").into(),
             );

@@ -389,65 +389,6 @@ fn empty_argument_is_named_in_words() {
     );
 }
 
-/// A command line of commit 8c9fd29, and the current one with the same output.
-const EARLIER: [(&str, &str); 7] = [
-    ("stages", "explain stages"),
-    ("-o json stages", "-o json explain stages"),
-    ("config show", "config"),
-    ("config show --origin --look-timeout=7s", "config --probe-timeout=7s"),
-    (
-        "wait -b h:1 healthy --look-timeout 7s 1,2",
-        "wait -b h:1 health --probe-timeout 7s 1,2",
-    ),
-    ("status --findings all --from FILE", "status --findings --from FILE"),
-    ("status --from FILE --findings=failing", "status --from FILE"),
-];
-
-/// Written by commit 8c9fd29.
-const EARLIER_RECORDING: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/suite/cli/earlier/recording.json");
-
-#[test]
-fn programs_for_earlier_names_still_work() {
-    for (earlier, current) in EARLIER {
-        let [earlier_run, current_run] = [earlier, current].map(|args| run(&args.replace("FILE", EARLIER_RECORDING)));
-        assert_eq!(
-            (earlier_run.code, earlier_run.stdout, earlier_run.stderr),
-            (current_run.code, current_run.stdout, current_run.stderr),
-            "{earlier}"
-        );
-    }
-    let status = run(&format!("status --from {EARLIER_RECORDING} -o json")).json();
-    assert_eq!(status["nodes"][0]["mode"], "zookeeper", "{status}");
-}
-
-#[test]
-fn earlier_config_files_and_variables_still_work() {
-    let host = Host::with(include_str!("earlier/kraft-check.toml"));
-    host.write("work/client.properties", "");
-    let shown = host.show(&[], "--config kraft-check.toml");
-    assert_eq!(
-        setting(&shown, "probe-timeout"),
-        ("7s".into(), "kraft-check.toml".to_owned())
-    );
-    assert_eq!(setting(&shown, "findings").0, true);
-    let defaults = shown["settings"]
-        .as_array()
-        .expect("settings")
-        .iter()
-        .filter(|one| one["origin"] == "default");
-    assert_eq!(
-        defaults.map(|one| &one["key"]).collect::<Vec<_>>(),
-        ["soak", "accept-known-defects", "at-once", "zookeeper", "soak-proof"]
-    );
-    let variables = [("KRAFT_CHECK_LOOK_TIMEOUT", "8s"), ("KRAFT_CHECK_FINDINGS", "failing")];
-    let shown = host.show(&variables, "--config kraft-check.toml");
-    let origin = "environment KRAFT_CHECK_LOOK_TIMEOUT".to_owned();
-    assert_eq!(setting(&shown, "probe-timeout"), ("8s".into(), origin));
-    assert_eq!(setting(&shown, "findings").0, false);
-    let warned = Host::new().run(&variables, "stage finalized -b 127.0.0.1:1");
-    assert!(!warned.stdout.contains("KRAFT_CHECK"), "{}", warned.stdout);
-}
-
 #[test]
 fn arguments_with_invalid_utf8_are_a_usage_error() {
     use std::os::unix::ffi::OsStrExt;
@@ -613,9 +554,8 @@ fn every_spelling_of_a_question_gets_the_same_answer() {
             "{answers:#?}"
         );
     }
-    assert_eq!(run("version").stdout, run("--version").stdout);
     assert!(
-        run(&format!("health --color --from {recording}"))
+        run(&format!("health --color always --from {recording}"))
             .stdout
             .starts_with("\u{1b}[32mHealthy")
     );

@@ -11,7 +11,6 @@ use crate::cli::config::CliError;
 use crate::cli::config::file::local::reject_untrusted;
 use crate::cli::config::file::{ConfigFile, DEFAULT_CLUSTER, Values, refuse};
 use crate::cli::config::keys::{NODE_IDS, PAUSES, PROOF, is_key};
-use crate::cli::earlier_names::{self, KEY};
 use crate::cli::every_flag;
 use crate::cli::flags::Flag;
 use crate::cli::values::{did_you_mean, is_bare_number};
@@ -189,7 +188,6 @@ impl Source {
     fn values(&self, table: Table, cluster: Option<&str>) -> Result<Values, CliError> {
         let location = cluster.map_or_else(String::new, |name| format!(" in {}", table_of(name)));
         let to_value = |(key, value): (String, Toml)| {
-            let key = if key == KEY.0 { KEY.1.to_owned() } else { key };
             let Some(action) = self.keys_of_command.get(&key).or_else(|| self.keys.get(&key)) else {
                 let suggestion = self.meant(&key, &value, cluster);
                 return Err(refuse(
@@ -207,10 +205,7 @@ impl Source {
                     to_ids(&value).map(Value::Text),
                 ),
                 ArgAction::Set => ("must be a string or an integer", to_text(&value).map(Value::Text)),
-                _ => {
-                    let truth = value.as_bool().or_else(|| earlier_names::truth(&key, value.as_str()?));
-                    ("must be true or false", truth.map(Value::Truth))
-                }
+                _ => ("must be true or false", value.as_bool().map(Value::Truth)),
             };
             let value = converted.ok_or_else(|| self.wrong_type(&format!("{key}{location} {expected}"), &value))?;
             if let Value::Text(text) = &value

@@ -22,8 +22,7 @@
 
 - name: Find out whether kraft-check on this host can try the file
   ansible.builtin.shell: |
-    "$KRAFT" gate --help | grep -o -e --server-properties -e --restart-command &&
-      "$KRAFT" config {{ kraft_args | map('quote') | join(' ') }}
+    "$KRAFT" config {{ kraft_args | map('quote') | join(' ') }}
   environment:
     KRAFT: "{{ kraft_host_executable }}"
   register: kraft_on_host

@@ -7,7 +7,7 @@
     args: >-
       {{ kraft_file_args + ['--server-properties', kraft_properties]
          + (['--installed-as', kraft_properties] if kraft_strict | bool else [])
-         + (['--restart-command', kraft_restart] if kraft_checks_restart | bool else [])
+         + (['--restart-command', kraft_restart] if kraft_writes_file else [])
          + (['-o', 'properties=' + kraft_next_file] if kraft_writes_file else []) }}
     executable: "{{ kraft_host_executable }}"
   environment: "{{ kraft_file_environment }}"

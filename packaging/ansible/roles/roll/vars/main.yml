@@ -19,8 +19,6 @@ kraft_is_due: "{{ not kraft_is_alone | bool or kraft_gate.verdict == 'open' }}"
 kraft_may_skip_round: "{{ not kraft_is_alone | bool and not kraft_only_tries | bool and kraft_stage != 'restart' }}"
 kraft_is_answered: "{{ kraft_only_tries | bool or kraft_may_skip_round | bool or not (kraft_tried.retryable | default(false)) }}"
 kraft_old_pid: "{{ kraft_tried.report.server_properties.pid | default('unknown', true) }}"
-# Version 0.5.0 lacks the flag.
-kraft_checks_restart: "{{ kraft_writes_file and '--restart-command' in kraft_on_host.stdout | default('') }}"
 kraft_next_file: "{{ kraft_properties }}.next"
 # kraft-check notices an open gate sooner than the retries of Ansible would.
 kraft_wait_args: [--wait, --no-hooks, --timeout, "{{ [kraft_retries | int * kraft_delay | int, 30] | max }}s"]

@@ -1,1 +1,0 @@
-../../scripts/restart-node.sh

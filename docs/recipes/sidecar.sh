@@ -1,1 +1,0 @@
-../../scripts/sidecar.sh
