@@ -269,7 +269,7 @@ pub struct ProbeArgs {
     /// The URL must contain {host}, {id} or {port}. --metrics ID=URL sets the URL of a single broker.
     #[arg(long, value_name = "URL", help_heading = METRICS, hide_short_help = true, value_parser = broker_template)]
     pub broker_metrics: Option<UrlTemplate>,
-    /// Keep gate finalized closed until all brokers have run KRaft for this long, such as 72h (a number means seconds)
+    /// Keep gate finalized closed until all brokers have run KRaft for this long, such as 72h
     ///
     /// The soak period starts with the snapshot in --since, or in soak-proof of the config file. Restarts don't matter. The gate needs this flag or its key, and 0 waives the period.
     #[arg(long, value_name = "DURATION", help_heading = TIMING, hide_short_help = true, value_parser = pause_or_zero)]
@@ -289,9 +289,6 @@ pub struct ProbeArgs {
     /// --server-properties, the report adds a code after the id, which covers only that flaw.
     #[arg(long, value_name = "ID", value_delimiter = ',', help_heading = ADVANCED, hide_short_help = true, value_parser = waiver)]
     pub accept: Vec<Waiver>,
-    /// Waive several findings at once, such as the known defects of a release. Prefer --accept ID, which waives only one
-    #[arg(long, help_heading = ADVANCED, hide_short_help = true)]
-    pub accept_known_defects: bool,
     /// Let up to N brokers that share no partition restart at the same time. All hosts must use the same N
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..))]
     #[arg(help_heading = ADVANCED, hide_short_help = true)]

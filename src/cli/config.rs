@@ -138,16 +138,6 @@ fn at_once(args: &ProbeArgs) -> Option<usize> {
     }
 }
 
-/// Returns the waivers of `--accept` and `--accept-known-defects`.
-fn accepted(args: &ProbeArgs) -> BTreeSet<Waiver> {
-    let mut waivers = BTreeSet::new();
-    if args.accept_known_defects {
-        waivers.extend(Waiver::known_defects());
-    }
-    waivers.extend(args.accept.iter().copied());
-    waivers
-}
-
 /// Returns the recording in `--from`, or else the cluster to probe.
 ///
 /// An invalid value has exit code 64. Contradictory settings, an invalid config file and an invalid recording have 78.
@@ -155,7 +145,7 @@ pub fn resolve(args: &ProbeArgs, depth: Depth, settings: &Settings) -> Result<In
     match &args.from {
         Some(file) => {
             let mut snapshot = recording("--from", file, depth)?;
-            snapshot.expected.accepted = accepted(args);
+            snapshot.expected.accepted = args.accept.iter().copied().collect();
             snapshot.expected.at_once = at_once(args);
             snapshot.expected.ignored_topics = args.ignore_topic.iter().cloned().collect();
             Ok(Input::Recorded(snapshot))
@@ -240,7 +230,7 @@ fn expected(args: &ProbeArgs) -> Expected {
         controllers: args.expect_controllers.clone(),
         cluster_id: args.expect_cluster_id.clone(),
         zookeeper: args.zookeeper.is_some(),
-        accepted: accepted(args),
+        accepted: args.accept.iter().copied().collect(),
         at_once: at_once(args),
         ignored_topics: args.ignore_topic.iter().cloned().collect(),
         ..Expected::default()

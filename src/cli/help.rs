@@ -25,14 +25,7 @@ const GROUPS: [(&str, &[&str]); 3] = [
 
 /// Flags that are rarely needed, or that resemble another flag. The help of `config` lists them all, because they are
 /// keys of the config file.
-const RARE: [&str; 6] = [
-    "findings",
-    "accept-known-defects",
-    "soak-proof",
-    "samples",
-    "blocked-samples",
-    "probe-timeout",
-];
+const RARE: [&str; 5] = ["findings", "soak-proof", "samples", "blocked-samples", "probe-timeout"];
 
 /// A gate has the most flags, so its long help leaves these to other commands, with all flags for metrics and hooks.
 const RARE_FOR_GATE: [&str; 14] = [

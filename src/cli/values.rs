@@ -55,6 +55,10 @@ pub(crate) fn pause(text: &str) -> Result<Duration, InvalidValue> {
 pub(crate) fn pause_or_zero(text: &str) -> Result<Duration, InvalidValue> {
     if ["0", "0s"].contains(&text) {
         Ok(Duration::ZERO)
+    } else if is_bare_number(text) {
+        Err(InvalidValue(format!(
+            "{text} has no unit. Write \"{text}h\" for hours or \"{text}d\" for days"
+        )))
     } else {
         pause(text)
     }

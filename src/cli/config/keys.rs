@@ -5,8 +5,6 @@ pub(crate) const CONTROLLER_ADDRESS: &str = "bootstrap-controller";
 pub(crate) const LOGIN: &str = "command-config";
 pub(crate) const OUTPUT: &str = "output";
 pub(crate) const PROOF: &str = "soak-proof";
-/// These durations are usually days, so a number without a unit is unlikely to mean seconds.
-pub(crate) const PAUSES: [&str; 2] = ["soak", "observed"];
 pub(crate) const NODE_IDS: [&str; 2] = ["expect-brokers", "expect-controllers"];
 
 /// Only the command line sets these flags, because a leftover value would silently change later runs.

@@ -10,7 +10,7 @@ use clap::ArgAction;
 use crate::cli::args::FileArgs;
 use crate::cli::config::file::selection::Selection;
 use crate::cli::config::file::{self, ConfigCache, ConfigFile, Values};
-use crate::cli::config::keys::{ADDRESS, CONTROLLER_ADDRESS, FOR_ONE_RUN, FOR_REHEARSE, LOGIN, PAUSES, PROOF, is_key};
+use crate::cli::config::keys::{ADDRESS, CONTROLLER_ADDRESS, FOR_ONE_RUN, FOR_REHEARSE, LOGIN, PROOF, is_key};
 use crate::cli::config::{CliError, config_error, error_at, usage_error};
 use crate::cli::flags::{self, Flag};
 use crate::cli::output_flag::{OutputArgs, parse_output_args_leniently};
@@ -271,11 +271,11 @@ fn bypassed_login(file: &ConfigFile, flags: &[Flag]) -> Option<Warning> {
     )))
 }
 
-/// Warns of a pause such as `--soak 72`, which was accepted before the config file had this key.
+/// Warns of `--observed 7`, which is unlikely to mean seconds.
 fn short_pauses(flags: &[Flag]) -> impl Iterator<Item = Warning> {
     flags
         .iter()
-        .filter(|flag| PAUSES.contains(&flag.setting.key.as_str()))
+        .filter(|flag| flag.setting.key == "observed")
         .filter_map(|flag| {
             let Setting {
                 key,

@@ -142,11 +142,6 @@ impl Waiver {
             other => other,
         }
     }
-
-    /// What `--accept-known-defects` waives. It can be left over in a config file, so it never covers more than these.
-    pub fn known_defects() -> impl Iterator<Item = Self> {
-        Self::iter().filter(|waiver| *waiver <= Self::AddressAdvertised)
-    }
 }
 
 /// The value of `--accept`.

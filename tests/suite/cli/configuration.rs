@@ -89,9 +89,7 @@ fn precedence_is_flag_environment_file_default_for_every_key() {
         .expect("settings")
         .iter()
         .map(|one| one["key"].as_str().expect("a key"));
-    let mut shown: Vec<&str> = shown
-        .filter(|key| !["output", "findings", "accept-known-defects"].contains(key))
-        .collect();
+    let mut shown: Vec<&str> = shown.filter(|key| !["output", "findings"].contains(key)).collect();
     let mut known: Vec<&str> = KEYS.iter().map(|(key, ..)| *key).collect();
     shown.sort_unstable();
     known.sort_unstable();
@@ -659,34 +657,24 @@ fn invalid_config_file_is_a_one_line_error_with_exit_code_78() {
 }
 
 #[test]
-fn pause_without_a_unit_causes_a_warning_on_the_command_line() {
+fn soak_period_needs_a_unit() {
     let host = Host::new();
-    let proof = "--soak-proof missing.json -b 127.0.0.1:1";
-    for (variables, args, warning) in [
-        (
-            &[][..],
-            format!("status --soak 72 {proof}"),
-            "--soak: 72 means 72 seconds. Add a unit, such as 72h.",
-        ),
-        (
-            &[("KRAFT_CHECK_SOAK", "3")],
-            format!("status {proof}"),
-            "KRAFT_CHECK_SOAK: 3 means 3 seconds.",
-        ),
-        (
-            &[],
-            "clients 4.4 --observed 7 -b 127.0.0.1:1 --broker-metrics http://{host}:1/m".to_owned(),
-            "--observed: 7 means 7 seconds.",
-        ),
-    ] {
-        let ran = host.run(variables, &args);
-        assert!(ran.code == 3 && ran.stdout.contains(warning), "{args}: {ran:?}");
-        let with_unit = args.replace("72", "72h").replace("observed 7", "observed 7d");
-        let ran = host.run(
-            &variables.iter().map(|(name, _)| (*name, "3d")).collect::<Vec<_>>(),
-            &with_unit,
+    for (variables, flag) in [(&[][..], "--soak 72"), (&[("KRAFT_CHECK_SOAK", "72")], "")] {
+        let ran = host.run(variables, &format!("gate finalized -b 127.0.0.1:1 {flag}"));
+        assert!(ran.code == 64 && ran.error().contains("72 has no unit"), "{ran:?}");
+    }
+}
+
+#[test]
+fn observation_without_a_unit_causes_a_warning() {
+    let clients = "clients 4.4 -b 127.0.0.1:1 --broker-metrics http://{host}:1/m --observed";
+    for (value, is_warned) in [("7", true), ("7d", false)] {
+        let ran = Host::new().run(&[], &format!("{clients} {value}"));
+        assert_eq!(
+            (ran.code, ran.stdout.contains("--observed: 7 means 7 seconds.")),
+            (3, is_warned),
+            "{ran:?}"
         );
-        assert!(ran.code == 3 && !ran.stdout.contains("seconds"), "{with_unit}: {ran:?}");
     }
 }
 

@@ -9,13 +9,12 @@ use crate::cli::loops::shell;
 use crate::simulator::rehearsed::HeldRehearsal;
 
 /// Each flag with the word that the host must get.
-const PASSED_ON: [(&str, &str); 15] = [
+const PASSED_ON: [(&str, &str); 14] = [
     ("--cluster simulated", "--cluster=simulated"),
     ("--expect-brokers 1-2", "--expect-brokers=1-2"),
     ("--expect-controllers 3001-3003", "--expect-controllers=3001-3003"),
     ("--expect-cluster-id $ID", "--expect-cluster-id=simulated-"),
-    ("--accept file-in-use", "--accept=file-in-use"),
-    ("--accept-known-defects", "--accept=release-sound"),
+    ("--accept file-in-use,old-clients", "--accept=file-in-use"),
     ("--ignore-topic audit", "--ignore-topic=audit"),
     ("--at-once 1", "--at-once=1"),
     ("--strict", "--strict"),

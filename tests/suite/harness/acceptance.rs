@@ -8,6 +8,15 @@ use kraft_check::render::{Format, Style, render};
 use kraft_check::report::{FindingStatus, Report, Verdict};
 use strum::IntoEnumIterator;
 
+/// The acceptances for what is known about a release, its settings and its clients.
+pub(crate) const OF_RELEASES: [Waiver; 5] = [
+    Waiver::ReleaseKeepsMetadata,
+    Waiver::ReleaseSound,
+    Waiver::OldClients,
+    Waiver::SettingsConfirmed,
+    Waiver::AddressAdvertised,
+];
+
 pub(crate) fn accepting(mut snapshot: Snapshot, waivers: impl IntoIterator<Item = Waiver>) -> Snapshot {
     snapshot.expected.accepted.extend(waivers);
     snapshot

@@ -18,6 +18,7 @@ use kraft_check::report::exit::EXITS;
 use kraft_check::report::warning::SettingsWarning;
 use kraft_check::rules::guards::GUARDS;
 
+use crate::harness::acceptance::OF_RELEASES;
 use crate::harness::binary::run;
 use crate::reviewed::hold;
 use crate::reviewed::recorded::{recorded, recorded_accidents};
@@ -115,7 +116,8 @@ fn every_action_and_waiver_is_explained() {
     }
     assert!(count > 100, "{count}");
     assert!(
-        Waiver::known_defects()
+        OF_RELEASES
+            .into_iter()
             .chain([Waiver::DynamicSettingsKept])
             .all(|waiver| known.contains(waiver.id()))
     );

@@ -391,7 +391,7 @@ const UPGRADE: &[Situation] = &[
     simulated(
         "A person accepts that old clients stop working",
         "finalized 2=old-clients",
-        "gate upgrade 4.4 --accept-known-defects -b 127.0.0.1:<broker-1> \
+        "gate upgrade 4.4 --accept old-clients -b 127.0.0.1:<broker-1> \
          --broker-metrics http://127.0.0.1:<broker-metrics>/{id}/metrics",
     ),
     simulated(

@@ -16,6 +16,7 @@ use kraft_check::simulator::{Cluster, Fault, Mode, NodeFault, SharedCluster, Ver
 use support::random::all_or_some;
 use support::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
 
+use crate::harness::acceptance::OF_RELEASES;
 use crate::harness::gates::{gate, rollback, upgrade};
 use crate::harness::worded::Worded;
 
@@ -238,7 +239,7 @@ async fn rollback_and_upgrade_have_rounds() {
     cluster.restart_controllers(false);
     cluster.advance(5 * MINUTE_MS);
     let mut snapshot = snapshot(&cluster, 2).await;
-    snapshot.expected.accepted = Waiver::known_defects().collect();
+    snapshot.expected.accepted = OF_RELEASES.into();
     let planned = rounds(&upgrade(Some("4.1".parse().expect("a release")), None, &snapshot));
     assert!(
         planned[..3].iter().all(|round| matches!(round[..], [3001..=3003])),

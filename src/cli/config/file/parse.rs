@@ -10,10 +10,10 @@ use toml::{Table, Value as Toml};
 use crate::cli::config::CliError;
 use crate::cli::config::file::local::reject_untrusted;
 use crate::cli::config::file::{ConfigFile, DEFAULT_CLUSTER, Values, refuse};
-use crate::cli::config::keys::{NODE_IDS, PAUSES, PROOF, is_key};
+use crate::cli::config::keys::{NODE_IDS, PROOF, is_key};
 use crate::cli::every_flag;
 use crate::cli::flags::Flag;
-use crate::cli::values::{did_you_mean, is_bare_number};
+use crate::cli::values::did_you_mean;
 use crate::kafka::files::read_limited;
 use crate::render::settings::quoted;
 use crate::report::settings::Value;
@@ -208,16 +208,6 @@ impl Source {
                 _ => ("must be true or false", value.as_bool().map(Value::Truth)),
             };
             let value = converted.ok_or_else(|| self.wrong_type(&format!("{key}{location} {expected}"), &value))?;
-            if let Value::Text(text) = &value
-                && PAUSES.contains(&key.as_str())
-                && is_bare_number(text)
-            {
-                let hint = format!("Write \"{text}h\" for hours or \"{text}d\" for days");
-                return Err(refuse(
-                    &self.path,
-                    &format!("{key}{location}: {text} has no unit. {hint}"),
-                ));
-            }
             Ok((key, value))
         };
         table.into_iter().map(to_value).collect()

@@ -24,7 +24,7 @@ use kraft_check::simulator::{Cluster, SharedCluster, Version, phases};
 use support::recordings::snapshots;
 use support::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
 
-use crate::harness::acceptance::{assert_needs_acceptance, closing_checks};
+use crate::harness::acceptance::{OF_RELEASES, assert_needs_acceptance, closing_checks};
 use crate::harness::gates::{gate, restart};
 use crate::harness::schema;
 
@@ -406,7 +406,7 @@ async fn old_releases_close_the_first_gate_until_a_person_accepts_their_defects(
     );
     let (verdict, text) = judge(&|it| {
         limit_versions(it, &[(FETCH, 15)]);
-        it.expected.accepted = Waiver::known_defects().collect();
+        it.expected.accepted = OF_RELEASES.into();
     });
     assert!(
         verdict == "open"

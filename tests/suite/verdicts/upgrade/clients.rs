@@ -90,13 +90,8 @@ fn old_clients_close_the_gate_of_the_upgrade() {
     };
     let summary = live["summary"].as_str().expect("a summary");
     assert!(wait("").stdout.starts_with(summary));
-    let codes = [
-        "--accept-known-defects",
-        "--accept old-clients",
-        "--accept release-sound",
-    ]
-    .map(|flag| wait(flag).code);
-    assert_eq!(codes, [0, 0, 2]);
+    let codes = ["--accept old-clients", "--accept release-sound"].map(|flag| wait(flag).code);
+    assert_eq!(codes, [0, 2]);
 }
 
 #[test]

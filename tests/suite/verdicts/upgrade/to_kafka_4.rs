@@ -19,7 +19,7 @@ use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::{Cluster, Fault, NodeFault, SharedCluster, Version, phases};
 use support::simulated::{Fate, Simulated, cluster, content_plan, plan, two_probes};
 
-use crate::harness::acceptance::assert_needs_acceptance;
+use crate::harness::acceptance::{OF_RELEASES, assert_needs_acceptance};
 use crate::harness::gates::{gate, upgrade};
 use crate::harness::next_file::{trial, with_file};
 use crate::harness::worded::Worded;
@@ -288,7 +288,7 @@ async fn a_person_confirms_what_no_node_reports() {
     );
     let property = "-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=https://idp";
     assert!(report.summary.to_string().contains(property), "{}", report.summary);
-    snapshot.expected.accepted = Waiver::known_defects().collect();
+    snapshot.expected.accepted = OF_RELEASES.into();
     assert_eq!(judge("4.0", &snapshot).verdict, Verdict::Complete);
 }
 
@@ -428,7 +428,7 @@ async fn old_clients_close_the_gate() {
             .find(|report| report.verdict == Verdict::Complete)
             .expect("a turn")
     ));
-    snapshot.expected.accepted = Waiver::known_defects().collect();
+    snapshot.expected.accepted = OF_RELEASES.into();
     let report = judge("4.4", &snapshot);
     assert!(is_warned(&report));
     let only_if = report.actions[0].precondition().expect("a precondition");
@@ -698,7 +698,7 @@ async fn controllers_advertise_the_address_that_the_others_know() {
         address.is_some_and(|address| address.starts_with("CONTROLLER://")),
         "{address:?}"
     );
-    snapshot.expected.accepted = Waiver::known_defects().collect();
+    snapshot.expected.accepted = OF_RELEASES.into();
     assert_eq!(finalize(&snapshot).verdict, Verdict::Complete);
 }
 
