@@ -186,6 +186,7 @@ mod cli {
     mod mixed_cluster_ids;
     mod on_host;
     mod plan;
+    mod released;
     mod replay;
     mod server_properties;
     pub(crate) mod signals;

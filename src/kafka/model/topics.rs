@@ -42,10 +42,9 @@ pub struct Topics {
     /// The replicas of all partitions that aren't degraded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub placement: Option<Arc<[Placement]>>,
-    /// Only recordings up to format 7 have this field. For them, `placement` is derived from it, and lacks the other
-    /// topics.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub few_replicas: Option<Vec<FewReplicas>>,
+    /// Whether `placement` only has the topics that one broker is known to make unavailable.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_placement_partial: bool,
     /// The number of partitions that a broker should lead, because it has their first replica in sync, but doesn't.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub led_by_others: BTreeMap<NodeId, u32>,
@@ -60,7 +59,7 @@ impl Topics {
 
     /// Whether [`Topics::replica_sets`] is complete.
     pub fn has_all_replicas(&self) -> bool {
-        self.placement.is_some() && self.few_replicas.is_none() && self.omission().is_none()
+        self.placement.is_some() && !self.is_placement_partial && self.omission().is_none()
     }
 
     /// Removes the partitions of the other topics. The counts and the loads stay.
@@ -225,20 +224,6 @@ pub struct ReplicaSize {
     pub topic: Arc<str>,
     pub index: i32,
     pub bytes: u64,
-}
-
-/// A topic that a single broker can make unavailable, in recordings up to format 7.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct FewReplicas {
-    pub topic: Arc<str>,
-    /// Brokers that have the only replica of a partition.
-    pub alone: BTreeSet<NodeId>,
-    /// Brokers that have one of two replicas.
-    pub in_pairs: BTreeSet<NodeId>,
-    /// Brokers that have one of three or more replicas, if `min.insync.replicas` requires all of them.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub in_full_sets: BTreeSet<NodeId>,
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "required by serde")]

@@ -1,12 +1,13 @@
 //! Reads and writes recordings, which are snapshots in JSON with a format version.
 
+mod old_formats;
+
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::kafka::model::topics::{FewReplicas, Placement};
 use crate::kafka::model::{BrokerLists, omit_repeated, restore_omitted};
-use crate::probe::snapshot::{NodeId, Snapshot};
+use crate::probe::snapshot::Snapshot;
 
 /// Must change with every change of a recorded type.
 const FORMAT_VERSION: u32 = 14;
@@ -54,19 +55,25 @@ pub fn write(snapshot: &Snapshot) -> String {
 pub fn read(text: &str) -> Result<Snapshot, String> {
     let heading: Heading =
         serde_json::from_str(text).map_err(|error| format!("not a kraft-check snapshot ({error})"))?;
-    match (heading.kind.as_deref(), heading.format_version) {
-        (Some("snapshot"), Some(OLDEST_READ..=FORMAT_VERSION)) => {}
-        (Some("snapshot"), Some(version)) => {
-            return Err(format!(
-                "snapshot format {version} isn't supported (only {OLDEST_READ} to {FORMAT_VERSION})"
-            ));
-        }
-        _ => {
-            return Err("not a kraft-check snapshot (kind \"snapshot\" or format_version is missing)".to_owned());
-        }
-    }
-    let recording: Recording<String, Snapshot> =
-        serde_json::from_str(text).map_err(|error| format!("the snapshot is damaged ({error})"))?;
+    let parsed: serde_json::Result<Recording<String, Snapshot>> =
+        match (heading.kind.as_deref(), heading.format_version) {
+            (Some("snapshot"), Some(OLDEST_READ..=old_formats::LAST_CONVERTED)) => {
+                serde_json::from_str(text).and_then(|mut json| {
+                    old_formats::convert(&mut json)?;
+                    serde_json::from_value(json)
+                })
+            }
+            (Some("snapshot"), Some(OLDEST_READ..=FORMAT_VERSION)) => serde_json::from_str(text),
+            (Some("snapshot"), Some(version)) => {
+                return Err(format!(
+                    "snapshot format {version} isn't supported (only {OLDEST_READ} to {FORMAT_VERSION})"
+                ));
+            }
+            _ => {
+                return Err("not a kraft-check snapshot (kind \"snapshot\" or format_version is missing)".to_owned());
+            }
+        };
+    let recording = parsed.map_err(|error| format!("the snapshot is damaged ({error})"))?;
     let mut snapshot = recording.snapshot;
     let mut degraded = Arc::default();
     for probe in &mut snapshot.probes {
@@ -79,9 +86,6 @@ pub fn read(text: &str) -> Result<Snapshot, String> {
                 degraded = Arc::clone(&topics.degraded);
             }
             topics.degraded = Arc::clone(&degraded);
-            if let Some(few_replicas) = &topics.few_replicas {
-                topics.placement = Some(few_replicas.iter().flat_map(partial_placement).collect());
-            }
         }
     }
     match snapshot.probes.len() {
@@ -90,21 +94,4 @@ pub fn read(text: &str) -> Result<Snapshot, String> {
             "the snapshot is damaged (it has {probes} probes instead of one or two)"
         )),
     }
-}
-
-/// Up to format 7, a recording has no sets of replicas, only the brokers that are in one. So −1 stands for the others.
-fn partial_placement(few: &FewReplicas) -> impl Iterator<Item = Placement> {
-    const OTHER: NodeId = -1;
-    let by_width = [(1, &few.alone), (2, &few.in_pairs), (3, &few.in_full_sets)];
-    by_width
-        .into_iter()
-        .filter(|(_, ids)| !ids.is_empty())
-        .map(|(width, ids)| Placement {
-            topic: few.topic.clone(),
-            width,
-            brokers: ids
-                .iter()
-                .flat_map(|id| [*id, OTHER, OTHER].into_iter().take(width))
-                .collect(),
-        })
 }

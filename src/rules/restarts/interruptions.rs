@@ -5,8 +5,7 @@ use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
 use crate::facts::standing::is_useless;
-use crate::facts::statements::can_sessions_be_renewed;
-use crate::facts::statements::is_given_up;
+use crate::facts::statements::{can_sessions_be_renewed, is_given_up};
 use crate::facts::subject::{Subject, join, list};
 use crate::facts::values::MinIsrs;
 use crate::facts::view::ClusterView;
@@ -203,8 +202,8 @@ impl<'a> Interruptions<'a> {
 
 /// Why the response doesn't have the replicas of every partition that matters.
 fn incomplete(topics: &Topics, min_isrs: &MinIsrs<'_>) -> Option<Error> {
-    // Up to format 7, a recording lists a topic with three replicas only if its `min.insync.replicas` was read.
-    let is_partial = topics.few_replicas.is_some() && min_isrs.topics() < topics.topics as usize;
+    // A partial placement has a topic with three replicas only if its `min.insync.replicas` was read.
+    let is_partial = topics.is_placement_partial && min_isrs.topics() < topics.topics as usize;
     (topics.placement.is_none() || is_partial).then_some(WITHOUT_PLACEMENT)
 }
 
