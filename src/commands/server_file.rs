@@ -26,8 +26,7 @@ use crate::probe::snapshot::{NodeId, Snapshot};
 use crate::probe::trial::{Present, ServiceHints, Surroundings, node_id, restart};
 use crate::probe::{ContentPlan, Plan};
 use crate::report::{Report, exit};
-use crate::rules::restarts::cut_off_leader::leads_alone;
-use crate::rules::topics::reported::reported_topics;
+use crate::rules::topics::reported::{leads_alone, reported_topics};
 
 pub(super) const FILES_OF_NODE: &str = "the files and directories of the node";
 

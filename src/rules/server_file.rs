@@ -27,6 +27,7 @@ pub mod repairs;
 pub mod restart_command;
 mod same_effect;
 pub(crate) mod super_users;
+pub(crate) mod table;
 pub mod validity;
 pub mod values;
 pub mod variables;

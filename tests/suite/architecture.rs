@@ -80,7 +80,11 @@ fn no_imports_are_circular() {
             candidates.max_by_key(|other| other.len()).map(String::as_str)
         });
         let is_unrelated = |other: &&str| *other != name && !is_inside(name, other);
-        imports.insert(name, imported.filter(is_unrelated).collect());
+        let children = modules
+            .keys()
+            .map(String::as_str)
+            .filter(|other| uses_child(name, text, other));
+        imports.insert(name, imported.filter(is_unrelated).chain(children).collect());
     }
     assert!(
         imports["probe"].contains("kafka::connection"),
@@ -89,6 +93,10 @@ fn no_imports_are_circular() {
     assert!(
         imports["probe::trial::host"].contains("probe::trial::user"),
         "the parser resolves `super`"
+    );
+    assert!(
+        imports["rules::server_file"].contains("rules::server_file::control"),
+        "the parser finds a submodule that is named without crate::"
     );
     // Modules whose imports have all been removed can't be part of a cycle.
     while let Some(name) = imports
@@ -300,6 +308,20 @@ fn module(path: &Path) -> Option<String> {
         .with_extension("");
     let name = inside.to_str().expect("a plain name").replace('/', "::");
     (folder(path).is_some() && !name.contains("::tests")).then_some(name)
+}
+
+/// Whether the text has a path such as `control::remove_rebutted`, which needs no import.
+fn uses_child(module: &str, text: &str, other: &str) -> bool {
+    let Some((_, child)) = other.rsplit_once("::").filter(|(parent, _)| *parent == module) else {
+        return false;
+    };
+    let code = text.lines().filter(|line| !line.trim_start().starts_with("//"));
+    let mut paths = code.flat_map(|line| line.split(|char: char| !char.is_alphanumeric() && !"_:".contains(char)));
+    paths.any(|path| {
+        path.trim_start_matches("self::")
+            .split_once("::")
+            .is_some_and(|(first, _)| first == child)
+    })
 }
 
 /// Rewrites `use super::`. An indented one belongs to a module of tests, and means the file itself.

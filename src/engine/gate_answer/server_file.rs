@@ -8,10 +8,11 @@ use crate::kafka::server_properties::edit::Edit;
 use crate::kafka::server_properties::settings::{LISTENERS, LOG_DIRS, Mode};
 use crate::probe::certificates::{address, inter_broker_listener};
 use crate::report::{FindingStatus, NotChecked, Reach, TriedFile};
-use crate::rules::server_file::checks::{GROUPS, RULES_OF_LINES, RULES_WITH_CONTROL, groups, hides};
+use crate::rules::server_file::checks::{GROUPS, groups, hides};
 use crate::rules::server_file::comparison::without_former_values;
 use crate::rules::server_file::delivery::{self, Readiness};
 use crate::rules::server_file::differences::{not_compared, unreported_file};
+use crate::rules::server_file::table::{Use, rules};
 use crate::rules::server_file::{
     NextFile, access, disks, host, image_format, images, logins, restart_command, super_users,
 };
@@ -146,8 +147,7 @@ fn only_on_host(file: NextFile<'_, '_>) -> Vec<String> {
         "the disks, keystores and connections of {}, because this isn't its host",
         file.node
     );
-    let doubts = RULES_OF_LINES
-        .iter()
+    let doubts = rules(Use::AnyHost)
         .flat_map(|rule| rule(file))
         .filter(|flaw| flaw.is_doubt && !flaw.is_for_any_host);
     [host]
@@ -159,7 +159,7 @@ fn only_on_host(file: NextFile<'_, '_>) -> Vec<String> {
 fn other_parts_not_tried(file: NextFile<'_, '_>) -> Vec<NotChecked> {
     let of_host = host::not_tried(file)
         .into_iter()
-        .chain(RULES_WITH_CONTROL.into_iter().flat_map(|rule| file.rebutted(rule)))
+        .chain(rules(Use::Control).flat_map(|rule| file.rebutted(rule)))
         .chain(logins::not_tried(file));
     let incoming = "whether the other nodes can connect to this one".to_owned();
     let of_restart = [restart_command::not_tried(file), Some(incoming), new_release(file.view)];

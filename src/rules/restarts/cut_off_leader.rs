@@ -22,7 +22,7 @@ use crate::probe::snapshot::{ErrorKind, NodeId, Partition, Waiver};
 use crate::rules::manual_steps::TOPICS;
 use crate::rules::restarts::interruptions::name_interruptions;
 use crate::rules::server_file::NextFile;
-use crate::rules::topics::reported::degraded_partitions;
+use crate::rules::topics::reported::{degraded_partitions, is_led_alone, leads_alone};
 
 pub(crate) const FOLLOWERS_CONNECT: Check = check(Definition {
     id: "followers-connect",
@@ -58,16 +58,6 @@ const IS_CUT_OFF: Signal<bool> = signal("leader that refuses its followers", |vi
         _ => measured(false, None),
     }
 });
-
-/// Whether the broker is the only in-sync replica of a partition whose followers run.
-pub(crate) fn leads_alone(view: &ClusterView<'_>, id: NodeId) -> bool {
-    degraded_partitions(view).any(|partition| is_led_alone(view, partition, id))
-}
-
-fn is_led_alone(view: &ClusterView<'_>, partition: &Partition, id: NodeId) -> bool {
-    let mut followers = partition.replicas.iter().filter(|other| **other != id);
-    partition.leader == id && partition.isr.as_slice() == [id] && followers.any(|other| view.broker(*other).is_ok())
-}
 
 /// Whether a person has accepted that this partition is offline while the broker restarts.
 pub(super) fn is_excused(view: &ClusterView<'_>, partition: &Partition, id: NodeId) -> bool {

@@ -63,23 +63,6 @@ pub(crate) fn hides(failed: &Check, group: &[Check], file: NextFile<'_, '_>) -> 
     !file.is_new_controller() || needs_stores || [FITS_STEP.id, IS_VALID.id].contains(&failed.id)
 }
 
-/// The rules that judge the lines of the file. Their doubts can also be listed on another host than that of the node.
-pub(crate) const RULES_OF_LINES: [FindFlaws; 5] = [
-    mode::flaws,
-    validity::flaws,
-    cluster::flaws,
-    logins::flaws,
-    plug_ins::flaws,
-];
-
-/// The rules whose objections the running node can rebut.
-pub(crate) const RULES_WITH_CONTROL: [FindFlaws; 4] = [
-    validity::flaws,
-    cluster::flaws,
-    keystores::listener_flaws,
-    host::refused,
-];
-
 const FAILS: &str = "If kraft-check is right, the node doesn't start or doesn't join.";
 
 const MIGHT_FAIL: &str = "If that part of the file is wrong, the node doesn't start or doesn't join.";

@@ -7,18 +7,8 @@
 use crate::kafka::server_properties::settings::{ADDED, Line, SUPER_USERS, Settings};
 use crate::probe::snapshot::trial::{Trait, Trial};
 use crate::rules::server_file::flaw::Flaw;
-use crate::rules::server_file::{
-    FindFlaws, NextFile, access, cluster, disks, gains, keystores, logins, mode, records, validity,
-};
-
-/// The rules that only need the lines of the file, in the groups of their checks.
-const GROUPS: [&[FindFlaws]; 5] = [
-    &[mode::flaws],
-    &[validity::flaws],
-    &[cluster::flaws, disks::dropped_directories, keystores::missing_stores],
-    &[logins::flaws],
-    &[records::flaws, gains::flaws, access::flaws],
-];
+use crate::rules::server_file::table::{RANKS, Use, rules};
+use crate::rules::server_file::{NextFile, disks};
 
 /// The longest chain has five repairs: a listener, its protocol, its mechanism, the list of mechanisms and the login.
 const ROUNDS_MAX: usize = 8;
@@ -41,8 +31,8 @@ pub(super) fn with_consequences(file: NextFile<'_, '_>, mut flaws: Vec<Flaw>) ->
             ..file
         };
         let is_reported = |flaw: &Flaw| of_other_checks.iter().any(|other| other.is_same(flaw));
-        let mut groups = GROUPS.iter().map(|group| {
-            let mut found = certain_flaws(repaired, group);
+        let mut groups = (0..RANKS).map(|rank| {
+            let mut found = certain_flaws(repaired, rank);
             found.retain(|flaw| !is_reported(flaw));
             found
         });
@@ -60,7 +50,7 @@ fn reported_next_to(file: NextFile<'_, '_>, own: &[Flaw]) -> Vec<Flaw> {
         return Vec::new();
     }
     let is_own = |flaw: &Flaw| own.iter().any(|it| it.is_same(flaw));
-    let groups = GROUPS.iter().map(|group| certain_flaws(file, group)).enumerate();
+    let groups = (0..RANKS).map(|rank| certain_flaws(file, rank)).enumerate();
     // Only a wrong mode or an invalid line hides a check of a new controller.
     let shows_all = |index: usize| file.is_new_controller() && index > 1;
     let mut reported = Vec::new();
@@ -73,8 +63,8 @@ fn reported_next_to(file: NextFile<'_, '_>, own: &[Flaw]) -> Vec<Flaw> {
     reported
 }
 
-fn certain_flaws(file: NextFile<'_, '_>, group: &[FindFlaws]) -> Vec<Flaw> {
-    let found = group.iter().flat_map(|rule| file.unaccepted(rule(file)));
+fn certain_flaws(file: NextFile<'_, '_>, rank: usize) -> Vec<Flaw> {
+    let found = rules(Use::Repair(rank)).flat_map(|rule| file.unaccepted(rule(file)));
     found.filter(|flaw| !flaw.is_doubt).collect()
 }
 

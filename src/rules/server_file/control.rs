@@ -30,10 +30,9 @@ use crate::probe::snapshot::trial::{
     Directory, DirectoryContent, DiskUsage, Host, JAAS_FILE, PROVIDER_FILES, Peer, Trait, Trial, ZOOKEEPER_STORES,
 };
 use crate::rules::quorum::lag::is_caught_up;
-use crate::rules::restarts::cut_off_leader::leads_alone;
 use crate::rules::server_file::NextFile;
 use crate::rules::server_file::flaw::{Flaw, Standard};
-use crate::rules::topics::reported::brokers_without_replicas;
+use crate::rules::topics::reported::{brokers_without_replicas, leads_alone};
 
 /// Removes the flaws that `rule` also finds in the control.
 pub(super) fn remove_rebutted(

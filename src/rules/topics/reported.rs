@@ -159,3 +159,13 @@ fn merge_assigned<'a>(view: &ClusterView<'a>) -> Option<Assigned<'a>> {
     };
     (!topic_lists.is_empty()).then(collect_topics)
 }
+
+/// Whether the broker is the only in-sync replica of a partition whose followers run.
+pub(crate) fn leads_alone(view: &ClusterView<'_>, id: NodeId) -> bool {
+    degraded_partitions(view).any(|partition| is_led_alone(view, partition, id))
+}
+
+pub(crate) fn is_led_alone(view: &ClusterView<'_>, partition: &Partition, id: NodeId) -> bool {
+    let mut followers = partition.replicas.iter().filter(|other| **other != id);
+    partition.leader == id && partition.isr.as_slice() == [id] && followers.any(|other| view.broker(*other).is_ok())
+}
