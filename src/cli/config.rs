@@ -17,7 +17,6 @@ mod keys;
 pub mod layers;
 pub mod metrics_endpoints;
 
-use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
@@ -32,7 +31,7 @@ use crate::kafka::client_properties::notes::PropertyWarning;
 use crate::kafka::endpoint::is_local;
 use crate::kafka::files;
 use crate::probe::security::ClientSecurity;
-use crate::probe::snapshot::{Depth, Expected, Snapshot, Waiver, recording};
+use crate::probe::snapshot::{Depth, Expected, Snapshot, recording};
 use crate::probe::{Address, ContentPlan, Plan};
 use crate::questions::every_stage;
 use crate::questions::wait::event::Trigger;

@@ -10,6 +10,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use rustix::io::Errno;
+use tempfile::TempDir;
 use tokio::net::unix::pipe;
 use tokio::time::sleep;
 
@@ -244,22 +245,26 @@ fn replace(
     mode: u32,
     prepare: impl FnOnce(&File) -> io::Result<()>,
 ) -> io::Result<()> {
-    let mut name = file.as_os_str().to_owned();
-    // Other users can't guess this name and create the file first.
-    name.push(format!(".{:016x}.part", fastrand::u64(..)));
-    let part_path = Path::new(&name);
-    let mut part = OpenOptions::new()
-        .write(true)
-        .create_new(true)
-        .mode(mode)
-        .open(part_path)?;
-    let result = prepare(&part)
-        .and_then(|()| part.write_all(text.as_ref()))
-        .and_then(|()| part.sync_all());
-    result.and_then(|()| fs::rename(part_path, file)).inspect_err(|_| {
-        // The first error is more useful than a failed cleanup.
-        let _ = fs::remove_file(part_path);
-    })
+    let mut part =
+        tempfile::Builder::new()
+            .suffix(".part")
+            .make_in(Path::new(".").join(file).with_file_name(""), |path| {
+                // `tempfile_in` would add the random name to the error.
+                OpenOptions::new().write(true).create_new(true).mode(mode).open(path)
+            })?;
+    prepare(part.as_file())?;
+    part.as_file_mut().write_all(text.as_ref())?;
+    part.as_file().sync_all()?;
+    part.persist(file)?;
+    Ok(())
+}
+
+/// A temporary directory that only this user can open.
+pub(crate) fn private_directory() -> io::Result<TempDir> {
+    tempfile::Builder::new()
+        .prefix("kraft-check-")
+        .permissions(Permissions::from_mode(0o700))
+        .tempdir()
 }
 
 /// A file that is removed on drop, unless another process has replaced it. The heading identifies it as ours.

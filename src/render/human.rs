@@ -23,6 +23,10 @@ mod server_log;
 
 use std::collections::BTreeSet;
 
+use anstyle::AnsiColor;
+use textwrap::WordSplitter;
+use textwrap::core::display_width;
+
 use crate::facts::subject::{self, Subject, list as list_nodes};
 use crate::facts::values::{BrokerMode, Phase};
 use crate::framework::bearing::Bearing;
@@ -49,11 +53,6 @@ pub(crate) use crate::render::human::event::wait_failure;
 
 /// The width of reference texts, which are wrapped even if the output isn't a terminal.
 const WIDTH: usize = 80;
-const GREEN: &str = "\u{1b}[32m";
-const YELLOW: &str = "\u{1b}[33m";
-const RED: &str = "\u{1b}[31m";
-const MAGENTA: &str = "\u{1b}[35m";
-const NO_COLOUR: &str = "\u{1b}[0m";
 /// `metadata.version` 4.0-IV0.
 const FIRST_LEVEL_OF_4: i16 = 22;
 /// The limit for problems and warnings each, so that a report fits on one screen.
@@ -259,7 +258,7 @@ fn nodes(text: &mut Text, report: &Report, style: Style) {
         Vec::new()
     } else {
         let down = if style.coloured {
-            format!("{RED}{}{NO_COLOUR}", nodes::DOWN)
+            in_colour(nodes::DOWN, Verdict::Blocked)
         } else {
             nodes::DOWN.to_owned()
         };
@@ -268,9 +267,9 @@ fn nodes(text: &mut Text, report: &Report, style: Style) {
     if let Some(state) = report.metadata_state {
         groups.push(("metadata".to_owned(), state.words().to_owned()));
     }
-    let width = groups.iter().map(|(state, _)| visible_width(state)).max().unwrap_or(0);
+    let width = groups.iter().map(|(state, _)| display_width(state)).max().unwrap_or(0);
     for (state, members) in groups {
-        let padding = " ".repeat(width - visible_width(&state));
+        let padding = " ".repeat(width - display_width(&state));
         text.literal_words(&format!("  {state}{padding}   "), &members);
     }
 }
@@ -322,12 +321,13 @@ fn stage(report: &Report) -> &'static str {
 
 pub(crate) fn in_colour(text: &str, verdict: Verdict) -> String {
     let colour = match verdict {
-        Verdict::Complete | Verdict::Done => GREEN,
-        Verdict::NotYet => YELLOW,
-        Verdict::Blocked => RED,
-        Verdict::Unknown => MAGENTA,
+        Verdict::Complete | Verdict::Done => AnsiColor::Green,
+        Verdict::NotYet => AnsiColor::Yellow,
+        Verdict::Blocked => AnsiColor::Red,
+        Verdict::Unknown => AnsiColor::Magenta,
     };
-    format!("{colour}{text}{NO_COLOUR}")
+    let style = colour.on_default();
+    format!("{style}{text}{style:#}")
 }
 
 /// Colours the first clause, after the name of the cluster.
@@ -342,18 +342,6 @@ fn coloured(text: &str, report: &Report) -> String {
     let ends = [": ", ". ", ".\n", "\n"].into_iter().filter_map(|end| text.find(end));
     let (head, rest) = text.split_at(ends.min().unwrap_or(text.len()));
     format!("{name}{}{rest}", in_colour(head, report.verdict))
-}
-
-/// Counts the characters of the text, without the escape codes for colours.
-fn visible_width(text: &str) -> usize {
-    let mut pieces = text.split('\u{1b}');
-    let first = pieces.next().unwrap_or_default();
-    let after_codes = pieces.filter_map(|piece| Some(piece.split_once('m')?.1));
-    [first]
-        .into_iter()
-        .chain(after_codes)
-        .map(|piece| piece.chars().count())
-        .sum()
 }
 
 pub(crate) fn word(verdict: Verdict) -> &'static str {
@@ -528,21 +516,13 @@ pub(crate) fn wrapped(text: &mut String, prefix: &str, entry: &str) {
 
 /// Indents continuation lines by the width of the prefix. Long words aren't split.
 fn wrapped_at(text: &mut String, prefix: &str, entry: &str, limit: usize) {
-    let indent = if prefix.is_empty() { 2 } else { visible_width(prefix) };
-    text.push_str(prefix);
-    let mut column = visible_width(prefix);
-    for word in entry.split_whitespace() {
-        let width = visible_width(word);
-        if column > indent && column + 1 + width > limit {
-            text.push('\n');
-            text.push_str(&" ".repeat(indent));
-            column = indent;
-        } else if column > visible_width(prefix) {
-            text.push(' ');
-            column += 1;
-        }
-        text.push_str(word);
-        column += width;
-    }
+    let indent = " ".repeat(if prefix.is_empty() { 2 } else { display_width(prefix) });
+    let options = textwrap::Options::new(limit)
+        .initial_indent(prefix)
+        .subsequent_indent(&indent)
+        .break_words(false)
+        .word_splitter(WordSplitter::NoHyphenation);
+    let words: Vec<&str> = entry.split_whitespace().collect();
+    text.push_str(&textwrap::fill(&words.join(" "), options));
     text.push('\n');
 }

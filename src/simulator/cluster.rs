@@ -79,6 +79,7 @@ impl Broker {
 }
 
 #[derive(Debug, Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "the conditions are independent")]
 pub struct Cluster {
     /// Release of all nodes except those with [`Fault::OtherRelease`].
     pub version: Version,

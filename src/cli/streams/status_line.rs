@@ -5,7 +5,7 @@ use std::os::fd::AsFd;
 use std::panic;
 use std::sync::Once;
 
-use rustix::termios::tcgetwinsize;
+use terminal_size::terminal_size_of;
 
 use crate::cli::streams::{is_dumb, write_stderr};
 
@@ -43,11 +43,8 @@ pub(crate) fn max_width() -> Option<usize> {
 
 /// The number of columns, or None if the stream isn't a terminal.
 pub(crate) fn width(stream: &(impl IsTerminal + AsFd)) -> Option<usize> {
-    let columns = || tcgetwinsize(stream).map_or(0, |size| size.ws_col);
-    stream.is_terminal().then(|| match columns() {
-        0 => usize::from(COLUMNS),
-        columns => usize::from(columns),
-    })
+    let columns = || terminal_size_of(stream).map_or(COLUMNS, |(width, _)| width.0);
+    stream.is_terminal().then(|| columns().into())
 }
 
 /// Erases the status line before a panic message is printed.

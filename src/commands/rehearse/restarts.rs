@@ -1,18 +1,19 @@
 //! Lets another process restart a node of a held simulation. The request is one line on a Unix socket, and the
 //! response is empty or an error.
 
-use std::fs::{self, DirBuilder};
+use std::fs;
 use std::io::{self, Read, Write};
-use std::os::unix::fs::DirBuilderExt;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
+use tempfile::TempDir;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{UnixListener, UnixStream};
 use tokio::time::timeout;
 
 use super::{CONFIG_FILE, SESSION_MS};
 use crate::cli::config::CliError;
+use crate::cli::streams::private_directory;
 use crate::cli::usage::Usage;
 use crate::cli::values::Selector;
 use crate::kafka::server_properties::ServerProperties;
@@ -27,33 +28,25 @@ const PATIENCE: Duration = Duration::from_secs(30);
 
 pub(super) struct Restarts {
     /// The directory of the socket. Only this user can open it.
-    folder: PathBuf,
+    folder: TempDir,
     listener: UnixListener,
 }
 
 impl Restarts {
     pub(super) fn open() -> io::Result<Self> {
-        let folder = std::env::temp_dir().join(format!("kraft-check-{:x}", fastrand::u64(..)));
-        DirBuilder::new().mode(0o700).create(&folder)?;
+        let folder = private_directory()?;
         Ok(Self {
-            listener: UnixListener::bind(folder.join("socket"))?,
+            listener: UnixListener::bind(folder.path().join("socket"))?,
             folder,
         })
     }
 
     pub(super) fn config_line(&self) -> String {
-        format!("{SOCKET_LINE}{}\n", self.folder.join("socket").display())
+        format!("{SOCKET_LINE}{}\n", self.folder.path().join("socket").display())
     }
 
     pub(super) async fn accept(&self) -> io::Result<UnixStream> {
         Ok(self.listener.accept().await?.0)
-    }
-}
-
-impl Drop for Restarts {
-    fn drop(&mut self) {
-        // The simulation has ended, so an error can't be reported.
-        let _ = fs::remove_dir_all(&self.folder);
     }
 }
 

@@ -6,6 +6,9 @@ use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
+use procfs_core::net::{TcpNetEntries, TcpState};
+use procfs_core::process::{Stat, Status};
+use procfs_core::{ExplicitSystemInfo, FromRead, FromReadSI, KernelStats};
 use rustix::process::{FlockType, fcntl_getlk};
 
 use super::user::User;
@@ -15,10 +18,13 @@ use crate::kafka::server_properties::ServerProperties;
 use crate::probe::snapshot::Timestamp;
 use crate::probe::snapshot::trial::NodeProcess;
 
-/// `USER_HZ` of Linux.
-const TICKS_PER_SECOND: i64 = 100;
-/// `TCP_LISTEN` in `/proc/net/tcp`.
-const LISTENING: &str = "0A";
+/// What the parsers need to know about the kernel. Only `USER_HZ` and the byte order are used.
+const KERNEL: ExplicitSystemInfo = ExplicitSystemInfo {
+    boot_time_secs: 0,
+    ticks_per_second: 100,
+    page_size: 4096,
+    is_little_endian: cfg!(target_endian = "little"),
+};
 
 pub(super) struct Process {
     folder: PathBuf,
@@ -82,10 +88,10 @@ impl Process {
         if ports.is_empty() {
             return None;
         }
-        let ipv4 = fs::read_to_string(self.folder.join("net/tcp")).ok()?;
-        let ipv6 = fs::read_to_string(self.folder.join("net/tcp6")).unwrap_or_default();
-        let mut open = ipv4.lines().chain(ipv6.lines()).filter_map(listening_port);
-        Some(open.any(|port| ports.contains(&port)))
+        let read = |name| TcpNetEntries::from_file(self.folder.join(name), &KERNEL).ok();
+        let tables = [Some(read("net/tcp")?), read("net/tcp6")];
+        let mut sockets = tables.iter().flatten().flat_map(|table| &table.0);
+        Some(sockets.any(|it| it.state == TcpState::Listen && ports.contains(&it.local_address.port())))
     }
 
     /// The path in `/proc` that leads to the file which the process knows by this name.
@@ -105,18 +111,11 @@ impl Process {
     }
 
     pub(super) fn user(&self) -> Option<User> {
-        let status = fs::read_to_string(self.folder.join("status")).ok()?;
-        let numbers = |name: &str| -> Vec<u32> {
-            status
-                .lines()
-                .filter_map(|line| line.strip_prefix(name))
-                .flat_map(str::split_whitespace)
-                .flat_map(str::parse)
-                .collect()
-        };
+        let status = Status::from_file(self.folder.join("status")).ok()?;
+        let own_groups = [status.rgid, status.egid, status.sgid, status.fgid];
         Some(User {
-            id: *numbers("Uid:").last()?,
-            groups: Some([numbers("Gid:"), numbers("Groups:")].concat()),
+            id: status.fuid,
+            groups: Some(own_groups.into_iter().chain(status.groups).collect()),
         })
     }
 
@@ -190,25 +189,10 @@ impl Process {
     /// The start time, in seconds since the epoch. It is rounded up, and the time of the boot is only known to the
     /// second.
     fn started(&self) -> Option<i64> {
-        let own = fs::read_to_string(self.folder.join("stat")).ok()?;
-        let of_host = fs::read_to_string("/proc/stat").ok()?;
-        let ticks: i64 = own.rsplit_once(')')?.1.split_whitespace().nth(19)?.parse().ok()?;
-        let boot: i64 = of_host
-            .lines()
-            .find_map(|line| line.strip_prefix("btime "))?
-            .parse()
-            .ok()?;
-        Some(boot + ticks / TICKS_PER_SECOND + 2)
+        let ticks = Stat::from_file(self.folder.join("stat")).ok()?.starttime;
+        let boot = KernelStats::from_file("/proc/stat", &KERNEL).ok()?.btime;
+        (boot + ticks / KERNEL.ticks_per_second + 2).try_into().ok()
     }
-}
-
-/// A row of `/proc/net/tcp` begins with its number, the local address, the remote address and the state.
-fn listening_port(row: &str) -> Option<u16> {
-    let mut fields = row.split_whitespace();
-    let local = fields.nth(1)?;
-    let state = fields.nth(1)?;
-    let port = u16::from_str_radix(local.rsplit_once(':')?.1, 16).ok()?;
-    (state == LISTENING).then_some(port)
 }
 
 /// The arguments after the main class.

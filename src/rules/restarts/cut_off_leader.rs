@@ -22,7 +22,7 @@ use crate::probe::snapshot::{ErrorKind, NodeId, Partition, Waiver};
 use crate::rules::manual_steps::TOPICS;
 use crate::rules::restarts::interruptions::name_interruptions;
 use crate::rules::server_file::NextFile;
-use crate::rules::topics::reported::{degraded_partitions, is_led_alone, leads_alone};
+use crate::rules::topics::reported::{is_led_alone, leads_alone};
 
 pub(crate) const FOLLOWERS_CONNECT: Check = check(Definition {
     id: "followers-connect",

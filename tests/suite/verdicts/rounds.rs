@@ -7,7 +7,7 @@ use kraft_check::facts::subject::Subject;
 use kraft_check::framework::remedy::Pace;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
-use kraft_check::probe::snapshot::{Depth, Expected, NodeId, Snapshot, Waiver};
+use kraft_check::probe::snapshot::{Depth, Expected, NodeId, Snapshot};
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::restart::restart_in_rounds;
 use kraft_check::report::{Report, Verdict};

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use wildmatch::WildMatchPattern;
+
 use crate::cli::config::CliError;
 use crate::cli::config::file::local::{drop_unsafe, ignored_keys};
 use crate::cli::config::file::{ConfigFile, DEFAULT_CLUSTER, Values, refuse};
@@ -109,12 +111,7 @@ impl ConfigFile {
         let mut names = BTreeSet::new();
         for pattern in patterns.split(',').map(str::trim).filter(|pattern| !pattern.is_empty()) {
             let known = names.len();
-            names.extend(
-                self.clusters
-                    .keys()
-                    .filter(|name| *name == pattern || matches(name, pattern))
-                    .cloned(),
-            );
+            names.extend(self.clusters.keys().filter(|name| matches(name, pattern)).cloned());
             if names.len() == known {
                 // This call returns an error if the file has no cluster with this name.
                 self.choose(Some(pattern), true)?;
@@ -172,21 +169,7 @@ fn endpoints(value: &Value) -> BTreeSet<&str> {
         .collect()
 }
 
-/// Whether the name matches a pattern such as `prod-*`.
+/// Whether the name matches a pattern such as `prod-*`. No character stands for a single one.
 fn matches(name: &str, pattern: &str) -> bool {
-    let Some((start, rest)) = pattern.split_once('*') else {
-        return false;
-    };
-    let Some(mut name) = name.strip_prefix(start) else {
-        return false;
-    };
-    let parts: Vec<&str> = rest.split('*').collect();
-    let (last, inner) = parts.split_last().map_or(("", &[][..]), |(last, inner)| (*last, inner));
-    for part in inner {
-        let Some((_, after)) = name.split_once(part) else {
-            return false;
-        };
-        name = after;
-    }
-    name.ends_with(last)
+    WildMatchPattern::<'*', '\0'>::new(pattern).matches(name)
 }

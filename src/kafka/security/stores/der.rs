@@ -1,6 +1,7 @@
 //! Minimal DER reader and writer.
 //! Also adds the missing public key to elliptic curve keys from Java.
 
+use ::der::{Encode, Length};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
 
 pub(crate) const INTEGER: u8 = 0x02;
@@ -50,18 +51,8 @@ pub(crate) fn values(bytes: &[u8], depth: u8) -> Vec<&[u8]> {
 /// Returns an empty vector if the content is larger than 4 GiB.
 pub(crate) fn write(tag: u8, parts: &[&[u8]]) -> Vec<u8> {
     let content = parts.concat();
-    let Ok(length) = u32::try_from(content.len()) else {
-        return Vec::new();
-    };
-    let length = length.to_be_bytes();
-    let start = length.iter().take_while(|byte| **byte == 0).count();
-    let length = length.get(start..).unwrap_or_default();
-    let header = match length {
-        [] => vec![tag, 0],
-        [short @ 0..=0x7f] => vec![tag, *short],
-        long => [&[tag, 0x80 | u8::try_from(long.len()).unwrap_or(4)], long].concat(),
-    };
-    [header, content].concat()
+    let length = Length::try_from(content.len()).and_then(|length| length.to_der());
+    length.map_or_default(|length| [vec![tag], length, content].concat())
 }
 
 /// Java omits the public key from elliptic curve private keys, but ring requires it.

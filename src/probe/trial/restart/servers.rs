@@ -3,6 +3,9 @@
 use std::fs;
 use std::path::Path;
 
+use procfs_core::process::Status;
+use procfs_core::{FromRead, ProcessCGroups};
+
 use crate::probe::trial::process::{arguments_of_kafka, words};
 
 const ZOOKEEPER_CLASSES: [&str; 2] = [".QuorumPeerMain", ".ZooKeeperServerMain"];
@@ -40,20 +43,17 @@ impl Server {
     }
 
     fn read(pid: u32, arguments: &[String]) -> Option<Self> {
-        let status = fs::read_to_string(format!("/proc/{pid}/status")).ok()?;
-        let field = |name: &str| {
-            let value = status.lines().find_map(|line| line.strip_prefix(name));
-            value.unwrap_or_default().split_whitespace()
-        };
-        let cgroups = fs::read_to_string(format!("/proc/{pid}/cgroup")).ok()?;
+        let status = Status::from_file(format!("/proc/{pid}/status")).ok()?;
+        let mut cgroups = ProcessCGroups::from_file(format!("/proc/{pid}/cgroup")).ok()?.0;
+        cgroups.retain(|it| it.controllers.is_empty() || it.controllers == ["name=systemd"]);
         Some(Self {
             pid,
             command_line: arguments.join(" "),
             file: arguments_of_kafka(arguments).next().cloned(),
-            user: field("Uid:").next()?.to_owned(),
-            cgroups: cgroups.lines().filter_map(path_for_systemd).collect(),
+            user: status.ruid.to_string(),
+            cgroups: cgroups.into_iter().map(|it| it.pathname).collect(),
             // The process has one pid for each namespace. Linux before 4.1 doesn't list them.
-            is_in_container: field("NSpid:").count() > 1 || has_other_pid_namespace(pid),
+            is_in_container: status.nspid.is_some_and(|pids| pids.len() > 1) || has_other_pid_namespace(pid),
         })
     }
 
@@ -76,11 +76,4 @@ fn is_server(arguments: &[String]) -> bool {
     let is_java = arguments.first().is_some_and(|program| program.ends_with("java"));
     let is_zookeeper = |word: &String| ZOOKEEPER_CLASSES.iter().any(|class| word.ends_with(class));
     is_java && (arguments_of_kafka(arguments).next().is_some() || arguments.iter().any(is_zookeeper))
-}
-
-/// A line of `/proc/PID/cgroup` has the number of the hierarchy, its controllers and the path.
-fn path_for_systemd(line: &str) -> Option<String> {
-    let (_, rest) = line.split_once(':')?;
-    let (controllers, path) = rest.split_once(':')?;
-    matches!(controllers, "" | "name=systemd").then(|| path.to_owned())
 }
