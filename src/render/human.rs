@@ -111,7 +111,7 @@ pub(crate) fn report(report: &Report, style: Style) -> String {
         }
         next(&mut text, report, Vec::new(), style);
     }
-    if let Some(plan) = &report.roadmap {
+    if let Some(plan) = report.roadmap.as_ref().filter(|_| !report.access_denied) {
         roadmap::steps(&mut text, plan, Wording::of(report), style);
     }
     for Assumption { id, message, .. } in report.stated_assumptions(has_nodes) {
@@ -225,13 +225,13 @@ fn tried_file(text: &mut Text, report: &Report) {
     if let Some(image) = image {
         text.line("", &format!("The variables were read for {image}."));
     }
-    match changes.as_deref() {
-        Some([]) if report.is_open_gate() => text.line("", &format!("Wrote {path}, without any change.")),
-        Some([_, ..]) if report.is_open_gate() => text.line("", &format!("Wrote {path} with these changes:")),
-        Some([_, ..]) => text.line("", &format!("Once the gate is open, {path} gets these changes:")),
-        _ => {}
+    let changes = changes.as_deref().filter(|_| report.is_open_gate());
+    match changes {
+        Some([]) => text.line("", &format!("Wrote {path}, without any change.")),
+        Some(_) => text.line("", &format!("Wrote {path} with these changes:")),
+        None => {}
     }
-    for line in changes.iter().flatten().flat_map(Difference::lines) {
+    for line in changes.into_iter().flatten().flat_map(Difference::lines) {
         text.literal("  ", &line);
     }
     if *fits != Some(true) || report.is_open_gate() {

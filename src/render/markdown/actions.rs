@@ -1,4 +1,4 @@
-//! Actions for a ticket: the text, the changes as a diff, the commands, and a check box for each node.
+//! Actions for a ticket: the text, the changes as a diff, and the commands.
 
 use crate::framework::config_change::ConfigChange;
 use crate::render::advice::Wording;
@@ -33,7 +33,6 @@ pub(super) fn write(page: &mut Page, actions: &[Action], wording: Wording<'_>) {
                 )],
             );
         }
-        page.tasks(action.nodes.iter().map(|node| (node.to_string(), None)));
     }
 }
 

@@ -1,4 +1,4 @@
-//! `plan` as a change ticket.
+//! `plan` as a change ticket. Its first page is for a change board, and the rest for those who take the steps.
 
 mod watch;
 
@@ -33,14 +33,20 @@ pub(super) fn write(page: &mut Page, roadmap: &Roadmap, report: &Report) {
         );
         actions::write(page, &report.actions, wording);
     }
+    // Without its permissions, kraft-check would plan for a cluster that it hasn't seen.
+    if report.access_denied {
+        return;
+    }
     if !roadmap.steps.is_empty() {
         impact(page, roadmap);
-        watch::expected_alerts(page);
+        point_of_no_return(page, roadmap);
         watch::when_to_abort(page);
+        back_out(page, roadmap);
+        watch::expected_alerts(page);
         preparation(page, roadmap, wording);
         steps(page, roadmap, wording);
         verification(page, wording);
-        back_out(page, roadmap, wording);
+        steps_of_back_out(page, roadmap, wording);
     }
     if !roadmap.clean_up.is_empty() {
         page.heading(2, "Follow-up");
@@ -52,8 +58,7 @@ fn impact(page: &mut Page, roadmap: &Roadmap) {
     page.heading(2, "Impact");
     page.paragraph(
         "The metadata of the cluster moves from ZooKeeper to KRaft controllers. The records stay \
-         on the brokers. During each restart of a broker, its clients switch to other brokers. The \
-         last step can't be undone.",
+         on the brokers. During each restart of a broker, its clients switch to other brokers.",
     );
     let row = |(number, step): (usize, &PlannedStep)| {
         [
@@ -77,6 +82,29 @@ fn impact(page: &mut Page, roadmap: &Roadmap) {
         (1..).zip(&roadmap.steps).map(row),
     );
     page.paragraph(&total(roadmap));
+    if roadmap.duration().is_none() {
+        page.paragraph(
+            "The duration depends on how long a restart takes. With --restart-time, the plan calculates it.",
+        );
+    }
+}
+
+fn point_of_no_return(page: &mut Page, roadmap: &Roadmap) {
+    if roadmap.back_out.is_empty() {
+        return;
+    }
+    page.heading(2, "Point of no return");
+    page.paragraph(&format!(
+        "The first restart of step {} can't be undone. Before it, the cluster runs on KRaft for a soak period of {}.",
+        roadmap.steps.len(),
+        soak_period(roadmap)
+    ));
+}
+
+fn soak_period(roadmap: &Roadmap) -> String {
+    roadmap
+        .soak
+        .map_or_else(|| "72h".to_owned(), |soak| format_duration(soak).replace(' ', ""))
 }
 
 fn preparation(page: &mut Page, roadmap: &Roadmap, wording: Wording<'_>) {
@@ -91,6 +119,11 @@ fn preparation(page: &mut Page, roadmap: &Roadmap, wording: Wording<'_>) {
         (
             "Install kraft-check on every host, and keep a copy of each properties file.".to_owned(),
             None,
+        ),
+        (
+            "With ACLs, grant kraft-check Describe and DescribeConfigs on the cluster and all topics, and ClusterAction. Until \
+             the metadata is migrated, it must be a super user of the controllers. This prints the commands:".to_owned(),
+            Some("kraft-check doctor".to_owned()),
         ),
     ];
     if roadmap.connections.is_empty() {
@@ -114,16 +147,11 @@ fn preparation(page: &mut Page, roadmap: &Roadmap, wording: Wording<'_>) {
 fn steps(page: &mut Page, roadmap: &Roadmap, wording: Wording<'_>) {
     page.heading(2, "Steps");
     page.paragraph(
-        "NODE is the id of a node, and FILE is its properties file. Continue only after exit code \
-         0. Exit code 4 means that this part is already done.",
+        "Take one node after the other, as docs/migration.md describes. The gate writes NEW_FILE, which replaces FILE before \
+         the restart. Continue only after exit code 0. After 4, skip the node.",
     );
-    page.paragraph(
-        "The script roll.sh can take all nodes through a step. It needs the variable restart, with the command that \
-            restarts one node (see Setup in docs/loop.md).",
-    );
-    let period = roadmap
-        .soak
-        .map_or_else(|| "72h".to_owned(), |soak| format_duration(soak).replace(' ', ""));
+    page.paragraph("Or let roll.sh take all nodes through a step. Setup in docs/loop.md defines the variable restart.");
+    let period = soak_period(roadmap);
     let after_soak = ["--since", USUAL_PROOF, "--soak", &period];
     for (number, step) in (1..).zip(&roadmap.steps) {
         let is_final = step.rollback_restarts.is_none();
@@ -163,40 +191,25 @@ fn write_step(page: &mut Page, step: &PlannedStep, flags: &[&str], wording: Word
                 .map(|(number, round)| [number.to_string(), nodes(round)]),
         );
     }
-    page.paragraph("For each node:");
     let routine = if step.restarts == 0 {
-        vec![
-            (
-                "Save its file as NEW_FILE, and format its disk with the command above.".to_owned(),
-                None,
-            ),
-            ask(
-                "On its host, check the file:",
-                &step.before,
-                &["--server-properties", "NEW_FILE"],
-                wording,
-            ),
-            ("Start the node.".to_owned(), None),
-        ]
+        vec![ask(
+            "On the host of each node, before its start:",
+            &step.before,
+            &["--server-properties", "NEW_FILE"],
+            wording,
+        )]
     } else {
         vec![
             ask(
-                "Ask which node is next:",
-                &of_cluster(&step.before),
-                &[flags, &["-o", "next", "--wait"]].concat(),
-                wording,
-            ),
-            ask(
-                "On its host, write and check the new file:",
+                "On the host of each node, before its restart:",
                 &step.before,
-                &WRITE_FILE,
+                &[flags, &WRITE_FILE].concat(),
                 wording,
             ),
-            ("Replace FILE by NEW_FILE, and restart the node.".to_owned(), None),
-            ask("Confirm the restart:", &step.after, &["--wait"], wording),
+            ask("After its restart:", &step.after, &["--wait"], wording),
         ]
     };
-    page.list("1. ", routine);
+    page.list("- ", routine);
     if step.restarts > 0 && step.before.release.is_none() {
         loop_of(page, &of_cluster(&step.before), flags, wording);
     }
@@ -216,8 +229,13 @@ fn loop_of(page: &mut Page, gate: &Question, flags: &[&str], wording: Wording<'_
     };
     let command = format!("roll.sh {step} \"$restart\" {}", shell::command(flags));
     let command = command.trim_end();
-    page.paragraph("Or let roll.sh do that for all nodes:");
-    page.listing("sh", [format!("{command} --dry-run &&"), format!("    {command}")]);
+    page.list(
+        "- ",
+        vec![(
+            "Or for all nodes, first with --dry-run:".to_owned(),
+            Some(command.to_owned()),
+        )],
+    );
 }
 
 fn verification(page: &mut Page, wording: Wording<'_>) {
@@ -239,17 +257,24 @@ fn verification(page: &mut Page, wording: Wording<'_>) {
     ]);
 }
 
-fn back_out(page: &mut Page, roadmap: &Roadmap, wording: Wording<'_>) {
+fn back_out(page: &mut Page, roadmap: &Roadmap) {
     page.heading(2, "Back-out");
     if roadmap.back_out.is_empty() {
         return page.paragraph("The cluster can't go back to ZooKeeper any more.");
     }
-    page.paragraph(
-        "The cluster can go back to ZooKeeper until the last step begins, also if it isn't \
-         healthy. These are the steps from the soak period. Earlier, fewer are needed. Take the \
-         step that the gate prints.",
-    );
+    page.paragraph("The cluster can go back to ZooKeeper until the last step begins, also if it isn't healthy.");
     page.paragraph(&cost_of_back_out(roadmap));
+}
+
+fn steps_of_back_out(page: &mut Page, roadmap: &Roadmap, wording: Wording<'_>) {
+    if roadmap.back_out.is_empty() {
+        return;
+    }
+    page.heading(2, "Steps of the back-out");
+    page.paragraph(
+        "These are the steps from the soak period. Earlier, fewer are needed. Take the step that the gate prints. \
+         roll.sh takes steps 1 and 4, and a person steps 2 and 3.",
+    );
     let gate = Question::gate("rollback");
     page.list(
         "- ",
@@ -280,8 +305,8 @@ fn cost_of_back_out(roadmap: &Roadmap) -> String {
     let time = time.and_then(|(count, each)| each.checked_mul(count));
     let time = time.map(|time| format!(", which take {} one at a time", format_duration(time)));
     format!(
-        "From the soak period, a back-out needs {}{}. roll.sh takes steps 1 and 4, and a person steps 2 and 3. \
-            Between these two, the cluster has no controller, so no partition gets a new leader.",
+        "From the soak period, a back-out needs {}{}. In the middle, a person stops the controllers and deletes two \
+            znodes. Meanwhile, no partition gets a new leader.",
         counted(restarts, "broker restart"),
         time.unwrap_or_default()
     )

@@ -107,18 +107,20 @@ fn ticket_has_the_outline_of_a_change_and_the_back_out_of_the_gate() {
     let headings: Vec<&str> = ticket
         .lines()
         .filter_map(|line| line.strip_prefix("## "))
-        .take(8)
+        .take(10)
         .collect();
     assert_eq!(
         headings,
         [
             "Impact",
-            "Expected alerts",
+            "Point of no return",
             "When to abort",
+            "Back-out",
+            "Expected alerts",
             "Preparation",
             "Steps",
             "Verification",
-            "Back-out",
+            "Steps of the back-out",
             "Follow-up"
         ]
     );
@@ -126,11 +128,14 @@ fn ticket_has_the_outline_of_a_change_and_the_back_out_of_the_gate() {
         ticket.starts_with("# Migration of") && !ticket.contains("| check |"),
         "{ticket}"
     );
-    assert_eq!(ticket.matches("- [ ] broker 2\n").count(), 4, "{ticket}");
+    let (first_page, _) = ticket.split_once("## Expected alerts").expect("a second page");
+    assert!(first_page.split_whitespace().count() < 450, "{first_page}");
     for part in [
         "3001 (planned)",
         "gate finalized --since soak.json --soak 72h`",
         "- [ ] Take a last backup",
+        "gate finalized NODE --since soak.json --soak 72h --server-properties",
+        "ClusterAction",
         "roll.sh brokers-migrated",
         "server.properties.before-",
     ] {
