@@ -10,7 +10,8 @@ use crate::questions::upgrade::client_advice::summary;
 use crate::questions::upgrade::clients::{ClientVerdict, OldClients, OldRequests, for_clients};
 use crate::render::advice::Wording;
 use crate::render::human::{Text, instructions};
-use crate::render::json::{self, line, minute, notes, object, time, times};
+use crate::render::json::{self, line, notes, object, time, times};
+use crate::render::layout::short_time;
 use crate::render::nagios::{plain, plugin_output};
 use crate::render::prometheus::{Metrics, seconds};
 use crate::render::{Document, Row, Style, about_settings, sanitize};
@@ -148,7 +149,7 @@ impl ClientsReport {
 
     fn summary(&self) -> String {
         let recorded = if self.is_recorded {
-            format!(" Recorded {} UTC.", minute(self.ended))
+            format!(" Recorded {} UTC.", short_time(self.ended))
         } else {
             String::new()
         };
@@ -264,7 +265,7 @@ fn old_requests(old: &OldRequests) -> String {
         [] => String::new(),
         names => format!(" from {}", join(names)),
     };
-    let none_since = none_since.map_or_else(String::new, |since| format!(", none since {} UTC", minute(since)));
+    let none_since = none_since.map_or_else(String::new, |since| format!(", none since {} UTC", short_time(since)));
     let brokers = list(&brokers.iter().copied().map(Subject::Broker).collect::<Vec<_>>());
     let name = request.name;
     let effect = request.effect;

@@ -3,8 +3,7 @@
 use crate::facts::subject::Subject;
 use crate::probe::snapshot::ErrorKind;
 use crate::render::impact;
-use crate::render::json::minute;
-use crate::render::layout::lowercase_first;
+use crate::render::layout::{lowercase_first, short_time};
 use crate::report::summary::{Label, Summary};
 use crate::report::text::{capitalize, sentence};
 use crate::report::{Problem, Report, Verdict};
@@ -100,7 +99,7 @@ pub(crate) fn summary(report: &Report) -> String {
 pub(crate) fn recorded(report: &Report) -> String {
     report
         .recorded
-        .map_or_default(|at| format!(" Recorded {} UTC.", minute(at)))
+        .map_or_default(|at| format!(" Recorded {} UTC.", short_time(at)))
 }
 
 /// The problem that the next step solves, because others can be its consequences. A danger always comes first.

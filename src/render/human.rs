@@ -39,8 +39,7 @@ use crate::questions::migration::stages::STAGES;
 use crate::render::advice::Wording;
 use crate::render::headline::{self, headline, tag};
 use crate::render::human::actions::next;
-use crate::render::json::minute;
-use crate::render::layout::aligned;
+use crate::render::layout::{aligned, short_time};
 use crate::render::{Row, Style, about_settings, completion, escape, impact, sanitize};
 use crate::report::text::{capitalize, sentence};
 use crate::report::{Assumption, Fix, NodeLatency, NodeStatus, Problem, Report, TriedFile, Verdict, Warning};
@@ -117,7 +116,7 @@ pub(crate) fn report(report: &Report, style: Style) -> String {
     for Assumption { id, message, .. } in report.stated_assumptions(has_nodes) {
         text.line("", &format!("{message} [{id}]"));
     }
-    tried_file(&mut text, report);
+    tried_file(&mut text, report, style);
     not_tried(&mut text, report, style);
     rollback(&mut text, report);
     upgrades(&mut text, report);
@@ -210,7 +209,7 @@ fn is_background(warning_id: &str) -> bool {
 }
 
 /// Writes the changes to the file of `--server-properties` as a diff.
-fn tried_file(text: &mut Text, report: &Report) {
+fn tried_file(text: &mut Text, report: &Report, style: Style) {
     let Some(TriedFile {
         path,
         fits,
@@ -225,11 +224,13 @@ fn tried_file(text: &mut Text, report: &Report) {
     if let Some(image) = image {
         text.line("", &format!("The variables were read for {image}."));
     }
-    let changes = changes.as_deref().filter(|_| report.is_open_gate());
+    let is_written = report.is_open_gate();
+    let changes = changes.as_deref().filter(|_| is_written || style.times);
     match changes {
-        Some([]) => text.line("", &format!("Wrote {path}, without any change.")),
-        Some(_) => text.line("", &format!("Wrote {path} with these changes:")),
-        None => {}
+        Some([]) if is_written => text.line("", &format!("Wrote {path}, without any change.")),
+        Some([_, ..]) if is_written => text.line("", &format!("Wrote {path} with these changes:")),
+        Some([_, ..]) => text.line("", &format!("Once the gate is open, {path} gets these changes:")),
+        _ => {}
     }
     for line in changes.into_iter().flatten().flat_map(Difference::lines) {
         text.literal("  ", &line);
@@ -371,7 +372,7 @@ fn cluster(report: &Report) -> Option<String> {
         return None;
     }
     if let Some(at) = report.recorded {
-        parts.push(format!("recorded {} UTC", minute(at)));
+        parts.push(format!("recorded {} UTC", short_time(at)));
     }
     Some(parts.join(", "))
 }

@@ -286,11 +286,6 @@ pub(crate) fn times(began: Timestamp, ended: Timestamp) -> impl Serialize {
     object! { probed_at: time(ended), duration_ms: whole_ms(ended.since(began)) }
 }
 
-/// Formats a time for text output, such as `2026-11-28 18:23`.
-pub(crate) fn minute(timestamp: Timestamp) -> String {
-    time(timestamp).chars().take(16).collect::<String>().replace('T', " ")
-}
-
 fn whole_ms(time: Duration) -> u64 {
     u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
 }

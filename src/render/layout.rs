@@ -2,6 +2,9 @@
 
 use std::time::Duration;
 
+use crate::probe::snapshot::Timestamp;
+use crate::report::text::time;
+
 pub(crate) fn counted(count: usize, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
@@ -69,4 +72,9 @@ pub(crate) fn lowercase_first(text: &str) -> String {
         Some(first) if !is_name => first.to_lowercase().chain(chars).collect(),
         _ => text.to_owned(),
     }
+}
+
+/// Formats a time for text output, such as `2026-11-28 18:23`.
+pub(crate) fn short_time(timestamp: Timestamp) -> String {
+    time(timestamp).chars().take(16).collect::<String>().replace('T', " ")
 }

@@ -55,7 +55,15 @@ pub fn load(
         let hint = "Ask one of them, such as: kraft-check gate restart 2 -b HOST:PORT";
         return Err(EarlyExit::NoCommand(format!("{}\n{hint}\n", help::gates())));
     }
-    let (mut cli, mut flags) = cli::parse(&mut grammar, &args, &[])?;
+    let has_command = args.iter().skip(1).any(|arg| grammar.find_subcommand(arg).is_some());
+    let begins_with_flag = args.get(1).is_some_and(|arg| arg.as_encoded_bytes().starts_with(b"-"));
+    let (mut cli, mut flags) = match cli::parse(&mut grammar, &args, &[]) {
+        Err(EarlyExit::Error(_)) if begins_with_flag && !has_command => {
+            let message = "the command is missing, such as status. kraft-check --help lists all commands";
+            return Err(EarlyExit::Error(usage_error(message.to_owned())));
+        }
+        parsed => parsed?,
+    };
     let settings = merge(&cli.file, cluster, cache, &mut flags).and_then(|settings| {
         let (merged, flags) = cli::parse(&mut grammar, &args, &flags)?;
         cli = merged;

@@ -15,7 +15,7 @@ pub(crate) fn derive(lines: &str) -> (RunOutput, Option<Properties>) {
     let gate = "gate quorum-provisioned 3001 -C 3001@192.0.2.1:9093 --expect-controllers 3001";
     let ran = held.host.run(
         &[],
-        &format!("{gate} --config kraft-check.toml --server-properties copy -o properties=new"),
+        &format!("{gate} --config kraft-check.toml --server-properties copy -o properties=new -v"),
     );
     assert!(!ran.stdout.contains("hushhush"), "{ran:?}");
     let written = fs::read_to_string(held.host.path("work/new")).ok();

@@ -8,9 +8,9 @@ use crate::harness::host::{Host, setting};
 
 /// Arguments, exit code, and what the error message must contain.
 const BAD: &[(&str, i32, &[&str])] = &[
-    ("-o human", 64, &["no address given"]),
-    ("-b b1", 64, &["'b1' has no port"]),
-    ("--all", 78, &["no config file found"]),
+    ("-b b1:9092", 64, &["the command is missing, such as status"]),
+    ("status -b b1", 64, &["'b1' has no port"]),
+    ("status --all", 78, &["no config file found"]),
     ("schema finalised", 64, &["unexpected argument 'finalised'"]),
     ("stagse", 64, &["unknown command 'stagse'. Did you mean 'stage'?"]),
     (
@@ -458,19 +458,11 @@ fn help_ends_with_the_exit_codes() {
 }
 
 #[test]
-fn without_arguments_the_config_file_decides_between_help_and_status() {
+fn no_arguments_print_the_help_and_fail() {
     let ran = run("");
     assert_eq!((ran.code, ran.stdout.as_str()), (64, ""));
     assert!(
         ran.stderr.starts_with("May I take the next step") && ran.stderr.contains("\n  status "),
-        "{ran:?}"
-    );
-    let ran = Host::with("bootstrap-server = '127.0.0.1:1'\n").run(&[], "");
-    assert!(
-        ran.code == 3
-            && ran
-                .stdout
-                .starts_with("Can't reach any broker: 127.0.0.1:1: connection refused."),
         "{ran:?}"
     );
 }

@@ -611,7 +611,7 @@ const BROKEN: &[(&str, &str, &[&str])] = &[
     (
         "am.toml",
         "[clusters.a]\nsoak = 72",
-        &["soak in [clusters.a]: 72 has no unit. Write \"72h\" for hours"],
+        &["soak: 72 has no unit. Write \"72h\" for hours"],
     ),
     ("an.toml", "soak = '3'", &["soak: 3 has no unit", "\"3d\" for days"]),
     (

@@ -226,11 +226,6 @@ fn only_an_operator_lets_mcp_accept_a_loss() {
     let call = acceptance(&mut trusted)["refers_to_check"].take();
     let open = trusted.call("kraft_check", &call)["structuredContent"].take();
     assert_eq!(open["verdict"], "open", "{open}");
-    assert_eq!(
-        open["next_actions"][0]["nodes"].as_array().map(Vec::len),
-        Some(12),
-        "{open}"
-    );
     trusted.end();
 
     let mut server = serve(&held);

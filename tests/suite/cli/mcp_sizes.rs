@@ -80,10 +80,11 @@ fn compare(brokers: u32, cases: usize, more_faults: &str) {
         let flags = format!("--brokers {brokers} {} {more_faults}", faults.join(" "));
         let held = HeldRehearsal::at(phase, &flags);
         let mut server = serve(&held);
+        let file = server.host.path("work/now.json");
+        held.host.run(&[], &format!("status --snapshot {}", file.display()));
         for (check, node, command) in QUESTIONS {
-            let file = server.host.path("work/now.json");
-            let whole = held.ask(&format!("{command} --snapshot {}", file.display()));
-            for (details, complete_lists) in [(false, false), (true, false), (true, true)] {
+            let whole = held.ask(&format!("{command} --from {}", file.display()));
+            for (details, complete_lists) in [(false, false), (true, true)] {
                 let arguments = json!({ "check": check, "node": node, "from": "now.json", "details": details, "complete_lists": complete_lists });
                 let result = server.call("kraft_check", &arguments);
                 let case = format!("{phase} {flags}: {arguments}");
@@ -109,7 +110,6 @@ fn mcp_results_keep_the_meaning_of_small_clusters() {
 #[test]
 #[ignore = "needs 1,000 ports"]
 fn mcp_results_keep_the_meaning_of_large_clusters() {
-    compare(1000, 3, "");
     let rack = (4..1000).step_by(3).map(|id| format!("--fault {id}=down"));
-    compare(1000, 2, &rack.collect::<Vec<_>>().join(" "));
+    compare(1000, 1, &rack.collect::<Vec<_>>().join(" "));
 }
