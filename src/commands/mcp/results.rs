@@ -43,21 +43,24 @@ fn result(document: &Map<String, Value>) -> Value {
 
 /// Turns the questions of an action into arguments of `kraft_check`, and says what no tool can do.
 fn prepare_calls(action: &mut Map<String, Value>, tools: &Tools) {
-    let mut words: Vec<String> = Vec::new();
+    let mut texts: Vec<String> = Vec::new();
     for (name, field) in [("only_if", "only_if_question"), ("refers_to", "refers_to")] {
         let question = action.remove(field).unwrap_or_default();
         action.remove(name);
         if let Some(arguments) = check_arguments(&question, tools) {
             action.insert(format!("{name}_check"), arguments);
         } else if let Some(command) = question.get("command") {
-            words.extend(Vec::deserialize(command).unwrap_or_default());
+            texts.extend(Vec::deserialize(command).unwrap_or_default());
             action.insert(name.to_owned(), command.clone());
         }
     }
-    let text = action.get("text").and_then(Value::as_str).unwrap_or_default();
-    words.extend(text.split([' ', '(', ')', ',', '.', '=']).map(ToOwned::to_owned));
+    texts.extend(action.get("text").and_then(Value::as_str).map(ToOwned::to_owned));
+    let mut words: Vec<&str> = texts
+        .iter()
+        .flat_map(|it| it.split([' ', '(', ')', ',', '.', '=']))
+        .collect();
     words.retain(|word| is_flag(word) && tools.parameter(&parameter_name(word.trim_start_matches('-'))).is_none());
-    words.sort();
+    words.sort_unstable();
     words.dedup();
     if !words.is_empty() {
         let hint = format!(

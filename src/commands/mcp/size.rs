@@ -43,13 +43,15 @@ pub(super) fn make_brief(document: &mut Document) {
 
 /// Gives up the least important parts until the document fits.
 pub(super) fn make_fit(document: &mut Document, fits: impl Fn(&Document) -> bool) {
-    let steps: [fn(&mut Document); 9] = [
+    let steps: [fn(&mut Document); 11] = [
         drop_what_is_in_order,
         |document| entries(document, "next_actions").for_each(drop_repetitions),
         summarize_parts,
         |document| cut_evidence(document, BRIEF_ENTRIES),
         |document| entries(document, "problems").for_each(join_nodes),
+        |document| entries(document, "assumptions").for_each(join_nodes),
         |document| cut_evidence(document, 1),
+        fold_actions,
         |document| entries(document, "next_actions").for_each(join_nodes),
         drop_hosts,
         |document| document.retain(|key, _| ["verdict", "summary"].contains(&key.as_str())),
@@ -168,6 +170,32 @@ fn cut_evidence(document: &mut Document, length: usize) {
             }
         }
     }
+}
+
+/// Keeps the first of similar actions whole, and gives the nodes of the others one entry. The next answer has their
+/// details.
+fn fold_actions(document: &mut Document) {
+    const KIND: [&str; 5] = ["id", "when", "pace", "irreversible", "deletes_data"];
+    let Some(Value::Array(actions)) = document.get_mut("next_actions") else {
+        return;
+    };
+    let is_similar = |one: &Value, other: &Value| KIND.iter().all(|key| one.get(key) == other.get(key));
+    let fold = |others: &[Value]| {
+        let mut folded = others.first()?.as_object()?.clone();
+        folded.retain(|key, _| KIND.contains(&key.as_str()));
+        let nodes = others.iter().filter_map(|it| it.get("nodes")?.as_array()).flatten();
+        folded.insert("nodes".to_owned(), nodes.cloned().collect());
+        folded.insert(
+            "text".to_owned(),
+            "The same is due for these nodes. Ask again for the details.".into(),
+        );
+        Some(folded.into())
+    };
+    let groups = actions.chunk_by(is_similar).filter_map(<[Value]>::split_first);
+    *actions = groups
+        .flat_map(|(first, others)| [Some(first.clone()), fold(others)])
+        .flatten()
+        .collect();
 }
 
 /// Writes neighbours of one kind as `broker/1-40,44`, in their order.

@@ -1,6 +1,7 @@
 //! Every MCP result is small, and keeps the problems and the actions of the complete report.
 
 use serde_json::{Value, json};
+use support::random::cases;
 
 use crate::cli::mcp::serve;
 use crate::simulator::rehearsed::HeldRehearsal;
@@ -57,23 +58,26 @@ fn nodes(entry: &Value) -> Vec<String> {
     nodes
 }
 
+/// Neighbouring entries of one kind count as one, with the configuration of the first and the nodes of all.
 fn meaning(document: &Value) -> Vec<Value> {
+    let kind = |entry: &Value| json!(["id", "when", "pace", "irreversible", "deletes_data"].map(|key| &entry[key]));
     let mut meaning = vec![document["verdict"].clone()];
     for list in ["problems", "warnings", "next_actions"] {
-        for entry in document[list].as_array().into_iter().flatten() {
-            let fields = ["id", "when", "pace", "irreversible", "deletes_data", "config"].map(|key| &entry[key]);
-            meaning.push(json!([list, fields, nodes(entry)]));
+        let entries = document[list].as_array().map_or(&[][..], Vec::as_slice);
+        for group in entries.chunk_by(|one, other| list == "next_actions" && kind(one) == kind(other)) {
+            let nodes: Vec<String> = group.iter().flat_map(nodes).collect();
+            meaning.push(json!([list, kind(&group[0]), group[0]["config"], nodes]));
         }
     }
     meaning
 }
 
 /// Each case has up to three faults. All answers come from one snapshot, so they can't differ by chance.
-fn compare(brokers: u32, cases: usize, more_faults: &str) {
+fn compare(brokers: u32, count: usize, more_faults: &str) {
     let sets = (0_u32..1 << FAULTS.len()).filter(|set| set.count_ones() <= 3);
     let mut sets: Vec<u32> = sets.collect();
     fastrand::Rng::with_seed(brokers.into()).shuffle(&mut sets);
-    for (index, set) in sets.into_iter().take(cases).enumerate() {
+    for (index, set) in sets.into_iter().take(count).enumerate() {
         let phase = PHASES[(index + brokers as usize) % PHASES.len()];
         let faults = FAULTS.iter().enumerate().filter(|(bit, _)| set & 1 << bit != 0);
         let faults: Vec<String> = faults.map(|(_, fault)| format!("--fault {fault}")).collect();
@@ -87,7 +91,7 @@ fn compare(brokers: u32, cases: usize, more_faults: &str) {
             for (details, complete_lists) in [(false, false), (true, true)] {
                 let arguments = json!({ "check": check, "node": node, "from": "now.json", "details": details, "complete_lists": complete_lists });
                 let result = server.call("kraft_check", &arguments);
-                let case = format!("{phase} {flags}: {arguments}");
+                let case = format!("{phase}, {brokers} brokers, {faults:?}: {arguments}");
                 assert!(result.to_string().len() < 50_000, "{case}");
                 assert_eq!(
                     meaning(&result["structuredContent"]),
@@ -107,9 +111,11 @@ fn mcp_results_keep_the_meaning_of_small_clusters() {
     compare(50, 2, "");
 }
 
+/// A third of the brokers is down. The full tier has 1,000 brokers.
 #[test]
 #[ignore = "needs 1,000 ports"]
 fn mcp_results_keep_the_meaning_of_large_clusters() {
-    let rack = (4..1000).step_by(3).map(|id| format!("--fault {id}=down"));
-    compare(1000, 1, &rack.collect::<Vec<_>>().join(" "));
+    let brokers = if cases(100) >= 3 { 1000 } else { 200 };
+    let rack = (4..brokers).step_by(3).map(|id| format!("--fault {id}=down"));
+    compare(brokers, 1, &rack.collect::<Vec<_>>().join(" "));
 }
