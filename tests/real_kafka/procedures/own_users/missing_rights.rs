@@ -262,7 +262,7 @@ fn login_without_a_right_is_named() {
 
     cluster.replay.write(Step::QuorumProvisioned, 11);
     cluster.drop_super_user(11, CHECK);
-    cluster.expect(GATE, at, 0, &["add User:check to super.users"]);
+    cluster.expect(GATE, at, 0, &["Add User:check to super.users"]);
     cluster.start_controllers();
     let stage = "kraft-check stage quorum-provisioned";
     cluster.expect(stage, at, 77, &["At the controllers, that is User:check."]);
