@@ -8,7 +8,7 @@ pub(crate) const PROOF: &str = "soak-proof";
 pub(crate) const NODE_IDS: [&str; 2] = ["expect-brokers", "expect-controllers"];
 
 /// Only the command line sets these flags, because a leftover value would silently change later runs.
-pub(crate) const FOR_ONE_RUN: [&str; 29] = [
+pub(crate) const FOR_ONE_RUN: [&str; 30] = [
     "restart",
     "skip",
     "leaders-back",
@@ -16,6 +16,7 @@ pub(crate) const FOR_ONE_RUN: [&str; 29] = [
     "server-properties",
     "server-log",
     "accept",
+    "allow-risks",
     "color",
     "wait",
     "all",

@@ -1,7 +1,7 @@
 //! Every MCP result is small, and keeps the problems and the actions of the complete report.
 
 use serde_json::{Value, json};
-use support::random::cases;
+use support::random::is_exhaustive;
 
 use crate::cli::mcp::serve;
 use crate::simulator::rehearsed::HeldRehearsal;
@@ -115,7 +115,7 @@ fn mcp_results_keep_the_meaning_of_small_clusters() {
 #[test]
 #[ignore = "needs 1,000 ports"]
 fn mcp_results_keep_the_meaning_of_large_clusters() {
-    let brokers = if cases(100) >= 3 { 1000 } else { 200 };
+    let brokers = if is_exhaustive() { 1000 } else { 200 };
     let rack = (4..brokers).step_by(3).map(|id| format!("--fault {id}=down"));
     compare(brokers, 1, &rack.collect::<Vec<_>>().join(" "));
 }
