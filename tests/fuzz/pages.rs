@@ -97,7 +97,7 @@ fn read(text: &str, metric_names: &[MetricName]) -> Vec<Scrape> {
         page_timeout: IN_TIME,
         first_response_timeout: None,
         concurrency: 1,
-has_untrusted_hosts: false,
+        has_untrusted_hosts: false,
     };
     let network = Arc::new(ConnectionPool::new(OnePage(text.to_owned())));
     RUNTIME.with(|runtime| {
