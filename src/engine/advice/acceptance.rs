@@ -5,6 +5,7 @@ use crate::engine::problems::add_new;
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::znodes;
 use crate::framework::caution::{Caution, Phrase};
+use crate::framework::check::Failure;
 use crate::framework::question::Question;
 use crate::probe::snapshot::{ErrorKind, Waiver};
 use crate::report::FindingStatus;
@@ -26,8 +27,9 @@ pub(crate) fn accept_risks(mut question: Question, results: &[CheckResult], view
     let mut action = Action::plain(&ACCEPT_RISK);
     for result in results.iter().filter(|it| it.closes_gate()) {
         let Some(Offer { waivers, stake }) = single_flaws(result, view).or_else(|| whole_result(result)) else {
-            // A blocker without a risk, such as a finalized migration, forbids `--accept`.
-            if result.finding.status == FindingStatus::Blocked {
+            // No acceptance replaces an earlier step, or lifts a blocker without a risk, such as a finalized migration.
+            let is_step_due = result.has_failed() && result.check.failure == Failure::StepDue;
+            if is_step_due || result.finding.status == FindingStatus::Blocked {
                 return None;
             }
             continue;

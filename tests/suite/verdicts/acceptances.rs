@@ -5,7 +5,9 @@ use std::sync::Arc;
 
 use kraft_check::facts::subject::Subject;
 use kraft_check::framework::question::{Operand, QuestionKind};
-use kraft_check::probe::snapshot::{NodeId, Snapshot, Waiver};
+use kraft_check::kafka::model::STATIC_BROKER_CONFIG;
+use kraft_check::probe::snapshot::{NodeId, NodeKind, Snapshot, Waiver};
+use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::{FindingStatus, Report, Verdict};
 use kraft_check::simulator::{Cluster, Fault};
 use strum::IntoEnumIterator;
@@ -13,9 +15,10 @@ use support::random::sample;
 use support::simulated::situations::{Addresses, BROKERS, CONTROLLERS, clusters, happen, snapshot};
 
 use crate::harness::acceptance::printed_acceptances;
-use crate::harness::gates::{restart, rollback};
+use crate::harness::gates::{gate, restart, rollback};
 use crate::harness::truth::keeps_up;
 use crate::unknown::hidden::{Question, every_fault, questions};
+use crate::verdicts::upgrade::to_kafka_4::{nodes, set};
 
 type Faults = Vec<(NodeId, Fault)>;
 
@@ -303,4 +306,16 @@ async fn hanging_broker_with_the_last_replica_needs_its_own_acceptance() {
         snapshot.expected.accepted.insert(acceptance);
     }
     assert_eq!(restart(&[Subject::Broker(2)], &snapshot).verdict, Verdict::Complete);
+}
+
+#[tokio::test(start_paused = true)]
+async fn gate_offers_no_acceptance_while_an_earlier_step_is_due() {
+    for (phase, is_offered) in [("broker-2-in-migration-mode", false), ("again-all-on-kraft", true)] {
+        let mut snapshot = observe(&in_phase(phase)).await;
+        for node in nodes(&mut snapshot, NodeKind::Controller) {
+            set(node, "log.dirs", "/tmp/metadata", STATIC_BROKER_CONFIG);
+        }
+        let offers = printed_acceptances(&gate(STAGES[3], None, &snapshot));
+        assert_eq!(offers.contains(&Waiver::MetadataIsDurable), is_offered, "{phase}");
+    }
 }
