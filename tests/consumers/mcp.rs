@@ -34,7 +34,7 @@ fn both_sdks_drive_all_tools() {
     let calls = json!([
         ["kraft_status", {}],
         ["kraft_check", { "check": "gate:brokers-migrated", "wait_seconds": 3 }],
-        ["kraft_check", { "check": "brokers-migrated", "only": "broker/1", "details": true }],
+        ["kraft_check", { "check": "brokers-migrated", "node": "broker/1", "details": true, "complete_lists": true }],
         ["kraft_explain", { "id": "connection-refused" }],
         ["kraft_status", { "cluster": "unknown" }],
         ["kraft_check", { "check": "--help" }],
@@ -58,14 +58,9 @@ fn both_sdks_drive_all_tools() {
             waited["structuredContent"]["verdict"], "unknown",
             "an unreachable broker gives a verdict, not a tool error"
         );
-        assert!(!document["progress"].as_array().expect("notifications").is_empty());
+        assert!(document["progress"].get(0).is_some(), "{document}");
         assert_eq!(one["structuredContent"]["verdict"], "complete");
-        assert!(
-            !one["structuredContent"]["findings"]
-                .as_array()
-                .expect("details")
-                .is_empty()
-        );
+        assert_eq!(one["structuredContent"]["findings"][0]["status"], "pass", "{one}");
         assert!(
             explained["structuredContent"]
                 .to_string()

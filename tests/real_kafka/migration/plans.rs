@@ -33,7 +33,12 @@ fn cluster_with_logins_acls_and_several_disks_follows_its_plan() {
     for id in BROKERS {
         lab.append(id, &format!("log.dirs={0},{0}-more", lab.data(id).display()));
     }
-    let mut bench = Bench::new(lab, Login::PlainOverTls, ACL_AUTHORIZER, "").boot();
+    let bench = Bench::new(lab, Login::PlainOverTls, ACL_AUTHORIZER, "");
+    // After an edit in place, the gate couldn't compare `super.users`.
+    for id in BROKERS {
+        bench.lab.append(id, &bench.login_lines("CONTROLLER"));
+    }
+    let mut bench = bench.boot();
     let acl = format!("--add --allow-principal User:etl --operation Read --topic {TOPIC}");
     bench.lab.paste(
         1,
@@ -166,9 +171,6 @@ fn follow(bench: &mut Bench, plan: &Value) {
         .expect("an open gate");
     bench.lab.start(CONTROLLER);
 
-    for id in BROKERS {
-        bench.lab.append(id, &bench.login_lines("CONTROLLER"));
-    }
     for (step, nodes) in [
         (enter_migration, &BROKERS[..]),
         (run_kraft, &BROKERS),
@@ -182,7 +184,7 @@ fn follow(bench: &mut Bench, plan: &Value) {
         }
     }
     bench.until("stage finalized --health", 0);
-    assert!(ids(&bench.until("plan", 0)["plan"]["steps"]).is_empty());
+    assert_eq!(ids(&bench.until("plan", 0)["plan"]["steps"]), [] as [&str; 0]);
 }
 
 /// Returns the action of the open gate.

@@ -265,7 +265,7 @@ fn login_without_a_right_is_named() {
     cluster.expect(GATE, at, 0, &["Add User:check to super.users"]);
     cluster.start_controllers();
     let stage = "kraft-check stage quorum-provisioned";
-    cluster.expect(stage, at, 77, &["At the controllers, that is User:check."]);
+    cluster.expect(stage, at, 3, &["At the controllers, that is User:check."]);
     let answer = cluster.expect("kraft-check doctor", at, 77, &["User:check must be in super.users"]);
     assert_eq!(answer["grants"], Value::Array(Vec::new()));
     cluster.restore_controllers();
