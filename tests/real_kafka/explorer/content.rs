@@ -71,7 +71,10 @@ impl Content {
                 0
             },
             offsets_replicas: if random.u8(..6) == 0 { 1 } else { widest },
-            strict_broker: Some(any_broker(random)).filter(|_| random.u8(..3) == 0 && layout.release() == KAFKA),
+            strict_broker: {
+                let broker = any_broker(random);
+                (random.u8(..3) == 0 && layout.release() == KAFKA).then_some(broker)
+            },
             settings,
             has_quota: random.bool(),
         }

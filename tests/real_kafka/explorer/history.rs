@@ -148,8 +148,7 @@ impl History {
     pub(super) fn plan(&mut self, disturbances: &[Disturbance], question: &Question) {
         let then = question
             .emergency
-            .map(|emergency| format!(", then {emergency:?}"))
-            .unwrap_or_default();
+            .map_or_default(|emergency| format!(", then {emergency:?}"));
         self.step.plan = format!("{disturbances:?}\t{}{then}", question.words);
         println!("seed {}, step {}: {}", self.seed, self.step.number, self.step.plan);
     }

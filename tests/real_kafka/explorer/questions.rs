@@ -217,7 +217,7 @@ fn join_quorum(random: &mut Rng, deployment: &mut Deployment) -> Option<Question
     } else {
         return None;
     };
-    let host = address.map(|address| format!("@{address}")).unwrap_or_default();
+    let host = address.map_or_default(|address| format!("@{address}"));
     Some(Question::new(
         format!("gate {gate} {id}{host}"),
         Intent::Join(id, address),

@@ -460,8 +460,7 @@ impl Lab {
     pub(crate) fn listeners(&self, id: i32) -> (Option<SocketAddr>, Option<SocketAddr>) {
         self.hosts
             .get(&id)
-            .map(|host| (host.broker, host.controller))
-            .unwrap_or_default()
+            .map_or_default(|host| (host.broker, host.controller))
     }
 
     /// Where the node or ZooKeeper server accepts its clients, according to its file.
@@ -554,13 +553,11 @@ impl Lab {
     }
 
     pub(crate) fn partitions(&self, topic: &str) -> Vec<MetadataResponsePartition> {
-        let topics = ask::metadata(self.any_broker())
-            .map(|metadata| metadata.topics)
-            .unwrap_or_default();
+        let topics = ask::metadata(self.any_broker()).map_or_default(|metadata| metadata.topics);
         let topic = topics
             .into_iter()
             .find(|it| it.name.as_ref().is_some_and(|name| name.as_str() == topic));
-        topic.map(|topic| topic.partitions).unwrap_or_default()
+        topic.map_or_default(|topic| topic.partitions)
     }
 
     /// Waits until the first partition has a leader and these in-sync replicas.

@@ -79,8 +79,7 @@ fn rack(node: &Node, neighbours: &Neighbours) -> String {
         .iter()
         .cycle()
         .nth(index)
-        .map(|rack| format!("broker.rack={rack}\n"))
-        .unwrap_or_default()
+        .map_or_default(|rack| format!("broker.rack={rack}\n"))
 }
 
 fn broker_listeners(node: &Node, mode: BrokerMode, neighbours: &Neighbours) -> String {
@@ -166,7 +165,7 @@ fn authorizer(neighbours: &Neighbours, class: &str) -> String {
 
 fn snapshots(neighbours: &Neighbours) -> String {
     let line = |bytes| format!("metadata.log.max.record.bytes.between.snapshots={bytes}\n");
-    neighbours.snapshot_bytes.map(line).unwrap_or_default()
+    neighbours.snapshot_bytes.map_or_default(line)
 }
 
 fn zookeeper(neighbours: &Neighbours) -> String {

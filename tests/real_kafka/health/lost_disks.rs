@@ -94,7 +94,10 @@ fn lost_disk_of_a_combined_node_on_kafka_4_keeps_the_other_copies() {
     let mut lab = Lab::on_kraft(&Distribution::fetch("4.4.0"), &BROKERS, &[3, 8, 9], Quorum::Static);
     let kept = lose_last_replica(&mut lab);
     let status = rescue(&lab);
-    assert!(lab.partitions("pair")[0].isr_nodes.is_empty());
+    assert_eq!(
+        lab.partitions("pair")[0].isr_nodes,
+        [] as [kafka_protocol::messages::BrokerId; 0]
+    );
     assert!(
         status["problems"][0]["message"]
             .to_string()

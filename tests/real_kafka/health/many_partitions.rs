@@ -33,8 +33,8 @@ fn pager_counts_every_offline_partition() {
         create_placed_topics(cluster.endpoint(1), &[topic]).expect("a new topic");
         // The broker creates a directory for each partition, and must keep answering.
         eventually(PATIENCE, || {
-            let last = cluster.lab().data(1).join(format!("large-{number}-{}", PARTITIONS - 1));
-            require(last.exists(), || format!("{} is missing", last.display()))
+            let newest = cluster.lab().data(1).join(format!("large-{number}-{}", PARTITIONS - 1));
+            require(newest.exists(), || format!("{} is missing", newest.display()))
         });
     }
     eventually(PATIENCE, || {

@@ -5,8 +5,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-use crate::harness::binary::Snapshot;
-use crate::harness::binary::without_connection;
+use crate::harness::binary::{Snapshot, without_connection};
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::node::{BrokerMode, ControllerMode};
@@ -303,8 +302,7 @@ fn message(document: &Value, id: &str) -> String {
     findings
         .iter()
         .find(|finding| finding["id"] == id)
-        .map(|it| it["message"].to_string())
-        .unwrap_or_default()
+        .map_or_default(|it| it["message"].to_string())
 }
 
 /// Moves a replica of `orders-0` to the broker that has none.

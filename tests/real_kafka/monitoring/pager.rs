@@ -89,7 +89,7 @@ fn await_ok(nagios: &mut Nagios) {
     eventually(PATIENCE, || {
         let services = nagios.services();
         let pager = services.iter().find(|it| value(it, "service_description") == PAGER);
-        let output = pager.map(|it| value(it, "plugin_output")).unwrap_or_default();
+        let output = pager.map_or_default(|it| value(it, "plugin_output"));
         require(output == "KRAFT OK - No outage.", || output.to_owned())
     });
 }

@@ -17,8 +17,7 @@ use crate::harness::distribution::Distribution;
 use crate::harness::jvm::Jvm;
 use crate::harness::lab::{CLUSTER_ID, Lab};
 use crate::harness::polling::{eventually, require};
-use crate::harness::security::kdc::MODULE;
-use crate::harness::security::kdc::{Kdc, program, run};
+use crate::harness::security::kdc::{Kdc, MODULE, program, run};
 use crate::harness::security::samba::{PASSWORD, Samba};
 
 const PATIENCE: Duration = Duration::from_mins(2);
@@ -347,7 +346,7 @@ fn assert_printed_acls_take_effect(broker: &Broker) {
             .collect::<Vec<_>>()
     };
     let missing = grants();
-    assert!(!missing.is_empty());
+    assert_ne!(missing, [] as [std::string::String; 0]);
     for grant in &missing {
         let grant = grant.replace(&broker.port.to_string(), &broker.admin_port.to_string());
         broker.tool(&grant.replace("kafka-acls.sh", "kafka.admin.AclCommand"));

@@ -62,9 +62,9 @@ impl Action {
 }
 
 impl Operator<'_> {
-    /// Returns whether the operator has done something.
-    pub(super) fn take(&mut self, action: &Action, answer: &Answer) -> Result<bool, Stuck> {
-        let permission = action.precondition().map(|words| {
+    /// Asks the precondition of the action, on the host of the node if the answer refers to it.
+    fn ask_for_permission(&mut self, action: &Action) -> Option<Answer> {
+        action.precondition().map(|words| {
             let name: Vec<&str> = words
                 .iter()
                 .map(String::as_str)
@@ -81,7 +81,12 @@ impl Operator<'_> {
                 &name,
                 &[words.clone(), vec!["--server-properties".to_owned(), file]].concat(),
             )
-        });
+        })
+    }
+
+    /// Returns whether the operator has done something.
+    pub(super) fn take(&mut self, action: &Action, answer: &Answer) -> Result<bool, Stuck> {
+        let permission = self.ask_for_permission(action);
         if permission
             .as_ref()
             .is_some_and(|it| it.code != OPEN && !action.is_worth_an_outage(it))
@@ -263,10 +268,7 @@ impl Operator<'_> {
     /// The cautions say what to do first if a disk is lost.
     fn start_as_advised(&mut self, action: &Action) -> Result<bool, Stuck> {
         let mut starting = Vec::new();
-        let must_keep_disk = action
-            .caution("keep-disk")
-            .map(|caution| caution.nodes())
-            .unwrap_or_default();
+        let must_keep_disk = action.caution("keep-disk").map_or_default(|caution| caution.nodes());
         let restarts_hung = action.when() == Some("hanging") || action.caution("restart-if-hanging").is_some();
         let may_lose_records = action.caution("read-lost-disk").is_some();
         let mut by_address = self.deployment.controllers();

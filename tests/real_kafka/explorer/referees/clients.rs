@@ -107,7 +107,7 @@ pub(super) fn leaders(
     let mut entries = brokers.values().cycle().skip(round).take(brokers.len());
     let metadata = entries.find_map(|broker| ask::metadata_of(*broker, topics.iter().copied()).ok());
     let mut leaders = BTreeMap::new();
-    for topic in metadata.map(|it| it.topics).unwrap_or_default() {
+    for topic in metadata.map_or_default(|it| it.topics) {
         let name = topic.name.expect("a name").to_string();
         let led = topic
             .partitions
