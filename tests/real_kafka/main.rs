@@ -78,6 +78,7 @@ mod upgrade {
     mod by_advice;
     mod kafka_4;
     mod old_clients;
+    mod patch_release;
 }
 
 /// Logins, certificates and permissions.

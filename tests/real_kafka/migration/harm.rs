@@ -103,6 +103,28 @@ fn file_that_deletes_records_needs_an_acceptance() {
 
 #[test]
 #[ignore = "needs a cluster, so only the release tier runs it"]
+fn brokers_that_keep_the_flag_finish_with_one_acceptance() {
+    let mut bench = Bench::on_zookeeper(Login::None);
+    fill(&bench);
+    bench.migrate_metadata();
+    let flag = "\nzookeeper.metadata.migration.enable=true\n";
+    let lines = format!("{flag}zookeeper.connect={}\n", bench.zookeeper());
+    let next = bench.next_file(TO_KRAFT, 1);
+    accept_refusal(&mut bench, TO_KRAFT, &format!("{next}{lines}"), "file-drops-flag");
+    let without_zookeeper = bench.ask_with(TO_KRAFT, 1, &format!("{next}{flag}"));
+    assert_eq!(
+        ids(&without_zookeeper["problems"]),
+        ["file-is-valid"],
+        "{without_zookeeper:#}"
+    );
+
+    take_step(&mut bench, TO_KRAFT, &BROKERS, &lines);
+    finalize(&mut bench);
+    assert_eq!(consumed(&bench, ""), RECORDS);
+}
+
+#[test]
+#[ignore = "needs a cluster, so only the release tier runs it"]
 fn file_that_widens_access_needs_an_acceptance() {
     let mut bench = Bench::on_zookeeper(Login::Tls);
     fill(&bench);
