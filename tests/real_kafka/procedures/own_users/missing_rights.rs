@@ -95,7 +95,8 @@ impl Cluster {
     }
 
     fn grant_as_printed(&self, answer: &Value) {
-        let command = answer["next_actions"][0]["cautions"][0]["commands"][0].as_str();
+        let mut cautions = answer["next_actions"][0]["cautions"].as_array().into_iter().flatten();
+        let command = cautions.find_map(|caution| caution["commands"][0].as_str());
         self.as_administrator(command.unwrap_or_else(|| panic!("{answer:#}")));
     }
 
@@ -266,7 +267,7 @@ fn login_without_a_right_is_named() {
     cluster.start_controllers();
     let stage = "kraft-check stage quorum-provisioned";
     cluster.expect(stage, at, 3, &["At the controllers, that is User:check."]);
-    let answer = cluster.expect("kraft-check doctor", at, 77, &["User:check must be in super.users"]);
+    let answer = cluster.expect("kraft-check doctor", at, 3, &["User:check must be in super.users"]);
     assert_eq!(answer["grants"], Value::Array(Vec::new()));
     cluster.restore_controllers();
 
