@@ -13,7 +13,7 @@ pub mod headline;
 pub mod human;
 mod impact;
 pub mod json;
-mod layout;
+pub(crate) mod layout;
 mod lines;
 pub mod markdown;
 pub mod nagios;

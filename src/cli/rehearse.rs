@@ -2,13 +2,13 @@
 
 use std::error::Error;
 use std::ffi::OsString;
-use std::fmt::Write as _;
 use std::path::PathBuf;
 use std::str::FromStr;
 
 use clap::Args;
 
 use crate::cli::values::{InvalidValue, Selector, did_you_mean, node, node_id};
+use crate::render::layout::aligned;
 use crate::simulator::{Fault, FaultTarget, NodeFault, Version, node_ids, phases};
 
 /// Value of `--hold` for the first phase.
@@ -107,14 +107,14 @@ fn fault(text: &str) -> Result<NodeFault, BoxedError> {
     .into())
 }
 
-fn table<'a>(rows: impl Iterator<Item = (&'a str, &'a str)> + Clone) -> String {
-    let width = rows.clone().map(|(name, _)| name.len()).max().unwrap_or_default();
-    let mut text = String::new();
-    for (name, description) in rows {
-        // Writing to a string can't fail.
-        let _ = writeln!(text, "{name:<width$}  {description}");
-    }
-    text
+fn table<'a>(rows: impl Iterator<Item = (&'a str, &'a str)>) -> String {
+    let rows: Vec<[String; 2]> = rows
+        .map(|(name, description)| [name.into(), description.into()])
+        .collect();
+    let lines = aligned(&rows)
+        .into_iter()
+        .map(|row| row.join("  ").trim_end().to_owned() + "\n");
+    lines.collect()
 }
 
 /// Parses `NODE=FAULT` or `NODE=FAULT:DURATION`.

@@ -6,7 +6,12 @@ use crate::probe::snapshot::Timestamp;
 use crate::report::text::time;
 
 pub(crate) fn counted(count: usize, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+    counted_with(count, (noun, &format!("{noun}s")))
+}
+
+/// For a noun with another plural.
+pub(crate) fn counted_with(count: usize, (one, several): (&str, &str)) -> String {
+    format!("{count} {}", if count == 1 { one } else { several })
 }
 
 /// Pads each cell to the width of its column.

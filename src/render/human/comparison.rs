@@ -2,6 +2,7 @@
 
 use crate::facts::subject::join;
 use crate::render::human::{LINES_MAX, Text};
+use crate::render::layout::{counted, counted_with};
 use crate::report::comparison::{Comparison, Counterpart};
 use crate::rules::content::State;
 
@@ -27,7 +28,7 @@ pub(super) fn write(
     };
     let counts: Vec<String> = compared
         .iter()
-        .map(|(kind, count)| counted(*count, kind.nouns()))
+        .map(|(kind, count)| counted_with(*count, kind.nouns()))
         .collect();
     let counts = if counts.is_empty() {
         "no topics, settings, ACLs or quotas".to_owned()
@@ -36,7 +37,7 @@ pub(super) fn write(
     };
     let result = match differences.len() {
         0 => "No difference".to_owned(),
-        count => counted(count, ("difference", "differences")),
+        count => counted(count, "difference"),
     };
     let rest = if not_compared.is_empty() {
         String::new()
@@ -60,8 +61,4 @@ pub(super) fn write(
             .collect();
         text.list(label, &items, LINES_MAX);
     }
-}
-
-fn counted(count: usize, (one, several): (&str, &str)) -> String {
-    format!("{count} {}", if count == 1 { one } else { several })
 }
