@@ -234,7 +234,7 @@ lock_cluster() {
 #   restarted   the nodes whose command has succeeded
 #   next        the nodes of the latest round
 #   begun       those of them that the command might have stopped, unless a later line says that they still run
-#   named       the nodes of all rounds
+#   named       the nodes of all rounds, each after its step
 #   start       the snapshot from the start of an everyday restart, which is written to the file new first
 state_files() {
     echo restarted next begun named
@@ -422,7 +422,7 @@ restart_round() {
     position=$(fact 'done' | count_lines)
     total=$((position + $(fact remaining | count_lines)))
     cp "$work/next" "$state/next"
-    cat "$work/next" >>"$state/named"
+    awk '{ print ENVIRON["STEP"] ": " $1 }' "$work/next" >>"$state/named"
     : >"$state/begun"
     : >"$work/results"
     while read -r node host; do
@@ -704,7 +704,7 @@ has_installed_patch() {
     if ! fact problem | grep -qx patch-release-known || [ ! -e "$state/named" ]; then
         return 1
     fi
-    [ "$(ids <"$state/named")" = "$(fact responds | ids)" ]
+    [ "$(grep -F -e "$STEP: " "$state/named" | sed 's/.*: //' | ids)" = "$(fact responds | ids)" ]
 }
 
 roll() { # flags

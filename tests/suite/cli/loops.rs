@@ -353,18 +353,17 @@ fn new_controller_in_a_container_gets_the_id_of_the_cluster() {
 #[ignore = "needs the tools of Linux"]
 fn upgrade_to_a_patch_release_succeeds_if_the_loop_has_moved_every_node() {
     let held = HeldRehearsal::at("kafka-4-installed", "--brokers 2 --controllers 1");
-    for (named, code) in [
-        ("controller/3001 broker/1", 2),
-        ("controller/3001 broker/1 broker/2", 0),
+    for (release, named, code) in [
+        ("4.4.1", "controller/3001 broker/1", 2),
+        ("4.4", "controller/3001 broker/1 broker/2", 2),
+        ("4.4.1", "controller/3001 broker/1 broker/2", 0),
     ] {
         let state = format!(
-            "mkdir -p .roll-upgrade; touch .roll-upgrade/restarted; printf '%s\\n' {named} >.roll-upgrade/named"
+            "mkdir -p .roll-upgrade; touch .roll-upgrade/restarted; \
+             printf 'upgrade {release}: %s\\n' {named} >.roll-upgrade/named"
         );
-        assert_eq!(
-            shell(&held, &format!("{state}; roll.sh 'upgrade 4.4.1' false")).0,
-            Some(code),
-            "{named}"
-        );
+        let (ended, ..) = shell(&held, &format!("{state}; roll.sh 'upgrade 4.4.1' false"));
+        assert_eq!(ended, Some(code), "{release}: {named}");
     }
 }
 
