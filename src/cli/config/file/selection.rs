@@ -169,7 +169,7 @@ fn endpoints(value: &Value) -> BTreeSet<&str> {
         .collect()
 }
 
-/// Whether the name matches a pattern such as `prod-*`. No character stands for a single one.
+/// Whether the name matches a pattern such as `prod-*`. `*` is the only wildcard.
 fn matches(name: &str, pattern: &str) -> bool {
     WildMatchPattern::<'*', '\0'>::new(pattern).matches(name)
 }
