@@ -61,8 +61,11 @@ async fn start_needs_what_the_restart_needs() {
             let running = happen(&faults, &healthy);
             let restart = ask_about_ended(position, id, &running).await;
             let start = ask_about_ended(position, id, &happen(&[(id, Down)], &running)).await;
-            // The fault of a controller only shows while it leads or is asked, and the stop can change that.
-            let can_surface = faults.iter().any(|(node, _)| CONTROLLERS.contains(node));
+            // The fault of a controller only shows while it leads or is asked, and the stop can change that. So can the
+            // choice of the one broker that is asked for the reassignments.
+            let can_surface = faults
+                .iter()
+                .any(|(node, fault)| CONTROLLERS.contains(node) || *fault == Fault::ReassignmentsDenied);
             let (may_restart, may_start) = (restart.verdict.is_yes(), start.verdict.is_yes());
             if may_restart != may_start && (may_start || !can_surface) {
                 differences.push(format!("{phase} {faults:?}: {} | {}", restart.summary, start.summary));
