@@ -15,8 +15,9 @@ const PACKAGES: &str = r#"
     "$(command -v busybox)" --install -s tools
     for version in 0.9.0 0.10.0; do
         name=kraft-check-$version-$(uname -m)
-        mkdir -p "$name/completions" "$name/man"
-        for file in kraft-check completions/kraft-check.bash completions/kraft-check.fish completions/_kraft-check man/a.1; do
+        mkdir -p "$name/completions" "$name/man" "$name/scripts"
+        for file in kraft-check completions/kraft-check.bash completions/kraft-check.fish completions/_kraft-check man/a.1 \
+            scripts/roll.sh scripts/restart-node.sh scripts/check-file.sh; do
             echo "$version" >"$name/$file"
         done
         tar -czf "packages/$name.tar.gz" "$name"

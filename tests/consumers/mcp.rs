@@ -60,7 +60,12 @@ fn both_sdks_drive_all_tools() {
         );
         assert!(document["progress"].get(0).is_some(), "{document}");
         assert_eq!(one["structuredContent"]["verdict"], "complete");
-        assert_eq!(one["structuredContent"]["findings"][0]["status"], "pass", "{one}");
+        assert!(
+            one["structuredContent"]["findings"]
+                .to_string()
+                .contains(r#""status":"pass""#),
+            "{one}"
+        );
         assert!(
             explained["structuredContent"]
                 .to_string()

@@ -196,7 +196,7 @@ fn readme_command_reports_the_stage_in_nagios() {
     ] {
         let held = HeldSimulation::at(phase);
         let command = example("README.md", "## Automation", "text").replace("9092", &held.port());
-        let command = command.replace("b1,b2,b3", "127.0.0.2,127.0.0.1");
+        let command = command.replace("b1,b2,b3", "127.0.0.1");
         let host = "define host {\nuse generic-host\nhost_name b1\naddress 127.0.0.1\n}\n";
         let service = "define service {\nuse generic-service\nhost_name b1\nservice_description stage\n\
                        check_command brokers_migrated\ncheck_interval 1\nmax_check_attempts 1\n}\n";

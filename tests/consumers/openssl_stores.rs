@@ -117,7 +117,11 @@ fn pkcs12_names_the_wrong_or_missing_password() {
             Ok(certificates(&folder, "ops.chain")),
             "{options}"
         );
-        assert!(opened(Some(PASSWORD), Some("unused")).is_ok(), "{options}");
+        assert_error(
+            opened(Some(PASSWORD), Some("wrong")),
+            "ssl.key.password",
+            "wrong password",
+        );
         assert_error(opened(Some("wrong"), None), "ssl.keystore.password", "wrong password");
         assert_error(opened(None, None), "ssl.keystore.password", "required");
     }
