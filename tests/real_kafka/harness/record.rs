@@ -53,6 +53,8 @@ impl Snapshot {
         // Everything else must match the report of the live probe.
         assert_eq!(document["cluster"]["source"].take(), "recording");
         document["cluster"]["source"] = "live".into();
+        let summary = document["summary"].as_str().and_then(|it| it.rsplit_once(" Recorded "));
+        document["summary"] = summary.expect("the time of the snapshot").0.to_owned().into();
         assert_gives_reasons(command, &document);
         document
     }
