@@ -1,5 +1,5 @@
 //! Reads files whose size isn't trusted, and notes each access while it lasts. A pipe without data or a failed disk can
-//! block a thread forever, so a watchdog asks for [`overdue_access`].
+//! block a thread forever, so a watchdog asks for `overdue_access`.
 
 use std::fs::File;
 use std::future::poll_fn;

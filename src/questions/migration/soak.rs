@@ -157,7 +157,7 @@ fn unproved(status: FindingStatus, reason: &str, command: ToolCommand) -> Addend
 /// The file in which the printed command saves the start of the soak period.
 pub(crate) const USUAL_PROOF: &str = "soak.json";
 
-/// Finalizing can't begin without a soak period that a person has chosen. `save` writes [`USUAL_PROOF`].
+/// Finalizing can't begin without a soak period that a person has chosen. `save` writes `USUAL_PROOF`.
 pub fn without_period(snapshot: &Snapshot, save: ToolCommand) -> Addendum {
     let result = evaluate_subject(&SOAK_PERIOD_SET, &ClusterView::latest(snapshot), Subject::Cluster);
     let action = Action {
