@@ -2,6 +2,7 @@
 
 mod old_formats;
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -55,25 +56,22 @@ pub fn write(snapshot: &Snapshot) -> String {
 pub fn read(text: &str) -> Result<Snapshot, String> {
     let heading: Heading =
         serde_json::from_str(text).map_err(|error| format!("not a kraft-check snapshot ({error})"))?;
-    let parsed: serde_json::Result<Recording<String, Snapshot>> =
-        match (heading.kind.as_deref(), heading.format_version) {
-            (Some("snapshot"), Some(OLDEST_READ..=old_formats::LAST_CONVERTED)) => {
-                serde_json::from_str(text).and_then(|mut json| {
-                    old_formats::convert(&mut json)?;
-                    serde_json::from_value(json)
-                })
-            }
-            (Some("snapshot"), Some(OLDEST_READ..=FORMAT_VERSION)) => serde_json::from_str(text),
-            (Some("snapshot"), Some(version)) => {
-                return Err(format!(
-                    "snapshot format {version} isn't supported (only {OLDEST_READ} to {FORMAT_VERSION})"
-                ));
-            }
-            _ => {
-                return Err("not a kraft-check snapshot (kind \"snapshot\" or format_version is missing)".to_owned());
-            }
-        };
-    let recording = parsed.map_err(|error| format!("the snapshot is damaged ({error})"))?;
+    let damaged = |error| format!("the snapshot is damaged ({error})");
+    let text: Cow<'_, str> = match (heading.kind.as_deref(), heading.format_version) {
+        (Some("snapshot"), Some(OLDEST_READ..=old_formats::LAST_CONVERTED)) => {
+            old_formats::converted(text).map_err(damaged)?.into()
+        }
+        (Some("snapshot"), Some(OLDEST_READ..=FORMAT_VERSION)) => text.into(),
+        (Some("snapshot"), Some(version)) => {
+            return Err(format!(
+                "snapshot format {version} isn't supported (only {OLDEST_READ} to {FORMAT_VERSION})"
+            ));
+        }
+        _ => {
+            return Err("not a kraft-check snapshot (kind \"snapshot\" or format_version is missing)".to_owned());
+        }
+    };
+    let recording: Recording<String, Snapshot> = serde_json::from_str(&text).map_err(damaged)?;
     let mut snapshot = recording.snapshot;
     let mut degraded = Arc::default();
     for probe in &mut snapshot.probes {

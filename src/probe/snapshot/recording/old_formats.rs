@@ -26,8 +26,15 @@ struct FewReplicas {
     in_full_sets: BTreeSet<NodeId>,
 }
 
+/// Returns text, because a second parser for snapshots, from a `Value`, would add a megabyte to the binary.
+pub(super) fn converted(text: &str) -> serde_json::Result<String> {
+    let mut json = serde_json::from_str(text)?;
+    convert(&mut json)?;
+    Ok(json.to_string())
+}
+
 /// Replaces each `few_replicas` by a partial placement.
-pub(super) fn convert(value: &mut Value) -> serde_json::Result<()> {
+fn convert(value: &mut Value) -> serde_json::Result<()> {
     match value {
         Value::Array(items) => items.iter_mut().try_for_each(convert),
         Value::Object(fields) => {
