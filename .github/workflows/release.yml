@@ -1,4 +1,4 @@
-# Tests, builds and publishes a version: git tag v0.7.0 && git push origin v0.7.0
+# Tests, builds and publishes a version: git tag v0.8.0 && git push origin v0.8.0
 name: release
 on:
   push:

@@ -1,7 +1,7 @@
 # Waits in Kubernetes until all brokers run KRaft. The Job fails at once if a person must change something, and tries again if
 # only time is missing. The image comes from `sh packaging/build.sh`:
 #
-#   skopeo copy oci-archive:dist/kraft-check-0.7.0-x86_64.oci.tar docker://registry.example/kraft-check:0.7.0
+#   skopeo copy oci-archive:dist/kraft-check-0.8.0-x86_64.oci.tar docker://registry.example/kraft-check:0.8.0
 #   kubectl create secret generic kraft-check --from-file=client.properties
 apiVersion: batch/v1
 kind: Job
@@ -24,7 +24,7 @@ spec:
       restartPolicy: Never
       containers:
         - name: kraft-check
-          image: registry.example/kraft-check:0.7.0
+          image: registry.example/kraft-check:0.8.0
           args:
             [stage, brokers-migrated, --wait, --health, --timeout, 30m, -b, "kafka-0.kafka:9092", --command-config, /etc/kafka/client.properties]
           volumeMounts:
