@@ -170,7 +170,11 @@ fn move_to_kraft(bench: &mut Bench) {
         .rfind(|line| line.starts_with("listeners="))
         .expect("a line");
     let mistakes = [
-        (&*format!("{FLAG}=true"), STEP),
+        (&*format!("{FLAG}=true"), VALID),
+        (
+            &format!("{FLAG}=true + zookeeper.connect={}", bench.zookeeper()),
+            "file-drops-flag",
+        ),
         ("-node.id", VALID),
         ("broker.id=7", VALID),
         ("-controller.quorum.voters", VALID),
