@@ -5,6 +5,7 @@ use std::path::Path;
 
 use serde_json::Value;
 
+use crate::harness::answers::printed_acceptance;
 use crate::harness::operator::{Action, list, strings};
 use crate::harness::{binary, network};
 
@@ -64,6 +65,10 @@ impl Answer {
 
     pub(super) fn actions(&self) -> Vec<Action> {
         Action::all(&self.document)
+    }
+
+    pub(super) fn printed_acceptance(&self) -> Option<String> {
+        printed_acceptance(&self.document)
     }
 
     pub(super) fn topics(&self, problem: &str) -> Vec<String> {

@@ -16,8 +16,10 @@ use crate::harness::security::clients::Client;
 use crate::harness::security::password;
 
 pub(super) const KAFKA_4: &str = "4.4.0";
-/// The user of kraft-check in a cluster with ACLs. The referees and the nodes are the superuser `User:ANONYMOUS`.
+/// The user of kraft-check in a cluster with ACLs.
 pub(super) const USER: &str = "probe";
+/// The user of the referees and the nodes.
+pub(super) const SUPER_USER: &str = "User:ANONYMOUS";
 /// Up to the last restart of a rough migration's three brokers.
 pub(super) const ROUGH_STEPS: u64 = 6;
 const RACKS: [&str; 3] = ["a", "b", "c"];
@@ -206,7 +208,7 @@ impl Layout {
             Origin::Zookeeper { .. } => "kafka.security.authorizer.AclAuthorizer",
             Origin::Kraft { .. } => "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         };
-        format!("authorizer.class.name={class}\nsuper.users=User:ANONYMOUS\n")
+        format!("authorizer.class.name={class}\nsuper.users={SUPER_USER}\n")
     }
 
     /// Only kraft-check uses these listeners. The controllers have none.

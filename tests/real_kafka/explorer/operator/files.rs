@@ -1,10 +1,12 @@
 //! The next file of a node, which can have a mistake. Only some operators let the gate try it.
 
 use super::Operator;
-use crate::explorer::answers::{Answer, DONE, OPEN};
+use crate::explorer::answers::{Answer, DONE, OPEN, UNKNOWN};
 use crate::explorer::disturbances::Disturbance;
 use crate::explorer::history::Fault;
+use crate::explorer::layouts::SUPER_USER;
 use crate::explorer::questions::Intent;
+use crate::harness::tally;
 
 impl Operator<'_> {
     /// The file already has the changes of the step. Returns false if the gate refuses even the right file.
@@ -39,15 +41,24 @@ impl Operator<'_> {
             self.gate,
             self.deployment.lab.file(id).display()
         );
-        let answer = Answer::on_host(id, &self.arguments(&words, None), Some(&self.history.next_snapshot()));
+        let mut answer = self.ask_on_host(id, &words);
         if !answer.is_verdict() && answer.summary.contains("--server-properties") {
             self.history.note("this release can't try a file");
             return true;
         }
         self.note(&format!("{} {id} with its file", self.gate), &answer);
+        if let Some(acceptance) = acceptance_of_known_users(&answer) {
+            tally::repair("the super users of an overwritten file were accepted");
+            answer = self.ask_on_host(id, &format!("{words} --accept={acceptance}"));
+            self.note(&format!("the same with {acceptance}"), &answer);
+        }
         let is_open = [OPEN, DONE].contains(&answer.code);
         self.tried = is_open.then_some(id);
         is_open
+    }
+
+    fn ask_on_host(&mut self, id: i32, words: &str) -> Answer {
+        Answer::on_host(id, &self.arguments(words, None), Some(&self.history.next_snapshot()))
     }
 
     /// Harm is only excused if the open gate has named its very cause as not checked.
@@ -70,4 +81,11 @@ impl Operator<'_> {
             self.history.fault(fault, harm);
         }
     }
+}
+
+/// The operator edits in place, so the gate lists the super users. Any other user than the right one stays a refusal.
+fn acceptance_of_known_users(answer: &Answer) -> Option<String> {
+    let doubt = format!("super.users gives all rights to {SUPER_USER}, and Kafka hides its former value");
+    let is_that_doubt = answer.code == UNKNOWN && answer.summary.contains(&doubt);
+    answer.printed_acceptance().filter(|_| is_that_doubt)
 }
