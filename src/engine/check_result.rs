@@ -66,6 +66,12 @@ impl CheckResult {
     pub(crate) fn error_kind(&self) -> Option<ErrorKind> {
         self.error.as_ref().map(|error| error.kind)
     }
+
+    /// Whether the value is only unknown because `--zookeeper` names another cluster. That is a mistake in the question,
+    /// so neither the remedy nor the acceptance of the check applies.
+    pub(crate) fn has_wrong_address(&self) -> bool {
+        self.error_kind() == Some(ErrorKind::WrongZookeeper)
+    }
 }
 
 fn waiver(check: &Check, status: FindingStatus, subject: Subject) -> Option<Waiver> {

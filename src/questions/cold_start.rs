@@ -24,7 +24,7 @@ use crate::facts::zookeeper::znodes;
 use crate::framework::caution::Caution;
 use crate::framework::remedy::Remedy;
 use crate::framework::severity::Severity;
-use crate::probe::snapshot::{ErrorKind, Znodes};
+use crate::probe::snapshot::Znodes;
 use crate::report::action::Action;
 use crate::report::{Fix, Problem};
 use crate::rules::restarts::transition::{PROCESS_SETTLED, WAIT_FOR_PROCESS};
@@ -115,7 +115,7 @@ fn without_cluster(zookeeper_needed: &CheckResult, view: &ClusterView<'_>) -> Op
             fix(&has_cluster, view),
         ));
     }
-    if zookeeper_needed.error_kind() == Some(ErrorKind::WrongZookeeper) {
+    if zookeeper_needed.has_wrong_address() {
         unknown_problem(zookeeper_needed, &[], view)
     } else {
         None

@@ -7,7 +7,7 @@ use crate::facts::zookeeper::znodes;
 use crate::framework::caution::{Caution, Phrase};
 use crate::framework::check::Failure;
 use crate::framework::question::Question;
-use crate::probe::snapshot::{ErrorKind, Waiver};
+use crate::probe::snapshot::Waiver;
 use crate::report::FindingStatus;
 use crate::report::action::{Action, Instruction};
 use crate::report::text::time;
@@ -17,11 +17,7 @@ const ACCEPT_WITH_FILE: &str = "If you have checked that yourself, repeat this c
 
 /// `None` if no result can be accepted, or if nothing that a person accepts would open the gate.
 pub(crate) fn accept_risks(mut question: Question, results: &[CheckResult], view: &ClusterView<'_>) -> Option<Action> {
-    // A wrong address of ZooKeeper doesn't justify a risk.
-    if results
-        .iter()
-        .any(|it| it.error_kind() == Some(ErrorKind::WrongZookeeper))
-    {
+    if results.iter().any(CheckResult::has_wrong_address) {
         return None;
     }
     let mut action = Action::plain(&ACCEPT_RISK);

@@ -8,6 +8,7 @@ use kraft_check::probe::snapshot::{Error, ErrorKind, Snapshot, Waiver};
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
+use kraft_check::questions::plan::{Times, plan};
 use kraft_check::report::Report;
 use kraft_check::report::exit::for_report;
 
@@ -15,6 +16,7 @@ use super::emergencies::{recording, risks, steps};
 use super::migration::gates::snapshot;
 use crate::harness::acceptance::accepting;
 use crate::harness::gates::{gate, restart, rollback};
+use crate::unknown::hidden::questions;
 use crate::verdicts::health::lost_disks::add_leaderless;
 
 const ID: &str = "u2Wd8CqTQ0mB0fCFbYsmTg";
@@ -106,10 +108,11 @@ async fn hidden_ids_of_replicas_close_the_migration_but_not_a_restart() {
     assert_eq!(ask(&snapshot).verdict_word(), "open");
 }
 
-async fn without_cluster_id(given_address: Option<&str>) -> Snapshot {
-    let mut snapshot = snapshot("nothing-begun").await;
+async fn without_cluster_id(phase: &str, given_address: Option<&str>) -> Snapshot {
+    let mut snapshot = snapshot(phase).await;
     for znodes in snapshot.probes.iter_mut().flat_map(|probe| &mut probe.zookeeper.result) {
         (znodes.cluster_id, znodes.controller, znodes.controller_epoch) = (None, None, None);
+        znodes.migration = None;
         znodes.given_address = given_address.map(ToOwned::to_owned);
     }
     snapshot
@@ -117,7 +120,7 @@ async fn without_cluster_id(given_address: Option<&str>) -> Snapshot {
 
 #[tokio::test(start_paused = true)]
 async fn zookeeper_that_has_lost_the_cluster_closes_every_restart() {
-    let snapshot = without_cluster_id(None).await;
+    let snapshot = without_cluster_id("nothing-begun", None).await;
     for report in [
         status(&snapshot, None),
         health(&snapshot),
@@ -132,7 +135,7 @@ async fn zookeeper_that_has_lost_the_cluster_closes_every_restart() {
 
 #[tokio::test(start_paused = true)]
 async fn wrong_address_is_a_mistake_in_the_question() {
-    let snapshot = without_cluster_id(Some("elsewhere:2181/other")).await;
+    let snapshot = without_cluster_id("nothing-begun", Some("elsewhere:2181/other")).await;
     for report in [status(&snapshot, None), restart(&[Subject::Broker(1)], &snapshot)] {
         assert_eq!(answer(&report), ("unknown", "wrong-zookeeper", "solve-problem"));
         assert!(risks(&report).is_empty());
@@ -140,8 +143,23 @@ async fn wrong_address_is_a_mistake_in_the_question() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn no_check_has_its_own_advice_for_a_wrong_address() {
+    for phase in ["nothing-begun", "quorum-up", "metadata-copied", "broker-1-on-kraft"] {
+        let snapshot = without_cluster_id(phase, Some("elsewhere:2181/other")).await;
+        let reports = questions().into_iter().map(|it| ((it.ask)(&snapshot), it.command));
+        let reports = reports.chain([(plan(&snapshot, Times::default()), "plan".to_owned())]);
+        let is_only_problem = |report: &Report| matches!(&report.problems[..], [it] if it.id == "wrong-zookeeper");
+        let mistaken: Vec<_> = reports.filter(|(report, _)| is_only_problem(report)).collect();
+        assert!(mistaken.len() > 3, "{phase}");
+        for (report, command) in mistaken {
+            assert_eq!(steps(&report), ["solve-problem"], "{phase}: {command}");
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn wrong_address_is_named_next_to_another_problem() {
-    let mut snapshot = without_cluster_id(Some("elsewhere:2181/other")).await;
+    let mut snapshot = without_cluster_id("nothing-begun", Some("elsewhere:2181/other")).await;
     add_leaderless(&mut snapshot, &[], &[1, 2], &[1]);
     let report = status(&snapshot, None);
     let problems: Vec<&str> = report.problems.iter().map(|it| it.id).collect();
