@@ -42,6 +42,7 @@ use crate::report::settings::{Origin, Settings};
 use crate::report::text::sentence;
 use crate::report::warning::SettingsWarning;
 use crate::text::encoding;
+use crate::text::time::exact_duration;
 
 /// The maximum size of a recording, in bytes. Format 4 repeats the list of brokers for each broker, so two probes of
 /// 1,000 brokers need half of it.
@@ -364,8 +365,8 @@ fn refuse_short_timeout(rules: &Rules) -> Result<(), CliError> {
     if minimum < rules.timeout {
         return Ok(());
     }
-    let timeout = humantime::format_duration(rules.timeout);
-    let minimum = humantime::format_duration(minimum);
+    let timeout = exact_duration(rules.timeout);
+    let minimum = exact_duration(minimum);
     Err(config_error(format!(
         "--timeout: {timeout} is too short. --stable-for, --samples and --interval require more than {minimum}"
     )))

@@ -10,6 +10,7 @@ use clap::Args;
 use crate::cli::values::{InvalidValue, Selector, did_you_mean, node, node_id};
 use crate::render::layout::aligned;
 use crate::simulator::{Fault, FaultTarget, NodeFault, Version, node_ids, phases};
+use crate::text::time::parse_duration;
 
 /// Value of `--hold` for the first phase.
 pub(crate) const FIRST: &str = "first";
@@ -137,8 +138,8 @@ impl FromStr for NodeFault {
         let Some(duration) = duration else {
             return Ok(Self { node, fault });
         };
-        let duration = humantime::parse_duration(duration)
-            .map_err(|_| InvalidValue(format!("'{duration}' is not a duration. Use a value such as 3s")))?;
+        let duration = parse_duration(duration)
+            .ok_or_else(|| InvalidValue(format!("'{duration}' is not a duration. Use a value such as 3s")))?;
         let fault = match fault {
             Fault::Slow(_) => Fault::Slow(duration),
             Fault::Drip(_) => Fault::Drip(duration),

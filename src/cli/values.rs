@@ -18,6 +18,7 @@ use crate::kafka::security::secret::MASK;
 use crate::probe::snapshot::{Endpoint, FlawCode, Gauge, MetricName, NodeId, Waiver};
 use crate::probe::{Address, ConnectString};
 use crate::rules::server_file::delivery::with_single_flaws;
+use crate::text::time::parse_duration;
 
 /// A program and its arguments.
 pub type Argv = Vec<String>;
@@ -72,7 +73,7 @@ pub(crate) fn is_bare_number(text: &str) -> bool {
 fn duration_up_to(max: Duration, text: &str) -> Option<Duration> {
     let duration = match text.parse::<u32>() {
         Ok(seconds) => Duration::from_secs(u64::from(seconds)),
-        Err(_) => humantime::parse_duration(text).ok()?,
+        Err(_) => parse_duration(text)?,
     };
     if duration.is_zero() || duration > max {
         return None;

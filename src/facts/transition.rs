@@ -9,6 +9,7 @@ use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::probe::snapshot::trial::NodeProcess;
 use crate::probe::snapshot::{Metrics, MetricsOwner, NodeId};
+use crate::text::time::exact_duration;
 
 /// The process of the node, if kraft-check runs on its host and has its file.
 pub(crate) fn process<'a>(view: &ClusterView<'a>, node: Subject) -> Option<&'a NodeProcess> {
@@ -66,6 +67,6 @@ pub(crate) fn describe(view: &ClusterView<'_>, node: Subject) -> String {
 fn format_minutes(age: Duration) -> String {
     match age.as_secs() / 60 {
         0 => "less than a minute".to_owned(),
-        minutes => humantime::format_duration(Duration::from_mins(minutes)).to_string(),
+        minutes => exact_duration(Duration::from_mins(minutes)),
     }
 }

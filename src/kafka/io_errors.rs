@@ -3,7 +3,7 @@
 //! In TLS 1.3, the peer verifies our certificate after our handshake, so TLS can also fail on the first read.
 
 use std::io;
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::Duration;
 
 use rustix::io::Errno;
 use rustls::pki_types::UnixTime;
@@ -12,6 +12,7 @@ use rustls::{AlertDescription, CertificateError, InvalidMessage};
 use crate::kafka::security::early_certificates::OnlyJava;
 use crate::kafka::security::verifier::{ShortKey, UntrustedIssuer};
 use crate::kafka::{Error, ErrorKind};
+use crate::text::time::instant;
 
 const NAMES_MAX: usize = 5;
 
@@ -271,14 +272,5 @@ fn names(presented: &[String]) -> String {
 }
 
 fn time(time: UnixTime) -> String {
-    UNIX_EPOCH
-        .checked_add(Duration::from_secs(time.as_secs()))
-        .filter(|time| *time < UNIX_EPOCH + Duration::from_secs(YEAR_10000))
-        .map_or_else(
-            || "an unknown time".to_owned(),
-            |time| humantime::format_rfc3339_seconds(time).to_string(),
-        )
+    format!("{:.0}", instant(Duration::from_secs(time.as_secs())))
 }
-
-/// RFC 3339 has only four digits for the year.
-const YEAR_10000: u64 = 253_402_300_800;

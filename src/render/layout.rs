@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use crate::probe::snapshot::Timestamp;
 use crate::report::text::time;
+use crate::text::time::exact_duration;
 
 pub(crate) fn counted(count: usize, noun: &str) -> String {
     counted_with(count, (noun, &format!("{noun}s")))
@@ -41,7 +42,7 @@ pub(crate) fn format_duration(time: Duration) -> String {
         1_000..10_000 => 100,
         _ => 1_000,
     };
-    humantime::format_duration(Duration::from_millis(ms / unit * unit)).to_string()
+    exact_duration(Duration::from_millis(ms / unit * unit))
 }
 
 /// Lists the first names, and counts the rest of `total`.

@@ -1,9 +1,9 @@
 //! Turns clauses into sentences, and formats times.
 
 use std::time::Duration;
-use std::time::UNIX_EPOCH;
 
 use crate::probe::snapshot::Timestamp;
+use crate::text::time::instant;
 
 /// Capitalizes the first letter, and adds a period.
 pub(crate) fn sentence(clause: impl Into<String>) -> String {
@@ -38,9 +38,7 @@ pub(crate) fn format_age(age: Duration) -> String {
 
 /// Formats a time as in RFC 3339, in UTC.
 pub(crate) fn time(timestamp: Timestamp) -> String {
-    // The format ends with the year 9999. Only a manipulated recording exceeds it.
-    let milliseconds = timestamp.0.min(253_402_300_799_999);
-    humantime::format_rfc3339_millis(UNIX_EPOCH + Duration::from_millis(milliseconds)).to_string()
+    format!("{:.3}", instant(Duration::from_millis(timestamp.0)))
 }
 
 /// Formats a time to the minute, such as `2026-12-24 at 22:25 UTC`.

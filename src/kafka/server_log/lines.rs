@@ -1,6 +1,6 @@
 //! The beginning of a line in a log: the prefix of the tool that prints it, and the header of Log4j.
 
-use std::time::UNIX_EPOCH;
+use jiff::civil::DateTime;
 
 const LEVELS: [&str; 6] = ["TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL"];
 const SYSTEMD: &str = "systemd";
@@ -131,6 +131,6 @@ fn is_in_time(character: char) -> bool {
 
 /// The seconds since an arbitrary day, for a time such as `2026-01-02 03:04:05,678`. The zone doesn't count.
 pub(super) fn seconds(time: &str) -> Option<u64> {
-    let time = humantime::parse_rfc3339_weak(time.get(.."2026-01-02 03:04:05".len())?).ok()?;
-    Some(time.duration_since(UNIX_EPOCH).ok()?.as_secs())
+    let time: DateTime = time.get(.."2026-01-02 03:04:05".len())?.parse().ok()?;
+    time.duration_since(DateTime::ZERO).as_secs().try_into().ok()
 }

@@ -1,7 +1,7 @@
 //! The certificates that nodes present to each other. Open connections outlive a certificate, so only a restart reveals
 //! that it has expired.
 
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::Duration;
 
 use crate::facts::brokers::BROKER_ON_ZOOKEEPER;
 use crate::facts::identity::node_error;
@@ -23,6 +23,7 @@ use crate::kafka::security::expiry::WARNING_DAYS;
 use crate::probe::snapshot::{ErrorKind, InnerListener, Node, NodeId, Timestamp};
 use crate::rules::documentation;
 use crate::rules::manual_steps::CERTIFICATE_DATES;
+use crate::text::time::instant;
 
 /// This check is part of health. Every gate that stops a node also has it for that node.
 pub(crate) const CERTIFICATES_VALID: Check = check(Definition {
@@ -122,11 +123,9 @@ fn end(view: &ClusterView<'_>, listener: &InnerListener) -> Option<Timestamp> {
     listener.expiry.result.as_ref().ok()?.within(0, view.probe.ended)
 }
 
-/// Formats a time like `2026-03-01T12:00:00Z`. A certificate can't expire after the year 9999, but an edited snapshot
-/// can say so.
+/// Formats a time like `2026-03-01T12:00:00Z`.
 pub(crate) fn date(at: Timestamp) -> String {
-    const LAST_MS: u64 = 253_402_300_799_000;
-    humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_millis(at.0.min(LAST_MS))).to_string()
+    format!("{:.0}", instant(Duration::from_millis(at.0)))
 }
 
 pub(crate) const CERTIFICATE_EXPIRES: Notice = Notice {

@@ -3,10 +3,12 @@
 use std::collections::BTreeMap;
 use std::time::SystemTime;
 
+use der::asn1::GeneralizedTime;
+use der::{Decode, Encode};
+
 use crate::kafka::security::stores::der::{INTEGER, OCTET_STRING, SEQUENCE, read, write};
 
 const BIT_STRING: u8 = 0x03;
-const GENERALIZED_TIME: u8 = 0x18;
 const GENERAL_STRING: u8 = 0x1b;
 /// Constructed tags. Their low bits are the number of the field or message.
 const CONTEXT: u8 = 0xa0;
@@ -53,11 +55,7 @@ impl<'a> Fields<'a> {
     }
 
     pub fn time(&self, number: u8) -> Option<SystemTime> {
-        let text = std::str::from_utf8(read(self.get(number)?, GENERALIZED_TIME)?.0).ok()?;
-        let part = |start: usize, end: usize| text.get(start..end);
-        let date = [part(0, 4)?, part(4, 6)?, part(6, 8)?];
-        let time = [part(8, 10)?, part(10, 12)?, part(12, 14)?];
-        humantime::parse_rfc3339(&format!("{}T{}Z", date.join("-"), time.join(":"))).ok()
+        Some(GeneralizedTime::from_der(self.get(number)?).ok()?.into())
     }
 }
 
@@ -109,8 +107,8 @@ pub fn flags(flags: u32) -> Vec<u8> {
     write(BIT_STRING, &[&[UNUSED_BITS], &flags.to_be_bytes()])
 }
 
+/// Empty before 1970 and after the year 9999, which every server refuses.
 pub fn time(time: SystemTime) -> Vec<u8> {
-    let text = humantime::format_rfc3339_seconds(time).to_string();
-    let text: String = text.chars().filter(|c| c.is_ascii_digit() || *c == 'Z').collect();
-    write(GENERALIZED_TIME, &[text.as_bytes()])
+    let encoded = GeneralizedTime::from_system_time(time).and_then(|time| time.to_der());
+    encoded.unwrap_or_default()
 }
