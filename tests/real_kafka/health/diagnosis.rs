@@ -226,7 +226,7 @@ fn broker_with_a_wrong_listener_plug_in_or_disk() {
     rescuer.stop(1);
     fs::remove_file(&meta).expect("a file");
     rescuer.start_with(1, &good);
-    rescuer.names("no meta.properties", "has no meta.properties");
+    rescuer.names("no meta.properties", "has data, but no meta.properties");
     fs::write(&meta, format!("{identity}\ncluster.id={OTHER_CLUSTER}\n")).expect("a file");
     rescuer.start_with(1, &good);
     rescuer.names("another cluster.id in meta.properties", OTHER_CLUSTER);
@@ -441,7 +441,7 @@ fn file_that_was_edited_in_place_keeps_the_super_user_of_the_nodes() {
     let closed = rescuer.bench.ask(&gate);
     assert_eq!(
         (&closed["exit_code"], ids(&closed["problems"])),
-        (&2.into(), vec!["clients-keep-access"]),
+        (&2.into(), vec!["file-fits-cluster"]),
         "{closed:#}"
     );
 
