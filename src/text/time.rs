@@ -6,6 +6,10 @@ use jiff::{Span, SpanRelativeTo, SpanRound, Timestamp, Unit};
 
 /// Parses `500ms`, `1h 30m` or `14days`. Months and years have no fixed length, so they are refused.
 pub(crate) fn parse_duration(text: &str) -> Option<Duration> {
+    // In `1,440m`, the library would read a decimal comma.
+    if text.contains(',') {
+        return None;
+    }
     let span: Span = text.trim().parse().ok()?;
     let duration = span.to_duration(SpanRelativeTo::days_are_24_hours()).ok()?;
     duration.try_into().ok()
@@ -48,10 +52,10 @@ mod tests {
         }
     }
 
-    /// `1M` must never become a soak period of one minute.
+    /// `1M` and `1,440m` must never become a soak period of about a minute.
     #[test]
     fn ambiguous_and_negative_durations_are_refused() {
-        for text in ["", "h", "1M", "1month", "1y", "-5m", "5m ago", "5parsecs"] {
+        for text in ["", "h", "1M", "1,440m", "1month", "1y", "-5m", "5m ago", "5parsecs"] {
             assert_eq!(parse_duration(text), None, "{text}");
         }
     }
