@@ -51,6 +51,13 @@ fn sasl_file_of_kafka_4() {
     judge(Bench::on_kraft(KAFKA_4, Login::Plain), KAFKA_4);
 }
 
+/// Without one of these lines, a broker runs, but admits everyone or compacts its records.
+const PROTECTIONS: [&str; 3] = [
+    "authorizer.class.name",
+    "listener.name.internal.ssl.client.auth",
+    "log.cleaner.enable",
+];
+
 /// Commands in the folder of the broker, each with the command that undoes it.
 const HOST_CHANGES: [(&str, &str); 11] = [
     ("chmod 555 data", "chmod 755 data"),
@@ -92,6 +99,16 @@ impl Case {
             file,
             on_host: ("true", "true"),
         }
+    }
+
+    fn drops_protection_of(&self, good: &str) -> bool {
+        let sets = |file: &str, name: &str| {
+            let mut lines = file.lines().filter_map(|line| line.split_once(['=', ':']));
+            lines.any(|(key, value)| key.trim() == name && !value.is_empty())
+        };
+        PROTECTIONS
+            .iter()
+            .any(|name| sets(good, name) && !sets(&self.file, name))
     }
 
     fn on_changed_host<T>(&self, bench: &mut Bench, work: impl FnOnce(&mut Bench) -> T) -> T {
@@ -150,7 +167,7 @@ fn judge(mut bench: Bench, version: &str) {
     for ((case, is_open), refusal) in cases.iter().zip(by_parser) {
         // A ZooKeeper broker creates any other directory, and joins without its data.
         let is_hopeless = refusal.is_some() || !is_open && case.name.starts_with("log.dirs");
-        let has_worked = !is_hopeless && {
+        let has_worked = !is_hopeless && !case.drops_protection_of(&good) && {
             stop(&mut bench);
             case.on_changed_host(&mut bench, |bench| works(bench, &case.file))
                 && (!case.name.contains("heartbeat") || stays_in_sync(&bench))
@@ -164,7 +181,10 @@ fn judge(mut bench: Bench, version: &str) {
         }
     }
     println!("seed {seed}: {CHANGES} changes, {working} work, refused but working: {refused:?}");
-    assert!(false_opens.is_empty(), "open, but the broker fails: {false_opens:?}");
+    assert!(
+        false_opens.is_empty(),
+        "open, but the broker fails or does harm: {false_opens:?}"
+    );
     assert!(refused.len() <= working.div_ceil(50), "{refused:?}");
     stop(&mut bench);
     assert!(works(&mut bench, &good), "the referee can't say yes any more");
