@@ -1,4 +1,4 @@
-//! The process that holds the lock of a log directory, as Linux shows it in `/proc`.
+//! The process of a node, as Linux shows it in `/proc`.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -40,13 +40,45 @@ impl Process {
         let file = File::open(Path::new(directory).join(".lock")).ok()?;
         let holder = fcntl_getlk(&file, &FlockType::WriteLock.into()).ok()??;
         let lock = file.metadata().ok()?;
-        let folder = Path::new("/proc").join(holder.pid?.as_raw_nonzero().to_string());
+        Some(Self {
+            locked: (lock.mtime(), lock.mtime_nsec()),
+            ..Self::with_pid(holder.pid?.as_raw_nonzero().get().cast_unsigned())?
+        })
+    }
+
+    pub(super) fn with_pid(pid: u32) -> Option<Self> {
+        let folder = Path::new("/proc").join(pid.to_string());
         let arguments = words(&folder.join("cmdline"))?;
         Some(Self {
             folder,
-            locked: (lock.mtime(), lock.mtime_nsec()),
+            locked: (0, 0),
             arguments,
         })
+    }
+
+    /// Whether the process is a node with this directory.
+    pub(super) fn uses(&self, directory: &str) -> bool {
+        let directories = self.directories().unwrap_or_default();
+        directories
+            .iter()
+            .any(|it| is_same_file(&self.path_in_proc(it), Path::new(directory)))
+    }
+
+    /// The directories that the process has locked. Early in its start and late in its stop, only its file names them.
+    fn directories(&self) -> Option<Vec<String>> {
+        let descriptors = fs::read_dir(self.folder.join("fd")).ok()?.flatten();
+        let files = descriptors.filter_map(|it| fs::read_link(it.path()).ok());
+        let locked: Vec<String> = files
+            .filter_map(|file| Some(file.to_str()?.strip_suffix("/.lock")?.to_owned()))
+            .collect();
+        if !locked.is_empty() {
+            return Some(locked);
+        }
+        let file = ServerProperties::read(&self.path_in_proc(self.of_kafka().next()?)).ok()?;
+        let settings = file
+            .started_with(&self.overrides(), self.variables())
+            .settings(|_| false);
+        Some(settings.directories().into_iter().map(ToOwned::to_owned).collect())
     }
 
     /// `ports` are those that the node opens at the end of its start.
@@ -105,9 +137,7 @@ impl Process {
     fn path_on_host(&self, name: &str) -> Option<String> {
         let in_proc = self.path_in_proc(name);
         let on_host = fs::canonicalize(&in_proc).ok()?;
-        let one = fs::metadata(&in_proc).ok()?;
-        let other = fs::metadata(&on_host).ok()?;
-        ((one.dev(), one.ino()) == (other.dev(), other.ino())).then(|| on_host.display().to_string())
+        is_same_file(&in_proc, &on_host).then(|| on_host.display().to_string())
     }
 
     pub(super) fn user(&self) -> Option<User> {
@@ -210,6 +240,11 @@ pub(super) fn words(path: &Path) -> Option<Vec<String>> {
             .map(ToOwned::to_owned)
             .collect(),
     )
+}
+
+fn is_same_file(one: &Path, other: &Path) -> bool {
+    let identity = |path: &Path| fs::metadata(path).ok().map(|it| (it.dev(), it.ino()));
+    identity(one).is_some_and(|it| Some(it) == identity(other))
 }
 
 fn assignment(word: &str) -> Option<(String, String)> {

@@ -11,6 +11,7 @@ pub(super) mod systemd;
 use self::command::{links, named_units};
 use self::servers::Server;
 use self::systemd::Unit;
+use super::process::Process;
 use crate::probe::snapshot::trial::{Link, Neighbour, RestartEffect, RestartTarget, Service, Trial};
 
 /// Adds nothing on another host than that of the node.
@@ -38,11 +39,12 @@ async fn effect_of(command: &str, trial: &Trial) -> RestartEffect {
         (None, None) => RestartTarget::Unknown,
     };
     // Otherwise, any Kafka process could be the node itself.
-    let others = if own.is_some() || is_stopped {
+    let mut others = if own.is_some() || is_stopped {
         Server::all_except(pid)
     } else {
         Vec::new()
     };
+    others.retain(|server| !is_node_itself(server, trial));
     let to_neighbour = |server: Server| {
         Some(Neighbour {
             link: link_to(&server, command, &units, own.as_ref())?,
@@ -54,6 +56,12 @@ async fn effect_of(command: &str, trial: &Trial) -> RestartEffect {
         target,
         neighbours: others.into_iter().filter_map(to_neighbour).collect(),
     }
+}
+
+/// A node that starts or stops has a process, but no lock that would lead to it.
+fn is_node_itself(server: &Server, trial: &Trial) -> bool {
+    let mut directories = trial.host.iter().flat_map(|host| &host.directories);
+    Process::with_pid(server.pid).is_some_and(|process| directories.any(|it| process.uses(&it.path)))
 }
 
 fn target_among(units: &[Unit], own: &Server) -> RestartTarget {
@@ -95,10 +103,14 @@ fn link_to(server: &Server, command: &str, units: &[Unit], own: Option<&Server>)
 
 #[cfg(test)]
 mod tests {
+    use std::fs::{self, File};
+    use std::io::Read as _;
     use std::os::unix::process::CommandExt as _;
     use std::process::{Command, Stdio};
 
     use super::*;
+    use crate::probe::snapshot::trial::Host;
+    use crate::probe::trial::disks;
 
     /// A node that responds, but whose process is hidden, could be that other server itself.
     #[tokio::test]
@@ -119,5 +131,48 @@ mod tests {
             assert_eq!(is_found, !is_running);
         }
         other.wait().unwrap();
+    }
+
+    #[tokio::test]
+    async fn process_without_a_lock_is_the_node_whose_directory_it_names() {
+        let folder = tempfile::tempdir().unwrap();
+        for name in ["own", "other"] {
+            let directory = folder.path().join(name);
+            fs::create_dir(&directory).unwrap();
+            let line = format!("log.dirs={}\n", directory.display());
+            fs::write(directory.with_extension("properties"), line).unwrap();
+        }
+        let trial = Trial {
+            host: Some(Host {
+                directories: disks::identify(&[folder.path().join("own").to_str().unwrap()]),
+                ..Host::default()
+            }),
+            ..Trial::default()
+        };
+        for (arguments, open_file, is_neighbour) in [
+            ("own.properties", "server.log", false),
+            ("other.properties --override log.dirs=own", "server.log", false),
+            ("other.properties", "own/.lock", false),
+            ("other.properties", "server.log", true),
+            ("own.properties --override log.dirs=other", "server.log", true),
+            ("own.properties", "other/.lock", true),
+            ("missing.properties", "server.log", true),
+        ] {
+            let mut server = Command::new("sh")
+                .arg0("java")
+                .args(["-c", "echo started >&2; read line", "kafka.Kafka"])
+                .args(arguments.split(' '))
+                .current_dir(folder.path())
+                .stdin(Stdio::piped())
+                .stdout(File::create(folder.path().join(open_file)).unwrap())
+                .stderr(Stdio::piped())
+                .spawn()
+                .unwrap();
+            server.stderr.as_mut().unwrap().read_exact(&mut [0]).unwrap();
+            let effect = effect_of("kafka-server-stop.sh", &trial).await;
+            server.wait().unwrap();
+            let is_found = effect.neighbours.iter().any(|it| it.pid == server.id());
+            assert_eq!(is_found, is_neighbour, "{arguments}, with {open_file}");
+        }
     }
 }
