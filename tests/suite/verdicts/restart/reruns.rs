@@ -374,7 +374,8 @@ async fn printed_acceptances_carry_to_the_end_of_the_migration() {
         Some([Waiver::BrokerFlagOff].into())
     );
     let mut faults = every_fault();
-    faults.retain(|(node, _)| [1, 3001].contains(node));
+    // An early finalization only happens after the gate, so the line after the restart rightly ends the play.
+    faults.retain(|(node, fault)| [1, 3001].contains(node) && *fault != Fault::EarlyFinalization);
     for (node, fault) in sample(&faults).copied() {
         let mut cluster = in_phase("quorum-up");
         cluster.faults.add(NodeFault { node, fault });
