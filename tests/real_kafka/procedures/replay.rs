@@ -348,6 +348,7 @@ impl Replay {
         let answer = self.ask(&format!("{command} --timeout 2m"), step, id);
         if answer["exit_code"] != 0 {
             println!("{answer:#}");
+            self.print_logs_of_exited_nodes();
             self.tally
                 .refusals
                 .push(format!("{step:?} {id}: {}", answer["summary"]));
@@ -360,6 +361,16 @@ impl Replay {
         ignored.extend((!self.justified_doubts.is_empty()).then_some("risk-accepted"));
         let warnings = warnings.into_iter().filter(|id| !ignored.contains(id));
         self.tally.warnings.extend(warnings.map(ToOwned::to_owned));
+    }
+
+    /// The folder of the cluster is gone by the time a refusal fails the test.
+    fn print_logs_of_exited_nodes(&mut self) {
+        for id in self.brokers.iter().chain(&self.controllers).copied() {
+            if let Some(status) = self.lab.exit_status(id) {
+                let log = self.lab.last_log_lines(id, 100);
+                println!("node {id} has ended by itself, {status}:\n{log}");
+            }
+        }
     }
 
     pub(super) fn require_open(&mut self, step: Step, id: i32) {
