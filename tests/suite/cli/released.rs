@@ -1,4 +1,4 @@
-//! A snapshot of every released format gets the exit codes that 0.7.0 returned for it.
+//! A snapshot of every released format keeps its exit codes: those of 0.7.0, or of the later release that wrote it.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -8,7 +8,7 @@ use support::project;
 
 use crate::harness::binary::run;
 
-const FORMATS: [u64; 9] = [4, 6, 7, 8, 9, 10, 11, 12, 13];
+const FORMATS: [u64; 10] = [4, 6, 7, 8, 9, 10, 11, 12, 13, 14];
 
 #[test]
 fn snapshots_of_all_released_formats_keep_their_answers() {
