@@ -181,6 +181,12 @@ impl World {
         open
     }
 
+    /// The script of a controller whose file finalizes the migration first asks the gate of that step.
+    fn may_continue_finalizing(&self, id: NodeId, snapshot: &Snapshot) -> bool {
+        self.healthy.quorum.controllers.get(&id).is_some_and(|it| !it.flag)
+            && gate(STAGES[3], Some(subject(id)), snapshot).verdict == Verdict::Complete
+    }
+
     /// Runs the scripts of all stopped nodes, until none of them starts its node. Returns the reasons of the others.
     async fn run_sidecars(&mut self, random: &mut fastrand::Rng) -> Vec<String> {
         let mut down: Vec<NodeId> = self.disks.keys().copied().chain(self.stopped_controllers()).collect();
@@ -188,8 +194,10 @@ impl World {
         let mut refusals = Vec::new();
         while refusals.len() < 2 * down.len() {
             let id = down.remove(0);
-            let answer = restart(&[subject(id)], &self.with_own_file(id).await);
-            let may_start = answer.unattended_start == Some(UnattendedStart::Allowed);
+            let snapshot = self.with_own_file(id).await;
+            let answer = restart(&[subject(id)], &snapshot);
+            let may_start = self.may_continue_finalizing(id, &snapshot)
+                || answer.unattended_start == Some(UnattendedStart::Allowed);
             if may_start && self.disks.get(&id) != Some(&Disk::OfOtherCluster) {
                 println!("{id} starts: {}", answer.summary);
                 self.start(id);
