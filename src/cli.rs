@@ -35,6 +35,7 @@ use crate::cli::rehearse::RehearseArgs;
 use crate::cli::usage::Usage;
 use crate::cli::values::word_or_gate_argument;
 use crate::cli::waiting::{ConfigArgs, WaitArgs, question_id};
+use crate::kafka::files::is_same_file;
 use crate::render::Format;
 use crate::report::settings::Origin;
 
@@ -256,7 +257,7 @@ fn pass_on_outputs(cli: &mut Cli, snapshot: Option<&Path>) -> Result<(), Usage> 
     if step
         .server_properties
         .as_ref()
-        .is_some_and(|original| files.any(|file| streams::is_same_file(file, original)))
+        .is_some_and(|original| files.any(|file| is_same_file(file, original)))
     {
         return Err(Usage::invalid(
             "server-properties",

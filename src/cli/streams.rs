@@ -5,7 +5,7 @@ pub mod status_line;
 
 use std::fs::{self, File, OpenOptions, Permissions};
 use std::io::{self, IsTerminal, Write};
-use std::os::unix::fs::{FileTypeExt, MetadataExt, OpenOptionsExt, PermissionsExt};
+use std::os::unix::fs::{FileTypeExt, OpenOptionsExt, PermissionsExt};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -194,12 +194,6 @@ pub(crate) fn write_like(original: Option<&Path>, file: &Path, bytes: &[u8]) -> 
         }
     };
     result.map_err(|error| with_path(file, &error))
-}
-
-/// Whether both paths lead to the same file, directly or through links.
-pub(crate) fn is_same_file(one: &Path, other: &Path) -> bool {
-    let identity = |file| fs::metadata(file).ok().map(|metadata| (metadata.dev(), metadata.ino()));
-    identity(one).is_some_and(|one| Some(one) == identity(other))
 }
 
 /// The number of a descriptor of this process, also through links. For example, `/dev/stdout` is 1.

@@ -1,9 +1,10 @@
 //! Reads files whose size isn't trusted, and notes each access while it lasts. A pipe without data or a failed disk can
 //! block a thread forever, so a watchdog asks for `overdue_access`.
 
-use std::fs::File;
+use std::fs::{self, File};
 use std::future::poll_fn;
 use std::io::{self, Read};
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::pin::pin;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -96,4 +97,10 @@ pub(crate) fn read_up_to(path: &Path, limit: u64) -> Result<Vec<u8>, String> {
 
 pub(crate) fn read_limited(path: &Path) -> Result<Vec<u8>, String> {
     read_up_to(path, LIMIT)
+}
+
+/// Whether both paths lead to the same file, directly or through links.
+pub(crate) fn is_same_file(one: &Path, other: &Path) -> bool {
+    let identity = |file| fs::metadata(file).ok().map(|metadata| (metadata.dev(), metadata.ino()));
+    identity(one).is_some_and(|one| Some(one) == identity(other))
 }

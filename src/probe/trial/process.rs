@@ -13,7 +13,7 @@ use rustix::process::{FlockType, fcntl_getlk};
 
 use super::user::User;
 use crate::kafka::client_properties::kafka_opts::JvmOptions;
-use crate::kafka::files::read_limited;
+use crate::kafka::files::{is_same_file, read_limited};
 use crate::kafka::server_properties::ServerProperties;
 use crate::probe::snapshot::Timestamp;
 use crate::probe::snapshot::trial::NodeProcess;
@@ -240,11 +240,6 @@ pub(super) fn words(path: &Path) -> Option<Vec<String>> {
             .map(ToOwned::to_owned)
             .collect(),
     )
-}
-
-fn is_same_file(one: &Path, other: &Path) -> bool {
-    let identity = |path: &Path| fs::metadata(path).ok().map(|it| (it.dev(), it.ino()));
-    identity(one).is_some_and(|it| Some(it) == identity(other))
 }
 
 fn assignment(word: &str) -> Option<(String, String)> {
