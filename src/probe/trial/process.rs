@@ -16,7 +16,7 @@ use crate::kafka::client_properties::kafka_opts::JvmOptions;
 use crate::kafka::files::{is_same_file, read_limited};
 use crate::kafka::server_properties::ServerProperties;
 use crate::probe::snapshot::Timestamp;
-use crate::probe::snapshot::trial::NodeProcess;
+use crate::probe::snapshot::trial::{Directory, NodeProcess};
 
 /// What the parsers need to know about the kernel. Only `USER_HZ` and the byte order are used.
 const KERNEL: ExplicitSystemInfo = ExplicitSystemInfo {
@@ -56,12 +56,11 @@ impl Process {
         })
     }
 
-    /// Whether the process is a node with this directory.
-    pub(super) fn uses(&self, directory: &str) -> bool {
-        let directories = self.directories().unwrap_or_default();
-        directories
-            .iter()
-            .any(|it| is_same_file(&self.path_in_proc(it), Path::new(directory)))
+    /// Whether the process is a node with one of these directories.
+    pub(super) fn uses_any(&self, directories: &[Directory]) -> bool {
+        let is_listed = |own: PathBuf| directories.iter().any(|it| is_same_file(&own, Path::new(&it.path)));
+        let own = self.directories().unwrap_or_default();
+        own.iter().map(|it| self.path_in_proc(it)).any(is_listed)
     }
 
     /// The directories that the process has locked. Early in its start and late in its stop, only its file names them.

@@ -60,8 +60,8 @@ async fn effect_of(command: &str, trial: &Trial) -> RestartEffect {
 
 /// A node that starts or stops has a process, but no lock that would lead to it.
 fn is_node_itself(server: &Server, trial: &Trial) -> bool {
-    let mut directories = trial.host.iter().flat_map(|host| &host.directories);
-    Process::with_pid(server.pid).is_some_and(|process| directories.any(|it| process.uses(&it.path)))
+    let both = Process::with_pid(server.pid).zip(trial.host.as_ref());
+    both.is_some_and(|(process, host)| process.uses_any(&host.directories))
 }
 
 fn target_among(units: &[Unit], own: &Server) -> RestartTarget {
