@@ -36,6 +36,7 @@ mod rollback {
     mod epochs;
     mod foreign_evidence;
     mod second_migration;
+    mod slow_starts;
     pub(crate) mod takeovers;
 }
 

@@ -273,6 +273,9 @@ pub struct NodeProcess {
     /// The version of its Java. Since format 13.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub java: Option<String>,
+    /// Whether it has started with the lines of the file that is tried. Since format 14.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_next_file: bool,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]

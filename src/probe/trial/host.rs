@@ -50,7 +50,7 @@ impl Present {
         let all = self.directories.iter().chain(&directories);
         let own: Vec<&Directory> = all.filter(|it| is_own(it, around)).collect();
         let holder = own.iter().find_map(|it| Process::using(&it.path));
-        let process = describe_process(holder.as_ref(), &own, settings);
+        let process = describe_process(holder.as_ref(), &own, file, settings);
         let owner = || self.directories.iter().chain(&directories).find_map(disks::owner);
         let user = holder.as_ref().and_then(Process::user).or_else(owner);
         // After a start with `sudo`, the service starts the node as its usual user again.
@@ -204,7 +204,12 @@ impl Present {
 }
 
 /// `holder` is the process that locks one of the node's own directories, if `/proc` shows it.
-fn describe_process(holder: Option<&Process>, own: &[&Directory], settings: &Settings) -> Option<NodeProcess> {
+fn describe_process(
+    holder: Option<&Process>,
+    own: &[&Directory],
+    file: &ServerProperties,
+    settings: &Settings,
+) -> Option<NodeProcess> {
     let Some(holder) = holder else {
         let is_locked = own.iter().any(|it| disks::is_locked(it) == Some(true));
         return is_locked.then(NodeProcess::default);
@@ -216,7 +221,7 @@ fn describe_process(holder: Option<&Process>, own: &[&Directory], settings: &Set
         listeners.retain(|listener| !of_controller.contains(&listener.name));
     }
     let ports: Vec<u16> = listeners.iter().map(|listener| listener.port).collect();
-    Some(holder.describe(&ports))
+    Some(holder.describe(file, &ports))
 }
 
 async fn is_any_here(endpoints: &[Endpoint], limits: Limits) -> Option<bool> {

@@ -81,7 +81,7 @@ impl Process {
     }
 
     /// `ports` are those that the node opens at the end of its start.
-    pub(super) fn describe(&self, ports: &[u16]) -> NodeProcess {
+    pub(super) fn describe(&self, next_file: &ServerProperties, ports: &[u16]) -> NodeProcess {
         let started = self.started().and_then(|seconds| u64::try_from(seconds).ok());
         let mut last_first = self.arguments.iter().rev();
         let server_logs = last_first.find_map(|word| word.strip_prefix("-Dkafka.logs.dir="));
@@ -92,7 +92,15 @@ impl Process {
             server_logs: server_logs.and_then(|name| self.path_on_host(name)),
             listens: self.listens_on_any(ports),
             java: self.java_in_counters().or_else(|| self.java_on_disk()),
+            has_next_file: self.has_started_with(next_file),
         }
+    }
+
+    /// A restart keeps the overrides.
+    fn has_started_with(&self, file: &ServerProperties) -> bool {
+        let next = || file.clone().started_with(&self.overrides(), BTreeMap::new());
+        self.started_file()
+            .is_some_and(|started| started.changed_names(&next()).is_empty())
     }
 
     /// Reads the counters that the JVM shares with `jps`. Each has a name and a value, which both end with zeros.
@@ -244,4 +252,38 @@ pub(super) fn words(path: &Path) -> Option<Vec<String>> {
 fn assignment(word: &str) -> Option<(String, String)> {
     word.split_once('=')
         .map(|(name, value)| (name.to_owned(), value.to_owned()))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Read as _;
+    use std::process::{Command, Stdio};
+
+    use super::*;
+
+    #[test]
+    fn process_has_the_next_file_only_if_a_restart_would_change_no_line() {
+        let folder = tempfile::tempdir().unwrap();
+        fs::write(folder.path().join("server.properties"), "broker.id=1\nlog.dirs=a\n").unwrap();
+        let mut node = Command::new("sh")
+            .args(["-c", "echo started; read line", "kafka.Kafka", "server.properties"])
+            .args(["--override", "log.dirs=b"])
+            .current_dir(folder.path())
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .spawn()
+            .unwrap();
+        node.stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
+        let process = Process::with_pid(node.id()).unwrap();
+        for (text, is_same) in [
+            ("broker.id=1\nlog.dirs=a\n", true),
+            ("# The override replaces the other line.\nbroker.id = 1\n", true),
+            ("broker.id=1\nlog.dirs=a\nprocess.roles=broker\n", false),
+            ("log.dirs=a\n", false),
+        ] {
+            let file = ServerProperties::parse(text.into()).unwrap();
+            assert_eq!(process.describe(&file, &[]).has_next_file, is_same, "{text}");
+        }
+        node.wait().unwrap();
+    }
 }

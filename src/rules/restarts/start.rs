@@ -35,7 +35,7 @@ pub(crate) static START_CHECKS: &[Check] = &[
 /// Even a way out waits for such a process, because its restart would change nothing.
 static HAS_STARTED_WITH_NEXT_FILE: Condition = applies("to a process that has the file of the step", |view, node| {
     let is_in_use = |file: NextFile<'_, '_>| {
-        let is_unchanged = file.trial.since_start.as_ref().is_some_and(|it| it.changed.is_empty());
+        let is_unchanged = file.trial.process().is_some_and(|process| process.has_next_file);
         is_unchanged && view.proposal.mode == Some(file.settings.mode())
     };
     measured(NextFile::of(view, node).is_some_and(is_in_use), None)

@@ -13,14 +13,16 @@ use kraft_check::probe::snapshot::{NodeKind, Snapshot, Waiver};
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status_with_file;
 use kraft_check::report::{Report, Verdict};
-use kraft_check::simulator::Fault;
+use kraft_check::simulator::{Fault, Mode};
 use support::simulated::endpoint;
 
 use crate::harness::acceptance::{accepting, assert_needs_acceptance, closing_checks};
-use crate::harness::gates::{gate, restart};
+use crate::harness::gates::{gate, restart, rollback};
 use crate::harness::next_file::{trial, with_file};
 use crate::verdicts::migration::gates::snapshot;
 use crate::verdicts::migration::refusals::{FLAG, OF_BROKER, QUORUM, host};
+use crate::verdicts::restart::reruns;
+use crate::verdicts::restart::step_by_start::{in_phase, observe};
 use crate::verdicts::upgrade::to_kafka_4::{self, nodes, problems, set};
 
 const INSTALLED: &str = "/etc/kafka/server.properties";
@@ -304,4 +306,27 @@ async fn file_is_only_checked_once_the_earlier_stage_is_complete() {
             "{phase}"
         );
     }
+}
+
+/// Otherwise, the process might wait for controllers that have failed.
+#[tokio::test(start_paused = true)]
+async fn rollback_only_waits_for_a_process_that_has_the_file_of_its_step() {
+    let mut cluster = in_phase("broker-1-on-kraft");
+    let mut of_file = cluster.clone();
+    of_file.restart_broker(1, Mode::Migration);
+    cluster.stop(1);
+    cluster.advance(20_000);
+    let stopped = reruns::on_host(observe(&cluster).await, 1, &of_file, &cluster);
+    let starting = |has_next_file| {
+        let mut snapshot = stopped.clone();
+        trial(&mut snapshot).host.as_mut().expect("a host").process = Some(NodeProcess {
+            listens: Some(false),
+            has_next_file,
+            ..NodeProcess::default()
+        });
+        snapshot
+    };
+    let ask = |snapshot: &Snapshot| rollback(Some(Broker(1)), snapshot);
+    assert_eq!(ask(&starting(false)).verdict, Verdict::Complete);
+    assert_needs_acceptance(ask, &starting(true), Verdict::NotYet, Waiver::ProcessSettled);
 }
