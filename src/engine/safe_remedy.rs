@@ -1,9 +1,11 @@
-//! Chooses the remedy of a failed check, and guards against deleting the data of another cluster.
+//! Chooses the remedy of a failed check and its nodes, and guards against deleting the data of another cluster.
 
 use crate::engine::check_result::CheckResult;
+use crate::facts::mode::ZK_MIGRATION_READY;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
-use crate::framework::remedy::Remedy;
+use crate::framework::remedy::{Remedy, Targets};
+use crate::framework::scope::Scope;
 use crate::report::action::Action;
 use crate::rules::purposes;
 
@@ -41,6 +43,27 @@ pub(crate) fn safe_remedy(result: &CheckResult, view: &ClusterView<'_>) -> Chose
     }
 }
 
+/// The nodes that the remedy for a finding about `subject` applies to.
+pub(crate) fn targets(subject: Subject, remedy: &Remedy, view: &ClusterView<'_>) -> Vec<Subject> {
+    let has_flag = |node: &Subject| ZK_MIGRATION_READY.truth(view, *node).is_proven();
+    match remedy.on {
+        Targets::Failing => subject.as_nodes(),
+        Targets::Leader => Vec::from_iter(leader(view)),
+        Targets::Controllers => {
+            let controllers = Scope::Controllers.resolve(view).into_iter();
+            controllers
+                .filter(|node| remedy.config.is_none() || has_flag(node))
+                .collect()
+        }
+        Targets::Brokers(find) => find(view).into_iter().map(Subject::Broker).collect(),
+        Targets::Nobody => Vec::new(),
+    }
+}
+
+pub(crate) fn leader(view: &ClusterView<'_>) -> Option<Subject> {
+    view.live_leader().ok().map(|leader| Subject::Controller(leader.id()))
+}
+
 /// The fix of a problem. Only the actions of a report have a configuration and commands.
 pub(crate) fn fix(result: &CheckResult, view: &ClusterView<'_>) -> Action {
     let ChosenRemedy { remedy, subject, .. } = safe_remedy(result, view);
@@ -51,7 +74,7 @@ pub(crate) fn fix(result: &CheckResult, view: &ClusterView<'_>) -> Action {
             procedure: None,
             ..*remedy
         },
-        &subject.as_nodes(),
+        &targets(subject, remedy, view),
         view,
     )
 }

@@ -2,15 +2,13 @@
 
 use crate::engine::check_result::CheckResult;
 use crate::engine::problems::add_new;
-use crate::engine::safe_remedy::{ChosenRemedy, safe_remedy};
-use crate::facts::mode::ZK_MIGRATION_READY;
+use crate::engine::safe_remedy::{ChosenRemedy, leader, safe_remedy, targets};
 use crate::facts::statements::to_pass_on;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::framework::config_change::ConfigChange;
 use crate::framework::question::Question;
-use crate::framework::remedy::{Remedy, RemedyKind, Targets};
-use crate::framework::scope::Scope;
+use crate::framework::remedy::{Remedy, RemedyKind};
 use crate::probe::snapshot::Waiver;
 use crate::report::action::Action;
 
@@ -90,31 +88,11 @@ pub(crate) fn merge_chosen<'a>(
     groups.into_iter().map(|group| group.into_action(view)).collect()
 }
 
-fn targets(subject: Subject, remedy: &Remedy, view: &ClusterView<'_>) -> Vec<Subject> {
-    let has_flag = |node: &Subject| ZK_MIGRATION_READY.truth(view, *node).is_proven();
-    match remedy.on {
-        Targets::Failing => subject.as_nodes(),
-        Targets::Leader => Vec::from_iter(leader(view)),
-        Targets::Controllers => {
-            let controllers = Scope::Controllers.resolve(view).into_iter();
-            controllers
-                .filter(|node| remedy.config.is_none() || has_flag(node))
-                .collect()
-        }
-        Targets::Brokers(find) => find(view).into_iter().map(Subject::Broker).collect(),
-        Targets::Nobody => Vec::new(),
-    }
-}
-
 /// Controllers come first. Restarting the active one last needs one election instead of several.
 fn restart_order(mut nodes: Vec<Subject>, view: &ClusterView<'_>) -> Vec<Subject> {
     let leader = leader(view);
     nodes.sort_by_key(|node| (matches!(node, Subject::Broker(_)), Some(*node) == leader, *node));
     nodes
-}
-
-fn leader(view: &ClusterView<'_>) -> Option<Subject> {
-    view.live_leader().ok().map(|leader| Subject::Controller(leader.id()))
 }
 
 /// Passes accepted risks on to the questions in the action. A precondition must not stay closed because of a risk that

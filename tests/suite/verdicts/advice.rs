@@ -54,10 +54,8 @@ fn assert_sound(report: &Report, context: &str) {
         let hides_command = [".sh -", ".sh $", ".sh format"]
             .iter()
             .any(|start| text.contains(start));
-        assert!(
-            !hides_command && !text.contains('{') && !text.contains("  "),
-            "{context}: {text}"
-        );
+        let has_gap = ["{", "  ", " ,", " . "].iter().any(|gap| text.contains(gap)) || text.ends_with(" .");
+        assert!(!hides_command && !has_gap, "{context}: {text}");
     }
 }
 

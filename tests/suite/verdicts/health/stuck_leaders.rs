@@ -2,6 +2,7 @@
 
 use kraft_check::probe::snapshot::{LogEnd, NodeKind, Snapshot, Timestamp};
 use kraft_check::questions::health::cluster::health;
+use kraft_check::render::advice::fix_text;
 use kraft_check::simulator::Fault;
 use support::simulated::endpoint;
 use support::simulated::situations::{Addresses, clusters, happen, snapshot};
@@ -58,6 +59,14 @@ pub(crate) async fn follower_that_keeps_up() -> Snapshot {
 
 fn is_stuck(snapshot: &Snapshot) -> bool {
     problems(&health(snapshot)).contains(&"leader-adds-followers")
+}
+
+#[tokio::test(start_paused = true)]
+async fn fix_of_the_problem_names_the_same_broker_as_the_action() {
+    let report = health(&follower_that_keeps_up().await);
+    let start = format!("Restart {}, because", report.actions[0].nodes[0]);
+    let fix = fix_text(&report.problems[0], &report);
+    assert!(fix.starts_with(&start), "{fix}");
 }
 
 #[tokio::test(start_paused = true)]
