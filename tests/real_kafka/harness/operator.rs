@@ -215,21 +215,22 @@ pub(crate) fn await_dual_write(lab: &mut Lab, flags: &str) {
             let is_stuck = Action::all(&answer).iter().any(|it| it.id() == "restart-stuck-leader");
             require(answer["exit_code"] == 0 || is_stuck, || format!("{answer:#}")).map(|()| answer)
         });
-        if !free_stuck_leader(lab, &answer) {
+        if !free_stuck_leader(lab, &answer, &[]) {
             return;
         }
     }
 }
 
 /// If the answer names a stuck leader, restarts it as soon as its gate is open. A person accepts the interruption.
-pub(crate) fn free_stuck_leader(lab: &mut Lab, answer: &Value) -> bool {
+/// `flags` stand for the variables with which the answer was asked.
+pub(crate) fn free_stuck_leader(lab: &mut Lab, answer: &Value, flags: &[String]) -> bool {
     let Some(action) = Action::all(answer)
         .into_iter()
         .find(|it| it.id() == "restart-stuck-leader")
     else {
         return false;
     };
-    let mut question = action.precondition().expect("a gate");
+    let mut question = [&action.precondition().expect("a gate"), flags].concat();
     lab.eventually(|| {
         let output = kraft_check(&[&question[..], &["--output=json".to_owned()]].concat());
         let gate: Value = serde_json::from_slice(&output.stdout).expect("an answer");

@@ -68,7 +68,7 @@ fn await_next(lab: &mut Lab, question: &str) -> Option<i32> {
             return node.rsplit('/').next()?.parse().ok();
         }
         assert!(began.elapsed() < PATIENCE, "{answer:#}");
-        if !operator::free_stuck_leader(lab, &answer) {
+        if !operator::free_stuck_leader(lab, &answer, &[]) {
             sleep(Duration::from_millis(500));
         }
     }

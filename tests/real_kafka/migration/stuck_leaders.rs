@@ -133,7 +133,7 @@ fn operator_frees_a_stuck_leader_whose_partitions_get_records() {
 
     let client = Client::start(&[LEADER, FOLLOWER].map(|id| cluster.lab.broker(id)), &[("orders", 2)]);
     let answer = cluster.until("status", "leader-adds-followers");
-    assert!(operator::free_stuck_leader(&mut cluster.lab, &answer));
+    assert!(operator::free_stuck_leader(&mut cluster.lab, &answer, &[]));
     cluster
         .lab
         .until(&format!("gate brokers-migrated {}", cluster.flags), 0);

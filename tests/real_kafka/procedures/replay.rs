@@ -13,6 +13,7 @@ use crate::harness::answers::{ids, printed_acceptance};
 use crate::harness::client::Client;
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::{Lab, ZOOKEEPER_IDS};
+use crate::harness::operator::free_stuck_leader;
 use crate::harness::polling::require;
 use crate::harness::security::certificates::{Certificates, Form, STORE};
 use crate::harness::security::{clients, zookeeper};
@@ -345,7 +346,7 @@ impl Replay {
 
     /// The procedure continues after a refusal, so that Kafka shows whether the step works. [`Self::finish`] then fails.
     fn require_yes(&mut self, command: &str, step: Step, id: i32) {
-        let answer = self.ask(&format!("{command} --timeout 2m"), step, id);
+        let answer = self.ask_until_no_leader_is_stuck(&format!("{command} --timeout 2m"), step, id);
         if answer["exit_code"] != 0 {
             println!("{answer:#}");
             self.print_logs_of_exited_nodes();
@@ -361,6 +362,19 @@ impl Replay {
         ignored.extend((!self.justified_doubts.is_empty()).then_some("risk-accepted"));
         let warnings = warnings.into_iter().filter(|id| !ignored.contains(id));
         self.tally.warnings.extend(warnings.map(ToOwned::to_owned));
+    }
+
+    /// Kafka can leave leaders stuck when the controllers take over. The operator follows the advice, and asks again.
+    fn ask_until_no_leader_is_stuck(&mut self, command: &str, step: Step, id: i32) -> Value {
+        let config = [format!("--config={}", self.config().display())];
+        let mut answer = self.ask(command, step, id);
+        for _each_may_be_stuck in 0..self.brokers.len() {
+            if answer["exit_code"] != 2 || !free_stuck_leader(&mut self.lab, &answer, &config) {
+                break;
+            }
+            answer = self.ask(command, step, id);
+        }
+        answer
     }
 
     /// The folder of the cluster is gone by the time a refusal fails the test.

@@ -136,7 +136,7 @@ impl Rollback {
             "confirm-stop" if self.has_stopped_controllers => {
                 self.question = action.cautions().find_map(|it| it.next_question()).expect("a question");
             }
-            "restart-stuck-leader" => return free_stuck_leader(lab, answer),
+            "restart-stuck-leader" => return free_stuck_leader(lab, answer, &[]),
             "rewrite-partition-states" => {
                 tally::repair(action.id());
                 if partition_epochs::repair(lab, action) == Some(true) && !self.outcome.has_repaired_epochs {
