@@ -10,7 +10,12 @@ use crate::spent::{Spent, Summary, run};
 use crate::{CONFIG, Places};
 
 const ROUND_TRIP: Duration = Duration::from_millis(100);
-const QUESTIONS: [&str; 4] = ["stage brokers-migrated", "health", "gate restart 2", "gate finalized"];
+const QUESTIONS: [&str; 4] = [
+    "stage brokers-migrated",
+    "health",
+    "gate restart 2",
+    "gate finalized --soak 0",
+];
 
 pub(crate) fn table(places: &Places, repetitions: usize) -> String {
     let _cluster = places.start_cluster(3, None);
