@@ -9,7 +9,7 @@ import sys
 LOG = pathlib.Path(os.environ["HOME"]).parent / "events"
 events = LOG.read_text().splitlines() if LOG.exists() else []
 words = sys.argv[1:]
-only = next((word for word in words[1:3] if word.startswith("broker/")), None)
+only = next((word for word in words[1:3] if word.startswith("broker/") or word[0].isdigit()), None)
 restarted = [event.split()[1] for event in events if event.startswith("restart ")]
 
 
