@@ -95,6 +95,8 @@ pub struct Cluster {
     pub quorum: Quorum,
     /// `None` once the KRaft controllers have taken over.
     pub zookeeper_controller: Option<NodeId>,
+    /// How often a broker has started with ZooKeeper.
+    pub(crate) zookeeper_starts: usize,
     pub faults: Faults,
     pub life: Life,
     pub(crate) random: fastrand::Rng,
@@ -146,6 +148,7 @@ impl Cluster {
                 Broker::new(Mode::Zookeeper, endpoint, now.saturating_sub(UPTIME_MS)),
             )
         };
+        let brokers: BTreeMap<NodeId, Broker> = brokers.into_iter().map(broker).collect();
         let mut cluster = Self {
             version,
             cluster_id: random_cluster_id(&mut fastrand::Rng::with_seed(seed)),
@@ -153,7 +156,8 @@ impl Cluster {
             now,
             topics: Arc::default(),
             znodes: Arc::default(),
-            brokers: brokers.into_iter().map(broker).collect(),
+            zookeeper_starts: brokers.len(),
+            brokers,
             quorum: Quorum::new(controllers),
             zookeeper_controller: None,
             faults: Faults::default(),
@@ -234,6 +238,7 @@ impl Cluster {
                 restarts: broker.restarts + 1,
                 ..Broker::new(mode, endpoint, self.now)
             };
+            self.zookeeper_starts += usize::from(mode != Mode::Kraft);
         }
         self.zookeeper_controller.take_if(|controller| *controller == id);
     }

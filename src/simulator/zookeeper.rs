@@ -7,6 +7,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt, BufReader, BufWriter};
 
 use crate::kafka::protocol::REQUEST_LIMIT;
 use crate::kafka::stream::Stream;
+use crate::probe::snapshot::NodeId;
 use crate::simulator::cluster::Cluster;
 use crate::simulator::fault::Fault;
 use crate::simulator::types::MigrationState;
@@ -16,8 +17,7 @@ const GET_DATA: i32 = 4;
 const GET_CHILDREN: i32 = 8;
 const UNIMPLEMENTED: i32 = -6;
 const NO_NODE: i32 = -101;
-/// The size of a znode's statistics, in bytes. The simulator reports 0 for all of them, such as the version.
-const STAT_SIZE: usize = 68;
+const BROKER_IDS: &str = "/brokers/ids";
 
 /// `reply` returns the response to an operation on a path, or an error code.
 pub(crate) async fn serve<S: Stream>(stream: S, reply: impl Fn(i32, &str) -> Result<BytesMut, i32>) -> io::Result<()> {
@@ -62,13 +62,17 @@ fn topic_without_id(cluster: &Cluster, path: &str) -> Option<String> {
 pub(crate) fn reply(cluster: &Cluster, operation: i32, path: &str) -> Result<BytesMut, i32> {
     let mut body = BytesMut::new();
     match operation {
+        GET_DATA if path == BROKER_IDS => {
+            put_text(&mut body, "");
+            put_stat(&mut body, cluster.zookeeper_starts, registered(cluster).count());
+        }
         GET_DATA => {
             let data = topic_without_id(cluster, path)
                 .or_else(|| cluster.znodes.get(path).cloned())
                 .or_else(|| znode(cluster, path))
                 .ok_or(NO_NODE)?;
             put_text(&mut body, &data);
-            body.put_bytes(0, STAT_SIZE);
+            put_stat(&mut body, 0, 0);
         }
         GET_CHILDREN => {
             let prefix = format!("{path}/");
@@ -80,9 +84,8 @@ pub(crate) fn reply(cluster: &Cluster, operation: i32, path: &str) -> Result<Byt
                 .filter(|name| !name.contains('/'))
                 .map(ToOwned::to_owned)
                 .collect();
-            if path == "/brokers/ids" {
-                let registered = cluster.brokers.keys().filter(|id| cluster.has_session(**id));
-                children.extend(registered.map(ToString::to_string));
+            if path == BROKER_IDS {
+                children.extend(registered(cluster).map(|id| id.to_string()));
             }
             body.put_i32(
                 i32::try_from(children.len())
@@ -97,6 +100,21 @@ pub(crate) fn reply(cluster: &Cluster, operation: i32, path: &str) -> Result<Byt
         _ => return Err(UNIMPLEMENTED),
     }
     Ok(body)
+}
+
+fn registered(cluster: &Cluster) -> impl Iterator<Item = NodeId> {
+    cluster.brokers.keys().copied().filter(|id| cluster.has_session(*id))
+}
+
+/// The statistics of a znode. Only the counts of its children aren't 0.
+fn put_stat(buffer: &mut BytesMut, children_created: usize, children: usize) {
+    let number = |count: usize| i32::try_from(count).unwrap_or(i32::MAX);
+    let children_deleted = children_created.saturating_sub(children);
+    buffer.put_bytes(0, 36); // Transactions, times and version
+    buffer.put_i32(number(children_created + children_deleted));
+    buffer.put_bytes(0, 16); // Version of the ACL, owner and length
+    buffer.put_i32(number(children));
+    buffer.put_i64(0); // Transaction of the last child
 }
 
 fn put_text(buffer: &mut BytesMut, text: &str) {

@@ -133,7 +133,7 @@ mod verdicts {
         mod one_node;
         mod reruns;
         mod several_nodes;
-        mod step_by_start;
+        pub(crate) mod step_by_start;
         mod stopped_node;
         mod unattended_start;
     }

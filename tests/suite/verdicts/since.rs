@@ -13,12 +13,12 @@ use kraft_check::questions::migration::soak::SoakPeriod;
 use kraft_check::questions::migration::status::status_with;
 use kraft_check::questions::since::changes;
 use kraft_check::report::{Report, Verdict};
-use kraft_check::simulator::{Cluster, Mode};
-use support::simulated::situations::{self, Addresses, clusters};
+use kraft_check::simulator::Mode;
 
 use crate::harness::acceptance::{assert_needs_acceptance, printed_acceptances};
 use crate::harness::worded::Worded;
 use crate::verdicts::migration::gates::snapshot;
+use crate::verdicts::restart::step_by_start::{in_phase, observe};
 
 const HOUR_MS: u64 = 3_600_000;
 const THREE_DAYS: Duration = Duration::from_hours(72);
@@ -92,15 +92,7 @@ async fn the_gate_opens_after_the_pause() {
 
 #[tokio::test(start_paused = true)]
 async fn snapshot_from_before_a_rollback_blocks() {
-    let (_, mut cluster) = clusters()
-        .into_iter()
-        .find(|(id, _)| id == "broker-3-on-kraft")
-        .expect("a phase");
-    let observe = async |cluster: &Cluster| {
-        situations::snapshot(cluster, Addresses::All, None)
-            .await
-            .expect("a snapshot")
-    };
+    let mut cluster = in_phase("broker-3-on-kraft");
     let proof = observe(&cluster).await;
     for mode in [Mode::Migration, Mode::Kraft] {
         cluster.restart_broker(1, mode);
@@ -111,6 +103,28 @@ async fn snapshot_from_before_a_rollback_blocks() {
         (answer.verdict_word(), &answer.actions[0].commands),
         ("blocked", &vec![renewal()])
     );
+}
+
+/// Controllers take a snapshot of their log every hour, so this is how a soak period usually ends.
+#[tokio::test(start_paused = true)]
+async fn zookeeper_shows_a_return_that_the_metadata_log_has_forgotten() {
+    for (modes, verdict) in [
+        (&[Mode::Kraft][..], "open"),
+        (&[Mode::Migration, Mode::Kraft], "blocked"),
+    ] {
+        let mut cluster = in_phase("broker-3-on-kraft");
+        let proof = observe(&cluster).await;
+        for mode in modes {
+            cluster.restart_broker(1, *mode);
+            cluster.advance(20_000);
+        }
+        cluster.advance(120_000);
+        let current = observe(&cluster).await;
+        let [then, now] = [&proof, &current].map(|it| logs(&mut it.clone()).next().expect("a log").snapshot_end);
+        assert!(now > then, "the log has no new snapshot");
+        let answer = soak(&current, &proof, Duration::ZERO).expect("the right cluster");
+        assert_eq!(answer.verdict_word(), verdict, "{}", answer.summary);
+    }
 }
 
 #[tokio::test(start_paused = true)]

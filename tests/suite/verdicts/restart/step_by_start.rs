@@ -37,11 +37,11 @@ const STEPS: [(&str, &Stage, &str); 3] = [
     ("broker-2-on-kraft", STAGES[2], KRAFT),
 ];
 
-pub(super) fn in_phase(phase: &str) -> Cluster {
+pub(crate) fn in_phase(phase: &str) -> Cluster {
     clusters().into_iter().find(|(id, _)| id == phase).expect("a phase").1
 }
 
-pub(super) async fn observe(cluster: &Cluster) -> Snapshot {
+pub(crate) async fn observe(cluster: &Cluster) -> Snapshot {
     snapshot(cluster, Addresses::All, None).await.expect("a snapshot")
 }
 
