@@ -11,8 +11,9 @@ use crate::harness::answers::ids;
 use crate::harness::ask::admin::{Owner, configure};
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::Lab;
+use crate::harness::operator::await_dual_write;
 use crate::harness::polling::require;
-use crate::harness::two_brokers::{BROKERS, CONTROLLER, TwoBrokers};
+use crate::harness::two_brokers::{BROKERS, CONTROLLER, TwoBrokers, await_problem};
 use crate::harness::{ask, binary};
 use crate::rollback::takeovers::{create_filled_topic, has_records};
 
@@ -168,6 +169,24 @@ fn remove_fields(value: &mut Value, names: &[&str]) {
         Value::Array(items) => items.iter_mut().for_each(|item| remove_fields(item, names)),
         _ => {}
     }
+}
+
+#[test]
+#[ignore = "needs a cluster, so only the release tier runs it"]
+fn soak_proof_outlasts_a_snapshot_of_the_metadata_log() {
+    let mut cluster = TwoBrokers::on_zookeeper("long-soak");
+    cluster.provision(&[CONTROLLER], "metadata.log.max.snapshot.interval.ms=3000");
+    cluster.enter_migration_mode();
+    await_dual_write(&mut cluster.lab, "");
+    cluster.move_to_kraft(&BROKERS);
+    let [proof, old_proof] = ["soak.json", "old.json"].map(|name| cluster.lab.folder().join(name));
+    let gate = |proof: &Path| format!("gate finalized --soak 1s --since {}", proof.display());
+    cluster.lab.until(&format!("status --snapshot {}", proof.display()), 0);
+
+    // Without the data of ZooKeeper, the doubt shows that the log no longer reaches back.
+    save_in_format_10(&proof, &old_proof);
+    await_problem(&cluster.lab, &gate(&old_proof), "soak-attempt-not-checked");
+    cluster.lab.until(&gate(&proof), 0);
 }
 
 #[test]
