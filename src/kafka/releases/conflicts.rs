@@ -2,6 +2,9 @@
 //! the coordinators, Kafka 3.9 to 4.4). `rules/server_file/validity.rs` has the rules about listeners and roles that
 //! all releases share.
 
+use std::collections::BTreeSet;
+use std::sync::LazyLock;
+
 use crate::kafka::releases::{Minor, Order, is_removed, orders};
 use crate::kafka::server_properties::settings::{
     CONTROL_PLANE_LISTENER, CONTROLLER_LISTENERS, INTER_BROKER_LISTENER, Mode, Settings,
@@ -98,7 +101,12 @@ pub(crate) fn conflicts(settings: &Settings, release: Minor) -> Vec<Conflict> {
 
 /// Whether a rule that is new after Kafka 3.9 reads this setting.
 pub(super) fn is_compared(name: &str) -> bool {
-    name == AUTO_JOIN || all_orders(super::newest()).any(|it| [it.low.0, it.high.0].contains(&name))
+    // A probe asks this for every line of every node.
+    static NAMES: LazyLock<BTreeSet<&str>> = LazyLock::new(|| {
+        let of_orders = all_orders(super::newest()).flat_map(|it| [it.low.0, it.high.0]);
+        of_orders.chain([AUTO_JOIN]).collect()
+    });
+    NAMES.contains(name)
 }
 
 fn all_orders(release: Minor) -> impl Iterator<Item = &'static Order> {
