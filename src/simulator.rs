@@ -4,6 +4,7 @@
 pub mod clients;
 pub mod cluster;
 pub mod content;
+mod divergence;
 pub mod fault;
 pub mod fetch;
 pub mod life;

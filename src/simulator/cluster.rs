@@ -454,6 +454,7 @@ impl Cluster {
             self.quorum.register_controllers(&self.faults);
         }
         self.migrate_metadata();
+        self.diverge();
         let has_quorum_metadata = |id| {
             self.metadata_cache(id)
                 .is_some_and(|it| it.source == MetadataSource::Quorum)

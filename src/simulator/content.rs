@@ -27,12 +27,6 @@ pub(crate) fn removal(topic: &Topic) -> Record {
 /// The records of a topic. Their fields are in the order of `TopicRecord.json`, `PartitionRecord.json` and
 /// `ConfigRecord.json`, in version 0.
 pub(crate) fn records(topic: &Topic) -> Vec<Record> {
-    let record = |key, write: &dyn Fn(&mut Vec<u8>)| {
-        let mut fields = Vec::new();
-        write(&mut fields);
-        fields.push(0); // Tagged fields
-        Record::Content(key, fields)
-    };
     let mut records = vec![record(TOPIC, &|fields| {
         text(fields, topic.name);
         fields.extend(topic_id(topic.name));
@@ -56,15 +50,24 @@ pub(crate) fn records(topic: &Topic) -> Vec<Record> {
             );
         })
     }));
-    records.extend(own_min_isr(topic).map(|value| {
-        record(CONFIG, &|fields| {
-            fields.push(TOPIC_RESOURCE.cast_unsigned());
-            for word in [topic.name, MIN_ISR, &value] {
-                text(fields, word);
-            }
-        })
-    }));
+    records.extend(own_min_isr(topic).map(|value| setting(topic.name, MIN_ISR, &value)));
     records
+}
+
+pub(crate) fn setting(topic: &str, name: &str, value: &str) -> Record {
+    record(CONFIG, &|fields| {
+        fields.push(TOPIC_RESOURCE.cast_unsigned());
+        for word in [topic, name, value] {
+            text(fields, word);
+        }
+    })
+}
+
+fn record(key: u32, write: &dyn Fn(&mut Vec<u8>)) -> Record {
+    let mut fields = Vec::new();
+    write(&mut fields);
+    fields.push(0); // Tagged fields
+    Record::Content(key, fields)
 }
 
 pub(crate) fn znodes(topics: &[Topic]) -> Znodes {

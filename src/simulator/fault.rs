@@ -82,6 +82,10 @@ pub enum Fault {
     OtherTopicId,
     /// The znode of the first topic has no id.
     TopicIdLost,
+    LongRetentionInZookeeper,
+    ShortRetentionInZookeeper,
+    ShortRetentionInKraft,
+    AclInZookeeper,
     /// The node stops only in the held phase, because a broker that is down earlier prevents the migration.
     Down,
 }
@@ -101,7 +105,7 @@ const DRIP: Duration = Duration::from_millis(10);
 
 impl Fault {
     /// Each fault with the nodes that can have it, and what such a node does.
-    pub const ALL: [(Self, FaultTarget, &'static str); 53] = [
+    pub const ALL: [(Self, FaultTarget, &'static str); 57] = [
         (
             Self::Refuse,
             Any,
@@ -281,6 +285,26 @@ impl Fault {
             Self::TopicIdLost,
             Brokers,
             "has a topic whose id an old tool has dropped from ZooKeeper",
+        ),
+        (
+            Self::LongRetentionInZookeeper,
+            Brokers,
+            "has a topic whose unlimited retention only ZooKeeper has",
+        ),
+        (
+            Self::ShortRetentionInZookeeper,
+            Brokers,
+            "has a topic whose retention of one hour only ZooKeeper has",
+        ),
+        (
+            Self::ShortRetentionInKraft,
+            Brokers,
+            "has a topic whose retention of one hour only KRaft has",
+        ),
+        (
+            Self::AclInZookeeper,
+            Brokers,
+            "has a topic with an ACL that only ZooKeeper has",
         ),
         (
             Self::Down,

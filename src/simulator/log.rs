@@ -51,6 +51,10 @@ impl Log {
         self.batches.push(batch);
     }
 
+    pub(crate) fn contains(&self, record: &Record) -> bool {
+        self.batches.iter().any(|batch| batch.records.contains(record))
+    }
+
     pub(crate) fn image_at(&self, end: i64) -> Image {
         let mut image = Image::default();
         self.batches

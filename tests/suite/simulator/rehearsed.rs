@@ -525,7 +525,7 @@ const FAULTS: [(&str, &str, &str, &str); 31] = [
 ];
 
 /// Faults that no stage checks for.
-const DEEPER: [&str; 23] = [
+const DEEPER: [&str; 27] = [
     "2=fenced",
     "4=reassigning",
     "4=under-replicated",
@@ -546,6 +546,10 @@ const DEEPER: [&str; 23] = [
     "3003=other-address",
     "1=other-topic-id",
     "1=topic-id-lost",
+    "1=long-retention-in-zookeeper",
+    "1=short-retention-in-zookeeper",
+    "1=short-retention-in-kraft",
+    "1=acl-in-zookeeper",
     // These need a dynamic quorum.
     "3001=no-static-list",
     "3002=not-added",
