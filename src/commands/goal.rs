@@ -380,7 +380,19 @@ impl Goal {
         }
     }
 
-    pub(crate) fn content(&self) -> ContentPlan {
+    /// Adds what this question reads of the nodes to `plan`.
+    pub fn plan(&self, plan: &Plan) -> Plan {
+        let interruptions = self.is_about_stop();
+        Plan {
+            interruptions,
+            all_settings: interruptions || self.is_gate(),
+            topic_ids: self.is_gate(),
+            leaving: self.leaving_broker(),
+            ..plan.clone()
+        }
+    }
+
+    pub fn content(&self) -> ContentPlan {
         let of_since = if self.since.is_some() {
             ContentPlan::Always
         } else {

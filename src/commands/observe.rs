@@ -253,14 +253,7 @@ pub(super) async fn snapshot_for(
             return Ok(snapshot);
         }
     }
-    let interruptions = goal.is_about_stop();
-    let plan = Plan {
-        interruptions,
-        all_settings: interruptions || goal.is_gate(),
-        topic_ids: goal.is_gate(),
-        leaving: goal.leaving_broker(),
-        ..plan.clone()
-    };
+    let plan = goal.plan(plan);
     let first = probe_once(network, &plan, expected, deadline).await;
     let is_answer = purpose == Purpose::Answer || !is_content_due(goal, &goal.judge(&first)?);
     // A gate always probes twice, because the operator acts on it, and the first probe can miss a very recent restart.

@@ -1,10 +1,6 @@
 //! Tests a check together with its acceptance.
 
-use std::collections::BTreeSet;
-
-use kraft_check::cli::values;
 use kraft_check::probe::snapshot::{Snapshot, Waiver};
-use kraft_check::render::{Format, Style, render};
 use kraft_check::report::{FindingStatus, Report, Verdict};
 use strum::IntoEnumIterator;
 
@@ -20,23 +16,6 @@ pub(crate) const OF_RELEASES: [Waiver; 5] = [
 pub(crate) fn accepting(mut snapshot: Snapshot, waivers: impl IntoIterator<Item = Waiver>) -> Snapshot {
     snapshot.expected.accepted.extend(waivers);
     snapshot
-}
-
-/// Every value that follows `--accept` in the text for people.
-pub(crate) fn printed_acceptances(report: &Report) -> BTreeSet<Waiver> {
-    let actions = Report {
-        warnings: Vec::new(),
-        ..report.clone()
-    };
-    let text = render(&actions, Format::Human, Style::default(), &[]);
-    let lists = text
-        .split("--accept")
-        .skip(1)
-        .filter_map(|rest| rest.get(1..)?.split_whitespace().next());
-    lists
-        .flat_map(|list| list.trim_end_matches('.').split(','))
-        .filter_map(|text| values::waiver(text).ok())
-        .collect()
 }
 
 /// The checks that have failed or are unknown.

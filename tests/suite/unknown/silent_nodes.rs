@@ -15,7 +15,7 @@ use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::{Cluster, Fault, FaultTarget, NodeFault, SharedCluster, Version, phases};
 use support::random::{all_or_some, sample};
 use support::simulated::limited::{Failure, Hidden};
-use support::simulated::{BEGIN_MS, Fate, Simulated, content_plan, endpoint, two_probes};
+use support::simulated::{BEGIN_MS, Fate, Simulated, endpoint, health_plan, two_probes};
 
 use crate::harness::gates::{gate, rollback};
 use crate::unknown::hidden::{Question, questions};
@@ -104,7 +104,7 @@ fn faulty_cluster(version: Version, faults: &[NodeFault]) -> SharedCluster {
 }
 
 fn plan(with_pages: bool) -> Plan {
-    content_plan(&BROKERS.into(), &CONTROLLERS.into(), with_pages)
+    health_plan(&BROKERS.into(), &CONTROLLERS.into(), with_pages)
 }
 
 async fn observe(cluster: &SharedCluster, plan: &Plan) -> Snapshot {

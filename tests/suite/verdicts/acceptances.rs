@@ -11,10 +11,10 @@ use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::{FindingStatus, Report, Verdict};
 use kraft_check::simulator::{Cluster, Fault};
 use strum::IntoEnumIterator;
+use support::answers::printed_acceptances;
 use support::random::sample;
 use support::simulated::situations::{Addresses, BROKERS, CONTROLLERS, clusters, happen, snapshot};
 
-use crate::harness::acceptance::printed_acceptances;
 use crate::harness::gates::{gate, restart, rollback};
 use crate::harness::truth::keeps_up;
 use crate::unknown::hidden::{Question, every_fault, questions};

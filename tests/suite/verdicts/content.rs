@@ -23,7 +23,7 @@ use kraft_check::simulator::content::Znodes;
 use kraft_check::simulator::{SharedCluster, Version, phases};
 use serde_json::Value;
 use support::answers::RULES;
-use support::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
+use support::simulated::{Fate, Simulated, cluster, health_plan, two_probes};
 
 use crate::harness::acceptance::accepting;
 use crate::harness::gates::{gate, rollback};
@@ -53,7 +53,7 @@ fn network(phase: &str, edit: impl FnOnce(&mut Znodes)) -> Arc<ConnectionPool> {
 fn plan(content: ContentPlan) -> Plan {
     Plan {
         content,
-        ..content_plan(&BROKERS.into(), &CONTROLLERS.into(), false)
+        ..health_plan(&BROKERS.into(), &CONTROLLERS.into(), false)
     }
 }
 

@@ -14,8 +14,9 @@ use kraft_check::questions::migration::status::status_with;
 use kraft_check::questions::since::changes;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::Mode;
+use support::answers::printed_acceptances;
 
-use crate::harness::acceptance::{assert_needs_acceptance, printed_acceptances};
+use crate::harness::acceptance::assert_needs_acceptance;
 use crate::harness::worded::Worded;
 use crate::verdicts::migration::gates::snapshot;
 use crate::verdicts::restart::step_by_start::{in_phase, observe};

@@ -20,7 +20,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 use support::ports::async_listener;
-use support::simulated::{cluster, content_plan, plan, refused};
+use support::simulated::{cluster, health_plan, plan, refused};
 
 use tokio::io::duplex;
 use tokio::time::{Instant, sleep};
@@ -459,7 +459,7 @@ async fn reused_connection_is_authenticated_until_session_expiry() {
 
 #[tokio::test(start_paused = true)]
 async fn one_connection_per_node_serves_a_whole_probe() {
-    let plan = content_plan(&(1..=5).collect(), &CONTROLLERS.into(), true);
+    let plan = health_plan(&(1..=5).collect(), &CONTROLLERS.into(), true);
     let (probe, guard) = seen(
         Guarded::all(
             SharedCluster::new(on_kraft(&[])),

@@ -24,7 +24,7 @@ use kraft_check::questions::wait::Rules;
 use kraft_check::simulator::{Cluster, Fault, Mode, SharedCluster, answer};
 use support::answers::RULES;
 use support::recordings::{Frames, recorded_frames};
-use support::simulated::{content_plan, plan, refused};
+use support::simulated::{health_plan, plan, refused};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
 use tokio::time::Instant;
 
@@ -440,7 +440,7 @@ async fn a_wait_for_a_closed_gate_probes_twice_in_each_round() {
     let (brokers, controllers) = all();
     let mut waiter = waiter(
         goal,
-        content_plan(&brokers, &controllers, false),
+        health_plan(&brokers, &controllers, false),
         Expected::default(),
         Rules {
             timeout: Duration::from_mins(1),
@@ -467,7 +467,7 @@ fn all() -> (BTreeSet<NodeId>, BTreeSet<NodeId>) {
 /// The nodes that receive the additional requests for `health`.
 async fn nodes_asked_for_health(cluster: Cluster) -> [Vec<NodeId>; 3] {
     let (brokers, controllers) = all();
-    let asked = count_requests(&content_plan(&brokers, &controllers, true), cluster).await;
+    let asked = count_requests(&health_plan(&brokers, &controllers, true), cluster).await;
     let content = ["topics", "reassignments", "min.insync.replicas"];
     assert!(
         asked
@@ -540,11 +540,11 @@ async fn topic_configs_are_requested_only_if_replicas_are_out_of_sync() {
 #[tokio::test(start_paused = true)]
 async fn broker_metrics_are_requested_only_by_health_if_configured() {
     let (brokers, controllers) = all();
-    let given = count_requests(&content_plan(&brokers, &controllers, true), on_kraft(&[])).await;
+    let given = count_requests(&health_plan(&brokers, &controllers, true), on_kraft(&[])).await;
     assert_eq!(of(&given, "page"), FIVE.into_iter().chain(QUORUM).collect::<Vec<_>>());
     let not_given = Plan {
         broker_metrics_url: None,
-        ..content_plan(&brokers, &controllers, true)
+        ..health_plan(&brokers, &controllers, true)
     };
     assert_eq!(of(&count_requests(&not_given, on_kraft(&[])).await, "page"), QUORUM);
     for cluster in [

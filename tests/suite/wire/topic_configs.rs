@@ -22,7 +22,7 @@ use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::{Cluster, Mode, SharedCluster, Version, answer, phases, serve_zookeeper};
-use support::simulated::{cluster, content_plan, two_probes};
+use support::simulated::{cluster, health_plan, two_probes};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
 
 use crate::harness::gates::{gate, restart};
@@ -160,7 +160,7 @@ async fn probe_in_a_loop(cluster: Cluster, zookeeper: Zookeeper) -> (Snapshot, u
     let plan = Plan {
         depth: Depth::Upgrade,
         interruptions: true,
-        ..content_plan(&BROKERS.into(), &[].into(), false)
+        ..health_plan(&BROKERS.into(), &[].into(), false)
     };
     for _ in 0..4 {
         two_probes(&pool, &plan, &Expected::default()).await;

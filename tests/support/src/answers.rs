@@ -2,13 +2,16 @@
 
 use std::time::Duration;
 
+use kraft_check::cli::values;
 use kraft_check::kafka::ErrorKind;
 use kraft_check::probe::snapshot::{
     ApiVersions, ClusterCheck, Depth, Endpoint, Error, Expected, Features, Listener, Metadata, MetadataLog, Metrics,
     MetricsOwner, Node, NodeId, NodeKind, Probe, Quorum, QuorumInfo, Registration, Replica, Response, Sample, Scrape,
-    Snapshot, StateRecord, Timestamp,
+    Snapshot, StateRecord, Timestamp, Waiver,
 };
 use kraft_check::questions::wait::Rules;
+use kraft_check::render::{Format, Style, render};
+use kraft_check::report::Report;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The leader's clock, in milliseconds.
@@ -268,3 +271,20 @@ pub const RULES: Rules = Rules {
     slow_after: None,
     slow_repeat: None,
 };
+
+/// Every value that follows `--accept` in the text for people.
+pub fn printed_acceptances(report: &Report) -> BTreeSet<Waiver> {
+    let actions = Report {
+        warnings: Vec::new(),
+        ..report.clone()
+    };
+    let text = render(&actions, Format::Human, Style::default(), &[]);
+    let lists = text
+        .split("--accept")
+        .skip(1)
+        .filter_map(|rest| rest.get(1..)?.split_whitespace().next());
+    lists
+        .flat_map(|list| list.trim_end_matches('.').split(','))
+        .filter_map(|text| values::waiver(text).ok())
+        .collect()
+}

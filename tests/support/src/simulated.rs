@@ -1,5 +1,6 @@
 //! An in-memory network of simulated nodes. It works with Tokio's paused clock and can inject network faults.
 
+pub mod hosts;
 pub mod limited;
 pub mod situations;
 
@@ -246,7 +247,7 @@ pub fn plan(brokers: &BTreeSet<NodeId>, controllers: &BTreeSet<NodeId>, with_pag
 }
 
 /// The plan for `health`, which includes the brokers' metrics endpoints.
-pub fn content_plan(brokers: &BTreeSet<NodeId>, controllers: &BTreeSet<NodeId>, with_pages: bool) -> Plan {
+pub fn health_plan(brokers: &BTreeSet<NodeId>, controllers: &BTreeSet<NodeId>, with_pages: bool) -> Plan {
     let broker_metrics_url = with_pages.then(|| UrlTemplate("http://simulated.example/{id}".to_owned()));
     Plan {
         depth: Depth::Health,

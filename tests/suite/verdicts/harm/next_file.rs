@@ -9,8 +9,9 @@ use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::Fault;
 use strum::IntoEnumIterator;
+use support::answers::printed_acceptances;
 
-use crate::harness::acceptance::{accepting, closing_checks, printed_acceptances};
+use crate::harness::acceptance::{accepting, closing_checks};
 use crate::harness::gates::{gate, restart, rollback};
 use crate::harness::next_file::{trial, with_file};
 use crate::verdicts::migration::gates::snapshot;

@@ -17,7 +17,7 @@ use kraft_check::report::exit::{for_plugin, for_report};
 use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::{Cluster, Fault, NodeFault, SharedCluster, Topic};
 use support::simulated::situations::{BROKERS, CONTROLLERS, clusters};
-use support::simulated::{Fate, Simulated, content_plan, two_probes};
+use support::simulated::{Fate, Simulated, health_plan, two_probes};
 
 use crate::harness::gates::{gate, restart};
 use crate::unknown::hidden::questions;
@@ -46,7 +46,7 @@ async fn observe(cluster: &Cluster) -> (Snapshot, u64) {
         interruptions: true,
         topic_ids: true,
         content: ContentPlan::Always,
-        ..content_plan(&BROKERS.into(), &CONTROLLERS.into(), true)
+        ..health_plan(&BROKERS.into(), &CONTROLLERS.into(), true)
     };
     let expected = Expected {
         brokers: Some(BROKERS.into()),

@@ -15,7 +15,7 @@ use kraft_check::report::exit::{COMPLETE, DENIED, NOT_YET, UNKNOWN, for_report};
 use kraft_check::report::{FindingStatus, Report, Verdict};
 use kraft_check::simulator::{Broker, Cluster, Fault, Mode, NodeFault, SharedCluster, Version, phases};
 use support::random::all_or_some;
-use support::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
+use support::simulated::{Fate, Simulated, cluster, health_plan, two_probes};
 use tokio::time::Instant;
 
 use crate::simulator::partitions::{SETTLE_MS, five, leader, migrated_metadata, on_kraft};
@@ -25,7 +25,7 @@ pub(crate) const QUORUM: [NodeId; 3] = [3001, 3002, 3003];
 
 fn plan_and_expected(brokers: &[NodeId], controllers: &[NodeId]) -> (Plan, Expected) {
     let ids = |ids: &[NodeId]| ids.iter().copied().collect::<BTreeSet<_>>();
-    let plan = content_plan(&ids(brokers), &ids(controllers), true);
+    let plan = health_plan(&ids(brokers), &ids(controllers), true);
     let controllers = (!controllers.is_empty()).then(|| ids(controllers));
     (
         plan,

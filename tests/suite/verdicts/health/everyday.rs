@@ -12,7 +12,7 @@ use kraft_check::questions::migration::status::status;
 use kraft_check::report::action::Action;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::{Fault, SharedCluster, Version};
-use support::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
+use support::simulated::{Fate, Simulated, cluster, health_plan, two_probes};
 
 use crate::harness::gates::{restart, upgrade};
 use crate::harness::worded::{Worded, conditional_commands};
@@ -127,7 +127,7 @@ async fn stopped_broker_on_zookeeper_is_found_by_its_replicas() {
     let mut cluster = cluster(Version::V3_9, 3, 0, 1);
     cluster.stop(3);
     cluster.advance(60_000);
-    let plan = content_plan(&[1, 2].into(), &[].into(), false);
+    let plan = health_plan(&[1, 2].into(), &[].into(), false);
     let network = Simulated::new(SharedCluster::new(cluster), Box::new(|| Fate::Calm));
     let snapshot = two_probes(&Arc::new(ConnectionPool::new(network)), &plan, &Expected::default()).await;
     for report in [status(&snapshot, None), health(&snapshot)] {
@@ -215,7 +215,7 @@ fn a_container_checks_only_its_own_node() {
 
 #[test]
 fn plan_of_one_node_needs_its_address() {
-    let mut plan = content_plan(&[1, 2].into(), &[3001].into(), true);
+    let mut plan = health_plan(&[1, 2].into(), &[3001].into(), true);
     let of = |plan: &Plan, kind, id| {
         plan.of_node(kind, id)
             .map(|plan| (plan.brokers.len(), plan.controllers.len()))

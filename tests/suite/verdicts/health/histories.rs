@@ -15,7 +15,7 @@ use kraft_check::questions::second_probe::confirmation_delay;
 use kraft_check::report::{FindingStatus, Report, Verdict};
 use kraft_check::simulator::{Cluster, Fault, FaultTarget, Faults, NodeFault, STEP_MS, SharedCluster, Version};
 use support::random::number;
-use support::simulated::{Simulated, Storm, cluster, content_plan, probe_at};
+use support::simulated::{Simulated, Storm, cluster, health_plan, probe_at};
 use tokio::time::sleep;
 
 use crate::harness::health_truth::{Watched, fetches, has_no_topics, healthy, is_any_fenced};
@@ -72,7 +72,7 @@ impl History {
         let with_quorum = random.u8(0..8) > 0;
         let brokers: BTreeSet<NodeId> = (1..=brokers).collect();
         let controllers: BTreeSet<NodeId> = (3001..=3000 + controllers).filter(|_| with_quorum).collect();
-        let plan = content_plan(&brokers, &controllers, random.u8(0..5) > 0);
+        let plan = health_plan(&brokers, &controllers, random.u8(0..5) > 0);
         let declared = random.u8(0..4) > 0;
         let expected = Expected {
             brokers: declared.then_some(brokers),

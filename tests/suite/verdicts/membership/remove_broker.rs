@@ -12,7 +12,7 @@ use kraft_check::questions::membership::remove_broker::GATE;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::{Cluster, Fault, NodeFault, SharedCluster, Version, phases};
 use serde_json::Value;
-use support::simulated::{Fate, Simulated, cluster, content_plan, endpoint, two_probes};
+use support::simulated::{Fate, Simulated, cluster, endpoint, health_plan, two_probes};
 
 use crate::harness::acceptance::closing_checks;
 use crate::harness::gates::{membership, restart};
@@ -42,7 +42,7 @@ async fn in_phase(last: &str, brokers: NodeId, leaving: NodeId, change: impl FnO
     cluster.advance(15_000);
     let plan = Plan {
         leaving: Some(leaving),
-        ..content_plan(&brokers.into_iter().collect(), &CONTROLLERS.into(), true)
+        ..health_plan(&brokers.into_iter().collect(), &CONTROLLERS.into(), true)
     };
     let network = Simulated::new(SharedCluster::new(cluster), Box::new(|| Fate::Calm));
     two_probes(&Arc::new(ConnectionPool::new(network)), &plan, &Expected::default()).await

@@ -22,7 +22,7 @@ use kraft_check::report::{FindingStatus, Report, Verdict};
 use kraft_check::rules::quorum::releases::UpgradeLimit;
 use kraft_check::simulator::{Cluster, SharedCluster, Version, phases};
 use support::recordings::snapshots;
-use support::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
+use support::simulated::{Fate, Simulated, cluster, health_plan, two_probes};
 
 use crate::harness::acceptance::{OF_RELEASES, assert_needs_acceptance, closing_checks};
 use crate::harness::gates::{gate, restart};
@@ -45,7 +45,7 @@ async fn snapshot_with(phase: &str, has_metrics: bool) -> Snapshot {
         }
     }
     let network = Simulated::new(SharedCluster::new(cluster), Box::new(|| Fate::Calm));
-    let plan = content_plan(&BROKERS.into(), &CONTROLLERS.into(), has_metrics);
+    let plan = health_plan(&BROKERS.into(), &CONTROLLERS.into(), has_metrics);
     let expected = Expected {
         brokers: Some(BROKERS.into()),
         ..Expected::default()

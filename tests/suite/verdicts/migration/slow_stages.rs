@@ -9,7 +9,7 @@ use kraft_check::probe::snapshot::{Expected, MetadataLog, Snapshot};
 use kraft_check::questions::migration::slow_stage::SLOW_STAGE;
 use kraft_check::questions::migration::status::status;
 use kraft_check::simulator::{Cluster, Mode, SharedCluster};
-use support::simulated::{Fate, Simulated, content_plan, two_probes};
+use support::simulated::{Fate, Simulated, health_plan, two_probes};
 
 use crate::simulator::partitions::restart;
 use crate::verdicts::health::cluster::{FIVE, QUORUM, on_zookeeper};
@@ -25,7 +25,7 @@ fn paused() -> Cluster {
 async fn probe_twice(cluster: Cluster, registration_time: bool) -> Snapshot {
     let plan = Plan {
         registration_time,
-        ..content_plan(&FIVE.into(), &QUORUM.into(), false)
+        ..health_plan(&FIVE.into(), &QUORUM.into(), false)
     };
     let network = Simulated::new(SharedCluster::new(cluster), Box::new(|| Fate::Calm));
     two_probes(&Arc::new(ConnectionPool::new(network)), &plan, &Expected::default()).await

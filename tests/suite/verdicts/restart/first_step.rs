@@ -12,12 +12,12 @@ use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::{Cluster, Fault, SharedCluster, Version};
 use support::simulated::situations::{BROKERS, happen};
-use support::simulated::{Fate, Simulated, cluster, content_plan, endpoint, two_probes};
+use support::simulated::{Fate, Simulated, cluster, endpoint, health_plan, two_probes};
 
 use crate::harness::acceptance::closing_checks;
 use crate::harness::gates::gate;
 use crate::harness::next_file::trial;
-use crate::verdicts::restart::reruns::on_host;
+use support::simulated::hosts::on_host;
 
 /// The other controllers have never started, so the metadata log doesn't know their release.
 fn with_started(size: NodeId, started: &[NodeId]) -> Cluster {
@@ -31,7 +31,7 @@ fn with_started(size: NodeId, started: &[NodeId]) -> Cluster {
 async fn observe(cluster: &Cluster) -> Snapshot {
     let controllers: BTreeSet<NodeId> = cluster.quorum.controllers.keys().copied().collect();
     let network = Simulated::new(SharedCluster::new(cluster.clone()), Box::new(|| Fate::Calm));
-    let plan = content_plan(&BROKERS.into(), &controllers, false);
+    let plan = health_plan(&BROKERS.into(), &controllers, false);
     two_probes(&Arc::new(ConnectionPool::new(network)), &plan, &Expected::default()).await
 }
 

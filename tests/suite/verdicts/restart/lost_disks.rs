@@ -16,16 +16,17 @@ use kraft_check::render::{Format, Style, render};
 use kraft_check::report::{Report, UnattendedStart, Verdict};
 use kraft_check::simulator::topics::Partition;
 use kraft_check::simulator::{Cluster, Mode};
+use support::answers::printed_acceptances;
 use support::simulated::situations::{BROKERS, CONTROLLERS, clusters};
 
-use crate::harness::acceptance::{accepting, assert_needs_acceptance, printed_acceptances};
+use crate::harness::acceptance::{accepting, assert_needs_acceptance};
 use crate::harness::gates::{gate, restart, rollback};
 use crate::harness::next_file::trial;
 use crate::harness::worded::{Worded, conditional_commands};
 use crate::verdicts::migration::histories::try_random;
-use crate::verdicts::restart::reruns::{meta_properties, on_host, partitions, subject};
 use crate::verdicts::restart::step_by_start::{in_phase, observe};
 use crate::verdicts::upgrade::to_kafka_4::nodes;
+use support::simulated::hosts::{meta_properties, on_host, partitions, subject};
 
 /// Outages in a full run.
 const OUTAGES: u32 = 6_000;

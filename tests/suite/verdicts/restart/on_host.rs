@@ -21,9 +21,9 @@ use crate::harness::gates::{gate, restart, rollback};
 use crate::harness::next_file::{trial, with_file};
 use crate::verdicts::migration::gates::snapshot;
 use crate::verdicts::migration::refusals::{FLAG, OF_BROKER, QUORUM, host};
-use crate::verdicts::restart::reruns;
 use crate::verdicts::restart::step_by_start::{in_phase, observe};
 use crate::verdicts::upgrade::to_kafka_4::{self, nodes, problems, set};
+use support::simulated::hosts;
 
 const INSTALLED: &str = "/etc/kafka/server.properties";
 
@@ -316,7 +316,7 @@ async fn rollback_only_waits_for_a_process_that_has_the_file_of_its_step() {
     of_file.restart_broker(1, Mode::Migration);
     cluster.stop(1);
     cluster.advance(20_000);
-    let stopped = reruns::on_host(observe(&cluster).await, 1, &of_file, &cluster);
+    let stopped = hosts::on_host(observe(&cluster).await, 1, &of_file, &cluster);
     let starting = |has_next_file| {
         let mut snapshot = stopped.clone();
         trial(&mut snapshot).host.as_mut().expect("a host").process = Some(NodeProcess {

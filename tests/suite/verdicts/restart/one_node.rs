@@ -16,7 +16,7 @@ use kraft_check::report::Verdict;
 use kraft_check::simulator::{Cluster, Fault, Mode, NodeFault, SharedCluster, Version, phases};
 use support::simulated::limited::{Failure, Hidden};
 use support::simulated::situations::{Addresses, clusters, snapshot};
-use support::simulated::{Fate, Simulated, cluster, content_plan, endpoint, two_probes};
+use support::simulated::{Fate, Simulated, cluster, endpoint, health_plan, two_probes};
 
 use crate::harness::acceptance::{accepting, closing_checks};
 use crate::harness::binary::run;
@@ -59,7 +59,7 @@ fn in_phase(id: &str, accident: impl Fn(&mut Cluster), ms: u64) -> Snapshot {
     )));
     let plan = Plan {
         interruptions: true,
-        ..content_plan(&BROKERS.into(), &CONTROLLERS.into(), false)
+        ..health_plan(&BROKERS.into(), &CONTROLLERS.into(), false)
     };
     let expected = Expected {
         brokers: Some(BROKERS.into()),

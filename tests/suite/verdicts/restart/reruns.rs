@@ -5,8 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_check::engine::gate::Arguments;
 use kraft_check::facts::subject::Subject;
-use kraft_check::kafka::server_properties::{Meta, ServerProperties};
-use kraft_check::probe::snapshot::trial::{Directory, DirectoryContent, DiskUsage, Host, NodeProcess, Trial};
 use kraft_check::probe::snapshot::{Incarnation, NodeId, Snapshot, Waiver};
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::health::node::node_health;
@@ -14,13 +12,13 @@ use kraft_check::questions::migration::complete::{Options, evaluate_with};
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::{ask, rolling_restart};
 use kraft_check::report::{Report, Verdict};
-use kraft_check::simulator::topics::{Partition, Topic};
-use kraft_check::simulator::{Cluster, Fault, Mode, NodeFault, Version, settings};
+use kraft_check::simulator::{Cluster, Fault, Mode, NodeFault, Version};
+use support::answers::printed_acceptances;
 use support::random::sample;
 use support::simulated::cluster;
+use support::simulated::hosts::{has_process, on_host, subject};
 use support::simulated::situations::{Addresses, BROKERS, CONTROLLERS, snapshot};
 
-use crate::harness::acceptance::printed_acceptances;
 use crate::harness::gates::{gate, rollback, upgrade};
 use crate::unknown::hidden::every_fault;
 use crate::verdicts::restart::step_by_start::in_phase;
@@ -55,71 +53,6 @@ const BREAKS: [Break; 5] = [
     Break::AfterStart,
     Break::CrashAfterStep,
 ];
-
-pub(super) fn subject(id: NodeId) -> Subject {
-    if BROKERS.contains(&id) {
-        Subject::Broker(id)
-    } else {
-        Subject::Controller(id)
-    }
-}
-
-fn has_process(cluster: &Cluster, id: NodeId) -> bool {
-    match cluster.brokers.get(&id) {
-        Some(broker) => broker.up,
-        None => cluster.quorum.controllers[&id].up,
-    }
-}
-
-pub(super) fn partitions(cluster: &Cluster) -> Vec<(String, Partition)> {
-    let of_topic = |topic: &Topic| {
-        let named = topic.partitions.iter().enumerate();
-        named
-            .map(|(index, it)| (format!("{}-{index}", topic.name), it.clone()))
-            .collect::<Vec<_>>()
-    };
-    cluster.topics.iter().flat_map(of_topic).collect()
-}
-
-pub(super) fn meta_properties(id: NodeId, cluster_id: &str) -> DirectoryContent {
-    DirectoryContent::Meta(Meta {
-        version: 0,
-        cluster_id: Some(cluster_id.to_owned()),
-        node_id: Some(id),
-        directory_id: None,
-    })
-}
-
-/// Adds what the host of the node shows, with a whole disk. `of_file` is a cluster in which the node runs with its next file.
-pub(super) fn on_host(mut snapshot: Snapshot, id: NodeId, of_file: &Cluster, now: &Cluster) -> Snapshot {
-    let settings_in = |cluster| {
-        let file = settings::file(cluster, id).expect("a node");
-        ServerProperties::parse(file.into()).expect("a file").settings(|_| true)
-    };
-    let process = has_process(now, id).then(|| NodeProcess {
-        listens: Some(now.is_listening(id)),
-        ..NodeProcess::default()
-    });
-    let trial = Trial {
-        id,
-        settings: settings_in(of_file),
-        former: Some(settings_in(now)),
-        is_running: now.is_listening(id),
-        host: Some(Host {
-            process,
-            directories: vec![Directory {
-                path: "/var/lib/kafka".to_owned(),
-                content: meta_properties(id, &now.cluster_id),
-                usage: DiskUsage::default(),
-            }],
-            degraded_partitions: partitions(now).into_iter().map(|(name, _)| name).collect(),
-            ..Host::default()
-        }),
-        ..Trial::default()
-    };
-    snapshot.probes.last_mut().expect("a probe").trial = Some(trial.into());
-    snapshot
-}
 
 struct Play {
     step: Step,

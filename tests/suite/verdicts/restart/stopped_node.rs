@@ -10,15 +10,16 @@ use kraft_check::questions::migration::status::status_with_file;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::Fault::{self, Down};
 use kraft_check::simulator::{Cluster, Mode};
+use support::answers::printed_acceptances;
 use support::random::all_or_some;
 use support::simulated::situations::{Addresses, CONTROLLERS, happen, snapshot};
 
-use crate::harness::acceptance::{accepting, closing_checks, printed_acceptances};
+use crate::harness::acceptance::{accepting, closing_checks};
 use crate::harness::gates::{gate, restart};
 use crate::harness::next_file::trial;
 use crate::unknown::hidden::every_fault;
-use crate::verdicts::restart::reruns::{on_host, subject};
 use crate::verdicts::restart::step_by_start::{in_phase, observe};
+use support::simulated::hosts::{on_host, subject};
 
 /// A phase, the position of the stage that is due, and a node that hasn't taken its step.
 const DUE: [(&str, usize, NodeId); 6] = [

@@ -7,8 +7,8 @@ use kraft_check::simulator::{Cluster, Mode};
 use support::simulated::situations::{BROKERS, CONTROLLERS, happen};
 
 use crate::harness::gates::restart;
-use crate::verdicts::restart::reruns::{on_host, subject};
 use crate::verdicts::restart::step_by_start::{in_phase, observe};
+use support::simulated::hosts::{on_host, subject};
 
 const ALL_CONTROLLERS: [(NodeId, Fault); 3] = [(3001, Down), (3002, Down), (3003, Down)];
 const ALL_BROKERS: [(NodeId, Fault); 3] = [(1, Down), (2, Down), (3, Down)];

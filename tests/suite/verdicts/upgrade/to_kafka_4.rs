@@ -17,7 +17,7 @@ use kraft_check::questions::migration::status::status;
 use kraft_check::render::advice::fix_text;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::{Cluster, Fault, NodeFault, SharedCluster, Version, phases};
-use support::simulated::{Fate, Simulated, cluster, content_plan, plan, two_probes};
+use support::simulated::{Fate, Simulated, cluster, health_plan, plan, two_probes};
 
 use crate::harness::acceptance::{OF_RELEASES, assert_needs_acceptance};
 use crate::harness::gates::{gate, upgrade};
@@ -758,7 +758,7 @@ async fn with_two_voters(phase: &str) -> Snapshot {
     let network = Simulated::new(SharedCluster::new(cluster), Box::new(|| Fate::Calm));
     let plan = Plan {
         depth: Depth::Upgrade,
-        ..content_plan(&BROKERS.into(), &voters.into(), true)
+        ..health_plan(&BROKERS.into(), &voters.into(), true)
     };
     two_probes(&Arc::new(ConnectionPool::new(network)), &plan, &Expected::default()).await
 }

@@ -21,7 +21,7 @@ use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::{Cluster, Fault, Mode, NodeFault, SharedCluster, Version, phases};
 use support::answers::RULES;
 use support::simulated::situations::happen;
-use support::simulated::{Fate, Simulated, Weather, ZOOKEEPER_DOWN, cluster, content_plan, plan};
+use support::simulated::{Fate, Simulated, Weather, ZOOKEEPER_DOWN, cluster, health_plan, plan};
 use tokio::time::{Instant, advance, sleep};
 
 use crate::harness::schema;
@@ -180,7 +180,7 @@ async fn only_the_last_probe_before_the_migration_reads_topic_ids() {
             let live = Live {
                 access: ClientSecurity::default(),
                 notices: ConfigMessages::default(),
-                plan: content_plan(&BROKERS.into(), &CONTROLLERS.into(), false),
+                plan: health_plan(&BROKERS.into(), &CONTROLLERS.into(), false),
                 expected: Expected::default(),
                 timeout: Duration::from_secs(30),
             };
@@ -343,7 +343,7 @@ fn timeout_between_two_probes_keeps_the_last_confirmed_result() {
             let live = Live {
                 access: ClientSecurity::default(),
                 notices: ConfigMessages::default(),
-                plan: content_plan(&BROKERS.into(), &CONTROLLERS.into(), false),
+                plan: health_plan(&BROKERS.into(), &CONTROLLERS.into(), false),
                 expected: Expected {
                     brokers: Some(BROKERS.into()),
                     ..Expected::default()

@@ -5,9 +5,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use kafka_protocol::messages::ApiKey;
+use kraft_check::commands::Goal;
+use kraft_check::engine::gate::Arguments;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Depth, Expected, Gauge, MetricName, NodeId, Snapshot};
 use kraft_check::probe::{Plan, UrlTemplate};
+use kraft_check::questions::rollback;
 use kraft_check::simulator::{Cluster, Fault, NodeFault, Phase, SharedCluster, Version, phases};
 
 use crate::simulated::limited::{Failure, Hidden, Limited, Permission};
@@ -50,16 +53,16 @@ fn plan_and_expected(addresses: Addresses, hidden: Option<Hidden>) -> (Plan, Exp
             },
         ),
     };
-    (
-        Plan {
-            depth: Depth::Upgrade,
-            topic_ids: true,
-            broker_metrics_url: template(),
-            controller_metrics_url: template(),
-            ..plan
-        },
-        expected,
-    )
+    // All questions share the snapshot. `gate rollback` reads the most, apart from the metrics of an upgrade.
+    let rollback = Goal::of_gate(&rollback::gate::GATE, Arguments::default());
+    let plan = Plan {
+        depth: Depth::Upgrade,
+        content: rollback.content(),
+        broker_metrics_url: template(),
+        controller_metrics_url: template(),
+        ..rollback.plan(&plan)
+    };
+    (plan, expected)
 }
 
 /// Returns `None` if kraft-check doesn't ask for what is hidden.
