@@ -16,6 +16,7 @@ pub mod lasting;
 pub mod manual_steps;
 pub mod migration;
 pub mod notices;
+pub(crate) mod prelude;
 pub mod purposes;
 pub mod quorum;
 pub mod replicas;

@@ -13,11 +13,8 @@ use crate::engine::evaluator::Evaluator;
 use crate::engine::summary::{first_clause, no_response, summarize};
 use crate::facts::migration_state::is_migrated;
 use crate::facts::outages::outages;
-use crate::facts::values::Phase;
-use crate::framework::check::{Failure, unique};
-use crate::framework::question::{Question, QuestionKind};
-use crate::framework::step::Step;
-use crate::probe::snapshot::Snapshot;
+use crate::framework::check::unique;
+use crate::framework::question::QuestionKind;
 use crate::questions::health::cluster::health_coverage;
 use crate::questions::migration::clean_up::CLEAN_UP;
 use crate::questions::migration::roadmap::Planner;
@@ -31,6 +28,7 @@ use crate::report::summary::{Clause, Label, Summary};
 use crate::report::{FindingStatus, Report, Verdict};
 use crate::rules::lasting::lasting_checks;
 use crate::rules::migration::reversibility::{Rollback, rollback};
+use crate::rules::prelude::*;
 use crate::rules::restarts::permission::gate_restart;
 
 /// The durations of the soak period and of one restart, which only the operator knows.

@@ -2,22 +2,10 @@
 
 use crate::facts::cluster::{CLUSTER_ID_MATCHES, CLUSTER_MATCH};
 use crate::facts::leadership::LIVE_LEADER;
-use crate::facts::measured;
 use crate::facts::mode::running_mode;
-use crate::facts::truth::all;
 use crate::facts::values::ClusterMatch;
-use crate::facts::view::ClusterView;
-use crate::framework::caution::Caution;
-use crate::framework::check::{Check, Danger, Definition, Failure, check, guard};
-use crate::framework::condition::{Condition, applies};
-use crate::framework::excuse::Excuse;
-use crate::framework::question::Question;
-use crate::framework::remedy::Remedy;
-use crate::framework::scope::Scope::{self, ExpectedBrokers, Quorum};
-use crate::framework::severity::Severity;
-use crate::framework::span::Span;
-use crate::kafka::server_properties::settings::Mode;
 use crate::rules::manual_steps::{CLUSTER_ID_OF_BROKERS, CLUSTER_ID_OF_CONTROLLERS, CLUSTER_ID_ON_DISK};
+use crate::rules::prelude::*;
 
 /// This guard outweighs every other finding, because those findings mix the facts of two clusters.
 pub(crate) const OTHER_CLUSTER: Check = guard(Danger {

@@ -4,11 +4,8 @@ use serde_json::{Value, json};
 
 use crate::facts::cluster::required_cluster_id;
 use crate::facts::mode::reports_kraft;
-use crate::facts::subject::Subject;
-use crate::facts::view::ClusterView;
-use crate::framework::caution::Caution;
-use crate::framework::tool_command::{Target, Tool, ToolCommand};
-use crate::probe::snapshot::{Node, NodeId};
+use crate::framework::tool_command::Target;
+use crate::rules::prelude::*;
 use crate::text::shell;
 
 /// The first broker that responds, in the order of their ids.

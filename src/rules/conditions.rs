@@ -1,12 +1,9 @@
 //! The conditions that rules of several subjects use.
 
 use crate::facts::brokers::ANSWERS_AS_BROKER;
-use crate::facts::measured;
 use crate::facts::migration_state::MIGRATION_STATE;
 use crate::facts::mode::BROKER_MODE;
-use crate::facts::truth::all;
-use crate::facts::values::{BrokerMode, Phase, ZkMigrationState};
-use crate::framework::condition::{Condition, applies};
+use crate::rules::prelude::*;
 
 /// A check can skip a broker that doesn't respond, because every list of checks has another one that fails, or is
 /// unknown, for that broker.

@@ -17,16 +17,12 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
-use crate::facts::evidence::Evidence;
 use crate::facts::mode::uses_plain_zookeeper;
-use crate::facts::subject::Subject;
-use crate::facts::truth::Truth;
-use crate::facts::view::{ClusterView, earlier};
+use crate::facts::view::earlier;
 use crate::facts::zookeeper::{DUAL_WRITE_ACTIVE, znodes};
-use crate::facts::{Known, Measurement, Signal, signal, unavailable, unknown};
 use crate::probe::snapshot::content::{Item, Items, Kind, KraftContent, Value, ZookeeperContent};
-use crate::probe::snapshot::{Error, ErrorKind, Node};
 use crate::probe::zookeeper::as_zookeeper_error;
+use crate::rules::prelude::*;
 use crate::rules::quorum::elections::stable_log;
 use crate::rules::topics::reported::reported_topics;
 

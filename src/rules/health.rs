@@ -2,9 +2,7 @@
 //!
 //! Each check belongs to a group. A gate gets every group that it doesn't omit, so a new check protects all gates.
 
-use crate::framework::check::{Check, unique};
-use crate::framework::condition::Condition;
-use crate::framework::step::{Health, Step};
+use crate::framework::check::unique;
 use crate::rules::brokers::control::{BROKER_ADDRESS_WORKS, BROKER_GETS_METADATA, CLUSTER_HAS_CONTROLLER};
 use crate::rules::brokers::coordinators::COORDINATORS_LOADED;
 use crate::rules::brokers::epochs::{CONTROLLER_EPOCH_FITS, CONTROLLER_IS_OBEYED, LEADER_OBEYS};
@@ -13,6 +11,7 @@ use crate::rules::brokers::members::{BROKER_RESPONDS, BROKERS_KNOWN, NO_FENCED_B
 use crate::rules::brokers::registration::BROKER_REGISTERED;
 use crate::rules::cluster_id::{BROKER_IN_EXPECTED_CLUSTER, SAME_CLUSTER};
 use crate::rules::conditions::{CONTROLLERS_DECLARED, CONTROLLERS_EXPECTED};
+use crate::rules::prelude::*;
 use crate::rules::quorum::lag::{VOTER_CAUGHT_UP, VOTER_KEEPS_FETCHING};
 use crate::rules::quorum::leader::{LEADER_IS_STABLE, LEADER_STAYS, NO_METADATA_ERROR, QUORUM_HAS_LEADER};
 use crate::rules::quorum::metadata_log::{

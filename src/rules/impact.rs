@@ -16,17 +16,14 @@ use std::sync::Arc;
 
 use crate::facts::brokers::LISTED_BY_ALL_BROKERS;
 use crate::facts::controller::has_controller;
-use crate::facts::node::Life;
 use crate::facts::standing::unsettled_brokers;
-use crate::facts::subject::Subject;
-use crate::facts::truth::Truth;
 use crate::facts::values::MinIsrs;
-use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::ZOOKEEPER_REFUSES;
 use crate::probe::contact::Contact;
-use crate::probe::snapshot::{Node, NodeId, NodeKind, Partition, ReplicaSet, Topics};
+use crate::probe::snapshot::{Partition, ReplicaSet, Topics};
 use crate::rules::brokers::coordinators::is_any_loading;
 use crate::rules::brokers::old_metadata::{has_old_metadata, ignored_partitions};
+use crate::rules::prelude::*;
 use crate::rules::topics::reported::{holders, reported_topics};
 use crate::rules::topics::visibility::{ALL_TOPICS_SHOWN, TOPICS_COMPARED, TOPICS_SHOWN};
 

@@ -4,27 +4,21 @@
 use std::collections::BTreeSet;
 
 use crate::facts::cluster::{CLUSTER_MATCH, cluster_ids, cluster_ids_differ, nodes_in_other_cluster};
-use crate::facts::evidence::{Evidence, Source};
+use crate::facts::evidence::Source;
 use crate::facts::identity::unusable;
 use crate::facts::leadership::LIVE_LEADER;
 use crate::facts::migration_state::{MIGRATING_BROKERS, MIGRATION_STATE, differing_gauges};
 use crate::facts::mode::BROKER_MODE;
 use crate::facts::roles::roles;
-use crate::facts::subject::{Subject, list};
-use crate::facts::values::Phase;
-use crate::facts::view::ClusterView;
-use crate::framework::bearing::Bearing;
-use crate::framework::harm::Harm;
-use crate::framework::notice::{Notice, Occasion, WarningText, warn};
-use crate::framework::scope::Scope;
 use crate::kafka::releases;
-use crate::probe::snapshot::{Endpoint, ErrorKind, Gauge, Node, NodeId, NodeKind};
+use crate::probe::snapshot::Gauge;
 use crate::rules::brokers::registration::NO_REGISTRATION_LEFT;
 use crate::rules::brokers::retired::BROKER_RETIRED;
 use crate::rules::documentation;
 use crate::rules::manual_steps::{
     ADVERTISED, BROKERS, CLUSTER_ID_ON_DISK, KAFKA_VERSION, METRICS, STATE, STATUS, TOPICS,
 };
+use crate::rules::prelude::*;
 use crate::rules::quorum::dynamic::is_growing;
 use crate::rules::replicas::disks::DISK_ALMOST_FULL;
 use crate::rules::replicas::throttles::THROTTLE_LEFT;

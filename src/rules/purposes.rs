@@ -4,12 +4,9 @@
 //! the algorithm. For example, they stand for a node that is down.
 
 use crate::facts::cluster::is_one_cluster;
-use crate::facts::values::BrokerMode;
-use crate::facts::view::ClusterView;
-use crate::framework::check::Check;
-use crate::probe::snapshot::NodeKind;
 use crate::rules::brokers::members::{BROKER_RESPONDS, BROKERS_KNOWN};
 use crate::rules::cluster_id::{OTHER_CLUSTER, SAME_CLUSTER};
+use crate::rules::prelude::*;
 use crate::rules::quorum::leader::QUORUM_HAS_LEADER;
 use crate::rules::quorum::split::SEPARATE_QUORUMS;
 use crate::rules::quorum::voters::{CONTROLLER_ANSWERS, CONTROLLERS_KNOWN};

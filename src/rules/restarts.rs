@@ -22,13 +22,8 @@ pub mod turn;
 
 use std::collections::BTreeSet;
 
-use crate::facts::node::Life;
 use crate::facts::proposal::Stop;
-use crate::facts::subject::Subject;
-use crate::facts::view::ClusterView;
-use crate::facts::{Measurement, SignalResult};
-use crate::framework::remedy::{Remedy, RemedyKind};
-use crate::probe::snapshot::NodeId;
+use crate::rules::prelude::*;
 
 pub(crate) const START_NODE: Remedy =
     Remedy::new("start-node", "Bring {nodes} back before you restart another node.").kind(RemedyKind::Start);

@@ -34,14 +34,10 @@ pub mod variables;
 
 use std::fmt;
 
-use crate::facts::evidence::{Evidence, Source};
+use crate::facts::evidence::Source;
 use crate::facts::releases::{newest_level, running};
 use crate::facts::retired::is_new_broker;
 use crate::facts::statements::is_flaw_accepted;
-use crate::facts::subject::Subject;
-use crate::facts::truth::Truth;
-use crate::facts::view::ClusterView;
-use crate::facts::{Measurement, SignalResult, unknown};
 use crate::kafka::releases::Minor;
 use crate::kafka::server_properties::settings::{
     ADVERTISED_LISTENERS, BOOTSTRAP_SERVERS, BROKER_ID, BROKER_MECHANISM, CONTROL_PLANE_LISTENER, CONTROLLER_LISTENERS,
@@ -50,8 +46,9 @@ use crate::kafka::server_properties::settings::{
     VOTERS, items, without_listener,
 };
 use crate::kafka::server_properties::variables::Container;
+use crate::probe::snapshot::FlawCode;
 use crate::probe::snapshot::trial::{Trait, Trial};
-use crate::probe::snapshot::{ErrorKind, FlawCode, NodeId};
+use crate::rules::prelude::*;
 use crate::rules::server_file::flaw::{Cure, Flaw, Standard};
 
 /// The file of one node, next to its cluster.

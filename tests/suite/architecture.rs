@@ -274,11 +274,13 @@ fn no_rule_turns_an_unknown_signal_into_false() {
     }
 }
 
-/// A re-export would hide an import from the other tests.
+/// A re-export would hide an import from the other tests. The prelude hides none, because it has nothing of `rules/`.
 #[test]
 fn each_name_of_the_judgement_has_one_path() {
     for (path, text) in sources("src") {
-        if folder(&path).is_some_and(|folder| WITHOUT_IO[1..].contains(&folder.as_str())) {
+        if path.ends_with("rules/prelude.rs") {
+            assert!(!text.contains("crate::rules::") && !text.contains("super::"));
+        } else if folder(&path).is_some_and(|folder| WITHOUT_IO[1..].contains(&folder.as_str())) {
             assert!(
                 !text.contains("pub use ") && !text.contains("pub(crate) use "),
                 "{}",

@@ -1,12 +1,11 @@
 //! The commands that grant a permission to the user of kraft-check.
 
 use crate::facts::users::own_user_at;
-use crate::facts::view::ClusterView;
 use crate::kafka::security::kerberos::local_name::RULES;
 use crate::kafka::security::mapping_rules::MAPPING_RULES;
 use crate::kafka::security::user::{self, Identity, User};
-use crate::probe::snapshot::{ErrorKind, Node, NodeKind};
 use crate::questions::doctor::permissions::Permission;
+use crate::rules::prelude::*;
 use crate::rules::security::rights::{Grant, Holder, grant};
 use crate::text::shell;
 

@@ -3,17 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::facts::migration_state::is_migrated;
-use crate::facts::subject::{Subject, list};
-use crate::facts::view::ClusterView;
-use crate::framework::bearing::Bearing;
-use crate::framework::harm::Harm;
-use crate::framework::notice::{Notice, warn};
 use crate::probe::controller_settings::REPLICATION_FACTOR;
 use crate::probe::internal_topics::{INTERNAL_TOPICS, InternalTopic, replicas};
 use crate::probe::node::ADVERTISED_LISTENERS;
-use crate::probe::snapshot::{Configs, Node, NodeId};
 use crate::rules::documentation;
 use crate::rules::manual_steps::{ADVERTISED, REPLICATION_FACTORS};
+use crate::rules::prelude::*;
 use crate::rules::settings::reported::configs;
 
 /// This is only a warning, because a new cluster starts one broker at a time.

@@ -1,12 +1,9 @@
 //! Notices about the voters of a healthy quorum.
 
-use crate::facts::subject::{Subject, dedup_nodes};
-use crate::framework::bearing::Bearing;
-use crate::framework::harm::Harm;
-use crate::framework::notice::{Notice, warn};
-use crate::framework::scope::Scope::Nodes;
+use crate::facts::subject::dedup_nodes;
 use crate::rules::documentation;
 use crate::rules::manual_steps::{CONTROLLER_CONFIGURATION, STATUS};
+use crate::rules::prelude::*;
 use crate::rules::quorum::dynamic::{HAS_STATIC_LIST, QUORUM_IS_DYNAMIC, is_dynamic, is_growing};
 use crate::rules::settings::reported::VOTERS;
 

@@ -2,18 +2,13 @@
 
 use crate::facts::cluster::kafka_versions;
 use crate::facts::releases::{SUPPORTS_NEWEST_LEVEL, metadata_version, newest_level};
-use crate::facts::subject::{Subject, join, list};
-use crate::facts::values::Phase;
-use crate::framework::bearing::Bearing;
-use crate::framework::harm::Harm;
-use crate::framework::notice::{Notice, WarningText, warn};
-use crate::framework::scope::Scope;
 use crate::kafka::releases::features;
 use crate::kafka::releases::metadata_version::level_name;
-use crate::probe::snapshot::{Node, Release};
+use crate::probe::snapshot::Release;
 use crate::rules::documentation;
 use crate::rules::manual_steps::{FEATURES, KAFKA_VERSION, REPLICATION, STATUS};
 use crate::rules::migration::known_defects::release_advice;
+use crate::rules::prelude::*;
 use crate::rules::quorum::voters::replaced;
 
 /// No step of a migration should start during a rolling upgrade.

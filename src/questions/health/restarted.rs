@@ -3,15 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::facts::subject::Subject;
-use crate::facts::view::ClusterView;
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::remedy::Remedy;
-use crate::framework::scope::Scope;
-use crate::framework::severity::Severity;
-use crate::framework::span::{Moment, Span};
-use crate::probe::snapshot::{Incarnation, NodeId, Snapshot};
+use crate::probe::snapshot::Incarnation;
 use crate::rules::manual_steps::REPLICATION;
+use crate::rules::prelude::*;
 use crate::rules::restarts::process::{NOT_RESTARTED, incarnation};
 
 pub(crate) static RESTARTED_CHECKS: &[Check] = &[check(Definition {

@@ -3,15 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::facts::migration_state::is_migrated;
-use crate::facts::subject::{Subject, join, list};
 use crate::facts::values::MinIsrs;
-use crate::framework::bearing::Bearing;
-use crate::framework::harm::Harm;
-use crate::framework::notice::{Notice, warn};
-use crate::framework::scope::Scope::Controllers;
 use crate::probe::controller_settings::REPLICATION_FACTOR;
 use crate::rules::documentation;
 use crate::rules::manual_steps::{CLUSTER_DEFAULTS, CONTROLLER_SETTINGS_LISTED, TOPIC_REPLICAS};
+use crate::rules::prelude::*;
 use crate::rules::settings::controllers::{CONTROLLER_HAS_SETTINGS, Difference, differences};
 
 pub(crate) const SETTINGS_DIFFER: Notice = Notice {

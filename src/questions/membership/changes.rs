@@ -1,17 +1,13 @@
 //! Commands and configuration changes for the controllers of a dynamic quorum.
 
 use crate::facts::controller_id;
-use crate::facts::subject::Subject;
-use crate::facts::view::ClusterView;
-use crate::framework::caution::Caution;
-use crate::framework::config_change::{Assignments, ConfigChange};
-use crate::framework::scope::Scope;
-use crate::framework::tool_command::{Target, Tool, ToolCommand};
+use crate::framework::tool_command::Target;
 use crate::probe::node::ADVERTISED_LISTENERS;
-use crate::probe::snapshot::{Endpoint, Listener, NodeId};
+use crate::probe::snapshot::Listener;
 use crate::questions::membership::signals::listed_address;
 use crate::rules::brokers::controller_lists::{Entry, complete_list, controller_list};
 use crate::rules::commands::{bootstrap_server, file_of_question, format_storage, other_bootstrap_server};
+use crate::rules::prelude::*;
 use crate::rules::quorum::dynamic::{HAS_STATIC_LIST, is_dynamic};
 use crate::rules::settings::changes::{CONTROLLER_LISTENER, controller_listener, quorum_member};
 use crate::rules::settings::reported::{BOOTSTRAP_SERVERS, VOTERS, configs};

@@ -1,19 +1,9 @@
 //! Whether a controller may be added, removed or replaced now (KIP-853).
 
 use crate::engine::gate::{Gate, GateQuery, Parameter, Steps};
-use crate::facts::Signal;
 use crate::facts::leader::FETCH_MAX;
 use crate::facts::roles::roles;
-use crate::facts::subject::{Member, Subject};
-use crate::facts::view::ClusterView;
-use crate::framework::caution::{Caution, When};
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::question::Question;
-use crate::framework::remedy::{Pace, Remedy};
-use crate::framework::scope::Scope::Controllers;
-use crate::framework::severity::Severity;
-use crate::framework::span::{Moment, Span};
-use crate::framework::step::{Health, Omission, Step};
+use crate::facts::subject::Member;
 use crate::questions::membership::changes::{
     add_voter, format_again, format_observer, lacks_other_controller, new_member,
 };
@@ -28,6 +18,7 @@ use crate::rules::brokers::controller_lists::list_all_voters;
 use crate::rules::commands::after_format;
 use crate::rules::documentation;
 use crate::rules::manual_steps::{REPLICATION, STATUS, TOPICS};
+use crate::rules::prelude::*;
 use crate::rules::quorum::dynamic::is_dynamic;
 use crate::rules::quorum::lag::VOTER_LAG;
 use crate::rules::quorum::leader::QUORUM_HAS_LEADER;

@@ -1,14 +1,8 @@
 //! The file of a controller whose host is lost. It is made from the file of any other controller.
 
-use crate::facts::subject::Subject;
-use crate::facts::values::Phase;
-use crate::facts::view::ClusterView;
-use crate::framework::caution::Caution;
-use crate::framework::config_change::ConfigChange;
-use crate::framework::question::Question;
 use crate::kafka::server_properties::settings::{ADVERTISED_LISTENERS, BROKER_ID, LISTENERS, Listener, NODE_ID};
-use crate::probe::snapshot::{Configs, Endpoint};
 use crate::report::action::Action;
+use crate::rules::prelude::*;
 use crate::rules::server_file::NextFile;
 use crate::rules::settings::changes::{configurations, restore_migration_flag};
 

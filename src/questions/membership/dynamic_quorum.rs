@@ -1,22 +1,9 @@
 //! The stage of a dynamic quorum, in which commands can add and remove controllers (KIP-853).
 
-use crate::facts::measured;
-use crate::facts::subject::Subject;
-use crate::facts::truth::all;
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::condition::{Condition, applies};
-use crate::framework::excuse::Excuse;
-use crate::framework::question::Question;
-use crate::framework::remedy::{Pace, Remedy};
-use crate::framework::risk::{Covers, Risk};
-use crate::framework::scope::Scope::{Controllers, Nodes, Quorum};
-use crate::framework::severity::Severity;
-use crate::framework::span::{Moment, Span};
-use crate::framework::step::Stage;
-use crate::probe::snapshot::Waiver;
 use crate::questions::membership::changes::{advertise_listed_address, make_dynamic, replace_static_list};
 use crate::questions::membership::signals::ADVERTISES_LISTED_ADDRESS;
 use crate::rules::manual_steps::{CONTROLLER_CONFIGURATION, STATUS};
+use crate::rules::prelude::*;
 use crate::rules::quorum::dynamic::{HAS_STATIC_LIST, QUORUM_IS_DYNAMIC, can_become_dynamic, is_dynamic};
 use crate::rules::quorum::leader::QUORUM_HAS_LEADER;
 use crate::rules::quorum::voters::CONTROLLER_VOTES;

@@ -1,20 +1,9 @@
 //! What is shared by the gates that take a node out of the cluster.
 
-use crate::facts::measured;
-use crate::facts::subject::Subject;
-use crate::facts::view::ClusterView;
-use crate::framework::caution::{Caution, When};
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::condition::{Condition, applies};
-use crate::framework::question::Question;
-use crate::framework::remedy::Remedy;
-use crate::framework::scope::Scope::{Controllers, Quorum};
-use crate::framework::severity::Severity;
-use crate::framework::span::{Moment, Span};
-use crate::framework::step::{Health, Omission};
 use crate::questions::membership::changes::remove_voter;
 use crate::questions::membership::signals::{ONLY_REPLICAS, OTHER_VOTERS, VOTES};
 use crate::rules::manual_steps::{STATUS, TOPICS};
+use crate::rules::prelude::*;
 use crate::rules::quorum::dynamic::QUORUM_IS_DYNAMIC;
 
 /// One of two voters must leave the quorum while it runs, because the other one alone isn't a majority.

@@ -10,21 +10,6 @@ use crate::facts::control::any_broker_uses_quorum;
 use crate::facts::mode::{is_on_zookeeper, uses_plain_zookeeper};
 use crate::facts::retired::is_only_expected;
 use crate::facts::roles::roles;
-use crate::facts::subject::{Subject, list};
-use crate::facts::truth::{Truth, all, any, not};
-use crate::facts::view::ClusterView;
-use crate::facts::{Measurement, Signal, SignalResult, broker_id, measured, signal, unknown};
-use crate::framework::caution::Caution;
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::condition::{Condition, applies};
-use crate::framework::question::Question;
-use crate::framework::remedy::{Alternative, Remedy};
-use crate::framework::scope::Scope;
-use crate::framework::severity::Severity;
-use crate::framework::span::{Moment, Span};
-use crate::framework::step::Step;
-use crate::framework::tool_command::ToolCommand;
-use crate::probe::snapshot::{ErrorKind, NodeId};
 use crate::questions::membership::removal::{
     CAN_CHANGE, DEAD_NODES_MAY_LEAVE, LEFT_QUORUM, NO_ONLY_REPLICA, NOT_THE_ONLY_VOTER, REMOVE_VOTER, STOPS_FIRST,
     is_one_of_two_voters,
@@ -39,6 +24,7 @@ use crate::report::action::Action;
 use crate::rules::brokers::members::IS_REGISTERED;
 use crate::rules::documentation;
 use crate::rules::manual_steps::{BROKER_APIS, REPLICATION, STATUS, TOPICS};
+use crate::rules::prelude::*;
 use crate::rules::quorum::leader::QUORUM_HAS_LEADER;
 use crate::rules::replicas::disks::FREE_SPACE;
 use crate::rules::replicas::placement::HAS_REPLICAS;

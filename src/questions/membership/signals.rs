@@ -4,10 +4,9 @@ use std::collections::BTreeSet;
 
 use crate::facts::identity::is_one_name;
 use crate::facts::roles::roles;
-use crate::facts::subject::{Subject, list};
-use crate::facts::view::{ClusterView, earlier};
-use crate::facts::{Measurement, Signal, controller_id, measured, node_id, response_evidence, signal, unknown};
-use crate::probe::snapshot::{Configs, Endpoint, ErrorKind, NodeId};
+use crate::facts::view::earlier;
+use crate::facts::{controller_id, node_id, response_evidence};
+use crate::rules::prelude::*;
 use crate::rules::settings::reported::VOTERS;
 
 /// Hosts are often numbered like their broker, so operators can pass the id of a broker by mistake.

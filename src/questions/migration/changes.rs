@@ -1,10 +1,6 @@
 //! What the steps of the migration change in the properties file of a node.
 
 use crate::facts::values::AS_ON_BROKERS;
-use crate::facts::view::ClusterView;
-use crate::framework::caution::Caution;
-use crate::framework::config_change::{Assignments, ConfigChange};
-use crate::framework::tool_command::ToolCommand;
 use crate::kafka::endpoint::is_local;
 use crate::kafka::releases::changed_settings;
 use crate::kafka::server_properties::settings::{
@@ -14,9 +10,9 @@ use crate::kafka::server_properties::settings::{
     of_listener, without_listener,
 };
 use crate::probe::certificates::inter_broker_listener;
-use crate::probe::snapshot::{Endpoint, NodeId, NodeKind};
 use crate::questions::migration::broker_copy;
 use crate::rules::commands::format_storage;
+use crate::rules::prelude::*;
 use crate::rules::security::sasl::{Accepted, mechanism_for_controllers};
 use crate::rules::security::templates::{PLAIN_LISTENER_TEMPLATE, SUPER_USERS_TEMPLATE};
 use crate::rules::server_file::NextFile;

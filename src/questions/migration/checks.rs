@@ -2,13 +2,7 @@
 
 use crate::facts::migration_state::{ALL_BROKERS_KNOWN, MIGRATION_STATE};
 use crate::facts::mode::{BROKER_MODE, ZK_MIGRATION_READY};
-use crate::facts::values::{BrokerMode, ZkMigrationState};
-use crate::framework::check::{Check, Definition, Failure, LastKnown, check};
-use crate::framework::excuse::Excuse;
-use crate::framework::remedy::{Pace, Remedy, RemedyKind};
-use crate::framework::scope::Scope::{ExpectedBrokers, Quorum};
-use crate::framework::severity::Severity;
-use crate::framework::span::Span;
+use crate::framework::check::LastKnown;
 use crate::questions::migration::conditions::RUNS_KRAFT_AND_NOT_COMBINED;
 use crate::questions::migration::driver::METADATA_MIGRATION_BLOCKERS;
 use crate::rules::brokers::registration::NO_BROKER_ON_ZOOKEEPER;
@@ -18,6 +12,7 @@ use crate::rules::manual_steps::{
     STATE, ZOOKEEPER_BROKERS,
 };
 use crate::rules::migration::remedies::KEPT_FLAG;
+use crate::rules::prelude::*;
 use crate::rules::settings::kraft_mode::{leave_zookeeper, move_to_kraft};
 
 pub(crate) const METADATA_MIGRATED: Check = check(Definition {

@@ -3,11 +3,10 @@
 use crate::engine::addendum::Addendum;
 use crate::engine::gate::GateQuery;
 use crate::facts::migration_state::MIGRATION_STATE;
-use crate::facts::subject::Subject;
-use crate::facts::values::ZkMigrationState;
 use crate::report::Verdict;
 use crate::report::comparison::{Comparison, Counterpart};
 use crate::rules::content::with_zookeeper;
+use crate::rules::prelude::*;
 
 /// Only an open gate explains why it has compared nothing. A closed gate has more urgent problems to report.
 pub(crate) fn comparison_with_zookeeper(query: &GateQuery<'_>, verdict: Verdict) -> Addendum {

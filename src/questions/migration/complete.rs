@@ -13,13 +13,6 @@ use crate::engine::summary::{
 };
 use crate::facts::migration_state::{MIGRATION_STATE, is_migrated};
 use crate::facts::outages::outages;
-use crate::facts::subject::Subject;
-use crate::facts::values::ZkMigrationState;
-use crate::facts::view::ClusterView;
-use crate::framework::question::Question;
-use crate::framework::span::{Moment, Span};
-use crate::framework::step::Stage;
-use crate::probe::snapshot::Snapshot;
 use crate::questions::health::cluster::health_coverage;
 use crate::questions::migration::position::stage_status_from;
 use crate::questions::migration::stages::STAGES;
@@ -32,6 +25,7 @@ use crate::report::summary::{Clause, Summary};
 use crate::report::{Problem, Report, Verdict, Warning};
 use crate::rules::health::health_checks;
 use crate::rules::migration::stored_values::VALUES_NOT_CHECKED;
+use crate::rules::prelude::*;
 use crate::rules::topics::ids::TOPIC_IDS_NOT_CHECKED;
 
 /// Evaluates the stage and all guards against the last probe. An earlier probe confirms guards and shows changes.

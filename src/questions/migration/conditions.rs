@@ -1,14 +1,10 @@
 //! Conditions under which the checks of the migration apply.
 
 use crate::facts::brokers::BROKER_ON_ZOOKEEPER;
-use crate::facts::measured;
 use crate::facts::migration_state::MIGRATION_STATE;
 use crate::facts::mode::{BROKER_MODE, any_in_mode};
 use crate::facts::roles::roles;
-use crate::facts::subject::Subject;
-use crate::facts::truth::{all, not};
-use crate::facts::values::{BrokerMode, ZkMigrationState};
-use crate::framework::condition::{Condition, applies};
+use crate::rules::prelude::*;
 
 /// Controllers only need the migration flag while there is something to migrate.
 pub(crate) static MIGRATION_UNFINISHED: Condition = applies(

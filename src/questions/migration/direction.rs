@@ -3,16 +3,12 @@
 use crate::facts::course::Sign;
 use crate::facts::migration_state::may_be_migrating;
 use crate::facts::mode::{ZK_MIGRATION_READY, any_in_mode};
-use crate::facts::subject::Subject;
-use crate::facts::values::{BrokerMode, Phase};
-use crate::facts::view::ClusterView;
-use crate::framework::caution::{Caution, When};
-use crate::framework::question::{Question, QuestionKind};
-use crate::framework::remedy::{Remedy, RemedyKind};
+use crate::framework::question::QuestionKind;
 use crate::report::Problem;
 use crate::report::action::Action;
 use crate::rules::brokers::control::BROKER_FOLLOWS_QUORUM;
 use crate::rules::migration::remedies::ROLL_BACK;
+use crate::rules::prelude::*;
 use crate::rules::quorum::leader::LEADER_STAYS;
 
 /// Replaces or qualifies steps towards KRaft if a rollback might have begun, because only a person knows the direction.

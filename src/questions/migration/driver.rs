@@ -7,16 +7,13 @@ pub mod signals;
 
 use crate::facts::brokers::BROKER_ON_ZOOKEEPER;
 use crate::facts::migration_state::MIGRATION_STATE;
-use crate::facts::subject::Subject;
-use crate::facts::values::ZkMigrationState;
 use crate::framework::cause::{Cause, CauseStatus, DriverCondition, confirmed_for};
-use crate::framework::remedy::{Pace, Remedy};
-use crate::framework::severity::Severity;
 use crate::questions::migration::driver::assessment::{
     a_broker_registered, assigned_registered, brokers_fetch, brokers_flagged, brokers_registered, confirmed,
     controllers_ready, copy_ends, driver_polls, driver_stalled, metadata_version, protocol_versions, zookeeper_login,
 };
 use crate::rules::migration::connections::CONNECT_TO_ZOOKEEPER;
+use crate::rules::prelude::*;
 
 /// Id of the condition that known Kafka defects explain.
 pub const DRIVER_STALLED: &str = "driver-stalled";

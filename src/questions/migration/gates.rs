@@ -9,13 +9,7 @@ use crate::facts::cluster::{cluster_ids, required_cluster_id};
 use crate::facts::control::sets_up_controller;
 use crate::facts::course::Sign;
 use crate::facts::mode::ZK_MIGRATION_READY;
-use crate::facts::subject::Subject;
-use crate::facts::values::Phase;
-use crate::facts::view::ClusterView;
-use crate::framework::scope::Scope;
-use crate::framework::step::{Health, Omission, Stage, Step};
 use crate::probe::ContentPlan;
-use crate::probe::snapshot::Snapshot;
 use crate::questions::migration::comparison::comparison_with_zookeeper;
 use crate::questions::migration::direction::mention_rollback;
 use crate::questions::migration::next_step::{provision, steps_towards};
@@ -25,6 +19,7 @@ use crate::questions::migration::stages::finalized::{self, FINALIZE};
 use crate::questions::migration::stages::quorum_provisioned::{self, PROVISION_QUORUM};
 use crate::report::action::Action;
 use crate::rules::documentation;
+use crate::rules::prelude::*;
 
 pub static QUORUM_PROVISIONED: Gate = Gate {
     stage: Some(&quorum_provisioned::QUORUM_PROVISIONED),

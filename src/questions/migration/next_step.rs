@@ -4,18 +4,13 @@ use crate::engine::advice::stage_order::advise_in_order;
 use crate::engine::coverage::Coverage;
 use crate::engine::evaluator::Evaluator;
 use crate::facts::outages::Outage;
-use crate::facts::subject::Subject;
-use crate::facts::view::ClusterView;
-use crate::framework::caution::Caution;
-use crate::framework::remedy::{Remedy, RemedyKind};
-use crate::framework::step::Stage;
-use crate::probe::snapshot::{Endpoint, NodeId, NodeKind};
 use crate::questions::migration::changes::{
     complete_controller, dynamic_quorum_option, format_command, new_controller,
 };
 use crate::report::action::Action;
 use crate::rules::commands::after_format;
 use crate::rules::migration::remedies::PROVISION_CONTROLLERS;
+use crate::rules::prelude::*;
 use crate::rules::server_file::NextFile;
 use crate::rules::server_file::disks::awaits_format;
 

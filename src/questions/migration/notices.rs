@@ -1,14 +1,10 @@
 //! What the open gates of the migration warn about.
 
 use crate::facts::releases::has_confluent_level;
-use crate::facts::subject::{join, list};
-use crate::framework::bearing::Bearing;
-use crate::framework::harm::Harm;
-use crate::framework::notice::{Notice, warn};
-use crate::framework::scope::Scope::{Controllers, KnownBrokers};
 use crate::kafka::model::STATIC_BROKER_CONFIG;
 use crate::rules::documentation;
 use crate::rules::manual_steps::{BROKER_CONFIGURATION, CLUSTER_ID_ON_DISK};
+use crate::rules::prelude::*;
 use crate::rules::settings::changes::{ENCODER_SECRET, EXIT_WITH_OTHER_SECRET};
 use crate::rules::settings::controllers::broker_settings;
 use crate::rules::settings::reported::{broker_configs, configs};

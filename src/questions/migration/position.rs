@@ -11,13 +11,9 @@ use crate::engine::check_result::{CheckResult, verdict};
 use crate::engine::evaluator::Evaluator;
 use crate::facts::migration_state::MIGRATION_STATE;
 use crate::facts::mode::BROKER_MODE;
-use crate::facts::subject::Subject;
-use crate::facts::values::{BrokerMode, ZkMigrationState};
-use crate::facts::view::ClusterView;
-use crate::framework::scope::Scope;
-use crate::framework::step::{Milestone, Stage};
 use crate::questions::migration::stages::{STAGES, next_stage};
 use crate::report::{Position, StageStatus, Verdict};
+use crate::rules::prelude::*;
 use crate::rules::quorum::voters::ANSWERS_AS_CONTROLLER;
 
 /// Where the stage is, seen from the cluster:

@@ -1,25 +1,13 @@
 //! What the brokers need for the migration. The first two gates check it, because some operators begin with the second.
 
-use crate::facts::measured;
-use crate::facts::subject::Subject;
-use crate::facts::view::ClusterView;
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::condition::{Condition, applies};
-use crate::framework::config_change::ConfigChange;
-use crate::framework::excuse::Excuse;
-use crate::framework::remedy::{Pace, Remedy};
-use crate::framework::risk::{Covers, Risk};
-use crate::framework::scope::Scope::ExpectedBrokers;
-use crate::framework::severity::Severity;
-use crate::framework::span::{Moment, Span};
 use crate::kafka::server_properties::settings::PROTOCOL_VERSION;
-use crate::probe::snapshot::Waiver;
 use crate::questions::migration::signals::{
     LOG_DIRS_ALLOW_MIGRATION, PROTOCOL_ALLOWS_MIGRATION, RELEASE_CAN_MIGRATE, RELEASE_KEEPS_METADATA,
 };
 use crate::rules::brokers::protocol::{HAS_HIGHEST_PROTOCOL, highest_protocol, uses_zookeeper};
 use crate::rules::manual_steps::{BROKER_CONFIGURATION, KAFKA_VERSION};
 use crate::rules::migration::remedies::UPGRADE_BROKERS;
+use crate::rules::prelude::*;
 
 pub(crate) const RELEASE_MIGRATES: Check = check(Definition {
     id: "release-can-migrate",

@@ -6,19 +6,12 @@ use crate::engine::advice::rounds::Rounds;
 use crate::engine::check_result::{CheckResult, evaluate_subject};
 use crate::engine::gate::{Arguments, Gate, GateQuery};
 use crate::facts::proposal::Stop;
-use crate::facts::subject::Subject;
-use crate::facts::view::ClusterView;
-use crate::framework::check::Check;
-use crate::framework::config_change::ConfigChange;
-use crate::framework::question::{Question, QuestionKind};
-use crate::framework::remedy::Remedy;
-use crate::framework::scope::Scope::{Controllers, ExpectedBrokers};
+use crate::framework::question::QuestionKind;
 use crate::framework::step::{Progress, Queue};
 use crate::kafka::server_properties::settings::{
-    AUTHORIZER, Mode, PROTOCOL_MAP, PROTOCOL_VERSION, ZOOKEEPER, ZOOKEEPER_ACLS, ZOOKEEPER_TLS,
+    AUTHORIZER, PROTOCOL_MAP, PROTOCOL_VERSION, ZOOKEEPER, ZOOKEEPER_ACLS, ZOOKEEPER_TLS,
 };
 use crate::probe::certificates::{address, entry, inter_broker_listener};
-use crate::probe::snapshot::{Configs, NodeKind, Snapshot};
 use crate::questions::migration::checks::BROKER_RUNS_KRAFT;
 use crate::questions::migration::gates;
 use crate::questions::migration::next_step::provision;
@@ -30,6 +23,7 @@ use crate::questions::upgrade::to_kafka_3_9::PROTOCOL_RAISED;
 use crate::report::action::Action;
 use crate::report::roadmap::{NeededConnection, PlannedStep};
 use crate::report::{FindingStatus, InterruptedTopics};
+use crate::rules::prelude::*;
 use crate::rules::restarts::interruptions::Interruptions;
 use crate::rules::security::rights::{Grant, Holder, grant};
 use crate::rules::settings::changes::{controller_listener, join_quorum, quorum_member};

@@ -1,20 +1,14 @@
 //! Signals for the steps of the migration: settings that Kafka would refuse, and whose turn it is.
 
 use crate::facts::mode::ZK_MIGRATION_READY;
-use crate::facts::subject::Subject;
-use crate::facts::truth::Truth;
-use crate::facts::unknown;
-use crate::facts::values::BrokerMode;
-use crate::facts::view::ClusterView;
-use crate::facts::{
-    Known, Measurement, Signal, SignalResult, broker_id, controller_id, measured, response_evidence, signal,
-};
+use crate::facts::{controller_id, response_evidence};
 use crate::framework::step::{Progress, Queue};
 use crate::kafka::releases::metadata_version::level;
+use crate::probe::snapshot::ApiVersions;
 use crate::probe::snapshot::content::Kind;
-use crate::probe::snapshot::{ApiVersions, ErrorKind, NodeId};
 use crate::rules::brokers::protocol::protocol_version;
 use crate::rules::content::has_items;
+use crate::rules::prelude::*;
 use crate::rules::quorum::lag::is_caught_up;
 use crate::rules::restarts::turn::{HasTaken, broker_progress, queue, registered_brokers, turn, zookeeper_brokers};
 use crate::rules::settings::reported::configs;

@@ -4,17 +4,12 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::facts::mode::BROKER_MODE;
-use crate::facts::subject::Subject;
-use crate::facts::values::BrokerMode;
-use crate::facts::view::ClusterView;
-use crate::framework::remedy::Remedy;
-use crate::framework::severity::Severity;
-use crate::probe::snapshot::NodeId;
 use crate::questions::migration::stages::STAGES;
 use crate::report::action::Action;
 use crate::report::summary::Clause;
 use crate::report::text::{format_age, sentence};
 use crate::report::{Blame, Problem, StageStatus, Verdict};
+use crate::rules::prelude::*;
 
 pub(crate) const RESUME_STAGE: Remedy =
     Remedy::fix("Take the next step that kraft-check status shows. If the pause is intended, increase --slow-after.");

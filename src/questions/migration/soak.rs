@@ -8,20 +8,9 @@ use crate::engine::check_result::{evaluate_subject, finding};
 use crate::engine::coverage::find_warnings;
 use crate::engine::failed_requests::cluster_id;
 use crate::facts::migration_state::has_finalization_begun;
-use crate::facts::subject::Subject;
-use crate::facts::truth::Truth;
-use crate::facts::view::{ClusterView, earlier};
-use crate::facts::{Signal, measured, signal};
-use crate::framework::bearing::Bearing;
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::harm::{Harm, Veto};
-use crate::framework::notice::{Notice, Occasion, warn};
-use crate::framework::remedy::Remedy;
-use crate::framework::scope::Scope;
-use crate::framework::severity::Severity;
-use crate::framework::span::{Moment, Span};
-use crate::framework::tool_command::{Tool, ToolCommand};
-use crate::probe::snapshot::{Snapshot, Timestamp, Waiver};
+use crate::facts::view::earlier;
+use crate::framework::harm::Veto;
+use crate::probe::snapshot::Timestamp;
 use crate::questions::migration::complete::evaluate;
 use crate::questions::migration::stages::brokers_migrated::BROKERS_MIGRATED;
 use crate::report::action::Action;
@@ -30,6 +19,7 @@ use crate::report::{FindingStatus, Verdict};
 use crate::rules::documentation;
 use crate::rules::manual_steps::{MIGRATION_ZNODE, STATE};
 use crate::rules::migration::attempt::has_broker_returned;
+use crate::rules::prelude::*;
 
 /// The time before the migration is finalized. Restarts don't matter, but a return to ZooKeeper does.
 #[derive(Debug, Clone)]

@@ -4,14 +4,10 @@ use crate::engine::absence::obstacles;
 use crate::engine::advice::actions::merge_remedies;
 use crate::engine::check_result::CheckResult;
 use crate::engine::evaluator::Evaluator;
-use crate::facts::node::Life;
-use crate::facts::subject::Subject;
-use crate::facts::view::ClusterView;
-use crate::framework::remedy::RemedyKind;
-use crate::framework::step::Step;
 use crate::questions::migration::stages::brokers_in_migration::ENTER_MIGRATION;
 use crate::questions::migration::stages::brokers_migrated::RUN_KRAFT;
 use crate::report::action::Action;
+use crate::rules::prelude::*;
 use crate::rules::restarts::permission::gate_restart;
 use crate::rules::restarts::step_by_start::{SHOW_OLD_FILE, StepByStart};
 

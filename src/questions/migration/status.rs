@@ -23,15 +23,7 @@ use crate::facts::control::{all_running_without_flag, is_controlled_by};
 use crate::facts::migration_state::MIGRATION_STATE;
 use crate::facts::mode::{BROKER_MODE, all_in_mode};
 use crate::facts::outages::{Outage, outages};
-use crate::facts::subject::Subject;
-use crate::facts::values::{BrokerMode, Control, Phase, ZkMigrationState};
-use crate::facts::view::ClusterView;
-use crate::framework::caution::{Caution, When};
-use crate::framework::check::Check;
-use crate::framework::question::Question;
-use crate::framework::remedy::Remedy;
-use crate::framework::step::Stage;
-use crate::probe::snapshot::{Depth, ErrorKind, Snapshot};
+use crate::probe::snapshot::Depth;
 use crate::questions::cold_start;
 use crate::questions::health::cluster::health_coverage;
 use crate::questions::migration::clean_up::STOP_ZOOKEEPER;
@@ -50,6 +42,7 @@ use crate::report::{FindingStatus, Position, Problem, Reach, Report, StageStatus
 use crate::rules::brokers::protocol::release_to_replace;
 use crate::rules::lasting::lasting_checks;
 use crate::rules::migration::reversibility::CONTROLLER_KEEPS_FLAG;
+use crate::rules::prelude::*;
 use crate::rules::quorum::releases::RUNS_KAFKA_4;
 use crate::rules::replicas::stray_records::STRAY_RECORDS;
 

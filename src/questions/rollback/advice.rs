@@ -12,16 +12,10 @@ use crate::facts::life::seems_out_of_service;
 use crate::facts::outages::outages;
 use crate::facts::rollback_step::{needs_migration_mode, rollback_step};
 use crate::facts::statements::{is_any_silent_broker_given_up, is_given_up, may_each_restart_stop_writes};
-use crate::facts::subject::Subject;
-use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::{needs_broker_settings, znodes};
-use crate::framework::caution::{Caution, When};
-use crate::framework::check::Check;
-use crate::framework::question::Question;
-use crate::framework::remedy::{Alternative, Pace, Remedy, RemedyKind};
 use crate::framework::step::Progress;
 use crate::probe::contact::Contact;
-use crate::probe::snapshot::{ErrorKind, NodeId, Partition, Waiver};
+use crate::probe::snapshot::Partition;
 use crate::questions::rollback::changes::{commands_to_leave_controllers, start_in_rollback};
 use crate::questions::rollback::checks::{
     ALL_CONTROLLERS_STOPPED, BROKER_LEFT_KRAFT, BROKER_LEFT_MIGRATION, ZNODES_DELETED,
@@ -31,6 +25,7 @@ use crate::report::Verdict;
 use crate::report::action::Action;
 use crate::rules::brokers::members::BROKER_RESPONDS;
 use crate::rules::migration::formatted_disks::unless_disk_was_read;
+use crate::rules::prelude::*;
 use crate::rules::restarts::START_NODE;
 use crate::rules::restarts::permission::MAY_RESTART;
 use crate::rules::restarts::start_obstacles::if_start_fails;

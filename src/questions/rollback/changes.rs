@@ -2,13 +2,10 @@
 
 use crate::facts::control::is_controlled_by;
 use crate::facts::rollback_step::{belongs_to_controllers, needs_migration_mode};
-use crate::facts::values::Control;
-use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::znodes;
-use crate::framework::config_change::ConfigChange;
-use crate::framework::tool_command::ToolCommand;
 use crate::kafka::server_properties::settings::{CONTROLLER_LISTENERS, MIGRATION_FLAG};
-use crate::probe::snapshot::{NodeId, Znodes};
+use crate::probe::snapshot::Znodes;
+use crate::rules::prelude::*;
 use crate::rules::settings::reported::{BOOTSTRAP_SERVERS, VOTERS};
 use crate::rules::settings::zookeeper_mode::start_in_migration_mode;
 use crate::rules::zookeeper::commands::{ELECTIONS_MAX, epoch_above, zookeeper_shell};

@@ -7,20 +7,6 @@ use crate::facts::mode::{BROKER_MODE, any_in_mode, is_on_zookeeper};
 use crate::facts::proposal::Stop;
 use crate::facts::rollback_step::needs_migration_mode;
 use crate::facts::statements::{is_given_up, is_restart_forced};
-use crate::facts::subject::Subject;
-use crate::facts::values::{BrokerMode, Control, ZkMigrationState};
-use crate::facts::view::ClusterView;
-use crate::facts::{broker_id, measured};
-use crate::framework::caution::{Caution, When};
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::condition::{Condition, applies};
-use crate::framework::question::Question;
-use crate::framework::remedy::{Pace, Remedy, Targets};
-use crate::framework::risk::Risk;
-use crate::framework::scope::Scope::{ExpectedBrokers, Quorum};
-use crate::framework::severity::Severity;
-use crate::framework::span::{Moment, Span};
-use crate::probe::snapshot::{NodeKind, Waiver};
 use crate::questions::rollback::losses::{LATER_CHANGES_LOST, SAVE_CHANGES};
 use crate::questions::rollback::signals::{
     BROKER_RUNS, CONTROLLERS_STOPPED, MIGRATION_ZNODE_UNCHANGED, ROLLBACK_STEP_KNOWN, ROLLING_RESTART_POSSIBLE,
@@ -33,6 +19,7 @@ use crate::rules::conditions::BROKER_ANSWERS;
 use crate::rules::manual_steps::{BROKER_APIS, BROKER_FLAG, CONTROLLER_ZNODE, MIGRATION_ZNODE, STATE, STATUS};
 use crate::rules::migration::flag::REGISTERED_MIGRATION_FLAG;
 use crate::rules::migration::reversibility::CONTROLLER_KEEPS_FLAG;
+use crate::rules::prelude::*;
 use crate::rules::quorum::leader::LEADER_STAYS;
 use crate::rules::restarts::permission::MAY_RESTART;
 use crate::rules::restarts::turn::{own_order, turn_check};

@@ -3,12 +3,7 @@
 use crate::engine::gate::{Gate, Parameter, Steps};
 use crate::facts::course::RollbackStep;
 use crate::facts::rollback_step::{needs_migration_mode, rollback_step};
-use crate::facts::subject::Subject;
-use crate::facts::view::ClusterView;
-use crate::framework::check::Check;
-use crate::framework::scope::Scope::ExpectedBrokers;
-use crate::framework::step::{Health, Omission, Step, Turn, WayOut};
-use crate::kafka::server_properties::settings::Mode;
+use crate::framework::step::WayOut;
 use crate::probe::ContentPlan;
 use crate::questions::cold_start;
 use crate::questions::rollback::advice::{START_IN_ROLLBACK, actions, other_actions};
@@ -37,6 +32,7 @@ use crate::rules::migration::formatted_disks::{
 };
 use crate::rules::migration::skipped::{QUORUM_WITHOUT_MIGRATION, TOPICS_MIGRATED, is_migration_skipped};
 use crate::rules::migration::takeover::{CONTROLLER_HAS_BROKER_ID, CONTROLLERS_OUTDATED};
+use crate::rules::prelude::*;
 use crate::rules::restarts::stop_checks::CLUSTER_COPES;
 use crate::rules::topics::ids::ZOOKEEPER_HAS_TOPIC_IDS;
 use crate::rules::zookeeper::availability::ZOOKEEPER_NEEDED;

@@ -1,27 +1,14 @@
 //! What a rollback would lose, because ZooKeeper doesn't have it.
 
 use crate::facts::control::{all_follow_quorum, must_give_up_controllers};
-use crate::facts::measured;
 use crate::facts::mode::any_in_mode;
-use crate::facts::subject::Subject;
-use crate::facts::values::BrokerMode;
-use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::DUAL_WRITE_ACTIVE;
-use crate::framework::caution::When;
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::condition::{Condition, applies};
-use crate::framework::question::Question;
-use crate::framework::remedy::{Remedy, Targets};
-use crate::framework::risk::Risk;
-use crate::framework::scope::Scope::Quorum;
-use crate::framework::severity::Severity;
-use crate::framework::span::{Moment, Span};
-use crate::probe::snapshot::Waiver;
 use crate::questions::rollback::signals::{
     BOTH_SIDES_READ, MISSING_IN_ZOOKEEPER, are_changes_at_stake, is_zookeeper_current,
 };
 use crate::rules::content::{TOPICS_LACKING_IN_ZOOKEEPER, have_writes_stopped, served_topics, with_zookeeper};
 use crate::rules::manual_steps::{CONTROLLER_ZNODE, MIGRATION_ZNODE, STATUS, TOPIC_ZNODES, TOPICS};
+use crate::rules::prelude::*;
 use crate::rules::replicas::in_sync::UNDER_REPLICATED;
 use crate::rules::replicas::reassignments::NO_REASSIGNMENT;
 use crate::rules::zookeeper::differences::ZOOKEEPER_HAS_CONTENT;

@@ -4,25 +4,13 @@ use serde_json::json;
 
 use crate::facts::control::is_controlled_by;
 use crate::facts::statements::to_pass_on;
-use crate::facts::values::Control;
-use crate::facts::view::ClusterView;
-use crate::facts::{Measurement, Signal, measured, signal, unknown};
-use crate::framework::caution::Caution;
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::condition::{Condition, applies};
-use crate::framework::question::Question;
-use crate::framework::remedy::{Remedy, Targets};
-use crate::framework::risk::Risk;
-use crate::framework::scope::Scope::Quorum;
-use crate::framework::severity::Severity;
-use crate::framework::span::{Moment, Span};
-use crate::framework::tool_command::{Input, Rewrite, ToolCommand, WRITES_MAX};
+use crate::framework::tool_command::{Input, Rewrite, WRITES_MAX};
 use crate::probe::snapshot::content::{OutdatedState, PartitionState, StateZnode};
-use crate::probe::snapshot::{ErrorKind, NodeKind, Waiver};
 use crate::questions::rollback::signals::MISSING_IN_ZOOKEEPER;
 use crate::rules::commands::is_topic_name;
 use crate::rules::content::{have_writes_stopped, with_zookeeper, zookeeper_content};
 use crate::rules::manual_steps::{PARTITION_STATE, TOPICS};
+use crate::rules::prelude::*;
 use crate::rules::replicas::in_sync::{CATCHING_UP, WAIT_FOR_REPLICAS};
 use crate::rules::zookeeper::commands::{zookeeper_login, zookeeper_shell};
 

@@ -3,16 +3,14 @@
 use std::collections::BTreeSet;
 
 use crate::framework::cause::Cause;
-use crate::framework::check::Check;
 use crate::framework::question::QuestionKind;
-use crate::framework::remedy::{Pace, Remedy, Targets};
-use crate::framework::span::Span;
 use crate::questions::migration::stages::STAGES;
 use crate::questions::{GATES, every_check, every_notice, every_stage, rolling_restart};
 use crate::report::exit::EXITS;
 use crate::rules::guards::GUARDS;
 use crate::rules::health::health_checks;
 use crate::rules::lasting::lasting_checks;
+use crate::rules::prelude::*;
 use crate::rules::restarts::permission::MAY_RESTART;
 use crate::text::template::{Details, fill, uses};
 

@@ -1,20 +1,16 @@
 //! Commands and configuration changes for an upgrade.
 
 use crate::facts::releases::newest_level;
-use crate::facts::subject::Subject;
-use crate::facts::view::ClusterView;
-use crate::framework::caution::Caution;
-use crate::framework::config_change::ConfigChange;
-use crate::framework::tool_command::{Tool, ToolCommand};
 use crate::kafka::model::STATIC_BROKER_CONFIG;
 use crate::kafka::releases::changed_settings::{Change, known_name};
 use crate::kafka::releases::metadata_version;
-use crate::probe::snapshot::{NodeId, Release};
+use crate::probe::snapshot::Release;
 use crate::probe::upgrade::{SEGMENT_BYTES, TIMESTAMP_AFTER_MAX};
 use crate::questions::upgrade::signals::{
     SEGMENT_BYTES_MIN, changed_settings, future_topics, limiting_controllers, topics_with_small_segments,
 };
 use crate::rules::commands::{alter, bootstrap_server};
+use crate::rules::prelude::*;
 use crate::rules::settings::changes::further_lines;
 use crate::rules::settings::reported::configs;
 

@@ -3,15 +3,12 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crate::facts::subject::{Subject, join, list};
-use crate::framework::caution::{Caution, When};
-use crate::framework::remedy::Remedy;
-use crate::framework::tool_command::{Target, Tool, ToolCommand};
-use crate::probe::snapshot::{Endpoint, ErrorKind, NodeId};
+use crate::framework::tool_command::Target;
 use crate::questions::upgrade::clients::{ClientVerdict, OldClients, OldRequests, Sender};
 use crate::report::action::Action;
 use crate::report::text::{format_age, sentence};
 use crate::rules::commands::alter;
+use crate::rules::prelude::*;
 
 /// The topic for `kraft-check explain`, and the id of the action.
 pub const OLD_CLIENTS: &str = "old-clients";

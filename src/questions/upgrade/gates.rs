@@ -4,12 +4,6 @@ use crate::engine::addendum::Addendum;
 use crate::engine::advice::gate::{actions_while_closed, remaining_actions};
 use crate::engine::coverage::find_warnings;
 use crate::engine::gate::{Gate, GateQuery, Parameter, Refusal, Steps};
-use crate::facts::subject::Subject;
-use crate::framework::caution::Caution;
-use crate::framework::notice::Occasion;
-use crate::framework::question::Question;
-use crate::framework::remedy::RemedyKind;
-use crate::framework::span::{Moment, Span};
 use crate::kafka::releases::changed_settings::defect;
 use crate::probe::snapshot::Depth;
 use crate::questions::health::releases::FEATURES_BELOW_DEFAULT;
@@ -21,6 +15,7 @@ use crate::questions::upgrade::to_kafka_4::{RAISE_FEATURES, UPGRADE_TO_4};
 use crate::report::Verdict;
 use crate::report::action::Action;
 use crate::rules::documentation;
+use crate::rules::prelude::*;
 
 pub static UPGRADE: Gate = Gate {
     parameter: Parameter::Release,

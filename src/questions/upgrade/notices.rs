@@ -3,15 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::facts::releases::{running, target};
-use crate::facts::subject::{Subject, list};
-use crate::framework::bearing::Bearing;
-use crate::framework::harm::Harm;
-use crate::framework::notice::{Notice, warn};
-use crate::framework::scope::Scope;
 use crate::kafka::releases::changed_settings::{METRIC_REPORTERS, plugins, reporters_with_jmx};
 use crate::rules::brokers::protocol::uses_zookeeper;
 use crate::rules::documentation;
 use crate::rules::manual_steps::{NODE_SETTINGS, ZOOKEEPER_RELEASE};
+use crate::rules::prelude::*;
 use crate::rules::settings::reported::{configs, upgrade_responses};
 
 pub(crate) const METRICS_LOST: Notice = Notice {

@@ -6,13 +6,11 @@ use crate::engine::check_result::finding;
 use crate::engine::gate::GateQuery;
 use crate::facts::releases::{metadata_version, running};
 use crate::facts::statements::are_clients_checked;
-use crate::facts::subject::Subject;
-use crate::framework::harm::Harm;
-use crate::framework::severity::Severity;
-use crate::probe::snapshot::{Release, Waiver};
+use crate::probe::snapshot::Release;
 use crate::questions::upgrade::client_advice::{self, OLD_CLIENTS};
 use crate::questions::upgrade::clients::{ClientVerdict, OBSERVED, OldClients, find_old_clients};
 use crate::report::{Finding, FindingStatus, Verdict, Warning};
+use crate::rules::prelude::*;
 
 /// A question about one node only gets a warning, because the gate without a node decides about old clients.
 pub(crate) fn old_clients(query: &GateQuery<'_>, verdict: Verdict) -> Addendum {

@@ -6,19 +6,11 @@ use crate::engine::addendum::{Addendum, Objection, Weight};
 use crate::engine::check_result::evaluate_subject;
 use crate::engine::gate::GateQuery;
 use crate::facts::releases::running;
-use crate::facts::subject::Subject;
-use crate::facts::view::ClusterView;
-use crate::facts::{Signal, measured, signal};
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::question::Question;
-use crate::framework::remedy::Remedy;
-use crate::framework::scope::Scope;
-use crate::framework::severity::Severity;
-use crate::framework::span::{Moment, Span};
 use crate::kafka::TargetRelease;
 use crate::report::Verdict;
 use crate::report::action::Action;
 use crate::rules::manual_steps::KAFKA_VERSION;
+use crate::rules::prelude::*;
 use crate::rules::restarts::turn::all_nodes;
 
 const IS_PROVABLE: Signal<bool> = signal("release that Kafka reports", |view, _| {

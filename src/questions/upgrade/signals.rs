@@ -9,22 +9,16 @@
 use std::collections::BTreeSet;
 
 use crate::facts::brokers::BROKER_ON_ZOOKEEPER;
-use crate::facts::evidence::Evidence;
 use crate::facts::migration_state::quorum_has_left_zookeeper;
 use crate::facts::releases::{metadata_version, newest_level, running, target};
-use crate::facts::subject::Subject;
-use crate::facts::truth::{all, not};
-use crate::facts::view::ClusterView;
-use crate::facts::{
-    Known, Measurement, Signal, SignalResult, api_versions_evidence, measured, read_response, response_evidence,
-    signal, unavailable, unknown,
-};
+use crate::facts::{api_versions_evidence, response_evidence};
 use crate::framework::step::Queue;
 use crate::kafka::releases::Minor;
 use crate::kafka::releases::changed_settings::{Change, Defect, Effect, changes, defect, is_set};
 use crate::kafka::releases::metadata_version::{level, level_name};
-use crate::probe::snapshot::{ApiVersions, ErrorKind, Node, NodeId, TopicSetting};
+use crate::probe::snapshot::{ApiVersions, TopicSetting};
 use crate::probe::upgrade::{SEGMENT_BYTES, TIMESTAMP_AFTER_MAX, TIMESTAMP_TYPE};
+use crate::rules::prelude::*;
 use crate::rules::restarts::turn::{all_nodes, node_progress, queue, turn};
 use crate::rules::settings::reported::{configs, upgrade_responses};
 use crate::rules::topics::min_isr::min_isr_change;

@@ -3,20 +3,7 @@
 //! The changes to the files are printed, but don't close the gate, because a changed file can't be read before the node
 //! loads it.
 
-use crate::facts::measured;
 use crate::facts::start::settings_of_start;
-use crate::facts::subject::Subject;
-use crate::facts::values::Phase;
-use crate::facts::view::ClusterView;
-use crate::framework::caution::When;
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::condition::{Condition, applies};
-use crate::framework::config_change::ConfigChange;
-use crate::framework::excuse::Excuse;
-use crate::framework::remedy::{Pace, Remedy, RemedyKind};
-use crate::framework::scope::Scope::{KnownBrokers, Nodes};
-use crate::framework::span::{Moment, Span};
-use crate::framework::step::{Health, Omission, Step, Turn};
 use crate::kafka::releases::changed_settings::is_set;
 use crate::kafka::server_properties::settings::PROTOCOL_VERSION;
 use crate::kafka::server_properties::settings::Settings;
@@ -30,6 +17,7 @@ use crate::rules::brokers::protocol::{
     PROTOCOL_FITS, SPEAKS_3_9, all_run_3_9, common_protocol, protocol_in_use, set_protocol, uses_zookeeper,
 };
 use crate::rules::manual_steps::{BROKER_CONFIGURATION, KAFKA_VERSION};
+use crate::rules::prelude::*;
 use crate::rules::restarts::permission::MAY_RESTART;
 use crate::rules::restarts::stop_checks::{CLUSTER_COPES, NODE_CAN_RESTART};
 use crate::rules::settings::dynamic::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UNCONFIRMED};

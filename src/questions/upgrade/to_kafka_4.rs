@@ -1,21 +1,6 @@
 //! What must be right before the first node gets Kafka 4, and before `metadata.version` is raised.
 
 use crate::facts::releases::{NEWEST_LEVEL_FINALIZED, SUPPORTS_NEWEST_LEVEL, target};
-use crate::facts::subject::Subject;
-use crate::facts::{measured, unknown};
-use crate::framework::caution::When;
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::condition::{Condition, applies};
-use crate::framework::excuse::Excuse;
-use crate::framework::question::Question;
-use crate::framework::remedy::{Pace, Remedy, RemedyKind};
-use crate::framework::risk::{Covers, Risk};
-use crate::framework::scope::Scope::{Cluster, Controllers, Nodes, Quorum};
-use crate::framework::severity::Severity;
-use crate::framework::span::{Moment, Span};
-use crate::framework::step::{Step, Turn};
-use crate::probe::snapshot::ErrorKind;
-use crate::probe::snapshot::Waiver;
 use crate::questions::health::releases::UPGRADES_LIMITED;
 use crate::questions::membership::dynamic_quorum::{ADDRESS_ADVERTISED, NAME_KNOWN};
 use crate::questions::upgrade::changes::{
@@ -34,6 +19,7 @@ use crate::rules::brokers::retired::NO_RETIRED_BROKER;
 use crate::rules::manual_steps::{
     CLUSTER_DEFAULTS, FEATURES, JAVA_VERSION, KAFKA_VERSION, NODE_SETTINGS, STATE, TIMESTAMPS, TOPIC_SETTINGS,
 };
+use crate::rules::prelude::*;
 use crate::rules::restarts::majority::MAJORITY_REMAINS;
 use crate::rules::restarts::permission::{MAY_RESTART, REPLICAS_CAN_RETURN};
 use crate::rules::restarts::stop_checks::{CLUSTER_COPES, NODE_CAN_RESTART};

@@ -2,23 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use crate::facts::subject::Subject;
-use crate::facts::view::ClusterView;
-use crate::facts::{Measurement, Signal, measured, signal};
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::condition::{Condition, applies};
-use crate::framework::excuse::Excuse;
-use crate::framework::remedy::Remedy;
-use crate::framework::scope::Scope::Cluster;
-use crate::framework::severity::Severity;
-use crate::framework::span::{Moment, Span};
-use crate::framework::tool_command::ToolCommand;
 use crate::probe::snapshot::TopicSetting;
 use crate::probe::upgrade::{REMOVED_IN_4, TIMESTAMP_AFTER_MAX, TIMESTAMP_BEFORE_MAX, TIMESTAMP_DIFFERENCE_MAX};
 use crate::questions::upgrade::changes::is_legal_topic;
 use crate::questions::upgrade::signals::{runs_only_kafka_4, runs_release_before_3_6, topic_settings};
 use crate::rules::commands::{alter, bootstrap_server};
 use crate::rules::manual_steps::REMOVED_TOPIC_SETTINGS;
+use crate::rules::prelude::*;
 
 pub(crate) const TOPIC_SETTINGS_KNOWN: Check = check(Definition {
     id: "topic-settings-known",

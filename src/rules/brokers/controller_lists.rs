@@ -19,27 +19,13 @@
 use std::collections::BTreeMap;
 
 use crate::facts::identity::is_one_name;
+use crate::facts::is_hidden;
 use crate::facts::leader::Leader;
 use crate::facts::mode::uses_plain_zookeeper;
-use crate::facts::subject::{Subject, join, list};
-use crate::facts::view::ClusterView;
-use crate::facts::{Known, Measurement, Signal, is_hidden, measured, signal};
-use crate::framework::bearing::Bearing;
-use crate::framework::caution::When;
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::config_change::{Assignments, ConfigChange};
-use crate::framework::excuse::Excuse;
-use crate::framework::harm::Harm;
-use crate::framework::notice::{Notice, WarningText, warn};
-use crate::framework::question::Question;
-use crate::framework::remedy::{Pace, Remedy};
-use crate::framework::scope::Scope::KnownBrokers;
-use crate::framework::severity::Severity;
-use crate::framework::span::{Moment, Span};
 use crate::probe::contact::Contact;
-use crate::probe::snapshot::{Configs, Endpoint, NodeId, NodeKind};
 use crate::rules::documentation;
 use crate::rules::manual_steps::{CONTROLLER_LIST, STATUS};
+use crate::rules::prelude::*;
 use crate::rules::settings::changes::own_value;
 use crate::rules::settings::reported::{BOOTSTRAP_SERVERS, VOTERS, configs};
 

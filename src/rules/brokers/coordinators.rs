@@ -1,19 +1,8 @@
 //! A broker is only back when its coordinators have read the groups and transactions of the partitions that it leads.
 
 use crate::facts::standing::is_useless;
-use crate::facts::subject::Subject;
-use crate::facts::view::ClusterView;
-use crate::facts::{Measurement, Signal, measured, read_response, signal};
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::excuse::Excuse;
-use crate::framework::manual_step::ManualStep;
-use crate::framework::remedy::{Remedy, RemedyKind};
-use crate::framework::risk::Risk;
-use crate::framework::scope::Scope::ExpectedBrokers;
-use crate::framework::severity::Severity;
-use crate::framework::span::Span;
-use crate::probe::snapshot::{Node, Waiver};
 use crate::rules::conditions::BROKER_ANSWERS;
+use crate::rules::prelude::*;
 use crate::rules::restarts::stopping;
 
 pub(crate) const COORDINATORS_LOADED: Check = check(Definition {

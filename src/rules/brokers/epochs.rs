@@ -1,25 +1,14 @@
 //! The controller epoch and the leader epochs, by which brokers and controllers reject each other after a rollback.
 
 use crate::facts::brokers::REPORTED_CONTROLLER;
-use crate::facts::subject::Subject;
 use crate::facts::values::ReportedController;
-use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::znodes;
-use crate::facts::{Measurement, Signal, measured, signal, unavailable, unknown};
-use crate::framework::caution::When;
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::condition::{Condition, applies};
-use crate::framework::excuse::Excuse;
-use crate::framework::remedy::{Pace, Remedy, Targets};
-use crate::framework::scope::Scope::{Cluster, ExpectedBrokers};
-use crate::framework::severity::Severity;
-use crate::framework::span::Span;
-use crate::framework::tool_command::ToolCommand;
-use crate::probe::snapshot::{ControllerEpochs, ErrorKind, StateEpoch};
+use crate::probe::snapshot::{ControllerEpochs, StateEpoch};
 use crate::probe::zookeeper::as_zookeeper_error;
 use crate::rules::brokers::old_metadata::IGNORED_PARTITIONS;
 use crate::rules::conditions::BROKER_ANSWERS;
 use crate::rules::manual_steps::{CONTROLLER_EPOCH, CONTROLLER_ZNODE, PARTITION_STATE};
+use crate::rules::prelude::*;
 use crate::rules::replicas::stray_directories::STRAYS_RENAMED;
 use crate::rules::topics::ids::REPLICAS_HAVE_TOPIC_ID;
 use crate::rules::zookeeper::commands::{epoch_above, epoch_above_any, zookeeper_login, zookeeper_shell};

@@ -7,17 +7,11 @@
 use crate::facts::generation;
 use crate::facts::migration_state::is_migrated;
 use crate::facts::mode::running_mode;
-use crate::facts::subject::Subject;
-use crate::facts::values::Phase;
-use crate::facts::view::ClusterView;
-use crate::framework::caution::Caution;
-use crate::framework::config_change::ConfigChange;
-use crate::framework::remedy::Remedy;
-use crate::framework::scope::Scope;
-use crate::kafka::server_properties::settings::{BROKER_ID, Mode, NODE_ID};
+use crate::kafka::server_properties::settings::{BROKER_ID, NODE_ID};
 use crate::probe::snapshot::Generation;
 use crate::rules::commands::{after_format, file_of_question, format_storage};
 use crate::rules::migration::formatted_disks::effect_on_rollback;
+use crate::rules::prelude::*;
 use crate::rules::settings::zookeeper_mode::return_to_zookeeper;
 
 /// The running broker whose file a new broker copies, and its mode. `None` if no broker runs in a suitable mode.

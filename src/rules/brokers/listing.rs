@@ -2,18 +2,12 @@
 
 use crate::facts::brokers::{BROKER_LIST_READ, LISTED_BY_ALL_BROKERS};
 use crate::facts::mode::any_in_mode;
-use crate::facts::values::BrokerMode;
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::excuse::Excuse;
-use crate::framework::remedy::Remedy;
-use crate::framework::scope::Scope::ExpectedBrokers;
-use crate::framework::severity::Severity;
-use crate::framework::span::Span;
 use crate::rules::brokers::control::{BROKERS_NOT_COMMANDED, needs_of_controllers};
 use crate::rules::brokers::members::CHECK_BROKER;
 use crate::rules::brokers::old_metadata::UNLISTED_TOPICS;
 use crate::rules::conditions::BROKER_ANSWERS;
 use crate::rules::manual_steps::{BROKERS, TO_BROKERS_LOG, TOPICS_LISTED};
+use crate::rules::prelude::*;
 
 pub(crate) const BROKER_LISTED: Check = check(Definition {
     id: "broker-listed",

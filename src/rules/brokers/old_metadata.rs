@@ -2,17 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use crate::facts::Unavailable;
 use crate::facts::brokers::zookeeper_controller;
 use crate::facts::cluster::is_one_cluster;
 use crate::facts::migration_state::is_migrated;
 use crate::facts::mode::{is_on_zookeeper, reports_kraft};
-use crate::facts::subject::Subject;
-use crate::facts::values::Phase;
-use crate::facts::view::{ClusterView, earlier};
-use crate::facts::{
-    Known, Measurement, Signal, SignalResult, Unavailable, broker_id, measured, read_response, signal, unknown,
-};
-use crate::probe::snapshot::{ErrorKind, LeaderEpochs, NodeId, PartitionEpoch};
+use crate::facts::view::earlier;
+use crate::probe::snapshot::{LeaderEpochs, PartitionEpoch};
+use crate::rules::prelude::*;
 use crate::rules::quorum::metadata_log::{APPLIED_LATE_MAX, METADATA_LAG};
 
 /// A change reaches the brokers at slightly different times. So a broker must differ in two probes, and learn nothing

@@ -2,18 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use crate::facts::subject::join;
-use crate::facts::view::ClusterView;
-use crate::framework::bearing::Bearing;
-use crate::framework::harm::Harm;
-use crate::framework::notice::{Notice, warn};
 use crate::kafka::server_properties::settings::{
     ADVERTISED_LISTENERS, CONTROL_PLANE_LISTENER, CONTROLLER_LISTENERS, LISTENERS, items,
 };
 use crate::probe::certificates::address;
-use crate::probe::snapshot::Node;
 use crate::rules::documentation;
 use crate::rules::manual_steps::ADVERTISED;
+use crate::rules::prelude::*;
 
 /// Only `doctor` has this notice. Other answers list the listeners among what they haven't tried.
 pub(crate) const LISTENERS_NOT_CHECKED: Notice = Notice {

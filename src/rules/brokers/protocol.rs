@@ -1,31 +1,17 @@
 //! Brokers and controllers understand the `inter.broker.protocol.version` of each ZooKeeper broker.
 
 use crate::facts::cluster::is_one_cluster;
-use crate::facts::evidence::Evidence;
 use crate::facts::mode::{BROKER_MODE, any_broker, is_on_zookeeper};
-use crate::facts::period::Period;
 use crate::facts::releases::{has_confluent_level, metadata_version};
-use crate::facts::subject::{Subject, list};
-use crate::facts::truth::{Truth, all, any, not};
-use crate::facts::values::BrokerMode;
-use crate::facts::view::ClusterView;
-use crate::facts::{Known, Measurement, Signal, SignalResult, measured, read_response, signal, unknown};
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::condition::{Condition, applies};
-use crate::framework::config_change::ConfigChange;
-use crate::framework::excuse::Excuse;
-use crate::framework::remedy::{Alternative, Pace, Remedy, Targets};
-use crate::framework::scope::Scope::{ExpectedBrokers, KnownBrokers};
-use crate::framework::severity::Severity;
-use crate::framework::span::Span;
 use crate::kafka::releases::metadata_version::{level, level_name, name};
 use crate::kafka::releases::{self, Minor};
 use crate::kafka::server_properties::settings::PROTOCOL_VERSION;
-use crate::probe::snapshot::{ApiVersions, ErrorKind, NodeId, Release};
+use crate::probe::snapshot::{ApiVersions, Release};
 use crate::rules::commands::{after_format, format_storage};
 use crate::rules::conditions::MIGRATED_AND_ON_ZOOKEEPER;
 use crate::rules::manual_steps::BROKER_CONFIGURATION;
 use crate::rules::migration::remedies::UPGRADE_BROKERS;
+use crate::rules::prelude::*;
 use crate::rules::settings::reported::configs;
 
 /// `lasting.rs` lists this check, so its failure is also a problem for `status`.

@@ -4,25 +4,13 @@ use crate::facts::brokers::BROKER_ON_ZOOKEEPER;
 use crate::facts::leader::FETCH_MAX;
 use crate::facts::migration_state::{MIGRATING_BROKERS, MIGRATION_STATE};
 use crate::facts::mode::{BROKER_MODE, is_registered_in};
-use crate::facts::subject::{Subject, list};
-use crate::facts::truth::not;
-use crate::facts::values::{BrokerMode, ZkMigrationState};
-use crate::facts::view::ClusterView;
-use crate::facts::{Measurement, Signal, broker_id, measured, signal};
 use crate::framework::cause::{Cause, CauseStatus, confirmed};
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::condition::{Condition, applies};
-use crate::framework::excuse::Excuse;
-use crate::framework::question::Question;
-use crate::framework::remedy::Remedy;
-use crate::framework::scope::Scope::{self, ExpectedBrokers, Quorum};
-use crate::framework::severity::Severity;
-use crate::framework::span::Span;
 use crate::rules::brokers::members::finish_removal;
 use crate::rules::brokers::protocol::PROTOCOL_FITS_CONTROLLERS;
 use crate::rules::manual_steps::{BROKERS, REPLICATION, STATE, ZOOKEEPER_BROKERS};
 use crate::rules::migration::connections::CONTROLLER_KNOWS_LISTENER;
 use crate::rules::migration::joining::{BROKER_HAS_CONTROLLER_PROTOCOL, BROKER_HAS_VOTERS};
+use crate::rules::prelude::*;
 
 /// Why the controllers don't register a broker in migration mode.
 pub(crate) const REGISTRATION_OBSTACLES: &[Check] = &[

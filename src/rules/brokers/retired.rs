@@ -1,21 +1,9 @@
 //! The registration of a retired broker. Kafka migrates, rolls back and finalizes with it, but upgrades no feature.
 
 use crate::facts::mode::any_in_mode;
-use crate::facts::subject::Subject;
-use crate::facts::values::BrokerMode;
-use crate::facts::view::ClusterView;
-use crate::facts::{Measurement, Signal, signal};
-use crate::framework::bearing::Bearing;
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::harm::Harm;
-use crate::framework::notice::{Notice, WarningText};
-use crate::framework::remedy::Targets;
-use crate::framework::scope::Scope;
-use crate::framework::severity::Severity;
-use crate::framework::span::{Moment, Span};
-use crate::probe::snapshot::NodeId;
 use crate::rules::documentation;
 use crate::rules::manual_steps::BROKERS;
+use crate::rules::prelude::*;
 use crate::rules::restarts::outages::FINISH_REMOVAL;
 
 pub(crate) const BROKER_RETIRED: Notice = Notice {

@@ -6,11 +6,10 @@
 //! leave no trace in either, and only the clocks of the same witness are compared.
 
 use crate::facts::mode::{any_broker, is_on_zookeeper};
-use crate::facts::truth::Truth;
-use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::znodes;
 use crate::probe::snapshot::Znodes;
 use crate::probe::snapshot::log::MIGRATION;
+use crate::rules::prelude::*;
 
 /// Whether a broker has used ZooKeeper since `then`, when all brokers ran KRaft.
 pub(crate) fn has_broker_returned(then: &ClusterView<'_>, now: &ClusterView<'_>) -> Truth {

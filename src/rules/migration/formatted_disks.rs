@@ -6,27 +6,10 @@
 
 use std::collections::BTreeSet;
 
-use crate::facts::subject::{Subject, list};
-use crate::facts::view::ClusterView;
-use crate::facts::{Signal, broker_id, measured, signal};
-use crate::framework::bearing::Bearing;
-use crate::framework::caution::Caution;
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::condition::applies;
-use crate::framework::harm::Harm;
-use crate::framework::notice::{Notice, warn};
-use crate::framework::question::Question;
-use crate::framework::remedy::Remedy;
-use crate::framework::risk::Risk;
-use crate::framework::scope::Scope;
-use crate::framework::severity::Severity;
-use crate::framework::span::{Moment, Span};
-use crate::framework::tool_command::{Tool, ToolCommand};
-use crate::kafka::server_properties::settings::Mode;
-use crate::probe::snapshot::{NodeId, Snapshot, Waiver};
 use crate::rules::commands::log_directories;
 use crate::rules::documentation;
 use crate::rules::manual_steps::DIRECTORY_VERSION;
+use crate::rules::prelude::*;
 
 /// Part of every advice that formats the disk of a broker. `None` if the cluster can't roll back anyway.
 pub(crate) fn effect_on_rollback(view: &ClusterView<'_>) -> Option<Caution> {

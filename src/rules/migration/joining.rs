@@ -1,23 +1,11 @@
 //! A broker in migration mode finds the controllers, and speaks their protocol.
 
 use crate::facts::mode::running_mode;
-use crate::facts::period::Period;
-use crate::facts::subject::Subject;
 use crate::facts::values::Millis;
-use crate::facts::view::ClusterView;
-use crate::facts::{Known, Measurement, Signal, broker_id, measured, signal, unknown};
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::condition::{Condition, applies};
-use crate::framework::config_change::ConfigChange;
-use crate::framework::excuse::Excuse;
-use crate::framework::remedy::{Pace, Remedy};
-use crate::framework::scope::Scope;
-use crate::framework::severity::Severity;
-use crate::framework::span::Span;
-use crate::kafka::server_properties::settings::{CONTROLLER_LISTENERS, Mode, PROTOCOL_MAP};
+use crate::kafka::server_properties::settings::{CONTROLLER_LISTENERS, PROTOCOL_MAP};
 use crate::probe::certificates::protocol;
-use crate::probe::snapshot::{Configs, ErrorKind};
 use crate::rules::manual_steps::{BROKER_CONFIGURATION, CONTROLLER_CONFIGURATION, STATUS};
+use crate::rules::prelude::*;
 use crate::rules::settings::changes::{controller_listener, protocol_map, with_entry};
 use crate::rules::settings::reported::{VOTERS, configs};
 

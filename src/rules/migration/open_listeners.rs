@@ -1,9 +1,8 @@
 //! The listeners of the brokers that the controllers can use during a migration.
 
-use crate::facts::view::ClusterView;
 use crate::kafka::server_properties::settings::{ADVERTISED_LISTENERS, AUTHORIZER, LISTENERS, ROLES};
 use crate::probe::certificates::{entry, protocol};
-use crate::probe::snapshot::Configs;
+use crate::rules::prelude::*;
 
 /// Whether controllers can command the brokers through a listener that the brokers don't use between them. Each broker
 /// must advertise it, and no authorizer may depend on the user that the controllers get there. A KRaft broker gets

@@ -1,11 +1,7 @@
 //! The remedies that begin, continue or give up a migration. Rules of several subjects advise them.
 
 use crate::facts::control::must_give_up_controllers;
-use crate::framework::caution::{Caution, When};
-use crate::framework::question::Question;
-use crate::framework::remedy::{Alternative, Pace, Remedy, Targets};
-use crate::framework::risk::Risk;
-use crate::probe::snapshot::Waiver;
+use crate::rules::prelude::*;
 use crate::rules::settings::changes::enter_migration_mode;
 
 const KEEP_TOPICS_UNCHANGED: &str = "Create or change topics before or after this rolling restart, not during it.";

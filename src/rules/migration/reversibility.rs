@@ -4,25 +4,14 @@ use strum::IntoStaticStr;
 
 use crate::facts::brokers::BROKER_ON_ZOOKEEPER;
 use crate::facts::course::RollbackStep;
-use crate::facts::measured;
 use crate::facts::migration_state::{MIGRATION_STATE, POST_MIGRATION_OBSERVED};
 use crate::facts::mode::ZK_MIGRATION_READY;
-use crate::facts::period::Period;
 use crate::facts::rollback_step::rollback_step;
-use crate::facts::subject::Subject;
-use crate::facts::truth::{all, any, not};
-use crate::facts::values::ZkMigrationState;
-use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::{DUAL_WRITE_ACTIVE, ZOOKEEPER_REFUSES, is_readable, znodes};
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::condition::{Condition, applies};
-use crate::framework::scope::Scope::{Controllers, Quorum};
-use crate::framework::severity::Severity;
-use crate::framework::span::Span;
-use crate::probe::snapshot::NodeId;
 use crate::rules::content::{LACKING_IN_ZOOKEEPER, unstorable};
 use crate::rules::manual_steps::{CONTROLLER_FLAG, CONTROLLER_ZNODE};
 use crate::rules::migration::flag::RESTART_WITH_FLAG;
+use crate::rules::prelude::*;
 use crate::rules::zookeeper::availability::START_ZOOKEEPER;
 
 pub(crate) const CONTROLLER_KEEPS_FLAG: Check = check(Definition {

@@ -3,28 +3,15 @@
 use std::collections::BTreeSet;
 
 use crate::facts::cluster::cluster_ids;
-use crate::facts::evidence::{Evidence, Source};
+use crate::facts::evidence::Source;
 use crate::facts::migration_state::MIGRATION_STATE;
 use crate::facts::mode::{LAST_KNOWN_BROKER_MODE, moved_brokers};
-use crate::facts::subject::Subject;
-use crate::facts::truth::Truth;
-use crate::facts::values::{BrokerMode, ZkMigrationState};
-use crate::facts::view::ClusterView;
-use crate::facts::{Measurement, Signal, measured, signal, unavailable};
-use crate::framework::caution::{Caution, When};
-use crate::framework::check::{Check, Danger, guard};
-use crate::framework::config_change::ConfigChange;
-use crate::framework::excuse::Excuse;
-use crate::framework::question::Question;
-use crate::framework::remedy::{Pace, Remedy, Targets};
-use crate::framework::scope::Scope::{Cluster, KnownBrokers};
-use crate::framework::span::{Moment, Span};
-use crate::framework::tool_command::{Tool, ToolCommand};
 use crate::kafka::server_properties::settings::{CONTROLLER_LISTENERS, MIGRATION_FLAG, PROTOCOL_VERSION, ZOOKEEPER};
 use crate::probe::zookeeper::as_zookeeper_error;
 use crate::rules::commands::log_directories;
 use crate::rules::manual_steps::{STATE, STATE_RECORDS, TOPIC_ZNODES};
 use crate::rules::migration::remedies::{FORMAT_CONTROLLERS, KEEP_CONTROLLER_DATA};
+use crate::rules::prelude::*;
 use crate::rules::settings::reported::{BOOTSTRAP_SERVERS, VOTERS};
 use crate::rules::settings::zookeeper_mode::return_to_migration_mode;
 

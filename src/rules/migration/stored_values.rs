@@ -2,28 +2,13 @@
 
 use std::fmt;
 
-use crate::facts::evidence::Evidence;
-use crate::facts::period::Period;
-use crate::facts::subject::Subject;
-use crate::facts::view::ClusterView;
-use crate::facts::{Known, Measurement, Signal, signal, unknown};
-use crate::framework::bearing::Bearing;
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::harm::Harm;
-use crate::framework::manual_step::ManualStep;
-use crate::framework::notice::{Notice, warn};
-use crate::framework::remedy::Remedy;
-use crate::framework::scope::Scope::Cluster;
-use crate::framework::severity::Severity;
-use crate::framework::span::Span;
-use crate::framework::tool_command::ToolCommand;
 use crate::kafka::content::DEFAULT_ENTITY;
 use crate::kafka::dynamic_settings::READ_WITH_BLANKS;
 use crate::probe::snapshot::content::{Item, Kind, Value};
-use crate::probe::snapshot::{ErrorKind, NodeId};
 use crate::rules::commands::{alter, bootstrap_server};
 use crate::rules::content::zookeeper_content;
 use crate::rules::documentation;
+use crate::rules::prelude::*;
 
 pub(crate) const NO_PADDED_VALUE: Check = check(Definition {
     id: "no-padded-value",

@@ -5,17 +5,9 @@ use crate::facts::control::{BROKER_NEEDS_QUORUM, BROKER_TOOK_OVER, is_controlled
 use crate::facts::migration_state::POST_MIGRATION_OBSERVED;
 use crate::facts::mode::{LAST_KNOWN_BROKER_MODE, any_in_mode};
 use crate::facts::roles::ID_OF_ZOOKEEPER_BROKER;
-use crate::facts::values::{BrokerMode, Control};
-use crate::facts::view::ClusterView;
-use crate::framework::caution::{Caution, When};
-use crate::framework::check::{Check, Danger, guard};
-use crate::framework::excuse::Excuse;
-use crate::framework::question::Question;
-use crate::framework::remedy::{Alternative, Pace, Remedy};
-use crate::framework::scope::Scope::{Cluster, Controllers, KnownBrokers};
-use crate::probe::snapshot::NodeId;
 use crate::rules::manual_steps::{BROKER_APIS, CONTROLLER_ZNODE, MIGRATION_ZNODE, STATE, ZOOKEEPER_BROKERS};
 use crate::rules::migration::remedies::{GIVE_UP_CONTROLLERS, ROLL_BACK};
+use crate::rules::prelude::*;
 use crate::rules::settings::kraft_mode::skip_to_kraft;
 
 /// Before the controllers run, `controller-id-free` checks the same.

@@ -3,21 +3,11 @@
 
 use crate::facts::migration_state::is_migrated;
 use crate::facts::statements::are_znodes_of_topics_checked;
-use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::znodes;
-use crate::facts::{Signal, measured, signal, unavailable};
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::condition::{Condition, applies};
-use crate::framework::manual_step::ManualStep;
-use crate::framework::remedy::{Remedy, Targets};
-use crate::framework::risk::Risk;
-use crate::framework::scope::Scope::Cluster;
-use crate::framework::severity::Severity;
-use crate::framework::span::{Moment, Span};
 use crate::probe::snapshot::content::Kind;
-use crate::probe::snapshot::{Error, ErrorKind, Waiver};
 use crate::probe::zookeeper::as_zookeeper_error;
 use crate::rules::content::zookeeper_content;
+use crate::rules::prelude::*;
 
 pub(crate) const ZOOKEEPER_WAS_READ: Check = check(Definition {
     id: "zookeeper-was-read",

@@ -1,12 +1,8 @@
 //! Whether the quorum is static or dynamic (KIP-853), and whether it can become dynamic.
 
-use crate::facts::subject::Subject;
-use crate::facts::truth::Truth;
-use crate::facts::view::ClusterView;
-use crate::facts::{Signal, measured, signal};
-use crate::framework::notice::Occasion;
-use crate::probe::snapshot::{ApiVersions, Node};
+use crate::probe::snapshot::ApiVersions;
 use crate::rules::brokers::members::EVERY_BROKER_FOUND;
+use crate::rules::prelude::*;
 use crate::rules::settings::reported::{VOTERS, configs};
 
 pub const HAS_STATIC_LIST: Signal<bool> = signal(VOTERS, |view, subject| {

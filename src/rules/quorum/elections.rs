@@ -9,10 +9,8 @@
 
 use crate::facts::leader::{Leader, is_same};
 use crate::facts::log::LeaderLog;
-use crate::facts::subject::Subject;
-use crate::facts::view::{ClusterView, earlier};
-use crate::facts::{Known, Measurement, Signal, measured, signal, unknown};
-use crate::probe::snapshot::{ErrorKind, Node, NodeId, NodeKind};
+use crate::facts::view::earlier;
+use crate::rules::prelude::*;
 
 /// A leader that was elected longer ago counts as stable.
 const STABLE_MS: i64 = 10_000;

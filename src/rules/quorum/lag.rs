@@ -1,21 +1,12 @@
 //! Every voter follows the metadata log of the leader.
 
+use crate::facts::controller_id;
 use crate::facts::leader::{FETCH_MAX, Leader, is_same};
-use crate::facts::subject::Subject;
-use crate::facts::truth::Truth;
 use crate::facts::values::Millis;
-use crate::facts::view::{ClusterView, earlier};
-use crate::facts::{Signal, controller_id, measured, signal, unknown};
-use crate::framework::caution::When;
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::excuse::Excuse;
-use crate::framework::remedy::{Pace, Remedy};
-use crate::framework::scope::Scope::Voters;
-use crate::framework::severity::Severity;
-use crate::framework::span::Span;
-use crate::probe::snapshot::{ErrorKind, NodeId};
+use crate::facts::view::earlier;
 use crate::rules::conditions::CONTROLLERS_EXPECTED;
 use crate::rules::manual_steps::REPLICATION;
+use crate::rules::prelude::*;
 
 pub(crate) const ONE_VOTER_AT_A_TIME: &str = "Don't restart another controller until this one has \
     caught up, because the quorum could lose its majority.";

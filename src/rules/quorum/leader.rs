@@ -1,17 +1,11 @@
 //! The controller quorum has a leader that stays and works.
 
 use crate::facts::leadership::LIVE_LEADER;
-use crate::facts::{Signal, signal};
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::excuse::Excuse;
-use crate::framework::remedy::{Remedy, Targets};
-use crate::framework::scope::Scope::Quorum;
-use crate::framework::severity::Severity;
-use crate::framework::span::Span;
 use crate::probe::snapshot::Gauge;
 use crate::rules::conditions::CONTROLLERS_EXPECTED;
 use crate::rules::manual_steps::{GAUGES, REPLICATION, STATUS};
 use crate::rules::migration::stored_values::NO_PADDED_VALUE;
+use crate::rules::prelude::*;
 use crate::rules::quorum::elections::{LEADER_UNCHANGED, REPEATED_ELECTIONS};
 use crate::rules::quorum::split::all_controllers_respond;
 use crate::rules::security::rights::admit_each_other;

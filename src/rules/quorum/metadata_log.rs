@@ -1,25 +1,15 @@
 //! The controllers have all metadata, and the brokers apply it.
 
+use crate::facts::brokers;
 use crate::facts::cluster::CLUSTER_MATCH;
 use crate::facts::mode::{BROKER_MODE, reports_kraft};
-use crate::facts::subject::Subject;
-use crate::facts::truth::all;
-use crate::facts::values::{BrokerMode, ClusterMatch};
-use crate::facts::view::{ClusterView, earlier};
+use crate::facts::values::ClusterMatch;
+use crate::facts::view::earlier;
 use crate::facts::zookeeper::MIGRATION_ZNODE_LEFT;
-use crate::facts::{Known, Signal, broker_id, brokers, measured, signal};
-use crate::framework::caution::{Caution, When};
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::condition::{Condition, applies};
-use crate::framework::excuse::Excuse;
-use crate::framework::remedy::Remedy;
-use crate::framework::scope::Scope::{ExpectedBrokers, Quorum};
-use crate::framework::severity::Severity;
-use crate::framework::span::Span;
-use crate::probe::snapshot::{Node, NodeId, NodeKind};
 use crate::rules::brokers::members::CHECK_BROKER;
 use crate::rules::conditions::BROKER_ANSWERS;
 use crate::rules::manual_steps::{REPLICATION, STATUS, TOPICS_LISTED};
+use crate::rules::prelude::*;
 use crate::rules::topics::reported::reported_topics;
 
 /// How many records of the first probe a broker may still lack in the second, about a second later. Brokers are always

@@ -1,10 +1,8 @@
 //! The answers about the quorum that stay unknown until the command gets another flag.
 
-use crate::facts::subject::{Subject, ranges};
-use crate::facts::values::Phase;
-use crate::facts::view::ClusterView;
+use crate::facts::subject::ranges;
 use crate::framework::question::{Flag, QuestionKind};
-use crate::framework::remedy::Remedy;
+use crate::rules::prelude::*;
 use crate::rules::quorum::voters::{announces_more_voters, is_whole};
 
 pub(crate) const ADD_FLAG: Remedy = Remedy::new(

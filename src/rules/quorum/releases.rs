@@ -3,17 +3,11 @@
 
 use crate::facts::migration_state::UNFINISHED_MIGRATION_OBSERVED;
 use crate::facts::mode::{LAST_KNOWN_BROKER_MODE, mode_of};
-use crate::facts::subject::Subject;
-use crate::facts::values::BrokerMode;
-use crate::facts::view::ClusterView;
-use crate::facts::{Signal, SignalResult, api_versions_evidence, controller_id, generation, measured, signal, unknown};
-use crate::framework::check::{Check, Danger, guard};
-use crate::framework::excuse::Excuse;
-use crate::framework::remedy::{Pace, Remedy};
-use crate::framework::scope::Scope::{Controllers, KnownBrokers};
-use crate::probe::snapshot::{ErrorKind, Generation, NodeId, NodeKind};
+use crate::facts::{api_versions_evidence, controller_id, generation};
+use crate::probe::snapshot::Generation;
 use crate::rules::manual_steps::{BROKER_APIS, KAFKA_VERSION, STATE};
 use crate::rules::migration::flag::registered_flag;
+use crate::rules::prelude::*;
 
 pub(crate) const ZOOKEEPER_BESIDE_KAFKA_4: Check = guard(Danger {
     id: "zookeeper-beside-kafka-4",

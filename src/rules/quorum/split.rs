@@ -5,16 +5,9 @@ use std::collections::BTreeSet;
 use crate::facts::cluster::{cluster_ids_differ, nodes_in_other_cluster};
 use crate::facts::control::all_running_without_flag;
 use crate::facts::leader::{former_addresses, newest_claims, quorum_evidence};
-use crate::facts::subject::{Subject, list};
-use crate::facts::view::ClusterView;
-use crate::facts::{Measurement, Signal, SignalResult, measured, signal, unknown};
-use crate::framework::check::{Check, Danger, guard};
-use crate::framework::question::Question;
-use crate::framework::remedy::Remedy;
-use crate::framework::scope::Scope::Quorum;
-use crate::probe::snapshot::{Configs, ErrorKind, Node, NodeKind};
 use crate::rules::cluster_id::CHECK_ADDRESSES;
 use crate::rules::manual_steps::{CLUSTER_ID_OF_CONTROLLERS, STATUS};
+use crate::rules::prelude::*;
 
 pub(crate) const SEPARATE_QUORUMS: Check = guard(Danger {
     id: "separate-quorums",

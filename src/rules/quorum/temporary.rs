@@ -2,23 +2,9 @@
 //! Until the finalization, ZooKeeper has a copy.
 
 use crate::facts::migration_state::has_finalization_begun;
-use crate::facts::subject::{Subject, list};
-use crate::facts::view::ClusterView;
-use crate::facts::{Known, Measurement, Signal, measured, signal, unavailable};
-use crate::framework::bearing::Bearing;
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::condition::{Condition, applies};
-use crate::framework::harm::Harm;
-use crate::framework::manual_step::ManualStep;
-use crate::framework::notice::{Notice, warn};
-use crate::framework::remedy::Remedy;
-use crate::framework::risk::Risk;
-use crate::framework::scope::Scope::Controllers;
-use crate::framework::severity::Severity;
-use crate::framework::span::{Moment, Span};
-use crate::kafka::server_properties::settings::{LOG_DIR, LOG_DIRS, METADATA_DIR, Mode, Settings, is_temporary};
-use crate::probe::snapshot::{Error, ErrorKind, Waiver};
+use crate::kafka::server_properties::settings::{LOG_DIR, LOG_DIRS, METADATA_DIR, Settings, is_temporary};
 use crate::rules::documentation;
+use crate::rules::prelude::*;
 use crate::rules::server_file::NextFile;
 use crate::rules::settings::reported::configs;
 

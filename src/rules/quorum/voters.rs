@@ -3,27 +3,17 @@
 use crate::facts::cluster::{BOOTSTRAP_CONTROLLERS_IDENTIFIED, DECLARED};
 use crate::facts::leader::Leader;
 use crate::facts::outages::lone_rejection;
-use crate::facts::subject::Subject;
 use crate::facts::values::QuorumRole;
-use crate::facts::view::ClusterView;
-use crate::facts::{
-    Known, Measurement, Signal, SignalResult, api_versions_evidence, controller_id, measured, not_applicable, signal,
-    unknown,
-};
+use crate::facts::{api_versions_evidence, controller_id, not_applicable};
 use crate::framework::cause::{Cause, CauseStatus, confirmed_for};
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::excuse::Excuse;
-use crate::framework::question::Question;
-use crate::framework::remedy::{Pace, Remedy};
-use crate::framework::scope::Scope::{Controllers, ExpectedControllers, Quorum, Voters};
-use crate::framework::severity::Severity;
-use crate::framework::span::Span;
+use crate::framework::scope::Scope::ExpectedControllers;
 use crate::kafka::endpoint::is_local;
 use crate::kafka::model::controller;
 use crate::kafka::server_properties::settings::items;
-use crate::probe::snapshot::{ControllerRegistration, Endpoint, ErrorKind, NodeId, Replica};
+use crate::probe::snapshot::{ControllerRegistration, Replica};
 use crate::rules::conditions::CONTROLLERS_DECLARED;
 use crate::rules::manual_steps::{CONTROLLER_CONFIGURATION, REPLICATION, STATUS};
+use crate::rules::prelude::*;
 use crate::rules::restarts::START_NODE;
 use crate::rules::settings::reported::{BOOTSTRAP_SERVERS, CONFIGURATION_REPORTED, configs};
 

@@ -3,23 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use crate::facts::subject::{Subject, list};
-use crate::facts::view::ClusterView;
-use crate::facts::{Measurement, Signal, read_response, signal};
-use crate::framework::bearing::Bearing;
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::excuse::Excuse;
-use crate::framework::harm::Harm;
-use crate::framework::manual_step::ManualStep;
-use crate::framework::notice::{Notice, WarningText};
-use crate::framework::question::Question;
-use crate::framework::remedy::Remedy;
-use crate::framework::scope::Scope::Cluster;
-use crate::framework::severity::Severity;
-use crate::framework::span::Span;
-use crate::probe::snapshot::{Disk, NodeId};
+use crate::probe::snapshot::Disk;
 use crate::rules::documentation;
 use crate::rules::manual_steps::LOG_DIRS;
+use crate::rules::prelude::*;
 use crate::rules::topics::reported::no_broker_queried;
 
 /// The free space that a disk should keep: a few segments of Kafka's default size.

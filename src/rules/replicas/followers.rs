@@ -2,10 +2,9 @@
 
 use crate::facts::brokers::REPORTED_CONTROLLER;
 use crate::facts::standing::is_fenced;
-use crate::facts::subject::Subject;
 use crate::facts::values::ReportedController;
-use crate::facts::view::ClusterView;
-use crate::probe::snapshot::{NodeId, Partition};
+use crate::probe::snapshot::Partition;
+use crate::rules::prelude::*;
 use crate::rules::topics::reported::is_online;
 
 /// If the KRaft controllers have never reached the leader, it changes no state through them, and waiting doesn't help.

@@ -1,21 +1,11 @@
 //! All replicas are in sync, and every partition accepts writes with `acks=all`.
 
-use crate::facts::subject::{Subject, list};
 use crate::facts::values::MinIsrs;
-use crate::facts::view::ClusterView;
-use crate::facts::{Measurement, Signal, SignalResult, signal};
-use crate::framework::caution::Caution;
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::excuse::Excuse;
-use crate::framework::question::Question;
-use crate::framework::remedy::{Alternative, Remedy};
-use crate::framework::scope::Scope::Cluster;
-use crate::framework::severity::Severity;
-use crate::framework::span::Span;
-use crate::probe::snapshot::{Node, Partition, Topics};
+use crate::probe::snapshot::{Partition, Topics};
 use crate::rules::brokers::control::BROKERS_NOT_COMMANDED;
 use crate::rules::brokers::protocol::has_misunderstood_protocol;
 use crate::rules::manual_steps::TOPICS;
+use crate::rules::prelude::*;
 use crate::rules::replicas::followers::{has_commanded_leader, is_catching_up};
 use crate::rules::replicas::stuck_leader::{RESTART_STUCK_LEADER, read_about_stuck_leader, stuck_leaders};
 use crate::rules::topics::reported::{brokers_without_replicas, is_any_running_out_of_sync, tally, worst_response};

@@ -4,13 +4,12 @@
 use std::collections::BTreeMap;
 
 use crate::facts::releases::running;
-use crate::facts::subject::Subject;
-use crate::facts::view::ClusterView;
-use crate::facts::{Known, Measurement, Signal, controller_id, measured, response_evidence, signal, unknown};
+use crate::facts::{controller_id, response_evidence};
 use crate::kafka::model::topics::LogEnd;
 use crate::kafka::releases::Minor;
-use crate::probe::snapshot::{ErrorKind, NodeId, Partition, ReplicaSet};
+use crate::probe::snapshot::{Partition, ReplicaSet};
 use crate::rules::brokers::old_metadata::MISSES_UPDATES;
+use crate::rules::prelude::*;
 use crate::rules::topics::reported::{degraded_partitions, holders, is_online, reported_topics};
 use crate::rules::topics::visibility::ALL_TOPICS_SHOWN;
 

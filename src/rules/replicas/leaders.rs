@@ -1,17 +1,9 @@
 //! Every partition has a leader.
 
-use crate::facts::subject::{Subject, list};
-use crate::facts::view::ClusterView;
-use crate::facts::{Signal, SignalResult, signal};
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::excuse::Excuse;
-use crate::framework::remedy::{Alternative, Remedy};
-use crate::framework::scope::Scope::Cluster;
-use crate::framework::severity::Severity;
-use crate::framework::span::Span;
 use crate::probe::snapshot::Partition;
 use crate::rules::brokers::control::BROKERS_NOT_COMMANDED;
 use crate::rules::manual_steps::TOPICS;
+use crate::rules::prelude::*;
 use crate::rules::replicas::rescue::{ELECT_ONLY_REPLICA, unelected};
 use crate::rules::topics::reported::{holders, tally, worst_response};
 

@@ -8,19 +8,13 @@ use std::collections::BTreeSet;
 use crate::facts::cluster::required_cluster_id;
 use crate::facts::generation;
 use crate::facts::mode::is_registered_in;
-use crate::facts::subject::{Subject, count_nodes, join};
-use crate::facts::values::BrokerMode;
-use crate::facts::view::ClusterView;
-use crate::framework::bearing::Bearing;
-use crate::framework::caution::{Caution, When};
-use crate::framework::question::Question;
-use crate::framework::remedy::{Remedy, RemedyKind};
-use crate::framework::tool_command::{Tool, ToolCommand};
-use crate::kafka::server_properties::settings::{Mode, VOTERS};
+use crate::facts::subject::count_nodes;
+use crate::kafka::server_properties::settings::VOTERS;
+use crate::probe::snapshot::Generation;
 use crate::probe::snapshot::trial::{Directory, cluster_id_of};
-use crate::probe::snapshot::{Generation, NodeId};
 use crate::rules::commands::{file_of_question, format_storage, is_cluster_id};
 use crate::rules::migration::formatted_disks::effect_on_rollback;
+use crate::rules::prelude::*;
 use crate::rules::replicas::last_copy::{
     LastCopy, Rescue, held_by, last_copies, may_start_empty, rule_out_unseen_copies,
 };

@@ -2,19 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::facts::subject::Subject;
-use crate::facts::truth::not;
-use crate::facts::values::Phase;
-use crate::facts::view::ClusterView;
-use crate::facts::{EXAMPLES_MAX, Measurement, Signal, SignalResult, broker_id, signal, unknown};
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::question::Question;
-use crate::framework::remedy::Remedy;
-use crate::framework::scope::Scope::Cluster;
-use crate::framework::severity::Severity;
-use crate::framework::span::Span;
-use crate::probe::snapshot::{ErrorKind, NodeId, Partition};
+use crate::facts::EXAMPLES_MAX;
+use crate::probe::snapshot::Partition;
 use crate::rules::manual_steps::{REPLICATION, TOPICS};
+use crate::rules::prelude::*;
 use crate::rules::topics::reported::{assigned, degraded_partitions};
 use crate::rules::topics::visibility::ALL_TOPICS_SHOWN;
 

@@ -1,20 +1,12 @@
 //! No partition is being reassigned.
 
 use crate::facts::brokers::any_on_zookeeper;
-use crate::facts::evidence::Evidence;
 use crate::facts::migration_state::migration_state;
 use crate::facts::mode::all_without_flag;
-use crate::facts::values::ZkMigrationState;
-use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::znodes;
-use crate::facts::{Measurement, Signal, SignalResult, read_response, signal, unknown};
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::remedy::Remedy;
-use crate::framework::scope::Scope::Cluster;
-use crate::framework::severity::Severity;
-use crate::framework::span::Span;
-use crate::probe::snapshot::{ErrorKind, Node, Reassignment};
+use crate::probe::snapshot::Reassignment;
 use crate::rules::manual_steps::REASSIGNMENTS_LISTED;
+use crate::rules::prelude::*;
 use crate::rules::replicas::throttles::name_lowest_rate;
 use crate::rules::topics::reported::worse;
 

@@ -2,14 +2,9 @@
 
 use serde_json::{Value, json};
 
-use crate::facts::subject::Subject;
-use crate::facts::view::ClusterView;
-use crate::framework::caution::When;
-use crate::framework::question::Question;
-use crate::framework::remedy::Remedy;
-use crate::framework::tool_command::{Tool, ToolCommand};
-use crate::probe::snapshot::{NodeId, Partition};
+use crate::probe::snapshot::Partition;
 use crate::rules::commands::{bootstrap_server, reassign};
+use crate::rules::prelude::*;
 use crate::rules::replicas::last_copy::{LastCopy, Rescue, last_copies};
 use crate::rules::topics::reported::is_online;
 

@@ -1,24 +1,11 @@
 //! Directories of partitions that a ZooKeeper broker no longer has, such as those of a topic deleted while it was down.
 
 use crate::facts::brokers::REPORTED_CONTROLLER;
-use crate::facts::subject::Subject;
-use crate::facts::truth::all;
 use crate::facts::values::ReportedController;
-use crate::facts::view::{ClusterView, earlier};
-use crate::facts::{Measurement, Signal, broker_id, measured, read_response, signal, unknown};
-use crate::framework::caution::Caution;
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::condition::{Condition, applies};
-use crate::framework::excuse::Excuse;
-use crate::framework::manual_step::ManualStep;
-use crate::framework::remedy::{Pace, Remedy};
-use crate::framework::risk::{Covers, Risk};
-use crate::framework::scope::Scope::ExpectedBrokers;
-use crate::framework::severity::Severity;
-use crate::framework::span::{Moment, Span};
-use crate::probe::snapshot::{ErrorKind, Waiver};
+use crate::facts::view::earlier;
 use crate::rules::brokers::old_metadata::{UNLISTED_TOPICS, has_old_metadata, lacks_partitions};
 use crate::rules::conditions::{BROKER_ANSWERS, MIGRATED_AND_ON_ZOOKEEPER};
+use crate::rules::prelude::*;
 
 pub(crate) const NO_STRAY_DIRECTORY: Check = check(Definition {
     id: "no-stray-directory",

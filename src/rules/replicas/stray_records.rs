@@ -2,26 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use crate::facts::subject::{Subject, join_first};
-use crate::facts::view::ClusterView;
-use crate::facts::{EXAMPLES_MAX, Measurement, Signal, signal};
-use crate::framework::bearing::Bearing;
-use crate::framework::caution::{Caution, When};
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::harm::Harm;
-use crate::framework::manual_step::ManualStep;
-use crate::framework::notice::{Notice, WarningText};
-use crate::framework::question::Question;
-use crate::framework::remedy::{Pace, Remedy, Targets};
-use crate::framework::risk::Risk;
-use crate::framework::scope::Scope::Nodes;
-use crate::framework::severity::Severity;
-use crate::framework::span::{Moment, Span};
-use crate::framework::tool_command::{Tool, ToolCommand};
+use crate::facts::EXAMPLES_MAX;
 use crate::probe::snapshot::trial::Stray;
-use crate::probe::snapshot::{NodeId, Waiver};
 use crate::rules::commands::{is_topic_name, log_directories};
 use crate::rules::documentation;
+use crate::rules::prelude::*;
 use crate::rules::topics::ids::ID_ON_DISK;
 
 /// Only `status` has this check, because no step makes the problem worse.

@@ -20,20 +20,12 @@ use std::time::Duration;
 
 use crate::facts::mode::BROKER_MODE;
 use crate::facts::statements::may_stuck_leader_interrupt;
-use crate::facts::subject::Subject;
-use crate::facts::values::{BrokerMode, MinIsrs};
-use crate::facts::view::{ClusterView, earlier};
+use crate::facts::values::MinIsrs;
+use crate::facts::view::earlier;
 use crate::facts::zookeeper::DUAL_WRITE_ACTIVE;
-use crate::facts::{Measurement, Signal, measured, signal};
-use crate::framework::caution::{Caution, When};
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::condition::{Condition, applies};
-use crate::framework::remedy::{Pace, Remedy, Targets};
-use crate::framework::scope::Scope::Cluster;
-use crate::framework::severity::Severity;
-use crate::framework::span::Span;
-use crate::probe::snapshot::{LogEnd, NodeId, Partition, Response};
+use crate::probe::snapshot::{LogEnd, Partition, Response};
 use crate::rules::manual_steps::TOPICS;
+use crate::rules::prelude::*;
 use crate::rules::replicas::followers::{has_commanded_leader, is_catching_up};
 use crate::rules::topics::reported::{degraded_partitions, is_any_running_out_of_sync, reported_topics};
 

@@ -17,25 +17,13 @@ use std::fmt;
 
 use serde_json::json;
 
-use crate::facts::subject::{Subject, join, list};
-use crate::facts::view::ClusterView;
-use crate::facts::{Known, Measurement, Signal, read_response, signal, unknown};
-use crate::framework::bearing::Bearing;
-use crate::framework::caution::{Caution, When};
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::harm::Harm;
-use crate::framework::manual_step::ManualStep;
-use crate::framework::notice::{Notice, Occasion, WarningText, warn};
-use crate::framework::remedy::Remedy;
-use crate::framework::scope::Scope::Cluster;
-use crate::framework::severity::Severity;
-use crate::framework::span::Span;
-use crate::framework::tool_command::{Target, ToolCommand};
+use crate::framework::tool_command::Target;
 use crate::kafka::protocol::REPLICAS_MAX;
-use crate::probe::snapshot::{ErrorKind, NodeId, Partition, ReplicaSet, TopicSetting};
+use crate::probe::snapshot::{Partition, ReplicaSet, TopicSetting};
 use crate::probe::throttles::{FOLLOWER, LEADER, Side, has_rate};
 use crate::rules::commands::{alter, bootstrap_server, reassign};
 use crate::rules::documentation;
+use crate::rules::prelude::*;
 use crate::rules::replicas::disks::Size;
 use crate::rules::settings::reported::{broker_configs, configs};
 use crate::rules::topics::reported::is_any_running_out_of_sync;

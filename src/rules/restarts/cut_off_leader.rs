@@ -5,21 +5,11 @@
 //! the leader, with the file of that broker: it works with another broker, but not with the running leader.
 
 use crate::facts::statements::may_cut_off_leader_interrupt;
-use crate::facts::subject::Subject;
-use crate::facts::view::ClusterView;
-use crate::facts::{Measurement, Signal, measured, signal};
-use crate::framework::caution::Caution;
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::excuse::Excuse;
-use crate::framework::remedy::Remedy;
-use crate::framework::risk::Risk;
-use crate::framework::scope::Scope;
-use crate::framework::severity::Severity;
-use crate::framework::span::{Moment, Span};
 use crate::probe::contact::Contact;
+use crate::probe::snapshot::Partition;
 use crate::probe::snapshot::trial::{Outcome, Peer};
-use crate::probe::snapshot::{ErrorKind, NodeId, Partition, Waiver};
 use crate::rules::manual_steps::TOPICS;
+use crate::rules::prelude::*;
 use crate::rules::restarts::interruptions::name_interruptions;
 use crate::rules::server_file::NextFile;
 use crate::rules::topics::reported::{is_led_alone, leads_alone};

@@ -7,12 +7,9 @@
 
 use crate::facts::standing::unsettled_brokers;
 use crate::facts::statements::{is_given_up, may_each_restart_stop_writes};
-use crate::facts::subject::Subject;
-use crate::facts::truth::{any, not};
 use crate::facts::values::MinIsrs;
-use crate::facts::view::ClusterView;
-use crate::facts::{Known, Signal, SignalResult, measured, signal, unavailable};
-use crate::probe::snapshot::{NodeId, Partition, ReplicaSet, Topics};
+use crate::probe::snapshot::{Partition, ReplicaSet, Topics};
+use crate::rules::prelude::*;
 use crate::rules::replicas::placement::on_removed_brokers;
 use crate::rules::restarts::interruptions::WITHOUT_PLACEMENT;
 use crate::rules::restarts::{cut_off_leader, do_both_hang, harmful, stuck_leader};

@@ -1,24 +1,9 @@
 //! What the running settings already show about the next start of a node, without its file.
 
-use crate::facts::evidence::Evidence;
 use crate::facts::mode::running_mode;
-use crate::facts::period::Period;
 use crate::facts::proposal::Stop;
-use crate::facts::subject::Subject;
-use crate::facts::view::ClusterView;
-use crate::facts::{Known, Measurement, Signal, SignalResult, measured, signal};
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::condition::{Condition, applies};
-use crate::framework::config_change::ConfigChange;
-use crate::framework::excuse::Excuse;
-use crate::framework::remedy::Remedy;
-use crate::framework::risk::Risk;
-use crate::framework::scope::Scope;
-use crate::framework::severity::Severity;
-use crate::framework::span::{Moment, Span};
-use crate::kafka::server_properties::settings::Mode;
-use crate::probe::snapshot::Waiver;
 use crate::rules::manual_steps::BROKER_CONFIGURATION;
+use crate::rules::prelude::*;
 use crate::rules::quorum::dynamic::is_dynamic;
 use crate::rules::server_file::flaw::Flaw;
 use crate::rules::server_file::listener_names::{clash, unknown_name, without_file};

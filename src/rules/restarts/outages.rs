@@ -1,9 +1,7 @@
 //! The remedies for nodes that are down, or that this host can't query.
 
 use crate::facts::retired::is_new_broker;
-use crate::framework::caution::{Caution, When};
-use crate::framework::question::Question;
-use crate::framework::remedy::{Pace, Remedy, RemedyKind};
+use crate::rules::prelude::*;
 use crate::rules::restarts::START_NODE;
 use crate::rules::restarts::permission::gate_restart;
 use crate::rules::zookeeper::availability::START_ZOOKEEPER;

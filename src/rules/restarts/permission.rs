@@ -1,16 +1,9 @@
 //! The checks and remedies about whether a node may stop now. `harms.rs` finds the reasons against a stop.
 
-use crate::facts::subject::Subject;
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::excuse::Excuse;
-use crate::framework::question::Question;
-use crate::framework::remedy::{Remedy, RemedyKind};
-use crate::framework::scope::Scope::{KnownBrokers, Nodes};
-use crate::framework::severity::Severity;
-use crate::framework::span::{Moment, Span};
 use crate::rules::brokers::control::{BROKER_FOLLOWS_QUORUM, BROKER_GETS_METADATA};
 use crate::rules::brokers::epochs::LEADER_OBEYS;
 use crate::rules::manual_steps::{REPLICATION, TOPICS};
+use crate::rules::prelude::*;
 use crate::rules::replicas::placement::REPLACE_REMOVED_REPLICA;
 use crate::rules::restarts::cut_off_leader::ask_on_host;
 use crate::rules::restarts::harms::MAY_STOP;

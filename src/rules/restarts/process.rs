@@ -2,12 +2,10 @@
 
 use crate::facts::life::require_reached;
 use crate::facts::mode::{is_on_zookeeper, uses_plain_zookeeper};
-use crate::facts::subject::Subject;
-use crate::facts::view::ClusterView;
-use crate::facts::{Known, Measurement, Signal, signal, unavailable, unknown};
 use crate::probe::node::BROKER_RACK;
-use crate::probe::snapshot::{ErrorKind, Incarnation, NodeId};
+use crate::probe::snapshot::Incarnation;
 use crate::probe::zookeeper::as_zookeeper_error;
+use crate::rules::prelude::*;
 use crate::rules::settings::reported::configs;
 
 /// What identifies the running process of a node. Unknown if neither ZooKeeper nor the metadata log shows it.

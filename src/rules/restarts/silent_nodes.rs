@@ -5,17 +5,9 @@
 //! `--accept`. So two nodes that hang don't wait for each other forever, and a timeout never opens a gate.
 
 use crate::facts::course::Leadership;
-use crate::facts::node::Life;
 use crate::facts::standing::{is_fenced, is_useless, unsettled_brokers};
-use crate::facts::subject::Subject;
-use crate::facts::values::BrokerMode;
-use crate::facts::view::ClusterView;
-use crate::framework::check::Check;
-use crate::framework::excuse::Excuse;
-use crate::framework::remedy::Remedy;
-use crate::framework::risk::Risk;
-use crate::probe::snapshot::{NodeId, Waiver};
 use crate::rules::brokers::members::BROKER_RESPONDS;
+use crate::rules::prelude::*;
 use crate::rules::quorum::voters::CONTROLLER_ANSWERS;
 use crate::rules::replicas::placement::HAS_REPLICAS;
 use crate::rules::restarts::do_both_hang;

@@ -1,24 +1,12 @@
 //! What the start of a stopped node needs: its process and its session in ZooKeeper have ended, and its disk was read if
 //! other brokers depend on it.
 
-use crate::facts::node::Life;
 use crate::facts::retired::is_new_broker;
 use crate::facts::standing::are_lists_kept;
 use crate::facts::start::{has_ended, has_no_process};
-use crate::facts::subject::{Subject, join_first};
-use crate::facts::values::BrokerMode;
-use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::znodes;
-use crate::facts::{Signal, broker_id, measured, signal, unknown};
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::condition::{Condition, applies};
-use crate::framework::remedy::Remedy;
-use crate::framework::risk::{Covers, Risk};
-use crate::framework::scope::Scope;
-use crate::framework::severity::Severity;
-use crate::framework::span::{Moment, Span};
-use crate::probe::snapshot::{ErrorKind, Waiver};
 use crate::rules::manual_steps::{TOPICS, ZOOKEEPER_BROKERS};
+use crate::rules::prelude::*;
 use crate::rules::replicas::last_copy::held_by;
 use crate::rules::restarts::transition::{LOCK_HOLDER, PROCESS_SETTLED};
 use crate::rules::server_file::NextFile;

@@ -2,16 +2,10 @@
 
 use crate::facts::mode::is_on_zookeeper;
 use crate::facts::releases::{NEWEST_LEVEL_FINALIZED, metadata_version};
-use crate::facts::subject::{Subject, count_nodes};
-use crate::facts::values::Phase;
-use crate::facts::view::ClusterView;
-use crate::framework::bearing::Bearing;
-use crate::framework::caution::{Caution, When};
-use crate::framework::question::Question;
+use crate::facts::subject::count_nodes;
 use crate::kafka::releases::metadata_version::{level_name, release};
-use crate::kafka::server_properties::settings::Mode;
-use crate::probe::snapshot::NodeId;
 use crate::rules::brokers::members::finish_removal;
+use crate::rules::prelude::*;
 use crate::rules::replicas::lost_disk;
 use crate::rules::replicas::placement::HAS_REPLICAS;
 use crate::rules::server_file::NextFile;

@@ -6,19 +6,10 @@
 use crate::facts::control::is_controlled_by;
 use crate::facts::migration_state::is_migrated;
 use crate::facts::mode::{all_in_mode, any_in_mode};
-use crate::facts::node::Life;
 use crate::facts::retired::is_new_broker;
 use crate::facts::start::awaits_only_stopped_brokers;
-use crate::facts::subject::Subject;
-use crate::facts::values::{BrokerMode, Control, Phase};
-use crate::facts::view::ClusterView;
-use crate::framework::config_change::ConfigChange;
-use crate::framework::question::Question;
-use crate::framework::remedy::Remedy;
-use crate::kafka::server_properties::settings::{
-    BOOTSTRAP_SERVERS, CONTROLLER_LISTENERS, MIGRATION_FLAG, Mode, VOTERS,
-};
-use crate::probe::snapshot::{NodeId, NodeKind};
+use crate::kafka::server_properties::settings::{BOOTSTRAP_SERVERS, CONTROLLER_LISTENERS, MIGRATION_FLAG, VOTERS};
+use crate::rules::prelude::*;
 use crate::rules::restarts::START_NODE;
 use crate::rules::restarts::permission::ASK_AGAIN;
 use crate::rules::server_file::NextFile;

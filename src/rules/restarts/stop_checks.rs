@@ -1,13 +1,11 @@
 //! Lists the groups of checks that a step can have in `Step::stop_checks`.
 
-use crate::facts::subject::Subject;
-use crate::facts::view::ClusterView;
-use crate::framework::check::Check;
 use crate::framework::stop_check::{About, StopCheck};
 use crate::rules::brokers::controller_lists::{
     KNOWS_OTHER_CONTROLLER, KNOWS_RUNNING_CONTROLLER, dependent_brokers, stops_controller,
 };
 use crate::rules::brokers::coordinators::{COORDINATORS_LOADED, awaited_by_stop};
+use crate::rules::prelude::*;
 use crate::rules::restarts::interruptions::{
     INTERRUPTIONS_CHECKED, NO_TOPIC_INTERRUPTED, NO_TOPIC_INTERRUPTED_IN_TURN,
 };

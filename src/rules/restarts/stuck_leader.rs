@@ -2,19 +2,9 @@
 //! that it can't hand over.
 
 use crate::facts::statements::may_stuck_leader_interrupt;
-use crate::facts::subject::Subject;
-use crate::facts::view::ClusterView;
-use crate::facts::{Signal, measured, signal};
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::condition::{Condition, applies};
-use crate::framework::excuse::Excuse;
-use crate::framework::remedy::Remedy;
-use crate::framework::risk::Risk;
-use crate::framework::scope::Scope;
-use crate::framework::severity::Severity;
-use crate::framework::span::{Moment, Span};
-use crate::probe::snapshot::{NodeId, Partition, Waiver};
+use crate::probe::snapshot::Partition;
 use crate::rules::manual_steps::TOPICS;
+use crate::rules::prelude::*;
 use crate::rules::replicas::stuck_leader::stuck_leaders;
 use crate::rules::restarts::interruptions::{Interruptions, name_interruptions};
 

@@ -1,19 +1,7 @@
 //! A node that is starting or stopping needs time, and no start or restart.
 
-use crate::facts::node::Life;
-use crate::facts::subject::Subject;
-use crate::facts::view::ClusterView;
-use crate::facts::{Measurement, Signal, signal, transition};
-use crate::framework::caution::{Caution, When};
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::manual_step::ManualStep;
-use crate::framework::question::Question;
-use crate::framework::remedy::Remedy;
-use crate::framework::risk::Risk;
-use crate::framework::scope::Scope;
-use crate::framework::severity::Severity;
-use crate::framework::span::{Moment, Span};
-use crate::probe::snapshot::Waiver;
+use crate::facts::transition;
+use crate::rules::prelude::*;
 use crate::rules::server_file::NextFile;
 
 pub(crate) const PROCESS_SETTLED: Check = check(Definition {

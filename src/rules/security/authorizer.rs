@@ -1,24 +1,10 @@
 //! Whether the ACLs of the cluster are still enforced after the migration.
 
 use crate::facts::mode::BROKER_MODE;
-use crate::facts::period::{Period, possible_periods};
-use crate::facts::subject::Subject;
-use crate::facts::truth::all;
-use crate::facts::values::BrokerMode;
-use crate::facts::view::ClusterView;
-use crate::facts::{Known, Measurement, Signal, measured, signal, unavailable};
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::condition::{Condition, applies};
-use crate::framework::config_change::ConfigChange;
-use crate::framework::excuse::Excuse;
-use crate::framework::remedy::{Pace, Remedy};
-use crate::framework::risk::Risk;
-use crate::framework::scope::Scope::{self, Controllers};
-use crate::framework::severity::Severity;
-use crate::framework::span::Span;
+use crate::facts::period::possible_periods;
 use crate::kafka::server_properties::settings::{AUTHORIZER, STANDARD_AUTHORIZER};
-use crate::probe::snapshot::{Error, ErrorKind, NodeKind, Waiver};
 use crate::rules::manual_steps::{BROKER_CONFIGURATION, CONTROLLER_CONFIGURATION};
+use crate::rules::prelude::*;
 use crate::rules::security::rights::CONTROLLERS_ADMIT_USER;
 use crate::rules::settings::controllers::add_settings;
 use crate::rules::settings::reported::{CONFIGURATION_REPORTED, configs};

@@ -6,23 +6,12 @@ use std::time::Duration;
 use crate::facts::brokers::BROKER_ON_ZOOKEEPER;
 use crate::facts::identity::node_error;
 use crate::facts::mode::uses_plain_zookeeper;
-use crate::facts::subject::{Subject, dedup_nodes, list};
-use crate::facts::view::ClusterView;
-use crate::facts::{Measurement, Signal, measured, signal, unknown};
-use crate::framework::bearing::Bearing;
-use crate::framework::caution::Caution;
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::excuse::Excuse;
-use crate::framework::harm::Harm;
-use crate::framework::notice::{Notice, WarningText, warn};
-use crate::framework::remedy::{Remedy, Targets};
-use crate::framework::scope::Scope;
-use crate::framework::severity::Severity;
-use crate::framework::span::Span;
+use crate::facts::subject::dedup_nodes;
 use crate::kafka::security::expiry::WARNING_DAYS;
-use crate::probe::snapshot::{ErrorKind, InnerListener, Node, NodeId, Timestamp};
+use crate::probe::snapshot::{InnerListener, Timestamp};
 use crate::rules::documentation;
 use crate::rules::manual_steps::CERTIFICATE_DATES;
+use crate::rules::prelude::*;
 use crate::text::time::instant;
 
 /// This check is part of health. Every gate that stops a node also has it for that node.

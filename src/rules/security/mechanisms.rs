@@ -1,19 +1,10 @@
 //! Whether the controllers log in at the brokers with a SASL mechanism that the brokers enable.
 
 use crate::facts::mode::ZK_MIGRATION_READY;
-use crate::facts::values::Phase;
-use crate::facts::{Measurement, Signal, signal, unknown};
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::excuse::Excuse;
-use crate::framework::manual_step::ManualStep;
-use crate::framework::remedy::{Pace, Remedy};
-use crate::framework::scope::Scope::Controllers;
-use crate::framework::severity::Severity;
-use crate::framework::span::Span;
 use crate::kafka::server_properties::settings::{BROKER_MECHANISM, DEFAULT_MECHANISM, ListenerLogin};
 use crate::probe::certificates::inter_broker_listener;
-use crate::probe::snapshot::{ErrorKind, NodeKind};
 use crate::rules::manual_steps::TO_BROKERS_LOG;
+use crate::rules::prelude::*;
 use crate::rules::security::sasl::Accepted;
 use crate::rules::settings::changes::log_in_at_brokers;
 use crate::rules::settings::reported::configs;

@@ -2,20 +2,9 @@
 
 use crate::facts::migration_state::is_migrated;
 use crate::facts::mode::ZK_MIGRATION_READY;
-use crate::facts::period::Period;
-use crate::facts::subject::Subject;
-use crate::facts::{Signal, measured, signal};
-use crate::framework::caution::Caution;
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::config_change::ConfigChange;
-use crate::framework::excuse::Excuse;
-use crate::framework::remedy::{Pace, Remedy};
-use crate::framework::scope::Scope::Controllers;
-use crate::framework::severity::Severity;
-use crate::framework::span::Span;
 use crate::kafka::model::STATIC_BROKER_CONFIG;
-use crate::probe::snapshot::Configs;
 use crate::rules::manual_steps::CONTROLLER_CONFIGURATION;
+use crate::rules::prelude::*;
 use crate::rules::settings::changes::ENCODER_SECRET;
 use crate::rules::settings::reported::{CONFIGURATION_REPORTED, configs, dynamic_passwords};
 

@@ -1,22 +1,12 @@
 //! Who needs which right, where and when, and the advice that grants it.
 
 use crate::facts::migration_state::is_migrated;
-use crate::facts::subject::Subject;
 use crate::facts::users::own_user;
-use crate::facts::view::ClusterView;
-use crate::facts::{Measurement, Signal, signal, unknown};
-use crate::framework::caution::Caution;
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::remedy::{Pace, Remedy, Targets};
-use crate::framework::scope::Scope::Cluster;
-use crate::framework::severity::Severity;
-use crate::framework::span::Span;
-use crate::framework::tool_command::{Tool, ToolCommand};
 use crate::kafka::security::user::User;
 use crate::kafka::server_properties::settings::AUTHORIZER;
-use crate::probe::snapshot::{Error, ErrorKind, Node, NodeKind};
 use crate::rules::commands::bootstrap_server;
 use crate::rules::manual_steps::CONTROLLER_CONFIGURATION;
+use crate::rules::prelude::*;
 
 /// Who connects to a node. The other nodes need `ClusterAction`, and `doctor` lists what kraft-check needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -1,11 +1,10 @@
 //! The SASL mechanisms that a listener accepts, and the settings with which a node chooses its own.
 
-use crate::facts::view::ClusterView;
-use crate::facts::{Known, read_response, unknown};
 use crate::kafka::server_properties::settings::{
     BROKER_MECHANISM, CONTROLLER_MECHANISM, DEFAULT_MECHANISM, ListenerLogin,
 };
-use crate::probe::snapshot::{ErrorKind, Mechanisms, NodeKind};
+use crate::probe::snapshot::Mechanisms;
+use crate::rules::prelude::*;
 
 /// What the nodes of one kind accept from other nodes.
 pub(crate) struct Accepted<'a> {

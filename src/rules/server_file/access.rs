@@ -2,16 +2,15 @@
 //! other direction.
 
 use crate::facts::control::all_running_without_flag;
-use crate::facts::truth::Truth;
 use crate::facts::values::BrokerSetting;
 use crate::kafka::server_properties::settings::{
     ACL_AUTHORIZER, ADVERTISED_LISTENERS, ALLOW_EVERYONE, AUTHORIZER, LISTENERS, Listener, MECHANISMS, PROTOCOL_MAP,
     STANDARD_AUTHORIZER, SUPER_USERS, Settings,
 };
-use crate::probe::snapshot::Configs;
 use crate::probe::snapshot::content::Kind;
 use crate::probe::snapshot::trial::Trait;
 use crate::rules::content::has_items;
+use crate::rules::prelude::*;
 use crate::rules::security::authorizer::any_broker_has_authorizer;
 use crate::rules::server_file::flaw::Flaw;
 use crate::rules::server_file::{ADDRESSES, NAMES, NextFile, SASL};

@@ -1,28 +1,12 @@
 //! The checks and warnings about whether a node will work with the file in `--server-properties`.
 
 use crate::facts::assertion::Assertion;
-use crate::facts::subject::{Subject, join_first};
-use crate::facts::view::ClusterView;
-use crate::facts::{Signal, signal};
-use crate::framework::bearing::Bearing;
-use crate::framework::caution::Caution;
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::config_change::ConfigChange;
-use crate::framework::excuse::Excuse;
-use crate::framework::harm::Harm;
-use crate::framework::manual_step::ManualStep;
-use crate::framework::notice::{Notice, WarningText, warn};
-use crate::framework::remedy::{Alternative, Remedy};
-use crate::framework::risk::{Risk, SingleFlaws};
-use crate::framework::scope::Scope::Nodes;
-use crate::framework::severity::Severity;
-use crate::framework::span::{Moment, Span};
-use crate::kafka::server_properties::settings::Mode;
-use crate::probe::snapshot::Waiver;
+use crate::framework::risk::SingleFlaws;
 use crate::rules::documentation;
 use crate::rules::manual_steps::{DIRECTORY_VERSION, JAAS_FILE, NEW_CONFIGURATION};
 use crate::rules::migration::formatted_disks::restore_old_format;
 use crate::rules::migration::remedies::KEPT_FLAG;
+use crate::rules::prelude::*;
 use crate::rules::replicas::lost_disk::{self, BRING_DISK_BACK, RESTORE_META};
 use crate::rules::replicas::stray_records::STRAY_RECORDS;
 use crate::rules::server_file::consequences::with_consequences;

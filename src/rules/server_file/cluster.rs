@@ -12,20 +12,18 @@ use crate::facts::control::all_running_without_flag;
 use crate::facts::migration_state::is_migrated;
 use crate::facts::mode::running_mode;
 use crate::facts::releases::{has_confluent_level, metadata_version};
-use crate::facts::subject::Subject;
 use crate::facts::values::{BrokerSetting, ZookeeperIdentity};
 use crate::kafka::NodeId;
 use crate::kafka::model::{DEFAULT_CONFIG, controller};
 use crate::kafka::releases::metadata_version::{level, name};
 use crate::kafka::server_properties::settings::{
     ADVERTISED_LISTENERS, AUTHORIZER, CLUSTER_ID, CONTROLLER_MECHANISM, INTER_BROKER_LISTENER, LISTENERS, Listener,
-    Mode, NODE_ID, PROTOCOL_MAP, PROTOCOL_VERSION, STANDARD_AUTHORIZER, SUPER_USERS, VOTERS, ZOOKEEPER,
-    without_listener,
+    NODE_ID, PROTOCOL_MAP, PROTOCOL_VERSION, STANDARD_AUTHORIZER, SUPER_USERS, VOTERS, ZOOKEEPER, without_listener,
 };
 use crate::probe::ConnectString;
 use crate::probe::certificates::{address, inter_broker_listener};
-use crate::probe::snapshot::{Configs, Endpoint, Node, NodeKind};
 use crate::rules::migration::open_listeners::is_open_on_all_brokers;
+use crate::rules::prelude::*;
 use crate::rules::security::sasl::{Accepted, property};
 use crate::rules::security::templates::SUPER_USERS_TEMPLATE;
 use crate::rules::server_file::flaw::Flaw;

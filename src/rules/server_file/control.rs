@@ -17,18 +17,17 @@ use crate::facts::identity::node_error;
 use crate::facts::migration_state::is_migrated;
 use crate::facts::mode::running_mode;
 use crate::facts::standing::is_fenced;
-use crate::facts::subject::Subject;
-use crate::facts::truth::Truth;
 use crate::facts::values::ClusterMatch;
 use crate::kafka::server_properties::Obstacle;
 use crate::kafka::server_properties::image_choice::Basis;
 use crate::kafka::server_properties::settings::{
     ADVERTISED_LISTENERS, ALLOW_EVERYONE, AUTHORIZER, CONTROLLER_MECHANISM, INTER_BROKER_LISTENER, Line,
-    MIGRATION_FLAG, Mode, OVERRIDE, ROLES, SUPER_USERS, Settings, of_listener,
+    MIGRATION_FLAG, OVERRIDE, ROLES, SUPER_USERS, Settings, of_listener,
 };
 use crate::probe::snapshot::trial::{
     Directory, DirectoryContent, DiskUsage, Host, JAAS_FILE, PROVIDER_FILES, Peer, Trait, Trial, ZOOKEEPER_STORES,
 };
+use crate::rules::prelude::*;
 use crate::rules::quorum::lag::is_caught_up;
 use crate::rules::server_file::NextFile;
 use crate::rules::server_file::flaw::{Flaw, Standard};

@@ -8,17 +8,10 @@
 use strum::IntoStaticStr;
 
 use crate::facts::statements::is_service_confirmed;
-use crate::facts::{Signal, signal, unknown};
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::manual_step::ManualStep;
-use crate::framework::remedy::Remedy;
-use crate::framework::risk::{Risk, SingleFlaws};
-use crate::framework::scope::Scope::Nodes;
-use crate::framework::severity::Severity;
-use crate::framework::span::{Moment, Span};
+use crate::framework::risk::SingleFlaws;
 use crate::probe::snapshot::trial::RestartTarget;
-use crate::probe::snapshot::{ErrorKind, Waiver};
 use crate::rules::manual_steps::NEW_CONFIGURATION;
+use crate::rules::prelude::*;
 use crate::rules::server_file::checks::{DISK_FITS, GROUPS, PEERS_REACHED};
 use crate::rules::server_file::differences::differences;
 use crate::rules::server_file::disks::has_no_data;

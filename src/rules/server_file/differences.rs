@@ -1,17 +1,16 @@
 //! How the file differs from the one with which the node has started, apart from the changes of the step.
 
 use crate::facts::mode::running_mode;
-use crate::facts::subject::{Subject, join_first};
-use crate::facts::truth::Truth;
 use crate::facts::values::BrokerSetting;
 use crate::kafka::model::ReportedSetting;
 use crate::kafka::server_properties::image::is_of_jvm;
 use crate::kafka::server_properties::is_name;
 use crate::kafka::server_properties::settings::{
     AUTHORIZER, BROKER_ID, CLUSTER_ID, CONTROL_PLANE_LISTENER, CONTROLLER_LISTENERS, CONTROLLER_MECHANISM, FROM_IMAGE,
-    ID_GENERATION, Line, Mode, NODE_ID, PROTOCOL_MAP, RESERVED_ID_MAX, STANDARD_AUTHORIZER, items, of_listener, place,
+    ID_GENERATION, Line, NODE_ID, PROTOCOL_MAP, RESERVED_ID_MAX, STANDARD_AUTHORIZER, items, of_listener, place,
 };
 use crate::probe::snapshot::trial::Trait;
+use crate::rules::prelude::*;
 use crate::rules::server_file::access::other_values;
 use crate::rules::server_file::logins::default_scram_user;
 use crate::rules::server_file::same_effect::has_same_effect;

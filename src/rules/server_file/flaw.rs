@@ -2,10 +2,9 @@
 
 use std::fmt;
 
-use crate::facts::subject::Subject;
-use crate::facts::truth::Truth;
 use crate::kafka::server_properties::settings::{ADDED, place};
 use crate::probe::snapshot::FlawCode;
+use crate::rules::prelude::*;
 
 /// A reason why the node wouldn't work, with the lines that correct it.
 #[derive(Debug, Clone)]

@@ -3,8 +3,6 @@
 
 use std::mem::discriminant;
 
-use crate::facts::subject::Subject;
-use crate::framework::caution::Caution;
 use crate::kafka::security::mapping_rules::MAPPING_RULES;
 use crate::kafka::security::user::{Identity, Name, User};
 use crate::kafka::server_properties::Obstacle;
@@ -15,7 +13,7 @@ use crate::probe::contact::Contact;
 use crate::probe::snapshot::trial::{
     Attempt, Directory, DirectoryContent, FilePurpose, Outcome, OwnListener, Peer, Trait,
 };
-use crate::probe::snapshot::{Error, ErrorKind, NodeKind};
+use crate::rules::prelude::*;
 use crate::rules::security::rights::{Holder, allow_cluster_action};
 use crate::rules::server_file::flaw::{Cure, Flaw};
 use crate::rules::server_file::other_nodes::of_other_nodes;

@@ -1,17 +1,13 @@
 //! Whether brokers and controllers agree on the name of the controllers' listener. These rules also run without a file.
 
-use crate::facts::Known;
-use crate::facts::evidence::Evidence;
-use crate::facts::subject::Subject;
-use crate::facts::view::ClusterView;
 use crate::kafka::server_properties::edit::Edit;
 use crate::kafka::server_properties::settings::{
     CONTROL_PLANE_LISTENER, CONTROLLER_LISTENERS, LISTENERS, Listener, MIGRATION_FLAG, PROTOCOL_MAP, ROLES, Settings,
     items,
 };
 use crate::probe::certificates::entry;
-use crate::probe::snapshot::Configs;
 use crate::probe::snapshot::trial::Trial;
+use crate::rules::prelude::*;
 use crate::rules::server_file::flaw::{Cure, Flaw};
 use crate::rules::server_file::other_nodes::{map_with, of_controllers, protocol_elsewhere};
 use crate::rules::server_file::{FindFlaws, NextFile};

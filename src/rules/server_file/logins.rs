@@ -2,12 +2,10 @@
 
 use crate::facts::brokers::any_on_zookeeper;
 use crate::facts::mode::running_mode;
-use crate::facts::subject::join;
-use crate::facts::{Signal, signal, unknown};
 use crate::kafka::server_properties::image::Image;
-use crate::kafka::server_properties::settings::{ListenerLogin, MECHANISMS, Mode, Settings, ZOOKEEPER, ZOOKEEPER_ACLS};
-use crate::probe::snapshot::ErrorKind;
+use crate::kafka::server_properties::settings::{ListenerLogin, MECHANISMS, Settings, ZOOKEEPER, ZOOKEEPER_ACLS};
 use crate::probe::snapshot::trial::Trait;
+use crate::rules::prelude::*;
 use crate::rules::security::templates::login_template;
 use crate::rules::server_file::flaw::{Cure, Flaw};
 use crate::rules::server_file::{NAMES, NextFile, SASL, control, count_flaws, flaws as found_flaws};

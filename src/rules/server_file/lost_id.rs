@@ -4,13 +4,9 @@
 
 use std::collections::BTreeSet;
 
-use crate::facts::view::ClusterView;
-use crate::framework::caution::Caution;
-use crate::framework::config_change::ConfigChange;
-use crate::framework::remedy::Remedy;
-use crate::framework::tool_command::{Tool, ToolCommand};
 use crate::kafka::server_properties::settings::BROKER_ID;
-use crate::probe::snapshot::{NodeId, Partition};
+use crate::probe::snapshot::Partition;
+use crate::rules::prelude::*;
 use crate::rules::server_file::NextFile;
 use crate::rules::server_file::flaw::Flaw;
 use crate::rules::topics::reported::reported_topics;

@@ -3,13 +3,12 @@
 use crate::facts::migration_state::is_migrated;
 use crate::facts::mode::running_mode;
 use crate::facts::roles::roles;
-use crate::facts::subject::Subject;
-use crate::facts::values::Phase;
 use crate::kafka::server_properties::edit::{Difference, Edit};
 use crate::kafka::server_properties::settings::{
-    BROKER_ID, DEFAULT_LISTENERS, LISTENERS, MIGRATION_FLAG, Mode, NODE_ID, ROLES,
+    BROKER_ID, DEFAULT_LISTENERS, LISTENERS, MIGRATION_FLAG, NODE_ID, ROLES,
 };
 use crate::probe::snapshot::trial::Trait;
+use crate::rules::prelude::*;
 use crate::rules::server_file::flaw::{Cure, Flaw};
 use crate::rules::server_file::{NextFile, variables};
 

@@ -2,16 +2,12 @@
 //! Kafka's.
 
 use crate::facts::mode::running_mode;
-use crate::facts::truth::Truth;
-use crate::facts::values::Phase;
-use crate::facts::view::ClusterView;
-use crate::facts::{Measurement, Signal, signal};
 use crate::kafka::releases::CLASSES;
 use crate::kafka::releases::changed_settings::classes;
 use crate::kafka::server_properties::settings::{
     ACL_AUTHORIZER, AUTHORIZER, Line, ROLES, STANDARD_AUTHORIZER, ZOOKEEPER,
 };
-use crate::probe::snapshot::Configs;
+use crate::rules::prelude::*;
 use crate::rules::server_file::NextFile;
 use crate::rules::server_file::flaw::Flaw;
 use crate::rules::settings::reported::configs;

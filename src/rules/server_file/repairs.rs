@@ -1,7 +1,6 @@
 //! The repair of the flaws in the configuration of a node.
 
-use crate::framework::caution::Caution;
-use crate::framework::config_change::ConfigChange;
+use crate::rules::prelude::*;
 use crate::rules::server_file::flaw::{Cure, Flaw};
 use crate::text::shell::quote;
 

@@ -1,18 +1,7 @@
 //! The command in `--restart-command` restarts this node, and no other server on its host.
 
-use crate::facts::subject::Subject;
-use crate::facts::view::ClusterView;
-use crate::facts::{Signal, signal};
-use crate::framework::caution::Caution;
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::manual_step::ManualStep;
-use crate::framework::remedy::Remedy;
-use crate::framework::risk::Risk;
-use crate::framework::scope::Scope::Nodes;
-use crate::framework::severity::Severity;
-use crate::framework::span::{Moment, Span};
-use crate::probe::snapshot::Waiver;
 use crate::probe::snapshot::trial::{Link, Neighbour, RestartEffect, RestartTarget, Service};
+use crate::rules::prelude::*;
 use crate::rules::server_file::flaw::Flaw;
 use crate::rules::server_file::{NextFile, count_flaws};
 

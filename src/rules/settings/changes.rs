@@ -5,18 +5,13 @@
 use std::collections::BTreeMap;
 
 use crate::facts::start::settings_of_start;
-use crate::facts::subject::{Subject, join_first};
-use crate::facts::view::ClusterView;
-use crate::framework::caution::Caution;
-use crate::framework::config_change::{Assignments, ConfigChange};
-use crate::framework::scope::Scope;
 use crate::kafka::model::DEFAULT_CONFIG;
 use crate::kafka::server_properties::settings::{
     AUTHORIZER, BROKER_MECHANISM, CONTROLLER_LISTENERS, CONTROLLER_MECHANISM, ListenerLogin, MECHANISMS,
     MIGRATION_FLAG, PROTOCOL_MAP, Settings, TRUSTSTORE, ZOOKEEPER, of_listener,
 };
 use crate::probe::node::ZOOKEEPER_PROPERTIES;
-use crate::probe::snapshot::{Configs, Endpoint, NodeKind};
+use crate::rules::prelude::*;
 use crate::rules::security::sasl::Accepted;
 use crate::rules::server_file::NextFile;
 use crate::rules::settings::reported::{BOOTSTRAP_SERVERS, VOTERS};

@@ -3,26 +3,12 @@
 use std::collections::BTreeMap;
 
 use crate::facts::assertion::Assertion;
-use crate::facts::evidence::Evidence;
-use crate::facts::period::Period;
-use crate::facts::subject::{Subject, join};
 use crate::facts::values::BrokerSetting;
-use crate::facts::view::ClusterView;
-use crate::facts::{Known, Measurement, Signal, SignalResult, measured, signal, unknown};
-use crate::framework::caution::Caution;
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::condition::{Condition, applies};
-use crate::framework::config_change::ConfigChange;
-use crate::framework::excuse::Excuse;
-use crate::framework::remedy::{Pace, Remedy};
-use crate::framework::scope::Scope::Controllers;
-use crate::framework::severity::Severity;
-use crate::framework::span::Span;
 use crate::kafka::server_properties::settings::ALLOW_EVERYONE;
 use crate::probe::controller_settings::{CONTROLLER_SETTINGS, ControllerSetting};
 use crate::probe::snapshot::trial::Trait;
-use crate::probe::snapshot::{Configs, ErrorKind, NodeId};
 use crate::rules::manual_steps::CONTROLLER_SETTINGS_LISTED;
+use crate::rules::prelude::*;
 use crate::rules::settings::reported::{configs, reports_configuration};
 
 /// This check closes the gate, because no topic is affected yet before the metadata migration.

@@ -1,28 +1,11 @@
 //! Whether the brokers use the dynamic settings from `kafka-configs.sh`, and still have them after a restart.
 
-use crate::facts::evidence::Evidence;
-use crate::facts::subject::{Subject, join, list};
-use crate::facts::truth::Truth;
-use crate::facts::values::BrokerMode;
-use crate::facts::view::ClusterView;
-use crate::facts::{Known, Measurement, Signal, SignalResult, measured, node_id, signal};
-use crate::framework::bearing::Bearing;
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::condition::{Condition, applies};
-use crate::framework::config_change::ConfigChange;
-use crate::framework::excuse::Excuse;
-use crate::framework::harm::Harm;
-use crate::framework::notice::{Notice, WarningText};
-use crate::framework::remedy::{Pace, Remedy};
-use crate::framework::risk::{Covers, Risk};
-use crate::framework::scope::Scope::{ExpectedBrokers, Nodes};
-use crate::framework::severity::Severity;
-use crate::framework::span::{Moment, Span};
+use crate::facts::node_id;
 use crate::kafka::dynamic_settings::{CLEANER_ENABLE, CLEANER_THREADS, DynamicSetting};
 use crate::kafka::server_properties::settings::without_listener;
-use crate::probe::snapshot::{Configs, Waiver};
 use crate::rules::documentation;
 use crate::rules::manual_steps::DYNAMIC_SETTINGS;
+use crate::rules::prelude::*;
 use crate::rules::server_file::NextFile;
 use crate::rules::settings::reported::{configs, reports_configuration};
 

@@ -1,17 +1,13 @@
 //! What a node needs in its properties file to run in KRaft mode.
 
 use crate::facts::mode::running_mode;
-use crate::facts::subject::{Subject, join_first};
-use crate::facts::view::ClusterView;
-use crate::framework::caution::Caution;
-use crate::framework::config_change::ConfigChange;
 use crate::kafka::model::DYNAMIC_BROKER_CONFIG;
 use crate::kafka::server_properties::settings::{
-    ACL_AUTHORIZER, AUTHORIZER, CONTROL_PLANE_LISTENER, LISTENERS, MIGRATION_FLAG, Mode, STANDARD_AUTHORIZER, ZOOKEEPER,
+    ACL_AUTHORIZER, AUTHORIZER, CONTROL_PLANE_LISTENER, LISTENERS, MIGRATION_FLAG, STANDARD_AUTHORIZER, ZOOKEEPER,
 };
 use crate::probe::node::ADVERTISED_LISTENERS;
-use crate::probe::snapshot::NodeId;
 use crate::rules::commands::{alter, bootstrap_server};
+use crate::rules::prelude::*;
 use crate::rules::server_file::NextFile;
 use crate::rules::settings::changes::{
     controller_listener, enter_migration_mode, own_configs, own_value, quorum_member, replace_unknown_authorizer,

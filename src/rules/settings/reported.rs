@@ -1,16 +1,12 @@
 //! Reads the settings that the running nodes report.
 
-use crate::facts::evidence::Evidence;
+use crate::facts::Unavailable;
 use crate::facts::leadership::LIVE_LEADER;
 use crate::facts::mode::reports_kraft;
-use crate::facts::subject::Subject;
-use crate::facts::truth::all;
-use crate::facts::view::ClusterView;
-use crate::facts::{Known, SignalResult, Unavailable, measured, read_response, unavailable};
-use crate::framework::condition::{Condition, applies};
 use crate::kafka::client_properties::keys::is_secret;
 use crate::kafka::model::DYNAMIC_BROKER_CONFIG;
-use crate::probe::snapshot::{Configs, Error, ErrorKind, Node, UpgradeResponses};
+use crate::probe::snapshot::UpgradeResponses;
+use crate::rules::prelude::*;
 
 pub(crate) const VOTERS: &str = "controller.quorum.voters";
 

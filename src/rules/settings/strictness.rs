@@ -1,21 +1,11 @@
 //! Whether the controllers protect records and rights as the brokers do, before their values take over.
 
 use crate::facts::migration_state::is_migrated;
-use crate::facts::subject::Subject;
-use crate::facts::view::ClusterView;
-use crate::facts::{Measurement, Signal, measured, signal, unknown};
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::condition::{Condition, applies};
-use crate::framework::remedy::{Pace, Remedy};
-use crate::framework::risk::Risk;
-use crate::framework::scope::Scope::Controllers;
-use crate::framework::severity::Severity;
-use crate::framework::span::{Moment, Span};
 use crate::kafka::model::{DEFAULT_CONFIG, DYNAMIC_DEFAULT_BROKER_CONFIG};
 use crate::kafka::server_properties::settings::{ALLOW_EVERYONE, AUTHORIZER, ROLES, Settings};
 use crate::probe::controller_settings::CONTROLLER_SETTINGS;
-use crate::probe::snapshot::{Configs, ErrorKind, Waiver};
 use crate::rules::manual_steps::CONTROLLER_SETTINGS_LISTED;
+use crate::rules::prelude::*;
 use crate::rules::settings::protections::weakenings;
 use crate::rules::settings::reported::{broker_configs, configs};
 

@@ -3,17 +3,13 @@
 use std::collections::BTreeMap;
 
 use crate::facts::releases::metadata_version;
-use crate::facts::subject::Subject;
-use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::given_address;
-use crate::framework::caution::Caution;
-use crate::framework::config_change::{Assignments, ConfigChange};
 use crate::kafka::releases::metadata_version::level_name;
 use crate::kafka::server_properties::settings::{
     ACL_AUTHORIZER, AUTHORIZER, CONTROLLER_LISTENERS, MIGRATION_FLAG, PROTOCOL_MAP, PROTOCOL_VERSION,
     STANDARD_AUTHORIZER, ZOOKEEPER,
 };
-use crate::probe::snapshot::NodeId;
+use crate::rules::prelude::*;
 use crate::rules::settings::changes::{
     configurations, own_value, protocol_map, replace_unknown_authorizer, restore_zookeeper_login, with_entry,
 };

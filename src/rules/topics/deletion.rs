@@ -1,14 +1,9 @@
 //! No topic is waiting for its deletion.
 
-use crate::facts::view::ClusterView;
-use crate::facts::{Signal, SignalResult, is_hidden, signal, unavailable};
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::remedy::Remedy;
-use crate::framework::scope::Scope::Cluster;
-use crate::framework::severity::Severity;
-use crate::framework::span::Span;
-use crate::probe::snapshot::{Error, ErrorKind, Gauge, NodeId};
+use crate::facts::is_hidden;
+use crate::probe::snapshot::Gauge;
 use crate::rules::manual_steps::GAUGES;
+use crate::rules::prelude::*;
 use crate::rules::topics::reported::worse;
 
 pub(crate) const NO_TOPIC_DELETION: Check = check(Definition {

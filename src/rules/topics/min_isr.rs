@@ -3,21 +3,12 @@
 
 use std::cell::Cell;
 
-use crate::facts::subject::Subject;
 use crate::facts::values::MinIsrs;
-use crate::facts::view::ClusterView;
-use crate::facts::{Known, Measurement, Signal, read_response, signal, unavailable, unknown};
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::excuse::Excuse;
-use crate::framework::remedy::Remedy;
-use crate::framework::scope::Scope::Cluster;
-use crate::framework::severity::Severity;
-use crate::framework::span::Span;
-use crate::framework::tool_command::ToolCommand;
-use crate::probe::snapshot::{Error, ErrorKind, MinIsr, NodeId, ReplicaSet};
+use crate::probe::snapshot::{MinIsr, ReplicaSet};
 use crate::probe::upgrade::MIN_ISR;
 use crate::rules::commands::{alter, bootstrap_server};
 use crate::rules::manual_steps::CLUSTER_DEFAULTS;
+use crate::rules::prelude::*;
 use crate::rules::settings::reported::{configs, upgrade_responses};
 
 pub(crate) const MIN_ISR_OF_FILES: Check = check(Definition {

@@ -3,11 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::facts::evidence::Evidence;
 use crate::facts::values::Assigned;
-use crate::facts::view::ClusterView;
-use crate::facts::{Known, Measurement, SignalResult, Unavailable, response_evidence};
-use crate::probe::snapshot::{Error, ErrorKind, Node, NodeId, Partition, Topics};
+use crate::facts::{Unavailable, response_evidence};
+use crate::probe::snapshot::{Partition, Topics};
+use crate::rules::prelude::*;
 
 /// The brokers whose replicas are missing: those that are out of sync, or the last ones of a partition without a
 /// leader.

@@ -5,19 +5,10 @@ use std::sync::Arc;
 
 use crate::facts::migration_state::migration_state;
 use crate::facts::outages::lone_rejection_of_broker;
-use crate::facts::truth::all;
-use crate::facts::values::ZkMigrationState;
-use crate::facts::view::{ClusterView, earlier};
-use crate::facts::{Signal, SignalResult, measured, read_response, signal, unknown};
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::condition::{Condition, applies};
-use crate::framework::excuse::Excuse;
-use crate::framework::remedy::Remedy;
-use crate::framework::scope::Scope::Cluster;
-use crate::framework::severity::Severity;
-use crate::framework::span::Span;
-use crate::probe::snapshot::{ErrorKind, Gauge, Node};
+use crate::facts::view::earlier;
+use crate::probe::snapshot::Gauge;
 use crate::rules::manual_steps::{GAUGES, TOPICS_LISTED};
+use crate::rules::prelude::*;
 use crate::rules::topics::reported::{most_topics, reported_topics, topics_evidence};
 
 const GRANT_DESCRIBE: &str = "Grant this user the permission Describe on all topics.";

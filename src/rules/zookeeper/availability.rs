@@ -1,23 +1,10 @@
 //! ZooKeeper runs while a broker needs it.
 
 use crate::facts::brokers::BROKER_ON_ZOOKEEPER;
-use crate::facts::measured;
-use crate::facts::values::BrokerMode;
 use crate::facts::zookeeper::{ZOOKEEPER_REFUSES, znodes};
-use crate::framework::bearing::Bearing;
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::condition::{Condition, applies};
-use crate::framework::excuse::Excuse;
-use crate::framework::harm::Harm;
-use crate::framework::manual_step::ManualStep;
-use crate::framework::notice::{Notice, warn};
-use crate::framework::remedy::{Remedy, RemedyKind};
-use crate::framework::scope::Scope::Cluster;
-use crate::framework::severity::Severity;
-use crate::framework::span::Span;
-use crate::probe::snapshot::NodeId;
 use crate::rules::documentation;
 use crate::rules::manual_steps::ZOOKEEPER_BROKERS;
+use crate::rules::prelude::*;
 
 pub(crate) const ZOOKEEPER_RUNS: Check = check(Definition {
     id: "zookeeper-runs",

@@ -1,10 +1,8 @@
 //! Commands for `zookeeper-shell.sh` that several remedies print.
 
-use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::{given_address, znodes};
-use crate::framework::caution::Caution;
-use crate::framework::tool_command::{Target, Tool, ToolCommand};
-use crate::probe::snapshot::Configs;
+use crate::framework::tool_command::Target;
+use crate::rules::prelude::*;
 use crate::text::shell;
 
 /// People and agents run this command, so it contains no other text from the cluster than an address.

@@ -1,17 +1,9 @@
 //! What the differences between the content of ZooKeeper and of KRaft mean for each step.
 
-use crate::facts::subject::join_first;
-use crate::facts::view::ClusterView;
-use crate::framework::bearing::Bearing;
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::harm::Harm;
-use crate::framework::notice::{Notice, WarningText, warn};
-use crate::framework::scope::Scope::Quorum;
-use crate::framework::severity::Severity;
-use crate::framework::span::{Moment, Span};
 use crate::rules::content::{Difference, LACKING_IN_ZOOKEEPER, extra, lacking, with_zookeeper};
 use crate::rules::documentation;
 use crate::rules::manual_steps::{ACLS_LISTED, TOPIC_ZNODES};
+use crate::rules::prelude::*;
 use crate::rules::zookeeper::dual_write::RESTART_LEADER;
 
 pub(crate) const ZOOKEEPER_HAS_CONTENT: Check = check(Definition {

@@ -5,33 +5,17 @@
 use crate::facts::brokers::BROKER_ON_ZOOKEEPER;
 use crate::facts::control::{any_broker_uses_quorum, is_controlled_by};
 use crate::facts::migration_state::{MIGRATION_STATE, is_migrated};
-use crate::facts::period::Period;
-use crate::facts::subject::Subject;
-use crate::facts::truth::all;
-use crate::facts::values::{Control, Phase, ZkMigrationState};
-use crate::facts::view::{ClusterView, earlier};
+use crate::facts::view::earlier;
 use crate::facts::zookeeper::{
     CONTROLLERS_USE_ZOOKEEPER, DUAL_WRITE_ACTIVE, ZOOKEEPER_REFUSES, is_readable, must_respond, needs_broker_settings,
     znodes,
 };
-use crate::facts::{Measurement, Signal, SignalResult, measured, signal, unknown};
-use crate::framework::bearing::Bearing;
-use crate::framework::caution::Caution;
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::condition::{Condition, applies};
-use crate::framework::excuse::Excuse;
-use crate::framework::harm::Harm;
-use crate::framework::notice::{Notice, Occasion, WarningText, warn};
-use crate::framework::question::Question;
-use crate::framework::remedy::{Alternative, Pace, Remedy, Targets};
-use crate::framework::scope::Scope::Quorum;
-use crate::framework::severity::Severity;
-use crate::framework::span::Span;
-use crate::probe::snapshot::{Error, ErrorKind, Gauge};
+use crate::probe::snapshot::Gauge;
 use crate::rules::content::{have_writes_stopped, missing_znodes, unstorable};
 use crate::rules::documentation;
 use crate::rules::manual_steps::{CONTROLLER_ZNODE, GAUGES, MIGRATION_ZNODE, ZOOKEEPER_BROKERS};
 use crate::rules::migration::remedies::{GIVE_UP_CONTROLLERS, WITH_USELESS_CONTROLLERS};
+use crate::rules::prelude::*;
 use crate::rules::zookeeper::availability::ZOOKEEPER_RUNS;
 use crate::rules::zookeeper::commands::read_znode;
 use crate::rules::zookeeper::obstacles::{

@@ -3,19 +3,9 @@
 
 use crate::facts::brokers::BROKER_ON_ZOOKEEPER;
 use crate::facts::control::{can_refill_zookeeper, is_migration_forgotten};
-use crate::facts::measured;
-use crate::facts::subject::Subject;
-use crate::facts::values::BrokerMode;
 use crate::facts::zookeeper::ZOOKEEPER_LOST_CLUSTER;
-use crate::framework::caution::Caution;
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::condition::{Condition, applies};
-use crate::framework::excuse::Excuse;
-use crate::framework::remedy::{Remedy, RemedyKind, Targets};
-use crate::framework::scope::Scope::Cluster;
-use crate::framework::severity::Severity;
-use crate::framework::span::Span;
 use crate::rules::manual_steps::{CLUSTER_ID_IN_ZOOKEEPER, CLUSTER_ID_ON_DISK};
+use crate::rules::prelude::*;
 use crate::rules::zookeeper::obstacles::RESTORE_MIGRATION_ZNODES;
 
 pub(crate) const ZOOKEEPER_HAS_CLUSTER: Check = check(Definition {

@@ -7,24 +7,7 @@ use serde_json::json;
 
 use crate::facts::cluster::required_cluster_id;
 use crate::facts::control::{MIGRATION_FORGOTTEN, can_refill_zookeeper};
-use crate::facts::period::Period;
-use crate::facts::subject::{Subject, join};
-use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::znodes;
-use crate::facts::{Measurement, Signal, signal, unknown};
-use crate::framework::bearing::Bearing;
-use crate::framework::caution::Caution;
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::excuse::Excuse;
-use crate::framework::harm::Harm;
-use crate::framework::notice::{Notice, warn};
-use crate::framework::question::Question;
-use crate::framework::remedy::{Alternative, Remedy, Targets};
-use crate::framework::scope::Scope::Quorum;
-use crate::framework::severity::Severity;
-use crate::framework::span::Span;
-use crate::framework::tool_command::{Tool, ToolCommand};
-use crate::probe::snapshot::ErrorKind;
 use crate::probe::snapshot::content::{Acl, Item};
 use crate::rules::commands::{alter, is_cluster_id, kraft_bootstrap_server};
 use crate::rules::content::{MissingZnodes, Sides, missing_znodes, unstorable};
@@ -33,6 +16,7 @@ use crate::rules::manual_steps::{
     ACLS_LISTED, MIGRATION_ZNODE, PARTITION_ZNODES, SUBSCRIPTIONS_LISTED, TO_BROKERS_LOG,
 };
 use crate::rules::migration::remedies::GIVE_UP_CONTROLLERS;
+use crate::rules::prelude::*;
 use crate::rules::zookeeper::commands::{epoch_above_any, zookeeper_login, zookeeper_shell};
 
 const DONT_RESTART: &str = "Don't restart the active controller before that, because the next one \

@@ -2,19 +2,10 @@
 
 use crate::facts::control::is_controlled_by;
 use crate::facts::mode::is_on_zookeeper;
-use crate::facts::values::Control;
 use crate::facts::zookeeper::znodes;
-use crate::facts::{Signal, broker_id, measured, signal, unknown};
-use crate::framework::caution::{Caution, When};
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::condition::{Condition, applies};
-use crate::framework::excuse::Excuse;
-use crate::framework::remedy::{Pace, Remedy};
-use crate::framework::scope::Scope::ExpectedBrokers;
-use crate::framework::severity::Severity;
-use crate::framework::span::Span;
-use crate::probe::snapshot::{DiscoveredVia, ErrorKind, Waiver};
+use crate::probe::snapshot::DiscoveredVia;
 use crate::rules::manual_steps::ZOOKEEPER_BROKERS;
+use crate::rules::prelude::*;
 
 pub(crate) const BROKER_HAS_SESSION: Check = check(Definition {
     id: "broker-has-session",

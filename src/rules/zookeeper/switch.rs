@@ -6,21 +6,12 @@
 use std::fmt;
 
 use crate::facts::migration_state::is_migrated;
-use crate::facts::view::ClusterView;
-use crate::facts::{Measurement, Signal, SignalResult, measured, signal, unavailable, unknown};
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::condition::{Condition, applies};
-use crate::framework::remedy::{Remedy, Targets};
-use crate::framework::risk::Risk;
-use crate::framework::scope::Scope::Quorum;
-use crate::framework::severity::Severity;
-use crate::framework::span::{Moment, Span};
 use crate::kafka::server_properties::settings::{LISTENERS, items};
 use crate::probe::certificates::protocol;
 use crate::probe::snapshot::content::{Item, Kind, Value};
-use crate::probe::snapshot::{Configs, ErrorKind, Waiver};
 use crate::rules::content::{Difference, State, has_items, with_zookeeper, zookeeper_content};
 use crate::rules::manual_steps::{ACLS_LISTED, TOPIC_ZNODES};
+use crate::rules::prelude::*;
 use crate::rules::security::authorizer::any_broker_has_authorizer;
 use crate::rules::settings::protections::Protection;
 use crate::rules::zookeeper::dual_write::RESTART_LEADER;

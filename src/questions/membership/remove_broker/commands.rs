@@ -5,16 +5,12 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use crate::facts::releases::metadata_version;
-use crate::facts::subject::Subject;
-use crate::facts::values::BrokerMode;
-use crate::facts::view::ClusterView;
-use crate::framework::caution::Caution;
-use crate::framework::tool_command::{Target, Tool, ToolCommand};
+use crate::framework::tool_command::Target;
 use crate::kafka::releases::metadata_version::level;
 use crate::probe::node::CORDONED_LOG_DIRS;
-use crate::probe::snapshot::NodeId;
 use crate::questions::membership::remove_broker::plan::{Move, Plan, cordon};
 use crate::rules::commands::{alter, other_bootstrap_server, reassign};
+use crate::rules::prelude::*;
 use crate::rules::replicas::disks::Size;
 use crate::rules::replicas::throttles::{Throttles, remove_throttle, zookeeper_target};
 

@@ -2,16 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use crate::facts::subject::join;
-use crate::facts::view::ClusterView;
-use crate::framework::bearing::Bearing;
-use crate::framework::harm::Harm;
-use crate::framework::notice::{Notice, Occasion, WarningText, warn};
 use crate::probe::controller_settings::REPLICATION_FACTOR;
 use crate::probe::internal_topics::INTERNAL_TOPICS;
 use crate::questions::membership::remove_broker::plan::{Outcome, plan, remaining_brokers};
 use crate::rules::documentation;
 use crate::rules::manual_steps::{NODE_SETTINGS, TOPIC_REPLICAS};
+use crate::rules::prelude::*;
 use crate::text::names::quoted;
 
 pub(super) static NOTICES: &[Notice] = &[FEWER_RACKS, TOO_FEW_BROKERS_REMAIN];

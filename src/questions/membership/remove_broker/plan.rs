@@ -4,12 +4,9 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::facts::standing::is_shutting_down;
-use crate::facts::subject::{Subject, list};
-use crate::facts::truth::Truth;
-use crate::facts::view::ClusterView;
-use crate::facts::{Known, read_response, unknown};
 use crate::probe::node::CORDONED_LOG_DIRS;
-use crate::probe::snapshot::{Disk, ErrorKind, LeavingBroker, NodeId, Partition};
+use crate::probe::snapshot::{Disk, LeavingBroker, Partition};
+use crate::rules::prelude::*;
 use crate::rules::replicas::disks::{Size, free_space, reserve};
 use crate::rules::replicas::reassignments::ACTIVE_REASSIGNMENTS;
 use crate::rules::restarts::process::rack;

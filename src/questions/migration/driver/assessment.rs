@@ -15,15 +15,13 @@
 use crate::facts::migration_state::{MIGRATING_BROKERS, MIGRATION_STATE};
 use crate::facts::mode::{BROKER_MODE, ZK_MIGRATION_READY, is_registered_in, uses_plain_zookeeper};
 use crate::facts::releases;
-use crate::facts::subject::Subject;
-use crate::facts::values::{BrokerMode, QuorumRole, ZkMigrationState};
-use crate::facts::view::ClusterView;
+use crate::facts::values::QuorumRole;
 use crate::facts::zookeeper::CONTROLLERS_USE_ZOOKEEPER;
 use crate::framework::cause::{CauseStatus, Proof};
 use crate::kafka::releases::metadata_version::level_name;
-use crate::probe::snapshot::NodeId;
 use crate::questions::migration::driver::{DRIVER_STALLED, METADATA_MIGRATION_BLOCKERS, ZOOKEEPER_LOGIN, signals};
 use crate::rules::brokers::registration::{all_modes_known, brokers, brokers_that};
+use crate::rules::prelude::*;
 use crate::rules::quorum::lag::is_caught_up;
 use crate::rules::quorum::voters::quorum_role;
 use crate::rules::topics::reported as topics;

@@ -1,9 +1,8 @@
 //! Inputs of Kafka's migration driver (`KRaftMigrationDriver.java`) that are visible from outside.
 //! `None` always means unknown.
 
-use crate::facts::view::ClusterView;
 use crate::kafka::releases::metadata_version::level;
-use crate::probe::snapshot::{Configs, NodeId};
+use crate::rules::prelude::*;
 
 /// Minor release of a Kafka 3.x leader, from 4 to 9.
 pub(crate) fn leaders_minor(view: &ClusterView<'_>) -> Option<u8> {

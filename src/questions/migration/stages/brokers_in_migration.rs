@@ -2,15 +2,7 @@
 
 use crate::facts::control::any_broker_uses_quorum;
 use crate::facts::mode::BROKER_MODE;
-use crate::facts::truth::Truth;
-use crate::facts::values::{BrokerMode, ZkMigrationState};
-use crate::framework::check::{Check, Definition, Failure, LastKnown, check};
-use crate::framework::excuse::Excuse;
-use crate::framework::scope::Scope::{ExpectedBrokers, Quorum};
-use crate::framework::severity::Severity;
-use crate::framework::span::{Moment, Span};
-use crate::framework::step::{Health, Milestone, Omission, Stage, Step, Turn};
-use crate::kafka::server_properties::settings::Mode;
+use crate::framework::check::LastKnown;
 use crate::questions::migration::checks::METADATA_MIGRATED;
 use crate::questions::migration::conditions::BEFORE_FIRST_BROKER;
 use crate::questions::migration::notices::{CONTROLLERS_NOT_CHECKED, PROTOCOL_NOT_COMPARED, SECRET_NOT_COMPARED};
@@ -33,6 +25,7 @@ use crate::rules::migration::joining::{BROKER_HAS_CONTROLLER_PROTOCOL, BROKER_HA
 use crate::rules::migration::remedies::{FORMAT_CONTROLLERS, RESTART_IN_MIGRATION_MODE};
 use crate::rules::migration::stored_values::{NO_PADDED_VALUE, VALUES_NOT_CHECKED, ZNODES_CAN_MIGRATE};
 use crate::rules::migration::zookeeper_read::ZOOKEEPER_WAS_READ;
+use crate::rules::prelude::*;
 use crate::rules::quorum::leader::QUORUM_HAS_LEADER;
 use crate::rules::quorum::temporary::TEMPORARY_METADATA;
 use crate::rules::quorum::voters::REPLACED_CONTROLLERS;

@@ -1,9 +1,5 @@
 //! The third stage: the brokers run KRaft.
 
-use crate::facts::values::{BrokerMode, ZkMigrationState};
-use crate::framework::scope::Scope::ExpectedBrokers;
-use crate::framework::step::{Milestone, Stage, Step, Turn};
-use crate::kafka::server_properties::settings::Mode;
 use crate::questions::migration::checks::{BROKER_FLAG_OFF, BROKER_RUNS_KRAFT, METADATA_MIGRATED, NO_BROKER_LEFT_OUT};
 use crate::questions::migration::signals::{IN_KRAFT_MODE, TURN_TO_RUN_KRAFT, queue_to_run_kraft};
 use crate::questions::migration::stages::brokers_in_migration::BROKERS_IN_MIGRATION;
@@ -12,6 +8,7 @@ use crate::rules::brokers::members::{BROKERS_KNOWN, NO_BROKER_FORGOTTEN, NO_UNEX
 use crate::rules::brokers::registration::NO_REGISTRATION_LEFT;
 use crate::rules::cluster_id::{BROKER_IN_EXPECTED_CLUSTER, SAME_CLUSTER};
 use crate::rules::migration::joining::{BROKER_HAS_CONTROLLER_PROTOCOL, BROKER_HAS_VOTERS};
+use crate::rules::prelude::*;
 use crate::rules::quorum::leader::QUORUM_HAS_LEADER;
 use crate::rules::quorum::temporary::TEMPORARY_METADATA;
 use crate::rules::restarts::next_start::{AUTHORIZER_FITS, LISTENER_NAMES_FIT};

@@ -2,17 +2,7 @@
 
 use crate::facts::migration_state::{MIGRATION_STATE, has_finalization_begun};
 use crate::facts::mode::ZK_MIGRATION_READY;
-use crate::facts::values::{BrokerMode, ZkMigrationState};
-use crate::framework::bearing::Bearing;
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::excuse::Excuse;
-use crate::framework::harm::Harm;
-use crate::framework::notice::{Notice, warn};
-use crate::framework::remedy::{Alternative, Pace, Remedy, Soak, Targets};
-use crate::framework::scope::Scope::{Controllers, Quorum, Voters};
-use crate::framework::span::Span;
-use crate::framework::step::{Health, Milestone, Omission, Stage, Step, Turn};
-use crate::kafka::server_properties::settings::Mode;
+use crate::framework::remedy::Soak;
 use crate::questions::migration::checks::{BROKER_FLAG_OFF, BROKER_RUNS_KRAFT, NO_BROKER_LEFT_OUT};
 use crate::questions::migration::signals::{TURN_TO_FINALIZE, WITHOUT_MIGRATION_FLAG, queue_to_finalize};
 use crate::questions::migration::stages::brokers_migrated::BROKERS_MIGRATED;
@@ -22,6 +12,7 @@ use crate::rules::brokers::registration::NO_REGISTRATION_LEFT;
 use crate::rules::cluster_id::{BROKER_IN_EXPECTED_CLUSTER, SAME_CLUSTER};
 use crate::rules::documentation;
 use crate::rules::manual_steps::{CONTROLLER_FLAG, NEW_CONFIGURATION, STATE, STATE_RECORDS, STATUS};
+use crate::rules::prelude::*;
 use crate::rules::quorum::leader::QUORUM_HAS_LEADER;
 use crate::rules::quorum::temporary::{METADATA_IS_DURABLE, TEMPORARY_METADATA};
 use crate::rules::quorum::voters::CONTROLLERS_KNOWN;

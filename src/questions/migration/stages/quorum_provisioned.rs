@@ -2,15 +2,6 @@
 
 use crate::facts::migration_state::MIGRATION_STATE;
 use crate::facts::mode::ZK_MIGRATION_READY;
-use crate::facts::values::{BrokerMode, ZkMigrationState};
-use crate::framework::check::{Check, Definition, Failure, check};
-use crate::framework::excuse::Excuse;
-use crate::framework::remedy::Remedy;
-use crate::framework::scope::Scope::{Cluster, Controllers, Quorum};
-use crate::framework::severity::Severity;
-use crate::framework::span::{Moment, Span};
-use crate::framework::step::{Health, Milestone, Omission, Stage, Step};
-use crate::kafka::server_properties::settings::Mode;
 use crate::questions::migration::conditions::{CONTROLLERS_CONFIGURED, MIGRATION_UNFINISHED};
 use crate::questions::migration::notices::BROKER_ID_GENERATED;
 use crate::questions::migration::prerequisites::{
@@ -27,6 +18,7 @@ use crate::rules::migration::flag::RESTART_WITH_FLAG;
 use crate::rules::migration::remedies::{FORMAT_CONTROLLERS, KEEP_CONTROLLER_DATA};
 use crate::rules::migration::stored_values::{NO_PADDED_VALUE, VALUES_NOT_CHECKED, ZNODES_CAN_MIGRATE};
 use crate::rules::migration::takeover::CHANGE_CONTROLLER_ID;
+use crate::rules::prelude::*;
 use crate::rules::quorum::lag::VOTER_CAUGHT_UP;
 use crate::rules::quorum::leader::QUORUM_HAS_LEADER;
 use crate::rules::quorum::temporary::TEMPORARY_METADATA;

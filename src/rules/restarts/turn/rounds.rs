@@ -9,12 +9,8 @@ use std::collections::{BTreeSet, HashMap};
 
 use crate::facts::brokers::zookeeper_controller;
 use crate::facts::roles::roles;
-use crate::facts::subject::Subject;
-use crate::facts::view::ClusterView;
-use crate::facts::{Known, unavailable};
 use crate::framework::step::{Progress, Queue};
-use crate::kafka::server_properties::settings::Mode;
-use crate::probe::snapshot::NodeId;
+use crate::rules::prelude::*;
 use crate::rules::restarts::interruptions::WITHOUT_PLACEMENT;
 use crate::rules::restarts::process::rack;
 use crate::rules::restarts::turn::NOTHING_DUE;
